@@ -11,6 +11,9 @@ COMMIT  := $(or $(shell git rev-parse --short HEAD 2>/dev/null),unknown)
 export CGO_ENABLED = 0
 export GOFLAGS := $(GOFLAGS) -trimpath -gcflags=all=-dwarf=false
 
+# Property tests draw the same values in each run.
+export RAPID_SEED ?= 1
+
 BUILD     = GOGC=400 go build -ldflags '-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)'
 PLATFORMS = linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 CHECKERS  = ./.ci/arrows ./.ci/binary ./.ci/promises ./.ci/vuln
@@ -22,7 +25,7 @@ LINT      = $(TOOL) golangci-lint
 # has one goroutine a run.
 RACED = $(shell CGO_ENABLED=1 go list -race -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | grep -v -e testing/synctest -e /cmd/ -e '/scenarios ' -e /scenarios/bare -e /scenarios/sim | cut -d' ' -f1)
 
-.PHONY: help build test race fuzz soak client check lint vuln demo demo-stop sim bench docs clean
+.PHONY: help build test page race fuzz soak client check lint vuln demo demo-stop sim bench docs clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -34,6 +37,9 @@ build: ## bin/orch, static
 # thousands of nodes.
 test: build ## all tests; those in scenarios start real nodes on loopback
 	GOGC=400 ORCH_BIN=$(CURDIR)/bin/orch go test -vet=off -timeout 20m ./... $(CHECKERS)
+
+page: build ## the page in Chromium with 30 real nodes, and with 1,000 lines a second for a minute
+	ORCH_BIN=$(CURDIR)/bin/orch go test -vet=off -count=1 -run 'TestCrowd|TestPage/a_thousand' ./scenarios/e2e -page.full
 
 race: ## the tests of one process once more, under the race detector
 	CGO_ENABLED=1 go test -race -timeout 10m $(RACED)
@@ -106,7 +112,7 @@ bench: build ## measure: repair, a cluster of thirty, jobs beside a plain progra
 	ORCH_BIN=$(CURDIR)/bin/orch go test -run '^$$' -bench . -timeout 60m ./...
 
 docs: ## .github/commands.md, from the help of the commands
-	UPDATE_DOCS=1 go test -count=1 -run '^TestDocs$$' ./cmd/orch
+	UPDATE_GOLDEN=1 go test -count=1 -run '^TestDocs$$' ./cmd/orch
 
 clean: ## remove what was built
 	rm -rf bin .cache .ci/client/orch

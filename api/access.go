@@ -28,10 +28,10 @@ func Allowances() []string {
 	return []string{AllowCapabilities, AllowDevices, AllowEngineSocket, AllowHostMounts, AllowHostNamespaces, AllowNetRaw, AllowPrivileged}
 }
 
-// Volume is something that is mounted into a task: a file or directory of the node, a named volume, or a
+// Volume is something that is mounted into a task: a file or directory of the node, a named volume or a copy of one, or a
 // file or directory of another image.
 type Volume struct {
-	Type     string            `json:"type"`   // "bind", "volume" for a named volume, or "image"
+	Type     string            `json:"type"`   // "bind", "volume" for a named volume, "copy" for a copy of one, or "image"
 	Source   string            `json:"source"` // the path on the node, the name of the volume, in which {{.Task.Slot}} stands for the index of the task, or the image
 	Target   string            `json:"target"` // the path in the task and, for the type image, also in that image
 	ReadOnly bool              `json:"read_only"`
@@ -183,15 +183,15 @@ func (j Job) validateVolumes(bad *faults) {
 		switch v.Type {
 		case "bind":
 			checkPath(bad, at+"/source", v.Source)
-			if v.Driver != "" || len(v.Options) > 0 || v.Data != "" {
-				bad.add(at, "only named volumes have a driver and options")
-			}
+			v.validatePlain(bad, at)
 		case "volume":
 			v.validateNamed(bad, at)
+		case "copy":
+			v.validateCopy(bad, at)
 		case "image":
 			v.validateImage(bad, at)
 		default:
-			bad.add(at+"/type", "%.40q is none of bind, volume, image", v.Type)
+			bad.add(at+"/type", "%.40q is none of bind, volume, copy, image", v.Type)
 		}
 		checkPath(bad, at+"/target", v.Target)
 		if v.Target == "/" || seen[v.Target] {

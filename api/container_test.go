@@ -43,8 +43,8 @@ func TestContainerOptionsAreWrittenInOneWay(t *testing.T) {
 	}
 }
 
-// TestEachContainerOptionIsStored checks for each option by itself that the first release leaves the
-// job alone, that tasks are replaced when the option changes, and that a client that does not know it
+// TestEachContainerOptionIsStored checks for each option by itself that nodes that do not know it leave
+// the job alone, that tasks are replaced when the option changes, and that a client that does not know it
 // does not remove it.
 func TestEachContainerOptionIsStored(t *testing.T) {
 	plain := webJob()

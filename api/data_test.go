@@ -15,18 +15,17 @@ func TestData(t *testing.T) {
 		volumes []api.Volume
 		scratch []string
 		want    []string
-		format  int
 	}{
-		{"none", nil, nil, nil, 1},
-		{"a directory", []api.Volume{{Source: "/d/pg", Target: "/data"}}, nil, []string{"/d/pg"}, 2},
-		{"two, and one twice", []api.Volume{{Source: "/d/b", Target: "/b"}, {Source: "/d/a", Target: "/a"}, {Source: "/d/a", Target: "/c"}}, nil, []string{"/d/a", "/d/b"}, 2},
-		{"read only", []api.Volume{{Source: "/d/pg", Target: "/data", ReadOnly: true}}, nil, nil, 1},
-		{"a socket", []api.Volume{{Source: "/var/run/docker.sock", Target: "/s"}}, nil, nil, 1},
-		{"what the kernel shows", []api.Volume{{Source: "/dev/shm", Target: "/a"}, {Source: "/proc", Target: "/b"}, {Source: "/sys/fs", Target: "/c"}}, nil, nil, 1},
-		{"the time zone", []api.Volume{{Source: "/etc/localtime", Target: "/etc/localtime"}, {Source: "/etc/timezone", Target: "/etc/timezone"}}, nil, nil, 1},
-		{"only named so", []api.Volume{{Source: "/devices", Target: "/a"}}, nil, []string{"/devices"}, 2},
-		{"scratch", []api.Volume{{Source: "/d/c", Target: "/cache"}}, []string{"/cache"}, nil, 2},
-		{"below scratch", []api.Volume{{Source: "/d/c", Target: "/cache/x"}, {Source: "/d/e", Target: "/caches"}}, []string{"/cache"}, []string{"/d/e"}, 2},
+		{"none", nil, nil, nil},
+		{"a directory", []api.Volume{{Source: "/d/pg", Target: "/data"}}, nil, []string{"/d/pg"}},
+		{"two, and one twice", []api.Volume{{Source: "/d/b", Target: "/b"}, {Source: "/d/a", Target: "/a"}, {Source: "/d/a", Target: "/c"}}, nil, []string{"/d/a", "/d/b"}},
+		{"read only", []api.Volume{{Source: "/d/pg", Target: "/data", ReadOnly: true}}, nil, nil},
+		{"a socket", []api.Volume{{Source: "/var/run/docker.sock", Target: "/s"}}, nil, nil},
+		{"what the kernel shows", []api.Volume{{Source: "/dev/shm", Target: "/a"}, {Source: "/proc", Target: "/b"}, {Source: "/sys/fs", Target: "/c"}}, nil, nil},
+		{"the time zone", []api.Volume{{Source: "/etc/localtime", Target: "/etc/localtime"}, {Source: "/etc/timezone", Target: "/etc/timezone"}}, nil, nil},
+		{"only named so", []api.Volume{{Source: "/devices", Target: "/a"}}, nil, []string{"/devices"}},
+		{"scratch", []api.Volume{{Source: "/d/c", Target: "/cache"}}, []string{"/cache"}, nil},
+		{"below scratch", []api.Volume{{Source: "/d/c", Target: "/cache/x"}, {Source: "/d/e", Target: "/caches"}}, []string{"/cache"}, []string{"/d/e"}},
 	} {
 		j := api.NewJob()
 		j.Volumes, j.Scratch = tt.volumes, tt.scratch
@@ -35,9 +34,6 @@ func TestData(t *testing.T) {
 		}
 		if got, want := j.StopFirst(), len(tt.want) > 0; got != want {
 			t.Errorf("%s: the old copy stops first: %v, want %v", tt.name, got, want)
-		}
-		if got := j.Format(); got != tt.format {
-			t.Errorf("%s: format %d, want %d", tt.name, got, tt.format)
 		}
 	}
 }

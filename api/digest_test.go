@@ -18,8 +18,8 @@ func TestDigests(t *testing.T) {
 	if got, want := job.PinnedImage(), "nginx:1.27@"+digest; got != want {
 		t.Errorf("the tasks run %s, want %s", got, want)
 	}
-	if job.TemplateHash(0) == old || job.Format() != api.FormatTwo {
-		t.Errorf("a digest leaves the template hash as it is, or format %d", job.Format())
+	if job.TemplateHash(0) == old {
+		t.Error("a digest leaves the template hash as it is")
 	}
 	for digest, valid := range map[string]bool{
 		digest: true, "sha256:": false, strings.TrimPrefix(digest, "sha256:"): false, strings.ToUpper(digest): false, digest + "0": false, "\n" + digest: false, digest + "\n": false,

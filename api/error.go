@@ -71,8 +71,10 @@ func PointerToken(key string) string {
 	if runes := []rune(key); len(runes) > 80 {
 		key = string(runes[:80]) + "…"
 	}
-	return url.PathEscape(strings.NewReplacer("~", "~0", "/", "~1").Replace(key))
+	return url.PathEscape(pointerEscapes.Replace(key))
 }
+
+var pointerEscapes = strings.NewReplacer("~", "~0", "/", "~1")
 
 // Error says why a request was refused and, in Hint, what to do about it.
 type Error struct {

@@ -42,6 +42,7 @@ const (
 	EventNodeFailed     EventType = "node.failed"
 	EventNodeLeft       EventType = "node.left"
 	EventNodeIsolated   EventType = "node.isolated" // the node that reports this sees none of the others
+	EventNodeChanged    EventType = "node.changed"  // somebody drains or cordons it, has it take tasks again, or changes its labels
 
 	EventAlarmDriver   EventType = "alarm.driver"     // a node can no longer use one of its drivers
 	EventAlarmClock    EventType = "alarm.clock_off"  // the clock of this node differs too much from the others'
@@ -49,6 +50,16 @@ const (
 	EventAlarmTable    EventType = "alarm.table_full" // the table of a node is full, and a record was not stored
 	EventAlarmService  EventType = "alarm.service"    // a node cannot carry connections to a service
 	EventAlarmCleared  EventType = "alarm.cleared"    // the problem of an earlier alarm is gone
+)
+
+// The types of events about what else people change.
+const (
+	EventVolumeMoved   EventType = "volume.moved" // tasks are to use the copy of another node, or none
+	EventVolumeRemoved EventType = "volume.removed"
+	EventSecretSet     EventType = "secret.set" // also of logins for registries, which are secrets
+	EventSecretRemoved EventType = "secret.removed"
+	EventTokenCreated  EventType = "token.created"
+	EventTokenRemoved  EventType = "token.removed"
 )
 
 // The types of events about the stream itself. Nodes do not keep them.
@@ -66,7 +77,8 @@ func EventTypes() []EventType {
 	return []EventType{
 		EventJobCreated, EventJobUpdated, EventJobStopped, EventJobRemoved, EventJobConflict,
 		EventTaskPending, EventTaskPlaced, EventTaskPulling, EventTaskCopying, EventTaskRunning, EventTaskHealthy, EventTaskUnhealthy, EventTaskExited, EventTaskFailed, EventTaskStopped, EventTaskSuperseded, EventTaskLost, EventTaskComplete,
-		EventNodeJoined, EventNodeReady, EventNodeDraining, EventNodeDrained, EventNodeRestarting, EventNodeFailed, EventNodeLeft, EventNodeIsolated,
+		EventNodeJoined, EventNodeReady, EventNodeDraining, EventNodeDrained, EventNodeRestarting, EventNodeFailed, EventNodeLeft, EventNodeIsolated, EventNodeChanged,
+		EventVolumeMoved, EventVolumeRemoved, EventSecretSet, EventSecretRemoved, EventTokenCreated, EventTokenRemoved,
 		EventAlarmDriver, EventAlarmClock, EventAlarmSetAside, EventAlarmTable, EventAlarmService, EventAlarmCleared,
 	}
 }
@@ -89,7 +101,7 @@ type Event struct {
 	Node       NodeID    `json:"node,omitempty"`
 	NodeName   string    `json:"node_name,omitempty"`
 	ExitCode   *int      `json:"exit_code,omitempty"` // only of a task that ended by itself
-	Token      string    `json:"token,omitempty"`     // the name of the token with which somebody changed the job, if it has one
+	Token      string    `json:"token,omitempty"`     // the name of the token with which somebody made the change, if it has one
 }
 
 // Attempt returns the attempt that the event is about, such as "web.3@2", or the task if no

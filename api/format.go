@@ -1,13 +1,11 @@
 package api
 
 import (
-	"maps"
 	"slices"
 )
 
-// The formats in which jobs are stored. Nodes of the first release know only FormatOne, and nodes
-// of the second one FormatTwo. They leave jobs of later formats alone: they neither place nor run
-// their tasks.
+// The formats in which jobs are stored. The first release knows only FormatOne, and the second one FormatTwo. Its nodes
+// leave jobs of later formats alone: they neither place nor run their tasks.
 const (
 	FormatOne   = 1
 	FormatTwo   = 2
@@ -32,6 +30,7 @@ var ofFormatThree = []later{
 	{func(j Job) bool { return slices.ContainsFunc(j.Ports, func(p Port) bool { return p.ProxyProtocol }) }, keepProxyProtocol},
 	{func(j Job) bool { return slices.ContainsFunc(j.Volumes, func(v Volume) bool { return v.Data != "" }) }, keepVolumeData},
 	{in: func(j Job) bool { return slices.ContainsFunc(j.Volumes, Volume.placedAnew) }},
+	{in: func(j Job) bool { return slices.ContainsFunc(j.Volumes, Volume.OfCopy) }},                          // the second release knows no such type
 	{in: func(j Job) bool { return j.Frozen() && slices.ContainsFunc(j.WrittenVolumes(), Volume.Anywhere) }}, // see Home in package core
 	{in: Job.mayRest}, // the second release would start its tasks again for ever
 	{in: func(j Job) bool { return j.Healthcheck.HTTP != "" && j.Healthcheck.HTTP[0] != ':' }}, // it would never find the port
@@ -43,6 +42,7 @@ var ofFormatThree = []later{
 			to.Schedule, to.TimeZone = from.Schedule, from.TimeZone
 		}
 	}},
+	{func(j Job) bool { return j.Copies != 0 }, keepCopies}, // the second release would leave the copies behind
 	{func(j Job) bool { return !j.GPUs.IsZero() }, ofContainer(func(to, from *Job) { to.GPUs = from.GPUs })},
 }
 
@@ -79,27 +79,13 @@ func keepVolumeData(to, from *Job) {
 	}
 }
 
-// Format returns the oldest format that has everything that j needs. The job is stored in that
-// format, so that nodes that would run it wrongly do not run it at all.
+// Format returns the oldest format that has everything that j needs, of those that the nodes of a cluster know. The
+// job is stored in that format, so that nodes that would run it wrongly do not run it at all.
 func (j Job) Format() int {
 	for _, l := range ofFormatThree {
 		if l.in(j) {
 			return FormatThree
 		}
-	}
-	switch {
-	case j.Once():
-	case len(j.Data()) > 0, len(j.Scratch) > 0: // the first release would run two copies on the same data
-	case j.Update != (UpdateConfig{}): // the first release would stop the old copies at once
-	case slices.ContainsFunc(j.Volumes, Volume.Named), slices.ContainsFunc(j.Volumes, Volume.OfImage): // the first release has only paths
-	case !j.SamePlacement(Job{}): // the first release would run the tasks anywhere
-	case slices.ContainsFunc(j.Ports, func(p Port) bool { return p.HostIP != "" }): // the first release would publish the port on all addresses
-	case len(j.CapAdd) > 0, len(j.ContainerOptions.given()) > 0, !j.Healthcheck.spec().IsZero(): // the first release would ignore them
-	case j.Type == GlobalJob, j.Digest != "", len(j.Needs) > 0, len(j.Secrets) > 0:
-	case slices.ContainsFunc(j.Ports, Port.Ingress): // the first release would publish the port on one node
-	case slices.ContainsFunc(slices.Collect(maps.Keys(j.Env)), notShellName): // the first release would not start the container
-	default:
-		return FormatOne
 	}
 	return FormatTwo
 }

@@ -48,14 +48,3 @@ func TestAnOlderClientKeepsScratchMounts(t *testing.T) {
 		t.Errorf("scratch is %q after a client that knows it left it out, want none", got)
 	}
 }
-
-// Containers on nodes of the first release do not start with such variables.
-func TestVariablesThatNoShellTakesNeedFormatTwo(t *testing.T) {
-	for name, want := range map[string]int{"COLOUR": api.FormatOne, "_a1": api.FormatOne, "discovery.type": api.FormatTwo} {
-		job := webJob()
-		job.Env = map[string]string{name: "x"}
-		if got := job.Format(); got != want {
-			t.Errorf("with the variable %s, the format is %d, want %d", name, got, want)
-		}
-	}
-}

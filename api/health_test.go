@@ -16,8 +16,8 @@ import (
 func TestEachFieldOfAHealthcheckIsStored(t *testing.T) {
 	plain := webJob()
 	b, err := json.Marshal(plain.Spec())
-	if err != nil || strings.Contains(string(b), "health") || plain.Format() != api.FormatOne {
-		t.Errorf("without a check, the format is %d, and stored is %s (%v)", plain.Format(), b, err)
+	if err != nil || strings.Contains(string(b), "health") {
+		t.Errorf("without a check, stored is %s (%v)", b, err)
 	}
 	hashes := []string{plain.TemplateHash(0)}
 	second := api.Duration(time.Second)
@@ -26,8 +26,8 @@ func TestEachFieldOfAHealthcheckIsStored(t *testing.T) {
 	} {
 		job := plain
 		job.Healthcheck = h
-		if slices.Contains(hashes, job.TemplateHash(0)) || job.Format() != api.FormatTwo || job.Validate() != nil {
-			t.Errorf("%d: the hash %s is not new, or the format is %d, or %v", i, job.TemplateHash(0), job.Format(), job.Validate())
+		if slices.Contains(hashes, job.TemplateHash(0)) || job.Validate() != nil {
+			t.Errorf("%d: the hash %s is not new, or %v", i, job.TemplateHash(0), job.Validate())
 		}
 		hashes = append(hashes, job.TemplateHash(0))
 		if got := (api.WriteOptions{Older: true}).Replacing(job.Spec(), plain.Spec()); len(got.Differs(job)) > 0 {

@@ -94,6 +94,11 @@ type Job struct {
 	// tasks, unless the run before still goes on.
 	Schedule string `json:"schedule,omitempty"`
 	TimeZone string `json:"time_zone,omitempty"` // of the schedule, such as "Europe/Berlin"; UTC if it is empty
+	// Copies is how many other nodes have copies of the named volumes, for the case that the node of a task is lost. The
+	// tasks do not write to them.
+	Copies    int      `json:"copies,omitempty"`
+	CopyEvery Duration `json:"copy_every,omitempty"` // how often the copies are brought up to date; 0 is 1m
+	MaxPause  Duration `json:"max_pause,omitempty"`  // how long the tasks may stand still for that; 0 is 1s
 
 	ID          string      `json:"id,omitempty"`         // unique for ever, also if another job gets the same name later
 	Generation  uint64      `json:"generation,omitempty"` // the number of this version, for display; compare the ETag instead
@@ -214,6 +219,7 @@ func (j Job) Spec() Job {
 	slices.Sort(j.Scratch)
 	j.CapAdd, j.ContainerOptions = capabilities(j.CapAdd), j.ContainerOptions.spec()
 	j.setPlacement()
+	j.setCopies()
 	j.Secrets = append([]SecretFile(nil), j.Secrets...)
 	for i, f := range j.Secrets {
 		j.Secrets[i] = f.spec()

@@ -55,6 +55,7 @@ func (j Job) Validate() error {
 	j.validateSecrets(&bad)
 	j.validateSchedule(&bad)
 	j.validatePolicies(&bad)
+	j.validateCopies(&bad)
 	if b, err := json.Marshal(j.Spec()); err == nil && len(b) > MaxJobSize {
 		return Errorf(TooLarge, "the job is %d bytes; the limit is %d", len(b), MaxJobSize)
 	}

@@ -80,7 +80,4 @@ func TestIngressPortsReplaceNoTask(t *testing.T) {
 	if job.TemplateHash(0) != before {
 		t.Error("a port with mode ingress changes the template of the tasks")
 	}
-	if got := job.Format(); got != api.FormatTwo {
-		t.Errorf("the job is stored in format %d, want %d: earlier nodes would publish the port on one node", got, api.FormatTwo)
-	}
 }

@@ -77,8 +77,7 @@ func TestPlacementIsChecked(t *testing.T) {
 	}
 }
 
-// A job that says nothing about its nodes is stored as before. One that does needs nodes that obey
-// it, and runs the same tasks.
+// A job that says nothing about its nodes is stored as before. One that does runs the same tasks.
 func TestStoredPlacement(t *testing.T) {
 	plain := webJob()
 	if b, err := json.Marshal(plain.Spec()); err != nil || strings.Contains(string(b), "constraints") || strings.Contains(string(b), "spread_over") || strings.Contains(string(b), "max_per_node") {
@@ -91,9 +90,6 @@ func TestStoredPlacement(t *testing.T) {
 	} {
 		job := webJob()
 		change(&job)
-		if got := job.Format(); got != api.FormatTwo {
-			t.Errorf("%s: format %d, want %d", name, got, api.FormatTwo)
-		}
 		if got, want := job.TemplateHash(0), plain.TemplateHash(0); got != want {
 			t.Errorf("%s: the template hash is %s, want %s", name, got, want)
 		}

@@ -61,9 +61,6 @@ func TestPortsOnAddresses(t *testing.T) {
 		if err := job.Validate(); err != nil {
 			t.Errorf("%s: %v", what, err)
 		}
-		if got := job.Format(); got != api.FormatTwo {
-			t.Errorf("%s: stored in format %d, want %d: earlier nodes would publish it everywhere", what, got, api.FormatTwo)
-		}
 	}
 	job := webJob()
 	job.Ports = []api.Port{{Target: 80, Published: 80, Mode: "ingress", HostIP: "127.0.0.1"}}
@@ -111,9 +108,6 @@ func TestPortsWithoutAddressAreAsBefore(t *testing.T) {
 	if want := `[{"target":80,"published":80,"protocol":"tcp","mode":"host"}]`; err != nil || string(text) != want {
 		t.Errorf("got %s, %v, want %s", text, err, want)
 	}
-	if got := job.Format(); got != api.FormatOne {
-		t.Errorf("stored in format %d, want %d", got, api.FormatOne)
-	}
 }
 
 func TestOneAddressHashesAlike(t *testing.T) {
@@ -139,7 +133,7 @@ func TestPortsInTemplatesLookAsBefore(t *testing.T) {
 
 // TestManyPorts has a job with the ports of a program for calls. Nodes of the second release refuse more than 64.
 func TestManyPorts(t *testing.T) {
-	for n, want := range map[int]int{64: api.FormatOne, 101: api.FormatThree, api.MaxPorts: api.FormatThree, api.MaxPorts + 1: 0} {
+	for n, want := range map[int]int{64: api.FormatTwo, 101: api.FormatThree, api.MaxPorts: api.FormatThree, api.MaxPorts + 1: 0} {
 		job := webJob()
 		job.Ports = nil
 		for i := range n {

@@ -8,6 +8,11 @@ type Rotation struct {
 	// Stay lists the members that a person knows. If there is another one that is not in Without, nothing
 	// changes: whoever took a machine may have added it. Without a list, all others stay.
 	Stay []NodeID `json:"stay,omitempty"`
+	// Revoke names the tokens for the API that stop working.
+	Revoke []string `json:"revoke,omitempty"`
+	// Keep lists the tokens that a person knows, and that go on working. If there is another one that is not in
+	// Revoke, nothing changes. If it is null, all others go on.
+	Keep []string `json:"keep,omitzero"`
 }
 
 // Rotated says who uses the new secret.
@@ -20,9 +25,9 @@ type Rotated struct {
 // Validate returns an Invalid error if r names too many nodes.
 func (r Rotation) Validate() error {
 	var bad faults
-	for field, count := range map[string]int{"without": len(r.Without), "stay": len(r.Stay)} {
+	for field, count := range map[string]int{"without": len(r.Without), "stay": len(r.Stay), "revoke": len(r.Revoke), "keep": len(r.Keep)} {
 		if count > maxRotated {
-			bad.add(field, "at most %d nodes", maxRotated)
+			bad.add(field, "at most %d", maxRotated)
 		}
 	}
 	return bad.invalid("the request for another secret is not valid")

@@ -29,7 +29,56 @@ type VolumeCopy struct {
 	Jobs      []string  `json:"jobs"`             // the jobs that mount volumes of this name
 	Path      string    `json:"path,omitempty"`   // where a task has it, if its image keeps data there and the job does not name a volume
 	Reason    string    `json:"reason,omitempty"` // why tasks cannot use it now, or use another one
+
+	// Copy says that the node has a copy of the volume that tasks use, in case that is lost. Shows is the moment that the copy
+	// shows; null if its node does not say so, or if the copy is not whole. When CreateVolume returns, it is the moment whose data
+	// the new volume has.
+	Copy  bool       `json:"copy,omitempty"`
+	Shows *time.Time `json:"shows,omitempty"`
+	// Past has the moments that VolumeCreation.From can bring back from this copy, the oldest first. Only answers about one volume
+	// have it.
+	Past []time.Time `json:"past,omitempty"`
 }
+
+// VolumeCreation says which named volume to make.
+type VolumeCreation struct {
+	Name    string            `json:"name"`
+	Node    string            `json:"node,omitempty"`    // id, short id or name; empty for the node that answers
+	Driver  string            `json:"driver,omitempty"`  // empty for that of Docker
+	Options map[string]string `json:"options,omitempty"` // for the driver
+
+	// From is a volume with copies (Job.Copies). The new one gets the data of a copy, on the node that has it: as they were At
+	// the latest moment that is not after this, or the last one if At is null. See VolumeCopy.Past.
+	From string     `json:"from,omitempty"`
+	At   *time.Time `json:"at,omitempty"`
+}
+
+// Volume returns the volume as a job mounts it, but for the path.
+func (c VolumeCreation) Volume() Volume {
+	return Volume{Type: "volume", Source: c.Name, Target: "/", Driver: c.Driver, Options: c.Options}.spec()
+}
+
+// Validate returns an Invalid error unless c can be made.
+func (c VolumeCreation) Validate() error {
+	var bad faults
+	if strings.Contains(c.Name, "{{") || !ValidVolumeName(c.Name) {
+		bad.add("name", "%.80q is not the name of a volume: it has 2 to 128 letters, digits, and after the first also - _ .", c.Name)
+	} else {
+		c.Volume().validateNamed(&bad, "")
+	}
+	switch {
+	case c.From == "" && c.At != nil:
+		bad.add("at", "is the moment of another volume, which from has to name")
+	case c.From != "" && !ValidVolumeName(c.From):
+		bad.add("from", "%.80q is not the name of a volume", c.From)
+	case c.From != "" && (c.Driver != "" || len(c.Options) > 0):
+		bad.add("from", "the new volume lies beside the copy, and has no driver or options of its own")
+	}
+	return bad.invalid("the volume is not valid")
+}
+
+// CopyMark follows the name of a volume where people mean a copy of it, as in pgdata@copy:/data:ro.
+const CopyMark = "@copy"
 
 // slotMark stands for the index of a task in the name of a volume, as in Swarm.
 var slotMark = regexp.MustCompile(`\{\{ *\.Task\.Slot *\}\}`)
@@ -47,8 +96,12 @@ func (v Volume) Named() bool { return v.Type == "volume" }
 // cannot change a directory; what it changes in a file is lost with the task.
 func (v Volume) OfImage() bool { return v.Type == "image" }
 
+// OfCopy reports whether v is a copy of a named volume, which another node keeps up to date, see Job.Copies. A task reads what the
+// copy had when the task started.
+func (v Volume) OfCopy() bool { return v.Type == "copy" }
+
 // OfNode reports whether v is a path of the node.
-func (v Volume) OfNode() bool { return !v.Named() && !v.OfImage() }
+func (v Volume) OfNode() bool { return !v.Named() && !v.OfImage() && !v.OfCopy() }
 
 // Images returns the images that the tasks of j need: first the one that they run, then those of which
 // they mount something.
@@ -64,7 +117,7 @@ func (j Job) Images() []string {
 
 // For returns v as the task with that index has it.
 func (v Volume) For(index int) Volume {
-	if v.Named() {
+	if v.Named() || v.OfCopy() {
 		v.Source = slotMark.ReplaceAllString(v.Source, fmt.Sprint(index))
 	}
 	return v
@@ -97,28 +150,44 @@ func (j Job) BindingVolumes(index int) []string {
 	return out
 }
 
+// CopiesRead returns the names of the volumes of which the task with that index reads a copy, sorted.
+func (j Job) CopiesRead(index int) (names []string) {
+	for _, v := range j.Volumes {
+		if v.OfCopy() {
+			names = append(names, v.For(index).Source)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // Mounts reports whether some task of j mounts the volume of that name.
 func (j Job) Mounts(name string) bool {
-	return slices.ContainsFunc(j.Volumes, func(v Volume) bool {
-		if !v.Named() || v.Source == name {
-			return v.Named()
-		}
-		parts := slotMark.Split(v.Source, -1)
-		if len(parts) == 1 {
-			return false
-		}
-		for i := range parts {
-			parts[i] = regexp.QuoteMeta(parts[i])
-		}
-		ok, _ := regexp.MatchString("^"+strings.Join(parts, "[0-9]+")+"$", name) // the pattern is valid
-		return ok
-	})
+	return slices.ContainsFunc(j.Volumes, func(v Volume) bool { return v.Named() && v.mayBe(name) })
+}
+
+// ReadsCopy reports whether some task of j reads a copy of the volume of that name.
+func (j Job) ReadsCopy(name string) bool {
+	return slices.ContainsFunc(j.Volumes, func(v Volume) bool { return v.OfCopy() && v.mayBe(name) })
+}
+
+// mayBe reports whether some task has the volume of that name where the job says v.
+func (v Volume) mayBe(name string) bool {
+	parts := slotMark.Split(v.Source, -1)
+	if len(parts) == 1 {
+		return v.Source == name
+	}
+	for i := range parts {
+		parts[i] = regexp.QuoteMeta(parts[i])
+	}
+	ok, _ := regexp.MatchString("^"+strings.Join(parts, "[0-9]+")+"$", name) // the pattern is valid
+	return ok
 }
 
 // showsNode reports whether v can show files of the node to a task. A volume that Docker's own
 // driver makes does so only with options that mount something of the node.
 func (v Volume) showsNode() bool {
-	if v.OfImage() {
+	if v.OfImage() || v.OfCopy() {
 		return false
 	}
 	if v.OfNode() || v.hasPlugin() {
@@ -147,13 +216,17 @@ func (v Volume) spec() Volume {
 // maxOptions is how many options a named volume can have.
 const maxOptions = 32
 
-// validateNamed checks a named volume, which is at that place in the request.
-func (v Volume) validateNamed(bad *faults, at string) {
+func (v Volume) validateName(bad *faults, at string) {
 	if rest := v.For(MaxReplicas - 1).Source; strings.Contains(rest, "{{") {
 		bad.add(at+"/source", "%.80q: of the templates, there is only {{.Task.Slot}}, the index of the task", v.Source)
 	} else if !ValidVolumeName(rest) {
 		bad.add(at+"/source", "%.80q is not the name of a volume: it has 2 to 128 letters, digits, and after the first also - _ .", v.Source)
 	}
+}
+
+// validateNamed checks a named volume, which is at that place in the request.
+func (v Volume) validateNamed(bad *faults, at string) {
+	v.validateName(bad, at)
 	if v.Data != "" && v.Data != DataOnNode && v.Data != DataOnNetwork {
 		bad.add(at+"/data", "%.40q is none of node, network", v.Data)
 	}
@@ -172,6 +245,20 @@ func (v Volume) validateImage(bad *faults, at string) {
 	if msg := checkImage(v.Source); v.Source == "" || msg != "" {
 		bad.add(at+"/source", "%s", cmp.Or(msg, "the image is missing"))
 	}
+	v.validatePlain(bad, at)
+}
+
+// validateCopy checks a mount of the copy of a volume.
+func (v Volume) validateCopy(bad *faults, at string) {
+	v.validateName(bad, at)
+	v.validatePlain(bad, at)
+	if !v.ReadOnly {
+		bad.add(at+"/read_only", "tasks can only read a copy: write %s%s:%s:ro", v.Source, CopyMark, v.Target)
+	}
+}
+
+// validatePlain checks that v, which is no named volume, has nothing that only these have.
+func (v Volume) validatePlain(bad *faults, at string) {
 	if v.Driver != "" || len(v.Options) > 0 || v.Data != "" {
 		bad.add(at, "only named volumes have a driver and options")
 	}

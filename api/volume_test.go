@@ -66,12 +66,12 @@ func TestWhichVolumesNeedHostMounts(t *testing.T) {
 	}
 }
 
-func TestNamedVolumesNeedFormatTwo(t *testing.T) {
+func TestNamedVolumesStopFirst(t *testing.T) {
 	job, read := webJob(), named("data")
 	read.ReadOnly = true
 	job.Volumes = []api.Volume{read}
-	if job.Format() != api.FormatTwo || job.StopFirst() {
-		t.Errorf("with a volume that is only read: format %d, stops first: %v, want 2 and false", job.Format(), job.StopFirst())
+	if job.StopFirst() {
+		t.Error("two copies of a task may not read one volume")
 	}
 	if job.Volumes[0].ReadOnly = false; !job.StopFirst() {
 		t.Error("two copies of a task may write to one volume")
@@ -81,13 +81,13 @@ func TestNamedVolumesNeedFormatTwo(t *testing.T) {
 	}
 }
 
-// TestFilesOfAnImage wants a job that mounts some to run on any node, but not on one of the first release.
+// TestFilesOfAnImage wants a job that mounts some to run on any node.
 func TestFilesOfAnImage(t *testing.T) {
 	job := webJob()
 	job.Volumes = []api.Volume{{Type: "image", Source: "site:1", Target: "/pages"}}
 	job = job.Spec()
-	if !job.Volumes[0].ReadOnly || job.Format() != api.FormatTwo || len(job.Access().Needs("/run/docker.sock")) > 0 || job.Writes() || len(job.BindingVolumes(0)) > 0 {
-		t.Errorf("got read-only %v, format %d, the needs %q, data %v and the volumes %q", job.Volumes[0].ReadOnly, job.Format(), job.Access().Needs("/run/docker.sock"), job.Writes(), job.BindingVolumes(0))
+	if !job.Volumes[0].ReadOnly || len(job.Access().Needs("/run/docker.sock")) > 0 || job.Writes() || len(job.BindingVolumes(0)) > 0 {
+		t.Errorf("got read-only %v, the needs %q, data %v and the volumes %q", job.Volumes[0].ReadOnly, job.Access().Needs("/run/docker.sock"), job.Writes(), job.BindingVolumes(0))
 	}
 	if got, want := job.Images(), []string{job.Image, "site:1"}; !slices.Equal(got, want) {
 		t.Errorf("it needs the images %q, want %q", got, want)

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -50,6 +51,34 @@ func (v Volume) Anywhere() bool {
 	}
 	return false
 }
+
+// NamedVolume returns a named volume as an engine makes it. It stands for dir, a directory of the node, if that is not "".
+func NamedVolume(name, dir string) Volume {
+	v := Volume{Type: "volume", Source: name, Target: "/"}
+	if dir != "" {
+		v.Options = map[string]string{"type": "none", "o": "bind", "device": dir}
+	}
+	return v
+}
+
+// Directory returns the directory of the node that a named volume stands for, as the options of Docker's own driver say, or ""
+// if the engine chooses where its data are.
+func (v Volume) Directory() string {
+	dir := v.Options["device"]
+	if !v.Named() || v.hasPlugin() || v.Options["o"] != "bind" || !path.IsAbs(dir) || path.Clean(dir) != dir || dir == "/" {
+		return ""
+	}
+	for key, value := range v.Options {
+		if !slices.Contains([]string{"o", "device", "type"}, key) || key == "type" && value != "" && value != "none" {
+			return ""
+		}
+	}
+	return dir
+}
+
+// CanCopy reports whether nodes can copy the data of a named volume to each other: its engine has chosen a place for them, or
+// it stands for a directory.
+func (v Volume) CanCopy() bool { return !v.hasPlugin() && (len(v.Options) == 0 || v.Directory() != "") }
 
 // hasPlugin reports whether v has another driver than Docker's own.
 func (v Volume) hasPlugin() bool { return v.Driver != "" && v.Driver != "local" }

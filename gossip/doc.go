@@ -32,10 +32,12 @@
 // # Pushes and syncs
 //
 // A node pushes each change at once to all live peers, or in a cluster of more than 64 nodes to a
-// few random ones, which pass it on. A push can get lost, so each node also syncs with a random
-// peer every two seconds on average. A sync compares the two tables by hashes of 256 parts, and
-// exchanges only what differs. [Session] describes the messages. Changes do not travel as events of
-// Serf, since these can have only about 1 KB each, and only some tens a second get through.
+// few random ones, which pass it on. News of a task that starts may first wait up to 200 ms for the
+// next news. A write that has to be safe asks two peers to put it on their disks at once, and more
+// if these are slow. A push can get lost, so each node also syncs with a random peer every two
+// seconds on average. A sync compares the two tables by hashes of 256 parts, and exchanges only what
+// differs. [Session] describes the messages. Changes do not travel as events of Serf, since these
+// can have only about 1 KB each, and only some tens a second get through.
 //
 // A node merges records that a peer pushes only if the two have completed a sync on the current
 // connection. The same holds for records that come inside the messages of other packages. A peer

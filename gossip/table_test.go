@@ -2,60 +2,22 @@ package gossip_test
 
 import (
 	"errors"
-	"fmt"
 	"reflect"
 	"slices"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"pgregory.net/rapid"
 
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/gossiptest"
 )
 
-// The tests use jobs and their slots. "j/NAME" has the life of a job in Stamp.Major, and is the
-// parent of "a/NAME/LIFE/SLOT", which is kept only beside a job of exactly that life.
-var testRules = gossip.Rules{
-	Parent: func(key string) string {
-		if p := strings.Split(key, "/"); len(p) == 4 && p[0] == "a" {
-			return "j/" + p[1]
-		}
-		return ""
-	},
-	Keep: func(r, parent gossip.Record) bool {
-		p := strings.Split(r.Key, "/")
-		return len(p) != 4 || p[2] == strconv.FormatUint(parent.Stamp.Major, 10)
-	},
-	Created: func(r gossip.Record) (int64, bool) {
-		return int64(r.Stamp.Major), strings.HasPrefix(r.Key, "j/")
-	},
-}
-
-var testStart = time.UnixMilli(1_000_000_000)
-
-func jobRecord(name string, life, version uint64, writer string) gossip.Record {
-	return gossip.Record{
-		Key: "j/" + name, Stamp: gossip.Stamp{Major: life, Minor: version, Writer: writer},
-		Value: fmt.Appendf(nil, "%s %d %d %s", name, life, version, writer), Time: testStart.UnixMilli(),
-	}
-}
-
-func slotRecord(name string, life uint64, slot int, epoch uint64, writer string) gossip.Record {
-	return gossip.Record{
-		Key: fmt.Sprintf("a/%s/%d/%d", name, life, slot), Stamp: gossip.Stamp{Major: epoch, Writer: writer},
-		Value: fmt.Appendf(nil, "%d %s", epoch, writer), Time: testStart.UnixMilli(),
-	}
-}
-
-// tombstoneOf returns the tombstone of r. Within one life, a removal is greater than every other
-// version.
-func tombstoneOf(r gossip.Record, at time.Time, writer string) gossip.Record {
-	r.Removed, r.Time = true, at.UnixMilli()
-	r.Stamp.Mid, r.Stamp.Writer = "x", writer
-	return r
-}
+var (
+	testRules, testStart     = gossiptest.Rules, gossiptest.Start
+	jobRecord, slotRecord    = gossiptest.Job, gossiptest.Slot
+	tombstoneOf, manyRecords = gossiptest.Tombstone, gossiptest.Many
+)
 
 // randomRecords generates records in which equal stamps have equal values.
 func randomRecords() *rapid.Generator[[]gossip.Record] {
@@ -219,14 +181,6 @@ func TestCheckRefusesWhatJSONWouldChange(t *testing.T) {
 	if err := r.Check(); !errors.Is(err, gossip.ErrShape) {
 		t.Errorf("Check of a key that is not UTF-8: %v, want ErrShape", err)
 	}
-}
-
-func manyRecords(n int) []gossip.Record {
-	out := []gossip.Record{jobRecord("web", 7, 1, "n1")}
-	for i := range n - 1 {
-		out = append(out, slotRecord("web", 7, i, 1, "12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2.0123456789abcdef"))
-	}
-	return out
 }
 
 func BenchmarkMerge10k(b *testing.B) {

@@ -3,6 +3,9 @@ package peer
 import (
 	"context"
 	"net/netip"
+	"sync"
+
+	manet "github.com/multiformats/go-multiaddr/net"
 
 	"github.com/exitae337/orchestergo/gossip/discover"
 )
@@ -15,6 +18,18 @@ func (p *Peer) BeFound(ctx context.Context) error {
 		at, err := netip.ParseAddrPort(address)
 		return discover.Node{Name: p.Config.Name, Addr: at}, err == nil && p.Ready(ctx) == nil
 	})
+}
+
+// DropAddress closes the connections that use an address which the machine has lost. Nothing arrives on them any more, and the
+// kernel takes minutes to notice. The node then dials the others from its present address, and can say goodbye to them.
+func (p *Peer) DropAddress(lost netip.Addr) {
+	var closing sync.WaitGroup
+	for _, c := range p.Host.Network().Conns() {
+		if ip, err := manet.ToIP(c.LocalMultiaddr()); err == nil && ip.Equal(lost.AsSlice()) {
+			closing.Go(func() { _ = c.Close() }) // it is broken anyway
+		}
+	}
+	closing.Wait()
 }
 
 // Images returns the images that the cluster's jobs need, see [core.Core.Images].

@@ -14,8 +14,7 @@ func TestClusterOfOneDoesNotWait(t *testing.T) {
 			inCluster(t, nodes, eightCPUs, func(t *testing.T, c *cluster) {
 				// The node that starts again may not have web.0's last state on its disk.
 				c.twice = true
-				c.submit(c.nodes[0], service("web", 1))
-				c.settle(30*time.Second, c.nodes...)
+				c.run(30*time.Second, service("web", 1))
 				c.kill(c.nodes...)
 				c.nodes[0].start(false)
 				took := c.within(time.Minute, "the node is ready", func() string {

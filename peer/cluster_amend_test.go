@@ -27,8 +27,7 @@ func (c *cluster) seen(target *node, ok func(api.Node) bool) func() string {
 // after a restart. After a resume it takes tasks that wait for room.
 func TestClusterCordon(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 6))
-		c.settle(20*time.Second, c.nodes...)
+		c.run(20*time.Second, service("web", 6))
 		victim := c.coordinator(c.nodes[0], "web")
 		asked := c.rest(victim)[0]
 		had, begun := runs("web", victim), c.now()
@@ -41,8 +40,7 @@ func TestClusterCordon(t *testing.T) {
 
 		c.submit(victim, service("api", 6))
 		c.settle(20*time.Second, c.nodes...)
-		c.did(asked.agent.Scale(t.Context(), "web", 8, api.WriteOptions{}))
-		c.want["web"] = 8
+		c.scale(asked, "web", 8)
 		c.settle(20*time.Second, c.nodes...)
 		if c.coordinator(asked, "web") != victim || last(t, asked, "web.7").Auctioneer != victim.id {
 			t.Errorf("%s held the auction of web.7; want %s, since a cordoned node still coordinates", last(t, asked, "web.7").AuctioneerName, victim.name)
@@ -63,9 +61,7 @@ func TestClusterCordon(t *testing.T) {
 		}
 
 		for _, n := range c.rest(victim) {
-			if _, err := n.agent.CordonNode(t.Context(), "self"); err != nil {
-				t.Fatal(err)
-			}
+			c.did(n.agent.CordonNode(t.Context(), "self"))
 		}
 		c.submit(asked, service("late", 1))
 		time.Sleep(time.Minute)
@@ -88,8 +84,7 @@ func TestClusterCordon(t *testing.T) {
 // the user removes them. Tasks are spread over the zones that the labels name.
 func TestClusterLabels(t *testing.T) {
 	inCluster(t, 2, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 1))
-		c.settle(20*time.Second, c.nodes...)
+		c.run(20*time.Second, service("web", 1))
 		victim := c.ownerOf("web.0")
 		asked := c.rest(victim)[0]
 		restart := func() {
@@ -111,15 +106,12 @@ func TestClusterLabels(t *testing.T) {
 		victim.labels = map[string]string{"zone": "a", "rack": "r1"}
 		restart()
 		sees(victim.labels)
-		if _, err := asked.agent.LabelNode(t.Context(), "self", api.LabelChange{"zone": new("c")}); err != nil {
-			t.Fatal(err)
-		}
+		c.did(asked.agent.LabelNode(t.Context(), "self", api.LabelChange{"zone": new("c")}))
 		want := map[string]string{"zone": "b", "rack": "r1", "disk": "ssd"}
 		given(api.LabelChange{"zone": new("b"), "disk": new("ssd"), "gone": nil}, want)
 		restart()
 		sees(want)
-		c.did(asked.agent.Scale(t.Context(), "web", 2, api.WriteOptions{}))
-		c.want["web"] = 2
+		c.scale(asked, "web", 2)
 		c.settle(20*time.Second, c.nodes...)
 		for _, bid := range last(t, asked, "web.1").Bids {
 			if i := slices.IndexFunc(bid.Terms, func(one api.Term) bool { return one.Name == "zone" }); i < 0 || bid.Terms[i].Value < 1 != (bid.Node == victim.id) {
@@ -139,9 +131,7 @@ func TestClusterLabels(t *testing.T) {
 		for i := range api.MaxGivenLabels {
 			many[fmt.Sprint("k", i)] = new("")
 		}
-		if _, err := asked.agent.LabelNode(t.Context(), victim.name, many); err != nil {
-			t.Fatal(err)
-		}
+		c.did(asked.agent.LabelNode(t.Context(), victim.name, many))
 		for what, change := range map[string]api.LabelChange{
 			"one label too many": {"z": new("")}, "too many labels": {"a": nil, "b": nil}, "an empty key": {" ": nil}, "a value that is too long": {"k": new(strings.Repeat("x", 257))},
 		} {

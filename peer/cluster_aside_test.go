@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // asides asks n for the jobs that keeper has set aside.
@@ -53,10 +54,7 @@ func TestClusterRestoresWhatWasSetAside(t *testing.T) {
 	const retention = 3 * time.Minute
 	inCluster(t, 4, eightCPUs, func(t *testing.T, c *cluster) {
 		c.retention = retention
-		for _, n := range c.nodes {
-			n.stop()
-			n.start(false)
-		}
+		c.restart(c.nodes...)
 		c.settle(time.Minute, c.nodes...)
 		ctx, asked := t.Context(), c.nodes[0]
 		c.submit(asked, service("web", 3))
@@ -81,9 +79,7 @@ func TestClusterRestoresWhatWasSetAside(t *testing.T) {
 			delete(c.want, name)
 		}
 		for _, n := range away {
-			if _, err := asked.agent.RemoveNode(ctx, n.name); err != nil {
-				t.Fatal(err)
-			}
+			c.did(asked.agent.RemoveNode(ctx, n.name))
 		}
 		time.Sleep(retention + 2*time.Minute)
 		for _, n := range away {
@@ -153,10 +149,7 @@ func TestClusterRestoresWhatWasSetAside(t *testing.T) {
 		c.did(restore(away[0], api.Restoring{Job: "old"}, api.WriteOptions{}))
 		c.want["old"] = 2
 		c.settle(time.Minute, c.nodes...)
-		for _, n := range away {
-			n.stop()
-			n.start(false)
-		}
+		c.restart(away...)
 		c.settle(time.Minute, c.nodes...)
 		for _, n := range away {
 			if got, alarms := c.asides(asked, n), n.alarms(); len(got) != 0 || alarms != "" {
@@ -175,29 +168,16 @@ func TestClusterForgetsWhatWasSetAside(t *testing.T) {
 		n := c.nodes[0]
 		n.stop()
 		dir := filepath.Join(n.path, "aside")
-		if err := os.MkdirAll(dir, 0o700); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.MkdirAll(dir, 0o700))
 		for name, until := range map[string]time.Time{"old": c.now().Add(30 * time.Minute), "new": {}} {
 			b, err := json.Marshal(replica.Aside{Time: c.now().Add(-100 * 24 * time.Hour), Until: until, Records: []gossip.Record{{Key: core.JobPrefix + name}}})
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := os.WriteFile(filepath.Join(dir, "aside-"+name+".json"), b, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, os.WriteFile(filepath.Join(dir, "aside-"+name+".json"), b, 0o600))
 		}
 		n.start(false)
-		left := func() (names []string) {
-			entries, err := os.ReadDir(dir)
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, e := range entries {
-				names = append(names, e.Name())
-			}
-			return names
-		}
+		left := func() []string { return testkit.Names(t, dir) }
 		time.Sleep(20 * time.Minute)
 		if got := left(); len(got) != 2 {
 			t.Errorf("before the 30 days are over, there are %q, want both files", got)

@@ -358,8 +358,40 @@ func (c *cluster) submit(n *node, j api.Job) api.Job {
 	return w.Job
 }
 
-// did fails the test if a write did not succeed.
-func (c *cluster) did(w api.Written, err error) {
+// run submits jobs to the first node, and waits until their tasks run.
+func (c *cluster) run(limit time.Duration, jobs ...api.Job) time.Duration {
+	c.t.Helper()
+	for _, j := range jobs {
+		c.submit(c.nodes[0], j)
+	}
+	return c.settle(limit, c.nodes...)
+}
+
+// scale asks n for that many tasks of a job, which settle expects to run from then on.
+func (c *cluster) scale(n *node, job string, tasks int) {
+	c.t.Helper()
+	c.did(n.agent.Scale(c.t.Context(), job, tasks, api.WriteOptions{}))
+	c.want[job] = tasks
+}
+
+// remove asks n to remove a job, of which settle expects no tasks from then on.
+func (c *cluster) remove(n *node, job string) {
+	c.t.Helper()
+	c.did(n.agent.Remove(c.t.Context(), job, api.WriteOptions{}))
+	delete(c.want, job)
+}
+
+// restart ends the agents of nodes, and starts the next ones, one after the other.
+func (c *cluster) restart(nodes ...*node) {
+	c.t.Helper()
+	for _, n := range nodes {
+		n.stop()
+		n.start(false)
+	}
+}
+
+// did fails the test if a request did not succeed.
+func (c *cluster) did(_ any, err error) {
 	c.t.Helper()
 	if err != nil {
 		c.t.Fatal(err)

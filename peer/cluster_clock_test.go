@@ -2,12 +2,10 @@ package peer_test
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -78,13 +76,9 @@ func TestClusterClockOff(t *testing.T) {
 			inCluster(t, 4, eightCPUs, func(t *testing.T, c *cluster) {
 				// With these delays the nodes compare their clocks at different moments.
 				c.net.SetDelay(20*time.Millisecond, 50*time.Millisecond)
-				ctx, cancel := context.WithCancel(t.Context())
-				var readers sync.WaitGroup
-				defer readers.Wait()
-				defer cancel()
 				told := map[*node]*replay{}
 				for _, n := range c.nodes {
-					told[n] = c.replayOf(ctx, n, &readers)
+					told[n] = c.replayOf(n)
 				}
 				wrong, right := c.nodes[0], c.nodes[1]
 				c.submit(right, service("web", 4))
@@ -93,21 +87,20 @@ func TestClusterClockOff(t *testing.T) {
 				c.clocks.Store(wrong.id, ahead)
 				c.clockIsOff(90*time.Second, true, wrong)
 				c.quiet(5*time.Minute, "while a clock is off")
-				e := c.refused(api.ClockOff)(wrong.agent.Submit(ctx, service("new", 1), api.WriteOptions{}))
+				e := c.refused(api.ClockOff)(wrong.agent.Submit(t.Context(), service("new", 1), api.WriteOptions{}))
 				if !strings.Contains(e.Detail, "1h0m0s off") || e.Hint == "" || e.RetryAfter == 0 {
 					t.Errorf("the refusal is %+v, want it to say how far the clock is off, what to do and when to retry", e)
 				}
-				c.refused(api.ClockOff)(wrong.agent.Put(ctx, service("new", 1), api.WriteOptions{}))
-				c.did(wrong.agent.Scale(ctx, "web", 5, api.WriteOptions{}))
+				c.refused(api.ClockOff)(wrong.agent.Put(t.Context(), service("new", 1), api.WriteOptions{}))
+				c.did(wrong.agent.Scale(t.Context(), "web", 5, api.WriteOptions{}))
 				changed := service("web", 6)
 				changed.Env = map[string]string{"V": "2"}
 				c.put(wrong, changed, api.WriteOptions{})
 				c.submit(right, service("new", 2))
 				c.settle(2*time.Minute, c.nodes...)
-				c.did(wrong.agent.Remove(ctx, "new", api.WriteOptions{}))
-				delete(c.want, "new")
+				c.remove(wrong, "new")
 				c.settle(time.Minute, c.nodes...)
-				c.refused(api.ClockOff)(wrong.agent.Submit(ctx, service("new", 1), api.WriteOptions{}))
+				c.refused(api.ClockOff)(wrong.agent.Submit(t.Context(), service("new", 1), api.WriteOptions{}))
 
 				c.clocks.Delete(wrong.id)
 				c.clockIsOff(e.RetryAfter, false, wrong)
@@ -132,8 +125,7 @@ func TestClusterClockOff(t *testing.T) {
 // alone has no other clock to compare with, and creates jobs again.
 func TestClusterClocksOfTwoDiffer(t *testing.T) {
 	inCluster(t, 2, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 2))
-		c.settle(time.Minute, c.nodes...)
+		c.run(time.Minute, service("web", 2))
 		c.clocks.Store(c.nodes[1].id, 61*time.Second)
 		c.clockIsOff(90*time.Second, true, c.nodes...)
 		for i, n := range c.nodes {
@@ -149,7 +141,6 @@ func TestClusterClocksOfTwoDiffer(t *testing.T) {
 		c.clockIsOff(10*time.Second, true, c.nodes[1])
 		c.clocks.Store(c.nodes[1].id, 59*time.Second)
 		c.clockIsOff(90*time.Second, false, c.nodes...)
-		c.submit(c.nodes[0], service("new", 1))
-		c.settle(time.Minute, c.nodes...)
+		c.run(time.Minute, service("new", 1))
 	})
 }

@@ -14,11 +14,9 @@ import (
 // or waits for the next start. Once it has written something, there is always something to read.
 func TestClusterLogsOfACrashingTask(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
-		for _, n := range c.nodes {
-			n.engine.Script = func(s runtime.Spec) fake.Behaviour {
-				return fake.Behaviour{StartTakes: time.Second, Ends: true, RunFor: 300 * time.Millisecond, ExitCode: 1, Output: []string{s.Labels.Task().String()}}
-			}
-		}
+		c.play(func(s runtime.Spec) fake.Behaviour {
+			return fake.Behaviour{StartTakes: time.Second, Ends: true, RunFor: 300 * time.Millisecond, ExitCode: 1, Output: []string{s.Labels.Task().String()}}
+		})
 		web := service("web", 1)
 		c.did(c.nodes[0].agent.Submit(t.Context(), web, api.WriteOptions{}))
 		written, read := map[string]bool{}, map[string]bool{} // by nodes, which hear of a start one after the other; by lines

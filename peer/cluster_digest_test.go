@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // All copies of a task run the image that the registry had when the job was written, also when they
@@ -60,8 +61,7 @@ func TestClusterSameTagNewImage(t *testing.T) {
 		if err != nil || planned.Digest != digest("b") || planned.Plan.Action != "update" || c.nodes[0].agent.Replica.Digest() != before {
 			t.Errorf("a dry run: got the digest %s and the action %s (%v), want an update to the new image that is not stored", planned.Digest, planned.Plan.Action, err)
 		}
-		c.did(c.nodes[1].agent.Scale(ctx, "web", 4, api.WriteOptions{}))
-		c.want["web"] = 4
+		c.scale(c.nodes[1], "web", 4)
 		c.settle(30*time.Second, c.nodes...)
 		runs("one more task after a push", "app:latest@"+digest("a"))
 		spec.Replicas = 4
@@ -133,9 +133,7 @@ func TestClusterKeepsGenerations(t *testing.T) {
 		// One file is damaged, and a crash has left half of another.
 		damaged := filepath.Join(c.nodes[0].path, "generations")
 		for name, content := range map[string]string{"web.json": `{"cluster":`, ".new-123": `{"SECRET"`} {
-			if err := os.WriteFile(filepath.Join(damaged, name), []byte(content), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, os.WriteFile(filepath.Join(damaged, name), []byte(content), 0o600))
 		}
 		restart()
 		if got, err := c.nodes[0].agent.History(ctx, "web"); err != nil || len(got) != 2 {
@@ -145,8 +143,7 @@ func TestClusterKeepsGenerations(t *testing.T) {
 			t.Errorf("there are the files %q, want only that of the other node", got)
 		}
 
-		c.did(c.nodes[0].agent.Remove(ctx, "web", api.WriteOptions{}))
-		delete(c.want, "web")
+		c.remove(c.nodes[0], "web")
 		c.settle(time.Minute, c.nodes...)
 		if got := files(); len(got) > 0 {
 			t.Errorf("the job is removed, and there are still %q", got)

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // A drain moves all tasks off a node. Each task runs elsewhere before its old copy stops, so the
@@ -18,14 +19,11 @@ import (
 func TestClusterDrain(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
 		c.script(fake.Behaviour{StartTakes: time.Second, StopTakes: time.Second})
-		c.submit(c.nodes[0], service("web", 10))
-		c.settle(30*time.Second, c.nodes...)
+		c.run(30*time.Second, service("web", 10))
 		victim := c.pick(func(n *node) bool { return runs("web", n) > 1 })
 		had := runs("web", victim)
 		begun := c.now()
-		if _, err := c.rest(victim)[0].agent.DrainNode(t.Context(), victim.name, api.Draining{}); err != nil {
-			t.Fatal(err)
-		}
+		c.did(c.rest(victim)[0].agent.DrainNode(t.Context(), victim.name, api.Draining{}))
 		empty := func() string {
 			if got := len(victim.containers()); got > 0 {
 				return fmt.Sprintf("%d containers are left", got)
@@ -53,9 +51,7 @@ func TestClusterDrain(t *testing.T) {
 		if why := empty(); why != "" {
 			t.Error(why)
 		}
-		if _, err := victim.agent.ResumeNode(t.Context(), "self"); err != nil {
-			t.Fatal(err)
-		}
+		c.did(victim.agent.ResumeNode(t.Context(), "self"))
 		c.settle(30*time.Second, c.nodes...)
 		c.noStarts(time.Minute, "after the resume")
 	})
@@ -97,13 +93,10 @@ func TestClusterDrainWithin(t *testing.T) {
 	inCluster(t, 2, eightCPUs, func(t *testing.T, c *cluster) {
 		j := service("web", 12)
 		j.Resources.CPUs = 1000
-		c.submit(c.nodes[0], j)
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, j)
 		victim, other := c.nodes[0], c.nodes[1]
 		minute := api.Duration(time.Minute)
-		if _, err := other.agent.DrainNode(t.Context(), victim.name, api.Draining{Timeout: &minute}); err != nil {
-			t.Fatal(err)
-		}
+		c.did(other.agent.DrainNode(t.Context(), victim.name, api.Draining{Timeout: &minute}))
 		c.pass(50 * time.Second)
 		if here, there := runs("web", victim), runs("web", other); here != 4 || there != 8 {
 			t.Errorf("%d tasks run on the draining node and %d on the other, want 4 and 8", here, there)
@@ -112,9 +105,7 @@ func TestClusterDrainWithin(t *testing.T) {
 		if here, there := runs("web", victim), runs("web", other); here != 0 || there != 8 {
 			t.Errorf("after the timeout %d tasks run on the drained node and %d on the other, want 0 and 8", here, there)
 		}
-		if _, err := other.agent.ResumeNode(t.Context(), victim.name); err != nil {
-			t.Fatal(err)
-		}
+		c.did(other.agent.ResumeNode(t.Context(), victim.name))
 		c.settle(10*time.Second, c.nodes...)
 		late := api.Duration(-1)
 		if _, err := other.agent.DrainNode(t.Context(), victim.name, api.Draining{Timeout: &late}); api.CodeOf(err) != api.Invalid {
@@ -125,8 +116,13 @@ func TestClusterDrainWithin(t *testing.T) {
 
 // script sets how all tasks behave from now on.
 func (c *cluster) script(b fake.Behaviour) {
+	c.play(func(runtime.Spec) fake.Behaviour { return b })
+}
+
+// play sets how tasks behave from now on, by what they run.
+func (c *cluster) play(script func(runtime.Spec) fake.Behaviour) {
 	for _, n := range c.nodes {
-		n.engine.Script = func(runtime.Spec) fake.Behaviour { return b }
+		n.engine.Script = script
 	}
 }
 
@@ -150,16 +146,9 @@ func TestClusterDrainBatch(t *testing.T) {
 					time.Sleep(10 * time.Second)
 				}
 				begun := c.now()
-				if _, err := owner.agent.DrainNode(t.Context(), "self", api.Draining{}); err != nil {
-					t.Fatal(err)
-				}
+				c.did(owner.agent.DrainNode(t.Context(), "self", api.Draining{}))
 				c.within(25*time.Second, "the node is drained", c.exactly(0, []*node{owner}))
-				c.within(3*time.Minute, "the job is complete", func() string {
-					if j, err := owner.agent.Job(t.Context(), "calc"); err != nil || j.Status.State != api.JobComplete {
-						return fmt.Sprintf("the job is %+v, %v", j.Status, err)
-					}
-					return ""
-				})
+				c.within(3*time.Minute, "the job is complete", owner.state("calc", api.JobComplete))
 				if _, high, _ := c.extremes("calc", begun); high > 2 {
 					t.Errorf("%d copies of two tasks ran at once", high)
 				}
@@ -173,14 +162,11 @@ func TestClusterDrainBatch(t *testing.T) {
 // It can join again later.
 func TestClusterLeave(t *testing.T) {
 	inCluster(t, 4, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 8))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("web", 8))
 		gone := c.nodes[3]
 		begun := c.now()
 		had := runs("web", gone)
-		if err := gone.agent.Leave(t.Context(), false); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, gone.agent.Leave(t.Context(), false))
 		c.within(2*time.Minute, "its agent has ended", func() string {
 			select {
 			case <-gone.agent.done:

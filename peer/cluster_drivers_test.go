@@ -13,25 +13,14 @@ import (
 // elsewhere too. When the engine answers again, the extra copies stop.
 func TestClusterEngineHangs(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 10))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("web", 10))
 		bad := c.nodes[2]
 		had := runs("web", bad)
 		bad.mood.set(true, 0, nil)
 		c.submit(c.nodes[2], service("api", 10))
-		took := c.within(3*time.Minute, "ten tasks of api run", func() string {
-			if got := runs("api", c.nodes...); got != 10 {
-				return fmt.Sprintf("%d tasks run", got)
-			}
-			return ""
-		})
+		took := c.within(3*time.Minute, "ten tasks of api run", running(10, "api", c.nodes...))
 		t.Logf("api was placed on the other nodes in %v", took)
-		took = c.within(3*time.Minute, "the tasks of web run elsewhere", func() string {
-			if got := runs("web", c.rest(bad)...); got != 10 {
-				return fmt.Sprintf("%d tasks run", got)
-			}
-			return ""
-		})
+		took = c.within(3*time.Minute, "the tasks of web run elsewhere", running(10, "web", c.rest(bad)...))
 		t.Logf("%d tasks were moved in %v", had, took)
 		c.pass(30 * time.Second)
 		bad.mood.set(false, 0, nil)
@@ -49,8 +38,7 @@ func TestClusterEnginesFail(t *testing.T) {
 		for _, n := range c.nodes[:2] {
 			n.mood.set(false, time.Second, broken)
 		}
-		c.submit(c.nodes[0], service("web", 10))
-		took := c.settle(2*time.Minute, c.nodes...)
+		took := c.run(2*time.Minute, service("web", 10))
 		t.Logf("the job was placed on the other nodes in %v", took)
 		if got := runs("web", c.nodes[:2]...); got > 0 {
 			t.Errorf("%d tasks run on nodes where every start fails", got)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // replay is the state of the cluster as the events of one node describe it.
@@ -25,17 +26,19 @@ type replay struct {
 	last   string // id of the last event
 }
 
-// replayOf follows the events of n until ctx ends.
-func (c *cluster) replayOf(ctx context.Context, n *node, done *sync.WaitGroup) *replay {
+// replayOf follows the events of n until the test ends.
+func (c *cluster) replayOf(n *node) *replay {
 	r := &replay{tasks: map[string]api.EventType{}, nodes: map[string]api.EventType{}, uids: map[string]string{}}
-	a := n.agent
-	done.Go(func() {
-		// This returns when ctx ends or the node stops.
-		_ = a.Events(ctx, api.EventFilter{Follow: true}, func(e api.Event) error {
+	a, done := n.agent, make(chan struct{})
+	go func() {
+		defer close(done)
+		// This returns when the test ends or the node stops.
+		_ = a.Events(c.t.Context(), api.EventFilter{Follow: true}, func(e api.Event) error {
 			r.take(e)
 			return nil
 		})
-	})
+	}()
+	c.t.Cleanup(func() { <-done })
 	synctest.Wait() // until it follows
 	return r
 }
@@ -92,16 +95,11 @@ func (r *replay) has(t api.EventType) []string {
 // state.
 func TestClusterEvents(t *testing.T) {
 	inCluster(t, 4, eightCPUs, func(t *testing.T, c *cluster) {
-		ctx, cancel := context.WithCancel(t.Context())
-		var readers sync.WaitGroup
-		defer readers.Wait()
-		defer cancel()
 		var all []*replay
 		for _, n := range c.nodes[:3] {
-			all = append(all, c.replayOf(ctx, n, &readers))
+			all = append(all, c.replayOf(n))
 		}
-		c.submit(c.nodes[0], service("web", 6))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("web", 6))
 		victim := c.nodes[3]
 		lost := runs("web", victim)
 		c.crash(victim)
@@ -124,17 +122,15 @@ func TestClusterEvents(t *testing.T) {
 		}
 		victim.start(false)
 		c.settle(30*time.Second, c.nodes...)
-		if _, err := c.nodes[0].agent.DrainNode(ctx, "n2", api.Draining{}); err != nil {
-			t.Fatal(err)
-		}
+		c.did(c.nodes[0].agent.DrainNode(t.Context(), "n2", api.Draining{}))
 		c.within(time.Minute, "n2 is drained", func() string {
-			n, err := c.nodes[0].agent.Node(ctx, "n2")
+			n, err := c.nodes[0].agent.Node(t.Context(), "n2")
 			if err != nil || n.Status != api.NodeDrained {
 				return fmt.Sprint(n.Status, err)
 			}
 			return ""
 		})
-		c.did(c.nodes[1].agent.Scale(ctx, "web", 4, api.WriteOptions{}))
+		c.did(c.nodes[1].agent.Scale(t.Context(), "web", 4, api.WriteOptions{}))
 		delete(c.want, "web")
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
@@ -159,7 +155,7 @@ func TestClusterEvents(t *testing.T) {
 				}
 			}
 		}
-		c.did(c.nodes[1].agent.Remove(ctx, "web", api.WriteOptions{}))
+		c.did(c.nodes[1].agent.Remove(t.Context(), "web", api.WriteOptions{}))
 		time.Sleep(10 * time.Second)
 		if got := all[0].has(api.EventJobRemoved); len(got) != 1 {
 			t.Errorf("events of the job's removal: %q, want one", got)
@@ -172,8 +168,7 @@ func TestClusterEvents(t *testing.T) {
 func TestClusterWaits(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
 		asked := c.nodes[2].agent
-		c.submit(c.nodes[0], service("api", 1))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("api", 1))
 		time.Sleep(time.Minute)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
@@ -186,8 +181,7 @@ func TestClusterWaits(t *testing.T) {
 			t.Error("a client woke up although nothing had changed")
 		default:
 		}
-		c.did(c.nodes[1].agent.Scale(ctx, "api", 2, api.WriteOptions{}))
-		c.want["api"] = 2
+		c.scale(c.nodes[1], "api", 2)
 		begun := time.Now()
 		if got := <-heard; got == known || time.Since(begun) > time.Second {
 			t.Errorf("woke up at revision %s, from %s, %v after the change", got, known, time.Since(begun))
@@ -211,8 +205,7 @@ func TestClusterWaits(t *testing.T) {
 		if job, reached, err := asked.WaitJob(short, "web", api.GoalGone); err != nil || reached || job.Name != "web" {
 			t.Errorf("waiting until web is gone, while it runs: %v, %v", reached, err)
 		}
-		c.did(c.nodes[0].agent.Remove(ctx, "web", api.WriteOptions{}))
-		delete(c.want, "web")
+		c.remove(c.nodes[0], "web")
 		job, reached, err = asked.WaitJob(ctx, "web", api.GoalGone)
 		if err != nil || !reached || job.Name != "web" || runs("web", c.nodes...) > 0 {
 			t.Errorf("waiting until web is gone: %v, %v, %d tasks run", reached, err, runs("web", c.nodes...))
@@ -225,14 +218,9 @@ func TestClusterWaits(t *testing.T) {
 // describe the real state again.
 func TestClusterIsolatedEvents(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
-		ctx, cancel := context.WithCancel(t.Context())
-		var readers sync.WaitGroup
-		defer readers.Wait()
-		defer cancel()
-		c.submit(c.nodes[0], service("web", 3))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("web", 3))
 		alone := c.nodes[1]
-		r := c.replayOf(ctx, alone, &readers)
+		r := c.replayOf(alone)
 		c.twice = true
 		c.net.Partition(names([]*node{alone}))
 		c.settle(time.Minute, alone)
@@ -256,6 +244,40 @@ func TestClusterIsolatedEvents(t *testing.T) {
 		}
 		if len(twice) > 0 {
 			t.Errorf("these events were reported twice: %q", twice)
+		}
+	})
+}
+
+// Each node says with which token somebody has changed something, whatever it is and wherever it was asked for.
+func TestClusterEventsNameTokens(t *testing.T) {
+	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
+		ctx := api.WithCaller(t.Context(), api.Token{Name: "boss", Role: api.AdminRole})
+		a, zone := c.nodes[0].agent, "eu"
+		c.did(a.LabelNode(ctx, "n1", api.LabelChange{"zone": &zone}))
+		testkit.Must(t, a.SetSecret(ctx, "pin", []byte("hunter2")))
+		c.did(a.CreateToken(ctx, api.TokenRequest{Name: "ci", Role: api.ReadRole}))
+		c.did(a.Submit(ctx, service("web", 1), api.WriteOptions{}))
+		victim := c.nodes[1]
+		c.crash(victim)
+		c.within(time.Minute, "n1 is removed", func() string {
+			if _, err := a.RemoveNode(ctx, "n1"); err != nil {
+				return err.Error()
+			}
+			return ""
+		})
+		time.Sleep(5 * time.Second)
+		want := []api.EventType{api.EventNodeChanged, api.EventSecretSet, api.EventTokenCreated, api.EventJobCreated, api.EventNodeLeft}
+		for _, n := range c.rest(victim) {
+			var got []api.EventType
+			err := n.agent.Events(ctx, api.EventFilter{}, func(e api.Event) error {
+				if e.Token == "boss" && strings.HasSuffix(e.Message, ", by token boss") {
+					got = append(got, e.Type)
+				}
+				return nil
+			})
+			if err != nil || !slices.Equal(got, want) {
+				t.Errorf("%s names the token in %v, %v; want %v", n.name, got, err, want)
+			}
 		}
 	})
 }

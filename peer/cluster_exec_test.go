@@ -21,9 +21,7 @@ func (c *cluster) exec(n *node, name, input string, words ...string) (string, er
 // A command runs from every node, in the named task or in the only one of a job.
 func TestClusterExec(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 3))
-		c.submit(c.nodes[0], service("db", 1))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("web", 3), service("db", 1))
 		input := strings.Repeat("abcdefgh", 100_000)
 		for _, n := range c.nodes {
 			for _, name := range []string{"web.0", "web.1@1", "web.2", "db", "db.0"} {
@@ -48,9 +46,7 @@ func TestClusterExec(t *testing.T) {
 				t.Errorf("%s: got %v, want %s with %q", want.name, err, want.code, want.text)
 			}
 		}
-		if _, err := c.nodes[0].agent.Stop(t.Context(), "db", api.WriteOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		c.did(c.nodes[0].agent.Stop(t.Context(), "db", api.WriteOptions{}))
 		c.want["db"] = 0
 		c.settle(10*time.Second, c.nodes...)
 		_, err := c.exec(c.nodes[2], "db.0", "", "date")
@@ -67,8 +63,7 @@ func TestClusterExecWithoutTheNode(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
 		j := service("web", 3)
 		j.OnPartition = "freeze" // so that its tasks are not replaced
-		c.submit(c.nodes[0], j)
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, j)
 		there := c.ownerOf("web.2")
 		from := c.rest(there)[0]
 		ended := make(chan error, 1)
@@ -83,12 +78,7 @@ func TestClusterExecWithoutTheNode(t *testing.T) {
 		if err := <-ended; api.CodeOf(err) != api.NodeUnreachable {
 			t.Errorf("a node that dies: got %v, want %s", err, api.NodeUnreachable)
 		}
-		c.within(time.Minute, "the task is lost", func() string {
-			if task, err := from.agent.Task(t.Context(), "web.2"); err != nil || task.State != api.Lost {
-				return "it is not"
-			}
-			return ""
-		})
+		c.says("web.2", func(t api.Task) bool { return t.State == api.Lost })
 		begunAgain := time.Now()
 		if _, err := c.exec(from, "web.2", "", "date"); api.CodeOf(err) != api.NodeUnreachable || time.Since(begunAgain) > time.Second {
 			t.Errorf("a dead node: got %v after %v, want %s at once", err, time.Since(begunAgain), api.NodeUnreachable)
@@ -99,8 +89,7 @@ func TestClusterExecWithoutTheNode(t *testing.T) {
 // When the client goes away, the command on the other node ends.
 func TestClusterExecClientGone(t *testing.T) {
 	inCluster(t, 2, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 1))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("web", 1))
 		from := c.rest(c.ownerOf("web.0"))[0]
 		ctx, cancel := context.WithCancel(t.Context())
 		begun, ended := make(chan struct{}), make(chan error, 1)

@@ -14,8 +14,7 @@ import (
 // still say that when the node that held the auction is dead too.
 func TestClusterExplainsAMove(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 3))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("web", 3))
 		first := last(t, c.nodes[0], "web.1")
 		if len(first.Awards) != 3 {
 			t.Fatalf("the sheet has %d awards, want 3", len(first.Awards))
@@ -96,8 +95,7 @@ func TestClusterExplainsWhatWaits(t *testing.T) {
 		c.did(c.nodes[0].agent.Remove(t.Context(), "big", api.WriteOptions{}))
 		many := service("many", 130)
 		many.Resources = api.Resources{CPUs: 100, Memory: 1 << 20}
-		c.submit(c.nodes[0], many)
-		c.settle(time.Minute, c.nodes...)
+		c.run(time.Minute, many)
 		e, err := c.nodes[1].agent.Explain(t.Context(), "many")
 		if err != nil || len(e.Tasks) != 100 || e.Omitted != 30 || e.Tasks[0].Award == nil {
 			t.Errorf("of 130 tasks %d are explained and %d omitted, %v; want 100 and 30", len(e.Tasks), e.Omitted, err)

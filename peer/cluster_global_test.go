@@ -57,9 +57,7 @@ func TestClusterGlobalJob(t *testing.T) {
 
 		spoiled = true
 		j.Command = []string{"run", "badly"}
-		if _, err := c.nodes[0].agent.Put(t.Context(), j, api.WriteOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		c.did(c.nodes[0].agent.Put(t.Context(), j, api.WriteOptions{}))
 		c.within(2*time.Minute, "the job goes back", func() string {
 			if job, err := c.nodes[1].agent.Job(t.Context(), "agent"); err != nil || job.RolledBack == nil {
 				return "it has not gone back"

@@ -16,6 +16,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/scenarios/memnet"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // gossiper returns a member of the cluster's gossip that is not an orch node. It has the cluster's
@@ -65,8 +66,7 @@ func (c *cluster) known(s *serf.Serf, n *node, as serf.MemberStatus) (name strin
 // the node then dies, its tasks start elsewhere at once.
 func TestClusterGoodbyeForAnother(t *testing.T) {
 	inCluster(t, 4, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 4))
-		c.settle(30*time.Second, c.nodes...)
+		c.run(30*time.Second, service("web", 4))
 		// The coordinator has to receive the lie, so it cannot be the liar.
 		boss := c.coordinator(c.nodes[0], "web")
 		victim := c.pick(func(n *node) bool { return n != boss && runs("web", n) > 0 })
@@ -85,9 +85,7 @@ func TestClusterGoodbyeForAnother(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := msgio.NewVarintWriter(s).WriteMsg(bye); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, msgio.NewVarintWriter(s).WriteMsg(bye))
 			_, _ = io.Copy(io.Discard, s)
 		}
 		c.crash(victim)
@@ -101,25 +99,20 @@ func TestClusterLeaveForAnother(t *testing.T) {
 	inCluster(t, 4, eightCPUs, func(t *testing.T, c *cluster) {
 		j := service("web", 4)
 		j.FailoverAfter = api.Duration(5 * time.Minute)
-		c.submit(c.nodes[0], j)
-		c.settle(30*time.Second, c.nodes...)
+		c.run(30*time.Second, j)
 		victim := c.pick(func(n *node) bool { return n != c.nodes[0] && runs("web", n) > 0 })
 		liar := c.gossiper()
 		c.kill(victim)
 		name := c.known(liar, victim, serf.StatusFailed)
 		begun := c.now()
-		if err := liar.RemoveFailedNode(name); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, liar.RemoveFailedNode(name))
 		c.pass(time.Minute)
 		if got := c.starts(begun); len(got) > 0 {
 			t.Errorf("tasks started after a false report that the node left: %v, want none", got)
 		}
 		victim.start(false)
 		c.settle(30*time.Second, c.nodes...)
-		if err := victim.agent.Leave(t.Context(), false); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, victim.agent.Leave(t.Context(), false))
 		c.left(time.Minute, victim)
 		c.within(10*time.Second, "all nodes know that the node left", func() string {
 			for _, n := range c.rest(victim) {

@@ -1,11 +1,9 @@
 package peer_test
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -17,14 +15,9 @@ import (
 // is, and after three restarts it runs on another node. One that is not healthy yet goes on.
 func TestClusterHealth(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 1))
-		c.settle(20*time.Second, c.nodes...)
+		c.run(20*time.Second, service("web", 1))
 		owner := c.ownerOf("web.0")
-		var following sync.WaitGroup
-		defer following.Wait()
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		events := c.replayOf(ctx, c.rest(owner)[0], &following)
+		events := c.replayOf(c.rest(owner)[0])
 
 		// is waits until all nodes say that the task on its owner has that health.
 		is := func(health runtime.Health, report string) {

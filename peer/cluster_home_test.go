@@ -62,8 +62,7 @@ func (c *cluster) says(id string, ok func(api.Task) bool) {
 func TestClusterDataHasOneWriter(t *testing.T) {
 	inClusterOf(t, "docker", 3, eightCPUs, func(t *testing.T, c *cluster) {
 		c.script(fake.Behaviour{StartTakes: time.Second, StopTakes: 2 * time.Second})
-		c.submit(c.nodes[0], database(2))
-		c.settle(30*time.Second, c.nodes...)
+		c.run(30*time.Second, database(2))
 		owner := c.ownerOf("pg.0")
 		asked := c.rest(owner)[0]
 
@@ -72,9 +71,7 @@ func TestClusterDataHasOneWriter(t *testing.T) {
 		c.did(asked.agent.Put(t.Context(), next, api.WriteOptions{}))
 		c.settle(time.Minute, c.nodes...)
 
-		if _, err := asked.agent.DrainNode(t.Context(), owner.name, api.Draining{}); err != nil {
-			t.Fatal(err)
-		}
+		c.did(asked.agent.DrainNode(t.Context(), owner.name, api.Draining{}))
 		c.says("pg.0", func(t api.Task) bool {
 			return t.State == api.Running && t.Home == owner.id && strings.Contains(t.Stays, owner.name+" has its data (/d/pg)") && strings.Contains(t.Stays, "orch move pg.0 NODE")
 		})
@@ -83,9 +80,7 @@ func TestClusterDataHasOneWriter(t *testing.T) {
 		c.did(asked.agent.Put(t.Context(), next, api.WriteOptions{}))
 		c.says("pg.0", func(t api.Task) bool { return t.State == api.Running && t.Epoch == 3 && t.Node == owner.id })
 		c.says("pg.1", func(t api.Task) bool { return t.State == api.Running && t.Epoch == 3 })
-		if _, err := owner.agent.ResumeNode(t.Context(), "self"); err != nil {
-			t.Fatal(err)
-		}
+		c.did(owner.agent.ResumeNode(t.Context(), "self"))
 
 		c.crash(owner)
 		c.says("pg.0", func(t api.Task) bool {
@@ -102,8 +97,7 @@ func TestClusterDataHasOneWriter(t *testing.T) {
 // of that name runs there. A user can move the task to another node.
 func TestClusterFindsDataAgain(t *testing.T) {
 	inClusterOf(t, "docker", 3, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], database(1))
-		c.settle(30*time.Second, c.nodes...)
+		c.run(30*time.Second, database(1))
 		owner := c.ownerOf("pg.0")
 		c.did(owner.agent.Remove(t.Context(), "pg", api.WriteOptions{}))
 		c.within(time.Minute, "the job is gone", c.exactly(0, c.nodes))
@@ -118,9 +112,7 @@ func TestClusterFindsDataAgain(t *testing.T) {
 		if _, err := other.agent.MoveTask(t.Context(), "pg.0", api.Moving{}); api.CodeOf(err) != api.NotMovable {
 			t.Errorf("moving the task without naming a node, while the node with its data is alive: %v, want not_movable", err)
 		}
-		if _, err := other.agent.MoveTask(t.Context(), "pg.0", api.Moving{Node: other.name}); err != nil {
-			t.Fatal(err)
-		}
+		c.did(other.agent.MoveTask(t.Context(), "pg.0", api.Moving{Node: other.name}))
 		c.says("pg.0", func(t api.Task) bool { return t.State == api.Running && t.Node == other.id && t.Home == other.id })
 
 		c.crash(other)
@@ -134,18 +126,14 @@ func TestClusterFindsDataAgain(t *testing.T) {
 				t.Errorf("moving the task to any node, although one has old data: %v (%s), want %q", err, refused.Hint, want)
 			}
 		}
-		if _, err := owner.agent.MoveTask(t.Context(), "pg.0", api.Moving{Node: there.name}); err != nil {
-			t.Fatal(err)
-		}
+		c.did(owner.agent.MoveTask(t.Context(), "pg.0", api.Moving{Node: there.name}))
 		c.says("pg.0", func(t api.Task) bool { return t.State == api.Running && t.Node == there.id && t.Home == there.id })
 		other.start(false)
 		c.settle(time.Minute, c.nodes...)
 		if now := c.ownerOf("pg.0"); now != there {
 			t.Errorf("after the lost node returned, the task runs on %s, want %s", now.name, there.name)
 		}
-		if _, err := other.agent.MoveTask(t.Context(), "pg.0", api.Moving{Node: owner.name}); err != nil {
-			t.Fatal(err)
-		}
+		c.did(other.agent.MoveTask(t.Context(), "pg.0", api.Moving{Node: owner.name}))
 		c.says("pg.0", func(t api.Task) bool { return t.State == api.Running && t.Node == owner.id && t.Home == owner.id })
 		c.alone("pg", false)
 	})
@@ -165,8 +153,7 @@ func failedStartBindsNothing(t *testing.T, v api.Volume) {
 		job.Resources.CPUs, job.Volumes = 6000, []api.Volume{v}
 		first := service("web", 1) // leaves room for pg on one node only
 		first.Driver, first.Image, first.Resources.CPUs = "docker", "web", 6000
-		c.submit(c.nodes[0], first)
-		c.settle(30*time.Second, c.nodes...)
+		c.run(30*time.Second, first)
 		full := c.ownerOf("web.0")
 		broken := c.rest(full)[0]
 		broken.mood.set(false, 0, errors.New("port 80 is taken"))
@@ -188,16 +175,11 @@ func TestClusterSharedMountsBindNothing(t *testing.T) {
 		cache.Name, cache.Scratch = "cache", []string{"/data"}
 		nfs.Name, nfs.Volumes = "nfs", []api.Volume{{Source: "/mnt/nfs", Target: "/data"}}
 		for _, j := range []api.Job{cache, nfs} {
-			c.submit(c.nodes[0], j)
-			c.settle(30*time.Second, c.nodes...)
+			c.run(30*time.Second, j)
 			owner := c.ownerOf(j.Name + ".0")
-			if _, err := owner.agent.DrainNode(t.Context(), "self", api.Draining{}); err != nil {
-				t.Fatal(err)
-			}
+			c.did(owner.agent.DrainNode(t.Context(), "self", api.Draining{}))
 			c.says(j.Name+".0", func(t api.Task) bool { return t.State == api.Running && t.Node != owner.id })
-			if _, err := owner.agent.ResumeNode(t.Context(), "self"); err != nil {
-				t.Fatal(err)
-			}
+			c.did(owner.agent.ResumeNode(t.Context(), "self"))
 		}
 		c.alone("nfs", false)
 	})
@@ -221,8 +203,7 @@ func TestClusterFetchesBeforeItStops(t *testing.T) {
 		web := service("web", 2) // one on each node, so that neither can move
 		web.Driver, web.Image, web.Ports = "docker", "web", []api.Port{{Target: 80, Published: 80}}
 		for _, j := range []api.Job{web, database(1)} {
-			c.submit(c.nodes[0], j)
-			c.settle(30*time.Second, c.nodes...)
+			c.run(30*time.Second, j)
 			begun := c.now()
 			wrong := j
 			wrong.Image = "typo"

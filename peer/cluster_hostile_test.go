@@ -14,14 +14,14 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // One node sends endless requests, invalid messages or an endless answer. The other nodes still
 // answer each other.
 func TestHostileNode(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 3))
-		c.settle(30*time.Second, c.nodes...)
+		c.run(30*time.Second, service("web", 3))
 		sane, asked, evil := c.nodes[0], c.nodes[1], c.nodes[2]
 		target, err := libp2ppeer.Decode(string(asked.id))
 		if err != nil {
@@ -77,9 +77,7 @@ func TestHostileNode(t *testing.T) {
 		for i := range 100 { // runs of an agent that never existed
 			s := open()
 			b := fmt.Sprintf(`{"op":"bye","boot":"b%d","for":1000000000000}`, i)
-			if err := msgio.NewVarintWriter(s).WriteMsg([]byte(b)); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, msgio.NewVarintWriter(s).WriteMsg([]byte(b)))
 			_, _ = io.Copy(io.Discard, s)
 		}
 		answers("after false goodbyes")
@@ -112,9 +110,7 @@ func TestUnreadableRecords(t *testing.T) {
 			"j/poison": `{"spec":{"name":"other"}}`, "j/types": `{"spec":{"name":[1]}}`, "j/huge": `{"spec":{"name":"huge","replicas":1000000000}}`,
 			"j/none": `nonsense`, "m/nobody": `{}`, "z/later": `{"a":1}`,
 		} {
-			if err := c.nodes[0].agent.Replica.PutAsync(gossip.Record{Key: key, Value: []byte(value), Stamp: stamp, Time: 1}); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, c.nodes[0].agent.Replica.Put(t.Context(), gossip.Record{Key: key, Value: []byte(value), Stamp: stamp, Time: 1}))
 		}
 		c.within(time.Minute, "all nodes have the records", func() string {
 			for _, n := range c.nodes {

@@ -14,8 +14,7 @@ import (
 // Each node can describe the cluster, and can show what any other node has and sees.
 func TestClusterInspect(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 6))
-		c.settle(30*time.Second, c.nodes...)
+		c.run(30*time.Second, service("web", 6))
 		asked, other := c.nodes[1], c.nodes[2]
 		got, err := asked.agent.Cluster(t.Context())
 		if err != nil || got.ID != c.secret.ClusterID() || got.Nodes != (api.NodeCount{Known: 3, Alive: 3}) || got.Jobs != 1 || !got.Ready || !got.Synced ||

@@ -17,13 +17,8 @@ import (
 // the job is never short of tasks.
 func TestClusterUpdateRolls(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
-		for _, n := range c.nodes {
-			n.engine.Script = func(runtime.Spec) fake.Behaviour {
-				return fake.Behaviour{StartTakes: 2 * time.Second, StopTakes: time.Second}
-			}
-		}
-		c.submit(c.nodes[0], service("web", 6))
-		c.settle(30*time.Second, c.nodes...)
+		c.script(fake.Behaviour{StartTakes: 2 * time.Second, StopTakes: time.Second})
+		c.run(30*time.Second, service("web", 6))
 		begun := c.now()
 		c.did(c.nodes[1].agent.Restart(t.Context(), "web", api.WriteOptions{}))
 		updated := func() string {
@@ -94,27 +89,11 @@ func (c *cluster) extremes(job string, since time.Time) (low, high, starting int
 // A batch task that succeeded is never run again, even if its node and the job's coordinator die.
 func TestClusterBatchCompletesOnce(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
-		for _, n := range c.nodes {
-			n.engine.Script = func(runtime.Spec) fake.Behaviour {
-				return fake.Behaviour{Ends: true, RunFor: 20 * time.Second}
-			}
-		}
+		c.script(fake.Behaviour{Ends: true, RunFor: 20 * time.Second})
 		j := service("calc", 4)
 		j.Type = api.BatchJob
 		c.submit(c.nodes[0], j)
-		complete := func(n *node) func() string {
-			return func() string {
-				j, err := n.agent.Job(t.Context(), "calc")
-				if err != nil {
-					return err.Error()
-				}
-				if j.Status.State != api.JobComplete {
-					return fmt.Sprintf("the job is %s: %s", j.Status.State, j.Status.Reason)
-				}
-				return ""
-			}
-		}
-		c.within(time.Minute, "the job is complete", complete(c.nodes[0]))
+		c.within(time.Minute, "the job is complete", c.nodes[0].state("calc", api.JobComplete))
 		c.settle(10*time.Second, c.nodes...)
 		owners := []*node{}
 		for _, h := range c.history() {
@@ -131,18 +110,14 @@ func TestClusterBatchCompletesOnce(t *testing.T) {
 		}
 		c.settle(time.Minute, c.nodes...)
 		c.noStarts(10*time.Minute, "after the nodes returned")
-		c.within(time.Second, "the job is still complete", complete(c.nodes[4]))
+		c.within(time.Second, "the job is still complete", c.nodes[4].state("calc", api.JobComplete))
 	})
 }
 
 // A batch task whose node dies before it has finished runs again on another node.
 func TestClusterBatchOwnerDies(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
-		for _, n := range c.nodes {
-			n.engine.Script = func(runtime.Spec) fake.Behaviour {
-				return fake.Behaviour{Ends: true, RunFor: time.Minute}
-			}
-		}
+		c.script(fake.Behaviour{Ends: true, RunFor: time.Minute})
 		j := service("calc", 1)
 		j.Type = api.BatchJob
 		c.submit(c.nodes[0], j)
@@ -151,12 +126,7 @@ func TestClusterBatchOwnerDies(t *testing.T) {
 		owner := c.pick(func(n *node) bool { return runs("calc", n) > 0 })
 		c.crash(owner)
 		asked := c.rest(owner)[0]
-		c.within(2*time.Minute, "the job is complete", func() string {
-			if j, err := asked.agent.Job(t.Context(), "calc"); err != nil || j.Status.State != api.JobComplete {
-				return fmt.Sprintf("the job is %+v, %v", j.Status, err)
-			}
-			return ""
-		})
+		c.within(2*time.Minute, "the job is complete", asked.state("calc", api.JobComplete))
 		owner.start(false)
 		c.settle(time.Minute, c.nodes...)
 		c.noStarts(5*time.Minute, "after the nodes returned")
@@ -211,8 +181,7 @@ func TestClusterFailingTask(t *testing.T) {
 			t.Errorf("the task was tried only on %v, want at least 3 nodes", sorted(on))
 		}
 		c.did(c.nodes[1].agent.Remove(t.Context(), "broken", api.WriteOptions{}))
-		c.submit(c.nodes[0], service("picky", 1))
-		took := c.settle(2*time.Minute, c.nodes...)
+		took := c.run(2*time.Minute, service("picky", 1))
 		t.Logf("picky runs on the right node after %v: %v", took, c.starts(time.Now().Add(-took-time.Second)))
 	})
 }
@@ -220,8 +189,7 @@ func TestClusterFailingTask(t *testing.T) {
 // A task whose process exits is first restarted on the same node.
 func TestClusterRestartInPlace(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 3))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("web", 3))
 		begun := c.now()
 		n := c.pick(func(n *node) bool { return runs("web", n) > 0 })
 		h := n.containers()[0]
@@ -252,16 +220,13 @@ func TestClusterRestartInPlace(t *testing.T) {
 // stay.
 func TestClusterScaleStopRestart(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 3))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("web", 3))
 		zero := c.pick(func(n *node) bool {
 			return slices.ContainsFunc(n.containers(), func(h runtime.Container) bool { return h.Labels.Slot == 0 })
 		})
 		id := zero.containers()[0].ID
 		for i, count := range []int{1, 3, 0, 2, 3} {
-			if _, err := c.nodes[i].agent.Scale(t.Context(), "web", count, api.WriteOptions{}); err != nil {
-				t.Fatal(err)
-			}
+			c.did(c.nodes[i].agent.Scale(t.Context(), "web", count, api.WriteOptions{}))
 			c.want["web"] = count
 			took := c.settle(30*time.Second, c.nodes...)
 			t.Logf("scaled to %d in %v", count, took)
@@ -271,12 +236,7 @@ func TestClusterScaleStopRestart(t *testing.T) {
 		}
 		c.did(c.nodes[1].agent.Stop(t.Context(), "web", api.WriteOptions{}))
 		c.want["web"] = 0
-		c.within(30*time.Second, "all tasks have stopped", func() string {
-			if got := runs("web", c.nodes...); got > 0 {
-				return fmt.Sprintf("%d tasks run", got)
-			}
-			return ""
-		})
+		c.within(30*time.Second, "all tasks have stopped", running(0, "web", c.nodes...))
 		c.noStarts(10*time.Minute, "while the job is stopped")
 		c.did(c.nodes[2].agent.Restart(t.Context(), "web", api.WriteOptions{}))
 		c.want["web"] = 3

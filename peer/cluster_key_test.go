@@ -76,8 +76,7 @@ func TestClusterKeyUntilItIsSpread(t *testing.T) {
 func TestClusterKeys(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
 		ctx, key := t.Context(), func(k string) api.WriteOptions { return api.WriteOptions{Key: k} }
-		c.submit(c.nodes[0], service("web", 3))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("web", 3))
 		first := c.put(c.nodes[0], service("web", 2), api.WriteOptions{Key: "p", IfMatch: "*"})
 		c.settle(10*time.Second, c.nodes...)
 

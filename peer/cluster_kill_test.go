@@ -61,8 +61,7 @@ func TestClusterKillOne(t *testing.T) {
 // as fast as usual.
 func TestClusterKillBesideANewcomer(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 6))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("web", 6))
 		for since := time.Duration(0); since <= 2500*time.Millisecond; since += 250 * time.Millisecond {
 			newcomer := c.coordinator(c.nodes[0], "web")
 			c.kill(newcomer)
@@ -121,8 +120,7 @@ func TestClusterAcknowledgedAndDead(t *testing.T) {
 // When four of five nodes die, the last one runs all tasks. It keeps them when the others return.
 func TestClusterKillFourOfFive(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 6))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("web", 6))
 		killed := c.now()
 		c.crash(c.nodes[:4]...)
 		// This takes longer, since no other node can confirm the deaths.
@@ -145,8 +143,7 @@ func TestClusterFailoverAfter(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
 		j := service("web", 6)
 		j.FailoverAfter = api.Duration(30 * time.Second)
-		c.submit(c.nodes[0], j)
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, j)
 		before := c.placement()
 		victim := c.pick(func(n *node) bool { return runs("web", n) > 0 })
 		killed := c.now()
@@ -173,8 +170,7 @@ func TestClusterFailoverAfter(t *testing.T) {
 // tasks at once. When the agent returns, the extra copies stop.
 func TestClusterAgentDiesTasksLive(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 6))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("web", 6))
 		victim := c.pick(func(n *node) bool { return runs("web", n) > 0 })
 		killed := c.now()
 		lost := runs("web", victim)
@@ -193,8 +189,7 @@ func TestClusterAgentDiesTasksLive(t *testing.T) {
 // no task moves. Otherwise its tasks start elsewhere.
 func TestClusterGracefulRestart(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 6))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("web", 6))
 		before := c.placement()
 		victim := c.pick(func(n *node) bool { return runs("web", n) > 0 })
 		lost := runs("web", victim)
@@ -230,8 +225,7 @@ func TestClusterPowerCut(t *testing.T) {
 		c.submit(c.nodes[1], service("old", 3))
 		c.settle(10*time.Second, c.nodes...)
 		c.submit(c.nodes[2], service("late", 2)) // acknowledged, but perhaps not yet placed
-		c.did(c.nodes[3].agent.Remove(t.Context(), "old", api.WriteOptions{}))
-		delete(c.want, "old")
+		c.remove(c.nodes[3], "old")
 		c.crash(c.nodes...)
 		c.twice = true // the first nodes do not see the others yet
 		time.Sleep(5 * time.Minute)

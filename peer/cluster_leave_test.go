@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // left waits until the agents of nodes have ended because the nodes left the cluster.
@@ -33,14 +34,11 @@ func TestClusterDrainUnderFaults(t *testing.T) {
 		}
 		j := service("web", 18)
 		j.FailoverAfter = api.Duration(20 * time.Second)
-		c.submit(c.nodes[0], j)
-		c.settle(time.Minute, c.nodes...)
+		c.run(time.Minute, j)
 		c.twice = true
 		boss := c.coordinator(c.nodes[0], "web")
 		gone := c.pick(func(n *node) bool { return n != boss && runs("web", n) > 1 })
-		if _, err := boss.agent.DrainNode(t.Context(), gone.name, api.Draining{}); err != nil {
-			t.Fatal(err)
-		}
+		c.did(boss.agent.DrainNode(t.Context(), gone.name, api.Draining{}))
 		c.pass(2500 * time.Millisecond)
 		c.crash(boss)
 		c.pass(time.Second)
@@ -69,16 +67,13 @@ func TestClusterDrainUnderFaults(t *testing.T) {
 // ends when it reaches the others again. The two nodes that are left run all tasks.
 func TestClusterLeaveUnderFaults(t *testing.T) {
 	inCluster(t, 7, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 8))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("web", 8))
 		c.twice = true
 		off := c.nodes[5]
 		c.split([]*node{off})
 		c.settle(time.Minute, c.rest(off)...)
 		for _, n := range append(slices.Clone(c.nodes[1:4]), off) {
-			if err := n.agent.Leave(t.Context(), false); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, n.agent.Leave(t.Context(), false))
 		}
 		c.pass(500 * time.Millisecond)
 		c.crash(c.nodes[4])
@@ -93,9 +88,7 @@ func TestClusterLeaveUnderFaults(t *testing.T) {
 		c.quiet(time.Minute, "with the two nodes that are left")
 		c.restartAll()
 		c.settle(time.Minute, c.nodes...)
-		if err := c.nodes[6].agent.Leave(t.Context(), true); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, c.nodes[6].agent.Leave(t.Context(), true))
 		c.left(time.Minute, c.nodes[6])
 		c.settle(time.Minute, c.nodes[:6]...)
 		c.quiet(time.Minute, "after a forced leave")
@@ -108,8 +101,7 @@ func TestClusterFreeze(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
 		j := service("web", 5)
 		j.OnPartition = "freeze"
-		c.submit(c.nodes[0], j)
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, j)
 		before := c.placement()
 		c.split(c.nodes[:2])
 		c.noStarts(2*time.Minute, "during the partition")
@@ -126,22 +118,13 @@ func TestClusterFreeze(t *testing.T) {
 		c.crash(owner)
 		c.noStarts(2*time.Minute, "while a machine is dead")
 		asked := c.rest(owner)[0]
-		if _, err := asked.agent.RemoveNode(t.Context(), owner.name); err != nil {
-			t.Fatal(err)
-		}
-		took := c.within(time.Minute, "the lost tasks run elsewhere", func() string {
-			if got := runs("web", c.rest(owner)...); got != 5 {
-				return fmt.Sprintf("%d tasks run", got)
-			}
-			return ""
-		})
+		c.did(asked.agent.RemoveNode(t.Context(), owner.name))
+		took := c.within(time.Minute, "the lost tasks run elsewhere", running(5, "web", c.rest(owner)...))
 		t.Logf("the tasks run %v after the node was removed", took)
 		owner.start(false)
 		c.settle(time.Minute, c.nodes...)
 		owner = c.ownerOf("web.0")
-		if err := owner.agent.Leave(t.Context(), false); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, owner.agent.Leave(t.Context(), false))
 		c.left(time.Minute, owner)
 		c.settle(time.Minute, c.rest(owner)...)
 		c.quiet(time.Minute, "after the node left")
@@ -155,14 +138,12 @@ func TestClusterRemovedNodeLeavesNoTasks(t *testing.T) {
 		ctx := t.Context()
 		j := service("web", 3)
 		j.FailoverAfter = api.Duration(time.Minute)
-		c.submit(c.nodes[0], j)
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, j)
 		owner := c.ownerOf("web.2")
 		asked := c.rest(owner)[0]
 		c.crash(owner)
 		c.pass(time.Second)
-		c.did(asked.agent.Scale(ctx, "web", 2, api.WriteOptions{}))
-		c.want["web"] = 2
+		c.scale(asked, "web", 2)
 		listed := func(want bool) {
 			t.Helper()
 			c.within(time.Minute, fmt.Sprintf("web.2 is listed: %v", want), func() string {
@@ -174,9 +155,7 @@ func TestClusterRemovedNodeLeavesNoTasks(t *testing.T) {
 			})
 		}
 		listed(true) // the node may return, and still run it
-		if _, err := asked.agent.RemoveNode(ctx, owner.name); err != nil {
-			t.Fatal(err)
-		}
+		c.did(asked.agent.RemoveNode(ctx, owner.name))
 		listed(false)
 	})
 }

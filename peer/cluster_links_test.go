@@ -92,8 +92,7 @@ func TestClusterBadLinks(t *testing.T) {
 // once.
 func TestClusterFlappingLinks(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 10))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("web", 10))
 		begun := c.now()
 		for i := range 15 {
 			c.cut(c.nodes[0], c.nodes[1])
@@ -127,8 +126,7 @@ func TestClusterSlowNetwork(t *testing.T) {
 		c.twice = true // answers to awards can come too late
 		c.net.SetLoss(0.2)
 		c.net.SetDelay(5*time.Millisecond, 100*time.Millisecond)
-		c.submit(c.nodes[0], service("web", 10))
-		took := c.settle(time.Minute, c.nodes...)
+		took := c.run(time.Minute, service("web", 10))
 		t.Logf("the tasks were placed after %v", took)
 		calm := c.now()
 		c.pass(3 * time.Minute)

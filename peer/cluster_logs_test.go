@@ -20,15 +20,13 @@ import (
 // print makes every task write that many lines when it starts. The first one is the name of the
 // attempt.
 func (c *cluster) print(lines int) {
-	for _, n := range c.nodes {
-		n.engine.Script = func(s runtime.Spec) fake.Behaviour {
-			b := fake.Behaviour{Output: []string{s.Labels.Task().String()}}
-			for i := range lines - 1 {
-				b.Output = append(b.Output, fmt.Sprint(i))
-			}
-			return b
+	c.play(func(s runtime.Spec) fake.Behaviour {
+		b := fake.Behaviour{Output: []string{s.Labels.Task().String()}}
+		for i := range lines - 1 {
+			b.Output = append(b.Output, fmt.Sprint(i))
 		}
-	}
+		return b
+	})
 }
 
 // logs reads the logs of the named jobs and tasks from n.
@@ -67,8 +65,7 @@ func TestClusterLogsWithADeadNode(t *testing.T) {
 		c.print(1)
 		j := service("web", 5)
 		j.OnPartition = "freeze" // so that its tasks are not replaced
-		c.submit(c.nodes[0], j)
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, j)
 		if got, faults, err := c.logs(c.nodes[0], api.LogOptions{Tail: -1}, "web"); len(got) != 5 || len(faults) != 0 || err != nil {
 			t.Fatalf("got %q, %q, %v; want five lines", got, faults, err)
 		}
@@ -76,12 +73,7 @@ func TestClusterLogsWithADeadNode(t *testing.T) {
 		asked := c.rest(dead)[0]
 		c.crash(dead)
 		c.want["web"] = 4
-		c.within(time.Minute, "the task is lost", func() string {
-			if task, err := asked.agent.Task(t.Context(), "web.1"); err != nil || task.State != api.Lost {
-				return fmt.Sprintf("web.1 is %s, %v", task.State, err)
-			}
-			return ""
-		})
+		c.says("web.1", func(t api.Task) bool { return t.State == api.Lost })
 		begun := time.Now()
 		got, faults, err := c.logs(asked, api.LogOptions{Tail: -1}, "web")
 		if want := []string{"web.0@1", "web.2@1", "web.3@1", "web.4@1"}; !slices.Equal(got, want) || err != nil {
@@ -132,30 +124,31 @@ func (c *cluster) follow(ctx context.Context, n *node, o api.LogOptions, names .
 	}, done
 }
 
+// is returns a condition for within: a client has read want.
+func is(read func() string, want string) func() string {
+	return func() string {
+		if got := read(); got != want {
+			return fmt.Sprintf("got %q, want %q", got, want)
+		}
+		return ""
+	}
+}
+
 // When a task's node dies, a client that follows its logs is told so, and then gets the new
 // attempt's log from its first line. The old attempt's log can be read again when its node returns.
 // Following ends when the job is removed.
 func TestClusterLogsAreFollowedAcrossAMove(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
 		c.print(2)
-		c.submit(c.nodes[0], service("web", 1))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("web", 1))
 		owner := c.ownerOf("web.0")
 		asked := c.rest(owner)[0]
 		read, end := c.follow(t.Context(), asked, api.LogOptions{Tail: 1}, "web")
-		is := func(want string) func() string {
-			return func() string {
-				if got := read(); got != want {
-					return fmt.Sprintf("got %q, want %q", got, want)
-				}
-				return ""
-			}
-		}
-		c.within(5*time.Second, "the last line was read", is("0"))
+		c.within(5*time.Second, "the last line was read", is(read, "0"))
 		time.Sleep(time.Minute) // a silent task is no fault
 		c.crash(owner)
 		want := "0 !" + owner.name + " web.0@2 0"
-		c.within(10*time.Second, "the log of the new attempt was read", is(want))
+		c.within(10*time.Second, "the log of the new attempt was read", is(read, want))
 		owner.start(false)
 		c.settle(30*time.Second, c.nodes...)
 		if got, _, err := c.logs(asked, api.LogOptions{Tail: -1}, "web.0@1"); err != nil || !slices.Equal(got, []string{"0", "web.0@1"}) {
@@ -185,8 +178,7 @@ func TestClusterLogsAreFollowedAcrossAMove(t *testing.T) {
 func TestClusterLogsWaitForTheReader(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
 		c.print(400)
-		c.submit(c.nodes[0], service("web", 3))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("web", 3))
 		for _, follow := range []bool{false, true} {
 			enough := errors.New("enough")
 			n := 0
@@ -227,8 +219,7 @@ func TestClusterLogsWaitForTheReader(t *testing.T) {
 func TestClusterLogsAreSearched(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
 		c.print(12)
-		c.submit(c.nodes[0], service("web", 3))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("web", 3))
 		for _, older := range []bool{false, true} {
 			if older {
 				c.nodes[1].agent.ForgetSearch()
@@ -252,12 +243,10 @@ func TestClusterLogsAreSearched(t *testing.T) {
 func TestClusterLogsWaitForASearch(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
 		c.print(1)
-		c.submit(c.nodes[0], service("old", 1))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("old", 1))
 		j := service("new", 3)
 		j.MaxPerNode = 1
-		c.submit(c.nodes[0], j)
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, j)
 		c.ownerOf("old.0").mood.set(false, 20*time.Second, nil)
 		var got []string
 		err := c.nodes[0].agent.Logs(t.Context(), []string{"new", "old"}, api.LogOptions{Tail: -1, Grep: "@1"}, func(l api.LogLine) error {
@@ -284,17 +273,9 @@ func TestClusterLogsOfAProject(t *testing.T) {
 		c.settle(10*time.Second, c.nodes...)
 		ctx, cancel := context.WithCancel(t.Context())
 		read, end := c.follow(ctx, c.nodes[1], api.LogOptions{Tail: -1, Project: "shop"})
-		is := func(want string) func() string {
-			return func() string {
-				if got := read(); got != want {
-					return fmt.Sprintf("got %q, want %q", got, want)
-				}
-				return ""
-			}
-		}
-		c.within(5*time.Second, "the first line was read", is("shop-web.0@1"))
+		c.within(5*time.Second, "the first line was read", is(read, "shop-web.0@1"))
 		add("shop-db", "shop")
-		c.within(10*time.Second, "the line of the new job was read", is("shop-web.0@1 shop-db.0@1"))
+		c.within(10*time.Second, "the line of the new job was read", is(read, "shop-web.0@1 shop-db.0@1"))
 		cancel()
 		<-end
 		if _, _, err := c.logs(c.nodes[1], api.LogOptions{Project: "none"}); api.CodeOf(err) != api.JobNotFound {
@@ -308,8 +289,7 @@ func TestClusterLogsOfAProject(t *testing.T) {
 func TestClusterLogsOfManyQuietTasks(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
 		c.print(1)
-		c.submit(c.nodes[0], service("web", 24))
-		c.settle(time.Minute, c.nodes...)
+		c.run(time.Minute, service("web", 24))
 		ctx, cancel := context.WithCancel(t.Context())
 		read, end := c.follow(ctx, c.nodes[0], api.LogOptions{Tail: -1}, "web")
 		c.within(time.Second, "one line of each task was read", func() string {
@@ -329,8 +309,7 @@ func TestClusterLogsOfManyQuietTasks(t *testing.T) {
 func TestClusterLogsHaveALimit(t *testing.T) {
 	inCluster(t, 2, eightCPUs, func(t *testing.T, c *cluster) {
 		c.print(1)
-		c.submit(c.nodes[0], service("web", 1))
-		c.settle(time.Minute, c.nodes...)
+		c.run(time.Minute, service("web", 1))
 		owner := c.ownerOf("web.0")
 		asked := c.rest(owner)[0]
 		ctx, cancel := context.WithCancel(t.Context())

@@ -77,6 +77,27 @@ func (c *cluster) exactly(want int, nodes []*node) func() string {
 	}
 }
 
+// running returns a condition for within: that many tasks of a job run on nodes.
+func running(want int, job string, nodes ...*node) func() string {
+	return func() string {
+		if got := runs(job, nodes...); got != want {
+			return fmt.Sprintf("%d tasks run", got)
+		}
+		return ""
+	}
+}
+
+// state returns a condition for within: n says that a job has that state.
+func (n *node) state(job string, want api.JobState) func() string {
+	return func() string {
+		j, err := n.agent.Job(n.c.t.Context(), job)
+		if err != nil || j.Status.State != want {
+			return fmt.Sprintf("the job is %+v, %v", j.Status, err)
+		}
+		return ""
+	}
+}
+
 // A task that waits for room starts soon after a new node joins.
 func TestClusterJoinMakesRoom(t *testing.T) {
 	inCluster(t, 5, api.Resources{CPUs: 1000, Memory: 8 << 30}, func(t *testing.T, c *cluster) {
@@ -100,8 +121,7 @@ func TestClusterJoinMakesRoom(t *testing.T) {
 // replace the first node when it dies.
 func TestClusterGrowsFromOne(t *testing.T) {
 	inCluster(t, 1, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 3))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("web", 3))
 		for range 2 {
 			c.add(eightCPUs).start(false)
 			c.settle(30*time.Second, c.nodes...)

@@ -39,8 +39,7 @@ func (c *cluster) measured(name, value string, nodes ...*node) (total, sum float
 func TestClusterMetrics(t *testing.T) {
 	inCluster(t, 4, eightCPUs, func(t *testing.T, c *cluster) {
 		const tasks = 8
-		c.submit(c.nodes[0], service("web", tasks))
-		c.settle(30*time.Second, c.nodes...)
+		c.run(30*time.Second, service("web", tasks))
 		wants := func(name, value string, want float64, nodes ...*node) {
 			t.Helper()
 			if got, _ := c.measured(name, value, nodes...); got != want {

@@ -15,8 +15,7 @@ func TestClusterWaitsForADisk(t *testing.T) {
 		for _, n := range c.nodes {
 			n.engine.Mount("/d", true)
 		}
-		c.submit(c.nodes[0], database(1))
-		c.settle(30*time.Second, c.nodes...)
+		c.run(30*time.Second, database(1))
 		owner := c.ownerOf("pg.0")
 		reboot := func() {
 			c.crash(owner)
@@ -33,9 +32,7 @@ func TestClusterWaitsForADisk(t *testing.T) {
 		c.settle(time.Minute, c.nodes...)
 
 		reboot()
-		if _, err := c.rest(owner)[0].agent.MoveTask(t.Context(), "pg.0", api.Moving{Node: owner.name}); err != nil {
-			t.Fatal(err)
-		}
+		c.did(c.rest(owner)[0].agent.MoveTask(t.Context(), "pg.0", api.Moving{Node: owner.name}))
 		c.settle(time.Minute, c.nodes...)
 		c.alone("pg", true)
 	})

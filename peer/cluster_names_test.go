@@ -46,9 +46,7 @@ func TestClusterNameOfARemovedNode(t *testing.T) {
 		ask, dead := c.nodes[0].agent, c.nodes[2]
 		c.crash(dead)
 		c.pass(10 * time.Second)
-		if _, err := ask.RemoveNode(t.Context(), dead.name); err != nil {
-			t.Fatal(err)
-		}
+		c.did(ask.RemoveNode(t.Context(), dead.name))
 		heir := c.add(eightCPUs)
 		heir.flags = func(cfg *peer.Config) { cfg.Name = dead.name }
 		heir.start(false)

@@ -14,9 +14,7 @@ import (
 // as failed. A user can restart the job.
 func TestClusterOnce(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
-		for _, n := range c.nodes {
-			n.engine.Script = func(runtime.Spec) fake.Behaviour { return fake.Behaviour{Ends: true, RunFor: time.Second, ExitCode: 3} }
-		}
+		c.script(fake.Behaviour{Ends: true, RunFor: time.Second, ExitCode: 3})
 		spec := service("import", 2)
 		spec.Type, spec.Restart.Policy = api.BatchJob, "no"
 		begun := c.now()
@@ -50,11 +48,9 @@ func TestClusterOnce(t *testing.T) {
 // as after docker restart. They go with the job.
 func TestClusterEarlierRuns(t *testing.T) {
 	inCluster(t, 4, eightCPUs, func(t *testing.T, c *cluster) {
-		for _, n := range c.nodes {
-			n.engine.Script = func(s runtime.Spec) fake.Behaviour {
-				return fake.Behaviour{Ends: true, RunFor: time.Second, ExitCode: 3, Output: []string{s.Env["ORCH_TASK"]}}
-			}
-		}
+		c.play(func(s runtime.Spec) fake.Behaviour {
+			return fake.Behaviour{Ends: true, RunFor: time.Second, ExitCode: 3, Output: []string{s.Env["ORCH_TASK"]}}
+		})
 		spec := service("import", 2)
 		spec.Type, spec.Restart.Policy = api.BatchJob, "no"
 		c.submit(c.nodes[0], spec)
@@ -117,21 +113,12 @@ func TestClusterInterrupted(t *testing.T) {
 		spec.Type = api.BatchJob
 		begun := c.now()
 		c.submit(n, spec)
-		state := func(want api.JobState) func() string {
-			return func() string {
-				j, err := n.agent.Job(t.Context(), "import")
-				if err != nil || j.Status.State != want {
-					return fmt.Sprintf("the job is %+v, %v", j.Status, err)
-				}
-				return ""
-			}
-		}
-		c.within(10*time.Second, "the job runs", state(api.JobRunning))
+		c.within(10*time.Second, "the job runs", n.state("import", api.JobRunning))
 		n.stop()
 		n.engine.Reboot(0)
 		n.start(false)
-		c.within(10*time.Second, "the job runs again", state(api.JobRunning))
-		c.within(2*time.Minute, "the job is complete", state(api.JobComplete))
+		c.within(10*time.Second, "the job runs again", n.state("import", api.JobRunning))
+		c.within(2*time.Minute, "the job is complete", n.state("import", api.JobComplete))
 		if got := c.starts(begun); len(got) != 2 {
 			t.Errorf("tasks started: %v, want two starts", got)
 		}

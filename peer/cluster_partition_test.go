@@ -63,13 +63,11 @@ func TestClusterRemoveDuringPartition(t *testing.T) {
 // returns, they stop.
 func TestClusterReturnsToARemovedJob(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 5))
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, service("web", 5))
 		away := c.pick(func(n *node) bool { return runs("web", n) > 0 })
 		c.kill(away)
 		asked := c.rest(away)[0]
-		c.did(asked.agent.Remove(t.Context(), "web", api.WriteOptions{}))
-		delete(c.want, "web")
+		c.remove(asked, "web")
 		c.settle(30*time.Second, c.rest(away)...)
 		if runs("web", away) == 0 {
 			t.Fatal("the tasks of the dead agent have stopped, so the test would prove nothing")

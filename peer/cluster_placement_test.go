@@ -27,14 +27,12 @@ func TestClusterImageForOnePlatform(t *testing.T) {
 		}
 		j := service("web", 4)
 		j.Driver, j.Image, j.Command = "docker", "web", []string{"run"}
-		c.submit(c.nodes[0], j)
-		c.settle(15*time.Second, c.nodes...)
+		c.run(15*time.Second, j)
 		if got := runs("web", fits); got != j.Replicas {
 			t.Errorf("%s runs %d tasks, want all %d", fits.name, got, j.Replicas)
 		}
 		j.Name, j.Replicas = "api", 1
-		c.submit(c.nodes[0], j)
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, j)
 		refused := 0
 		for _, b := range last(t, c.nodes[0], "api.0").Bids {
 			if b.Refusal != nil && strings.HasPrefix(b.Refusal.Reason, "image web does not exist for ") {
@@ -51,9 +49,7 @@ func TestClusterImageForOnePlatform(t *testing.T) {
 func TestClusterFollowsLabels(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
 		label := func(n *node, disk string) {
-			if _, err := c.nodes[0].agent.LabelNode(t.Context(), n.name, api.LabelChange{"disk": &disk}); err != nil {
-				t.Fatal(err)
-			}
+			c.did(c.nodes[0].agent.LabelNode(t.Context(), n.name, api.LabelChange{"disk": &disk}))
 		}
 		j := service("web", 2)
 		j.Constraints = []string{"node.labels.disk==ssd"}
@@ -90,11 +86,9 @@ func TestClusterGPUs(t *testing.T) {
 		c.settle(time.Minute, c.nodes...)
 		j := service("jellyfin", 1)
 		j.Driver, j.Image, j.GPUs = "docker", "web", api.GPUs{Count: api.AllGPUs}
-		c.submit(c.nodes[0], j)
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, j)
 		j.Name, j.GPUs.Count = "immich", 1
-		c.submit(c.nodes[0], j)
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, j)
 		for _, n := range with {
 			if got := len(n.containers()); got != 1 {
 				t.Errorf("%s runs %d services that need a GPU, want 1: %s", n.name, got, c.placement())

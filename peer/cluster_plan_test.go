@@ -107,8 +107,7 @@ func TestClusterHistory(t *testing.T) {
 		}
 		first := c.submit(c.nodes[0], service("web", 2))
 		c.settle(10*time.Second, c.nodes...)
-		c.did(c.nodes[1].agent.Scale(ctx, "web", 3, api.WriteOptions{}))
-		c.want["web"] = 3
+		c.scale(c.nodes[1], "web", 3)
 		left, right := c.cutOff(2)
 		a, b := service("web", 3), service("web", 3)
 		a.Env["SIDE"], b.Env["SIDE"] = "left", "right"

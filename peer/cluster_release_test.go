@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // written changes the record of a job as a node of another release could, and waits until all nodes
@@ -18,18 +19,14 @@ func (c *cluster) written(job string, edit func(record, spec map[string]any)) go
 	n := c.nodes[0]
 	r, _ := n.agent.Replica.Get("j/" + job)
 	var record map[string]any
-	if err := json.Unmarshal(r.Value, &record); err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, json.Unmarshal(r.Value, &record))
 	edit(record, record["spec"].(map[string]any))
 	var err error
 	if r.Value, err = json.Marshal(record); err != nil {
 		c.t.Fatal(err)
 	}
 	r.Stamp.Minor, r.Stamp.Writer = r.Stamp.Minor+1, string(c.nodes[1].id)+".future"
-	if err := n.agent.Replica.Put(c.t.Context(), r); err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, n.agent.Replica.Put(c.t.Context(), r))
 	c.within(10*time.Second, "all nodes have the record as it was written", func() string {
 		for _, n := range c.nodes {
 			if got, _ := n.agent.Replica.Get(r.Key); !bytes.Equal(got.Value, r.Value) {
@@ -46,8 +43,7 @@ func (c *cluster) written(job string, edit func(record, spec map[string]any)) go
 // its tasks alone.
 func TestClusterOfOneReleaseMeetsTheNext(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 4))
-		c.settle(30*time.Second, c.nodes...)
+		c.run(30*time.Second, service("web", 4))
 		asked := c.nodes[2].agent
 		fails := func(about string) {
 			t.Helper()

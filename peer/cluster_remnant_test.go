@@ -15,11 +15,9 @@ import (
 // says why, and a user can take it back.
 func TestClusterUpdateWithFewMembers(t *testing.T) {
 	inClusterOf(t, "docker", 5, eightCPUs, func(t *testing.T, c *cluster) {
-		for _, n := range c.nodes {
-			n.engine.Script = func(s runtime.Spec) fake.Behaviour {
-				return fake.Behaviour{Ends: s.Env["X"] == "crash", ExitCode: 1}
-			}
-		}
+		c.play(func(s runtime.Spec) fake.Behaviour {
+			return fake.Behaviour{Ends: s.Env["X"] == "crash", ExitCode: 1}
+		})
 		for _, n := range c.nodes[2:] {
 			c.crash(n)
 		}

@@ -16,8 +16,7 @@ import (
 func TestClusterRestartOfATask(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
 		c.script(fake.Behaviour{StartTakes: 3 * time.Second, StopTakes: 5 * time.Second, Output: []string{"one", "two"}})
-		c.submit(c.nodes[0], service("web", 3))
-		c.settle(20*time.Second, c.nodes...)
+		c.run(20*time.Second, service("web", 3))
 		owner := c.ownerOf("web.1")
 		asked := c.rest(owner)[0]
 		read, end := c.follow(t.Context(), asked, api.LogOptions{Tail: 0}, "web.1")
@@ -50,12 +49,7 @@ func TestClusterRestartOfATask(t *testing.T) {
 		}
 		delete(c.want, "web")
 		c.did(asked.agent.Stop(t.Context(), "web", api.WriteOptions{}))
-		c.within(20*time.Second, "all tasks have stopped", func() string {
-			if n := runs("web", c.nodes...); n > 0 {
-				return fmt.Sprintf("%d tasks run", n)
-			}
-			return ""
-		})
+		c.within(20*time.Second, "all tasks have stopped", running(0, "web", c.nodes...))
 		if _, err := asked.agent.RestartTask(t.Context(), "web.1"); api.CodeOf(err) != api.NotRunning {
 			t.Errorf("restarting a stopped task: %v, want %s", err, api.NotRunning)
 		}

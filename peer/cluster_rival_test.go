@@ -7,18 +7,15 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // copyOf adds a machine whose data directory is a copy of that of n.
 func (c *cluster) copyOf(n *node) *node {
 	c.t.Helper()
 	twin := c.add(n.room)
-	if err := os.RemoveAll(twin.path); err != nil {
-		c.t.Fatal(err)
-	}
-	if err := os.CopyFS(twin.path, os.DirFS(n.path)); err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, os.RemoveAll(twin.path))
+	testkit.Must(c.t, os.CopyFS(twin.path, os.DirFS(n.path)))
 	twin.id = n.id
 	return twin
 }

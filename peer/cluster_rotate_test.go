@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer"
 	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // rekeys has the nodes of a cluster start again when they are to use another secret. Those in deaf ignore the first
@@ -43,10 +44,7 @@ func (r *rekeys) listen() {
 			}
 		}
 	}
-	for _, n := range r.c.nodes {
-		n.stop()
-		n.start(false)
-	}
+	r.c.restart(r.c.nodes...)
 	r.c.settle(time.Minute, r.c.nodes...)
 }
 
@@ -82,9 +80,7 @@ func TestClusterRotate(t *testing.T) {
 		r := &rekeys{c: c}
 		r.listen()
 		stolen, stay := c.nodes[3], c.nodes[:3]
-		if err := c.nodes[0].agent.SetSecret(t.Context(), "pin", []byte("hunter2")); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, c.nodes[0].agent.SetSecret(t.Context(), "pin", []byte("hunter2")))
 		before, err := c.nodes[0].agent.Secret(t.Context(), "pin")
 		if err != nil {
 			t.Fatal(err)
@@ -92,8 +88,17 @@ func TestClusterRotate(t *testing.T) {
 		if _, err := c.nodes[0].agent.Rotate(t.Context(), api.Rotation{Stay: []api.NodeID{stay[0].id, stay[1].id}, Without: []string{stolen.name}}); api.CodeOf(err) != api.Stale {
 			t.Errorf("with a member that nobody named: got %v, want %s", err, api.Stale)
 		}
+		for _, name := range []string{"ci", "stolen"} {
+			c.did(c.nodes[0].agent.CreateToken(t.Context(), api.TokenRequest{Name: name, Role: api.ReadRole}))
+		}
+		if _, err := c.nodes[0].agent.Rotate(t.Context(), api.Rotation{Keep: []string{"ci"}}); api.CodeOf(err) != api.Stale {
+			t.Errorf("with a token that nobody named: got %v, want %s", err, api.Stale)
+		}
+		if _, err := c.nodes[0].agent.Rotate(t.Context(), api.Rotation{Revoke: []string{"c1"}}); api.CodeOf(err) != api.TokenNotFound {
+			t.Errorf("with the name of no token: got %v, want %s", err, api.TokenNotFound)
+		}
 		r.deaf = []*node{c.nodes[2]}
-		done, err := c.nodes[0].agent.Rotate(t.Context(), api.Rotation{Without: []string{stolen.name}})
+		done, err := c.nodes[0].agent.Rotate(t.Context(), api.Rotation{Without: []string{stolen.name}, Revoke: []string{"stolen"}, Keep: []string{"ci"}})
 		if err != nil || len(done.Stay) != 3 || !slices.Equal(done.Out, []api.NodeID{stolen.id}) {
 			t.Fatalf("got %+v, %v, want three that stay", done, err)
 		}
@@ -111,6 +116,9 @@ func TestClusterRotate(t *testing.T) {
 			}
 			return ""
 		})
+		if left, err := c.nodes[1].agent.Tokens(t.Context()); err != nil || len(left) != 1 || left[0].Name != "ci" {
+			t.Errorf("the tokens are %+v, %v, want only ci", left, err)
+		}
 		if _, err := c.nodes[1].agent.RemoveNode(t.Context(), stolen.name); err != nil {
 			t.Error(err)
 		}

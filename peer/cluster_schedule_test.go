@@ -32,12 +32,10 @@ func (c *cluster) minutes(since time.Time) (out []string) {
 // A job with a schedule runs once each time, whichever nodes are there, and not while it still runs.
 func TestClusterSchedule(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
-		for _, n := range c.nodes {
-			n.engine.Script = func(s runtime.Spec) fake.Behaviour {
-				takes, _ := time.ParseDuration(s.Env["TAKES"]) // none is 0
-				return fake.Behaviour{Ends: true, RunFor: takes}
-			}
-		}
+		c.play(func(s runtime.Spec) fake.Behaviour {
+			takes, _ := time.ParseDuration(s.Env["TAKES"]) // none is 0
+			return fake.Behaviour{Ends: true, RunFor: takes}
+		})
 		begun := c.now() // virtual time begins at midnight
 		want := func(what string, minutes ...string) {
 			t.Helper()
@@ -111,9 +109,7 @@ func TestClusterSchedule(t *testing.T) {
 // If the tasks of a job run at most once, only one node begins its runs. When that is removed, another one does.
 func TestClusterScheduleOnce(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
-		for _, n := range c.nodes {
-			n.engine.Script = func(runtime.Spec) fake.Behaviour { return fake.Behaviour{Ends: true, RunFor: time.Second} }
-		}
+		c.script(fake.Behaviour{Ends: true, RunFor: time.Second})
 		spec := nightly("report", "* * * * *")
 		spec.Restart.Policy = "no"
 		c.submit(c.nodes[0], spec)
@@ -125,9 +121,7 @@ func TestClusterScheduleOnce(t *testing.T) {
 		if j, err := ask.Job(t.Context(), "report"); err != nil || !strings.Contains(j.Status.Reason, "only node "+taker.name+" may begin") {
 			t.Errorf("the job is %+v, %v", j.Status, err)
 		}
-		if _, err := ask.RemoveNode(t.Context(), taker.name); err != nil {
-			t.Fatal(err)
-		}
+		c.did(ask.RemoveNode(t.Context(), taker.name))
 		begun := c.now()
 		c.pass(5 * time.Minute)
 		if got := c.starts(begun); len(got) < 3 || len(got) > 6 {
@@ -139,11 +133,9 @@ func TestClusterScheduleOnce(t *testing.T) {
 // What a user does on one side of a partition also counts for the runs that the other side makes meanwhile.
 func TestClusterScheduleParted(t *testing.T) {
 	inCluster(t, 4, eightCPUs, func(t *testing.T, c *cluster) {
-		for _, n := range c.nodes {
-			n.engine.Script = func(s runtime.Spec) fake.Behaviour {
-				return fake.Behaviour{Ends: s.Labels.Job != "service" || len(s.Env["ONCE"]) > 0, RunFor: time.Second}
-			}
-		}
+		c.play(func(s runtime.Spec) fake.Behaviour {
+			return fake.Behaviour{Ends: s.Labels.Job != "service" || len(s.Env["ONCE"]) > 0, RunFor: time.Second}
+		})
 		for _, name := range []string{"gone", "paused", "edited", "service"} {
 			spec := nightly(name, "* * * * *")
 			spec.Env = map[string]string{"ONCE": "1"}

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // A task gets the value of its secret wherever it runs, and is replaced when the value changes. No node
@@ -19,16 +20,14 @@ func TestClusterSecrets(t *testing.T) {
 	inClusterOf(t, "docker", 3, eightCPUs, func(t *testing.T, c *cluster) {
 		var mu sync.Mutex // guards got
 		var got []string  // the values with which tasks started
-		for _, n := range c.nodes {
-			n.engine.Script = func(s runtime.Spec) fake.Behaviour {
-				mu.Lock()
-				defer mu.Unlock()
-				for _, f := range s.Secrets {
-					got = append(got, s.Labels.Task().Slot()+" "+f.Path+" "+string(f.Value))
-				}
-				return fake.Behaviour{}
+		c.play(func(s runtime.Spec) fake.Behaviour {
+			mu.Lock()
+			defer mu.Unlock()
+			for _, f := range s.Secrets {
+				got = append(got, s.Labels.Task().Slot()+" "+f.Path+" "+string(f.Value))
 			}
-		}
+			return fake.Behaviour{}
+		})
 		started := func() []string {
 			mu.Lock()
 			defer mu.Unlock()
@@ -45,9 +44,7 @@ func TestClusterSecrets(t *testing.T) {
 			mu.Lock()
 			got = nil
 			mu.Unlock()
-			if err := c.nodes[1].agent.SetSecret(t.Context(), "pin", []byte(value)); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, c.nodes[1].agent.SetSecret(t.Context(), "pin", []byte(value)))
 			want := []string{"db.0 /run/secrets/pin " + value, "db.1 /run/secrets/pin " + value}
 			c.within(2*time.Minute, "both tasks start with "+value, func() string {
 				if all := started(); !slices.Equal(all, want) {

@@ -18,27 +18,24 @@ func TestClusterRestartKeepsSpecification(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
 		var mu sync.Mutex
 		ran, again := map[string]string{}, 0 // by template hash
-		for _, n := range c.nodes {
-			n.engine.Script = func(s runtime.Spec) fake.Behaviour {
-				mu.Lock()
-				defer mu.Unlock()
-				v := s.Env["V"]
-				if was, known := ran[s.Labels.TemplateHash]; known && was != v {
-					t.Errorf("%s starts version %s, but its template hash is that of version %s", s.Labels.Task(), v, was)
-				} else if known {
-					again++
-				}
-				ran[s.Labels.TemplateHash] = v
-				if v == "2" {
-					return fake.Behaviour{StartErr: errors.New("a bad release")}
-				}
-				return fake.Behaviour{}
+		c.play(func(s runtime.Spec) fake.Behaviour {
+			mu.Lock()
+			defer mu.Unlock()
+			v := s.Env["V"]
+			if was, known := ran[s.Labels.TemplateHash]; known && was != v {
+				t.Errorf("%s starts version %s, but its template hash is that of version %s", s.Labels.Task(), v, was)
+			} else if known {
+				again++
 			}
-		}
+			ran[s.Labels.TemplateHash] = v
+			if v == "2" {
+				return fake.Behaviour{StartErr: errors.New("a bad release")}
+			}
+			return fake.Behaviour{}
+		})
 		j := service("web", 3)
 		j.Env["V"] = "1"
-		c.submit(c.nodes[0], j)
-		c.settle(10*time.Second, c.nodes...)
+		c.run(10*time.Second, j)
 
 		j.Env["V"] = "2"
 		c.put(c.nodes[1], j, api.WriteOptions{})
@@ -67,14 +64,12 @@ func TestClusterRestartKeepsSpecification(t *testing.T) {
 func TestClusterCancelledStartIsNoFailure(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
 		var quick atomic.Bool
-		for _, n := range c.nodes {
-			n.engine.Script = func(runtime.Spec) fake.Behaviour {
-				if quick.Load() {
-					return fake.Behaviour{}
-				}
-				return fake.Behaviour{StartTakes: time.Minute}
+		c.play(func(runtime.Spec) fake.Behaviour {
+			if quick.Load() {
+				return fake.Behaviour{}
 			}
-		}
+			return fake.Behaviour{StartTakes: time.Minute}
+		})
 		c.submit(c.nodes[0], service("web", 12))
 		time.Sleep(5 * time.Second)
 		c.did(c.nodes[0].agent.Stop(t.Context(), "web", api.WriteOptions{}))
@@ -90,14 +85,12 @@ func TestClusterCancelledStartIsNoFailure(t *testing.T) {
 func TestClusterFailingTogether(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
 		var back atomic.Bool
-		for _, n := range c.nodes {
-			n.engine.Script = func(runtime.Spec) fake.Behaviour {
-				if back.Load() {
-					return fake.Behaviour{}
-				}
-				return fake.Behaviour{StartErr: errors.New("no database")}
+		c.play(func(runtime.Spec) fake.Behaviour {
+			if back.Load() {
+				return fake.Behaviour{}
 			}
-		}
+			return fake.Behaviour{StartErr: errors.New("no database")}
+		})
 		c.submit(c.nodes[0], service("web", 24))
 		time.Sleep(10 * time.Second)
 		back.Store(true)

@@ -17,14 +17,12 @@ import (
 // where, until that copy ends too.
 func TestClusterSaysWhatServes(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
-		for _, n := range c.nodes {
-			n.engine.Script = func(s runtime.Spec) fake.Behaviour {
-				if s.Labels.Epoch > 1 {
-					return fake.Behaviour{StartErr: errors.New("no such program")}
-				}
-				return fake.Behaviour{}
+		c.play(func(s runtime.Spec) fake.Behaviour {
+			if s.Labels.Epoch > 1 {
+				return fake.Behaviour{StartErr: errors.New("no such program")}
 			}
-		}
+			return fake.Behaviour{}
+		})
 		says := func(what string, want api.Status, serves string) {
 			t.Helper()
 			c.within(30*time.Second, what, func() string {
@@ -50,8 +48,7 @@ func TestClusterSaysWhatServes(t *testing.T) {
 		}
 		j := service("web", 1)
 		j.Update.FailureAction = api.FailurePause
-		c.submit(c.nodes[0], j)
-		c.settle(30*time.Second, c.nodes...)
+		c.run(30*time.Second, j)
 		owner := c.ownerOf("web.0")
 		old := owner.containers()[0]
 		j.Command = []string{"other"}

@@ -32,23 +32,16 @@ func TestClusterSaysWhatStays(t *testing.T) {
 		}
 		j := service("web", 1)
 		j.Resources.CPUs = 6000
-		c.submit(c.nodes[0], j)
-		c.settle(30*time.Second, c.nodes...)
+		c.run(30*time.Second, j)
 		owner := c.ownerOf("web.0")
 		for _, n := range c.rest(owner) {
-			if _, err := n.agent.CordonNode(t.Context(), "self"); err != nil {
-				t.Fatal(err)
-			}
+			c.did(n.agent.CordonNode(t.Context(), "self"))
 		}
 		says("no node reports a problem before the drain", none, none)
-		if _, err := owner.agent.DrainNode(t.Context(), "self", api.Draining{}); err != nil {
-			t.Fatal(err)
-		}
+		c.did(owner.agent.DrainNode(t.Context(), "self", api.Draining{}))
 		// The job has no problem, since the task runs as specified.
 		says("all nodes say that the task cannot move", "cannot move: ", none)
-		if _, err := owner.agent.ResumeNode(t.Context(), "self"); err != nil {
-			t.Fatal(err)
-		}
+		c.did(owner.agent.ResumeNode(t.Context(), "self"))
 		says("no node reports a problem after the resume", none, none)
 
 		large := j

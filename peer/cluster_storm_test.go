@@ -78,8 +78,7 @@ func TestClusterRollingRestart(t *testing.T) {
 			n.start(false)
 			c.settle(30*time.Second, c.nodes...)
 		}
-		c.did(c.nodes[3].agent.Remove(t.Context(), "api", api.WriteOptions{}))
-		delete(c.want, "api")
+		c.remove(c.nodes[3], "api")
 		c.settle(10*time.Second, c.nodes...)
 		if got := c.starts(begun); len(got) > 0 {
 			t.Errorf("restarting the agents started %v, want no starts", got)
@@ -107,10 +106,8 @@ func TestClusterStaggeredBoots(t *testing.T) {
 		c.settle(10*time.Second, c.nodes...)
 		stale := c.nodes[2].copyDisk()
 		c.submit(c.nodes[3], service("late", 4))
-		c.did(c.nodes[4].agent.Remove(t.Context(), "old", api.WriteOptions{}))
-		delete(c.want, "old")
-		c.did(c.nodes[5].agent.Scale(t.Context(), "web", 9, api.WriteOptions{}))
-		c.want["web"] = 9
+		c.remove(c.nodes[4], "old")
+		c.scale(c.nodes[5], "web", 9)
 		c.settle(10*time.Second, c.nodes...)
 		c.crash(c.nodes...)
 		c.pass(10 * time.Minute)

@@ -28,6 +28,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
 	"github.com/exitae337/orchestergo/scenarios/memnet"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // cluster is several complete nodes in one process, in the virtual time of [synctest]. Agents,
@@ -122,9 +123,7 @@ func (c *cluster) add(room api.Resources) *node {
 	n.id = dir.ID
 	n.engine = fake.New(n.id, c.secret.ClusterID())
 	n.engine.Script = n.mood.script
-	if err := errors.Join(dir.SetSecret(c.secret), dir.Close()); err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, errors.Join(dir.SetSecret(c.secret), dir.Close()))
 	c.net.Node(name) // gives it an address
 	c.nodes = append(c.nodes, n)
 	c.links()

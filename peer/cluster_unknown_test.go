@@ -22,8 +22,7 @@ func TestClusterUnknownTasks(t *testing.T) {
 func clusterUnknownTasks(t *testing.T, restarts bool) {
 	inClusterOf(t, "docker", 3, eightCPUs, func(t *testing.T, c *cluster) {
 		c.script(fake.Behaviour{})
-		c.submit(c.nodes[0], database(1))
-		c.settle(30*time.Second, c.nodes...)
+		c.run(30*time.Second, database(1))
 		owner := c.ownerOf("pg.0")
 		others := c.rest(owner)
 		web := service("web", 1)
@@ -59,9 +58,7 @@ func clusterUnknownTasks(t *testing.T, restarts bool) {
 		c.pass(time.Minute)
 		c.says("web.0", func(t api.Task) bool { return t.State == api.Running && t.Node != owner.id && t.Unknown == "" })
 
-		if _, err := others[0].agent.MoveTask(t.Context(), "pg.0", api.Moving{Node: others[0].name}); err != nil {
-			t.Fatal(err)
-		}
+		c.did(others[0].agent.MoveTask(t.Context(), "pg.0", api.Moving{Node: others[0].name}))
 		c.noStarts(time.Minute, "while the old copy may still write")
 		c.says("pg.0", func(t api.Task) bool { return t.Node == owner.id && t.Unknown != "" })
 		owner.mood.set(false, 0, nil)

@@ -40,11 +40,7 @@ func (c *cluster) refused(want api.Code) func(api.Written, error) *api.Error {
 // stops. A change that does not concern running tasks, such as the job's labels, restarts none.
 func TestClusterPut(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
-		for _, n := range c.nodes {
-			n.engine.Script = func(runtime.Spec) fake.Behaviour {
-				return fake.Behaviour{StartTakes: 2 * time.Second, StopTakes: time.Second}
-			}
-		}
+		c.script(fake.Behaviour{StartTakes: 2 * time.Second, StopTakes: time.Second})
 		w := c.put(c.nodes[0], service("web", 6), api.WriteOptions{IfNoneMatch: "*"})
 		if !w.Created || w.Existed || w.Job.Generation != 1 {
 			t.Errorf("the first put: got %+v, want a new job", w)
@@ -98,11 +94,9 @@ func TestClusterPut(t *testing.T) {
 // run.
 func TestClusterPutBatch(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
-		for _, n := range c.nodes {
-			n.engine.Script = func(s runtime.Spec) fake.Behaviour {
-				return fake.Behaviour{Ends: true, RunFor: time.Duration(1+s.Labels.Slot*60) * time.Second}
-			}
-		}
+		c.play(func(s runtime.Spec) fake.Behaviour {
+			return fake.Behaviour{Ends: true, RunFor: time.Duration(1+s.Labels.Slot*60) * time.Second}
+		})
 		j := service("calc", 2)
 		j.Type = api.BatchJob
 		first := c.submit(c.nodes[0], j)
@@ -176,21 +170,13 @@ func TestClusterETagsOfTwoSides(t *testing.T) {
 // A removal with force kills the tasks at once, instead of giving them time to stop.
 func TestClusterForcedRemoval(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
-		for _, n := range c.nodes {
-			n.engine.Script = func(runtime.Spec) fake.Behaviour { return fake.Behaviour{StopTakes: time.Hour} }
-		}
+		c.script(fake.Behaviour{StopTakes: time.Hour})
 		for _, force := range []bool{false, true} {
 			j := service("web", 3)
 			j.StopTimeout = api.Duration(time.Minute)
-			c.submit(c.nodes[0], j)
-			c.settle(10*time.Second, c.nodes...)
+			c.run(10*time.Second, j)
 			c.did(c.nodes[1].agent.Remove(t.Context(), "web", api.WriteOptions{Force: force}))
-			took := c.within(2*time.Minute, "no task runs", func() string {
-				if got := runs("web", c.nodes...); got > 0 {
-					return fmt.Sprintf("%d tasks run", got)
-				}
-				return ""
-			})
+			took := c.within(2*time.Minute, "no task runs", running(0, "web", c.nodes...))
 			if force != (took < 2*time.Second) {
 				t.Errorf("the tasks stopped after %v with force %v", took, force)
 			}

@@ -14,7 +14,8 @@
 //	  └─────────┼─────────┘        identity: the data directory, and the secret of the cluster
 //	          core
 //
-// Beside them, names lets tasks reach services, images copies images between nodes, and carry copies volumes.
+// Beside them, names lets tasks reach services, images copies images between nodes, carry moves volumes, and copies keeps
+// copies of them on other nodes.
 //
 // Requests and the loop do not know each other. They meet in the state:
 //

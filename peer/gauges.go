@@ -32,17 +32,18 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	p, view := c.p, c.p.View()
 	states, health := map[api.TaskState]int{}, map[runtime.Health]int{}
 	p.Lock()
-	jobs, w := 0, p.Core.World(time.Now())
-	for _, j := range p.Core.Jobs() {
+	all, w := p.Core.Jobs(), p.Core.World(time.Now())
+	ready := p.Core.Ready() == nil
+	ledger, _ := p.Core.Ledger()
+	p.Unlock()
+	jobs := 0
+	for _, j := range all {
 		if !j.Removed {
 			jobs++
 			w.Counts(j, states)
 			w.CountHealth(j, health)
 		}
 	}
-	ready := p.Core.Ready() == nil
-	ledger, _ := p.Core.Ledger()
-	p.Unlock()
 	free, capacity := ledger.Free(), p.Config.Capacity
 	send := func(kind prometheus.ValueType, v float64, name, help string, labels prometheus.Labels) {
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, labels), kind, v)

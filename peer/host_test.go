@@ -11,6 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/peer"
 	"github.com/exitae337/orchestergo/peer/talk"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // Hundreds of nodes behind one address can connect at once, and again after their connections were
@@ -83,9 +84,7 @@ func TestReadersLeaveStreamsToNodes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := conn.SetPeer(libp2ppeer.ID(fmt.Sprint("n", len(conns)))); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, conn.SetPeer(libp2ppeer.ID(fmt.Sprint("n", len(conns)))))
 		conns = append(conns, conn)
 	}
 	both := []network.Direction{network.DirInbound, network.DirOutbound}

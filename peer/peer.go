@@ -95,10 +95,11 @@ func (p *Peer) Run(ctx context.Context) error {
 	case <-work.ctx.Done():
 	}
 	p.End()
-	err := work.end()
+	work.cancel()
 	if asked { // a node that ends because something broke does not promise to be back
-		p.loop.SayGoodbye()
+		p.loop.SayGoodbye() // first, since a busy disk can hold up each later step for seconds
 	}
+	err := work.end()
 	p.loop.Finish()
 	if left {
 		p.loop.Depart()

@@ -91,6 +91,12 @@ type Spec struct {
 	// Network is the ID of the container whose network the task uses, if Options.NetworkMode names a job. An exited
 	// container that has used that of another one is replaced, and does not start again.
 	Network string
+	// View makes views of the copies of volumes that the task reads, and returns their directories by volume. A driver calls it
+	// right before the start, when no container of the attempt runs. Nothing may write to them. It is nil if there are none.
+	View func(context.Context) (map[string]string, error)
+	// Lease returns the first lease of the container, see [Leaser]. A Leaser calls it right before the start, and does not start
+	// the container if it fails. It may be nil.
+	Lease func() (until time.Time, err error)
 	// Secrets are files that the task gets. Their values must not be stored on a disk or written to a log.
 	Secrets []SecretFile
 }
@@ -191,6 +197,9 @@ var ErrBusy = errors.New("a container of this attempt exists")
 
 // ErrNoLender is returned by Start if the container whose network the task is to use does not run any more.
 var ErrNoLender = errors.New("the container whose network it uses does not run")
+
+// ErrNoLease is returned by Start if Spec.Lease has returned it.
+var ErrNoLease = errors.New("its node does not reach enough other machines")
 
 // ErrNoPlatform is returned by Start and Prepare if the registry has the image, but not for the
 // platform of this machine.

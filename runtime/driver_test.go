@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -14,8 +12,10 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
 	"github.com/exitae337/orchestergo/runtime/fake"
 	"github.com/exitae337/orchestergo/runtime/process"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 const (
@@ -171,45 +171,13 @@ func (r rig) startStubborn(t *testing.T) runtime.Container {
 	return c
 }
 
-// find looks an attempt up in the list of d.
-func find(t *testing.T, d runtime.Driver, id string) (runtime.Container, bool) {
-	t.Helper()
-	list, err := d.List(context.Background())
-	if err != nil {
-		t.Fatalf("List: %v", err)
-	}
-	if !slices.IsSortedFunc(list, func(a, b runtime.Container) int { return strings.Compare(a.ID, b.ID) }) {
-		t.Errorf("List is not sorted by ID: %v", list)
-	}
-	i := slices.IndexFunc(list, func(c runtime.Container) bool { return c.ID == id })
-	if i < 0 {
-		return runtime.Container{}, false
-	}
-	return list[i], true
-}
-
-// await waits until the container is in a state.
-func await(t *testing.T, d runtime.Driver, id string, state runtime.State) runtime.Container {
-	t.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	var c runtime.Container
-	for end := time.Now().Add(soon); time.Now().Before(end); <-tick.C {
-		if c, _ = find(t, d, id); c.State == state {
-			return c
-		}
-	}
-	t.Fatalf("%s is %q after %s, want %q", id, c.State, soon, state)
-	return c
-}
-
 // behaviours test what every driver promises.
 var behaviours = map[string]func(t *testing.T, r rig){
 	"starts and lists": func(t *testing.T, r rig) {
 		spec := r.spec("run")
 		before := time.Now()
 		c := r.start(t, spec)
-		got, ok := find(t, r, c.ID)
+		got, ok := drivertest.Find(t, r, c.ID)
 		if !ok || got.State != runtime.Running || !got.FinishedAt.IsZero() {
 			t.Errorf("List has %+v (%v), want it running", got, ok)
 		}
@@ -223,20 +191,14 @@ var behaviours = map[string]func(t *testing.T, r rig){
 		if err := r.Check(t.Context()); err != nil {
 			t.Errorf("Check: %v", err)
 		}
-		tick := time.NewTicker(10 * time.Millisecond)
-		defer tick.Stop()
-		for end := time.Now().Add(soon); !r.HasImage(r.image); <-tick.C { // an engine with many images takes longer than it waits
-			if time.Now().After(end) {
-				t.Fatalf("HasImage(%q) is false, want true", r.image)
-			}
-		}
+		testkit.Await(t, "HasImage says that the image is there", func() bool { return r.HasImage(r.image) }) // an engine with many images takes longer than it waits
 	},
 	"refuses a second start": func(t *testing.T, r rig) {
 		c := r.start(t, r.spec("run"))
 		if _, err := r.Start(t.Context(), r.spec("run"), nil); !errors.Is(err, runtime.ErrBusy) {
 			t.Errorf("second Start: %v, want ErrBusy", err)
 		}
-		if got, _ := find(t, r, c.ID); got.State != runtime.Running || got.PID != c.PID {
+		if got, _ := drivertest.Find(t, r, c.ID); got.State != runtime.Running || got.PID != c.PID {
 			t.Errorf("the first is now %+v, want it untouched", got)
 		}
 	},
@@ -281,7 +243,7 @@ var behaviours = map[string]func(t *testing.T, r rig){
 		}
 	},
 	"keeps the exit code": func(t *testing.T, r rig) {
-		c := await(t, r, r.start(t, r.spec("fail")).ID, runtime.Exited)
+		c := drivertest.AwaitExit(t, r, r.start(t, r.spec("fail")).ID)
 		if c.ExitCode != 7 || c.FinishedAt.IsZero() || c.PID != 0 {
 			t.Errorf("ended as %+v, want code 7, an end, no process", c)
 		}
@@ -302,7 +264,7 @@ var behaviours = map[string]func(t *testing.T, r rig){
 		if err := r.Stop(t.Context(), c.ID, soon); err != nil {
 			t.Fatalf("Stop: %v", err)
 		}
-		got, _ := find(t, r, c.ID)
+		got, _ := drivertest.Find(t, r, c.ID)
 		if got.State != runtime.Exited || got.ExitCode != 143 || got.Reason != "killed by signal 15" {
 			t.Errorf("after Stop: %+v, want exited by signal 15", got)
 		}
@@ -319,7 +281,7 @@ var behaviours = map[string]func(t *testing.T, r rig){
 		if took := time.Since(begun); took < grace {
 			t.Errorf("Stop took %s, want at least the grace of %s", took, grace)
 		}
-		if got, _ := find(t, r, c.ID); got.State != runtime.Exited || got.ExitCode != 137 {
+		if got, _ := drivertest.Find(t, r, c.ID); got.State != runtime.Exited || got.ExitCode != 137 {
 			t.Errorf("after Stop: %+v, want exited with 137", got)
 		}
 	},
@@ -330,7 +292,7 @@ var behaviours = map[string]func(t *testing.T, r rig){
 		if err := r.Stop(ctx, c.ID, time.Hour); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("Stop: %v, want the context's error", err)
 		}
-		if got, _ := find(t, r, c.ID); got.State != runtime.Running {
+		if got, _ := drivertest.Find(t, r, c.ID); got.State != runtime.Running {
 			t.Errorf("it is %q, want running", got.State)
 		}
 	},
@@ -345,7 +307,7 @@ var behaviours = map[string]func(t *testing.T, r rig){
 		if err := r.Remove(t.Context(), c.ID); err != nil {
 			t.Errorf("Remove: %v", err)
 		}
-		if got, ok := find(t, r, c.ID); ok {
+		if got, ok := drivertest.Find(t, r, c.ID); ok {
 			t.Errorf("it is still listed: %+v", got)
 		}
 	},
@@ -386,12 +348,12 @@ var behaviours = map[string]func(t *testing.T, r rig){
 		}
 	},
 	"watches": func(t *testing.T, r rig) {
-		changes := watch(t, r)
+		changes := drivertest.Watch(t, r)
 		c := r.start(t, r.spec("run"))
-		drain(changes)
+		changes.Forget()
 		r.kill(t, c)
-		awaitChange(t, r, changes, c.ID, runtime.Exited)
-		if got, _ := find(t, r, c.ID); got.ExitCode != 137 || got.Reason != "killed by signal 9" {
+		awaitEnd(t, r, changes, c.ID)
+		if got, _ := drivertest.Find(t, r, c.ID); got.ExitCode != 137 || got.Reason != "killed by signal 9" {
 			t.Errorf("ended as %+v, want killed by signal 9", got)
 		}
 	},
@@ -407,29 +369,29 @@ var behaviours = map[string]func(t *testing.T, r rig){
 	"is adopted": func(t *testing.T, r rig) {
 		c := r.start(t, r.spec("run"))
 		next := r.reopen(t)
-		got, ok := find(t, next, c.ID)
+		got, ok := drivertest.Find(t, next, c.ID)
 		if !ok || got.State != runtime.Running || got.PID != c.PID || !got.StartedAt.Equal(c.StartedAt) || got.Labels.Boot != "b1" {
 			t.Fatalf("the next driver has %+v (%v), want %+v", got, ok, c)
 		}
 		if _, err := next.Start(t.Context(), r.spec("run"), nil); !errors.Is(err, runtime.ErrBusy) {
 			t.Errorf("Start: %v, want ErrBusy", err)
 		}
-		changes := watch(t, next)
-		drain(changes)
+		changes := drivertest.Watch(t, next)
+		changes.Forget()
 		if err := next.Stop(t.Context(), c.ID, soon); err != nil {
 			t.Fatalf("Stop: %v", err)
 		}
-		if got, _ := find(t, next, c.ID); got.State != runtime.Exited || got.ExitCode != 143 {
+		if got, _ := drivertest.Find(t, next, c.ID); got.State != runtime.Exited || got.ExitCode != 143 {
 			t.Errorf("after Stop: %+v, want exited with 143", got)
 		}
-		awaitChange(t, next, changes, c.ID, runtime.Exited)
+		awaitEnd(t, next, changes, c.ID)
 	},
 	"notices the end of an adopted one": func(t *testing.T, r rig) {
 		c := r.start(t, r.spec("run"))
 		next := r.reopen(t)
-		changes := watch(t, next)
+		changes := drivertest.Watch(t, next)
 		r.kill(t, c)
-		awaitChange(t, next, changes, c.ID, runtime.Exited)
+		awaitEnd(t, next, changes, c.ID)
 	},
 	"gives logs": func(t *testing.T, r rig) {
 		c := r.start(t, r.spec("print"))
@@ -462,7 +424,7 @@ var behaviours = map[string]func(t *testing.T, r rig){
 			{"until the future", api.LogOptions{Tail: 2, Until: time.Now().Add(time.Hour)}, []string{"two", "three"}},
 			{"until long ago", api.LogOptions{Tail: -1, Until: time.Now().Add(-time.Hour)}, nil},
 		} {
-			if got := logs(t, r, c.ID, q.o); !slices.Equal(got, q.want) {
+			if got := drivertest.Texts(t, r, c.ID, q.o); !slices.Equal(got, q.want) {
 				t.Errorf("%s: %q, want %q", q.name, got, q.want)
 			}
 		}
@@ -470,86 +432,30 @@ var behaviours = map[string]func(t *testing.T, r rig){
 	"follows logs to the end": func(t *testing.T, r rig) {
 		c := r.start(t, r.spec("print"))
 		done := make(chan []string)
-		go func() { done <- logs(t, r, c.ID, api.LogOptions{Follow: true, Tail: -1}) }()
+		go func() { done <- drivertest.Texts(t, r, c.ID, api.LogOptions{Follow: true, Tail: -1}) }()
 		select {
 		case got := <-done:
 			t.Fatalf("following ended with %q while it runs", got)
 		case <-time.After(50 * time.Millisecond): // not proof, but any time would do
 		}
-		for deadline := time.After(soon); len(logs(t, r, c.ID, api.LogOptions{Tail: -1})) < 3; {
-			select {
-			case <-deadline:
-				t.Fatal("it does not print")
-			case <-time.After(10 * time.Millisecond):
-			}
-		}
+		testkit.Await(t, "it prints", func() bool { return len(drivertest.Texts(t, r, c.ID, api.LogOptions{Tail: -1})) == 3 })
 		if err := r.Stop(t.Context(), c.ID, soon); err != nil {
 			t.Fatalf("Stop: %v", err)
 		}
 		if got, want := <-done, []string{"one", "two", "three"}; !slices.Equal(got, want) {
 			t.Errorf("followed %q, want %q", got, want)
 		}
-		if got, want := logs(t, r, c.ID, api.LogOptions{Tail: 1}), []string{"three"}; !slices.Equal(got, want) {
+		if got, want := drivertest.Texts(t, r, c.ID, api.LogOptions{Tail: 1}), []string{"three"}; !slices.Equal(got, want) {
 			t.Errorf("logs of a stopped one: %q, want %q", got, want)
 		}
 	},
 }
 
-// logs returns the lines of a container.
-func logs(t *testing.T, d runtime.Driver, id string, o api.LogOptions) []string {
-	ctx, cancel := context.WithTimeout(context.Background(), soon)
-	defer cancel()
-	var lines []string
-	err := d.Logs(ctx, id, o, func(l api.LogLine) error { lines = append(lines, l.Line); return nil })
-	if err != nil {
-		t.Errorf("Logs(%+v): %v", o, err)
-	}
-	return lines
-}
-
-// watch watches d during the test.
-func watch(t *testing.T, d runtime.Driver) <-chan struct{} {
-	changes := make(chan struct{}, 1)
-	ctx, cancel := context.WithCancel(context.Background())
-	var done sync.WaitGroup
-	done.Go(func() {
-		err := d.Watch(ctx, func() {
-			select {
-			case changes <- struct{}{}:
-			default:
-			}
-		})
-		if err != nil {
-			t.Errorf("Watch: %v", err)
-		}
-	})
-	t.Cleanup(func() { cancel(); done.Wait() })
-	return changes
-}
-
-// drain discards a change that was reported before.
-func drain(changes <-chan struct{}) {
-	select {
-	case <-changes:
-	default:
-	}
-}
-
-// awaitChange waits until the container is in a state. It lists the containers only after a
-// reported change.
-func awaitChange(t *testing.T, d runtime.Driver, changes <-chan struct{}, id string, state runtime.State) {
+// awaitEnd waits until a container has exited. It looks only after changes.
+func awaitEnd(t *testing.T, d runtime.Driver, changes *drivertest.Watcher, id string) {
 	t.Helper()
-	late := time.After(soon)
-	for {
-		select {
-		case <-changes:
-			if c, _ := find(t, d, id); c.State == state {
-				return
-			}
-		case <-late:
-			t.Fatalf("no call of changed for %s being %s within %s", id, state, soon)
-		}
-	}
+	changes.Next(id + " has exited")
+	changes.Await(id+" has exited", func() bool { c, _ := drivertest.Find(t, d, id); return c.State == runtime.Exited })
 }
 
 func TestDrivers(t *testing.T) {

@@ -3,7 +3,12 @@ package runtime
 import (
 	"context"
 	"errors"
+
+	"github.com/exitae337/orchestergo/api"
 )
+
+// EngineVolume is the named volume of each engine whose [VolumeDriver] has given it an id.
+const EngineVolume = "orch-engine"
 
 // ErrNoVolume is returned for a named volume that the engine does not have.
 var ErrNoVolume = errors.New("no such volume")
@@ -11,10 +16,15 @@ var ErrNoVolume = errors.New("no such volume")
 // VolumeFiles says where an engine has a named volume.
 type VolumeFiles struct {
 	Volume
-	// Dir has the data. The directory above it belongs to this volume alone, and goes when the volume does.
+	// Dir has the data. If it is called _data, the directory above it belongs to this volume alone, and goes when the volume does.
 	Dir string
 	// Writers are the names of the running containers that may write to the volume, sorted.
 	Writers []string
+}
+
+// Stands returns the directory of the node that the volume stands for, or "" if the engine has chosen where its data are.
+func (v VolumeFiles) Stands() string {
+	return api.Volume{Type: "volume", Driver: v.Driver, Options: v.Options}.Directory()
 }
 
 // FilesDriver is a VolumeDriver that can say where named volumes are, so that their data can be copied.

@@ -37,6 +37,7 @@ func newHost(t *testing.T, name string) *host {
 	needNetwork(t)
 	binary, err := orchBinary()
 	must(t, err)
+	dir := t.TempDir() // it is removed after the agent has ended
 	keeper := exec.Command("unshare", "--net", "--mount", "--pid", "--uts", "--fork", "sh", "-c", firstProcess, name)
 	keeper.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	hold, err := keeper.StdinPipe()
@@ -59,7 +60,7 @@ func newHost(t *testing.T, name string) *host {
 	must(t, err)
 	h.pid, err = strconv.Atoi(strings.TrimSpace(line))
 	must(t, err)
-	h.env = []string{"ORCH_DATA_DIR=" + t.TempDir(), "ORCH_DRIVERS=process", "PATH=" + filepath.Dir(binary) + ":/usr/sbin:/usr/bin:/sbin:/bin"}
+	h.env = []string{"ORCH_DATA_DIR=" + dir, "ORCH_DRIVERS=process", "PATH=" + filepath.Dir(binary) + ":/usr/sbin:/usr/bin:/sbin:/bin"}
 	return h
 }
 

@@ -46,6 +46,7 @@ func startThousand(b *testing.B, load func(testing.TB) (release func())) {
 		_, lab := newLab(b, roomy())
 		ctx := deadline(b, 5*time.Minute)
 		must(b, lab.Start(ctx, 5))
+		awaitActing(ctx, b, lab)
 		release := load(b)
 		run := placeBusily(ctx, b, lab, sleeper("thousand", count))
 		wrapper := wrapperOf(b, lab)
@@ -88,7 +89,7 @@ type busyRun struct{ took, used time.Duration }
 func placeBusily(ctx context.Context, b testing.TB, lab *scenarios.Lab, job api.Job) busyRun {
 	b.Helper()
 	job.Resources.CPUs, job.Resources.Memory = 10, 1<<20
-	of := watchLoad(ctx, b, lab)
+	of := watchLoad(ctx, b, lab, job.Name)
 	before, began := usage(b, pidsOf(lab)), time.Now()
 	submit(ctx, b, lab.Nodes()[0], job)
 	if _, reached, err := lab.Nodes()[0].Service().WaitJob(ctx, job.Name, api.GoalRunning); err != nil || !reached {
@@ -152,8 +153,8 @@ type load struct {
 	lab  *scenarios.Lab
 }
 
-// watchLoad follows the events of all nodes until check is called.
-func watchLoad(ctx context.Context, t testing.TB, lab *scenarios.Lab) *load {
+// watchLoad follows the events of all nodes, about themselves and about a job, until check is called.
+func watchLoad(ctx context.Context, t testing.TB, lab *scenarios.Lab, job string) *load {
 	t.Helper()
 	ctx, cancel := context.WithCancel(ctx)
 	l := &load{seen: map[string]map[api.EventType]int{}, lab: lab}
@@ -168,7 +169,9 @@ func watchLoad(ctx context.Context, t testing.TB, lab *scenarios.Lab) *load {
 				first()
 				l.mu.Lock()
 				defer l.mu.Unlock()
-				l.seen[n.Name][e.Type]++
+				if e.Job == "" || e.Job == job {
+					l.seen[n.Name][e.Type]++
+				}
 				return nil
 			})
 		})

@@ -143,7 +143,7 @@ func killContainers(ctx context.Context, engines []*client.Client, dir string) e
 		if quiet == 2 {
 			return nil
 		}
-		if err := pause(ctx, 5*pollEvery); err != nil {
+		if err := Pause(ctx, 5*pollEvery); err != nil {
 			return fmt.Errorf("kill containers: %w", err)
 		}
 	}
@@ -173,7 +173,7 @@ func sweepContainers(ctx context.Context, engines []*client.Client, dir string) 
 		if err := g.Wait(); err != nil {
 			return len(seen), fmt.Errorf("remove containers: %w", err)
 		}
-		if err := pause(ctx, 5*pollEvery); err != nil {
+		if err := Pause(ctx, 5*pollEvery); err != nil {
 			return len(seen), errors.Join(err, fmt.Errorf("%d containers are left", len(list)))
 		}
 	}

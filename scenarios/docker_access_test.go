@@ -1,7 +1,6 @@
 package scenarios_test
 
 import (
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestDockerWhatNodesAllow has one node that allows mounts of its files, and one that allows
@@ -26,9 +26,7 @@ func TestDockerWhatNodesAllow(t *testing.T) {
 	}})
 	n1, n2 := lab.Nodes()[0], lab.Nodes()[1]
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "file"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, filepath.Join(dir, "file"), "")
 	job := ownNetwork(boxes(t, "files", 3))
 	job.Volumes = []api.Volume{{Source: dir, Target: "/data", ReadOnly: true}}
 	submit(ctx, t, n2, job)

@@ -95,8 +95,9 @@ func TestDockerServices(t *testing.T) {
 	b.eventually(ctx, "docker ps -aq; docker network ls -q --filter label=orch.network.node; docker images -q orch-gateway", lines0)
 }
 
-// twoMachines returns two machines in one cluster, whose firewalls let only orch's own ports in, and the path of tiny.
-func twoMachines(ctx context.Context, t *testing.T) (a, b *machine, tiny string) {
+// twoMachines returns two machines in one cluster, whose firewalls let only orch's own ports in, and the path of tiny. Their
+// agents have those flags.
+func twoMachines(ctx context.Context, t *testing.T, flags ...string) (a, b *machine, tiny string) {
 	t.Helper()
 	net := newNetwork(t)
 	a, b = net.machine("a", "203.0.113.7/24"), net.machine("b", "203.0.113.8/24")
@@ -109,8 +110,8 @@ func twoMachines(ctx context.Context, t *testing.T) (a, b *machine, tiny string)
 			iptables -A INPUT -m conntrack --ctstate ESTABLISHED,RELATED -j ACCEPT &&
 			iptables -A INPUT -p tcp -m multiport --dports 7071,7072 -j ACCEPT && iptables -A INPUT -p udp --dport 7071 -j ACCEPT`)
 	}
-	a.agent(ctx, "orch start")
-	b.agent(ctx, "orch join 203.0.113.7 --token-file -", a.types(ctx, "orch token").stdout)
+	a.agent(ctx, strings.Join(append([]string{"orch start"}, flags...), " "))
+	b.agent(ctx, strings.Join(append([]string{"orch join 203.0.113.7 --token-file -"}, flags...), " "), a.types(ctx, "orch token").stdout)
 	return a, b, tiny
 }
 

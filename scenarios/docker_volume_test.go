@@ -73,7 +73,7 @@ func TestDockerVolumes(t *testing.T) {
 }
 
 // awaitNoVolume waits until an engine has deleted a volume.
-func awaitNoVolume(ctx context.Context, t *testing.T, engine *client.Client, name string) {
+func awaitNoVolume(ctx context.Context, t testing.TB, engine *client.Client, name string) {
 	t.Helper()
 	eventually(ctx, t, "the engine has deleted the volume "+name, engineTime, func(ctx context.Context) error {
 		if _, err := engine.VolumeInspect(ctx, name); !cerrdefs.IsNotFound(err) {

@@ -2,7 +2,6 @@ package scenarios_test
 
 import (
 	"context"
-	"io"
 	"io/fs"
 	"net"
 	"net/netip"
@@ -13,11 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestStartErrors starts agents that cannot work. Each must end with an error that says why.
@@ -89,11 +87,9 @@ func gossipOnly(t *testing.T, tokenFile string, peerPort int) string {
 	dir, err := identity.Open(t.TempDir())
 	must(t, err)
 	defer dir.Close()
-	log := logrus.New()
-	log.SetOutput(io.Discard)
 	m, err := presence.New(presence.Config{
 		ID: string(dir.ID), Boot: "b1", Started: time.Now(), Bind: "127.0.0.1", Advertise: netip.MustParseAddr("127.0.0.1"),
-		PeerPort: peerPort, Key: secret.GossipKey(), Profile: presence.ProfileFast, Log: log,
+		PeerPort: peerPort, Key: secret.GossipKey(), Profile: presence.ProfileFast, Log: testkit.Quiet(),
 		Tags: map[string]string{"r": "2"}, // nodes of the first release have no such tag
 	})
 	must(t, err)

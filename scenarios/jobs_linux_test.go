@@ -40,6 +40,7 @@ func BenchmarkEightClients(b *testing.B) {
 	var rates, shares, used []float64
 	for b.Loop() {
 		ctx, lab := startLab(b, 5, roomy())
+		awaitActing(ctx, b, lab)
 		before, began := usage(b, pidsOf(lab)), time.Now()
 		var group errgroup.Group
 		for c := range clients {
@@ -64,6 +65,15 @@ func BenchmarkEightClients(b *testing.B) {
 	b.ReportMetric(median(rates), "jobs/s")
 	b.ReportMetric(median(shares), "of-plain")
 	b.ReportMetric(median(used), "agents-ms/job")
+}
+
+// awaitActing runs a few jobs. The nodes of a new cluster place nothing for two seconds, which is not what is to be measured.
+func awaitActing(ctx context.Context, b *testing.B, lab *scenarios.Lab) {
+	b.Helper()
+	for i, n := range lab.Nodes() {
+		_, _, err := runOne(ctx, n, fmt.Sprint("first-", i))
+		must(b, err)
+	}
 }
 
 // roomy configures a lab whose nodes have room for thousands of tasks.

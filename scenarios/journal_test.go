@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -15,11 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // removed is the version of a job that does not exist.
@@ -137,9 +135,7 @@ func onDisk(t *testing.T, n *scenarios.Node, job string) string {
 	if n.Running() {
 		t.Fatalf("%s runs: its disk cannot be looked at", n.Name)
 	}
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	store, records, _, err := replica.OpenStore(filepath.Join(n.DataDir, "table.db"), log)
+	store, records, _, err := replica.OpenStore(filepath.Join(n.DataDir, "table.db"), testkit.Quiet())
 	must(t, err)
 	defer store.Close()
 	for _, r := range records {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestClaimBlockWhileProcessesStart listens on the ports of a block right after it was claimed,
@@ -84,9 +85,7 @@ func TestClaimBlock(t *testing.T) {
 
 func TestLabTakesNoDirectoryWithThingsInIt(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "thesis.tex"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, filepath.Join(dir, "thesis.tex"), "")
 	if _, err := scenarios.NewLab(scenarios.LabConfig{Binary: "/bin/sh", Dir: dir}); err == nil {
 		t.Error("NewLab in a directory that is not empty = nil error: Close would remove what is there")
 	}

@@ -1,76 +1,50 @@
 package scenarios
 
 import (
-	"bytes"
 	"fmt"
-	"os"
-	"strconv"
+	"slices"
 	"strings"
+
+	"github.com/prometheus/procfs"
 )
 
-// processes returns the processes that name dir in their environment or arguments. All others
-// are skipped early, since tests read /proc many times a second. Processes that have ended or
+// processes returns the processes that name dir in their environment or arguments. Processes that have ended or
 // that we may not read are left out.
 func processes(dir string) ([]process, error) {
-	table, err := os.Open("/proc")
+	table, err := procfs.AllProcs()
 	if err != nil {
 		return nil, fmt.Errorf("list processes: %w", err)
 	}
-	defer table.Close()
-	names, err := table.Readdirnames(-1)
-	if err != nil {
-		return nil, fmt.Errorf("list processes: %w", err)
-	}
+	named := func(word string) bool { return strings.Contains(word, dir) }
 	var all []process
-	for _, name := range names {
-		pid, err := strconv.Atoi(name)
-		if err != nil {
+	for _, p := range table {
+		env, err := p.Environ()
+		if err != nil || len(env) == 0 { // a kernel thread has none
 			continue
 		}
-		if p, ok := readProcess(pid, []byte(dir)); ok {
-			all = append(all, p)
+		args, err := p.CmdLine()
+		if err != nil || len(args) == 0 || !slices.ContainsFunc(env, named) && !slices.ContainsFunc(args, named) { // a zombie has none
+			continue
+		}
+		if stat, err := p.Stat(); err == nil && !ended(stat) {
+			all = append(all, process{pid: p.PID, group: stat.PGRP, started: fmt.Sprint(stat.Starttime), args: args, env: env})
 		}
 	}
 	return all, nil
 }
 
-func readProcess(pid int, dir []byte) (process, bool) {
-	env, err := os.ReadFile(fmt.Sprintf("/proc/%d/environ", pid))
-	if err != nil || len(env) == 0 { // a kernel thread has none
-		return process{}, false
-	}
-	args, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
-	if err != nil || len(args) == 0 { // a zombie has none
-		return process{}, false
-	}
-	if !bytes.Contains(env, dir) && !bytes.Contains(args, dir) {
-		return process{}, false
-	}
-	stat, ok := readStat(pid)
-	if !ok || strings.Contains("ZX", stat[0]) {
-		return process{}, false
-	}
-	group, err := strconv.Atoi(stat[5-3])
-	return process{pid: pid, group: group, started: stat[22-3], args: words(args), env: words(env)}, err == nil
-}
+func ended(stat procfs.ProcStat) bool { return strings.Contains("ZX", stat.State) }
 
 // runs reports whether the process with this ID and start time still runs.
 func runs(pid int, started string) bool {
-	stat, ok := readStat(pid)
-	return ok && !strings.Contains("ZX", stat[0]) && stat[22-3] == started
+	stat, err := statOf(pid)
+	return err == nil && !ended(stat) && fmt.Sprint(stat.Starttime) == started
 }
 
-// readStat returns the fields of /proc/PID/stat from the third on, which is the state. The
-// second field, the name, may contain blanks. proc_pid_stat(5) counts from 1.
-func readStat(pid int) ([]string, bool) {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+func statOf(pid int) (procfs.ProcStat, error) {
+	p, err := procfs.NewProc(pid)
 	if err != nil {
-		return nil, false
+		return procfs.ProcStat{}, err
 	}
-	f := strings.Fields(string(b[bytes.LastIndexByte(b, ')')+1:]))
-	return f, len(f) > 22-3
-}
-
-func words(b []byte) []string {
-	return strings.Split(strings.TrimSuffix(string(b), "\x00"), "\x00")
+	return p.Stat()
 }

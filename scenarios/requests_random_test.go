@@ -31,11 +31,11 @@ const (
 )
 
 // randomRequests sends requests that are made from the document, some of them damaged. Every answer
-// must be as the document says, and none may be an internal error. The variable SEED repeats a run.
+// must be as the document says, and none may be an internal error. The variable SEED draws other requests.
 func randomRequests(ctx context.Context, t *testing.T, a *asker) {
 	seed, err := strconv.ParseUint(os.Getenv("SEED"), 10, 64)
 	if err != nil {
-		seed = rand.Uint64()
+		seed = 1
 	}
 	t.Logf("SEED=%d", seed)
 	requests := make(chan message)

@@ -45,7 +45,18 @@ func TestAStolenMachine(t *testing.T) {
 	must(t, scenarios.Eventually(ctx, "the stolen node is alone", func() error { return sees(ctx, stolen, 1) }))
 	says(t, "the old token", types(8, "join", first.GossipAddr(), "--token-file", old, "--data-dir", t.TempDir(), "--ports", strconv.Itoa(away.Base), "--drivers", "process").Stderr, "wrong token")
 
+	// The member that was away meets the stolen machine, and learns what that wants. It must not tell the others.
 	must(t, lab.Restart(ctx, away))
+	if _, err := stolen.Service().CreateToken(ctx, api.TokenRequest{Name: "evil", Role: api.AdminRole}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := stolen.Service().Submit(ctx, sleeper("evil", 1), api.WriteOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	must(t, scenarios.Eventually(ctx, "the member that was away knows the job of the stolen machine", func() error {
+		_, err := away.Service().Job(ctx, "evil")
+		return err
+	}))
 	next := filepath.Join(t.TempDir(), "token")
 	token := types(0, "token", "--data-dir", first.DataDir).Stdout
 	must(t, os.WriteFile(next, []byte(token), 0o600))
@@ -65,6 +76,13 @@ func TestAStolenMachine(t *testing.T) {
 		}
 		return nil
 	}))
+	if tokens, err := first.Service().Tokens(ctx); err != nil || len(tokens) > 0 {
+		t.Errorf("the cluster has the tokens %+v, %v of the stolen machine", tokens, err)
+	}
+	if _, err := first.Service().Job(ctx, "evil"); api.CodeOf(err) != api.JobNotFound {
+		t.Errorf("the cluster has a job of the stolen machine: %v", err)
+	}
+	says(t, "orch recover", types(0, "recover", "--api", first.APIAddr()).Stdout, "evil")
 	if now := taskAt(ctx, t, first, before.ID); now.Attempt != before.Attempt || now.PID != before.PID || now.Restarts != before.Restarts {
 		t.Errorf("a task of a node that stays is %+v, want that it went on as %+v", now, before)
 	}

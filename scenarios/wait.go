@@ -27,7 +27,7 @@ func Eventually(ctx context.Context, what string, ok func() error) error {
 		if err == nil {
 			return nil
 		}
-		if pause(ctx, between(looked, min(pollLate, time.Since(began)/20))) != nil {
+		if Pause(ctx, between(looked, min(pollLate, time.Since(began)/20))) != nil {
 			if cause := context.Cause(ctx); !errors.Is(cause, ctx.Err()) {
 				return fmt.Errorf("%s: %w", what, cause)
 			}
@@ -45,7 +45,7 @@ func Throughout(ctx context.Context, d time.Duration, ok func() error) error {
 		if err := ok(); err != nil {
 			return fmt.Errorf("after %s: %w", time.Since(began).Round(time.Millisecond), err)
 		}
-		if err := pause(ctx, min(between(looked, pollEvery), d-time.Since(began))); err != nil {
+		if err := Pause(ctx, min(between(looked, pollEvery), d-time.Since(began))); err != nil {
 			return err
 		}
 	}
@@ -57,8 +57,8 @@ func between(looked time.Time, atLeast time.Duration) time.Duration {
 	return max(pollEvery, atLeast, min(pollLate, 4*time.Since(looked)))
 }
 
-// pause waits for d, or returns the error of ctx if that ends first.
-func pause(ctx context.Context, d time.Duration) error {
+// Pause waits for d, or returns the error of ctx if that ends first.
+func Pause(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {

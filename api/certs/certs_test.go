@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api/certs"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func issuer(t *testing.T, seed byte) *certs.Issuer {
@@ -37,10 +38,7 @@ func TestNodesMakeTheSameRoot(t *testing.T) {
 // serve answers HTTP with and without TLS on one port, and returns its address.
 func serve(t *testing.T, cfg *tls.Config) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testkit.Listen(t)
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		b, _ := io.ReadAll(r.Body)
 		fmt.Fprintf(w, "got %d bytes", len(b))

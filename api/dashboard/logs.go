@@ -25,8 +25,12 @@ type logsView struct {
 	Empty   bool   // there is no job
 }
 
-// Several reports whether more than one job or task is chosen by name.
-func (l logsView) Several() bool { return strings.Contains(l.Shown, ",") }
+// Unlisted reports whether something is chosen that is not among the choices, such as several jobs.
+func (l logsView) Unlisted() bool {
+	return l.Shown != "" && !slices.ContainsFunc(l.Choices, func(c choices) bool {
+		return slices.ContainsFunc(c.All, func(one choice) bool { return one.Value == l.Shown })
+	})
+}
 
 // Query is Of as a part of a link.
 func (l logsView) Query() template.URL { return template.URL(l.Of) } // it is encoded

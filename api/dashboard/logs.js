@@ -13,6 +13,7 @@ const log = {
   full: false, // no more lines are read until the reader wants the newest
   frame: 0,
   /** @type {Element | null} */ hit: null, // the line that the address names
+  /** @type {{ p: Element, away: number } | null} */ near: null, // the line whose time is nearest to that in the address so far
   settled: 0, // until then, the lines around it still arrive
   wide: 0, // the longest name of a task
 };
@@ -23,7 +24,7 @@ const atEnd = () => !!log.box && log.box.scrollHeight - log.box.scrollTop - log.
 async function readLogs(signal) {
   const box = /** @type {HTMLElement} */ ($('lines'));
   if (log.box !== box) {
-    Object.assign(log, { box, held: [], last: '', full: false, wide: 0, hit: null, settled: 0 });
+    Object.assign(log, { box, held: [], last: '', full: false, wide: 0, hit: null, near: null, settled: 0 });
     log.open.clear();
     box.addEventListener('scroll', () => { if (log.held.length && atEnd()) draw(); });
     $('newer')?.addEventListener('click', newest);
@@ -138,7 +139,12 @@ function drawLine(to, l) {
     link.title = l.time + ' on ' + l.node;
     p.append(link);
     const at = log.box?.dataset.at;
-    if (at && !log.hit && !to.querySelector('.hit') && (l.time === at || Date.parse(l.time) > Date.parse(at))) p.className = 'hit'; // a driver may only know about when a line was written
+    if (at && !log.hit && !to.querySelector('.hit')) {
+      const away = Math.abs(Date.parse(l.time) - Date.parse(at)); // a driver may only know about when a line was written
+      if (l.time === at) p.className = 'hit';
+      else if (!log.near || away < log.near.away) log.near = { p, away };
+      else if (away > log.near.away) log.near.p.classList.add('hit');
+    }
   }
   const body = log.open.get(from) || element('span', '');
   body.append(...marked(text));

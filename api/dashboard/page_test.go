@@ -40,6 +40,8 @@ func (large) Usage(context.Context) (all []api.Usage, err error) {
 	return []api.Usage{{Node: nodeID(2), Used: api.Resources{CPUs: 1230, Memory: 5 << 30}, Has: api.Resources{CPUs: 16 * api.Core, Memory: 64 << 30}}}, nil
 }
 
+func (large) Explain(context.Context, string) (api.Explanation, error) { return api.Explanation{}, nil }
+
 func (large) Jobs(context.Context) (all []api.Job, err error) {
 	for i := range 20 {
 		job := api.NewJob()
@@ -107,10 +109,20 @@ func TestTimeline(t *testing.T) {
 	hourAgo := fmt.Sprint(time.Now().Add(-time.Hour).Unix())
 	for query, want := range map[string][2]bool{ // whether the earlier and the later event are listed
 		"": {false, true}, "&span=6h0m0s": {true, true}, "&span=6h0m0s&only=trouble": {true, false}, "&span=6h0m0s&until=" + hourAgo: {true, false}, "&until=x": {false, true},
+		"&until=1": {true, false}, // the oldest event is in it
 	} {
 		page := get(t, "/?events"+query)
 		if got := [2]bool{strings.Contains(page, "n7 failed"), strings.Contains(page, "service-1.0 on n8")}; got != want {
 			t.Errorf("?events%s lists %v, want %v", query, got, want)
+		}
+	}
+}
+
+// The logs of one attempt or of several jobs are chosen, although the list does not offer them.
+func TestLogsOfOthers(t *testing.T) {
+	for _, chosen := range []string{"service-1", "service-1.0@9", "service-1,service-2"} {
+		if page := get(t, "/?logs="+chosen); strings.Count(page, `value="`+chosen+`" selected>`) != 1 {
+			t.Errorf("the logs of %s are shown, and something else is chosen", chosen)
 		}
 	}
 }

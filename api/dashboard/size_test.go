@@ -3,9 +3,10 @@ package dashboard_test
 import (
 	"bytes"
 	"compress/gzip"
-	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // The page has to open at once over a phone or a tunnel, and to stay simple.
@@ -22,11 +23,7 @@ func TestSize(t *testing.T) {
 			t.Fatalf("Glob(%q) = %v, %v", pattern, names, err)
 		}
 		for _, name := range names {
-			b, err := os.ReadFile(name)
-			if err != nil {
-				t.Fatal(err)
-			}
-			all = append(all, b...)
+			all = append(all, testkit.Read(t, name)...)
 		}
 	}
 	var zipped bytes.Buffer

@@ -100,8 +100,12 @@ func (p *Page) events(ctx context.Context, q url.Values) (view, error) {
 		t.Oldest = all[0].Time.Truncate(time.Second)
 	}
 	t.Until, t.Live = t.Now, true
-	if seconds, err := strconv.ParseInt(q.Get("until"), 10, 64); err == nil && seconds < t.Now.Add(-time.Minute).Unix() {
-		t.Until, t.Live = time.Unix(max(seconds, t.Oldest.Unix()), 0), false
+	if seconds, err := strconv.ParseInt(q.Get("until"), 10, 64); err == nil {
+		first := t.Oldest.Add(min(t.Span, t.Now.Sub(t.Oldest)/10)) // a window that ends earlier would show next to nothing
+		seconds = max(seconds, first.Unix())
+		if seconds < t.Now.Add(-time.Minute).Unix() {
+			t.Until, t.Live = time.Unix(seconds, 0), false
+		}
 	}
 	t.From = t.Until.Add(-t.Span)
 	if t.From.Before(t.Oldest) {

@@ -84,6 +84,10 @@ func (f *fake) Volume(_ context.Context, name string) ([]api.VolumeCopy, error) 
 	return reply(f, []api.VolumeCopy{oneVolume()}, "volume ", name)
 }
 
+func (f *fake) CreateVolume(_ context.Context, v api.VolumeCreation) ([]api.VolumeCopy, error) {
+	return reply(f, []api.VolumeCopy{oneVolume()}, "createvolume ", v.Name, " ", v.Node)
+}
+
 func (f *fake) RemoveVolume(_ context.Context, name, node string) ([]api.VolumeCopy, error) {
 	return reply(f, []api.VolumeCopy{oneVolume()}, "removevolume ", name, " ", node)
 }

@@ -15,28 +15,14 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
-
-// nobody returns an address where nothing listens.
-func nobody(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
 
 // answering returns the address of a server that reads a request, sends text and closes the
 // connection.
 func answering(t *testing.T, text string) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
+	l := testkit.Listen(t)
 	go func() {
 		for {
 			conn, err := l.Accept()
@@ -55,7 +41,7 @@ func answering(t *testing.T, text string) string {
 
 func TestTheNextEndpointIsTried(t *testing.T) {
 	f := newFake()
-	c := dial(t, "", nobody(t), "unix://"+filepath.Join(t.TempDir(), "none.sock"), serve(t, f, nil).URL+"/")
+	c := dial(t, "", testkit.Nobody(t), "unix://"+filepath.Join(t.TempDir(), "none.sock"), serve(t, f, nil).URL+"/")
 	if _, ok := c.View(); ok {
 		t.Error("a view before any answer")
 	}
@@ -88,7 +74,7 @@ func TestTheViewFollowsTheAnswers(t *testing.T) {
 }
 
 func TestUnreachable(t *testing.T) {
-	a, b := nobody(t), nobody(t)
+	a, b := testkit.Nobody(t), testkit.Nobody(t)
 	c := dial(t, "", a, b)
 	_, read := c.Jobs(t.Context())
 	_, write := c.Stop(t.Context(), "web", api.WriteOptions{})
@@ -157,7 +143,7 @@ func TestAWriteToAJobIsRepeatedUnderItsKey(t *testing.T) {
 		}
 		equal(t, what+" with the caller's key", write(dial(t, "", healthy), api.WriteOptions{Key: "mine"}) != nil, what == "submit" || what == "remove")
 
-		err := write(dial(t, "", broken.URL, nobody(t)), api.WriteOptions{})
+		err := write(dial(t, "", broken.URL, testkit.Nobody(t)), api.WriteOptions{})
 		if !errors.Is(err, rest.ErrOutcomeUnknown) {
 			t.Errorf("%s: nobody else is there: got %v, want %v", what, err, rest.ErrOutcomeUnknown)
 		}

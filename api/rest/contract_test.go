@@ -121,6 +121,9 @@ func calls(ctx context.Context, svc api.Service) []call {
 		{"service db.shop", oneService(), func() (any, error) { return svc.NamedService(ctx, "db.shop") }},
 		{"volumes", []api.VolumeCopy{oneVolume()}, func() (any, error) { return svc.Volumes(ctx) }},
 		{"volume pgdata", []api.VolumeCopy{oneVolume()}, func() (any, error) { return svc.Volume(ctx, "pgdata") }},
+		{"createvolume pgdata n 2", []api.VolumeCopy{oneVolume()}, func() (any, error) {
+			return svc.CreateVolume(ctx, api.VolumeCreation{Name: "pgdata", Node: "n 2"})
+		}},
 		{"removevolume pgdata n 2", []api.VolumeCopy{oneVolume()}, func() (any, error) { return svc.RemoveVolume(ctx, "pgdata", "n 2") }},
 		{"nodes", []api.Node{oneNode()}, func() (any, error) { return svc.Nodes(ctx) }},
 		{"node n1", oneNode(), func() (any, error) { return svc.Node(ctx, "n1") }},
@@ -137,6 +140,9 @@ func calls(ctx context.Context, svc api.Service) []call {
 		}},
 		{"usage", []api.Usage{oneUsage()}, func() (any, error) { return svc.Usage(ctx) }},
 		{`rotate {"without":["n 2"]}`, oneRotated(), func() (any, error) { return svc.Rotate(ctx, api.Rotation{Without: []string{"n 2"}}) }},
+		{`rotate {"revoke":["ci"],"keep":[]}`, oneRotated(), func() (any, error) {
+			return svc.Rotate(ctx, api.Rotation{Revoke: []string{"ci"}, Keep: []string{}})
+		}},
 		{"containers n 2", []api.Container{oneContainer()}, func() (any, error) { return svc.NodeContainers(ctx, "n 2") }},
 		{"nodecompose n 2", []api.ComposeContainer{oneComposeContainer()}, func() (any, error) { return svc.NodeCompose(ctx, "n 2") }},
 		{"digest n2", oneDigest(), func() (any, error) { return svc.NodeDigest(ctx, "n2") }},

@@ -43,6 +43,7 @@ func TestReadOnlyFieldsAreIgnored(t *testing.T) {
 	full.Update, full.RolledBack = api.UpdateConfig{Order: api.StopFirst}, &api.RolledBack{}
 	full.Healthcheck = api.Healthcheck{Test: []string{"CMD", "x"}}
 	full.Schedule, full.TimeZone = "@daily", "UTC"
+	full.Copies, full.CopyEvery, full.MaxPause = 1, 1, 1
 	full.Digest, full.Needs, full.Secrets = "x", []string{"db"}, []api.SecretFile{{Secret: "x"}}
 	spec := full.Spec()
 	// By their addresses: Go moves a copy of more than 1 KiB to the heap, which may not point to the slices on the stack.

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"reflect"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // numbered returns the n-th event that a node has reported since it started.
@@ -129,10 +129,7 @@ func TestEventsRefused(t *testing.T) {
 func TestShutdownEndsEventStreams(t *testing.T) {
 	f := newFake()
 	f.happens = make(chan api.Event)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testkit.Listen(t)
 	srv := rest.NewServer(rest.Config{Service: f, View: testView, Log: silent()}).HTTP()
 	go func() { _ = srv.Serve(l) }()
 	f.events = []api.Event{oneEvent()}
@@ -261,7 +258,7 @@ func TestWaitSurvivesARestart(t *testing.T) {
 	equal(t, "after a restart", []any{job.Name, reached, err, asked.Load()}, []any{"web", true, nil, int32(3)})
 
 	begun := time.Now()
-	_, _, err = dial(t, "", nobody(t)).WaitJob(t.Context(), "web", api.GoalRunning)
+	_, _, err = dial(t, "", testkit.Nobody(t)).WaitJob(t.Context(), "web", api.GoalRunning)
 	if !errors.Is(err, rest.ErrUnreachable) || time.Since(begun) > patience {
 		t.Errorf("where nobody was to begin with: got %v after %s, want %v at once", err, time.Since(begun), rest.ErrUnreachable)
 	}

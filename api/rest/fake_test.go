@@ -20,6 +20,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 const nodeA, nodeB = api.NodeID("12D3KooWAAAAaaaa0001"), api.NodeID("12D3KooWBBBBbbbb0002")
@@ -341,8 +342,7 @@ func (r *revision) get(ctx context.Context, _, known string) string {
 }
 
 func silent() logrus.FieldLogger {
-	l := logrus.New()
-	l.SetOutput(io.Discard)
+	l := testkit.Quiet()
 	l.SetLevel(logrus.DebugLevel)
 	return l
 }

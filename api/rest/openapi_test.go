@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"os"
 	"reflect"
 	"regexp"
 	"slices"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // parameters describes the parameters in the query, path and header of requests, by name.
@@ -61,45 +61,46 @@ var parameters = map[string]struct {
 
 // examples has a value of each type in a request or an answer, by the name of its schema.
 var examples = map[string]any{
-	"MovingSpec":       object{"node": "n2"},
-	"Aside":            oneAside(),
-	"Cluster":          oneCluster(),
-	"Container":        oneContainer(),
-	"ComposeContainer": oneComposeContainer(),
-	"DrainingSpec":     object{"timeout": "1h"},
-	"Digest":           oneDigest(),
-	"Explanation":      exampleExplanation(),
-	"ExecSpec":         object{"command": []string{"ls", "-l", "/data"}},
-	"ExecEntry":        api.ExecEntry{End: &api.ExecEnd{ExitCode: 0}},
-	"ImagePushSpec":    object{"image": "app:1", "nodes": []string{"n2"}},
-	"ImageCopy":        api.ImageCopy{Node: nodeB, NodeName: "n2", Progress: "40% of 104MiB from n1"},
-	"Joined":           api.Joined{Cluster: oneCluster()},
-	"JoiningSpec":      api.Joining{Token: "orch-join-1-…", Peers: []string{"203.0.113.7"}, Timeout: api.Duration(9 * time.Second)},
-	"Generation":       generations()[0],
-	"Job":              exampleJob(),
-	"JobSpec":          object{"name": "web", "image": "nginx:1.27", "replicas": 3, "resources": object{"cpus": 0.25}, "ports": []any{object{"target": 80, "published": 8080}}},
-	"Leaving":          object{"force": false},
-	"LogEntry":         api.LogLine{Time: noon, Task: "web.0", Epoch: 2, Node: "n1", Stream: "stdout", Line: "listening on 80"},
-	"Node":             oneNode(),
-	"Problem":          exampleProblem(),
-	"RestoringSpec":    object{"job": "nightly"},
-	"RotationSpec":     object{"without": []string{"n2"}},
-	"Usage":            oneUsage(),
-	"Rotated":          oneRotated(),
-	"Scaling":          object{"replicas": 5},
-	"Session":          api.Session{Token: "orch-session-1-…", ExpiresAt: noon},
-	"Sheet":            oneSheet(),
-	"Task":             oneTask(),
-	"Version":          oneVersion(),
-	"Event":            oneEvent(),
-	"NamedService":     oneService(),
-	"VolumeCopy":       oneVolume(),
-	"Secret":           oneSecret(),
-	"NewSecret":        object{"value": "aHVudGVyMg=="},
-	"Token":            oneToken(),
-	"NewToken":         api.NewToken{Token: oneToken(), Value: "orch-api-2-…"},
-	"TokenRequestSpec": object{"name": "ci", "role": "deploy", "projects": []string{"shop"}, "expires": "720h"},
-	"Waited":           rest.WaitedFor(exampleJob()),
+	"MovingSpec":         object{"node": "n2"},
+	"Aside":              oneAside(),
+	"Cluster":            oneCluster(),
+	"Container":          oneContainer(),
+	"ComposeContainer":   oneComposeContainer(),
+	"DrainingSpec":       object{"timeout": "1h"},
+	"Digest":             oneDigest(),
+	"Explanation":        exampleExplanation(),
+	"ExecSpec":           object{"command": []string{"ls", "-l", "/data"}},
+	"ExecEntry":          api.ExecEntry{End: &api.ExecEnd{ExitCode: 0}},
+	"ImagePushSpec":      object{"image": "app:1", "nodes": []string{"n2"}},
+	"ImageCopy":          api.ImageCopy{Node: nodeB, NodeName: "n2", Progress: "40% of 104MiB from n1"},
+	"Joined":             api.Joined{Cluster: oneCluster()},
+	"JoiningSpec":        api.Joining{Token: "orch-join-1-…", Peers: []string{"203.0.113.7"}, Timeout: api.Duration(9 * time.Second)},
+	"Generation":         generations()[0],
+	"Job":                exampleJob(),
+	"JobSpec":            object{"name": "web", "image": "nginx:1.27", "replicas": 3, "resources": object{"cpus": 0.25}, "ports": []any{object{"target": 80, "published": 8080}}},
+	"Leaving":            object{"force": false},
+	"LogEntry":           api.LogLine{Time: noon, Task: "web.0", Epoch: 2, Node: "n1", Stream: "stdout", Line: "listening on 80"},
+	"Node":               oneNode(),
+	"Problem":            exampleProblem(),
+	"RestoringSpec":      object{"job": "nightly"},
+	"RotationSpec":       object{"without": []string{"n2"}, "revoke": []string{"ci"}},
+	"VolumeCreationSpec": object{"name": "pgdata-old", "from": "pgdata", "at": "2026-01-02T03:00:00Z"},
+	"Usage":              oneUsage(),
+	"Rotated":            oneRotated(),
+	"Scaling":            object{"replicas": 5},
+	"Session":            api.Session{Token: "orch-session-1-…", ExpiresAt: noon},
+	"Sheet":              oneSheet(),
+	"Task":               oneTask(),
+	"Version":            oneVersion(),
+	"Event":              oneEvent(),
+	"NamedService":       oneService(),
+	"VolumeCopy":         oneVolume(),
+	"Secret":             oneSecret(),
+	"NewSecret":          object{"value": "aHVudGVyMg=="},
+	"Token":              oneToken(),
+	"NewToken":           api.NewToken{Token: oneToken(), Value: "orch-api-2-…"},
+	"TokenRequestSpec":   object{"name": "ci", "role": "deploy", "projects": []string{"shop"}, "expires": "720h"},
+	"Waited":             rest.WaitedFor(exampleJob()),
 
 	"LabelChangeSpec": object{"disk": "ssd", "zone": nil},
 }
@@ -135,17 +136,7 @@ func TestOpenAPI(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if os.Getenv("UPDATE_GOLDEN") != "" {
-		if err := os.WriteFile("openapi.json", []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
-	want, err := os.ReadFile("openapi.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got != string(want) {
+	if want := testkit.Golden(t, "openapi.json", got); got != want {
 		t.Error("openapi.json does not match the routes and types. To generate it: UPDATE_GOLDEN=1 go test ./api/rest -run OpenAPI")
 	}
 }

@@ -2,14 +2,10 @@ package rest
 
 import "net/netip"
 
-// OwnerIn returns the uid of the user who has the server's end of a connection, according to a
-// table of the kernel.
-func OwnerIn(table, server, client string) (int, error) {
-	sockets, err := readSockets(table)
-	if err != nil {
-		return -1, err
-	}
-	return ownerAmong(sockets, netip.MustParseAddrPort(server), netip.MustParseAddrPort(client))
+// OwnerIn returns the uid of the user who has the server's end of a connection, according to the
+// tables of the kernel in a directory.
+func OwnerIn(proc, server, client string) (int, error) {
+	return ownerIn(proc, netip.MustParseAddrPort(server), netip.MustParseAddrPort(client))
 }
 
 // ListenerIn returns the uid of the user who listens at server, according to the output of lsof on

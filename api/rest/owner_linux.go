@@ -2,17 +2,12 @@ package rest
 
 import (
 	"context"
-	"encoding/binary"
-	"encoding/hex"
 	"errors"
-	"fmt"
 	"io/fs"
 	"net"
 	"net/netip"
-	"os"
-	"strconv"
-	"strings"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -35,20 +30,30 @@ func unixOwner(conn *net.UnixConn) (int, error) {
 // tcpOwner returns the uid of the user who runs the server. It looks for it in the kernel's tables
 // of sockets.
 func tcpOwner(_ context.Context, server, client netip.AddrPort) (int, error) {
+	return ownerIn("/proc", server, client)
+}
+
+// ownerIn is tcpOwner for the tables below a directory.
+func ownerIn(proc string, server, client netip.AddrPort) (int, error) {
+	kernel, err := procfs.NewFS(proc)
+	if err != nil {
+		return 0, err
+	}
+	table, err := kernel.NetTCP() //nolint:staticcheck // netlink is faster, but a command asks only once
+	if err != nil {
+		return 0, err
+	}
+	table6, err := kernel.NetTCP6()                    //nolint:staticcheck // likewise
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the kernel may have no IPv6
+		return 0, err
+	}
+	at := func(ip net.IP, port uint64) netip.AddrPort {
+		a, _ := netip.AddrFromSlice(ip)
+		return netip.AddrPortFrom(a.Unmap(), uint16(port))
+	}
 	var sockets []socket
-	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
-		b, err := os.ReadFile(table)
-		if errors.Is(err, fs.ErrNotExist) && len(sockets) > 0 { // the kernel has no IPv6
-			break
-		}
-		if err != nil {
-			return 0, err
-		}
-		some, err := readSockets(string(b))
-		if err != nil {
-			return 0, fmt.Errorf("read %s: %w", table, err)
-		}
-		sockets = append(sockets, some...)
+	for _, row := range append(table, table6...) {
+		sockets = append(sockets, socket{local: at(row.LocalAddr, row.LocalPort), remote: at(row.RemAddr, row.RemPort), uid: int(row.UID), open: row.Inode != 0})
 	}
 	return ownerAmong(sockets, server, client)
 }
@@ -72,43 +77,4 @@ func ownerAmong(sockets []socket, server, client netip.AddrPort) (int, error) {
 		return 0, errors.New("it closed the connection")
 	}
 	return 0, nil // the kernel forwards the connection, for example to a container, and only root can set that up
-}
-
-// readSockets parses the format of /proc/net/tcp and /proc/net/tcp6.
-func readSockets(table string) ([]socket, error) {
-	var all []socket
-	_, rows, _ := strings.Cut(table, "\n") // skips the header
-	for row := range strings.Lines(rows) {
-		f := strings.Fields(row)
-		if len(f) < 10 {
-			return nil, fmt.Errorf("the row %q is too short", row)
-		}
-		local, err := readAddress(f[1])
-		remote, err2 := readAddress(f[2])
-		uid, err3 := strconv.Atoi(f[7])
-		if err := errors.Join(err, err2, err3); err != nil {
-			return nil, err
-		}
-		all = append(all, socket{local: local, remote: remote, uid: uid, open: f[9] != "0"})
-	}
-	return all, nil
-}
-
-// readAddress parses an address such as "0100007F:1B9E". The IP address consists of 32-bit words in
-// the byte order of this machine.
-func readAddress(s string) (netip.AddrPort, error) {
-	address, port, _ := strings.Cut(s, ":")
-	b, err := hex.DecodeString(address)
-	if err != nil {
-		return netip.AddrPort{}, err
-	}
-	for i := 0; i+4 <= len(b); i += 4 {
-		binary.NativeEndian.PutUint32(b[i:], binary.BigEndian.Uint32(b[i:]))
-	}
-	ip, ok := netip.AddrFromSlice(b)
-	n, err := strconv.ParseUint(port, 16, 16)
-	if !ok || err != nil {
-		return netip.AddrPort{}, fmt.Errorf("%q is not an address", s)
-	}
-	return netip.AddrPortFrom(ip.Unmap(), uint16(n)), nil
 }

@@ -1,14 +1,26 @@
 package rest_test
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // heads is the header of the tables. The columns after the uid are those of Linux 6.18. The inode
 // of a connection that no program has open is 0.
 const heads = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n"
+
+// kernel makes a directory with a table of those rows, as /proc.
+func kernel(t *testing.T, rows string) (dir string) {
+	t.Helper()
+	dir = t.TempDir()
+	testkit.Must(t, errors.Join(os.Mkdir(filepath.Join(dir, "net"), 0o700), os.WriteFile(filepath.Join(dir, "net", "tcp"), []byte(heads+rows), 0o600)))
+	return dir
+}
 
 // TestOwnerAmong looks for a connection from 127.0.0.1:48968 to port 47170 in tables of the kernel.
 func TestOwnerAmong(t *testing.T) {
@@ -41,13 +53,13 @@ func TestOwnerAmong(t *testing.T) {
 		{"passed on by the kernel", client + other, "127.0.0.1:47170", 0, false},
 		{"closed", client + waiting, "127.0.0.1:47170", 0, true},
 	} {
-		got, err := rest.OwnerIn(heads+c.rows, c.server, "127.0.0.1:48968")
+		got, err := rest.OwnerIn(kernel(t, c.rows), c.server, "127.0.0.1:48968")
 		if got != c.want || (err != nil) != c.fails {
 			t.Errorf("%s: got %d, %v, want %d", c.what, got, err, c.want)
 		}
 	}
 	for _, bad := range []string{"x\n", "0: 0100007F:B842 0100007F 01 0 0 0 1 0 1\n", "0: 01:B842 0100007F:1 01 0 0 0 1 0 1\n", "0: 0100007F:B842 0100007F:1 01 0 0 0 x 0 1\n"} {
-		if got, err := rest.OwnerIn(heads+bad, "127.0.0.1:47170", "127.0.0.1:48968"); err == nil {
+		if got, err := rest.OwnerIn(kernel(t, bad), "127.0.0.1:47170", "127.0.0.1:48968"); err == nil {
 			t.Errorf("%q: got %d, want an error", bad, got)
 		}
 	}

@@ -2,12 +2,12 @@ package rest_test
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestProblemsAreExplained checks that PROBLEMS.md has a section for each error code, which begins
@@ -16,12 +16,8 @@ func TestProblemsAreExplained(t *testing.T) {
 	if !strings.HasSuffix(rest.ProblemType, "/api/rest/PROBLEMS.md#") {
 		t.Errorf("the type of a problem leads to %s", rest.ProblemType)
 	}
-	text, err := os.ReadFile("PROBLEMS.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	sections := map[string]string{}
-	for _, s := range strings.Split(string(text), "\n## ")[1:] {
+	for _, s := range strings.Split(testkit.Read(t, "PROBLEMS.md"), "\n## ")[1:] {
 		code, about, _ := strings.Cut(s, "\n")
 		sections[code] = about
 	}

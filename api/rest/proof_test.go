@@ -9,16 +9,13 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // relay returns the address of a program that forwards connections to the server at to.
 func relay(t *testing.T, to string) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
+	l := testkit.Listen(t)
 	go func() {
 		for {
 			near, err := l.Accept()

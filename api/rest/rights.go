@@ -31,7 +31,7 @@ var rights = map[string]struct{ read, deploy rule }{
 	"execInTask": {no, insideJob}, "attachTask": {no, insideJob},
 
 	"listServices": {yes, yes}, "getService": {yes, yes},
-	"listVolumes": {yes, yes}, "getVolume": {yes, yes}, "removeVolume": {no, ownVolume},
+	"listVolumes": {yes, yes}, "getVolume": {yes, yes}, "createVolume": {no, no}, "removeVolume": {no, ownVolume},
 	"listSecrets": {yes, yes}, "getSecret": {yes, yes}, "setSecret": {no, ownSecret}, "removeSecret": {no, ownSecret},
 	"listTokens": {no, no}, "createToken": {no, no}, "removeToken": {no, no},
 	"pushImage": {no, no}, // another image under a name that jobs of other projects use

@@ -141,6 +141,15 @@ var (
 	}, route{id: "listVolumes", method: "GET", path: "/v1/volumes", fails: []api.Code{api.NotReady}, about: "list named volumes, and the nodes that have them"})
 	getVolume = nameRoute(api.Service.Volume, route{id: "getVolume", method: "GET", path: "/v1/volumes/{name}", fails: volumeErrors,
 		about: "the copies of one named volume, first the one that tasks use"})
+	createVolume = jsonRoute(func(s *Server, w http.ResponseWriter, r *http.Request) (out []api.VolumeCopy, err error) {
+		var v api.VolumeCreation
+		if err := readJSON(w, r, &v); err != nil {
+			return nil, err
+		}
+		return s.cfg.Service.CreateVolume(r.Context(), v)
+	}, route{id: "createVolume", method: "POST", path: "/v1/volumes", in: api.VolumeCreation{},
+		fails: append(slices.Clone(nodeErrors), api.VolumeDiffers, api.VolumeNotFound, api.Invalid, api.NotReady, api.NodeUnreachable, api.Stale, api.TableFull),
+		about: `make a named volume, or use one that the engine has: {"name":"pgdata","node":"n2"}; tasks that mount it run there. With from and at, it gets the data that the copies of another volume had then`})
 	removeVolume = jsonRoute(func(s *Server, w http.ResponseWriter, r *http.Request) ([]api.VolumeCopy, error) {
 		if err := readNoBody(w, r); err != nil {
 			return nil, err
@@ -197,7 +206,7 @@ var (
 		fails: []api.Code{api.OtherCluster, api.JoinFailed, api.WrongToken, api.NotReady, api.NotSupported},
 		about: `make this node join a cluster: {"token":"orch-join-1-…","peers":["HOST"]}`})
 	rotateSecret = jsonRoute((*Server).rotate, route{id: "rotateSecret", method: "POST", path: "/v1/cluster/rotate", in: api.Rotation{}, status: 202,
-		fails: append(slices.Clone(nodeWriteErrors), api.NotSupported, api.Stale, api.Invalid),
+		fails: append(slices.Clone(nodeWriteErrors), api.NotSupported, api.Stale, api.Invalid, api.TokenNotFound),
 		about: `give the cluster another secret, and put out the nodes that do not get it: {"without":["n3"]}`})
 	getEvents = route{id: "getEvents", method: "GET", path: "/v1/events", query: []string{"since", "until", "after", "limit", "type", "job", "task", "node", "follow"},
 		media: eventsOrLines, out: api.Event{}, handle: (*Server).events, fails: []api.Code{api.NotReady, api.TooMany},
@@ -219,7 +228,7 @@ func routes() []route {
 
 		listServices.route, getService.route,
 
-		listVolumes.route, getVolume.route, removeVolume.route,
+		listVolumes.route, getVolume.route, createVolume.route, removeVolume.route,
 
 		listSecrets.route, getSecret.route, setSecret.route, removeSecret.route,
 		listTokens.route, createToken.route, removeToken.route,

@@ -72,5 +72,5 @@ func (t *trusted) checkServer(ctx context.Context, conn *tls.Conn, host string) 
 	if len(t.key) == 0 {
 		return withheld("put the token into ORCH_TOKEN: it shows which server is the right one", "there is no token, and this machine does not trust the certificate of %s", conn.RemoteAddr())
 	}
-	return withheld("check the address and the token", "the server at %s does not show that it belongs to the cluster of the token (%v)", conn.RemoteAddr(), err)
+	return withheld("check the address; if the cluster has got another secret since (orch token rotate), the token has to be made anew", "the server at %s does not show that it belongs to the cluster of the token (%v)", conn.RemoteAddr(), err)
 }

@@ -224,6 +224,11 @@ func (c *Client) Volume(ctx context.Context, name string) ([]api.VolumeCopy, err
 	return getVolume.call(ctx, c, request{name: name})
 }
 
+// CreateVolume implements api.Service.
+func (c *Client) CreateVolume(ctx context.Context, v api.VolumeCreation) ([]api.VolumeCopy, error) {
+	return createVolume.call(ctx, c, request{body: v})
+}
+
 // RemoveVolume implements api.Service.
 func (c *Client) RemoveVolume(ctx context.Context, name, node string) ([]api.VolumeCopy, error) {
 	return removeVolume.call(ctx, c, request{name: name, query: parameters("node", node)})

@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
@@ -52,13 +54,14 @@ type Config struct {
 // Auctioneer holds the auctions of a node. It is safe for concurrent use.
 type Auctioneer struct {
 	cfg    Config
+	calls  *p2p.Client
 	seq    bidding.Sequence
 	sheets *bidding.Sheets
 }
 
 // New returns an auctioneer that has held no auction yet.
 func New(cfg Config) *Auctioneer {
-	return &Auctioneer{cfg: cfg, sheets: bidding.NewSheets()}
+	return &Auctioneer{cfg: cfg, calls: p2p.NewClient(cfg.Host, BidProtocol, frameLimits), sheets: bidding.NewSheets()}
 }
 
 // Sheets returns the records of the latest auctions.
@@ -153,7 +156,7 @@ func (a *Auctioneer) call(ctx context.Context, to api.NodeID, call bidding.Call)
 	if to == a.cfg.Self {
 		return a.cfg.Local.answerCall(ctx, to, call), nil
 	}
-	return exchange[bidding.Call, bidding.Bid](ctx, a.cfg.Host, to, BidProtocol, call)
+	return exchange[bidding.Call, bidding.Bid](ctx, a.calls.Ask, to, call)
 }
 
 func (a *Auctioneer) award(ctx context.Context, to api.NodeID, award bidding.Award) ([]bidding.Outcome, error) {
@@ -171,7 +174,7 @@ func (a *Auctioneer) award(ctx context.Context, to api.NodeID, award bidding.Awa
 		answer = a.cfg.Local.answerAward(ctx, to, award)
 	} else {
 		var err error
-		if answer, err = exchange[bidding.Award, bidding.Answer](ctx, a.cfg.Host, to, AwardProtocol, award); err != nil {
+		if answer, err = exchange[bidding.Award, bidding.Answer](ctx, a.sendAward, to, award); err != nil {
 			return nil, err
 		}
 	}
@@ -179,6 +182,11 @@ func (a *Auctioneer) award(ctx context.Context, to api.NodeID, award bidding.Awa
 		return nil, err
 	}
 	return a.cfg.Settle(ctx, to, award, answer), nil
+}
+
+// sendAward opens a stream of its own, since a bidder limits the time of a stream, and an award may need all of it.
+func (a *Auctioneer) sendAward(ctx context.Context, to peer.ID, award, answer any) error {
+	return p2p.Request(ctx, a.cfg.Host, to, AwardProtocol, frameLimits, award, answer)
 }
 
 // wireFor is the protocol version for messages to a node.

@@ -3,7 +3,6 @@ package auctions_test
 import (
 	"context"
 	"encoding/json"
-	"io"
 	"slices"
 	"strings"
 	"sync"
@@ -12,16 +11,16 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
-	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/libp2p/go-msgio"
-	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/bidding/auctions"
 	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // testNode is a bidder with a ledger, on a host of its own.
@@ -40,28 +39,12 @@ type testNode struct {
 	sending func(context.Context, api.NodeID, bidding.Award) (bidding.Award, *api.Refusal) // as in Config
 }
 
-func quiet() logrus.FieldLogger {
-	l := logrus.New()
-	l.SetOutput(io.Discard)
-	return l
-}
-
-func newHost(t *testing.T) host.Host {
-	t.Helper()
-	h, err := p2p.Open(p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = h.Close() })
-	return h
-}
-
 func newTestNode(t *testing.T, capacity api.Resources) *testNode {
 	t.Helper()
-	s := &testNode{host: newHost(t), held: map[int]uint64{}, heard: bidding.NewLatestSeq(100)}
+	s := &testNode{host: p2ptest.New(t), held: map[int]uint64{}, heard: bidding.NewLatestSeq(100)}
 	s.id = api.NodeID(s.host.ID().String())
 	s.bidder = bidding.Bidder{ID: s.id, Drivers: map[string]string{"process": ""}, MaxStarts: 4, Ledger: bidding.NewLedger(capacity, nil)}
-	s.server = auctions.Serve(s.host, s.handlers(), quiet())
+	s.server = auctions.Serve(s.host, s.handlers(), testkit.Quiet())
 	t.Cleanup(s.server.Close)
 	return s
 }
@@ -114,7 +97,7 @@ func (s *testNode) award(_ context.Context, from api.NodeID, aw bidding.Award) b
 // or nothing.
 func (s *testNode) auctioneer() *auctions.Auctioneer {
 	return auctions.New(auctions.Config{
-		Host: s.host, Self: s.id, Boot: "b1", Name: "me", Local: s.handlers(), Log: quiet(),
+		Host: s.host, Self: s.id, Boot: "b1", Name: "me", Local: s.handlers(), Log: testkit.Quiet(),
 		BeforeSend: s.sending,
 		Alive:      func(api.NodeID) bool { return true },
 		Settle: func(_ context.Context, _ api.NodeID, aw bidding.Award, ans bidding.Answer) []bidding.Outcome {
@@ -133,12 +116,8 @@ func (s *testNode) auctioneer() *auctions.Auctioneer {
 
 func connect(t *testing.T, from *testNode, to ...*testNode) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
 	for _, s := range to {
-		if err := from.host.Connect(ctx, peer.AddrInfo{ID: s.host.ID(), Addrs: s.host.Addrs()}); err != nil {
-			t.Fatal(err)
-		}
+		p2ptest.Connect(t, from.host, s.host)
 	}
 }
 
@@ -175,7 +154,7 @@ func ignoreAwards(s *testNode, until chan struct{}) {
 		case <-ctx.Done():
 		}
 		return bidding.Answer{}
-	}}, quiet())
+	}}, testkit.Quiet())
 }
 
 func TestAuctionOverStreams(t *testing.T) {
@@ -279,7 +258,7 @@ func TestHoldEndsWithItsContext(t *testing.T) {
 func TestUnreachableNode(t *testing.T) {
 	me := newTestNode(t, mem(100))
 	l := lotFor(1, false, me)
-	l.Candidates = append(l.Candidates, bidding.Candidate{ID: "not-a-peer-id", Name: "bad"}, bidding.Candidate{ID: api.NodeID(newHost(t).ID().String()), Name: "gone"})
+	l.Candidates = append(l.Candidates, bidding.Candidate{ID: "not-a-peer-id", Name: "bad"}, bidding.Candidate{ID: api.NodeID(p2ptest.New(t).ID().String()), Name: "gone"})
 	result, sheet := me.auctioneer().Hold(t.Context(), l)
 	if len(result.Placed) != 1 || len(sheet.Bids) != 3 {
 		t.Fatalf("got %+v, want the slot placed here", result)
@@ -332,7 +311,7 @@ func TestServerSurvivesBadRequests(t *testing.T) {
 	}
 
 	other.server.Close()
-	other.server = auctions.Serve(other.host, auctions.Handlers{Bid: func(context.Context, api.NodeID, bidding.Call) bidding.Bid { panic("a bug") }, Award: other.award}, quiet())
+	other.server = auctions.Serve(other.host, auctions.Handlers{Bid: func(context.Context, api.NodeID, bidding.Call) bidding.Bid { panic("a bug") }, Award: other.award}, testkit.Quiet())
 	t.Cleanup(other.server.Close)
 	b := encoded(t, lotFor(1, false).Call)
 	if got, err := ask(t, me, other, auctions.BidProtocol, frame(string(b))); err == nil {
@@ -411,7 +390,7 @@ func TestCloseWaitsForHandlers(t *testing.T) {
 		<-ctx.Done() // Close ends the context …
 		close(left)
 		return bidding.Bid{Wire: wire.MaxVersion}
-	}}, quiet())
+	}}, testkit.Quiet())
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

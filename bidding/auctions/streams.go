@@ -2,7 +2,9 @@ package auctions
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -15,8 +17,8 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
-// The stream protocols. On each stream one side sends one message, and the other answers
-// with one.
+// The stream protocols. One side sends a message, and the other answers with one. A stream may have several calls
+// for bids, one after the other.
 const (
 	BidProtocol   protocol.ID = "/orch/bid/1"
 	AwardProtocol protocol.ID = "/orch/award/1"
@@ -34,13 +36,13 @@ const (
 // frameLimits allow one element for each replica that a job can have.
 var frameLimits = wire.Limits{Bytes: wire.MaxFrame, Elements: 1 << 17}
 
-// exchange sends request to a node on a new stream, and returns the answer.
-func exchange[Q, A bidding.Message](ctx context.Context, h host.Host, to api.NodeID, on protocol.ID, request Q) (answer A, err error) {
+// exchange has ask send request to a node, and returns the answer.
+func exchange[Q, A bidding.Message](ctx context.Context, ask func(context.Context, peer.ID, any, any) error, to api.NodeID, request Q) (answer A, err error) {
 	id, err := peer.Decode(string(to))
 	if err != nil {
 		return answer, fmt.Errorf("%.80q is not a node id: %w", string(to), err)
 	}
-	if err := p2p.Request(ctx, h, id, on, frameLimits, request, &answer); err != nil {
+	if err := ask(ctx, id, request, &answer); err != nil {
 		return answer, err
 	}
 	return answer, bidding.Check(answer)
@@ -58,17 +60,23 @@ func Serve(h host.Host, handlers Handlers, log logrus.FieldLogger) *p2p.Server {
 	return s
 }
 
-// respondWith reads the request on a stream, and sends what decide answers.
+// respondWith reads the requests on a stream, and sends what decide answers.
 func respondWith[Q, A bidding.Message](decide func(ctx context.Context, from api.NodeID, request Q) A) func(context.Context, *p2p.Stream) error {
-	return func(ctx context.Context, s *p2p.Stream) error {
-		var request Q
-		if err := s.Receive(&request); err != nil {
-			return err
+	return func(ctx context.Context, s *p2p.Stream) (err error) {
+		from := api.NodeID(s.Conn().RemotePeer().String())
+		for err == nil {
+			var request Q
+			if err = s.Receive(&request); errors.Is(err, io.EOF) {
+				return nil
+			}
+			if err == nil {
+				err = bidding.Check(request)
+			}
+			if err == nil {
+				err = s.Send(decide(ctx, from, request))
+			}
 		}
-		if err := bidding.Check(request); err != nil {
-			return err
-		}
-		return s.Send(decide(ctx, api.NodeID(s.Conn().RemotePeer().String()), request))
+		return err
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
 	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestSystemd(t *testing.T) {
@@ -35,9 +36,7 @@ func TestSystemd(t *testing.T) {
 		t.Fatal(err)
 	}
 	file := filepath.Join(t.TempDir(), "orch.service")
-	if err := os.WriteFile(file, []byte(call(nil, setup{args: []string{"systemd", "--binary", self}}).out), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, file, call(nil, setup{args: []string{"systemd", "--binary", self}}).out)
 	if out, err := exec.Command(verify, "verify", file).CombinedOutput(); strings.Contains(string(out), "orch.service") {
 		t.Errorf("systemd-analyze verify: %v\n%s", err, out)
 	}

@@ -99,24 +99,12 @@ a mount of one of its directories, needs --allow here as well as on the node.`,
 }
 
 func newAPITokenListCommand(env *Env) *cobra.Command {
-	var l listFlags
-	cmd := &cobra.Command{
+	return printsList(env, &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
 		Short:   "List tokens, without their values",
 		Example: "  orch api-token ls",
-		Args:    noArguments,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if _, err := checkList[api.Token](&l, env, cmd); err != nil {
-				return err
-			}
-			return show(env, cmd, &l, tokenPrinter(env), "list tokens", func(ctx context.Context, c client) (output.List[api.Token], error) {
-				return read[api.Token](ctx, c, "/v1/tokens", nil)
-			})
-		},
-	}
-	l.register(cmd)
-	return cmd
+	}, "/v1/tokens", tokenPrinter(env), nil)
 }
 
 func tokenPrinter(env *Env) output.Printer[api.Token] {
@@ -152,29 +140,13 @@ func expiryText(env *Env, t api.Token) string {
 }
 
 func newAPITokenRemoveCommand(env *Env) *cobra.Command {
-	f := &formatFlags{}
-	cmd := &cobra.Command{
+	return removes(env, &cobra.Command{
 		Use:     "rm TOKEN...",
+		Args:    someNames,
 		Aliases: []string{"remove", "revoke"},
 		Short:   "Remove tokens, so that they stop working on all nodes",
 		Long: `Remove tokens. They stop working on all nodes within seconds, also for logs, events and
 commands that are open. A node that is cut off from the others hears of it when it is back.`,
 		Example: "  orch api-token rm ci",
-	}
-	f.register(cmd, "name")
-	cmd.RunE = func(cmd *cobra.Command, names []string) error {
-		if err := checkFormat[api.Token](f, env, cmd); err != nil {
-			return err
-		}
-		if len(names) == 0 {
-			return exit.Usagef("a name is missing: %s", cmd.UseLine())
-		}
-		out := &output.Collector[api.Token]{Out: env.Stdout, Printer: tokenPrinter(env), Options: f.Options}
-		return with(env, cmd, func(ctx context.Context, c client) error {
-			return changeAll(ctx, "remove", names, out, c.RemoveToken, func(t api.Token) (output.List[api.Token], error) {
-				return output.All([]api.Token{t})
-			})
-		})
-	}
-	return cmd
+	}, tokenPrinter(env), client.RemoveToken)
 }

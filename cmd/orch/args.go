@@ -25,6 +25,14 @@ func family(cmd *cobra.Command, below ...*cobra.Command) *cobra.Command {
 	return cmd
 }
 
+// oneName wants one name.
+func oneName(cmd *cobra.Command, names []string) error {
+	if len(names) != 1 {
+		return exit.Usagef("one name is needed: %s", cmd.UseLine())
+	}
+	return nil
+}
+
 // someNames wants one or more names.
 func someNames(cmd *cobra.Command, names []string) error {
 	if len(names) == 0 {

@@ -47,6 +47,7 @@ until all is well, or for as long as --wait. It lists findings of these kinds:
   silent      a node does not say what it has, so nobody knows
   not_served  a wanted task does not run, and the cluster says why
   unhealthy   a task runs, and its health checks fail or cannot run
+  uncopied    the data of a task have fewer copies than its job wants, or older ones
   bound       not wrong: a task cannot move, since its node has its data
 
 The exit code is 6 if there is a violation, 5 if something is unsettled or silent, and

@@ -25,6 +25,7 @@ const (
 	wordVol   = "volume"
 	wordServe = "service"
 	wordKept  = "secret"
+	wordToken = "token"
 	wordScale = "job=" // a number follows
 	wordAside = "aside"
 
@@ -37,7 +38,7 @@ func wordsFor(use string) []string {
 		return []string{wordJob, wordTask, wordNode}
 	}
 	var words []string
-	for _, one := range []struct{ capitals, word string }{{"JOB=N", wordScale}, {"JOB", wordJob}, {"TASK", wordTask}, {"NODE", wordNode}, {"VOLUME", wordVol}, {"SERVICE", wordServe}, {"SECRET", wordKept}} {
+	for _, one := range []struct{ capitals, word string }{{"JOB=N", wordScale}, {"JOB", wordJob}, {"TASK", wordTask}, {"NODE", wordNode}, {"VOLUME", wordVol}, {"SERVICE", wordServe}, {"SECRET", wordKept}, {"TOKEN", wordToken}} {
 		if strings.Contains(use, one.capitals) && !(one.word == wordJob && words != nil) {
 			words = append(words, one.word)
 		}
@@ -138,6 +139,11 @@ func namesOf(ctx context.Context, env *Env, c client, word string) []string {
 		secrets, _ := c.Secrets(ctx)
 		for _, s := range secrets {
 			names = append(names, s.Name)
+		}
+	case wordToken:
+		tokens, _ := c.Tokens(ctx)
+		for _, t := range tokens {
+			names = append(names, t.Name)
 		}
 	case wordProject:
 		jobs, _ := c.Jobs(ctx)

@@ -31,6 +31,7 @@ type deployCommand struct {
 	dir      string              // of the project
 	named    bool                // somebody has chosen its name
 	jobs     map[string]api.Job  // the jobs of the project that there are, by name
+	here     api.NodeID          // the node of this machine, if services may need that
 	inTheWay map[string][]string // for a new job, the orphans that have to stop before it starts
 }
 

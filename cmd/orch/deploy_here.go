@@ -14,7 +14,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
-	"github.com/exitae337/orchestergo/cmd/orch/output"
 )
 
 // bind has the services that need something of this machine run only here, and says so. It returns the node of
@@ -31,11 +30,10 @@ func (d *deployCommand) bind(ctx context.Context, c client) (node api.Node, need
 		return node, nil, fmt.Errorf("cannot find out which node this machine is: %w", err)
 	}
 	local := isLocal(node)
-	if local && slices.Contains(node.Drivers, "docker") {
-		if needs, err = d.keepVolumes(ctx, c, node.ID); err != nil {
-			return node, nil, err
-		}
+	if err := d.findVolumes(ctx, c, local && slices.Contains(node.Drivers, "docker")); err != nil {
+		return node, nil, err
 	}
+	d.here = node.ID
 	for i := range d.plan.Services {
 		s := &d.plan.Services[i]
 		if !local {
@@ -45,6 +43,7 @@ func (d *deployCommand) bind(ctx context.Context, c client) (node api.Node, need
 		}
 		why := cmp.Or(s.Here(), d.hereWith(s))
 		if why == "" {
+			needs = append(needs, d.adopts(s, node)...)
 			continue
 		}
 		d.plan.MountLive(s)
@@ -108,41 +107,13 @@ func notHere(s *compose.Service, node api.Node) error {
 	case len(s.Trees) > 0:
 		return api.Errorf(api.Invalid, "%s mounts %s, which is handed out from here. But the node that answers, %s, is another machine, and would not find it", s.Name, s.Trees[0].Source, node.Name).
 			WithHint(hint)
+	case len(s.Adopts) > 0:
+		return api.Errorf(api.Invalid, "%s has to start on this machine, which has %s of its volume %s. But the node that answers, %s, is another machine", s.Name, s.Adopts[0].Directory(), s.Adopts[0].Source, node.Name).
+			WithHint("run orch deploy on a node")
 	case why != "":
 		return api.Errorf(api.Invalid, "%s has to run on this machine, since %s. But the node that answers, %s, is another machine", s.Name, why, node.Name).WithHint(hint)
 	}
 	return nil
-}
-
-// keepVolumes has services run here whose named volumes this machine had before orch, as docker compose leaves
-// them: on another machine they would begin without their data. It returns what this node has to allow for that.
-func (d *deployCommand) keepVolumes(ctx context.Context, c client, node api.NodeID) (needs []string, err error) {
-	listed, err := d.docker(ctx, nil, "volume", "ls", "--format", `{{.Name}} {{.Label "orch.volume"}}`)
-	if err != nil {
-		d.say("warning: services may begin without their data on another machine, since it is unknown which volumes this one has: %v", err)
-		return nil, nil
-	}
-	known, err := read[api.VolumeCopy](ctx, c, "/v1/volumes", nil)
-	if err != nil {
-		return nil, fmt.Errorf("cannot find out which volumes the cluster has: %w", err)
-	}
-	lines := strings.Split(listed, "\n")
-	for i := range d.plan.Services {
-		s := &d.plan.Services[i]
-		for _, v := range s.Job.Volumes {
-			if !v.Named() || v.Anywhere() || s.Job.Type == api.GlobalJob {
-				continue
-			}
-			elsewhere := slices.ContainsFunc(known.Items, func(k output.Item[api.VolumeCopy]) bool {
-				return k.Value.Name == v.Source && k.Value.Used && k.Value.Node != node
-			})
-			if !elsewhere && slices.ContainsFunc(lines, func(line string) bool { return strings.TrimSpace(line) == v.Source }) {
-				s.Mounts = append(s.Mounts, "the volume "+v.Source+", which it had before orch")
-				needs = []string{api.AllowHostMounts}
-			}
-		}
-	}
-	return needs, nil
 }
 
 // isLocal reports whether a node is this machine: by its name, since the address that it tells others can
@@ -165,6 +136,9 @@ func isLocal(node api.Node) bool {
 
 // prepare makes what the jobs need before they can start: directories, images and secrets.
 func (d *deployCommand) prepare(ctx context.Context, c client) error {
+	if err := d.adopt(ctx, c); err != nil {
+		return err
+	}
 	built := map[string]string{} // the images, by their names in the file
 	for i := range d.plan.Services {
 		s := &d.plan.Services[i]

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // Two databases on the same files destroy them.
@@ -65,9 +66,7 @@ func TestDeployRenamed(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
 	f := obedientCluster("")
 	deploy(t, f)
-	if err := os.WriteFile("compose.yaml", []byte(strings.Replace(databaseFile, "db:", "database:", 1)), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, "compose.yaml", strings.Replace(databaseFile, "db:", "database:", 1))
 	f.calls = nil
 	if got := deploy(t, f); got.code != 2 || len(f.calls) > 0 || !strings.Contains(got.err, "database would write to shop_pg at the same time as shop-db") || !strings.Contains(got.err, "--prune") {
 		t.Errorf("got %s and %q", got.text(), f.calls)

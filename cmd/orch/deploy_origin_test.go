@@ -1,13 +1,13 @@
 package main
 
 import (
-	"os"
 	"os/exec"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestPlainRemote(t *testing.T) {
@@ -76,9 +76,7 @@ func TestDeployFromElsewhere(t *testing.T) {
 			t.Errorf("with %q: got %s, and it is from %s", c.args, got.text(), from)
 		}
 	}
-	if err := os.WriteFile("compose.yaml", []byte("name: shop\n"+web), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, "compose.yaml", "name: shop\n"+web)
 	f.jobs[0].Labels[api.LabelOrigin] = "n9:/srv/shop"
 	if got := deploy(t, f); got.code != 0 {
 		t.Errorf("with a name in the file: got %s", got.text())

@@ -11,6 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 const shopFile = `services:
@@ -35,9 +36,16 @@ func shop(t *testing.T, content string) {
 		t.Fatal(err)
 	}
 	t.Chdir(dir)
-	if err := os.WriteFile("compose.yaml", []byte(content), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, "compose.yaml", content)
+}
+
+// program puts a script in a directory of its own, where commands are looked for first, and returns that.
+func program(t *testing.T, name, script string) (dir string) {
+	t.Helper()
+	dir = t.TempDir()
+	testkit.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(script), 0o755))
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+	return dir
 }
 
 // obedientCluster is a cluster that runs each job at once. The tasks of failing do not.
@@ -202,9 +210,7 @@ func TestDeployChangesNothingAfterAnError(t *testing.T) {
 // TestDeployPrintsFaultsOnLines has a file with a fault whose cause is that there is no .env.
 func TestDeployPrintsFaultsOnLines(t *testing.T) {
 	shop(t, "services:\n  web: {image: \"nginx:1\", volumes: [\"${DATA}:/data\"]}\n")
-	if err := os.WriteFile(".env.example", []byte("DATA=./data\n"), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, ".env.example", "DATA=./data\n")
 	if got := deploy(t, obedientCluster("")); got.code != exit.Usage || !strings.Contains(got.err, "\nthere is no .env, which sets variables: cp .env.example .env") {
 		t.Errorf("got %s", got.text())
 	}
@@ -238,7 +244,6 @@ func TestDeployPrunes(t *testing.T) {
 // only with --load, and the value of an argument is not on the command line.
 func TestDeployBuildsForAll(t *testing.T) {
 	shop(t, "services:\n  web: {image: \"shop:dev\", build: {dockerfile_inline: FROM scratch, args: {PASS: s3cret}}}\n  worker: {image: \"shop:dev\"}\n")
-	bin := t.TempDir()
 	const docker = `#!/bin/sh
 case "$1 $2" in
 "build --quiet") ;; # the builder keeps the image
@@ -247,10 +252,7 @@ case "$1 $2" in
 esac
 case "$*" in *s3cret*) exit 1 ;; esac
 `
-	if err := os.WriteFile(filepath.Join(bin, "docker"), []byte(docker), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	program(t, "docker", docker)
 	f := obedientCluster("")
 	f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Address: "127.0.0.1:7071"}}
 	if got := deploy(t, f); got.code != 0 || len(f.jobs) != 2 {
@@ -266,13 +268,8 @@ case "$*" in *s3cret*) exit 1 ;; esac
 // TestDeployBuildsOnlyChanges counts the builds of a service.
 func TestDeployBuildsOnlyChanges(t *testing.T) {
 	shop(t, "services:\n  web: {image: \"shop:dev\", build: {dockerfile_inline: FROM scratch}}\n")
-	bin := t.TempDir()
 	const docker = "#!/bin/sh\n[ \"$1\" = build ] && echo >>\"$LOG\"\necho sha256:0123456789abcdef\n"
-	if err := os.WriteFile(filepath.Join(bin, "docker"), []byte(docker), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	log := filepath.Join(bin, "log")
-	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	log := filepath.Join(program(t, "docker", docker), "log")
 	f := obedientCluster("")
 	f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Address: "127.0.0.1:7071"}}
 	for _, c := range []struct {
@@ -288,9 +285,7 @@ func TestDeployBuildsOnlyChanges(t *testing.T) {
 		{"", []string{"--no-build"}, 3, "shop:dev"},
 	} {
 		if c.change != "" {
-			if err := os.WriteFile(c.change, nil, 0o644); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Write(t, c.change, "")
 		}
 		got, _ := inTime(t, f, setup{args: append([]string{"deploy"}, c.args...), env: map[string]string{"LOG": log, "PATH": os.Getenv("PATH")}})
 		builds, err := os.ReadFile(log)
@@ -341,11 +336,7 @@ func TestDeployAsksForPermissions(t *testing.T) {
 		t.Skip("only root is asked")
 	}
 	shop(t, "services:\n  web: {image: x, volumes: [\"./data:/data\"]}\n  vpn: {image: x, cap_add: [NET_ADMIN]}\n")
-	bin := t.TempDir()
-	if err := os.WriteFile(filepath.Join(bin, "systemctl"), []byte("#!/bin/sh\n"), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	program(t, "systemctl", "#!/bin/sh\n")
 	for _, c := range []struct {
 		answer, before, after string
 		terminal              bool
@@ -358,9 +349,7 @@ func TestDeployAsksForPermissions(t *testing.T) {
 		f := obedientCluster("")
 		f.agentFile = filepath.Join(t.TempDir(), "env")
 		f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "home", Self: true, Status: api.NodeReady, Address: "127.0.0.1:7071"}}
-		if err := os.WriteFile(f.agentFile, []byte(c.before), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Write(t, f.agentFile, c.before)
 		got, _ := inTime(t, f, setup{args: []string{"deploy"}, stdin: c.answer, terminal: c.terminal})
 		if after := readAll(f.agentFile); got.code != c.code || after != c.after || (len(f.jobs) == 2) != (c.code == 0) {
 			t.Errorf("%q: got %s and the file %q, want exit code %d and %q", c.answer, got.text(), after, c.code, c.after)
@@ -374,13 +363,9 @@ func TestDeployAsksForPermissions(t *testing.T) {
 // TestDeployHandsOutDirectories has a docker command that knows no image, and imports one.
 func TestDeployHandsOutDirectories(t *testing.T) {
 	shop(t, "services:\n  web:\n    image: nginx:1\n    volumes: [\"./html:/srv/html:ro\"]\n")
-	bin := t.TempDir()
 	const docker = "#!/bin/sh\necho \"$1\" >>\"$LOG\"\n[ \"$1\" = import ] && exec tar t >>\"$LOG\" || true\n"
-	if err := errors.Join(os.Mkdir("html", 0o755), os.WriteFile("html/index.html", []byte("hello"), 0o644), os.WriteFile(filepath.Join(bin, "docker"), []byte(docker), 0o755)); err != nil {
-		t.Fatal(err)
-	}
-	log := filepath.Join(bin, "log")
-	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	testkit.Must(t, errors.Join(os.Mkdir("html", 0o755), os.WriteFile("html/index.html", []byte("hello"), 0o644)))
+	log := filepath.Join(program(t, "docker", docker), "log")
 	f := obedientCluster("")
 	f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Address: "127.0.0.1:7071"}}
 	got, _ := inTime(t, f, setup{args: []string{"deploy"}, env: map[string]string{"LOG": log, "PATH": os.Getenv("PATH")}})
@@ -399,20 +384,16 @@ func TestDeployHandsOutDirectories(t *testing.T) {
 // TestDeployKeepsVolumes has a machine with a volume of docker compose, and one that orch made.
 func TestDeployKeepsVolumes(t *testing.T) {
 	shop(t, "services:\n  db:\n    image: postgres:17\n    volumes: [\"pg:/data\"]\n  web:\n    image: nginx:1\n    volumes: [\"cache:/cache\"]\nvolumes: {pg: {}, cache: {}}\n")
-	bin := t.TempDir()
-	if err := os.WriteFile(filepath.Join(bin, "docker"), []byte("#!/bin/sh\necho 'shop_pg '\necho shop_cache 17\n"), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	program(t, "docker", "#!/bin/sh\necho 'shop_pg '\necho shop_cache 17\n")
 	for _, c := range []struct {
 		allow []string
 		known []api.VolumeCopy
 		want  string
-		bound int
+		made  int // volumes that the cluster knows afterwards
 	}{
 		{nil, nil, "does not allow host-mounts", 0},
-		{[]string{api.AllowHostMounts}, nil, "db runs only on self: it mounts the volume shop_pg, which it had before orch", 1},
-		{[]string{api.AllowHostMounts}, []api.VolumeCopy{{Name: "shop_pg", Node: "12D3KooWother", Used: true}}, "", 0},
+		{[]string{api.AllowHostMounts}, nil, "db starts on self, which has its data in the volume shop_pg", 1},
+		{[]string{api.AllowHostMounts}, []api.VolumeCopy{{Name: "shop_pg", Node: "12D3KooWother", Used: true}}, "", 1},
 	} {
 		f := obedientCluster("")
 		f.volumes = c.known
@@ -421,9 +402,26 @@ func TestDeployKeepsVolumes(t *testing.T) {
 		for _, job := range f.jobs {
 			bound += len(job.Constraints)
 		}
-		if !strings.Contains(got.err, c.want) || bound != c.bound {
-			t.Errorf("allowed %q, known %+v: got %s and %d services that stay, want %q and %d", c.allow, c.known, got.text(), bound, c.want, c.bound)
+		if !strings.Contains(got.err, c.want) || bound != 0 || len(f.volumes) != c.made {
+			t.Errorf("allowed %q, known %+v: got %s, %d services that stay and %d volumes; want %q, 0 and %d", c.allow, c.known, got.text(), bound, len(f.volumes), c.want, c.made)
 		}
+	}
+}
+
+// A proxy runs beside the service that it finds, also if that has a volume of docker compose and a directory here.
+func TestDeployBesideVolumes(t *testing.T) {
+	shop(t, "services:\n  traefik:\n    image: traefik:3\n    volumes: [\"/var/run/docker.sock:/var/run/docker.sock\"]\n  web:\n    image: nginx:1\n    labels: [traefik.enable=true]\n    volumes: [\"pg:/data\", \"./files:/files\"]\nvolumes: {pg: {}}\n")
+	program(t, "docker", "#!/bin/sh\necho 'shop_pg '\n")
+	f := obedientCluster("")
+	f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Self: true, Status: api.NodeReady, Address: "127.0.0.1:7071", Drivers: []string{"docker"}, Allow: api.Allowances()}}
+	got := deploy(t, f)
+	for _, job := range f.jobs {
+		if !slices.Equal(job.Constraints, []string{"node.id==12D3KooWhome"}) {
+			t.Errorf("%s runs where %q, want on this machine: %s", job.Name, job.Constraints, got.text())
+		}
+	}
+	if len(f.jobs) != 2 {
+		t.Errorf("there are %d jobs, want 2: %s", len(f.jobs), got.text())
 	}
 }
 

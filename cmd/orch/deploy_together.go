@@ -64,6 +64,9 @@ func (d *deployCommand) common(ctx context.Context, c client, group []*compose.S
 		} else if known || len(all) > 0 {
 			return node, nil
 		}
+		if len(s.Adopts) > 0 {
+			bound = append(bound, string(d.here))
+		}
 		needs = append(needs, s.Job.Access().Needs()...)
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerLimit)

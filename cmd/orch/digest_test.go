@@ -1,12 +1,12 @@
 package main
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // An update with the same image is for what was pushed under its name.
@@ -43,9 +43,7 @@ func TestUpdateOfTheSameImage(t *testing.T) {
 func TestRunWithADigest(t *testing.T) {
 	digest := "sha256:" + strings.Repeat("9f", 32)
 	file := filepath.Join(t.TempDir(), "job.json")
-	if err := os.WriteFile(file, []byte(`{"name":"web","image":"nginx:1","digest":"`+digest+`"}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, file, `{"name":"web","image":"nginx:1","digest":"`+digest+`"}`)
 	for image, want := range map[string]string{"": digest, "nginx:2": ""} {
 		f := newCluster(nil)
 		f.jobs = nil

@@ -2,11 +2,12 @@ package main
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // docsFile has the help of all commands on one page, for people who have not installed orch.
@@ -14,17 +15,7 @@ const docsFile = "../../.github/commands.md"
 
 // TestDocs checks that docsFile is up to date; make docs writes it.
 func TestDocs(t *testing.T) {
-	page := commandsPage(testRoot())
-	if os.Getenv("UPDATE_DOCS") != "" {
-		if err := os.WriteFile(docsFile, []byte(page), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	got, err := os.ReadFile(docsFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if string(got) != page {
+	if page := commandsPage(testRoot()); page != testkit.Golden(t, docsFile, page) {
 		t.Errorf("%s is not what the commands say of themselves: make docs", docsFile)
 	}
 }

@@ -31,7 +31,10 @@ func newEventsCommand(env *Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "events",
 		Short: "Print what has happened in the cluster",
-		Long: `Print what has happened to jobs, tasks and nodes, as the node that is asked has seen it.
+		Long: `Print what has happened to jobs, tasks, nodes, volumes, secrets and tokens, as the node that
+is asked has seen it. An event names the token with which somebody has made a change, if it
+is one of orch api-token.
+
 Unlike docker events, it then ends; -f goes on with new events. A node remembers what
 happened in a day and more, also from before it was restarted: its last 50,000 events or so,
 which take 20 MB on its disk.
@@ -54,7 +57,7 @@ If the node that is asked dies, -f goes on with another one of --api or ORCH_API
 	f.BoolVarP(&e.follow, "follow", "f", false, "go on with new events until Ctrl-C")
 	f.StringVar(&e.since, "since", "", "begin with events at `TIME`: 10m (ago), RFC 3339, or seconds since 1970")
 	f.StringVar(&e.until, "until", "", "end with events at `TIME`, as --since")
-	f.StringArrayVar(&e.filters, "filter", nil, "print only events with `KEY=VALUE`; keys: type (also a family: task, node), job, task, node")
+	f.StringArrayVar(&e.filters, "filter", nil, "print only events with `KEY=VALUE`; keys: type (also a family: task, node, secret), job, task, node")
 	f.StringVarP(&e.format, "output", "o", "table", "print in a `FORMAT`: "+strings.Join(formats, ", "))
 	f.StringVarP(&e.project, "project", "p", "", "print only events of the jobs of this `PROJECT`")
 	_ = cmd.RegisterFlagCompletionFunc("project", completeNames(env, []string{wordProject})) // fails only if there is no such flag

@@ -9,7 +9,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -19,10 +18,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // base is the time in tests that do not wait.
@@ -32,13 +30,15 @@ var base = time.Date(2026, 1, 2, 18, 40, 6, 0, time.UTC)
 // embedded Service is nil.
 type fake struct {
 	volumes  []api.VolumeCopy
+	created  []api.VolumeCreation
 	secrets  map[string]string // their values
 	services []api.NamedService
 	differs  string // a job that asks for a volume which exists with other options
 	api.Service
-	view  api.View
-	seen  bool // the view is known
-	nodes []api.Node
+	view   api.View
+	seen   bool // the view is known
+	nodes  []api.Node
+	tokens []api.Token
 	// agentFile has ORCH_ALLOW= with what nodes allow, if it is not "".
 	agentFile string
 
@@ -182,6 +182,16 @@ func (f *fake) NamedService(_ context.Context, name string) (api.NamedService, e
 }
 
 func (f *fake) Volumes(context.Context) ([]api.VolumeCopy, error) { return f.volumes, f.err }
+
+func (f *fake) Volume(_ context.Context, name string) ([]api.VolumeCopy, error) {
+	return slices.DeleteFunc(slices.Clone(f.volumes), func(v api.VolumeCopy) bool { return v.Name != name }), f.err
+}
+
+func (f *fake) CreateVolume(_ context.Context, v api.VolumeCreation) ([]api.VolumeCopy, error) {
+	f.created = append(f.created, v)
+	f.volumes = append(f.volumes, api.VolumeCopy{Name: v.Name, Node: api.NodeID(v.Node), NodeName: v.Node, Used: true, Shows: v.At})
+	return f.volumes, f.err
+}
 
 func (f *fake) RemoveVolume(_ context.Context, name, _ string) ([]api.VolumeCopy, error) {
 	f.volumes = slices.DeleteFunc(slices.Clone(f.volumes), func(v api.VolumeCopy) bool { return v.Name == name })
@@ -477,12 +487,12 @@ func (f *fake) Cluster(context.Context) (api.Cluster, error) {
 	return api.Cluster{Ready: true, Nodes: api.NodeCount{Known: len(f.nodes), Alive: len(f.nodes)}}, f.err
 }
 
-// Tokens lists no tokens.
-func (f *fake) Tokens(context.Context) ([]api.Token, error) { return nil, f.err }
+// Tokens lists f.tokens.
+func (f *fake) Tokens(context.Context) ([]api.Token, error) { return f.tokens, f.err }
 
 // Rotate puts nodes out by their names.
 func (f *fake) Rotate(_ context.Context, r api.Rotation) (api.Rotated, error) {
-	f.did("rotate without %v", r.Without)
+	f.did("rotate without %v, revoke %v, keep %v", r.Without, r.Revoke, r.Keep)
 	return api.Rotated{Stay: r.Stay, Out: []api.NodeID{}}, f.refused
 }
 
@@ -561,9 +571,7 @@ func (f *fake) Raw(_ context.Context, path string) ([]byte, error) {
 	if f.err != nil {
 		return nil, f.err
 	}
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	s := rest.NewServer(rest.Config{Service: f, View: func() api.View { return f.view }, Log: log})
+	s := rest.NewServer(rest.Config{Service: f, View: func() api.View { return f.view }, Log: testkit.Quiet()})
 	w := httptest.NewRecorder()
 	s.ServeHTTP(w, httptest.NewRequest("GET", "http://localhost"+path, nil))
 	if w.Code != 200 {
@@ -641,17 +649,7 @@ func orch(f *fake, args ...string) result { return call(f, setup{args: args}) }
 func checkGolden(t *testing.T, name, got string) {
 	t.Helper()
 	file := filepath.Join("testdata", name+".golden")
-	if os.Getenv("UPDATE_GOLDEN") != "" {
-		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
-	want, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got != string(want) {
+	if want := testkit.Golden(t, file, got); got != want {
 		t.Errorf("got:\n%s\nwant, as in %s:\n%s", got, file, want)
 	}
 }

@@ -89,6 +89,8 @@ func TestCompletion(t *testing.T) {
 		{exampleCluster(), "node drain h", []string{"home", ":4"}},
 		{exampleCluster(), "node drain 8", []string{"8Qm3vT4k", ":4"}},
 		{evil, "node drain vps", []string{"vps2", ":4"}},
+		{withTokens(), "api-token rm c", []string{"ci", ":4"}},
+		{withTokens(), "token rotate --revoke ", []string{"ci", "grafana", "old", ":4"}},
 		{exampleCluster(), "ps -o ", []string{"table", "wide", "json", "ndjson", "csv", "name", ":4"}},
 		{exampleCluster(), "ps --filter ", []string{"job=", "node=", "state=", ":6"}},
 		{exampleCluster(), "run --pull ", []string{"missing", "always", "never", ":4"}},

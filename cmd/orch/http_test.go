@@ -1,45 +1,29 @@
 package main
 
 import (
-	"io"
-	"net"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // overTheWire serves f over HTTP, and returns the address.
 func overTheWire(t *testing.T, f *fake, token string) string {
 	t.Helper()
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	s := httptest.NewServer(rest.NewServer(rest.Config{Service: f, View: func() api.View { return f.view }, Token: token, Log: log}))
+	s := httptest.NewServer(rest.NewServer(rest.Config{Service: f, View: func() api.View { return f.view }, Token: token, Log: testkit.Quiet()}))
 	t.Cleanup(s.Close)
 	return strings.TrimPrefix(s.URL, "http://")
-}
-
-// nobody returns an address that refuses connections.
-func nobody(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 func TestOverHTTP(t *testing.T) {
 	f := exampleCluster()
 	f.tasks = steps([]api.Task{task(0, api.Running, "vps1")})
 	address := overTheWire(t, f, "secret")
-	env := map[string]string{"ORCH_API": nobody(t) + ", " + address, "ORCH_TOKEN": "secret"}
+	env := map[string]string{"ORCH_API": testkit.Nobody(t) + ", " + address, "ORCH_TOKEN": "secret"}
 
 	if got := call(nil, setup{env: env, args: []string{"nodes"}}); got.code != 0 || !strings.Contains(got.out, "vps1 *  8Qm3vT4k  ready") || got.err != "" {
 		t.Errorf("nodes: got %s", got.text())
@@ -81,7 +65,7 @@ func TestOverHTTP(t *testing.T) {
 	if got := call(nil, setup{env: env, args: []string{"jobs"}}); got.code != exit.Forbidden {
 		t.Errorf("with a wrong token: got %s", got.text())
 	}
-	if got := call(nil, setup{env: env, args: []string{"--api", nobody(t), "jobs"}}); got.code != exit.Unreachable || !strings.Contains(got.err, "hint: is a node running there?") {
+	if got := call(nil, setup{env: env, args: []string{"--api", testkit.Nobody(t), "jobs"}}); got.code != exit.Unreachable || !strings.Contains(got.err, "hint: is a node running there?") {
 		t.Errorf("where nobody listens: got %s", got.text())
 	}
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"path"
@@ -17,29 +16,16 @@ import (
 )
 
 func newJobsCommand(env *Env) *cobra.Command {
-	var l listFlags
-	cmd := &cobra.Command{
+	return printsList(env, &cobra.Command{
 		Use:     "jobs",
 		Aliases: []string{"ls"},
 		Short:   "List jobs and their status",
 		Example: `  orch jobs
   orch jobs -q -f status=degraded
   orch jobs --format '{{.Name}} {{.Status.Running}}/{{.Status.Wanted}}'`,
-		Args: noArguments,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			filters, err := checkList[api.Job](&l, env, cmd)
-			if err != nil {
-				return err
-			}
-			return show(env, cmd, &l, jobPrinter(env), "list jobs", func(ctx context.Context, c client) (output.List[api.Job], error) {
-				return read(ctx, c, "/v1/jobs", func(job api.Job) bool { return keepJob(job, filters) })
-			})
-		},
-	}
-	l.register(cmd, filterKey{"type", words(api.ServiceJob, api.BatchJob, api.GlobalJob)},
+	}, "/v1/jobs", jobPrinter(env), keepJob, filterKey{"type", words(api.ServiceJob, api.BatchJob, api.GlobalJob)},
 		filterKey{"status", words(api.JobPending, api.JobRunning, api.JobDegraded, api.JobUpdating, api.JobComplete, api.JobFailed, api.JobStopped, api.JobRemoving, api.JobScheduled)},
 		filterKey{"project", nil}, filterKey{"label", nil})
-	return cmd
 }
 
 // newJobCommand is for users who look for "orch job ls", as there is "orch node ls".

@@ -50,7 +50,7 @@ colours are left out, and other control characters are shown as escapes.`,
 	f := cmd.Flags()
 	f.BoolVarP(&l.follow, "follow", "f", false, "go on with new lines, and new attempts of the tasks, until Ctrl-C")
 	f.StringVarP(&l.tail, "tail", "n", "100", "the last `N` lines of each task, or all")
-	f.StringVar(&l.since, "since", "", "lines since `TIME`: 10m (ago), RFC 3339, or seconds since 1970")
+	f.StringVar(&l.since, "since", "", "lines since `TIME`: 10m (ago), 15:04, 2026-01-02T15:04, RFC 3339, or seconds since 1970")
 	f.StringVar(&l.until, "until", "", "lines until `TIME`, as --since")
 	f.StringVar(&l.grep, "grep", "", "only lines that have this `TEXT`")
 	f.BoolVarP(&l.times, "timestamps", "t", false, "print the time of each line")
@@ -127,13 +127,13 @@ func (l *logsCommand) options() (api.LogOptions, error) {
 	return o, err
 }
 
-// parseTime reads the value of a flag: how long before now, RFC 3339, or seconds since
-// 1970. "" is the zero time.
+// parseTime reads the value of a flag: how long before now, RFC 3339, seconds since 1970, or a date or a time of the last
+// 24 hours in the time zone of now. "" and "0" are the zero time.
 func parseTime(flag, s string, now time.Time) (time.Time, error) {
-	if s == "" {
+	if s == "" || s == "0" {
 		return time.Time{}, nil
 	}
-	if d, err := time.ParseDuration(s); err == nil && d > 0 {
+	if d, err := time.ParseDuration(s); err == nil && d >= 0 {
 		return now.Add(-d), nil
 	}
 	if t, err := time.Parse(time.RFC3339Nano, s); err == nil {
@@ -142,7 +142,21 @@ func parseTime(flag, s string, now time.Time) (time.Time, error) {
 	if n, err := strconv.ParseInt(s, 10, 64); err == nil && n > 0 && n < 1e11 {
 		return time.Unix(n, 0), nil
 	}
-	return time.Time{}, exit.Usagef("%s %q: write 10m (ago), 2026-01-02T15:04:05Z or 1767366245", flag, s)
+	for _, layout := range []string{"15:04", "15:04:05"} {
+		if t, err := time.Parse(layout, s); err == nil {
+			t = time.Date(now.Year(), now.Month(), now.Day(), t.Hour(), t.Minute(), t.Second(), 0, now.Location())
+			if t.After(now) {
+				t = t.AddDate(0, 0, -1)
+			}
+			return t, nil
+		}
+	}
+	for _, layout := range []string{"2006-01-02T15:04", "2006-01-02T15:04:05", "2006-01-02 15:04", time.DateTime, time.DateOnly} {
+		if t, err := time.ParseInLocation(layout, s, now.Location()); err == nil {
+			return t, nil
+		}
+	}
+	return time.Time{}, exit.Usagef("%s %q: write 10m (ago), 15:04, 2026-01-02T15:04, 2026-01-02T15:04:05Z or 1767366245", flag, s)
 }
 
 // print writes one line. A long line comes in pieces, which it joins unless another

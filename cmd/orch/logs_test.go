@@ -70,6 +70,9 @@ func TestLogsOfOneTask(t *testing.T) {
 	if asked.Tail != 7 || asked.Follow || !asked.Since.Equal(time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)) || !asked.Until.Equal(base.Add(-6*time.Second)) {
 		t.Errorf("asked with %+v", *asked)
 	}
+	if got = orch(f, strings.Fields("logs --since 0 --until 0s web.0")...); got.code != 0 || !asked.Since.IsZero() || !asked.Until.Equal(base) {
+		t.Errorf("from the beginning until now: got %s, asked with %+v", got.text(), *asked)
+	}
 	got = orch(f, strings.Fields("logs --raw -n all web.0@1")...)
 	if want := "half whole\t\x1b[31mred\x1b[0m\x1b[H\r\nhalf \n\xffx\n"; got.out != want || asked.Tail != -1 {
 		t.Errorf("--raw: got %q, asked with %+v", got.out, *asked)

@@ -114,7 +114,7 @@ func newRoot(env *Env) *cobra.Command {
 	group("look", "LOOK: what runs where, and why", newUICommand(env), newPsCommand(env), newProjectsCommand(env), newServicesCommand(env), newInspectCommand(env), newExplainCommand(env), newHistoryCommand(env), newLogsCommand(env), newExecCommand(env), newEventsCommand(env), newCheckCommand(env), newRecoverCommand(env))
 	group("lab", "LAB: break a cluster on purpose", newLabCommand(env), newScenarioCommand(env), newSimulateCommand(env))
 	group("orch", "ORCH: this program", newVersionCommand(env))
-	root.AddCommand(newGatewayCommand(), newAttendCommand(), newEnclosedCommand())
+	root.AddCommand(newGatewayCommand(), newAttendCommand(), newEnclosedCommand(), newWardenCommand(env))
 	root.SetCompletionCommandGroupID("orch")
 	addHelp(root)
 	root.InitDefaultCompletionCmd()

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // startAgent runs a node in this process until the test ends, and returns the address of
@@ -81,12 +81,7 @@ const metricsTable = "../../api/rest/METRICS.md"
 // refuseConnection connects to a port that leads to a service without tasks.
 func refuseConnection(t *testing.T, at string) {
 	t.Helper()
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, port, _ := net.SplitHostPort(free.Addr().String())
-	free.Close()
+	_, port, _ := net.SplitHostPort(testkit.Nobody(t))
 	job := `{"name":"site","image":"site:1","ports":[{"mode":"ingress","published":` + port + `,"target":80}]}`
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
@@ -136,17 +131,8 @@ func TestMetricsAreDocumented(t *testing.T) {
 	if !refused.MatchString(text) {
 		t.Error("the refused connection is not counted")
 	}
-	if os.Getenv("UPDATE_DOCS") != "" {
-		if err := os.WriteFile(metricsTable, []byte(tableOfMetrics(text)), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(metricsTable)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := tableOfMetrics(text); got != string(want) {
-		t.Errorf("%s is not what a node exports: UPDATE_DOCS=1 go test -run TestMetricsAreDocumented ./cmd/orch\n%s", metricsTable, got)
+	if got := tableOfMetrics(text); got != testkit.Golden(t, metricsTable, got) {
+		t.Errorf("%s is not what a node exports: UPDATE_GOLDEN=1 go test -run TestMetricsAreDocumented ./cmd/orch\n%s", metricsTable, got)
 	}
 }
 

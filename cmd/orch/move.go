@@ -29,6 +29,9 @@ there when the task moved away. Directories of the node are not copied either: t
 what is at the same path. For these, stop the job, copy the data, move the task, and restart
 the job.
 
+If the node of the task is lost, and NODE has a copy of the volumes (orch run --copies), the
+task starts with that. orch ps says of which moment the copy is.
+
 Without NODE, the task starts without the data on any node that takes it. Do that if its
 node will not come back. If another node has an old copy of the data, which the task left
 there when it moved, the command says how old that is, and what to do.

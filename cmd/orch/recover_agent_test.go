@@ -25,6 +25,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/identity"
 	driver "github.com/exitae337/orchestergo/runtime"
 	enginefake "github.com/exitae337/orchestergo/runtime/fake"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // processes is a driver in memory with the name that jobs use.
@@ -88,9 +89,7 @@ func TestRecoverFromAnAgent(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(dir.Path, "aside"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(dir.Path, "aside", "aside-7.json"), file, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, filepath.Join(dir.Path, "aside", "aside-7.json"), file)
 
 	env := map[string]string{"ORCH_API": anAgent(t, dir)}
 	for _, step := range []struct {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestRefusals wants the right exit code, error and hint when a node refuses a request or
@@ -49,11 +50,11 @@ func TestRefusals(t *testing.T) {
 		{"rm web", address, "wrong", exit.Forbidden, "cannot remove web", "ORCH_TOKEN"},
 		{"ps", address, "a\nb", exit.Usage, "the token has a line break", "--help"},
 
-		{"ps", nobody(t), right, exit.Unreachable, "no orch API can be reached", "is a node running there?"},
-		{"run --name api nginx", nobody(t), right, exit.Unreachable, "cannot run api", "orch start"},
-		{"rm web", nobody(t), right, exit.Unreachable, "cannot remove web", "orch start"},
-		{"node drain vps1", nobody(t), right, exit.Unreachable, "cannot drain vps1", "orch start"},
-		{"leave", nobody(t), right, exit.Unreachable, "cannot leave", "orch start"},
+		{"ps", testkit.Nobody(t), right, exit.Unreachable, "no orch API can be reached", "is a node running there?"},
+		{"run --name api nginx", testkit.Nobody(t), right, exit.Unreachable, "cannot run api", "orch start"},
+		{"rm web", testkit.Nobody(t), right, exit.Unreachable, "cannot remove web", "orch start"},
+		{"node drain vps1", testkit.Nobody(t), right, exit.Unreachable, "cannot drain vps1", "orch start"},
+		{"leave", testkit.Nobody(t), right, exit.Unreachable, "cannot leave", "orch start"},
 		{"ps", "/nosuch.sock", right, exit.Usage, "ORCH_API: ", "--help"},
 		{"ps", "unix:///nosuch.sock", right, exit.Unreachable, "no orch API can be reached", "orch start"},
 		{"ps", "vps1", right, exit.Usage, "ORCH_API: api address \"vps1\": the port is missing", "--help"},

@@ -38,13 +38,22 @@ func (r *runCommand) asLike(cmd *cobra.Command, words []string) (api.Job, error)
 	usual := api.NewJob()
 	job.Name = jobspec.DefaultName(api.Job{Image: job.Name + "-run"}, randomLetters(4))
 	job.Ports, job.Aliases, job.Hostname = usual.Ports, nil, "" // the service itself keeps them
-	job.Schedule, job.TimeZone = "", ""
+	job.Schedule, job.TimeZone, job.Copies = "", "", 0
 	job.MaxPerNode, job.SpreadOver, job.Update, job.Resources = 0, "", usual.Update, api.Resources{CPUs: api.Core / 100, Memory: 16 << 20}
 	job.Env, job.Labels = maps.Clone(job.Env), maps.Clone(job.Labels)
 	if len(words) > 0 {
 		job.Command = words
 	}
-	return job, r.spec.Change(&job)
+	mounts := job.Volumes
+	if err := r.spec.Change(&job); err != nil || !cmd.Flags().Changed("volume") {
+		return job, err
+	}
+	for _, v := range mounts { // -v adds to them, as with docker compose run
+		if !slices.ContainsFunc(job.Volumes, func(own api.Volume) bool { return own.Target == v.Target }) {
+			job.Volumes = append(job.Volumes, v)
+		}
+	}
+	return job, nil
 }
 
 // attend runs the program of job in front of the user, and removes the job. The exit code is that of the program.

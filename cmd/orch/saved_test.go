@@ -2,21 +2,19 @@ package main
 
 import (
 	"maps"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // save writes a file, and returns its name.
 func save(t *testing.T, text string) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "saved")
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, file, text)
 	return file
 }
 

@@ -1,17 +1,16 @@
 package main
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestScenarioCommands(t *testing.T) {
 	t.Chdir(t.TempDir())
-	if err := os.WriteFile("windows.yaml", []byte("\ufeffquestion: x\r\nsteps:\r\n  - kil: n1\r\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, "windows.yaml", "\ufeffquestion: x\r\nsteps:\r\n  - kil: n1\r\n")
 	for line, want := range map[string]string{
 		"list -o json":             `[{"name":"one-dies","question":"How long`,
 		"list -o name":             "one-dies\nall-but-one\nasked-dies\n",

@@ -107,24 +107,12 @@ func readValue(env *Env, file string) ([]byte, error) {
 }
 
 func newSecretListCommand(env *Env) *cobra.Command {
-	var l listFlags
-	cmd := &cobra.Command{
+	return printsList(env, &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
 		Short:   "List secrets, and the jobs that use them",
 		Example: "  orch secret ls",
-		Args:    noArguments,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if _, err := checkList[api.Secret](&l, env, cmd); err != nil {
-				return err
-			}
-			return show(env, cmd, &l, secretPrinter(env), "list secrets", func(ctx context.Context, c client) (output.List[api.Secret], error) {
-				return read[api.Secret](ctx, c, "/v1/secrets", nil)
-			})
-		},
-	}
-	l.register(cmd)
-	return cmd
+	}, "/v1/secrets", secretPrinter(env), nil)
 }
 
 func secretPrinter(env *Env) output.Printer[api.Secret] {
@@ -142,25 +130,11 @@ func secretPrinter(env *Env) output.Printer[api.Secret] {
 }
 
 func newSecretRemoveCommand(env *Env) *cobra.Command {
-	f := &formatFlags{}
-	cmd := &cobra.Command{
+	return removes(env, &cobra.Command{
 		Use:     "rm SECRET...",
 		Aliases: []string{"remove"},
 		Short:   "Remove secrets that no job uses",
 		Args:    someNames,
 		Example: "  orch secret rm db-password",
-	}
-	f.register(cmd, "name")
-	cmd.RunE = func(cmd *cobra.Command, names []string) error {
-		if err := checkFormat[api.Secret](f, env, cmd); err != nil {
-			return err
-		}
-		out := &output.Collector[api.Secret]{Out: env.Stdout, Printer: secretPrinter(env), Options: f.Options}
-		return with(env, cmd, func(ctx context.Context, c client) error {
-			return changeAll(ctx, "remove", names, out, c.RemoveSecret, func(s api.Secret) (output.List[api.Secret], error) {
-				return output.All([]api.Secret{s})
-			})
-		})
-	}
-	return cmd
+	}, secretPrinter(env), client.RemoveSecret)
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func (f *fake) Secret(_ context.Context, name string) (api.Secret, error) {
@@ -43,9 +43,7 @@ func (f *fake) RemoveSecret(ctx context.Context, name string) (api.Secret, error
 
 func TestSecretCommands(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "conf")
-	if err := os.WriteFile(file, []byte("port=5432"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, file, "port=5432")
 	f := newCluster(nil)
 	f.secrets = map[string]string{}
 	for _, c := range []struct {

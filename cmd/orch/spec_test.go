@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -10,19 +9,16 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestRunMakesTheJobThatTheFlagsAskFor(t *testing.T) {
 	dir := t.TempDir()
 	job := filepath.Join(dir, "job.json")
 	text := `{"name":"web","image":"nginx:1","replicas":2,"env":{"A":"file"},"command":null,"ports":[{"published":80,"target":80}],"generation":9,"status":{"state":"running"}}`
-	if err := os.WriteFile(job, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, job, text)
 	env := filepath.Join(dir, "env")
-	if err := os.WriteFile(env, []byte("# a comment\n\nA=\"quoted\"\nB=from file\nC\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, env, "# a comment\n\nA=\"quoted\"\nB=from file\nC\n")
 	docker := func(change func(*api.Job)) api.Job {
 		j := api.NewJob()
 		j.Name, j.Image = "web", "nginx"
@@ -104,6 +100,10 @@ func TestRunMakesTheJobThatTheFlagsAskFor(t *testing.T) {
 		"a health check by the node": {strings.Fields("--health-http :80/ready nginx"), "", docker(func(j *api.Job) { j.Healthcheck.HTTP = ":80/ready" })},
 		"a check of a virtual host":  {strings.Fields("--health-http example.org:80/ready nginx"), "", docker(func(j *api.Job) { j.Healthcheck.HTTP = "example.org:80/ready" })},
 		"no health check":            {strings.Fields("--no-healthcheck nginx"), "", docker(func(j *api.Job) { j.Healthcheck.Disable = true })},
+		"copies": {strings.Fields("-v pg:/data --copies 2 --copy-every 5m nginx"), "", docker(func(j *api.Job) {
+			j.Volumes = []api.Volume{{Type: "volume", Source: "pg", Target: "/data"}}
+			j.Copies, j.CopyEvery, j.MaxPause, j.FailoverAfter = 2, api.Duration(5*time.Minute), api.Duration(time.Second), api.Duration(2*time.Minute)
+		})},
 		"secrets": {strings.Fields("--secret pin --secret conf:/etc/x.conf --secret source=key,target=tls.key,uid=7,gid=8,mode=0400 nginx"), "", docker(func(j *api.Job) {
 			j.Secrets = []api.SecretFile{{Secret: "pin", Path: "/run/secrets/pin"}, {Secret: "conf", Path: "/etc/x.conf"}, {Secret: "key", Path: "/run/secrets/tls.key", UID: 7, GID: 8, Mode: 0o400}}
 		})},
@@ -126,9 +126,7 @@ func TestRunMakesTheJobThatTheFlagsAskFor(t *testing.T) {
 
 func TestTokenAndAddresses(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "token")
-	if err := os.WriteFile(file, []byte("from-file\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, file, "from-file\n")
 	for _, c := range []struct {
 		env  map[string]string
 		want string

@@ -18,12 +18,11 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
 	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 const unixScheme = "unix://"
@@ -57,11 +56,9 @@ func TestNeighbour(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log := logrus.New()
-	log.SetOutput(io.Discard)
 	f := exampleCluster()
 	f.joined = api.Joined{Cluster: api.Cluster{ID: "p7nsv65s"}}
-	orch := rest.NewServer(rest.Config{Service: f, View: func() api.View { return f.view }, Token: os.Getenv("NEIGHBOUR_TOKEN"), Key: key, Log: log})
+	orch := rest.NewServer(rest.Config{Service: f, View: func() api.View { return f.view }, Token: os.Getenv("NEIGHBOUR_TOKEN"), Key: key, Log: testkit.Quiet()})
 	go func() {
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		os.Exit(0) // the test is over

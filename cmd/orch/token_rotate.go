@@ -26,29 +26,39 @@ const (
 func newRotateCommand(env *Env) *cobra.Command {
 	r := &rotateCommand{env: env}
 	cmd := &cobra.Command{
-		Use:   "rotate [--without NODE]...",
+		Use:   "rotate",
 		Short: "Give the cluster another secret, and put stolen machines out",
 		Long: `Give the cluster another secret. The join token and the token for the API change, and
 a node that is put out with --without can neither reach the others any more nor use
 their API. All members that stay start again within seconds; tasks go on.
 
 A member that is away meanwhile needs the new token: run orch join on it, as for a new
-machine. Until then it works for itself, with the jobs that it knows.`,
-		Example: `  orch token rotate --without vps2`,
-		Args:    noArguments,
+machine. Until then it works for itself, with the jobs that it knows.
+
+Tokens of orch api-token go on working, unless you revoke them: rotate lists them, and asks.
+Those that are used with https:// have to be made anew, since they contain the fingerprint
+of the key that changes. Whoever has the old key could pose as a node to their holders.`,
+		Example: `  orch token rotate --without vps2
+  orch token rotate --without vps2 --revoke ci --yes    # in a script, which knows all members`,
+		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return with(env, cmd, r.run)
 		},
 	}
 	cmd.Flags().StringArrayVar(&r.without, "without", nil, "a node to put out, by its name or id")
+	cmd.Flags().StringSliceVar(&r.revoke, "revoke", nil, "a `TOKEN` for the API that stops working (repeatable); or all, or none")
 	cmd.Flags().BoolVarP(&r.yes, "yes", "y", false, "do not ask whether all other members are known")
+	_ = cmd.RegisterFlagCompletionFunc("without", completeNames(env, []string{wordNode})) // fails only if there is no such flag
+	_ = cmd.RegisterFlagCompletionFunc("revoke", completeNames(env, []string{wordToken}))
 	return cmd
 }
 
 type rotateCommand struct {
 	env     *Env
 	without []string
+	revoke  []string
 	yes     bool
+	answers *bufio.Reader // what a person types
 }
 
 func (r *rotateCommand) run(ctx context.Context, c client) error {
@@ -68,7 +78,16 @@ func (r *rotateCommand) run(ctx context.Context, c client) error {
 	for _, n := range nodes {
 		asked.Stay = append(asked.Stay, n.ID)
 	}
+	r.answers = bufio.NewReader(r.env.Stdin)
 	if ok, err := r.confirm(nodes); err != nil || !ok {
+		return err
+	}
+	tokens, err := c.Tokens(ctx)
+	if err != nil {
+		return err
+	}
+	kept, ok, err := r.chooseTokens(tokens, &asked)
+	if err != nil || !ok {
 		return err
 	}
 	seen, err := r.whatTheySaw(ctx, c)
@@ -86,6 +105,7 @@ func (r *rotateCommand) run(ctx context.Context, c client) error {
 		}
 	}
 	r.say("%s", seen)
+	r.say("%s", makeAnew(kept, r.env.Now()))
 	return err
 }
 
@@ -102,7 +122,7 @@ func (r *rotateCommand) confirm(stay []api.Node) (bool, error) {
 		r.say("  %s  %s  %s  %s", n.Name, n.ID.Short(), n.Address, n.Status)
 	}
 	fmt.Fprint(r.env.Stderr, "Do you know all of them? Whoever took a machine may have added others. [y/N] ")
-	answer, _ := bufio.NewReader(r.env.Stdin).ReadString('\n') // without an answer, it is no
+	answer, _ := r.answers.ReadString('\n') // without an answer, it is no
 	answer = strings.ToLower(strings.TrimSpace(answer))
 	return answer == "y" || answer == "yes", nil
 }
@@ -124,9 +144,10 @@ func (r *rotateCommand) await(ctx context.Context, c client, done api.Rotated) e
 		}
 		out = slices.DeleteFunc(out, func(id api.NodeID) bool {
 			_, err := c.RemoveNode(ctx, string(id))
+			shutOut = shutOut || api.CodeOf(err) == api.Unauthorized // a new connection may need a new token, and the old one not
 			return err == nil || api.CodeOf(err) == api.NodeNotFound
 		})
-		return len(out) == 0, nil
+		return shutOut || len(out) == 0, nil
 	})
 	switch {
 	case errors.Is(err, progress.ErrTimeout):
@@ -137,7 +158,7 @@ func (r *rotateCommand) await(ctx context.Context, c client, done api.Rotated) e
 	}
 	r.say("Members with the new secret: %d. Give new machines the token that orch token prints now.", len(done.Stay))
 	if shutOut {
-		r.say("The token for the API has changed too: orch token --api prints it on a node.")
+		r.say("The token of this command does not work any more: orch token --api prints one on a node.")
 	}
 	if len(out) > 0 {
 		r.say("With that token, run: orch node rm %s", strings.Join(r.without, " "))
@@ -155,14 +176,7 @@ func (r *rotateCommand) whatTheySaw(ctx context.Context, c client) (string, erro
 	if err != nil {
 		return "", err
 	}
-	tokens, err := c.Tokens(ctx)
-	if err != nil {
-		return "", err
-	}
-	var names, logins, with, used []string
-	for _, t := range tokens {
-		used = append(used, t.Name)
-	}
+	var names, logins, with []string
 	for _, s := range secrets {
 		if registry, ok := strings.CutPrefix(s.Name, api.LoginPrefix); ok {
 			logins = append(logins, registry)
@@ -179,8 +193,7 @@ func (r *rotateCommand) whatTheySaw(ctx context.Context, c client) (string, erro
 	for _, part := range []struct {
 		what string
 		all  []string
-	}{{"secrets (orch secret create)", names}, {"registry logins (orch login)", logins}, {"variables of jobs (orch update -e)", with},
-		{"tokens for the API, if that machine used them (orch api-token rm)", used}} {
+	}{{"secrets (orch secret create)", names}, {"registry logins (orch login)", logins}, {"variables of jobs (orch update -e)", with}} {
 		if len(part.all) > 0 {
 			fmt.Fprintf(&out, "\n  %s: %s", part.what, strings.Join(part.all, ", "))
 		}

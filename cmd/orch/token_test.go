@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -10,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
 	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // powerShell encodes s as PowerShell writes it to a file.
@@ -40,9 +40,7 @@ func TestSavedTokens(t *testing.T) {
 	} {
 		file := filepath.Join(t.TempDir(), "token")
 		for token, want := range map[string]string{secret.Token(): secret.APIToken(), secret.APIToken(): secret.APIToken(), "of-a.proxy~1": "of-a.proxy~1"} {
-			if err := os.WriteFile(file, []byte(form(token)), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Write(t, file, form(token))
 			for variable, value := range map[string]string{"ORCH_TOKEN_FILE": file, "ORCH_TOKEN": form(token)} {
 				f := exampleCluster()
 				if got := call(f, setup{env: map[string]string{variable: value}, args: []string{"jobs"}}); got.code != 0 || f.token != want {
@@ -52,9 +50,7 @@ func TestSavedTokens(t *testing.T) {
 		}
 
 		saved := form(secret.Token())
-		if err := os.WriteFile(file, []byte(saved), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Write(t, file, saved)
 		for _, s := range []setup{
 			{args: []string{"--token-file", file}},
 			{args: []string{"--token-file", "-"}, stdin: saved},
@@ -91,9 +87,7 @@ func TestTokensThatCannotBeRead(t *testing.T) {
 		{"a later form", "orch-join-2-abcdefgh", "join token"},
 	} {
 		file := filepath.Join(t.TempDir(), "token")
-		if err := os.WriteFile(file, []byte(c.saved), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Write(t, file, c.saved)
 		for _, s := range []setup{
 			{env: map[string]string{"ORCH_TOKEN_FILE": file}, args: []string{"jobs"}},
 			{args: []string{"join", "n1", "--data-dir", t.TempDir(), "--token-file", file}},

@@ -10,11 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestUI(t *testing.T) {
@@ -46,9 +45,7 @@ func TestUIOfASocket(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	s := rest.NewServer(rest.Config{Service: exampleCluster(), View: func() api.View { return api.View{} }, Log: log}).HTTP()
+	s := rest.NewServer(rest.Config{Service: exampleCluster(), View: func() api.View { return api.View{} }, Log: testkit.Quiet()}).HTTP()
 	go func() { _ = s.Serve(l) }()
 	t.Cleanup(func() { _ = s.Close() })
 

@@ -1,12 +1,12 @@
 package main
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestBadCommandLines wants a usage error before a node is asked for anything: the fake
@@ -15,9 +15,7 @@ func TestBadCommandLines(t *testing.T) {
 	dir := t.TempDir()
 	file := func(name, text string) string {
 		path := filepath.Join(dir, name)
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Write(t, path, text)
 		return path
 	}
 	for _, c := range []struct{ line, words string }{

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -23,36 +24,26 @@ func newVolumeCommand(env *Env) *cobra.Command {
 		Long: `Manage named volumes. orch run -v NAME:/path makes a volume on the node where the task runs.
 All tasks that mount it run there.`,
 	}
-	return family(cmd, newVolumeListCommand(env), newVolumeInspectCommand(env), newVolumeRemoveCommand(env))
+	return family(cmd, newVolumeListCommand(env), newVolumeInspectCommand(env), newVolumeCreateCommand(env), newVolumeRemoveCommand(env),
+		newVolumeHistoryCommand(env), newVolumeRestoreCommand(env))
 }
 
 func newVolumeListCommand(env *Env) *cobra.Command {
-	var l listFlags
-	cmd := &cobra.Command{
+	return printsList(env, &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
 		Short:   "List volumes, and the nodes that have them",
-		Long: `List named volumes, and those in which images keep data without a name. The reason says
-whose data that is. It stays after its job was removed, or when the task has started on another
-node, until you remove it.`,
+		Long: `List named volumes with their copies on other nodes (orch run --copies), and those in which
+images keep data without a name. The reason says whose data that is. It stays after its job was
+removed, or when the task has started on another node, until you remove it.`,
 		Example: `  orch volume ls
   orch volume ls -f node=vps2`,
-		Args: noArguments,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			filters, err := checkList[api.VolumeCopy](&l, env, cmd)
-			if err != nil {
-				return err
-			}
-			return show(env, cmd, &l, volumePrinter(env), "list volumes", func(ctx context.Context, c client) (output.List[api.VolumeCopy], error) {
-				return read(ctx, c, "/v1/volumes", func(v api.VolumeCopy) bool {
-					return matches(filters["node"], v.NodeName) &&
-						(len(filters["job"]) == 0 || slices.ContainsFunc(v.Jobs, func(job string) bool { return matches(filters["job"], job) }))
-				})
-			})
-		},
-	}
-	l.register(cmd, filterKey{"node", nil}, filterKey{"job", nil})
-	return cmd
+	}, "/v1/volumes", volumePrinter(env), keepVolume, filterKey{"node", nil}, filterKey{"job", nil})
+}
+
+func keepVolume(v api.VolumeCopy, filters map[string][]string) bool {
+	return matches(filters["node"], v.NodeName) &&
+		(len(filters["job"]) == 0 || slices.ContainsFunc(v.Jobs, func(job string) bool { return matches(filters["job"], job) }))
 }
 
 func volumePrinter(env *Env) output.Printer[api.VolumeCopy] {
@@ -66,9 +57,21 @@ func volumePrinter(env *Env) output.Printer[api.VolumeCopy] {
 				Value: func(v api.VolumeCopy) string { return output.Timestamp(v.CreatedAt) }},
 			{Key: "used", Cell: func(v api.VolumeCopy) string { return strconv.FormatBool(v.Used) }},
 			{Head: "ENGINE", Key: "engine", Wide: true, Cell: func(v api.VolumeCopy) string { return v.Engine }},
-			{Head: "REASON", Key: "reason", Cell: func(v api.VolumeCopy) string { return v.Reason }},
+			{Head: "REASON", Key: "reason", Cell: func(v api.VolumeCopy) string { return copyText(v, env.Now()) }, Value: func(v api.VolumeCopy) string { return v.Reason }},
 		},
 	}
+}
+
+// copyText says what a volume is, if tasks do not use it: "copy, 38 seconds old".
+func copyText(v api.VolumeCopy, now time.Time) string {
+	text := v.Reason
+	if v.Copy {
+		text = strings.TrimSuffix("copy: "+text, ": ")
+	}
+	if v.Shows != nil {
+		text = strings.TrimSuffix(fmt.Sprintf("copy, %s old: %s", now.Sub(*v.Shows).Round(time.Second), v.Reason), ": ")
+	}
+	return text
 }
 
 func newVolumeInspectCommand(env *Env) *cobra.Command {
@@ -99,6 +102,37 @@ func newVolumeInspectCommand(env *Env) *cobra.Command {
 				return err
 			}
 			return errs.orNil()
+		})
+	}
+	return cmd
+}
+
+func newVolumeCreateCommand(env *Env) *cobra.Command {
+	v := api.VolumeCreation{Options: map[string]string{}}
+	var options []string
+	cmd := &cobra.Command{
+		Use:   "create VOLUME",
+		Args:  oneName,
+		Short: "Make a named volume on a node",
+		Long: `Make a named volume on a node, or have tasks use the one that its engine has already. Tasks that
+mount it run there. Without this command, a volume is made where the first of them runs.`,
+		Example: `  orch volume create pgdata --node vps2`,
+	}
+	cmd.Flags().StringVar(&v.Node, "node", "", "`NODE` that has the volume (default the one that answers)")
+	cmd.Flags().StringVarP(&v.Driver, "driver", "d", "", "volume `DRIVER` of Docker (default local)")
+	cmd.Flags().StringArrayVarP(&options, "opt", "o", nil, "option for the driver, as `KEY=VALUE`")
+	cmd.RunE = func(cmd *cobra.Command, names []string) error {
+		v.Name = names[0]
+		for _, o := range options {
+			key, value, _ := strings.Cut(o, "=")
+			v.Options[key] = value
+		}
+		return with(env, cmd, func(ctx context.Context, c client) error {
+			if _, err := c.CreateVolume(ctx, v); err != nil {
+				return fmt.Errorf("cannot create volume %.80q: %w", v.Name, err)
+			}
+			_, err := fmt.Fprintln(env.Stdout, v.Name)
+			return err
 		})
 	}
 	return cmd

@@ -5,7 +5,6 @@ import (
 	"io"
 	"net"
 	"slices"
-	"syscall"
 	"testing"
 	"time"
 
@@ -15,6 +14,8 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 
 	"github.com/exitae337/orchestergo/gossip/links"
+	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // The benchmarks compare ways to carry the same traffic, in one process and over loopback. Only
@@ -25,13 +26,9 @@ import (
 func openWays(b *testing.B, serve func(*net.TCPConn)) map[string]string {
 	b.Helper()
 	near, far := openNode(b, false), openNode(b, false)
-	connect(b, near, far)
+	p2ptest.Connect(b, near.main, far.main)
 	task := far.replaceTask(b)
-	gateway, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		b.Fatal(err)
-	}
-	b.Cleanup(func() { gateway.Close() })
+	gateway := testkit.Listen(b)
 	go serveTask(task, serve)
 	go serveTask(gateway, func(c *net.TCPConn) {
 		to, err := near.Dial(context.Background(), "user", far.main.ID(), "echo", 80)
@@ -43,15 +40,6 @@ func openWays(b *testing.B, serve func(*net.TCPConn)) map[string]string {
 		links.Join(context.Background(), c, to)
 	})
 	return map[string]string{"direct": task.Addr().String(), "other-node": gateway.Addr().String()}
-}
-
-func cpuTime(b *testing.B) time.Duration {
-	b.Helper()
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
 func reportTimes(b *testing.B, took []time.Duration) {
@@ -93,7 +81,7 @@ func BenchmarkOneStream(b *testing.B) {
 			defer c.Close()
 			buf := make([]byte, 1<<20)
 			b.SetBytes(int64(len(buf)))
-			used := cpuTime(b)
+			used := testkit.CPUTime(b)
 			bytes := 0
 			for b.Loop() {
 				if _, err := io.ReadFull(c, buf); err != nil {
@@ -103,7 +91,7 @@ func BenchmarkOneStream(b *testing.B) {
 			}
 			gbit := float64(bytes) * 8 / 1e9
 			b.ReportMetric(gbit/b.Elapsed().Seconds(), "Gbit/s")
-			b.ReportMetric((cpuTime(b)-used).Seconds()/gbit, "cpu-s/Gbit")
+			b.ReportMetric((testkit.CPUTime(b)-used).Seconds()/gbit, "cpu-s/Gbit")
 		})
 	}
 }
@@ -123,7 +111,7 @@ func BenchmarkMessageBesideBulk(b *testing.B) {
 	for _, bulk := range []string{"none", "data-connection", "main-connection"} {
 		b.Run(bulk, func(b *testing.B) {
 			near, far := openNode(b, false), openNode(b, false)
-			connect(b, near, far)
+			p2ptest.Connect(b, near.main, far.main)
 			task := far.replaceTask(b)
 			go serveTask(task, send)
 			far.main.SetStreamHandler("/bulk", func(s network.Stream) {
@@ -202,11 +190,7 @@ func delayed(b *testing.B, to ma.Multiaddr, delay time.Duration) ma.Multiaddr {
 	if err != nil {
 		b.Fatal(err)
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		b.Fatal(err)
-	}
-	b.Cleanup(func() { l.Close() })
+	l := testkit.Listen(b)
 	go serveTask(l, func(c *net.TCPConn) {
 		d, err := net.Dial("tcp", target.String())
 		if err != nil {

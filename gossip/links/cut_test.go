@@ -13,11 +13,12 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/gossip/links"
 	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/scenarios/memnet"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // memoryTask is a connection to a task that echoes, without a socket.
@@ -44,9 +45,7 @@ func openVirtual(t *testing.T, nd *memnet.Node) (host.Host, *links.Links) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	l, err := links.Open(links.Config{Host: h, Data: p2p.Config{Transport: nd.HostTransport}, Accept: dialMemoryTask, MostAccepted: 1 << 20, Log: log})
+	l, err := links.Open(links.Config{Host: h, Data: p2p.Config{Transport: nd.HostTransport}, Accept: dialMemoryTask, MostAccepted: 1 << 20, Log: testkit.Quiet()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,9 +70,7 @@ func TestCut(t *testing.T) {
 		b, to := openVirtual(t, n.Node("b"))
 		defer time.Sleep(5 * time.Minute) // until libp2p's goroutines have ended
 		defer func() { _, _, _, _ = from.Close(), to.Close(), a.Close(), b.Close() }()
-		if err := a.Connect(t.Context(), peer.AddrInfo{ID: b.ID(), Addrs: b.Addrs()}); err != nil {
-			t.Fatal(err)
-		}
+		p2ptest.Connect(t, a, b)
 		dial := func() (links.Conn, error) { return from.Dial(t.Context(), "user", b.ID(), "echo", 80) }
 		old, err := dial()
 		if err != nil {
@@ -102,9 +99,8 @@ func TestCut(t *testing.T) {
 			t.Error("the connection was not reset during a cut of 17 s")
 		}
 		n.Heal()
-		if err := a.Connect(t.Context(), peer.AddrInfo{ID: b.ID(), Addrs: b.Addrs()}); err != nil {
-			t.Fatal(err)
-		}
+		synctest.Wait() // the end of the old connection may have been on its way, and Connect must not count that one
+		p2ptest.Connect(t, a, b)
 		began = time.Now()
 		c, err := dial()
 		if err == nil {
@@ -122,7 +118,7 @@ func TestCut(t *testing.T) {
 func TestLimit(t *testing.T) {
 	a, b := openNode(t, false), openNode(t, false)
 	a.memory, b.memory = true, true
-	connect(t, a, b)
+	p2ptest.Connect(t, a.main, b.main)
 	dial := func(from, to *node) (links.Conn, error) {
 		return from.Dial(t.Context(), "user", to.main.ID(), "echo", 80)
 	}
@@ -153,7 +149,7 @@ func TestLimit(t *testing.T) {
 		}
 	}
 	open[0].Close()
-	waitFor(t, "room for one more", func() bool {
+	testkit.Await(t, "room for one more", func() bool {
 		c, err := dial(a, b)
 		return err == nil && says(c) == nil
 	})
@@ -165,7 +161,7 @@ func TestLimitOfTasks(t *testing.T) {
 	b.Close()
 	b.memory, b.most = true, 8
 	b.open(t)
-	connect(t, a, b)
+	p2ptest.Connect(t, a.main, b.main)
 	dial := func(task string) (links.Conn, error) { return a.Dial(t.Context(), "user", b.main.ID(), task, 80) }
 	for i := range 8 {
 		if _, err := dial("busy"); err != nil {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/gossip/links"
+	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 )
 
 // openPackets opens a port on which the task of a node sends back each datagram.
@@ -33,7 +34,7 @@ func (n *node) openPackets(t *testing.T, at string) {
 // Each datagram arrives as it was sent: an empty one, and the largest that IPv4 has.
 func TestFlow(t *testing.T) {
 	a, b := openNode(t, false), openNode(t, false)
-	connect(t, a, b)
+	p2ptest.Connect(t, a.main, b.main)
 	b.openPackets(t, "127.0.0.1:0")
 	f, err := a.DialFlow(t.Context(), b.main.ID(), "echo", 8125)
 	if err != nil {
@@ -58,7 +59,7 @@ func TestFlow(t *testing.T) {
 // A task that does not listen yet loses datagrams, but not those that come when it does.
 func TestFlowToLateTask(t *testing.T) {
 	a, b := openNode(t, false), openNode(t, false)
-	connect(t, a, b)
+	p2ptest.Connect(t, a.main, b.main)
 	b.openPackets(t, "127.0.0.1:0")
 	at := b.packets.LocalAddr().String()
 	b.packets.Close()
@@ -89,14 +90,14 @@ func TestFlowToLateTask(t *testing.T) {
 // Nodes that know no datagrams, and those without the task, say so.
 func TestFlowRefusals(t *testing.T) {
 	a, b := openNode(t, false), openNode(t, false)
-	connect(t, a, b)
+	p2ptest.Connect(t, a.main, b.main)
 	b.openPackets(t, "127.0.0.1:0")
 	if _, err := a.DialFlow(t.Context(), b.main.ID(), "gone", 8125); !errors.Is(err, links.NoTask) {
 		t.Errorf("got %v, want %v", err, links.NoTask)
 	}
 	second := openNode(t, false) // as the second release: it carries connections only
 	second.main.RemoveStreamHandler("/orch/links/flow/1")
-	connect(t, a, second)
+	p2ptest.Connect(t, a.main, second.main)
 	if _, err := a.DialFlow(t.Context(), second.main.ID(), "echo", 8125); err == nil || !strings.Contains(err.Error(), "not supported") {
 		t.Errorf("got %v, want that this is not supported", err)
 	}
@@ -108,7 +109,7 @@ func TestFlowRefusals(t *testing.T) {
 // When the node of a task goes, so does the flow, and its user can choose another task.
 func TestFlowEndsWithItsNode(t *testing.T) {
 	a, b := openNode(t, false), openNode(t, false)
-	connect(t, a, b)
+	p2ptest.Connect(t, a.main, b.main)
 	b.openPackets(t, "127.0.0.1:0")
 	f, err := a.DialFlow(t.Context(), b.main.ID(), "echo", 8125)
 	if err != nil {

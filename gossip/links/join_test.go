@@ -13,16 +13,14 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip/links"
+	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // pair returns the two ends of a TCP connection.
 func pair(t testing.TB) (a, b *net.TCPConn) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
+	l := testkit.Listen(t)
 	c, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
@@ -50,7 +48,7 @@ var ways = map[string]func(t *testing.T, ctx context.Context, joined chan<- [2]i
 	"two nodes": func(t *testing.T, ctx context.Context, joined chan<- [2]int64) (client, task *net.TCPConn) {
 		a, b := openNode(t, false), openNode(t, false)
 		listener := b.replaceTask(t)
-		connect(t, a, b)
+		p2ptest.Connect(t, a.main, b.main)
 		out, err := a.Dial(t.Context(), "user", b.main.ID(), "echo", 80)
 		if err != nil {
 			t.Fatal(err)

@@ -14,14 +14,13 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/host"
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	rcmgr "github.com/libp2p/go-libp2p/p2p/host/resource-manager"
-	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/gossip/links"
 	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // node is a node with one task, "echo", which sends back on every connection what it receives.
@@ -29,6 +28,7 @@ type node struct {
 	*links.Links
 	main     host.Host
 	task     net.Listener
+	closed   string         // an address of this machine where nobody listens
 	packets  net.PacketConn // where the task gets datagrams; see openPackets
 	accepted atomic.Int64   // connections to the task
 	memory   bool           // the task has no socket
@@ -37,40 +37,19 @@ type node struct {
 
 func secret() []byte { return bytes.Repeat([]byte{7}, 32) }
 
-func limits(t testing.TB) network.ResourceManager {
-	t.Helper()
-	l := rcmgr.DefaultLimits
-	links.AddLimits(&l)
-	rm, err := rcmgr.NewResourceManager(rcmgr.NewFixedLimiter(l.Scale(256<<20, 4096)), rcmgr.WithMetricsDisabled())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return rm
-}
-
 // openNode opens a node. One that is hidden can dial others, but cannot be dialled.
 func openNode(t testing.TB, hidden bool) *node {
 	t.Helper()
-	main, err := p2p.Open(p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0", DialOnly: hidden, Network: secret(), Limits: limits(t)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { main.Close() })
-	n := &node{main: main}
-	if n.task, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { n.task.Close() })
-	go serveTask(n.task, echo)
+	main := p2ptest.Open(t, p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0", DialOnly: hidden, Network: secret(), Limits: p2ptest.Limits(t)})
+	n := &node{main: main, closed: testkit.Nobody(t)}
+	go serveTask(n.replaceTask(t), echo)
 	n.open(t)
 	return n
 }
 
 func (n *node) open(t testing.TB) {
 	t.Helper()
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	l, err := links.Open(links.Config{Host: n.main, Data: p2p.Config{Network: secret(), Limits: limits(t)}, Accept: n.accept, MostAccepted: cmp.Or(n.most, 1<<20), Log: log})
+	l, err := links.Open(links.Config{Host: n.main, Data: p2p.Config{Network: secret(), Limits: p2ptest.Limits(t)}, Accept: n.accept, MostAccepted: cmp.Or(n.most, 1<<20), Log: testkit.Quiet()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +60,9 @@ func (n *node) open(t testing.TB) {
 // replaceTask returns the listener of a task that takes the place of the one that echoes.
 func (n *node) replaceTask(t testing.TB) net.Listener {
 	t.Helper()
-	n.task.Close()
+	if n.task != nil {
+		n.task.Close()
+	}
 	var err error
 	if n.task, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 		t.Fatal(err)
@@ -101,23 +82,13 @@ func (n *node) accept(ctx context.Context, from peer.ID, network, task string, p
 	case task != "echo":
 		return nil, fmt.Errorf("task %s: %w", task, links.NoTask)
 	case port == 81:
-		return (&net.Dialer{}).DialContext(ctx, "tcp", closedPort())
+		return (&net.Dialer{}).DialContext(ctx, "tcp", n.closed)
 	}
 	n.accepted.Add(1)
 	if network == "udp" {
 		return (&net.Dialer{}).DialContext(ctx, "udp", n.packets.LocalAddr().String())
 	}
 	return (&net.Dialer{}).DialContext(ctx, "tcp", n.task.Addr().String())
-}
-
-// closedPort returns an address on which nobody listens.
-func closedPort() string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		panic(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 func serveTask(l net.Listener, serve func(*net.TCPConn)) {
@@ -133,14 +104,6 @@ func serveTask(l net.Listener, serve func(*net.TCPConn)) {
 func echo(c *net.TCPConn) {
 	io.Copy(c, c)
 	c.Close()
-}
-
-// connect makes the main connection.
-func connect(t testing.TB, from, to *node) {
-	t.Helper()
-	if err := from.main.Connect(t.Context(), peer.AddrInfo{ID: to.main.ID(), Addrs: to.main.Addrs()}); err != nil {
-		t.Fatal(err)
-	}
 }
 
 // roundTrip sends text to the task of another node and returns what comes back.
@@ -170,27 +133,13 @@ func dataConns(n *node) (count int) {
 	return count
 }
 
-// waitFor waits until ok returns true.
-func waitFor(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	ticker := time.NewTicker(5 * time.Millisecond)
-	defer ticker.Stop()
-	for end := time.After(10 * time.Second); !ok(); {
-		select {
-		case <-ticker.C:
-		case <-end:
-			t.Fatalf("after 10 s: not yet %s", what)
-		}
-	}
-}
-
 // Either node can begin, although only one of them can dial the other. Both use the same data
 // connection.
 func TestNodeThatCannotBeDialled(t *testing.T) {
 	for _, hiddenFirst := range []bool{true, false} {
 		t.Run(fmt.Sprintf("hidden begins %t", hiddenFirst), func(t *testing.T) {
 			hidden, open := openNode(t, true), openNode(t, false)
-			connect(t, hidden, open)
+			p2ptest.Connect(t, hidden.main, open.main)
 			first, second := hidden, open
 			if !hiddenFirst {
 				first, second = open, hidden
@@ -212,7 +161,7 @@ func TestNodeThatCannotBeDialled(t *testing.T) {
 
 func TestRefusals(t *testing.T) {
 	a, b := openNode(t, false), openNode(t, false)
-	connect(t, a, b)
+	p2ptest.Connect(t, a.main, b.main)
 	for _, tt := range []struct {
 		task string
 		port uint16
@@ -235,7 +184,7 @@ func TestRefusals(t *testing.T) {
 // broke, the next one makes it again.
 func TestDataConnectionIsSharedAndMadeAgain(t *testing.T) {
 	a, b := openNode(t, false), openNode(t, false)
-	connect(t, a, b)
+	p2ptest.Connect(t, a.main, b.main)
 	for round := range 3 {
 		var all sync.WaitGroup
 		for i := range 50 {
@@ -264,7 +213,7 @@ func TestDataConnectionIsSharedAndMadeAgain(t *testing.T) {
 // A host with the secret cannot pass for the second host of a node.
 func TestStrangerIsRefused(t *testing.T) {
 	a, b := openNode(t, false), openNode(t, false)
-	connect(t, a, b)
+	p2ptest.Connect(t, a.main, b.main)
 	if _, err := roundTrip(t, a, b, "ping"); err != nil {
 		t.Fatal(err)
 	}
@@ -272,14 +221,8 @@ func TestStrangerIsRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stranger, err := p2p.Open(p2p.Config{DialOnly: true, Key: key, Network: secret()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer stranger.Close()
-	if err := stranger.Connect(t.Context(), peer.AddrInfo{ID: b.main.ID(), Addrs: b.main.Addrs()}); err != nil {
-		t.Fatal(err)
-	}
+	stranger := p2ptest.Open(t, p2p.Config{DialOnly: true, Key: key, Network: secret()})
+	p2ptest.Connect(t, stranger, b.main)
 	hello := map[string]any{"node": a.main.ID().String(), "signature": []byte("of somebody else")}
 	var answer struct{ Error string }
 	if err := p2p.Request(t.Context(), stranger, b.main.ID(), "/orch/links/hello/1", wire.Limits{Bytes: 4096, Elements: 8}, hello, &answer); err != nil {
@@ -305,7 +248,7 @@ func TestStrangerIsRefused(t *testing.T) {
 // Close ends the connections that are carried, on both nodes.
 func TestClose(t *testing.T) {
 	a, b := openNode(t, false), openNode(t, false)
-	connect(t, a, b)
+	p2ptest.Connect(t, a.main, b.main)
 	for _, closing := range []*node{b, a} {
 		c, err := a.Dial(t.Context(), "user", b.main.ID(), "echo", 80)
 		if err != nil {

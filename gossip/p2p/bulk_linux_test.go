@@ -11,10 +11,11 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
-	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/sys/unix"
 
 	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // sentLast counts the sockets of this process that have the priority of bulk.
@@ -43,38 +44,17 @@ func openData(t *testing.T) host.Host {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h, err := p2p.Open(p2p.Config{Key: key, DialOnly: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { h.Close() })
-	return h
+	return p2ptest.Open(t, p2p.Config{Key: key, DialOnly: true})
 }
 
 // TestDataIsSentLast wants both ends of a data connection, and of no other, to let others go first.
 func TestDataIsSentLast(t *testing.T) {
 	data := openData(t)
-	server, err := p2p.Open(p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { server.Close() })
-	node, err := p2p.Open(p2p.Config{DialOnly: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { node.Close() })
-	to := peer.AddrInfo{ID: server.ID(), Addrs: server.Addrs()}
-	if err := node.Connect(t.Context(), to); err != nil {
-		t.Fatal(err)
-	}
-	if err := data.Connect(t.Context(), to); err != nil {
-		t.Fatal(err)
-	}
-	tick := time.NewTicker(5 * time.Millisecond) // the other end hears of the connection a little later
-	defer tick.Stop()
-	for end := time.Now().Add(10 * time.Second); sentLast(t) < 2 && time.Now().Before(end); <-tick.C {
-	}
+	server := p2ptest.New(t)
+	node := p2ptest.Open(t, p2p.Config{DialOnly: true})
+	p2ptest.Connect(t, node, server)
+	p2ptest.Connect(t, data, server)
+	testkit.Await(t, "the other end hears of the connection", func() bool { return sentLast(t) >= 2 })
 	if got := sentLast(t); got != 2 {
 		t.Errorf("%d sockets let others go first, want the 2 of the data connection", got)
 	}
@@ -83,16 +63,10 @@ func TestDataIsSentLast(t *testing.T) {
 // TestDataOfAllSizes sends as much as it then reads back. If an end of the connection waited for more,
 // both would wait for ever.
 func TestDataOfAllSizes(t *testing.T) {
-	server, err := p2p.Open(p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { server.Close() })
+	server := p2ptest.New(t)
 	server.SetStreamHandler("/echo", func(s network.Stream) { _, _ = io.Copy(s, s) })
 	data := openData(t)
-	if err := data.Connect(t.Context(), peer.AddrInfo{ID: server.ID(), Addrs: server.Addrs()}); err != nil {
-		t.Fatal(err)
-	}
+	p2ptest.Connect(t, data, server)
 	s, err := data.NewStream(t.Context(), server.ID(), "/echo")
 	if err != nil {
 		t.Fatal(err)

@@ -15,8 +15,8 @@
 // # Streams
 //
 // On a stream, each side sends frames: JSON, preceded by its length. The input and output of commands
-// are frames too, but not JSON. [Request] sends one frame and reads the answer. [Server] handles the
-// streams that other nodes open.
+// are frames too, but not JSON. [Request] sends one frame and reads the answer. A [Client] uses its streams
+// for one question after the other. [Server] handles the streams that other nodes open.
 //
 // A peer that has the cluster's secret may still be faulty or hostile. So every protocol limits the
 // size of a frame ([wire.Limits]), the number of open streams for one peer and for all ([StreamLimit]),
@@ -28,6 +28,6 @@
 //   - window.go: how much of a stream may be on its way
 //   - data.go: how a node's second host, which carries data between tasks, is told from a member
 //   - bulk_linux.go, sockets_linux.go: how that data lets other packets go first
-//   - stream.go: streams that carry frames
+//   - stream.go, client.go: streams that carry frames
 //   - serve.go, streamlimit.go: handlers of streams, and how many are open at once
 package p2p

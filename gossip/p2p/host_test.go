@@ -18,16 +18,12 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 )
 
 func open(t *testing.T, key byte) host.Host {
 	t.Helper()
-	h, err := p2p.Open(p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0", Network: bytes.Repeat([]byte{key}, 32)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { h.Close() })
-	return h
+	return p2ptest.Open(t, p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0", Network: bytes.Repeat([]byte{key}, 32)})
 }
 
 // ask opens a stream, and returns what the other host writes on it.
@@ -74,11 +70,7 @@ func TestPortInUse(t *testing.T) {
 // TestListensForBothFamilies connects by IPv4 and by IPv6 to a host without a Listen address, as
 // far as this machine supports them.
 func TestListensForBothFamilies(t *testing.T) {
-	server, err := p2p.Open(p2p.Config{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { server.Close() })
+	server := p2ptest.Open(t, p2p.Config{})
 	port, err := server.Network().ListenAddresses()[0].ValueForProtocol(ma.P_TCP)
 	if err != nil {
 		t.Fatal(err)
@@ -90,11 +82,7 @@ func TestListensForBothFamilies(t *testing.T) {
 			continue
 		}
 		own.Close()
-		client, err := p2p.Open(p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { client.Close() })
+		client := p2ptest.New(t)
 		if err := client.Connect(t.Context(), peer.AddrInfo{ID: server.ID(), Addrs: []ma.Multiaddr{ma.StringCast(addr + port)}}); err != nil {
 			t.Errorf("it is not reached at %s: %v", addr+port, err)
 		}

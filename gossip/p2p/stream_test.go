@@ -3,18 +3,17 @@ package p2p_test
 import (
 	"context"
 	"errors"
-	"io"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
-	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 var limits = wire.Limits{Bytes: 1 << 10, Elements: 8}
@@ -23,12 +22,8 @@ var limits = wire.Limits{Bytes: 1 << 10, Elements: 8}
 func pair(t *testing.T) (s *p2p.Server, of, client host.Host) {
 	t.Helper()
 	of, client = open(t, 1), open(t, 1)
-	if err := client.Connect(t.Context(), peer.AddrInfo{ID: of.ID(), Addrs: of.Addrs()}); err != nil {
-		t.Fatal(err)
-	}
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	s = p2p.NewServer(of, log)
+	p2ptest.Connect(t, client, of)
+	s = p2p.NewServer(of, testkit.Quiet())
 	t.Cleanup(s.Close)
 	return s, of, client
 }

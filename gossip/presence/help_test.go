@@ -7,7 +7,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	mathrand "math/rand/v2"
 	"strings"
 	"testing"
@@ -16,12 +15,13 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // memberNode is a Membership that runs in a test.
@@ -32,19 +32,13 @@ type memberNode struct {
 	done   chan error
 }
 
-func memberQuiet() *logrus.Logger {
-	l := logrus.New()
-	l.SetOutput(io.Discard)
-	return l
-}
-
 func memberKey(fill byte) []byte { return bytes.Repeat([]byte{fill}, 32) }
 
 // memberConfig configures a node on loopback with any free port.
 func memberConfig(id string) presence.Config {
 	return presence.Config{
 		ID: id, Boot: memberBoot(), Started: time.Now(), Bind: "127.0.0.1",
-		Key: memberKey(1), Profile: presence.ProfileFast, PeerPort: 1, Log: memberQuiet(),
+		Key: memberKey(1), Profile: presence.ProfileFast, PeerPort: 1, Log: testkit.Quiet(),
 	}
 }
 
@@ -161,11 +155,7 @@ func memberHost(t *testing.T) (host.Host, int) {
 
 func memberHostOf(t *testing.T, key crypto.PrivKey) (host.Host, int) {
 	t.Helper()
-	h, err := p2p.Open(p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0", Key: key})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = h.Close() })
+	h := p2ptest.Open(t, p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0", Key: key})
 	var port int
 	for _, a := range h.Network().ListenAddresses() {
 		if _, err := fmt.Sscanf(a.String(), "/ip4/127.0.0.1/tcp/%d", &port); err == nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestMembersJoinSpreadTagsAndFail(t *testing.T) {
@@ -136,11 +137,7 @@ func TestJoinSaysWhy(t *testing.T) {
 	stranger.Key = memberKey(2)
 	s := startMember(t, stranger)
 	nobody := fmt.Sprintf("127.0.0.1:%d", memberPort(t))
-	web, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = web.Close() }()
+	web := testkit.Listen(t)
 	go func() {
 		for {
 			c, err := web.Accept()
@@ -229,9 +226,7 @@ func TestAloneAtAnEarlierAddress(t *testing.T) {
 	} {
 		cfg := memberConfig("alone")
 		cfg.BookPath = filepath.Join(t.TempDir(), "peers.json")
-		if err := os.WriteFile(cfg.BookPath, []byte(book), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Write(t, cfg.BookPath, book)
 		n := startMember(t, cfg)
 		memberEventually(t, 15*time.Second, name+": they are together", func() bool { return n.alive() == 2 })
 		n.stop(t)

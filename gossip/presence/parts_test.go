@@ -19,6 +19,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/presence"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestProfiles(t *testing.T) {
@@ -243,9 +244,7 @@ func TestCorruptBookIsMovedAside(t *testing.T) {
 		"size": `{"version":1}` + strings.Repeat(" ", 2<<20),
 	} {
 		path := filepath.Join(t.TempDir(), "peers.json")
-		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Write(t, path, content)
 		book, aside, err := presence.TestOpenBook(path)
 		if err != nil || aside == "" {
 			t.Errorf("%s: aside %q, %v, want it moved aside", name, aside, err)

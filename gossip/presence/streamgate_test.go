@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip/presence"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 const (
@@ -118,11 +119,7 @@ func TestAnswersOfMembersAreRead(t *testing.T) {
 
 // Another program may listen at the address of a former node, and send an endless answer.
 func TestStrangersWhoAnswerTakeNoMemory(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
+	l := testkit.Listen(t)
 	node := startMember(t, memberConfig("a"))
 	message := gossipMessage(t, memberKey(2), stateStart, 20<<20-1)
 	base := heap()

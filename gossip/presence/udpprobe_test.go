@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip/presence"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // startProber runs a prober on loopback until the end of the test, and returns its address. Nobody
@@ -226,10 +227,7 @@ func FuzzUDPProbe(f *testing.F) {
 func TestCheckReachableBehindUDPBlackHole(t *testing.T) {
 	t.Parallel()
 	helper := startMember(t, memberWithHost(t))
-	hole, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	hole := testkit.Listen(t)
 	cfg := memberWithHost(t)
 	cfg.Port, cfg.AdvertisePort = memberPort(t), hole.Addr().(*net.TCPAddr).Port
 	node := startMember(t, cfg)

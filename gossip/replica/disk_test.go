@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
-	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // The data file may come from any release, and may be damaged.
@@ -97,19 +97,14 @@ func FuzzAsideFile(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	good, err := os.ReadFile(name)
-	if err != nil {
-		f.Fatal(err)
-	}
+	good := []byte(testkit.Read(f, name))
 	f.Add(good)
 	f.Add(good[:len(good)/2])
 	for _, b := range []string{"", "null", `{"time":"0000-01-01T00:00:00-23:59","records":[{}]}`, `{"time":"` + strings.Repeat("0", 1000) + `"}`} {
 		f.Add([]byte(b))
 	}
 	read := func(t *testing.T, b []byte) replica.Aside {
-		if err := os.WriteFile(name, b, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Write(t, name, b)
 		list, err := replica.ListAside(dir)
 		if err != nil || len(list) != 1 || list[0].File != name {
 			t.Fatalf("got %v, %v, want one file", list, err)

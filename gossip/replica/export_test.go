@@ -66,3 +66,9 @@ func (s *Store) Pending() bool {
 	defer s.mu.Unlock()
 	return s.pending != nil || s.writing != nil
 }
+
+// PutAsync is Put without waiting for the disk.
+func (r *Replica) PutAsync(recs ...gossip.Record) error {
+	_, err := r.Post(0, recs...)
+	return err
+}

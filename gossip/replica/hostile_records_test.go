@@ -12,7 +12,9 @@ import (
 	"github.com/libp2p/go-msgio"
 
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/replica"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // Malformed records are refused, and do not affect the others. Unknown fields are ignored.
@@ -116,12 +118,12 @@ func TestAMillionTinyRecords(t *testing.T) {
 	if err := a.node.Put(t.Context(), gone); err != nil {
 		t.Errorf("a removal in a full table: %v", err)
 	}
-	honest := startNode(t, testHost(t), filepath.Join(t.TempDir(), "table.db"), nil)
+	honest := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), nil)
 	if err := honest.Put(t.Context(), jobRecord("theirs", 7, 1, "h")); err != nil {
 		t.Fatal(err)
 	}
-	connectHosts(t, honest.host, a.node.host)
-	waitUntil(t, "the removal, and all else, at an honest peer with room", func() bool { return hasRecord(honest, gone) && honest.Len() == room+1 })
+	p2ptest.Connect(t, honest.host, a.node.host)
+	testkit.Await(t, "the removal, and all else, at an honest peer with room", func() bool { return hasRecord(honest, gone) && honest.Len() == room+1 })
 	if ack, err := honest.Replicate(t.Context(), 2, jobRecord("more", 7, 1, "h")); err != nil || ack.Disks != 1 {
 		t.Errorf("a record for which the other has no room: %+v, %v, want 1 disk", ack, err)
 	}
@@ -151,7 +153,7 @@ func TestSlowOwnerHoldsPushesBack(t *testing.T) {
 		}()
 	}
 	const most = 16<<20/size + 1 + streams // each stream may have passed the limit with one record
-	waitUntil(t, "pushes to be taken", func() bool { return a.node.Len() > most/2 })
+	testkit.Await(t, "pushes to be taken", func() bool { return a.node.Len() > most/2 })
 	<-time.After(time.Second)
 	if n := a.node.Len(); n > most {
 		t.Errorf("%d records of %d KiB were merged before OnChange returned, want at most %d", n, size>>10, most)

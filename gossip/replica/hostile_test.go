@@ -21,7 +21,9 @@ import (
 	"github.com/libp2p/go-msgio"
 
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/replica"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // attack is a node, and a hostile peer that has the secret.
@@ -35,11 +37,11 @@ type attack struct {
 // newAttack starts both, and lets the hostile peer complete a sync, so that its pushes are
 // accepted.
 func newAttack(t *testing.T, set func(*replica.Config)) *attack {
-	a := &attack{t: t, node: startNode(t, testHost(t), filepath.Join(t.TempDir(), "table.db"), set), evil: testHost(t), boot: "evil"}
-	waitUntil(t, "the node to serve its protocols", func() bool {
+	a := &attack{t: t, node: startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), set), evil: p2ptest.New(t), boot: "evil"}
+	testkit.Await(t, "the node to serve its protocols", func() bool {
 		return slices.Contains(a.node.host.Mux().Protocols(), replica.PushProtocol) // the last protocol that it adds
 	})
-	connectHosts(t, a.evil, a.node.host)
+	p2ptest.Connect(t, a.evil, a.node.host)
 	a.sync()
 	return a
 }
@@ -68,7 +70,7 @@ func (a *attack) sync() {
 			break
 		}
 	}
-	waitUntil(a.t, "the hostile peer to have synced", func() bool { return a.node.Synced(a.evil.ID()) })
+	testkit.Await(a.t, "the hostile peer to have synced", func() bool { return a.node.Synced(a.evil.ID()) })
 }
 
 func (a *attack) stream(id protocol.ID) network.Stream {
@@ -85,14 +87,14 @@ func (a *attack) stream(id protocol.ID) network.Stream {
 // memory nor goroutines behind.
 func (a *attack) unhurt(base usage) {
 	a.t.Helper()
-	honest := startNode(a.t, testHost(a.t), filepath.Join(a.t.TempDir(), "table.db"), nil)
-	connectHosts(a.t, honest.host, a.node.host)
+	honest := startNode(a.t, p2ptest.New(a.t), filepath.Join(a.t.TempDir(), "table.db"), nil)
+	p2ptest.Connect(a.t, honest.host, a.node.host)
 	job := jobRecord("honest", 7, uint64(time.Now().UnixNano()), "h")
-	waitUntil(a.t, "an honest peer to sync", func() bool { return honest.Synced(a.node.host.ID()) })
+	testkit.Await(a.t, "an honest peer to sync", func() bool { return honest.Synced(a.node.host.ID()) })
 	if err := honest.Put(a.t.Context(), job); err != nil {
 		a.t.Fatal(err)
 	}
-	waitUntil(a.t, "an honest peer to be heard", func() bool { return hasRecord(a.node, job) })
+	testkit.Await(a.t, "an honest peer to be heard", func() bool { return hasRecord(a.node, job) })
 	if err := honest.stop(); err != nil {
 		a.t.Error(err)
 	}
@@ -160,7 +162,7 @@ func TestStreamLimitOfOnePeer(t *testing.T) {
 		}
 		// The streams are handled concurrently, so the node may refuse any of them. Open more until
 		// it has refused one while the others are held.
-		waitUntil(t, "one more to be refused", func() bool {
+		testkit.Await(t, "one more to be refused", func() bool {
 			s := a.stream(id)
 			defer s.Reset()
 			if _, err := s.Write([]byte{0x80}); err != nil {

@@ -15,22 +15,19 @@ import (
 type outbox struct {
 	recs     map[string]gossip.Record
 	bytes    int
-	forward  bool // the peer is to pass on what is new to it
-	draining bool // a goroutine is sending them
+	due      time.Time // when the first of them has to go
+	forward  bool      // the peer is to pass on what is new to it
+	draining bool      // a goroutine is sending them
 }
 
 // spread queues records for the live peers, except for one. If these are at most cfg.PushToAllUpTo, each gets
-// them. Otherwise a few random ones do, and pass on what is new to them.
-func (r *Replica) spread(recs []gossip.Record, except peer.ID) {
-	r.spreadTo(r.alive(), recs, except, true)
-}
-
-// spreadTo is spread with the live peers. Without hurry the records wait for later ones that go to the same
-// peers, up to idlePushDelay.
-func (r *Replica) spreadTo(ids []peer.ID, recs []gossip.Record, except peer.ID, hurry bool) {
+// them. Otherwise a few random ones do, and pass on what is new to them. For the time of wait at most, the records
+// stay in the outboxes, so that later ones can go in the same push.
+func (r *Replica) spread(recs []gossip.Record, except peer.ID, wait time.Duration) {
 	if len(recs) == 0 {
 		return
 	}
+	ids := r.alive()
 	forward := len(ids) > r.cfg.PushToAllUpTo
 	ids = slices.DeleteFunc(ids, func(id peer.ID) bool { return id == except })
 	if forward {
@@ -41,13 +38,14 @@ func (r *Replica) spreadTo(ids []peer.ID, recs []gossip.Record, except peer.ID, 
 		rec.Value = slices.Clone(rec.Value)
 		shared[i] = rec
 	}
+	due := time.Now().Add(wait)
 	for _, id := range ids {
-		r.enqueue(id, shared, forward, hurry)
+		r.enqueue(id, shared, forward, due)
 	}
 }
 
 // enqueue puts records into the outbox of id. The records must not change any more.
-func (r *Replica) enqueue(id peer.ID, recs []gossip.Record, forward, hurry bool) {
+func (r *Replica) enqueue(id peer.ID, recs []gossip.Record, forward bool, due time.Time) {
 	r.peersMu.Lock()
 	p := r.peer(id)
 	if p.outbox.recs == nil {
@@ -63,7 +61,8 @@ func (r *Replica) enqueue(id peer.ID, recs []gossip.Record, forward, hurry bool)
 	if len(p.outbox.recs) > maxOutboxRecords || p.outbox.bytes > maxOutboxBytes {
 		p.outbox.recs, p.outbox.bytes, p.behind = nil, 0, true
 	}
-	if hurry {
+	if p.outbox.due.IsZero() || due.Before(p.outbox.due) {
+		p.outbox.due = due
 		signal(p.hurry)
 	}
 	start := !p.outbox.draining && len(p.outbox.recs) > 0
@@ -76,10 +75,10 @@ func (r *Replica) enqueue(id peer.ID, recs []gossip.Record, forward, hurry bool)
 	}
 }
 
-// drainOutbox pushes the content of id's outbox until it is empty. The first changes go almost at once. The
+// drainOutbox pushes the content of id's outbox until it is empty. The first changes go at once. The
 // more follow, the longer they are collected. If a push fails, the next sync brings the records.
 func (r *Replica) drainOutbox(ctx context.Context, id peer.ID) {
-	for delay := firstPushDelay; r.awaitHurry(ctx, id) && sleep(ctx, delay); delay = min(2*delay, maxPushDelay) {
+	for delay := firstPushDelay; r.awaitDue(ctx, id) && sleep(ctx, delay); delay = min(max(2*delay, leastPushDelay), maxPushDelay) {
 		recs, forward := r.takeOutbox(id)
 		if recs == nil {
 			return
@@ -90,25 +89,23 @@ func (r *Replica) drainOutbox(ctx context.Context, id peer.ID) {
 	}
 }
 
-// awaitHurry returns when id's outbox has a record that is not to wait for others, or after idlePushDelay. If
-// the outbox is empty, it returns at once. It returns false if ctx ends.
-func (r *Replica) awaitHurry(ctx context.Context, id peer.ID) bool {
-	r.peersMu.Lock()
-	p := r.peer(id)
-	empty := len(p.outbox.recs) == 0
-	r.peersMu.Unlock()
-	if empty {
-		return ctx.Err() == nil
+// awaitDue returns when a record of id's outbox has to go, or at once if there is none. It returns false if ctx ends.
+func (r *Replica) awaitDue(ctx context.Context, id peer.ID) bool {
+	for ctx.Err() == nil {
+		r.peersMu.Lock()
+		p := r.peer(id)
+		left := time.Until(p.outbox.due)
+		r.peersMu.Unlock()
+		if left <= 0 {
+			return true
+		}
+		select {
+		case <-p.hurry:
+		case <-time.After(left):
+		case <-ctx.Done():
+		}
 	}
-	idle := time.NewTimer(idlePushDelay)
-	defer idle.Stop()
-	select {
-	case <-p.hurry:
-	case <-idle.C:
-	case <-ctx.Done():
-		return false
-	}
-	return true
+	return false
 }
 
 // takeOutbox empties the outbox of id. If there was nothing, it returns nil, and the goroutine that
@@ -117,10 +114,6 @@ func (r *Replica) takeOutbox(id peer.ID) (recs []gossip.Record, forward bool) {
 	r.peersMu.Lock()
 	defer r.peersMu.Unlock()
 	p := r.peer(id)
-	select {
-	case <-p.hurry:
-	default:
-	}
 	for _, rec := range p.outbox.recs {
 		recs = append(recs, rec)
 	}

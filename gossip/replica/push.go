@@ -17,11 +17,13 @@ import (
 
 const (
 	pushTimeout = 10 * time.Second
-	// firstPushDelay lets the records of one step of a node go together, after a time without changes.
-	firstPushDelay = 2 * time.Millisecond
+	// firstPushDelay lets other goroutines finish the step that has changed a record, after a time without changes.
+	firstPushDelay = time.Microsecond
+	// leastPushDelay is how long changes are collected after the first push.
+	leastPushDelay = 2 * time.Millisecond
 	// maxPushDelay is how long changes are collected at most while there are always new ones.
 	maxPushDelay = 40 * time.Millisecond
-	// idlePushDelay is how long records wait for later ones if nobody is in a hurry to get them.
+	// idlePushDelay is how long records that are only passed on wait for later ones.
 	idlePushDelay = 100 * time.Millisecond
 	// pushFanout is the number of random peers that get new records in a large cluster. Since they
 	// pass on what is new to them, about 98 % of the nodes hear of a change that way. The others
@@ -37,6 +39,8 @@ const (
 	// pushQueuePerPeer is how many pushes to one peer may be in progress or wait for a slot. Above
 	// that a sync is cheaper.
 	pushQueuePerPeer = 1024
+	// slowDisks is how long a write waits for the peers that it has asked first, before it asks others too.
+	slowDisks = 50 * time.Millisecond
 	// busyRetry is how long to wait before trying again when a peer is busy.
 	busyRetry = 50 * time.Millisecond
 )
@@ -82,38 +86,45 @@ func (r *Replica) CountDisks(ctx context.Context, disks int, keys ...string) (Ac
 	return r.awaitDisks(ctx, disks, recs, r.store.Flush)
 }
 
+// Flush waits until all that the table has now is on this node's disk.
+func (r *Replica) Flush(ctx context.Context) error { return r.store.Flush(ctx) }
+
 // awaitDisks pushes records of the table to other nodes until they are on the given number of
-// disks. wait returns when they are on this node's disk.
+// disks. wait returns when they are on this node's disk. At first only as many peers as needed are
+// asked to write them at once. Another one is asked for each that fails, and more if they are slow.
 func (r *Replica) awaitDisks(ctx context.Context, disks int, recs []gossip.Record, wait func(context.Context) error) (Ack, error) {
 	peers := r.alive()
-	asked := len(peers) // all at once in a small cluster
-	if asked > r.cfg.PushToAllUpTo {
-		asked = min(asked, max(disks, 1)) // one more than needed
-		r.spread(recs, "")
+	results, pending, left := make(chan pushResult, len(peers)), 0, peers
+	ask := func(n int) {
+		for range min(n, len(left)) {
+			r.pushNow(left[0], recs, results)
+			left = left[1:]
+			pending++
+		}
 	}
-	results := make(chan pushResult, len(peers))
-	for _, id := range peers[:asked] {
-		r.pushDurable(id, recs, results)
+	ask(disks - 1)
+	if len(peers) > r.cfg.PushToAllUpTo {
+		r.spread(recs, "", 0)
+	} else {
+		for _, id := range left {
+			r.pushNow(id, recs, nil)
+		}
 	}
+	slow := time.After(slowDisks)
 	if err := wait(ctx); err != nil {
 		return Ack{}, err
 	}
 	ack := Ack{Disks: 1}
-	for pending := asked; ack.Disks < disks && pending > 0; pending-- {
+	for ack.Disks < disks && pending > 0 && len(ack.Greater) == 0 {
 		select {
 		case res := <-results:
-			if res.err == nil && len(res.greater) == 0 {
+			if pending, ack.Greater = pending-1, res.greater; res.err != nil {
+				ask(1)
+			} else if len(res.greater) == 0 {
 				ack.Disks++
-				continue
 			}
-			if ack.Greater = res.greater; len(ack.Greater) > 0 {
-				return ack, nil
-			}
-			if asked < len(peers) {
-				r.pushDurable(peers[asked], recs, results)
-				asked++
-				pending++
-			}
+		case <-slow:
+			ask(r.cfg.PushToAllUpTo)
 		case <-ctx.Done():
 			return ack, nil
 		}
@@ -127,24 +138,28 @@ type pushResult struct {
 	err     error
 }
 
-// pushDurable pushes recs to id in the background, and sends one result. The push goes on when the
-// caller returns. If no sync with id has completed yet, it syncs first.
-func (r *Replica) pushDurable(id peer.ID, recs []gossip.Record, results chan<- pushResult) {
+// pushNow pushes recs to id in the background. If results is not nil, the peer writes them to its disk
+// at once, and one result is sent. The push goes on when the caller returns. If no sync with id has
+// completed yet, it syncs first.
+func (r *Replica) pushNow(id peer.ID, recs []gossip.Record, results chan<- pushResult) {
+	req := pushRequest{Durable: results != nil}
 	ok := r.spawn(func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, pushTimeout)
 		defer cancel()
-		greater, err := r.pushTo(ctx, id, recs, pushRequest{Durable: true})
+		greater, err := r.pushTo(ctx, id, recs, req)
 		if errors.Is(err, errNotSynced) {
-			if err = r.SyncNow(ctx, id); err == nil { // the peer has them now, but may not count its disk
-				greater, err = r.pushTo(ctx, id, recs, pushRequest{Durable: true})
+			if err = r.SyncNow(ctx, id); err == nil && req.Durable { // the peer has them now, but may not count its disk
+				greater, err = r.pushTo(ctx, id, recs, req)
 			}
 		}
 		if err != nil {
 			r.pushFailed(id, err)
 		}
-		results <- pushResult{greater, err}
+		if req.Durable {
+			results <- pushResult{greater, err}
+		}
 	})
-	if !ok {
+	if !ok && req.Durable {
 		results <- pushResult{err: ErrClosed}
 	}
 }
@@ -202,16 +217,11 @@ func (r *Replica) takePushSlot(ctx context.Context, id peer.ID) (release func(),
 }
 
 func (r *Replica) pushOnce(ctx context.Context, id peer.ID, recs []gossip.Record, req pushRequest) (greater []gossip.Record, err error) {
-	s, err := p2p.OpenStream(ctx, r.cfg.Host, id, frameLimits, PushProtocol)
-	if err != nil {
-		return nil, fmt.Errorf("push to %s: %w", id, err)
-	}
-	defer s.Bind(ctx)(&err)
 	req.Min, req.Max, req.Boot = wire.MinVersion, wire.MaxVersion, r.cfg.Boot
 	refused := 0
 	for _, req.Records = range r.table.Split(recs) {
 		var reply pushReply
-		if err := errors.Join(s.Send(req), s.Receive(&reply)); err != nil {
+		if err := r.pushes.Ask(ctx, id, req, &reply); err != nil {
 			return greater, fmt.Errorf("push to %s: %w", id, err)
 		}
 		if reply.Unsynced {
@@ -228,7 +238,7 @@ func (r *Replica) pushOnce(ctx context.Context, id peer.ID, recs []gossip.Record
 	}
 	if len(greater) > 0 {
 		m, _, _ := r.mergeFromPeer(id, greater)
-		r.spread(m.Changed, id)
+		r.spread(m.Changed, id, 0)
 	}
 	if refused > 0 && req.Durable && len(greater) == 0 {
 		return nil, fmt.Errorf("push to %s: %w", id, gossip.ErrNotKept)
@@ -288,7 +298,7 @@ func (r *Replica) answerPush(ctx context.Context, from peer.ID, frame []byte) (r
 		return pushReply{Unsynced: true}, nil
 	}
 	if req.Onward {
-		r.spread(m.Changed, from)
+		r.spread(m.Changed, from, 0)
 	}
 	for _, g := range m.Stale {
 		reply.Stale = append(reply.Stale, g.Key)

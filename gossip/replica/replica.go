@@ -73,10 +73,11 @@ type Config struct {
 // Replica is a node's copy of the table: the Table, its file, and the two protocols that keep it
 // equal to the copies of the other nodes.
 type Replica struct {
-	cfg   Config
-	self  peer.ID
-	store *Store
-	log   logrus.FieldLogger
+	cfg    Config
+	self   peer.ID
+	store  *Store
+	log    logrus.FieldLogger
+	pushes *p2p.Client
 
 	mu            sync.Mutex // guards the fields up to peersMu; keeps commits and events in the order of the changes
 	table         *gossip.Table
@@ -110,7 +111,7 @@ type replicaPeer struct {
 	pushSlots  chan struct{} // held by each push in progress
 	pushQueue  chan struct{} // held by each push in progress or waiting for a slot
 	outbox     outbox
-	hurry      chan struct{} // has a value if a record in outbox is not to wait for others
+	hurry      chan struct{} // has a value if outbox is due earlier than before
 }
 
 type replicaEvent struct {
@@ -131,7 +132,7 @@ func New(cfg Config) (*Replica, error) {
 		return nil, err
 	}
 	r := &Replica{
-		cfg: cfg, self: cfg.Host.ID(), store: store, log: cfg.Log,
+		cfg: cfg, self: cfg.Host.ID(), store: store, log: cfg.Log, pushes: p2p.NewClient(cfg.Host, PushProtocol, frameLimits),
 		table:          gossip.NewTable(cfg.Rules),
 		savedMeta:      meta,
 		peers:          make(map[peer.ID]*replicaPeer),

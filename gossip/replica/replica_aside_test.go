@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/replica"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // A node returns after the tombstone of its job was dropped: the job is set aside in a file.
@@ -19,7 +21,7 @@ func TestSetAsideGoesToAFile(t *testing.T) {
 	var now atomic.Int64
 	now.Store(testStart.UnixMilli())
 	clock := func() time.Time { return time.UnixMilli(now.Load()) }
-	a := startNode(t, testHost(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) {
+	a := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) {
 		c.Now, c.Retention = clock, 200*time.Millisecond
 	})
 	job := jobRecord("web", 7, 1, "a")
@@ -27,17 +29,17 @@ func TestSetAsideGoesToAFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	now.Add(1000)
-	waitUntil(t, "the tombstone to go", func() bool { return a.Len() == 0 && a.Meta().Floor > 0 })
+	testkit.Await(t, "the tombstone to go", func() bool { return a.Len() == 0 && a.Meta().Floor > 0 })
 
 	told := make(chan replica.Aside, 1)
-	b := startNode(t, testHost(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) {
+	b := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) {
 		c.Now = clock
 		c.OnAside = func(a replica.Aside) { told <- a }
 	})
 	if err := b.Put(t.Context(), job, slotRecord("web", 7, 1, 1, "b")); err != nil {
 		t.Fatal(err)
 	}
-	connectHosts(t, a.host, b.host)
+	p2ptest.Connect(t, a.host, b.host)
 	select {
 	case aside := <-told:
 		if len(aside.Records) != 2 || aside.Peer != a.host.ID().String() {
@@ -74,18 +76,16 @@ func TestWhatCannotBeSetAsideIsNotBroughtBack(t *testing.T) {
 	if err := errors.Join(s.Run(ctx), s.Close()); err != nil {
 		t.Fatal(err)
 	}
-	here := startNode(t, testHost(t), path, func(c *replica.Config) { c.Now = now })
+	here := startNode(t, p2ptest.New(t), path, func(c *replica.Config) { c.Now = now })
 
 	dir := filepath.Join(t.TempDir(), "aside")
-	if err := os.WriteFile(dir, nil, 0o600); err != nil { // a file where the directory should be
-		t.Fatal(err)
-	}
-	away := startNode(t, testHost(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) { c.Now, c.AsideDir = now, dir })
+	testkit.Write(t, dir, "") // a file where the directory should be
+	away := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) { c.Now, c.AsideDir = now, dir })
 	job := jobRecord("web", 7, 1, "a")
 	if err := away.Put(t.Context(), job); err != nil {
 		t.Fatal(err)
 	}
-	connectHosts(t, here.host, away.host)
+	p2ptest.Connect(t, here.host, away.host)
 	for range 3 {
 		if err := away.SyncNow(t.Context(), here.host.ID()); err == nil {
 			t.Error("a sync succeeds, though what it sets aside cannot be written")
@@ -97,7 +97,7 @@ func TestWhatCannotBeSetAsideIsNotBroughtBack(t *testing.T) {
 	if err := os.Remove(dir); err != nil {
 		t.Fatal(err)
 	}
-	waitUntil(t, "the job to be set aside", func() bool {
+	testkit.Await(t, "the job to be set aside", func() bool {
 		return away.SyncNow(t.Context(), here.host.ID()) == nil && away.Len() == 0
 	})
 	if here.Len() > 0 {
@@ -113,7 +113,7 @@ func TestSetAsideRequiresNewSyncs(t *testing.T) {
 	clock := func() time.Time { return time.UnixMilli(now.Load()) }
 	told := make(chan replica.Aside, 1)
 	start := func(retention time.Duration, members ...gossip.Member) *testNode {
-		return startNode(t, testHost(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) {
+		return startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) {
 			c.Now, c.Retention, c.SyncEvery = clock, retention, time.Hour
 			c.OnAside = func(a replica.Aside) { told <- a }
 			c.Members = func() []gossip.Member { return members }
@@ -126,9 +126,9 @@ func TestSetAsideRequiresNewSyncs(t *testing.T) {
 	if err := b.Put(t.Context(), job); err != nil {
 		t.Fatal(err)
 	}
-	connectHosts(t, b.host, c.host)
+	p2ptest.Connect(t, b.host, c.host)
 	id := c.host.ID()
-	waitUntil(t, "a sync of the two that were away", func() bool { return b.Synced(id) && c.Synced(b.host.ID()) && hasRecord(c, job) })
+	testkit.Await(t, "a sync of the two that were away", func() bool { return b.Synced(id) && c.Synced(b.host.ID()) && hasRecord(c, job) })
 	if ok, err := b.Receive(t.Context(), id, jobRecord("web", 7, 2, "c")); !ok || err != nil {
 		t.Fatalf("before: taken %v, %v", ok, err)
 	}
@@ -138,9 +138,9 @@ func TestSetAsideRequiresNewSyncs(t *testing.T) {
 		t.Fatal(err)
 	}
 	now.Add(1000)
-	waitUntil(t, "the tombstone to go", func() bool { return here.Len() == 0 && here.Meta().Floor > 0 })
+	testkit.Await(t, "the tombstone to go", func() bool { return here.Len() == 0 && here.Meta().Floor > 0 })
 	c.host.RemoveStreamHandler(replica.SyncProtocol) // prevents another sync
-	connectHosts(t, here.host, b.host)
+	p2ptest.Connect(t, here.host, b.host)
 	select {
 	case <-told:
 	case <-time.After(60 * time.Second):
@@ -149,7 +149,7 @@ func TestSetAsideRequiresNewSyncs(t *testing.T) {
 	if ok, err := b.Receive(t.Context(), id, jobRecord("web", 7, 3, "c")); ok || err != nil || b.Len() != 0 {
 		t.Errorf("after: taken %v, %v, and %d records are there; want it refused", ok, err, b.Len())
 	}
-	waitUntil(t, "records of the node that was here are accepted", func() bool { return b.Synced(here.host.ID()) })
+	testkit.Await(t, "records of the node that was here are accepted", func() bool { return b.Synced(here.host.ID()) })
 }
 
 // A write waits for the first sync with a peer, and that sync sets the record aside. Then it must
@@ -158,12 +158,12 @@ func TestSetAsideIsNotPushed(t *testing.T) {
 	var now atomic.Int64
 	now.Store(testStart.UnixMilli())
 	clock := func() time.Time { return time.UnixMilli(now.Load()) }
-	here := startNode(t, testHost(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) {
+	here := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) {
 		c.Now, c.Retention = clock, 200*time.Millisecond
 	})
 	told, gate := make(chan replica.Aside, 1), make(chan struct{})
 	var shut atomic.Bool
-	back := startNode(t, testHost(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) {
+	back := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) {
 		c.Now = clock
 		c.OnAside = func(a replica.Aside) { told <- a }
 		c.Members = func() []gossip.Member { // called at the beginning of a sync
@@ -184,16 +184,16 @@ func TestSetAsideIsNotPushed(t *testing.T) {
 		t.Fatal(err)
 	}
 	now.Add(1000)
-	waitUntil(t, "the tombstone to go", func() bool { return here.Len() == 0 && here.Meta().Floor > 0 })
+	testkit.Await(t, "the tombstone to go", func() bool { return here.Len() == 0 && here.Meta().Floor > 0 })
 
 	shut.Store(true)
-	connectHosts(t, here.host, back.host)
+	p2ptest.Connect(t, here.host, back.host)
 	acks := make(chan replica.Ack, 1)
 	go func() {
 		ack, _ := back.Replicate(t.Context(), 2, jobRecord("web", 7, 2, "b"))
 		acks <- ack
 	}()
-	waitUntil(t, "the write", func() bool { r, ok := back.Get(job.Key); return ok && r.Stamp.Minor == 2 })
+	testkit.Await(t, "the write", func() bool { r, ok := back.Get(job.Key); return ok && r.Stamp.Minor == 2 })
 	close(gate)
 	select {
 	case <-told:

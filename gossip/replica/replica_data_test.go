@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/scenarios/memnet"
 )
@@ -46,9 +47,7 @@ func TestDataHostHasNoTable(t *testing.T) {
 				done := make(chan error, 1)
 				go func() { done <- r.Run(ctx) }()
 				synctest.Wait()
-				if err := other.Connect(ctx, peer.AddrInfo{ID: h.ID(), Addrs: h.Addrs()}); err != nil {
-					t.Fatal(err)
-				}
+				p2ptest.Connect(t, other, h)
 				time.Sleep(time.Minute)
 				if got := syncs.Load() > 0; got != want {
 					t.Errorf("tried to sync: got %t, want %t", got, want)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"reflect"
 	"sync/atomic"
@@ -15,7 +14,9 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/replica"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestReplicateCountsDisks(t *testing.T) {
@@ -35,6 +36,36 @@ func TestReplicateCountsDisks(t *testing.T) {
 	}
 }
 
+// A write first asks only as many peers as it needs. If their disks hang, it asks the others.
+func TestReplicatePassesSlowDisks(t *testing.T) {
+	made, mended := 0, make(chan struct{})
+	defer close(mended)
+	nodes := startCluster(t, 5, func(c *replica.Config) {
+		if made++; made > 3 {
+			c.DiskCounts = func() bool { <-mended; return true }
+		}
+	})
+	for v := range uint64(8) { // five of six writes ask a slow one first
+		ctx, cancel := context.WithTimeout(t.Context(), 9*time.Second) // before a push times out
+		ack, err := nodes[0].Replicate(ctx, 3, jobRecord("web", 7, v+1, "a"))
+		if late := ctx.Err(); err != nil || late != nil || ack.Disks != 3 {
+			t.Errorf("write %d: ack %+v, %v, %v; want 3 disks in time", v, ack, err, late)
+		}
+		cancel()
+	}
+}
+
+// A record that may wait goes along when a later one has to go.
+func TestPostGoesWithLaterRecords(t *testing.T) {
+	nodes := startCluster(t, 2, func(c *replica.Config) { c.SyncEvery = time.Hour })
+	first, second := jobRecord("web", 7, 1, "a"), jobRecord("db", 7, 1, "a")
+	onDisk, err := nodes[0].Post(time.Hour, first)
+	testkit.Must(t, err)
+	testkit.Must(t, onDisk(t.Context()))
+	testkit.Must(t, nodes[0].Put(t.Context(), second))
+	testkit.Await(t, "both records on the other node", func() bool { return hasRecord(nodes[1], first) && hasRecord(nodes[1], second) })
+}
+
 // The disk of a node that is not a member yet does not count, whether the record arrives by a push
 // or by the first sync.
 func TestReplicateIgnoresDisksOfNonMembers(t *testing.T) {
@@ -50,14 +81,14 @@ func TestReplicateIgnoresDisksOfNonMembers(t *testing.T) {
 			if err := nodes[0].host.Network().ClosePeer(id); err != nil {
 				t.Fatal(err)
 			}
-			waitUntil(t, "the end of the connection", func() bool { return !nodes[0].Synced(id) })
+			testkit.Await(t, "the end of the connection", func() bool { return !nodes[0].Synced(id) })
 		}
 		job := jobRecord("web", 7, uint64(v+1), "a")
 		ack, err := nodes[0].Replicate(t.Context(), 2, job)
 		if err != nil || ack.Disks != 1 || len(ack.Greater) > 0 {
 			t.Errorf("ack %+v, %v, want 1 disk", ack, err)
 		}
-		waitUntil(t, "the record on the other node", func() bool { return hasRecord(nodes[1], job) })
+		testkit.Await(t, "the record on the other node", func() bool { return hasRecord(nodes[1], job) })
 	}
 	member.Store(true)
 	if ack, err := nodes[0].Replicate(t.Context(), 2, jobRecord("web", 7, 3, "a")); err != nil || ack.Disks != 2 {
@@ -73,14 +104,8 @@ func TestReplicatedIsOnDisk(t *testing.T) {
 		t.Fatalf("ack %+v, %v, want 3 disks", ack, err)
 	}
 	for i, n := range nodes {
-		b, err := os.ReadFile(n.path)
-		if err != nil {
-			t.Fatal(err)
-		}
 		then := filepath.Join(t.TempDir(), "then.db")
-		if err := os.WriteFile(then, b, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Write(t, then, testkit.Read(t, n.path))
 		_, recs, _ := openStore(t, then)
 		if len(recs) != 1 || !reflect.DeepEqual(recs[0], job) {
 			t.Errorf("node %d has %v on disk, want the job", i, recs)
@@ -123,9 +148,9 @@ func TestReplicateFindsAGreaterRecord(t *testing.T) {
 }
 
 func TestReplicateEndsWithItsContext(t *testing.T) {
-	h := testHost(t)
-	n := startNode(t, testHost(t), filepath.Join(t.TempDir(), "table.db"), nil)
-	connectHosts(t, n.host, h)
+	h := p2ptest.New(t)
+	n := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), nil)
+	p2ptest.Connect(t, n.host, h)
 	h.SetStreamHandler(replica.SyncProtocol, func(network.Stream) {}) // accepts streams, and never answers
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()

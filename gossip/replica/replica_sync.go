@@ -172,7 +172,7 @@ func (c *syncRun) run(ctx context.Context, session *gossip.Session) error {
 		over = out.Over
 	}
 	if len(c.merged) <= maxForwarded {
-		c.r.spread(c.merged, c.peer)
+		c.r.spread(c.merged, c.peer, 0)
 	}
 	return nil
 }

@@ -19,8 +19,9 @@ import (
 	"github.com/libp2p/go-msgio"
 
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/replica"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // testNode is a running replica on a real libp2p host.
@@ -29,16 +30,6 @@ type testNode struct {
 	host host.Host
 	path string
 	stop func() error // ends Run, and returns its error
-}
-
-func testHost(t testing.TB) host.Host {
-	t.Helper()
-	h, err := p2p.Open(p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { h.Close() })
-	return h
 }
 
 var lastBoot atomic.Int64
@@ -72,38 +63,19 @@ func startCluster(t testing.TB, n int, set func(*replica.Config)) []*testNode {
 	t.Helper()
 	var nodes []*testNode
 	for range n {
-		nodes = append(nodes, startNode(t, testHost(t), filepath.Join(t.TempDir(), "table.db"), set))
+		nodes = append(nodes, startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), set))
 	}
 	for i, a := range nodes {
 		for _, b := range nodes[i+1:] {
-			connectHosts(t, a.host, b.host)
+			p2ptest.Connect(t, a.host, b.host)
 		}
 	}
 	for i, a := range nodes {
 		for _, b := range nodes[i+1:] {
-			waitUntil(t, "first sync of all", func() bool { return a.Synced(b.host.ID()) && b.Synced(a.host.ID()) })
+			testkit.Await(t, "first sync of all", func() bool { return a.Synced(b.host.ID()) && b.Synced(a.host.ID()) })
 		}
 	}
 	return nodes
-}
-
-func connectHosts(t testing.TB, a, b host.Host) {
-	t.Helper()
-	if err := a.Connect(t.Context(), peer.AddrInfo{ID: b.ID(), Addrs: b.Addrs()}); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// waitUntil waits until ok returns true, and fails after a minute.
-func waitUntil(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(60 * time.Second); !ok(); <-tick.C {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for: %s", what)
-		}
-	}
 }
 
 func hasRecord(r interface {
@@ -120,7 +92,7 @@ func TestPutSpreads(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, n := range nodes {
-		waitUntil(t, fmt.Sprintf("both records on node %d", i), func() bool { return hasRecord(n, job) && hasRecord(n, slot) })
+		testkit.Await(t, fmt.Sprintf("both records on node %d", i), func() bool { return hasRecord(n, job) && hasRecord(n, slot) })
 	}
 	if a, b := nodes[0].Digest(), nodes[2].Digest(); a != b {
 		t.Errorf("digests %s and %s differ", a, b)
@@ -129,11 +101,11 @@ func TestPutSpreads(t *testing.T) {
 	if err := nodes[1].PutAsync(next); err != nil {
 		t.Fatal(err)
 	}
-	waitUntil(t, "the next version", func() bool { return hasRecord(nodes[0], next) && hasRecord(nodes[2], next) })
+	testkit.Await(t, "the next version", func() bool { return hasRecord(nodes[0], next) && hasRecord(nodes[2], next) })
 }
 
 func TestPutIsAllOrNothing(t *testing.T) {
-	n := startNode(t, testHost(t), filepath.Join(t.TempDir(), "table.db"), nil)
+	n := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), nil)
 	there := jobRecord("web", 7, 2, "a")
 	if err := n.Put(t.Context(), there); err != nil {
 		t.Fatal(err)
@@ -155,7 +127,7 @@ func TestPutIsAllOrNothing(t *testing.T) {
 }
 
 func TestRestartKeepsData(t *testing.T) {
-	h, path := testHost(t), filepath.Join(t.TempDir(), "table.db")
+	h, path := p2ptest.New(t), filepath.Join(t.TempDir(), "table.db")
 	n := startNode(t, h, path, nil)
 	job := jobRecord("web", 7, 1, "a")
 	if err := n.Put(t.Context(), job); err != nil {
@@ -202,11 +174,11 @@ func TestReturningNodeCatchesUp(t *testing.T) {
 			dropped = append(dropped, gone...)
 		}
 	})
-	waitUntil(t, "the returning node to catch up", func() bool { return back.Digest() == nodes[0].Digest() })
+	testkit.Await(t, "the returning node to catch up", func() bool { return back.Digest() == nodes[0].Digest() })
 	if _, ok := back.Get("a/web/7/1"); ok {
 		t.Error("the old life's slot is still there")
 	}
-	waitUntil(t, "the old slot reported as dropped", func() bool {
+	testkit.Await(t, "the old slot reported as dropped", func() bool {
 		mu.Lock()
 		defer mu.Unlock()
 		return slices.Equal(dropped, []string{"a/web/7/1"})
@@ -222,9 +194,9 @@ func TestReturningNodeCatchesUp(t *testing.T) {
 // Records from a peer that has not completed a sync are not merged, neither from a push nor from
 // another protocol.
 func TestNothingIsTakenBeforeASync(t *testing.T) {
-	n := startNode(t, testHost(t), filepath.Join(t.TempDir(), "table.db"), nil)
-	stranger := testHost(t)
-	connectHosts(t, stranger, n.host)
+	n := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), nil)
+	stranger := p2ptest.New(t)
+	p2ptest.Connect(t, stranger, n.host)
 	old := jobRecord("old", 3, 1, "s")
 	s, err := stranger.NewStream(t.Context(), n.host.ID(), replica.PushProtocol)
 	if err != nil {
@@ -256,14 +228,14 @@ func TestReceiveAfterASync(t *testing.T) {
 	if !synced || err != nil {
 		t.Fatalf("Receive: %v, %v, want taken", synced, err)
 	}
-	waitUntil(t, "what was received to spread", func() bool { return hasRecord(nodes[2], job) })
+	testkit.Await(t, "what was received to spread", func() bool { return hasRecord(nodes[2], job) })
 	id := nodes[1].host.ID()
 	if err := nodes[0].host.Network().ClosePeer(id); err != nil {
 		t.Fatal(err)
 	}
-	waitUntil(t, "the end of the connection", func() bool { return !nodes[0].Synced(id) })
-	connectHosts(t, nodes[0].host, nodes[1].host)
-	waitUntil(t, "a sync on the new connection", func() bool { return nodes[0].Synced(id) })
+	testkit.Await(t, "the end of the connection", func() bool { return !nodes[0].Synced(id) })
+	p2ptest.Connect(t, nodes[0].host, nodes[1].host)
+	testkit.Await(t, "a sync on the new connection", func() bool { return nodes[0].Synced(id) })
 }
 
 func TestManyNodesForwardChanges(t *testing.T) {
@@ -274,33 +246,33 @@ func TestManyNodesForwardChanges(t *testing.T) {
 		t.Fatalf("ack %+v, %v, want 3 disks", ack, err)
 	}
 	for i, n := range nodes {
-		waitUntil(t, fmt.Sprintf("the record on node %d", i), func() bool { return hasRecord(n, job) })
+		testkit.Await(t, fmt.Sprintf("the record on node %d", i), func() bool { return hasRecord(n, job) })
 	}
 }
 
 func TestAntiEntropyRepairsWhatPushesMiss(t *testing.T) {
 	none := func() []peer.ID { return nil }
-	a := startNode(t, testHost(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) { c.Alive = none })
-	b := startNode(t, testHost(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) { c.SyncEvery = 50 * time.Millisecond })
-	connectHosts(t, a.host, b.host)
-	waitUntil(t, "the first sync", func() bool { return a.Synced(b.host.ID()) && b.EverSynced() })
+	a := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) { c.Alive = none })
+	b := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) { c.SyncEvery = 50 * time.Millisecond })
+	p2ptest.Connect(t, a.host, b.host)
+	testkit.Await(t, "the first sync", func() bool { return a.Synced(b.host.ID()) && b.EverSynced() })
 	job := jobRecord("web", 7, 1, "a")
 	if err := a.Put(t.Context(), job); err != nil {
 		t.Fatal(err)
 	}
-	waitUntil(t, "anti-entropy", func() bool { return hasRecord(b, job) })
+	testkit.Await(t, "anti-entropy", func() bool { return hasRecord(b, job) })
 }
 
 // A peer that accepts streams and never answers does not delay the exchange with others.
 func TestSilentPeerDelaysNobody(t *testing.T) {
-	deaf := testHost(t)
+	deaf := p2ptest.New(t)
 	for _, p := range []protocol.ID{replica.SyncProtocol, replica.PushProtocol} {
 		deaf.SetStreamHandler(p, func(network.Stream) {})
 	}
-	a := startNode(t, testHost(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) { c.SyncEvery = 20 * time.Millisecond })
-	b := startNode(t, testHost(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) { c.Alive = func() []peer.ID { return nil } })
-	connectHosts(t, a.host, deaf)
-	connectHosts(t, a.host, b.host)
+	a := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) { c.SyncEvery = 20 * time.Millisecond })
+	b := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) { c.Alive = func() []peer.ID { return nil } })
+	p2ptest.Connect(t, a.host, deaf)
+	p2ptest.Connect(t, a.host, b.host)
 	job := jobRecord("web", 7, 1, "a")
 	if ack, err := a.Replicate(t.Context(), 2, job); err != nil || ack.Disks != 2 {
 		t.Errorf("ack %+v, %v, want 2 disks", ack, err)
@@ -310,12 +282,12 @@ func TestSilentPeerDelaysNobody(t *testing.T) {
 		if err := b.Put(t.Context(), job); err != nil {
 			t.Fatal(err)
 		}
-		waitUntil(t, "anti-entropy beside the deaf peer", func() bool { return hasRecord(a, job) })
+		testkit.Await(t, "anti-entropy beside the deaf peer", func() bool { return hasRecord(a, job) })
 	}
 }
 
 func TestFullDiskEndsRun(t *testing.T) {
-	n := startNode(t, testHost(t), filepath.Join(t.TempDir(), "table.db"), nil)
+	n := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), nil)
 	n.LimitDisk(1 << 16)
 	big := jobRecord("big", 1, 1, "n")
 	big.Value = make([]byte, gossip.MaxValue)
@@ -333,7 +305,7 @@ func TestOnChangeInOrder(t *testing.T) {
 	ready := make(chan struct{})
 	var mu sync.Mutex
 	var seen []uint64
-	n = startNode(t, testHost(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) {
+	n = startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) {
 		c.OnChange = func(changed []gossip.Record, _ []string) {
 			<-ready
 			for _, r := range changed {
@@ -357,7 +329,7 @@ func TestOnChangeInOrder(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	waitUntil(t, "the last change and its echo", func() bool {
+	testkit.Await(t, "the last change and its echo", func() bool {
 		mu.Lock()
 		defer mu.Unlock()
 		return len(seen) > 0 && seen[len(seen)-1] == last && hasRecord(n, jobRecord("echo", 7, last, "a"))
@@ -395,7 +367,7 @@ func FuzzPushFrame(f *testing.F) {
 func TestDeliveredChangesAreFreed(t *testing.T) {
 	const many, size = 100, 200 << 10
 	hear := make(chan struct{})
-	n := startNode(t, testHost(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) {
+	n := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) {
 		c.OnChange = func([]gossip.Record, []string) { <-hear }
 	})
 	base := used()
@@ -407,7 +379,7 @@ func TestDeliveredChangesAreFreed(t *testing.T) {
 	}
 	first := make(chan error, 1)
 	go func() { first <- put(1) }() // delivers all later changes too
-	waitUntil(t, "the first to be told", func() bool { _, ok := n.Get(job.Key); return ok })
+	testkit.Await(t, "the first to be told", func() bool { _, ok := n.Get(job.Key); return ok })
 	for v := uint64(2); v <= many; v++ {
 		if err := put(v); err != nil {
 			t.Fatal(err)
@@ -417,5 +389,5 @@ func TestDeliveredChangesAreFreed(t *testing.T) {
 	if err := <-first; err != nil {
 		t.Fatal(err)
 	}
-	waitUntil(t, "old records to be let go", func() bool { return used().heap < base.heap+many*size/4 })
+	testkit.Await(t, "old records to be let go", func() bool { return used().heap < base.heap+many*size/4 })
 }

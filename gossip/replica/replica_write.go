@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -14,24 +15,19 @@ import (
 // a newer version of one, and wraps ErrNotKept if the rules refuse one, or ErrFull if there is no
 // room. Before Run, Put blocks until ctx ends.
 func (r *Replica) Put(ctx context.Context, recs ...gossip.Record) error {
-	wait, err := r.put(recs)
+	wait, err := r.Post(0, recs...)
 	if err != nil {
 		return err
 	}
 	return wait(ctx)
 }
 
-// PutAsync is Put without waiting for the disk. It is for records that can be written again if they
-// are lost.
-func (r *Replica) PutAsync(recs ...gossip.Record) error {
-	_, err := r.put(recs)
-	return err
-}
-
-func (r *Replica) put(recs []gossip.Record) (wait func(context.Context) error, err error) {
+// Post is like Put, but returns at once; the returned function waits for the disk. The push to the other nodes is put off by
+// the given time at most, so that later records can go in the same message.
+func (r *Replica) Post(within time.Duration, recs ...gossip.Record) (wait func(context.Context) error, err error) {
 	wait, err = r.write(recs)
 	if err == nil {
-		r.spread(recs, "")
+		r.spread(recs, "", within)
 	}
 	return wait, err
 }
@@ -138,7 +134,7 @@ func (r *Replica) ReceiveAsync(from peer.ID, recs ...gossip.Record) (synced bool
 func (r *Replica) receive(from peer.ID, recs []gossip.Record) (wait func(context.Context) error, synced bool) {
 	m, wait, synced := r.mergeFromPeer(from, recs)
 	if synced {
-		r.spreadTo(r.alive(), m.Changed, from, false) // the node that wrote them may do so first
+		r.spread(m.Changed, from, idlePushDelay) // the node that wrote them may do so first
 	} else {
 		r.startFirstSync(from)
 	}

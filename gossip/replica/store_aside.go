@@ -31,6 +31,21 @@ type Aside struct {
 	Damage error `json:"-"`
 }
 
+// SetAside writes records that are not in the table to a file, as after an absence, and tells Config.OnAside.
+func (r *Replica) SetAside(recs []gossip.Record) (err error) {
+	if len(recs) == 0 {
+		return nil
+	}
+	defer r.deliverEvents()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	a := Aside{Time: r.cfg.Now(), Records: recs}
+	if a.File, err = writeAside(r.cfg.AsideDir, a); err == nil {
+		r.queueEvent(replicaEvent{aside: &a})
+	}
+	return err
+}
+
 // writeAside writes a to a new file in dir, and returns its name when it is on disk. Calls must not
 // overlap.
 func writeAside(dir string, a Aside) (string, error) {

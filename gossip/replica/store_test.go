@@ -16,6 +16,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func testLog(t testing.TB) logrus.FieldLogger {
@@ -125,13 +126,8 @@ func TestStoreCutInFreePages(t *testing.T) {
 		}
 	}
 	s.Close()
-	whole, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, whole[:len(whole)/2], 0o600); err != nil {
-		t.Fatal(err)
-	}
+	whole := testkit.Read(t, path)
+	testkit.Write(t, path, whole[:len(whole)/2])
 	if _, _, _, err := replica.OpenStore(path, testLog(t)); !errors.Is(err, replica.ErrCorrupt) {
 		t.Errorf("open: %v, want ErrCorrupt", err)
 	}
@@ -145,11 +141,7 @@ func TestStoreDamaged(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.Close()
-		b, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return b
+		return []byte(testkit.Read(t, path))
 	}
 	for name, damage := range map[string]func([]byte) []byte{
 		"not a table": func([]byte) []byte { return []byte(strings.Repeat("hello\n", 5000)) },
@@ -166,9 +158,7 @@ func TestStoreDamaged(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "table.db")
 			damaged := damage(whole(t, path))
-			if err := os.WriteFile(path, damaged, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Write(t, path, damaged)
 			_, _, _, err := replica.OpenStore(path, testLog(t))
 			if !errors.Is(err, replica.ErrCorrupt) || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), "move it away") {
 				t.Fatalf("open: %v, want ErrCorrupt with the path and what to do", err)
@@ -188,9 +178,7 @@ func TestStoreDamaged(t *testing.T) {
 
 func TestStoreNotAllowed(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(path, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, path, "")
 	_, _, _, err := replica.OpenStore(filepath.Join(path, "table.db"), testLog(t))
 	if err == nil || errors.Is(err, replica.ErrCorrupt) || !strings.Contains(err.Error(), path) {
 		t.Errorf("open below a file: %v, want an error with the path that is not ErrCorrupt", err)

@@ -6,15 +6,14 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"sync"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/gossip/links"
 	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/peer/carry/place"
 	"github.com/exitae337/orchestergo/peer/carry/tree"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -22,8 +21,7 @@ import (
 const carryProtocol protocol.ID = "/orch/carry/1" // on a data connection: one volume
 
 const (
-	silence   = 10 * time.Minute // without a message, before a stream is given up: the other node may be reading a large volume
-	partKept  = time.Hour        // how long a copy that is not whole stays after its stream ended
+	partKept  = time.Hour // how long a copy that is not whole stays after its stream ended
 	tellEvery = 500 * time.Millisecond
 )
 
@@ -36,27 +34,18 @@ type Config struct {
 	Prepare func(ctx context.Context, job string) error
 	// Removed reports whether a volume of this node is about to be deleted.
 	Removed func(name string) bool
+	Turns   *place.Turns // shared with others that change volumes
 	Log     logrus.FieldLogger
 }
 
 // Carry sends volumes to other nodes, and receives theirs. It ends with cfg.Links.
 type Carry struct {
 	cfg Config
-
-	mu        sync.Mutex                // guards the map
-	receiving map[string]*receivingFrom // by the name of the volume
-}
-
-// receivingFrom is a volume that is on its way to this node.
-type receivingFrom struct {
-	node   peer.ID
-	cancel context.CancelFunc
-	done   chan struct{}
 }
 
 // Open begins to serve other nodes.
 func Open(cfg Config) *Carry {
-	c := &Carry{cfg: cfg, receiving: map[string]*receivingFrom{}}
+	c := &Carry{cfg: cfg}
 	cfg.Links.Handle(carryProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(64, 16), Answer: c.serve})
 	c.tidy()
 	return c
@@ -88,13 +77,13 @@ func (c *Carry) isForeign(ctx context.Context, name string) (bool, error) {
 		}
 		return false, err
 	}
-	p, err := openPlace(v.Dir)
+	p, err := place.Open(v.Dir)
 	if err != nil {
 		return false, err
 	}
 	defer p.Close()
-	has, err := p.has()
-	return has == foreignData, err
+	has, err := p.Has()
+	return has == place.Foreign, err
 }
 
 // Lost returns those of the volumes that the engine should have and does not. It fails if this node cannot read the others.
@@ -119,6 +108,7 @@ func (c *Carry) Lost(ctx context.Context, names []string) (lost []string, err er
 type message struct {
 	Volume string
 	Life   int64    // for the engine, if it has no such volume yet
+	Dir    string   // of the node, if the volume stands for that
 	Jobs   []string // whose tasks come with it
 
 	Step tree.Step

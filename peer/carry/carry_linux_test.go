@@ -1,128 +1,45 @@
 package carry_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"math/rand/v2"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/host"
-	"github.com/libp2p/go-libp2p/core/network"
-	"github.com/libp2p/go-libp2p/core/peer"
-	rcmgr "github.com/libp2p/go-libp2p/p2p/host/resource-manager"
-	"github.com/sirupsen/logrus"
-
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip/links"
-	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/peer/carry"
-	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/peer/carry/carrytest"
+	"github.com/exitae337/orchestergo/peer/carry/place"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
-
-// engine is a runtime.FilesDriver whose volumes are below dir.
-type engine struct {
-	runtime.FilesDriver
-	dir string
-
-	mu      sync.Mutex // guards the fields below
-	made    map[string]int64
-	writers []string
-	blind   error // why its volumes cannot be read
-}
-
-func (e *engine) VolumeFiles(_ context.Context, name string) (runtime.VolumeFiles, error) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	made, ok := e.made[name]
-	switch {
-	case e.blind != nil:
-		return runtime.VolumeFiles{}, e.blind
-	case !ok:
-		return runtime.VolumeFiles{}, runtime.ErrNoVolume
-	}
-	return runtime.VolumeFiles{Volume: runtime.Volume{Made: made}, Dir: e.at(name), Writers: e.writers}, nil
-}
-
-func (e *engine) at(name string) string { return filepath.Join(e.dir, name, "_data") }
-
-func (e *engine) MakeVolume(_ context.Context, v api.Volume, made int64) (runtime.Volume, error) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.made[v.Source] = made
-	return runtime.Volume{Made: made}, os.MkdirAll(e.at(v.Source), 0o755)
-}
-
-func (e *engine) LostVolumes(_ context.Context, names []string) ([]string, error) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if _, ok := e.made[names[0]]; ok {
-		return nil, nil
-	}
-	return names, nil
-}
 
 type node struct {
 	*carry.Carry
-	*engine
-	host host.Host
+	*carrytest.Node
 }
 
-func newNodes(t *testing.T, n int) []*node {
+func newNodes(t *testing.T, n int) (nodes []*node) {
 	t.Helper()
-	secret := bytes.Repeat([]byte{7}, 32)
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	var nodes []*node
-	for range n {
-		h, err := p2p.Open(p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0", Network: secret, Limits: limits(t)})
-		must(t, err)
-		t.Cleanup(func() { h.Close() })
-		l, err := links.Open(links.Config{
-			Host: h, Data: p2p.Config{Network: secret, Limits: limits(t)}, Log: log,
-			Accept: func(context.Context, peer.ID, string, string, uint16) (net.Conn, error) { return nil, links.NoTask },
-		})
-		must(t, err)
-		t.Cleanup(func() { l.Close() })
-		one := &node{engine: &engine{dir: t.TempDir(), made: map[string]int64{}}, host: h}
-		one.Carry = carry.Open(carry.Config{
-			Dir: filepath.Join(t.TempDir(), "notes"), Engine: one.engine, Links: l, Log: log,
+	for _, one := range carrytest.New(t, n) {
+		c := carry.Open(carry.Config{
+			Dir: filepath.Join(t.TempDir(), "notes"), Engine: one.Engine, Links: one.Links, Log: carrytest.Quiet(), Turns: &place.Turns{},
 			Prepare: func(context.Context, string) error { return nil }, Removed: func(string) bool { return false },
 		})
-		if nodes = append(nodes, one); one != nodes[0] {
-			must(t, nodes[0].host.Connect(t.Context(), peer.AddrInfo{ID: h.ID(), Addrs: h.Addrs()}))
-		}
+		nodes = append(nodes, &node{c, one})
 	}
 	return nodes
-}
-
-func limits(t *testing.T) network.ResourceManager {
-	t.Helper()
-	m, err := rcmgr.NewResourceManager(rcmgr.NewFixedLimiter(rcmgr.InfiniteLimits))
-	must(t, err)
-	return m
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // write changes the volume as a task does.
 func (n *node) write(t *testing.T, name, content string) {
 	t.Helper()
-	must(t, os.WriteFile(filepath.Join(n.at("db"), name), []byte(content), 0o600))
+	testkit.Must(t, os.WriteFile(filepath.Join(n.At("db"), name), []byte(content), 0o600))
 }
 
 // read returns what the volume has, one name after the other.
@@ -131,14 +48,14 @@ func (n *node) read(t *testing.T) string {
 	for {
 		out, err := n.readOnce()
 		if !errors.Is(err, fs.ErrNotExist) { // another copy has just taken its place
-			must(t, err)
+			testkit.Must(t, err)
 			return out
 		}
 	}
 }
 
 func (n *node) readOnce() (string, error) {
-	root, err := os.OpenRoot(n.at("db")) // a container keeps the directory in the same way
+	root, err := os.OpenRoot(n.At("db")) // a container keeps the directory in the same way
 	if err != nil {
 		return "", err
 	}
@@ -155,7 +72,7 @@ func (n *node) readOnce() (string, error) {
 
 // bring carries the volume db to another node. During is called while the task still writes.
 func (n *node) bring(ctx context.Context, to *node, during func()) (*carry.Sending, error) {
-	s, err := n.Begin(ctx, to.host.ID(), carry.Volume{Name: "db", Life: 7})
+	s, err := n.Begin(ctx, to.Host.ID(), carry.Volume{Name: "db", Life: 7})
 	if err != nil || s.Foreign {
 		return s, err
 	}
@@ -171,22 +88,22 @@ func TestThereAndBack(t *testing.T) {
 	nodes := newNodes(t, 2)
 	a, b := nodes[0], nodes[1]
 	_, err := a.MakeVolume(t.Context(), api.Volume{Source: "db"}, 1)
-	must(t, err)
+	testkit.Must(t, err)
 	a.write(t, "rows", "1")
 	a.write(t, "large", strings.Repeat("x", 3<<20))
 	s, err := a.bring(t.Context(), b, func() { a.write(t, "rows", "2") })
-	must(t, err)
+	testkit.Must(t, err)
 	if got, want := b.read(t), "large=xxxxxxxx rows=2"; got != want || s.Made != 7 {
 		t.Errorf("the other node has %q of life %d, want %q of life 7", got, s.Made, want)
 	}
 	s, err = a.bring(t.Context(), b, func() { a.write(t, "rows", "3") }) // the record of the first time was never written
-	must(t, err)
+	testkit.Must(t, err)
 	if got, want := b.read(t), "large=xxxxxxxx rows=3"; got != want || s.Foreign {
 		t.Errorf("the second time, the other node has %q, want %q", got, want)
 	}
 	b.write(t, "rows", "4")
 	s, err = b.bring(t.Context(), a, func() { b.write(t, "more", "5") })
-	must(t, err)
+	testkit.Must(t, err)
 	if got, want := a.read(t), "large=xxxxxxxx more=5 rows=4"; got != want || s.Made != 1 {
 		t.Errorf("after the way back, the first node has %q of life %d, want %q of life 1", got, s.Made, want)
 	}
@@ -198,7 +115,7 @@ func TestOthersData(t *testing.T) {
 	a, b := nodes[0], nodes[1]
 	for _, n := range nodes {
 		_, err := n.MakeVolume(t.Context(), api.Volume{Source: "db"}, 1)
-		must(t, err)
+		testkit.Must(t, err)
 	}
 	a.write(t, "rows", "a")
 	check := func(want bool) {
@@ -210,7 +127,7 @@ func TestOthersData(t *testing.T) {
 	}
 	check(false) // it is empty
 	_, err := a.bring(t.Context(), b, func() {})
-	must(t, err)
+	testkit.Must(t, err)
 	check(false)
 	b.write(t, "rows", "b")
 	check(true)
@@ -218,9 +135,10 @@ func TestOthersData(t *testing.T) {
 	if err != nil || !s.Foreign || b.read(t) != "rows=b" {
 		t.Errorf("a volume with other data has %q now (%v)", b.read(t), err)
 	}
-	b.blind = errors.New("rootless")
+	rootless := errors.New("rootless")
+	b.Blind(rootless)
 	check(true) // nobody can say what is in it
-	if _, err := b.Check(t.Context(), []string{"other"}); !errors.Is(err, b.blind) {
+	if _, err := b.Check(t.Context(), []string{"other"}); !errors.Is(err, rootless) {
 		t.Errorf("a node that cannot read volumes says %v", err)
 	}
 }
@@ -229,16 +147,14 @@ func TestWriterThere(t *testing.T) {
 	nodes := newNodes(t, 2)
 	a, b := nodes[0], nodes[1]
 	_, err := a.MakeVolume(t.Context(), api.Volume{Source: "db"}, 1)
-	must(t, err)
+	testkit.Must(t, err)
 	a.write(t, "rows", "1")
-	_, err = a.bring(t.Context(), b, func() { b.mu.Lock(); b.writers = []string{"someone"}; b.mu.Unlock() })
+	_, err = a.bring(t.Context(), b, func() { b.Write("someone") })
 	if err == nil || !strings.Contains(err.Error(), "container someone uses") || b.read(t) != "" {
 		t.Errorf("with a container that uses the volume: %v; it has %q", err, b.read(t))
 	}
-	a.mu.Lock()
-	a.writers = []string{"backup"}
-	a.mu.Unlock()
-	b.writers = nil
+	a.Write("backup")
+	b.Write()
 	if _, err = a.bring(t.Context(), b, func() {}); err == nil || !strings.Contains(err.Error(), "container backup still writes") {
 		t.Errorf("with a container that writes to the original: %v", err)
 	}
@@ -249,7 +165,7 @@ func TestBroken(t *testing.T) {
 	nodes := newNodes(t, 2)
 	a, b := nodes[0], nodes[1]
 	_, err := a.MakeVolume(t.Context(), api.Volume{Source: "db"}, 1)
-	must(t, err)
+	testkit.Must(t, err)
 	rng := rand.New(rand.NewPCG(1, 2))
 	whole, broken := map[string]bool{"": true}, 0
 	for i := range 25 {
@@ -276,7 +192,7 @@ func TestBroken(t *testing.T) {
 		t.Error("no transfer broke")
 	}
 	_, err = a.bring(t.Context(), b, func() {})
-	must(t, err)
+	testkit.Must(t, err)
 	if b.read(t) != a.read(t) {
 		t.Errorf("in the end, the other node has\n%s\nwant\n%s", b.read(t), a.read(t))
 	}

@@ -14,7 +14,7 @@
 // # Files
 //
 //   - carry.go: what a node needs to send and to receive
-//   - place.go: where a copy is until it is whole
+//   - part.go: where a copy is until it is whole
 //   - send.go, receive.go: the two ends of a stream
 //   - tidy.go: copies that never became whole
 package carry

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
-
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/peer/carry/line"
+	"github.com/exitae337/orchestergo/peer/carry/place"
 	"github.com/exitae337/orchestergo/peer/carry/tree"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -21,8 +21,7 @@ var errBeingRemoved = errors.New("its earlier volume of that name is still being
 
 // serve receives a volume.
 func (c *Carry) serve(ctx context.Context, s *p2p.Stream) error {
-	from, ok := c.cfg.Links.NodeOf(s)
-	if !ok {
+	if _, ok := c.cfg.Links.NodeOf(s); !ok {
 		return errors.New("volumes are only taken from a node that sends them on a data connection")
 	}
 	in, out := gob.NewDecoder(s.Stream), gob.NewEncoder(s.Stream)
@@ -33,7 +32,7 @@ func (c *Carry) serve(ctx context.Context, s *p2p.Stream) error {
 	if !api.ValidVolumeName(first.Volume) {
 		return out.Encode(reply{Error: fmt.Sprintf("%.80q is not the name of a volume", first.Volume)})
 	}
-	ctx, end := c.begin(ctx, from, first.Volume)
+	ctx, end := c.cfg.Turns.Take(ctx, first.Volume)
 	defer end()
 	defer context.AfterFunc(ctx, func() { _ = s.Reset() })()
 	r, err := c.open(ctx, first)
@@ -48,36 +47,10 @@ func (c *Carry) serve(ctx context.Context, s *p2p.Stream) error {
 	if err != nil {
 		return out.Encode(reply{Error: err.Error()})
 	}
-	if err := out.Encode(reply{Made: r.files.Made, Free: r.place.free(), Has: has}); err != nil {
+	if err := out.Encode(reply{Made: r.files.Made, Free: tree.Free(r.place.Root), Has: has}); err != nil {
 		return err
 	}
-	return r.follow(in, out, func() { _ = s.SetReadDeadline(time.Now().Add(silence)) })
-}
-
-// begin notes that a volume is on its way. A node that sends it again has lost the connection: the earlier stream ends.
-func (c *Carry) begin(ctx context.Context, from peer.ID, name string) (context.Context, func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	own := &receivingFrom{node: from, cancel: cancel, done: make(chan struct{})}
-	for {
-		c.mu.Lock()
-		before := c.receiving[name]
-		if before == nil {
-			c.receiving[name] = own
-		}
-		c.mu.Unlock()
-		if before == nil {
-			break
-		}
-		before.cancel()
-		<-before.done
-	}
-	return ctx, func() {
-		cancel()
-		c.mu.Lock()
-		delete(c.receiving, name)
-		c.mu.Unlock()
-		close(own.done)
-	}
+	return r.follow(in, out, func() { _ = s.SetReadDeadline(time.Now().Add(line.Silence)) })
 }
 
 // receiver is the copy of a volume that is not whole yet.
@@ -85,7 +58,7 @@ type receiver struct {
 	*Carry
 	name   string
 	files  runtime.VolumeFiles
-	place  *place
+	place  *place.Place
 	root   *os.Root // of target
 	target *tree.Target
 }
@@ -102,7 +75,7 @@ func (c *Carry) open(ctx context.Context, m message) (*receiver, error) {
 	}
 	files, err := c.cfg.Engine.VolumeFiles(ctx, m.Volume)
 	if errors.Is(err, runtime.ErrNoVolume) {
-		if _, err = c.cfg.Engine.MakeVolume(ctx, api.Volume{Type: "volume", Source: m.Volume, Target: "/"}, m.Life); err == nil {
+		if _, err = c.cfg.Engine.MakeVolume(ctx, api.NamedVolume(m.Volume, m.Dir), m.Life); err == nil {
 			err = c.note(m.Volume, m.Life)
 		}
 		if err == nil {
@@ -117,10 +90,10 @@ func (c *Carry) open(ctx context.Context, m message) (*receiver, error) {
 		return nil, err
 	}
 	r := &receiver{Carry: c, name: m.Volume, files: files}
-	if r.place, err = openPlace(files.Dir); err != nil {
+	if r.place, err = place.Open(files.Dir); err != nil {
 		return nil, err
 	}
-	if r.target, r.root, err = r.place.part(); err != nil {
+	if r.target, r.root, err = openPart(r.place); err != nil {
 		return nil, errors.Join(err, r.place.Close())
 	}
 	return r, nil
@@ -173,13 +146,13 @@ func (r *receiver) finish() error {
 	case len(now.Writers) > 0:
 		return fmt.Errorf("there, container %s uses a volume %s", strings.Join(now.Writers, ", "), r.name)
 	}
-	if has, err := r.place.has(); err != nil || has == foreignData {
+	if has, err := r.place.Has(); err != nil || has == place.Foreign {
 		return errors.Join(err, fmt.Errorf("there, somebody has put data into volume %s meanwhile", r.name))
 	}
 	err = r.target.Close()
 	r.target = nil
 	if err == nil {
-		err = r.place.finish()
+		err = putPart(r.place)
 	}
 	if err == nil {
 		r.forget(r.name)

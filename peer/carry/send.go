@@ -1,9 +1,7 @@
 package carry
 
 import (
-	"bufio"
 	"context"
-	"encoding/gob"
 	"errors"
 	"fmt"
 	"os"
@@ -14,8 +12,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/links"
-	"github.com/exitae337/orchestergo/gossip/p2p"
-	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/carry/line"
+	"github.com/exitae337/orchestergo/peer/carry/place"
 	"github.com/exitae337/orchestergo/peer/carry/tree"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -41,11 +39,8 @@ type Sending struct {
 
 	name   string
 	engine runtime.FilesDriver
-	stream *p2p.Stream
-	out    *bufio.Writer
-	encode *gob.Encoder
-	decode *gob.Decoder
-	place  *place
+	line   *line.Line
+	place  *place.Place
 	data   *os.Root
 	source *tree.Source
 	free   int64 // on the disk of the node
@@ -67,18 +62,16 @@ func (s *Sending) begin(ctx context.Context, via *links.Links, to peer.ID, v Vol
 	if err != nil {
 		return err
 	}
-	if s.place, err = openPlace(here.Dir); err != nil {
+	if s.place, err = place.Open(here.Dir); err != nil {
 		return err
 	}
-	if s.data, err = s.place.OpenRoot(s.place.data); err != nil {
+	if s.data, err = s.place.OpenRoot(s.place.Data); err != nil {
 		return err
 	}
-	if s.stream, err = via.Open(ctx, to, wire.Limits{}, carryProtocol); err != nil {
+	if s.line, err = line.Open(ctx, via, to, carryProtocol); err != nil {
 		return err
 	}
-	s.out = bufio.NewWriterSize(s.stream.Stream, 64<<10)
-	s.encode, s.decode = gob.NewEncoder(s.out), gob.NewDecoder(s.stream.Stream)
-	has, err := s.ask(ctx, message{Volume: v.Name, Life: v.Life, Jobs: v.Jobs})
+	has, err := s.ask(ctx, message{Volume: v.Name, Life: v.Life, Dir: here.Stands(), Jobs: v.Jobs})
 	if err != nil {
 		return err
 	}
@@ -93,8 +86,8 @@ func (s *Sending) begin(ctx context.Context, via *links.Links, to peer.ID, v Vol
 
 // Close ends the transfer. What the other node has stays there for a while, unless it is whole.
 func (s *Sending) Close() {
-	if s.stream != nil {
-		_ = s.stream.Reset()
+	if s.line != nil {
+		s.line.Close()
 	}
 	if s.data != nil {
 		_ = s.data.Close()
@@ -104,18 +97,9 @@ func (s *Sending) Close() {
 	}
 }
 
-// ask sends a message, and returns the answer.
 func (s *Sending) ask(ctx context.Context, m message) (r reply, err error) {
-	defer context.AfterFunc(ctx, func() { _ = s.stream.Reset() })()
-	if err = s.encode.Encode(m); err == nil {
-		err = s.out.Flush()
-	}
-	if err == nil {
-		_ = s.stream.SetReadDeadline(time.Now().Add(silence))
-		err = s.decode.Decode(&r)
-	}
-	if err != nil {
-		return r, errors.Join(ctx.Err(), fmt.Errorf("the connection broke: %w", err))
+	if err := s.line.Ask(ctx, m, &r); err != nil {
+		return r, err
 	}
 	return r, r.err()
 }
@@ -146,11 +130,11 @@ func (s *Sending) Finish(ctx context.Context) error {
 	if err := s.round(ctx, true, func(string) {}); err != nil {
 		return err
 	}
-	return s.place.leave(s.place.data)
+	return s.place.Leave(s.place.Data)
 }
 
 func (s *Sending) round(ctx context.Context, last bool, tell func(string)) error {
-	defer context.AfterFunc(ctx, func() { _ = s.stream.Reset() })()
+	defer context.AfterFunc(ctx, s.line.Close)()
 	var told time.Time
 	s.source.Progress = func(r tree.Round) error {
 		if r.Read == 0 && r.Size-s.had > s.free && !last {
@@ -163,8 +147,7 @@ func (s *Sending) round(ctx context.Context, last bool, tell func(string)) error
 		return ctx.Err()
 	}
 	_, err := s.source.Round(last, func(step tree.Step) error {
-		_ = s.stream.SetWriteDeadline(time.Now().Add(silence))
-		return s.encode.Encode(message{Step: step})
+		return s.line.Send(message{Step: step})
 	})
 	if err != nil {
 		return errors.Join(ctx.Err(), err)

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/carry/place"
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
 )
 
@@ -36,10 +37,7 @@ func (c *Carry) tidy() {
 	left := false
 	for _, n := range notes {
 		info, err := n.Info()
-		c.mu.Lock()
-		busy := c.receiving[n.Name()] != nil
-		c.mu.Unlock()
-		if err != nil || busy || time.Since(info.ModTime()) < partKept {
+		if err != nil || c.cfg.Turns.Taken(n.Name()) || time.Since(info.ModTime()) < partKept {
 			left = true
 			continue
 		}
@@ -67,15 +65,15 @@ func (c *Carry) remove(name string) error {
 		c.forget(name)
 		return nil
 	}
-	p, err := openPlace(v.Dir)
+	p, err := place.Open(v.Dir)
 	if err != nil {
 		return err
 	}
 	defer p.Close()
-	if err := p.RemoveAll(partDir); err != nil {
+	if err := p.RemoveAll(p.Beside(partDir)); err != nil {
 		return err
 	}
-	if has, err := p.has(); err == nil && has == noData && made != 0 && len(v.Writers) == 0 {
+	if has, err := p.Has(); err == nil && has == place.None && made != 0 && len(v.Writers) == 0 {
 		if err := c.cfg.Engine.RemoveVolume(ctx, name, made); err != nil {
 			return err
 		}

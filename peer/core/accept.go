@@ -19,7 +19,7 @@ import (
 // accepted, and of noted awards that it declined: these have to be on disk before Answer is sent.
 // It also returns a refusal for each slot, which is nil if the slot was accepted.
 func (c *Core) Accept(from api.NodeID, aw bidding.Award, job gossip.Record, lost []string, now time.Time) ([]gossip.Record, []*api.Refusal) {
-	w := c.World(now)
+	w := c.world(now)
 	refusals := make([]*api.Refusal, len(aw.Slots))
 	var out []gossip.Record
 	for i, s := range aw.Slots {
@@ -116,7 +116,7 @@ func (c *Core) standing(w *World, k SlotKey, award gossip.Record) bidding.SlotVi
 		st.Served = a.State.Live() || a.State == api.Stopping // a task that must not run twice serves the slot until it is gone
 		if n := w.Nodes[a.Owner()]; n != nil {
 			st.OwnerAlive, st.OwnerUnreachable = n.Up(), n.Member && !n.Up() && !n.Left
-			if n.Up() && n.GossipOnly && j != nil && a.stuck(j.Spec, w.Now.Sub(c.changedAt(k))) {
+			if n.Up() && n.GossipOnly && j != nil && a.stuck(j.Spec, w.Now.Sub(c.index.changedAt(k))) {
 				st.OwnerAlive = false // nobody would hear what becomes of the task, so the plan places it elsewhere
 			}
 		}

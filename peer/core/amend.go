@@ -112,7 +112,7 @@ func (c *Core) enroll(now time.Time) (gossip.Record, bool) {
 		c.log.WithError(err).Error("cannot write the member record of this node")
 		return gossip.Record{}, false
 	}
-	c.index.apply(r)
+	c.index.apply(r, now)
 	return r, true
 }
 

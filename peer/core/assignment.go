@@ -53,6 +53,8 @@ type Assignment struct {
 	Carried string `json:"carried,omitempty"`
 	// NotCarried says why they cannot be copied, although the task should leave the node.
 	NotCarried string `json:"not_carried,omitempty"`
+	// NotCopied says why its volumes have fewer copies on other nodes than its job wants, or older ones.
+	NotCopied string `json:"not_copied,omitempty"`
 
 	// Over means that the program has ended, and does not start again before its template changes. If it has
 	// ended well, the state is Stopped. Only services have this.
@@ -76,6 +78,8 @@ type Assignment struct {
 	Key    SlotKey      `json:"-"`
 	Stamp  gossip.Stamp `json:"-"`
 	Unread bool         `json:"-"` // the record cannot be read: only Key and Stamp are known
+
+	changed time.Time // when this node saw this record come; zero if it had it when it started
 }
 
 // Epoch returns the number of the award. It rises with each award of the slot.

@@ -26,6 +26,8 @@ func (l *Local) own(k SlotKey, a *Assignment, held []Held) []Action {
 		return l.end(k, a, held)
 	case l.Unlisted[l.Jobs[k.Job].Spec.Driver] && (a.State == api.Running || a.restartPending()):
 		return nil // the last list of containers is older than the record
+	case h != nil && h.State != runtime.Exited && !l.mayWrite(k, true):
+		return l.awaitMembers(k, a, h)
 	case h != nil && h.State != runtime.Exited:
 		return append(l.running(k, a, h), l.keep(k, a)...)
 	}
@@ -33,9 +35,14 @@ func (l *Local) own(k SlotKey, a *Assignment, held []Held) []Action {
 	if h != nil {
 		out = l.exited(k, a, h)
 	}
+	if a.awaitsMembers() {
+		out = []Action{Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts}}
+	}
 	switch start := slices.ContainsFunc(out, func(action Action) bool { _, ok := action.(Start); return ok }); {
 	case start && l.mustWait(k, a, held):
 		return nil
+	case start && !l.mayWrite(k, false):
+		return l.awaitMembers(k, a, h)
 	case start && l.lacksNetwork(k, a):
 		return l.awaitNetwork(k, a, held)
 	case (start || h == nil && a.State != api.Running) && l.MissingDisk != nil && l.MissingDisk(k) != "":

@@ -22,7 +22,7 @@ func (c *Core) BeginAuction(a Auction, now time.Time) (bidding.Lot, bool) {
 	if len(c.auctions) >= maxAuctions || j == nil || !ok || j.Stamp.Compare(job.Stamp) != 0 {
 		return bidding.Lot{}, false
 	}
-	w := c.World(now)
+	w := c.world(now)
 	lot := c.emptyLot(w, j, a)
 	lot.JobRecord = encodeRecord(job)
 	holders := w.keepersOf(j, a.Slots)
@@ -33,7 +33,7 @@ func (c *Core) BeginAuction(a Auction, now time.Time) (bidding.Lot, bool) {
 		}
 		lot.Slots = append(lot.Slots, c.lotSlot(w, j, i, holders, reason))
 	}
-	c.auctions[a.Job] = true
+	own(c.owned, &c.auctions)[a.Job] = true
 	return lot, true
 }
 
@@ -68,7 +68,7 @@ func (c *Core) emptyLot(w *World, j *JobRecord, a Auction) bidding.Lot {
 	var ask, more []bidding.Candidate
 	var notAsked []api.NotAsked
 	if len(holders) == 0 {
-		w.place(j, able)
+		w.place(j, a.Slots, able)
 		ask, notAsked, more = bidding.Shortlist(call, able, c.cfg.Random)
 	}
 	for some := range slices.Chunk(able, bidding.ShortlistBest) { // all are asked, since no other node can take what one has
@@ -107,11 +107,11 @@ func (c *Core) lotSlot(w *World, j *JobRecord, i int, holders []api.NodeID, reas
 	return s
 }
 
-// EndAuction notes how an auction ended, and returns which slots their owners are to be asked to
-// release. ID is that of the lot.
-func (c *Core) EndAuction(a Auction, id string, result bidding.Result, now time.Time) []Release {
+// EndAuction notes how an auction ended. ID is that of the lot. It returns the flow that asks owners to release slots, or nil
+// if there are no such slots.
+func (c *Core) EndAuction(a Auction, id string, result bidding.Result, now time.Time) *Flow {
 	releases := c.releases(a, result)
-	delete(c.auctions, a.Job)
+	delete(own(c.owned, &c.auctions), a.Job)
 	j := c.index.jobs[a.Job]
 	slot := func(i int) SlotKey { return SlotKey{Job: a.Job, Life: a.Life, Slot: i} }
 	silent := map[int]bool{}
@@ -140,7 +140,14 @@ func (c *Core) EndAuction(a Auction, id string, result bidding.Result, now time.
 			}
 		}
 	}
-	return releases
+	if len(releases) == 0 {
+		return nil
+	}
+	return c.flow(func(f *Flow) {
+		for _, r := range releases {
+			f.askRelease(r)
+		}
+	})
 }
 
 // retry notes that an auction found no taker for the slot, and sets when to hold the next one.

@@ -22,7 +22,8 @@ const (
 // Here is what the machine has of what a job needs.
 type Here struct {
 	Image   bool
-	Volumes int // how many of NewVolumes
+	Volumes int    // how many of NewVolumes
+	Lacks   string // a volume whose copy a called slot reads, and of which there is no whole one; "" if all are there
 }
 
 // Bid answers a call for bids.
@@ -32,7 +33,8 @@ func (c *Core) Bid(from api.NodeID, call bidding.Call, here Here, now time.Time)
 		call.Job.Update.Order = api.StopFirst
 	}
 	c.called(from, call, now)
-	b := c.bidder(c.World(now), call.Job, call.Life, call.TemplateHash, call.Slots)
+	b := c.bidder(c.world(now), call.Job, call.Life, call.TemplateHash, call.Slots)
+	b.Misfit = cmp.Or(b.Misfit, notWhole(here.Lacks))
 	b.HasImage, b.HasVolumes, b.NewVolumes = here.Image, here.Volumes, len(c.NewVolumes(call))
 	return bidding.MakeBid(call, b)
 }

@@ -47,6 +47,7 @@ type carriage struct {
 	load
 	to      api.NodeID
 	flow    *Flow // nil while none is under way
+	alone   bool  // only this node is to decide about the volumes now, see Guard
 	settled bool  // the tasks are being stopped, and it is too late to call it off
 	tries   int   // that failed, one after the other
 	retryAt time.Time
@@ -69,7 +70,7 @@ func (w *World) whyNotCarried(j *JobRecord, k SlotKey) *Reason {
 		if c == nil {
 			continue
 		}
-		if cmp.Or(c.Driver, "local") != "local" || len(c.Options) > 0 || cmp.Or(v.Driver, "local") != "local" || len(v.Options) > 0 {
+		if !(api.Volume{Type: "volume", Driver: c.Driver, Options: c.Options}).CanCopy() || !v.CanCopy() {
 			return because(carriesPlain)
 		}
 		if with := w.nodesWith(c); !slices.ContainsFunc(with, func(id api.NodeID) bool { return w.Node(id).carries() }) {
@@ -147,7 +148,7 @@ func (c *Core) carry(w *World) (out []Action) {
 				c.carrying[name] = t
 			}
 		}
-		if t.flow == nil && !w.Now.Before(t.retryAt) {
+		if t.flow == nil && !w.Now.Before(t.retryAt) && c.stopCopying(a.Volumes) {
 			out = append(out, a)
 		}
 	}
@@ -222,11 +223,9 @@ func (w *World) firstWith(v *VolumeCopy) api.NodeID {
 
 // ownSlots lists the slots that this node has, in a fixed order.
 func (c *Core) ownSlots() (out []SlotKey) {
-	for name, slots := range c.index.slots {
-		for k, a := range slots {
-			if j := c.index.jobs[name]; a.Owner() == c.cfg.ID && j != nil && !j.Removed && j.Life() == k.Life {
-				out = append(out, k)
-			}
+	for k, a := range c.index.mine {
+		if j := c.index.jobs[k.Job]; a.Owner() == c.cfg.ID && j != nil && !j.Removed && j.Life() == k.Life {
+			out = append(out, k)
 		}
 	}
 	slices.SortFunc(out, SlotKey.compare)
@@ -242,7 +241,7 @@ type Send struct {
 
 // Sends returns how the volumes of slot k can follow it to a node, or nil if a person has to see to the data.
 func (c *Core) Sends(k SlotKey, to api.NodeID, now time.Time) *Send {
-	w, j := c.World(now), c.index.jobs[k.Job]
+	w, j := c.world(now), c.index.jobs[k.Job]
 	s := &Send{To: to}
 	if j == nil || j.Life() != k.Life || !w.Node(to).carries() || w.whyNotCarried(j, k) != nil {
 		return nil
@@ -317,27 +316,37 @@ func (w *World) whyNotSent(j *JobRecord, a *Assignment) *Reason {
 // takerLot returns the lot of an auction that awards nothing, and asks which node would take all slots of a load. Why says
 // why there is none to ask.
 func (c *Core) takerLot(a Carry, now time.Time) (lot bidding.Lot, why *Reason) {
-	w := c.World(now)
 	j, slot := c.together(a.Slots)
-	nodes := map[api.NodeID]*Node{}
+	lot, some := c.dryLot(j, slot, "to move it with its data", now, func(n *Node) bool {
+		return (a.To == "" || a.To == n.ID) && n.carries() && n.Engine() != c.engine && !c.carrying[a.Volumes[0]].not[n.ID]
+	})
+	switch {
+	case some:
+		return lot, nil
+	case a.To != "":
+		return lot, because(carriedAway, c.world(now).NameOf(a.To))
+	}
+	return lot, because(carriedAlone)
+}
+
+// dryLot returns the lot of an auction that awards nothing: it asks those nodes that may take a slot of j whether they would.
+// Some says that there are any.
+func (c *Core) dryLot(j *JobRecord, slot int, reason string, now time.Time, may func(*Node) bool) (lot bidding.Lot, some bool) {
+	w, nodes := c.world(now), map[api.NodeID]*Node{}
 	for id, n := range w.Nodes {
-		if (a.To == "" || a.To == id) && n.carries() && n.Engine() != c.engine && !c.carrying[a.Volumes[0]].not[id] {
+		if may(n) {
 			nodes[id] = n
 		}
 	}
-	switch {
-	case len(nodes) > 0:
-	case a.To != "":
-		return lot, because(carriedAway, w.NameOf(a.To))
-	default:
-		return lot, because(carriedAlone)
+	if len(nodes) == 0 {
+		return lot, false
 	}
 	w.Nodes, w.Guests, w.Homes, w.Volumes = nodes, nil, nil, nil
 	w.Slots = func(SlotKey) *Assignment { return nil } // no node has them yet
-	lot = c.emptyLot(w, j, Auction{Job: j.Spec.Name, Life: j.Life(), Slots: []int{slot}, Reason: "to move it with its data"})
+	lot = c.emptyLot(w, j, Auction{Job: j.Spec.Name, Life: j.Life(), Slots: []int{slot}, Reason: reason})
 	lot.Dry = true
 	lot.Slots = []bidding.LotSlot{{Slot: slot, Epoch: bidding.MaxEpoch, Reason: lot.Reason}}
-	return lot, nil
+	return lot, true
 }
 
 // together returns a job with one task that takes as much as all the slots.

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -24,7 +23,7 @@ func (c *Core) flowOfCarry(a Carry) *Flow {
 	t := c.carrying[a.Volumes[0]]
 	f := c.flow(func(f *Flow) {
 		err := f.bring(a, t)
-		t.flow, t.settled = nil, false
+		t.flow, t.settled, t.alone = nil, false, false
 		if err == nil {
 			return
 		}
@@ -63,18 +62,19 @@ func (f *Flow) bring(a Carry, t *carriage) error {
 	if err != nil {
 		return err
 	}
-	on, name := c.World(f.now).Node(to), c.World(f.now).NameOf(to)
+	on, name := c.world(f.now).Node(to), c.world(f.now).NameOf(to)
 	e := &CopyVolumes{Volumes: map[string]int64{}, To: to}
 	for _, volume := range a.Volumes {
 		e.Volumes[volume] = c.newVolume(VolumeKey{volume, on.Engine()}, f.now)
 	}
+	e.Copied = !slices.ContainsFunc(a.Volumes, func(volume string) bool { return !c.hasCopy(volume, on.Engine()) })
 	for _, k := range a.Slots {
 		if c.index.jobs[k.Job].Wants(k.Slot) && !slices.Contains(e.Jobs, k.Job) {
 			e.Jobs = append(e.Jobs, k.Job)
 		}
 	}
-	f.tell = func(detail string) { c.noteCarry(a.load, "to "+name+": "+detail, "", f.now) }
-	f.tell("first it gets what the task needs")
+	f.tell = func(_ api.TaskState, detail string) { c.noteCarry(a.load, "to "+name+": "+detail, "", f.now) }
+	f.tell("", "first it gets what the task needs")
 	if err := f.do(e); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -88,6 +88,10 @@ func (f *Flow) bring(a Carry, t *carriage) error {
 	if c.carrying[a.Volumes[0]] != t {
 		return errors.New("it is not wanted any more")
 	}
+	t.alone = true
+	if err := f.unguard(a.load); err != nil {
+		return err
+	}
 	t.settled = true
 	c.noteCarry(a.load, "to "+name+": stops, to go on there", "", f.now)
 	return f.handOver(a, e)
@@ -95,7 +99,7 @@ func (f *Flow) bring(a Carry, t *carriage) error {
 
 // loadStays returns why a load cannot leave this node, or nil.
 func (c *Core) loadStays(l load, now time.Time) error {
-	w := c.World(now)
+	w := c.world(now)
 	for _, k := range l.Slots {
 		j, s := c.index.jobs[k.Job], c.index.slot(k)
 		if why := w.whyNotCarried(j, k); why != nil {
@@ -121,11 +125,7 @@ func (f *Flow) taker(a Carry) (api.NodeID, error) {
 	if len(ask.Result.Placed) > 0 {
 		return ask.Result.Placed[0].Node, nil
 	}
-	refused := "none has answered"
-	for _, left := range ask.Result.Unplaced {
-		refused = cmp.Or(left.Why, refused)
-	}
-	return "", because(noTaker, refused).fault()
+	return "", because(noTaker, refusalOf(ask.Result)).fault()
 }
 
 // handOver stops the tasks of a load, and gives its volumes to another node with all that the tasks have written.
@@ -152,8 +152,7 @@ func (f *Flow) handOver(a Carry, e *CopyVolumes) error {
 // hold has nothing else done to the containers of slots until endWork is called for each.
 func (f *Flow) hold(slots []SlotKey) error {
 	c := f.core
-	busy := func(k SlotKey) bool { return c.memory[k] != nil && c.memory[k].work != nil }
-	for until := f.now.Add(holdWait); slices.ContainsFunc(slots, busy); {
+	for until := f.now.Add(holdWait); slices.ContainsFunc(slots, c.worksOn); {
 		if !f.now.Before(until) {
 			return errors.New("its tasks are being started or stopped")
 		}
@@ -179,7 +178,7 @@ func (f *Flow) stopAll(slots []SlotKey) error {
 		if h.State == runtime.Exited || !slices.Contains(slots, h.Key()) {
 			continue
 		}
-		f.core.StopAsked(h.ID, f.now)
+		f.core.noteStopAsked(h.ID, f.now)
 		if err := f.do(End{h, time.Duration(h.Labels.StopTimeout)}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
 			return fmt.Errorf("%s does not stop: %w", h.Labels.Task(), err)
 		}
@@ -189,8 +188,11 @@ func (f *Flow) stopAll(slots []SlotKey) error {
 
 // give records that another node has the volumes of a load, and that the tasks here have ended.
 func (f *Flow) give(a Carry, e *CopyVolumes) error {
-	c, w := f.core, f.core.World(f.now)
+	c, w := f.core, f.core.world(f.now)
 	to := api.Node{ID: e.To, Name: w.NameOf(e.To)}
+	if n := w.Node(e.To); (n.Left || !n.Member || n.State == StateLeaving) && !c.meddling.CarryAway { // it may be gone before it hears of the volumes
+		return fmt.Errorf("%s leaves the cluster", to.Name)
+	}
 	var recs []gossip.Record
 	for _, name := range a.Volumes {
 		made, carried := e.Made[name]
@@ -239,6 +241,7 @@ type (
 		Volumes map[string]int64 // the life of each, if the other node has yet to make it
 		Jobs    []string         // whose tasks come with them: the other node gets what they need
 		To      api.NodeID
+		Copied  bool // the other node has copies of them all, so that it needs only what has changed since
 		Last    bool // nothing writes to the volumes any more, and afterwards the other node has them whole
 
 		Made  map[string]int64 // the life that each has there

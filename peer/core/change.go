@@ -366,7 +366,7 @@ func JobNotFound(name string) *api.Error {
 
 // nameTaken returns the error that the job to be created exists already.
 func (c *Core) nameTaken(old *JobRecord, now time.Time) error {
-	job := c.World(now).ShowJob(old)
+	job := c.ShowJob(old, now)
 	return &api.Error{
 		Code: api.JobExists, Detail: fmt.Sprintf("the name %s is taken (generation %d)", old.Spec.Name, old.Version()), Current: &job, Hint: TakenHint(old.Spec.Name),
 	}
@@ -379,7 +379,7 @@ func TakenHint(name string) string {
 
 // stale returns the error that a job does not meet the condition of a write.
 func (c *Core) stale(j *JobRecord, now time.Time) error {
-	job := c.World(now).ShowJob(j)
+	job := c.ShowJob(j, now)
 	e := api.Errorf(api.Stale, "job %s does not meet the condition of the request: it is at generation %d, ETag %s", j.Spec.Name, j.Version(), j.ETag).
 		WithHint("look at it again, and repeat what is still wanted")
 	e.Current = &job

@@ -1,10 +1,13 @@
 package core
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
-// AskTime is how long a node may take to ask the higher ranks. It asks all of them if need be,
+// askTime is how long a node may take to ask the higher ranks. It asks all of them if need be,
 // since any of them may be about to take over as well.
-const AskTime = patienceMin
+const askTime = patienceMin
 
 // TakesCare reports whether this node takes care of a job, so that lower ranks need not: it would
 // itself be the coordinator, is auctioning slots of the job, or is taking over from a silent
@@ -15,7 +18,7 @@ func (c *Core) TakesCare(job string, life int64, now time.Time) bool {
 	if !c.ready || j == nil || j.Life() != life || !c.index.canRead(job) {
 		return false
 	}
-	return c.auctions[job] || c.World(now).Coordinator(j) == c.cfg.ID || c.takingOver(j)
+	return c.auctions[job] || c.world(now).Coordinator(j) == c.cfg.ID || c.takingOver(j)
 }
 
 func (c *Core) takingOver(j *JobRecord) bool {
@@ -27,33 +30,44 @@ func (c *Core) takingOver(j *JobRecord) bool {
 	return false
 }
 
-// BeginAsk notes that the higher ranks are being asked, and returns the slots that they are asked
-// about. The caller has to call EndAsk with them afterwards.
-func (c *Core) BeginAsk(a Ask, now time.Time) (asked []SlotKey) {
-	for _, i := range a.Slots {
-		k := SlotKey{Job: a.Job, Life: a.Life, Slot: i}
-		if m := c.memory[k]; m != nil && m.Vacancy != nil {
-			m.Vacancy.AskAt, m.Vacancy.Asking = now.Add(min(patienceMin<<min(m.Vacancy.Asked, 10), askMax)), true
-			asked = append(asked, k)
+// askHigher asks the nodes that rank higher, the highest first, whether they take care of slots. If none does, this
+// node takes over.
+func (f *Flow) askHigher(a Ask) {
+	c, until, cared := f.core, f.now.Add(askTime), false
+	slots := slices.DeleteFunc(slices.Clone(a.Slots), func(i int) bool { return c.vacancyOf(a, i) == nil })
+	for _, i := range slots {
+		v := c.vacancyOf(a, i)
+		v.AskAt, v.Asking = f.now.Add(min(patienceMin<<min(v.Asked, 10), askMax)), true
+	}
+	for _, id := range a.Higher {
+		if left := until.Sub(f.now); !cared && left > 0 {
+			e := &AskCare{Node: id, Job: a.Job, Life: a.Life, Within: left}
+			cared = f.do(e) == nil && e.Cares
 		}
 	}
-	return asked
+	for _, i := range slots {
+		if v := c.vacancyOf(a, i); v != nil {
+			v.Asked++
+			v.Asking, v.TakeOver = false, !cared
+		}
+	}
+	if !cared {
+		c.log.WithField("job", a.Job).Info("its coordinator is silent, taking over")
+	}
 }
 
-// EndAsk notes whether one of the higher ranks takes care of the slots. If none does, this node
-// takes over.
-func (c *Core) EndAsk(asked []SlotKey, cared bool) {
-	for _, k := range asked {
-		if m := c.memory[k]; m != nil && m.Vacancy != nil {
-			m.Vacancy.Asked++
-			m.Vacancy.Asking, m.Vacancy.TakeOver = false, !cared
-		}
+// vacancyOf returns what is remembered of a slot that this node asks about, to be changed, or nil if it is served.
+func (c *Core) vacancyOf(a Ask, slot int) *Vacancy {
+	k := SlotKey{Job: a.Job, Life: a.Life, Slot: slot}
+	if m := c.memory[k]; m == nil || m.Vacancy == nil {
+		return nil
 	}
+	return c.memoryOf(k).Vacancy
 }
 
 // Hold keeps the plan from touching a job, as an auction does, until the returned function is
 // called.
 func (c *Core) Hold(job string) (done func()) {
-	c.auctions[job] = true
-	return func() { delete(c.auctions, job) }
+	own(c.owned, &c.auctions)[job] = true
+	return func() { delete(own(c.owned, &c.auctions), job) }
 }

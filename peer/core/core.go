@@ -67,8 +67,8 @@ type Config struct {
 	Retried func(job string)    // an auction found no taker for a slot of the job
 }
 
-// Changed describes a change of one key of the table. Before and After are empty if the key is
-// neither that of a job nor that of a slot, or has no record.
+// Changed describes a change of one key of the table. Before and After are empty if it has no record, or one of a kind
+// that Entry does not have.
 type Changed struct {
 	Key           string
 	Before, After Entry
@@ -76,10 +76,14 @@ type Changed struct {
 	Now           time.Time
 }
 
-// Entry is the record of a job or of a slot, or neither.
+// Entry is one record, or none.
 type Entry struct {
-	Job  *JobRecord
-	Slot *Assignment
+	Job    *JobRecord
+	Slot   *Assignment
+	Member *MemberRecord
+	Volume *VolumeCopy
+	Secret *Secret
+	Token  *TokenRecord
 }
 
 // Core is what one node knows and decides. A Peer and the simulator call the same methods: they
@@ -94,8 +98,9 @@ type Core struct {
 
 	index    *index
 	memory   map[SlotKey]*Memory
+	owned    owned // that of the index; also for memory and auctions
 	contacts map[api.NodeID]*contact
-	flows    map[*Flow]bool  // those under way
+	flows    []*Flow         // those under way, oldest first
 	outbox   []gossip.Record // records that are in the index, but not yet in the table
 	ended    bool            // the life of a job has ended since the last look
 
@@ -109,6 +114,10 @@ type Core struct {
 	forced    bool            // it leaves without waiting for its tasks to move
 	clocks    []time.Duration // how far the clocks of other nodes are ahead
 
+	leftAt        time.Time // of the first turn since it leaves
+	awaitsVolumes bool      // it stays for volumes that other nodes give it
+
+	lastNodes map[api.NodeID]*Node    // as they were at the last turn
 	orders    orders                  // in which nodes coordinate jobs
 	auctions  map[string]bool         // jobs with an auction of this node under way
 	preparing map[string]*preparation // by job
@@ -119,8 +128,23 @@ type Core struct {
 	mounted   map[string]Mounted      // see SetMounted
 	discards  map[VolumeKey]*discard  // removed volumes that the engine has to delete, or has deleted
 	carrying  map[string]*carriage    // by volume: what has to go to other nodes
-	awards    *bidding.LatestSeq      // the latest ones received
-	callers   map[caller]time.Time    // when they last called for bids
+	upkeeps   map[string]*upkeep      // by the first volume of a load: its copies on other nodes
+	copiesAt  time.Time               // when to look for copies again
+	dated     map[string]bool         // the first volumes of loads whose copies here are dated, see Date
+
+	promised map[string]promise            // by volume: what this member has promised to other nodes, see Promise
+	vows     map[string]map[api.NodeID]vow // by volume: what the members have promised to this node
+	trusts   time.Time                     // since when this node knows that; see noteNap
+	askedAt  time.Time                     // when it last asked them
+	asking   bool                          // it does so now
+	leases   map[string]time.Time          // by container: the lease that it is known to have; zero is for ever
+	leasing  bool                          // leases are being given
+	leaseAt  time.Time                     // no more are given before that time
+	takeAt   map[string]time.Time          // by volume: this node does not try to take over before that time
+	asideAt  map[string]time.Time          // the same of what it keeps, see PutAside
+
+	awards  *bidding.LatestSeq   // the latest ones received
+	callers map[caller]time.Time // when they last called for bids
 
 	containers []Held
 	listed     bool                 // the containers have been listed since the start
@@ -135,16 +159,18 @@ type Core struct {
 // New returns the Core of a node that knows nothing yet.
 func New(cfg Config) *Core {
 	cfg.Drivers, cfg.Forget = slices.Sorted(slices.Values(cfg.Drivers)), cmp.Or(cfg.Forget, forgetAfter)
-	return &Core{
-		cfg: cfg, homesAt: cfg.Started, around: cfg.Around, log: cfg.Log, notReady: because(starting), index: newIndex(cfg.ID, cfg.Log),
-		memory: map[SlotKey]*Memory{}, flows: map[*Flow]bool{}, contacts: map[api.NodeID]*contact{}, auctions: map[string]bool{}, preparing: map[string]*preparation{},
-		failures: map[string]*fault{}, discards: map[VolumeKey]*discard{}, carrying: map[string]*carriage{}, absent: map[string]time.Time{}, awards: bidding.NewLatestSeq(awardedSlots), callers: map[caller]time.Time{},
-		stopAsked: map[string]time.Time{}, faults: map[string]string{},
+	c := &Core{
+		cfg: cfg, homesAt: cfg.Started, around: cfg.Around, log: cfg.Log, notReady: because(starting), index: newIndex(cfg.ID, cfg.Started, cfg.Log),
+		memory: map[SlotKey]*Memory{}, contacts: map[api.NodeID]*contact{}, auctions: map[string]bool{}, preparing: map[string]*preparation{},
+		failures: map[string]*fault{}, discards: map[VolumeKey]*discard{}, carrying: map[string]*carriage{}, promised: map[string]promise{}, vows: map[string]map[api.NodeID]vow{}, trusts: cfg.Started, takeAt: map[string]time.Time{}, asideAt: map[string]time.Time{}, upkeeps: map[string]*upkeep{}, dated: map[string]bool{}, absent: map[string]time.Time{}, awards: bidding.NewLatestSeq(awardedSlots), callers: map[caller]time.Time{},
+		stopAsked: map[string]time.Time{}, faults: map[string]string{}, leases: map[string]time.Time{},
 	}
+	c.owned = c.index.owned
+	return c
 }
 
 // Load puts a record from this node's disk into the index, before anything else happens.
-func (c *Core) Load(r gossip.Record) { c.index.apply(r) }
+func (c *Core) Load(r gossip.Record) { c.index.apply(r, time.Time{}) }
 
 // Take follows the table: it is told which records have changed, and which keys have left the
 // table.
@@ -160,13 +186,10 @@ func (c *Core) Take(now time.Time, changed []gossip.Record, dropped []string) {
 // note puts one record into the index.
 func (c *Core) note(r gossip.Record, now time.Time) {
 	before := c.entry(r.Key)
-	if !c.index.apply(r) {
+	if !c.index.apply(r, now) {
 		return
 	}
 	after := c.entry(r.Key)
-	if after.Slot != nil {
-		c.memoryOf(after.Slot.Key).Changed = now
-	}
 	if was, is := before.Job, after.Job; was != nil && is != nil {
 		c.ended = c.ended || is.Removed || is.Life() != was.Life()
 		if is.Removed {
@@ -174,7 +197,8 @@ func (c *Core) note(r gossip.Record, now time.Time) {
 		}
 		if is.Hash != was.Hash || !is.Spec.SamePlacement(was.Spec) { // a node may take the slots now, although none took them before
 			for i := range c.slotsOf(was) {
-				if m := c.memory[is.Slot(i)]; m != nil {
+				if c.memory[is.Slot(i)] != nil {
+					m := c.memoryOf(is.Slot(i))
 					m.MoveAt, m.Stay = time.Time{}, Stay{}
 					if m.Vacancy != nil {
 						m.Vacancy.RetryAt = time.Time{}
@@ -196,9 +220,6 @@ func (c *Core) drop(key string, now time.Time) {
 	before := c.entry(key)
 	c.index.drop(key)
 	c.ended = true
-	if before.Slot != nil && c.memory[before.Slot.Key] != nil {
-		c.memory[before.Slot.Key].Changed = time.Time{}
-	}
 	if c.cfg.Changed != nil {
 		c.cfg.Changed(Changed{Key: key, Before: before, Written: now, Now: now})
 	}
@@ -206,8 +227,19 @@ func (c *Core) drop(key string, now time.Time) {
 
 // entry returns what the index has under one key of the table.
 func (c *Core) entry(key string) Entry {
-	if name, ok := strings.CutPrefix(key, JobPrefix); ok {
+	kind, name, _ := strings.Cut(key, "/")
+	switch kind + "/" {
+	case JobPrefix:
 		return Entry{Job: c.index.jobs[name]}
+	case "m/":
+		return Entry{Member: c.index.members[api.NodeID(name)]}
+	case VolumePrefix:
+		name, engine, _ := strings.Cut(name, "/")
+		return Entry{Volume: c.index.volume(VolumeKey{name, engine})}
+	case SecretPrefix:
+		return Entry{Secret: c.index.secrets[name]}
+	case TokenPrefix:
+		return Entry{Token: c.index.tokens[name]}
 	}
 	if k, err := ParseSlotKey(key); err == nil {
 		return Entry{Slot: c.index.slot(k)}
@@ -218,9 +250,13 @@ func (c *Core) entry(key string) Entry {
 // Correct sets what the index has under a key to what the table has. It is for records of the
 // outbox that the table did not take.
 func (c *Core) Correct(key string) {
+	var changed time.Time
+	if a := c.entry(key).Slot; a != nil {
+		changed = a.changed
+	}
 	c.index.drop(key)
 	if r, ok := c.around.Get(key); ok {
-		c.index.apply(r)
+		c.index.apply(r, changed)
 	}
 }
 
@@ -230,150 +266,6 @@ func (c *Core) Outbox() []gossip.Record {
 	out := c.outbox
 	c.outbox = nil
 	return out
-}
-
-// Turn looks at the cluster once. It returns what it sees, and what this node should do. The
-// records that it writes are in the outbox. If the node does not act yet, Turn returns nil for
-// both.
-func (c *Core) Turn(now time.Time) (*World, []Action) {
-	if !c.ready {
-		return nil, nil
-	}
-	member, enroll := c.enroll(now)
-	if c.ended {
-		c.ended = false
-		c.forgetSlots()
-	}
-	c.repeatWrites(now)
-	w := c.World(now)
-	c.notice(w.Nodes)
-	c.takeBack(w)
-	c.forgetHomes(w)
-	c.forgetRuns(w)
-	w.Jobs = slices.DeleteFunc(c.index.sortedJobs(), func(j *JobRecord) bool { return !c.index.canRead(j.Spec.Name) }) // nodes that can read the others plan for them
-	c.noteRoom(w)
-	actions := c.decide(w, now)
-	if enroll {
-		c.outbox = append(c.outbox, member)
-	}
-	return w, actions
-}
-
-// decide plans for the cluster and for this node's own tasks. It carries out the actions that only
-// write records, and returns the others.
-func (c *Core) decide(w *World, now time.Time) (do []Action) {
-	l := c.local(w)
-	if c.meddling.World != nil {
-		c.meddling.World(w)
-	}
-	if c.meddling.Local != nil {
-		c.meddling.Local(l)
-	}
-	c.orders.look(w.Nodes)
-	w.orders = &c.orders
-	Observe(w, c.cfg.Random)
-	actions := slices.Concat(w.follow(), w.dueRuns(), Plan(w), Reconcile(l), c.discard(now), c.carry(w))
-	if c.meddling.Actions != nil {
-		actions = c.meddling.Actions(actions, l)
-	}
-	for _, a := range actions {
-		switch a := a.(type) {
-		case Report:
-			c.Report(a, now)
-		case Adopt:
-			c.adopt(a, now)
-		case Serve:
-			c.serve(a, now)
-		case Stop:
-			c.StopAsked(a.Held.ID, now)
-			do = append(do, a)
-		case Start:
-			if a.Earlier {
-				c.memoryOf(a.Key).again = Again{a.Epoch, a.Restarts, now}
-			}
-			do = append(do, a)
-		case Keep:
-			if m := c.memoryOf(a.Key); !now.Before(m.keepAt) {
-				m.keepAt = now.Add(keepPause)
-				do = append(do, a)
-			}
-		default:
-			do = append(do, a)
-		}
-	}
-	c.watchStarts(l)
-	c.liftFences(l, now)
-	return do
-}
-
-// local returns what Reconcile looks at.
-func (c *Core) local(w *World) *Local {
-	nodes := w.Nodes
-	ledger, _ := c.Ledger()
-	l := &Local{
-		Self: c.cfg.ID, Name: c.cfg.Name, MissingDisk: c.missingDisk, NewDisks: c.newDisks, Boot: c.cfg.Boot, Started: c.cfg.Started, Now: w.Now, Jobs: c.index.jobs, Slots: map[SlotKey]*Assignment{}, Homes: c.index.home, Volumes: c.index.copiesOf,
-		Containers: c.containers, Unlisted: c.unlisted, Busy: map[SlotKey]bool{}, Again: map[SlotKey]Again{}, StopAsked: map[string]time.Time{}, Changed: c.changedAt,
-		Trusted:      func(id api.NodeID) bool { n := nodes[id]; return n != nil && n.trusted(w.Now) },
-		LivesKnown:   c.livesKnown(w),
-		EarlierRun:   c.index.isRun,
-		Unwanted:     c.unwantedHere(w),
-		DrainExpired: c.drainExpired(w.Now),
-		HeadStart:    headStart,
-		ListAge:      w.Now.Sub(c.listedAt),
-		Overfull:     !ledger.Used().Fits(ledger.Capacity()),
-		Unread: func(job string) (int64, bool) {
-			u, ok := c.index.unread[job]
-			return int64(u.stamp.Major), ok
-		},
-	}
-	for k, m := range c.memory {
-		if m.work != nil {
-			l.Busy[k] = true
-		}
-		if m.again.Count > 0 {
-			l.Again[k] = m.again
-		}
-	}
-	mine := map[SlotKey]bool{}
-	for _, h := range c.containers {
-		mine[h.Key()] = true
-		if at, ok := c.stopAsked[h.ID]; ok {
-			l.StopAsked[h.ID] = at
-		}
-	}
-	c.stopAsked = l.StopAsked // containers that are gone are forgotten
-	for _, of := range c.index.slots {
-		for k, a := range of {
-			if mine[k] || a.involves(c.cfg.ID) {
-				l.Slots[k] = a
-			}
-		}
-	}
-	return l
-}
-
-// livesKnown reports whether a life that the table does not have was removed. That is so once this
-// node has been up for bootGrace and has compared tables with every live node and, if it knows any
-// others at all, with at least one. Nodes that only gossip has reached for long do not count: what
-// they know has come from other nodes.
-func (c *Core) livesKnown(w *World) bool {
-	if w.Now.Sub(c.cfg.Started) < bootGrace {
-		return false
-	}
-	others, synced := 0, 0
-	for id, n := range w.Nodes {
-		if id == c.cfg.ID || n.Left {
-			continue
-		}
-		others++
-		switch {
-		case c.around.Synced(id):
-			synced++
-		case n.Alive && !n.GossipOnly:
-			return false
-		}
-	}
-	return others == 0 || synced > 0
 }
 
 // writer returns the name of this run of the agent in stamps. Two runs of a node never write the
@@ -401,6 +293,12 @@ type Meddling struct {
 	ForgetStarts bool // the node does not remember which tasks it is starting
 	CarryRunning bool // volumes go to another node while their tasks run on
 	CarryHalf    bool // and are used there even if not all has arrived
+	CarryAway    bool // and go to a node that leaves the cluster
+	LeaveEarly   bool // or to one that does not wait for them
+	CopyAnyway   bool // the node takes copies of volumes that it is not to have
+	ReadAnywhere bool // tasks that read copies run on nodes without them
+
+	Without GuardRule // a rule of guard.go that does not hold
 }
 
 // Meddle sets what is meddled with. Only tests do that.

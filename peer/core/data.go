@@ -105,10 +105,10 @@ func (w *World) dataAway(j *JobRecord, k SlotKey) *holders {
 	return nil
 }
 
-// whyDataAway says that a slot waits for a secret, or for the node that has its data, and how to start it
+// whyDataAway says that a slot waits for a secret, for a copy that it reads, or for the node that has its data, and how to start it
 // elsewhere. It returns nil if the slot does not wait for that.
 func (w *World) whyDataAway(j *JobRecord, k SlotKey) *Reason {
-	if why := w.whyNoSecret(j); why != nil {
+	if why := cmp.Or(w.whyNoSecret(j), w.whyNoCopy(j, k)); why != nil {
 		return why
 	}
 	h := w.dataAway(j, k)
@@ -128,6 +128,9 @@ func (w *World) whyDataAway(j *JobRecord, k SlotKey) *Reason {
 		how = because(startsIfSure, k)
 	} else if old, hint := w.onlyOld(j, k, w.oldCopies(j, k)); hint != nil {
 		how = because(oneAndOther, old, hint)
+	}
+	if soon := w.whyNotTaken(j, k); soon != nil {
+		how = because(oneAndOther, soon, how)
 	}
 	last := w.Node(h.nodes[0])
 	for _, id := range h.nodes {
@@ -266,9 +269,12 @@ func (w *World) otherHolders(j *JobRecord, k SlotKey, nodes []api.NodeID) []api.
 	return slices.DeleteFunc(slices.Clone(nodes), func(id api.NodeID) bool { return slices.Contains(w.takers(h), id) })
 }
 
-// dataElsewhere returns the refusal of a slot whose data or network other nodes have, or of which this node has only
-// old data. It returns nil if this node may run it.
+// dataElsewhere returns the refusal of a slot whose data or network other nodes have, or the copies that it reads, or of which
+// this node has only old data. It returns nil if this node may run it.
 func (w *World) dataElsewhere(j *JobRecord, k SlotKey) *api.Refusal {
+	if why := w.lacksCopies(j, k, w.Self); why != nil {
+		return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryNever, Reason: why.String()}
+	}
 	if w.dataHolders(j, k) == nil {
 		if refused := w.onlyOldCopy(j, k); refused != nil {
 			return refused

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // Records and messages may come from nodes of any release, and from anybody who has the secret of
@@ -44,7 +45,7 @@ func FuzzDecodeMember(f *testing.F) {
 		if r.Check() != nil || len(value) > maxInput {
 			return
 		}
-		x := core.NewIndex(quiet())
+		x := core.NewIndex(testkit.Quiet())
 		x.Apply(good)
 		x.Apply(r)
 		if _, _, members := x.Sizes(); members > 1 && key == other {

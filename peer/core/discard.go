@@ -63,7 +63,7 @@ func (c *Core) discard(now time.Time) (out []Action) {
 // missedBy returns a job that mounts a removed volume, and that the node which removed it did not know. It
 // returns nil if there is none.
 func (x *index) missedBy(v *VolumeCopy) *JobRecord {
-	if !v.Removed || v.Made == 0 || v.Unused {
+	if !v.Removed || v.Made == 0 || v.Unused || v.Copy {
 		return nil
 	}
 	var first *JobRecord
@@ -166,10 +166,14 @@ func (c *Core) RemoveVolume(name string, node api.NodeID, now time.Time) ([]goss
 		return nil, api.Errorf(api.NewerRelease, "node %s cannot read all jobs, and one of them may use volume %s", c.cfg.Name, name).
 			WithHint("ask a node of the latest release, or upgrade this one")
 	}
-	w, by := c.World(now), c.index.jobsWith(name)
+	w, by := c.world(now), c.index.jobsWith(name)
 	var out []gossip.Record
 	for _, v := range c.index.volumes[name] {
-		if node != "" && !slices.Contains(w.nodesWith(v), node) {
+		goes := node == "" || slices.Contains(w.nodesWith(v), node)
+		if used := w.copyOf(name); v.Copy && used != nil && slices.Contains(w.nodesWith(used), node) {
+			goes = true // nothing keeps it up to date any more
+		}
+		if !goes {
 			continue
 		}
 		if len(by) > 0 && (v.Shared || v == w.copyOf(name) || c.index.onEachNode(name)) {

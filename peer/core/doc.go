@@ -18,6 +18,9 @@
 // copies of a task after a partition. In each of these cases a slot is not as wanted, and the same
 // auction puts it right.
 //
+// Users and events are told what a [World] says, as the plan is. A World never changes, so it can be read while
+// the node goes on.
+//
 // What says why, returns a [Reason]: a code with the facts. The node decides by the code, and words.go has
 // the words that users read.
 //
@@ -26,7 +29,8 @@
 // To start a task, a node fetches its image, records where its data is, makes its volumes, opens its
 // secrets, and runs its container. Such work is a [Flow]: straight code that asks for one [Effect] after
 // the other. A node carries out the effects with its drivers, the simulator with engines that it plays,
-// and both run the same flow.
+// and both run the same flow. To fetch an image for an award, to copy volumes, to ask other nodes about a slot,
+// and to leave the cluster are flows too.
 //
 // # Records
 //

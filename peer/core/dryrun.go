@@ -26,7 +26,7 @@ func (c *Core) DryRun(ch Change, now time.Time) (api.Job, bidding.Lot, error) {
 	case next.Life() != old.Life():
 		plan.Action = "replace"
 	}
-	w := c.World(now)
+	w := c.world(now)
 	var runs *api.Status
 	if next.Spec.Schedule != "" {
 		runs = w.status(next)

@@ -18,29 +18,20 @@ func TestEarlierCopyGoesOn(t *testing.T) {
 	s := newSafe(t)
 	s.now = s.now.Add(time.Hour)
 	good := s.Job("web").Hash
-	r, err := write(s.Core, replacing(func(j *api.Job) { j.Command = []string{"bad"} })(s.Core), s.now)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.take(r)
+	put(t, s.Core, s.table, replacing(func(j *api.Job) { j.Command = []string{"bad"} })(s.Core), s.now)
 	since := s.now.Add(-time.Minute)
 	failed := core.Assignment{
 		State: api.Failed, Hash: s.Job("web").Hash, Replaces: good, StartedAt: s.now, Key: s.Job("web").Slot(0), Stamp: gossip.Stamp{Major: 2, Mid: "b", Writer: "b.b1"},
 		Earlier: &core.Earlier{Epoch: 1, Node: "a", Hash: good, ContainerID: "c1", StartedAt: since, HealthyAt: since},
 	}
-	if r, err := failed.Record(s.now); err == nil {
-		s.take(&r)
-	}
-	if r, err = write(s.Core, core.RollBack{Job: "web", ETag: s.Job("web").ETag, Why: "it crashed"}.Change(), s.now); err != nil {
-		t.Fatal(err)
-	}
-	s.take(r)
+	learn(t, s.Core, s.table, &failed, s.now)
+	r := put(t, s.Core, s.table, core.RollBack{Job: "web", ETag: s.Job("web").ETag, Why: "it crashed"}.Change(), s.now)
 	award := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 3}}}
 	s.SetContainers([]core.Held{{Driver: "fake", Container: runtime.Container{
 		ID: "c1", State: runtime.Running, StartedAt: since, Health: runtime.Healthy,
 		Labels: runtime.Labels{Job: "web", Life: s.Job("web").Life(), Epoch: 1, Node: "a", Boot: "b1", TemplateHash: good},
 	}}}, nil, s.now)
-	accepted, refusals := s.Accept("b", award, *r, nil, s.now)
+	accepted, refusals := s.Accept("b", award, r, nil, s.now)
 	if len(accepted) != 1 {
 		t.Fatalf("the node refuses the slot: %+v", refusals)
 	}

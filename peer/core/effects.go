@@ -40,7 +40,8 @@ type (
 		Opened []runtime.SecretFile
 	}
 
-	// Run starts a container. Images that are missing are fetched first.
+	// Run starts a container, with the lease that [Core.FirstLease] names at that moment. Images that are missing are fetched
+	// first.
 	Run struct {
 		Driver, Job string
 		Spec        runtime.Spec
@@ -113,6 +114,22 @@ type (
 	DeleteVolume struct {
 		Name string
 		Life int64
+	}
+
+	// AskCare asks a node whether it takes care of a job, see [Core.TakesCare].
+	AskCare struct {
+		Node   api.NodeID
+		Job    string
+		Life   int64
+		Within time.Duration // for the answer
+
+		Cares bool
+	}
+
+	// AskRelease tells a node to let a slot go or, if another one owns that, to pass this on.
+	AskRelease struct {
+		Node api.NodeID
+		Release
 	}
 
 	// Pause waits.

@@ -35,10 +35,10 @@ const (
 type Index struct{ x *index }
 
 // NewIndex returns an empty index.
-func NewIndex(log logrus.FieldLogger) Index { return Index{newIndex("", log)} }
+func NewIndex(log logrus.FieldLogger) Index { return Index{newIndex("", time.Time{}, log)} }
 
 // Apply takes in one record and reports whether it is news.
-func (x Index) Apply(r gossip.Record) bool { return x.x.apply(r) }
+func (x Index) Apply(r gossip.Record) bool { return x.x.apply(r, time.Time{}) }
 
 // Drop forgets a key.
 func (x Index) Drop(key string) { x.x.drop(key) }

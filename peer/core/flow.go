@@ -2,11 +2,14 @@ package core
 
 import (
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 )
+
+const tellPause = 10 * time.Second // between two records about how far an effect is
 
 // A Flow is work that takes several steps, such as to start a task. It is written once, as straight
 // code that has one effect after the other carried out; see [Effect]. It runs as a coroutine: a node
@@ -24,18 +27,18 @@ type Flow struct {
 	next  func() (Effect, bool)
 	stop  func()
 
-	// These are for a flow that starts a task. A zero time is never.
-	start    Start
-	job      *JobRecord       // as it was when the flow began: it can leave the table meanwhile
-	secrets  []api.SecretFile // likewise
-	limit    time.Duration    // without progress
-	overdue  time.Time        // when the effect under way has made no progress for that long
-	tellAt   time.Time        // when the other nodes are told that the task starts
-	reportAt time.Time        // when progress is of interest again
-	unwanted bool             // nobody wants the task any more
-	late     bool             // there was no progress for too long
+	tell    func(api.TaskState, string) // is told how far the effect under way is; may be nil
+	tellAt  time.Time                   // not before this time
+	limit   time.Duration               // for effects without progress
+	overdue time.Time                   // when the effect under way has made no progress for that long; zero is never
+	late    bool                        // so it was called off
 
-	tell func(detail string) // of a flow that carries volumes: says how far they are
+	// These are for a flow that starts a task.
+	start    Start
+	job      *JobRecord       // as it was when the flow began: it can leave the table meanwhile; nil for other flows
+	secrets  []api.SecretFile // likewise
+	slowAt   time.Time        // when the other nodes are told that the task starts; zero is never
+	unwanted bool             // nobody wants the task any more
 }
 
 // stopped unwinds a flow whose node has ended.
@@ -52,9 +55,9 @@ func (c *Core) flow(body func(*Flow)) *Flow {
 		}()
 		f.yield = yield
 		body(f)
-		delete(c.flows, f)
+		c.flows = slices.DeleteFunc(c.flows, func(other *Flow) bool { return other == f })
 	})
-	c.flows[f] = true
+	c.flows = append(c.flows, f)
 	return f
 }
 
@@ -87,26 +90,21 @@ func (f *Flow) Resume(err error, now time.Time) Effect {
 
 // Progress notes that the effect under way has got further.
 func (f *Flow) Progress(state api.TaskState, detail string, now time.Time) {
-	if f.tell != nil && !now.Before(f.reportAt) {
-		f.now, f.reportAt = now, now.Add(reportPause)
-		f.tell(detail)
-		return
-	}
 	if !f.overdue.IsZero() {
 		f.overdue = now.Add(f.limit)
 	}
-	if !f.reportAt.IsZero() && !now.Before(f.reportAt) {
-		f.reportAt = now.Add(reportPause)
-		f.core.Report(Report{Key: f.start.Key, Epoch: f.start.Epoch, State: state, Reason: detail}, now)
+	if f.tell != nil && !now.Before(f.tellAt) {
+		f.now, f.tellAt = now, now.Add(tellPause)
+		f.tell(state, detail)
 	}
 }
 
 // StopFlows ends all flows where they are, since the node ends.
 func (c *Core) StopFlows() {
-	for f := range c.flows {
+	for _, f := range c.flows {
 		f.stop()
 	}
-	clear(c.flows)
+	c.flows = nil
 }
 
 // Flow returns the flow that carries out an action, or nil if that is no flow.
@@ -120,8 +118,22 @@ func (c *Core) Flow(a Action) *Flow {
 		return c.flowOn(a.Held.Key(), func(f *Flow) { f.remove(a) })
 	case Keep:
 		return c.flowOn(a.Key, func(f *Flow) { f.keep(a) })
+	case Ask:
+		return c.flow(func(f *Flow) { f.askHigher(a) })
 	case Carry:
 		return c.flowOfCarry(a)
+	case Copy:
+		return c.flowOfCopy(a)
+	case Date:
+		return c.flow(func(f *Flow) { f.date(a) })
+	case Renew:
+		return c.flowOfRenew()
+	case Extend:
+		return c.flowOfExtend(a)
+	case PutAside:
+		return c.flow(func(f *Flow) { f.putAside(a) })
+	case TakeOver:
+		return c.flowOfTakeOver(a)
 	case Discard:
 		return c.flow(func(f *Flow) { f.discard(a) })
 	}

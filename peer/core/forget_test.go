@@ -35,11 +35,7 @@ func TestHomesOfRemovedJobsGo(t *testing.T) {
 		}
 		c.Take(now, table.Load(now, home).Changed, nil)
 		if tt.removed {
-			r, err := write(c, core.RemoveJob("pg", api.WriteOptions{}), now)
-			if err != nil {
-				t.Fatal(err)
-			}
-			c.Take(now, table.Load(now, *r).Changed, nil)
+			put(t, c, table, core.RemoveJob("pg", api.WriteOptions{}), now)
 		}
 		there := func(after time.Duration) bool {
 			for range 2 {

@@ -10,15 +10,11 @@ const Format = api.FormatThree
 // setFormat sets the format that the record needs. The specification before this one counts
 // too: tasks may still run by it, or be started by it again.
 func (j *JobRecord) setFormat() {
-	need := j.Spec.Format()
+	j.Format = j.Spec.Format()
 	if j.Previous != nil {
-		need = max(need, j.Previous.Format())
-	}
-	j.Format = 0 // records of the first format do not name it
-	if need > api.FormatOne {
-		j.Format = need
+		j.Format = max(j.Format, j.Previous.Format())
 	}
 }
 
-// canRead reports whether the node reads records of that format. All nodes read the first one.
-func (n *Node) canRead(format int) bool { return format <= max(n.Reads, api.FormatOne) }
+// canRead reports whether the node reads records of that format. All nodes of a cluster read the first two.
+func (n *Node) canRead(format int) bool { return format <= max(n.Reads, api.FormatTwo) }

@@ -13,8 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 )
 
-// mounting returns job web, whose tasks write to a directory of their node. A node of the first
-// release would let two copies write there at once, so it must not run the job.
+// mounting returns job web, whose tasks write to a directory of their node.
 func mounting() api.Job {
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Image = "web", "fake", "pg"
@@ -35,17 +34,18 @@ func TestRecordsSayTheFormatThatTheyNeed(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c, table, r := aCore(t, now, new([]members.Member))
 	plain := mounting()
-	plain.Volumes = nil
+	ends := plain
+	ends.Restart.Policy = "no" // earlier nodes would start its tasks again for ever
 	for i, step := range []struct {
 		spec api.Job
 		want int
 	}{
-		{mounting(), 2},
-		{plain, 2}, // tasks of the version before it may still run
-		{func() api.Job { j := plain; j.Image = "pg:2"; return j }(), 0},
+		{ends, 3},
+		{plain, 3}, // tasks of the version before it may still run
+		{func() api.Job { j := plain; j.Image = "pg:2"; return j }(), 2},
 	} {
-		if got := formatOf(t, r); i == 0 && got != 0 {
-			t.Fatalf("a job that asks for nothing new has format %d, want 0", got)
+		if got := formatOf(t, r); i == 0 && got != 2 {
+			t.Fatalf("a job that asks for nothing new has format %d, want 2", got)
 		}
 		next, err := write(c, core.Replace(step.spec, api.WriteOptions{}), now)
 		if err != nil || next == nil {
@@ -112,11 +112,7 @@ func TestOnlyNodesThatReadAJobServeIt(t *testing.T) {
 			c, table, _ := aCore(t, now, &others)
 			spec := api.NewJob()
 			spec.Name, spec.Driver, spec.Restart.Policy = "web", "fake", "no"
-			next, err := write(c, core.Replace(spec, api.WriteOptions{}), now)
-			if err != nil {
-				t.Fatal(err)
-			}
-			c.Take(now, table.Load(now, *next).Changed, nil)
+			next := put(t, c, table, core.Replace(spec, api.WriteOptions{}), now)
 			now := now.Add(time.Minute) // by now no node counts as new
 			var acts []string
 			for range 3 {

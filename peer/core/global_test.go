@@ -37,9 +37,9 @@ func TestGlobalJobWants(t *testing.T) {
 		{"the node is starting", func(n *core.Node) { n.State = core.StateStarting }, "", false},
 	} {
 		w := newPlanWorld()
-		w.job.Spec.Type, w.job.Spec.Replicas, w.job.Format = api.GlobalJob, 1, api.FormatTwo
+		w.job.Spec.Type, w.job.Spec.Replicas, w.job.Format = api.GlobalJob, 1, api.FormatThree
 		w.job.Spec.Constraints = []string{"node.labels.zone!=us"}
-		n := &core.Node{ID: id, Alive: true, State: core.StateReady, Member: true, Reads: api.FormatTwo, Drivers: []string{"process"}}
+		n := &core.Node{ID: id, Alive: true, State: core.StateReady, Member: true, Reads: api.FormatThree, Drivers: []string{"process"}}
 		tt.node(n)
 		w.Nodes[id] = n
 		if tt.record != "" {

@@ -19,7 +19,7 @@ const maxClaims = 10
 // Before, it fetches the image, so that no slot is bound to a node that cannot start its task.
 func (f *Flow) holdData(job *api.Job, spec *runtime.Spec) error {
 	k, epoch := f.start.Key, f.start.Epoch
-	paths, err := f.core.ToKeep(k, epoch)
+	paths, err := f.core.toKeep(k, epoch)
 	volumes, fault := f.core.VolumesToMake(k, epoch, f.now)
 	if err := cmp.Or(err, fault); err != nil || len(paths)+len(volumes) == 0 {
 		return err
@@ -49,13 +49,13 @@ func (f *Flow) record(driver string, k SlotKey, epoch uint64) error {
 	if err := f.claimHome(driver, k, epoch); err != nil {
 		return err
 	}
-	return f.makeVolumes(driver, k, epoch)
+	return f.makeVolumes(driver, k, func() ([]ToMake, error) { return f.core.VolumesToMake(k, epoch, f.now) })
 }
 
 // claimHome records this node as the home of a slot.
 func (f *Flow) claimHome(driver string, k SlotKey, epoch uint64) error {
 	for range maxClaims {
-		paths, err := f.core.ToKeep(k, epoch)
+		paths, err := f.core.toKeep(k, epoch)
 		if err != nil || len(paths) == 0 {
 			return err
 		}
@@ -87,17 +87,17 @@ func (f *Flow) store(recs ...gossip.Record) (greater bool, err error) {
 	return len(s.Greater) > 0, err
 }
 
-// makeVolumes makes the named volumes that an attempt needs and the engine may not have. It records
-// them before the task starts.
-func (f *Flow) makeVolumes(driver string, k SlotKey, epoch uint64) error {
+// makeVolumes makes the named volumes that an attempt at slot k needs and the engine may not have. It records
+// them before the task starts. Needed lists them, as things are when it is called.
+func (f *Flow) makeVolumes(driver string, k SlotKey, needed func() ([]ToMake, error)) error {
 	c := f.core
-	if todo, err := c.VolumesToMake(k, epoch, f.now); err != nil || len(todo) == 0 {
+	if todo, err := needed(); err != nil || len(todo) == 0 {
 		return err
 	}
 	if err := f.do(AskEngine{driver}); err != nil {
 		return err
 	}
-	todo, err := c.VolumesToMake(k, epoch, f.now)
+	todo, err := needed()
 	if err != nil {
 		return err
 	}
@@ -116,7 +116,7 @@ func (f *Flow) makeVolumes(driver string, k SlotKey, epoch uint64) error {
 	if _, err := f.store(recs...); err != nil {
 		return err
 	}
-	if _, err = c.VolumesToMake(k, epoch, f.now); errors.As(err, new(ElsewhereError)) {
+	if _, err = needed(); errors.As(err, new(ElsewhereError)) {
 		if _, fault := f.store(c.Withdraw(k, made, f.now)...); fault != nil {
 			return fault
 		}
@@ -155,12 +155,12 @@ func (f *Flow) discard(a Discard) {
 
 // noteMounts remembers on which file systems the data of an attempt are.
 func (f *Flow) noteMounts(driver string, k SlotKey) {
-	dirs := f.core.DataOf(k)
+	dirs := f.core.dataOf(k)
 	if len(dirs) == 0 {
 		return
 	}
 	find := &FindMounts{Driver: driver, Dirs: dirs}
-	if f.do(find) == nil && f.core.NoteMounted(k, find.At) {
+	if f.do(find) == nil && f.core.noteMounted(k, find.At) {
 		_ = f.do(SaveMounts{}) // a failure is logged, and means that a missing disk is not noticed after a restart
 	}
 }

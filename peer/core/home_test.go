@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // The first release did not record which node is the home of a slot. After an upgrade, a node
@@ -52,7 +53,7 @@ func TestHomesMerge(t *testing.T) {
 		{"records in reverse order", []gossip.Record{record("y", late), record("x", early)}, "y"},
 		{"chosen by a user", []gossip.Record{record("z", gossip.Stamp{Major: 1, Minor: 1, Writer: "a"}), record("y", late)}, "z"},
 	} {
-		x := core.NewIndex(quiet())
+		x := core.NewIndex(testkit.Quiet())
 		for _, r := range tt.recs {
 			x.Apply(r)
 		}
@@ -60,7 +61,7 @@ func TestHomesMerge(t *testing.T) {
 			t.Errorf("%s: the home is %+v, want %s", tt.name, h, tt.where)
 		}
 	}
-	x := core.NewIndex(quiet())
+	x := core.NewIndex(testkit.Quiet())
 	for _, key := range []string{"h/pg/00", "h/pg/-1", "h/pg", "h/PG/0", "h/pg/0/0"} {
 		if x.Apply(gossip.Record{Key: key, Value: []byte(`{"node":"x"}`), Stamp: late}) {
 			t.Errorf("%q is accepted as the key of a home", key)

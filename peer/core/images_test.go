@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestImages(t *testing.T) {
@@ -25,11 +26,7 @@ func TestImages(t *testing.T) {
 	}
 	change := func(ch core.Change) {
 		t.Helper()
-		r, err := write(c, ch, now)
-		if err != nil {
-			t.Fatal(err)
-		}
-		c.Take(now, table.Load(now, *r).Changed, nil)
+		put(t, c, table, ch, now)
 	}
 	unreadable := func(name, value string) {
 		stamp := web.Stamp
@@ -65,7 +62,7 @@ func TestImages(t *testing.T) {
 
 // A node that has not compared its table with others yet may lack jobs.
 func TestImagesOfANodeThatIsNotReady(t *testing.T) {
-	c := core.New(core.Config{ID: "a", Name: "a", Around: lone{gossip.NewTable(core.Rules()), new([]members.Member)}, Log: quiet()})
+	c := core.New(core.Config{ID: "a", Name: "a", Around: lone{gossip.NewTable(core.Rules()), new([]members.Member)}, Log: testkit.Quiet()})
 	if got, err := c.Images(); err == nil {
 		t.Errorf("Images = %q, want an error", got)
 	}

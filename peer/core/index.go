@@ -1,8 +1,10 @@
 package core
 
 import (
+	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sirupsen/logrus"
 
@@ -17,6 +19,7 @@ type index struct {
 	guests    map[string][]string                // the jobs that use the network of another one, by its name; sorted
 	unread    map[string]unread                  // jobs whose latest record cannot be read
 	slots     map[string]map[SlotKey]*Assignment // by job name, of all lives that the table keeps
+	mine      map[SlotKey]*Assignment            // the slots that involve this node; a World must not read it
 	homes     map[HomeKey]*Home
 	copies    map[VolumeKey]*VolumeCopy // of named volumes, also removed ones
 	volumes   map[string][]*VolumeCopy  // those that are not removed, by name; the one that tasks use comes first. The lists never change
@@ -28,8 +31,10 @@ type index struct {
 	versions  versions
 	overruled map[string]*JobRecord // by job: writes of users that are to be repeated, see repeatWrites
 	self      api.NodeID            // the node that looks at this table
+	started   time.Time             // when it did
 	promises  uint64                // rises whenever a record changes that may say what this node has promised
 	log       logrus.FieldLogger
+	owned     owned // see own: all writes to the maps above go through that
 }
 
 // unread is a job whose latest record cannot be read, because it is malformed or a later release
@@ -41,13 +46,17 @@ type unread struct {
 	why   error
 }
 
-func newIndex(self api.NodeID, log logrus.FieldLogger) *index {
+func newIndex(self api.NodeID, started time.Time, log logrus.FieldLogger) *index {
+	o := owned{}
 	return &index{
+		owned:     o,
 		self:      self,
+		started:   started,
 		jobs:      map[string]*JobRecord{},
 		guests:    map[string][]string{},
 		unread:    map[string]unread{},
 		slots:     map[string]map[SlotKey]*Assignment{},
+		mine:      map[SlotKey]*Assignment{},
 		homes:     map[HomeKey]*Home{},
 		copies:    map[VolumeKey]*VolumeCopy{},
 		volumes:   map[string][]*VolumeCopy{},
@@ -57,7 +66,7 @@ func newIndex(self api.NodeID, log logrus.FieldLogger) *index {
 		members:   map[api.NodeID]*MemberRecord{},
 		forgotten: map[api.NodeID]bool{},
 		overruled: map[string]*JobRecord{},
-		versions:  versions{of: map[string][]version{}, changed: map[string]bool{}},
+		versions:  versions{of: map[string][]version{}, changed: map[string]bool{}, owned: o},
 		log:       log,
 	}
 }
@@ -68,9 +77,9 @@ func (x *index) canRead(job string) bool {
 	return !unread
 }
 
-// apply takes in one record and reports whether it is news. A record that cannot be read does no
+// apply takes in one record, which has changed at that time, and reports whether it is news. A record that cannot be read does no
 // harm: the table keeps it and passes it on, and the index keeps what its key and stamp say.
-func (x *index) apply(r gossip.Record) (news bool) {
+func (x *index) apply(r gossip.Record, at time.Time) (news bool) {
 	var err error
 	switch {
 	case strings.HasPrefix(r.Key, JobPrefix):
@@ -87,7 +96,10 @@ func (x *index) apply(r gossip.Record) (news bool) {
 		if a, err = DecodeAssignment(r); err != nil {
 			a = unreadSlot(r, err)
 		}
-		if a == nil || !x.applySlot(a) {
+		if a == nil {
+			return false
+		}
+		if a.changed = at; !x.applySlot(a) {
 			return false
 		}
 		news = true
@@ -99,7 +111,7 @@ func (x *index) apply(r gossip.Record) (news bool) {
 		if old := x.homes[h.Key]; old != nil && old.Stamp.Compare(h.Stamp) >= 0 {
 			return false
 		}
-		x.homes[h.Key], news = h, true
+		own(x.owned, &x.homes)[h.Key], news = h, true
 	case strings.HasPrefix(r.Key, VolumePrefix):
 		var v *VolumeCopy
 		if v, err = decodeVolume(r); err != nil {
@@ -127,8 +139,8 @@ func (x *index) apply(r gossip.Record) (news bool) {
 		if old := x.members[m.ID]; old != nil && old.Stamp.Compare(m.Stamp) >= 0 {
 			return false
 		}
-		x.members[m.ID], news = m, true
-		delete(x.forgotten, m.ID)
+		own(x.owned, &x.members)[m.ID], news = m, true
+		delete(own(x.owned, &x.forgotten), m.ID)
 	}
 	if err != nil {
 		x.log.WithError(err).Warn("cannot read a record: keeping it and passing it on, but not acting on it")
@@ -147,7 +159,7 @@ func (x *index) applyJob(r gossip.Record) (news bool, err error) {
 	}
 	j, err := DecodeJob(r)
 	if err != nil {
-		x.unread[name] = unread{r.Stamp, err}
+		own(x.owned, &x.unread)[name] = unread{r.Stamp, err}
 		if old != nil && old.Stamp.Major != r.Stamp.Major {
 			x.setJob(name, nil) // that life is over, whatever has followed it
 		}
@@ -158,31 +170,33 @@ func (x *index) applyJob(r gossip.Record) (news bool, err error) {
 			Warn("job.conflict: two nodes changed the job at the same time; one of the changes is void")
 	}
 	if j.overrules(old) {
-		x.overruled[name] = old
+		own(x.owned, &x.overruled)[name] = old
 	}
 	x.versions.add(old, j)
-	delete(x.unread, name)
+	delete(own(x.owned, &x.unread), name)
 	x.setJob(name, j)
 	return true, nil
 }
 
 // setJob replaces a job, or forgets it if j is nil.
 func (x *index) setJob(name string, j *JobRecord) {
-	if old := x.jobs[name]; old != nil && old.Spec.NetworkOf() != "" {
-		of := old.Spec.NetworkOf()
-		x.guests[of] = slices.DeleteFunc(slices.Clone(x.guests[of]), func(o string) bool { return o == name })
-		if len(x.guests[of]) == 0 {
-			delete(x.guests, of)
+	jobs := own(x.owned, &x.jobs)
+	if old := jobs[name]; old != nil && old.Spec.NetworkOf() != "" {
+		of, guests := old.Spec.NetworkOf(), own(x.owned, &x.guests)
+		guests[of] = slices.DeleteFunc(slices.Clone(guests[of]), func(o string) bool { return o == name })
+		if len(guests[of]) == 0 {
+			delete(guests, of)
 		}
 	}
-	delete(x.jobs, name)
+	delete(jobs, name)
 	if j == nil {
 		return
 	}
-	x.jobs[name] = j
+	jobs[name] = j
 	if of := j.Spec.NetworkOf(); of != "" && !j.Removed {
-		x.guests[of] = append(slices.Clone(x.guests[of]), name)
-		slices.Sort(x.guests[of])
+		guests := own(x.owned, &x.guests)
+		guests[of] = append(slices.Clone(guests[of]), name)
+		slices.Sort(guests[of])
 	}
 }
 
@@ -206,19 +220,31 @@ func (x *index) writerOf(s gossip.Stamp) string {
 }
 
 func (x *index) applySlot(a *Assignment) (news bool) {
-	of := x.slots[a.Key.Job]
-	if of == nil {
-		of = map[SlotKey]*Assignment{}
-		x.slots[a.Key.Job] = of
-	}
-	old := of[a.Key]
+	old := x.slots[a.Key.Job][a.Key]
 	if old != nil && old.Stamp.Compare(a.Stamp) >= 0 {
 		return false
 	}
-	if of[a.Key] = a; a.involves(x.self) || old != nil && old.involves(x.self) {
+	if x.slotsOf(a.Key.Job)[a.Key] = a; a.involves(x.self) || old != nil && old.involves(x.self) {
 		x.promises++
+		delete(x.mine, a.Key)
+	}
+	if a.involves(x.self) {
+		x.mine[a.Key] = a
 	}
 	return true
+}
+
+// slotsOf returns the slots of a job, to be changed.
+func (x *index) slotsOf(job string) map[SlotKey]*Assignment {
+	all := own(x.owned, &x.slots)
+	switch {
+	case all[job] == nil:
+		all[job] = map[SlotKey]*Assignment{}
+	case !x.owned[job]:
+		all[job] = maps.Clone(all[job])
+	}
+	x.owned[job] = true
+	return all[job]
 }
 
 // involves reports whether a node has the slot, or a copy of the task that serves until the next one is good.
@@ -232,32 +258,32 @@ func (x *index) drop(key string) {
 	switch {
 	case strings.HasPrefix(key, JobPrefix):
 		x.setJob(strings.TrimPrefix(key, JobPrefix), nil)
-		delete(x.unread, strings.TrimPrefix(key, JobPrefix))
+		delete(own(x.owned, &x.unread), strings.TrimPrefix(key, JobPrefix))
 	case strings.HasPrefix(key, "m/"):
 		id := api.NodeID(strings.TrimPrefix(key, "m/"))
-		delete(x.members, id)
-		x.forgotten[id] = true
+		delete(own(x.owned, &x.members), id)
+		own(x.owned, &x.forgotten)[id] = true
 	case strings.HasPrefix(key, "h/"):
 		if k, err := parseHomeKey(key); err == nil {
-			delete(x.homes, k)
+			delete(own(x.owned, &x.homes), k)
 		}
 	case strings.HasPrefix(key, VolumePrefix):
 		if k, err := ParseVolumeKey(key); err == nil {
 			x.setCopy(k, nil)
 		}
 	case strings.HasPrefix(key, SecretPrefix):
-		delete(x.secrets, strings.TrimPrefix(key, SecretPrefix))
+		delete(own(x.owned, &x.secrets), strings.TrimPrefix(key, SecretPrefix))
 	case strings.HasPrefix(key, TokenPrefix):
-		delete(x.tokens, strings.TrimPrefix(key, TokenPrefix))
+		delete(own(x.owned, &x.tokens), strings.TrimPrefix(key, TokenPrefix))
 	case strings.HasPrefix(key, RunsPrefix):
-		delete(x.runs, strings.TrimPrefix(key, RunsPrefix))
+		delete(own(x.owned, &x.runs), strings.TrimPrefix(key, RunsPrefix))
 	default:
 		k, err := ParseSlotKey(key)
 		if err != nil {
 			return
 		}
-		delete(x.slots[k.Job], k)
-		if len(x.slots[k.Job]) == 0 {
+		delete(x.mine, k)
+		if delete(x.slotsOf(k.Job), k); len(x.slots[k.Job]) == 0 {
 			delete(x.slots, k.Job)
 		}
 	}
@@ -271,6 +297,14 @@ func (x *index) slot(k SlotKey) *Assignment {
 	return x.ofRun(k)
 }
 
+// changedAt returns when this node last saw the record of a slot change, or else when it started.
+func (x *index) changedAt(k SlotKey) time.Time {
+	if a := x.slot(k); a != nil && !a.changed.IsZero() {
+		return a.changed
+	}
+	return x.started
+}
+
 func (x *index) home(k HomeKey) *Home { return x.homes[k] }
 
 func (x *index) volume(k VolumeKey) *VolumeCopy { return x.copies[k] }
@@ -280,17 +314,18 @@ func (x *index) copiesOf(name string) []*VolumeCopy { return x.volumes[name] }
 
 // setCopy replaces a copy of a volume, or forgets it if v is nil.
 func (x *index) setCopy(k VolumeKey, v *VolumeCopy) {
-	delete(x.copies, k)
-	left := slices.DeleteFunc(slices.Clone(x.volumes[k.Name]), func(o *VolumeCopy) bool { return o.Key == k })
+	copies, volumes := own(x.owned, &x.copies), own(x.owned, &x.volumes)
+	delete(copies, k)
+	left := slices.DeleteFunc(slices.Clone(volumes[k.Name]), func(o *VolumeCopy) bool { return o.Key == k })
 	if v != nil {
-		x.copies[k] = v
+		copies[k] = v
 		if !v.Removed {
 			left = append(left, v)
 			slices.SortFunc(left, byUse)
 		}
 	}
-	if x.volumes[k.Name] = left; len(left) == 0 {
-		delete(x.volumes, k.Name)
+	if volumes[k.Name] = left; len(left) == 0 {
+		delete(volumes, k.Name)
 	}
 }
 

@@ -68,10 +68,10 @@ func toKeep(j *JobRecord, a *Assignment, h *Home, self api.NodeID) ([]string, er
 	return nil, nil
 }
 
-// ToKeep lists the paths that an attempt of this node writes to, and the volumes that no other copy may write to,
+// toKeep lists the paths that an attempt of this node writes to, and the volumes that no other copy may write to,
 // unless the record of its home has them all. It fails if another node has the data. If the attempt is no longer this node's, it
 // lists none.
-func (c *Core) ToKeep(k SlotKey, epoch uint64) ([]string, error) {
+func (c *Core) toKeep(k SlotKey, epoch uint64) ([]string, error) {
 	a, j := c.index.slot(k), c.index.jobs[k.Job]
 	if a == nil || j == nil || j.Life() != k.Life || a.Owner() != c.cfg.ID || a.Epoch() != epoch {
 		return nil, nil
@@ -79,7 +79,7 @@ func (c *Core) ToKeep(k SlotKey, epoch uint64) ([]string, error) {
 	return toKeep(j, a, c.index.homes[k.Home()], c.cfg.ID)
 }
 
-// Keep returns the record that makes this node the home of a slot. Local are the volumes of ToKeep, and the paths that only
+// Keep returns the record that makes this node the home of a slot. Local are the volumes of toKeep, and the paths that only
 // this node has, shared those that others have too. The record has to be on as many disks as Disks
 // says before the attempt starts.
 func (c *Core) Keep(k SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {

@@ -64,12 +64,12 @@ func (w *World) mayStay(j *JobRecord, a *Assignment) bool {
 
 // continued returns the id of the container of an earlier attempt that a start is to start again, or "". That is so after
 // `orch restart` and after `orch stop`, if the task had to end before it starts again: as with Docker, it then has all of its
-// files. A container whose task has failed, or has been on another node since, does not start again.
+// files. A container whose task has failed, or has been on another node since, does not start again. Nor does one that has read copies.
 func (c *Core) continued(j *JobRecord, a *Assignment, s Start) string {
 	if a.Again != "" && a.Epoch() == s.Epoch {
 		return a.Again
 	}
-	if a.Epoch() != s.Epoch || a.Hash != j.Hash || a.Failures > 0 || a.Since == 0 || j.Spec.Type == api.BatchJob || c.containerIn(s.Key, s.Epoch) != "" {
+	if a.Epoch() != s.Epoch || a.Hash != j.Hash || a.Failures > 0 || a.Since == 0 || j.Spec.Type == api.BatchJob || len(j.Spec.CopiesRead(s.Key.Slot)) > 0 || c.containerIn(s.Key, s.Epoch) != "" {
 		return ""
 	}
 	var last *Held

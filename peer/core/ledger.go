@@ -38,35 +38,30 @@ func (n *committed) add(claim *bidding.Claim, promises uint64) {
 }
 
 func (c *Core) count() *committed {
-	var claims []bidding.Claim
+	claims := make([]bidding.Claim, 0, len(c.index.mine))
 	counted := map[SlotKey]uint64{} // the epoch of the container that was counted together with the record
-	bySlot := map[SlotKey][]Held{}
-	for _, h := range c.containers {
-		bySlot[h.Key()] = append(bySlot[h.Key()], h)
-	}
+	bySlot := heldBySlot(c.containers)
 	starting := 0
-	for _, of := range c.index.slots {
-		for k, a := range of {
-			if e := a.Earlier; e != nil && e.Node == c.cfg.ID && !a.good() {
-				claims = append(claims, c.claimOfEarlier(k, e)...) // it may just be between two starts
-			}
-			if a.Owner() != c.cfg.ID || a.State.Final() || a.State == awarded {
-				continue
-			}
-			if a.State.Live() && a.State != api.Running && !a.restartPending() {
-				starting++
-			}
-			j := c.index.jobs[k.Job]
-			if j == nil || j.Life() != k.Life {
-				continue
-			}
-			claim := c.claimOf(j, a)
-			if h := containerOf(a, bySlot[k]); h != nil {
-				counted[k] = h.Labels.Epoch
-				claim.Resources, claim.Ports = claim.Resources.Max(h.Labels.Resources), h.Labels.Ports
-			}
-			claims = append(claims, claim)
+	for k, a := range c.index.mine {
+		if e := a.Earlier; e != nil && e.Node == c.cfg.ID && !a.good() {
+			claims = append(claims, c.claimOfEarlier(k, e)...) // it may just be between two starts
 		}
+		if a.Owner() != c.cfg.ID || a.State.Final() || a.State == awarded {
+			continue
+		}
+		if a.State.Live() && a.State != api.Running && !a.restartPending() {
+			starting++
+		}
+		j := c.index.jobs[k.Job]
+		if j == nil || j.Life() != k.Life {
+			continue
+		}
+		claim := c.claimOf(j, a)
+		if h := containerOf(a, bySlot[k]); h != nil {
+			counted[k] = h.Labels.Epoch
+			claim.Resources, claim.Ports = claim.Resources.Max(h.Labels.Resources), h.Labels.Ports
+		}
+		claims = append(claims, claim)
 	}
 	for _, h := range c.containers {
 		l := h.Labels

@@ -61,7 +61,7 @@ func (c *Core) WhyLeftover(h runtime.Container, now time.Time) *Reason {
 	}
 	o := Leftover{
 		Container: h, Job: c.index.jobs[l.Job], Slot: c.index.slot(SlotKey{Job: l.Job, Life: l.Life, Slot: l.Slot}),
-		LivesKnown: c.livesKnown(c.World(now)), Now: now,
+		LivesKnown: c.livesKnown(c.world(now)), Now: now,
 	}
 	m := c.index.members[l.Node]
 	o.Gone = m == nil && o.LivesKnown || m != nil && m.Removed

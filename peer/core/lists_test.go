@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -111,43 +112,57 @@ func asJSON(t *testing.T, v any) string {
 	return string(b)
 }
 
-// A list of jobs or tasks is made from a copy of what the node knows, so that the node can go on. A
-// single job or task is made without a copy. Both must show the same.
-func TestSnapshotSaysTheSame(t *testing.T) {
-	states := map[string]int{}
+// Whoever has asked for a World sees the same in it however much the node goes on.
+func TestAWorldStaysAsItIs(t *testing.T) {
 	for seed := range uint64(5) {
-		c, now := mixedCore(t, seed, 60), time.Now()
-		w, all := c.World(now), c.Jobs()
-		list := c.Snapshot(now, all...)
-		for _, j := range all {
-			alone := c.Snapshot(now, j)
-			want := w.ShowJob(j)
-			for name, from := range map[string]*core.World{"all jobs": list, "this job": alone} {
-				if got, want := asJSON(t, from.ShowJob(j)), asJSON(t, want); got != want {
-					t.Errorf("seed %d: in a copy with %s, %s is\n%s\nwant\n%s", seed, name, j.Spec.Name, got, want)
+		c, now, states := mixedCore(t, seed, 60), time.Now(), map[string]int{}
+		all := func(w *core.World) (shown []string) {
+			for _, j := range c.Jobs() {
+				job := w.ShowJob(j)
+				states[string(job.Status.State)]++
+				shown = append(shown, asJSON(t, job))
+				for _, k := range w.SlotsToShow(j, true) {
+					task := w.ShowTask(j, k)
+					states[string(task.State)]++
+					if task.Stays != "" {
+						states["stays"]++
+					}
+					if task.Auction == "sheet-2" {
+						states["auctioned"]++
+					}
+					shown = append(shown, asJSON(t, task))
 				}
 			}
-			states[string(want.Status.State)]++
-			for _, k := range w.SlotsToShow(j, true) {
-				want := w.ShowTask(j, k)
-				for name, from := range map[string]*core.World{"all jobs": list, "its job": alone} {
-					if got, want := asJSON(t, from.ShowTask(j, k)), asJSON(t, want); got != want {
-						t.Errorf("seed %d: in a copy with %s, %s is\n%s\nwant\n%s", seed, name, k, got, want)
+			slices.Sort(shown)
+			return shown
+		}
+		w := c.World(now)
+		before := all(w)
+		for _, state := range []string{"running", "pending", "updating", "degraded", "stopped", "complete", "failed", "lost", "stays", "auctioned"} {
+			if seed == 0 && states[state] == 0 {
+				t.Errorf("no job or task of the test is %s: %v", state, states)
+			}
+		}
+		for _, j := range c.Jobs() {
+			c.EndAuction(core.Auction{Job: j.Spec.Name, Life: j.Life()}, "sheet-3", bidding.Result{Unplaced: []bidding.UnplacedSlot{{Slot: 0, Why: "no node answers"}}}, now)
+			for i := range 5 {
+				if a := c.Slot(j.Slot(i)); a != nil {
+					next := *a
+					next.State, next.Stamp.Major = api.Failed, a.Stamp.Major+1
+					r, err := next.Record(now)
+					if err != nil {
+						t.Fatal(err)
 					}
-				}
-				states[string(want.State)]++
-				if want.Stays != "" {
-					states["stays"]++
-				}
-				if want.Auction == "sheet-2" {
-					states["auctioned"]++
+					c.Take(now, []gossip.Record{r}, nil)
 				}
 			}
 		}
-	}
-	for _, state := range []string{"running", "pending", "updating", "degraded", "stopped", "complete", "failed", "lost", "stays", "auctioned"} {
-		if states[state] == 0 {
-			t.Errorf("no job or task of the test is %s: %v", state, states)
+		turn(c, now.Add(time.Minute))
+		if after := all(w); !slices.Equal(before, after) {
+			t.Errorf("seed %d: the World has changed with the node", seed)
+		}
+		if after := all(c.World(now)); slices.Equal(before, after) {
+			t.Errorf("seed %d: the next World says the same, although much has changed", seed)
 		}
 	}
 }
@@ -205,7 +220,7 @@ func BenchmarkLists(b *testing.B) {
 			fastest := func(c *core.Core, all time.Duration) time.Duration {
 				began := time.Now()
 				jobs := c.Jobs()
-				w := c.Snapshot(began, jobs...)
+				w := c.World(began)
 				if c == many {
 					locked = min(locked, time.Since(began))
 				}

@@ -35,6 +35,7 @@ type Local struct {
 	Homes        func(HomeKey) *Home                    // as in World; may be nil
 	Volumes      func(string) []*VolumeCopy             // as in World; may be nil
 	MissingDisk  func(SlotKey) string                   // the mount point of data of the slot, if nothing is mounted there, or ""; may be nil
+	MayWrite     func(k SlotKey, runs bool) bool        // whether enough members have promised the volumes of the slot to this node, for a task that starts or runs; may be nil
 	NewDisks     func(SlotKey) bool                     // whether it is still to be noted on which file systems the data of the slot are; may be nil
 	Containers   []Held
 	ListAge      time.Duration                     // how long ago the drivers were asked for them
@@ -63,16 +64,26 @@ func (h Held) Key() SlotKey {
 	return SlotKey{Job: h.Labels.Job, Life: h.Labels.Life, Slot: h.Labels.Slot}
 }
 
+// heldBySlot groups containers by their slots. The lists must not be changed: most are parts of all.
+func heldBySlot(all []Held) map[SlotKey][]Held {
+	out := make(map[SlotKey][]Held, len(all))
+	for i := range all {
+		if k := all[i].Key(); out[k] == nil {
+			out[k] = all[i : i+1 : i+1]
+		} else {
+			out[k] = append(out[k], all[i])
+		}
+	}
+	return out
+}
+
 // Reconcile says what a node should do about its own tasks: start what it has accepted, report
 // what it sees, and stop what is not wanted or has been replaced. An old copy is kept until the
 // one that replaces it runs, unless there must never be two. Like Plan, it only looks at how
 // things are.
 func Reconcile(l *Local) []Action {
 	var out []Action
-	bySlot := map[SlotKey][]Held{}
-	for _, h := range l.Containers {
-		bySlot[h.Key()] = append(bySlot[h.Key()], h)
-	}
+	bySlot := heldBySlot(l.Containers)
 	for k, held := range bySlot {
 		if !l.Busy[k] {
 			out = append(out, l.others(k, held)...)

@@ -1,15 +1,13 @@
 package core_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"testing"
 	"time"
-
-	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
@@ -17,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // lone is what surrounds a node that no other node talks to: its table, and the members that
@@ -26,12 +25,21 @@ type lone struct {
 	others *[]members.Member
 }
 
-func (l lone) Members() []members.Member             { return *l.others }
-func (l lone) Dead(string) (bool, string, time.Time) { return false, "", time.Time{} }
-func (l lone) Get(key string) (gossip.Record, bool)  { return l.table.Get(key) }
-func (l lone) EverSynced() bool                      { return false }
-func (l lone) Address() string                       { return "" }
-func (l lone) Apart() []members.VersionConflict      { return nil }
+func (l lone) Members() []members.Member            { return *l.others }
+func (l lone) Get(key string) (gossip.Record, bool) { return l.table.Get(key) }
+func (l lone) EverSynced() bool                     { return false }
+func (l lone) Address() string                      { return "" }
+func (l lone) Apart() []members.VersionConflict     { return nil }
+
+// Dead reports whether the test gave the node the tag "dead", which real nodes do not have.
+func (l lone) Dead(id string) (bool, string, time.Time) {
+	for _, m := range l.Members() {
+		if m.ID == id && m.Tags["dead"] != "" {
+			return true, m.Tags["dead"], m.Since
+		}
+	}
+	return false, "", time.Time{}
+}
 
 // Synced reports whether the test gave the node the tag "synced", which real nodes do not have.
 func (l lone) Synced(id api.NodeID) bool {
@@ -47,12 +55,10 @@ func aCore(t testing.TB, now time.Time, others *[]members.Member) (*core.Core, *
 // coreOf is aCore for a node with another id. Only ids of real nodes can have member records.
 func coreOf(t testing.TB, id api.NodeID, now time.Time, others *[]members.Member) (*core.Core, *gossip.Table, gossip.Record) {
 	t.Helper()
-	log := logrus.New()
-	log.SetOutput(io.Discard)
 	table := gossip.NewTable(core.Rules())
 	c := core.New(core.Config{
 		ID: id, Boot: "b1", Name: "a", OS: "linux", Arch: "amd64", Capacity: api.Resources{CPUs: 8000, Memory: 8 << 30}, Drivers: []string{"fake"}, Allow: api.Allowances(), MaxStarts: 8, Fresh: true, Started: now,
-		Around: lone{table, others}, Random: func() float64 { return 0.5 }, NewID: func() string { return "x" }, Log: log,
+		Around: lone{table, others}, Random: func() float64 { return 0.5 }, NewID: func() string { return "x" }, Log: testkit.Quiet(),
 	})
 	c.SetContainers(nil, nil, now)
 	turn(c, now)
@@ -80,15 +86,36 @@ func write(c *core.Core, ch core.Change, now time.Time) (*gossip.Record, error) 
 	return &r, err
 }
 
+// put carries out a change, which has to succeed, and returns the record of the job. It is empty if nothing changes.
+func put(t testing.TB, c *core.Core, table *gossip.Table, ch core.Change, now time.Time) (r gossip.Record) {
+	t.Helper()
+	next, err := write(c, ch, now)
+	testkit.Must(t, err)
+	if next == nil {
+		return r
+	}
+	m := table.Load(now, *next)
+	if len(m.Refused) > 0 {
+		t.Fatalf("the table refuses %v", m.Refused)
+	}
+	c.Take(now, m.Changed, nil)
+	return *next
+}
+
 // create creates a job on the node.
 func create(t testing.TB, c *core.Core, table *gossip.Table, spec api.Job, now time.Time) gossip.Record {
 	t.Helper()
-	r, err := write(c, core.Create(spec, api.WriteOptions{}), now)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.Take(now, table.Load(now, *r).Changed, nil)
-	return *r
+	return put(t, c, table, core.Create(spec, api.WriteOptions{}), now)
+}
+
+// learn tells the node of a record that another one has written.
+func learn(t testing.TB, c *core.Core, table *gossip.Table, v interface {
+	Record(now time.Time) (gossip.Record, error)
+}, now time.Time) {
+	t.Helper()
+	r, err := v.Record(now)
+	testkit.Must(t, err)
+	c.Take(now, table.Load(now, r).Changed, nil)
 }
 
 // A node may accept an award and die before any other node has its record. The record is still
@@ -321,15 +348,18 @@ func TestOneTakesOver(t *testing.T) {
 			break
 		}
 	}
-	keys := c.BeginAsk(ask, now)
-	if len(keys) != 1 {
-		t.Fatalf("the node asks about %v, want one slot", keys)
+	f := c.Flow(ask)
+	e, ok := f.Resume(nil, now).(*core.AskCare)
+	if !ok || e.Node != ask.Higher[0] {
+		t.Fatalf("the node begins with %+v, want to ask %s", e, ask.Higher[0])
 	}
 	takesCare(true, "while the node asks the coordinator")
-	c.EndAsk(keys, true)
+	e.Cares = true
+	f.Resume(nil, now)
 	takesCare(false, "when the coordinator takes care of it")
-	c.BeginAsk(ask, now)
-	c.EndAsk(keys, false)
+	f = c.Flow(ask)
+	for err := error(nil); f.Resume(err, now) != nil; err = context.DeadlineExceeded {
+	}
 	takesCare(true, "when the coordinator did not answer")
 }
 

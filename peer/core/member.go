@@ -32,6 +32,7 @@ type MemberRecord struct {
 	ID      api.NodeID   `json:"-"`
 	Stamp   gossip.Stamp `json:"-"`
 	Removed bool         `json:"-"`
+	By      string       `json:"-"` // the name of the token with which a user wrote this version, see Sign
 }
 
 // Record encodes the member for the table.
@@ -45,7 +46,7 @@ func DecodeMember(r gossip.Record) (*MemberRecord, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.ID, m.Stamp, m.Removed = id, r.Stamp, r.Removed
+	m.ID, m.Stamp, m.Removed, m.By = id, r.Stamp, r.Removed, signerOf(r)
 	if m.Labels == nil {
 		m.Labels = map[string]string{}
 	}

@@ -5,7 +5,6 @@ import "time"
 // Memory is what a node remembers about a slot besides its record. Each node has its own, and loses
 // it when its process ends.
 type Memory struct {
-	Changed time.Time // when this node last saw the record change; zero if it has not since it started
 	Vacancy *Vacancy  // nil unless the slot is wanted and nobody serves it
 	MoveAt  time.Time // the slot is not moved before this time, since the last try found no taker
 	Stay    Stay      // why the slot is not moved
@@ -62,28 +61,27 @@ type LetGo struct {
 
 // memoryOf returns what is remembered of a slot, to be changed.
 func (c *Core) memoryOf(k SlotKey) *Memory {
-	m := c.memory[k]
-	if m == nil {
-		m = &Memory{}
-		c.memory[k] = m
+	all := own(c.owned, &c.memory)
+	switch m := all[k]; {
+	case m == nil:
+		all[k] = &Memory{}
+	case !c.owned[k]:
+		next := *m
+		if m.Vacancy != nil {
+			vacancy := *m.Vacancy
+			next.Vacancy = &vacancy
+		}
+		all[k] = &next
 	}
-	return m
-}
-
-// changedAt returns when the record of a slot was last seen to change, or else when this node
-// started.
-func (c *Core) changedAt(k SlotKey) time.Time {
-	if m := c.memory[k]; m != nil && !m.Changed.IsZero() {
-		return m.Changed
-	}
-	return c.cfg.Started
+	c.owned[k] = true
+	return all[k]
 }
 
 // forgetSlots forgets slots that have left the table, unless their job still has that life.
 func (c *Core) forgetSlots() {
 	for k, m := range c.memory {
 		if j := c.index.jobs[k.Job]; m.work == nil && c.index.slot(k) == nil && (j == nil || j.Life() != k.Life || j.Removed) {
-			delete(c.memory, k)
+			delete(own(c.owned, &c.memory), k)
 		}
 	}
 }
@@ -112,10 +110,10 @@ func (w *World) Sheet(k SlotKey) string {
 	return ""
 }
 
-// Observe brings the vacancies in w.Memory up to date: it adds slots that are wanted and unserved,
-// and removes the others. Random returns numbers in [0,1).
-func Observe(w *World, random func() float64) {
-	vacant := map[SlotKey]bool{}
+// Observe returns how the vacancies in w.Memory have to change: those of slots that are wanted and unserved, and nil for
+// slots that are not any more. Random returns numbers in [0,1).
+func Observe(w *World, random func() float64) map[SlotKey]*Vacancy {
+	vacant, changed := map[SlotKey]bool{}, map[SlotKey]*Vacancy{}
 	for _, j := range w.Jobs {
 		for i := range w.Wanted(j) {
 			k := j.Slot(i)
@@ -123,24 +121,22 @@ func Observe(w *World, random func() float64) {
 				continue
 			}
 			vacant[k] = true
-			m := w.Memory[k]
-			if m == nil {
-				m = &Memory{}
-				w.Memory[k] = m
-			}
-			if m.Vacancy == nil {
-				m.Vacancy = &Vacancy{Since: w.Now, Patience: patienceMin + time.Duration(random()*float64(patienceVar))}
-			}
-			if v := m.Vacancy; !v.TakeOver {
-				v.Silent = time.Time{}
-			} else if v.Silent.IsZero() {
-				v.Silent = w.Now
+			before := w.vacancy(k)
+			if before == nil {
+				changed[k] = &Vacancy{Since: w.Now, Patience: patienceMin + time.Duration(random()*float64(patienceVar))}
+			} else if before.TakeOver == before.Silent.IsZero() {
+				next := *before
+				if next.Silent = (time.Time{}); next.TakeOver {
+					next.Silent = w.Now
+				}
+				changed[k] = &next
 			}
 		}
 	}
 	for k, m := range w.Memory {
 		if m.Vacancy != nil && !vacant[k] {
-			m.Vacancy = nil
+			changed[k] = nil
 		}
 	}
+	return changed
 }

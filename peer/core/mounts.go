@@ -25,8 +25,8 @@ func (c *Core) SetMounted(all map[string]Mounted) { c.mounted = maps.Clone(all) 
 // Mounted returns what this node remembers, as SetMounted is told after a restart. It must not be changed.
 func (c *Core) Mounted() map[string]Mounted { return c.mounted }
 
-// DataOf lists the directories to which an attempt of this node writes.
-func (c *Core) DataOf(k SlotKey) []string {
+// dataOf lists the directories to which an attempt of this node writes.
+func (c *Core) dataOf(k SlotKey) []string {
 	a, j := c.index.slot(k), c.index.jobs[k.Job]
 	if a == nil || j == nil || j.Life() != k.Life {
 		return nil
@@ -34,9 +34,9 @@ func (c *Core) DataOf(k SlotKey) []string {
 	return j.specFor(a).Data()
 }
 
-// NoteMounted remembers on which file systems the data of a task are: at has the mount point of each directory.
+// noteMounted remembers on which file systems the data of a task are: at has the mount point of each directory.
 // It reports whether that is news, which has to be stored.
-func (c *Core) NoteMounted(k SlotKey, at map[string]string) bool {
+func (c *Core) noteMounted(k SlotKey, at map[string]string) bool {
 	c.memoryOf(k).mounted = true
 	key, home := k.Home().Record(), c.index.homes[k.Home()]
 	was, now := c.mounted[key], Mounted{At: map[string]string{}}
@@ -75,7 +75,7 @@ func (c *Core) missing(k SlotKey, dir string) bool {
 
 // missingDisk returns the mount point on which data of an attempt were, if nothing is mounted there, or "".
 func (c *Core) missingDisk(k SlotKey) string {
-	for _, dir := range c.DataOf(k) {
+	for _, dir := range c.dataOf(k) {
 		if c.missing(k, dir) {
 			return c.mounted[k.Home().Record()].At[dir]
 		}
@@ -93,7 +93,7 @@ func (a *Assignment) awaitsDisk() bool {
 
 // newDisks reports whether this run of the agent has yet to note on which file systems the data of a slot are.
 func (c *Core) newDisks(k SlotKey) bool {
-	return c.cfg.IsMounted != nil && !c.memoryOf(k).mounted && len(c.DataOf(k)) > 0
+	return c.cfg.IsMounted != nil && (c.memory[k] == nil || !c.memory[k].mounted) && len(c.dataOf(k)) > 0
 }
 
 // awaitDisk has an attempt wait until a file system is mounted.

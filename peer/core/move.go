@@ -37,32 +37,36 @@ type oldCopy struct {
 	volume string // its name; "" if the data is in directories
 	paths  string // those directories
 	until  time.Time
+	shows  bool          // it is a copy that another node has kept up to date until then
 	age    time.Duration // since then
 }
 
-// oldCopies lists the old copies of the data of slot k.
+// oldCopies lists the copies of the data of slot k that its tasks do not use, the newest first.
 func (w *World) oldCopies(j *JobRecord, k SlotKey) (out []oldCopy) {
 	if w.Homes == nil || w.Volumes == nil || j == nil || j.global() {
 		return nil
 	}
-	add := func(node api.NodeID, volume, paths string, until time.Time) {
-		out = append(out, oldCopy{node, w.NameOf(node), volume, paths, until, w.Now.Sub(until)})
+	add := func(node api.NodeID, volume, paths string, until time.Time, shows bool) {
+		out = append(out, oldCopy{node, w.NameOf(node), volume, paths, until, shows, w.Now.Sub(until)})
 	}
 	if h := w.Homes(k.Home()); h != nil {
 		for _, l := range h.Left {
 			paths := slices.DeleteFunc(j.Spec.Data(), func(path string) bool { return !slices.Contains(l.Sources, path) })
 			if len(paths) > 0 {
-				add(l.Node, "", strings.Join(paths, ", "), l.Until)
+				add(l.Node, "", strings.Join(paths, ", "), l.Until, false)
 			}
 		}
 	}
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		used := w.copyFor(j, k, name)
 		for _, v := range w.Volumes(name) {
-			if v == used || v.Shared || v.Unused {
+			if v == used || v.Shared || v.Unused && !v.Copy || v.Copy && v.Shows.IsZero() {
 				continue
 			}
 			until := v.Until
+			if v.Copy {
+				until = v.Shows
+			}
 			if until.IsZero() { // the second release does not note that; then the tasks left when the other copy was made
 				until = time.UnixMilli(int64(v.Stamp.Major))
 				if used != nil && used.Stamp.Major > v.Stamp.Major {
@@ -70,10 +74,11 @@ func (w *World) oldCopies(j *JobRecord, k SlotKey) (out []oldCopy) {
 				}
 			}
 			for _, id := range w.nodesWith(v) {
-				add(id, name, "", until)
+				add(id, name, "", until, v.Copy)
 			}
 		}
 	}
+	slices.SortStableFunc(out, func(a, b oldCopy) int { return b.until.Compare(a.until) })
 	return out
 }
 
@@ -122,7 +127,7 @@ func (w *World) nodeWithout(j *JobRecord, old []oldCopy) string {
 // the zero Node. It moves no bytes: the task starts with what the named node has, or else without data. Move
 // returns nothing if nothing changes.
 func (c *Core) Move(k SlotKey, to api.Node, now time.Time) ([]gossip.Record, error) {
-	w, j := c.World(now), c.index.jobs[k.Job]
+	w, j := c.world(now), c.index.jobs[k.Job]
 	if a := w.Slots(k); a != nil && a.awaitsDisk() && a.Owner() == to.ID {
 		return c.moveHere(k, a, to, now)
 	}
@@ -179,13 +184,21 @@ func (c *Core) movedHome(w *World, j *JobRecord, k SlotKey, to api.Node) *Home {
 // that is the zero Node, it gives up all copies.
 func (c *Core) moveVolumes(w *World, j *JobRecord, k SlotKey, to api.Node, now time.Time) ([]gossip.Record, error) {
 	var next []*VolumeCopy
-	for _, name := range j.Spec.BindingVolumes(k.Slot) {
+	names, engine := j.Spec.BindingVolumes(k.Slot), w.Node(to.ID).Engine()
+	if l := c.loadOf(w, k); engine != "" && c.haveCopies(l, engine) { // they show one moment
+		names = l.Volumes
+	}
+	for _, name := range names {
 		used, copies := w.copyFor(j, k, name), w.Volumes(name)
 		if used == nil && !slices.ContainsFunc(copies, func(v *VolumeCopy) bool { return v.Chosen == givenUp }) {
 			continue
 		}
 		if to.ID != "" && w.Node(to.ID).Engine() == "" {
 			return nil, api.Errorf(api.NotMovable, "node %s has no container engine that could have volume %s", to.Name, name)
+		}
+		if own := c.index.volume(VolumeKey{name, engine}); c.hasCopy(name, engine) && used != nil {
+			next = append(next, c.movedToCopy(w, used, own, to, own.Shows)...)
+			continue
 		}
 		next = append(next, c.movedVolume(w, name, used, to, notCarried)...)
 	}
@@ -209,7 +222,7 @@ func (c *Core) movedVolume(w *World, name string, used *VolumeCopy, to api.Node,
 	key, copies := VolumeKey{name, w.Node(to.ID).Engine()}, w.Volumes(name)
 	for _, v := range copies {
 		left := *v
-		left.Stamp, left.To = c.after(v), ""
+		left.Stamp, left.To, left.Came = c.after(v), "", nil // its Guard stays, for an earlier home that gets this record first
 		if v == used {
 			left.Until = w.Now.UTC()
 		}
@@ -225,9 +238,22 @@ func (c *Core) movedVolume(w *World, name string, used *VolumeCopy, to api.Node,
 	}
 	chosen := c.chosenCopy(key, to, max(0, copies[0].Chosen)+1, w.Now)
 	if made != notCarried {
-		chosen.Made, chosen.Empty, chosen.Driver = made, false, "local"
+		chosen.Made, chosen.Empty, chosen.Driver, chosen.Options = made, false, "local", used.Options
 	}
 	return append(next, chosen)
+}
+
+// movedToCopy is movedVolume for a copy that its node has made a plain volume, with the data of that moment.
+func (c *Core) movedToCopy(w *World, home, own *VolumeCopy, to api.Node, moment time.Time) []*VolumeCopy {
+	last, now := w.Node(w.nodesWith(home)[0]), w.Now.UTC()
+	next := c.movedVolume(w, own.Key.Name, home, to, own.Made)
+	for _, v := range next {
+		if v.Key == own.Key {
+			v.Came = &Came{Engine: home.Key.Engine, Node: last.ID, Moment: moment, Seen: last.AbsentSince, At: now}
+		}
+		v.Ahead = v.Key == home.Key
+	}
+	return next
 }
 
 // chosenCopy returns the record by which tasks use the volume of a node from now on. The engine may not have it.
@@ -237,6 +263,7 @@ func (c *Core) chosenCopy(key VolumeKey, on api.Node, chosen int, now time.Time)
 		next = *old
 		next.Stamp = c.after(old)
 	}
-	next.Empty, next.Shared, next.Unused, next.Chosen, next.Until, next.To = true, false, false, chosen, time.Time{}, ""
+	next.Shows, next.Copy, next.Empty, next.Shared, next.Unused, next.Chosen, next.Until, next.To = time.Time{}, false, true, false, false, chosen, time.Time{}, ""
+	next.Guard, next.Came, next.Ahead = nil, nil, false
 	return &next
 }

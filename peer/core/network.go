@@ -113,26 +113,6 @@ func (w *World) whyGuestStays(j *JobRecord, a *Assignment) *Reason {
 	return because(guestStays, slot)
 }
 
-// withNetworks returns jobs and those that share a network with them, each once.
-func (c *Core) withNetworks(jobs []*JobRecord) []*JobRecord {
-	all := slices.Clone(jobs)
-	add := func(more ...*JobRecord) {
-		for _, j := range more {
-			if j != nil && !slices.Contains(all, j) {
-				all = append(all, j)
-			}
-		}
-	}
-	for _, j := range jobs {
-		if lender := j.Spec.NetworkOf(); lender != "" {
-			add(c.index.jobs[lender])
-			add(c.index.guestsOf(lender)...)
-		}
-		add(c.index.guestsOf(j.Spec.Name)...)
-	}
-	return all
-}
-
 // whyCutOff says why a guest that runs has no network, or nil.
 func (w *World) whyCutOff(j *JobRecord, a *Assignment) *Reason {
 	if w.Job == nil || j.Spec.NetworkOf() == "" || a.State != api.Running {

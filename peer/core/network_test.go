@@ -147,11 +147,7 @@ func TestGuestMakesRoom(t *testing.T) {
 		c, table, _ := aCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}})
 		runs := func(j *core.JobRecord, hash string) {
 			a := core.Assignment{State: api.Running, Hash: hash, ContainerID: j.Spec.Name, StartedAt: now, Key: j.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: "a", Writer: "a.b1"}}
-			r, err := a.Record(now)
-			if err != nil {
-				t.Fatal(err)
-			}
-			c.Take(now, table.Load(now, r).Changed, nil)
+			learn(t, c, table, &a, now)
 		}
 		vpn, app := api.NewJob(), api.NewJob()
 		vpn.Name, vpn.Driver = "vpn", "fake"

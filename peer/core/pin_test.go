@@ -124,11 +124,7 @@ func TestDigestAndIdempotency(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := j.Record(now)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.Take(now, table.Load(now, r).Changed, nil)
+	learn(t, c, table, j, now)
 	if next, asks, err := asked(c, ch, digestB, now); next != nil || len(asks) > 0 || err != nil {
 		t.Errorf("the request is sent again: got %+v, %v after asking for %q, want that nothing happens", next, err, asks)
 	}

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -91,10 +92,10 @@ func (n *Node) zoneOf(j *JobRecord) string {
 }
 
 // place adds to the nodes that could be asked for slots of j what j says about them.
-func (w *World) place(j *JobRecord, nodes []bidding.Candidate) {
+func (w *World) place(j *JobRecord, slots []int, nodes []bidding.Candidate) {
 	for i := range nodes {
 		n := w.Node(nodes[i].ID)
-		nodes[i].Misfit, nodes[i].Zone = w.misfit(j, n).String(), n.zoneOf(j)
+		nodes[i].Misfit, nodes[i].Zone = cmp.Or(w.misfit(j, n), w.lacksAll(j, slots, n.ID)).String(), n.zoneOf(j)
 	}
 }
 

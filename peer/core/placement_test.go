@@ -258,11 +258,14 @@ func TestImageForOtherPlatforms(t *testing.T) {
 	}
 	old := runtime.Labels{Job: "web", Life: j.Life(), Slot: 1, Epoch: 1, Node: here, TemplateHash: "old"}
 	c.SetContainers([]core.Held{{Driver: "fake", Container: runtime.Container{ID: "x", State: runtime.Running, Labels: old}}}, nil, now)
-	pull, ok := c.BeginPrepare(bidding.Award{Slots: []bidding.AwardSlot{{Slot: 1, Epoch: 2, StopFirst: true}}}, r, now.Add(time.Hour))
-	if !ok {
+	f := c.Prepare(bidding.Award{Slots: []bidding.AwardSlot{{Slot: 1, Epoch: 2, StopFirst: true}}}, r, now.Add(time.Hour))
+	if f == nil {
 		t.Fatal("the node does not pull the image before it stops the old copy")
 	}
-	c.EndPrepare(pull, fmt.Errorf("pull: %w", runtime.ErrNoPlatform), now.Add(time.Hour))
+	if e, ok := f.Resume(nil, now.Add(time.Hour)).(core.Fetch); !ok || e.Spec.Image != "web:arm" {
+		t.Errorf("it begins with %+v, want to fetch web:arm", e)
+	}
+	f.Resume(fmt.Errorf("pull: %w", runtime.ErrNoPlatform), now.Add(time.Hour))
 	if got := bid(time.Hour); got != why {
 		t.Errorf("after it could not pull the image for an update it answers %q, want %q", got, why)
 	}

@@ -102,7 +102,7 @@ func (w *World) tally(j *JobRecord, r *rank) tally {
 				failed = append(failed, a)
 			}
 			v := w.vacancy(k)
-			if v == nil || w.Now.Before(w.due(a, v)) || w.whyNoSecret(j) != nil || w.dataAway(j, k) != nil {
+			if v == nil || w.Now.Before(w.due(a, v)) || w.whyNoSecret(j) != nil || w.whyNoCopy(j, k) != nil || w.dataAway(j, k) != nil {
 				continue
 			}
 			if higher := r.higher(); len(higher) == 0 || w.takesOver(v, higher) || a != nil && a.State.Live() && w.standsIn(higher) {

@@ -103,8 +103,19 @@ func (w *planWorld) die(i int) {
 func half() float64 { return 0.5 }
 
 func (w *planWorld) plan() []core.Action {
-	core.Observe(&w.World, half)
+	observe(&w.World)
 	return core.Plan(&w.World)
+}
+
+// observe has w remember the vacancies that there are, as a Core does at each look.
+func observe(w *core.World) {
+	for k, v := range core.Observe(w, half) {
+		if m := w.Memory[k]; m != nil && m.Vacancy != nil && v != nil {
+			*m.Vacancy = *v // tests change it further
+		} else {
+			w.Memory[k] = &core.Memory{Vacancy: v}
+		}
+	}
 }
 
 func words(actions []core.Action) []string {
@@ -495,19 +506,19 @@ func TestObserve(t *testing.T) {
 	gone := core.SlotKey{Job: "gone", Life: 1, Slot: 0}
 	w.Memory[gone] = vacant(core.Vacancy{})
 	w.die(0)
-	core.Observe(&w.World, half)
+	observe(&w.World)
 	k := w.job.Slot(0)
 	if got := w.vacancies(); !slices.Equal(got, []core.SlotKey{k}) {
 		t.Fatalf("got unserved slots %v, want only %v", got, k)
 	}
 	first := *w.Memory[k].Vacancy
 	w.Now = w.Now.Add(time.Minute)
-	core.Observe(&w.World, half)
+	observe(&w.World)
 	if got := *w.Memory[k].Vacancy; got != first {
 		t.Errorf("a second look changed what is remembered: got %+v, want %+v", got, first)
 	}
 	w.node(0, func(n *core.Node) { n.UnknownUntil = w.Now.Add(1) })
-	core.Observe(&w.World, half)
+	observe(&w.World)
 	if len(w.vacancies()) != 0 {
 		t.Errorf("the slot is remembered as unserved, although its owner may come back")
 	}

@@ -38,54 +38,59 @@ func PulledAs(pull string) string {
 	return pull
 }
 
-// Prepare makes a node fetch what an awarded slot needs.
-type Prepare struct {
-	Job    string
-	Driver string
-	Hash   string
-	Spec   runtime.Spec  // only what is needed to fetch the image
-	Limit  time.Duration // the longest time without progress
-}
-
-// BeginPrepare returns what has to be fetched before a slot of the award can be accepted. It
-// returns false if nothing has to be, or if that is being fetched. Otherwise the caller has to call
-// EndPrepare.
-func (c *Core) BeginPrepare(aw bidding.Award, job gossip.Record, now time.Time) (Prepare, bool) {
-	w := c.World(now)
+// Prepare returns the flow that fetches what a slot of the award needs before it can be accepted. It
+// returns nil if nothing has to be fetched, or if that is under way.
+func (c *Core) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *Flow {
+	w := c.world(now)
 	for _, s := range aw.Slots {
 		k, valid := awardKey(job, s.Slot)
 		j := c.index.jobs[k.Job]
 		if !valid || j == nil || j.Spec.Image == "" || j.Life() != k.Life || !c.hasDriver(j.Spec.Driver) || !c.stopsFor(w, j, k, s.StopFirst) {
 			continue
 		}
-		switch p := c.preparing[k.Job]; {
+		p := c.preparing[k.Job]
+		switch {
 		case p == nil || p.hash != j.Hash:
-			c.preparing[k.Job] = &preparation{hash: j.Hash, begun: now}
+			p = &preparation{hash: j.Hash}
+			c.preparing[k.Job] = p
 		case p.over.IsZero(), p.ready && now.Sub(p.over) < preparedFor, !p.ready && now.Sub(p.over) < prepareAgain:
-			return Prepare{}, false
-		default:
-			p.begun, p.over, p.ready = now, time.Time{}, false
+			return nil
 		}
-		return prepareOf(j), true
+		p.begun, p.over, p.ready = now, time.Time{}, false
+		return c.flow(func(f *Flow) {
+			f.tell = func(_ api.TaskState, detail string) {
+				p.progress, f.tellAt = detail, time.Time{} // only this node remembers it, so it can be told at any time
+			}
+			err := f.fetchFor(j)
+			p.over, p.ready, p.fault, p.progress = f.now, err == nil, "", ""
+			if err != nil {
+				p.fault = err.Error()
+			}
+			if errors.Is(err, runtime.ErrNoPlatform) {
+				c.noteAbsent(j.Spec.PinnedImage(), f.now)
+			}
+		})
 	}
-	return Prepare{}, false
+	return nil
 }
 
-func prepareOf(j *JobRecord) Prepare {
-	image, pull := imageOf(&j.Spec)
-	return Prepare{
-		Job: j.Spec.Name, Driver: j.Spec.Driver, Hash: j.Hash, Limit: time.Duration(j.Spec.StartTimeout),
-		Spec: runtime.Spec{Image: image, Pull: pull, Access: j.Spec.Access()},
-	}
-}
-
-// PrepareOf returns what has to be fetched for the tasks of a job. It returns false if this node cannot run them.
-func (c *Core) PrepareOf(job string) (Prepare, bool) {
+// PrepareJob returns the flow that fetches what the tasks of a job need, or nil if this node cannot run them. At its end, the
+// flow calls done.
+func (c *Core) PrepareJob(job string, done func(error)) *Flow {
 	j := c.index.jobs[job]
 	if j == nil || j.Removed || !c.hasDriver(j.Spec.Driver) {
-		return Prepare{}, false
+		return nil
 	}
-	return prepareOf(j), true
+	return c.flow(func(f *Flow) { done(f.fetchFor(j)) })
+}
+
+// fetchFor gets what the tasks of a job need.
+func (f *Flow) fetchFor(j *JobRecord) error {
+	image, pull := imageOf(&j.Spec)
+	f.limit = time.Duration(j.Spec.StartTimeout)
+	return f.fetch(Fetch{Driver: j.Spec.Driver, Job: j.Spec.Name, Spec: runtime.Spec{
+		Labels: runtime.Labels{TemplateHash: j.Hash}, Image: image, Pull: pull, Access: j.Spec.Access(),
+	}})
 }
 
 // stopsFor reports whether a copy of k would have to stop for a new one on this node. Allowed
@@ -98,28 +103,6 @@ func (c *Core) stopsFor(w *World, j *JobRecord, k SlotKey, allowed bool) bool {
 		kept := h.State == runtime.Running && h.Labels.TemplateHash == j.Hash
 		return h.Key() == k && h.State != runtime.Exited && !kept
 	})
-}
-
-// Preparing notes how far a Prepare is.
-func (c *Core) Preparing(pr Prepare, progress string) {
-	if p := c.preparing[pr.Job]; p != nil && p.hash == pr.Hash {
-		p.progress = progress
-	}
-}
-
-// EndPrepare notes how a Prepare has ended.
-func (c *Core) EndPrepare(pr Prepare, err error, now time.Time) {
-	p := c.preparing[pr.Job]
-	if p == nil || p.hash != pr.Hash {
-		return // the job has changed since
-	}
-	p.over, p.ready, p.fault, p.progress = now, err == nil, "", ""
-	if err != nil {
-		p.fault = err.Error()
-	}
-	if errors.Is(err, runtime.ErrNoPlatform) {
-		c.noteAbsent(pr.Spec.Image, now)
-	}
 }
 
 // isPrepared reports whether what the tasks of j need was fetched.

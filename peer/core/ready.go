@@ -9,7 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/runtime"
 )
 
 // durableDisks is how many disks make a write safe, where there are as many members.
@@ -58,6 +57,10 @@ func (c *Core) noteNap(now time.Time) {
 	late := wall.Sub(c.lookedAt) > stoppedAfter
 	if c.ready && late && !c.late {
 		c.actsSince = now
+	}
+	if late { // what the members have promised may be over
+		c.trusts = now
+		clear(c.vows)
 	}
 	c.lookedAt, c.late = wall, late
 }
@@ -163,32 +166,6 @@ func (c *Core) Started() time.Time { return c.cfg.Started }
 
 // Joined notes that other nodes can reach this one, which a node on probation waits for.
 func (c *Core) Joined() { c.joined = true }
-
-// Leave makes the node give up its tasks in order to leave the cluster. With force it does not wait
-// until they run elsewhere. Once HasLeft is true, the caller has to store the Removal of the node.
-func (c *Core) Leave(force bool) error {
-	if err := c.Ready(); err != nil {
-		return err
-	}
-	c.leaving, c.forced = true, c.forced || force
-	return nil
-}
-
-// HasLeft reports whether the node is leaving and has nothing left to wait for.
-func (c *Core) HasLeft() bool {
-	if !c.leaving || c.forced {
-		return c.leaving
-	}
-	if _, tasks := c.Ledger(); tasks > 0 {
-		return false
-	}
-	for _, m := range c.memory {
-		if m.work != nil {
-			return false
-		}
-	}
-	return !slices.ContainsFunc(c.containers, func(h Held) bool { return h.State != runtime.Exited })
-}
 
 // Alone reports whether the table names no other member.
 func (c *Core) Alone() bool {

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // besideOld is what surrounds a node that has compared tables with others, and sees a live node of the first
@@ -46,7 +47,7 @@ func TestMemberOfTheFirstRelease(t *testing.T) {
 		{"this node joins its cluster", nil, nil, false},
 	} {
 		table := gossip.NewTable(core.Rules())
-		c := core.New(core.Config{ID: "a", Boot: "b1", Name: "a", Capacity: api.Resources{CPUs: 1000, Memory: 1 << 30}, Started: now, Around: besideOld{lone{table, &tt.others}}, Log: quiet()})
+		c := core.New(core.Config{ID: "a", Boot: "b1", Name: "a", Capacity: api.Resources{CPUs: 1000, Memory: 1 << 30}, Started: now, Around: besideOld{lone{table, &tt.others}}, Log: testkit.Quiet()})
 		c.SetContainers(nil, nil, now)
 		c.Take(now, table.Load(now, tt.table...).Changed, nil)
 		if ready := c.Wake(now); ready != tt.ready {

@@ -3,7 +3,6 @@ package core_test
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"math"
 	"reflect"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sirupsen/logrus"
 	"pgregory.net/rapid"
 
 	"github.com/exitae337/orchestergo/api"
@@ -19,16 +17,11 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // somebody is a valid id of a node.
 const somebody = "12D3KooWGJe13fT97uMcmT5NSDzs1WwGMUXNPbTa2LvHbWwT7cAU"
-
-func quiet() logrus.FieldLogger {
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	return log
-}
 
 // encoded returns the record that stores v, and checks that it is valid.
 func encoded[T any](t interface{ Fatal(...any) }, encode func(T, time.Time) (gossip.Record, error), v T) gossip.Record {
@@ -204,14 +197,14 @@ func TestJobStamps(t *testing.T) {
 		live := planJob("web", 3)
 		live.Stamp = update
 		all := []gossip.Record{encoded(t, (*core.JobRecord).Record, j), encoded(t, (*core.JobRecord).Record, gone), encoded(t, (*core.JobRecord).Record, live)}
-		x := core.NewIndex(quiet())
+		x := core.NewIndex(testkit.Quiet())
 		for _, r := range rapid.Permutation(all).Draw(t, "order") {
 			x.Apply(r)
 		}
 		if got := x.Job("web"); got == nil || got.Stamp != next || got.Removed || got.Spec.Replicas != 1 {
 			t.Fatalf("got job %+v, want the new life", got)
 		}
-		y := core.NewIndex(quiet())
+		y := core.NewIndex(testkit.Quiet())
 		for _, r := range rapid.Permutation(all[1:]).Draw(t, "order") {
 			y.Apply(r)
 		}
@@ -298,7 +291,7 @@ func TestRules(t *testing.T) {
 }
 
 func TestIndex(t *testing.T) {
-	x := core.NewIndex(quiet())
+	x := core.NewIndex(testkit.Quiet())
 	j := planJob("web", 2)
 	k := j.Slot(1)
 	slot := func(epoch, n uint64, owner string) gossip.Record {
@@ -363,7 +356,7 @@ func planAround(x core.Index, now time.Time) {
 		Nodes:  map[api.NodeID]*core.Node{"n": {ID: "n", Alive: true, State: core.StateReady}},
 		Memory: map[core.SlotKey]*core.Memory{}, Auctions: map[string]bool{},
 	}
-	core.Observe(&w, half)
+	observe(&w)
 	_ = words(core.Plan(&w))
 	l := core.Local{
 		Self: "n", Now: now, Jobs: map[string]*core.JobRecord{}, Slots: map[core.SlotKey]*core.Assignment{}, Busy: map[core.SlotKey]bool{}, LivesKnown: true,
@@ -394,7 +387,7 @@ func FuzzDecodeJob(f *testing.F) {
 		if r.Check() != nil {
 			return
 		}
-		x := core.NewIndex(quiet())
+		x := core.NewIndex(testkit.Quiet())
 		x.Apply(r)
 		x.Apply(encoded(t, (*core.Assignment).Record, &core.Assignment{State: api.Running, Key: core.SlotKey{Job: "web", Life: 7}, Stamp: gossip.Stamp{Major: 1, Mid: "n", Minor: 1, Writer: "n.b"}}))
 		for _, j := range x.Jobs() {
@@ -417,7 +410,7 @@ func FuzzDecodeAssignment(f *testing.F) {
 		if r.Check() != nil {
 			return
 		}
-		x := core.NewIndex(quiet())
+		x := core.NewIndex(testkit.Quiet())
 		x.Apply(encoded(t, (*core.JobRecord).Record, planJob("web", 2)))
 		news := x.Apply(r)
 		if k, err := core.ParseSlotKey(key); err == nil && news && core.SlotKey.Record(k) != key {
@@ -467,7 +460,7 @@ func TestETags(t *testing.T) {
 // A later release may write records that this one cannot read. The node then works with the last
 // version that it could read, and with what the key and the stamp of the record say.
 func TestUnreadableRecords(t *testing.T) {
-	x := core.NewIndex(quiet())
+	x := core.NewIndex(testkit.Quiet())
 	stamp := func(minor uint64) gossip.Stamp { return gossip.Stamp{Major: 7, Minor: minor, Writer: "n1.b"} }
 	first := encoded(t, (*core.JobRecord).Record, planJob("web", 2))
 	first.Stamp = stamp(1)
@@ -478,7 +471,7 @@ func TestUnreadableRecords(t *testing.T) {
 	}
 	later := future
 	later.Stamp.Major = 8
-	other := core.NewIndex(quiet())
+	other := core.NewIndex(testkit.Quiet())
 	if other.Apply(first); other.Apply(later) || other.Job("web") != nil || !other.Unread("web") {
 		t.Errorf("after an unreadable record of a new life: got %+v, want no job, since the old life is over", other.Job("web"))
 	}
@@ -558,8 +551,8 @@ func TestSameMember(t *testing.T) {
 	for i := range reflect.TypeFor[core.MemberRecord]().NumField() {
 		changed := base
 		field, name := reflect.ValueOf(&changed).Elem().Field(i), reflect.TypeFor[core.MemberRecord]().Field(i).Name
-		if name == "ID" || name == "Stamp" {
-			continue // they identify the record
+		if name == "ID" || name == "Stamp" || name == "By" {
+			continue // they say which version it is, and whose
 		}
 		switch v := field.Interface().(type) {
 		case string:

@@ -31,6 +31,17 @@ func (c *Core) releases(a Auction, result bidding.Result) (out []Release) {
 	return out
 }
 
+// askRelease asks the owner of a slot to release it. If that does not answer, others pass the question on.
+func (f *Flow) askRelease(r Release) {
+	err := f.do(AskRelease{r.Owner, r})
+	for i := 0; err != nil && i < len(r.Via); i++ {
+		err = f.do(AskRelease{r.Via[i], r})
+	}
+	if err != nil {
+		f.core.log.WithError(err).WithField("task", r.Key.String()).Debug("the owner of a slot could not be asked to release it")
+	}
+}
+
 // relays picks some of the nodes that can pass something on to another, at random.
 func (c *Core) relays(to api.NodeID) (out []api.NodeID) {
 	for _, m := range c.Alive() {

@@ -55,7 +55,7 @@ func (c *Core) permittedThings(who *api.Token, j api.Job) error {
 		}
 	}
 	for _, v := range j.Volumes {
-		if name := v.For(0).Source; v.Named() && !c.belongs(who, name, func(o api.Job) bool { return o.Mounts(name) }) {
+		if name := v.For(0).Source; (v.Named() || v.OfCopy()) && !c.belongs(who, name, func(o api.Job) bool { return o.Mounts(name) }) {
 			return who.NotNamed("volume " + name)
 		}
 	}

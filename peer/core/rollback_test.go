@@ -142,11 +142,7 @@ func TestWhatAJobGoesBackTo(t *testing.T) {
 			epoch++
 			a := core.Assignment{State: state, Hash: hash, Replaces: replaces, StartedAt: s.now, Key: s.Job("web").Slot(slot)}
 			a.Stamp = gossip.Stamp{Major: epoch, Mid: "a", Writer: "a.b1"}
-			r, err := a.Record(s.now)
-			if err != nil {
-				t.Fatal(err)
-			}
-			s.take(&r)
+			learn(t, s.Core, s.table, &a, s.now)
 		}
 		do(replacing(func(j *api.Job) { j.Command, j.Replicas = []string{"good"}, 2 })(s.Core))
 		good := s.Job("web").Hash

@@ -64,9 +64,10 @@ func (c *Core) noteRoom(w *World) {
 		}
 		for n, what := range better {
 			if (what == another || v == nil || v.Room) && w.mayTake(n, j, k) {
+				m := c.memoryOf(k)
 				m.MoveAt = w.Now
 				if waits {
-					v.RetryAt, waits = w.Now, false
+					m.Vacancy.RetryAt, waits = w.Now, false
 				}
 				break
 			}
@@ -82,7 +83,7 @@ func (c *Core) noteRoom(w *World) {
 			fits[of] = w.someFits(j, k)
 		}
 		if fits[of] {
-			v.RetryAt = w.Now
+			c.memoryOf(k).Vacancy.RetryAt = w.Now
 		}
 	}
 }
@@ -109,7 +110,7 @@ func (w *World) mayTake(n *Node, j *JobRecord, k SlotKey) bool {
 	if h := w.keepers(j, k); h != nil {
 		return slices.Contains(w.takers(h), n.ID)
 	}
-	return n.State == StateReady && !n.Cordoned() && w.misfit(j, n) == nil
+	return n.State == StateReady && !n.Cordoned() && w.misfit(j, n) == nil && w.lacksCopies(j, k, n.ID) == nil
 }
 
 // waitsForRoom reports whether some node may take the slot once it has more room. Nodes that were not asked may.

@@ -78,7 +78,7 @@ func (x *index) applyRuns(rec gossip.Record) (news bool, err error) {
 			t.Ended.Key, t.Ended.Stamp = SlotKey{r.Job, r.Runs[i].Life, t.Slot}, t.Stamp
 		}
 	}
-	x.runs[r.Job] = r
+	own(x.owned, &x.runs)[r.Job] = r
 	return true, nil
 }
 

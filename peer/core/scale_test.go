@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"syscall"
 	"testing"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // fleet is a large cluster as one of its nodes sees it, in virtual time.
@@ -61,11 +61,7 @@ func newFleet(t testing.TB, nodes, jobs, waiting int) *fleet {
 			State: api.Running, Hash: j.Hash, ContainerID: spec.Name, AcceptedAt: f.now, StartedAt: f.now,
 			Key: j.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: string(owner), Minor: 3, Writer: string(owner) + ".b1"},
 		}
-		r, err := a.Record(f.now)
-		if err != nil {
-			t.Fatal(err)
-		}
-		f.Take(f.now, f.table.Load(f.now, r).Changed, nil)
+		learn(t, f.Core, f.table, &a, f.now)
 		if owner == ids[0] {
 			held = append(held, core.Held{Driver: "fake", Container: runtime.Container{
 				ID: spec.Name, State: runtime.Running, StartedAt: f.now,
@@ -131,22 +127,12 @@ func BenchmarkLook5000(b *testing.B) {
 	for name, waiting := range map[string]int{"idle": 0, "waiting": 1000} {
 		b.Run(name, func(b *testing.B) {
 			f := newFleet(b, 200, 5000, waiting)
-			before := used(b)
+			before := testkit.CPUTime(b)
 			for b.Loop() {
 				f.churn(min(waiting, 5))
 				f.look()
 			}
-			b.ReportMetric(100*(used(b)-before).Seconds()/float64(b.N), "%core")
+			b.ReportMetric(100*(testkit.CPUTime(b)-before).Seconds()/float64(b.N), "%core")
 		})
 	}
-}
-
-// used returns the processor time of this process until now, which other processes do not change much.
-func used(b *testing.B) time.Duration {
-	b.Helper()
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }

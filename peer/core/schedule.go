@@ -157,7 +157,7 @@ func (j *JobRecord) overrules(old *JobRecord) bool {
 func (c *Core) repeatWrites(now time.Time) {
 	for _, name := range slices.Sorted(maps.Keys(c.index.overruled)) {
 		lost, run := c.index.overruled[name], c.index.jobs[name]
-		delete(c.index.overruled, name)
+		delete(own(c.owned, &c.index.overruled), name)
 		if run == nil || !run.overrules(lost) {
 			continue // another node was faster, or the user has written again
 		}

@@ -15,11 +15,7 @@ func (s *safe) due(pass time.Duration) (runs []string) {
 	s.now = s.now.Add(pass)
 	for _, a := range turn(s.Core, s.now) {
 		if run, ok := a.(core.BeginRun); ok {
-			r, err := write(s.Core, run.Change(), s.now)
-			if err != nil {
-				s.t.Fatal(err)
-			}
-			s.take(r)
+			put(s.t, s.Core, s.table, run.Change(), s.now)
 			runs = append(runs, run.Due.Format("15:04"))
 		}
 	}
@@ -39,11 +35,7 @@ func TestRunsAreDue(t *testing.T) {
 	}
 	change := func(ch core.Change) {
 		t.Helper()
-		r, err := write(s.Core, ch, s.now)
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.take(r)
+		put(t, s.Core, s.table, ch, s.now)
 	}
 	check("before the first run", 9*time.Minute)
 	check("when it is due", time.Minute+time.Second, "00:10")

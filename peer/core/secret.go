@@ -34,6 +34,7 @@ type Secret struct {
 	Name    string       `json:"-"`
 	Stamp   gossip.Stamp `json:"-"` // as with jobs
 	Removed bool         `json:"-"`
+	By      string       `json:"-"` // as with members
 }
 
 // SealedValue is a value of a secret that only the agents of the cluster can open.
@@ -75,7 +76,7 @@ func decodeSecret(r gossip.Record) (*Secret, error) {
 	if err != nil && !r.Removed {
 		return nil, fmt.Errorf("decode %s: %w", r.Key, err)
 	}
-	s.Name, s.Stamp, s.Removed = name, r.Stamp, r.Removed
+	s.Name, s.Stamp, s.Removed, s.By = name, r.Stamp, r.Removed, signerOf(r)
 	return s, nil
 }
 
@@ -92,8 +93,8 @@ func (s *Secret) value(version string) *SealedValue {
 	return nil
 }
 
-// version returns the version of the present value, or "" if there is no such secret.
-func (s *Secret) version() string {
+// Version returns the version of the present value, or "" if there is no such secret.
+func (s *Secret) Version() string {
 	if s == nil || s.Removed {
 		return ""
 	}
@@ -108,7 +109,7 @@ func (x *index) applySecret(r gossip.Record) (news bool, err error) {
 	if old := x.secrets[s.Name]; old != nil && old.Stamp.Compare(s.Stamp) >= 0 {
 		return false, nil
 	}
-	x.secrets[s.Name] = s
+	own(x.owned, &x.secrets)[s.Name] = s
 	return true, nil
 }
 
@@ -126,7 +127,7 @@ func (c *Core) SetSecret(name string, v SealedValue, now time.Time) (*gossip.Rec
 		return nil, err
 	}
 	old := c.index.secrets[name]
-	if old.version() == v.Version {
+	if old.Version() == v.Version {
 		return nil, nil
 	}
 	v.Length = len(v.Sealed)
@@ -241,7 +242,7 @@ func (c *Core) Secrets(name string) ([]api.Secret, error) {
 		}
 		s := c.index.secrets[named]
 		out = append(out, api.Secret{
-			Name: named, Version: s.version(), Size: s.Values[0].Size, CreatedAt: time.UnixMilli(int64(s.Stamp.Major)).UTC(), UpdatedAt: s.UpdatedAt,
+			Name: named, Version: s.Version(), Size: s.Values[0].Size, CreatedAt: time.UnixMilli(int64(s.Stamp.Major)).UTC(), UpdatedAt: s.UpdatedAt,
 			Jobs: append([]string{}, c.index.jobsWithSecret(named)...),
 		})
 	}

@@ -68,11 +68,7 @@ func (s *safe) follow() (jobs []string) {
 	s.now = s.now.Add(time.Second)
 	for _, a := range turn(s.Core, s.now) {
 		if f, ok := a.(core.Follow); ok {
-			r, err := write(s.Core, f.Change(), s.now)
-			if err != nil {
-				s.t.Fatal(err)
-			}
-			s.take(r)
+			put(s.t, s.Core, s.table, f.Change(), s.now)
 			jobs = append(jobs, f.Job)
 		}
 	}
@@ -133,11 +129,7 @@ func TestAJobGoesBackToAnEarlierValue(t *testing.T) {
 	s.run("db", "pin")
 	s.set("pin", "b", 1)
 	s.follow()
-	back, err := write(s.Core, core.RollBack{Job: "db", ETag: s.Job("db").ETag, Why: "it crashed"}.Change(), s.now)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.take(back)
+	put(t, s.Core, s.table, core.RollBack{Job: "db", ETag: s.Job("db").ETag, Why: "it crashed"}.Change(), s.now)
 	if jobs := s.follow(); len(jobs) > 0 {
 		t.Errorf("%q take the bad value again", jobs)
 	}
@@ -161,25 +153,13 @@ func TestAGoodValueOutlivesABadVersion(t *testing.T) {
 	s.run("db", "pin")
 	spec := s.Job("db").Spec
 	spec.Command = []string{"crash"}
-	bad, err := write(s.Core, core.Replace(spec, api.WriteOptions{}), s.now)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.take(bad)
+	put(t, s.Core, s.table, core.Replace(spec, api.WriteOptions{}), s.now)
 	j := s.Job("db")
 	failed := core.Assignment{State: api.Failed, Hash: j.Hash, Replaces: j.Previous.Template, Key: j.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: "a", Writer: "a.b1"}}
-	r, err := failed.Record(s.now)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.take(&r)
+	learn(t, s.Core, s.table, &failed, s.now)
 	s.set("pin", "b", 1)
 	s.follow()
-	back, err := write(s.Core, core.RollBack{Job: "db", ETag: s.Job("db").ETag, Why: "it crashed"}.Change(), s.now)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.take(back)
+	put(t, s.Core, s.table, core.RollBack{Job: "db", ETag: s.Job("db").ETag, Why: "it crashed"}.Change(), s.now)
 	s.follow()
 	if want, _ := s.versions("db"); want[0] != "b" || len(s.Job("db").Spec.Command) > 0 {
 		t.Errorf("the tasks run %q with the value %q, want the first version with the new value", s.Job("db").Spec.Command, want)
@@ -193,11 +173,7 @@ func TestRemovedSecretsAreGone(t *testing.T) {
 	if _, err := s.RemoveSecret("pin", s.now); api.CodeOf(err) != api.SecretInUse || !strings.Contains(err.Error(), "db") {
 		t.Errorf("removing a secret of a job: %v, want %s and the job", err, api.SecretInUse)
 	}
-	gone, err := write(s.Core, core.RemoveJob("db", api.WriteOptions{}), s.now)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.take(gone)
+	put(t, s.Core, s.table, core.RemoveJob("db", api.WriteOptions{}), s.now)
 	r, err := s.RemoveSecret("pin", s.now)
 	if err != nil || bytes.Contains(r.Value, []byte("secretvalue")) {
 		t.Fatalf("the removal is %v, %v, want one without the value", r, err)

@@ -59,7 +59,7 @@ func present(files []api.SecretFile, secrets func(string) *Secret) []api.SecretF
 	files = slices.Clone(files)
 	for i := range files {
 		if s := secrets(files[i].Secret); s != nil {
-			files[i].Version = s.version()
+			files[i].Version = s.Version()
 		}
 	}
 	return files
@@ -103,8 +103,8 @@ func (a Follow) Change() Change {
 	return ch
 }
 
-// SecretFiles returns the files with secrets of the attempt that the record of the slot is about.
-func (c *Core) SecretFiles(k SlotKey) []api.SecretFile {
+// secretFiles returns the files with secrets of the attempt that the record of the slot is about.
+func (c *Core) secretFiles(k SlotKey) []api.SecretFile {
 	return c.index.jobs[k.Job].specFor(c.index.slot(k)).Secrets
 }
 

@@ -61,11 +61,7 @@ func (s *services) runs(j *core.JobRecord, on string, change func(*core.Assignme
 	if change != nil {
 		change(a)
 	}
-	r, err := a.Record(s.now)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	s.core.Take(s.now, s.table.Load(s.now, r).Changed, nil)
+	learn(s.t, s.core, s.table, a, s.now)
 }
 
 // find returns the service of a job.
@@ -223,11 +219,7 @@ func TestHostNamesAndNetworks(t *testing.T) {
 	s := newServices(t)
 	s.job("one", "shop", func(j *api.Job) { j.Hostname, j.Aliases = "node1", []string{"first"} })
 	s.job("two", "shop", func(j *api.Job) { j.Hostname = "www.example.org"; j.SetNetworks([]string{"proxy"}) })
-	r, err := write(s.core, core.StopJob("one", api.WriteOptions{}), s.now)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.core.Take(s.now, s.table.Load(s.now, *r).Changed, nil)
+	put(t, s.core, s.table, core.StopJob("one", api.WriteOptions{}), s.now)
 	one, two := s.find("one"), s.find("two")
 	if got, want := fmt.Sprintf("%q %q %q", one.Aliases, one.Hostname, one.Networks), `["first" "node1"] "" []`; got != want {
 		t.Errorf("the first has %s, want %s", got, want)
@@ -284,11 +276,7 @@ func TestOldestJobHasThePortOfAllNodes(t *testing.T) {
 			t.Errorf("a bid for %s: refusal %q, want %q", what, tt.got, tt.want)
 		}
 	}
-	r, err := write(s.core, core.StopJob("first", api.WriteOptions{}), s.now)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.core.Take(s.now, s.table.Load(s.now, *r).Changed, nil)
+	put(t, s.core, s.table, core.StopJob("first", api.WriteOptions{}), s.now)
 	check("again", "first", "the job is stopped")
 }
 
@@ -332,11 +320,7 @@ func TestPortOfAllNodesDuringAnUpdate(t *testing.T) {
 		s.runs(j, "b", func(a *core.Assignment) { a.Listens = tt.listens })
 		spec := j.Spec.Spec()
 		spec.Command, spec.Ports = tt.command, []api.Port{{Target: 8080, Published: 80, Mode: api.PortIngress}}
-		r, err := write(s.core, core.Replace(spec, api.WriteOptions{}), s.now)
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.core.Take(s.now, s.table.Load(s.now, *r).Changed, nil)
+		put(t, s.core, s.table, core.Replace(spec, api.WriteOptions{}), s.now)
 		if got := s.find("site").Ingress; len(got) != 1 || got[0].Target != tt.want {
 			t.Errorf("%s: port 80 of all nodes leads to %v, want %d", name, got, tt.want)
 		}

@@ -10,38 +10,14 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Snapshot returns a World with copies of everything that users are told about these jobs, so that
-// it can be used while the Core changes. Listing thousands of tasks takes long, and nothing else
-// should wait for it. A Snapshot can only show jobs and tasks; to plan, use World.
-func (c *Core) Snapshot(now time.Time, jobs ...*JobRecord) *World {
-	jobs = c.withNetworks(jobs)
-	w, x := c.World(now), &index{
-		jobs: make(map[string]*JobRecord, len(jobs)), guests: map[string][]string{}, slots: make(map[string]map[SlotKey]*Assignment, len(jobs)),
-		homes: maps.Clone(c.index.homes), volumes: maps.Clone(c.index.volumes), members: maps.Clone(c.index.members), runs: maps.Clone(c.index.runs), versions: versions{of: maps.Clone(c.index.versions.of)},
-	}
-	for _, j := range jobs { // records are shared, since they never change
-		x.setJob(j.Spec.Name, j)
-		x.slots[j.Spec.Name] = maps.Clone(c.index.slots[j.Spec.Name])
-	}
-	w.index, w.Slots, w.Homes, w.Volumes, w.Changed, w.Auctions, w.Memory = x, x.slot, x.home, x.copiesOf, nil, nil, map[SlotKey]*Memory{}
-	w.Job, w.Guests = x.job, x.guestsOf
-	for k, m := range c.memory {
-		if x.jobs[k.Job] == nil || m.Vacancy == nil && m.Stay == (Stay{}) {
-			continue
-		}
-		w.Memory[k] = &Memory{Stay: m.Stay}
-		if v := m.Vacancy; v != nil {
-			w.Memory[k].Vacancy = &Vacancy{Why: v.Why, Sheet: v.Sheet}
-		}
-	}
-	return w
-}
-
 // Jobs lists the jobs that the table has, also those that are removed, in no order.
 func (c *Core) Jobs() []*JobRecord { return slices.Collect(maps.Values(c.index.jobs)) }
 
 // ByName compares two jobs by their names.
 func ByName(a, b *JobRecord) int { return strings.Compare(a.Spec.Name, b.Spec.Name) }
+
+// ShowJob returns a job as users see it now.
+func (c *Core) ShowJob(j *JobRecord, now time.Time) api.Job { return c.world(now).ShowJob(j) }
 
 // ShowJob returns a job as users see it.
 func (w *World) ShowJob(j *JobRecord) api.Job {
@@ -153,6 +129,13 @@ func (w *World) showAttempt(t *api.Task, j *JobRecord, a *Assignment) {
 	t.Reason = Also(t.Reason, w.whyNotBack(j, a).String())
 	t.NodeName, t.Stays = w.NameOf(a.Owner()), w.whyStays(j, a.Key).String()
 	t.Unknown = w.whyUnknown(j, a).String()
+	if t.State == api.Running {
+		t.Reason = Also(t.Reason, w.whyEarlier(j, a.Key).String())
+	}
+	if t.State.Live() && j.Spec.Copies > 0 {
+		t.NotCopied = a.NotCopied
+		t.Reason = Also(t.Reason, a.NotCopied)
+	}
 	switch n := w.Node(a.Owner()); {
 	case t.State == api.Running && !n.Up():
 		t.Reason = because(asFarAsKnown, strings.TrimSuffix("node "+t.NodeName+" is away, "+n.Reason, ", ")).String()

@@ -35,11 +35,7 @@ func TestAnOldFailureIsNoReason(t *testing.T) {
 			State: test.state, Hash: j.Hash, Because: why, Reason: test.own, AcceptedAt: now.Add(-time.Hour), Key: j.Slot(0),
 			StartedAt: now.Add(-test.ran), Stamp: gossip.Stamp{Major: 2, Mid: "b", Minor: 1, Writer: "b.b2"},
 		}
-		r, err := a.Record(now)
-		if err != nil {
-			t.Fatal(err)
-		}
-		c.Take(now, table.Load(now, r).Changed, nil)
+		learn(t, c, table, a, now)
 		turn(c, now)
 		if got := c.World(now).ShowTask(j, j.Slot(0)); got.State != test.state || got.Reason != test.want {
 			t.Errorf("%s: got %s, reason %q, want %s, %q", name, got.State, got.Reason, test.state, test.want)

@@ -10,7 +10,6 @@ import (
 )
 
 const (
-	reportPause = 10 * time.Second       // between two records about how far a start is
 	startQuick  = 500 * time.Millisecond // the other nodes are told of a start that takes longer
 	secretWait  = 10 * time.Second       // for the record of a secret, which may arrive after that of the job
 	secretPause = 200 * time.Millisecond // between two looks for it
@@ -20,7 +19,7 @@ const (
 func (c *Core) flowOfStart(s Start, body func(*Flow, *runtime.Spec)) *Flow {
 	spec, limit := c.Spec(s)
 	f := c.flowOn(s.Key, func(f *Flow) { body(f, &spec) })
-	f.start, f.job, f.secrets, f.limit = s, c.index.jobs[s.Key.Job], c.SecretFiles(s.Key), limit
+	f.start, f.job, f.secrets, f.limit = s, c.index.jobs[s.Key.Job], c.secretFiles(s.Key), limit
 	c.noteStart(f)
 	return f
 }
@@ -35,9 +34,12 @@ func (f *Flow) launch(spec *runtime.Spec) {
 	if f.do(Queue{}) != nil {
 		return
 	}
-	f.overdue, f.reportAt, f.tellAt = f.now.Add(f.limit), f.now, f.now.Add(startQuick)
+	f.overdue, f.slowAt = f.now.Add(f.limit), f.now.Add(startQuick)
+	f.tell = func(state api.TaskState, detail string) {
+		c.Report(Report{Key: s.Key, Epoch: s.Epoch, State: state, Reason: detail}, f.now)
+	}
 	if s.Restarts > 0 || job.atMostOnce() {
-		f.tellAt = time.Time{}
+		f.slowAt = time.Time{}
 		c.Starting(s, f.now) // how often it was started must not be forgotten
 	}
 	if job.atMostOnce() && f.do(Sync{s.Key.Record()}) != nil {
@@ -49,7 +51,7 @@ func (f *Flow) launch(spec *runtime.Spec) {
 		run.Spec = *spec
 		err = f.do(run)
 	}
-	f.overdue, f.reportAt, f.tellAt = time.Time{}, time.Time{}, time.Time{}
+	f.overdue, f.slowAt, f.tell = time.Time{}, time.Time{}, nil
 	f.report(&run.Container, err)
 }
 
@@ -72,8 +74,8 @@ func (f *Flow) report(c *runtime.Container, err error) {
 	switch {
 	case err == nil:
 		r.State, r.Failed, r.Container = api.Running, false, c
-	case errors.Is(err, runtime.ErrBusy), errors.Is(err, runtime.ErrNoLender), f.unwanted:
-		return // its container exists, its lender has just ended, or nobody asks how it went
+	case errors.Is(err, runtime.ErrBusy), errors.Is(err, runtime.ErrNoLender), errors.Is(err, runtime.ErrNoLease), f.unwanted:
+		return // the next look says what the task waits for, or nobody asks how it went
 	case errors.As(err, new(ElsewhereError)):
 		r.State, r.Failed, r.Reason = api.Stopped, false, err.Error()
 	case f.late:
@@ -88,24 +90,29 @@ func (f *Flow) report(c *runtime.Container, err error) {
 // image is missing.
 func (f *Flow) restart(old Held, spec *runtime.Spec) {
 	c := f.core
-	f.overdue = f.now.Add(f.limit)
-	err := f.do(Fetch{Driver: old.Driver, Job: f.start.Key.Job, Spec: *spec})
-	f.overdue = time.Time{}
-	if err != nil {
-		if f.late {
-			err = fmt.Errorf("image %s was not fetched within its start timeout", spec.Image)
-		}
-		c.NotRestarted(f.start, err, f.now)
+	if err := f.fetch(Fetch{Driver: old.Driver, Job: f.start.Key.Job, Spec: *spec}); err != nil {
+		c.notRestarted(f.start, err, f.now)
 		return
 	}
 	spec.Pull = PulledAs(spec.Pull)
-	c.StopAsked(old.ID, f.now)
+	c.noteStopAsked(old.ID, f.now)
 	if err := f.do(End{old, time.Duration(old.Labels.StopTimeout)}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		// The task still runs, and its record will say so.
 		c.log.WithField("task", old.Labels.Task()).WithError(err).Warn("restart: stop failed")
 		return
 	}
 	f.launch(spec)
+}
+
+// fetch gets images, unless that makes no progress for too long.
+func (f *Flow) fetch(e Fetch) error {
+	f.overdue = f.now.Add(f.limit)
+	err := f.do(e)
+	f.overdue = time.Time{}
+	if err != nil && f.late {
+		return fmt.Errorf("image %s was not fetched within its start timeout", e.Spec.Image)
+	}
+	return err
 }
 
 // openSecrets returns the files with secrets that a task gets.

@@ -28,7 +28,7 @@ func (c *Core) stays(k SlotKey, m *Memory, left bidding.UnplacedSlot, now time.T
 	if i := slices.IndexFunc(left.Refusals, func(r bidding.NodeRefusal) bool { return r.Refusal.Code == bidding.CodePreparing }); i >= 0 {
 		r := left.Refusals[i]
 		m.MoveAt = now.Add(max(time.Duration(r.Refusal.After), time.Second))
-		s.soon = c.World(now).NameOf(r.Node) + " " + r.Refusal.Reason
+		s.soon = c.world(now).NameOf(r.Node) + " " + r.Refusal.Reason
 		m.Stay = s
 	} else if a.State.Live() && !left.Refused(bidding.CodeAfterStop) {
 		s.why, s.tries = left.Why, 1
@@ -116,7 +116,7 @@ func (c *Core) Pending(job string, life int64, now time.Time) map[int]Pending {
 	if j == nil || j.Life() != life {
 		return out
 	}
-	w := c.World(now)
+	w := c.world(now)
 	for i := range w.Wanted(j) {
 		k := j.Slot(i)
 		m := w.Memory[k]

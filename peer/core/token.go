@@ -28,12 +28,13 @@ type TokenRecord struct {
 	Name    string       `json:"-"`
 	Stamp   gossip.Stamp `json:"-"` // as with jobs
 	Removed bool         `json:"-"`
+	By      string       `json:"-"` // as with members
 }
 
 // applyToken takes in the record of a token. One that cannot be read replaces the version before, which may allow what
 // the present one does not. The token does not work then.
 func (x *index) applyToken(r gossip.Record) (news bool, err error) {
-	t := &TokenRecord{Name: strings.TrimPrefix(r.Key, TokenPrefix), Stamp: r.Stamp, Removed: r.Removed}
+	t := &TokenRecord{Name: strings.TrimPrefix(r.Key, TokenPrefix), Stamp: r.Stamp, Removed: r.Removed, By: signerOf(r)}
 	if !api.ValidTokenName(t.Name) {
 		return false, fmt.Errorf("%.80q is not the key of a token", r.Key)
 	}
@@ -46,7 +47,7 @@ func (x *index) applyToken(r gossip.Record) (news bool, err error) {
 			t = &read
 		}
 	}
-	x.tokens[t.Name] = t
+	own(x.owned, &x.tokens)[t.Name] = t
 	return true, err
 }
 

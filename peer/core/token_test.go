@@ -158,11 +158,7 @@ func TestHistoryNamesTheToken(t *testing.T) {
 	for replicas, token := range []string{"ci", "", "boss", "ci"} {
 		ch := core.Scale("shop-web", replicas+2, api.WriteOptions{Key: string(rune('a' + replicas))})
 		ch.By = &api.Token{Name: token, Role: api.AdminRole}
-		r, err := write(s.Core, ch, s.now)
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.take(r)
+		put(t, s.Core, s.table, ch, s.now)
 	}
 	var got []string
 	for _, g := range s.World(s.now).History(s.Job("shop-web")) {

@@ -80,13 +80,9 @@ func TestAcceptNotesPublishedPorts(t *testing.T) {
 		if spec.Command = []string{"new"}; tt.update != nil {
 			tt.update(&spec)
 		}
-		r, err := write(s.core, core.Replace(spec, api.WriteOptions{}), s.now)
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.core.Take(s.now, s.table.Load(s.now, *r).Changed, nil)
+		r := put(t, s.core, s.table, core.Replace(spec, api.WriteOptions{}), s.now)
 		award := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 3}}}
-		if accepted, refusals := s.core.Accept("b", award, *r, nil, s.now); len(accepted) != 1 {
+		if accepted, refusals := s.core.Accept("b", award, r, nil, s.now); len(accepted) != 1 {
 			t.Fatalf("%s: the node refuses the slot: %+v", name, refusals)
 		}
 		if a := s.core.Slot(j.Slot(0)); a.Answered != tt.want || (a.Replaces != "") != tt.trial {

@@ -18,7 +18,7 @@ func (c *Core) unusedData(a *Assignment) (home *Home, volumes []*VolumeCopy) {
 	}
 	if j := c.index.jobs[a.Key.Job]; j != nil {
 		for _, name := range j.specFor(a).BindingVolumes(a.Key.Slot) {
-			if v := c.index.volume(VolumeKey{name, c.engine}); v != nil && v.Unused && !v.Removed {
+			if v := c.index.volume(VolumeKey{name, c.engine}); v != nil && v.Unused && !v.Copy && !v.Removed {
 				volumes = append(volumes, v)
 			}
 		}

@@ -25,6 +25,7 @@ type versions struct {
 	order   []string             // the job of each version, oldest first
 	bytes   int
 	changed map[string]bool // jobs whose lists are not on disk yet
+	owned   owned
 }
 
 type version struct {
@@ -44,10 +45,11 @@ func (v *versions) add(old, won *JobRecord) {
 	v.append(version{JobRecord: &slim, void: Conflicting(old, won)})
 	if won.Removed || won.Life() != old.Life() && !won.follows(old) {
 		name := old.Spec.Name
-		v.of[name] = slices.Clone(v.of[name])
-		for i := range v.of[name] {
-			v.of[name][i].gone = true
+		all := slices.Clone(v.of[name])
+		for i := range all {
+			all[i].gone = true
 		}
+		own(v.owned, &v.of)[name] = all
 	}
 }
 
@@ -56,7 +58,8 @@ func (v *versions) append(last version) {
 	b, _ := json.Marshal(last.Spec) // plain values: cannot fail
 	last.size = len(b)
 	name := last.Spec.Name
-	v.of[name], v.order, v.bytes = append(v.of[name], last), append(v.order, name), v.bytes+last.size
+	own(v.owned, &v.of)[name] = append(v.of[name], last)
+	v.order, v.bytes = append(v.order, name), v.bytes+last.size
 	v.changed[name] = true
 	if len(v.of[name]) > versionsKept {
 		v.drop(slices.Index(v.order, name))
@@ -71,9 +74,10 @@ func (v *versions) drop(i int) {
 	name := v.order[i]
 	v.changed[name] = true
 	v.bytes -= v.of[name][0].size
-	v.of[name], v.order = v.of[name][1:], slices.Delete(v.order, i, i+1)
-	if len(v.of[name]) == 0 {
-		delete(v.of, name)
+	of := own(v.owned, &v.of)
+	of[name], v.order = of[name][1:], slices.Delete(v.order, i, i+1)
+	if len(of[name]) == 0 {
+		delete(of, name)
 	}
 }
 

@@ -51,8 +51,19 @@ type VolumeCopy struct {
 	Until  time.Time  `json:"until,omitzero"`   // when a user had the tasks leave this copy; zero if they use it, or never did
 	Made   int64      `json:"made,omitempty"`   // what the engine has noted with the volume; 0 if it was not orch that made it
 
+	// Copy says that the engine has a copy that the node with the used volume keeps up to date. Chosen is givenUp then, so
+	// that nodes of the second release start no task on it either.
+	Copy bool `json:"copy,omitempty"`
+	// Shows is the moment that a Copy shows, as its node has noted when the home was away; zero if that is not known, or the
+	// copy is not whole.
+	Shows time.Time `json:"shows,omitzero"`
+
 	// To is the node to which a user moves the tasks. This copy is used until its data are there, too.
 	To api.NodeID `json:"to,omitempty"`
+
+	Guard *Guard `json:"guard,omitempty"` // who decides when another node may take over; nil if none may
+	Ahead bool   `json:"ahead,omitempty"` // another node has taken over, and this engine may have later data, see PutAside
+	Came  *Came  `json:"came,omitempty"`  // how this copy took over, if it did
 
 	// What the volume was made with. Earlier releases do not write that, and then Driver is "".
 	Driver  string            `json:"driver,omitempty"`
@@ -61,6 +72,7 @@ type VolumeCopy struct {
 	Key     VolumeKey    `json:"-"`
 	Stamp   gossip.Stamp `json:"-"` // Major is when the copy was made, as with jobs
 	Removed bool         `json:"-"`
+	By      string       `json:"-"` // as with members
 }
 
 // givenUp is VolumeCopy.Chosen of a copy that a user does not want to wait for.
@@ -73,7 +85,7 @@ func (v *VolumeCopy) record(now time.Time) (gossip.Record, error) {
 func decodeVolume(r gossip.Record) (*VolumeCopy, error) {
 	v, key, err := decode[VolumeCopy](r, ParseVolumeKey)
 	if err == nil {
-		v.Key, v.Stamp, v.Removed = key, r.Stamp, r.Removed
+		v.Key, v.Stamp, v.Removed, v.By = key, r.Stamp, r.Removed, signerOf(r)
 	}
 	return v, err
 }
@@ -95,7 +107,7 @@ func usedOf(copies []*VolumeCopy) *VolumeCopy {
 	if len(copies) == 0 || copies[0].Chosen == givenUp {
 		return nil
 	}
-	at := slices.IndexFunc(copies, func(c *VolumeCopy) bool { return !c.Shared })
+	at := slices.IndexFunc(copies, func(c *VolumeCopy) bool { return !c.Shared && !c.Copy })
 	if at < 0 {
 		return nil
 	}
@@ -115,7 +127,7 @@ func (w *World) copyFor(j *JobRecord, k SlotKey, name string) *VolumeCopy {
 		return nil
 	}
 	on := w.Node(last.Owner())
-	if i := slices.IndexFunc(copies, func(c *VolumeCopy) bool { return c.Node == on.ID || c.Key.Engine == on.Engine() }); i >= 0 {
+	if i := slices.IndexFunc(copies, func(c *VolumeCopy) bool { return !c.Copy && (c.Node == on.ID || c.Key.Engine == on.Engine()) }); i >= 0 {
 		return copies[i]
 	}
 	return nil
@@ -163,10 +175,14 @@ func (c *Core) VolumesToMake(k SlotKey, epoch uint64, now time.Time) ([]ToMake, 
 	if a == nil || j == nil || j.Life() != k.Life || a.Owner() != c.cfg.ID || a.Epoch() != epoch {
 		return nil, nil
 	}
-	spec := j.specFor(a)
-	binding := spec.BindingVolumes(k.Slot)
+	return c.volumesToMake(j.specFor(a), k.Slot, now)
+}
+
+// volumesToMake is VolumesToMake for the task of spec with that index.
+func (c *Core) volumesToMake(spec *api.Job, index int, now time.Time) ([]ToMake, error) {
+	binding := spec.BindingVolumes(index)
 	var out []ToMake
-	for _, v := range spec.NamedVolumes(k.Slot) {
+	for _, v := range spec.NamedVolumes(index) {
 		if c.engine == "" {
 			return nil, fmt.Errorf("volume %s: the container engine has not answered yet", v.Source)
 		}
@@ -175,7 +191,7 @@ func (c *Core) VolumesToMake(k SlotKey, epoch uint64, now time.Time) ([]ToMake, 
 		had := false
 		if slices.Contains(binding, v.Source) && used != nil {
 			if used.Key != key {
-				return nil, ElsewhereError{c.World(now).hasVolume(used)}
+				return nil, ElsewhereError{c.world(now).hasVolume(used)}
 			}
 			if had = !used.Empty; had && used.Driver != "" {
 				continue

@@ -14,7 +14,7 @@ import (
 // VolumeCopies lists the copies of all named volumes or, with a name, of that one, as users see
 // them: by name, and first that which tasks use.
 func (c *Core) VolumeCopies(name string, now time.Time) ([]api.VolumeCopy, error) {
-	w, out := c.World(now), []api.VolumeCopy{}
+	w, out := c.world(now), []api.VolumeCopy{}
 	for _, named := range slices.Sorted(maps.Keys(c.index.volumes)) {
 		if name != "" && named != name {
 			continue
@@ -38,15 +38,16 @@ func (w *World) showVolume(v *VolumeCopy, jobs []string) api.VolumeCopy {
 	}
 	out := api.VolumeCopy{
 		Name: v.Key.Name, Node: n.ID, NodeName: w.NameOf(n.ID), Engine: v.Key.Engine, CreatedAt: time.UnixMilli(int64(v.Stamp.Major)).UTC(),
-		Used: v == used || v.Shared || w.index.onEachNode(v.Key.Name), Shared: v.Shared, Adopted: v.Made == 0, Jobs: jobs,
+		Used: v == used || v.Shared || w.index.onEachNode(v.Key.Name), Shared: v.Shared, Adopted: v.Made == 0, Jobs: jobs, Copy: v.Copy,
 	}
 	if !n.Member && n.Name == "" {
 		out.NodeName = cmp.Or(v.Name, out.NodeName)
 	}
 	switch {
-	case v.Chosen == givenUp:
+	case v.Copy && n.Up():
+	case v.Chosen == givenUp && !v.Copy:
 		out.Reason = "given up: tasks start without it"
-	case used != nil && !out.Used:
+	case used != nil && !out.Used && !v.Copy:
 		out.Reason = fmt.Sprintf("tasks use the copy on %s", cmp.Or(used.Name, used.Node.Short()))
 	case v.Shared || n.Up():
 	case n.Left || !n.Member:
@@ -54,7 +55,25 @@ func (w *World) showVolume(v *VolumeCopy, jobs []string) api.VolumeCopy {
 	default:
 		out.Reason = "its node has been away since " + n.AbsentSince.UTC().Format(time.RFC3339)
 	}
+	if v == used && out.Reason == "" {
+		out.Reason = w.index.notCopied(v.Key.Name)
+	}
 	return out
+}
+
+// notCopied says what is wrong with the copies of a volume, as the records of the tasks that use it have it, or returns "".
+func (x *index) notCopied(name string) string {
+	for _, job := range x.jobsWith(name) {
+		if x.jobs[job].Spec.Copies == 0 {
+			continue
+		}
+		for k, a := range x.slots[job] {
+			if a.NotCopied != "" && slices.Contains(x.jobs[job].Spec.BindingVolumes(k.Slot), name) {
+				return a.NotCopied
+			}
+		}
+	}
+	return ""
 }
 
 func volumeNotFound(name string) error {

@@ -196,12 +196,8 @@ func TestVolumesAreWithdrawnTogether(t *testing.T) {
 	v := newVault(t)
 	spec := v.Job("db").Spec
 	spec.Volumes = append(spec.Volumes, api.Volume{Type: "volume", Source: "own-{{.Task.Slot}}", Target: "/own"})
-	r, err := write(v.Core, core.Replace(spec, api.WriteOptions{}), v.now)
-	if err != nil {
-		t.Fatal(err)
-	}
-	v.take(*r)
-	v.job = *r
+	r := put(t, v.Core, v.table, core.Replace(spec, api.WriteOptions{}), v.now)
+	v.job = r
 	v.award(1)
 	made := v.make(t, 1)
 	v.take(onOtherEngine(1))
@@ -311,11 +307,7 @@ func TestRemovedVolumesAreDeleted(t *testing.T) {
 	if _, err := v.RemoveVolume("data", "", v.now); api.CodeOf(err) != api.VolumeInUse {
 		t.Errorf("removing a volume of a job: %v, want %s", err, api.VolumeInUse)
 	}
-	gone, err := write(v.Core, core.RemoveJob("db", api.WriteOptions{}), v.now)
-	if err != nil {
-		t.Fatal(err)
-	}
-	v.take(*gone)
+	put(t, v.Core, v.table, core.RemoveJob("db", api.WriteOptions{}), v.now)
 	recs, err := v.RemoveVolume("data", "", v.now)
 	if err != nil {
 		t.Fatal(err)

@@ -163,8 +163,8 @@ const (
 // Why the named volumes of a task are not copied to another node.
 const (
 	carriedOnce  Code = "its job runs at most once"
-	carriesFiles Code = "orch copies volumes, but no directories"
-	carriesPlain Code = "orch copies no volumes with a driver or options of their own"
+	carriesFiles Code = "orch copies volumes, but no directories: in a Compose file, x-orch-copies: 0 below the service makes volumes of them"
+	carriesPlain Code = "orch copies no volumes with a driver or options of their own, except those that stand for a directory"
 	carriesNot   Code = "%s runs an earlier release, which does not copy volumes"
 	carriedWith  Code = "%s has to move with it: %s"
 	carriedApart Code = "%s uses the same engine, and has %s"
@@ -173,6 +173,42 @@ const (
 	carriedAlone Code = "there is no other node that could have it"
 	noTaker      Code = "no other node takes it: %s"
 	notSent      Code = "does not move to %s yet: %s. orch move %s %s keeps it where it is"
+)
+
+// Why the volumes of a task do not have the copies that its job wants.
+const (
+	fewCopies    Code = "has %d of %d copies of its data: %s"
+	noCopyYet    Code = "has no whole copy of its data on %s yet: %s"
+	oldCopyOn    Code = "has only an old copy of its data on %s, of %s: %s"
+	copyNodeAway Code = "that node has been away since %s"
+)
+
+// Why a task that reads copies of volumes waits, is refused, or has ended.
+const (
+	noCopyHere     Code = "has no copy of volume %s"
+	copyNotWhole   Code = "has no whole copy of volume %s yet"
+	copyTaken      Code = "node %s has begun to use its copy of volume %s, so nobody can read that any more"
+	noCopies       Code = "no machine has a copy of volume %s: orch update %s --copies 1 keeps one"
+	copySoon       Code = "no machine has a copy of volume %s yet, which %s wants: %s"
+	copiesAway     Code = "the copy of volume %s is on %s, which has been away since %s"
+	copiesUnwanted Code = "no machine has a copy of volume %s: orch keeps copies for the jobs that use a volume, and no job uses this one"
+	noSuchVolume   Code = "there is no volume %s, so there is no copy of it; orch volume ls lists all"
+)
+
+// What becomes of a task whose node is lost, if other nodes have copies of its data.
+const (
+	takesOver      Code = "after %s, the node with the newest copy starts it, if most machines agree"
+	tooFewMembers  Code = "%d of %d machines are there, and %d have to agree before a node starts it with a copy by itself"
+	newestTookOver Code = "%s had the newest copy of its data, and %d of %d machines agreed that %s was gone"
+	laterThere     Code = "started from a copy of %s; %s may have up to %s of later writes"
+	laterKept      Code = "started from a copy of %s; what %s has written later is in the volume %s"
+)
+
+// Why a node does not take over yet.
+const (
+	copySilent  Code = "%s has copies too, and does not say how old they are"
+	copyNewer   Code = "%s has newer copies, or as new ones and more room"
+	tooFewAgree Code = "%d members agree that its node is gone, and %d have to, for volume %s"
 )
 
 // How a task stands.
@@ -184,6 +220,7 @@ const (
 	awaitsPort   Code = "new: counts as good once it listens on port %d"
 	awaitsTime   Code = "new: counts as good once it has run for %s"
 	cutOff       Code = "has no network: %s"
+	membersAway  Code = noMembers + "its data have copies, and while %s is cut off, another one may take over"
 	copiesData   Code = api.CopiesData + "%s"
 	hasMoved     Code = "its data were moved to %s"
 	asFarAsKnown Code = "still runs as far as is known: %s"
@@ -226,6 +263,12 @@ const (
 	runsTakerAway Code = "its tasks run at most once, and only node %s may begin the next run, which is away; orch node rm forgets a node that is gone for good"
 )
 
+// What a node leaves behind.
+const (
+	stillMember Code = "the others may count this node as failed: orch node rm makes them forget it"
+	volumeLeft  Code = "the removed volume %s could not be deleted, and is left behind: docker volume rm %[1]s deletes it"
+)
+
 // What a user can do about an error.
 const (
 	tryRecover     = "orch recover lists what is set aside, and where"
@@ -244,11 +287,15 @@ const (
 	tryFewTokens   = "orch api-token ls lists them, and orch api-token rm removes those that are not needed"
 	tryOtherToken  = "choose another name, or remove that one first: orch api-token rm %s"
 	tryOtherName   = "choose another name"
+	tryExplainMove = "orch explain %s says why the task does not move with its data"
 	tryRestart     = "orch restart %s runs all tasks of the job anew"
 )
 
 // String describes an old copy: "n1 has an old copy of its volume data, last used 112 days ago (2026-09-01)".
 func (o oldCopy) String() string {
+	if o.shows {
+		return fmt.Sprintf("%s has a copy of its volume %s, of %s", o.on, o.volume, o.until.UTC().Format(time.RFC3339))
+	}
 	what := "volume " + o.volume
 	if o.volume == "" {
 		what = "data (" + o.paths + ")"

@@ -17,8 +17,7 @@ import (
 // about them.
 type work struct {
 	count int            // how many flows are under way
-	start *Flow          // the one that starts a task, or nil
-	claim *bidding.Claim // of that start: its task may still run, although another node has the slot by now
+	claim *bidding.Claim // of the one that starts a task: it may still run, although another node has the slot by now
 }
 
 // SetContainers says which containers there are. Unlisted are the drivers that did not answer:
@@ -53,6 +52,9 @@ func (c *Core) Listed() bool { return c.listed }
 // SetAddresses says which addresses the machine has; nil if they are not known.
 func (c *Core) SetAddresses(own []netip.Addr) { c.addresses = own }
 
+// worksOn reports whether the containers of a slot are being worked on.
+func (c *Core) worksOn(k SlotKey) bool { return c.memory[k] != nil && c.memory[k].work != nil }
+
 // beginWork marks the containers of a slot as being worked on.
 func (c *Core) beginWork(k SlotKey) {
 	m := c.memoryOf(k)
@@ -68,7 +70,6 @@ func (c *Core) noteStart(f *Flow) {
 		return
 	}
 	k, w := f.start.Key, c.memoryOf(f.start.Key).work
-	w.start = f
 	if a, j := c.index.slot(k), c.index.jobs[k.Job]; a != nil && j != nil {
 		claim := c.claimOf(j, a)
 		claim.Epoch = f.start.Epoch
@@ -78,36 +79,22 @@ func (c *Core) noteStart(f *Flow) {
 
 // endWork undoes one beginWork.
 func (c *Core) endWork(k SlotKey) {
-	m := c.memory[k]
-	if m == nil || m.work == nil {
+	if !c.worksOn(k) {
 		return
 	}
+	m := c.memoryOf(k)
 	if m.work.count--; m.work.count == 0 {
 		m.work, c.committed = nil, nil
 		c.ended = c.ended || c.index.slot(k) == nil
 	}
 }
 
-// watchStarts looks after the starts under way. It tells the other nodes of slow ones, and calls off those
-// that nobody wants any more or that get no further.
-func (c *Core) watchStarts(l *Local) {
-	var starts []SlotKey
-	for k, m := range c.memory {
-		if m.work != nil && m.work.start != nil {
-			starts = append(starts, k)
-		}
-	}
-	slices.SortFunc(starts, SlotKey.compare) // so that a simulation can be repeated
-	for _, k := range starts {
-		a, f := c.index.slot(k), c.memory[k].work.start
-		own := a != nil && a.Owner() == c.cfg.ID && a.Epoch() == f.start.Epoch && a.State.Live()
-		if c.index.canRead(k.Job) && (!l.wanted(k) || !own && !c.isEarlier(a, f.start.Epoch)) {
-			f.unwanted = true
-			f.Cancel()
-		}
-		if !f.tellAt.IsZero() && !l.Now.Before(f.tellAt) {
-			f.tellAt = time.Time{}
-			c.Starting(f.start, l.Now)
+// watchFlows looks after the flows under way. It tells the other nodes of slow starts, and calls off those that
+// nobody wants any more. It also calls off what gets no further.
+func (c *Core) watchFlows(l *Local) {
+	for _, f := range c.flows {
+		if f.job != nil && !c.meddling.ForgetStarts {
+			c.watchStart(f, l)
 		}
 		if !f.overdue.IsZero() && !l.Now.Before(f.overdue) {
 			f.late = true
@@ -116,8 +103,22 @@ func (c *Core) watchStarts(l *Local) {
 	}
 }
 
-// StopAsked notes that a container is told to end.
-func (c *Core) StopAsked(id string, now time.Time) {
+func (c *Core) watchStart(f *Flow, l *Local) {
+	k := f.start.Key
+	a := c.index.slot(k)
+	own := a != nil && a.Owner() == c.cfg.ID && a.Epoch() == f.start.Epoch && a.State.Live()
+	if c.index.canRead(k.Job) && (!l.wanted(k) || !own && !c.isEarlier(a, f.start.Epoch)) {
+		f.unwanted = true
+		f.Cancel()
+	}
+	if !f.slowAt.IsZero() && !l.Now.Before(f.slowAt) {
+		f.slowAt = time.Time{}
+		c.Starting(f.start, l.Now)
+	}
+}
+
+// noteStopAsked notes that a container is told to end.
+func (c *Core) noteStopAsked(id string, now time.Time) {
 	if _, ok := c.stopAsked[id]; !ok {
 		c.stopAsked[id] = now
 	}
@@ -203,7 +204,7 @@ func (c *Core) RestartTask(k SlotKey, epoch uint64, now time.Time) (*Flow, error
 		return refuse("task %s is %s", id, a.State)
 	case a.Hash != j.Hash:
 		return refuse("task %s is about to be replaced, since its job has changed", id)
-	case c.memoryOf(k).work != nil:
+	case c.worksOn(k):
 		return refuse("task %s is being started or stopped already", id)
 	}
 	i := slices.IndexFunc(c.containers, func(h Held) bool { return h.Key() == k && h.ID == a.ContainerID })
@@ -216,8 +217,8 @@ func (c *Core) RestartTask(k SlotKey, epoch uint64, now time.Time) (*Flow, error
 	return c.flowOfStart(s, func(f *Flow, spec *runtime.Spec) { f.restart(old, spec) }), nil
 }
 
-// NotRestarted undoes a RestartTask: the task goes on, since the next one could not be started.
-func (c *Core) NotRestarted(s Start, why error, now time.Time) {
+// notRestarted undoes a RestartTask: the task goes on, since the next one could not be started.
+func (c *Core) notRestarted(s Start, why error, now time.Time) {
 	c.update(s.Key, s.Epoch, now, func(a *Assignment) {
 		a.State, a.Restarts, a.Reason = api.Running, a.Restarts-1, api.NotRestarted+why.Error()
 	})

@@ -8,8 +8,9 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// World is what a node knows of the cluster at one look. The plan decides by it, and users are told
-// what it says. Neither changes anything by looking.
+// World is what a node knows of the cluster at one moment. The plan decides by it, and events and users tell
+// what it says. None of them changes anything by looking, and a World stays as it is while the Core goes on. Only one
+// goroutine at a time may use it.
 type World struct {
 	Self     api.NodeID
 	Now      time.Time
@@ -23,25 +24,40 @@ type World struct {
 	Changed  func(SlotKey) time.Time    // when this node last saw the slot's record change
 	Nodes    map[api.NodeID]*Node       // all that are known
 	Unseen   Node                       // stands for a node that is not in Nodes
-	Memory   map[SlotKey]*Memory        // kept from turn to turn; see Observe
+	Memory   map[SlotKey]*Memory        // what the node remembers of slots, of those where that is something
 	Auctions map[string]bool            // jobs of which this node auctions slots at the moment
 
-	index     *index                      // for what only users are told; nil if the World is only used to plan
+	index     *index                      // nil in tests of the plan
 	surpluses map[*JobRecord]map[int]bool // what surplus has returned
 	owners    map[int]api.NodeID          // the nodes of the slots of global jobs; nil until indexes is called
 	order     []int                       // the keys of owners, sorted
 	orders    *orders                     // of the nodes, by job; nil if they are not remembered
+	anywhere  bool                        // see Meddling.ReadAnywhere
 }
 
-// World returns what this node knows now. It reads the Core's own maps, so it must not be used once
-// the Core has changed; see Snapshot.
-func (c *Core) World(now time.Time) *World {
-	return &World{
-		Self: c.cfg.ID, Now: now, Slots: c.index.slot, Homes: c.index.home, Volumes: c.index.copiesOf, Secrets: c.index.secret, Changed: c.changedAt,
-		Job: c.index.job, Guests: c.index.guestsOf,
-		Nodes: c.nodes(now), Unseen: c.unseen(), Memory: c.memory, Auctions: c.auctions,
-		index: c.index,
-	}
+// World returns what this node knows now.
+func (c *Core) World(now time.Time) *World { return c.keep(c.world(now)) }
+
+// world is World for a look that is over before the Core changes: it needs no copies of anything.
+func (c *Core) world(now time.Time) *World {
+	w := &World{Self: c.cfg.ID, Now: now, Nodes: c.nodes(now), Unseen: c.unseen()}
+	w.read(c, c.index)
+	return w
+}
+
+// keep returns w as it can be handed out.
+func (c *Core) keep(w *World) *World {
+	clear(c.owned)
+	now := *c.index
+	w.read(c, &now)
+	w.orders, w.surpluses = nil, nil // what the plan has worked out
+	return w
+}
+
+// read makes w show what x and the memory of c have.
+func (w *World) read(c *Core, x *index) {
+	w.index, w.Slots, w.Homes, w.Volumes, w.Secrets, w.Job, w.Guests = x, x.slot, x.home, x.copiesOf, x.secret, x.job, x.guestsOf
+	w.Changed, w.Memory, w.Auctions, w.anywhere = x.changedAt, c.memory, c.auctions, c.meddling.ReadAnywhere
 }
 
 // Node returns what is known of a node. It is never nil.
@@ -125,6 +141,9 @@ func (w *World) Condition(j *JobRecord, k SlotKey) Condition {
 		}
 		return Unserved
 	case Unknown:
+		if w.abandoned(j, a) {
+			return Unserved
+		}
 		return Undecided
 	}
 	if a.State == api.Stopping {
@@ -147,5 +166,5 @@ func (a *Assignment) stuck(spec api.Job, since time.Duration) bool {
 	if a.unproven() && (a.Health == "" || a.Health == runtime.Healthy) { // its owner would have said more by now
 		late, patience = true, patience+spec.Monitor()
 	}
-	return !spec.Frozen() && !a.awaitsDisk() && !a.awaitsNetwork() && late && since > patience
+	return !spec.Frozen() && !a.awaitsDisk() && !a.awaitsMembers() && !a.awaitsNetwork() && late && since > patience
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/events"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // run makes the log of one run of a node whose journal is in dir, and calls do while the journal is written.
@@ -113,14 +114,8 @@ func TestADamagedJournal(t *testing.T) {
 	dir := t.TempDir()
 	run(t, dir, "one", func(l *events.Log) { fill(l, 4, "web") })
 	path := filepath.Join(dir, "00000001.events")
-	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	text := strings.Replace(string(b), `"id":"one.2"`, `"id":"one.7"`, 1)
-	if err := os.WriteFile(path, []byte(text[:len(text)-20]), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	text := strings.Replace(testkit.Read(t, path), `"id":"one.2"`, `"id":"one.7"`, 1)
+	testkit.Write(t, path, text[:len(text)-20])
 	run(t, dir, "two", func(l *events.Log) { fill(l, 1, "web") })
 	run(t, dir, "six", func(l *events.Log) {
 		if got, want := strings.Join(read(t, l, api.EventFilter{}), " "), "one.1 one.3 two.1"; got != want {

@@ -22,6 +22,7 @@ type Node struct {
 	Since    time.Time // of the status; zero is now
 	Born     time.Time // when it became a member; zero if that is not known
 	Why      string    // the reason for the status
+	By       string    // the name of the token with which a user asked for the status, or ""
 	Version  uint64    // of its member record, which changes with what is asked of it
 	Isolated bool      // of this node itself: it sees none of the others
 	Flaps    int       // how often this boot came back after it was taken for dead
@@ -72,12 +73,12 @@ func (n Node) Changed(before *Node, now time.Time) ([]api.Event, Node) {
 func dead(s api.NodeStatus) bool { return s == api.NodeFailed || s == api.NodeRestarting }
 
 func (n Node) event(t api.EventType, at time.Time, why string) api.Event {
-	e := api.Event{Type: t, Time: at, UID: uid(t, n.ID, n.Boot, n.Flaps, n.Version), Node: n.ID, NodeName: core.Cut(n.Name, maxName)}
+	e := api.Event{Type: t, Time: at, UID: uid(t, n.ID, n.Boot, n.Flaps, n.Version), Node: n.ID, NodeName: core.Cut(n.Name, maxName), Token: n.By}
 	e.Message = e.NodeName
 	if why != "" {
 		e.Message = core.Cut(e.Message+": "+why, maxMessage)
 	}
-	return e
+	return signed(e)
 }
 
 // An Alarm is something that somebody should look into, for as long as it lasts.

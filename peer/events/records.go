@@ -44,7 +44,10 @@ func (w Teller) Record(before, after core.Entry, lost bool, at time.Time) []api.
 	case after.Job != nil, before.Job != nil:
 		return Job(before.Job, after.Job, at)
 	}
-	return nil // Node.Changed returns the events about members
+	if e := w.changed(before, after, at); e.Type != "" {
+		return []api.Event{e}
+	}
+	return nil
 }
 
 // Job returns the events that follow from the change of a job's record. Before is nil if the job
@@ -87,14 +90,10 @@ func Job(before, after *core.JobRecord, at time.Time) []api.Event {
 }
 
 func jobEvent(t api.EventType, j *core.JobRecord, at time.Time, what string) api.Event {
-	e := api.Event{
+	return signed(api.Event{
 		Type: t, Time: at, UID: uid(t, j.Spec.Name, j.Stamp), Message: j.Spec.Name + " " + what,
 		Job: j.Spec.Name, Life: j.Life(), Generation: j.Version(), Token: j.Token(),
-	}
-	if e.Token != "" {
-		e.Message += ", by token " + e.Token
-	}
-	return e
+	})
 }
 
 // WriterOf names the node that wrote a stamp.

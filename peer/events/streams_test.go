@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	goruntime "runtime"
@@ -17,11 +16,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/peer/events"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // eventService is an API service that only has events and a version.
@@ -130,13 +128,8 @@ func TestAThousandStreams(t *testing.T) {
 // soon notices if they do not read.
 func serveSlowly(t *testing.T, svc api.Service) string {
 	t.Helper()
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	srv := rest.NewServer(rest.Config{Service: svc, View: func() api.View { return api.View{Name: "n1"} }, Log: log}).HTTP()
+	l := testkit.Listen(t)
+	srv := rest.NewServer(rest.Config{Service: svc, View: func() api.View { return api.View{Name: "n1"} }, Log: testkit.Quiet()}).HTTP()
 	conns := 0 // one goroutine accepts them
 	srv.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
 		if conns++; conns <= slowStreams {

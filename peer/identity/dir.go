@@ -68,6 +68,9 @@ func Open(path string) (*Dir, error) {
 		return nil, fmt.Errorf("%w: another orch agent runs in %s: stop it or choose another with --data-dir", ErrInUse, path)
 	}
 	err = errors.Join(atomicfile.WipeTemporary(path), atomicfile.WipeTemporary(filepath.Join(path, Asides)))
+	if _, missing := os.Lstat(d.File(Table)); errors.Is(missing, fs.ErrNotExist) {
+		err = errors.Join(err, d.ShowTable()) // the agent has crashed after HideTable
+	}
 	if err == nil {
 		err = d.loadKey()
 	}
@@ -162,7 +165,7 @@ func (d *Dir) Forget() error {
 	if err := os.RemoveAll(d.File("tasks")); err != nil {
 		return fmt.Errorf("forget the cluster: %w", err)
 	}
-	for _, name := range []string{"secret", earlierFile, nextFile, Table, Asides, Peers, keptFile, Containers, Events, Mounts, Replaced, Services} {
+	for _, name := range []string{"secret", earlierFile, nextFile, Table, formerTable, Asides, Peers, keptFile, Containers, Events, Mounts, Replaced, Services} {
 		if err := atomicfile.Wipe(d.File(name)); err != nil {
 			return fmt.Errorf("forget the cluster: %w", err)
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 const tokenAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
@@ -61,6 +62,15 @@ func TestTokens(t *testing.T) {
 			}
 		}
 	})
+}
+
+// The token of a changed secret ends with two bits that stand for nothing.
+func TestTokenWithWrongEnd(t *testing.T) {
+	token := identity.Secret{Key: [32]byte{1}, Cluster: [5]byte{2}}.Token()
+	typo := token[:len(token)-1] + string(token[len(token)-1]+1)
+	if _, err := identity.ParseToken(typo); err == nil || !strings.Contains(err.Error(), "mistyped") {
+		t.Errorf("%s for %s: got %v, want that it is mistyped", typo, token, err)
+	}
 }
 
 func TestHostileTokens(t *testing.T) {
@@ -183,9 +193,7 @@ func TestBlankDir(t *testing.T) {
 		t.Error("a new directory is not blank")
 	}
 	for _, name := range []string{"table.db", "peers.json"} {
-		if err := os.WriteFile(filepath.Join(d.Path, name), nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Write(t, filepath.Join(d.Path, name), "")
 		if d.Blank() {
 			t.Errorf("a directory with %s is blank", name)
 		}
@@ -248,9 +256,7 @@ func TestUnboundDir(t *testing.T) {
 			`{"version":1,"peers":{}}`: tt.want,
 			`{"version":1,"peers":{"` + string(other.ID) + `":{"addr":"10.0.0.1:7071","seen":"2026-01-01T00:00:00Z"}}}`: false,
 		} {
-			if err := os.WriteFile(filepath.Join(d.Path, "peers.json"), []byte(book), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Write(t, filepath.Join(d.Path, "peers.json"), book)
 			if got := d.Unbound(log); got != want {
 				t.Errorf("%s, with the peers %s: unbound is %v, want %v", name, book, got, want)
 			}
@@ -291,9 +297,7 @@ func TestDirSecret(t *testing.T) {
 			t.Errorf("%s: mode %v, %v, want 0600", e.Name(), info.Mode(), err)
 		}
 	}
-	if err := os.WriteFile(filepath.Join(path, "secret"), []byte(secret.Token()[:40]), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, filepath.Join(path, "secret"), secret.Token()[:40])
 	if _, ok, err := identity.ReadSecret(path); ok || err == nil || !strings.Contains(err.Error(), filepath.Join(path, "secret")) {
 		t.Errorf("damaged secret: got %v, %v, want an error that names the file", ok, err)
 	}
@@ -312,37 +316,28 @@ func TestCorruptKey(t *testing.T) {
 	if err := openDir(t, good).Close(); err != nil {
 		t.Fatal(err)
 	}
-	key, err := os.ReadFile(filepath.Join(good, "key"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for what, b := range map[string][]byte{"empty": nil, "text": []byte("not a key"), "truncated": key[:len(key)/2], "zeros": make([]byte, len(key))} {
+	key := testkit.Read(t, filepath.Join(good, "key"))
+	for what, b := range map[string]string{"empty": "", "text": "not a key", "truncated": key[:len(key)/2], "zeros": strings.Repeat("\x00", len(key))} {
 		t.Run(what, func(t *testing.T) {
 			path := t.TempDir()
 			file := filepath.Join(path, "key")
-			if err := os.WriteFile(file, b, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Write(t, file, b)
 			_, err := identity.Open(path)
 			if err == nil || errors.Is(err, identity.ErrInUse) || !strings.Contains(err.Error(), file) || !strings.Contains(err.Error(), "restore it") {
 				t.Errorf("got %v, want an error that names the file and says what to do", err)
 			}
-			if left, err := os.ReadFile(file); err != nil || !bytes.Equal(left, b) {
+			if left, err := os.ReadFile(file); err != nil || string(left) != b {
 				t.Errorf("the damaged key was changed: %x, %v", left, err)
 			}
-			if err := os.WriteFile(file, key, 0o600); err != nil { // restored
-				t.Fatal(err)
-			}
-			openDir(t, path) // the failed attempt must not have kept the lock
+			testkit.Write(t, file, key) // restored
+			openDir(t, path)            // the failed attempt must not have kept the lock
 		})
 	}
 }
 
 func TestDirThatCannotBe(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(file, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, file, "")
 	if _, err := identity.Open(file); err == nil || !strings.Contains(err.Error(), "--data-dir") {
 		t.Errorf("a file as data directory: got %v, want an error that says what to do", err)
 	}

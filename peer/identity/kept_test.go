@@ -9,12 +9,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/identity"
-	"github.com/sirupsen/logrus"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestKept(t *testing.T) {
@@ -43,9 +45,7 @@ func TestKept(t *testing.T) {
 		"cut": `{"cluster":"ours","na`, "a bad name": `{"cluster":"ours","name":"a b"}`, "a bad port": `{"cluster":"ours","advertised":{"port":-1}}`,
 		"a bad address": `{"cluster":"ours","advertised":{"address":"nowhere"}}`,
 	} {
-		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Write(t, path, content)
 		if got := dir.Kept("ours", "host", log); got != (identity.Kept{Cluster: "ours"}) {
 			t.Errorf("%s: got %+v, want nothing", name, got)
 		}

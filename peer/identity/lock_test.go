@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // A container's labels can name any file as the lock of its agent. Only a regular file is opened,
@@ -19,9 +20,7 @@ func TestLockFree(t *testing.T) {
 	defer agent.Close()
 	dir := t.TempDir()
 	free, fifo := filepath.Join(dir, "lock"), filepath.Join(dir, "fifo")
-	if err := os.WriteFile(free, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, free, "")
 	if err := syscall.Mkfifo(fifo, 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
 )
 
@@ -17,6 +21,7 @@ import (
 const (
 	earlierFile = "secret.earlier" // tokens of earlier secrets of the cluster, one a line
 	nextFile    = "secret.next"    // a nextSecret as JSON
+	formerTable = "table.former"   // what HideTable has moved away
 )
 
 // Earlier returns the secrets that the cluster had before, the latest first. The node needs them until what was sealed
@@ -91,3 +96,33 @@ func (d *Dir) SetNext(s Secret, now time.Time) error {
 
 // ForgetNext removes what SetNext has stored.
 func (d *Dir) ForgetNext() error { return atomicfile.Wipe(d.File(nextFile)) }
+
+// HideTable moves the table away, so that the next run begins without one. No agent may be running here.
+func (d *Dir) HideTable() error {
+	err := os.Rename(d.File(Table), d.File(formerTable))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("move the table away: %w", err)
+	}
+	return nil
+}
+
+// ShowTable undoes HideTable. What the runs since then have stored is lost.
+func (d *Dir) ShowTable() error {
+	err := os.Rename(d.File(formerTable), d.File(Table))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("move the table back: %w", err)
+	}
+	return nil
+}
+
+// FormerTable returns what was in the table that HideTable has moved away, and removes it.
+func (d *Dir) FormerTable(log logrus.FieldLogger) ([]gossip.Record, error) {
+	if _, err := os.Stat(d.File(formerTable)); errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	store, recs, _, err := replica.OpenStore(d.File(formerTable), log)
+	if err != nil {
+		return nil, err
+	}
+	return recs, errors.Join(store.Close(), atomicfile.Wipe(d.File(formerTable)))
+}

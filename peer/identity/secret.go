@@ -62,7 +62,8 @@ func ParseToken(token string) (Secret, error) {
 	if !ok || err != nil || len(b) != size+4 {
 		return s, errors.New("this is no join token (they begin with " + JoinPrefix + " or " + changedPrefix + "; orch token prints it on a node of the cluster)")
 	}
-	if sum := sha256.Sum256(b[:size]); string(sum[:4]) != string(b[size:]) {
+	_, err = base64.RawURLEncoding.Strict().DecodeString(text) // the last character may have bits that the check sum does not cover
+	if sum := sha256.Sum256(b[:size]); err != nil || string(sum[:4]) != string(b[size:]) {
 		return s, errors.New("the join token is mistyped (its check sum is wrong)")
 	}
 	copy(s.Cluster[:], b[copy(s.Key[:], b):size])

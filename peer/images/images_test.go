@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,15 +16,13 @@ import (
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/host"
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	rcmgr "github.com/libp2p/go-libp2p/p2p/host/resource-manager"
-	"github.com/sirupsen/logrus"
 
-	"github.com/exitae337/orchestergo/gossip/links"
 	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/peer/images"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // engine is a runtime.ImageDriver in memory. The ID of an image is the hash of its archive.
@@ -126,46 +123,14 @@ type node struct {
 	dir  string
 }
 
-func limits(t *testing.T) network.ResourceManager {
-	t.Helper()
-	l := rcmgr.DefaultLimits
-	links.AddLimits(&l)
-	rm, err := rcmgr.NewResourceManager(rcmgr.NewFixedLimiter(l.Scale(256<<20, 4096)), rcmgr.WithMetricsDisabled())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return rm
-}
-
 // newNodes returns nodes on loopback, of which the first is connected with all others.
 func newNodes(t *testing.T, n int) []*node {
 	t.Helper()
-	secret := bytes.Repeat([]byte{7}, 32)
-	log := logrus.New()
-	log.SetOutput(io.Discard)
 	var nodes []*node
-	for range n {
-		h, err := p2p.Open(p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0", Network: secret, Limits: limits(t)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { h.Close() })
-		l, err := links.Open(links.Config{
-			Host: h, Data: p2p.Config{Network: secret, Limits: limits(t)}, Log: log,
-			Accept: func(context.Context, peer.ID, string, string, uint16) (net.Conn, error) { return nil, links.NoTask },
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { l.Close() })
-		one := &node{engine: newEngine(), host: h, dir: filepath.Join(t.TempDir(), "images")}
-		one.Images = images.Open(images.Config{Dir: one.dir, Arch: "amd64", Engine: one.engine, Links: l, NameOf: peer.ID.String, Log: log})
+	for _, on := range p2ptest.NewLinked(t, n) {
+		one := &node{engine: newEngine(), host: on.Host, dir: filepath.Join(t.TempDir(), "images")}
+		one.Images = images.Open(images.Config{Dir: one.dir, Arch: "amd64", Engine: one.engine, Links: on.Links, NameOf: peer.ID.String, Log: testkit.Quiet()})
 		nodes = append(nodes, one)
-		if first := nodes[0]; one != first {
-			if err := first.host.Connect(t.Context(), peer.AddrInfo{ID: h.ID(), Addrs: h.Addrs()}); err != nil {
-				t.Fatal(err)
-			}
-		}
 	}
 	return nodes
 }

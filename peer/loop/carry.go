@@ -9,32 +9,43 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/carry"
+	"github.com/exitae337/orchestergo/peer/carry/place"
+	"github.com/exitae337/orchestergo/peer/copies"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/peer/talk"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// openCarry begins to take named volumes of other nodes, if a driver of this node has such.
+// openCarry begins to take named volumes of other nodes, and copies of them, if a driver of this node has such.
 func (p *Loop) openCarry() {
 	d := state.DriverWith[runtime.FilesDriver](p.State)
 	if d == nil {
 		return
 	}
+	turns := &place.Turns{}
 	p.carry = carry.Open(carry.Config{
-		Dir: filepath.Join(p.Config.Dir.Path, "carried"), Engine: d, Links: p.links, Prepare: p.prepareJob, Removed: p.isRemoved, Log: p.Log,
+		Dir: filepath.Join(p.Config.Dir.Path, "carried"), Engine: d, Links: p.links, Prepare: p.prepareJob, Removed: p.isRemoved, Turns: turns, Log: p.Log,
+	})
+	p.copies = copies.Open(copies.Config{
+		Engine: d, Freezer: state.DriverWith[runtime.Freezer](p.State), Links: p.links, Prepare: p.prepareJob, Takes: p.takesCopy, Turns: turns, Log: p.Log,
 	})
 }
 
 // prepareJob gets what the tasks of a job need, so that they start at once.
 func (p *Loop) prepareJob(ctx context.Context, job string) error {
+	err := errors.New("it is about to stop") // unless the flow gets to its end
 	p.Lock()
-	pr, ok := p.Core.PrepareOf(job)
-	p.Unlock()
-	if !ok {
+	f := p.Core.PrepareJob(job, func(result error) { err = result })
+	if f == nil {
+		p.Unlock()
 		return errors.New("it does not know the job " + job + ", or cannot run it")
 	}
-	return p.prepare(ctx, p.Drivers[pr.Driver], pr.Job, pr.Spec, pr.Limit, func(api.TaskState, string) {})
+	run := p.carryOut(f)
+	p.Unlock()
+	defer context.AfterFunc(ctx, f.Cancel)()
+	run(ctx)
+	return err
 }
 
 // isRemoved reports whether this node is about to delete a volume.
@@ -64,6 +75,9 @@ func (w *worker) copyVolumes(ctx context.Context, e *core.CopyVolumes) error {
 	}
 	if w.sending == nil {
 		w.sending = carrying{}
+	}
+	if e.Copied {
+		return w.moveCopied(ctx, e, to)
 	}
 	tell := w.progress()
 	e.Made, e.There = map[string]int64{}, nil

@@ -45,7 +45,7 @@ func (p *Loop) list(ctx context.Context) {
 	began := time.Now()
 	defer func() {
 		now := time.Now()
-		p.listNext = now.Add(min(listShare*now.Sub(began), listPauseMax))
+		p.listNext = now.Add(min(listShare*now.Sub(began), listPauseMax) + p.crowdPause())
 	}()
 	names := slices.Sorted(maps.Keys(p.Drivers))
 	lists, errs := make([][]runtime.Container, len(names)), make([]error, len(names))
@@ -74,6 +74,7 @@ func (p *Loop) list(ctx context.Context) {
 			all = append(all, old...)
 			continue
 		}
+		all = slices.Grow(all, len(lists[i]))
 		for _, c := range p.Claim(name, lists[i]) {
 			all = append(all, core.Held{Driver: name, Container: c})
 		}
@@ -108,7 +109,7 @@ func (p *Loop) noteList(driver string, err error) {
 	if err != nil {
 		p.Log.WithError(err).WithField("driver", driver).Warn("containers cannot be listed")
 	}
-	poke(p.recheck)
+	state.Poke(p.recheck)
 }
 
 // heldBy returns the containers of one driver in the last list. It returns false if there is no
@@ -129,7 +130,7 @@ func (p *Loop) watchContainers(ctx context.Context) error {
 	defer cancel() // before the watchers are waited for
 	for _, d := range p.Drivers {
 		watchers.Go(func() {
-			if err := d.Watch(ctx, func() { poke(p.relist) }); err != nil && ctx.Err() == nil {
+			if err := d.Watch(ctx, func() { state.Poke(p.relist) }); err != nil && ctx.Err() == nil {
 				errs <- fmt.Errorf("watch %s: %w", d.Name(), err)
 			}
 		})

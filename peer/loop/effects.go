@@ -8,7 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/peer/talk"
 )
 
 // progressPause is the pause between two reports to a flow about how far an effect is.
@@ -25,8 +25,11 @@ type worker struct {
 
 // carryOut returns a function that carries out the effects of a flow. Lock held; the function runs without
 // it. If the node ends, so does the flow, once the effect under way has.
-func (p *Loop) carryOut(f *core.Flow) func(context.Context) {
-	ctx, cancel := context.WithCancel(p.Ctx)
+func (p *Loop) carryOut(f *core.Flow) func(context.Context) { return p.carryOutIn(p.Ctx, f) }
+
+// carryOutIn is carryOut for a flow that ends with life.
+func (p *Loop) carryOutIn(life context.Context, f *core.Flow) func(context.Context) {
+	ctx, cancel := context.WithCancel(life)
 	f.Cancel = cancel
 	e := f.Resume(nil, time.Now())
 	return func(loop context.Context) {
@@ -41,7 +44,7 @@ func (p *Loop) carryOut(f *core.Flow) func(context.Context) {
 			} else {
 				err = w.do(ctx, e)
 			}
-			if err != nil && p.Ctx.Err() != nil {
+			if err != nil && life.Err() != nil {
 				return
 			}
 			p.Lock()
@@ -57,7 +60,7 @@ func (w *worker) do(ctx context.Context, e core.Effect) error {
 	case core.Queue:
 		return w.awaitTurn(ctx)
 	case core.Fetch:
-		return w.fetch(ctx, w.Drivers[e.Driver], e.Job, e.Spec, w.progress())
+		return w.fetch(ctx, e)
 	case core.Join:
 		return w.join(ctx, e.Job, e.Spec)
 	case *core.Unseal:
@@ -66,6 +69,10 @@ func (w *worker) do(ctx context.Context, e core.Effect) error {
 		return w.run(ctx, e)
 	case core.End:
 		return w.end(ctx, e)
+	case core.EndAll:
+		return w.endAll(ctx, e)
+	case core.Withdraw:
+		return w.withdraw(ctx)
 	case core.Delete:
 		return w.Drivers[e.Held.Driver].Remove(ctx, e.Held.ID)
 	case *core.Store:
@@ -85,8 +92,30 @@ func (w *worker) do(ctx context.Context, e core.Effect) error {
 		return w.saveMounts()
 	case *core.CopyVolumes:
 		return w.copyVolumes(ctx, e)
+	case *core.AskMembers:
+		return w.askMembers(ctx, e)
+	case core.Lease:
+		return w.lease(ctx, e)
+	case *core.FindCopies:
+		return w.findCopies(ctx, e)
+	case *core.TakeCopies:
+		return w.takeCopies(ctx, e)
+	case *core.SetAside:
+		return w.setAside(ctx, e)
+	case *core.UpdateCopies:
+		return w.updateCopies(ctx, e)
+	case *core.FindMoment:
+		var err error
+		if w.copies != nil {
+			e.Moment, err = w.copies.Moment(ctx, e.Volumes)
+		}
+		return err
 	case *core.AskTakers:
 		return w.askTakers(ctx, e)
+	case *core.AskCare:
+		return w.askCare(ctx, e)
+	case core.AskRelease:
+		return w.askRelease(ctx, e)
 	case core.Pause:
 		pause(ctx, e.For)
 		return ctx.Err()
@@ -96,8 +125,27 @@ func (w *worker) do(ctx context.Context, e core.Effect) error {
 	return fmt.Errorf("this node does not know the effect %T", e)
 }
 
+func (w *worker) askCare(ctx context.Context, e *core.AskCare) error {
+	ctx, cancel := context.WithTimeout(ctx, e.Within)
+	defer cancel()
+	return w.Ask(ctx, e.Node, talk.Question{Op: "on", Job: e.Job, Life: e.Life}, func(a talk.Answer) error {
+		e.Cares = a.On
+		return nil
+	})
+}
+
+func (w *worker) askRelease(ctx context.Context, e core.AskRelease) error {
+	q := talk.Question{Op: "release", Job: e.Key.Job, Life: e.Key.Life, Slot: e.Key.Slot, Epoch: e.Epoch, Stamp: e.Job}
+	if e.Node != e.Owner {
+		q.Owner = e.Owner
+	}
+	return w.order(ctx, e.Node, q)
+}
+
 // awaitTurn waits until fewer than maxStarts tasks are starting.
 func (w *worker) awaitTurn(ctx context.Context) error {
+	w.waiting.Add(1)
+	defer w.waiting.Add(-1)
 	select {
 	case w.startSlots <- struct{}{}:
 		w.turn = true
@@ -133,7 +181,10 @@ func (w *worker) run(ctx context.Context, e *core.Run) error {
 	d, tell := w.Drivers[e.Driver], w.progress()
 	err := w.fetchImages(ctx, d, e.Job, e.Spec, tell)
 	if err == nil {
+		view, over := w.view(e.Spec)
+		e.Spec.View, e.Spec.Lease = view, w.firstLease(e.Spec.Labels)
 		e.Container, err = d.Start(ctx, e.Spec, tell)
+		over()
 	}
 	if err == nil {
 		w.Metrics.Starts.WithLabelValues(e.Driver).Inc()
@@ -149,10 +200,10 @@ func (w *worker) end(ctx context.Context, e core.End) error {
 	return err
 }
 
-// fetch gets the images that a task needs.
-func (p *Loop) fetch(ctx context.Context, d runtime.Driver, job string, spec runtime.Spec, progress func(api.TaskState, string)) error {
-	if err := p.fetchImages(ctx, d, job, spec, progress); err != nil {
+func (w *worker) fetch(ctx context.Context, e core.Fetch) error {
+	d, tell := w.Drivers[e.Driver], w.progress()
+	if err := w.fetchImages(ctx, d, e.Job, e.Spec, tell); err != nil {
 		return err
 	}
-	return d.Prepare(ctx, spec, progress)
+	return d.Prepare(ctx, e.Spec, tell)
 }

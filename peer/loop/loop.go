@@ -6,39 +6,66 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/state"
 )
 
 // Timing of the loop.
 const (
-	lookEvery    = time.Second            // the loop looks at least this often
-	lookPause    = 10 * time.Millisecond  // between two looks, so that one sees many changes
-	lookShare    = 10                     // the pause grows by this many times the look's duration
-	lookPauseMax = 200 * time.Millisecond // but by no more than this
-	figuresEvery = 10 * time.Second       // for gossip about small changes of free resources
+	lookEvery     = time.Second            // the loop looks at least this often
+	lookLate      = 100 * time.Millisecond // after a change that gives this node nothing to do
+	lookPause     = 10 * time.Millisecond  // between two looks, so that one sees many changes
+	lookShare     = 10                     // the pause grows by this many times the look's duration
+	lookPauseMax  = 200 * time.Millisecond // but by no more than this
+	lookPauseMin  = time.Millisecond       // it never skips this much, so that the work of the last look can begin
+	lookCredit    = 40 * time.Millisecond  // after a quiet time, the loop may skip this much of its pauses: a new job needs several looks
+	pausePerStart = 4 * time.Millisecond   // for each task that waits to start, see crowdPause
+	crowdPauseMax = 400 * time.Millisecond // for all of them together
+	figuresEvery  = 10 * time.Second       // for gossip about small changes of free resources
 )
 
 // loop looks once a second, and soon after a change, until ctx ends.
 func (p *Loop) loop(ctx context.Context) error {
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
-	pause := time.NewTimer(0)
-	defer pause.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		case <-p.Woken:
-		}
+	var next time.Time // when the next look may begin
+	for p.awaitChange(ctx, tick.C) {
 		began := time.Now()
 		p.turn(ctx, began)
 		p.turns.Add(1)
-		pause.Reset(lookPause + min(lookShare*time.Since(began), lookPauseMax))
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-pause.C:
+		if earliest := began.Add(-lookCredit); next.Before(earliest) {
+			next = earliest
 		}
+		took := time.Since(began)
+		next = next.Add(took + lookPause + min(lookShare*took, lookPauseMax) + p.crowdPause())
+		pause(ctx, max(time.Until(next), lookPauseMin))
+	}
+	return nil
+}
+
+// crowdPause returns how much longer the node pauses between two looks, and between two lists of containers or services. It grows
+// with the tasks that wait to start. Each start causes a look and both lists, which would take processor time from the next starts.
+func (p *Loop) crowdPause() time.Duration {
+	return min(time.Duration(p.waiting.Load())*pausePerStart, crowdPauseMax)
+}
+
+// awaitChange waits until the next look is due, and reports whether ctx goes on.
+func (p *Loop) awaitChange(ctx context.Context, tick <-chan time.Time) bool {
+	var late <-chan time.Time
+	for nudged := p.Nudged; ; {
+		select {
+		case <-nudged:
+			nudged, late = nil, time.After(lookLate)
+			continue
+		case <-ctx.Done():
+		case <-tick:
+		case <-late:
+		case <-p.Woken:
+		}
+		select {
+		case <-p.Nudged: // this look sees that change too
+		default:
+		}
+		return ctx.Err() == nil
 	}
 }
 
@@ -57,16 +84,14 @@ func (p *Loop) turn(ctx context.Context, now time.Time) {
 	var begin []func(context.Context)
 	if w, actions := p.Core.Turn(now); w != nil {
 		p.See(w, p.serviceAlarms(now))
-		begin = append(p.queued, p.begin(actions, now)...)
+		begin = append(p.queued, p.begin(w, actions)...)
 		p.queued = nil
 		if p.Core.HasLeft() {
-			poke(p.Left)
+			state.Poke(p.Left)
 		}
 	}
-	for _, f := range []func(context.Context){p.beginSaveReplaced()} {
-		if f != nil {
-			begin = append(begin, f)
-		}
+	if f := p.beginSaveReplaced(); f != nil {
+		begin = append(begin, f)
 	}
 	p.UnlockAndPut()
 	for _, f := range begin {
@@ -79,21 +104,19 @@ func (p *Loop) turn(ctx context.Context, now time.Time) {
 	}
 }
 
-// begin turns actions into functions that run beside the loop, and notes what they work on.
+// begin turns actions into functions that run beside the loop, and notes what they work on. They follow from w.
 // Lock held.
-func (p *Loop) begin(actions []core.Action, now time.Time) []func(context.Context) {
+func (p *Loop) begin(w *core.World, actions []core.Action) []func(context.Context) {
 	var out []func(context.Context)
 	for _, a := range actions {
 		var f func(context.Context)
 		switch a := a.(type) {
 		case core.Auction:
-			f = p.beginAuction(a, now)
-		case core.Ask:
-			f = p.beginAsk(a, now)
+			f = p.beginAuction(w, a)
 		case core.Rewrite:
 			f = p.beginRewrite(a)
 		case core.Relist:
-			poke(p.relist)
+			state.Poke(p.relist)
 		default:
 			if flow := p.Core.Flow(a); flow != nil {
 				f = p.carryOut(flow)

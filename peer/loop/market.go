@@ -44,36 +44,23 @@ func (p *Loop) wireOf(id api.NodeID) wire.Versions {
 }
 
 // beginAuction prepares an auction of slots. Lock held.
-func (p *Loop) beginAuction(a core.Auction, now time.Time) func(context.Context) {
-	lot, ok := p.Core.BeginAuction(a, now)
+func (p *Loop) beginAuction(w *core.World, a core.Auction) func(context.Context) {
+	lot, ok := p.Core.BeginAuction(a, w.Now)
 	if !ok {
 		return nil // the next look asks again
 	}
-	p.TimeRepairs(a, now)
+	p.TimeRepairs(w, a)
 	return func(ctx context.Context) {
 		began := time.Now()
 		result, _ := p.Auctioneer.Hold(ctx, lot)
 		p.Metrics.Auctioned(time.Since(began), len(a.Slots), result)
 		p.Lock()
-		releases := p.Core.EndAuction(a, lot.ID, result, time.Now())
-		p.Unlock()
-		for _, r := range releases {
-			p.askRelease(ctx, r)
+		ask := func(context.Context) {}
+		if f := p.Core.EndAuction(a, lot.ID, result, time.Now()); f != nil {
+			ask = p.carryOut(f)
 		}
-	}
-}
-
-// askRelease asks the owner of a slot to release it. If the owner does not answer, it asks other
-// nodes to pass that on.
-func (p *Loop) askRelease(ctx context.Context, r core.Release) {
-	q := talk.Question{Op: "release", Job: r.Key.Job, Life: r.Key.Life, Slot: r.Key.Slot, Epoch: r.Epoch, Stamp: r.Job}
-	err := p.order(ctx, r.Owner, q)
-	q.Owner = r.Owner
-	for i := 0; err != nil && i < len(r.Via); i++ {
-		err = p.order(ctx, r.Via[i], q)
-	}
-	if err != nil {
-		p.Log.WithError(err).WithField("task", r.Key.String()).Debug("the owner of a slot could not be asked to release it")
+		p.Unlock()
+		ask(ctx)
 	}
 }
 
@@ -101,35 +88,6 @@ func (p *Loop) beginRewrite(a core.Rewrite) func(context.Context) {
 		p.Lock()
 		defer p.Unlock()
 		done()
-	}
-}
-
-// beginAsk asks the nodes that rank higher, the highest first, whether they take care of slots. If
-// none does, this node takes over. Lock held.
-func (p *Loop) beginAsk(a core.Ask, now time.Time) func(context.Context) {
-	asked := p.Core.BeginAsk(a, now)
-	return func(ctx context.Context) {
-		ctx, cancel := context.WithTimeout(ctx, core.AskTime)
-		defer cancel()
-		cared := false
-		for _, id := range a.Higher {
-			if cared || ctx.Err() != nil {
-				break
-			}
-			err := p.Ask(ctx, id, talk.Question{Op: "on", Job: a.Job, Life: a.Life}, func(ans talk.Answer) error {
-				cared = cared || ans.On
-				return nil
-			})
-			if err != nil {
-				p.Log.WithError(err).Debug("a higher rank does not say whether it takes care of a job")
-			}
-		}
-		p.Lock()
-		defer p.Unlock()
-		p.Core.EndAsk(asked, cared)
-		if !cared {
-			p.Log.WithField("job", a.Job).Info("its coordinator is silent, taking over")
-		}
 	}
 }
 
@@ -204,7 +162,7 @@ func (p *Loop) bid(ctx context.Context, from api.NodeID, call bidding.Call) bidd
 	d := p.Drivers[call.Job.Driver]
 	// This may ask the engine, so the lock is not held.
 	lacks := func(image string) bool { return !d.HasImage(image) }
-	here := core.Here{Image: d != nil && !slices.ContainsFunc(call.Job.Images(), lacks), Volumes: p.hasVolumes(ctx, d, call)}
+	here := core.Here{Image: d != nil && !slices.ContainsFunc(call.Job.Images(), lacks), Volumes: p.hasVolumes(ctx, d, call), Lacks: p.lacksCopy(ctx, call)}
 	if len(call.Job.Ports) > 0 {
 		p.lookUpAddresses()
 	}
@@ -220,7 +178,9 @@ func (p *Loop) award(ctx context.Context, from api.NodeID, aw bidding.Award) bid
 	refusals := core.RefuseAll(aw, refusal)
 	if refusal == nil {
 		p.prepareFor(aw, job)
-		p.lookUpAddresses()
+		if p.hasPorts(strings.TrimPrefix(job.Key, core.JobPrefix)) {
+			p.lookUpAddresses()
+		}
 		lost := p.lostVolumes(ctx, strings.TrimPrefix(job.Key, core.JobPrefix), awardedSlots(aw))
 		p.Lock()
 		var recs []gossip.Record
@@ -232,6 +192,14 @@ func (p *Loop) award(ctx context.Context, from api.NodeID, aw bidding.Award) bid
 	p.Lock()
 	defer p.Unlock()
 	return p.Core.Answer(aw, job, refusals)
+}
+
+// hasPorts reports whether a job publishes ports.
+func (p *Loop) hasPorts(job string) bool {
+	p.Lock()
+	defer p.Unlock()
+	j := p.Core.Job(job)
+	return j != nil && len(j.Spec.Ports) > 0
 }
 
 func awardedSlots(aw bidding.Award) (slots []int) {
@@ -267,7 +235,14 @@ func (p *Loop) storeAccepted(ctx context.Context, recs []gossip.Record) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), state.WriteWait)
 	defer cancel()
-	if err := p.Replica.Put(ctx, recs...); errors.Is(err, gossip.ErrStale) || errors.Is(err, gossip.ErrNotKept) || errors.Is(err, gossip.ErrFull) {
+	p.Lock()
+	delay := p.Core.Delay(recs...)
+	p.Unlock()
+	onDisk, err := p.Replica.Post(delay, recs...)
+	if err == nil {
+		err = onDisk(ctx)
+	}
+	if errors.Is(err, gossip.ErrStale) || errors.Is(err, gossip.ErrNotKept) || errors.Is(err, gossip.ErrFull) {
 		for _, r := range recs { // one by one, so that a stale record does not hold up the others
 			p.PutFailed(r, p.Replica.Put(ctx, r))
 		}
@@ -285,22 +260,15 @@ const prepareWait = 300 * time.Millisecond
 // prepareWait.
 func (p *Loop) prepareFor(aw bidding.Award, job gossip.Record) {
 	p.Lock()
-	pr, ok := p.Core.BeginPrepare(aw, job, time.Now())
-	if !ok {
+	f := p.Core.Prepare(aw, job, time.Now())
+	if f == nil {
 		p.Unlock()
 		return
 	}
-	over := make(chan struct{})
-	p.queued = append(p.queued, func(context.Context) {
+	over, run := make(chan struct{}), p.carryOut(f)
+	p.queued = append(p.queued, func(ctx context.Context) {
 		defer close(over)
-		err := p.prepare(p.Ctx, p.Drivers[pr.Driver], pr.Job, pr.Spec, pr.Limit, func(_ api.TaskState, detail string) {
-			p.Lock()
-			defer p.Unlock()
-			p.Core.Preparing(pr, detail)
-		})
-		p.Lock()
-		defer p.Unlock()
-		p.Core.EndPrepare(pr, err, time.Now())
+		run(ctx)
 	})
 	p.Unlock()
 	p.Wake()

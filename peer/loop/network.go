@@ -63,7 +63,7 @@ func (p *Loop) followServices(ctx context.Context) {
 	for ctx.Err() == nil {
 		seen, began := p.Revisions.Of(""), time.Now()
 		p.Lock()
-		w := p.Core.Snapshot(began, p.Core.Jobs()...)
+		w := p.Core.World(began)
 		projects := map[string]bool{}
 		for _, h := range p.Core.Containers() {
 			if j := p.Core.Job(h.Labels.Job); j != nil && h.State != runtime.Exited {
@@ -73,7 +73,7 @@ func (p *Loop) followServices(ctx context.Context) {
 		p.nameTasks()
 		p.Unlock()
 		p.Names.Set(w.Services(), slices.Collect(maps.Keys(projects)))
-		if pause(ctx, serviceWait+serviceShare*time.Since(began)) {
+		if pause(ctx, serviceWait+serviceShare*time.Since(began)+p.crowdPause()) {
 			p.Revisions.Next(ctx, "", seen)
 		}
 	}
@@ -204,19 +204,6 @@ func (p *Loop) runningTask(task string) (core.Held, error) {
 		return *h, nil
 	}
 	return core.Held{}, fmt.Errorf("%w: %s does not run here", links.NoTask, task)
-}
-
-// removeNetwork removes the network of the tasks. The node has left, and has none any more.
-func (p *Loop) removeNetwork() {
-	d := state.DriverWith[runtime.NetworkDriver](p.State)
-	if d == nil {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), state.EngineWait)
-	defer cancel()
-	if err := d.RemoveNetwork(ctx); err != nil {
-		p.Log.WithError(err).Warn("the network of the tasks could not be removed, and is left behind")
-	}
 }
 
 // serviceAlarms returns an alarm for each service to which this node cannot carry connections.

@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/links"
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/peer/carry"
+	"github.com/exitae337/orchestergo/peer/copies"
 	"github.com/exitae337/orchestergo/peer/images"
 	"github.com/exitae337/orchestergo/peer/names"
 	"github.com/exitae337/orchestergo/peer/state"
@@ -33,6 +34,7 @@ type Loop struct {
 	Left       chan struct{}  // this node is leaving, and nothing holds it any more
 
 	carry    *carry.Carry   // named volumes from and to other nodes; nil without a driver that has them as files
+	copies   *copies.Copies // of named volumes, on and from other nodes; nil if carry is
 	auctions *p2p.Server    // answers auctioneers
 	links    *links.Links   // connections between tasks of two nodes; nil in virtual time
 	turns    atomic.Uint64  // how often the loop has looked
@@ -41,6 +43,7 @@ type Loop struct {
 	ops      sync.WaitGroup // goroutines of the loop's actions
 
 	startSlots chan struct{} // one for each start under way
+	waiting    atomic.Int64  // starts that wait for one of these
 	listAsked  atomic.Uint64 // lists of containers that were asked for
 	listing    chan struct{} // full while containers are listed; guards the next two
 	listBegun  uint64        // listAsked when the last list began
@@ -49,6 +52,7 @@ type Loop struct {
 	observing sync.Mutex // guards observed; never held for long
 	observed  []func()   // functions for the next look, see observe
 
+	views      views
 	mountsNote sync.Mutex // held while it is noted on which file systems data are
 	engineNote sync.Mutex // held while the id of the container engine is read or written
 
@@ -88,7 +92,7 @@ func (p *Loop) Open(carried *links.Links) {
 // Run does all that, until ctx ends.
 func (p *Loop) Run(ctx context.Context) error {
 	work, ctx := errgroup.WithContext(ctx)
-	for _, f := range []func(context.Context) error{p.loop, p.watchContainers, p.watchSiblings, p.watchClocks, p.watchdog, p.runNames} {
+	for _, f := range []func(context.Context) error{p.loop, p.watchContainers, p.watchSiblings, p.watchClocks, p.watchViews, p.watchdog, p.runNames} {
 		work.Go(func() error { return f(ctx) })
 	}
 	return work.Wait()
@@ -110,17 +114,13 @@ func (p *Loop) Close() {
 	p.Lock()
 	p.Core.StopFlows()
 	p.Unlock()
+	if p.copies != nil {
+		p.copies.Close()
+	}
 	if p.links != nil {
 		if err := p.links.Close(); err != nil {
 			p.Log.WithError(err).Warn("the connections between tasks could not be closed")
 		}
 		p.links = nil
-	}
-}
-
-func poke(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }

@@ -31,8 +31,22 @@ func (p *Loop) Reply(ctx context.Context, from api.NodeID, q talk.Question) (a t
 	case "restart":
 		t, err := p.restart(slot, q.Epoch)
 		a.Task, a.Error = &t, talk.AsError(err)
+	case "copied":
+		a = p.copied(ctx, q.Names)
+	case "promise":
+		a = p.promise(ctx, from, q.Pleas)
 	case "own volumes":
 		a = p.ownVolumes(ctx, q)
+	case "create volume":
+		a = p.createVolume(ctx, q)
+	case "restore volume":
+		a = p.restoreVolume(ctx, q)
+	case "past":
+		a = p.past(ctx, q)
+	case "copies":
+		a = p.ownCopies(ctx, q)
+	case "take copies":
+		a = p.takeOwnCopies(ctx, q)
 	case "on":
 		a.On = p.takesCare(q.Job, q.Life)
 	default:

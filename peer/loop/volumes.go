@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/state"
+	"github.com/exitae337/orchestergo/peer/talk"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -45,9 +47,34 @@ func (p *Loop) doVolume(ctx context.Context, e core.Effect) (err error) {
 	case *core.MakeVolume:
 		e.Made, err = d.MakeVolume(ctx, e.Volume, e.Life)
 	case core.DeleteVolume:
-		err = d.RemoveVolume(ctx, e.Name, e.Life)
+		asking, cancel := context.WithTimeout(ctx, state.EngineWait) // the engine goes on with a large one
+		defer cancel()
+		if err = d.RemoveVolume(asking, e.Name, e.Life); err != nil && p.copies != nil { // a container that has ended can have it for a day
+			err = errors.Join(err, p.copies.Drop(ctx, e.Name))
+		}
 	}
 	return err
+}
+
+// createVolume answers a question that has this node make a named volume, or take one that its engine has.
+func (p *Loop) createVolume(ctx context.Context, q talk.Question) talk.Answer {
+	if q.Volume == nil || state.DriverWith[runtime.VolumeDriver](p.State) == nil {
+		return talk.Answer{Error: api.Errorf(api.Invalid, "no driver of node %s has named volumes", p.Config.Name)}
+	}
+	var err error
+	p.Lock()
+	run := p.carryOut(p.Core.CreateVolume("docker", *q.Volume, func(fault error) { err = fault }))
+	p.Unlock()
+	run(ctx)
+	switch {
+	case ctx.Err() != nil:
+		err = ctx.Err()
+	case errors.As(err, new(core.ElsewhereError)):
+		err = api.Errorf(api.VolumeDiffers, "%v", err).WithHint("orch volume ls lists the volumes and their nodes")
+	case err != nil:
+		err = api.Errorf(api.Invalid, "node %s cannot have volume %s: %v", p.Config.Name, q.Volume.Source, err)
+	}
+	return talk.Answer{Error: talk.AsError(err)}
 }
 
 // lostVolumes returns the named volumes that the engine should have for slots of a job, and does
@@ -70,6 +97,26 @@ func (p *Loop) lostVolumes(ctx context.Context, job string, slots []int) []strin
 	return lost
 }
 
+// lacksCopy names a volume of which this node has no whole copy, although each called slot that it could have reads one. It
+// returns "" if it has all for some slot.
+func (p *Loop) lacksCopy(ctx context.Context, call bidding.Call) (name string) {
+	for _, slot := range call.Slots {
+		name = ""
+		for _, volume := range call.Job.CopiesRead(slot) {
+			if p.copies == nil {
+				return volume
+			}
+			if at, err := p.copies.Moment(ctx, []string{volume}); err != nil || at.IsZero() {
+				name = volume
+			}
+		}
+		if name == "" {
+			break
+		}
+	}
+	return name
+}
+
 // hasVolumes counts the named volumes of a job that the engine has although the cluster does not
 // know them.
 func (p *Loop) hasVolumes(ctx context.Context, driver runtime.Driver, call bidding.Call) int {
@@ -88,18 +135,4 @@ func (p *Loop) hasVolumes(ctx context.Context, driver runtime.Driver, call biddi
 		return 0
 	}
 	return len(names) - len(lost)
-}
-
-// discardAll deletes the removed volumes that are left, once no container is there any more.
-func (p *Loop) discardAll() {
-	ctx, cancel := context.WithTimeout(context.Background(), state.EngineWait)
-	defer cancel()
-	p.Lock()
-	all := p.Core.Undeleted()
-	p.Unlock()
-	for _, a := range all {
-		if err := p.doVolume(ctx, core.DeleteVolume{Name: a.Volume.Name, Life: a.Made}); err != nil {
-			p.Log.WithError(err).WithField("volume", a.Volume.Name).Error("a removed volume could not be deleted, and is left behind: docker volume rm deletes it")
-		}
-	}
 }

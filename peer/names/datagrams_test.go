@@ -14,6 +14,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/names"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // flow goes to a task that answers each datagram with its name and what it got. The task "stuck" takes none.
@@ -69,7 +70,7 @@ func serves(name string, tasks ...string) api.NamedService {
 func (n *node) sender(server netip.Addr, name string) net.Conn {
 	n.t.Helper()
 	var c net.Conn
-	until(n.t, "the port of "+name, func() bool {
+	testkit.Await(n.t, "the port of "+name, func() bool {
 		a, err := n.lookup(server, name)
 		if err == nil {
 			c, err = n.gateway.Load().connect(n.t.Context(), "udp", netip.AddrPortFrom(a, 8125))
@@ -118,7 +119,7 @@ func TestDatagrams(t *testing.T) {
 	}
 
 	n.Set([]api.NamedService{serves("statsd", "two")}, []string{"shop"})
-	until(t, "the end of what went to the other task", func() bool { all, _ := n.Waiting(); return all == len(of["two"]) })
+	testkit.Await(t, "the end of what went to the other task", func() bool { all, _ := n.Waiting(); return all == len(of["two"]) })
 	for _, c := range slices.Concat(of["one"], of["two"]) {
 		if got := ask(t, c, "again"); got != "two again" {
 			t.Errorf("with one task less: got %q, want two again", got)
@@ -126,14 +127,14 @@ func TestDatagrams(t *testing.T) {
 	}
 
 	n.Set([]api.NamedService{{Name: "statsd", Project: "shop", Job: "shop-statsd"}}, []string{"shop"})
-	until(t, "the end of all senders", func() bool { all, _ := n.Waiting(); return all == 0 })
+	testkit.Await(t, "the end of all senders", func() bool { all, _ := n.Waiting(); return all == 0 })
 	time.AfterFunc(100*time.Millisecond, func() { n.Set([]api.NamedService{serves("statsd", "three")}, []string{"shop"}) })
 	if got := ask(t, of["one"][0], "early"); got != "three early" {
 		t.Errorf("while the next task starts: got %q, want three early", got)
 	}
 
 	n.Set(nil, []string{"shop"})
-	until(t, "a refusal as the kernel gives it", func() bool {
+	testkit.Await(t, "a refusal as the kernel gives it", func() bool {
 		_, err := of["two"][0].Write([]byte("late"))
 		return err != nil
 	})
@@ -159,7 +160,7 @@ func TestFloodOfDatagrams(t *testing.T) {
 		if i%100 != 0 {
 			continue
 		}
-		until(t, "an answer of the other service", func() bool { // a datagram is lost if its flow just makes room for another
+		testkit.Await(t, "an answer of the other service", func() bool { // a datagram is lost if its flow just makes room for another
 			_, err := statsd.Write([]byte("hits:1|c"))
 			if err == nil {
 				err = statsd.SetReadDeadline(time.Now().Add(time.Second))

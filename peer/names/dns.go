@@ -10,7 +10,8 @@ import (
 	"strings"
 	"time"
 
-	// Its author has frozen this version, and works on codeberg.org/miekg/dns. The Go module proxy does not serve that.
+	// Its author has frozen this version, and works on codeberg.org/miekg/dns. The present release of that needs Go 1.27, and
+	// it would add 1 MB to a program at its limit of size, since Serf needs this version too.
 	"github.com/miekg/dns"
 
 	"github.com/exitae337/orchestergo/api"

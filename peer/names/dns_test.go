@@ -16,6 +16,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/names"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // resolver starts the server that others names are asked from. It answers queries for slow.test only
@@ -50,10 +51,7 @@ func resolver(t *testing.T) (address string, slow chan struct{}) {
 // serveDNS starts a DNS server, and returns its address.
 func serveDNS(t *testing.T, h dns.Handler) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testkit.Listen(t)
 	packets, err := net.ListenPacket("udp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)

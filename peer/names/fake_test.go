@@ -9,10 +9,10 @@ import (
 	"net/netip"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/names"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // gateway stands for a runtime.Gateway. All its sockets are on the loopback of this machine, on free
@@ -163,11 +163,7 @@ func newFleet(t *testing.T) *fleet { return &fleet{t: t, at: map[string]string{}
 
 func (f *fleet) start(task string, port int) {
 	f.t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	f.t.Cleanup(func() { _ = l.Close() })
+	l := testkit.Listen(f.t)
 	f.mu.Lock()
 	f.at[fmt.Sprintf("%s:%d", task, port)] = l.Addr().String()
 	f.mu.Unlock()
@@ -218,18 +214,4 @@ func join(ctx context.Context, a, b names.Conn) (toB, toA int64) {
 	back.Wait()
 	_, _ = a.Close(), b.Close()
 	return toB, toA
-}
-
-// until waits for a condition.
-func until(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for late := time.After(20 * time.Second); !ok(); {
-		select {
-		case <-late:
-			t.Fatal("waited too long for " + what)
-		case <-tick.C:
-		}
-	}
 }

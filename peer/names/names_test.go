@@ -24,6 +24,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/names"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // node runs a Names.
@@ -165,7 +166,7 @@ func TestService(t *testing.T) {
 	// The task on this node is being stopped, and then the other too.
 	db.Tasks = []api.ServiceTask{db.Tasks[0], {Task: "shop-db.0@1", Node: "n1", Ports: []int{5432}}}
 	n.Set([]api.NamedService{db}, []string{"shop"})
-	until(t, "the other task", func() bool { return n.call(shop, "db", 5432, "hello") == "shop-db.1@1 hello" })
+	testkit.Await(t, "the other task", func() bool { return n.call(shop, "db", 5432, "hello") == "shop-db.1@1 hello" })
 	none := db
 	none.Tasks, none.Ports = nil, nil
 	n.Set([]api.NamedService{none}, []string{"shop"})
@@ -174,7 +175,7 @@ func TestService(t *testing.T) {
 		t.Errorf("while the next task starts: got %q, want %q", got, want)
 	}
 
-	until(t, "the end of all connections", func() bool { return n.Stats()["shop-db"].Open == 0 })
+	testkit.Await(t, "the end of all connections", func() bool { return n.Stats()["shop-db"].Open == 0 })
 	s := n.Stats()["shop-db"]
 	if s.Connections < 3 || s.Sent != 5*s.Connections || s.Received != int64(len("shop-db.0@1 hello"))*s.Connections || s.Refused != 0 {
 		t.Errorf("the figures are %+v, want at least 3 connections with 5 bytes sent and 17 received each", s)
@@ -194,7 +195,7 @@ func TestTaskThatDoesNotAnswer(t *testing.T) {
 	}
 	db.Tasks = db.Tasks[:1]
 	n.Set([]api.NamedService{db}, nil)
-	until(t, "a reset", func() bool { return n.call(shop, "db", 5432, "hello") == "reset" })
+	testkit.Await(t, "a reset", func() bool { return n.call(shop, "db", 5432, "hello") == "reset" })
 	s := n.Stats()["shop-db"]
 	if want := "shop-db.0@1 on n1 does not answer on port 5432: connection refused"; s.Refused != 1 || s.Refusal != want || s.Answers {
 		t.Errorf("%d refusals, the last for %q, and it answers: %t; want 1 for %q", s.Refused, s.Refusal, s.Answers, want)
@@ -297,7 +298,7 @@ func TestGatewayEnds(t *testing.T) {
 	if _, err := c.Read(make([]byte, 1)); err == nil {
 		t.Error("the connection through the gateway that ended is still open")
 	}
-	until(t, "another gateway", func() bool { return n.gateway.Load() != first })
+	testkit.Await(t, "another gateway", func() bool { return n.gateway.Load() != first })
 	if got := n.prepare("shop"); got != shop {
 		t.Errorf("the DNS server moved from %s to %s", shop, got)
 	}
@@ -330,7 +331,7 @@ func TestLearnedAddressIsKept(t *testing.T) {
 		name := fmt.Sprintf("s%d", i)
 		n.Set([]api.NamedService{service("shop", "db", nil), service("shop", name, nil)}, []string{"shop"})
 		var address netip.Addr
-		until(t, "an address", func() bool {
+		testkit.Await(t, "an address", func() bool {
 			var err error
 			address, err = n.lookup(server, name)
 			return err == nil
@@ -397,24 +398,13 @@ func TestNoAddressLeft(t *testing.T) {
 	<-done
 }
 
-// freePort returns a port of this machine that nobody uses.
-func freePort(t *testing.T) int {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
-}
-
 // TestIngress changes the table all the time while clients use a port of the node.
 func TestIngress(t *testing.T) {
 	f := newFleet(t)
 	f.start("shop-web.0@1", 80)
 	f.start("shop-web.1@1", 80)
 	n := start(t, f, filepath.Join(t.TempDir(), "addresses.json"), "")
-	port := freePort(t)
+	port := testkit.FreePort(t)
 	at := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(port)).String()
 	web := service("shop", "web", []int{80}, task("shop-web.0@1", "n1", 80), task("shop-web.1@1", "n2", 80))
 	web.Ingress = []api.Port{{Target: 80, Published: port, Protocol: "tcp", Mode: api.PortIngress}}
@@ -424,7 +414,7 @@ func TestIngress(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.Set([]api.NamedService{web}, nil)
-	until(t, "a fault", func() bool { return len(n.Stats()["shop-web"].Faults) == 1 })
+	testkit.Await(t, "a fault", func() bool { return len(n.Stats()["shop-web"].Faults) == 1 })
 	if got := n.Stats()["shop-web"].Faults[0]; !strings.Contains(got, "another program uses it") {
 		t.Errorf("the fault is %q, want one that says that another program uses the port", got)
 	}
@@ -432,7 +422,7 @@ func TestIngress(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.Set([]api.NamedService{web}, nil)
-	until(t, "the port", func() bool { return len(n.Stats()["shop-web"].Faults) == 0 })
+	testkit.Await(t, "the port", func() bool { return len(n.Stats()["shop-web"].Faults) == 0 })
 	c, err := net.Dial("tcp", at)
 	if err != nil {
 		t.Fatal(err)
@@ -472,7 +462,7 @@ func TestIngress(t *testing.T) {
 	close(stop)
 	changes.Wait()
 	n.Set(nil, nil)
-	until(t, "the end of the port", func() bool {
+	testkit.Await(t, "the end of the port", func() bool {
 		c, err := net.Dial("tcp", at)
 		if err == nil {
 			_ = c.Close()
@@ -491,7 +481,7 @@ func TestGreedyClient(t *testing.T) {
 	f.start("shop-web.0@1", 80)
 	n := start(t, f, filepath.Join(t.TempDir(), "addresses.json"), "")
 	n.LimitConnections(4)
-	port := freePort(t)
+	port := testkit.FreePort(t)
 	web := service("shop", "web", []int{80}, task("shop-web.0@1", "n1", 80))
 	web.Ingress = []api.Port{{Target: 80, Published: port, Protocol: "tcp", Mode: api.PortIngress}}
 	n.Set([]api.NamedService{web}, nil)
@@ -499,12 +489,12 @@ func TestGreedyClient(t *testing.T) {
 		d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(client)}}
 		return d.DialContext(t.Context(), "tcp", fmt.Sprintf("127.0.0.1:%d", port))
 	}
-	until(t, "the port", func() bool {
+	testkit.Await(t, "the port", func() bool {
 		c, err := from("127.0.0.3")
 		return talk(c, err, "hello") == "shop-web.0@1 hello"
 	})
 	for range 4 {
-		until(t, "a connection", func() bool { // the one above may count for a moment longer
+		testkit.Await(t, "a connection", func() bool { // the one above may count for a moment longer
 			c, err := from("127.0.0.2")
 			if err != nil {
 				return false
@@ -518,7 +508,7 @@ func TestGreedyClient(t *testing.T) {
 	if got := talk(c, err, "hello"); got != "reset" {
 		t.Errorf("a client with all connections gets %q for the next one, want a reset", got)
 	}
-	until(t, "the reason", func() bool {
+	testkit.Await(t, "the reason", func() bool {
 		return n.Stats()["shop-web"].Refusal == "this node carries 4 connections, which is its limit, and 127.0.0.2 has most of them"
 	})
 	c, err = from("127.0.0.3")
@@ -534,7 +524,7 @@ func TestIngressOnAnAddress(t *testing.T) {
 	}
 	f := newFleet(t)
 	n := start(t, f, filepath.Join(t.TempDir(), "addresses.json"), "")
-	port := freePort(t)
+	port := testkit.FreePort(t)
 	var table []api.NamedService
 	for i, name := range []string{"a", "b"} {
 		f.start(name+".0@1", 80)
@@ -545,7 +535,7 @@ func TestIngressOnAnAddress(t *testing.T) {
 	}
 	n.Set(table, nil)
 	for at, want := range map[string]string{"127.0.0.2": "a.0@1 hello", "127.0.0.3": "b.0@1 hello"} {
-		until(t, want, func() bool {
+		testkit.Await(t, want, func() bool {
 			c, err := net.Dial("tcp", net.JoinHostPort(at, strconv.Itoa(port)))
 			return talk(c, err, "hello") == want
 		})
@@ -563,7 +553,7 @@ func TestProxyProtocol(t *testing.T) {
 	n := start(t, f, filepath.Join(t.TempDir(), "addresses.json"), "")
 	mail := service("", "mail", []int{25}, task("mail.0@1", "n1", 25))
 	mail.Job = "mail"
-	port := freePort(t)
+	port := testkit.FreePort(t)
 	for _, at := range []string{"127.0.0.1", "::1"} {
 		mail.Ingress = append(mail.Ingress, api.Port{Target: 25, Published: port, Protocol: "tcp", Mode: api.PortIngress, HostIP: at, ProxyProtocol: true})
 	}
@@ -576,7 +566,7 @@ func TestProxyProtocol(t *testing.T) {
 			t.Fatal(err)
 		}
 		var c net.Conn
-		until(t, "the port on "+at, func() bool {
+		testkit.Await(t, "the port on "+at, func() bool {
 			var err error
 			c, err = net.Dial("tcp", net.JoinHostPort(at, strconv.Itoa(port)))
 			return err == nil
@@ -616,7 +606,7 @@ func TestLocal(t *testing.T) {
 	}
 	table := []api.NamedService{service("shop", "db", []int{5432, 9000}, task("shop-db.0@1", "n2", 5432, 9000))}
 	n.Set(table, []string{"shop"})
-	until(t, "the service", func() bool { return call() == "shop-db.0@1 hello" })
+	testkit.Await(t, "the service", func() bool { return call() == "shop-db.0@1 hello" })
 	if other, err := n.Local("blog", "shop-db"); err != nil || other == at {
 		t.Errorf("another project gets %s (%v), want a port of its own", other, err)
 	}

@@ -54,6 +54,7 @@ func (p *Requests) changeNode(ctx context.Context, id string, q talk.Question, d
 		}
 		return n, api.Errorf(api.NodeUnreachable, "node %s is %s: %s", n.Name, n.Status, why)
 	}
+	q.By = api.CallerOf(ctx).Name
 	err = p.Ask(ctx, n.ID, q, func(a talk.Answer) error { done(&n, a); return nil })
 	return n, err
 }

@@ -31,7 +31,7 @@ func (p *Requests) Restore(ctx context.Context, id string, r api.Restoring, o ap
 	if err != nil {
 		return api.Written{}, err
 	}
-	q := talk.Question{Op: "restore", Work: 2 * state.WriteWait, Restoring: &r, Options: o}
+	q := talk.Question{Op: "restore", Work: 2 * state.WriteWait, Restoring: &r, Options: o, By: api.CallerOf(ctx).Name}
 	return oneFrom(ctx, p, n.ID, q, func(a talk.Answer) *api.Written { return a.Written })
 }
 
@@ -82,6 +82,17 @@ func (p *Requests) listAside() ([]asideJob, error) {
 	p.AsideLeft = len(out)
 	p.Unlock()
 	return out, nil
+}
+
+// SetAside keeps the jobs among recs that the table does not know, for orch recover.
+func (p *Requests) SetAside(recs []gossip.Record) error {
+	unknown := map[string]bool{}
+	for _, r := range recs {
+		if _, known := p.Replica.Get(r.Key); strings.HasPrefix(r.Key, core.JobPrefix) && !r.Removed && !known {
+			unknown[jobOf(r)] = true
+		}
+	}
+	return p.Replica.SetAside(slices.DeleteFunc(slices.Clone(recs), func(r gossip.Record) bool { return !unknown[jobOf(r)] }))
 }
 
 // jobOf returns the name of the job to which a record belongs, or "".
@@ -179,6 +190,10 @@ func (p *Requests) aside(h asideJob) api.Aside {
 	defer p.Unlock()
 	there := p.Core.Job(a.Job)
 	a.Taken = there != nil && !there.Removed
+	if h.file.Peer == "" {
+		a.Reason = "node " + p.Config.Name + " had it while the cluster got another secret, and the others did not know it"
+		return a
+	}
 	a.Reason = "node " + p.NameOf(api.NodeID(h.file.Peer)) + " did not know it, and node " + p.Config.Name + " was away so long that the others may have forgotten that the job was removed"
 	return a
 }

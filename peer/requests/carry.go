@@ -59,3 +59,21 @@ func (p *Requests) askVolumes(ctx context.Context, node api.NodeID, q talk.Quest
 	})
 	return names, err
 }
+
+// takeCopies has a node use its copies of the volumes of a task, if it has any and their home is away. It returns what the user
+// should know about them, or "" if there are none.
+func (p *Requests) takeCopies(ctx context.Context, k core.SlotKey, to api.Node) (note string, err error) {
+	p.Lock()
+	names, err := p.Core.CopiesFor(k, to.ID, time.Now())
+	p.Unlock()
+	if err != nil || len(names) == 0 {
+		return "", err
+	}
+	err = p.Ask(ctx, to.ID, talk.Question{Op: "take copies", Names: names, Work: core.TakeLimit}, func(a talk.Answer) error {
+		for _, v := range a.Volumes {
+			note = "starts with the data of " + v.Shows.Format(time.RFC3339) + ", of which " + to.Name + " has a copy"
+		}
+		return nil
+	})
+	return note, err
+}

@@ -76,6 +76,9 @@ func (p *Requests) taskStory(w *core.World, t api.Task, sheet *api.Sheet) api.Ta
 	case a != nil:
 		s.Because = a.Because
 	}
+	if j != nil && t.State == api.Running {
+		s.Because = core.Also(s.Because, w.WhyTakenOver(j, k).String())
+	}
 	if sheet == nil || t.Node == "" {
 		return s
 	}

@@ -36,6 +36,11 @@ func (p *Requests) MoveTask(ctx context.Context, id string, m api.Moving) (api.T
 		t.Home, t.Moves = to.ID, note
 		return t, nil
 	}
+	if from, err := p.takeCopies(ctx, k, to); err != nil {
+		return api.Task{}, err
+	} else if from != "" {
+		note = from
+	}
 	_, err = p.WriteData(ctx, "the home of "+t.ID, func(now time.Time) ([]gossip.Record, error) { return p.Core.Move(k, to, now) })
 	if err != nil {
 		return api.Task{}, err

@@ -22,7 +22,7 @@ func (p *Requests) Version(context.Context) (api.Version, error) { return p.Conf
 func (p *Requests) Jobs(ctx context.Context) ([]api.Job, error) {
 	p.Lock()
 	jobs := p.Core.Jobs()
-	w := p.Core.Snapshot(time.Now(), jobs...)
+	w := p.Core.World(time.Now())
 	p.Unlock()
 	slices.SortFunc(jobs, core.ByName)
 	out := []api.Job{}
@@ -81,7 +81,7 @@ func (p *Requests) Tasks(ctx context.Context, f api.TaskFilter) ([]api.Task, err
 		p.Unlock()
 		return nil, err
 	}
-	w := p.Core.Snapshot(time.Now(), jobs...)
+	w := p.Core.World(time.Now())
 	p.Unlock()
 	slices.SortFunc(jobs, core.ByName)
 	tasks, shouldGo, coordinators := []api.Task{}, map[string]bool{}, map[string]api.NodeID{}

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/state"
@@ -35,17 +37,24 @@ func (p *Requests) Rotate(ctx context.Context, r api.Rotation) (api.Rotated, err
 		return api.Rotated{}, api.Errorf(api.NotSupported, "this program cannot change the secret of node %s while it runs", p.Config.Name)
 	}
 	out, err := p.whoStays(ctx, r)
+	if err == nil {
+		err = p.checkTokens(ctx, r)
+	}
 	if err != nil {
 		return out, err
 	}
 	next := p.Config.Secret.Next()
-	if err := p.tell(ctx, out.Stay, talk.Question{Op: "secret", Secret: next.Token()}); err != nil {
+	err = p.tell(ctx, out.Stay, talk.Question{Op: "secret", Secret: next.Token()})
+	if err == nil {
+		err = p.revoke(ctx, r.Revoke)
+	}
+	if err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), state.WriteWait)
 		defer cancel()
 		_ = p.tell(ctx, out.Stay, talk.Question{Op: "no secret", Secret: next.Token()}) // those that do not hear it forget it later
 		return out, err
 	}
-	p.Log.WithField("without", out.Out).Warn("the cluster gets another secret: all members that stay start again, and tasks go on")
+	p.Log.WithFields(logrus.Fields{"without": out.Out, "revoked": r.Revoke}).Warn("the cluster gets another secret: all members that stay start again, and tasks go on")
 	if err := p.tell(context.WithoutCancel(ctx), out.Stay, talk.Question{Op: "use secret", Secret: next.Token()}); err != nil {
 		p.Log.WithError(err).Warn("a member was not told to use the new secret, and will find out")
 	}
@@ -79,6 +88,38 @@ func (p *Requests) whoStays(ctx context.Context, r api.Rotation) (out api.Rotate
 		}
 	}
 	return out, err
+}
+
+// checkTokens returns an error unless r names only tokens that there are and, if r.Keep is not nil, all of them.
+func (p *Requests) checkTokens(ctx context.Context, r api.Rotation) error {
+	tokens, err := p.Tokens(ctx)
+	if err != nil {
+		return err
+	}
+	there := map[string]bool{}
+	for _, t := range tokens {
+		there[t.Name] = true
+		if r.Keep != nil && !slices.Contains(r.Keep, t.Name) && !slices.Contains(r.Revoke, t.Name) {
+			return api.Errorf(api.Stale, "there is a token %s too, and you did not say whether it goes on working", t.Name).
+				WithHint("look at orch api-token ls, and try again")
+		}
+	}
+	for _, name := range r.Revoke {
+		if !there[name] {
+			return api.Errorf(api.TokenNotFound, "no token is named %.80q", name).WithHint("orch api-token ls lists them")
+		}
+	}
+	return nil
+}
+
+// revoke removes tokens for the API. It may be one of these with which ctx came.
+func (p *Requests) revoke(ctx context.Context, names []string) error {
+	for _, name := range names {
+		if _, err := p.RemoveToken(context.WithoutCancel(ctx), name); err != nil && api.CodeOf(err) != api.TokenNotFound {
+			return err
+		}
+	}
+	return nil
 }
 
 // tell asks nodes the same question, all at the same time, and returns what went wrong.

@@ -13,7 +13,7 @@ import (
 // Services lists the services, see api.Service.
 func (p *Requests) Services(context.Context) ([]api.NamedService, error) {
 	p.Lock()
-	w := p.Core.Snapshot(time.Now(), p.Core.Jobs()...)
+	w := p.Core.World(time.Now())
 	p.Unlock()
 	all := w.Services()
 	p.addTraffic(all)

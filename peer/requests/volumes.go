@@ -1,6 +1,7 @@
 package requests
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -8,6 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/state"
+	"github.com/exitae337/orchestergo/peer/talk"
 )
 
 // Volumes lists named volumes, see api.Service.
@@ -27,12 +30,38 @@ func (p *Requests) volumes(ctx context.Context, name string) ([]api.VolumeCopy, 
 	}
 	unnamed := p.taskVolumes(ctx, name)
 	p.Lock()
-	defer p.Unlock()
 	named, err := p.Core.VolumeCopies(name, time.Now())
+	p.Unlock()
+	p.dateCopies(ctx, named)
+	if name != "" {
+		p.askPast(ctx, name, named)
+	}
 	if len(unnamed) > 0 && api.CodeOf(err) == api.VolumeNotFound {
 		err = nil
 	}
 	return append(named, unnamed...), err
+}
+
+// CreateVolume makes a named volume, see api.Service.
+func (p *Requests) CreateVolume(ctx context.Context, v api.VolumeCreation) ([]api.VolumeCopy, error) {
+	if err := v.Validate(); err != nil {
+		return nil, err
+	}
+	if err := p.Ready(ctx); err != nil {
+		return nil, err
+	}
+	if v.From != "" {
+		return p.restoreVolume(ctx, v)
+	}
+	on, err := p.Node(ctx, cmp.Or(v.Node, "self"))
+	if err != nil {
+		return nil, err
+	}
+	volume := v.Volume()
+	if err := p.Ask(ctx, on.ID, talk.Question{Op: "create volume", Volume: &volume, Work: state.EngineWait}, func(talk.Answer) error { return nil }); err != nil {
+		return nil, err
+	}
+	return p.Volume(ctx, v.Name)
 }
 
 // RemoveVolume removes a named volume, see api.Service.
@@ -57,4 +86,24 @@ func (p *Requests) RemoveVolume(ctx context.Context, name, node string) ([]api.V
 	return slices.DeleteFunc(all, func(c api.VolumeCopy) bool {
 		return !slices.ContainsFunc(recs, func(r gossip.Record) bool { return r.Key == core.VolumeKey{Name: name, Engine: c.Engine}.Record() })
 	}), nil
+}
+
+// dateCopies asks the nodes with copies that are kept for the case that a volume is lost, which moment these show.
+func (p *Requests) dateCopies(ctx context.Context, all []api.VolumeCopy) {
+	if !slices.ContainsFunc(all, func(v api.VolumeCopy) bool { return v.Copy }) {
+		return
+	}
+	told := listFromAll(ctx, p, talk.Question{Op: "copies"}, func(a talk.Answer) []api.VolumeCopy { return a.Volumes })
+	for i := range all {
+		v := &all[i]
+		if !v.Copy || v.Reason != "" {
+			continue
+		}
+		v.Reason = "its node does not say how old the copy is"
+		for _, t := range told {
+			if t.Name == v.Name && t.Node == v.Node {
+				v.Shows, v.Reason = t.Shows, t.Reason
+			}
+		}
+	}
 }

@@ -2,10 +2,15 @@ package requests
 
 import (
 	"context"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 )
+
+// waitPerTen is the pause between two looks at a job, for every ten of its tasks. A large job changes all the time while it starts, and
+// each look goes over all of its tasks.
+const waitPerTen = time.Millisecond
 
 // WaitJob waits until a job has reached the goal, see api.Service.
 func (p *Requests) WaitJob(ctx context.Context, name string, goal api.Goal) (job api.Job, reached bool, err error) {
@@ -39,7 +44,7 @@ func (p *Requests) WaitJob(ctx context.Context, name string, goal api.Goal) (job
 			return job, false, nil
 		case <-p.Ctx.Done():
 			return job, false, api.Errorf(api.NotReady, "node %s is stopping", p.Config.Name)
-		default:
+		case <-time.After(time.Duration(job.Replicas/10) * waitPerTen):
 		}
 	}
 }

@@ -65,6 +65,7 @@ func (p *State) writeClaims(noted map[string][]string) error {
 // add. Named reports whether a record of the node names a container.
 func SplitClaimed(list []runtime.Container, noted []string, named func(runtime.Container) bool) (own, others []runtime.Container, note []string) {
 	counts := func(c runtime.Container) bool { return c.Proof == runtime.Proven || slices.Contains(noted, c.ID) }
+	own = slices.Grow(own, len(list))
 	first := noted == nil
 	again := slices.ContainsFunc(list, func(c runtime.Container) bool { return c.Proof == runtime.Unsigned && !counts(c) && named(c) })
 	for _, c := range list {

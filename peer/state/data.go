@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
+	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // store writes records to as many disks as make them safe, or as can be reached. If ack.Greater is not empty, those
@@ -18,7 +19,6 @@ func (p *State) store(ctx context.Context, wanted int, recs []gossip.Record) (ac
 	ctx, cancel := context.WithTimeout(ctx, WriteWait)
 	defer cancel()
 	ack, err = p.Replica.Replicate(ctx, wanted, recs...)
-	p.Wake()
 	var before *gossip.StaleError
 	if stale = errors.As(err, &before); stale {
 		ack.Greater, err = before.Current, nil
@@ -43,7 +43,8 @@ func (p *State) StoreData(ctx context.Context, recs ...gossip.Record) (greater [
 }
 
 // WriteData stores the records that next returns, and returns them. If another write gets in first, it tries again.
-// What names the data in errors. Next is called with the lock held.
+// What names the data in errors. Next is called with the lock held. The records have the name of the token that ctx has,
+// see api.CallerOf.
 func (p *State) WriteData(ctx context.Context, what string, next func(now time.Time) ([]gossip.Record, error)) ([]gossip.Record, error) {
 	for range maxTries {
 		p.Lock()
@@ -51,6 +52,9 @@ func (p *State) WriteData(ctx context.Context, what string, next func(now time.T
 		p.Unlock()
 		if err != nil {
 			return nil, err
+		}
+		for i, r := range recs {
+			recs[i] = core.Sign(r, api.CallerOf(ctx).Name)
 		}
 		greater, err := p.StoreData(ctx, recs...)
 		if err != nil {

@@ -100,7 +100,7 @@ func (p *State) written(r gossip.Record, disks, wanted int) (api.Written, error)
 	p.Lock()
 	defer p.Unlock()
 	p.Core.Take(now, []gossip.Record{r}, nil)
-	return api.Written{Job: p.Core.World(now).ShowJob(j), Disks: disks, Wanted: wanted}, nil
+	return api.Written{Job: p.Core.ShowJob(j, now), Disks: disks, Wanted: wanted}, nil
 }
 
 // JobIfThere returns a job as users see it, if there is one that is not removed.
@@ -111,5 +111,5 @@ func (p *State) JobIfThere(name string) (api.Job, bool) {
 	if j == nil || j.Removed {
 		return api.Job{}, false
 	}
-	return p.Core.World(time.Now()).ShowJob(j), true
+	return p.Core.ShowJob(j, time.Now()), true
 }

@@ -136,7 +136,7 @@ func (p *State) sight(w *core.World, n *core.Node) sight {
 	if r := n.Record; r != nil {
 		s.Version, s.Born = r.Stamp.Minor, time.UnixMilli(int64(r.Stamp.Major))
 		if s.Status == api.NodeLeft && r.Removed && !strings.HasPrefix(r.Stamp.Writer, string(n.ID)+".") {
-			s.Why = "removed by " + events.WriterOf(r.Stamp)
+			s.Why, s.By = "removed by "+events.WriterOf(r.Stamp), r.By
 		}
 	}
 	if n.ID == p.ID {

@@ -49,6 +49,7 @@ type State struct {
 	Revisions  *events.Revisions
 	Metrics    *Metrics
 	Woken      chan struct{}      // the loop should look
+	Nudged     chan struct{}      // the loop should look, but need not hurry
 	Ctx        context.Context    // ends when the node begins to stop
 	End        context.CancelFunc // begins to stop the node
 
@@ -59,7 +60,7 @@ type State struct {
 	AsideLeft int                      // jobs that this node has set aside and nobody has restored
 	broke     map[api.NodeID]time.Time // when the connection to a node broke last
 	told      told
-	claims    claims // which containers count as this node\'s
+	claims    claims // which containers count as this node's
 }
 
 // New checks cfg and returns the state of a node that does nothing yet.
@@ -75,7 +76,7 @@ func New(cfg Config) (*State, error) {
 	now := time.Now()
 	p := &State{
 		Config: cfg, ID: cfg.Dir.ID, Boot: newBoot(), Log: cfg.Log.WithField("node", cfg.Name), Drivers: map[string]runtime.Driver{},
-		Woken: make(chan struct{}, 1), broke: map[api.NodeID]time.Time{}, told: newTold(),
+		Woken: make(chan struct{}, 1), Nudged: make(chan struct{}, 1), broke: map[api.NodeID]time.Time{}, told: newTold(),
 	}
 	for _, d := range cfg.Drivers {
 		p.Drivers[d.Name()] = d
@@ -123,9 +124,12 @@ func (g *guard) TryLock() bool { return g.mu.TryLock() }
 func (g *guard) Unlock() { g.mu.Unlock() }
 
 // Wake wakes the loop. It never blocks.
-func (p *State) Wake() {
+func (p *State) Wake() { Poke(p.Woken) }
+
+// Poke puts a value into a channel that has room for one, unless it has one already.
+func Poke(c chan<- struct{}) {
 	select {
-	case p.Woken <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }
@@ -134,8 +138,12 @@ func (p *State) Wake() {
 func (p *State) tableChanged(changed []gossip.Record, dropped []string) {
 	p.Lock()
 	p.Core.Take(time.Now(), changed, dropped)
+	wake := p.Nudged
+	if len(dropped) > 0 || slices.ContainsFunc(changed, p.Core.Presses) {
+		wake = p.Woken
+	}
 	p.Unlock()
-	p.Wake()
+	Poke(wake)
 }
 
 // CatchUp tells the core at once about records that were just merged. Calls of tableChanged for
@@ -150,9 +158,14 @@ func (p *State) CatchUp(recs []gossip.Record) {
 // table. The order matters, since the table calls tableChanged. It does not wait for the disk.
 func (p *State) UnlockAndPut() {
 	recs := p.Core.Outbox()
+	delays := make([]time.Duration, len(recs))
+	for i := range recs {
+		delays[i] = p.Core.Delay(recs[i])
+	}
 	p.Unlock()
-	for _, r := range recs { // one by one, so that a stale record does not hold up the others
-		p.PutFailed(r, p.Replica.PutAsync(r))
+	for i, r := range recs { // one by one, so that a stale record does not hold up the others
+		_, err := p.Replica.Post(delays[i], r)
+		p.PutFailed(r, err)
 	}
 }
 

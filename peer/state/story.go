@@ -111,8 +111,7 @@ func (p *State) Attempts(w *core.World, k core.SlotKey, lost bool) []api.Attempt
 
 // TimeRepairs begins to time the repair of slots that are auctioned because their owner is dead.
 // Lock held.
-func (p *State) TimeRepairs(a core.Auction, now time.Time) {
-	w := p.Core.World(now)
+func (p *State) TimeRepairs(w *core.World, a core.Auction) {
 	for _, i := range a.Slots {
 		k := core.SlotKey{Job: a.Job, Life: a.Life, Slot: i}
 		old := w.Slots(k)

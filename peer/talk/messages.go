@@ -42,8 +42,15 @@ type Question struct {
 	Options   api.WriteOptions `json:"options,omitzero"`
 	// Names are those of volumes.
 	Names []string `json:"names,omitempty"`
+	// Volume is what the asked node should make. If there are Names, it gets what the copy of that volume had At a moment.
+	Volume *api.Volume `json:"volume,omitempty"`
+	At     time.Time   `json:"at,omitzero"`
+	// Pleas say which volumes the asked node should promise.
+	Pleas []core.Plea `json:"pleas,omitempty"`
 	// Boot is the id of the asking node's run.
 	Boot string `json:"boot,omitempty"`
+	// By is the name of the token with which a user asks for a change.
+	By string `json:"by,omitempty"`
 	// Secret is the join token of a secret that the cluster is about to get.
 	Secret string `json:"secret,omitempty"`
 	// Work is how long the asked node may take to find the first answer, beside the way there.
@@ -72,6 +79,7 @@ type Answer struct {
 	Volumes []api.VolumeCopy       `json:"volumes,omitempty"`
 	Digest  *api.Digest            `json:"digest,omitempty"`
 	Usage   *api.Usage             `json:"usage,omitempty"`
+	Names   []string               `json:"names,omitempty"` // of the volumes that the node promises
 	Nodes   []api.Node             `json:"nodes,omitempty"` // as the node that answers sees them
 
 	Auctions []HeldAuction `json:"auctions,omitempty"`

@@ -8,21 +8,8 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
-
-// names lists what is in dir, hidden files included.
-func names(t *testing.T, dir string) string {
-	t.Helper()
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var all []string
-	for _, e := range entries {
-		all = append(all, e.Name())
-	}
-	return strings.Join(all, " ")
-}
 
 func TestSave(t *testing.T) {
 	dir := t.TempDir()
@@ -48,7 +35,7 @@ func TestSave(t *testing.T) {
 	if _, err := before.Read(b); err != nil || string(b) != "old" {
 		t.Errorf("who had opened the file before reads %q (%v), want the old content", b, err)
 	}
-	if got := names(t, dir); got != "secret" {
+	if got := strings.Join(testkit.Names(t, dir), " "); got != "secret" {
 		t.Errorf("the directory has %s, want only the file", got)
 	}
 }
@@ -63,7 +50,7 @@ func TestSaveFails(t *testing.T) {
 	if err := atomicfile.Save(path, []byte("new")); err == nil {
 		t.Error("Save has replaced a directory")
 	}
-	if got := names(t, dir); got != "taken" {
+	if got := strings.Join(testkit.Names(t, dir), " "); got != "taken" {
 		t.Errorf("the directory has %s, want nothing left behind", got)
 	}
 	if err := atomicfile.Save(filepath.Join(dir, "missing", "file"), nil); err == nil || !os.IsNotExist(err) {

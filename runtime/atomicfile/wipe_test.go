@@ -5,17 +5,17 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // onDisk writes a file, and returns what is on the disk where its content was.
 func onDisk(t *testing.T, path, content string) func() string {
 	t.Helper()
-	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, path, content)
 	f, err := os.Open(path)
 	if err != nil {
 		t.Fatal(err)
@@ -65,7 +65,7 @@ func TestWipe(t *testing.T) {
 			t.Fatalf("Wipe: %v", err)
 		}
 	}
-	if got := names(t, dir); got != "backup" {
+	if got := strings.Join(testkit.Names(t, dir), " "); got != "backup" {
 		t.Errorf("the directory has %s, want only the backup", got)
 	}
 	if one() != "" || two() != "hunter2" {
@@ -80,7 +80,7 @@ func TestWipeTemporary(t *testing.T) {
 	if err := atomicfile.WipeTemporary(dir); err != nil {
 		t.Fatalf("WipeTemporary: %v", err)
 	}
-	if got := names(t, dir); got != "jobs" || left() != "" {
+	if got := strings.Join(testkit.Names(t, dir), " "); got != "jobs" || left() != "" {
 		t.Errorf("the directory has %s, and the disk %q, want only the jobs", got, left())
 	}
 }

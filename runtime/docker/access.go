@@ -51,6 +51,8 @@ func (p *plan) confine(a api.Access, netRaw bool) {
 	for _, v := range a.Volumes { // unlike docker run -v, this does not create a missing directory
 		kind := mount.TypeBind
 		switch {
+		case v.OfCopy(): // see showCopies
+			continue
 		case v.OfImage():
 			p.lent = append(p.lent, v)
 			continue

@@ -68,10 +68,7 @@ func TestAccessThatIsAllowed(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: Start: %v", job, err)
 		}
-		in, err := r.cli.ContainerInspect(t.Context(), c.ID)
-		if err != nil {
-			t.Fatal(err)
-		}
+		in := r.inspect(t, c.ID)
 		for _, m := range in.Mounts {
 			if m.Source != dir || m.Destination != "/data" || m.RW {
 				t.Errorf("%s: mounted is %+v", job, m)

@@ -77,6 +77,9 @@ func (d *Driver) startAgain(caller context.Context, p plan, in container.Inspect
 		if caller.Err() != nil {
 			return caller.Err()
 		}
+		if err := d.giveFirstLease(p, in.ID); err != nil {
+			return err
+		}
 		err = l.ContainerStart(ctx, in.ID, container.StartOptions{})
 		if cerrdefs.IsNotFound(err) && strings.Contains(err.Error(), "network") {
 			if err = l.reconnect(ctx, in); err == nil {

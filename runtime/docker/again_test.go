@@ -11,6 +11,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestStartAgain stops a task, and starts it again after its port was taken and its network was made anew. It is
@@ -18,14 +20,14 @@ import (
 func TestStartAgain(t *testing.T) {
 	r := newNetRig(t)
 	t.Cleanup(func() { _ = os.RemoveAll(r.SecretsFolder()) }) // if the engine runs on this machine
-	port := freePort(t)
+	port := testkit.FreePort(t)
 	spec := r.task("web", "env", "HOSTNAME", "cat", "/run/secrets/password", "lookup", "db", "sleep")
 	spec.Labels.Ports = []api.Port{{Target: 80, Published: port}}
 	spec.Secrets = []runtime.SecretFile{{Path: "/run/secrets/password", Mode: 0o444, Value: []byte("hunter2")}}
 	first := r.start(t, spec)
 	want := []string{first.ID[:12], "hunter2", "db " + r.db.String()}
-	has := func() bool { return slices.Equal(text(lines(t, r, first.ID, api.LogOptions{Tail: -1})), want) }
-	await(t, "the task writes", has)
+	has := func() bool { return slices.Equal(drivertest.Texts(t, r, first.ID, api.LogOptions{Tail: -1}), want) }
+	testkit.Await(t, "the task writes", has)
 	run := func(words ...string) int {
 		end, err := r.Exec(t.Context(), first.ID, api.Exec{Command: append([]string{"/proc/1/exe"}, words...)}, api.ExecClient{Stdout: io.Discard, Stderr: io.Discard})
 		if err != nil {
@@ -48,7 +50,7 @@ func TestStartAgain(t *testing.T) {
 		t.Errorf("Start while its port is taken: %v", err)
 	}
 	taken.Close()
-	if c, ok := find(t, r, first.ID); !ok || c.State != runtime.Exited {
+	if c, ok := drivertest.Find(t, r, first.ID); !ok || c.State != runtime.Exited {
 		t.Errorf("after a start that has failed there is %+v (%v), want the container as it was", c, ok)
 	}
 	if err := r.RemoveNetwork(t.Context()); err != nil {
@@ -58,7 +60,7 @@ func TestStartAgain(t *testing.T) {
 	spec.DNS = r.dns
 	c := r.start(t, spec)
 	want = append(want, first.ID[:12], "hunter2", "db "+r.db.String())
-	await(t, "the log has both runs", has)
+	testkit.Await(t, "the log has both runs", has)
 	if code := run("cat", "/notes"); c.ID != first.ID || !c.StartedAt.After(first.StartedAt) || code != 0 {
 		t.Errorf("it runs as %+v, and its file gives %d; want %+v again, with its file", c, code, first)
 	}

@@ -64,10 +64,7 @@ func TestComposeLabels(t *testing.T) {
 	r := newRig(t)
 	spec := r.spec("shop-web", "exit", "0")
 	spec.Project = "shop"
-	in, err := r.cli.ContainerInspect(t.Context(), r.start(t, spec).ID)
-	if err != nil {
-		t.Fatal(err)
-	}
+	in := r.inspect(t, r.start(t, spec).ID)
 	for key, want := range map[string]string{"project": "shop-orch", "service": "web", "container-number": "1"} {
 		if got := in.Config.Labels["com.docker.compose."+key]; got != want {
 			t.Errorf("the label for its %s is %q, want %q", key, got, want)

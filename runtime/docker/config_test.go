@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
 	"os/user"
 	"path/filepath"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/runtime/docker"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestConfigWithoutHome has no $HOME, as services of systemd.
@@ -59,9 +59,7 @@ func TestProxies(t *testing.T) {
 		{"of the job", `{"proxies":{"default":{"httpProxy":"http://p:1"}}}`, map[string]string{"HTTP_PROXY": "", "no_proxy": "own"}, []string{"HTTP_PROXY=", "no_proxy=own", "http_proxy=http://p:1", "NO_PROXY=db,web,.shop"}},
 		{"unreadable", `{`, nil, nil},
 	} {
-		if err := os.WriteFile(filepath.Join(dir, "config.json"), []byte(tt.config), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Write(t, filepath.Join(dir, "config.json"), tt.config)
 		spec := f.spec()
 		spec.Env, spec.Services = tt.own, []string{"db", "web", ".shop"}
 		if _, err := d.Start(t.Context(), spec, nil); err != nil {

@@ -1,8 +1,6 @@
 package docker_test
 
 import (
-	"archive/tar"
-	"bytes"
 	"crypto/sha256"
 	"fmt"
 	"io"
@@ -135,20 +133,7 @@ func TestLoadImageRefuses(t *testing.T) {
 		"a tag":             {hash(config), map[string]string{"c.json": config, "manifest.json": `[{"Config":"c.json","RepoTags":["nginx:latest"]}]`}, "tags"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var b bytes.Buffer
-			w := tar.NewWriter(&b)
-			for name, content := range tt.files {
-				if err := w.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: int64(len(content))}); err != nil {
-					t.Fatal(err)
-				}
-				if _, err := io.WriteString(w, content); err != nil {
-					t.Fatal(err)
-				}
-			}
-			if err := w.Close(); err != nil {
-				t.Fatal(err)
-			}
-			err := docker.CheckArchive(&b, tt.id)
+			err := docker.CheckArchive(archive(t, tt.files), tt.id)
 			if tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want)) {
 				t.Errorf("got %v, want %q", err, tt.want)
 			}

@@ -36,6 +36,7 @@ type plan struct {
 	since   uint64
 	secrets []runtime.SecretFile
 	lent    []api.Volume // of other images
+	lease   func() (time.Time, error)
 }
 
 // planOf returns the plan for spec. As with docker run, the command replaces that of the

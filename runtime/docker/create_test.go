@@ -12,14 +12,6 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker"
 )
 
-// runs lets the engine start its container. How it is created is up to the test.
-func (f *fakeEngine) runs() {
-	f.handle("POST /containers/"+fakeID+"/start", http.StatusNoContent, "")
-	f.handle("DELETE /containers/"+fakeID, http.StatusNoContent, "")
-	f.handle("GET /containers/"+fakeID+"/json", http.StatusOK, fmt.Sprintf(`{"Id":%q,"State":{"Status":"running"},"Config":{"Labels":{"orch.cluster":"c","orch.node":%q,
-		"orch.job":"web","orch.life":"1763842000000","orch.slot":"0","orch.epoch":"1","orch.resources":"{}","orch.ports":"[]","orch.stop_timeout":"1s"}}}`, fakeID, node))
-}
-
 // An engine gives the same warnings for every container, and the log has each only once.
 func TestWarningsAreLogged(t *testing.T) {
 	f := newFake(t)

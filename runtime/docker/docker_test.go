@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	cerrdefs "github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
@@ -18,6 +17,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestNew(t *testing.T) {
@@ -41,20 +42,17 @@ func TestLabelsAndConfinement(t *testing.T) {
 	r := newRig(t)
 	spec := r.spec("web", "env", "ORCH_NODE", "env", "ORCH_TASK", "env", "ORCH_EPOCH", "env", "COLOUR", "env", "ORCH_LIFE", "env", "discovery.type", "sleep")
 	spec.Labels.Slot, spec.Labels.Epoch = 3, 1<<63
-	port := freePort(t)
+	port := testkit.FreePort(t)
 	spec.Labels.Ports = []api.Port{{Target: 80, Published: port, Protocol: "tcp", Mode: "host"}, {Target: 53, Published: port, Protocol: "udp", Mode: "host"}}
 	spec.Env = map[string]string{"COLOUR": "blue", "ORCH_LIFE": "set by the agent", "discovery.type": "single-node"}
 	spec.Limits = api.Resources{CPUs: 250, Memory: 64 << 20}
 	c := r.start(t, spec)
 
-	got, ok := find(t, r.open(t, node), c.ID) // an agent that knows nothing
+	got, ok := drivertest.Find(t, r.open(t, node), c.ID) // an agent that knows nothing
 	if !ok || !reflect.DeepEqual(got, c) || !reflect.DeepEqual(got.Labels, spec.Labels) {
 		t.Errorf("another driver has %+v (%v), want %+v", got, ok, c)
 	}
-	in, err := r.cli.ContainerInspect(t.Context(), c.ID)
-	if err != nil {
-		t.Fatal(err)
-	}
+	in := r.inspect(t, c.ID)
 	if !strings.HasPrefix(in.Name, "/orch-web-3-9223372036854775808-") {
 		t.Errorf("its name is %s", in.Name)
 	}
@@ -75,8 +73,8 @@ func TestLabelsAndConfinement(t *testing.T) {
 		t.Errorf("labels are %v", in.Config.Labels)
 	}
 	want := []string{string(node), "web.3", "9223372036854775808", "blue", "set by the agent", "single-node"}
-	await(t, "all variables", func() bool { return len(lines(t, r, c.ID, api.LogOptions{Tail: -1})) == len(want) })
-	if got := text(lines(t, r, c.ID, api.LogOptions{Tail: -1})); !slices.Equal(got, want) {
+	testkit.Await(t, "all variables", func() bool { return len(drivertest.Logs(t, r, c.ID, api.LogOptions{Tail: -1})) == len(want) })
+	if got := drivertest.Texts(t, r, c.ID, api.LogOptions{Tail: -1}); !slices.Equal(got, want) {
 		t.Errorf("its environment says %q, want %q", got, want)
 	}
 }
@@ -113,7 +111,7 @@ func TestOutOfMemory(t *testing.T) {
 	} {
 		spec := r.spec(job, q.steps...)
 		spec.Limits.Memory = 32 << 20
-		c := awaitEnd(t, r, r.start(t, spec).ID)
+		c := drivertest.AwaitExit(t, r, r.start(t, spec).ID)
 		if c.OOM != q.want.OOM || c.ExitCode != q.want.ExitCode || c.Reason != q.want.Reason || c.FinishedAt.Before(c.StartedAt) {
 			t.Errorf("%s ended as %+v, want %+v", job, c, q.want)
 		}
@@ -122,35 +120,9 @@ func TestOutOfMemory(t *testing.T) {
 
 func TestChangesByOthers(t *testing.T) {
 	r := newRig(t)
-	changes := make(chan struct{}, 1)
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error)
-	go func() {
-		ended <- r.Watch(ctx, func() {
-			select {
-			case changes <- struct{}{}:
-			default:
-			}
-		})
-	}()
-	defer func() {
-		cancel()
-		if err := <-ended; err != nil {
-			t.Errorf("Watch: %v", err)
-		}
-	}()
-	told := func(what string, cond func() bool) { // looks only when told
-		t.Helper()
-		for late := time.After(soon); !cond(); {
-			select {
-			case <-changes:
-			case <-late:
-				t.Fatalf("not told of it: %s", what)
-			}
-		}
-	}
+	ctx, changes := t.Context(), drivertest.Watch(t, r)
 	killed, removed, paused := r.start(t, r.spec("killed", "sleep")), r.start(t, r.spec("removed", "sleep")), r.start(t, r.spec("paused", "sleep"))
-	find(t, r, killed.ID) // now all are known
+	drivertest.Find(t, r, killed.ID) // now all are known
 	for what, err := range map[string]error{
 		"kill":   r.cli.ContainerKill(ctx, killed.ID, "SIGKILL"),
 		"remove": r.cli.ContainerRemove(ctx, removed.ID, container.RemoveOptions{Force: true}),
@@ -160,13 +132,13 @@ func TestChangesByOthers(t *testing.T) {
 			t.Fatalf("%s: %v", what, err)
 		}
 	}
-	told("killed", func() bool {
-		c, _ := find(t, r, killed.ID)
+	changes.Await("killed", func() bool {
+		c, _ := drivertest.Find(t, r, killed.ID)
 		return c.State == runtime.Exited && c.ExitCode == 137 && c.Reason == "killed by signal 9" && !c.OOM
 	})
-	told("removed", func() bool { _, ok := find(t, r, removed.ID); return !ok })
-	told("paused", func() bool {
-		c, _ := find(t, r, paused.ID)
+	changes.Await("removed", func() bool { _, ok := drivertest.Find(t, r, removed.ID); return !ok })
+	changes.Await("paused", func() bool {
+		c, _ := drivertest.Find(t, r, paused.ID)
 		return c.State == runtime.Running && c.Reason == "paused" && c.PID == paused.PID
 	})
 	if err := r.Stop(ctx, removed.ID, soon); !errors.Is(err, runtime.ErrNotFound) {
@@ -175,26 +147,15 @@ func TestChangesByOthers(t *testing.T) {
 	if err := r.Stop(ctx, paused.ID, soon); err != nil {
 		t.Errorf("Stop of the paused: %v", err)
 	}
-	if c, _ := find(t, r, paused.ID); c.State != runtime.Exited || c.ExitCode != 143 {
+	if c, _ := drivertest.Find(t, r, paused.ID); c.State != runtime.Exited || c.ExitCode != 143 {
 		t.Errorf("the paused ended as %+v, want exited with 143", c)
 	}
-}
-
-// freePort returns a port that was free a moment ago.
-func freePort(t *testing.T) int {
-	t.Helper()
-	l, err := net.Listen("tcp", ":0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
 }
 
 func TestPortConflict(t *testing.T) {
 	r := newRig(t)
 	web := r.spec("web", "listen", "80")
-	port := freePort(t)
+	port := testkit.FreePort(t)
 	web.Labels.Ports = []api.Port{{Target: 80, Published: port, Protocol: "tcp"}}
 	c := r.start(t, web)
 	other := web
@@ -225,7 +186,7 @@ func TestPortConflict(t *testing.T) {
 
 func TestNoSuchImageOrProgram(t *testing.T) {
 	r := newRig(t)
-	nope := importImage(t, r.cli, `ENTRYPOINT ["/nope"]`)
+	nope := importImage(t, r.cli, map[string]string{"empty": ""}, `ENTRYPOINT ["/nope"]`)
 	for what, q := range map[string]struct {
 		image, pull string
 		words       []string
@@ -266,10 +227,7 @@ func TestNoSuchImageOrProgram(t *testing.T) {
 func TestForeignContainers(t *testing.T) {
 	r := newRig(t)
 	theirs := r.start(t, r.spec("ours", "sleep")) // for its labels
-	in, err := r.cli.ContainerInspect(t.Context(), theirs.ID)
-	if err != nil {
-		t.Fatal(err)
-	}
+	in := r.inspect(t, theirs.ID)
 	labels := func(change map[string]string) map[string]string {
 		all := map[string]string{}
 		for k, v := range in.Config.Labels {
@@ -340,7 +298,7 @@ func TestForeignContainers(t *testing.T) {
 	if err := r.cli.ContainerKill(t.Context(), all[0].ID, "SIGKILL"); err != nil { // exited ones are listed too
 		t.Fatal(err)
 	}
-	await(t, "the sibling's is seen to have exited", func() bool {
+	testkit.Await(t, "the sibling's is seen to have exited", func() bool {
 		all, err = r.Siblings(t.Context())
 		return err == nil && len(all) == 1 && all[0].State == runtime.Exited && !all[0].FinishedAt.IsZero()
 	})
@@ -370,10 +328,7 @@ func TestHalfStarted(t *testing.T) {
 	r := newRig(t)
 	spec := r.spec("web", "out", "ready", "sleep")
 	c := r.start(t, spec)
-	in, err := r.cli.ContainerInspect(t.Context(), c.ID)
-	if err != nil {
-		t.Fatal(err)
-	}
+	in := r.inspect(t, c.ID)
 	for _, err := range []error{r.Stop(t.Context(), c.ID, 0), r.Remove(t.Context(), c.ID)} {
 		if err != nil {
 			t.Fatal(err)
@@ -383,7 +338,7 @@ func TestHalfStarted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, _ := find(t, r, made.ID); got.State != runtime.Created || got.Labels.Task() != spec.Labels.Task() {
+	if got, _ := drivertest.Find(t, r, made.ID); got.State != runtime.Created || got.Labels.Task() != spec.Labels.Task() {
 		t.Errorf("List has %+v, want it created", got)
 	}
 	if _, err := r.Start(t.Context(), spec, nil); !errors.Is(err, runtime.ErrBusy) {

@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/health"
+	"github.com/exitae337/orchestergo/runtime/warden"
 )
 
 // Config is what a Driver needs.
@@ -37,7 +38,11 @@ type Config struct {
 	Gateway string
 	// GatewayProgram is the path of a program that does what orch gateway does. "" means this program.
 	GatewayProgram string
-	Log            logrus.FieldLogger // nil means no log
+	// Warden is the path of a folder for package warden, which makes it.
+	Warden string
+	// WardenProgram is the path of a program that does what orch warden does. "" means this program.
+	WardenProgram string
+	Log           logrus.FieldLogger // nil means no log
 }
 
 // Driver runs tasks as containers. It needs no closing. Two kinds of goroutines can outlive
@@ -46,6 +51,7 @@ type Config struct {
 type Driver struct {
 	cfg    Config
 	engine *engine
+	warden *warden.Warden
 	images images
 	pulled pulledImages
 	checks *health.Checks // those that the node makes itself
@@ -90,7 +96,7 @@ func New(cfg Config) (*Driver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("docker driver: %w", err)
 	}
-	d.engine, d.pulled.path = e, cfg.Pulled
+	d.engine, d.pulled.path, d.warden = e, cfg.Pulled, warden.New(cfg.WardenProgram, cfg.Warden)
 	return d, nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -23,6 +22,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // fakeID is the ID of the fake engine's container.
@@ -115,6 +116,26 @@ func (f *fakeEngine) saw(call string) bool {
 	return slices.Contains(f.seen, call)
 }
 
+// noEvents is a stream of events that stays empty.
+func noEvents(w http.ResponseWriter, r *http.Request) {
+	w.(http.Flusher).Flush()
+	<-r.Context().Done()
+}
+
+// refusesPulls lets no image be pulled. The channel has the credentials of each attempt.
+func (f *fakeEngine) refusesPulls(t *testing.T) <-chan *registry.AuthConfig {
+	given := make(chan *registry.AuthConfig, 1)
+	f.mux.HandleFunc("POST /images/create", func(w http.ResponseWriter, r *http.Request) {
+		auth, err := registry.DecodeAuthConfig(r.Header.Get(registry.AuthHeader))
+		if err != nil {
+			t.Error(err)
+		}
+		given <- auth
+		w.WriteHeader(http.StatusNotFound)
+	})
+	return given
+}
+
 // count returns how often the engine saw a call since the last forget.
 func (f *fakeEngine) count(call string) (n int) {
 	f.mu.Lock()
@@ -131,6 +152,24 @@ func (f *fakeEngine) forget() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.seen = nil
+}
+
+// runs lets the engine start its container. How it is created is up to the test.
+func (f *fakeEngine) runs() {
+	f.handle("POST /containers/"+fakeID+"/start", http.StatusNoContent, "")
+	f.handle("DELETE /containers/"+fakeID, http.StatusNoContent, "")
+	f.has("running")
+}
+
+// has gives the engine a container of the node in that state.
+func (f *fakeEngine) has(state string) {
+	f.handle("GET /containers/"+fakeID+"/json", http.StatusOK, fmt.Sprintf(`{"Id":%q,"State":{"Status":%q},"Config":{"Labels":%s}}`, fakeID, state, labelsOf(node)))
+}
+
+// labelsOf returns the labels of the task web.0@1 of a node. They are not signed.
+func labelsOf(node api.NodeID) string {
+	return fmt.Sprintf(`{"orch.cluster":"c","orch.node":%q,"orch.job":"web","orch.life":"1763842000000","orch.slot":"0","orch.epoch":"1",
+		"orch.resources":"{}","orch.ports":"[]","orch.stop_timeout":"1s"}`, node)
 }
 
 func (f *fakeEngine) driver(t *testing.T) *docker.Driver {
@@ -173,9 +212,7 @@ func TestPull(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("DOCKER_CONFIG", dir)
 	write := func(config string) {
-		if err := os.WriteFile(filepath.Join(dir, "config.json"), []byte(config), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Write(t, filepath.Join(dir, "config.json"), config)
 	}
 	f := newFake(t)
 	var mu sync.Mutex // guards answer, auth and pulled, which both sides use
@@ -274,16 +311,7 @@ func TestStartGivenUp(t *testing.T) {
 		w.WriteHeader(http.StatusCreated)
 		fmt.Fprintf(w, `{"Id":%q}`, fakeID)
 	})
-	f.handle("POST /containers/"+fakeID+"/start", http.StatusNoContent, "")
-	f.handle("DELETE /containers/"+fakeID, http.StatusNoContent, "")
-	f.mux.HandleFunc("GET /containers/"+fakeID+"/json", func(w http.ResponseWriter, _ *http.Request) {
-		labels := map[string]string{"orch.cluster": "c", "orch.node": string(node), "orch.job": "web", "orch.life": "1763842000000", "orch.slot": "0",
-			"orch.epoch": "1", "orch.resources": "{}", "orch.ports": "[]", "orch.stop_timeout": "1s"}
-		body := map[string]any{"Id": fakeID, "State": map[string]any{"Status": "running", "Running": true}, "Config": map[string]any{"Labels": labels}}
-		if err := json.NewEncoder(w).Encode(body); err != nil {
-			t.Error(err)
-		}
-	})
+	f.runs()
 	d := f.driver(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
@@ -297,8 +325,8 @@ func TestStartGivenUp(t *testing.T) {
 		t.Errorf("Start while the engine is still at it: %v, want ErrBusy", err)
 	}
 	answer <- struct{}{}
-	await(t, "the container is removed", func() bool { return f.saw("1.41 DELETE /containers/" + fakeID) })
-	await(t, "another start is let through", func() bool {
+	testkit.Await(t, "the container is removed", func() bool { return f.saw("1.41 DELETE /containers/" + fakeID) })
+	testkit.Await(t, "another start is let through", func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		go func() {
@@ -328,10 +356,8 @@ func TestStartWhileItIsRemoved(t *testing.T) {
 		w.WriteHeader(http.StatusCreated)
 		fmt.Fprintf(w, `{"Id":%q}`, fakeID)
 	})
-	labels := fmt.Sprintf(`{"orch.cluster":"c","orch.node":%q,"orch.job":"web","orch.life":"1763842000000","orch.slot":"0","orch.epoch":"1",
-		"orch.resources":"{}","orch.ports":"[]","orch.stop_timeout":"1s"}`, node)
-	f.handle("GET /containers/{name}/json", http.StatusOK, fmt.Sprintf(`{"Id":"old","State":{"Status":"removing"},"Config":{"Labels":%s}}`, labels))
-	f.handle("GET /containers/"+fakeID+"/json", http.StatusOK, fmt.Sprintf(`{"Id":%q,"State":{"Status":"running"},"Config":{"Labels":%s}}`, fakeID, labels))
+	f.handle("GET /containers/{name}/json", http.StatusOK, fmt.Sprintf(`{"Id":"old","State":{"Status":"removing"},"Config":{"Labels":%s}}`, labelsOf(node)))
+	f.runs()
 	f.handle("DELETE /containers/old", http.StatusConflict, `{"message":"removal of container old is already in progress"}`)
 	f.mux.HandleFunc("POST /containers/old/wait", func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Query().Get("condition") != "removed" {
@@ -340,7 +366,6 @@ func TestStartWhileItIsRemoved(t *testing.T) {
 		removed.Store(true)
 		fmt.Fprint(w, `{"StatusCode":137}`)
 	})
-	f.handle("POST /containers/"+fakeID+"/start", http.StatusNoContent, "")
 	if c, err := f.driver(t).Start(t.Context(), f.spec(), nil); err != nil || c.ID != fakeID {
 		t.Errorf("Start = %q, %v, want a new container", c.ID, err)
 	}
@@ -348,8 +373,7 @@ func TestStartWhileItIsRemoved(t *testing.T) {
 
 func TestOddAnswers(t *testing.T) {
 	f := newFake(t)
-	f.handle("GET /containers/json", http.StatusOK, fmt.Sprintf(`[{"Id":%q,"State":"running","Labels":{"orch.cluster":"c","orch.node":%q,"orch.job":"web","orch.life":"1",
-		"orch.slot":"0","orch.epoch":"1","orch.resources":"{}","orch.ports":"[]","orch.stop_timeout":"1s"}}]`, fakeID, node))
+	f.handle("GET /containers/json", http.StatusOK, fmt.Sprintf(`[{"Id":%q,"State":"running","Labels":%s}]`, fakeID, labelsOf(node)))
 	d := f.driver(t)
 	f.handle("GET /containers/"+fakeID+"/json", http.StatusOK, `{}`)
 	if list, err := d.List(t.Context()); err == nil {
@@ -360,11 +384,10 @@ func TestOddAnswers(t *testing.T) {
 	}
 }
 
-// listed returns a container as the engine lists it. Its labels are not signed.
+// listed returns a container as the engine lists it.
 func listed(id string, node api.NodeID, state string) string {
-	name := docker.NameOf(runtime.Labels{Cluster: "c", Node: node, Job: "web", Life: 1, Epoch: 1})
-	return fmt.Sprintf(`{"Id":%q,"Names":["/other/db","/%s"],"State":%q,"Created":1763842000,"Labels":{"orch.cluster":"c","orch.node":%q,"orch.job":"web","orch.life":"1",
-		"orch.slot":"0","orch.epoch":"1","orch.resources":"{}","orch.ports":"[]","orch.stop_timeout":"1s"}}`, id, name, state, node)
+	name := docker.NameOf(runtime.Labels{Cluster: "c", Node: node, Job: "web", Life: 1763842000000, Epoch: 1})
+	return fmt.Sprintf(`{"Id":%q,"Names":["/other/db","/%s"],"State":%q,"Created":1763842000,"Labels":%s}`, id, name, state, labelsOf(node))
 }
 
 // TestAContainerThatCannotBeInspected uses an engine that has lost the files of a
@@ -399,35 +422,18 @@ func TestSiblingsAreNotRemembered(t *testing.T) {
 		asked[id]++
 		fmt.Fprintf(w, `{"Id":%q,"State":{"Status":"running","Pid":%d},"Config":{}}`, id, asked[id])
 	})
-	f.mux.HandleFunc("GET /events", func(w http.ResponseWriter, r *http.Request) {
-		w.(http.Flusher).Flush()
-		<-r.Context().Done()
-	})
+	f.mux.HandleFunc("GET /events", noEvents)
 	d := f.driver(t)
-	ctx, cancel := context.WithCancel(t.Context())
-	changed, ended := make(chan struct{}, 1), make(chan error)
-	go func() {
-		ended <- d.Watch(ctx, func() {
-			select {
-			case changed <- struct{}{}:
-			default:
-			}
-		})
-	}()
-	<-changed
+	drivertest.Watch(t, d).Next("the events are there")
 	for n := 1; n <= 3; n++ {
 		if list, err := d.Siblings(t.Context()); err != nil || len(list) != 1 || list[0].PID != n {
 			t.Errorf("Siblings = %+v, %v, want the process %d", list, err, n)
 		}
 	}
 	mu.Lock()
+	defer mu.Unlock()
 	if asked[fakeID] != 1 {
 		t.Errorf("the node's own was inspected %d times, want once", asked[fakeID])
-	}
-	mu.Unlock()
-	cancel()
-	if err := <-ended; err != nil {
-		t.Errorf("Watch: %v", err)
 	}
 }
 
@@ -458,8 +464,7 @@ func TestOddLogs(t *testing.T) {
 	} {
 		t.Run(what, func(t *testing.T) {
 			f := newFake(t)
-			f.handle("GET /containers/"+fakeID+"/json", http.StatusOK, fmt.Sprintf(`{"Id":%q,"State":{"Status":"running"},"Config":{"Labels":{"orch.cluster":"c","orch.node":%q,
-				"orch.job":"web","orch.life":"1","orch.slot":"0","orch.epoch":"1","orch.resources":"{}","orch.ports":"[]","orch.stop_timeout":"1s"}}}`, fakeID, node))
+			f.has("running")
 			f.handle("GET /containers/"+fakeID+"/logs", http.StatusOK, q.body)
 			var got []string
 			err := f.driver(t).Logs(t.Context(), fakeID, api.LogOptions{Tail: -1}, func(l api.LogLine) error {
@@ -481,8 +486,7 @@ func TestOddLogs(t *testing.T) {
 func TestLogsOfAContainerThatGoes(t *testing.T) {
 	for status, message := range map[int]string{http.StatusNotFound: "No such container: x", http.StatusConflict: "can not get logs from container which is dead or marked for removal"} {
 		f := newFake(t)
-		f.handle("GET /containers/"+fakeID+"/json", http.StatusOK, fmt.Sprintf(`{"Id":%q,"State":{"Status":"exited"},"Config":{"Labels":{"orch.cluster":"c","orch.node":%q,
-			"orch.job":"web","orch.life":"1","orch.slot":"0","orch.epoch":"1","orch.resources":"{}","orch.ports":"[]","orch.stop_timeout":"1s"}}}`, fakeID, node))
+		f.has("exited")
 		f.handle("GET /containers/"+fakeID+"/logs", status, fmt.Sprintf(`{"message":%q}`, message))
 		err := f.driver(t).Logs(t.Context(), fakeID, api.LogOptions{Tail: -1}, func(api.LogLine) error { return nil })
 		if !errors.Is(err, runtime.ErrNotFound) {

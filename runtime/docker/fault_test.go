@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
 )
 
 func TestNoEngine(t *testing.T) {
@@ -215,19 +216,9 @@ func TestWatchReconnects(t *testing.T) {
 	p := newProxy(t, path)
 	d := newDriver(t, docker.Config{Host: p.host, Cluster: r.cluster, Node: node})
 	kept, lost := r.start(t, r.spec("kept", "sleep")), r.start(t, r.spec("lost", "sleep"))
-	changes := make(chan struct{}, 1)
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error)
-	go func() {
-		ended <- d.Watch(ctx, func() {
-			select {
-			case changes <- struct{}{}:
-			default:
-			}
-		})
-	}()
-	<-changes
-	if c, _ := find(t, d, kept.ID); c.State != runtime.Running {
+	changes := drivertest.Watch(t, d)
+	changes.Next("the events are there")
+	if c, _ := drivertest.Find(t, d, kept.ID); c.State != runtime.Running {
 		t.Fatalf("it is %+v, want running", c)
 	}
 	p.set(true)
@@ -238,31 +229,19 @@ func TestWatchReconnects(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.set(false)
-	late := time.After(soon)
-	for {
-		select {
-		case <-changes:
-		case <-late:
-			t.Fatal("not told after the engine was back")
-		}
+	changes.Next("the stream broke, or the engine is back")
+	changes.Await("the engine is back", func() bool {
 		list, err := d.List(t.Context())
-		if err != nil {
-			continue // told that the stream broke
-		}
-		if len(list) != 2 {
+		if err == nil && len(list) != 2 {
 			t.Fatalf("List = %+v, want both", list)
 		}
-		break
-	}
-	if c, _ := find(t, d, lost.ID); c.State != runtime.Exited {
+		return err == nil
+	})
+	if c, _ := drivertest.Find(t, d, lost.ID); c.State != runtime.Exited {
 		t.Errorf("the one is %+v, want exited", c)
 	}
-	if c, _ := find(t, d, kept.ID); c.State != runtime.Running || c.PID != kept.PID {
+	if c, _ := drivertest.Find(t, d, kept.ID); c.State != runtime.Running || c.PID != kept.PID {
 		t.Errorf("the other is %+v, want running as before", c)
-	}
-	cancel()
-	if err := <-ended; err != nil {
-		t.Errorf("Watch: %v", err)
 	}
 }
 

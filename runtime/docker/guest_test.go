@@ -8,6 +8,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestGuest runs a task in the network of another one, which starts again and is then replaced.
@@ -23,8 +25,8 @@ func TestGuest(t *testing.T) {
 		}
 	}
 	together := func(a, b string) bool {
-		one, _ := find(t, r, a)
-		other, _ := find(t, r, b)
+		one, _ := drivertest.Find(t, r, a)
+		other, _ := drivertest.Find(t, r, b)
 		if one.Network == "" || other.Network == "" {
 			t.Fatalf("the networks of %+v and %+v are not known", one, other)
 		}
@@ -33,8 +35,8 @@ func TestGuest(t *testing.T) {
 	wants := func(id string, runs int) {
 		t.Helper()
 		want := slices.Repeat([]string{"hello", "db " + r.db.String()}, runs)
-		await(t, "the task reaches the other one and finds db", func() bool {
-			return slices.Equal(text(lines(t, r, id, api.LogOptions{Tail: -1})), want)
+		testkit.Await(t, "the task reaches the other one and finds db", func() bool {
+			return slices.Equal(drivertest.Texts(t, r, id, api.LogOptions{Tail: -1}), want)
 		})
 	}
 	refused("without a network")
@@ -72,7 +74,7 @@ func TestGuest(t *testing.T) {
 	}
 	guest.Network = next.ID
 	second := r.start(t, guest)
-	if _, left := find(t, r, first.ID); left || second.ID == first.ID || !together(next.ID, second.ID) {
+	if _, left := drivertest.Find(t, r, first.ID); left || second.ID == first.ID || !together(next.ID, second.ID) {
 		t.Errorf("for the new network, the task runs as %+v (the old container is left: %t)", second, left)
 	}
 	wants(second.ID, 1)
@@ -87,11 +89,11 @@ func TestOwnResolvConf(t *testing.T) {
 	vpn.Access.CapAdd = []string{"NET_ADMIN"}
 	client := r.start(t, vpn)
 	other := r.start(t, r.task("web", "cat", "/etc/resolv.conf", "sleep"))
-	await(t, "the client has emptied the file", func() bool {
-		return slices.Equal(text(lines(t, r, client.ID, api.LogOptions{Tail: -1})), []string{""})
+	testkit.Await(t, "the client has emptied the file", func() bool {
+		return slices.Equal(drivertest.Texts(t, r, client.ID, api.LogOptions{Tail: -1}), []string{""})
 	})
-	await(t, "the other task has its DNS server", func() bool {
-		got := text(lines(t, r, other.ID, api.LogOptions{Tail: -1}))
+	testkit.Await(t, "the other task has its DNS server", func() bool {
+		got := drivertest.Texts(t, r, other.ID, api.LogOptions{Tail: -1})
 		return len(got) > 1 && got[0] == "nameserver "+r.dns.String()
 	})
 	if err := r.Stop(t.Context(), client.ID, 0); err != nil {

@@ -1,7 +1,6 @@
 package docker_test
 
 import (
-	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -14,56 +13,30 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // awaitHealth lists the containers each time that the driver says that something has changed, until
 // the container has that health.
-func awaitHealth(t *testing.T, d runtime.Driver, id string, want runtime.Health) runtime.Container {
+func awaitHealth(t *testing.T, d runtime.Driver, id string, want runtime.Health) (c runtime.Container) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), soon)
-	defer cancel()
-	changes := make(chan struct{}, 1)
-	go func() {
-		_ = d.Watch(ctx, func() {
-			select {
-			case changes <- struct{}{}:
-			default:
-			}
-		})
-	}()
-	for {
-		select {
-		case <-changes:
-			if c, _ := find(t, d, id); c.Health == want {
-				return c
-			}
-		case <-ctx.Done():
-			c, _ := find(t, d, id)
-			t.Fatalf("after %s, the container is %s (%s), want %s", soon, c.Health, c.HealthReport, want)
-		}
-	}
+	w := drivertest.Watch(t, d)
+	defer w.End()
+	w.Next("checks begin")
+	w.Await(fmt.Sprintf("the health is %q", want), func() bool { c, _ = drivertest.Find(t, d, id); return c.Health == want })
+	return c
 }
 
 // awaitReport lists the containers until the last check of the container says want. The first checks
 // can fail for another reason: the program does not listen yet.
 func awaitReport(t *testing.T, d runtime.Driver, id, want string) {
 	t.Helper()
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	go func() { _ = d.Watch(ctx, func() {}) }() // no checks are made without it
-	again, late := time.NewTicker(10*time.Millisecond), time.After(soon)
-	defer again.Stop()
-	for {
-		c, _ := find(t, d, id)
-		if c.HealthReport == want {
-			return
-		}
-		select {
-		case <-again.C:
-		case <-late:
-			t.Fatalf("after %s, the report is %q, want %q", soon, c.HealthReport, want)
-		}
-	}
+	defer drivertest.Watch(t, d).End() // no checks are made without it
+	testkit.Await(t, fmt.Sprintf("the report is %q", want), func() bool {
+		c, _ := drivertest.Find(t, d, id)
+		return c.HealthReport == want
+	})
 }
 
 // ready passes once the task has made the file /ready.
@@ -72,7 +45,7 @@ var ready = api.Healthcheck{Test: []string{"CMD", "/tiny", "cat", "/ready"}, Int
 // TestHealthByNode has the node make the checks, and the next agent after it.
 func TestHealthByNode(t *testing.T) {
 	r := newRig(t)
-	port := freePort(t)
+	port := testkit.FreePort(t)
 	often := api.Duration(50 * time.Millisecond)
 	for name, tt := range map[string]struct {
 		check  api.Healthcheck
@@ -166,7 +139,7 @@ func TestHealth(t *testing.T) {
 			if err := r.Stop(t.Context(), c.ID, 0); err != nil {
 				t.Fatal(err)
 			}
-			if c, _ := find(t, r, c.ID); c.Health != "" || c.HealthReport != "" {
+			if c, _ := drivertest.Find(t, r, c.ID); c.Health != "" || c.HealthReport != "" {
 				t.Errorf("the ended container is %s (%s), want no health", c.Health, c.HealthReport)
 			}
 		})

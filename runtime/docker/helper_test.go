@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/docker/docker/api/types/registry"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // helperScript is a credential helper. What it does depends on the registry that it reads.
@@ -40,15 +40,7 @@ func TestCredentialHelpers(t *testing.T) {
 	}
 	f := newFake(t)
 	f.handle("POST /containers/create", http.StatusNotFound, `{"message":"No such image"}`)
-	given := make(chan *registry.AuthConfig, 1)
-	f.mux.HandleFunc("POST /images/create", func(w http.ResponseWriter, r *http.Request) {
-		auth, err := registry.DecodeAuthConfig(r.Header.Get(registry.AuthHeader))
-		if err != nil {
-			t.Error(err)
-		}
-		given <- auth
-		w.WriteHeader(http.StatusNotFound)
-	})
+	given := f.refusesPulls(t)
 	const (
 		store = `"credsStore":"test"`
 		auths = `"auths":{"known.io":{"auth":"ZmlsZTpwYXNz"},"none.io":{"auth":"ZmlsZTpwYXNz"},"empty.io":{}}` // file:pass
@@ -74,9 +66,7 @@ func TestCredentialHelpers(t *testing.T) {
 		{store, "words.io/a", "", "(no credentials: docker-credential-test did not answer with credentials in JSON, or its answer was too long)"},
 		{store, "endless.io/a", "", "or its answer was too long)"},
 	} {
-		if err := os.WriteFile(filepath.Join(dir, "config.json"), []byte("{"+tt.config+"}"), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Write(t, filepath.Join(dir, "config.json"), "{"+tt.config+"}")
 		spec := f.spec()
 		spec.Image = tt.image
 		_, err := f.driver(t).Start(t.Context(), spec, nil)

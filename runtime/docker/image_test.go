@@ -23,21 +23,29 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
-// importImage creates an image that has only an empty file.
-func importImage(t *testing.T, cli *client.Client, changes ...string) string {
+// archive returns a tar archive of files.
+func archive(t *testing.T, files map[string]string) *bytes.Buffer {
 	t.Helper()
 	var b bytes.Buffer
 	w := tar.NewWriter(&b)
-	if err := w.WriteHeader(&tar.Header{Name: "empty", Mode: 0o644}); err != nil {
-		t.Fatal(err)
+	for name, text := range files {
+		testkit.Must(t, w.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: int64(len(text))}))
+		_, err := io.WriteString(w, text)
+		testkit.Must(t, err)
 	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
-	tag := "orch-test/empty:" + strings.ToLower(rand.Text()[:10])
-	body, err := cli.ImageImport(t.Context(), image.ImportSource{Source: &b, SourceName: "-"}, tag, image.ImportOptions{Changes: changes})
+	testkit.Must(t, w.Close())
+	return &b
+}
+
+// importImage makes an image of files alone.
+func importImage(t *testing.T, cli *client.Client, files map[string]string, changes ...string) string {
+	t.Helper()
+	tag := "orch-test/files:" + strings.ToLower(rand.Text()[:10])
+	body, err := cli.ImageImport(t.Context(), image.ImportSource{Source: archive(t, files), SourceName: "-"}, tag, image.ImportOptions{Changes: changes})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +69,7 @@ func TestVolumesOfTheImage(t *testing.T) {
 	spec := r.spec("web", "exit", "0")
 	spec.Image = made.ID
 	awaitImage(t, r.Driver, made.ID, true)
-	c = awaitEnd(t, r, r.start(t, spec).ID)
+	c = drivertest.AwaitExit(t, r, r.start(t, spec).ID)
 	in, err := r.cli.ContainerInspect(t.Context(), c.ID)
 	if err != nil || len(in.Mounts) != 1 {
 		t.Fatalf("its mounts are %+v (%v), want one volume", in.Mounts, err)
@@ -82,8 +90,8 @@ func TestVolumesOfTheImage(t *testing.T) {
 		if err != nil || end.ExitCode != 0 || !slices.Equal(c.Kept, []string{"/data"}) {
 			t.Errorf("%s in attempt %d, which keeps %q, ends with %+v (%v)", command, spec.Labels.Epoch, c.Kept, end, err)
 		}
-		await(t, "it says its hostname", func() bool { return len(lines(t, r, c.ID, api.LogOptions{Tail: -1})) == 1 })
-		hostnames = append(hostnames, text(lines(t, r, c.ID, api.LogOptions{Tail: -1}))...)
+		testkit.Await(t, "it says its hostname", func() bool { return len(drivertest.Logs(t, r, c.ID, api.LogOptions{Tail: -1})) == 1 })
+		hostnames = append(hostnames, drivertest.Texts(t, r, c.ID, api.LogOptions{Tail: -1})...)
 		if err := errors.Join(r.Stop(t.Context(), c.ID, 0), r.Remove(t.Context(), c.ID)); err != nil {
 			t.Fatal(err)
 		}

@@ -10,6 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestInterrupted restarts engines whose containers exit with 0 when they are asked to end.
@@ -34,7 +36,7 @@ func TestInterrupted(t *testing.T) {
 			}
 			ended := func(what string, d runtime.Driver, id string, interrupted bool) {
 				t.Helper()
-				if c := awaitEnd(t, d, id); c.ExitCode != 0 || c.Interrupted != interrupted {
+				if c := drivertest.AwaitExit(t, d, id); c.ExitCode != 0 || c.Interrupted != interrupted {
 					t.Errorf("%s: it ended with %d, interrupted %t, want 0 and %t", what, c.ExitCode, c.Interrupted, interrupted)
 				}
 			}
@@ -46,7 +48,7 @@ func TestInterrupted(t *testing.T) {
 			slow := r.spec("slow", "ignore", "out", "ready", "sleep") // the engine waits for it
 			slow.Labels.StopTimeout = api.Duration(3 * time.Second)
 			for _, id := range []string{polite, r.start(t, slow).ID} {
-				await(t, "it handles signals", func() bool { return len(lines(t, r, id, api.LogOptions{Tail: -1})) == 1 })
+				testkit.Await(t, "it handles signals", func() bool { return len(drivertest.Logs(t, r, id, api.LogOptions{Tail: -1})) == 1 })
 			}
 			ctx, cancel := context.WithCancel(t.Context())
 			watched := make(chan error, 1)
@@ -64,7 +66,7 @@ func TestInterrupted(t *testing.T) {
 			ended("by itself, after that", r, start("after", "exit", "0"), false)
 
 			polite = start("crash", "obey", "0", "out", "ready", "sleep")
-			await(t, "it handles signals", func() bool { return len(lines(t, r, polite, api.LogOptions{Tail: -1})) == 1 })
+			testkit.Await(t, "it handles signals", func() bool { return len(drivertest.Logs(t, r, polite, api.LogOptions{Tail: -1})) == 1 })
 			engine.Kill()
 			engine.Start() // it ends what has outlived it
 			ended("stopped after a crash of the engine", open(), polite, true)

@@ -1,9 +1,6 @@
 package docker_test
 
 import (
-	"archive/tar"
-	"bytes"
-	"io"
 	"os"
 	"slices"
 	"strings"
@@ -12,46 +9,16 @@ import (
 	cerrdefs "github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/filters"
-	"github.com/docker/docker/api/types/image"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
 )
-
-// importFiles makes an image of files alone.
-func (r rig) importFiles(t *testing.T, files map[string]string) (name string) {
-	t.Helper()
-	var content bytes.Buffer
-	w := tar.NewWriter(&content)
-	for name, text := range files {
-		if err := w.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: int64(len(text))}); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := io.WriteString(w, text); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
-	name = "orch-test/files:" + strings.TrimPrefix(r.cluster, "test-")
-	body, err := r.cli.ImageImport(t.Context(), image.ImportSource{Source: &content, SourceName: "-"}, name, image.ImportOptions{Changes: []string{"LABEL " + api.LabelFiles + "=1"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { dockertest.RemoveImage(t, r.cli, name) })
-	defer body.Close()
-	if _, err := io.Copy(io.Discard, body); err != nil {
-		t.Fatal(err)
-	}
-	return name
-}
 
 // TestFilesOfAnotherImage mounts a directory and a file of an image that has no program.
 func TestFilesOfAnotherImage(t *testing.T) {
 	r := newRig(t)
 	t.Cleanup(func() { _ = os.RemoveAll(r.SecretsFolder()) }) // if the engine runs on this machine
-	files := r.importFiles(t, map[string]string{"site/index.html": "hello", "site/de/index.html": "hallo", "seed/dump.sql": "create"})
+	files := importImage(t, r.cli, map[string]string{"site/index.html": "hello", "site/de/index.html": "hallo", "seed/dump.sql": "create"}, "LABEL "+api.LabelFiles+"=1")
 	if found, err := r.FindImage(t.Context(), files); err != nil || !found.For("riscv64") {
 		t.Errorf("FindImage = %+v, %v, want an image for every processor", found, err)
 	}
@@ -59,12 +26,12 @@ func TestFilesOfAnotherImage(t *testing.T) {
 	for _, target := range []string{"/site", "/seed/dump.sql"} {
 		spec.Access.Volumes = append(spec.Access.Volumes, api.Volume{Type: "image", Source: files, Target: target, ReadOnly: true})
 	}
-	c := awaitEnd(t, r, r.start(t, spec).ID)
-	got := text(lines(t, r, c.ID, api.LogOptions{Tail: -1, Streams: []string{"stdout"}}))
+	c := drivertest.AwaitExit(t, r, r.start(t, spec).ID)
+	got := drivertest.Texts(t, r, c.ID, api.LogOptions{Tail: -1, Streams: []string{"stdout"}})
 	if want := []string{"hello", "hallo", "create"}; !slices.Equal(got, want) {
 		t.Errorf("the task reads %q, want %q", got, want)
 	}
-	if said := text(lines(t, r, c.ID, api.LogOptions{Tail: -1, Streams: []string{"stderr"}})); len(said) != 1 || !strings.Contains(said[0], "/site/new: read-only file system") {
+	if said := drivertest.Texts(t, r, c.ID, api.LogOptions{Tail: -1, Streams: []string{"stderr"}}); len(said) != 1 || !strings.Contains(said[0], "/site/new: read-only file system") {
 		t.Errorf("the task says %q, want that it cannot write to the directory alone", said)
 	}
 	in, err := r.cli.ContainerInspect(t.Context(), c.ID)
@@ -80,8 +47,8 @@ func TestFilesOfAnotherImage(t *testing.T) {
 
 	spec.Command, spec.Options.ReadOnly = []string{"cat", "/seed/dump.sql"}, true
 	spec.Labels.Epoch++
-	c = awaitEnd(t, r, r.start(t, spec).ID)
-	if got := text(lines(t, r, c.ID, api.LogOptions{Tail: -1})); !slices.Equal(got, []string{"create"}) {
+	c = drivertest.AwaitExit(t, r, r.start(t, spec).ID)
+	if got := drivertest.Texts(t, r, c.ID, api.LogOptions{Tail: -1}); !slices.Equal(got, []string{"create"}) {
 		t.Errorf("with a root that is read-only, the task reads %q, want its file", got)
 	}
 

@@ -1,7 +1,6 @@
 package docker_test
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"net/http"
@@ -13,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
 )
 
 // TestLogConfig starts containers on an engine whose owner changes the configuration.
@@ -23,10 +23,8 @@ func TestLogConfig(t *testing.T) {
 	engine := dockertest.NewSecond(t, dockertest.SecondConfig{DaemonJSON: `{"log-opts":{"max-size":"100m","max-file":"5"}}`})
 	r := rig{cli: engine.Client(), image: dockertest.Image(t, engine.Client()), cluster: "c"}
 	r.Driver = newDriver(t, docker.Config{Host: engine.Host(), Cluster: r.cluster, Node: node, Key: key})
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- r.Watch(ctx, func() {}) }()
-	if out, err := engine.Inside(ctx, "ip", "link", "set", "lo", "up").CombinedOutput(); err != nil { // for syslog
+	drivertest.Watch(t, r)
+	if out, err := engine.Inside(t.Context(), "ip", "link", "set", "lo", "up").CombinedOutput(); err != nil { // for syslog
 		t.Fatalf("%v %s", err, out)
 	}
 	for i, tt := range []struct {
@@ -52,17 +50,14 @@ func TestLogConfig(t *testing.T) {
 		for _, job := range []string{"first", "second"} { // the first one finds the settings out
 			spec := r.spec(job, "out", "hello", "exit", "0")
 			spec.Labels.Epoch = uint64(i + 1)
-			c := awaitEnd(t, r, r.start(t, spec).ID)
-			in, err := r.cli.ContainerInspect(t.Context(), c.ID)
-			if err != nil {
-				t.Fatal(err)
-			}
+			c := drivertest.AwaitExit(t, r, r.start(t, spec).ID)
+			in := r.inspect(t, c.ID)
 			if got := in.HostConfig.LogConfig; got.Type != tt.driver || !maps.Equal(got.Config, tt.options) {
 				t.Errorf("%s: the log settings of the %s container are %+v, want %s with %v", tt.name, job, got, tt.driver, tt.options)
 			}
 			for _, tail := range []int{-1, 1} {
 				var got []string
-				err = r.Logs(t.Context(), c.ID, api.LogOptions{Tail: tail, Streams: []string{"stdout"}}, func(l api.LogLine) error { got = append(got, l.Line); return nil })
+				err := r.Logs(t.Context(), c.ID, api.LogOptions{Tail: tail, Streams: []string{"stdout"}}, func(l api.LogLine) error { got = append(got, l.Line); return nil })
 				if tt.unreadable == "" && (err != nil || strings.Join(got, " ") != "hello") {
 					t.Errorf("%s: Logs = %q, %v, want what it wrote", tt.name, got, err)
 				}
@@ -72,10 +67,6 @@ func TestLogConfig(t *testing.T) {
 			}
 		}
 	}
-	cancel()
-	if err := <-ended; err != nil {
-		t.Error(err)
-	}
 }
 
 // TestLogConfigIsAskedOnce counts what the engine is asked to create.
@@ -84,13 +75,9 @@ func TestLogConfigIsAskedOnce(t *testing.T) {
 	f.handle("POST /containers/create", http.StatusCreated, fmt.Sprintf(`{"Id":%q}`, fakeID))
 	f.handle("POST /containers/"+fakeID+"/start", http.StatusNoContent, "")
 	f.handle("DELETE /containers/"+fakeID, http.StatusNoContent, "")
-	f.handle("GET /containers/"+fakeID+"/json", http.StatusOK, fmt.Sprintf(`{"Id":%q,"State":{"Status":"running"},"HostConfig":{"LogConfig":{"Type":"json-file"}},
-		"Config":{"Labels":{"orch.cluster":"c","orch.node":%q,"orch.job":"web","orch.life":"1763842000000","orch.slot":"0","orch.epoch":"1",
-		"orch.resources":"{}","orch.ports":"[]","orch.stop_timeout":"1s"}}}`, fakeID, node))
-	f.mux.HandleFunc("GET /events", func(w http.ResponseWriter, r *http.Request) {
-		w.(http.Flusher).Flush()
-		<-r.Context().Done()
-	})
+	f.handle("GET /containers/"+fakeID+"/json", http.StatusOK,
+		fmt.Sprintf(`{"Id":%q,"State":{"Status":"running"},"HostConfig":{"LogConfig":{"Type":"json-file"}},"Config":{"Labels":%s}}`, fakeID, labelsOf(node)))
+	f.mux.HandleFunc("GET /events", noEvents)
 	d := f.driver(t)
 	creates := func(what string, want int) {
 		t.Helper()
@@ -104,23 +91,11 @@ func TestLogConfigIsAskedOnce(t *testing.T) {
 	}
 	creates("without events", 2)
 	creates("still without events", 2) // the engine may have restarted
-	ctx, cancel := context.WithCancel(t.Context())
-	watching, ended := make(chan struct{}, 1), make(chan error, 1)
-	go func() {
-		ended <- d.Watch(ctx, func() {
-			select {
-			case watching <- struct{}{}:
-			default:
-			}
-		})
-	}()
-	<-watching
+	changes := drivertest.Watch(t, d)
+	changes.Next("the events are there")
 	creates("with events", 2)
 	creates("with events, again", 1)
-	cancel()
-	if err := <-ended; err != nil {
-		t.Error(err)
-	}
+	changes.End()
 	creates("after the events", 2)
 }
 

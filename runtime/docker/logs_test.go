@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
 )
 
 func TestLogs(t *testing.T) {
 	r := newRig(t)
 	before := time.Now()
-	c := awaitEnd(t, r, r.start(t, r.spec("web", "out", "one", "err", "two", "long", "40000", "out", "three", "exit", "0")).ID)
-	all := lines(t, r, c.ID, api.LogOptions{Tail: -1})
+	c := drivertest.AwaitExit(t, r, r.start(t, r.spec("web", "out", "one", "err", "two", "long", "40000", "out", "three", "exit", "0")).ID)
+	all := drivertest.Logs(t, r, c.ID, api.LogOptions{Tail: -1})
 	var got []string
 	for _, l := range all {
 		if strings.HasPrefix(l.Line, "xxx") {
@@ -55,7 +56,7 @@ func TestLogs(t *testing.T) {
 		"followed":  {api.LogOptions{Follow: true, Tail: 1, Streams: []string{"stdout"}}, []string{"three"}},
 		"follow on": {api.LogOptions{Follow: true, Tail: 0}, []string{}},
 	} {
-		if got := text(lines(t, r, c.ID, q.o)); !slices.Equal(got, q.want) {
+		if got := drivertest.Texts(t, r, c.ID, q.o); !slices.Equal(got, q.want) {
 			t.Errorf("%s: %.80q, want %q", what, got, q.want)
 		}
 	}
@@ -69,12 +70,12 @@ func TestLogsOfATerminal(t *testing.T) {
 	r := newRig(t)
 	spec := r.spec("web", "out", "one", "err", "two", "long", "20000", "exit", "0")
 	spec.Options.TTY, spec.Project = true, "shop"
-	c := awaitEnd(t, r, r.start(t, spec).ID)
-	all := lines(t, r, c.ID, api.LogOptions{Tail: -1})
+	c := drivertest.AwaitExit(t, r, r.start(t, spec).ID)
+	all := drivertest.Logs(t, r, c.ID, api.LogOptions{Tail: -1})
 	if len(all) < 3 || all[0].Line != "one" || all[1].Line != "two" || all[1].Stream != "stdout" || !strings.HasPrefix(all[2].Line, "xxx") {
 		t.Errorf("Logs = %.200v, want the lines of both streams", all)
 	}
-	if got := text(lines(t, r, c.ID, api.LogOptions{Tail: 1, Streams: []string{"stderr"}})); len(got) > 0 {
+	if got := drivertest.Texts(t, r, c.ID, api.LogOptions{Tail: 1, Streams: []string{"stderr"}}); len(got) > 0 {
 		t.Errorf("the lines of stderr are %.80q, want none", got)
 	}
 }

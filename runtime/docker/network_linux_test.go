@@ -19,6 +19,7 @@ import (
 
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // notStarted stands for the gateway's program where a fake engine starts none. The test itself is no static
@@ -193,15 +194,12 @@ func TestGatewaySettings(t *testing.T) {
 func TestShortConnections(t *testing.T) {
 	r := newNetRig(t)
 	server := r.start(t, r.task("server", "serve", "8080"))
-	in, err := r.cli.ContainerInspect(t.Context(), docker.NetworkName(r.cluster, node)+"-gateway")
-	if err != nil {
-		t.Fatal(err)
-	}
+	in := r.inspect(t, docker.NetworkName(r.cluster, node)+"-gateway")
 	inNetwork(t, in.State.Pid, func() error {
 		return os.WriteFile("/proc/sys/net/ipv4/ip_local_port_range", []byte("50000 50003"), 0)
 	})
 	for i := range 6 {
-		await(t, fmt.Sprintf("connection %d", i+1), func() bool {
+		testkit.Await(t, fmt.Sprintf("connection %d", i+1), func() bool {
 			c, err := r.gateway.Dial(t.Context(), netip.AddrPort{}, netip.AddrPortFrom(server.Address, 8080))
 			if err == nil {
 				err = c.Close()

@@ -2,7 +2,6 @@ package docker_test
 
 import (
 	"bufio"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -26,6 +25,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // netRig is a rig whose node has a network, with a name server for it.
@@ -115,10 +116,10 @@ func (r *netRig) task(job string, steps ...string) runtime.Spec {
 // since Docker reads the two apart and may mix up their lines.
 func (r *netRig) said(t *testing.T, id string) string {
 	t.Helper()
-	awaitEnd(t, r, id)
-	all := lines(t, r, id, api.LogOptions{Tail: -1})
-	slices.SortStableFunc(all, func(a, b api.LogLine) int { return strings.Compare(b.Stream, a.Stream) })
-	return strings.Join(text(all), "\n")
+	drivertest.AwaitExit(t, r, id)
+	out := drivertest.Texts(t, r, id, api.LogOptions{Tail: -1, Streams: []string{"stdout"}})
+	errs := drivertest.Texts(t, r, id, api.LogOptions{Tail: -1, Streams: []string{"stderr"}})
+	return strings.Join(append(out, errs...), "\n")
 }
 
 // TestNetwork has several agents after each other open one network.
@@ -161,7 +162,7 @@ func (r *netRig) testRestart(t *testing.T) {
 	r.listen(t, 5432, "hello from the first agent")
 	r.gateway.Close()
 	late := r.start(t, r.task("late", "out", "connecting", "get", r.db.String()+":5432"))
-	await(t, "the task connects", func() bool { return len(lines(t, r, late.ID, api.LogOptions{Tail: -1})) == 1 })
+	testkit.Await(t, "the task connects", func() bool { return len(drivertest.Logs(t, r, late.ID, api.LogOptions{Tail: -1})) == 1 })
 	r.restart(t)
 	r.listen(t, 5432, "hello from the second agent")
 	if got := r.said(t, late.ID); got != "connecting\nhello from the second agent" {
@@ -197,17 +198,7 @@ func (r *netRig) testEnd(t *testing.T) {
 // testListens has a task that closes a connection and then listens, and reads on which port.
 func (r *netRig) testListens(t *testing.T) {
 	r.restart(t)
-	ctx, cancel := context.WithCancel(t.Context())
-	changed, ended := make(chan struct{}, 1), make(chan error)
-	go func() {
-		ended <- r.Watch(ctx, func() {
-			select {
-			case changed <- struct{}{}:
-			default:
-			}
-		})
-	}()
-	defer func() { cancel(); <-ended }()
+	changes := drivertest.Watch(t, r)
 	db, err := r.gateway.Listen(netip.AddrPortFrom(r.db, 5432))
 	if err != nil {
 		t.Fatalf("Listen: %v", err)
@@ -217,7 +208,7 @@ func (r *netRig) testListens(t *testing.T) {
 	if err != nil {
 		t.Fatalf("Accept: %v", err)
 	}
-	if c, _ := find(t, r, server.ID); c.Listens == nil || len(c.Listens) > 0 {
+	if c, _ := drivertest.Find(t, r, server.ID); c.Listens == nil || len(c.Listens) > 0 {
 		t.Errorf("a task that has only a connection listens on %#v, want a list that is empty but not nil", c.Listens)
 	}
 	asks.Close()
@@ -225,18 +216,11 @@ func (r *netRig) testListens(t *testing.T) {
 	if !server.Address.IsValid() || containers == r.gateway.Addresses() {
 		t.Errorf("the task has the address %s, want one that is not of the gateway", server.Address)
 	}
-	for end := time.After(soon); ; {
-		c, _ := find(t, r, server.ID)
-		if slices.Equal(c.Listens, []uint16{8080}) && c.Address == server.Address {
-			break
-		}
-		select {
-		case <-changed:
-		case <-end:
-			t.Fatalf("the task listens on %d, want 8080", c.Listens)
-		}
-	}
-	if c, _ := find(t, newDriver(t, r.cfg), server.ID); !slices.Equal(c.Listens, []uint16{8080}) {
+	changes.Await("the task listens on 8080 alone", func() bool {
+		c, _ := drivertest.Find(t, r, server.ID)
+		return slices.Equal(c.Listens, []uint16{8080}) && c.Address == server.Address
+	})
+	if c, _ := drivertest.Find(t, newDriver(t, r.cfg), server.ID); !slices.Equal(c.Listens, []uint16{8080}) {
 		t.Errorf("the next agent sees at first that the task listens on %d, want 8080", c.Listens)
 	}
 	conn, err := r.gateway.Dial(t.Context(), netip.AddrPort{}, netip.AddrPortFrom(server.Address, 8080))
@@ -263,7 +247,7 @@ func (r *netRig) testClients(t *testing.T) {
 	ask := func(client netip.AddrPort) string {
 		t.Helper()
 		var b []byte
-		await(t, "the server answers", func() bool {
+		testkit.Await(t, "the server answers", func() bool {
 			c, err := r.gateway.Dial(t.Context(), client, at)
 			if err != nil {
 				return false
@@ -300,10 +284,7 @@ func (r *netRig) testClients(t *testing.T) {
 // testRemoval checks that nothing is left but tasks that have ended.
 func (r *netRig) testRemoval(t *testing.T) {
 	r.restart(t)
-	gateway, err := r.cli.ContainerInspect(t.Context(), docker.NetworkName(r.cluster, node)+"-gateway")
-	if err != nil {
-		t.Fatal(err)
-	}
+	gateway := r.inspect(t, docker.NetworkName(r.cluster, node)+"-gateway")
 	for range 2 { // the second time there is none
 		if err := r.RemoveNetwork(t.Context()); err != nil {
 			t.Errorf("RemoveNetwork: %v", err)
@@ -448,10 +429,7 @@ func restartEngine(t *testing.T) {
 	}
 	talk("before")
 	name := docker.NetworkName(r.cluster, node) + "-gateway"
-	before, err := r.cli.ContainerInspect(t.Context(), name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	before := r.inspect(t, name)
 	fmt.Println("restart the engine")
 	if _, err := fmt.Scanln(new(string)); err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime/docker"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
 )
 
 // TestOptionsFromInside looks at each option from inside the container.
@@ -49,8 +50,8 @@ func TestOptionsFromInside(t *testing.T) {
 		ids[i] = r.start(t, spec).ID
 	}
 	for i, tt := range tests {
-		awaitEnd(t, r, ids[i])
-		got := strings.Join(text(lines(t, r, ids[i], api.LogOptions{Tail: -1})), "\n") + "\n"
+		drivertest.AwaitExit(t, r, ids[i])
+		got := strings.Join(drivertest.Texts(t, r, ids[i], api.LogOptions{Tail: -1}), "\n") + "\n"
 		if !regexp.MustCompile(tt.want).MatchString(got) {
 			t.Errorf("%s: the container wrote\n%s\nwant %s", tt.what, got, tt.want)
 		}
@@ -65,10 +66,7 @@ func TestOptionsOfTheEngine(t *testing.T) {
 		StopSignal: "SIGINT", StdinOpen: true, ContainerLabels: map[string]string{"traefik.enable": "true", "orch.job": "other"},
 		Logging: api.Logging{Driver: "json-file", Options: map[string]string{"max-file": "7"}}, PidsLimit: 100, NewPrivileges: true,
 	}
-	in, err := r.cli.ContainerInspect(t.Context(), r.start(t, spec).ID)
-	if err != nil {
-		t.Fatal(err)
-	}
+	in := r.inspect(t, r.start(t, spec).ID)
 	if in.Config.StopSignal != "SIGINT" || !in.Config.OpenStdin {
 		t.Errorf("got the signal %q and an open stdin: %t", in.Config.StopSignal, in.Config.OpenStdin)
 	}
@@ -137,8 +135,8 @@ func TestCapabilities(t *testing.T) {
 			}
 			continue
 		}
-		awaitEnd(t, d, c.ID)
-		if got := text(lines(t, d, c.ID, api.LogOptions{Tail: -1})); !slices.Contains(got, "CapEff:\t"+tt.want) {
+		drivertest.AwaitExit(t, d, c.ID)
+		if got := drivertest.Texts(t, d, c.ID, api.LogOptions{Tail: -1}); !slices.Contains(got, "CapEff:\t"+tt.want) {
 			t.Errorf("%s: the container wrote %q, want the capabilities %s", tt.what, got, tt.want)
 		}
 	}

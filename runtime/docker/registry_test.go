@@ -1,8 +1,6 @@
 package docker_test
 
 import (
-	"archive/tar"
-	"bytes"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
@@ -70,18 +68,7 @@ func newRegistry(t *testing.T) *aRegistry {
 // push gives a new image that name, such as "app:1", and returns the full name.
 func (r *aRegistry) push(name string) string {
 	r.t.Helper()
-	var layer bytes.Buffer
-	w := tar.NewWriter(&layer)
-	content := rand.Text()
-	if err := w.WriteHeader(&tar.Header{Name: "file", Mode: 0o644, Size: int64(len(content))}); err != nil {
-		r.t.Fatal(err)
-	}
-	if _, err := w.Write([]byte(content)); err != nil {
-		r.t.Fatal(err)
-	}
-	if err := w.Close(); err != nil {
-		r.t.Fatal(err)
-	}
+	layer := archive(r.t, map[string]string{"file": rand.Text()})
 	type object = map[string]any
 	encode := func(v any) []byte {
 		b, err := json.Marshal(v)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/runtime/docker"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestResolvers(t *testing.T) {
@@ -26,9 +27,7 @@ func TestResolvers(t *testing.T) {
 			if text == "" {
 				continue
 			}
-			if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Write(t, path, text)
 		}
 		if got := docker.Resolvers(config, machine); !slices.Equal(got, c.want) {
 			t.Errorf("with the configuration %q and the machine's %q: %q, want %q", c.config, c.machine, got, c.want)

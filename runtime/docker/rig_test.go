@@ -1,10 +1,8 @@
 package docker_test
 
 import (
-	"context"
 	"crypto/rand"
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -18,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 const soon = 30 * time.Second // far beyond what anything takes on a loaded machine
@@ -89,68 +88,18 @@ func (r rig) start(t testing.TB, spec runtime.Spec) runtime.Container {
 	return c
 }
 
-// find looks a container up in the list of d.
-func find(t testing.TB, d runtime.Driver, id string) (runtime.Container, bool) {
+// inspect returns what the engine says of a container.
+func (r rig) inspect(t testing.TB, id string) container.InspectResponse {
 	t.Helper()
-	list, err := d.List(context.Background())
-	if err != nil {
-		t.Fatalf("List: %v", err)
-	}
-	i := slices.IndexFunc(list, func(c runtime.Container) bool { return c.ID == id })
-	if i < 0 {
-		return runtime.Container{}, false
-	}
-	return list[i], true
-}
-
-// await waits until cond holds.
-func await(t testing.TB, what string, cond func() bool) {
-	t.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for end := time.Now().Add(soon); time.Now().Before(end); <-tick.C {
-		if cond() {
-			return
-		}
-	}
-	t.Fatalf("not within %s: %s", soon, what)
-}
-
-// awaitEnd waits until a container has exited.
-func awaitEnd(t testing.TB, d runtime.Driver, id string) (c runtime.Container) {
-	t.Helper()
-	await(t, id+" exited", func() bool {
-		c, _ = find(t, d, id)
-		return c.State == runtime.Exited
-	})
-	return c
+	in, err := r.cli.ContainerInspect(t.Context(), id)
+	testkit.Must(t, err)
+	return in
 }
 
 // awaitImage waits until HasImage gives that answer. The engine may need longer than HasImage waits for it.
 func awaitImage(t testing.TB, d *docker.Driver, name string, want bool) {
 	t.Helper()
-	await(t, fmt.Sprintf("HasImage(%s) is %v", name, want), func() bool { return d.HasImage(name) == want })
-}
-
-// lines returns the log of a container.
-func lines(t testing.TB, d runtime.Driver, id string, o api.LogOptions) []api.LogLine {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), soon)
-	defer cancel()
-	var all []api.LogLine
-	if err := d.Logs(ctx, id, o, func(l api.LogLine) error { all = append(all, l); return nil }); err != nil {
-		t.Errorf("Logs(%+v): %v", o, err)
-	}
-	return all
-}
-
-// text returns only the text of the lines.
-func text(all []api.LogLine) []string {
-	out := make([]string, len(all))
-	for i, l := range all {
-		out[i] = l.Line
-	}
-	return out
+	testkit.Await(t, fmt.Sprintf("HasImage(%s) is %v", name, want), func() bool { return d.HasImage(name) == want })
 }
 
 // nothingLeft fails if the engine has a container of the cluster.

@@ -2,17 +2,16 @@ package docker_test
 
 import (
 	"encoding/json"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/docker/docker/api/types/registry"
-
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestSecrets starts tasks with secrets. Only the owner of a file can read it if its mode says so, and
@@ -31,17 +30,14 @@ func TestSecrets(t *testing.T) {
 		c := r.start(t, spec)
 		var got []string
 		want := slices.Repeat([]string{"hunter2", "port=5432"}, run+1)
-		await(t, "both files are read", func() bool {
-			got = text(lines(t, r, c.ID, api.LogOptions{Tail: -1}))
+		testkit.Await(t, "both files are read", func() bool {
+			got = drivertest.Texts(t, r, c.ID, api.LogOptions{Tail: -1})
 			return len(got) == len(want)
 		})
 		if !slices.Equal(got, want) {
 			t.Errorf("the task reads %q, want %q", got, want)
 		}
-		in, err := r.cli.ContainerInspect(t.Context(), c.ID)
-		if err != nil {
-			t.Fatal(err)
-		}
+		in := r.inspect(t, c.ID)
 		if b, err := json.Marshal(in); err != nil || strings.Contains(string(b), "hunter2") {
 			t.Errorf("docker inspect shows the secret (%v): %s", err, b)
 		}
@@ -56,7 +52,7 @@ func TestSecrets(t *testing.T) {
 
 	spec.Labels.Epoch++
 	spec.Secrets[1].UID = 8
-	c := awaitEnd(t, r, r.start(t, spec).ID)
+	c := drivertest.AwaitExit(t, r, r.start(t, spec).ID)
 	if c.ExitCode != 2 {
 		t.Errorf("a task that reads a file of another user exits with %d, want 2", c.ExitCode)
 	}
@@ -75,15 +71,7 @@ func TestLoginOfTheCluster(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("DOCKER_CONFIG", dir)
 	f := newFake(t)
-	given := make(chan *registry.AuthConfig, 1)
-	f.mux.HandleFunc("POST /images/create", func(w http.ResponseWriter, r *http.Request) {
-		auth, err := registry.DecodeAuthConfig(r.Header.Get(registry.AuthHeader))
-		if err != nil {
-			t.Error(err)
-		}
-		given <- auth
-		w.WriteHeader(http.StatusInternalServerError)
-	})
+	given := f.refusesPulls(t)
 	d := f.driver(t)
 	spec := f.spec()
 	spec.Pull = "always"
@@ -97,9 +85,7 @@ func TestLoginOfTheCluster(t *testing.T) {
 		`{"credHelpers":{"ghcr.io":"nosuch"}}`: "deploy",
 		`{"auths":{"ghcr.io":{"auth":"b3duOng="}}}`: "own",
 	} {
-		if err := os.WriteFile(filepath.Join(dir, "config.json"), []byte(config), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Write(t, filepath.Join(dir, "config.json"), config)
 		if _, err := d.Start(t.Context(), spec, nil); err == nil || strings.Contains(err.Error(), "s3cret") {
 			t.Errorf("%s: %v, want the engine's error without the password", config, err)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
 )
 
 // TestCopiedLabels runs containers with the labels of a task. docker run does that with an
@@ -27,10 +28,7 @@ func TestCopiedLabels(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	in, err := r.cli.ContainerInspect(t.Context(), task.ID)
-	if err != nil {
-		t.Fatal(err)
-	}
+	in := r.inspect(t, task.ID)
 	run := func(name string, change map[string]string) string {
 		t.Helper()
 		labels := maps.Clone(in.Config.Labels)
@@ -73,7 +71,7 @@ func TestCopiedLabels(t *testing.T) {
 	if err := r.cli.ContainerRename(t.Context(), task.ID, "mine-"+strings.ToLower(r.cluster)); err != nil {
 		t.Fatal(err)
 	}
-	if c, _ := find(t, r, task.ID); c.Proof != runtime.Copied {
+	if c, _ := drivertest.Find(t, r, task.ID); c.Proof != runtime.Copied {
 		t.Errorf("once it is renamed its labels are %q, want %q", c.Proof, runtime.Copied)
 	}
 }

@@ -59,6 +59,7 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec, progress func(api
 		return runtime.Container{}, err
 	}
 	d.useProxies(&p, spec)
+	p.lease = spec.Lease
 	if spec.Options.Attended {
 		if err := d.attend(ctx, &p); err != nil {
 			return runtime.Container{}, err
@@ -82,6 +83,9 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec, progress func(api
 			}
 			defer d.release(name)
 		}
+		if err := p.showCopies(ctx, spec); err != nil {
+			return runtime.Container{}, err
+		}
 		begin := func(ctx context.Context) (runtime.Container, error) { return d.startAgain(ctx, p, *in, spec.DNS) }
 		return d.launch(ctx, name, begin, d.kill)
 	}
@@ -89,6 +93,9 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec, progress func(api
 		if err := d.pull(ctx, p, progress); err != nil {
 			return runtime.Container{}, err
 		}
+	}
+	if err := p.showCopies(ctx, spec); err != nil {
+		return runtime.Container{}, err
 	}
 	// Ask the engine to start it, and fix what it complains about. Most starts need no other
 	// call that way.
@@ -186,6 +193,9 @@ func (d *Driver) create(caller context.Context, p plan) (runtime.Container, erro
 		if err := l.copyLent(ctx, lenders, id); err != nil {
 			return err
 		}
+		if err := d.giveFirstLease(p, id); err != nil {
+			return err
+		}
 		return l.ContainerStart(ctx, id, container.StartOptions{})
 	})
 	switch {
@@ -244,7 +254,12 @@ func isAnswer(err error) bool {
 
 // plainError hides the type of an error. start tells by the type what was wrong with the
 // creation of a container, and must not take an error of its start for that.
-func plainError(err error) error { return errors.New(err.Error()) }
+func plainError(err error) error {
+	if errors.Is(err, runtime.ErrNoLease) {
+		return runtime.ErrNoLease
+	}
+	return errors.New(err.Error())
+}
 
 // discard removes a container of this node that was not started in time.
 func (d *Driver) discard(ctx context.Context, id string) {

@@ -19,6 +19,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // imagesOf returns the images from a registry, with their tags by ID. One whose tag has moved has
@@ -77,7 +78,7 @@ func TestTidy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	await(t, "it is pulled", func() bool { _, err := cli.ImageInspect(t.Context(), byHand); return err == nil })
+	testkit.Await(t, "it is pulled", func() bool { _, err := cli.ImageInspect(t.Context(), byHand); return err == nil })
 	body.Close()
 	pull(byHand, "always")
 

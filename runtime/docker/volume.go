@@ -18,32 +18,29 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// The volume whose label has the id of the engine. The id of Docker itself will not do, since
-// cloned machines share it.
-const (
-	engineVolume = "orch-engine"
-	labelEngine  = "orch.engine"
-)
+// labelEngine is the label of the volume runtime.EngineVolume. Its value is the id of the engine. The id of Docker itself
+// will not do, since cloned machines share it.
+const labelEngine = "orch.engine"
 
 // labelMade is the label of named volumes that orch has made. Its value is runtime.Volume.Made.
 const labelMade = "orch.volume"
 
 var _ runtime.VolumeDriver = (*Driver)(nil)
 
-// EngineID returns the id of the engine, which is a label of the volume orch-engine. If there is no
+// EngineID returns the id of the engine, which is a label of runtime.EngineVolume. If there is no
 // such volume, EngineID makes one.
 func (d *Driver) EngineID(ctx context.Context, known string) (string, error) {
 	var id string
 	err := d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
-		v, err := l.VolumeInspect(ctx, engineVolume)
+		v, err := l.VolumeInspect(ctx, runtime.EngineVolume)
 		if cerrdefs.IsNotFound(err) {
 			if known == "" {
 				known = rand.Text()
 			}
-			v, err = l.VolumeCreate(ctx, volume.CreateOptions{Name: engineVolume, Labels: map[string]string{labelEngine: known}})
+			v, err = l.VolumeCreate(ctx, volume.CreateOptions{Name: runtime.EngineVolume, Labels: map[string]string{labelEngine: known}})
 		}
 		if id = v.Labels[labelEngine]; err == nil && id == "" {
-			err = fmt.Errorf("the volume %s has no label %s: remove it, and orch makes it again", engineVolume, labelEngine)
+			err = fmt.Errorf("the volume %s has no label %s: remove it, and orch makes it again", runtime.EngineVolume, labelEngine)
 		}
 		return err
 	})

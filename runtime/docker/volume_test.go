@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
 )
 
 // A volume can be removed although a task that has ended still has it, and not while one runs.
@@ -30,7 +31,7 @@ func TestRemoveVolumeOfEndedTask(t *testing.T) {
 	if lost, err := r.LostVolumes(t.Context(), []string{v.Source}); err != nil || len(lost) != 1 {
 		t.Errorf("then the engine lacks %q, %v; want the volume", lost, err)
 	}
-	if _, there := find(t, r, c.ID); there {
+	if _, there := drivertest.Find(t, r, c.ID); there {
 		t.Error("the container is still there")
 	}
 }

@@ -13,6 +13,7 @@ import (
 	cerrdefs "github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/filters"
+	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/volume"
 
 	"github.com/exitae337/orchestergo/runtime"
@@ -33,23 +34,47 @@ func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.Volu
 		if err != nil {
 			return err
 		}
-		if out.Volume, out.Dir = volumeOf(v), v.Mountpoint; v.Driver != "local" || len(v.Options) > 0 || filepath.Base(v.Mountpoint) != "_data" {
+		out.Volume, out.Dir = volumeOf(v), v.Mountpoint
+		if dir := out.Stands(); dir != "" {
+			out.Dir = dir
+			if err := os.MkdirAll(dir, 0o755); err != nil { // Docker does not make it
+				return err
+			}
+		} else if v.Driver != "local" || len(v.Options) > 0 || filepath.Base(v.Mountpoint) != "_data" {
 			return fmt.Errorf("volume %s was made with a driver or options of its own", name)
 		}
-		users, err := l.ContainerList(ctx, container.ListOptions{Filters: filters.NewArgs(filters.Arg("volume", name))})
-		if err != nil {
-			return err
-		}
+		writers, err := l.writers(ctx, name, out.Stands())
 		out.Writers = nil
-		for _, c := range users {
-			if slices.ContainsFunc(c.Mounts, func(m container.MountPoint) bool { return m.Name == name && m.RW }) {
-				out.Writers = append(out.Writers, strings.TrimPrefix(strings.Join(c.Names[:min(1, len(c.Names))], ""), "/"))
-			}
+		for _, c := range writers {
+			out.Writers = append(out.Writers, strings.TrimPrefix(strings.Join(c.Names[:min(1, len(c.Names))], ""), "/"))
 		}
 		slices.Sort(out.Writers)
-		return nil
+		return err
 	})
 	return out, err
+}
+
+// writers lists the running containers that may write to a volume. It stands for dir, unless that is "".
+func (l *connection) writers(ctx context.Context, name, dir string) (out []container.Summary, err error) {
+	using := filters.NewArgs(filters.Arg("volume", name))
+	if dir != "" { // containers can mount that directory itself, too
+		using = filters.NewArgs()
+	}
+	users, err := l.ContainerList(ctx, container.ListOptions{Filters: using})
+	for _, c := range users {
+		if slices.ContainsFunc(c.Mounts, func(m container.MountPoint) bool {
+			return m.RW && (m.Name == name || dir != "" && m.Type == mount.TypeBind && overlap(m.Source, dir))
+		}) {
+			out = append(out, c)
+		}
+	}
+	return out, err
+}
+
+// overlap reports whether one of two directories is the other one, or below it.
+func overlap(a, b string) bool {
+	a, b = strings.TrimSuffix(a, "/")+"/", strings.TrimSuffix(b, "/")+"/"
+	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
 }
 
 // sharesVolumes fails unless this agent sees the volumes of the engine under the names that the engine has for them.

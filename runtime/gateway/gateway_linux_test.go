@@ -18,6 +18,7 @@ import (
 
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/gateway"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // addresses are those of the gateway. Every machine has them on its loopback device.
@@ -52,24 +53,13 @@ func serveAt(t *testing.T, p gateway.Pace) string {
 func open(t *testing.T, path string) runtime.Gateway {
 	t.Helper()
 	var g runtime.Gateway
-	await(t, "the gateway answers", func() (ok bool) {
+	testkit.Await(t, "the gateway answers", func() (ok bool) {
 		var err error
 		g, err = gateway.Open(t.Context(), path)
 		return err == nil
 	})
 	t.Cleanup(func() { g.Close() })
 	return g
-}
-
-func await(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for end := time.Now().Add(30 * time.Second); !cond(); <-tick.C {
-		if time.Now().After(end) {
-			t.Fatalf("not in time: %s", what)
-		}
-	}
 }
 
 // freePort returns a TCP port of db that nobody has.
@@ -125,7 +115,7 @@ func TestTakeOver(t *testing.T) {
 			return errors.Is(err, syscall.ECONNREFUSED)
 		}
 	}
-	await(t, "the other port is closed", refused(dropped))
+	testkit.Await(t, "the other port is closed", refused(dropped))
 	if refused(kept)() {
 		t.Error("the port that was taken over is closed as well")
 	}

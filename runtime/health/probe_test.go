@@ -2,7 +2,6 @@ package health_test
 
 import (
 	"context"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime/health"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestConnect(t *testing.T) {
@@ -30,12 +30,7 @@ func TestConnect(t *testing.T) {
 	}))
 	defer server.Close()
 	open := strings.TrimPrefix(server.URL, "http://")
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	closed := l.Addr().String()
-	l.Close()
+	closed := testkit.Nobody(t)
 	for _, tt := range []struct {
 		check   api.Healthcheck
 		address string

@@ -132,18 +132,18 @@ func (d *Driver) attempts() ([]attempt, error) {
 		return nil, fmt.Errorf("list tasks: %w", err)
 	}
 	d.mu.Lock()
-	before, children := d.cache, map[string]attempt{}
+	before, children := d.cache, make(map[string]*attempt, len(d.live))
 	for id, live := range d.live {
 		if live.child {
-			children[id] = live.attempt
+			children[id] = &live.attempt // it does not change any more
 		}
 	}
 	d.mu.Unlock()
-	var all []attempt
+	all := make([]attempt, 0, len(entries))
 	now := make(map[string]cachedAttempt, len(entries))
 	for _, e := range entries {
 		if a, ok := children[e.Name()]; ok {
-			all = append(all, a)
+			all = append(all, *a)
 			continue
 		}
 		info, err := e.Info()
@@ -229,4 +229,20 @@ func writeJSON(path string, v any) error {
 		return err
 	}
 	return atomicfile.Replace(path, append(b, '\n'))
+}
+
+// createJSON writes a file of a new attempt. It does not wait for the disk, since the task does not outlive the machine either. So
+// after a power cut the file may be empty, see [unwritten].
+func createJSON(path string, v any) error {
+	b, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(path, append(b, '\n'), 0o600)
+}
+
+// unwritten reports whether the machine has stopped before the labels in the directory of an attempt were on the disk.
+func unwritten(dir string) bool {
+	b, err := os.ReadFile(filepath.Join(dir, labelsFile))
+	return err == nil && strings.Trim(string(b), "\x00") == ""
 }

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/process"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // FuzzAttempt reads an attempt whose files have any content. It must not list or stop the
@@ -18,10 +18,7 @@ import (
 func FuzzAttempt(f *testing.F) {
 	const id = "web.17.3.2"
 	dir := f.TempDir()
-	d, err := process.New(process.Config{Dir: dir, Cluster: cluster, Node: node})
-	if err != nil {
-		f.Fatal(err)
-	}
+	d := open(f, dir)
 	if err := os.Mkdir(filepath.Join(dir, id), 0o700); err != nil {
 		f.Fatal(err)
 	}
@@ -38,9 +35,7 @@ func FuzzAttempt(f *testing.F) {
 	f.Add(labels[:50], leader, "", "")
 	f.Fuzz(func(t *testing.T, labels []byte, leader, end, exit string) {
 		for name, what := range map[string]string{"labels.json": string(labels), "leader.json": leader, "end.json": end, "exit": exit} {
-			if err := os.WriteFile(filepath.Join(dir, id, name), []byte(what), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Write(t, filepath.Join(dir, id, name), what)
 		}
 		c, err := d.Load(id)
 		if err != nil {

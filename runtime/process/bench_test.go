@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
-	"github.com/exitae337/orchestergo/runtime/process"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // BenchmarkCrowd starts 200 tasks, eight at a time, lists them and ends them all at once, on
@@ -33,10 +33,7 @@ func BenchmarkCrowd(b *testing.B) {
 		b.Fatal(err)
 	}
 	for b.Loop() {
-		d, err := process.New(process.Config{Dir: b.TempDir(), Cluster: cluster, Node: node})
-		if err != nil {
-			b.Fatal(err)
-		}
+		d := open(b, b.TempDir())
 		each := func(width int, one func(ctx context.Context, slot int) error) func() error {
 			return func() error {
 				group, ctx := errgroup.WithContext(b.Context())
@@ -69,20 +66,13 @@ func BenchmarkCrowd(b *testing.B) {
 }
 
 // measure runs do, and reports the processor time that this process has used for each of
-// count things. Child processes do not count.
+// count things.
 func measure(b *testing.B, what string, count int, do func() error) {
 	b.Helper()
-	used := func() time.Duration {
-		var u unix.Rusage
-		if err := unix.Getrusage(unix.RUSAGE_SELF, &u); err != nil {
-			b.Fatal(err)
-		}
-		return time.Duration(u.Utime.Nano() + u.Stime.Nano())
-	}
-	before, begun := used(), time.Now()
+	before, begun := testkit.CPUTime(b), time.Now()
 	if err := do(); err != nil {
 		b.Fatalf("%s: %v", what, err)
 	}
-	b.ReportMetric(float64((used()-before).Microseconds())/float64(count), "cpu-µs/"+what)
+	b.ReportMetric(float64((testkit.CPUTime(b)-before).Microseconds())/float64(count), "cpu-µs/"+what)
 	b.Logf("%s: %s each", what, time.Since(begun)/time.Duration(count))
 }

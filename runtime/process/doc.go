@@ -24,7 +24,8 @@
 //
 // The driver fills a new directory under a temporary name, and renames it when it is complete.
 // To remove one it renames it back first. So an attempt has all of its files or does not exist,
-// whenever the agent is killed. The wrapper runs nothing before the agent tells it to, which is
+// whenever the agent is killed. If the machine stops within seconds of a start, the files may be
+// empty, and the next agent removes the directory. The wrapper runs nothing before the agent tells it to, which is
 // after the rename. So every task that runs has a directory by which it is found.
 //
 // # Which processes belong to a task

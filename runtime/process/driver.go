@@ -91,7 +91,7 @@ func New(cfg Config) (*Driver, error) {
 	d := &Driver{cfg: cfg, table: table{scan: processes}, locked: map[string]bool{}, live: map[string]*liveAttempt{}, sawRunning: map[string]bool{}, checks: health.New()}
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
-		if strings.HasPrefix(e.Name(), tempPrefix) {
+		if strings.HasPrefix(e.Name(), tempPrefix) || unwritten(path) {
 			if err := os.RemoveAll(path); err != nil {
 				cfg.Log.WithError(err).Warn("cannot remove temporary files of an earlier agent")
 			}
@@ -135,8 +135,12 @@ func (d *Driver) List(ctx context.Context) ([]runtime.Container, error) {
 	}
 	list := make([]runtime.Container, len(attempts)) // ReadDir sorts by name, which is the ID
 	var inspecting sync.WaitGroup
-	for i, a := range attempts { // at once, so that those that have ended share a reading of the process table
-		inspecting.Go(func() { list[i] = d.inspect(ctx, a) })
+	for i, a := range attempts {
+		if a.end != nil || d.isChild(a.id) {
+			list[i] = a.container(a.end)
+			continue
+		}
+		inspecting.Go(func() { list[i] = d.inspect(ctx, a) }) // at once, so that those that have ended share a reading of the process table
 	}
 	inspecting.Wait()
 	if ctx.Err() != nil {

@@ -1,9 +1,7 @@
 package process_test
 
 import (
-	"context"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,30 +10,22 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
 	"github.com/exitae337/orchestergo/runtime/process"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // awaitHealth has d check its tasks until one has that health.
 func awaitHealth(t *testing.T, d *process.Driver, id string, want runtime.Health) (c runtime.Container) {
 	t.Helper()
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- d.Watch(ctx, func() {}) }()
-	eventually(t, id+" is "+string(want), func() bool { c = find(t, d, id); return c.Health == want })
-	cancel()
-	if err := <-ended; err != nil {
-		t.Errorf("Watch: %v", err)
-	}
+	defer drivertest.Watch(t, d).End()
+	testkit.Await(t, id+" is "+string(want), func() bool { c = find(t, d, id); return c.Health == want })
 	return c
 }
 
 // TestHealth checks tasks in each way, also by the next agent.
 func TestHealth(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
+	l := testkit.Listen(t)
 	_, port, _ := strings.Cut(l.Addr().String(), ":")
 	line := func(text string) api.Healthcheck { return api.Healthcheck{Test: []string{"CMD-SHELL", text}} }
 	for name, tt := range map[string]struct {
@@ -84,12 +74,10 @@ func TestLateChecksEnd(t *testing.T) {
 	if c.HealthReport != "no answer within 300ms" {
 		t.Errorf("the report is %q", c.HealthReport)
 	}
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	go func() { _ = d.Watch(ctx, func() {}) }()
+	drivertest.Watch(t, d)
 	started := func() []string { b, _ := os.ReadFile(pids); return strings.Fields(string(b)) }
 	before := len(started())
-	eventually(t, "another check begins", func() bool { find(t, d, c.ID); return len(started()) > before })
+	testkit.Await(t, "another check begins", func() bool { find(t, d, c.ID); return len(started()) > before })
 	begun := time.Now()
 	if err := d.Stop(t.Context(), c.ID, time.Hour); err != nil {
 		t.Fatal(err)
@@ -98,7 +86,7 @@ func TestLateChecksEnd(t *testing.T) {
 		t.Errorf("its end took %s", took)
 	}
 	for _, pid := range started() {
-		eventually(t, "process "+pid+" of a check ends", func() bool {
+		testkit.Await(t, "process "+pid+" of a check ends", func() bool {
 			b, err := os.ReadFile("/proc/" + pid + "/stat")
 			return err != nil || strings.Contains(string(b), ") Z ")
 		})

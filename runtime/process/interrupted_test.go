@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
 	"github.com/exitae337/orchestergo/runtime/process"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // obliging is a task that exits with 0 when it is asked to end, though its work is not
@@ -25,9 +27,7 @@ var diligent = []string{"sh", "-c", `while [ ! -e go ]; do sleep 0.02; done`}
 func TestEndsWithoutAnAgent(t *testing.T) {
 	const id = "web.17.3.2"
 	work := func(t *testing.T, dir string) {
-		if err := os.WriteFile(filepath.Join(dir, id, "work", "go"), nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Write(t, filepath.Join(dir, id, "work", "go"), "")
 	}
 	for _, c := range []struct {
 		name    string
@@ -44,7 +44,7 @@ func TestEndsWithoutAnAgent(t *testing.T) {
 		{"done, and the agent alone was away", diligent, func(t *testing.T, dir string, _ int) { work(t, dir) }, false},
 		{"ended before the machine restarted", diligent, func(t *testing.T, dir string, leader int) {
 			work(t, dir)
-			eventually(t, "the exit code is written", func() bool { _, err := os.Stat(filepath.Join(dir, id, "exit")); return err == nil })
+			testkit.Await(t, "the exit code is written", func() bool { _, err := os.Stat(filepath.Join(dir, id, "exit")); return err == nil })
 			writeLeader(t, filepath.Join(dir, id), leader, earlierBoot)
 		}, true},
 	} {
@@ -60,7 +60,7 @@ func TestEndsWithoutAnAgent(t *testing.T) {
 				t.Fatal(err)
 			}
 			c.end(t, dir, leader.PID)
-			eventually(t, "the task has ended", func() bool { return !alive(t, leader.PID) })
+			testkit.Await(t, "the task has ended", func() bool { return !alive(t, leader.PID) })
 			for _, agent := range []string{"the next agent", "the one after that"} {
 				if got := find(t, open(t, dir), id); got.State != runtime.Exited || got.ExitCode != 0 || got.Interrupted != c.want {
 					t.Errorf("for %s it is %+v, want exited with 0 and Interrupted %t", agent, got, c.want)
@@ -90,7 +90,7 @@ func TestEndsBeforeAnAgent(t *testing.T) {
 			if err := c.end(d, got); err != nil {
 				t.Fatal(err)
 			}
-			if got = awaitExit(t, d, got.ID); got.ExitCode != 0 || got.Interrupted {
+			if got = drivertest.AwaitExit(t, d, got.ID); got.ExitCode != 0 || got.Interrupted {
 				t.Errorf("it ended as %+v, want code 0 and not interrupted", got)
 			}
 			if got = find(t, open(t, dir), got.ID); got.ExitCode != 0 || got.Interrupted != c.next {

@@ -16,7 +16,9 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
 	"github.com/exitae337/orchestergo/runtime/process"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // The limits of these tests, in bytes.
@@ -100,7 +102,7 @@ func TestLimitedLogsProperty(t *testing.T) {
 		total := 0
 		for _, stream := range []string{"stdout", "stderr"} {
 			all := written[stream]
-			lines := texts(logs(t, d, id, api.LogOptions{Tail: -1, Streams: []string{stream}}))
+			lines := drivertest.Texts(t, d, id, api.LogOptions{Tail: -1, Streams: []string{stream}})
 			got := strings.Join(append(lines, ""), "\n")
 			if !strings.HasSuffix("\n"+all, "\n"+got) {
 				t.Fatalf("%s: %d lines from %.40q to the end, which are not the last ones", stream, len(lines), got)
@@ -110,7 +112,7 @@ func TestLimitedLogsProperty(t *testing.T) {
 			}
 			total += len(got)
 			n := rapid.IntRange(0, 400).Draw(t, "tail")
-			tail := texts(logs(t, d, id, api.LogOptions{Tail: n, Streams: []string{stream}}))
+			tail := drivertest.Texts(t, d, id, api.LogOptions{Tail: n, Streams: []string{stream}})
 			if want := lines[max(0, len(lines)-n):]; !slices.Equal(tail, want) {
 				t.Fatalf("%s: a tail of %d has %d lines, want the last %d", stream, n, len(tail), len(want))
 			}
@@ -129,7 +131,7 @@ func TestLimitWithinALine(t *testing.T) {
 	if err := d.CutLogs(id, most, keep); err != nil {
 		t.Fatal(err)
 	}
-	got := strings.Join(texts(logs(t, d, id, api.LogOptions{Tail: -1})), "")
+	got := strings.Join(drivertest.Texts(t, d, id, api.LogOptions{Tail: -1}), "")
 	if len(got) < keep || len(got) > most || strings.Trim(got, "x") != "end" {
 		t.Errorf("%d bytes that end with %q, want the last %d", len(got), got[max(0, len(got)-5):], keep)
 	}
@@ -146,7 +148,7 @@ func TestLogOfATaskThatHasWrittenATerabyte(t *testing.T) {
 	}
 	write(t, path, "torn\n"+numbered(0, 2))
 	for _, tail := range []int{-1, 2, 3, 100} {
-		got := texts(logs(t, d, id, api.LogOptions{Tail: tail}))
+		got := drivertest.Texts(t, d, id, api.LogOptions{Tail: tail})
 		if want := []string{"000000000", "000000001"}; !slices.Equal(got, want) {
 			t.Errorf("tail %d: %q, want %q", tail, got, want)
 		}
@@ -255,17 +257,12 @@ func TestWatchLimitsLogs(t *testing.T) {
 	d, id, dir := exited(t)
 	needHoles(t, d, id, dir)
 	s := spec("loud", "sh", "-c", "head -c 40000000 /dev/zero | tr '\\0' '\\n'; echo last")
-	id = awaitExit(t, d, start(t, d, s).ID).ID
-	before := logs(t, d, id, api.LogOptions{Tail: 1})
-	ctx, cancel := context.WithCancel(t.Context())
-	watched := make(chan error)
-	go func() { watched <- d.Watch(ctx, func() {}) }()
-	eventually(t, "the log is cut", func() bool { return diskUse(t, filepath.Join(d.Dir(), id)) <= 30e6 })
-	cancel()
-	if err := <-watched; err != nil {
-		t.Errorf("Watch: %v", err)
-	}
-	if got := logs(t, d, id, api.LogOptions{Tail: 1}); len(got) != 1 || got[0].Line != "last" || !got[0].Time.Equal(before[0].Time) {
+	id = drivertest.AwaitExit(t, d, start(t, d, s).ID).ID
+	before := drivertest.Logs(t, d, id, api.LogOptions{Tail: 1})
+	changes := drivertest.Watch(t, d)
+	testkit.Await(t, "the log is cut", func() bool { return diskUse(t, filepath.Join(d.Dir(), id)) <= 30e6 })
+	changes.End()
+	if got := drivertest.Logs(t, d, id, api.LogOptions{Tail: 1}); len(got) != 1 || got[0].Line != "last" || !got[0].Time.Equal(before[0].Time) {
 		t.Errorf("the last line is %+v, want %+v", got, before)
 	}
 }

@@ -1,7 +1,6 @@
 package process_test
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,32 +11,16 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
 	"github.com/exitae337/orchestergo/runtime/process"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
-
-func logs(t interface{ Fatalf(string, ...any) }, d *process.Driver, id string, o api.LogOptions) []api.LogLine {
-	ctx, cancel := context.WithTimeout(context.Background(), soon)
-	defer cancel()
-	var lines []api.LogLine
-	if err := d.Logs(ctx, id, o, func(l api.LogLine) error { lines = append(lines, l); return nil }); err != nil {
-		t.Fatalf("Logs(%+v): %v", o, err)
-	}
-	return lines
-}
-
-func texts(lines []api.LogLine) []string {
-	all := []string{}
-	for _, l := range lines {
-		all = append(all, l.Line)
-	}
-	return all
-}
 
 // exited returns an attempt that has exited, for tests that write its logs themselves.
 func exited(t *testing.T) (d *process.Driver, id, dir string) {
 	dir = t.TempDir()
 	d = open(t, dir)
-	id = awaitExit(t, d, start(t, d, spec("web", "true")).ID).ID
+	id = drivertest.AwaitExit(t, d, start(t, d, spec("web", "true")).ID).ID
 	return d, id, filepath.Join(dir, id)
 }
 
@@ -59,11 +42,9 @@ func TestLogLines(t *testing.T) {
 		{"characters stay whole", euros, []api.LogLine{{Line: strings.Repeat("€", 5461), Partial: true}, {Line: strings.Repeat("€", 539)}}},
 		{"not UTF-8", "a\xffb\n", []api.LogLine{{Line: "a\xffb"}}},
 	} {
-		if err := os.WriteFile(filepath.Join(dir, "stdout.log"), []byte(c.file), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Write(t, filepath.Join(dir, "stdout.log"), c.file)
 		for _, follow := range []bool{false, true} {
-			got := logs(t, d, id, api.LogOptions{Tail: -1, Follow: follow})
+			got := drivertest.Logs(t, d, id, api.LogOptions{Tail: -1, Follow: follow})
 			for i := range got {
 				got[i].Time = time.Time{}
 			}
@@ -72,7 +53,7 @@ func TestLogLines(t *testing.T) {
 				want[i].Stream = "stdout"
 			}
 			if !slices.Equal(got, want) {
-				t.Errorf("%s (follow %v): %d lines %.200q, want %d lines", c.name, follow, len(got), texts(got), len(want))
+				t.Errorf("%s (follow %v): %d lines %.200v, want %d lines", c.name, follow, len(got), got, len(want))
 			}
 		}
 	}
@@ -93,7 +74,7 @@ func TestLogsProperty(t *testing.T) {
 				t.Fatalf("%v", err)
 			}
 		}
-		all := logs(t, d, id, api.LogOptions{Tail: -1})
+		all := drivertest.Logs(t, d, id, api.LogOptions{Tail: -1})
 		got := map[string]string{}
 		for i, l := range all {
 			got[l.Stream] += l.Line
@@ -112,9 +93,9 @@ func TestLogsProperty(t *testing.T) {
 		n := rapid.IntRange(0, 30).Draw(t, "tail")
 		for _, stream := range []string{"stdout", "stderr"} {
 			o := api.LogOptions{Tail: -1, Streams: []string{stream}}
-			want := texts(logs(t, d, id, o))
+			want := drivertest.Texts(t, d, id, o)
 			o.Tail = n
-			if got := texts(logs(t, d, id, o)); !slices.Equal(got, want[max(0, len(want)-n):]) {
+			if got := drivertest.Texts(t, d, id, o); !slices.Equal(got, want[max(0, len(want)-n):]) {
 				t.Fatalf("tail %d of %s: %.300q, want the end of %.300q", n, stream, got, want)
 			}
 		}
@@ -126,15 +107,15 @@ func TestLogsProperty(t *testing.T) {
 			}
 		}
 		o := api.LogOptions{Tail: -1, Streams: []string{"stdout"}, Grep: word}
-		matching := texts(logs(t, d, id, o))
+		matching := drivertest.Texts(t, d, id, o)
 		if got := strings.Join(matching, ""); got != strings.Join(found, "") {
 			t.Fatalf("lines with %q: %.300q, want %.300q", word, got, found)
 		}
 		o.Tail = n
-		if got := texts(logs(t, d, id, o)); !slices.Equal(got, matching[max(0, len(matching)-n):]) {
+		if got := drivertest.Texts(t, d, id, o); !slices.Equal(got, matching[max(0, len(matching)-n):]) {
 			t.Fatalf("the last %d lines with %q: %.300q, want the end of %.300q", n, word, got, matching)
 		}
-		if got := logs(t, d, id, api.LogOptions{Tail: n}); len(got) != min(n, len(all)) {
+		if got := drivertest.Logs(t, d, id, api.LogOptions{Tail: n}); len(got) != min(n, len(all)) {
 			t.Fatalf("tail %d of %d lines in two streams: %d lines", n, len(all), len(got))
 		}
 	})
@@ -142,25 +123,23 @@ func TestLogsProperty(t *testing.T) {
 
 func TestLogTimesAndSince(t *testing.T) {
 	d, id, dir := exited(t)
-	if err := os.WriteFile(filepath.Join(dir, "stdout.log"), []byte("a\nb\nc\nd\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, filepath.Join(dir, "stdout.log"), "a\nb\nc\nd\n")
 	c := find(t, d, id)
 	last := c.StartedAt.Add(40 * time.Second)
 	if err := os.Chtimes(filepath.Join(dir, "stdout.log"), last, last); err != nil {
 		t.Fatal(err)
 	}
-	for i, l := range logs(t, d, id, api.LogOptions{Tail: -1}) {
+	for i, l := range drivertest.Logs(t, d, id, api.LogOptions{Tail: -1}) {
 		if want := c.StartedAt.Add(time.Duration(i+1) * 10 * time.Second); l.Time.Sub(want).Abs() > time.Millisecond {
 			t.Errorf("line %d is dated %s, want %s", i, l.Time, want)
 		}
 	}
-	got := texts(logs(t, d, id, api.LogOptions{Tail: -1, Since: c.StartedAt.Add(25 * time.Second)}))
+	got := drivertest.Texts(t, d, id, api.LogOptions{Tail: -1, Since: c.StartedAt.Add(25 * time.Second)})
 	if want := []string{"c", "d"}; !slices.Equal(got, want) {
 		t.Errorf("since: %q, want %q", got, want)
 	}
 	until := c.StartedAt.Add(35 * time.Second)
-	got = texts(logs(t, d, id, api.LogOptions{Tail: 2, Until: until}))
+	got = drivertest.Texts(t, d, id, api.LogOptions{Tail: 2, Until: until})
 	if want := []string{"b", "c"}; !slices.Equal(got, want) {
 		t.Errorf("the last two until then: %q, want %q", got, want)
 	}
@@ -171,10 +150,10 @@ func TestLogStreamsOfARunningTask(t *testing.T) {
 	d := open(t, dir)
 	c := start(t, d, spec("web", "sh", "-c", "echo out; echo err >&2; printf unfinished; echo $$ >pid; exec sleep 1000"))
 	pidFile(t, filepath.Join(dir, c.ID, "work", "pid"))
-	if got, want := texts(logs(t, d, c.ID, api.LogOptions{Tail: -1, Streams: []string{"stderr"}})), []string{"err"}; !slices.Equal(got, want) {
+	if got, want := drivertest.Texts(t, d, c.ID, api.LogOptions{Tail: -1, Streams: []string{"stderr"}}), []string{"err"}; !slices.Equal(got, want) {
 		t.Errorf("stderr: %q, want %q", got, want)
 	}
-	got := logs(t, d, c.ID, api.LogOptions{Tail: -1, Streams: []string{"stdout"}})
+	got := drivertest.Logs(t, d, c.ID, api.LogOptions{Tail: -1, Streams: []string{"stdout"}})
 	if len(got) != 2 || got[0].Line != "out" || got[0].Partial || got[1].Line != "unfinished" || !got[1].Partial {
 		t.Errorf("stdout: %+v, want out, and unfinished as a part", got)
 	}
@@ -185,11 +164,11 @@ func TestLogStreamsOfARunningTask(t *testing.T) {
 
 func TestShellMessagesAreNotLogged(t *testing.T) {
 	d := open(t, t.TempDir())
-	c := awaitExit(t, d, start(t, d, spec("web", "sh", "-c", "kill -9 $$")).ID)
+	c := drivertest.AwaitExit(t, d, start(t, d, spec("web", "sh", "-c", "kill -9 $$")).ID)
 	if c.ExitCode != 137 || c.Reason != "killed by signal 9" {
 		t.Errorf("it ended as %+v, want killed by signal 9", c)
 	}
-	if got := texts(logs(t, d, c.ID, api.LogOptions{Tail: -1})); len(got) != 0 {
+	if got := drivertest.Texts(t, d, c.ID, api.LogOptions{Tail: -1}); len(got) != 0 {
 		t.Errorf("the log has %q, want nothing", got)
 	}
 }

@@ -103,3 +103,6 @@ func nextData(_ *os.File, at int64) int64 { return at }
 func resetPriority(int, int) {}
 
 func awaitExit(ctx context.Context, l wrapperProcess) error { return pollExit(ctx, l) }
+
+// awaitOwn returns at once, and leaves the wait for a child to package os.
+func awaitOwn(int) {}

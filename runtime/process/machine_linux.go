@@ -170,30 +170,56 @@ func awaitExit(ctx context.Context, l wrapperProcess) error {
 	if l.PID <= 0 {
 		return nil
 	}
-	fd, err := unix.PidfdOpen(l.PID, unix.O_NONBLOCK) // which is PIDFD_NONBLOCK
+	f, err := openPidfd(l.PID)
 	if errors.Is(err, unix.ESRCH) {
 		return nil
 	}
 	if err != nil {
 		return pollExit(ctx, l)
 	}
-	f := os.NewFile(uintptr(fd), "pidfd")
 	defer f.Close()
 	if !l.alive() { // the pidfd may be of a later process with the same number
 		return nil
 	}
-	conn, err := f.SyscallConn()
-	if err != nil || f.SetReadDeadline(time.Time{}) != nil {
-		return pollExit(ctx, l)
-	}
 	stop := context.AfterFunc(ctx, func() { _ = f.SetReadDeadline(time.Unix(1, 0)) })
 	defer stop()
-	err = conn.Read(func(fd uintptr) bool {
-		n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 0)
-		return n > 0 && err == nil
-	})
+	err = awaitReadable(f)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	return err
+}
+
+// awaitOwn waits for the end of a child that nobody has waited for, or returns at once if the kernel is too old. The wait of
+// package os takes a thread for each child.
+func awaitOwn(pid int) {
+	if f, err := openPidfd(pid); err == nil {
+		_ = awaitReadable(f) // the caller waits again
+		f.Close()
+	}
+}
+
+// openPidfd returns a file that can be read when a process has ended, and that Go's poller knows.
+func openPidfd(pid int) (*os.File, error) {
+	fd, err := unix.PidfdOpen(pid, unix.O_NONBLOCK) // which is PIDFD_NONBLOCK
+	if err != nil {
+		return nil, err
+	}
+	f := os.NewFile(uintptr(fd), "pidfd")
+	if err := f.SetReadDeadline(time.Time{}); err != nil {
+		f.Close()
+		return nil, err
+	}
+	return f, nil
+}
+
+func awaitReadable(f *os.File) error {
+	conn, err := f.SyscallConn()
+	if err != nil {
+		return err
+	}
+	return conn.Read(func(fd uintptr) bool {
+		n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 0)
+		return n > 0 && err == nil
+	})
 }

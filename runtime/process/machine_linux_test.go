@@ -8,21 +8,20 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestTasksAreNotProtected runs an agent that the kernel should not kill when memory runs
 // out, as the systemd unit configures it.
 func TestTasksAreNotProtected(t *testing.T) {
 	const own = "/proc/self/oom_score_adj"
-	before, err := os.ReadFile(own)
-	if err != nil {
-		t.Fatal(err)
-	}
+	before := testkit.Read(t, own)
 	if err := os.WriteFile(own, []byte("-500"), 0); err != nil {
 		t.Skipf("only who has CAP_SYS_RESOURCE can be protected: %v", err)
 	}
 	t.Cleanup(func() {
-		if err := os.WriteFile(own, before, 0); err != nil {
+		if err := os.WriteFile(own, []byte(before), 0); err != nil {
 			t.Error(err)
 		}
 	})

@@ -18,7 +18,9 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/drivertest"
 	"github.com/exitae337/orchestergo/runtime/process"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 const (
@@ -55,7 +57,13 @@ func spec(job string, command ...string) runtime.Spec {
 	}
 }
 
-func open(t *testing.T, dir string) *process.Driver {
+func open(t testing.TB, dir string) *process.Driver {
+	t.Helper()
+	return openFor(t, dir, cluster, node)
+}
+
+// openFor returns the driver of a node of a cluster.
+func openFor(t testing.TB, dir, cluster string, node api.NodeID) *process.Driver {
 	t.Helper()
 	d, err := process.New(process.Config{Dir: dir, Cluster: cluster, Node: node})
 	if err != nil {
@@ -85,38 +93,12 @@ func stopAfter(t *testing.T, d *process.Driver, id string) {
 	})
 }
 
-// eventually waits for ok.
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for end := time.Now().Add(soon); time.Now().Before(end); <-tick.C {
-		if ok() {
-			return
-		}
-	}
-	t.Fatalf("not within %s: %s", soon, what)
-}
-
 func find(t *testing.T, d *process.Driver, id string) runtime.Container {
 	t.Helper()
-	list, err := d.List(context.Background())
-	if err != nil {
-		t.Fatalf("List: %v", err)
+	c, ok := drivertest.Find(t, d, id)
+	if !ok {
+		t.Fatalf("%s is not listed", id)
 	}
-	for _, c := range list {
-		if c.ID == id {
-			return c
-		}
-	}
-	t.Fatalf("%s is not in %+v", id, list)
-	return runtime.Container{}
-}
-
-func awaitExit(t *testing.T, d *process.Driver, id string) runtime.Container {
-	t.Helper()
-	var c runtime.Container
-	eventually(t, id+" has exited", func() bool { c = find(t, d, id); return c.State == runtime.Exited })
 	return c
 }
 
@@ -125,22 +107,18 @@ func run(t *testing.T, file string, s runtime.Spec) string {
 	t.Helper()
 	dir := t.TempDir()
 	d := open(t, dir)
-	c := awaitExit(t, d, start(t, d, s).ID)
+	c := drivertest.AwaitExit(t, d, start(t, d, s).ID)
 	if c.ExitCode != 0 {
 		t.Fatalf("it ended as %+v, want code 0", c)
 	}
-	b, err := os.ReadFile(filepath.Join(dir, c.ID, "work", file))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(b)
+	return testkit.Read(t, filepath.Join(dir, c.ID, "work", file))
 }
 
 // pidFile waits until the task has written a process number, and returns it.
 func pidFile(t *testing.T, path string) int {
 	t.Helper()
 	pid := 0
-	eventually(t, path+" is written", func() bool {
+	testkit.Await(t, path+" is written", func() bool {
 		b, err := os.ReadFile(path)
 		if err != nil || !strings.HasSuffix(string(b), "\n") {
 			return false
@@ -179,7 +157,7 @@ func TestWorkingDirectory(t *testing.T) {
 	s := spec("web", "./tool")
 	s.Options.WorkingDir = dir
 	d := open(t, t.TempDir())
-	if c := awaitExit(t, d, start(t, d, s).ID); c.ExitCode != 0 {
+	if c := drivertest.AwaitExit(t, d, start(t, d, s).ID); c.ExitCode != 0 {
 		t.Fatalf("it ended as %+v, want code 0", c)
 	}
 	got, err := os.ReadFile(filepath.Join(dir, "pwd"))
@@ -236,9 +214,9 @@ func TestStandardFiles(t *testing.T) {
 		t.Skip("no /proc here")
 	}
 	d := open(t, t.TempDir())
-	c := awaitExit(t, d, start(t, d, spec("web", "ls", "-l", "/proc/self/fd")).ID)
+	c := drivertest.AwaitExit(t, d, start(t, d, spec("web", "ls", "-l", "/proc/self/fd")).ID)
 	seen := 0
-	for _, line := range texts(logs(t, d, c.ID, api.LogOptions{Tail: -1, Streams: []string{"stdout"}})) {
+	for _, line := range drivertest.Texts(t, d, c.ID, api.LogOptions{Tail: -1, Streams: []string{"stdout"}}) {
 		line, file, is := strings.Cut(line, " -> ")
 		if !is || strings.HasPrefix(file, "/proc/") { // the directory that is being listed
 			continue
@@ -267,9 +245,7 @@ func TestStartErrors(t *testing.T) {
 	dir, bin := t.TempDir(), t.TempDir()
 	d := open(t, dir)
 	plain := filepath.Join(bin, "plain")
-	if err := os.WriteFile(plain, []byte("#!/bin/sh\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, plain, "#!/bin/sh\n")
 	for _, c := range []struct {
 		name string
 		spec func(*runtime.Spec)
@@ -420,7 +396,7 @@ func TestNothingOfATaskSurvives(t *testing.T) {
 			if c.end != nil {
 				c.end(t, d, got)
 			}
-			got = awaitExit(t, d, got.ID)
+			got = drivertest.AwaitExit(t, d, got.ID)
 			if got.ExitCode != c.code {
 				t.Errorf("it ended as %+v, want code %d", got, c.code)
 			}
@@ -482,7 +458,7 @@ func TestAgentDiesWhileStarting(t *testing.T) {
 		kill()
 		d := open(t, dir)
 		stopAfter(t, d, "web.17.3.2")
-		eventually(t, "processes and list agree", func() bool {
+		testkit.Await(t, "processes and list agree", func() bool {
 			list, err := d.List(t.Context())
 			if err != nil {
 				t.Fatal(err)
@@ -512,10 +488,8 @@ func TestTaskOutlivesItsAgent(t *testing.T) {
 	if c := find(t, d, "web.17.3.2"); c.State != runtime.Running || !alive(t, c.PID) {
 		t.Fatalf("after the agent's death it is %+v, want it running", c)
 	}
-	if err := os.WriteFile(filepath.Join(dir, "web.17.3.2", "work", "go"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if c := awaitExit(t, d, "web.17.3.2"); c.ExitCode != 5 || c.FinishedAt.Before(c.StartedAt) {
+	testkit.Write(t, filepath.Join(dir, "web.17.3.2", "work", "go"), "")
+	if c := drivertest.AwaitExit(t, d, "web.17.3.2"); c.ExitCode != 5 || c.FinishedAt.Before(c.StartedAt) {
 		t.Errorf("it ended as %+v, want code 5", c)
 	}
 	var lines []string
@@ -545,39 +519,19 @@ func TestOrphanIsWatchedAndStopped(t *testing.T) {
 			d := open(t, dir)
 			stopAfter(t, d, "web.17.3.2")
 			pid := pidFile(t, filepath.Join(dir, "web.17.3.2", "work", "pid"))
-			ctx, cancel := context.WithCancel(t.Context())
-			changed, watched := make(chan struct{}, 1), make(chan error)
-			go func() {
-				watched <- d.Watch(ctx, func() {
-					select {
-					case changed <- struct{}{}:
-					default:
-					}
-				})
-			}()
-			<-changed // Watch is there
+			changes := drivertest.Watch(t, d)
+			changes.Next("Watch is there")
 			got := find(t, d, "web.17.3.2")
 			if err := c.end(d, got); err != nil {
 				t.Errorf("end: %v", err)
 			}
-			late := time.After(soon)
-			for got.State != runtime.Exited {
-				select {
-				case <-changed:
-					got = find(t, d, got.ID)
-				case <-late:
-					t.Fatal("no call of changed tells of the end")
-				}
-			}
+			changes.Next("the task ends")
+			changes.Await("the task has ended", func() bool { got = find(t, d, got.ID); return got.State == runtime.Exited })
 			if got.ExitCode != c.code || got.Reason != c.reason {
 				t.Errorf("it ended as %+v, want %d, %q", got, c.code, c.reason)
 			}
 			if alive(t, pid) {
 				t.Errorf("process %d survives its task", pid)
-			}
-			cancel()
-			if err := <-watched; err != nil {
-				t.Errorf("Watch: %v", err)
 			}
 		})
 	}
@@ -588,7 +542,7 @@ func TestOrphanIsWatchedAndStopped(t *testing.T) {
 func TestReusedProcessNumberIsNotKilled(t *testing.T) {
 	dir := t.TempDir()
 	d := open(t, dir)
-	c := awaitExit(t, d, start(t, d, spec("web", "true")).ID)
+	c := drivertest.AwaitExit(t, d, start(t, d, spec("web", "true")).ID)
 	stranger := exec.Command("sleep", "1000")
 	stranger.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := stranger.Start(); err != nil {
@@ -619,7 +573,7 @@ func TestListSeesWhatOthersChange(t *testing.T) {
 	d := open(t, dir)
 	gone, stays := spec("gone", "true"), spec("stays", "true")
 	for _, s := range []runtime.Spec{gone, stays} {
-		c := awaitExit(t, d, start(t, d, s).ID)
+		c := drivertest.AwaitExit(t, d, start(t, d, s).ID)
 		if err := os.Chtimes(filepath.Join(dir, c.ID), time.Time{}, time.Now().Add(-time.Hour)); err != nil {
 			t.Fatal(err)
 		}
@@ -638,18 +592,14 @@ func TestListSeesWhatOthersChange(t *testing.T) {
 
 func TestTemporaryAndForeignDirectories(t *testing.T) {
 	dir := t.TempDir()
-	for _, path := range []string{".new-1/work", ".gone-2/attempt", "other", "web.17.3.9"} {
+	for _, path := range []string{".new-1/work", ".gone-2/attempt", "other", "web.17.3.9", "cut.17.3.9"} {
 		if err := os.MkdirAll(filepath.Join(dir, path), 0o700); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := os.WriteFile(filepath.Join(dir, "web.17.3.9", "labels.json"), []byte(`{"job":"web`), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	other, err := process.New(process.Config{Dir: dir, Cluster: "other", Node: node})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, filepath.Join(dir, "web.17.3.9", "labels.json"), `{"job":"web`)
+	testkit.Write(t, filepath.Join(dir, "cut.17.3.9", "labels.json"), "") // as after a power cut
+	other := openFor(t, dir, "other", node)
 	s := spec("theirs", "sleep", "1000")
 	s.Labels.Cluster = "other"
 	theirs := start(t, other, s)
@@ -660,14 +610,7 @@ func TestTemporaryAndForeignDirectories(t *testing.T) {
 	if err := d.Stop(t.Context(), theirs.ID, 0); !errors.Is(err, runtime.ErrNotFound) {
 		t.Errorf("Stop of another cluster's: %v, want ErrNotFound", err)
 	}
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var names []string
-	for _, e := range entries {
-		names = append(names, e.Name())
-	}
+	names := testkit.Names(t, dir)
 	if want := []string{"other", theirs.ID, "web.17.3.9"}; !slices.Equal(names, want) {
 		t.Errorf("the directory holds %q, want %q: leavings gone, all else untouched", names, want)
 	}

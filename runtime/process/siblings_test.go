@@ -8,20 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/process"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
-
-// openFor returns a driver for a node, with a directory of its own.
-func openFor(t *testing.T, cluster string, node api.NodeID) *process.Driver {
-	t.Helper()
-	d, err := process.New(process.Config{Dir: t.TempDir(), Cluster: cluster, Node: node})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return d
-}
 
 // ownCluster returns the name of a cluster that no other test uses.
 func ownCluster() string { return "siblings" + time.Now().Format("150405.000000000") }
@@ -39,7 +29,7 @@ func siblingSpec(cluster string, command ...string) runtime.Spec {
 // siblings.
 func TestSiblings(t *testing.T) {
 	cluster := ownCluster()
-	dead, living, stranger := openFor(t, cluster, "dead"), openFor(t, cluster, "living"), openFor(t, cluster+"x", "living")
+	dead, living, stranger := openFor(t, t.TempDir(), cluster, "dead"), openFor(t, t.TempDir(), cluster, "living"), openFor(t, t.TempDir(), cluster+"x", "living")
 	spec := siblingSpec(cluster, "/bin/sh", "-c", "sleep 300 & env -i sleep 300 & echo $! >pid; sleep 300")
 	c := start(t, dead, spec)
 	stripped := pidFile(t, filepath.Join(dead.Dir(), c.ID, "work", "pid"))
@@ -67,14 +57,14 @@ func TestSiblings(t *testing.T) {
 	if got, err := living.Siblings(t.Context()); err != nil || len(got) != 0 {
 		t.Errorf("siblings after reaping = %v, %v, want none", got, err)
 	}
-	eventually(t, "its process without an environment has ended", func() bool { return !alive(t, stripped) })
+	testkit.Await(t, "its process without an environment has ended", func() bool { return !alive(t, stripped) })
 }
 
 // Anybody can start a process with the variables of a task. That must not end any other
 // process.
 func TestForgedVariables(t *testing.T) {
 	cluster := ownCluster()
-	dead, living := openFor(t, cluster, "dead"), openFor(t, cluster, "living")
+	dead, living := openFor(t, t.TempDir(), cluster, "dead"), openFor(t, t.TempDir(), cluster, "living")
 	victim := start(t, dead, siblingSpec(cluster, "sleep", "300"))
 	dir := filepath.Join(dead.Dir(), victim.ID)
 	marks := func(dir string) []string {

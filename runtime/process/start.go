@@ -91,10 +91,15 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec) (runtime.Containe
 	if err != nil {
 		return runtime.Container{}, err
 	}
-	defer os.RemoveAll(tempDir) // without effect once it was renamed
-	kept := ""
+	began := false
+	defer func() {
+		if !began {
+			_ = os.RemoveAll(tempDir) // or else the next agent removes it
+		}
+	}()
+	kept, write := "", createJSON
 	if exists {
-		kept = keptWork(old)
+		kept, write = keptWork(old), writeJSON // what it has worked on must outlive a power cut
 		cmd.Dir = cmp.Or(cmd.Dir, kept)
 	}
 	a := attempt{id: id, dir: filepath.Join(d.cfg.Dir, id), labels: spec.Labels, check: checkOf(spec, cmd.Env)}
@@ -104,7 +109,7 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec) (runtime.Containe
 	}
 	defer ready.Close()
 	cmd.ExtraFiles = []*os.File{child}
-	stdin, err := launch(cmd, d.cfg.Nice, tempDir, &a)
+	stdin, err := launch(cmd, d.cfg.Nice, tempDir, &a, write)
 	child.Close()
 	if err != nil {
 		return runtime.Container{}, err
@@ -124,6 +129,7 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec) (runtime.Containe
 		_ = cmd.Wait() // its exit code says nothing of use
 		return runtime.Container{}, err
 	}
+	began = true
 	awaitSubshell(ready)
 	d.watchers.Notify()
 	if d.isChild(id) {
@@ -146,15 +152,7 @@ func keptWork(old attempt) string {
 
 // launch fills tempDir, the new directory of a, and starts the wrapper, which waits for a
 // line on stdin. It sets a.wrapper. After an error there is no process.
-func launch(cmd *exec.Cmd, nice int, tempDir string, a *attempt) (stdin io.WriteCloser, err error) {
-	if err := writeJSON(filepath.Join(tempDir, labelsFile), a.labels); err != nil {
-		return nil, err
-	}
-	if a.check != nil {
-		if err := writeJSON(filepath.Join(tempDir, healthFile), a.check); err != nil {
-			return nil, err
-		}
-	}
+func launch(cmd *exec.Cmd, nice int, tempDir string, a *attempt, write func(path string, v any) error) (stdin io.WriteCloser, err error) {
 	work := filepath.Join(tempDir, workDir)
 	if err := os.Mkdir(work, 0o700); err != nil {
 		return nil, err
@@ -180,7 +178,7 @@ func launch(cmd *exec.Cmd, nice int, tempDir string, a *attempt) (stdin io.Write
 	if a.wrapper.Stamp, ok = startStamp(a.wrapper.PID); !ok {
 		err = fmt.Errorf("%s exited at once", shell)
 	} else {
-		err = writeJSON(filepath.Join(tempDir, leaderFile), a.wrapper)
+		err = a.describe(tempDir, write) // meanwhile the shell starts
 	}
 	if err != nil {
 		stdin.Close()
@@ -188,6 +186,15 @@ func launch(cmd *exec.Cmd, nice int, tempDir string, a *attempt) (stdin io.Write
 		return nil, err
 	}
 	return stdin, nil
+}
+
+// describe writes the files from which later agents know the attempt.
+func (a *attempt) describe(dir string, write func(path string, v any) error) error {
+	err := errors.Join(write(filepath.Join(dir, labelsFile), a.labels), write(filepath.Join(dir, leaderFile), a.wrapper))
+	if err == nil && a.check != nil {
+		err = write(filepath.Join(dir, healthFile), a.check)
+	}
+	return err
 }
 
 // begin gives the directory its final name, lets the wrapper go on, and starts a goroutine
@@ -214,6 +221,7 @@ func (d *Driver) begin(a attempt, cmd *exec.Cmd, tempDir string, stdin io.WriteC
 
 // awaitChild waits for a wrapper that this process has started, and finishes the attempt.
 func (d *Driver) awaitChild(a attempt, cmd *exec.Cmd) {
+	awaitOwn(a.wrapper.PID)
 	_ = cmd.Wait() // ProcessState says more than its error
 	var observed *ending
 	if status, ok := cmd.ProcessState.Sys().(syscall.WaitStatus); ok && status.Signaled() {

@@ -97,8 +97,8 @@ func (b tab) await(expression string) {
 	}
 }
 
-// startLab starts a cluster of three nodes.
-func startLab(ctx context.Context, t *testing.T) *scenarios.Lab {
+// startLab starts a cluster.
+func startLab(ctx context.Context, t *testing.T, nodes int, cfg scenarios.LabConfig) *scenarios.Lab {
 	t.Helper()
 	binary := os.Getenv("ORCH_BIN")
 	if binary == "" {
@@ -109,7 +109,8 @@ func startLab(ctx context.Context, t *testing.T) *scenarios.Lab {
 			t.Fatalf("build orch: %v\n%s", err, out)
 		}
 	}
-	lab, err := scenarios.NewLab(scenarios.LabConfig{Binary: binary, Log: t.Output()})
+	cfg.Binary, cfg.Log = binary, t.Output()
+	lab, err := scenarios.NewLab(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -118,7 +119,7 @@ func startLab(ctx context.Context, t *testing.T) *scenarios.Lab {
 			t.Error(err)
 		}
 	})
-	if err := lab.Start(ctx, 3); err != nil {
+	if err := lab.Start(ctx, nodes); err != nil {
 		t.Fatal(err)
 	}
 	return lab
@@ -132,5 +133,29 @@ func submit(ctx context.Context, t *testing.T, n *scenarios.Node, name string, c
 	job.Labels, job.Env = map[string]string{"about": nasty}, map[string]string{"TEXT": nasty}
 	if _, err := n.Service().Submit(ctx, job, api.WriteOptions{}); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// picture writes how the page looks on a desktop and on a phone to the directory ORCH_PICTURES, if that is set.
+func (b tab) picture(name string) {
+	b.t.Helper()
+	dir := os.Getenv("ORCH_PICTURES")
+	if dir == "" {
+		return
+	}
+	for screen, size := range map[string][2]int64{"desktop": {1280, 800}, "phone": {390, 844}} {
+		if err := chromedp.Do(b.ctx, chromedp.EmulateViewport(size[0], size[1])); err != nil {
+			b.t.Fatal(err)
+		}
+		picture, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
+		if err == nil {
+			err = os.WriteFile(filepath.Join(dir, name+"-"+screen+".png"), picture, 0o644)
+		}
+		if err != nil {
+			b.t.Fatal(err)
+		}
+	}
+	if err := chromedp.Do(b.ctx, chromedp.ResetViewport()); err != nil {
+		b.t.Fatal(err)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/exitae337/orchestergo/scenarios"
 )
 
 // patience is the time limit of all tests together.
@@ -18,7 +20,7 @@ func TestPage(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
 	browser := openBrowser(ctx, t)
-	lab := startLab(ctx, t)
+	lab := startLab(ctx, t, 3, scenarios.LabConfig{})
 	nodes := lab.Nodes()
 	submit(ctx, t, nodes[0], "web", []string{"sh", "-c", `echo "$TEXT"; exec sleep 1000`}, 6)
 	submit(ctx, t, nodes[0], "broken", []string{"/nosuch/" + nasty}, 1)
@@ -50,6 +52,8 @@ func TestPage(t *testing.T) {
 			tab.await(fmt.Sprintf(`!document.querySelector("#node-%s [id^='task-web.']") && document.querySelectorAll("[id^='task-web.'] .chip:not(.bad)").length === 6`, nodes[2].ID()))
 		}
 	})
+	t.Run("a thousand lines a second", func(t *testing.T) { showLines(ctx, t, browser, nodes[0]) })
+	t.Run("nginx with nothing but proxy_pass", func(t *testing.T) { passThrough(ctx, t, browser, lab) })
 	t.Run("a button says what it does, and does it", func(t *testing.T) {
 		tab := openTab(t, browser, url+"?job=web")
 		tab.do(`document.querySelector("[data-do=scale]").click()`)

@@ -15,8 +15,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
-	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/scenarios/memnet"
 )
 
@@ -162,9 +162,7 @@ func TestHostsTalkAndNoticeAKill(t *testing.T) {
 		})
 		gone := make(chan time.Time, 1)
 		a.Network().Notify(&network.NotifyBundle{DisconnectedF: func(network.Network, network.Conn) { gone <- time.Now() }})
-		if err := a.Connect(t.Context(), peer.AddrInfo{ID: b.ID(), Addrs: b.Addrs()}); err != nil {
-			t.Fatal(err)
-		}
+		p2ptest.Connect(t, a, b)
 		s, err := a.NewStream(t.Context(), b.ID(), "/echo")
 		if err != nil {
 			t.Fatal(err)

@@ -39,6 +39,7 @@ type agent struct {
 	told     int                            // how often the tags have changed
 	ever     bool                           // whether a sync has ever completed
 	looking  bool                           // whether lookSoon waits
+	departs  bool                           // it takes the last steps of leaving, and no more turns
 	writing  time.Duration                  // when the last write will be on disk
 	held     []core.Held                    // the last list of containers
 }
@@ -197,6 +198,9 @@ func (a *agent) lookSoon() {
 
 // look is one turn of a node's main loop.
 func (a *agent) look() {
+	if a.departs {
+		return
+	}
 	if a.core.Wake(a.now()) {
 		a.core.Begin(a.now(), nil)
 	}
@@ -207,8 +211,6 @@ func (a *agent) look() {
 		switch action := action.(type) {
 		case core.Auction:
 			a.beginAuction(action)
-		case core.Ask:
-			a.askHigher(action)
 		case core.Rewrite:
 			a.sim.write(a.host, action.String(), action.Change())
 		case core.Relist:
@@ -223,8 +225,8 @@ func (a *agent) look() {
 	if tags := a.core.Tags(); !maps.Equal(tags, a.tags) {
 		a.tags, a.told = tags, a.told+1
 	}
-	if a.core.HasLeft() && a.core.Ready() == nil {
-		a.leave()
+	if a.departs = a.core.HasLeft(); a.departs {
+		a.carryOut(a.core.Depart())
 	}
 }
 
@@ -318,16 +320,17 @@ func (a *agent) expire() {
 	}
 }
 
-// leave removes a node that has given up all its tasks from the cluster, and ends it.
-func (a *agent) leave() {
-	if r, err := a.core.Removal(a.id, a.now()); err == nil && r != nil {
-		a.put(nil, *r)
-		a.after(200*time.Millisecond, func() {
-			a.host.left = true
-			a.sim.lostDisk(a.host, disk{}) // it keeps only its key
-			a.host.kill()
-		})
-	}
+// withdraw ends a node that has left the cluster, once its last messages are on their way.
+func (a *agent) withdraw() {
+	key := core.MemberKey(a.id)
+	a.after(200*time.Millisecond, func() {
+		a.host.left = true
+		if !slices.ContainsFunc(a.sim.hosts, func(h *host) bool { return h != a.host && h.disk.records[key].Removed }) {
+			a.sim.retired = append(a.sim.retired, a.id) // the agent tells the operator to remove it
+		}
+		a.sim.lostDisk(a.host, disk{}) // it keeps only its key
+		a.host.kill()
+	})
 }
 
 // batch reports whether a job is a batch job.

@@ -56,6 +56,8 @@ type Bug struct {
 	Impatient           bool // an award that is not answered within a second goes to the next node
 	NoDoubts            bool // a node that was late itself believes gossip about who is dead
 	SpreadByScore       bool // only the scores of bids decide how tasks are spread
+	ForgetLater         bool // what an earlier home has written last is not kept
+	NoLeases            bool // containers go on when their agents are gone
 	TakeOverAnyway      bool // nodes take over from one that says it takes care of the job
 }
 
@@ -146,6 +148,22 @@ func Bugs() []Bug {
 		meddled("data-stay", "the volumes of a task go along when its node drains", core.Meddling{Actions: leaveData}).in("courier"),
 		meddled("carried-running", "a task stops before the last difference of its volumes is copied to another node", core.Meddling{CarryRunning: true}).in("porter"),
 		meddled("carried-half", "another node uses the volumes of a task only when it has all of their data", core.Meddling{CarryHalf: true}).in("porter"),
+		meddled("carried-away", "no node gets volumes while it leaves the cluster", core.Meddling{CarryAway: true}).in("deserter"),
+		meddled("left-early", "a node that leaves waits for volumes that are on their way to it", core.Meddling{LeaveEarly: true}).in("deserter"),
+		meddled("writes-on", string(core.WhileHeld), core.Meddling{Without: core.WhileHeld}).in("succession"),
+		Bug{Name: "no-leases", Rule: "such a task also ends if its agent cannot stop it", NoLeases: true}.in("succession"),
+		meddled("lease-after-start", string(core.LeaseFirst), core.Meddling{Without: core.LeaseFirst}).in("abrupt"),
+		meddled("lease-after-guard", string(core.LeaseBefore), core.Meddling{Without: core.LeaseBefore}).in("abrupt"),
+		meddled("promised-twice", string(core.ToOne), core.Meddling{Without: core.ToOne}).in("misjudged"),
+		meddled("promised-anew", string(core.AfterRestart), core.Meddling{Without: core.AfterRestart}).in("misjudged"),
+		meddled("few-promises", string(core.MoreThanHalf), core.Meddling{Without: core.MoreThanHalf}).in("misjudged"),
+		meddled("new-voters", string(core.BothVoters), core.Meddling{Without: core.BothVoters}).in("recruits"),
+		meddled("any-copy", string(core.Newest), core.Meddling{Without: core.Newest}).in("laggard"),
+		Bug{Name: "later-lost", Rule: "what an earlier home has written last is kept", ForgetLater: true}.in("succession"),
+		meddled("copy-anyway", "a node takes a copy of a volume only if the table says that it is to have one", core.Meddling{CopyAnyway: true}).in("shelved"),
+		Bug{Name: "copies-used", Rule: "no task starts on a copy that is kept for the case that its volume is lost", Written: copiesAsVolumes}.in("shelved"),
+		Bug{Name: "copies-stay", Rule: "copies that no job wants any more are deleted", Written: copiesStay}.in("shelved"),
+		Bug{Name: "copied-once", Rule: "copies are brought up to date again and again", Meddle: copiedOnce}.in("shelved"),
 		meddled("unproven", "an old copy goes on until the next one has run for a while", core.Meddling{Local: provenAtOnce, World: forgetTrials}).in("lemon"),
 		meddled("no-way-back", "a job whose new version fails gets the earlier one again", core.Meddling{Actions: neverBack}).in("lemon"),
 		meddled("end-at-once", "a task ends only after other nodes have heard that it gets no more connections", core.Meddling{Local: endAtOnce}).in("visitors"),

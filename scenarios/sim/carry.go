@@ -35,7 +35,7 @@ func (w *worker) copyVolumes(e *core.CopyVolumes, done func(error)) {
 			for _, name := range sortedKeys(e.Volumes) {
 				to := &dst.host.engine
 				v, ok := to.volumes[name]
-				if ok && !v.left {
+				if ok && !v.left && !v.copied {
 					there = append(there, name)
 					continue
 				}
@@ -43,7 +43,7 @@ func (w *worker) copyVolumes(e *core.CopyVolumes, done func(error)) {
 					v = volume{made: e.Volumes[name], left: true} // empty
 				}
 				if e.Last {
-					v.data = from.copied(name)
+					v.data, v.copied = from.copied(name), false
 				}
 				to.volumes[name], made[name] = v, v.made
 			}
@@ -131,6 +131,19 @@ func courier(p *Plan, rng *rand.Rand, at time.Duration) {
 	p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true, prompt: 40 * time.Second}, max(p.Nodes, 3)
 	p.addWrite(at, rng.IntN(p.Nodes), "submit", "vault", 1+rng.IntN(2))
 	p.addOf(at+8*time.Second, "owner", "vault", "drain", 0)
+}
+
+// deserter has a host leave the cluster while volumes are on their way to it. They must not leave the cluster with it.
+func deserter(p *Plan, rng *rand.Rand, at time.Duration) {
+	p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true, kept: true}, 4
+	to := rng.IntN(p.Nodes)
+	p.addWrite(at, rng.IntN(p.Nodes), "submit", "vault", 1)
+	p.addWrite(at+8*time.Second, rng.IntN(p.Nodes), "carry", "vault", to)
+	at += 8*time.Second + time.Duration(rng.Int64N(int64(5*time.Second)))
+	p.add(at, to, "leave", 0)
+	if rng.IntN(2) == 0 { // the last difference comes when the host has nearly left
+		p.addOf(at-200*time.Millisecond, "owner", "vault", "down", 4500*time.Millisecond+time.Duration(rng.Int64N(int64(1500*time.Millisecond))))
+	}
 }
 
 // leaveData makes a node keep its volumes, whoever wants them elsewhere.

@@ -76,6 +76,14 @@ func (w *worker) do(e core.Effect, done func(error)) {
 				w.whenAwake(func() { done(nil) })
 			})
 		})
+	case core.EndAll:
+		for _, h := range e.Held { // none runs, since nobody forces a node to leave
+			engine.remove(h.ID)
+		}
+		done(nil)
+	case core.Withdraw:
+		w.withdraw()
+		done(nil)
 	case core.Delete:
 		w.whenUp(func() {
 			engine.remove(e.Held.ID)
@@ -97,10 +105,28 @@ func (w *worker) do(e core.Effect, done func(error)) {
 	case *core.MakeVolume:
 		e.Made = engine.makeVolume(e.Volume, e.Life)
 		done(nil)
+	case *core.AskCare:
+		w.askCare(e, done)
+	case core.AskRelease:
+		w.askRelease(e, done)
 	case *core.AskTakers:
 		w.askTakers(e, done)
 	case *core.CopyVolumes:
 		w.copyVolumes(e, done)
+	case *core.UpdateCopies:
+		w.updateCopies(e, done)
+	case *core.FindMoment:
+		w.findMoment(e, done)
+	case *core.AskMembers:
+		w.askMembers(e, done)
+	case core.Lease:
+		w.lease(e, done)
+	case *core.FindCopies:
+		w.findCopies(e, done)
+	case *core.SetAside:
+		w.setAsideData(e, done)
+	case *core.TakeCopies:
+		w.takeCopies(e, done)
 	case core.DeleteVolume:
 		w.whenUp(func() { done(engine.deleteVolume(e)) })
 	default:
@@ -108,15 +134,11 @@ func (w *worker) do(e core.Effect, done func(error)) {
 	}
 }
 
-// fetch gets the image of a task, which takes a moment if the host lacks it.
+// fetch gets the image of a task, which takes a moment.
 func (w *worker) fetch(e core.Fetch, done func(error)) {
-	image, takes := e.Spec.Labels.TemplateHash, time.Duration(0)
-	if !w.host.engine.fetched[image] {
-		takes = w.sim.upTo(time.Second)
-	}
+	image, takes := e.Spec.Labels.TemplateHash, w.sim.between(time.Millisecond, 400*time.Millisecond)
 	w.after(takes, func() {
 		if !w.host.engine.fetch(image) {
-			w.sim.failed(core.Held{Container: runtime.Container{Labels: e.Spec.Labels}}.Key())
 			done(errors.New("the image cannot be fetched"))
 			return
 		}
@@ -127,6 +149,11 @@ func (w *worker) fetch(e core.Fetch, done func(error)) {
 // run starts a container. The engine finishes that even if the agent has ended.
 func (w *worker) run(e *core.Run, done func(error)) {
 	engine := &w.host.engine
+	lease, err := w.core.FirstLease(e.Spec.Labels, w.now())
+	if err != nil {
+		done(err)
+		return
+	}
 	called, stuck, over := false, false, false
 	finish := func(err error) {
 		if !over {
@@ -172,6 +199,7 @@ func (w *worker) run(e *core.Run, done func(error)) {
 				before = nil
 			}
 			e.Container = *engine.run(before, e.Spec, w.now())
+			w.leaseUntil(e.Container.ID, lease)
 			finish(nil)
 		}
 	})

@@ -29,7 +29,8 @@ type engine struct {
 	fetched    map[string]bool // images on the host, by the hash of the template
 	deaths     int             // how often the host died
 	volumes    map[string]volume
-	lenders    map[string]string // the containers whose networks others use, by the ID of the other one
+	leases     map[string]time.Duration // until when containers may run without their agents
+	lenders    map[string]string        // the containers whose networks others use, by the ID of the other one
 }
 
 // list returns the containers of the node with that id.

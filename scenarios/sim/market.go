@@ -76,33 +76,24 @@ func (a *agent) apply(au *auction, effects []bidding.Effect) {
 	if a.sim.bug.ForgetUnanswered {
 		result.Unanswered = nil
 	}
-	for _, r := range a.core.EndAuction(au.of, au.id, result, a.now()) {
-		if a.sim.bug.NoRelease {
-			break
-		}
-		a.requestRelease(r)
+	if f := a.core.EndAuction(au.of, au.id, result, a.now()); f != nil && !a.sim.bug.NoRelease {
+		a.carryOut(f)
 	}
 	a.lookSoon()
 }
 
-// requestRelease asks the owner of a slot to let it go. If this agent cannot reach the owner, it
-// asks other nodes to pass the request on, one after the other.
-func (a *agent) requestRelease(r core.Release) {
-	var next func(i int)
-	next = func(i int) {
-		if i > len(r.Via) || i > 0 && a.sim.bug.NoDetour {
-			return
-		}
-		again := func(error) { next(i + 1) }
-		if i == 0 {
-			a.sendRelease(r, func() {}, again)
-			return
-		}
-		a.ask(r.Via[i-1], func(dst *agent, answer func(func())) {
-			dst.sendRelease(r, func() { answer(func() {}) }, func(error) {})
-		}, again)
+// askRelease asks the owner of a slot to let it go, or another node to pass that on.
+func (a *agent) askRelease(e core.AskRelease, done func(error)) {
+	switch {
+	case e.Node == e.Owner:
+		a.sendRelease(e.Release, func() { done(nil) }, done)
+	case a.sim.bug.NoDetour:
+		done(nil)
+	default:
+		a.ask(e.Node, func(dst *agent, answer func(func())) {
+			dst.sendRelease(e.Release, func() { answer(func() { done(nil) }) }, func(error) {})
+		}, done)
 	}
-	next(0)
 }
 
 // sendRelease sends the owner of a slot the request to let it go.
@@ -227,26 +218,13 @@ func (a *agent) taken(recs []gossip.Record) []gossip.Record {
 	})
 }
 
-// askHigher asks the nodes that rank higher for a job whether they take care of it.
-func (a *agent) askHigher(q core.Ask) {
-	asked, until := a.core.BeginAsk(q, a.now()), a.now().Add(core.AskTime)
-	var next func(i int)
-	next = func(i int) {
-		if i == len(q.Higher) || !a.now().Before(until) {
-			a.core.EndAsk(asked, false)
-			a.lookSoon()
-			return
-		}
-		a.askFor(careWait, q.Higher[i], func(dst *agent, answer func(func())) {
-			on := dst.core.TakesCare(q.Job, q.Life, dst.now())
-			answer(func() {
-				if on && !a.sim.bug.TakeOverAnyway {
-					a.core.EndAsk(asked, true)
-				} else {
-					next(i + 1)
-				}
-			})
-		}, func(error) { next(i + 1) })
-	}
-	next(0)
+// askCare asks a node that ranks higher for a job whether it takes care of that.
+func (a *agent) askCare(e *core.AskCare, done func(error)) {
+	a.askFor(careWait, e.Node, func(dst *agent, answer func(func())) {
+		on := dst.core.TakesCare(e.Job, e.Life, dst.now())
+		answer(func() {
+			e.Cares = on && !a.sim.bug.TakeOverAnyway
+			done(nil)
+		})
+	}, done)
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // jobNames are the jobs that the operator uses. specOf says what kind of job each is.
-var jobNames = append(slices.Concat(mixedNames, tethered), jobTimed)
+var jobNames = append(slices.Concat(mixedNames, tethered), jobTimed, jobShelf, jobLedger)
 
 // mixedNames are those that can run without any other.
 var mixedNames = []string{"web", "api", "freeze", "batch", "roll", "once", "batchlong", "patient", "data", "vault", "annex", "keeper", jobLocal, jobSparse, jobThinned, jobEven, jobEach, jobStubborn, jobBrief, jobJar, jobSite, jobNAS}
@@ -45,6 +45,10 @@ func specOf(name string, replicas, version int) api.Job {
 		j.MaxParallel = 2
 	case "vault":
 		j.Volumes = vaultVolumes()
+	case jobShelf:
+		shelfSpec(&j, version)
+	case jobLedger:
+		ledgerSpec(&j)
 	case "keeper":
 		j.Secrets = pinFile()
 	case "annex":

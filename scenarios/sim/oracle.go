@@ -55,6 +55,8 @@ type oracle struct {
 	pinned      map[string][]string              // the digests that the registry gave for each job
 	rewound     bool                             // whether an earlier copy of a disk was put back
 
+	later map[int]*host // what was written after the last copy of a volume, and where
+
 	ruined bool // the data of jobRuin is lost
 	ruins  int  // how often its task has started
 }
@@ -62,7 +64,7 @@ type oracle struct {
 func newOracle() oracle {
 	return oracle{worked: map[string]bool{}, broke: map[string]time.Duration{}, ran: map[string]string{}, aside: map[string][]gossip.Stamp{}, counted: map[string]map[api.NodeID]bool{}, last: map[string]uint64{}, completed: map[string]time.Duration{}, removed: map[api.NodeID]bool{},
 		given: map[string]api.NodeID{}, accepts: map[*host][]gossip.Record{}, failures: map[core.SlotKey][]time.Duration{}, overdue: map[string]time.Duration{}, knows: map[string]map[*host]bool{}, newest: map[string]gossip.Stamp{}, unwanted: map[string]bool{},
-		homes: map[string]api.NodeID{}, mounts: map[string][]string{}, contents: map[string]int{}, abandoned: map[string]abandoned{}, pinned: map[string][]string{}, takes: map[string]string{}, commands: map[string][]string{}, wrote: map[string]gossip.Stamp{}, ackedBy: map[string]string{}}
+		homes: map[string]api.NodeID{}, mounts: map[string][]string{}, contents: map[string]int{}, later: map[int]*host{}, abandoned: map[string]abandoned{}, pinned: map[string][]string{}, takes: map[string]string{}, commands: map[string][]string{}, wrote: map[string]gossip.Stamp{}, ackedBy: map[string]string{}}
 }
 
 func (s *Sim) violate(rule, format string, args ...any) {
@@ -127,9 +129,12 @@ func (s *Sim) started(h *host, c *runtime.Container) {
 	if s.plan.kept && (c.Labels.Job == "data" || c.Labels.Job == jobJar) {
 		s.checkData(h, c)
 	}
-	if s.plan.kept && (c.Labels.Job == "vault" || c.Labels.Job == "annex") {
+	if s.plan.kept && (c.Labels.Job == "vault" || c.Labels.Job == "annex" || c.Labels.Job == jobShelf) {
 		s.checkVolumes(h, c, s.mounts[c.ID])
 		s.checkAlone(c)
+	}
+	if c.Labels.Job == jobLedger {
+		s.checkLedger(h, c)
 	}
 	s.checkDisk(h, c)
 	if c.Labels.Job == jobNAS {

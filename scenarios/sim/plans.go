@@ -74,6 +74,9 @@ func NewPlan(seed uint64) Plan {
 		}
 	}
 	at := 3*time.Second + time.Duration(p.Nodes)*time.Second
+	if own := rand.New(rand.NewPCG(seed, 5)); own.IntN(512) == 0 {
+		return p.follow(fewest[own.IntN(len(fewest))], rng, at)
+	}
 	if own := rand.New(rand.NewPCG(seed, 4)); own.IntN(64) == 0 {
 		return p.follow(newest[own.IntN(len(newest))], rng, at)
 	}

@@ -199,7 +199,7 @@ func (s *Sim) unsettled() string {
 	if r := orphaned(t); r != "" {
 		return r
 	}
-	return cmp.Or(s.misplaced(agents), s.undone(agents[0].core), s.unkeptTime(agents[0].core), s.scattered(agents), s.astray(), s.adrift(agents), s.overruled(t), outdated(agents))
+	return cmp.Or(s.misplaced(agents), s.undone(agents[0].core), s.unkeptTime(agents[0].core), s.scattered(agents), s.uncopied(agents), s.unexplained(agents), s.forgotten(), s.astray(), s.adrift(agents), s.overruled(t), outdated(agents))
 }
 
 // split names a record that differs between two nodes although its stamp is the same.

@@ -33,11 +33,14 @@ var later = []script{{"custody", custody}, {"famine", famine}, {"toil", toil}, {
 var rarest = []script{{"outlived", outlived}, {"vault", vault}, {"relic", relic}, {"twins", twins}, {"borders", borders}, {"lemon", lemon}, {"verdict", verdict}, {"ailing", ailing}, {"visitors", visitors}}
 
 // newest is like rarest, and has its own seeds.
-var newest = []script{{"everywhere", everywhere}, {"stubborn", stubborn}, {"medley", medley}, {"pantry", pantry}, {"rota", rota}, {"jar", jar}, {"errand", errand}, {"ruin", ruin}, {"hoard", hoard}, {"misfire", misfire}, {"hindsight", hindsight}, {"remnant", remnant}, {"fileserver", fileserver}, {"retreat", retreat}, {"estate", estate}, {"latedisk", latedisk}, {"recant", recant}, {"tether", tether}, {"timetable", timetable}, {"porter", porter}, {"courier", courier}}
+var newest = []script{{"everywhere", everywhere}, {"stubborn", stubborn}, {"medley", medley}, {"pantry", pantry}, {"rota", rota}, {"jar", jar}, {"errand", errand}, {"ruin", ruin}, {"hoard", hoard}, {"misfire", misfire}, {"hindsight", hindsight}, {"remnant", remnant}, {"fileserver", fileserver}, {"retreat", retreat}, {"estate", estate}, {"latedisk", latedisk}, {"recant", recant}, {"tether", tether}, {"timetable", timetable}, {"porter", porter}, {"courier", courier}, {"shelved", shelved}, {"succession", succession}, {"misjudged", misjudged}, {"laggard", laggard}, {"recruits", recruits}}
+
+// fewest holds scripts that only one seed in 512 follows.
+var fewest = []script{{"abrupt", abrupt}, {"deserter", deserter}}
 
 // Scripts returns the names of all scripts.
 func Scripts() (names []string) {
-	for _, s := range slices.Concat(scripts, later, rarest, newest) {
+	for _, s := range slices.Concat(scripts, later, rarest, newest, fewest) {
 		names = append(names, s.name)
 	}
 	return append(names, lasting)

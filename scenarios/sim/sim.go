@@ -66,7 +66,7 @@ func newSim(p Plan, bug Bug) *Sim {
 	}
 	for i := range p.Nodes {
 		h := &host{sim: s, index: i, name: fmt.Sprintf("n%d", i), room: api.Resources{CPUs: 4000, Memory: 4 << 30}, disk: disk{records: map[string]gossip.Record{}}}
-		h.engine.host, h.engine.sick, h.engine.ending, h.engine.fetched, h.engine.volumes, h.engine.lenders = h, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]volume{}, map[string]string{}
+		h.engine.host, h.engine.sick, h.engine.ending, h.engine.fetched, h.engine.volumes, h.engine.lenders, h.engine.leases = h, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]volume{}, map[string]string{}, map[string]time.Duration{}
 		s.hosts = append(s.hosts, h)
 		s.identify(h)
 	}

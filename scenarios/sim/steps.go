@@ -90,6 +90,8 @@ func (s *Sim) doAt(h *host, st Step) {
 		h.crash()
 		clear(e.volumes)
 		s.after(s.upTo(5*time.Second), h.boot)
+	case "bury":
+		s.forget()
 	case "forget":
 		s.forgetHost(h, s.hosts[st.Peer])
 	case "drain", "resume":

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"errors"
 	"slices"
 	"time"
 
@@ -37,18 +36,12 @@ func (a *agent) whenUp(do func()) {
 // prepare fetches the image for an award, and calls then after a moment, whether it has the image
 // or not.
 func (a *agent) prepare(aw bidding.Award, job gossip.Record, then func()) {
-	pr, ok := a.core.BeginPrepare(aw, job, a.now())
-	if !ok {
+	f := a.core.Prepare(aw, job, a.now())
+	if f == nil {
 		then()
 		return
 	}
-	a.after(a.sim.between(time.Millisecond, 400*time.Millisecond), func() {
-		var err error
-		if !a.host.engine.fetch(pr.Hash) {
-			err = errors.New("the image cannot be fetched")
-		}
-		a.core.EndPrepare(pr, err, a.now())
-	})
+	a.carryOut(f)
 	a.after(300*time.Millisecond, then)
 }
 

@@ -27,6 +27,9 @@ type volume struct {
 	made int64
 	data int
 	left bool // no task has changed it since it was copied from another host, or to one
+
+	copied bool          // it is a copy that its home keeps up to date, and no task may use it
+	moment time.Duration // that the copy shows
 }
 
 // id returns the id of the engine.
@@ -74,15 +77,18 @@ func volumesOf(spec runtime.Spec) (names []string) {
 
 // deleteVolume deletes a volume of that life, unless a container has it.
 func (e *engine) deleteVolume(d core.DeleteVolume) error {
-	for _, c := range e.containers {
-		if slices.Contains(e.host.sim.mounts[c.ID], d.Name) {
-			return errors.New("volume " + d.Name + " is in use")
-		}
+	if e.inUse(d.Name) {
+		return errors.New("volume " + d.Name + " is in use")
 	}
 	if e.volumes[d.Name].made == d.Life {
 		delete(e.volumes, d.Name)
 	}
 	return nil
+}
+
+// inUse reports whether a container has a volume, even if that has exited.
+func (e *engine) inUse(volume string) bool {
+	return slices.ContainsFunc(e.containers, func(c *runtime.Container) bool { return slices.Contains(e.host.sim.mounts[c.ID], volume) })
 }
 
 // removeVolumes removes the volumes of the job "vault", as a user does.
@@ -91,7 +97,7 @@ func (s *Sim) removeVolumes(at *host, what string) {
 		return
 	}
 	a := at.agent
-	for _, name := range []string{"vault", "own-0", "own-1"} {
+	for _, name := range []string{"vault", "own-0", "own-1", jobShelf} {
 		recs, err := a.core.RemoveVolume(name, "", a.now())
 		if err != nil {
 			continue
@@ -118,6 +124,9 @@ func (s *Sim) isMounted(name string) bool {
 func (s *Sim) checkVolumes(h *host, c *runtime.Container, names []string) {
 	for _, name := range names {
 		data := h.engine.volumes[name].data
+		if h.engine.volumes[name].copied {
+			s.violate("copy", "%s starts %s on a copy of %s", h.name, c.Labels.Task(), name)
+		}
 		if old := s.abandoned[name]; data <= old.made && data != old.last {
 			s.violate("outdated", "%s starts %s, and its volume %s has data that were given up", h.name, c.Labels.Task(), name)
 		}

@@ -72,7 +72,7 @@ func (inj *injector) carryOut(ctx context.Context, steps []Step) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, s := range steps {
 		g.Go(func() error {
-			if err := wait(ctx, s.At-time.Since(began)); err != nil {
+			if err := scenarios.Pause(ctx, s.At-time.Since(began)); err != nil {
 				return err
 			}
 			if err := inj.step(ctx, s); err != nil {
@@ -142,7 +142,7 @@ func (inj *injector) down(end func(context.Context, *scenarios.Node) error) acti
 		if err := end(ctx, nodes[0]); err != nil {
 			return err
 		}
-		return errors.Join(wait(ctx, d), inj.restart(ctx, nodes[0]))
+		return errors.Join(scenarios.Pause(ctx, d), inj.restart(ctx, nodes[0]))
 	}
 }
 
@@ -157,7 +157,7 @@ func (inj *injector) pause(ctx context.Context, nodes []*scenarios.Node, d time.
 	if err := inj.lab.Pause(nodes[0]); err != nil {
 		return err
 	}
-	return errors.Join(wait(ctx, d), inj.lab.Resume(nodes[0]))
+	return errors.Join(scenarios.Pause(ctx, d), inj.lab.Resume(nodes[0]))
 }
 
 // cut stops the packets that nodes send to the others (out), that the others send to them (in),
@@ -180,7 +180,7 @@ func (inj *injector) during(ctx context.Context, c *scenarios.Cut, d time.Durati
 	defer inj.part(c)()
 	err := inj.lab.Cut(ctx, c)
 	if err == nil {
-		err = wait(ctx, d)
+		err = scenarios.Pause(ctx, d)
 	}
 	return errors.Join(err, inj.lab.Mend(context.WithoutCancel(ctx), c))
 }
@@ -204,9 +204,9 @@ func (inj *injector) fill(ctx context.Context, nodes []*scenarios.Node, d time.D
 	n := nodes[0]
 	err := inj.lab.FillDisk(n, 0)
 	if err == nil {
-		err = wait(ctx, d)
+		err = scenarios.Pause(ctx, d)
 	}
-	err = errors.Join(err, inj.lab.FreeDisk(n), wait(ctx, time.Second)) // an agent whose last write failed is still ending
+	err = errors.Join(err, inj.lab.FreeDisk(n), scenarios.Pause(ctx, time.Second)) // an agent whose last write failed is still ending
 	if err != nil || n.Running() && n.AwaitReady(ctx) == nil {
 		return err
 	}
@@ -286,14 +286,14 @@ func (inj *injector) destroy(ctx context.Context, n *scenarios.Node, d time.Dura
 	if err := inj.whole(ctx); err != nil {
 		return err
 	}
-	if err := wait(ctx, time.Duration(inj.wl.draw(500))*time.Millisecond); err != nil {
+	if err := scenarios.Pause(ctx, time.Duration(inj.wl.draw(500))*time.Millisecond); err != nil {
 		return err
 	}
 	if err := inj.lab.KillHost(ctx, n); err != nil {
 		return err
 	}
 	inj.wl.jn.destroyed()
-	if err := wait(ctx, d); err != nil {
+	if err := scenarios.Pause(ctx, d); err != nil {
 		return err
 	}
 	inj.wl.jn.destroyed() // again, since an answer of the dead node may have been noted just after the first call
@@ -309,7 +309,7 @@ func (inj *injector) powerCut(ctx context.Context, nodes []*scenarios.Node, d ti
 	for i := range nodes {
 		g.Go(func() error {
 			turn := (i + int(d/tenth)) % len(nodes)
-			err := wait(gctx, d*time.Duration(turn)/time.Duration(len(nodes)))
+			err := scenarios.Pause(gctx, d*time.Duration(turn)/time.Duration(len(nodes)))
 			if err == nil {
 				err = inj.restart(gctx, nodes[i])
 			}
@@ -332,15 +332,3 @@ func (inj *injector) mendAll(ctx context.Context) {
 const tenth = 100 * time.Millisecond
 
 func odd(d time.Duration) bool { return d/tenth%2 == 1 }
-
-// wait waits for d, or returns the error of ctx if that ends first.
-func wait(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(max(0, d))
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-t.C:
-		return nil
-	}
-}

@@ -10,14 +10,12 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/cmd/orch/agent"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // A connection above the limit waits until another one is closed.
 func TestLimitListener(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testkit.Listen(t)
 	c := agent.LimitConns(l, 2)
 	accepted, ended := make(chan net.Conn), make(chan error, 1)
 	go func() {
@@ -64,10 +62,7 @@ func TestLimitListener(t *testing.T) {
 // If too many clients send long headers at once, the last one is cut off.
 // Other requests are still answered.
 func TestLongHeaders(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testkit.Listen(t)
 	server := &http.Server{Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
 	defer server.Close()
 	go func() { _ = agent.LimitConns(l, 1000).Serve(server) }()

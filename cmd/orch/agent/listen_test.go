@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/cmd/orch/agent"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestListenAddress(t *testing.T) {
@@ -71,9 +72,7 @@ func TestListenUnix(t *testing.T) {
 	}
 
 	file := filepath.Join(dir, "file")
-	if err := os.WriteFile(file, []byte("precious"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, file, "precious")
 	wantError(file, "it is no socket")
 	if b, err := os.ReadFile(file); err != nil || string(b) != "precious" {
 		t.Errorf("the file is now %q, %v", b, err)

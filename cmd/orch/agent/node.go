@@ -186,7 +186,7 @@ func (a *agent) newDriver(name, cluster string) (runtime.Driver, error) {
 	if name == "process" {
 		return process.New(process.Config{Dir: filepath.Join(a.dir.Path, "tasks"), Cluster: cluster, Node: a.dir.ID, Nice: a.nice, Log: a.Log})
 	}
-	return docker.New(docker.Config{Cluster: cluster, Node: a.dir.ID, Key: a.dir.Key, Allow: a.Allow, Pulled: filepath.Join(a.dir.Path, "images.json"), Gateway: filepath.Join(a.dir.Path, "gateway"), Log: a.Log})
+	return docker.New(docker.Config{Cluster: cluster, Node: a.dir.ID, Key: a.dir.Key, Allow: a.Allow, Pulled: filepath.Join(a.dir.Path, "images.json"), Gateway: filepath.Join(a.dir.Path, "gateway"), Warden: filepath.Join(a.dir.Path, "warden"), Log: a.Log})
 }
 
 // stuck ends this process when the node has stopped to look after its tasks, though

@@ -31,8 +31,9 @@ func (a *agent) changeSecret(ctx context.Context, s identity.Secret) error {
 	return a.restartNode(ctx)
 }
 
-// takeSecret starts the node again with a secret that its cluster got while the node was away. If it does not meet the
-// others with that, it goes back to the secret that it has.
+// takeSecret starts the node again with a secret that its cluster got while the node was away. It begins without a table,
+// since it may have met the stolen machine meanwhile, which could have written anything into it. If it does not meet the
+// others with the new secret, it goes back to the one that it has.
 func (a *agent) takeSecret(ctx context.Context, r switchRequest) error {
 	old := a.node.to
 	a.front.Set(nil)
@@ -41,9 +42,13 @@ func (a *agent) takeSecret(ctx context.Context, r switchRequest) error {
 		r.reply <- switched{err: err}
 		return err
 	}
-	err := a.enter(ctx, r.to)
+	err := a.dir.HideTable()
+	if err == nil {
+		err = a.enter(ctx, r.to)
+	}
 	if err == nil {
 		if err = a.node.AwaitReady(ctx, r.to.timeout); err == nil {
+			a.setAside()
 			r.reply <- switched{node: a.node}
 			return nil
 		}
@@ -57,5 +62,19 @@ func (a *agent) takeSecret(ctx context.Context, r switchRequest) error {
 		code = api.WrongToken
 	}
 	r.reply <- switched{err: api.Errorf(code, "%v", err).WithHint("this node keeps the secret that it had")}
+	if err := a.dir.ShowTable(); err != nil {
+		return err
+	}
 	return a.enter(ctx, membership{secret: old.secret, seeds: old.seeds})
+}
+
+// setAside keeps the jobs that only the former table of this node had.
+func (a *agent) setAside() {
+	recs, err := a.dir.FormerTable(a.Log)
+	if err == nil {
+		err = a.node.SetAside(recs)
+	}
+	if err != nil {
+		a.Log.WithError(err).Error("jobs that only this node knew are lost")
+	}
 }

@@ -20,11 +20,12 @@ const (
 	Silent    = "silent"     // a node does not report, so what it runs is unknown
 	NotServed = "not_served" // a wanted task does not run, and the cluster knows why
 	Unhealthy = "unhealthy"  // a task runs, and its health checks fail or cannot be made
+	Uncopied  = "uncopied"   // the data of a task have fewer copies than its job wants, or older ones
 	Bound     = "bound"      // a task cannot move when its node fails, since its data is there
 )
 
 // Kinds lists all kinds, the worst first.
-var Kinds = []string{Violation, Unsettled, Silent, NotServed, Unhealthy, Bound}
+var Kinds = []string{Violation, Unsettled, Silent, NotServed, Unhealthy, Uncopied, Bound}
 
 // A Finding is one thing that is not as it should be.
 type Finding struct {

@@ -95,6 +95,9 @@ func (c *comparison) checkTask(j api.Job, t api.Task) {
 		if t.HealthReport != "" || t.Health == "unhealthy" {
 			c.add(t.Node, Finding{Kind: Unhealthy, Rule: "health", Job: t.Job, Task: t.ID, Found: withReason(cmp.Or(t.Health, "not checked"), t.HealthReport), Expected: "healthy"})
 		}
+		if t.NotCopied != "" {
+			c.add(t.Node, Finding{Kind: Uncopied, Rule: "copied", Job: t.Job, Task: t.ID, Found: t.NotCopied, Expected: fmt.Sprintf("copies: %d, brought up to date each %s", j.Copies, j.CopyEvery)})
+		}
 		if t.TemplateHash != j.Template {
 			c.add(t.Node, Finding{
 				Kind: Unsettled, Rule: "template", Job: t.Job, Task: t.ID,

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestBuildArgs(t *testing.T) {
@@ -37,13 +38,8 @@ secrets:
   token: {file: token.txt}
 `
 	dir := write(t, "compose.yaml", content)
-	if err := os.WriteFile(filepath.Join(dir, "b.Dockerfile"), nil, 0o644); err != nil {
-		t.Fatal(err)
-	}
-	p, err := load(t, dir, compose.Source{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, filepath.Join(dir, "b.Dockerfile"), "")
+	p := read(t, dir, compose.Source{})
 	for i, want := range []string{
 		"build --quiet --tag shop-a --file DIR/src/Dockerfile DIR/src",
 		"build --quiet --tag registry.example.com/b:1 --build-arg BUILDKIT_INLINE_CACHE=1 --build-arg VERSION --target dev --no-cache --file DIR/b.Dockerfile DIR",
@@ -65,10 +61,7 @@ secrets:
 
 // TestImageWithoutSource reads a file that was copied without its repository.
 func TestImageWithoutSource(t *testing.T) {
-	p, err := load(t, write(t, "compose.yaml", "services:\n  web: {image: \"registry.example.com/web:1\", build: .}\n"), compose.Source{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	p := read(t, write(t, "compose.yaml", "services:\n  web: {image: \"registry.example.com/web:1\", build: .}\n"), compose.Source{})
 	s := compose.Make(p).Services[0]
 	if s.Build != nil || s.Job.Pull == "never" || len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0], "so registry.example.com/web:1 is used as it is") {
 		t.Errorf("got the build %v, pull %q and the warnings %q", s.Build, s.Job.Pull, p.Warnings)
@@ -87,10 +80,7 @@ func TestBuildHash(t *testing.T) {
 	}
 	hash := func() string {
 		t.Helper()
-		p, err := load(t, dir, compose.Source{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		p := read(t, dir, compose.Source{})
 		got, err := compose.Make(p).Services[0].BuildHash()
 		if err != nil {
 			t.Fatal(err)

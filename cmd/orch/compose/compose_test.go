@@ -2,7 +2,6 @@ package compose_test
 
 import (
 	"encoding/json"
-	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // load reads the project in a directory.
@@ -18,6 +18,20 @@ func load(t *testing.T, dir string, s compose.Source) (*compose.Project, error) 
 	t.Chdir(dir)
 	s.Dir = "."
 	return compose.Load(t.Context(), s)
+}
+
+// read is load for a project that has no fault.
+func read(t *testing.T, dir string, s compose.Source) *compose.Project {
+	t.Helper()
+	p, err := load(t, dir, s)
+	testkit.Must(t, err)
+	return p
+}
+
+// planOf returns what orch makes of a Compose file.
+func planOf(t *testing.T, content string) compose.Plan {
+	t.Helper()
+	return compose.Make(read(t, write(t, "compose.yaml", content), compose.Source{}))
 }
 
 // TestProjects compares the plan of each project in testdata with the file want.json beside it.
@@ -33,22 +47,14 @@ func TestProjects(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			p, err := load(t, filepath.Dir(golden), s)
-			if err != nil {
-				t.Fatal(err)
-			}
+			p := read(t, filepath.Dir(golden), s)
 			b, err := json.MarshalIndent(summary(t, compose.Make(p)), "", "  ")
 			if err != nil {
 				t.Fatal(err)
 			}
 			got := strings.ReplaceAll(string(b), filepath.Dir(golden), "DIR") + "\n"
-			if os.Getenv("UPDATE_GOLDEN") != "" {
-				if err := os.WriteFile(golden, []byte(got), 0o644); err != nil {
-					t.Fatal(err)
-				}
-			}
-			if want, err := os.ReadFile(golden); err != nil || got != string(want) {
-				t.Errorf("got %s\nwhich %s does not have (%v)", got, golden, err)
+			if got != testkit.Golden(t, golden, got) {
+				t.Errorf("got %s\nwhich %s does not have", got, golden)
 			}
 		})
 	}

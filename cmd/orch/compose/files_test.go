@@ -36,10 +36,7 @@ func shop(t *testing.T, dir, more string, mounts ...string) compose.Plan {
 			t.Fatal(err)
 		}
 	}
-	p, err := load(t, dir, compose.Source{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	p := read(t, dir, compose.Source{})
 	return compose.Make(p)
 }
 

@@ -22,11 +22,7 @@ func TestLabelsOfJobs(t *testing.T) {
         - traefik.enable=true
         - a key=x
 `
-	p, err := load(t, write(t, "compose.yaml", content), compose.Source{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	plan := compose.Make(p)
+	plan := planOf(t, content)
 	if got, want := plan.Services[0].Job.Labels, map[string]string{"orch.project": "shop", "team": "shop", "traefik.enable": "true"}; !maps.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -38,11 +34,7 @@ func TestLabelsOfJobs(t *testing.T) {
 // TestLongNames has a service whose job could not have its name. It is reached by its name all the same.
 func TestLongNames(t *testing.T) {
 	name := "snuba-subscription-consumer-generic-metrics-counters"
-	p, err := load(t, write(t, "compose.yaml", "name: sentry-self-hosted\nservices:\n  "+name+": {image: x}\n  "+name+"2: {image: x}\n"), compose.Source{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	plan := compose.Make(p)
+	plan := planOf(t, "name: sentry-self-hosted\nservices:\n  "+name+": {image: x}\n  "+name+"2: {image: x}\n")
 	if len(plan.Refused()) > 0 || plan.Services[0].Job.Name == plan.Services[1].Job.Name || !slices.Equal(plan.Services[0].Job.Aliases, []string{name}) {
 		t.Errorf("got %+v %v", plan.Services, plan.Refused())
 	}
@@ -50,10 +42,7 @@ func TestLongNames(t *testing.T) {
 
 // TestReservationsOfEarlierReleases wants a new release to replace no container only to reserve less.
 func TestReservationsOfEarlierReleases(t *testing.T) {
-	p, err := load(t, write(t, "compose.yaml", "services:\n  web: {image: x, configs: [site], cpus: 0.05}\nconfigs: {site: {content: y}}\n"), compose.Source{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	p := read(t, write(t, "compose.yaml", "services:\n  web: {image: x, configs: [site], cpus: 0.05}\nconfigs: {site: {content: y}}\n"), compose.Source{})
 	earlier := api.Resources{CPUs: 50, Memory: 64 << 20}
 	for what, tt := range map[string]struct {
 		change func(*api.Job)
@@ -77,29 +66,38 @@ func TestReservationsOfEarlierReleases(t *testing.T) {
 
 // TestWhereDataIs has what a file says of volumes on the network.
 func TestWhereDataIs(t *testing.T) {
-	p, err := load(t, write(t, "compose.yaml", `services:
+	plan := planOf(t, `services:
   db: {image: x, volumes: ["data:/data"], x-orch-on-partition: freeze}
 volumes: {data: {driver: local-persist, x-orch-data: network}}
-`), compose.Source{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	plan := compose.Make(p)
+`)
 	if job := plan.Services[0].Job; len(plan.Findings) > 0 || !job.Frozen() || job.Volumes[0].Data != api.DataOnNetwork {
 		t.Errorf("got %+v and %v", job, plan.Findings)
 	}
 }
 
+// TestCopies has two volumes with copies, and one whose number of them is none.
+func TestCopies(t *testing.T) {
+	plan := planOf(t, `services:
+  db: {image: x, volumes: ["data:/data", "log:/log"]}
+  cache: {image: x, volumes: ["cache:/data"]}
+volumes: {data: {x-orch-copies: 2}, log: {x-orch-copies: 1}, cache: {x-orch-copies: some}}
+`)
+	for _, s := range plan.Services {
+		if want := map[string]int{"db": 2}[s.Name]; s.Job.Copies != want {
+			t.Errorf("%s has %d copies, want %d", s.Name, s.Job.Copies, want)
+		}
+	}
+	if len(plan.Findings) != 1 || !strings.Contains(plan.Findings[0].String(), `volumes.cache.x-orch-copies: "some" is not a number of copies`) {
+		t.Errorf("got %v, want one fault", plan.Findings)
+	}
+}
+
 // TestSchedule has a service that runs every night, and one whose schedule cannot be.
 func TestSchedule(t *testing.T) {
-	p, err := load(t, write(t, "compose.yaml", `services:
+	plan := planOf(t, `services:
   backup: {image: x, restart: always, x-orch-schedule: "0 3 * * *", x-orch-time-zone: Europe/Berlin}
   each: {image: x, deploy: {mode: global}, x-orch-schedule: "@daily"}
-`), compose.Source{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	plan := compose.Make(p)
+`)
 	if job := plan.Services[0].Job; job.Type != api.BatchJob || job.Schedule != "0 3 * * *" || job.TimeZone != "Europe/Berlin" {
 		t.Errorf("got %+v", job)
 	}
@@ -111,18 +109,14 @@ func TestSchedule(t *testing.T) {
 // TestNeighbours has programs that ask the engine for containers, and a network of the machine's LAN that nobody uses.
 func TestNeighbours(t *testing.T) {
 	const socket = "volumes: [\"/var/run/docker.sock:/var/run/docker.sock\"]"
-	p, err := load(t, write(t, "compose.yaml", `services:
+	plan := planOf(t, `services:
   updates: {image: "containrrr/watchtower:1.7", `+socket+`}
   heal: {image: willfarrell/autoheal, `+socket+`}
   proxy: {image: "docker.io/library/traefik:v3", `+socket+`}
   alone: {image: "traefik:v3"}
   stats: {image: portainer/portainer-ce, `+socket+`}
 networks: {lan: {driver: macvlan}}
-`), compose.Source{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	plan := compose.Make(p)
+`)
 	var got []string
 	for _, f := range plan.Findings {
 		got = append(got, f.Key)

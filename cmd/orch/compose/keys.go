@@ -101,6 +101,7 @@ var keys = []key{
 	{"services.volumes_from", honoured, "only from services; `container:` is refused"},
 	{"services.volume_driver", refused, "write the driver below volumes"},
 	{"services.tmpfs", honoured, ""},
+	{"services.x-orch-copies", honoured, "on how many other machines copies of its volumes are kept, up to a minute old, in case its machine is lost. With this key, also if that is 0, the service can move with the directories that it mounts"},
 	{"services.x-orch-on-partition", honoured, "`freeze`: while the machine of a task is out of reach, no other one starts the task. For a database on a volume of the network, since two on the same files destroy them"},
 	{"services.x-orch-proxy-protocol", honoured, "ports of the container whose clients it learns by the PROXY protocol, such as `[25]`. See [services](services.md#the-address-of-the-client)"},
 	{"services.x-orch-scratch", honoured, "paths in the container whose data may be lost, such as caches. They do not keep the service on one machine"},
@@ -305,6 +306,7 @@ var keys = []key{
 	{"volumes.driver_opts", honoured, ""},
 	{"volumes.external", honoured, "orch makes it if there is none, and `orch rm --volumes` keeps it"},
 	{"volumes.x-orch-data", honoured, "`network` if every machine finds the data of the volume, or `node` if only the one that made it does. Without it, orch goes by the driver and its options: NFS, sshfs or rclone are on the network, and local-persist is not"},
+	{"volumes.x-orch-copies", honoured, "on how many other machines copies are kept, up to a minute old, in case the machine with the volume is lost. All volumes of a service have as many as the one with most"},
 	{"volumes.labels", needless, "volumes get no labels"},
 
 	{"secrets", honoured, ""},

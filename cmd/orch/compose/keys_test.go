@@ -2,7 +2,6 @@ package compose_test
 
 import (
 	"fmt"
-	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestEveryKeyIsInTheTable fails when a new version of compose-go knows a key that the table does not have,
@@ -19,7 +19,7 @@ func TestEveryKeyIsInTheTable(t *testing.T) {
 	keys := compose.Keys()
 	var all types.Project
 	fill(reflect.ValueOf(&all).Elem(), 0)
-	seen := map[string]bool{"services.x-orch-on-partition": true, "services.x-orch-scratch": true, "services.x-orch-schedule": true, "services.x-orch-time-zone": true, "services.x-orch-proxy-protocol": true, "volumes.x-orch-data": true}
+	seen := map[string]bool{"services.x-orch-on-partition": true, "services.x-orch-scratch": true, "services.x-orch-copies": true, "services.x-orch-schedule": true, "services.x-orch-time-zone": true, "services.x-orch-proxy-protocol": true, "volumes.x-orch-data": true, "volumes.x-orch-copies": true}
 	compose.Visit(reflect.ValueOf(all), "", nil, func(kind string, _ []string) bool {
 		if strings.Contains(kind, "x-") {
 			return true
@@ -98,7 +98,9 @@ with yours, and changes nothing.
 - **Between services**, all TCP ports are open. A service gets datagrams on the UDP ports that 'expose' or 'ports' names: StatsD needs
   'expose: ["8125/udp"]'.
 - **Named volumes** stay on the machine where a service first needs them, and the service stays with them.
-- **Directories** such as './data:/data' keep the service on the machine where you run 'orch deploy'.
+- **A backup** can read a copy of a volume that has 'x-orch-copies', as in 'pgdata@copy:/data:ro'. The volume 'pgdata' has to be declared.
+- **Directories** such as './data:/data' keep the service on the machine where you run 'orch deploy'. With 'x-orch-copies: 0'
+  below the service, it can move with them. They have the same path on each machine then.
 - **Files**, and directories of the project that are mounted read-only, are copied to all machines. After a change, run 'orch deploy'
   again. A service that stays on this machine anyway mounts them as they are.
 - **A service without 'restart'** starts again after a failure. If its program ends without an error, it has ended, and runs again at the
@@ -154,7 +156,8 @@ docker compose down       # without -v, which would delete the volumes
 orch deploy
 '''
 
-Services with volumes keep them, and stay on this machine. All others can run anywhere.
+Services with volumes start on this machine and find their data. 'orch move' and 'orch node drain' take them elsewhere later, with their
+volumes. All others can run anywhere.
 
 Two databases on the same files destroy them. So 'orch deploy' refuses a new service that writes to the same volume or directory as
 
@@ -176,13 +179,8 @@ A test writes this page from the program.
 
 // TestTable checks that the page is up to date; UPDATE_GOLDEN=1 writes it.
 func TestTable(t *testing.T) {
-	if os.Getenv("UPDATE_GOLDEN") != "" {
-		if err := os.WriteFile(page, []byte(table()), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if got, err := os.ReadFile(page); err != nil || string(got) != table() {
-		t.Errorf("%s is not what the program does (%v): UPDATE_GOLDEN=1 go test ./cmd/orch/compose", page, err)
+	if want := table(); testkit.Golden(t, page, want) != want {
+		t.Errorf("%s is not what the program does: UPDATE_GOLDEN=1 go test ./cmd/orch/compose", page)
 	}
 }
 

@@ -77,6 +77,9 @@ func Load(ctx context.Context, s Source) (*Project, error) {
 	if p.Project, err = o.LoadProject(ctx); err == nil {
 		p.Project, err = p.WithServicesEnabled(s.Services...)
 	}
+	if err == nil {
+		err = p.readCopies(ctx)
+	}
 	var hint error
 	if dir, fault := o.GetWorkingDir(); fault == nil && len(s.EnvFiles) == 0 {
 		hint = p.missingEnv(filepath.Join(dir, ".env"), err)
@@ -109,7 +112,7 @@ func (s Source) options() (*cli.ProjectOptions, error) {
 	return cli.NewProjectOptions(s.Files,
 		cli.WithEnv(s.Environ), cli.WithEnvFiles(s.EnvFiles...), cli.WithDotEnv, cli.WithConfigFileEnv, cli.WithDefaultConfigPath,
 		cli.WithEnvFiles(s.EnvFiles...), cli.WithDotEnv, // again, since the files may lie in another directory
-		cli.WithDefaultProfiles(s.Profiles...), cli.WithName(s.Project))
+		cli.WithDefaultProfiles(s.Profiles...), cli.WithName(s.Project), cli.WithLoadOptions(allowCopies))
 }
 
 // Name returns the name of the project that the files are, or "" if there are none. Faults in them do not count.

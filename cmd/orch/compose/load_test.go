@@ -10,6 +10,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // write makes a directory with one file.
@@ -19,9 +20,7 @@ func write(t *testing.T, name, content string) (dir string) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, filepath.Join(dir, name), content)
 	return dir
 }
 
@@ -41,10 +40,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		"UTF-16":                 {"docker-compose.yaml", string(wide)},
 	} {
 		t.Run(what, func(t *testing.T) {
-			p, err := load(t, write(t, f.name, f.content), compose.Source{})
-			if err != nil {
-				t.Fatal(err)
-			}
+			p := read(t, write(t, f.name, f.content), compose.Source{})
 			plan := compose.Make(p)
 			if len(plan.Services) != 1 || plan.Services[0].Job.Name != "shop-web" || plan.Services[0].Job.Ports[0].Published != 80 {
 				t.Errorf("got %+v", plan)
@@ -64,11 +60,7 @@ func TestVolumesOfOthers(t *testing.T) {
   web: {image: x, volumes_from: ["php:ro"], volumes: ["cache:/www"]}
 volumes: {pages: , logs: , cache: }
 `
-	p, err := load(t, write(t, "compose.yaml", content), compose.Source{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	plan := compose.Make(p)
+	plan := planOf(t, content)
 	for i, want := range []string{
 		"data: shop_data_var_lib_mysql:/var/lib/mysql shop_pages:/www",
 		"php: shop_logs:/var/log shop_data_var_lib_mysql:/var/lib/mysql shop_pages:/www",
@@ -89,13 +81,8 @@ volumes: {pages: , logs: , cache: }
 // TestRawVariables reads the same lines as Compose does, and as docker run does.
 func TestRawVariables(t *testing.T) {
 	dir := write(t, "compose.yaml", "services:\n  a: {image: x, env_file: [{path: a.env}]}\n  b: {image: x, env_file: [{path: a.env, format: raw}]}\n")
-	if err := os.WriteFile(filepath.Join(dir, "a.env"), []byte("# two\nPRICE='5 $$'\n\nUNSET\nHERE\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	p, err := load(t, dir, compose.Source{Environ: []string{"HERE=yes"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, filepath.Join(dir, "a.env"), "# two\nPRICE='5 $$'\n\nUNSET\nHERE\n")
+	p := read(t, dir, compose.Source{Environ: []string{"HERE=yes"}})
 	for i, want := range []map[string]string{{"PRICE": "5 $$", "HERE": "yes"}, {"PRICE": "'5 $$'", "HERE": "yes"}} {
 		if s := compose.Make(p).Services[i]; !maps.Equal(s.Job.Env, want) {
 			t.Errorf("%s: got %q, want %q", s.Name, s.Job.Env, want)
@@ -119,6 +106,8 @@ func TestErrorsSayWhere(t *testing.T) {
 		"a port":            {"services:\n  web:\n    image: x\n    ports:\n      - 80:80\n      - http:80\n", "compose.yaml:6: services.web.ports.1: invalid hostPort: http"},
 		"an unset variable": {"services:\n  web:\n    image: x\n    volumes:\n      - ${DATA}:/data\n", "compose.yaml:5: services.web.volumes.0: invalid spec: :/data: empty section between colons (DATA is not set)"},
 		"no such volume":    {"services:\n  web:\n    image: x\n    volumes: [data:/data]\n", "compose.yaml:2: services.web: refers to undefined volume data"},
+		"a copy of none":    {"services:\n  web:\n    image: x\n    volumes: ['data@copy:/data:ro']\n", "compose.yaml:2: services.web: refers to undefined volume data"},
+		"a fault beside it": {"services:\n  a: {image: x, volumes: ['data@copy:/data:ro']}\n  b: {image: x, networks: [back]}\nvolumes: {data: {}}\n", "compose.yaml:3: services.b: refers to undefined network back"},
 		"another profile":   {"services:\n  a: {image: x, depends_on: [b]}\n  b: {image: x, profiles: [debug]}\n", "compose.yaml:2: services.a: it depends on b, which runs only with --profile debug"},
 		"a name for three":  {"services:\n  web:\n    image: x\n    scale: 3\n    container_name: shop\n", "compose.yaml:2: services.web: can't set container_name and scale"},
 		"no project name":   {"name: ${SHOP}\nservices:\n  web:\n    image: x\n", "write name: shop at the top of the file, or use -p shop"},
@@ -150,9 +139,7 @@ func TestMissingEnv(t *testing.T) {
 	} {
 		t.Run(what, func(t *testing.T) {
 			dir := write(t, "compose.yaml", "services:\n  web:\n    image: x\n"+tt.content)
-			if err := os.WriteFile(filepath.Join(dir, tt.example), nil, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Write(t, filepath.Join(dir, tt.example), "")
 			p, err := load(t, dir, compose.Source{})
 			got := fmt.Sprint(err)
 			if err == nil {
@@ -206,10 +193,7 @@ secrets:
   key:
     file: missing.key
 `
-	p, err := load(t, write(t, "compose.yaml", content), compose.Source{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	p := read(t, write(t, "compose.yaml", content), compose.Source{})
 	var got []string
 	for _, f := range compose.Make(p).Refused() {
 		got = append(got, f.Where+" "+f.Key)

@@ -38,6 +38,7 @@ type Service struct {
 	Build    *types.BuildConfig // makes the image, unless it is nil
 	Dirs     []string           // directories of this machine that the job mounts, and that may be missing
 	Mounts   []string           // what it mounts that only this machine has
+	Adopts   []api.Volume       // named volumes that this machine has, while the cluster does not know them yet
 	Trees    []Tree             // what has to be handed to the other machines
 	Copies   []Copy             // what its tasks get copies of: these trees, and files that are configs
 	Finds    []string           // the services whose containers it looks for on its own machine, as a proxy does
@@ -74,7 +75,8 @@ type Value struct {
 // maker collects what it finds out about a project.
 type maker struct {
 	*Project
-	plan Plan
+	plan   Plan
+	moving map[string]api.Volume // by the directory of this machine for which it stands
 }
 
 // Make returns the plan for p. It is of use only if no finding is refused.
@@ -83,6 +85,7 @@ func Make(p *Project) Plan {
 	m.checkKeys()
 	m.checkNetworks()
 	m.nameLenders()
+	m.findMoving()
 	taken := map[string]string{}
 	for _, name := range m.order() {
 		s := m.service(p.Services[name])

@@ -40,7 +40,12 @@ func (p part) mounts() {
 				p.warn(at, "ignored: this machine has no %s", c.Source)
 				continue
 			}
-			p.bind(at, c)
+			if !p.moves(&v) {
+				p.bind(at, c)
+			}
+		case typeCopy:
+			p.readsCopy(at, c)
+			continue
 		case types.VolumeTypeTmpfs:
 			p.job.Tmpfs = append(p.job.Tmpfs, tmpfs(c))
 			continue
@@ -50,6 +55,7 @@ func (p part) mounts() {
 		}
 		p.job.Volumes = append(p.job.Volumes, v)
 	}
+	p.job.Copies = max(p.job.Copies, p.copies(p.at(), p.Extensions[copiesKey]))
 	p.job.Scratch = append(p.job.Scratch, p.extension("x-orch-scratch")...)
 	if given := p.extension("x-orch-on-partition"); len(given) > 0 {
 		p.job.OnPartition = strings.Join(given, ",")
@@ -87,11 +93,17 @@ func (p part) named(v *api.Volume) {
 		p.job.Scratch = append(p.job.Scratch, v.Target)
 		return
 	}
-	c := p.Project.Volumes[v.Source]
+	key := v.Source
+	c := p.Project.Volumes[key]
 	v.Source, v.Driver, v.Options, v.External = cmp.Or(c.Name, v.Source), c.Driver, c.DriverOpts, bool(c.External)
 	v.Data, _ = c.Extensions["x-orch-data"].(string)
-	if device := c.DriverOpts["device"]; strings.Contains(c.DriverOpts["o"], "bind") {
+	p.job.Copies = max(p.job.Copies, p.copies([]string{"volumes", key}, c.Extensions[copiesKey]))
+	switch device := c.DriverOpts["device"]; {
+	case !strings.Contains(c.DriverOpts["o"], "bind"):
+	case v.Directory() == "" || p.job.Type == api.GlobalJob:
 		p.here(device)
+	case !elsewhere(device):
+		p.made.Adopts = append(p.made.Adopts, *v)
 	}
 }
 

@@ -26,10 +26,7 @@ secrets: {key: {environment: HOME}, cert: {environment: HOME}}
 		{"admin db", "admin db", "shop-base shop-proxy shop-shell shop-web"},
 	} {
 		names := strings.Fields(c.names)
-		p, err := load(t, write(t, "compose.yaml", content), compose.Source{Services: names, Environ: []string{"HOME=/"}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		p := read(t, write(t, "compose.yaml", content), compose.Source{Services: names, Environ: []string{"HOME=/"}})
 		all, got := compose.Make(p), compose.Make(p)
 		if err := got.Select(names); err != nil {
 			t.Fatal(err)

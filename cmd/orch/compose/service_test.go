@@ -26,6 +26,7 @@ func TestServices(t *testing.T) {
 		"a check with arguments":         {`healthcheck: {test: [CMD-SHELL, pg_isready, -d, db]}`, `{"healthcheck":{"test":["CMD-SHELL","pg_isready","-d","db"]}}`},
 		"no check, every minute":         {`healthcheck: {test: [NONE], interval: 1m}`, `{"healthcheck":{"disable":true}}`},
 		"a volume of one letter":         {`volumes: ["d:/d", "d:/e:ro"]`, `{"volumes":[{"read_only":false,"source":"shop_d","target":"/d","type":"volume"},{"read_only":true,"source":"shop_d","target":"/e","type":"volume"}]}`},
+		"copies of volumes":              {`volumes: ["d@copy:/d:ro", {type: volume, source: d@copy, target: /e/, read_only: true}]`, `{"volumes":[{"read_only":true,"source":"shop_d","target":"/d","type":"copy"},{"read_only":true,"source":"shop_d","target":"/e","type":"copy"}]}`},
 		"a log that nobody waits for":    {`logging: {driver: json-file, options: {mode: non-blocking, max-buffer-size: 4m}}`, `{"logging":{"driver":"json-file","options":{"max-buffer-size":"4m","mode":"non-blocking"}}}`},
 		"limits below reservations":      {"cpus: 0.5\n    pids_limit: 200\n    deploy: {resources: {reservations: {cpus: 2}}}", `{"limits":{"cpus":0.5,"memory":0},"pids_limit":200,"resources":{"cpus":0.5,"memory":16777216}}`},
 		"programs such as sudo":          {`security_opt: ["no-new-privileges:false"]`, `{"new_privileges":true}`},
@@ -47,11 +48,7 @@ func TestServices(t *testing.T) {
 		"restarts until it is stopped":   {"restart: unless-stopped", `{}`},
 	} {
 		t.Run(what, func(t *testing.T) {
-			p, err := load(t, write(t, "compose.yaml", "services:\n  web:\n    image: x\n    "+tt.service+"\n  VPN: {image: x, container_name: tunnel}\nnetworks:\n  outside: {external: true, name: host}\nvolumes:\n  d:\n"), compose.Source{})
-			if err != nil {
-				t.Fatal(err)
-			}
-			plan := compose.Make(p)
+			plan := planOf(t, "services:\n  web:\n    image: x\n    "+tt.service+"\n  VPN: {image: x, container_name: tunnel}\nnetworks:\n  outside: {external: true, name: host}\nvolumes:\n  d:\n")
 			at := slices.IndexFunc(plan.Services, func(s compose.Service) bool { return s.Name == "web" })
 			job := unusual(t, plan.Services[at].Job)
 			for _, key := range []string{"name", "image", "labels"} {
@@ -70,6 +67,17 @@ func TestServices(t *testing.T) {
 	}
 }
 
+func TestCopiesAreNotWritten(t *testing.T) {
+	p, err := load(t, write(t, "compose.yaml", "services:\n  backup:\n    image: x\n    volumes:\n      - data@copy:/data\nvolumes: {data: {}}\n"), compose.Source{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := "compose.yaml:5: services.backup.volumes.0: tasks can only read a copy: write data@copy:/data:ro, or read_only: true"
+	if got := compose.Make(p).Refused(); len(got) != 1 || got[0].String() != want {
+		t.Errorf("got %v, want %s", got, want)
+	}
+}
+
 // TestNetworks has services of a project on networks with and without names of their own.
 func TestNetworks(t *testing.T) {
 	for service, want := range map[string]string{
@@ -81,16 +89,13 @@ func TestNetworks(t *testing.T) {
 		"network_mode: host":                          "shop_default",
 		"networks: {proxy: {}, back: {aliases: [b]}}": "proxy shop_back",
 	} {
-		p, err := load(t, write(t, "compose.yaml", "name: shop\nservices:\n  web:\n    image: x\n    "+service+`
+		p := read(t, write(t, "compose.yaml", "name: shop\nservices:\n  web:\n    image: x\n    "+service+`
 networks:
   back:
   proxy: {external: true}
   renamed: {name: back}
   front: {external: true, name: edge_front}
 `), compose.Source{})
-		if err != nil {
-			t.Fatal(err)
-		}
 		if got := strings.Join(compose.Make(p).Services[0].Job.Networks(), " "); got != want {
 			t.Errorf("%s: the networks are %q, want %q", service, got, want)
 		}
@@ -108,11 +113,7 @@ func TestUDPPorts(t *testing.T) {
 		`network_mode: none, ports: ["514:514/udp"]`:                 "[]",
 		`deploy: {mode: global}, ports: ["127.0.0.1:8125:8125/udp"]`: "[8125]",
 	} {
-		p, err := load(t, write(t, "compose.yaml", "services:\n  web: {image: x, "+service+"}\n"), compose.Source{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		plan := compose.Make(p)
+		plan := planOf(t, "services:\n  web: {image: x, "+service+"}\n")
 		if got := fmt.Sprint(plan.Services[0].Job.UDPPorts()); got != want || len(plan.Refused()) > 0 {
 			t.Errorf("%s: UDP ports %s (refused: %v), want %s", service, got, plan.Refused(), want)
 		}
@@ -146,10 +147,7 @@ func TestLines(t *testing.T) {
           - node.labels.zone==eu
           - ssd
 `
-	p, err := load(t, write(t, "compose.yaml", content), compose.Source{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	p := read(t, write(t, "compose.yaml", content), compose.Source{})
 	var got []string
 	for _, f := range compose.Make(p).Findings {
 		line, _, _ := strings.Cut(f.String(), ": ")

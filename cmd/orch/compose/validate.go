@@ -12,6 +12,7 @@ var sources = []struct{ field, key string }{
 	{"constraints", "deploy.placement.constraints"},
 	{"constraints", "platform"},
 	{"container_labels", "labels"},
+	{"copies", "volumes"},
 	{"env", "environment"},
 	{"limits/cpus", "deploy.resources.limits.cpus"},
 	{"limits/cpus", "cpus"},

@@ -78,7 +78,7 @@ var networkName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
 func notNetwork(name string) bool { return !networkName.MatchString(name) }
 
 // parseVolume reads SOURCE:TARGET[:ro|rw]. A source without a slash is the name of a
-// volume.
+// volume, or of one whose copy is meant.
 func parseVolume(s string) (api.Volume, error) {
 	parts := strings.Split(s, ":")
 	v := api.Volume{Type: "bind", Source: parts[0]}
@@ -98,6 +98,11 @@ func parseVolume(s string) (api.Volume, error) {
 			return v, fmt.Errorf("%q is none of ro, rw", parts[2])
 		}
 		v.ReadOnly = parts[2] == "ro"
+	}
+	if name, copied := strings.CutSuffix(v.Source, api.CopyMark); copied && v.Type == "volume" {
+		if v.Type, v.Source = "copy", name; !v.ReadOnly {
+			return v, fmt.Errorf("tasks can only read a copy: write %s:%s:ro", parts[0], parts[1])
+		}
 	}
 	return v, nil
 }

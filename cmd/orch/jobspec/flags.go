@@ -39,6 +39,7 @@ type Flags struct {
 	health                                   healthFlags
 	secrets                                  secretFlags
 	names                                    names
+	copies                                   copyFlags
 	fromFiles                                map[string]string // the variables of envFiles, once read
 }
 
@@ -69,7 +70,7 @@ func (f *Flags) RegisterChanges(set *pflag.FlagSet) {
 	set.StringVar(&f.schedule, "schedule", "", "run a batch job at these `TIMES`: \"0 3 * * *\" (minute, hour, day of the month, month, day of the week), or @hourly, @daily, @weekly, @monthly")
 	set.StringVar(&f.timeZone, "time-zone", "", "the time `ZONE` of --schedule, as Europe/Berlin (default UTC, as in containers)")
 	f.rolling.register(set)
-	set.Var(&f.failoverAfter, "failover-after", "how long to wait for an unreachable node before its tasks are replaced (default 0s)")
+	set.Var(&f.failoverAfter, "failover-after", "how long to wait for an unreachable node before its tasks are replaced (default 0s, or 2m with --copies)")
 	set.StringVar(&f.onPartition, "on-partition", "replace", "replace the tasks of an unreachable node, or freeze: replace them only when it leaves or is removed")
 	set.IntVar(&f.maxParallel, "max-parallel", 1, "how many tasks are replaced at the same time")
 	set.StringVar(&f.pull, "pull", "missing", "when to pull the image: missing, always or never")
@@ -81,8 +82,9 @@ func (f *Flags) RegisterChanges(set *pflag.FlagSet) {
 	f.names.register(set)
 	f.secrets.register(set)
 	set.BoolVar(&f.privileged, "privileged", false, "run privileged containers (nodes must allow this: orch start --allow privileged)")
-	set.StringArrayVarP(&f.volumes, "volume", "v", nil, "mount `SOURCE:TARGET[:ro]`: a named volume, or a file or directory of the task's node (nodes must allow that: orch start --allow host-mounts); the task stays on the node with its data")
+	set.StringArrayVarP(&f.volumes, "volume", "v", nil, "mount `SOURCE:TARGET[:ro]`: a named volume, NAME@copy:TARGET:ro for a copy of one (see --copies), or a file or directory of the task's node (nodes must allow that: orch start --allow host-mounts); the task stays on the node with its data")
 	set.StringArrayVar(&f.scratch, "scratch", nil, "the mount at `TARGET` holds only data that may be lost, so the task need not stay on its node")
+	f.copies.register(set)
 	set.StringArrayVar(&f.devices, "device", nil, "give the tasks `DEVICE[:TARGET[:rwm]]` of their node (nodes must allow this: orch start --allow devices)")
 	set.StringVar(&f.network, "network", "", "find services of other projects on these networks by short names: `NAME,...`; or host: use the node's network (nodes must allow this: orch start --allow host-namespaces); or none: have no network; or container:JOB: use the network of the task of that job with the same number, and run on its node")
 	set.StringVar(&f.pid, "pid", "", "host: see the node's processes (as --network host)")
@@ -164,7 +166,7 @@ func (f *Flags) Change(job *api.Job) error {
 			set()
 		}
 	}
-	for _, set := range []func(*api.Job) error{f.setResources, f.setVariables, f.setLabels, f.setRestart, f.setPorts, f.setMounts, f.setDevices, f.setNamespaces, f.setContainer, f.setPlacement, f.setHealth, f.setRolling, f.setNames, f.setSecrets} {
+	for _, set := range []func(*api.Job) error{f.setResources, f.setVariables, f.setLabels, f.setRestart, f.setPorts, f.setMounts, f.setCopies, f.setDevices, f.setNamespaces, f.setContainer, f.setPlacement, f.setHealth, f.setRolling, f.setNames, f.setSecrets} {
 		if err := set(job); err != nil {
 			return err
 		}

@@ -1,13 +1,13 @@
 package text_test
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"unicode/utf16"
 
 	"github.com/exitae337/orchestergo/cmd/orch/text"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // encodeUTF16 encodes s with a byte-order mark.
@@ -36,9 +36,7 @@ func TestReadFile(t *testing.T) {
 		"as large as a file can be": strings.Repeat("x", text.MaxSize-len(want)-1) + "\n" + want,
 	} {
 		file := filepath.Join(t.TempDir(), "saved")
-		if err := os.WriteFile(file, []byte(saved), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Write(t, file, saved)
 		got, err := text.ReadFile(file)
 		if err != nil || got[max(0, len(got)-len(want)):] != want {
 			t.Errorf("%s: got %.40q (%v), want %q", name, got, err, want)

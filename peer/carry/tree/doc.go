@@ -19,5 +19,7 @@
 //   - source.go: looking at the original
 //   - arrange.go: from the names that the copy has to those of the original
 //   - target.go: carrying out the steps
+//   - pack.go: compressing the data of steps
+//   - store.go: copies that have each file once, whatever its names
 //   - sys_linux.go: what only Linux can do
 package tree

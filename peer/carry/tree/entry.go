@@ -43,6 +43,7 @@ type Step struct {
 	Entry  Entry
 	Offset int64
 	Data   []byte
+	Packed int // the size of Data before a [Packer] compressed it; 0 if none did
 }
 
 // State is what a copy has: its names, and the hashes of the blocks of its files by their IDs.

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"runtime"
 	"sync"
 	"syscall"
 	"time"
@@ -20,7 +21,8 @@ const (
 	chunk = 16 * piece            // what one reader takes at once
 	tick  = 20 * time.Millisecond // two writes within it can leave the same time
 
-	readers = 2
+	readers     = 2
+	lastReaders = 8 // readers in a last round, if there are as many processors: programs wait for it
 )
 
 var (
@@ -32,7 +34,9 @@ var (
 type Source struct {
 	root   *os.Root
 	inodes map[uint64]*inode
-	has    State // what the copy has; the IDs are those of the copy until the first round
+	has    State            // what the copy has; the IDs are those of the copy until the first round
+	names  map[string]Entry // what the tree had in the last round
+	store  bool             // see NewStoreSource
 
 	// Gentle has the rounds take at most half of the time, and leave the rest to programs that use the same disk.
 	Gentle bool
@@ -61,38 +65,55 @@ type Round struct {
 	Read int64 // bytes
 	Sent int64 // bytes that the copy did not have
 	Open int   // files that may have changed during the round
+	// Same says that the tree is as it was in the round before.
+	Same bool
 }
 
 // Round calls send with the steps that make the copy equal. Last means that nobody writes to the tree. After an error,
-// the Source is of no use.
+// the Source is of no use, unless it is that of a store.
 func (s *Source) Round(last bool, send func(Step) error) (r Round, err error) {
 	now, stale, err := s.look(last)
 	if err != nil {
+		s.doubt(stale)
 		return r, err
 	}
+	same := maps.Equal(now, s.names)
+	s.names = now
+	copied := s.copied(now)
 	if s.has.Entries == nil {
 		s.has.Entries = map[string]Entry{}
 	}
 	if s.has.Sums != nil {
-		s.adopt(now)
+		s.adopt(copied)
 	}
 	for id, f := range s.inodes {
 		if f.written = false; now[f.name].ID == id {
 			r.Size += now[f.name].Size
 		}
 	}
+	defer func() {
+		if err != nil {
+			s.doubt(stale)
+		}
+	}()
 	if err := s.progress(r); err != nil {
 		return r, err
 	}
-	a := arrangement{source: s, now: now, send: send}
+	a := arrangement{source: s, now: copied, send: send}
 	if err := a.names(); err != nil {
+		return r, err
+	}
+	if s.store {
+		s.has.Entries = copied
+		err := s.read(now, stale, last, &r, send)
+		r.Same = same && r.Sent == 0 && r.Open == 0
 		return r, err
 	}
 	if err := s.read(now, stale, last, &r, send); err != nil {
 		return r, err
 	}
 	err = a.attributes()
-	s.has.Entries = now
+	s.has.Entries = copied
 	return r, err
 }
 
@@ -117,7 +138,7 @@ func (s *Source) State() State {
 // look lists the tree, and the files that may have changed since they were read.
 func (s *Source) look(last bool) (now map[string]Entry, stale []uint64, err error) {
 	now = map[string]Entry{}
-	blind, seen := last && s.blind(), map[uint64]bool{}
+	blind, seen := (last || s.store) && s.blind(), map[uint64]bool{}
 	err = walk(s.root, last, func(dir *os.Root, base, name string, info fs.FileInfo) (err error) {
 		if _, twice := now[name]; twice { // it was renamed while the directory was read
 			return errMoved
@@ -151,7 +172,9 @@ func (s *Source) look(last bool) (now map[string]Entry, stale []uint64, err erro
 		now[name] = e
 		return nil
 	})
-	maps.DeleteFunc(s.inodes, func(id uint64, _ *inode) bool { return !seen[id] })
+	if err == nil {
+		maps.DeleteFunc(s.inodes, func(id uint64, _ *inode) bool { return !seen[id] })
+	}
 	return now, stale, err
 }
 
@@ -165,7 +188,11 @@ func (s *Source) read(now map[string]Entry, stale []uint64, last bool, r *Round,
 	jobs := make(chan job)
 	var working sync.WaitGroup
 	var mu sync.Mutex // guards r, err, the changed and written of inodes, and calls of send
-	for range readers {
+	hands := readers
+	if last {
+		hands = max(readers, min(runtime.NumCPU(), lastReaders))
+	}
+	for range hands {
 		working.Go(func() {
 			buf := make([]byte, piece)
 			for j := range jobs {
@@ -175,7 +202,7 @@ func (s *Source) read(now map[string]Entry, stale []uint64, last bool, r *Round,
 					defer mu.Unlock()
 					r.Sent += int64(len(data))
 					j.f.written = true
-					if err := send(Step{Do: Write, Name: j.f.name, Offset: at, Data: data}); err != nil {
+					if err := send(Step{Do: Write, Name: s.nameOf(j.id, j.f), Offset: at, Data: data}); err != nil {
 						return errors.New(err.Error()) // which says nothing about the tree, see moved
 					}
 					return nil
@@ -299,7 +326,7 @@ func (f *inode) compare(offset int64, b []byte, put func(int64, []byte) error) e
 	for at := 0; at < len(b); at += block {
 		one, i := b[at:min(at+block, len(b))], (offset+int64(at))/block
 		sum := xxhash.Sum64(one)
-		switch differs := sum != f.sums[i]; {
+		switch differs := sum != f.sums[i] || sum == unknown; {
 		case differs && from < 0:
 			from = at
 		case !differs && from >= 0:

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"strings"
@@ -24,6 +25,9 @@ func identify(info fs.FileInfo) (id uint64, e Entry, changed int64) {
 	}
 	return st.Ino, e, st.Ctim.Nano()
 }
+
+// Links returns how many names a file has.
+func Links(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Nlink) }
 
 // mappable are the file systems that change the ctime of a file when the first write goes to a mapped page that was on
 // the disk.
@@ -61,6 +65,32 @@ func flush(f *os.File) error {
 func hole(f *os.File, offset, size int64) bool {
 	next, err := unix.Seek(int(f.Fd()), offset, unix.SEEK_DATA)
 	return errors.Is(err, unix.ENXIO) || err == nil && next >= offset+size
+}
+
+// Copy copies a file to an empty one, and leaves out the holes.
+func Copy(to, from *os.File) error {
+	info, err := from.Stat()
+	if err == nil {
+		err = to.Truncate(info.Size())
+	}
+	for at := int64(0); err == nil && at < info.Size(); {
+		var begin int64
+		if begin, err = from.Seek(at, unix.SEEK_DATA); errors.Is(err, unix.ENXIO) {
+			return nil // there are only holes left
+		}
+		if err == nil {
+			at, err = from.Seek(begin, unix.SEEK_HOLE)
+		}
+		for _, f := range []*os.File{from, to} {
+			if err == nil {
+				_, err = f.Seek(begin, io.SeekStart)
+			}
+		}
+		if err == nil {
+			_, err = io.CopyN(to, from, at-begin) // the file system may share the data
+		}
+	}
+	return err
 }
 
 // unsent are extended attributes that belong to the machine.
@@ -166,6 +196,15 @@ func makeSpecial(dir *os.File, base string, e Entry) error {
 func setTime(dir *os.File, base string, modified int64) error {
 	at := unix.NsecToTimespec(modified)
 	return unix.UtimesNanoAt(int(dir.Fd()), base, []unix.Timespec{at, at}, unix.AT_SYMLINK_NOFOLLOW)
+}
+
+// link makes as in the directory to another link to a file in from.
+func link(from *os.File, base string, to *os.File, as string) error {
+	err := unix.Linkat(int(from.Fd()), base, int(to.Fd()), as, 0)
+	if err != nil {
+		return &os.LinkError{Op: "link", Old: base, New: as, Err: err}
+	}
+	return nil
 }
 
 // Sync writes all that was written to the file system of root to its disk.

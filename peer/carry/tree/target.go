@@ -43,6 +43,11 @@ func (t *Target) State() (State, error) {
 		return State{}, err
 	}
 	defer root.Close()
+	return Look(root)
+}
+
+// Look returns what a tree has, to which nobody writes.
+func Look(root *os.Root) (State, error) {
 	s := NewSource(root, State{})
 	if _, err := s.Round(true, func(Step) error { return nil }); err != nil {
 		return State{}, err
@@ -96,6 +101,14 @@ func (t *Target) Apply(s Step) error {
 		return t.set(name, s.Entry)
 	}
 	return fmt.Errorf("this node does not know step %d of a copy", s.Do)
+}
+
+// Link makes name a link to the file base in a directory that is on the same disk.
+func (t *Target) Link(dir *os.File, base, name string) error {
+	if !filepath.IsLocal(name) {
+		return fmt.Errorf("%.300q is not a name in a tree", name)
+	}
+	return t.in(path.Join(Dir, name), func(to *os.File, as string) error { return link(dir, base, to, as) })
 }
 
 func (t *Target) write(s Step) (err error) {

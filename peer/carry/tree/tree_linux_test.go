@@ -2,7 +2,6 @@ package tree_test
 
 import (
 	"bytes"
-	"fmt"
 	"io/fs"
 	"maps"
 	"math/rand/v2"
@@ -10,7 +9,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -18,6 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/exitae337/orchestergo/peer/carry/tree"
+	"github.com/exitae337/orchestergo/peer/carry/treetest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // pair is a tree and its copy.
@@ -31,7 +31,7 @@ type pair struct {
 
 func newPair(t *testing.T) *pair {
 	p := &pair{T: t, at: t.TempDir(), copy: filepath.Join(t.TempDir(), "copy")}
-	must(t, os.Mkdir(p.copy, 0o700))
+	testkit.Must(t, os.Mkdir(p.copy, 0o700))
 	p.connect()
 	return p
 }
@@ -40,14 +40,14 @@ func newPair(t *testing.T) *pair {
 func (p *pair) connect() {
 	p.Helper()
 	from, err := os.OpenRoot(p.at)
-	must(p.T, err)
+	testkit.Must(p.T, err)
 	to, err := os.OpenRoot(p.copy)
-	must(p.T, err)
+	testkit.Must(p.T, err)
 	p.Cleanup(func() { _, _ = from.Close(), to.Close() })
 	p.target, err = tree.OpenTarget(to)
-	must(p.T, err)
+	testkit.Must(p.T, err)
 	has, err := p.target.State()
-	must(p.T, err)
+	testkit.Must(p.T, err)
 	p.source = tree.NewSource(from, has)
 }
 
@@ -57,7 +57,7 @@ func (p *pair) round(last bool) tree.Round {
 		s.Data = bytes.Clone(s.Data)
 		return p.target.Apply(s)
 	})
-	must(p.T, err)
+	testkit.Must(p.T, err)
 	p.sent = r.Sent
 	return r
 }
@@ -65,7 +65,7 @@ func (p *pair) round(last bool) tree.Round {
 // equal fails the test unless the copy is equal in all that can be seen.
 func (p *pair) equal() {
 	p.Helper()
-	want, got := describe(p.T, p.at), describe(p.T, filepath.Join(p.copy, tree.Dir))
+	want, got := treetest.Describe(p.T, p.at), treetest.Describe(p.T, filepath.Join(p.copy, tree.Dir))
 	for _, name := range slices.Sorted(maps.Keys(want)) {
 		if want[name] != got[name] {
 			p.Errorf("%s is\n\t%.300s\nwant\n\t%.300s", name, got[name], want[name])
@@ -75,56 +75,6 @@ func (p *pair) equal() {
 		if _, ok := want[name]; !ok {
 			p.Errorf("the copy has %s, and the tree does not", name)
 		}
-	}
-}
-
-// describe returns a line for each name, with the content.
-func describe(t *testing.T, root string) map[string]string {
-	t.Helper()
-	out, first := map[string]string{}, map[uint64]string{}
-	must(t, filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.Type()&fs.ModeSocket != 0 {
-			return err
-		}
-		name, _ := filepath.Rel(root, path)
-		info, err := d.Info()
-		if err != nil {
-			return err
-		}
-		st := info.Sys().(*syscall.Stat_t)
-		line := fmt.Sprint(info.Mode(), " ", st.Uid, " ", st.Gid, " ", st.Rdev, " ", info.ModTime().UnixNano())
-		switch {
-		case info.Mode()&fs.ModeSymlink != 0:
-			to, _ := os.Readlink(path)
-			line += " -> " + to
-		case info.Mode().IsRegular():
-			b, err := os.ReadFile(path)
-			if err != nil {
-				return err
-			}
-			if first[st.Ino] == "" {
-				first[st.Ino] = name
-			}
-			line += fmt.Sprintf(" links %d, as %s, %d bytes %x", st.Nlink, first[st.Ino], len(b), b)
-		}
-		if info.IsDir() || info.Mode().IsRegular() {
-			for _, key := range []string{"user.a", "security.capability", "system.posix_acl_access"} {
-				value := make([]byte, 1024)
-				if n, err := unix.Lgetxattr(path, key, value); err == nil {
-					line += fmt.Sprintf(" %s=%x", key, value[:n])
-				}
-			}
-		}
-		out[name] = line
-		return nil
-	}))
-	return out
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 
@@ -139,29 +89,29 @@ func TestAllKinds(t *testing.T) {
 	asRoot(t)
 	p := newPair(t)
 	in := func(name string) string { return filepath.Join(p.at, name) }
-	must(t, os.MkdirAll(in("a/b"), 0o750))
-	must(t, os.WriteFile(in("a/file"), []byte("content"), 0o640))
-	must(t, os.WriteFile(in("not utf-8 \xff"), nil, 0o600))
-	must(t, os.Link(in("a/file"), in("a/b/linked")))
-	must(t, os.Symlink("/etc/passwd", in("outside")))
-	must(t, os.Lchown(in("outside"), 7, 8))
-	must(t, unix.Mkfifo(in("pipe"), 0o622))
-	must(t, unix.Mknod(in("null"), unix.S_IFCHR|0o666, int(unix.Mkdev(1, 3))))
-	must(t, os.WriteFile(in("program"), []byte("x"), 0o755))
-	must(t, os.Chown(in("program"), 999, 998))
-	must(t, os.Chmod(in("program"), 0o755|fs.ModeSetuid))
-	must(t, unix.Setxattr(in("program"), "user.a", []byte("b\x00c"), 0))
-	must(t, unix.Setxattr(in("program"), "security.capability", []byte("\x01\x00\x00\x02\x00\x04\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"), 0))
-	must(t, unix.Setxattr(in("a"), "system.posix_acl_access", []byte("\x02\x00\x00\x00\x01\x00\x07\x00\xff\xff\xff\xff\x02\x00\x05\x00\x07\x00\x00\x00\x04\x00\x05\x00\xff\xff\xff\xff\x10\x00\x05\x00\xff\xff\xff\xff\x20\x00\x00\x00\xff\xff\xff\xff"), 0))
-	must(t, os.Chmod(p.at, 0o711))
-	must(t, os.Chtimes(in("a"), time.Time{}, time.Unix(1e9, 5)))
+	testkit.Must(t, os.MkdirAll(in("a/b"), 0o750))
+	testkit.Must(t, os.WriteFile(in("a/file"), []byte("content"), 0o640))
+	testkit.Must(t, os.WriteFile(in("not utf-8 \xff"), nil, 0o600))
+	testkit.Must(t, os.Link(in("a/file"), in("a/b/linked")))
+	testkit.Must(t, os.Symlink("/etc/passwd", in("outside")))
+	testkit.Must(t, os.Lchown(in("outside"), 7, 8))
+	testkit.Must(t, unix.Mkfifo(in("pipe"), 0o622))
+	testkit.Must(t, unix.Mknod(in("null"), unix.S_IFCHR|0o666, int(unix.Mkdev(1, 3))))
+	testkit.Must(t, os.WriteFile(in("program"), []byte("x"), 0o755))
+	testkit.Must(t, os.Chown(in("program"), 999, 998))
+	testkit.Must(t, os.Chmod(in("program"), 0o755|fs.ModeSetuid))
+	testkit.Must(t, unix.Setxattr(in("program"), "user.a", []byte("b\x00c"), 0))
+	testkit.Must(t, unix.Setxattr(in("program"), "security.capability", []byte("\x01\x00\x00\x02\x00\x04\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"), 0))
+	testkit.Must(t, unix.Setxattr(in("a"), "system.posix_acl_access", []byte("\x02\x00\x00\x00\x01\x00\x07\x00\xff\xff\xff\xff\x02\x00\x05\x00\x07\x00\x00\x00\x04\x00\x05\x00\xff\xff\xff\xff\x10\x00\x05\x00\xff\xff\xff\xff\x20\x00\x00\x00\xff\xff\xff\xff"), 0))
+	testkit.Must(t, os.Chmod(p.at, 0o711))
+	testkit.Must(t, os.Chtimes(in("a"), time.Time{}, time.Unix(1e9, 5)))
 	p.round(true)
 	p.equal()
 
-	must(t, unix.Removexattr(in("program"), "user.a"))
-	must(t, os.Remove(in("pipe")))
-	must(t, os.Mkdir(in("pipe"), 0o700)) // a name that is something else now
-	must(t, os.Rename(in("a/b"), in("c")))
+	testkit.Must(t, unix.Removexattr(in("program"), "user.a"))
+	testkit.Must(t, os.Remove(in("pipe")))
+	testkit.Must(t, os.Mkdir(in("pipe"), 0o700)) // a name that is something else now
+	testkit.Must(t, os.Rename(in("a/b"), in("c")))
 	p.round(true)
 	p.equal()
 }
@@ -170,16 +120,16 @@ func TestAllKinds(t *testing.T) {
 func TestHoles(t *testing.T) {
 	p := newPair(t)
 	f, err := os.Create(filepath.Join(p.at, "holes"))
-	must(t, err)
+	testkit.Must(t, err)
 	defer f.Close()
-	must(t, f.Truncate(1<<34))
+	testkit.Must(t, f.Truncate(1<<34))
 	_, err = f.WriteAt([]byte("here"), 1<<33+5)
-	must(t, err)
+	testkit.Must(t, err)
 	if r := p.round(true); r.Sent > 1<<20 || r.Read > 1<<20 {
 		t.Errorf("%d bytes were read and %d sent, for 4 bytes", r.Read, r.Sent)
 	}
 	info, err := os.Stat(filepath.Join(p.copy, tree.Dir, "holes"))
-	must(t, err)
+	testkit.Must(t, err)
 	if st := info.Sys().(*syscall.Stat_t); info.Size() != 1<<34 || st.Blocks*512 > 1<<20 {
 		t.Errorf("the copy has %d bytes and takes %d, want %d and a few", info.Size(), st.Blocks*512, 1<<34)
 	}
@@ -189,21 +139,21 @@ func TestHoles(t *testing.T) {
 func TestLittleIsSent(t *testing.T) {
 	p := newPair(t)
 	log, table := filepath.Join(p.at, "log.1"), filepath.Join(p.at, "table")
-	must(t, os.WriteFile(log, bytes.Repeat([]byte("log"), 1<<20), 0o600))
-	must(t, os.WriteFile(table, bytes.Repeat([]byte("row"), 1<<20), 0o600))
+	testkit.Must(t, os.WriteFile(log, bytes.Repeat([]byte("log"), 1<<20), 0o600))
+	testkit.Must(t, os.WriteFile(table, bytes.Repeat([]byte("row"), 1<<20), 0o600))
 	p.round(true)
-	must(t, os.Rename(log, filepath.Join(p.at, "log.2")))
+	testkit.Must(t, os.Rename(log, filepath.Join(p.at, "log.2")))
 	f, err := os.OpenFile(table, os.O_WRONLY, 0)
-	must(t, err)
+	testkit.Must(t, err)
 	_, err = f.WriteAt([]byte("ROW"), 1<<20)
-	must(t, err)
-	must(t, f.Close())
+	testkit.Must(t, err)
+	testkit.Must(t, f.Close())
 	p.round(true)
 	p.equal()
 	if p.sent != 8<<10 {
 		t.Errorf("%d bytes were sent, want one block", p.sent)
 	}
-	must(t, os.Rename(table, filepath.Join(p.at, "renamed")))
+	testkit.Must(t, os.Rename(table, filepath.Join(p.at, "renamed")))
 	p.connect() // as after a crash: the files that have the same names are not sent again
 	p.round(true)
 	p.equal()
@@ -216,12 +166,12 @@ func TestLittleIsSent(t *testing.T) {
 func TestMapped(t *testing.T) {
 	p := newPair(t)
 	f, err := os.Create(filepath.Join(p.at, "mapped"))
-	must(t, err)
+	testkit.Must(t, err)
 	defer f.Close()
-	must(t, f.Truncate(1<<20))
+	testkit.Must(t, f.Truncate(1<<20))
 	b, err := unix.Mmap(int(f.Fd()), 0, 1<<20, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
-	must(t, err)
-	defer func() { must(t, unix.Munmap(b)) }()
+	testkit.Must(t, err)
+	defer func() { testkit.Must(t, unix.Munmap(b)) }()
 	for i := range 6 {
 		b[i*50_000], b[500_000] = byte(i+1), byte(i)
 		if i%3 == 0 {
@@ -252,7 +202,7 @@ func TestBusy(t *testing.T) {
 					case <-stop:
 						return
 					default:
-						meddle(p.at, rng)
+						treetest.Meddle(p.at, rng)
 					}
 				}
 			}()
@@ -273,45 +223,10 @@ func TestBusy(t *testing.T) {
 	}
 }
 
-// meddle does something to a file or directory. Errors do not matter: the name may be something else.
-func meddle(root string, rng *rand.Rand) {
-	name := func() string {
-		parts := []string{root}
-		for range 1 + rng.IntN(3) {
-			parts = append(parts, string('a'+rune(rng.IntN(4))))
-		}
-		return strings.Join(parts, "/")
-	}
-	a, b := name(), name()
-	switch rng.IntN(10) {
-	case 0:
-		_ = os.Mkdir(a, 0o700)
-	case 1:
-		_ = os.Rename(a, b)
-	case 2:
-		_ = os.Link(a, b)
-	case 3:
-		_ = os.RemoveAll(a)
-	case 4:
-		_ = os.Symlink("b", a)
-	case 5:
-		_ = os.Chmod(a, fs.FileMode(0o700+rng.IntN(64)))
-	case 6:
-		_ = os.Truncate(a, rng.Int64N(100_000))
-	default:
-		f, err := os.OpenFile(a, os.O_CREATE|os.O_WRONLY|syscall.O_NOFOLLOW, 0o600)
-		if err != nil {
-			return
-		}
-		_, _ = f.WriteAt(bytes.Repeat([]byte{byte(rng.IntN(256))}, 1+rng.IntN(20_000)), rng.Int64N(100_000))
-		_ = f.Close()
-	}
-}
-
 func TestMark(t *testing.T) {
 	dir := t.TempDir()
 	root, err := os.OpenRoot(dir)
-	must(t, err)
+	testkit.Must(t, err)
 	defer root.Close()
 	last := ""
 	for i, change := range []func() error{
@@ -321,9 +236,9 @@ func TestMark(t *testing.T) {
 		func() error { return os.Rename(filepath.Join(dir, "a/b"), filepath.Join(dir, "a/c")) },
 		func() error { return os.Remove(filepath.Join(dir, "a/c")) },
 	} {
-		must(t, change())
+		testkit.Must(t, change())
 		now, err := tree.Mark(root)
-		must(t, err)
+		testkit.Must(t, err)
 		if again, err := tree.Mark(root); err != nil || again != now || now == last {
 			t.Errorf("after change %d the mark is %q and then %q, and was %q", i, now, again, last)
 		}
@@ -341,7 +256,7 @@ func TestBadSteps(t *testing.T) {
 			t.Errorf("%+v was carried out", s)
 		}
 	}
-	must(t, p.target.Apply(tree.Step{Do: tree.Make, Name: "link", Entry: tree.Entry{Mode: fs.ModeSymlink, Link: "../.."}}))
+	testkit.Must(t, p.target.Apply(tree.Step{Do: tree.Make, Name: "link", Entry: tree.Entry{Mode: fs.ModeSymlink, Link: "../.."}}))
 	if err := p.target.Apply(tree.Step{Do: tree.Make, Name: "link/outside"}); err == nil {
 		t.Error("a file was made through a link that leads out of the tree")
 	}

@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/cespare/xxhash/v2"
+	"golang.org/x/sys/unix"
 )
 
 // errMoved says that a name stands for another file by now.
@@ -56,6 +57,9 @@ func visitOne(dir *os.Root, base, name string, still bool, visit visitor) error 
 	}
 	below, err := dir.OpenRoot(base)
 	if err != nil {
+		if now, fault := dir.Lstat(base); fault != nil || !now.IsDir() { // package os has an error of its own for that
+			err = errMoved
+		}
 		return err
 	}
 	defer below.Close()
@@ -81,6 +85,26 @@ func moved(err error) bool {
 		}
 	}
 	return false
+}
+
+// Free returns how many bytes the disk of root has free.
+func Free(root *os.Root) int64 {
+	var disk unix.Statfs_t
+	if unix.Statfs(root.Name(), &disk) != nil {
+		return 0
+	}
+	return int64(disk.Bavail * uint64(disk.Bsize))
+}
+
+// Attributes returns what the tree at root has of a file, to which nobody writes, apart from its content and ID.
+func Attributes(root *os.Root, name string) (e Entry, err error) {
+	info, err := root.Lstat(name)
+	if err != nil {
+		return e, err
+	}
+	_, e, _ = identify(info)
+	e.Extended, err = extended(root, name, info.Mode())
+	return e, err
 }
 
 // Mark returns a text that is another one after any change below the root of the tree. It does not read the files.

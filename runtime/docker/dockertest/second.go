@@ -23,6 +23,7 @@ type SecondConfig struct {
 	Disk        int64  // size in bytes of its own disk; 0 means that it uses the machine's
 	LiveRestore bool   // its containers go on when it stops
 	DaemonJSON  string // its configuration file; "" means an empty one
+	Storage     string // its storage driver; "" means vfs, which works everywhere, but copies the image for each container
 
 	// Machine, if it is set, makes it a whole machine of that name, with its own /var/lib
 	// and with a network for its containers.
@@ -171,7 +172,7 @@ func (s *Second) Start() {
 	s.t.Helper()
 	args := []string{
 		"--host", s.Host(), "--config-file", s.file("config.json"), "--data-root", s.file("data"), "--exec-root", s.file("exec"), "--pidfile", s.file("pid"),
-		"--storage-driver=vfs", "--exec-opt=native.cgroupdriver=cgroupfs", "--cgroup-parent=/" + s.name,
+		"--storage-driver=" + cmp.Or(s.cfg.Storage, "vfs"), "--exec-opt=native.cgroupdriver=cgroupfs", "--cgroup-parent=/" + s.name,
 	}
 	if s.cfg.Machine == "" {
 		args = append(args, "--bridge=none", "--iptables=false", "--ip6tables=false", "--ip-forward=false")

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/exitae337/orchestergo/scenarios"
 	"github.com/exitae337/orchestergo/scenarios/experiment/results"
 )
 
@@ -27,7 +28,7 @@ func (x *run) watchCopies(ctx context.Context) {
 	for ctx.Err() == nil {
 		looked := time.Now()
 		_, _ = x.second(ctx) // the process table is there the next time
-		_ = pause(ctx, max(countEvery, 4*time.Since(looked)))
+		_ = scenarios.Pause(ctx, max(countEvery, 4*time.Since(looked)))
 	}
 }
 

@@ -34,7 +34,7 @@ func (x *run) do(ctx context.Context, s experiment.Step) error {
 		return x.change(ctx, s)
 	case "wait":
 		if s.For > 0 {
-			return pause(ctx, s.For)
+			return scenarios.Pause(ctx, s.For)
 		}
 		return x.wait(ctx, s)
 	case "heal":
@@ -280,15 +280,6 @@ func each(nodes []*scenarios.Node, do func(*scenarios.Node) error) error {
 		g.Go(func() error { return do(n) })
 	}
 	return g.Wait()
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
 }
 
 // sleeps is the program of jobs for which the experiment names none.

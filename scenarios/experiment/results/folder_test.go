@@ -5,13 +5,13 @@ import (
 	"encoding/xml"
 	"errors"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 	"github.com/exitae337/orchestergo/scenarios/experiment/results"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // sample is a result with a run for each of the times that a repair took.
@@ -46,11 +46,7 @@ func TestReports(t *testing.T) {
 		t.Fatal(err)
 	}
 	read := func(name string) string {
-		b, err := os.ReadFile(filepath.Join(dir, name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(b)
+		return testkit.Read(t, filepath.Join(dir, name))
 	}
 	before := map[string]string{}
 	for name, want := range map[string]string{
@@ -99,9 +95,7 @@ func TestReadRefuses(t *testing.T) {
 		t.Errorf("an empty folder: got %v", err)
 	}
 	_, dir := sample(t, hostile, 1)
-	if err := os.WriteFile(filepath.Join(dir, "events.jsonl"), []byte("{"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, filepath.Join(dir, "events.jsonl"), "{")
 	if _, err := results.Read(dir); err == nil || !strings.Contains(err.Error(), "events.jsonl") {
 		t.Errorf("broken events: got %v, want an error with the name of the file", err)
 	}

@@ -18,6 +18,7 @@
 //	eat          take memory until there is none left, or it has 1 GiB
 //	child STEP   do a step that has no word in a process of its own, however that ends
 //	count FILE   add a line to the file, and write how many it has to standard output
+//	rows FILE    write which rows the file has to standard output, and add numbered ones with their times until it is ended
 //	listen PORT  answer each TCP connection with a line, until it is ended; PORT can have a host, such as db:5432
 //	names HOST   answer each DNS query for an address of IPv4 with HOST, which is one, at its port 53
 //	greet PORT   answer each TCP connection with the address of its client, until it is ended
@@ -140,6 +141,8 @@ func do(step, word string) error {
 		eat()
 	case "count":
 		return count(word)
+	case "rows":
+		return rows(word)
 	case "listen":
 		return listen(word, func(net.Conn) string { return "hello" })
 	case "names":

@@ -1,0 +1,75 @@
+package api_test
+
+import (
+	"encoding/json"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+func database() api.Job {
+	job := webJob()
+	job.Volumes = []api.Volume{{Type: "volume", Source: "pgdata", Target: "/data"}}
+	job.Copies = 2
+	return job
+}
+
+func TestJobWithCopies(t *testing.T) {
+	got := database().Spec()
+	if err := got.Validate(); err != nil {
+		t.Fatal(err)
+	}
+	if got.Format() != api.FormatThree {
+		t.Errorf("format %d, want %d: nodes of the second release would leave the copies behind", got.Format(), api.FormatThree)
+	}
+	if got.CopyEvery != api.Duration(time.Minute) || got.MaxPause != api.Duration(time.Second) || got.FailoverAfter != api.Duration(2*time.Minute) {
+		t.Errorf("copies each %s, pause %s, failover after %s; want 1m0s, 1s, 2m0s", got.CopyEvery, got.MaxPause, got.FailoverAfter)
+	}
+	got.Copies = 0
+	if b, err := json.Marshal(got.Spec()); err != nil || strings.Contains(string(b), "copy_every") || got.Format() == api.FormatThree {
+		t.Errorf("without copies the job is %s (%v) in format %d, want it as before there were copies", b, err, got.Format())
+	}
+}
+
+func TestJobsThatCannotHaveCopies(t *testing.T) {
+	for name, tt := range map[string]struct {
+		change func(*api.Job)
+		field  string
+		says   string
+	}{
+		"too many":          {func(j *api.Job) { j.Copies = 6 }, "copies", "from 0 to 5"},
+		"global":            {func(j *api.Job) { j.Type = api.GlobalJob }, "copies", "each node has volumes of its own"},
+		"once":              {func(j *api.Job) { j.Type, j.Restart.Policy = api.BatchJob, "no" }, "copies", "at most once"},
+		"without a volume":  {func(j *api.Job) { j.Volumes = nil }, "copies", "no named volume"},
+		"only scratch":      {func(j *api.Job) { j.Scratch = []string{"/data"} }, "copies", "no named volume"},
+		"with options":      {func(j *api.Job) { j.Volumes[0].Options = map[string]string{"type": "tmpfs"} }, "copies", "driver or options"},
+		"with a directory":  {func(j *api.Job) { j.Volumes = append(j.Volumes, api.Volume{Source: "/srv", Target: "/srv"}) }, "copies", "no directories"},
+		"too often":         {func(j *api.Job) { j.CopyEvery = api.Duration(time.Second) }, "copy_every", "from 10s"},
+		"too long a pause":  {func(j *api.Job) { j.MaxPause = api.Duration(time.Hour) }, "max_pause", "to 1m"},
+		"too soon at fault": {func(j *api.Job) { j.FailoverAfter = api.Duration(30 * time.Second) }, "failover_after", "at least 1m"},
+	} {
+		job := database()
+		tt.change(&job)
+		var e *api.Error
+		if err := job.Validate(); !errors.As(err, &e) || len(e.Fields) != 1 || e.Fields[0].Pointer != "#/"+tt.field || !strings.Contains(e.Fields[0].Detail, tt.says) {
+			t.Errorf("%s: %v, want %q about %s", name, err, tt.says, tt.field)
+		}
+	}
+}
+
+// A client of the second release that changes a job keeps its copies, unless the volumes are gone.
+func TestAnOlderClientKeepsCopies(t *testing.T) {
+	old, o := database().Spec(), api.WriteOptions{Format: api.FormatTwo}
+	next := old
+	next.Copies, next.Image = 0, "nginx:1.28"
+	if got := o.Replacing(old, next.Spec()); got.Copies != 2 || got.CopyEvery != old.CopyEvery {
+		t.Errorf("the job has %d copies each %s, want 2 each %s", got.Copies, got.CopyEvery, old.CopyEvery)
+	}
+	next.Volumes = nil
+	if got := o.Replacing(old, next.Spec()); got.Copies != 0 {
+		t.Errorf("the job without volumes has %d copies, want none", got.Copies)
+	}
+}

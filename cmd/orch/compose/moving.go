@@ -1,0 +1,94 @@
+package compose
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"os"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/compose-spec/compose-go/v2/types"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// copiesKey has the number of copies of what a service or a volume keeps.
+const copiesKey = "x-orch-copies"
+
+// findMoving finds the directories of this machine that move with services: those that services with copiesKey mount. They
+// become named volumes, in all services that mount them.
+func (m *maker) findMoving() {
+	m.moving = map[string]api.Volume{}
+	for _, name := range m.ServiceNames() {
+		s := m.Services[name]
+		if s.Extensions[copiesKey] == nil || s.Deploy != nil && s.Deploy.Mode == "global" {
+			continue
+		}
+		for i, v := range s.Volumes {
+			dir, at := path.Clean(v.Source), []string{"services", name, "volumes", fmt.Sprint(i)}
+			if _, handed := m.handed[mounted{dir, path.Clean(v.Target)}]; v.Type != types.VolumeTypeBind || handed || elsewhere(dir) {
+				continue
+			}
+			info, err := os.Stat(dir)
+			switch other := m.nested(dir); {
+			case err == nil && !info.IsDir():
+				m.refuse(at, "%s is a file, and keeps the service on this machine. With %s, it has to be in a directory that the service mounts", dir, copiesKey)
+			case other != "":
+				m.refuse(at, "%s and %s, which is mounted too, lie in each other. With %s, mount only the outer one", dir, other, copiesKey)
+			default:
+				m.moving[dir] = api.NamedVolume(volumeOf(dir), dir)
+			}
+		}
+	}
+}
+
+// nested returns something else of this machine that is mounted, and that lies in dir or has it, or "". Copies do no harm.
+func (m *maker) nested(dir string) string {
+	for _, s := range m.Services {
+		for _, v := range s.Volumes {
+			other := path.Clean(v.Source)
+			_, handed := m.handed[mounted{other, path.Clean(v.Target)}]
+			if v.Type == types.VolumeTypeBind && !handed && other != dir && !elsewhere(other) && (strings.HasPrefix(other, dir+"/") || strings.HasPrefix(dir, other+"/")) {
+				return other
+			}
+		}
+	}
+	return ""
+}
+
+// volumeOf returns the name of the volume that stands for a directory: srv_shop_data for /srv/shop/data. If that could also be
+// the name for another directory, it ends with a hash.
+func volumeOf(dir string) string {
+	name := notInNames.ReplaceAllString(strings.ReplaceAll(strings.Trim(dir, "/"), "/", "_"), "-")
+	name = strings.TrimLeft(name[max(0, len(name)-100):], "_.-")
+	if "/"+strings.ReplaceAll(name, "_", "/") == dir && len(name) > 1 {
+		return name
+	}
+	sum := sha256.Sum256([]byte(dir))
+	return strings.TrimLeft(name+"-"+hex.EncodeToString(sum[:4]), "-")
+}
+
+// moves mounts the volume that stands for a directory, if there is one.
+func (p part) moves(v *api.Volume) bool {
+	volume, ok := p.moving[v.Source]
+	if !ok {
+		return false
+	}
+	volume.Target, volume.ReadOnly = v.Target, v.ReadOnly
+	*v = volume
+	p.made.Dirs = append(p.made.Dirs, volume.Directory())
+	p.made.Adopts = append(p.made.Adopts, volume)
+	return true
+}
+
+// copies returns the number of copies that a value of copiesKey asks for.
+func (p part) copies(at []string, value any) int {
+	n, err := strconv.Atoi(fmt.Sprint(value))
+	if value != nil && err != nil {
+		p.refuse(slices.Concat(at, []string{copiesKey}), "%.40q is not a number of copies", fmt.Sprint(value))
+	}
+	return n
+}

@@ -1,0 +1,118 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/output"
+)
+
+// pastMoment is a moment of a volume that can be restored.
+type pastMoment struct {
+	At    time.Time `json:"at"`
+	Nodes []string  `json:"nodes"` // with a copy that remembers it
+}
+
+func newVolumeHistoryCommand(env *Env) *cobra.Command {
+	var l listFlags
+	cmd := &cobra.Command{
+		Use:   "history VOLUME",
+		Args:  oneName,
+		Short: "List the moments to which a volume can be restored",
+		Long: `List the moments to which a volume with copies (orch run --copies) can be restored, newest first.
+Each copy remembers those of the last hour or two, the last one of each hour for a day, and the last one
+of each day for a week. It forgets some earlier when they take more room than the volume.`,
+		Example: `  orch volume history pgdata`,
+	}
+	l.register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, names []string) error {
+		if _, err := checkList[pastMoment](&l, env, cmd); err != nil {
+			return err
+		}
+		return show(env, cmd, &l, pastPrinter(env), "show the history of "+names[0], func(ctx context.Context, c client) (output.List[pastMoment], error) {
+			copies, err := read[api.VolumeCopy](ctx, c, "/v1/volumes/"+url.PathEscape(names[0]), nil)
+			if err != nil {
+				return output.List[pastMoment]{}, err
+			}
+			return output.All(pastOf(copies.Items))
+		})
+	}
+	return cmd
+}
+
+// pastOf lists the moments that copies of a volume remember, newest first.
+func pastOf(copies []output.Item[api.VolumeCopy]) (all []pastMoment) {
+	for _, c := range copies {
+		for _, at := range c.Value.Past {
+			i, found := slices.BinarySearchFunc(all, at, func(m pastMoment, at time.Time) int { return at.Compare(m.At) })
+			if !found {
+				all = slices.Insert(all, i, pastMoment{At: at})
+			}
+			all[i].Nodes = append(all[i].Nodes, c.Value.NodeName)
+		}
+	}
+	return all
+}
+
+func pastPrinter(env *Env) output.Printer[pastMoment] {
+	return output.Printer[pastMoment]{
+		Name: func(m pastMoment) string { return output.Timestamp(m.At) },
+		Columns: []output.Column[pastMoment]{
+			{Head: "MOMENT", Key: "at", Cell: func(m pastMoment) string { return m.At.In(env.Now().Location()).Format(time.RFC3339) }, Value: func(m pastMoment) string { return output.Timestamp(m.At) }},
+			{Head: "AGE", Age: true, Cell: func(m pastMoment) string { return output.Since(env.Now(), m.At) }},
+			{Head: "NODES", Key: "nodes", Cell: func(m pastMoment) string { return strings.Join(m.Nodes, ",") }},
+		},
+	}
+}
+
+func newVolumeRestoreCommand(env *Env) *cobra.Command {
+	v, at := api.VolumeCreation{}, ""
+	cmd := &cobra.Command{
+		Use:   "restore VOLUME --as NAME",
+		Args:  oneName,
+		Short: "Make a new volume with the data that another one had",
+		Long: `Make a new volume with the data that another one had, from one of its copies (orch run --copies).
+The volume itself and its copies stay as they are. Tasks that mount the new volume run on the node with
+the copy, until orch move takes them elsewhere.`,
+		Example: `  orch volume restore pgdata --at 03:00 --as pgdata-old
+  orch run --name pg-old -v pgdata-old:/var/lib/postgresql/data postgres:17`,
+	}
+	cmd.Flags().StringVar(&v.Name, "as", "", "`NAME` of the new volume")
+	cmd.Flags().StringVar(&at, "at", "", "`TIME` of the data: 03:00, 2026-01-02T15:04, or 10m (ago) (default the newest copy)")
+	cmd.Flags().StringVar(&v.Node, "node", "", "`NODE` whose copy to use (default the one with the latest moment that fits)")
+	cmd.RunE = func(cmd *cobra.Command, names []string) error {
+		if v.From = names[0]; v.Name == "" {
+			return exit.Usagef("--as is missing: the name of the new volume, for example --as %s-old", v.From)
+		}
+		if at != "" {
+			moment, err := parseTime("--at", at, env.Now())
+			if err != nil {
+				return err
+			}
+			if moment.Nanosecond() == 0 {
+				moment = moment.Add(time.Second - 1) // orch volume history prints whole seconds
+			}
+			v.At = &moment
+		}
+		return with(env, cmd, func(ctx context.Context, c client) error {
+			made, err := c.CreateVolume(ctx, v)
+			if err != nil {
+				return fmt.Errorf("cannot restore %.80q: %w", v.From, err)
+			}
+			if m := made[0]; m.Shows != nil {
+				fmt.Fprintf(env.Stderr, "%s has the data of %s, on %s\n", v.Name, m.Shows.In(env.Now().Location()).Format(time.RFC3339), output.Clean(m.NodeName))
+			}
+			_, err = fmt.Fprintln(env.Stdout, v.Name)
+			return err
+		})
+	}
+	return cmd
+}

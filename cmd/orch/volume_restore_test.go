@@ -1,0 +1,53 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/exit"
+)
+
+func TestVolumeHistory(t *testing.T) {
+	at := func(minutes int) time.Time {
+		return base.Add(time.Duration(minutes)*time.Minute + 300*time.Millisecond)
+	}
+	f := &fake{volumes: []api.VolumeCopy{{Name: "pgdata", NodeName: "n1", Used: true},
+		{Name: "pgdata", NodeName: "n2", Copy: true, Past: []time.Time{at(-60), at(-2), at(-1)}},
+		{Name: "pgdata", NodeName: "n3", Copy: true, Past: []time.Time{at(-2), at(-1)}}}}
+	got := orch(f, "volume", "history", "pgdata")
+	want := `MOMENT                AGE  NODES
+2026-01-02T18:39:06Z  59s  n2,n3
+2026-01-02T18:38:06Z  1m   n2,n3
+2026-01-02T17:40:06Z  59m  n2
+`
+	if got.out != want {
+		t.Errorf("got %s, want\n%s", got.text(), want)
+	}
+}
+
+func TestVolumeRestore(t *testing.T) {
+	second := time.Second - 1
+	for at, want := range map[string]time.Time{
+		"03:00":                base.Truncate(24 * time.Hour).Add(3*time.Hour + second),
+		"23:00":                base.Truncate(24 * time.Hour).Add(-time.Hour + second), // of the day before
+		"2026-01-01T04:05":     time.Date(2026, 1, 1, 4, 5, 0, 0, time.UTC).Add(second),
+		"2026-01-01 04:05:06":  time.Date(2026, 1, 1, 4, 5, 6, 0, time.UTC).Add(second),
+		"2026-01-01T04:05:06Z": time.Date(2026, 1, 1, 4, 5, 6, 0, time.UTC).Add(second),
+	} {
+		f := &fake{}
+		got := orch(f, "volume", "restore", "pgdata", "--at", at, "--as", "old", "--node", "n2")
+		if got.out != "old\n" || !strings.Contains(got.err, want.Format(time.RFC3339)+", on n2") || got.code != 0 || len(f.created) != 1 {
+			t.Fatalf("%s: got %s, asked for %+v", at, got.text(), f.created)
+		}
+		if v := f.created[0]; v.Name != "old" || v.From != "pgdata" || v.Node != "n2" || !v.At.Equal(want) {
+			t.Errorf("%s: asked for %+v at %v, want %v", at, v, v.At, want)
+		}
+	}
+	for args, want := range map[string]string{"pgdata": "--as pgdata-old", "pgdata --as old --at 25:00": `--at "25:00"`} {
+		if got := orch(&fake{}, append([]string{"volume", "restore"}, strings.Fields(args)...)...); got.code != exit.Usage || !strings.Contains(got.err, want) {
+			t.Errorf("restore %s: got %s, want exit %d and %s", args, got.text(), exit.Usage, want)
+		}
+	}
+}

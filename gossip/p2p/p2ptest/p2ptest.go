@@ -1,0 +1,74 @@
+// Package p2ptest opens libp2p hosts in tests.
+package p2ptest
+
+import (
+	"bytes"
+	"context"
+	"net"
+	"testing"
+
+	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+	rcmgr "github.com/libp2p/go-libp2p/p2p/host/resource-manager"
+
+	"github.com/exitae337/orchestergo/gossip/links"
+	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
+)
+
+// Open opens a host until the test ends.
+func Open(t testing.TB, cfg p2p.Config) host.Host {
+	t.Helper()
+	h, err := p2p.Open(cfg)
+	testkit.Must(t, err)
+	t.Cleanup(func() { _ = h.Close() })
+	return h
+}
+
+// New opens a host on loopback until the test ends.
+func New(t testing.TB) host.Host {
+	t.Helper()
+	return Open(t, p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0"})
+}
+
+// Connect has from dial to.
+func Connect(t testing.TB, from, to host.Host) {
+	t.Helper()
+	testkit.Must(t, from.Connect(t.Context(), peer.AddrInfo{ID: to.ID(), Addrs: to.Addrs()}))
+}
+
+// Linked is a host that carries data for others.
+type Linked struct {
+	Host  host.Host
+	Links *links.Links
+}
+
+// NewLinked opens n hosts of one network until the test ends, and connects the first with all others.
+func NewLinked(t testing.TB, n int) (all []Linked) {
+	t.Helper()
+	secret := bytes.Repeat([]byte{7}, 32)
+	for range n {
+		h := Open(t, p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0", Network: secret, Limits: Limits(t)})
+		l, err := links.Open(links.Config{
+			Host: h, Data: p2p.Config{Network: secret, Limits: Limits(t)}, Log: testkit.Quiet(),
+			Accept: func(context.Context, peer.ID, string, string, uint16) (net.Conn, error) { return nil, links.NoTask },
+		})
+		testkit.Must(t, err)
+		t.Cleanup(func() { _ = l.Close() })
+		if all = append(all, Linked{h, l}); len(all) > 1 {
+			Connect(t, all[0].Host, h)
+		}
+	}
+	return all
+}
+
+// Limits returns those of a node with 256 MiB for connections.
+func Limits(t testing.TB) network.ResourceManager {
+	t.Helper()
+	l := rcmgr.DefaultLimits
+	links.AddLimits(&l)
+	rm, err := rcmgr.NewResourceManager(rcmgr.NewFixedLimiter(l.Scale(256<<20, 4096)), rcmgr.WithMetricsDisabled())
+	testkit.Must(t, err)
+	return rm
+}

@@ -1,0 +1,132 @@
+// Package carrytest gives tests nodes that are connected, and engines with volumes that are only directories.
+package carrytest
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/sirupsen/logrus"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/links"
+	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
+)
+
+// Engine is a runtime.FilesDriver whose volumes are below a directory of the test.
+type Engine struct {
+	runtime.FilesDriver
+	dir string
+
+	mu      sync.Mutex // guards the fields below
+	made    map[string]int64
+	writers []string
+	blind   error
+}
+
+// NewEngine returns an engine without volumes.
+func NewEngine(t testing.TB) *Engine {
+	t.Helper()
+	return &Engine{dir: t.TempDir(), made: map[string]int64{}}
+}
+
+// Write says which containers write to all volumes.
+func (e *Engine) Write(containers ...string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.writers = containers
+}
+
+// Blind says why the volumes cannot be read; nil if they can.
+func (e *Engine) Blind(why error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.blind = why
+}
+
+// At returns the directory with the data of a volume.
+func (e *Engine) At(name string) string { return filepath.Join(e.dir, name, "_data") }
+
+// VolumeFiles is that of runtime.FilesDriver.
+func (e *Engine) VolumeFiles(_ context.Context, name string) (runtime.VolumeFiles, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	made, ok := e.made[name]
+	switch {
+	case e.blind != nil:
+		return runtime.VolumeFiles{}, e.blind
+	case !ok:
+		return runtime.VolumeFiles{}, runtime.ErrNoVolume
+	}
+	return runtime.VolumeFiles{Volume: runtime.Volume{Made: made}, Dir: e.At(name), Writers: e.writers}, nil
+}
+
+// MakeVolume is that of runtime.VolumeDriver.
+func (e *Engine) MakeVolume(_ context.Context, v api.Volume, made int64) (runtime.Volume, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if has, ok := e.made[v.Source]; ok {
+		return runtime.Volume{Made: has}, nil
+	}
+	e.made[v.Source] = made
+	return runtime.Volume{Made: made}, os.MkdirAll(e.At(v.Source), 0o755)
+}
+
+// RemoveVolume removes a volume, whatever the engine has noted with it.
+func (e *Engine) RemoveVolume(_ context.Context, name string, _ int64) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	delete(e.made, name)
+	return os.RemoveAll(filepath.Dir(e.At(name)))
+}
+
+// LostVolumes is that of runtime.VolumeDriver.
+func (e *Engine) LostVolumes(_ context.Context, names []string) (lost []string, err error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, name := range names {
+		if _, ok := e.made[name]; !ok {
+			lost = append(lost, name)
+		}
+	}
+	return lost, nil
+}
+
+// Node is one of several that can talk to each other.
+type Node struct {
+	*Engine
+	Host  host.Host
+	Links *links.Links
+}
+
+// New returns nodes, the first of which is connected with all others. They end with the test.
+func New(t testing.TB, n int) (nodes []*Node) {
+	t.Helper()
+	for range n { // first, so that their directories are removed after the nodes have ended
+		nodes = append(nodes, &Node{Engine: NewEngine(t)})
+	}
+	for i, linked := range p2ptest.NewLinked(t, n) {
+		nodes[i].Host, nodes[i].Links = linked.Host, linked.Links
+	}
+	return nodes
+}
+
+// Break ends all data connections of a node.
+func (n *Node) Break() {
+	for _, c := range n.Host.Network().Conns() {
+		if p2p.IsData(c.RemotePeer()) {
+			_ = c.Close()
+		}
+	}
+}
+
+// Quiet returns a log that nobody reads.
+func Quiet() *logrus.Logger {
+	return testkit.Quiet()
+}

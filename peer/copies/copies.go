@@ -1,0 +1,168 @@
+package copies
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/protocol"
+	"github.com/sirupsen/logrus"
+
+	"github.com/exitae337/orchestergo/gossip/links"
+	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/peer/carry/place"
+	"github.com/exitae337/orchestergo/peer/carry/tree"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+const copiesProtocol protocol.ID = "/orch/copies/1" // on a data connection: the volumes of one load
+
+// Config configures Copies. All fields but Freezer are needed.
+type Config struct {
+	Engine runtime.FilesDriver
+	// Freezer holds containers while the last changes are found. Without it, programs that write meanwhile can make copies
+	// that never were.
+	Freezer runtime.Freezer
+	Links   *links.Links
+	// Prepare gets what the tasks of a job need to start, such as images.
+	Prepare func(ctx context.Context, job string) error
+	// Takes reports whether this node is to have a copy of a volume whose home is the other node, and what the engine should
+	// note with a volume that it makes for that.
+	Takes func(volume string, home peer.ID) (life int64, ok bool)
+	Turns *place.Turns // shared with others that change volumes
+	Log   logrus.FieldLogger
+}
+
+// Copies keeps copies of the volumes of this node on others, and has copies of theirs.
+type Copies struct {
+	cfg Config
+
+	mu     sync.Mutex // guards the fields below
+	loads  map[string]*load
+	closed bool
+	open   sync.WaitGroup // loads with connections
+
+	changing sync.RWMutex // held for reading while copies change, and for writing while there are to be views of them
+}
+
+// Open begins to serve other nodes. The caller must call Close before it closes cfg.Links.
+func Open(cfg Config) *Copies {
+	c := &Copies{cfg: cfg, loads: map[string]*load{}}
+	cfg.Links.Handle(copiesProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(1024, 256), Answer: c.serve})
+	return c
+}
+
+// Close ends all transfers to other nodes.
+func (c *Copies) Close() {
+	c.mu.Lock()
+	c.closed = true
+	for _, l := range c.loads {
+		l.cancel()
+	}
+	c.mu.Unlock()
+	c.open.Wait()
+}
+
+// message is one message to a node that has copies. The first one has Volumes.
+type message struct {
+	Volumes []string // of the load, sorted
+	Dirs    []string // of the node, for volumes that stand for such; "" for others
+	Jobs    []string // whose tasks would start there
+
+	Volume int // in Volumes, to whose copy Step belongs
+	Step   tree.Step
+
+	// The copies are complete with all steps so far, and show this moment, in ns since 1970. Without Names, nothing has changed
+	// since the last one.
+	At    int64
+	Names []map[string]tree.Entry // of each volume
+}
+
+// reply answers the first message, and each with a moment.
+type reply struct {
+	Busy bool // this is no answer yet: the node gets images, or reads what it has
+
+	Error   string
+	Refused bool // see ErrRefused
+
+	Made []int64 // what the engine has noted with each volume
+	Free int64   // bytes on the disk
+	At   int64   // the moment that the copies show, in ns since 1970; 0 or less if they show none
+	Has  []tree.State
+}
+
+func (r reply) err() error {
+	if r.Error == "" {
+		return nil
+	}
+	if r.Refused {
+		return fmt.Errorf("%w: %.500s", ErrRefused, r.Error)
+	}
+	return fmt.Errorf("%.500s", r.Error)
+}
+
+// ErrRefused is in Updated.Failed for a node that cannot have a first copy: its disk is too small, or it has a volume of that
+// name with data of somebody else.
+var ErrRefused = errors.New("it can have no copy")
+
+// Update says which copies to bring up to date. The node must be the home of the volumes.
+type Update struct {
+	Volumes  []string      // all named volumes of a load
+	Jobs     []string      // whose tasks would start where the copies are
+	To       []peer.ID     // nodes that are to have copies; others get no more differences
+	MaxPause time.Duration // how long containers may stand still
+	Tell     func(string)  // is told how far a first copy is, often; may be nil
+}
+
+// Updated says how an update went.
+type Updated struct {
+	At     time.Time                    // the moment that the copies show; zero if none is up to date
+	Pause  time.Duration                // how long the containers stood still; 0 if nothing had changed
+	Sent   int64                        // bytes of compressed changes, for each node whose copies were up to date before
+	Made   map[peer.ID]map[string]int64 // what the engines have noted with the volumes, by name
+	Failed map[peer.ID]error            // nodes whose copies are older, or not whole yet
+}
+
+// Update brings the copies of a load up to date. If no copy is whole yet, it waits for the first one. Later ones are made in the
+// background, and Failed says how far they are.
+func (c *Copies) Update(ctx context.Context, u Update) (out Updated, err error) {
+	l, end, err := c.take(ctx, u)
+	if err != nil {
+		return out, err
+	}
+	defer end()
+	l.sent = 0
+	l.await(ctx, u.Tell)
+	if out.At, out.Pause, err = l.update(ctx, u.MaxPause); l.reconnect(u) { // the only copies were there, and their node has started anew
+		l.await(ctx, u.Tell)
+		out.At, out.Pause, err = l.update(ctx, u.MaxPause)
+	}
+	out.Sent, out.Made, out.Failed = l.sent, map[peer.ID]map[string]int64{}, map[peer.ID]error{}
+	for _, id := range u.To {
+		r := l.to[id]
+		if r.isNear() && r.made != nil {
+			out.Made[id] = map[string]int64{}
+			for i, name := range l.names {
+				out.Made[id][name] = r.made[i]
+			}
+		}
+		if why := r.why(); why != nil {
+			out.Failed[id] = why
+		} else if err != nil {
+			out.Failed[id] = err
+		}
+	}
+	l.dropFailed()
+	return out, err
+}
+
+// isLoad reports whether names can be those of a load.
+func isLoad(names []string) bool {
+	return len(names) > 0 && len(names) <= 256 && slices.IsSorted(names) && len(slices.Compact(slices.Clone(names))) == len(names)
+}
+
+var errClosed = errors.New("this node is stopping")

@@ -1,0 +1,24 @@
+// Package copies keeps copies of named volumes on other nodes up to date while their tasks run.
+//
+// The tasks of a load share volumes, so these are copied together. A copy shows all of them as they were at one moment, and is
+// never anything between two: see package store.
+//
+// The home of the volumes finds what has changed, in blocks of 8 KiB, and sends it compressed, on the data connection of package
+// links. It looks while the programs run, and then once more while their containers stand still. What it finds then is little, and stays
+// in memory until they run again. If the first look finds nothing, no container is stopped.
+//
+// One [tree.Source] serves all copies that are up to date. A node that has none yet, or whose connection broke, is brought close
+// with a source of its own, and then joins the others.
+//
+// # Files
+//
+//   - copies.go: what a node needs for that, and the messages
+//   - load.go: the volumes of a load at their home
+//   - round.go: what an update does
+//   - hold.go: the last round, while containers stand still
+//   - remote.go: a node that has a copy, as the home sees it
+//   - receive.go: the other end
+//   - take.go: from a copy to volumes that tasks use, and back
+//   - view.go: what tasks read of a copy
+//   - store: the files of a copy
+package copies

@@ -1,0 +1,370 @@
+package copies
+
+import (
+	"context"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/peer/carry/line"
+	"github.com/exitae337/orchestergo/peer/carry/place"
+	"github.com/exitae337/orchestergo/peer/carry/tree"
+	"github.com/exitae337/orchestergo/peer/copies/store"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// copyDir lies beside the directory of a volume, and has a copy as package store keeps it. The volume itself is empty then, so
+// that nobody changes a copy by mistake.
+const copyDir = "orch-copy"
+
+// serve keeps copies of the volumes of a load, as the other node says.
+func (c *Copies) serve(ctx context.Context, s *p2p.Stream) error {
+	home, ok := c.cfg.Links.NodeOf(s)
+	if !ok {
+		return errors.New("volumes are only taken from a node that sends them on a data connection")
+	}
+	in, out := gob.NewDecoder(s.Stream), gob.NewEncoder(s.Stream)
+	var first message
+	if err := in.Decode(&first); err != nil {
+		return err
+	}
+	if !isLoad(first.Volumes) || len(first.Dirs) != len(first.Volumes) {
+		return out.Encode(reply{Error: "these volumes cannot be copied together"})
+	}
+	ctx, end := c.turns(ctx, first.Volumes)
+	defer end()
+	defer context.AfterFunc(ctx, func() { _ = s.Reset() })()
+	answer := sayBusy(out)
+	r, has, err := c.receive(ctx, first, home)
+	answer()
+	if err != nil {
+		return out.Encode(reply{Error: err.Error(), Refused: errors.Is(err, errForeign)})
+	}
+	defer closeAll(r)
+	if err := out.Encode(has); err != nil {
+		return err
+	}
+	return c.follow(r, in, out, func() error {
+		for _, name := range first.Volumes {
+			if _, err := c.takes(name, home); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// busyEvery is how often a node says that it is still at work.
+var busyEvery = line.Silence / 20
+
+// sayBusy says so until the returned function is called.
+func sayBusy(out *gob.Encoder) (end func()) {
+	over, ended := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(ended)
+		ticks := time.NewTicker(busyEvery)
+		defer ticks.Stop()
+		for {
+			select {
+			case <-over:
+				return
+			case <-ticks.C:
+				_ = out.Encode(reply{Busy: true}) // the answer fails, too
+			}
+		}
+	}()
+	return func() { close(over); <-ended }
+}
+
+// takes returns the life of a volume of which this node is to have a copy.
+func (c *Copies) takes(name string, home peer.ID) (life int64, err error) {
+	life, ok := c.cfg.Takes(name, home)
+	if !ok {
+		return 0, fmt.Errorf("it is not to have a copy of volume %s from there, as far as it knows", name)
+	}
+	return life, nil
+}
+
+var errForeign = errors.New("it has data of somebody else")
+
+// turns takes the turns of several volumes.
+func (c *Copies) turns(ctx context.Context, volumes []string) (own context.Context, end func()) {
+	var ends []func()
+	for _, name := range volumes {
+		ctx, end = c.cfg.Turns.Take(ctx, name)
+		ends = append(ends, end)
+	}
+	return ctx, func() {
+		for _, end := range ends {
+			end()
+		}
+	}
+}
+
+func closeAll(all []*store.Store) {
+	for _, s := range all {
+		_ = s.Close()
+	}
+}
+
+// receive prepares to keep copies of volumes, and says what they have.
+func (c *Copies) receive(ctx context.Context, m message, home peer.ID) (all []*store.Store, has reply, err error) {
+	for _, job := range m.Jobs {
+		if err := c.cfg.Prepare(ctx, job); err != nil {
+			return nil, has, err
+		}
+	}
+	defer func() {
+		if err != nil {
+			closeAll(all)
+		}
+	}()
+	for i, name := range m.Volumes {
+		p, made, err := c.volume(ctx, api.NamedVolume(name, m.Dirs[i]), home)
+		if err != nil {
+			return all, has, err
+		}
+		has.Made, has.Free = append(has.Made, made), tree.Free(p.Root)
+		s, err := openStore(p, ctx.Err)
+		_ = p.Close()
+		if err != nil {
+			return all, has, err
+		}
+		all = append(all, s)
+	}
+	if err := c.settle(all); err != nil {
+		return all, has, err
+	}
+	at, err := store.Shown(all)
+	if err != nil {
+		return all, has, err
+	}
+	if !at.IsZero() {
+		has.At = at.UnixNano()
+	}
+	for _, s := range all {
+		state, err := s.State()
+		if err != nil {
+			return all, has, err
+		}
+		has.Has = append(has.Has, state)
+	}
+	return all, has, nil
+}
+
+// volume returns the place of a volume that has no data, and makes the volume if there is none.
+func (c *Copies) volume(ctx context.Context, v api.Volume, home peer.ID) (p *place.Place, made int64, err error) {
+	name := v.Source
+	if !api.ValidVolumeName(name) {
+		return nil, 0, fmt.Errorf("%.80q is not the name of a volume", name)
+	}
+	life, err := c.takes(name, home)
+	if err != nil {
+		return nil, 0, err
+	}
+	files, err := c.cfg.Engine.VolumeFiles(ctx, name)
+	if errors.Is(err, runtime.ErrNoVolume) {
+		if _, err = c.cfg.Engine.MakeVolume(ctx, v, life); err == nil {
+			files, err = c.cfg.Engine.VolumeFiles(ctx, name)
+		}
+	}
+	if err != nil {
+		return nil, 0, err
+	}
+	if len(files.Writers) > 0 {
+		return nil, 0, fmt.Errorf("there, container %s uses volume %s", strings.Join(files.Writers, ", "), name)
+	}
+	if p, err = place.Open(files.Dir); err != nil {
+		return nil, 0, err
+	}
+	has, err := p.Has()
+	if err == nil && has != place.Foreign {
+		err = dropTaken(p)
+	}
+	switch {
+	case err != nil:
+	case has == place.Foreign:
+		err = fmt.Errorf("%w in volume %s", errForeign, name)
+	case files.Made != life && files.Made != 0: // the table has another one, and the engine would not delete this
+		if err = errors.Join(p.Close(), c.cfg.Engine.RemoveVolume(ctx, name, files.Made)); err != nil {
+			return nil, 0, err
+		}
+		return c.volume(ctx, v, home)
+	case has == place.Left:
+		err = empty(p)
+	}
+	if err != nil {
+		_ = p.Close()
+		return nil, 0, err
+	}
+	return p, files.Made, nil
+}
+
+// takenFor is how long nobody may replace a copy after [Copies.Take]. Soon after that, the table says that this node is the home.
+const takenFor = 10 * time.Minute
+
+// dropTaken removes what is left of a copy that was taken, unless that was just now.
+func dropTaken(p *place.Place) error {
+	root, err := p.OpenRoot(p.Beside(copyDir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	if !store.Spent(root) {
+		return nil
+	}
+	info, err := root.Stat(".")
+	if err != nil {
+		return err
+	}
+	if time.Since(info.ModTime()) < takenFor {
+		return errors.New("tasks are about to use its copy")
+	}
+	return p.RemoveAll(p.Beside(copyDir))
+}
+
+// empty removes the data of a volume, of which another node has all.
+func empty(p *place.Place) error {
+	dir := p.Beside(copyDir)
+	old := path.Join(dir, "old")
+	if err := p.RemoveAll(dir); err != nil {
+		return err
+	}
+	if err := p.MkdirAll(old, 0o755); err != nil {
+		return err
+	}
+	if err := tree.Swap(p.Root, old, p.Data); err != nil { // else a crash would leave a part
+		return err
+	}
+	return p.RemoveAll(dir)
+}
+
+func openStore(p *place.Place, alive func() error) (*store.Store, error) {
+	dir := p.Beside(copyDir)
+	if err := p.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return nil, err
+	}
+	root, err := p.OpenRoot(dir)
+	if err != nil {
+		return nil, err
+	}
+	s, err := store.Open(root, alive)
+	if err != nil {
+		_ = root.Close()
+	}
+	return s, err
+}
+
+// follow carries out what the home sends, until the stream ends. The copies show a new moment only if may allows that.
+func (c *Copies) follow(all []*store.Store, in *gob.Decoder, out *gob.Encoder, may func() error) error {
+	var fault error // the other node reads it when it has sent all
+	var data []byte // is used again
+	for {
+		m := message{Step: tree.Step{Data: data[:0]}}
+		if err := in.Decode(&m); err != nil {
+			return err
+		}
+		data = m.Step.Data
+		switch {
+		case m.Volume < 0 || m.Volume >= len(all) || m.Names != nil && len(m.Names) != len(all):
+			return errors.New("a message names a volume that there is not")
+		case m.At == 0:
+			if fault == nil {
+				fault = all[m.Volume].Add(m.Step)
+			}
+			continue
+		case fault == nil:
+			if fault = may(); fault == nil {
+				fault = show(all, m)
+			}
+		}
+		var r reply
+		if fault != nil {
+			r.Error = fault.Error()
+		}
+		if err := out.Encode(r); err != nil || fault != nil {
+			return err
+		}
+		if err := c.settle(all); err != nil { // after the answer, since all is on the disk
+			return err
+		}
+	}
+}
+
+// settle is store.Settle, while nobody makes a view.
+func (c *Copies) settle(all []*store.Store) error {
+	c.changing.RLock()
+	defer c.changing.RUnlock()
+	return store.Settle(all)
+}
+
+// show notes the moment that the copies show now. When it returns, the differences are on the disk.
+func show(all []*store.Store, m message) error {
+	at := time.Unix(0, m.At).UTC()
+	for i, s := range all {
+		var err error
+		if m.Names == nil {
+			err = s.Still(at)
+		} else {
+			err = s.Prepare(at, m.Names[i])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// roots opens the directories with the copies of volumes. It returns none if one of them has no copy, or is in use.
+func (c *Copies) roots(ctx context.Context, volumes []string) (roots []*os.Root, err error) {
+	for _, name := range volumes {
+		root, err := c.root(ctx, name)
+		if root == nil || err != nil {
+			closeRoots(roots)
+			return nil, err
+		}
+		roots = append(roots, root)
+	}
+	return roots, nil
+}
+
+func closeRoots(roots []*os.Root) {
+	for _, r := range roots {
+		_ = r.Close()
+	}
+}
+
+func (c *Copies) root(ctx context.Context, name string) (*os.Root, error) {
+	files, err := c.cfg.Engine.VolumeFiles(ctx, name)
+	if errors.Is(err, runtime.ErrNoVolume) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	p, err := place.Open(files.Dir)
+	if err != nil {
+		return nil, err
+	}
+	defer p.Close()
+	if has, err := p.Has(); err != nil || has == place.Foreign {
+		return nil, err
+	}
+	root, err := p.OpenRoot(p.Beside(copyDir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return root, err
+}

@@ -1,0 +1,165 @@
+package copies
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/carry/line"
+	"github.com/exitae337/orchestergo/peer/carry/tree"
+)
+
+// Rounds go on until one is short, since what has changed meanwhile is found in the next one.
+const (
+	shortRound = time.Second
+	mostRounds = 6
+)
+
+// remote is a node that has copies, or gets them. Until it is near, a goroutine has it for itself.
+type remote struct {
+	near   chan struct{}          // closed when little is missing, or after an error
+	detail atomic.Pointer[string] // how far it is until then
+	cancel context.CancelFunc
+
+	line    *line.Line
+	packer  tree.Packer
+	made    []int64        // what its engine has noted with each volume
+	shows   time.Time      // which moment its copies showed when it was connected
+	sources []*tree.Source // nil once it has joined those of the load
+	err     error          // why its copies are not kept up to date any more
+}
+
+// begin connects to a node, and brings its copies close in the background.
+func (l *load) begin(to peer.ID, u Update) *remote {
+	r := &remote{near: make(chan struct{})}
+	ctx, cancel := context.WithCancel(l.ctx)
+	r.cancel = cancel
+	first := message{Volumes: l.names, Jobs: u.Jobs}
+	for _, v := range l.volumes {
+		first.Dirs = append(first.Dirs, v.dir)
+	}
+	volumes := l.volumes
+	r.tell("it is asked for a copy")
+	go func() {
+		r.err = r.bring(ctx, l.cfg, to, first, volumes)
+		close(r.near)
+		select {
+		case l.arrived <- struct{}{}:
+		default:
+		}
+	}()
+	return r
+}
+
+func (r *remote) tell(detail string) { r.detail.Store(&detail) }
+
+func (r *remote) isNear() bool {
+	select {
+	case <-r.near:
+		return true
+	default:
+		return false
+	}
+}
+
+// why says why the copies there are not up to date, or nil.
+func (r *remote) why() error {
+	if !r.isNear() || r.err == nil && r.sources != nil {
+		return fmt.Errorf("its first copy is on its way: %s", *r.detail.Load())
+	}
+	return r.err
+}
+
+// close ends the connection, and what goes on in the background.
+func (r *remote) close() {
+	r.cancel()
+	<-r.near
+}
+
+// bring sends what a node lacks, until that is little.
+func (r *remote) bring(ctx context.Context, cfg Config, to peer.ID, first message, volumes []*volume) (err error) {
+	if r.line, err = line.Open(ctx, cfg.Links, to, copiesProtocol); err != nil {
+		return err
+	}
+	context.AfterFunc(ctx, r.line.Close)
+	has, err := r.ask(ctx, first)
+	if err != nil {
+		return err
+	}
+	if len(has.Has) != len(volumes) || len(has.Made) != len(volumes) {
+		return fmt.Errorf("it has answered for %d volumes of %d", len(has.Has), len(volumes))
+	}
+	r.made, r.shows = has.Made, time.Unix(0, has.At)
+	for i, v := range volumes {
+		s := tree.NewStoreSource(v.data, has.Has[i])
+		s.Gentle = true
+		s.Progress = r.progress(ctx, first.Volumes[i], sizeOf(has.Has[i]), has.Free)
+		r.sources = append(r.sources, s)
+	}
+	for range mostRounds {
+		began := time.Now()
+		if err := r.round(); err != nil {
+			return err
+		}
+		if time.Since(began) < shortRound {
+			break
+		}
+	}
+	for _, s := range r.sources {
+		s.Progress = nil
+	}
+	return nil
+}
+
+// progress returns what is told of each round, and ends it if the disk is too small.
+func (r *remote) progress(ctx context.Context, name string, had, free int64) func(tree.Round) error {
+	return func(now tree.Round) error {
+		if now.Read == 0 && now.Size-had > free {
+			err := fmt.Errorf("its disk has only %s free, and volume %s needs %s", api.Bytes(free), name, api.Bytes(now.Size))
+			if had == 0 {
+				err = fmt.Errorf("%w: %w", ErrRefused, err)
+			}
+			return err
+		}
+		r.tell(fmt.Sprintf("%d%% of the %s of %s", min(99, 100*now.Read/max(1, now.Size)), api.Bytes(now.Size), name))
+		return ctx.Err()
+	}
+}
+
+func sizeOf(s tree.State) (n int64) {
+	for _, e := range s.Entries {
+		n += e.Size
+	}
+	return n
+}
+
+// round sends what the copies lack, as far as the sources of this node alone tell.
+func (r *remote) round() error {
+	for i, s := range r.sources {
+		if _, err := s.Round(false, r.send(i)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// send returns what sends steps of a volume.
+func (r *remote) send(volume int) func(tree.Step) error {
+	return func(s tree.Step) error { return r.line.Send(message{Volume: volume, Step: r.packer.Pack(s)}) }
+}
+
+func (r *remote) ask(ctx context.Context, m message) (has reply, err error) {
+	err = r.line.Ask(ctx, m, &has)
+	for err == nil && has.Busy {
+		has = reply{}
+		err = r.line.Next(ctx, &has)
+	}
+	if err != nil {
+		return has, err
+	}
+	return has, has.err()
+}

@@ -1,0 +1,123 @@
+package copies
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/carry/place"
+	"github.com/exitae337/orchestergo/peer/copies/store"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// Past returns the moments of a volume that [Copies.Restore] can bring back on this node, the oldest first. Without a copy, there
+// are none.
+func (c *Copies) Past(ctx context.Context, volume string) ([]time.Time, error) {
+	root, err := c.root(ctx, volume)
+	if root == nil || err != nil {
+		return nil, err
+	}
+	defer root.Close()
+	return store.Past(root)
+}
+
+// Beside returns a volume with the name as whose data will be on the same disk as those of another volume.
+func (c *Copies) Beside(ctx context.Context, volume, as string) (api.Volume, error) {
+	files, err := c.cfg.Engine.VolumeFiles(ctx, volume)
+	return beside(files, as), err
+}
+
+func beside(files runtime.VolumeFiles, as string) api.Volume {
+	dir := files.Stands()
+	if dir != "" {
+		dir = filepath.Join(filepath.Dir(dir), as)
+	}
+	return api.NamedVolume(as, dir)
+}
+
+// Restore gives the empty volume as the data that another volume had at a moment, of which this node has a copy. The copy stays
+// as it is, and can be brought up to date meanwhile. The caller must have made the volume that [Copies.Beside] returns.
+func (c *Copies) Restore(ctx context.Context, volume, as string, at time.Time) error {
+	ctx, end := c.cfg.Turns.Take(ctx, as)
+	defer end()
+	from, err := c.cfg.Engine.VolumeFiles(ctx, volume)
+	if err != nil {
+		return err
+	}
+	to, err := c.cfg.Engine.VolumeFiles(ctx, as)
+	if err != nil {
+		return err
+	}
+	source, err := place.Open(from.Dir)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	p, err := place.Open(to.Dir)
+	if err != nil {
+		return err
+	}
+	defer p.Close()
+	has, err := p.Has()
+	if err != nil {
+		return err
+	}
+	if has != place.None || len(to.Writers) > 0 {
+		return fmt.Errorf("volume %s has data already, or is in use", as)
+	}
+	err = fill(ctx, p, source, at)
+	return errors.Join(err, p.RemoveAll(p.Beside(copyDir)))
+}
+
+// fill gives an empty volume what the copy of another one had at a moment.
+func fill(ctx context.Context, p, source *place.Place, at time.Time) error {
+	dir := p.Beside(copyDir)
+	if err := errors.Join(p.RemoveAll(dir), p.Mkdir(dir, 0o700)); err != nil {
+		return err
+	}
+	err := between(filepath.Join(source.Name(), source.Beside(copyDir)), filepath.Join(p.Name(), dir), func(above *os.Root, from, to string) error {
+		return store.Clone(ctx, above, from, to)
+	})
+	if err != nil {
+		return err
+	}
+	s, err := openStore(p, ctx.Err)
+	if err != nil {
+		return err
+	}
+	all := []*store.Store{s}
+	defer closeAll(all)
+	if err := store.Settle(all); err != nil {
+		return err
+	}
+	if err := s.Rewind(at); err != nil {
+		return err
+	}
+	if err := put([]*place.Place{p}, all); err != nil {
+		return err
+	}
+	return p.Keep()
+}
+
+// between calls do with two directories as names below a common one, which is that above the volumes of an engine.
+func between(a, b string, do func(above *os.Root, a, b string) error) error {
+	dir := filepath.Dir(filepath.Dir(a))
+	from, err := filepath.Rel(dir, a)
+	if err != nil {
+		return err
+	}
+	to, err := filepath.Rel(dir, b)
+	if err != nil {
+		return err
+	}
+	above, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer above.Close()
+	return do(above, from, to)
+}

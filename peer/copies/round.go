@@ -1,0 +1,187 @@
+package copies
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/carry/tree"
+)
+
+// await waits for a first copy if there is none, and then half as long again for the others.
+func (l *load) await(ctx context.Context, tell func(string)) {
+	began, ticks := time.Now(), time.NewTicker(500*time.Millisecond)
+	defer ticks.Stop()
+	var late <-chan time.Time
+	for l.sources == nil {
+		var coming, near *remote
+		for _, r := range l.to {
+			if !r.isNear() {
+				coming = r
+			} else if r.err == nil {
+				near = r
+			}
+		}
+		if coming == nil {
+			return
+		}
+		if near != nil && late == nil {
+			late = time.After(time.Since(began)/2 + time.Second)
+		}
+		select {
+		case <-l.arrived:
+		case <-late:
+			return
+		case <-ctx.Done():
+			return
+		case <-ticks.C:
+			if tell != nil {
+				tell(*coming.detail.Load())
+			}
+		}
+	}
+}
+
+// joined lists the nodes whose copies the sources of the load bring up to date.
+func (l *load) joined() (out []*remote) {
+	for _, r := range l.to {
+		if r.isNear() && r.err == nil && r.sources == nil {
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+// update brings all copies up to date that are near.
+func (l *load) update(ctx context.Context, longest time.Duration) (at time.Time, pause time.Duration, err error) {
+	at = l.moment(time.Now())
+	if why := l.late.why(at, longest); why != nil {
+		return l.at, 0, why
+	}
+	if err = ctx.Err(); err == nil {
+		err = l.round(ctx)
+	}
+	if err == nil {
+		err = l.join(ctx)
+	}
+	if err != nil {
+		return l.at, 0, err
+	}
+	if len(l.joined()) == 0 {
+		l.sources = nil
+		return time.Time{}, 0, nil
+	}
+	if !l.dirty {
+		l.show(ctx, message{At: at.UnixNano()})
+		return l.done(at, false), 0, nil
+	}
+	found, at, pause, err := l.hold(ctx, longest)
+	if l.late.note(time.Now(), longest, err) {
+		for _, r := range l.joined() {
+			r.err = err // its difference would grow with each try
+		}
+	}
+	for i, steps := range found { // also after an error: the sources count on that
+		for _, s := range steps {
+			_ = l.send(i)(s)
+		}
+	}
+	if err != nil {
+		return l.at, pause, err
+	}
+	m := message{At: at.UnixNano()}
+	for _, s := range l.sources {
+		m.Names = append(m.Names, s.Names())
+	}
+	l.show(ctx, m)
+	return l.done(at, true), pause, nil
+}
+
+// moment returns the time for a copy that is begun now. It is later than that of every copy, also if the clock was set back: the
+// newest copy has to be the one with the latest time.
+func (l *load) moment(now time.Time) time.Time {
+	now = now.UTC().Truncate(time.Millisecond) // as the table has it
+	if now.After(l.last) {
+		return now
+	}
+	return l.last.Add(time.Millisecond)
+}
+
+// round looks for changes while programs write, and sends them.
+func (l *load) round(ctx context.Context) error {
+	for i, s := range l.sources {
+		s.Progress = func(tree.Round) error { return ctx.Err() }
+		r, err := s.Round(false, l.send(i))
+		l.dirty = l.dirty || !r.Same // also after an error: a part may have been sent
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// send returns what sends steps of a volume to all nodes whose copies are up to date. It never fails.
+func (l *load) send(volume int) func(tree.Step) error {
+	to := l.joined()
+	return func(s tree.Step) error {
+		s = l.packer.Pack(s)
+		l.sent += int64(len(s.Data))
+		for _, r := range to {
+			if r.err == nil {
+				r.err = r.line.Send(message{Volume: volume, Step: s})
+			}
+		}
+		return nil
+	}
+}
+
+// join has the sources of the load look after the nodes that have come near.
+func (l *load) join(ctx context.Context) error {
+	for _, r := range l.to {
+		if !r.isNear() || r.err != nil || r.sources == nil {
+			continue
+		}
+		if r.err = r.round(); r.err != nil { // what has changed since it came near
+			continue
+		}
+		if r.shows.After(l.last) {
+			l.last = r.shows
+		}
+		if l.dirty = true; len(l.joined()) == 0 {
+			l.sources, r.sources = r.sources, nil
+			continue
+		}
+		for i, s := range l.sources {
+			r.err = errors.Join(r.err, s.Join(r.sources[i], l.send(i), func(step tree.Step) error {
+				if r.err == nil {
+					r.err = r.send(i)(step)
+				}
+				return nil // the others have joined all the same
+			}))
+		}
+		r.sources = nil
+	}
+	return ctx.Err()
+}
+
+// show tells all nodes that their copies are complete, and waits until they are.
+func (l *load) show(ctx context.Context, m message) {
+	var asking sync.WaitGroup
+	for _, r := range l.joined() {
+		asking.Go(func() { _, r.err = r.ask(ctx, m) })
+	}
+	asking.Wait()
+}
+
+// done notes the moment that the copies show, if there is one that does.
+func (l *load) done(at time.Time, changed bool) time.Time {
+	if len(l.joined()) == 0 {
+		return l.at
+	}
+	l.at, l.last, l.dirty = at, at, false
+	if err := l.note(at, changed); err != nil { // then all that the volume has counts as written later
+		l.cfg.Log.WithError(err).WithField("volumes", l.names).Warn("it cannot be noted what the copies of volumes have")
+	}
+	return l.at
+}

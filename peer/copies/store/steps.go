@@ -1,0 +1,86 @@
+package store
+
+import (
+	"bufio"
+	"encoding/binary"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+
+	"github.com/exitae337/orchestergo/peer/carry/tree"
+)
+
+// Files have each step as six varints, and then its name and its data. A database has tens of thousands in a minute, and package gob
+// would allocate memory for each.
+
+// mostData is more than any step has, in bytes.
+const mostData = 1 << 20
+
+// writeStep writes what a store needs of a step.
+func writeStep(out *bufio.Writer, s tree.Step) error {
+	head := out.AvailableBuffer()
+	for _, n := range []int64{int64(s.Do), s.Offset, s.Entry.Size, int64(s.Packed), int64(len(s.Name)), int64(len(s.Data))} {
+		head = binary.AppendVarint(head, n)
+	}
+	_, _ = out.Write(append(head, s.Name...)) // the next call returns the same error
+	_, err := out.Write(s.Data)
+	return err
+}
+
+// readStep reads a step, with its data in buf. The error is io.EOF if the file ends before the step.
+func readStep(in *bufio.Reader, buf []byte) (s tree.Step, err error) {
+	if _, err := in.Peek(1); err != nil {
+		return s, err
+	}
+	var head [6]int64
+	for i := 0; i < len(head) && err == nil; i++ {
+		head[i], err = binary.ReadVarint(in)
+	}
+	name, data := head[4], head[5]
+	if err == nil && (name < 0 || data < 0 || name > int64(len(buf))-data) {
+		err = errors.New("a step is too large")
+	}
+	if err == nil {
+		_, err = io.ReadFull(in, buf[:name+data])
+	}
+	if errors.Is(err, io.EOF) {
+		err = io.ErrUnexpectedEOF
+	}
+	if err != nil {
+		return s, err
+	}
+	return tree.Step{Do: tree.Do(head[0]), Offset: head[1], Entry: tree.Entry{Size: head[2]}, Packed: int(head[3]), Name: string(buf[:name]), Data: buf[name : name+data]}, nil
+}
+
+// read decodes a file of the copy: first what head points to, unless that is nil, and then steps. The data of a step is only
+// valid until do returns. It is no error if there is no such file.
+func (s *Store) read(name string, head any, do func(tree.Step) error) error {
+	f, err := s.root.Open(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	in := bufio.NewReaderSize(f, 256<<10)
+	if head != nil {
+		if err := gob.NewDecoder(in).Decode(head); err != nil { // it reads no further, since in is buffered
+			return fmt.Errorf("%s cannot be read: %w", name, err)
+		}
+	}
+	for buf := make([]byte, mostData); do != nil; {
+		step, err := readStep(in, buf)
+		if errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return fmt.Errorf("%s cannot be read: %w", name, err)
+		}
+		if err := do(step); err != nil {
+			return err
+		}
+	}
+	return nil
+}

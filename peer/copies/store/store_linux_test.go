@@ -1,0 +1,263 @@
+package store_test
+
+import (
+	"errors"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/carry/tree"
+	"github.com/exitae337/orchestergo/peer/carry/treetest"
+	"github.com/exitae337/orchestergo/peer/copies/store"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+var errKilled = errors.New("killed")
+
+// pair is two volumes that belong together, and their copies.
+type pair struct {
+	*testing.T
+	at, copy [2]string // the directories
+	sources  [2]*tree.Source
+	stores   []*store.Store
+	left     int // steps until the node with the copies dies; negative is never
+}
+
+func newPair(t *testing.T) *pair {
+	p := &pair{T: t, left: -1}
+	for i := range p.at {
+		p.at[i], p.copy[i] = t.TempDir(), t.TempDir()
+	}
+	return p
+}
+
+func (p *pair) alive() error {
+	if p.left == 0 {
+		return errKilled
+	}
+	p.left--
+	return nil
+}
+
+// open opens the copies, as after a start of the node.
+func (p *pair) open() error {
+	p.Helper()
+	p.close()
+	for _, dir := range p.copy {
+		root, err := os.OpenRoot(dir)
+		must(p.T, err)
+		s, err := store.Open(root, p.alive)
+		must(p.T, err)
+		p.stores = append(p.stores, s)
+	}
+	return store.Settle(p.stores)
+}
+
+func (p *pair) close() {
+	for _, s := range p.stores {
+		_ = s.Close()
+	}
+	p.stores = nil
+}
+
+// connect has the sources begin with what the copies have.
+func (p *pair) connect() error {
+	for i, s := range p.stores {
+		has, err := s.State()
+		if err != nil {
+			return err
+		}
+		root, err := os.OpenRoot(p.at[i])
+		must(p.T, err)
+		p.Cleanup(func() { _ = root.Close() })
+		p.sources[i] = tree.NewStoreSource(root, has)
+	}
+	return nil
+}
+
+// send brings the copies up to date.
+func (p *pair) send(at time.Time) error {
+	for i, s := range p.stores {
+		if _, err := p.sources[i].Round(true, s.Add); err != nil {
+			return err
+		}
+	}
+	for i, s := range p.stores {
+		if err := s.Prepare(at, p.sources[i].Names()); err != nil {
+			return err
+		}
+	}
+	return store.Settle(p.stores)
+}
+
+// shows returns what tasks would find, and the moment that the copies say they show.
+func (p *pair) shows() (string, time.Time) {
+	p.Helper()
+	var roots []*os.Root
+	for _, dir := range p.copy {
+		root, err := os.OpenRoot(dir)
+		must(p.T, err)
+		defer root.Close()
+		roots = append(roots, root)
+	}
+	at, err := store.Moment(roots)
+	must(p.T, err)
+	if at.IsZero() {
+		return "", at
+	}
+	out := ""
+	for i, s := range p.stores {
+		must(p.T, s.Arrange())
+		out += describe(p.T, filepath.Join(p.copy[i], store.Tree))
+	}
+	return out, at
+}
+
+var links = regexp.MustCompile(`links \d+, `)
+
+// describe returns a line for each name, with all that can be seen but the number of links: a copy shares its
+// files with those of earlier moments.
+func describe(t *testing.T, root string) (out string) {
+	t.Helper()
+	all := treetest.Describe(t, root)
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		out += name + " " + all[name] + "\n"
+	}
+	return links.ReplaceAllString(out, "")
+}
+
+// TestKilled changes two volumes at random, and ends each transfer after a random number of steps. Whatever happens, both
+// copies are as the volumes were at one of the moments that were sent: the last one that was whole, or the one after it.
+func TestKilled(t *testing.T) {
+	for seed := range uint64(6) {
+		p, rng := newPair(t), rand.New(rand.NewPCG(seed, 1))
+		states, last, killed, all := map[int64]string{time.Time{}.Unix(): ""}, time.Time{}, 0, 0
+		must(t, p.open())
+		must(t, p.connect())
+		var seen views
+		for i := range 25 {
+			for range rng.IntN(20) {
+				treetest.Meddle(p.at[rng.IntN(2)], rng)
+			}
+			at := time.Unix(int64(1000+i), 0).UTC()
+			states[at.Unix()] = describe(t, p.at[0]) + describe(t, p.at[1])
+			if p.left = -1; rng.IntN(3) > 0 {
+				p.left = rng.IntN(60)
+			}
+			err := p.send(at)
+			if err == nil {
+				last = at
+			}
+			for ; err != nil; err = p.open() { // the node may die again while it starts
+				p.stores = nil // a process that dies closes nothing
+				if killed++; p.left != 0 {
+					t.Fatal(err)
+				}
+				if p.left = -1; rng.IntN(2) == 0 {
+					p.left = rng.IntN(30)
+				}
+			}
+			p.left = -1
+			got, shown := p.shows()
+			if got != states[shown.Unix()] || !shown.Equal(last) && !shown.Equal(at) {
+				t.Fatalf("seed %d, transfer %d: the copies show moment %v, after %v and %v, and have\n%s\nwant\n%s", seed, i, shown, last, at, got, states[shown.Unix()])
+			}
+			seen.check(t)
+			if !shown.IsZero() && rng.IntN(3) == 0 {
+				seen.add(t, p, states[shown.Unix()])
+			}
+			if last = shown; killed > 0 {
+				must(t, p.connect())
+			}
+			all, killed = all+killed, 0
+		}
+		if all == 0 {
+			t.Errorf("seed %d: nothing was killed", seed)
+		}
+		p.close()
+		p.checkPast(states)
+	}
+}
+
+// checkPast brings back each moment that the copies remember, and returns how many these are.
+func (p *pair) checkPast(states map[int64]string) (all []time.Time) {
+	p.Helper()
+	above, err := os.OpenRoot("/")
+	must(p.T, err)
+	defer above.Close()
+	first, err := above.OpenRoot(p.copy[0][1:])
+	must(p.T, err)
+	defer first.Close()
+	all, err = store.Past(first)
+	must(p.T, err)
+	for _, at := range all {
+		got := ""
+		for _, dir := range p.copy {
+			to := p.TempDir()
+			must(p.T, store.Clone(p.Context(), above, dir[1:], to[1:]))
+			root, err := os.OpenRoot(to)
+			must(p.T, err)
+			s, err := store.Open(root, func() error { return nil })
+			must(p.T, err)
+			must(p.T, store.Settle([]*store.Store{s}))
+			must(p.T, s.Rewind(at))
+			must(p.T, s.Arrange())
+			got += describe(p.T, filepath.Join(to, store.Tree))
+			must(p.T, s.Close())
+		}
+		if want := states[at.Unix()]; got != want {
+			p.Errorf("the copies bring back %v as\n%s\nwant\n%s", at, got, want)
+		}
+	}
+	return all
+}
+
+// TestPast changes two volumes for ten days. Their copies remember the moments that they should, as the volumes were then.
+func TestPast(t *testing.T) {
+	p, rng := newPair(t), rand.New(rand.NewPCG(1, 2))
+	must(t, p.open())
+	must(t, p.connect())
+	at, states := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC), map[int64]string{}
+	var all []time.Time
+	for end := at.Add(10 * 24 * time.Hour); at.Before(end); {
+		step := 10 * time.Hour
+		if left := end.Sub(at); left < 2*time.Hour {
+			step = 10 * time.Minute
+		} else if left < 27*time.Hour {
+			step = time.Hour
+		}
+		at = at.Add(step/2 + time.Duration(rng.Int64N(int64(step/2))))
+		for range 1 + rng.IntN(5) {
+			treetest.Meddle(p.at[rng.IntN(2)], rng)
+		}
+		states[at.Unix()] = describe(t, p.at[0]) + describe(t, p.at[1])
+		must(t, p.send(at))
+		all = append(all, at)
+	}
+	p.close()
+	got := p.checkPast(states)
+	var want []time.Time
+	for i, m := range all {
+		next, age := at, at.Sub(m)
+		if i+1 < len(all) {
+			next = all[i+1]
+		}
+		if !m.Before(at.Truncate(time.Hour).Add(-time.Hour)) || age < 25*time.Hour && next.Hour() != m.Hour() || age < 8*24*time.Hour && next.Day() != m.Day() {
+			want = append(want, m)
+		}
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("after ten days, at %v, the copies remember %v, want %v", at, got, want)
+	}
+}

@@ -1,0 +1,69 @@
+package copies_test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/copies"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// shown returns what views show of the two files of the test.
+func shown(t *testing.T, views map[string]string) string {
+	t.Helper()
+	db, err := os.ReadFile(filepath.Join(views["db"], "rows"))
+	must(t, err)
+	log, err := os.ReadFile(filepath.Join(views["log"], "lines"))
+	must(t, err)
+	return string(db) + string(log)
+}
+
+func TestView(t *testing.T) {
+	nodes := newNodes(t, 2)
+	home, b := nodes[0], nodes[1]
+	home.make(t, volumes...)
+	b.make(t, runtime.EngineVolume)
+	if _, err := b.View(t.Context(), "early", volumes); !errors.Is(err, copies.ErrNoCopy) {
+		t.Errorf("a view without a copy: %v", err)
+	}
+	if some, err := b.DropViews(t.Context(), func(string, time.Time) bool { return true }); some || err != nil {
+		t.Errorf("after a view that could not be made, some are left: %t, %v", some, err)
+	}
+	write := func(what string) {
+		home.write(t, "db", "rows", what)
+		home.write(t, "log", "lines", what)
+		home.update(t, b)
+		home.update(t, b) // is answered when the first one has been carried out
+	}
+	view := func(name string) map[string]string {
+		views, err := b.View(t.Context(), name, volumes)
+		must(t, err)
+		return views
+	}
+	write("1")
+	first := view("first")
+	write("2")
+	second := view("second")
+	write("3")
+	again := view("second")
+	if got := shown(t, first) + shown(t, again); got != "1133" || second["db"] != again["db"] {
+		t.Errorf("the views show %s, want 1133", got)
+	}
+
+	_, err := b.Take(t.Context(), volumes)
+	must(t, err)
+	b.write(t, "db", "rows", "4")
+	must(t, b.RemoveVolume(t.Context(), "log", 8))
+	if got := shown(t, first) + shown(t, again); got != "1133" {
+		t.Errorf("after tasks have taken one volume, and another one was removed, the views show %s", got)
+	}
+	if some, err := b.DropViews(t.Context(), func(name string, _ time.Time) bool { return name == "first" }); !some || err != nil || shown(t, first) != "11" {
+		t.Errorf("some are left: %t, %v", some, err)
+	}
+	if _, err := os.Stat(again["db"]); !os.IsNotExist(err) {
+		t.Errorf("a view that nobody wants is there: %v", err)
+	}
+}

@@ -1,0 +1,97 @@
+package core
+
+import (
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// What users are told of tasks whose node was lost, and of which other nodes have copies of the data.
+
+// Came says of the home of a volume that it has taken over from another one.
+type Came struct {
+	Engine string     `json:"engine"` // the one before it
+	Node   api.NodeID `json:"node"`
+	Moment time.Time  `json:"moment"`       // of the data: what was written later is on that engine
+	Seen   time.Time  `json:"seen"`         // when that node was last seen
+	At     time.Time  `json:"at"`           // when the tasks left it
+	Agreed int        `json:"agreed"`       // how many members agreed that it was gone; 0 if a person decided
+	Of     int        `json:"of,omitempty"` // how many there were
+}
+
+// cameFrom returns how the first volume of slot k came to its node with an earlier state of the data, or nil.
+func (w *World) cameFrom(j *JobRecord, k SlotKey) (home *VolumeCopy) {
+	for _, name := range j.Spec.BindingVolumes(k.Slot) {
+		if home := w.copyOf(name); home != nil && home.Came != nil {
+			return home
+		}
+	}
+	return nil
+}
+
+// abandoned reports whether a person has moved the data of an attempt to a copy, in a cluster of two members. Then the slot does
+// not wait for its absent owner. In a larger cluster it waits, since an owner that is only cut off stops its tasks during that time.
+func (w *World) abandoned(j *JobRecord, a *Assignment) bool {
+	home, members := w.cameFrom(j, a.Key), 0
+	if home == nil || home.Came.Node != a.Owner() || j.Spec.Frozen() {
+		return false
+	}
+	for _, n := range w.Nodes {
+		if n.Member && !n.Left {
+			members++
+		}
+	}
+	return members <= 2
+}
+
+// whyEarlier says that a task works with a copy of its data, and what is on its earlier node, or nil.
+func (w *World) whyEarlier(j *JobRecord, k SlotKey) *Reason {
+	home := w.cameFrom(j, k)
+	if home == nil {
+		return nil
+	}
+	came, from := home.Came, w.NameOf(home.Came.Node)
+	if kept := asideName(home.Key.Name, from, came.At); len(w.Volumes(kept)) > 0 {
+		return because(laterKept, came.Moment.UTC().Format(time.RFC3339), from, kept)
+	}
+	for _, v := range w.Volumes(home.Key.Name) {
+		if v.Ahead && v.Key.Engine == came.Engine {
+			return because(laterThere, came.Moment.UTC().Format(time.RFC3339), from, came.Seen.Sub(came.Moment).Round(time.Second))
+		}
+	}
+	return nil
+}
+
+// WhyTakenOver says why slot k of j runs where it does, if that node has taken its data over from another one, or nil.
+func (w *World) WhyTakenOver(j *JobRecord, k SlotKey) *Reason {
+	home := w.cameFrom(j, k)
+	if home == nil || home.Came.Agreed == 0 {
+		return nil
+	}
+	return because(newestTookOver, w.NameOf(w.nodesWith(home)[0]), home.Came.Agreed, home.Came.Of, w.NameOf(home.Came.Node))
+}
+
+// whyNotTaken says when another node will start slot k of j with a copy of its data, whose home is away, or why none will. It returns nil
+// if there are no copies.
+func (w *World) whyNotTaken(j *JobRecord, k SlotKey) *Reason {
+	for _, name := range j.Spec.BindingVolumes(k.Slot) {
+		home := w.copyOf(name)
+		if home == nil || home.Guard == nil {
+			continue
+		}
+		up, left := 0, 0
+		for _, id := range home.Guard.Voters {
+			if n := w.Node(id); n.Member && !n.Left {
+				left++
+				if n.Up() {
+					up++
+				}
+			}
+		}
+		if need := enough(len(home.Guard.Voters), left, true); up < need {
+			return because(tooFewMembers, up, left, need)
+		}
+		return because(takesOver, time.Duration(home.Guard.For))
+	}
+	return nil
+}

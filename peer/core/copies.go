@@ -1,0 +1,269 @@
+package core
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+)
+
+// A job can want copies of its named volumes on other nodes. The home of the volumes, which is the node whose engine has
+// those that tasks use, sees to that for a whole load at once: it chooses the nodes, brings their copies up to date again and
+// again, and replaces those of nodes that stay away. The table says which engines have copies. How old they are, they know
+// themselves.
+
+const (
+	copiesPause = 5 * time.Second  // between two looks at which copies are wanted
+	copyAway    = 10 * time.Minute // a node that is away for longer has its copy replaced, and is given none
+	firstPause  = 10 * time.Second // between two looks at a copy that is not whole yet
+	copyLate    = time.Minute      // a copy may miss a turn, and that much more, before users are told
+)
+
+// Copy brings the copies of a load up to date, and sees to it that there are as many as its jobs want.
+type Copy struct{ load }
+
+func (a Copy) String() string { return "copy " + strings.Join(a.Volumes, ", ") }
+
+// wish is what the jobs of a load want of its copies.
+type wish struct {
+	count        int
+	every, pause time.Duration
+}
+
+// upkeep is what a home remembers of the copies of a load.
+type upkeep struct {
+	load
+	wish
+	flow    *Flow // nil while none is under way
+	stopped bool  // the flow was called off
+	began   time.Time
+	due     time.Time
+
+	// These are by engine.
+
+	shows  map[string]time.Time // the moment that its copy shows
+	faults map[string]string    // why that is no later one
+	not    map[string]time.Time // it cannot have a copy, and is not asked again until then
+}
+
+// wishOf returns what the jobs of a load want of its copies.
+func (c *Core) wishOf(l load) (all wish) {
+	for _, k := range l.Slots {
+		spec := c.index.jobs[k.Job].Spec
+		if spec.Copies == 0 {
+			continue
+		}
+		every, pause := time.Duration(spec.CopyEvery), time.Duration(spec.MaxPause)
+		if all.count == 0 {
+			all.every, all.pause = every, pause
+		}
+		all = wish{max(all.count, spec.Copies), min(all.every, every), min(all.pause, pause)}
+	}
+	return all
+}
+
+// lookAfterCopies says what this node has to do about copies, now and then.
+func (c *Core) lookAfterCopies(w *World) []Action {
+	if c.engine == "" || w.Now.Before(c.copiesAt) {
+		return nil
+	}
+	c.copiesAt = w.Now.Add(copiesPause)
+	return slices.Concat(c.keepCopies(w), c.dateCopies(w))
+}
+
+// keepCopies lists the loads of this node whose copies are due, or are not as many as wanted.
+func (c *Core) keepCopies(w *World) (out []Action) {
+	kept := map[string]bool{}
+	for _, name := range c.withCopies() {
+		used, slots := usedOf(c.index.volumes[name]), c.mounting(name)
+		if kept[name] || used == nil || used.Unused || used.Key.Engine != c.engine || w.firstWith(used) != c.cfg.ID || len(slots) == 0 {
+			continue // without a job, the copies stay as they are until somebody removes the volume
+		}
+		l := c.loadOf(w, slots[0])
+		for _, name := range l.Volumes {
+			kept[name] = true
+		}
+		if !c.holds(w, l.Volumes) || len(c.copying(l.Volumes)) > 0 || slices.ContainsFunc(l.Volumes, func(name string) bool { return c.carrying[name] != nil }) {
+			continue
+		}
+		t := c.upkeeps[l.Volumes[0]]
+		if t == nil || !slices.Equal(t.Volumes, l.Volumes) {
+			t = &upkeep{began: w.Now, shows: map[string]time.Time{}, faults: map[string]string{}, not: map[string]time.Time{}}
+			c.upkeeps[l.Volumes[0]] = t
+		}
+		if next := c.wishOf(l); next != t.wish || !w.Now.Before(t.due) {
+			t.load, t.wish = l, next
+			out = append(out, Copy{l})
+		}
+	}
+	maps.DeleteFunc(c.upkeeps, func(name string, t *upkeep) bool { return !kept[name] && t.flow == nil })
+	return out
+}
+
+// withCopies lists the volumes that have copies, or that some job wants to have them, by name.
+func (c *Core) withCopies() []string {
+	some := map[string]bool{}
+	for _, j := range c.index.jobs {
+		if j.Removed || j.Spec.Copies == 0 {
+			continue
+		}
+		for i := range j.Spec.Replicas {
+			for _, name := range j.Spec.BindingVolumes(i) {
+				some[name] = true
+			}
+		}
+	}
+	for name, copies := range c.index.volumes {
+		if slices.ContainsFunc(copies, func(v *VolumeCopy) bool { return v.Copy }) {
+			some[name] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(some))
+}
+
+// copying lists the loads with one of the volumes whose copies are being worked on.
+func (c *Core) copying(volumes []string) (out []*upkeep) {
+	for _, t := range c.upkeeps {
+		if t.flow != nil && slices.ContainsFunc(volumes, func(name string) bool { return slices.Contains(t.Volumes, name) }) {
+			out = append(out, t)
+		}
+	}
+	return out
+}
+
+// stopCopying ends the work on copies of the volumes soon, and reports whether it has ended.
+func (c *Core) stopCopying(volumes []string) bool {
+	all := c.copying(volumes)
+	for _, t := range all {
+		t.stopped = true
+		t.flow.Cancel()
+	}
+	return len(all) == 0
+}
+
+// copyEngines lists the engines with copies of a load: first those whose nodes could run its tasks, and of these first those
+// with the newest copies. Usable is how many could.
+func (c *Core) copyEngines(w *World, t *upkeep) (engines []string, usable int) {
+	for _, name := range t.Volumes {
+		for _, v := range c.index.volumes[name] {
+			if v.Copy && !slices.Contains(engines, v.Key.Engine) {
+				engines = append(engines, v.Key.Engine)
+			}
+		}
+	}
+	can := map[string]bool{}
+	for _, engine := range engines {
+		if n := w.on(engine); n != nil && c.canHaveCopy(w, t.load, n) {
+			can[engine] = true
+		}
+	}
+	slices.SortFunc(engines, func(a, b string) int {
+		if can[a] != can[b] {
+			return map[bool]int{true: -1, false: 1}[can[a]]
+		}
+		return cmp.Or(t.shows[b].Compare(t.shows[a]), strings.Compare(a, b))
+	})
+	return engines, len(can)
+}
+
+// hasCopy reports whether an engine has a copy of a volume for the case that its home is lost.
+func (c *Core) hasCopy(volume, engine string) bool {
+	v := c.index.volume(VolumeKey{volume, engine})
+	return v != nil && !v.Removed && v.Copy
+}
+
+// TakesCopy reports whether this node is to have a copy of a volume that another one sends, and what its engine should note with
+// a volume that it makes for that. Otherwise a message that comes late could make a removed copy again, or an earlier home could
+// replace newer data.
+func (c *Core) TakesCopy(volume string, from api.NodeID, now time.Time) (life int64, ok bool) {
+	own, used := c.index.volume(VolumeKey{volume, c.engine}), usedOf(c.index.volumes[volume])
+	if c.meddling.CopyAnyway {
+		return 1, true
+	}
+	if used == nil || !c.hasCopy(volume, c.engine) || c.world(now).Node(from).Engine() != used.Key.Engine {
+		return 0, false
+	}
+	return own.Made, true
+}
+
+// on returns the node that looks after an engine, or nil if none has it any more.
+func (w *World) on(engine string) *Node {
+	with := w.nodesWith(&VolumeCopy{Key: VolumeKey{Engine: engine}})
+	if with[0] == "" {
+		return nil
+	}
+	if i := slices.IndexFunc(with, func(id api.NodeID) bool { return w.Node(id).Up() }); i >= 0 {
+		return w.Node(with[i])
+	}
+	return w.Node(with[0])
+}
+
+// canHaveCopy reports whether a node could run the tasks of a load if its home were lost, and is not away for long.
+func (c *Core) canHaveCopy(w *World, l load, n *Node) bool {
+	if n.Left || !n.Member || n.State == StateLeaving || !n.Up() && w.Now.Sub(n.AbsentSince) >= copyAway {
+		return false
+	}
+	return !slices.ContainsFunc(l.Slots, func(k SlotKey) bool {
+		j := c.index.jobs[k.Job]
+		return !slices.Contains(n.Drivers, j.Spec.Driver) && n.Up() || w.misfit(j, n) != nil
+	})
+}
+
+// copyOn returns the record by which an engine has a copy of a volume, and whether it has to be written.
+func (c *Core) copyOn(name string, on *Node, now time.Time) (v *VolumeCopy, news bool) {
+	key := VolumeKey{name, on.Engine()}
+	old := c.index.volume(key)
+	if old != nil && !old.Removed && old.Copy {
+		return old, false
+	}
+	life := c.newVolume(key, now)
+	next := VolumeCopy{Node: on.ID, Name: on.Name, Driver: "local", Made: life, Key: key, Stamp: gossip.Stamp{Major: uint64(life), Minor: 1, Writer: c.writer()}}
+	if old != nil && !old.Removed { // its tasks have left that
+		next = *old
+		next.Stamp = c.after(old)
+	}
+	if used := usedOf(c.index.volumes[name]); used != nil {
+		next.Options = used.Options
+	}
+	next.Copy, next.Unused, next.Empty, next.Chosen = true, true, false, givenUp
+	return &next, true
+}
+
+// withoutCopy returns the record by which an engine has no copy any more, so that it deletes the volume. If it has refused the
+// copy, it keeps what tasks have left there.
+func (c *Core) withoutCopy(v *VolumeCopy, refused bool) *VolumeCopy {
+	if !refused || v.Until.IsZero() {
+		return c.removalOf(v)
+	}
+	next := *v
+	next.Copy, next.Unused, next.Stamp = false, false, c.after(v)
+	return &next
+}
+
+// whyUncopied says what is wrong with the copies of a load, or nil.
+func (c *Core) whyUncopied(w *World, t *upkeep, lacks *Reason) *Reason {
+	engines, usable := c.copyEngines(w, t)
+	if usable < t.count && lacks != nil {
+		return because(fewCopies, usable, t.count, lacks)
+	}
+	late := w.Now.Add(-2*t.every - copyLate)
+	for _, engine := range engines[:min(len(engines), t.count)] {
+		n, at := w.on(engine), t.shows[engine]
+		if n == nil || at.After(late) || t.began.After(late) {
+			continue
+		}
+		why := cmp.Or(t.faults[engine], "it has not answered")
+		if !n.Up() {
+			why = because(copyNodeAway, n.AbsentSince.UTC().Format(time.RFC3339)).String()
+		}
+		if at.IsZero() {
+			return because(noCopyYet, w.NameOf(n.ID), why)
+		}
+		return because(oldCopyOn, w.NameOf(n.ID), at.UTC().Format(time.RFC3339), why)
+	}
+	return nil
+}

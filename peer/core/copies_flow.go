@@ -1,0 +1,265 @@
+package core
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip"
+)
+
+// flowOfCopy returns the flow that sees to the copies of a load.
+func (c *Core) flowOfCopy(a Copy) *Flow {
+	t := c.upkeeps[a.Volumes[0]]
+	f := c.flow(func(f *Flow) {
+		t.due, t.stopped = f.now.Add(t.every), false
+		why := f.copy(t)
+		if t.flow = nil; t.stopped {
+			t.due = time.Time{}
+			return
+		}
+		for _, k := range t.Slots {
+			if s := c.index.slot(k); s != nil {
+				c.update(k, s.Epoch(), f.now, func(s *Assignment) { s.NotCopied = Cut(why.String(), maxCarried) })
+			}
+		}
+	})
+	t.flow = f
+	return f
+}
+
+// copy brings the copies of a load up to date. It returns what is wrong with them, or nil.
+func (f *Flow) copy(t *upkeep) *Reason {
+	c := f.core
+	if err := f.dropCopies(t); err != nil {
+		return told(err.Error())
+	}
+	if t.count == 0 {
+		return nil
+	}
+	if err := c.loadStays(t.load, f.now); err != nil {
+		return because(fewCopies, 0, t.count, err)
+	}
+	if len(t.shows) == 0 {
+		if err := f.awaitGuard(t.load); err != nil {
+			return told(err.Error())
+		}
+	}
+	lacks := f.addCopies(t)
+	if err := f.updateCopies(t); err != nil {
+		for engine := range t.shows {
+			t.faults[engine] = err.Error()
+		}
+	}
+	return c.whyUncopied(c.world(f.now), t, lacks)
+}
+
+// dropCopies has other nodes delete the copies that are not needed any more. One that is to be replaced stays until there are
+// enough others.
+func (f *Flow) dropCopies(t *upkeep) error {
+	c := f.core
+	w := c.world(f.now)
+	engines, usable := c.copyEngines(w, t)
+	enough := t.count == 0 || usable >= t.count && !t.shows[engines[t.count-1]].IsZero()
+	var recs []gossip.Record
+	for i, engine := range engines {
+		if i < t.count || !enough {
+			continue
+		}
+		some, err := c.dropped(t, engine, false, f.now)
+		if err != nil {
+			return err
+		}
+		recs = append(recs, some...)
+	}
+	_, err := f.storeCopies(t, recs)
+	return err
+}
+
+// storeCopies writes records of copies, if this node is the home of the load still. Much may have changed since its last look: another node
+// may have taken over, and its data must not be removed.
+func (f *Flow) storeCopies(t *upkeep, recs []gossip.Record) (greater bool, err error) {
+	if len(recs) > 0 && !f.core.holds(f.core.world(f.now), t.Volumes) {
+		return false, errors.New("too few other machines answer")
+	}
+	return f.store(recs...)
+}
+
+// dropped returns the records by which an engine has no copies of a load any more.
+func (c *Core) dropped(t *upkeep, engine string, refused bool, now time.Time) (recs []gossip.Record, err error) {
+	delete(t.shows, engine)
+	delete(t.faults, engine)
+	for _, name := range t.Volumes {
+		v := c.index.volume(VolumeKey{name, engine})
+		if v == nil || v.Removed || !v.Copy {
+			continue
+		}
+		r, err := c.withoutCopy(v, refused).record(now)
+		if err != nil {
+			return nil, err
+		}
+		recs = append(recs, r)
+	}
+	return recs, nil
+}
+
+// addCopies chooses nodes for the copies that are missing. It returns why there are none for all of them, or nil.
+func (f *Flow) addCopies(t *upkeep) *Reason {
+	c := f.core
+	for range t.count {
+		w := c.world(f.now)
+		engines, usable := c.copyEngines(w, t)
+		var on []*Node
+		for _, engine := range engines[:min(usable, t.count)] { // the load may have got another volume
+			on = append(on, w.on(engine))
+		}
+		if usable < t.count {
+			to, why := f.nodeForCopy(t, engines[:usable])
+			if why != nil {
+				return why
+			}
+			on = append(on, c.world(f.now).Node(to))
+		}
+		var recs []gossip.Record
+		for _, n := range on {
+			for _, name := range t.Volumes {
+				if v, news := c.copyOn(name, n, f.now); news {
+					r, err := v.record(f.now)
+					if err != nil {
+						return told(err.Error())
+					}
+					recs = append(recs, r)
+				}
+			}
+		}
+		if _, err := f.storeCopies(t, recs); err != nil {
+			return told(err.Error())
+		}
+	}
+	return nil
+}
+
+// nodeForCopy returns a node that could run the tasks of a load, beside those that have copies. One with room for them is
+// better.
+func (f *Flow) nodeForCopy(t *upkeep, have []string) (to api.NodeID, why *Reason) {
+	for _, room := range []bool{true, false} {
+		lot, why := f.core.copyLot(t, have, room, f.now)
+		if why != nil {
+			return "", why
+		}
+		ask := &AskTakers{Lot: lot}
+		if err := f.do(ask); err != nil {
+			return "", told(err.Error())
+		}
+		if len(ask.Result.Placed) > 0 {
+			return ask.Result.Placed[0].Node, nil
+		}
+		if !room {
+			return "", because(noTaker, refusalOf(ask.Result))
+		}
+	}
+	return "", nil
+}
+
+// refusalOf says why an auction has found no node.
+func refusalOf(r bidding.Result) string {
+	refused := "none has answered"
+	for _, left := range r.Unplaced {
+		refused = cmp.Or(left.Why, refused)
+	}
+	return refused
+}
+
+// copyLot returns the lot of an auction that awards nothing, and asks which node could have copies of a load. Why says why
+// there is none to ask.
+func (c *Core) copyLot(t *upkeep, have []string, room bool, now time.Time) (lot bidding.Lot, why *Reason) {
+	w := c.world(now)
+	engines := append([]string{c.engine}, have...)
+	j, slot := c.together(t.Slots)
+	if !room {
+		j.Spec.Resources, j.Spec.Ports = api.Resources{}, nil
+	}
+	why = because(carriedAlone)
+	lot, some := c.dryLot(j, slot, "to copy its data", now, func(n *Node) bool {
+		if n.Engine() == "" || !n.Up() || slices.Contains(engines, n.Engine()) {
+			return false
+		}
+		if !n.carries() {
+			why = because(carriesNot, w.NameOf(n.ID))
+			return false
+		}
+		return c.canHaveCopy(w, t.load, n) && !now.Before(t.not[n.Engine()]) && !slices.ContainsFunc(t.Volumes, func(name string) bool {
+			v := c.index.volume(VolumeKey{name, n.Engine()})
+			return v != nil && !v.Copy && (v.Ahead || v.Made != 0 && (v.Removed || v.Until.IsZero())) // it is being deleted, or has data of its own
+		})
+	})
+	if !some {
+		return lot, why
+	}
+	for _, engine := range engines {
+		if n := w.on(engine); n != nil && n.zoneOf(j) != "" {
+			lot.Call.Zones[n.zoneOf(j)]++
+		}
+	}
+	return lot, nil
+}
+
+// updateCopies has the copies of a load shown another moment.
+func (f *Flow) updateCopies(t *upkeep) error {
+	c := f.core
+	w := c.world(f.now)
+	e := &UpdateCopies{Volumes: t.Volumes, MaxPause: t.pause}
+	engines, _ := c.copyEngines(w, t)
+	engineOf := map[api.NodeID]string{}
+	for _, engine := range engines {
+		n := w.on(engine)
+		if n == nil || !n.Up() {
+			continue
+		}
+		e.To, engineOf[n.ID] = append(e.To, n.ID), engine
+	}
+	if len(e.To) == 0 {
+		return nil
+	}
+	for _, k := range t.Slots {
+		if !slices.Contains(e.Jobs, k.Job) {
+			e.Jobs = append(e.Jobs, k.Job)
+		}
+	}
+	if err := f.do(e); err != nil {
+		return err
+	}
+	var recs []gossip.Record
+	for _, id := range e.To {
+		engine := engineOf[id]
+		if t.faults[engine] = e.Failed[id]; e.Failed[id] == "" {
+			t.shows[engine] = e.Moment
+		} else if t.shows[engine].IsZero() {
+			t.due = f.now.Add(firstPause)
+		}
+		if slices.Contains(e.Refused, id) {
+			some, err := c.dropped(t, engine, true, f.now)
+			if err != nil {
+				return err
+			}
+			t.not[engine], recs = f.now.Add(copyAway), append(recs, some...)
+		}
+	}
+	_, err := f.storeCopies(t, recs)
+	return err
+}
+
+// UpdateCopies has the copies of volumes of this node on others show the present moment.
+type UpdateCopies struct {
+	Volumes  []string // of a load
+	Jobs     []string // whose tasks may start there: the nodes get their images
+	To       []api.NodeID
+	MaxPause time.Duration // the longest time for which tasks may stand still
+
+	Moment  time.Time
+	Failed  map[api.NodeID]string // why the copies of a node are older
+	Refused []api.NodeID          // nodes without a whole copy that have no room for one, or data of somebody else in such a volume
+}

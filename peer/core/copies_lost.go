@@ -1,0 +1,109 @@
+package core
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+)
+
+// When the home of a load is away, the nodes with copies note in the table which moment these show. So every node can tell a
+// user what `orch move` would start the tasks with.
+
+// Date notes which moment the copies of a load on this node show.
+type Date struct{ load }
+
+func (a Date) String() string { return "date the copies of " + strings.Join(a.Volumes, ", ") }
+
+// dateCopies lists the loads whose home is away, and whose copies on this node have not been dated since.
+func (c *Core) dateCopies(w *World) (out []Action) {
+	for _, name := range c.withCopies() {
+		used, slots := usedOf(c.index.volumes[name]), c.mounting(name)
+		if used == nil || len(slots) == 0 || !c.hasCopy(name, c.engine) || slices.ContainsFunc(w.nodesWith(used), func(id api.NodeID) bool { return w.Node(id).Up() }) {
+			delete(c.dated, name)
+			continue
+		}
+		if l := c.loadOf(w, slots[0]); l.Volumes[0] == name && !c.dated[name] && c.haveCopies(l, c.engine) {
+			c.dated[name] = true
+			out = append(out, Date{l})
+		}
+	}
+	return out
+}
+
+// haveCopies reports whether an engine has copies of all volumes of a load.
+func (c *Core) haveCopies(l load, engine string) bool {
+	return len(l.Volumes) > 0 && !slices.ContainsFunc(l.Volumes, func(name string) bool { return !c.hasCopy(name, engine) })
+}
+
+func (f *Flow) date(a Date) {
+	c, e := f.core, &FindMoment{Volumes: a.Volumes}
+	if err := f.do(e); err != nil {
+		c.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).Debug("it is not known which moment the copies here show")
+		delete(c.dated, a.Volumes[0])
+		return
+	}
+	var recs []gossip.Record
+	for _, name := range a.Volumes {
+		v := c.index.volume(VolumeKey{name, c.engine})
+		if v == nil || v.Removed || !v.Copy || v.Shows.Equal(e.Moment) {
+			continue
+		}
+		next := *v
+		next.Shows, next.Stamp = e.Moment.UTC(), c.after(v)
+		if r, err := next.record(f.now); err == nil {
+			recs = append(recs, r)
+		}
+	}
+	_, _ = f.store(recs...) // if too few disks have them, they are in the table of this node all the same
+}
+
+// OwnCopies lists the volumes of which this node has copies, together those that show one moment.
+func (c *Core) OwnCopies(now time.Time) (out [][]string) {
+	w, seen := c.world(now), map[string]bool{}
+	for _, name := range c.withCopies() {
+		if seen[name] || !c.hasCopy(name, c.engine) {
+			continue
+		}
+		names := []string{name}
+		if slots := c.mounting(name); len(slots) > 0 {
+			names = c.loadOf(w, slots[0]).Volumes
+		}
+		for _, name := range names {
+			seen[name] = true
+		}
+		out = append(out, names)
+	}
+	return out
+}
+
+// TakeLimit is how long a node may take to make its copies plain volumes.
+const TakeLimit = 5 * time.Minute
+
+// FindMoment finds out which moment the copies of a load on this node show.
+type FindMoment struct {
+	Volumes []string
+
+	Moment time.Time // zero if one of them is not whole
+}
+
+// CopiesFor returns the volumes that slot k can use from now on, since a node has copies of them and their home is away. It
+// returns none if the node has no copies.
+func (c *Core) CopiesFor(k SlotKey, node api.NodeID, now time.Time) ([]string, error) {
+	w, j := c.world(now), c.index.jobs[k.Job]
+	if j == nil || w.Node(node).Engine() == "" {
+		return nil, nil
+	}
+	l := c.loadOf(w, k)
+	if !c.haveCopies(l, w.Node(node).Engine()) {
+		return nil, nil
+	}
+	for _, name := range l.Volumes {
+		if used := w.copyOf(name); used != nil && w.Node(w.firstWith(used)).Up() {
+			return nil, api.Errorf(api.NotMovable, "%s, and is up: the copy on %s is older", w.hasVolume(used), w.NameOf(node)).WithHint(tryExplainMove, k)
+		}
+	}
+	return l.Volumes, nil
+}

@@ -1,0 +1,260 @@
+package core
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+)
+
+// A volume with copies on other nodes has one home: the node that tasks write on. If it is lost, a node with a copy becomes the
+// home, see takeover.go. There must never be two homes that write. So a home writes only while enough members have promised it
+// the volume. The record of the volume has a [Guard], which says whose promises count.
+//
+//   - A home needs the promises of half of these members, and a node that takes over those of more than half. So some member
+//     would have to promise the volume to both.
+//   - A member promises a volume to one of them at a time. The home counts from when it asked, so it has stopped its tasks
+//     before the member promises the volume to another node. This needs no clocks that agree.
+//   - An answer counts only if both have the same record of the volume. So once more than half know of the new home, the earlier
+//     one never gets half again, however long it was away.
+//   - A member that restarts forgets its promises. For as long as one lasts, it therefore promises nothing to a node that takes
+//     over. A home goes on: nobody else can have had more than half, or they would know of the other home.
+//   - Members join and leave, and not all hear of that at once. So only the home changes whose promises count. Until half of the
+//     old and half of the new ones know, a home needs half of the old ones, and a node that takes over more than half of both.
+//   - A removed member is gone for good, as whoever removes it says. If all others have promised, nobody is left who could have
+//     promised the volume to another node.
+//   - An agent that is stopped for a while, or dead, cannot stop its tasks. They end when their lease does, see lease.go.
+
+// Guard says which members decide about the home of a volume, and for how long. Only the home changes it. A volume without a Guard
+// stays with its home, since that alone decides.
+type Guard struct {
+	Voters []api.NodeID `json:"voters"`
+	Before []api.NodeID `json:"before,omitempty"` // who decided before, until enough members know the new ones
+	For    api.Duration `json:"for"`              // how long a promise lasts
+	Taken  bool         `json:"taken,omitempty"`  // the home has taken over, and still needs more than half
+}
+
+// GuardRule names one of these rules. Only tests that take it away need that.
+type GuardRule string
+
+// The rules of which the simulator shows that they are needed.
+const (
+	ToOne        GuardRule = "a member promises a volume to one node at a time"
+	AfterRestart GuardRule = "a member that restarts promises nothing to a node that takes over"
+	MoreThanHalf GuardRule = "a node that takes over needs more than half"
+	BothVoters   GuardRule = "until enough members know whose promises count, those of before count too"
+	Newest       GuardRule = "the newest copy takes over"
+	WhileHeld    GuardRule = "a task on a volume with copies runs only while its node reaches enough members"
+	LeaseFirst   GuardRule = "such a task gets its lease before it starts"
+	LeaseBefore  GuardRule = "no node can take over before the tasks that run have their leases"
+)
+
+const (
+	mostVoters  = 15               // more members would only mean more questions
+	renewPause  = 10 * time.Second // between two questions of a home, at most
+	renewSoon   = time.Second      // the same while it needs promises soon
+	renewShare  = 12               // of the time of a promise is between two questions
+	marginShare = 4                // of that time before its end, the tasks are stopped
+)
+
+// margin is how long before the end of a promise nobody may rely on it any more.
+func (g *Guard) margin() time.Duration { return time.Duration(g.For) / marginShare }
+
+// Plea asks a member to promise a volume.
+type Plea struct {
+	Volume string       `json:"volume"`
+	Stamp  gossip.Stamp `json:"stamp"`           // of the record of the home
+	Takes  bool         `json:"takes,omitempty"` // the node that asks has a copy, and wants to become the home
+}
+
+// promise is what a member remembers of a volume that it has promised.
+type promise struct {
+	engine string // of the node
+	until  time.Time
+	takes  bool // the node was not the home yet
+}
+
+// Promise lists those volumes that this member promises to the node that asks. Their records have to be on disk before it is told.
+func (c *Core) Promise(from api.NodeID, pleas []Plea, now time.Time) (out []string) {
+	if !c.ready {
+		return nil // its table may be an old one
+	}
+	maps.DeleteFunc(c.promised, func(_ string, p promise) bool { return !now.Before(p.until) })
+	w := c.world(now)
+	engine := w.Node(from).Engine()
+	for _, p := range pleas {
+		home := usedOf(c.index.volumes[p.Volume])
+		if engine == "" || home == nil || home.Guard == nil || home.Stamp != p.Stamp || !c.mayPromise(w, engine, home, p.Takes) {
+			continue
+		}
+		until := now.Add(time.Duration(home.Guard.For))
+		if p.Takes {
+			until = now.Add(home.Guard.margin())
+		}
+		c.promised[p.Volume] = promise{engine, until, p.Takes}
+		out = append(out, p.Volume)
+	}
+	return out
+}
+
+// mayPromise reports whether this member may promise a volume to a node on an engine.
+func (c *Core) mayPromise(w *World, engine string, home *VolumeCopy, takes bool) bool {
+	last := c.promised[home.Key.Name]
+	elsewhere := last.engine != engine && w.Now.Before(last.until) && c.meddling.Without != ToOne
+	forgot := w.Now.Sub(c.cfg.Started) < time.Duration(home.Guard.For) && c.meddling.Without != AfterRestart
+	if takes {
+		return home.Key.Engine != engine && !w.anyOn(home) && !elsewhere && !forgot
+	}
+	return home.Key.Engine == engine && (!home.Guard.Taken || !elsewhere && !forgot) && !(elsewhere && last.takes)
+}
+
+// anyOn reports whether a node that has a copy is alive.
+func (w *World) anyOn(v *VolumeCopy) bool {
+	return slices.ContainsFunc(w.nodesWith(v), func(id api.NodeID) bool { return w.Node(id).Up() })
+}
+
+// vow is the promise of a member to this node.
+type vow struct {
+	asked time.Time
+	lasts time.Duration
+	stamp gossip.Stamp // of the record that both had
+}
+
+// guarded lists the volumes of this node that have a Guard, by name.
+func (c *Core) guarded() (out []*VolumeCopy) {
+	for _, copies := range c.index.volumes {
+		if home := usedOf(copies); home != nil && home.Guard != nil && c.engine != "" && home.Key.Engine == c.engine {
+			out = append(out, home)
+		}
+	}
+	slices.SortFunc(out, func(a, b *VolumeCopy) int { return strings.Compare(a.Key.Name, b.Key.Name) })
+	return out
+}
+
+// heldUntil returns the time until which enough members have promised a volume to this node.
+func (c *Core) heldUntil(w *World, home *VolumeCopy) time.Time {
+	if home.Guard.Before != nil {
+		return c.agreedUntil(w, home, home.Guard.Before, home.Guard.Taken)
+	}
+	return c.agreedUntil(w, home, home.Guard.Voters, home.Guard.Taken)
+}
+
+// holds reports whether this node is the home of volumes, and enough members have promised them. Otherwise another one may have taken
+// over, or be about to, and must find the copies as they are.
+func (c *Core) holds(w *World, volumes []string) bool {
+	return !slices.ContainsFunc(volumes, func(name string) bool {
+		home := usedOf(c.index.volumes[name])
+		return home == nil || home.Key.Engine != c.engine || home.Guard != nil && !c.heldUntil(w, home).After(w.Now)
+	})
+}
+
+// agreedUntil returns the time until which enough of the voters have promised a volume to this node. With anew, only promises
+// count that were made with the present record.
+func (c *Core) agreedUntil(w *World, home *VolumeCopy, voters []api.NodeID, anew bool) time.Time {
+	lasts, ends := time.Duration(home.Guard.For), []time.Time{}
+	for _, id := range voters {
+		v, end := c.vows[home.Key.Name][id], time.Time{}
+		switch {
+		case c.index.isGone(id):
+			continue
+		case id == c.cfg.ID && c.mayPromise(w, c.engine, home, false):
+			end = w.Now.Add(lasts)
+		case !anew || v.stamp == home.Stamp:
+			end = v.asked.Add(min(v.lasts, lasts))
+		}
+		ends = append(ends, end)
+	}
+	slices.SortFunc(ends, func(a, b time.Time) int { return b.Compare(a) })
+	if need := enough(len(voters), len(ends), home.Guard.Taken && c.meddling.Without != MoreThanHalf); need > 0 {
+		return ends[need-1]
+	}
+	return w.Now.Add(lasts)
+}
+
+// enough returns how many of the voters have to promise a volume, if so many are left: half for a home, more than half for a node
+// that takes over, or all that are left.
+func enough(voters, left int, takes bool) int {
+	if takes {
+		return min(voters/2+1, left)
+	}
+	return min((voters+1)/2, left)
+}
+
+// isGone reports whether a node was removed from the cluster.
+func (x *index) isGone(id api.NodeID) bool {
+	m := x.members[id]
+	return x.forgotten[id] || m != nil && m.Removed
+}
+
+// Renew asks the members to promise this node its volumes for longer.
+type Renew struct{ Volumes []string }
+
+func (a Renew) String() string { return "ask the members for " + strings.Join(a.Volumes, ", ") }
+
+// renew asks the members about all volumes as soon as that is due for one of them.
+func (c *Core) renew(w *World) []Action {
+	var a Renew
+	due := false
+	for _, home := range c.guarded() {
+		lasts := time.Duration(home.Guard.For)
+		pause := min(renewPause, lasts/renewShare)
+		if home.Guard.Taken || home.Guard.Before != nil || c.heldUntil(w, home).Before(w.Now.Add(lasts/2)) {
+			pause = min(pause, renewSoon)
+		}
+		due = due || w.Now.Sub(c.askedAt) >= pause
+		a.Volumes = append(a.Volumes, home.Key.Name)
+	}
+	if !due || c.asking {
+		return nil
+	}
+	return []Action{a}
+}
+
+// flowOfRenew returns the flow that asks the members.
+func (c *Core) flowOfRenew() *Flow {
+	c.asking = true
+	return c.flow(func(f *Flow) {
+		w, homes, ask := c.world(f.now), c.guarded(), &AskMembers{}
+		for _, home := range homes {
+			ask.Pleas = append(ask.Pleas, Plea{Volume: home.Key.Name, Stamp: home.Stamp})
+			ask.To = append(ask.To, c.others(w, home.Guard)...)
+		}
+		slices.Sort(ask.To)
+		ask.To = slices.Compact(ask.To)
+		asked := f.now
+		c.askedAt = asked
+		_ = f.do(ask) // who does not answer promises nothing
+		c.asking = false
+		for id, names := range ask.Promised {
+			for _, home := range homes {
+				if slices.Contains(names, home.Key.Name) {
+					c.noteVow(home, id, asked)
+				}
+			}
+		}
+	})
+}
+
+// others lists the other members whose promises count, and that are alive.
+func (c *Core) others(w *World, g *Guard) []api.NodeID {
+	return slices.DeleteFunc(slices.Concat(g.Voters, g.Before), func(id api.NodeID) bool { return id == c.cfg.ID || !w.Node(id).Alive })
+}
+
+// noteVow notes that a member has promised a volume to this node.
+func (c *Core) noteVow(home *VolumeCopy, by api.NodeID, asked time.Time) {
+	if c.vows[home.Key.Name] == nil {
+		c.vows[home.Key.Name] = map[api.NodeID]vow{}
+	}
+	c.vows[home.Key.Name][by] = vow{asked, time.Duration(home.Guard.For), home.Stamp}
+}
+
+// AskMembers asks other nodes to promise volumes to this one, see [Core.Promise].
+type AskMembers struct {
+	To    []api.NodeID
+	Pleas []Plea
+
+	Promised map[api.NodeID][]string // the volumes that each has promised
+}

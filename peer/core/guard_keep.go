@@ -1,0 +1,198 @@
+package core
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// What a home does with the promises of guard.go: it says whose count, and stops its tasks when they run out.
+
+const graceShare = 8 // tasks go on for this share of a promise until an agent that has just started has asked the members
+
+// keepGuards keeps the guards of this node's volumes as they should be.
+func (c *Core) keepGuards(w *World) {
+	copied := c.withCopies()
+	names := slices.Clone(copied)
+	for _, home := range c.guarded() {
+		names = append(names, home.Key.Name)
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		home := usedOf(c.index.volumes[name])
+		if home == nil || c.engine == "" || home.Key.Engine != c.engine || w.firstWith(home) != c.cfg.ID {
+			continue
+		}
+		guard, confirmed := c.nextGuard(w, home, slices.Contains(copied, name) && !c.handingOver(name))
+		if guard == home.Guard {
+			continue
+		}
+		next := *home
+		next.Guard, next.Stamp = guard, c.after(home)
+		if confirmed {
+			next.Chosen++ // it wins over that of another node that wanted to take over at the same time
+		}
+		if r, err := next.record(w.Now); err == nil {
+			c.note(r, w.Now)
+			c.outbox = append(c.outbox, r)
+		}
+	}
+}
+
+// nextGuard returns the guard that a volume of this node should have now, which is the present one if nothing changes. Copied says that
+// there are copies, or soon will be. Confirmed means that a home which has taken over may write from now on.
+func (c *Core) nextGuard(w *World, home *VolumeCopy, copied bool) (next *Guard, confirmed bool) {
+	g, alone := home.Guard, []api.NodeID{c.cfg.ID}
+	voters, lasts := alone, c.promiseTime(home)
+	if copied {
+		voters = c.votersOf(w, g)
+	}
+	switch {
+	case g == nil && len(voters) > 1:
+		return &Guard{Voters: voters, Before: alone, For: lasts}, false
+	case g == nil || !c.heldUntil(w, home).After(w.Now):
+		return g, false
+	case g.Taken:
+		return &Guard{Voters: g.Voters, Before: g.Before, For: g.For}, true
+	case g.Before != nil && (!c.agreedUntil(w, home, g.Before, true).After(w.Now) || !c.agreedUntil(w, home, g.Voters, true).After(w.Now)):
+		return g, false
+	case g.opening() && !c.leased(home.Key.Name):
+		return g, false
+	case g.Before != nil && slices.Equal(g.Voters, alone):
+		return nil, false
+	case g.Before != nil:
+		return &Guard{Voters: g.Voters, For: g.For}, false
+	case !slices.Equal(voters, g.Voters) && c.meddling.Without == BothVoters:
+		return &Guard{Voters: voters, For: g.For}, false
+	case !slices.Equal(voters, g.Voters):
+		return &Guard{Voters: voters, Before: g.Voters, For: g.For}, false
+	case lasts != g.For:
+		return &Guard{Voters: g.Voters, For: lasts}, false
+	}
+	return g, false
+}
+
+// votersOf lists the members that should decide about a volume of this node with copies. Nodes of the second release do not know the
+// question, and do not count.
+func (c *Core) votersOf(w *World, now *Guard) []api.NodeID {
+	out := []api.NodeID{c.cfg.ID}
+	if now != nil { // those that are away stay
+		out = slices.DeleteFunc(slices.Clone(now.Voters), c.index.isGone)
+	}
+	for _, n := range w.byAge() {
+		if !slices.Contains(out, n.ID) && len(out) < mostVoters && n.Member && n.Coordinates() && n.canRead(api.FormatThree) {
+			out = append(out, n.ID)
+		}
+	}
+	slices.Sort(out)
+	return out
+}
+
+// byAge lists the nodes, the member of longest standing first.
+func (w *World) byAge() (out []*Node) {
+	for _, n := range w.Nodes {
+		out = append(out, n)
+	}
+	slices.SortFunc(out, func(a, b *Node) int {
+		if a.Joined != b.Joined {
+			return int(min(max(a.Joined-b.Joined, -1), 1))
+		}
+		return strings.Compare(string(a.ID), string(b.ID))
+	})
+	return out
+}
+
+// promiseTime returns how long members promise a volume to its home: as long as the jobs that use it wait for a node.
+func (c *Core) promiseTime(home *VolumeCopy) (out api.Duration) {
+	if home.Guard != nil {
+		out = home.Guard.For
+	}
+	longest := api.Duration(0)
+	for _, name := range c.index.jobsWith(home.Key.Name) {
+		if j := c.index.jobs[name]; j.Spec.Copies > 0 {
+			longest = max(longest, j.Spec.FailoverAfter)
+		}
+	}
+	return cmp.Or(longest, out, api.Duration(2*time.Minute))
+}
+
+// guardsOf lists the volumes with a guard that tasks of a slot write to on this node.
+func (c *Core) guardsOf(k SlotKey) (out []*VolumeCopy) {
+	j, a := c.index.jobs[k.Job], c.index.slot(k)
+	if j == nil || a == nil || c.engine == "" {
+		return nil
+	}
+	for _, name := range j.specFor(a).BindingVolumes(k.Slot) {
+		if home := usedOf(c.index.volumes[name]); home != nil && home.Guard != nil && home.Key.Engine == c.engine {
+			out = append(out, home)
+		}
+	}
+	return out
+}
+
+// mayWrite reports whether tasks of a slot may write to its volumes. Runs says that they do so already.
+func (c *Core) mayWrite(w *World, k SlotKey, runs bool) bool {
+	for _, home := range c.guardsOf(k) {
+		grace := c.trusts.Add(time.Duration(home.Guard.For) / graceShare)
+		if !c.heldUntil(w, home).Add(-home.Guard.margin()).After(w.Now) && !(runs && grace.After(w.Now)) && c.meddling.Without != WhileHeld {
+			return false
+		}
+	}
+	return true
+}
+
+// handingOver reports whether a volume is about to go to another node, which then decides about it.
+func (c *Core) handingOver(name string) bool {
+	t := c.carrying[name]
+	return t != nil && t.alone
+}
+
+// unguard waits until only this node decides about the volumes of a load, so that it can give them to another one.
+func (f *Flow) unguard(l load) error {
+	c := f.core
+	held := func(name string) bool {
+		home := usedOf(c.index.volumes[name])
+		return home != nil && home.Guard != nil
+	}
+	for until := f.now.Add(holdWait); slices.ContainsFunc(l.Volumes, held); {
+		if !f.now.Before(until) {
+			return errors.New("too few members answer")
+		}
+		if err := f.do(Pause{holdPause}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// noMembers begins the reason of an attempt that waits until its node reaches enough other members.
+const noMembers = "waits until it reaches enough other machines: "
+
+// awaitsMembers reports whether the attempt waits for that.
+func (a *Assignment) awaitsMembers() bool {
+	return (a.State == api.Starting || a.State == api.Accepted) && strings.HasPrefix(a.Reason, noMembers)
+}
+
+// mayWrite reports whether tasks of a slot may write to its volumes, see [Core.Promise].
+func (l *Local) mayWrite(k SlotKey, runs bool) bool { return l.MayWrite == nil || l.MayWrite(k, runs) }
+
+// awaitMembers has an attempt wait until its node reaches enough other members. H is its container if that still runs.
+func (l *Local) awaitMembers(k SlotKey, a *Assignment, h *Held) (out []Action) {
+	why := because(membersAway, l.Name).String()
+	if !a.awaitsMembers() {
+		state := a.State
+		if state == api.Running {
+			state = api.Starting
+		}
+		out = append(out, Report{Key: k, Epoch: a.Epoch(), State: state, Reason: why})
+	}
+	if h != nil && h.State != runtime.Exited {
+		out = append(out, Stop{Held: *h, Grace: l.grace(h), Why: told(why)})
+	}
+	return out
+}

@@ -1,0 +1,134 @@
+package core
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// An agent that hangs or is dead cannot stop its tasks when the promises of guard.go run out. So each container on a volume that
+// another node could take over has a lease: something other than the agent ends the container when its lease ends. There is no
+// moment without one. A container gets its first lease right before it starts, and no node can take over until the containers
+// that already run have theirs.
+
+const (
+	leasePause = 10 * time.Second // a lease is renewed when its end would move by this much
+	leaseRetry = time.Second      // after a lease could not be given
+	guardWait  = 5 * time.Second  // the first copy waits this long at most, see awaitGuard
+)
+
+// Extend gives containers the leases that they should have now.
+type Extend struct{ Leases []Lease }
+
+func (Extend) String() string { return "give containers their leases" }
+
+// Lease is an effect. It says until when containers may run unless this agent renews the lease.
+type Lease struct {
+	Containers []string
+	Until      time.Time // zero if they may run for ever
+}
+
+// open reports whether another node could take over without the home. That takes at least three voters.
+func (g *Guard) open() bool { return len(g.Voters) > 2 || len(g.Before) > 2 }
+
+// opening reports whether a takeover becomes possible as soon as the earlier voters no longer count.
+func (g *Guard) opening() bool { return g.open() && g.Before != nil && len(g.Before) <= 2 }
+
+// leaseOf returns until when the containers of a slot may run without this agent, or the zero time if there is no limit.
+func (c *Core) leaseOf(w *World, k SlotKey) (until time.Time) {
+	for _, home := range c.guardsOf(k) {
+		end := c.heldUntil(w, home).Add(-home.Guard.margin() / 2) // the agent comes first, if it lives
+		if home.Guard.open() && (until.IsZero() || end.Before(until)) {
+			until = end
+		}
+	}
+	return until
+}
+
+// FirstLease returns the lease of a container that starts now, or the zero time if it needs none. The error is
+// runtime.ErrNoLease if it must not start, since the promises have run out while its image was fetched.
+func (c *Core) FirstLease(l runtime.Labels, now time.Time) (time.Time, error) {
+	k := SlotKey{Job: l.Job, Life: l.Life, Slot: l.Slot}
+	if len(c.guardsOf(k)) == 0 || c.meddling.Without == LeaseFirst {
+		return time.Time{}, nil
+	}
+	w := c.world(now)
+	if !c.mayWrite(w, k, false) {
+		return time.Time{}, runtime.ErrNoLease
+	}
+	return c.leaseOf(w, k), nil
+}
+
+// extend says which leases have to change. It gives no lease that would be over already, as it is after a restart of
+// the agent until the members have answered.
+func (c *Core) extend(w *World) []Action {
+	if c.leasing || w.Now.Before(c.leaseAt) || len(c.index.volumes) == 0 && len(c.leases) == 0 {
+		return nil
+	}
+	var a Extend
+	listed := make(map[string]bool, len(c.containers))
+	for _, h := range c.containers {
+		listed[h.ID] = true
+		last, known := c.leases[h.ID] // an unknown container may have a lease from its start, or from an earlier agent
+		until := c.leaseOf(w, h.Key())
+		if h.State == runtime.Exited {
+			delete(c.leases, h.ID) // it may start again, with another lease
+			continue
+		}
+		if !until.IsZero() && !until.After(w.Now) || known && last.IsZero() == until.IsZero() && until.Sub(last).Abs() < leasePause {
+			continue
+		}
+		i := slices.IndexFunc(a.Leases, func(l Lease) bool { return l.Until.Equal(until) })
+		if i < 0 {
+			i, a.Leases = len(a.Leases), append(a.Leases, Lease{Until: until})
+		}
+		a.Leases[i].Containers = append(a.Leases[i].Containers, h.ID)
+	}
+	maps.DeleteFunc(c.leases, func(id string, _ time.Time) bool { return !listed[id] })
+	if len(a.Leases) == 0 {
+		return nil
+	}
+	return []Action{a}
+}
+
+// flowOfExtend returns the flow that gives leases. There is one at a time, so that an earlier lease never replaces a later one.
+func (c *Core) flowOfExtend(a Extend) *Flow {
+	c.leasing = true
+	return c.flow(func(f *Flow) {
+		for _, l := range a.Leases {
+			if err := f.do(l); err != nil {
+				c.leaseAt = f.now.Add(leaseRetry)
+				c.log.WithError(err).Warn("tasks whose data have copies could not be given a lease, trying again")
+				continue
+			}
+			for _, id := range l.Containers {
+				c.leases[id] = l.Until
+			}
+		}
+		c.leasing = false
+	})
+}
+
+// leased reports whether all containers that write to a volume here are known to have a lease.
+func (c *Core) leased(volume string) bool {
+	slots := c.mounting(volume)
+	return c.meddling.Without == LeaseBefore || !slices.ContainsFunc(slots, c.worksOn) && !slices.ContainsFunc(c.containers, func(h Held) bool {
+		return h.State != runtime.Exited && c.leases[h.ID].IsZero() && slices.Contains(slots, h.Key()) && len(c.guardsOf(h.Key())) > 0
+	})
+}
+
+// awaitGuard waits a moment until other nodes could take over the volumes of a load. Users who see the first copy expect that.
+func (f *Flow) awaitGuard(l load) error {
+	waits := func(name string) bool {
+		home := usedOf(f.core.index.volumes[name])
+		return home != nil && home.Guard != nil && home.Guard.opening()
+	}
+	for until := f.now.Add(guardWait); slices.ContainsFunc(l.Volumes, waits) && f.now.Before(until); {
+		if err := f.do(Pause{holdPause}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

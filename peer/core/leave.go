@@ -1,0 +1,120 @@
+package core
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// removalTries is how often a node that leaves writes its removal, if others change its record at the same time.
+const removalTries = 5
+
+// How long a node that leaves waits for volumes that other nodes give it, from when it began to leave.
+const (
+	comingWait = 5 * time.Second // for the record of a sender that has not yet heard that this node leaves
+	cameWait   = time.Minute     // for the award of the task; the task then moves on with its volumes
+)
+
+// Leave makes the node give up its tasks in order to leave the cluster. With force it does not wait
+// until they run elsewhere. Once HasLeft is true, the caller takes no more turns, and carries out Depart.
+func (c *Core) Leave(force bool) error {
+	if err := c.Ready(); err != nil {
+		return err
+	}
+	c.leaving, c.forced = true, c.forced || force
+	return nil
+}
+
+// HasLeft reports whether the node is leaving and has nothing left to wait for.
+func (c *Core) HasLeft() bool {
+	if !c.leaving || c.forced {
+		return c.leaving
+	}
+	if _, tasks := c.Ledger(); tasks > 0 || c.awaitsVolumes {
+		return false
+	}
+	for _, m := range c.memory {
+		if m.work != nil {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(c.containers, func(h Held) bool { return h.State != runtime.Exited })
+}
+
+// noteLeaving notes whether a node that leaves has to stay for a volume that is on its way to it. Its task is not here yet, so
+// nothing else would hold the node, and the data would leave the cluster with it.
+func (c *Core) noteLeaving(w *World) {
+	if !c.leaving {
+		c.leftAt, c.awaitsVolumes = time.Time{}, false
+		return
+	}
+	if c.leftAt.IsZero() {
+		c.leftAt = w.Now
+	}
+	c.awaitsVolumes = false
+	for name, copies := range c.index.volumes {
+		if home := usedOf(copies); home != nil && c.engine != "" && !c.meddling.LeaveEarly {
+			c.awaitsVolumes = c.awaitsVolumes || c.isComing(w, name, home, w.Now.Sub(c.leftAt))
+		}
+	}
+}
+
+// isComing reports whether a volume may be on its way to this node, or has come ahead of its task.
+func (c *Core) isComing(w *World, name string, home *VolumeCopy, waited time.Duration) bool {
+	if home.Key.Engine != c.engine {
+		return waited < comingWait && (home.To == c.cfg.ID || slices.ContainsFunc(w.nodesWith(home), func(id api.NodeID) bool { return w.Node(id).Moving() }))
+	}
+	return waited < cameWait && slices.ContainsFunc(c.mounting(name), func(k SlotKey) bool {
+		j, a := c.index.jobs[k.Job], c.index.slot(k)
+		return a != nil && w.Node(a.Owner()).Engine() != c.engine && w.Wants(j, k.Slot) && w.Condition(j, k) != Done && w.Condition(j, k) != Spent
+	})
+}
+
+// Depart returns the flow with the last steps of leaving. A step that fails is logged, and the next one follows: the node
+// ends in any case.
+func (c *Core) Depart() *Flow {
+	return c.flow(func(f *Flow) {
+		_ = f.do(List{}) // a container may have started since the last list
+		if err := f.do(EndAll{c.containers}); err != nil {
+			c.log.WithError(err).Error("containers could not be stopped, and are left behind")
+		}
+		_ = f.do(List{})
+		if err := f.storeRemoval(); err != nil {
+			c.log.WithError(err).Warn(because(stillMember).String())
+		}
+		if err := f.do(Withdraw{}); err != nil {
+			c.log.WithError(err).Warn("this node has not left cleanly")
+		}
+		for _, a := range c.Undeleted() { // no container has them any more
+			if err := f.do(DeleteVolume{a.Volume.Name, a.Made}); err != nil {
+				c.log.WithError(err).Error(because(volumeLeft, a.Volume.Name).String())
+			}
+		}
+	})
+}
+
+// storeRemoval takes this node out of the members.
+func (f *Flow) storeRemoval() error {
+	for range removalTries {
+		r, err := f.core.Removal(f.core.cfg.ID, f.now)
+		if r == nil || err != nil {
+			return err
+		}
+		if greater, err := f.store(*r); !greater {
+			return err
+		}
+	}
+	return errors.New("others keep changing the record of this node")
+}
+
+// The effects of leaving.
+type (
+	// EndAll stops containers all at once, each within its own stop timeout, and removes them.
+	EndAll struct{ Held []Held }
+
+	// Withdraw leaves gossip, and removes what the engine has of the node itself, such as its network.
+	Withdraw struct{}
+)

@@ -1,0 +1,79 @@
+package core_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// A new job presses exactly the node that has to hold its auction.
+func TestPressesForNewJobs(t *testing.T) {
+	f := newFleet(t, 5, 0, 0)
+	for range 5 { // until the node does not count as new
+		f.look()
+	}
+	pressed := 0
+	for i := range 30 {
+		spec := api.NewJob()
+		spec.Name, spec.Driver = fmt.Sprint("new-", i), "fake"
+		got := f.Presses(create(t, f.Core, f.table, spec, f.now))
+		want := slices.ContainsFunc(turn(f.Core, f.now), func(a core.Action) bool {
+			auction, ok := a.(core.Auction)
+			return ok && auction.Job == spec.Name
+		})
+		if got != want {
+			t.Errorf("%s presses: got %t, want %t", spec.Name, got, want)
+		}
+		if got {
+			pressed++
+		}
+	}
+	if pressed == 0 || pressed == 30 {
+		t.Errorf("%d of 30 jobs press one node of five", pressed)
+	}
+}
+
+func TestPressesForTasks(t *testing.T) {
+	for _, tt := range []struct {
+		name  string
+		owner int // 0 is the node itself
+		epoch uint64
+		state api.TaskState
+		want  bool
+	}{
+		{"a first task runs elsewhere", 1, 1, api.Running, false},
+		{"it has failed", 1, 1, api.Failed, true},
+		{"a later one runs, so an old copy may have to stop", 1, 2, api.Running, true},
+		{"this node has it", 0, 1, api.Accepted, true},
+	} {
+		f := newFleet(t, 2, 1, 1)
+		j, owner := f.Job("job-0"), f.nodes[tt.owner].ID
+		a := core.Assignment{State: tt.state, Hash: j.Hash, Key: j.Slot(0), Stamp: gossip.Stamp{Major: tt.epoch, Mid: owner, Minor: 1, Writer: owner + ".b1"}}
+		learn(t, f.Core, f.table, &a, f.now)
+		if got := f.Presses(gossip.Record{Key: a.Key.Record()}); got != tt.want {
+			t.Errorf("%s: got %t, want %t", tt.name, got, tt.want)
+		}
+	}
+}
+
+// Only the news that a first attempt was accepted waits for the news that it runs.
+func TestDelay(t *testing.T) {
+	for _, tt := range []struct {
+		epoch uint64
+		state api.TaskState
+		want  time.Duration
+	}{{1, api.Accepted, 20 * time.Millisecond}, {2, api.Accepted, 0}, {1, api.Running, 0}, {1, api.Failed, 0}} {
+		f := newFleet(t, 2, 1, 1)
+		j, owner := f.Job("job-0"), f.nodes[0].ID
+		a := core.Assignment{State: tt.state, Hash: j.Hash, Key: j.Slot(0), Stamp: gossip.Stamp{Major: tt.epoch, Mid: owner, Minor: 1, Writer: owner + ".b1"}}
+		learn(t, f.Core, f.table, &a, f.now)
+		if got := f.Delay(gossip.Record{Key: a.Key.Record()}); got != tt.want {
+			t.Errorf("attempt %d is %s: got %s, want %s", tt.epoch, tt.state, got, tt.want)
+		}
+	}
+}

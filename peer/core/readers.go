@@ -1,0 +1,118 @@
+package core
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// A task can read copies of volumes, such as a backup, see [api.Volume.OfCopy]. Only nodes with copies can run it, and it needs
+// nothing of the home. What it reads stays as it was when the task started, so the task goes on if the copies go elsewhere. It
+// ends if its node takes over with them, since other tasks write to these files from then on.
+
+// copyPause is the pause before a node without a whole copy is asked again.
+const copyPause = 5 * time.Second
+
+// copiesOn lists the nodes that have copies of a volume to read.
+func (w *World) copiesOn(name string) (out []*Node) {
+	for _, v := range w.Volumes(name) {
+		if n := w.on(v.Key.Engine); v.Copy && n != nil {
+			out = append(out, n)
+		}
+	}
+	return out
+}
+
+// lacksCopies says of which volume a node has no copy, although slot k of j reads one, or returns nil.
+func (w *World) lacksCopies(j *JobRecord, k SlotKey, id api.NodeID) *Reason {
+	if j == nil || w.Volumes == nil || w.anywhere {
+		return nil
+	}
+	for _, name := range j.Spec.CopiesRead(k.Slot) {
+		if !slices.ContainsFunc(w.copiesOn(name), func(n *Node) bool { return n.ID == id }) {
+			return because(noCopyHere, name)
+		}
+	}
+	return nil
+}
+
+// lacksAll is like lacksCopies, for a node that can have none of the slots.
+func (w *World) lacksAll(j *JobRecord, slots []int, id api.NodeID) (why *Reason) {
+	for _, i := range slots {
+		if why = w.lacksCopies(j, j.Slot(i), id); why == nil {
+			return nil
+		}
+	}
+	return why
+}
+
+// whyNoCopy says why there is no copy that slot k of j could read, and what helps, or returns nil.
+func (w *World) whyNoCopy(j *JobRecord, k SlotKey) *Reason {
+	if w.Volumes == nil || w.index == nil {
+		return nil
+	}
+	for _, name := range j.Spec.CopiesRead(k.Slot) {
+		on, by := w.copiesOn(name), w.index.jobsWith(name)
+		copied := slices.IndexFunc(by, func(job string) bool { return w.index.jobs[job].Spec.Copies > 0 })
+		switch up := slices.ContainsFunc(on, (*Node).Up); {
+		case up:
+		case len(on) > 0:
+			return because(copiesAway, name, w.NameOf(on[0].ID), on[0].AbsentSince.UTC().Format(time.RFC3339))
+		case copied >= 0:
+			return because(copySoon, name, by[copied], w.index.notCopied(name))
+		case len(by) > 0:
+			return because(noCopies, name, by[0])
+		case len(w.Volumes(name)) > 0:
+			return because(copiesUnwanted, name)
+		default:
+			return because(noSuchVolume, name)
+		}
+	}
+	return nil
+}
+
+// notWhole refuses a task that reads a copy which is not whole yet.
+func notWhole(name string) *api.Refusal {
+	if name == "" {
+		return nil
+	}
+	return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryAfter, After: api.Duration(copyPause), Reason: because(copyNotWhole, name).String()}
+}
+
+// CanRead returns nil if this node has the copies that one of its tasks reads.
+func (c *Core) CanRead(k SlotKey, now time.Time) error {
+	if why := c.world(now).lacksCopies(c.index.jobs[k.Job], k, c.cfg.ID); why != nil {
+		return ElsewhereError{why}
+	}
+	return nil
+}
+
+// EndReaders notes that the tasks of this node have failed that read copies of the volumes. It returns their containers, which
+// have to end before other tasks write to the volumes.
+func (c *Core) EndReaders(volumes []string, now time.Time) (ends []Held) {
+	for _, h := range c.containers {
+		j := c.index.jobs[h.Labels.Job]
+		if h.State == runtime.Exited || j == nil {
+			continue
+		}
+		k, spec := h.Key(), cmp.Or(j.specOf(h.Labels.TemplateHash), &j.Spec)
+		read := slices.DeleteFunc(spec.CopiesRead(k.Slot), func(name string) bool { return !slices.Contains(volumes, name) })
+		if len(read) == 0 {
+			continue
+		}
+		ends = append(ends, h)
+		if a := c.index.slot(k); a != nil && a.Ran() == h.Labels.Epoch {
+			c.Report(Report{Key: k, Epoch: a.Epoch(), State: api.Failed, Failed: true, Reason: because(copyTaken, c.cfg.Name, read[0]).String()}, now)
+		}
+	}
+	return ends
+}
+
+// Listing returns the containers of this node, and when the drivers were asked. All is false if one has not answered.
+func (c *Core) Listing() (held []Held, at time.Time, all bool) {
+	return c.containers, c.listedAt, c.listed && len(c.unlisted) == 0
+}

@@ -1,0 +1,253 @@
+package core
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+)
+
+// When the home of volumes has been away for as long as their [Guard] says, the node with the newest copies takes over. It asks
+// the others with copies how old those are, asks the members for their promises, makes its copies plain volumes, and records that
+// it is the home. Then it is one like any other: once more than half have promised it the volumes, see guard.go, the usual auction
+// starts the tasks there.
+
+const (
+	takePause = 2 * time.Second // before a node tries again
+	takeMost  = time.Hour       // for as long it does not begin again while it tries
+)
+
+// TakeOver makes this node the home of volumes of which it has copies.
+type TakeOver struct{ load }
+
+func (a TakeOver) String() string { return "take over " + strings.Join(a.Volumes, ", ") }
+
+// takeOver says which volumes this node should take over, if it has the newest copies.
+func (c *Core) takeOver(w *World) (out []Action) {
+	if c.engine == "" || w.Node(c.cfg.ID).Moving() {
+		return nil
+	}
+	var away []string
+	for name, copies := range c.index.volumes {
+		if c.hasCopy(name, c.engine) && w.isAway(usedOf(copies)) {
+			away = append(away, name)
+		}
+	}
+	slices.Sort(away)
+	seen := map[string]bool{}
+	for _, name := range away {
+		if seen[name] {
+			continue
+		}
+		for _, k := range c.mounting(name)[:min(1, len(c.mounting(name)))] {
+			l := c.loadOf(w, k)
+			for _, name := range l.Volumes {
+				seen[name] = true
+			}
+			if c.canTake(w, l) && !w.Now.Before(c.takeAt[name]) {
+				out = append(out, TakeOver{l})
+			}
+		}
+	}
+	return out
+}
+
+// isAway reports whether a home has been away for so long that another node may take over.
+func (w *World) isAway(home *VolumeCopy) bool {
+	return home != nil && home.Guard != nil && !slices.ContainsFunc(w.nodesWith(home), func(id api.NodeID) bool {
+		return w.Node(id).At(w.Now, time.Duration(home.Guard.For)) != Gone
+	})
+}
+
+// canTake reports whether this node has copies of all volumes of a load whose home is away, and whether anybody wants the tasks.
+func (c *Core) canTake(w *World, l load) bool {
+	return !slices.ContainsFunc(l.Volumes, func(name string) bool { return !w.isAway(usedOf(c.index.volumes[name])) || !c.hasCopy(name, c.engine) }) &&
+		slices.ContainsFunc(l.Slots, func(k SlotKey) bool { return c.index.jobs[k.Job].Wants(k.Slot) })
+}
+
+// flowOfTakeOver returns the flow that takes volumes over.
+func (c *Core) flowOfTakeOver(a TakeOver) *Flow {
+	return c.flow(func(f *Flow) {
+		for _, name := range a.Volumes {
+			c.takeAt[name] = f.now.Add(takeMost)
+		}
+		err := f.takeOver(a)
+		for _, name := range a.Volumes {
+			c.takeAt[name] = f.now.Add(takePause)
+		}
+		if err != nil {
+			c.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).Info("does not take over yet")
+		}
+	})
+}
+
+func (f *Flow) takeOver(a TakeOver) error {
+	c := f.core
+	if err := f.isNewest(a); err != nil {
+		return err
+	}
+	if _, _, err := f.agree(a); err != nil {
+		return err
+	}
+	take := &TakeCopies{Volumes: a.Volumes}
+	if err := f.do(take); err != nil {
+		return fmt.Errorf("the copies here cannot be used: %w", err)
+	}
+	agreed, of, err := f.agree(a) // that may have taken long
+	if err != nil {
+		return err
+	}
+	recs, err := c.takenOver(a, take.Moment, agreed, of, f.now)
+	if err == nil {
+		_, err = f.store(recs...)
+	}
+	return err
+}
+
+// isNewest returns nil if no other node has newer copies of a load, or the same and more room.
+func (f *Flow) isNewest(a TakeOver) error {
+	c, find, here := f.core, &FindCopies{Volumes: a.Volumes}, &FindMoment{Volumes: a.Volumes}
+	w := c.world(f.now)
+	for _, v := range c.index.volumes[a.Volumes[0]] {
+		if v.Copy && v.Key.Engine != c.engine {
+			find.At = append(find.At, w.firstWith(v))
+		}
+	}
+	if err := f.do(find); err != nil {
+		return err
+	}
+	if err := f.do(here); err != nil {
+		return err
+	}
+	if c.meddling.Without == Newest {
+		return nil
+	}
+	own := Copied{Moment: here.Moment, Room: c.HasRoom(a.Volumes, f.now)}
+	if own.Moment.IsZero() {
+		return errors.New("the copies here are not whole")
+	}
+	w = c.world(f.now)
+	for _, id := range find.At {
+		other, answered := find.Found[id]
+		switch {
+		case !answered && w.Node(id).Up():
+			return because(copySilent, w.NameOf(id)).fault()
+		case answered && other.compare(own) > 0, answered && other.compare(own) == 0 && id < c.cfg.ID:
+			return because(copyNewer, w.NameOf(id)).fault()
+		}
+	}
+	return nil
+}
+
+// HasRoom reports whether this node takes tasks, and has room for those that use the volumes.
+func (c *Core) HasRoom(volumes []string, now time.Time) bool {
+	w := c.world(now)
+	ledger, _ := c.Ledger()
+	slots := c.mounting(volumes[0])
+	if len(slots) == 0 || w.Node(c.cfg.ID).Moving() || w.Node(c.cfg.ID).Cordoned() {
+		return false
+	}
+	j, _ := c.together(c.loadOf(w, slots[0]).Slots)
+	return j.Spec.Resources.Fits(ledger.Free())
+}
+
+// agree asks the members to promise volumes to this node. It returns how many of how many have, and fails if these are too few.
+func (f *Flow) agree(a TakeOver) (agreed, of int, err error) {
+	c, w, ask, homes := f.core, f.core.world(f.now), &AskMembers{}, []*VolumeCopy{}
+	for _, name := range a.Volumes {
+		home := usedOf(c.index.volumes[name])
+		if home == nil || home.Guard == nil {
+			return 0, 0, errors.New("somebody has moved it meanwhile")
+		}
+		homes = append(homes, home)
+		ask.Pleas = append(ask.Pleas, Plea{Volume: name, Stamp: home.Stamp, Takes: true})
+		ask.To = append(ask.To, c.others(w, home.Guard)...)
+	}
+	slices.Sort(ask.To)
+	ask.To = slices.Compact(ask.To)
+	own, asked := c.Promise(c.cfg.ID, ask.Pleas, f.now), f.now
+	if err := f.do(ask); err != nil {
+		return 0, 0, err
+	}
+	for _, home := range homes {
+		promised := func(id api.NodeID) bool {
+			return id == c.cfg.ID && slices.Contains(own, home.Key.Name) || slices.Contains(ask.Promised[id], home.Key.Name)
+		}
+		got, need := c.agreeing(home.Guard, promised)
+		if got < need {
+			return got, need, because(tooFewAgree, got, need, home.Key.Name).fault()
+		}
+		if f.now.Sub(asked) > home.Guard.margin()/2 {
+			return got, need, errors.New("the members have answered too late")
+		}
+		agreed, of = got, len(home.Guard.Voters)
+	}
+	return agreed, of, nil
+}
+
+// agreeing returns how many of the members that decide have promised a volume to a node that takes over, and how many are needed.
+func (c *Core) agreeing(g *Guard, promised func(api.NodeID) bool) (got, need int) {
+	for _, voters := range [][]api.NodeID{g.Before, g.Voters} {
+		left := slices.DeleteFunc(slices.Clone(voters), c.index.isGone)
+		need = enough(len(voters), len(left), c.meddling.Without != MoreThanHalf)
+		got = len(slices.DeleteFunc(left, func(id api.NodeID) bool { return !promised(id) }))
+		if got < need {
+			break
+		}
+	}
+	return got, need
+}
+
+// takenOver returns the records by which this node is the home of volumes whose data are of that moment.
+func (c *Core) takenOver(a TakeOver, moment time.Time, agreed, of int, now time.Time) (out []gossip.Record, err error) {
+	w := c.world(now)
+	for _, name := range a.Volumes {
+		home, own := usedOf(c.index.volumes[name]), c.index.volume(VolumeKey{name, c.engine})
+		for _, v := range c.movedToCopy(w, home, own, api.Node{ID: c.cfg.ID, Name: c.cfg.Name}, moment) {
+			if v.Key == own.Key {
+				v.Guard = &Guard{Voters: home.Guard.Voters, Before: home.Guard.Before, For: home.Guard.For, Taken: true}
+				v.Came.Agreed, v.Came.Of = agreed, of
+			}
+			r, err := v.record(now)
+			if err != nil {
+				return nil, err
+			}
+			out = append(out, r)
+		}
+	}
+	return out, nil
+}
+
+// Copied says how good the copies of a node are.
+type Copied struct {
+	Moment time.Time // that they show, of which only the ms count; zero if one of them is not whole
+	Room   bool      // the node has room for the tasks
+}
+
+func (a Copied) compare(b Copied) int {
+	room := map[bool]int{true: 1}
+	return cmp.Or(cmp.Compare(a.Moment.UnixMilli(), b.Moment.UnixMilli()), room[a.Room]-room[b.Room])
+}
+
+// The effects of taking over.
+type (
+	// FindCopies finds out how good the copies of volumes are at other nodes.
+	FindCopies struct {
+		Volumes []string
+		At      []api.NodeID
+
+		Found map[api.NodeID]Copied // without nodes that do not answer
+	}
+
+	// TakeCopies makes the copies of volumes on this node plain volumes. It can be repeated.
+	TakeCopies struct {
+		Volumes []string
+
+		Moment time.Time // that they show
+	}
+)

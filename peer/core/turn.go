@@ -1,0 +1,155 @@
+package core
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// Turn looks at the cluster once. It returns what it sees, and what this node should do. The
+// records that it writes are in the outbox. If the node does not act yet, Turn returns nil for
+// both.
+func (c *Core) Turn(now time.Time) (*World, []Action) {
+	if !c.ready {
+		return nil, nil
+	}
+	member, enroll := c.enroll(now)
+	if c.ended {
+		c.ended = false
+		c.forgetSlots()
+	}
+	c.repeatWrites(now)
+	w := c.world(now)
+	c.notice(w.Nodes)
+	c.lastNodes = w.Nodes
+	c.takeBack(w)
+	c.forgetHomes(w)
+	c.forgetRuns(w)
+	w.Jobs = slices.DeleteFunc(c.index.sortedJobs(), func(j *JobRecord) bool { return !c.index.canRead(j.Spec.Name) }) // nodes that can read the others plan for them
+	c.noteRoom(w)
+	c.keepGuards(w)
+	c.noteLeaving(w)
+	actions := c.decide(w, now)
+	if enroll {
+		c.outbox = append(c.outbox, member)
+	}
+	return c.keep(w), actions
+}
+
+// decide plans for the cluster and for this node's own tasks. It carries out the actions that only
+// write records, and returns the others.
+func (c *Core) decide(w *World, now time.Time) (do []Action) {
+	l := c.local(w)
+	w.Memory = c.memory // the Core may have made copies since
+	if c.meddling.World != nil {
+		c.meddling.World(w)
+	}
+	if c.meddling.Local != nil {
+		c.meddling.Local(l)
+	}
+	c.orders.look(w.Nodes)
+	w.orders = &c.orders
+	for k, v := range Observe(w, c.cfg.Random) {
+		c.memoryOf(k).Vacancy = v
+	}
+	w.Memory = c.memory
+	actions := slices.Concat(w.follow(), w.dueRuns(), Plan(w), Reconcile(l), c.discard(now), c.carry(w), c.lookAfterCopies(w), c.renew(w), c.extend(w), c.takeOver(w), c.putAside(w))
+	if c.meddling.Actions != nil {
+		actions = c.meddling.Actions(actions, l)
+	}
+	for _, a := range actions {
+		switch a := a.(type) {
+		case Report:
+			c.Report(a, now)
+		case Adopt:
+			c.adopt(a, now)
+		case Serve:
+			c.serve(a, now)
+		case Stop:
+			c.noteStopAsked(a.Held.ID, now)
+			do = append(do, a)
+		case Start:
+			if a.Earlier {
+				c.memoryOf(a.Key).again = Again{a.Epoch, a.Restarts, now}
+			}
+			do = append(do, a)
+		case Keep:
+			if m := c.memoryOf(a.Key); !now.Before(m.keepAt) {
+				m.keepAt = now.Add(keepPause)
+				do = append(do, a)
+			}
+		default:
+			do = append(do, a)
+		}
+	}
+	c.watchFlows(l)
+	c.liftFences(l, now)
+	return do
+}
+
+// local returns what Reconcile looks at.
+func (c *Core) local(w *World) *Local {
+	nodes := w.Nodes
+	ledger, _ := c.Ledger()
+	l := &Local{
+		Self: c.cfg.ID, Name: c.cfg.Name, MissingDisk: c.missingDisk, MayWrite: func(k SlotKey, runs bool) bool { return c.mayWrite(w, k, runs) }, NewDisks: c.newDisks, Boot: c.cfg.Boot, Started: c.cfg.Started, Now: w.Now, Jobs: c.index.jobs, Slots: maps.Clone(c.index.mine), Homes: c.index.home, Volumes: c.index.copiesOf,
+		Containers: c.containers, Unlisted: c.unlisted, Busy: map[SlotKey]bool{}, Again: map[SlotKey]Again{}, StopAsked: map[string]time.Time{}, Changed: c.index.changedAt,
+		Trusted:      func(id api.NodeID) bool { n := nodes[id]; return n != nil && n.trusted(w.Now) },
+		LivesKnown:   c.livesKnown(w),
+		EarlierRun:   c.index.isRun,
+		Unwanted:     c.unwantedHere(w),
+		DrainExpired: c.drainExpired(w.Now),
+		HeadStart:    headStart,
+		ListAge:      w.Now.Sub(c.listedAt),
+		Overfull:     !ledger.Used().Fits(ledger.Capacity()),
+		Unread: func(job string) (int64, bool) {
+			u, ok := c.index.unread[job]
+			return int64(u.stamp.Major), ok
+		},
+	}
+	for k, m := range c.memory {
+		if m.work != nil {
+			l.Busy[k] = true
+		}
+		if m.again.Count > 0 {
+			l.Again[k] = m.again
+		}
+	}
+	for i := range c.containers {
+		h := &c.containers[i]
+		if a := c.index.slots[h.Labels.Job][h.Key()]; a != nil {
+			l.Slots[a.Key] = a
+		}
+		if at, ok := c.stopAsked[h.ID]; ok {
+			l.StopAsked[h.ID] = at
+		}
+	}
+	c.stopAsked = l.StopAsked // containers that are gone are forgotten
+	return l
+}
+
+// livesKnown reports whether a life that the table does not have was removed. That is so once this
+// node has been up for bootGrace and has compared tables with every live node and, if it knows any
+// others at all, with at least one. Nodes that only gossip has reached for long do not count: what
+// they know has come from other nodes.
+func (c *Core) livesKnown(w *World) bool {
+	if w.Now.Sub(c.cfg.Started) < bootGrace {
+		return false
+	}
+	others, synced := 0, 0
+	for id, n := range w.Nodes {
+		if id == c.cfg.ID || n.Left {
+			continue
+		}
+		others++
+		switch {
+		case c.around.Synced(id):
+			synced++
+		case n.Alive && !n.GossipOnly:
+			return false
+		}
+	}
+	return others == 0 || synced > 0
+}

@@ -1,0 +1,29 @@
+package core
+
+import "github.com/exitae337/orchestergo/api"
+
+// CreateVolume returns a flow by which this node makes a named volume before a task needs it, or takes one that its engine
+// has already. From then on, tasks that mount it run here. If another node has one of that name, the flow fails with an
+// ElsewhereError. It calls done when it ends.
+func (c *Core) CreateVolume(driver string, v api.Volume, done func(error)) *Flow {
+	return c.flow(func(f *Flow) { done(f.createVolume(driver, v)) })
+}
+
+func (f *Flow) createVolume(driver string, v api.Volume) error {
+	spec := &api.Job{Volumes: []api.Volume{v}, Replicas: 1}
+	err := f.makeVolumes(driver, SlotKey{}, func() ([]ToMake, error) { return f.core.volumesToMake(spec, 0, f.now) })
+	if err != nil {
+		return err
+	}
+	made := f.core.index.volume(VolumeKey{v.Source, f.core.engine})
+	if made == nil || !made.Unused {
+		return nil
+	}
+	next := *made
+	next.Unused, next.Stamp = false, f.core.after(made) // else a task that fails to start would give it up
+	r, err := next.record(f.now)
+	if err == nil {
+		_, err = f.store(r)
+	}
+	return err
+}

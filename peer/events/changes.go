@@ -1,0 +1,132 @@
+package events
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// changed returns the events about what people change beside jobs. At is when the record after was written.
+func (w Teller) changed(before, after core.Entry, at time.Time) (e api.Event) {
+	by := ""
+	switch {
+	case after.Member != nil:
+		e, by = memberEvent(before.Member, after.Member), after.Member.By
+	case after.Volume != nil:
+		e, by = w.volumeEvent(before.Volume, after.Volume), after.Volume.By
+	case after.Secret != nil:
+		e, by = secretEvent(before.Secret, after.Secret), after.Secret.By
+	case after.Token != nil:
+		e, by = tokenEvent(before.Token, after.Token), after.Token.By
+	}
+	e.Time, e.Token = at, by
+	return signed(e)
+}
+
+// signed adds the token of an event to its message.
+func signed(e api.Event) api.Event {
+	if e.Token != "" {
+		e.Message += ", by token " + e.Token
+	}
+	return e
+}
+
+// memberEvent returns the event that somebody has asked something of a node. It has no type if nobody has.
+func memberEvent(before, after *core.MemberRecord) (e api.Event) {
+	if before == nil || after.Removed || before.Removed {
+		return e
+	}
+	var words []string
+	switch {
+	case after.Draining && (!before.Draining || !before.DrainBy.Equal(after.DrainBy)):
+		words = append(words, "to be drained")
+	case before.Draining && !after.Draining, before.Cordoned && !after.Cordoned:
+		words = append(words, "takes tasks again")
+	case !before.Cordoned && after.Cordoned:
+		words = append(words, "takes no new tasks")
+	}
+	for _, key := range slices.Sorted(maps.Keys(after.Given)) {
+		if old, ok := before.Given[key]; !ok || old != after.Given[key] {
+			words = append(words, fmt.Sprintf("has the label %s=%s", key, after.Given[key]))
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(before.Given)) {
+		if _, ok := after.Given[key]; !ok {
+			words = append(words, "has no longer the label "+key)
+		}
+	}
+	if len(words) == 0 {
+		return e
+	}
+	e = api.Event{Type: api.EventNodeChanged, Node: after.ID, NodeName: core.Cut(after.Name, maxName)}
+	e.UID, e.Message = uid(e.Type, after.ID, after.Stamp), core.Cut(e.NodeName+": "+strings.Join(words, ", "), maxMessage)
+	return e
+}
+
+// volumeEvent returns the event that tasks are to use another copy of a volume, or that one was removed.
+func (w Teller) volumeEvent(before, after *core.VolumeCopy) (e api.Event) {
+	if before == nil {
+		before = &core.VolumeCopy{}
+	}
+	e = api.Event{Type: api.EventVolumeMoved, Node: after.Node, NodeName: w.Name(after.Node)}
+	on := fmt.Sprintf("volume %s on %s", after.Key.Name, e.NodeName)
+	switch {
+	case after.Removed && !before.Removed && (after.By != "" || !before.Unused): // nodes remove those that no task has used
+		e.Type, e.Message = api.EventVolumeRemoved, on+" removed"
+	case after.Removed:
+		return api.Event{}
+	case after.To != "" && after.To != before.To:
+		e.Message = on + " moves to " + w.Name(after.To)
+	case before.Chosen > 0 && before.Until.IsZero() && after.Until.IsZero(): // tasks use it already
+		return api.Event{}
+	case after.Chosen > max(0, before.Chosen):
+		e.Message = on + " is used from now on"
+	case after.Chosen < min(0, before.Chosen) && !after.Copy: // a copy waits until the volume is lost
+		e.Message = on + " is not waited for any more"
+	default:
+		return api.Event{}
+	}
+	e.UID = uid(e.Type, after.Key, after.Stamp)
+	return e
+}
+
+// secretEvent returns the event that a secret was set or removed.
+func secretEvent(before, after *core.Secret) (e api.Event) {
+	what := "secret " + after.Name
+	if registry, login := strings.CutPrefix(after.Name, api.LoginPrefix); login {
+		what = "login for " + registry
+	}
+	switch {
+	case after.Removed && (before == nil || !before.Removed):
+		e.Type, e.Message = api.EventSecretRemoved, what+" removed"
+	case !after.Removed && before.Version() != after.Version():
+		e.Type, e.Message = api.EventSecretSet, what+" set"
+	default:
+		return e
+	}
+	e.UID = uid(e.Type, after.Name, after.Stamp)
+	return e
+}
+
+// tokenEvent returns the event that a token for the API was created or removed.
+func tokenEvent(before, after *core.TokenRecord) (e api.Event) {
+	switch {
+	case after.Removed && (before == nil || !before.Removed):
+		e.Type, e.Message = api.EventTokenRemoved, "token "+after.Name+" removed"
+	case !after.Removed && (before == nil || before.Hash != after.Hash):
+		e.Type, e.Message = api.EventTokenCreated, fmt.Sprintf("token %s created with the role %s", after.Name, cmp.Or(after.Role, "of a newer release"))
+		if len(after.Projects) > 0 {
+			e.Message = core.Cut(e.Message+" for "+strings.Join(after.Projects, ", "), maxMessage)
+		}
+	default:
+		return e
+	}
+	e.UID = uid(e.Type, after.Name, after.Stamp)
+	return e
+}

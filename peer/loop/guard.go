@@ -1,0 +1,55 @@
+package loop
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/talk"
+)
+
+// promiseWait is how long a member may take to promise volumes. One that is later is asked again soon.
+const promiseWait = 2 * time.Second
+
+// askMembers asks other nodes to promise volumes to this one.
+func (p *Loop) askMembers(ctx context.Context, e *core.AskMembers) error {
+	e.Promised = map[api.NodeID][]string{}
+	p.askEach(ctx, e.To, talk.Question{Op: "promise", Pleas: e.Pleas}, func(from api.NodeID, a talk.Answer) { e.Promised[from] = a.Names })
+	return ctx.Err()
+}
+
+// askEach asks several nodes the same question at once. It calls take for each that answers in time, one after the other.
+func (p *Loop) askEach(ctx context.Context, ids []api.NodeID, q talk.Question, take func(from api.NodeID, a talk.Answer)) {
+	ctx, cancel := context.WithTimeout(ctx, promiseWait)
+	defer cancel()
+	var all sync.WaitGroup
+	var mu sync.Mutex // held while an answer is taken
+	for _, id := range ids {
+		all.Go(func() {
+			var last talk.Answer
+			err := p.Ask(ctx, id, q, func(a talk.Answer) error {
+				last = a
+				return nil
+			})
+			if err != nil {
+				p.Log.WithError(err).WithField("op", q.Op).Debug("a node does not answer")
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			take(id, last)
+		})
+	}
+	all.Wait()
+}
+
+// promise answers the question whether this node promises volumes to another one. The answer is sent when the records by which it
+// was decided are on disk, so that this node still has them if it restarts.
+func (p *Loop) promise(ctx context.Context, from api.NodeID, pleas []core.Plea) talk.Answer {
+	p.Lock()
+	names := p.Core.Promise(from, pleas, time.Now())
+	p.Unlock()
+	return talk.Answer{Names: names, Error: talk.AsError(p.Replica.Flush(ctx))}
+}

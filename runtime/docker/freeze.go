@@ -1,0 +1,131 @@
+package docker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	cerrdefs "github.com/containerd/errdefs"
+
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/warden"
+)
+
+var (
+	_ runtime.Freezer = (*Driver)(nil)
+	_ runtime.Leaser  = (*Driver)(nil)
+)
+
+// Freeze stops all processes of the containers that may write to one of the volumes, also of those that orch has not started.
+func (d *Driver) Freeze(ctx context.Context, volumes []string, longest time.Duration) (resume func() (time.Duration, error), err error) {
+	before, err := d.writersOf(ctx, volumes)
+	if err != nil {
+		return nil, err
+	}
+	thaw := func() (time.Duration, error) { return 0, nil }
+	if all, err := d.held(ctx, before, false); err != nil {
+		return nil, err
+	} else if len(all) > 0 {
+		if thaw, err = d.warden.Freeze(ctx, all, longest); err != nil {
+			return nil, err
+		}
+	}
+	return func() (time.Duration, error) {
+		held, err := thaw()
+		if err != nil {
+			return held, err
+		}
+		after, err := d.writersOf(ctx, volumes)
+		if err == nil && slices.ContainsFunc(after, func(id string) bool { return !slices.Contains(before, id) }) {
+			err = errors.New("another container has begun to write meanwhile")
+		}
+		return held, err
+	}, nil
+}
+
+// writersOf returns the IDs of the running containers that may write to one of the volumes.
+func (d *Driver) writersOf(ctx context.Context, volumes []string) (ids []string, err error) {
+	err = d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
+		ids = nil
+		for _, name := range volumes {
+			v, err := l.VolumeInspect(ctx, name)
+			if err != nil {
+				return err
+			}
+			writers, err := l.writers(ctx, name, runtime.VolumeFiles{Volume: volumeOf(v)}.Stands())
+			if err != nil {
+				return err
+			}
+			for _, c := range writers {
+				ids = append(ids, c.ID)
+			}
+		}
+		slices.Sort(ids)
+		ids = slices.Compact(ids)
+		return nil
+	})
+	return ids, err
+}
+
+// held says how to get hold of those containers that run, also of paused ones if paused is true.
+func (d *Driver) held(ctx context.Context, ids []string, paused bool) (out []warden.Container, err error) {
+	err = d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
+		out = nil
+		for _, id := range ids {
+			c, err := l.ContainerInspect(ctx, id)
+			if cerrdefs.IsNotFound(err) {
+				continue
+			}
+			if err != nil {
+				return err
+			}
+			if c.State == nil {
+				return fmt.Errorf("the engine does not say how container %.12s stands", id)
+			}
+			if c.State.Running && (paused || !c.State.Paused) {
+				out = append(out, warden.Find(c.ID, c.State.Pid, d.socket()))
+			}
+		}
+		return nil
+	})
+	return out, err
+}
+
+// Lease has containers killed at a time, unless a later call puts that off. With the zero time, they go on.
+func (d *Driver) Lease(ctx context.Context, containers []string, until time.Time) error {
+	if until.IsZero() {
+		return d.warden.Release(containers)
+	}
+	all, err := d.held(ctx, containers, true) // they may stand still for a copy just now
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	return d.warden.Lease(all, until)
+}
+
+// giveFirstLease gives a container its lease before it starts. It has no cgroup yet, so the warden would kill it through the engine.
+func (d *Driver) giveFirstLease(p plan, id string) error {
+	if p.lease == nil {
+		return nil
+	}
+	until, err := p.lease()
+	switch {
+	case err != nil:
+		return err
+	case until.IsZero():
+		return d.warden.Release([]string{id}) // it may have had one before it exited
+	}
+	return d.warden.Lease([]warden.Container{{ID: id, Engine: d.socket()}}, until)
+}
+
+// socket returns the Unix socket of the engine, or "" if that is on another machine.
+func (d *Driver) socket() string {
+	socket, _ := strings.CutPrefix(d.engine.host, "unix://")
+	if strings.Contains(socket, "://") {
+		return ""
+	}
+	return socket
+}

@@ -1,0 +1,124 @@
+package docker_test
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker"
+	"github.com/exitae337/orchestergo/runtime/warden"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
+)
+
+// TestMain lets the test binary be the process that holds containers.
+func TestMain(m *testing.M) {
+	if len(os.Args) == 3 && os.Args[1] == warden.Command {
+		if err := warden.Serve(context.Background(), os.Stdin, os.Stdout, os.Args[2]); err != nil {
+			panic(err)
+		}
+		return
+	}
+	os.Exit(m.Run())
+}
+
+// TestWaysToFreeze holds a container in each way that this machine has.
+func TestWaysToFreeze(t *testing.T) {
+	r := newRig(t)
+	c := r.start(t, r.spec("db", "sleep"))
+	socket, _ := strings.CutPrefix(r.cli.DaemonHost(), "unix://")
+	found := warden.Find(c.ID, c.PID, socket)
+	if found.V1 == "" && found.V2 == "" {
+		t.Errorf("no cgroup of container %s was found", c.ID)
+	}
+	w := warden.New("", filepath.Join(t.TempDir(), "leases"))
+	for name, way := range map[string]warden.Container{
+		"v1": {ID: c.ID, V1: found.V1}, "v2": {ID: c.ID, V2: found.V2}, "engine": {ID: c.ID, Engine: found.Engine},
+	} {
+		if way.V1+way.V2+way.Engine == "" {
+			continue // a machine can have one version of cgroups, or both
+		}
+		resume, err := w.Freeze(t.Context(), []warden.Container{way}, time.Minute)
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+			continue
+		}
+		during, fault := r.cli.ContainerInspect(t.Context(), c.ID)
+		held, err := resume()
+		if err != nil || held <= 0 {
+			t.Errorf("%s: held for %s, %v", name, held, err)
+		}
+		after, err := r.cli.ContainerInspect(t.Context(), c.ID)
+		if err != nil || fault != nil || during.State.Paused != (name == "engine") || after.State.Paused || !after.State.Running {
+			t.Errorf("%s: the container was %+v and then %+v (%v, %v)", name, during.State, after.State, fault, err)
+		}
+	}
+}
+
+// TestFreezeWriters holds the containers that write to a volume, and notices one that comes meanwhile.
+func TestFreezeWriters(t *testing.T) {
+	r := newRig(t)
+	d := newDriver(t, docker.Config{Cluster: r.cluster, Node: node, Key: key, Warden: filepath.Join(t.TempDir(), "leases")})
+	v := api.Volume{Type: "volume", Source: r.cluster + "-data", Target: "/data"}
+	if _, err := r.MakeVolume(t.Context(), v, 7); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = r.RemoveVolume(context.Background(), v.Source, 7) })
+	freeze := func() (time.Duration, error) {
+		t.Helper()
+		resume, err := d.Freeze(t.Context(), []string{v.Source}, time.Minute)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return resume()
+	}
+	if held, err := freeze(); held != 0 || err != nil {
+		t.Errorf("without a container: %s, %v", held, err)
+	}
+	spec := r.spec("db", "sleep")
+	spec.Access.Volumes = []api.Volume{v}
+	c := r.start(t, spec)
+	if held, err := freeze(); held <= 0 || err != nil {
+		t.Errorf("with one: %s, %v", held, err)
+	}
+	resume, err := d.Freeze(t.Context(), []string{v.Source}, time.Minute)
+	if err != nil {
+		t.Fatal(err)
+	}
+	spec.Labels.Slot = 1
+	other := r.start(t, spec)
+	if _, err := resume(); err == nil || !strings.Contains(err.Error(), "begun to write") {
+		t.Errorf("with one that came meanwhile: %v", err)
+	}
+	if err := d.Lease(t.Context(), []string{c.ID}, time.Now().Add(-time.Second)); err != nil {
+		t.Fatal(err)
+	}
+	testkit.Await(t, "a container ends with its lease", func() bool { return !r.inspect(t, c.ID).State.Running })
+	if second, err := r.cli.ContainerInspect(t.Context(), other.ID); err != nil || !second.State.Running {
+		t.Errorf("the one without a lease does not run any more: %v", err)
+	}
+}
+
+// TestFirstLease starts containers that nobody gives another lease, as if their agent had died at once.
+func TestFirstLease(t *testing.T) {
+	r := newRig(t)
+	d := newDriver(t, docker.Config{Cluster: r.cluster, Node: node, Key: key, Warden: filepath.Join(t.TempDir(), "leases")})
+	spec := r.spec("db", "sleep")
+	spec.Lease = func() (time.Time, error) { return time.Time{}, runtime.ErrNoLease }
+	if _, err := d.Start(t.Context(), spec, func(api.TaskState, string) {}); !errors.Is(err, runtime.ErrNoLease) {
+		t.Fatalf("without a lease: got %v, want %v", err, runtime.ErrNoLease)
+	}
+	for _, run := range []string{"a new container", "one that starts again"} {
+		spec.Lease = func() (time.Time, error) { return time.Now(), nil } // it is over before the engine has started the container
+		c, err := d.Start(t.Context(), spec, func(api.TaskState, string) {})
+		if err != nil {
+			t.Fatalf("%s: %v", run, err)
+		}
+		testkit.Await(t, run+" ends with its first lease", func() bool { return !r.inspect(t, c.ID).State.Running })
+	}
+}

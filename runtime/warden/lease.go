@@ -1,0 +1,126 @@
+package warden
+
+import (
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/runtime/atomicfile"
+)
+
+// lastFile is in the folder with the leases, and has the number of the process that was started last.
+const lastFile = "warden"
+
+// startTime is how long a lease that is over is kept for a container that does not run. Its engine may still be starting it.
+const startTime = 10 * time.Minute
+
+// lease is a file with the ID of a container as its name. The time is that since the machine has started, which no change of
+// its clock concerns, and which goes on while it sleeps.
+type lease struct {
+	Container Container     `json:"container"`
+	Until     time.Duration `json:"until"`
+	Boot      string        `json:"boot"`
+}
+
+// Lease has containers killed at a time, unless a later call puts that off. This also holds if the agent dies. Leases do not
+// outlast the machine's restart, and neither do containers.
+func (w *Warden) Lease(all []Container, until time.Time) error {
+	now, boot, err := sinceBoot()
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(w.leases, 0o700); err != nil {
+		return err
+	}
+	for _, c := range all {
+		b, err := json.Marshal(lease{c, now + time.Until(until), boot})
+		if err != nil {
+			return err
+		}
+		if err := atomicfile.Replace(filepath.Join(w.leases, c.ID), b); err != nil {
+			return err
+		}
+	}
+	w.turn <- struct{}{}
+	defer func() { <-w.turn }()
+	_, err = w.running()
+	return err
+}
+
+// Release ends the leases of containers, if there are any, and lets them go on.
+func (w *Warden) Release(ids []string) (err error) {
+	for _, id := range ids {
+		if fault := os.Remove(filepath.Join(w.leases, id)); !errors.Is(fault, fs.ErrNotExist) {
+			err = errors.Join(err, fault)
+		}
+	}
+	return err
+}
+
+func sinceBoot() (now time.Duration, boot string, err error) {
+	b, err := os.ReadFile("/proc/uptime")
+	if err != nil {
+		return 0, "", err
+	}
+	seconds, err := strconv.ParseFloat(strings.Fields(string(b) + " 0")[0], 64)
+	if err != nil {
+		return 0, "", err
+	}
+	id, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	return time.Duration(seconds * float64(time.Second)), strings.TrimSpace(string(id)), err
+}
+
+// eachLease calls do with the leases in a folder.
+func eachLease(folder string, do func(path string, l lease)) {
+	files, _ := os.ReadDir(folder) // without the folder there are none
+	for _, f := range files {
+		path := filepath.Join(folder, f.Name())
+		b, err := os.ReadFile(path)
+		var l lease
+		if err == nil && json.Unmarshal(b, &l) == nil && l.Container.ID == f.Name() {
+			do(path, l)
+		}
+	}
+}
+
+func anyLease(folder string) (some bool) {
+	eachLease(folder, func(string, lease) { some = true })
+	return some
+}
+
+// endOver kills the containers whose leases are over. What does not succeed is tried again with the next look.
+func endOver(folder string) {
+	now, boot, err := sinceBoot()
+	if err != nil {
+		return
+	}
+	eachLease(folder, func(path string, l lease) {
+		if l.Boot == boot && now < l.Until {
+			return
+		}
+		if l.Boot == boot {
+			if err := l.Container.kill(); err != nil && (!errors.Is(err, errConflict) || now < l.Until+startTime) {
+				return
+			}
+		}
+		_ = os.Remove(path)
+	})
+}
+
+// beLast notes that this process is the one that was started last.
+func beLast(folder string) error {
+	if err := os.MkdirAll(folder, 0o700); err != nil {
+		return err
+	}
+	return atomicfile.Replace(filepath.Join(folder, lastFile), []byte(strconv.Itoa(os.Getpid())))
+}
+
+func isLast(folder string) bool {
+	b, err := os.ReadFile(filepath.Join(folder, lastFile))
+	return err == nil && string(b) == strconv.Itoa(os.Getpid())
+}

@@ -1,0 +1,153 @@
+package warden_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/runtime/warden"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
+)
+
+// TestMain lets the test binary be the process that holds containers, and an agent that dies.
+func TestMain(m *testing.M) {
+	if len(os.Args) == 3 && os.Args[1] == warden.Command {
+		if err := warden.Serve(context.Background(), os.Stdin, os.Stdout, os.Args[2]); err != nil {
+			panic(err)
+		}
+		return
+	}
+	if len(os.Args) == 4 && os.Args[1] == "agent" {
+		w, one := warden.New("", os.Args[2]), warden.Container{ID: "one", V2: os.Args[3]}
+		if err := w.Lease([]warden.Container{one}, time.Now().Add(2*time.Second)); err != nil {
+			panic(err)
+		}
+		if _, err := w.Freeze(context.Background(), []warden.Container{one}, time.Minute); err != nil {
+			panic(err)
+		}
+		fmt.Println("frozen")
+		select {}
+	}
+	os.Exit(m.Run())
+}
+
+// group is a cgroup with one process, as a container has it.
+type group struct {
+	warden.Container
+	ended chan struct{}
+}
+
+func newGroup(t *testing.T) group {
+	t.Helper()
+	at := ""
+	for _, dir := range []string{"/sys/fs/cgroup", "/sys/fs/cgroup/unified"} {
+		if _, err := os.Stat(filepath.Join(dir, "cgroup.controllers")); err == nil {
+			at = filepath.Join(dir, fmt.Sprintf("orch-test-%d", os.Getpid()))
+		}
+	}
+	if at == "" || os.Mkdir(at, 0o755) != nil {
+		t.Skip("no cgroup can be made here")
+	}
+	sleeper := exec.Command("sleep", "60")
+	testkit.Must(t, sleeper.Start())
+	g := group{warden.Container{ID: "one", V2: at}, make(chan struct{})}
+	go func() { _ = sleeper.Wait(); close(g.ended) }()
+	t.Cleanup(func() {
+		_ = sleeper.Process.Kill()
+		<-g.ended
+		testkit.Must(t, os.Remove(at))
+	})
+	testkit.Must(t, os.WriteFile(filepath.Join(at, "cgroup.procs"), fmt.Append(nil, sleeper.Process.Pid), 0))
+	return g
+}
+
+func (g group) frozen(t *testing.T) bool {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join(g.V2, "cgroup.events"))
+	testkit.Must(t, err)
+	return strings.Contains(string(b), "frozen 1")
+}
+
+func TestFreeze(t *testing.T) {
+	g := newGroup(t)
+	w := warden.New("", filepath.Join(t.TempDir(), "leases"))
+	resume, err := w.Freeze(t.Context(), []warden.Container{g.Container}, time.Minute)
+	testkit.Must(t, err)
+	if !g.frozen(t) {
+		t.Error("the process goes on")
+	}
+	held, err := resume()
+	testkit.Must(t, err)
+	if held <= 0 || g.frozen(t) {
+		t.Errorf("it was held for %s, and stands still: %t", held, g.frozen(t))
+	}
+	resume, err = w.Freeze(t.Context(), []warden.Container{g.Container}, 30*time.Millisecond)
+	testkit.Must(t, err)
+	testkit.Await(t, "it does not go on when the time is over", func() bool { return !g.frozen(t) })
+	if _, err := resume(); err == nil || !strings.Contains(err.Error(), "by themselves") {
+		t.Errorf("the agent is not told of that: %v", err)
+	}
+	missing := warden.Container{ID: "missing"}
+	if _, err := w.Freeze(t.Context(), []warden.Container{g.Container, missing}, time.Minute); err == nil || g.frozen(t) {
+		t.Errorf("with a container that cannot be held: %v; the other one stands still: %t", err, g.frozen(t))
+	}
+}
+
+// TestAgentDies kills an agent while it holds a container. That goes on at once, and is killed when its lease is over.
+func TestAgentDies(t *testing.T) {
+	g := newGroup(t)
+	folder := filepath.Join(t.TempDir(), "leases")
+	agent := exec.Command("/proc/self/exe", "agent", folder, g.V2)
+	out, err := agent.StdoutPipe()
+	testkit.Must(t, err)
+	testkit.Must(t, agent.Start())
+	if _, err := out.Read(make([]byte, 6)); err != nil || !g.frozen(t) {
+		t.Fatalf("the agent holds nothing: %v", err)
+	}
+	testkit.Must(t, agent.Process.Signal(syscall.SIGKILL))
+	_ = agent.Wait()
+	testkit.Await(t, "the container does not go on", func() bool { return !g.frozen(t) })
+	select {
+	case <-g.ended:
+		t.Fatal("it was killed before its lease was over")
+	default:
+	}
+	select {
+	case <-g.ended:
+	case <-time.After(20 * time.Second):
+		t.Fatal("it goes on after its lease")
+	}
+	testkit.Await(t, "the lease stays", func() bool { files, _ := os.ReadDir(folder); return len(files) == 1 })
+}
+
+// TestLeasePutOff has an agent put off a lease again and again, then take it away, and then give another one that runs out.
+func TestLeasePutOff(t *testing.T) {
+	g := newGroup(t)
+	w := warden.New("", filepath.Join(t.TempDir(), "leases"))
+	began := time.Now()
+	const length, times = 1500 * time.Millisecond, 4
+	ticks := time.NewTicker(500 * time.Millisecond)
+	defer ticks.Stop()
+	for range times {
+		testkit.Must(t, w.Lease([]warden.Container{g.Container}, time.Now().Add(length)))
+		<-ticks.C
+	}
+	testkit.Must(t, w.Release([]string{g.ID, "another"}))
+	select {
+	case <-g.ended:
+		t.Error("it was killed after its lease had been taken away")
+	case <-time.After(2 * length):
+	}
+	began = began.Add(2 * length)
+	testkit.Must(t, w.Lease([]warden.Container{g.Container}, time.Now().Add(length)))
+	<-g.ended
+	if lasted := time.Since(began); lasted < (times-1)*500*time.Millisecond+length {
+		t.Errorf("it was killed after %s", lasted)
+	}
+}

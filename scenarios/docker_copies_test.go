@@ -1,0 +1,76 @@
+package scenarios_test
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+	"github.com/exitae337/orchestergo/scenarios"
+)
+
+// TestDockerCopies runs a database whose volume has a copy on the other node. It moves there with what has changed since, and its
+// earlier node gets the copy. Then the node with the volume is lost, and the task has to go on with the copy when a person says so.
+// It counts its starts in a file of the volume.
+func TestDockerCopies(t *testing.T) {
+	t.Parallel()
+	second := secondEngine(t, dockertest.SecondConfig{})
+	ctx, lab := startDocker(t, 2, scenarios.LabConfig{Engines: map[string]string{"n2": second.Host()}})
+	name := strings.ToLower(filepath.Base(lab.Dir())) + "-data" // other tests use the first engine too
+	db := boxes(t, "db", 1, "count", "/data/runs", "sleep")
+	db.Volumes = []api.Volume{{Type: "volume", Source: name, Target: "/data"}}
+	db.Copies, db.CopyEvery, db.FailoverAfter = 1, api.Duration(10*time.Second), api.Duration(time.Minute)
+	submit(ctx, t, lab.Nodes()[0], db)
+	t.Cleanup(func() { _ = lab.Engine().VolumeRemove(context.WithoutCancel(ctx), name, true) })
+	runsFor(ctx, t, lab, 1)
+	home := nodeOf(ctx, t, lab, "db.0")
+	other := lab.Nodes()[0]
+	if other == home {
+		other = lab.Nodes()[1]
+	}
+	shows := func(what, pattern string, args ...string) {
+		t.Helper()
+		eventually(ctx, t, what, 2*engineTime, func(ctx context.Context) error {
+			out, err := lab.Orch(ctx, append(args, "--api", other.APIAddr())...)
+			if err == nil && !regexp.MustCompile(pattern).MatchString(out.Stdout) {
+				err = fmt.Errorf("orch %s says:\n%s", args[0], out.Stdout)
+			}
+			return err
+		})
+	}
+	shows("a copy", name+` +`+other.Name+` .*copy, \d+s old`, "volume", "ls")
+
+	types := typist(ctx, t, lab, other)
+	shows("its history", `(?m)^20\S+ +\d+s +`+other.Name+`$`, "volume", "history", name)
+	types(0, "volume", "restore", name, "--as", name+"-old")
+	old := boxes(t, "old", 1, "count", "/data/runs", "sleep")
+	old.Volumes = []api.Volume{{Type: "volume", Source: name + "-old", Target: "/data"}}
+	submit(ctx, t, lab.Nodes()[0], old)
+	shows("the data of the copy", `run 2\n$`, "logs", "--tail", "1", "old.0")
+	types(0, "rm", "--volumes", "old")
+
+	types(0, "move", "db.0", other.Name)
+	runsFor(ctx, t, lab, 2)
+	shows("a copy where it was", name+` +`+home.Name+` .*copy, \d+s old`, "volume", "ls")
+	types(0, "update", "db", "--copies", "0")
+	shows("no copy", `(?s)^[^\n]+\n`+name+` +`+other.Name+` [^\n]+\n$`, "volume", "ls")
+	types(0, "update", "db", "--copies", "1")
+	shows("another copy", name+` +`+home.Name+` .*copy, \d+s old`, "volume", "ls")
+
+	home, other = other, home
+	must(t, lab.Kill(ctx, home))
+	shows("a way out", `orch move db.0 `+other.Name+` starts it with that copy`, "ps")
+	moved := typist(ctx, t, lab, other)(0, "move", "db.0", other.Name)
+	says(t, "the move", moved.Stderr, "db.0: starts with the data of ", "of which "+other.Name+" has a copy")
+	shows("its data", `run 3\n$`, "logs", "--tail", "1", "db.0")
+	must(t, lab.Restart(ctx, home))
+	settle(ctx, t, lab, "db", 1, engineTime)
+	shows("a copy on the node that is back", name+` +`+home.Name+` .*copy, \d+s old`, "volume", "ls")
+	types(0, "rm", "--volumes", "db")
+	awaitNoVolume(ctx, t, lab.Engine(), name)
+}

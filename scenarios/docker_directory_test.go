@@ -1,0 +1,41 @@
+package scenarios_test
+
+import (
+	"testing"
+	"time"
+)
+
+// directoryFile has a service that counts its runs in a volume of docker compose, and in two directories.
+const directoryFile = `
+services:
+  db:
+    image: tiny:1
+    command: [count, /old/runs, count, /dir/runs, count, /more/runs, sleep]
+    stop_grace_period: 1s
+    volumes: ["old:/old", "dir:/dir", "./more:/more"]
+    x-orch-copies: 0
+volumes:
+  old:
+  dir: {driver_opts: {type: none, o: bind, device: /var/lib/shop/data}}
+`
+
+// TestDockerDirectory deploys a project that docker compose ran before. It finds its data, and moves with them.
+func TestDockerDirectory(t *testing.T) {
+	t.Parallel()
+	ctx := deadline(t, 2*patience)
+	a, b, _ := twoMachines(ctx, t, "--allow", "host-mounts")
+	a.must("mkdir -p /var/lib/shop/data && cd /var/lib/shop && cat >compose.yaml <<'END'" + directoryFile + "END")
+	a.must("docker volume create shop_old && docker run --rm -v shop_old:/old -v /var/lib/shop/data:/dir -v /var/lib/shop/more:/more tiny:1 count /old/runs count /dir/runs count /more/runs")
+	a.must("cd /var/lib/shop && orch deploy")
+	runs := func(m *machine, want int) {
+		t.Helper()
+		for _, dir := range []string{"/var/lib/shop/data", "/var/lib/shop/more", "$(docker volume inspect -f '{{.Mountpoint}}' shop_old)"} {
+			m.eventually(ctx, "cat "+dir+"/runs", func(s said) error { return lines(s.stdout, want, "") })
+		}
+	}
+	runs(a, 2)
+	a.must("orch move shop-db.0 b")
+	runs(b, 3)
+	a.must("orch node drain b --timeout " + time.Minute.String())
+	runs(a, 4)
+}

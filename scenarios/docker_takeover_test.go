@@ -1,0 +1,151 @@
+package scenarios_test
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/docker/docker/api/types/volume"
+	"github.com/docker/docker/client"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+	"github.com/exitae337/orchestergo/scenarios"
+)
+
+// TestDockerTakeOver runs a task that writes rows to a volume with copies, and loses its machine, or only the agent there. The task has
+// to come back by itself, with all rows up to the moment that orch ps names, and after the earlier one has ended. When the machine is
+// back, it keeps the later rows in a volume of its own.
+func TestDockerTakeOver(t *testing.T) {
+	for _, tt := range []struct {
+		name string
+		lose func(context.Context, testing.TB, *scenarios.Lab, *scenarios.Node)
+		mend func(context.Context, *scenarios.Lab, *scenarios.Node) error
+	}{
+		{"the machine dies", killMachine, func(ctx context.Context, lab *scenarios.Lab, n *scenarios.Node) error { return lab.Restart(ctx, n) }},
+		{"its agent hangs", func(_ context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node) { must(t, lab.Pause(n)) }, func(_ context.Context, lab *scenarios.Lab, n *scenarios.Node) error { return lab.Resume(n) }},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			takesOver(t, tt.lose, tt.mend)
+		})
+	}
+}
+
+func takesOver(t *testing.T, lose func(context.Context, testing.TB, *scenarios.Lab, *scenarios.Node), mend func(context.Context, *scenarios.Lab, *scenarios.Node) error) {
+	two, three := secondEngine(t, dockertest.SecondConfig{}), secondEngine(t, dockertest.SecondConfig{})
+	engine, data := dockertest.Client(t), ""
+	t.Cleanup(func() { removeVolumes(t, engine, data) }) // when the lab has ended
+	ctx, lab := startDocker(t, 3, scenarios.LabConfig{Engines: map[string]string{"n2": two.Host(), "n3": three.Host()}})
+	data = strings.ToLower(filepath.Base(lab.Dir())) + "-data" // other tests use the first engine too
+	db := boxes(t, "db", 1, "rows", "/data/rows")
+	db.Volumes = []api.Volume{{Type: "volume", Source: data, Target: "/data"}}
+	db.Copies, db.CopyEvery, db.FailoverAfter = 2, api.Duration(10*time.Second), api.Duration(time.Minute)
+	submit(ctx, t, lab.Nodes()[0], db)
+	settle(ctx, t, lab, "db", 1, engineTime)
+	home := nodeOf(ctx, t, lab, "db.0")
+	copies := regexp.MustCompile(data + ` .*copy, \d+s old`)
+	eventually(ctx, t, "two copies", 2*engineTime, func(ctx context.Context) error {
+		out, err := lab.Orch(ctx, "volume", "ls", "--api", home.APIAddr())
+		if err == nil && len(copies.FindAllString(out.Stdout, -1)) != 2 {
+			err = fmt.Errorf("there are not:\n%s", out.Stdout)
+		}
+		return err
+	})
+
+	died := time.Now()
+	lose(ctx, t, lab, home)
+	asked := lab.Nodes()[0]
+	if asked == home {
+		asked = lab.Nodes()[1]
+	}
+	var moment time.Time
+	eventually(ctx, t, "the task runs with a copy", 3*time.Minute, func(ctx context.Context) error {
+		task, err := asked.Service().Task(ctx, "db.0")
+		if err != nil {
+			return err
+		}
+		var ok bool
+		if moment, ok = copyMoment(task); task.State != api.Running || !ok {
+			return fmt.Errorf("it is %s (%s)", task.State, task.Reason)
+		}
+		return nil
+	})
+	task := taskAt(ctx, t, asked, "db.0")
+	took := task.StartedAt.Sub(died)
+	var rows, last int64
+	eventually(ctx, t, "its rows", engineTime, func(ctx context.Context) error {
+		out, err := lab.Orch(ctx, "logs", "db.0", "--api", asked.APIAddr())
+		if err == nil {
+			_, err = fmt.Sscanf(out.Stdout, "found %d %d", &rows, &last)
+		}
+		return err
+	})
+	t.Logf("back after %s, with %d rows: the last one is %s after the moment that ps names, and that is %s before the death", took, rows, time.UnixMilli(last).Sub(moment), died.Sub(moment))
+	if most := time.Duration(db.FailoverAfter) + 10*time.Second; took > most {
+		t.Errorf("the task was back after %s, want at most %s", took, most)
+	}
+	if at := time.UnixMilli(last); at.Before(moment.Add(-time.Second)) || at.After(moment.Add(time.Second)) || rows == 0 {
+		t.Errorf("it found %d rows up to %s, and orch ps names %s", rows, at.UTC(), moment)
+	}
+
+	for _, c := range containersOf(ctx, t, lab, home) {
+		if state := inspect(ctx, t, c.Engine, c.ID).State; state.Running || state.FinishedAt >= task.StartedAt.UTC().Format(time.RFC3339Nano) {
+			t.Errorf("the task has started at %s, and the earlier one is %s since %s", task.StartedAt, state.Status, state.FinishedAt)
+		}
+	}
+
+	must(t, mend(ctx, lab, home))
+	eventually(ctx, t, "the later rows are kept", 2*engineTime, func(ctx context.Context) error {
+		out, err := lab.Orch(ctx, "volume", "ls", "--api", asked.APIAddr())
+		if err == nil && !strings.Contains(out.Stdout, data+"."+home.Name+"-") {
+			err = fmt.Errorf("they are not:\n%s", out.Stdout)
+		}
+		return err
+	})
+}
+
+// copyMoment returns the moment of the copy with which a task has started, as orch ps names it.
+func copyMoment(task api.Task) (moment time.Time, ok bool) {
+	_, rest, _ := strings.Cut(task.Reason, "started from a copy of ")
+	text, _, _ := strings.Cut(rest, ";")
+	moment, err := time.Parse(time.RFC3339, text)
+	return moment, err == nil
+}
+
+// removeVolumes removes the volumes of an engine whose names begin so.
+func removeVolumes(t testing.TB, engine *client.Client, prefix string) {
+	t.Helper()
+	ctx := context.Background()
+	list, err := engine.VolumeList(ctx, volume.ListOptions{})
+	must(t, err)
+	for _, v := range list.Volumes {
+		if prefix != "" && strings.HasPrefix(v.Name, prefix) {
+			must(t, engine.VolumeRemove(ctx, v.Name, true))
+		}
+	}
+}
+
+// containersOf returns the containers of a node, also those that have ended.
+func containersOf(ctx context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node) []scenarios.Container {
+	t.Helper()
+	list, err := lab.Containers(ctx)
+	must(t, err)
+	return slices.DeleteFunc(list, func(c scenarios.Container) bool { return c.Node != n.ID() })
+}
+
+// killMachine kills the agent of a node and its containers, as the death of a machine does.
+func killMachine(ctx context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node) {
+	t.Helper()
+	must(t, lab.Kill(ctx, n))
+	for _, c := range containersOf(ctx, t, lab, n) {
+		if c.Runs() {
+			must(t, c.Engine.ContainerKill(ctx, c.ID, "KILL"))
+		}
+	}
+}

@@ -1,0 +1,38 @@
+package e2e_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/scenarios"
+)
+
+// writeLines writes about 1,000 numbered lines a second.
+const writeLines = `i=0; while sleep 0.1; do end=$((i + 110)); while [ $i -lt $end ]; do i=$((i + 1)); echo "line $i"; done; done`
+
+// showLines follows the log of a task that writes much. The page shows the newest lines, none of them is missing, and the
+// older ones go.
+func showLines(ctx context.Context, t *testing.T, browser context.Context, n *scenarios.Node) {
+	count := 3000
+	if *full {
+		count = 66_000
+	}
+	submit(ctx, t, n, "lines", []string{"sh", "-c", writeLines}, 1)
+	tab := openTab(t, browser, "http://"+n.APIAddr()+"/?logs=lines")
+	tab.show()
+	tab.await(fmt.Sprintf(`document.querySelector("#lines p:last-child span")?.textContent.slice("line ".length) >= %d`, count))
+	tab.await(`((all) => all.length <= 5000 && all.every((n, i) => !i || n === all[i - 1] + 1))(
+		[...document.querySelectorAll("#lines span")].map((e) => +e.textContent.slice("line ".length)))`)
+	tab.picture("lines")
+
+	tab.do(`document.getElementById("lines").scrollTop = 0`)
+	tab.await(`document.getElementById("state").textContent === "paused" && !document.getElementById("newer").hidden`)
+	tab.picture("paused")
+	tab.do(`document.getElementById("newer").click()`)
+	tab.await(`document.getElementById("state").textContent === "live"`)
+	if _, err := n.Service().Remove(ctx, "lines", api.WriteOptions{}); err != nil {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,87 @@
+package e2e_test
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
+)
+
+// nginxConf passes everything on to a node, and sets nothing else that a node could notice.
+const nginxConf = `daemon off; master_process off; pid %[1]s/pid; error_log stderr;
+events {}
+http {
+	access_log off; client_body_temp_path %[1]s; proxy_temp_path %[1]s; fastcgi_temp_path %[1]s; uwsgi_temp_path %[1]s; scgi_temp_path %[1]s;
+	server { listen %[2]s; location / { proxy_pass http://%[3]s; } }
+}`
+
+// startNginx passes what comes to the address that it returns on to another one. Without nginx the test is skipped, except
+// in CI.
+func startNginx(ctx context.Context, t *testing.T, to string) string {
+	t.Helper()
+	path, err := exec.LookPath("nginx")
+	if err != nil {
+		path, err = exec.LookPath("/usr/sbin/nginx")
+	}
+	if err != nil && os.Getenv("CI") == "" {
+		t.Skip("there is no nginx: apt-get install nginx")
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, at := t.TempDir(), testkit.Nobody(t)
+	conf := filepath.Join(dir, "nginx.conf")
+	if err := os.WriteFile(conf, fmt.Appendf(nil, nginxConf, dir, at, to), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	nginx := exec.Command(path, "-p", dir, "-e", "stderr", "-c", conf)
+	nginx.Stderr = t.Output()
+	if err := nginx.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = nginx.Process.Kill()
+		_ = nginx.Wait()
+	})
+	err = scenarios.Eventually(ctx, "nginx answers", func() error {
+		c, err := net.Dial("tcp", at)
+		if err == nil {
+			err = c.Close()
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return at
+}
+
+// passThrough signs in at a proxy, which changes the header Host. Logs arrive while they are written, and buttons work.
+func passThrough(ctx context.Context, t *testing.T, browser context.Context, lab *scenarios.Lab) {
+	node := lab.Nodes()[0].APIAddr()
+	at := "http://" + startNginx(ctx, t, node)
+	out, err := lab.Orch(ctx, "ui", "--print", "--url", at, "--api", node)
+	if err != nil || out.Code != 0 {
+		t.Fatalf("orch ui: %+v, %v", out, err)
+	}
+	tab := openTab(t, browser, strings.TrimSpace(out.Stdout))
+	tab.await(`document.querySelectorAll("[id^='task-web.']").length > 0 && localStorage.getItem("orch-session") && !location.hash`)
+	tab.picture("proxy")
+	tab = openTab(t, browser, at+"/?logs=web")
+	tab.await(`document.querySelector("#lines")?.innerText.includes("onerror=")`)
+	tab = openTab(t, browser, at+"/?job=web")
+	tab.do(`document.querySelector("[data-do=restart]").click()`)
+	tab.await(`document.querySelector("dialog .main")`)
+	tab.do(`document.querySelector("dialog .main").click()`)
+	tab.await(`!document.querySelector("dialog[open]")`)
+	if j, err := lab.Nodes()[0].Service().Job(ctx, "web"); err != nil || j.Generation != 2 {
+		t.Errorf("web has generation %d, %v, want 2 since it was restarted", j.Generation, err)
+	}
+}

@@ -1,0 +1,183 @@
+package sim
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// jobShelf has a volume of which other hosts have copies.
+const jobShelf = "shelf"
+
+// shelfSpec makes j the job of that name. Some versions want no copies.
+func shelfSpec(j *api.Job, version int) {
+	j.Volumes = []api.Volume{{Type: "volume", Source: jobShelf, Target: "/data"}}
+	j.Copies, j.CopyEvery = (1+version/int(time.Millisecond))%3, api.Duration(10*time.Second)
+}
+
+// updateCopies has copies on other hosts show what the volumes have now.
+func (w *worker) updateCopies(e *core.UpdateCopies, done func(error)) {
+	from, left := &w.host.engine, len(e.To)
+	e.Moment, e.Failed, e.Refused = w.now(), map[api.NodeID]string{}, nil
+	moment, data := w.sim.now, map[string]int{}
+	for _, name := range e.Volumes {
+		data[name] = from.volumes[name].data
+	}
+	over := func() {
+		if left--; left == 0 {
+			done(nil)
+		}
+	}
+	for _, id := range e.To {
+		w.after(w.sim.between(50*time.Millisecond, 3*time.Second), func() {
+			w.ask(id, func(dst *agent, answer func(func())) {
+				to, lives := &dst.host.engine, []int64{}
+				for _, name := range e.Volumes {
+					v, ok := to.volumes[name]
+					foreign := ok && !v.left && !v.copied
+					if life, takes := dst.core.TakesCopy(name, w.id, dst.now()); !foreign && takes {
+						lives = append(lives, life)
+						continue
+					}
+					answer(func() {
+						if e.Failed[id] = "it takes no copy"; foreign {
+							e.Refused = append(e.Refused, id)
+						}
+						over()
+					})
+					return
+				}
+				for i, name := range e.Volumes {
+					v := to.volumes[name]
+					v.made = lives[i] // one that has other data is made anew
+					v.data, v.copied, v.left, v.moment = data[name], true, false, moment
+					to.volumes[name] = v
+				}
+				answer(over)
+			}, func(err error) {
+				e.Failed[id] = err.Error()
+				over()
+			})
+		})
+	}
+}
+
+// uncopied says what is wrong with the copies of the shelf, or returns "".
+func (s *Sim) uncopied(agents []*agent) string {
+	j, copies, used := agents[0].core.Job(jobShelf), 0, false
+	for _, a := range agents {
+		v, ok := a.host.engine.volumes[jobShelf]
+		switch {
+		case !ok:
+		case !v.copied:
+			used = used || !v.left
+		case a.host.engine.inUse(jobShelf):
+			return "" // its engine cannot delete the volume before it removes an old container
+		case s.now-v.moment > 30*time.Second && j != nil && !j.Removed:
+			return "uncopied: the copy of " + a.host.name + " is old"
+		default:
+			copies++
+		}
+	}
+	known, _ := agents[0].core.VolumeCopies(jobShelf, agents[0].now())
+	switch wanted := j != nil && !j.Removed; {
+	case wanted && used && copies != min(j.Spec.Copies, len(agents)-1):
+		return fmt.Sprintf("uncopied: there are %d copies, and the job wants %d", copies, j.Spec.Copies)
+	case copies > 0 && len(known) == 0:
+		return "leftover: a copy of a volume that was removed"
+	}
+	return ""
+}
+
+// unexplained names a task with fewer copies than its job wants, of which nobody says why, or returns "".
+func (s *Sim) unexplained(agents []*agent) string {
+	for _, name := range []string{jobShelf, jobLedger} {
+		j, fresh := agents[0].core.Job(name), 0
+		if j == nil || j.Removed {
+			continue
+		}
+		for _, a := range agents {
+			if v := a.host.engine.volumes[name]; v.copied && s.now-v.moment < 30*time.Second {
+				fresh++
+			}
+		}
+		if rec := agents[0].core.Slot(j.Slot(0)); fresh < j.Spec.Copies && rec != nil && rec.State == api.Running && rec.NotCopied == "" {
+			return fmt.Sprintf("unexplained: %s has %d of %d copies", name, fresh, j.Spec.Copies)
+		}
+	}
+	return ""
+}
+
+// shelved runs a task whose volume has copies, while nodes fail, drain or are cut off, and the job wants more or fewer copies.
+// In the end, the volume may be removed. Then no copy may be left.
+func shelved(p *Plan, rng *rand.Rand, at time.Duration) {
+	p.noise, p.promises, p.Nodes = noise{lost: []float64{0, 0.02}[rng.IntN(2)]}, promises{sturdy: true, kept: true}, 3+rng.IntN(3)
+	p.addWrite(at, rng.IntN(p.Nodes), "submit", jobShelf, 1)
+	for at += 12 * time.Second; at < chaosEnds-15*time.Second; at += 12 * time.Second {
+		soon := at + time.Duration(rng.Int64N(int64(5*time.Second)))
+		if rng.IntN(2) == 0 {
+			p.addOf(soon, "owner", jobShelf, []string{"kill", "crash", "isolate", "drain"}[rng.IntN(4)], 4*time.Second)
+		} else {
+			p.add(soon, rng.IntN(p.Nodes), []string{"kill", "crash", "isolate", "drain"}[rng.IntN(4)], 4*time.Second)
+		}
+		for i := range p.Nodes {
+			p.add(soon+5*time.Second, i, []string{"boot", "resume"}[rng.IntN(2)], 0)
+		}
+		if rng.IntN(2) == 0 {
+			p.addWrite(at+time.Duration(rng.Int64N(int64(10*time.Second))), rng.IntN(p.Nodes), "put", jobShelf, 1)
+		}
+	}
+	if rng.IntN(2) == 0 {
+		p.addWrite(at, rng.IntN(p.Nodes), "remove", jobShelf, 0)
+		p.addWrite(at+3*time.Second, rng.IntN(p.Nodes), "removevolumes", jobShelf, 0)
+	}
+}
+
+// findMoment finds out which moment the copies of volumes here show.
+func (w *worker) findMoment(e *core.FindMoment, done func(error)) {
+	e.Moment = w.host.engine.moment(e.Volumes)
+	done(nil)
+}
+
+// isCopy reports whether a record is about a copy that is kept for the case that its volume is lost.
+func isCopy(r gossip.Record) bool {
+	return strings.HasPrefix(r.Key, core.VolumePrefix) && bytes.Contains(r.Value, []byte(`"copy":true`))
+}
+
+// copiesAsVolumes makes a node record copies as if a user wanted tasks to use them.
+func copiesAsVolumes(r, _ gossip.Record) gossip.Record {
+	if isCopy(r) && !r.Removed {
+		r.Value = bytes.Replace(r.Value, []byte(`"chosen":-1`), []byte(`"chosen":1`), 1)
+		r.Value = bytes.Replace(r.Value, []byte(`"copy":true`), []byte(`"copy":false`), 1)
+	}
+	return r
+}
+
+// copiesStay makes a node remove no copies.
+func copiesStay(r, old gossip.Record) gossip.Record {
+	if isCopy(r) && r.Removed {
+		return old
+	}
+	return r
+}
+
+// copiedOnce makes a node bring copies up to date only twice.
+func copiedOnce(*core.Core) core.Meddling {
+	times := 0
+	return core.Meddling{Actions: func(actions []core.Action, _ *core.Local) []core.Action {
+		return slices.DeleteFunc(actions, func(a core.Action) bool {
+			_, copies := a.(core.Copy)
+			if copies {
+				times++
+			}
+			return copies && times > 2
+		})
+	}}
+}
