@@ -17,6 +17,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/image"
+	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/volume"
 	"github.com/docker/docker/client"
 
@@ -132,8 +133,22 @@ func Sweep(t testing.TB, cli *client.Client, cluster string) {
 			t.Errorf("remove volume %s: %v", v.Name, err)
 		}
 	}
-	if _, err := cli.NetworksPrune(ctx, ofNetwork); err != nil {
-		t.Errorf("remove the networks of %s: %v", cluster, err)
+	removeNetworks(ctx, t, cli, ofNetwork)
+}
+
+// removeNetworks removes the networks that match and that no container uses. It does not
+// prune, since an engine refuses a prune while another runs, and tests end at the same time.
+func removeNetworks(ctx context.Context, t testing.TB, cli *client.Client, match filters.Args) {
+	t.Helper()
+	networks, err := cli.NetworkList(ctx, network.ListOptions{Filters: match})
+	if err != nil {
+		t.Errorf("list networks: %v", err)
+	}
+	for _, n := range networks {
+		err := cli.NetworkRemove(ctx, n.ID)
+		if err != nil && !cerrdefs.IsNotFound(err) && !strings.Contains(err.Error(), "active endpoints") {
+			t.Errorf("remove network %s: %v", n.Name, err)
+		}
 	}
 }
 
