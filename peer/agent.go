@@ -32,9 +32,5 @@ func (p *Peer) DropAddress(lost netip.Addr) {
 	closing.Wait()
 }
 
-// Images returns the images that the cluster's jobs need, see [core.Core.Images].
-func (p *Peer) Images() ([]string, error) {
-	p.Lock()
-	defer p.Unlock()
-	return p.Core.Images()
-}
+// Images returns the images that the cluster's jobs need, see [core.World.Images].
+func (p *Peer) Images() ([]string, error) { return p.World().Images() }

@@ -235,7 +235,7 @@ func (a *agent) completed() (out []core.SlotKey) {
 	a.Lock()
 	defer a.Unlock()
 	w := a.Core.World(time.Now())
-	for _, j := range a.Core.Jobs() {
+	for _, j := range a.Core.World(time.Now()).AllJobs() {
 		for _, k := range w.SlotsToShow(j, true) {
 			if r := w.Slots(k); r != nil && r.State == api.Complete {
 				out = append(out, k)

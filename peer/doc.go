@@ -19,7 +19,8 @@
 //
 // Requests and the loop do not know each other. They meet in the state:
 //
-//   - Whoever holds its lock may ask its core. The lock is held only for moments, never during I/O.
+//   - State.World returns all that the node knows at one moment. It never changes, and needs no lock.
+//   - Whoever holds the lock may tell the core something, or have it decide. The lock is held only for moments, never during I/O.
 //   - State.Write stores a change of a job, and State.WriteData other records. When the table has changed, the core hears of
 //     it, and the loop wakes up.
 //   - State.Ask asks another node, or this one. The loop and the requests answer, each what concerns it.

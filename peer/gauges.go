@@ -1,8 +1,6 @@
 package peer
 
 import (
-	"time"
-
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/exitae337/orchestergo/api"
@@ -31,29 +29,22 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	}
 	p, view := c.p, c.p.View()
 	states, health := map[api.TaskState]int{}, map[runtime.Health]int{}
-	p.Lock()
-	all, w := p.Core.Jobs(), p.Core.World(time.Now())
-	ready := p.Core.Ready() == nil
-	ledger, _ := p.Core.Ledger()
-	p.Unlock()
-	jobs := 0
-	for _, j := range all {
-		if !j.Removed {
-			jobs++
-			w.Counts(j, states)
-			w.CountHealth(j, health)
-		}
+	w := p.World()
+	jobs := w.CurrentJobs()
+	for _, j := range jobs {
+		w.Counts(j, states)
+		w.CountHealth(j, health)
 	}
-	free, capacity := ledger.Free(), p.Config.Capacity
+	free, capacity := w.Node(p.ID).Free, p.Config.Capacity
 	send := func(kind prometheus.ValueType, v float64, name, help string, labels prometheus.Labels) {
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, labels), kind, v)
 	}
 	gauge := func(v float64, name, help string) { send(prometheus.GaugeValue, v, name, help, nil) }
-	gauge(oneIf(ready), "orch_ready", "1 if this node takes requests.")
+	gauge(oneIf(w.NotReady == nil), "orch_ready", "1 if this node takes requests.")
 	gauge(float64(view.Known), "orch_nodes_known", "Members of the cluster that have not left, as this node sees it.")
 	gauge(float64(view.Alive), "orch_nodes_alive", "Nodes alive, this one included, as this node sees it.")
 	gauge(oneIf(view.Isolated), "orch_isolated", "1 if this node knows others and sees none of them.")
-	gauge(float64(jobs), "orch_jobs", "Jobs in the cluster that are not removed.")
+	gauge(float64(len(jobs)), "orch_jobs", "Jobs in the cluster that are not removed.")
 	for _, s := range taskStates {
 		send(prometheus.GaugeValue, float64(states[s]), "orch_tasks", "Wanted slots in the cluster, by the state of their tasks, as this node sees it; running are also those that an earlier copy serves.", prometheus.Labels{"state": string(s)})
 	}

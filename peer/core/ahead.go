@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -51,23 +50,17 @@ func (f *Flow) putAside(a PutAside) {
 		c.log.WithError(err).WithField("volume", a.Volume).Warn("what this node has written last cannot be kept under another name yet, trying again")
 		return
 	}
-	var recs []gossip.Record
-	next := []*VolumeCopy{}
+	var next []*VolumeCopy
 	if e.Kept {
 		c.log.WithField("volume", a.Volume).Warnf("this node has written to the volume after its last copy: that is kept in the volume %s", e.As)
-		next = append(next, &VolumeCopy{Node: c.cfg.ID, Name: c.cfg.Name, Driver: "local", Made: e.Life, Key: VolumeKey{e.As, c.engine}, Stamp: gossip.Stamp{Major: uint64(e.Life), Minor: 1, Writer: c.writer()}})
+		next = append(next, &VolumeCopy{Node: c.cfg.ID, Name: c.cfg.Name, Driver: "local", Made: e.Life, Key: VolumeKey{e.As, c.engine}, Stamp: c.firstStamp(uint64(e.Life))})
 	}
 	if now := c.index.volume(v.Key); now != nil && now.Ahead {
 		left := *now
-		left.Ahead, left.Stamp = false, c.after(now)
+		left.Ahead, left.Stamp = false, c.nextStamp(now.Stamp)
 		next = append(next, &left)
 	}
-	for _, v := range next {
-		if r, err := v.record(f.now); err == nil {
-			recs = append(recs, r)
-		}
-	}
-	_, _ = f.store(recs...) // if too few disks have them, they are in the table of this node all the same
+	_, _ = f.storeVolumes(next...) // if too few disks have them, they are in the table of this node all the same
 }
 
 // asideName returns the name of the volume that keeps what a node has written last, such as "pgdata.n1-20261222-120410".

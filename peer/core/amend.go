@@ -84,7 +84,7 @@ func (c *Core) Amend(change Amendment, now time.Time) (next *MemberRecord, chang
 	if m.same(old) {
 		return old, false, nil
 	}
-	m.Stamp.Minor, m.Stamp.Writer = old.Stamp.Minor+1, c.writer()
+	m.Stamp = c.nextStamp(old.Stamp)
 	return &m, true, nil
 }
 
@@ -129,8 +129,7 @@ func (c *Core) Removal(id api.NodeID, now time.Time) (*gossip.Record, error) {
 		return nil, nil
 	}
 	next := *old
-	next.Removed = true
-	next.Stamp.Mid, next.Stamp.Minor, next.Stamp.Writer = removedMid, old.Stamp.Minor+1, c.writer()
+	next.Removed, next.Stamp = true, c.lastStamp(old.Stamp)
 	r, err := next.Record(now)
 	return &r, err
 }

@@ -98,8 +98,8 @@ func (c *Core) usingGPUs() (count int) {
 
 // closed returns why this node takes no tasks, or nil. Only means that no other node can take them.
 func (c *Core) closed(only bool) *api.Refusal {
-	switch m, state := c.index.members[c.cfg.ID], c.State(); {
-	case !c.ready:
+	switch m, state := c.index.members[c.cfg.ID], c.state(); {
+	case !c.acts():
 		return &api.Refusal{Code: codeNotReady, Retry: bidding.RetryAfter, After: api.Duration(time.Second), Reason: c.notReady.String()}
 	case only:
 		return nil

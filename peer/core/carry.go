@@ -81,7 +81,7 @@ func (w *World) whyNotCarried(j *JobRecord, k SlotKey) *Reason {
 }
 
 // loadOf returns what moves with a slot: other slots that mount its volumes or share its network, and so on.
-func (c *Core) loadOf(w *World, first SlotKey) (l load) {
+func (w *World) loadOf(first SlotKey) (l load) {
 	add := func(k SlotKey) {
 		if !slices.Contains(l.Slots, k) {
 			l.Slots = append(l.Slots, k)
@@ -90,7 +90,7 @@ func (c *Core) loadOf(w *World, first SlotKey) (l load) {
 	add(first)
 	for i := 0; i < len(l.Slots); i++ { // the list grows
 		k := l.Slots[i]
-		j := c.index.jobs[k.Job]
+		j := w.index.jobs[k.Job]
 		if j == nil {
 			continue
 		}
@@ -99,11 +99,11 @@ func (c *Core) loadOf(w *World, first SlotKey) (l load) {
 				continue
 			}
 			l.Volumes = append(l.Volumes, name)
-			for _, k := range c.mounting(name) {
+			for _, k := range w.index.mounting(name) {
 				add(k)
 			}
 		}
-		if lender := c.index.jobs[j.Spec.NetworkOf()]; lender != nil {
+		if lender := w.index.jobs[j.Spec.NetworkOf()]; lender != nil {
 			add(lender.lends(k.Slot))
 		}
 		for _, guest := range w.guests(j, k) {
@@ -116,9 +116,9 @@ func (c *Core) loadOf(w *World, first SlotKey) (l load) {
 }
 
 // mounting lists the slots that a volume binds, also those of stopped jobs.
-func (c *Core) mounting(volume string) (out []SlotKey) {
-	for _, name := range c.index.jobsWith(volume) {
-		j := c.index.jobs[name]
+func (x *index) mounting(volume string) (out []SlotKey) {
+	for _, name := range x.jobsWith(volume) {
+		j := x.jobs[name]
 		for i := range j.Spec.Replicas {
 			if slices.Contains(j.Spec.BindingVolumes(i), volume) {
 				out = append(out, j.Slot(i))
@@ -191,8 +191,8 @@ func (c *Core) toCarry(w *World) (out []Carry) {
 		if used == nil || used.To == "" || used.Key.Engine != c.engine || w.firstWith(used) != c.cfg.ID {
 			continue
 		}
-		for _, k := range c.mounting(name) {
-			if l := c.loadOf(w, k); len(l.Volumes) > 0 {
+		for _, k := range c.index.mounting(name) {
+			if l := w.loadOf(k); len(l.Volumes) > 0 {
 				out = append(out, Carry{l, used.To})
 				break
 			}
@@ -207,7 +207,7 @@ func (c *Core) toCarry(w *World) (out []Carry) {
 		if h == nil || len(j.Spec.BindingVolumes(k.Slot)) == 0 || !slices.Contains(w.takers(h), c.cfg.ID) || !w.Wants(j, k.Slot) || !a.State.Live() || w.whyNotCarried(j, k) != nil {
 			continue
 		}
-		out = append(out, Carry{c.loadOf(w, k), ""})
+		out = append(out, Carry{w.loadOf(k), ""})
 	}
 	return out
 }
@@ -240,8 +240,8 @@ type Send struct {
 }
 
 // Sends returns how the volumes of slot k can follow it to a node, or nil if a person has to see to the data.
-func (c *Core) Sends(k SlotKey, to api.NodeID, now time.Time) *Send {
-	w, j := c.world(now), c.index.jobs[k.Job]
+func (w *World) Sends(k SlotKey, to api.NodeID) *Send {
+	j := w.index.jobs[k.Job]
 	s := &Send{To: to}
 	if j == nil || j.Life() != k.Life || !w.Node(to).carries() || w.whyNotCarried(j, k) != nil {
 		return nil
@@ -267,21 +267,18 @@ func (c *Core) Sends(k SlotKey, to api.NodeID, now time.Time) *Send {
 }
 
 // SendTo returns the records by which a node copies volumes to another one, and the tasks follow.
-func (c *Core) SendTo(s *Send, now time.Time) (out []gossip.Record, err error) {
+func (c *Core) SendTo(s *Send, now time.Time) ([]gossip.Record, error) {
+	var out []*VolumeCopy
 	for _, name := range s.Volumes {
 		used := usedOf(c.index.volumes[name])
 		if used == nil {
 			return nil, volumeNotFound(name)
 		}
 		next := *used
-		next.To, next.Stamp = s.To, c.after(used)
-		r, err := next.record(now)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, r)
+		next.To, next.Stamp = s.To, c.nextStamp(used.Stamp)
+		out = append(out, &next)
 	}
-	return out, nil
+	return volumeRecords(out, now)
 }
 
 // movesTo returns the node to which a user moves slot k of j with its volumes, or "".

@@ -9,7 +9,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -67,7 +66,7 @@ func (f *Flow) bring(a Carry, t *carriage) error {
 	for _, volume := range a.Volumes {
 		e.Volumes[volume] = c.newVolume(VolumeKey{volume, on.Engine()}, f.now)
 	}
-	e.Copied = !slices.ContainsFunc(a.Volumes, func(volume string) bool { return !c.hasCopy(volume, on.Engine()) })
+	e.Copied = !slices.ContainsFunc(a.Volumes, func(volume string) bool { return !c.index.hasCopy(volume, on.Engine()) })
 	for _, k := range a.Slots {
 		if c.index.jobs[k.Job].Wants(k.Slot) && !slices.Contains(e.Jobs, k.Job) {
 			e.Jobs = append(e.Jobs, k.Job)
@@ -193,7 +192,7 @@ func (f *Flow) give(a Carry, e *CopyVolumes) error {
 	if n := w.Node(e.To); (n.Left || !n.Member || n.State == StateLeaving) && !c.meddling.CarryAway { // it may be gone before it hears of the volumes
 		return fmt.Errorf("%s leaves the cluster", to.Name)
 	}
-	var recs []gossip.Record
+	var recs []*VolumeCopy
 	for _, name := range a.Volumes {
 		made, carried := e.Made[name]
 		if !carried {
@@ -203,15 +202,9 @@ func (f *Flow) give(a Carry, e *CopyVolumes) error {
 		if used == nil || used.Key.Engine != c.engine {
 			return errors.New("somebody has moved it meanwhile")
 		}
-		for _, v := range c.movedVolume(w, name, used, to, made) {
-			r, err := v.record(f.now)
-			if err != nil {
-				return err
-			}
-			recs = append(recs, r)
-		}
+		recs = append(recs, c.movedVolume(w, name, used, to, made)...)
 	}
-	_, err := f.store(recs...)
+	_, err := f.storeVolumes(recs...)
 	if slices.ContainsFunc(a.Volumes, func(name string) bool {
 		used := usedOf(c.index.volumes[name])
 		return used != nil && used.Key.Engine == c.engine
@@ -220,7 +213,7 @@ func (f *Flow) give(a Carry, e *CopyVolumes) error {
 	}
 	for _, k := range a.Slots {
 		if s := c.index.slot(k); s != nil {
-			c.Report(Report{Key: k, Epoch: s.Epoch(), State: api.Stopped, Reason: because(hasMoved, to.Name).String()}, f.now)
+			c.report(Report{Key: k, Epoch: s.Epoch(), State: api.Stopped, Reason: because(hasMoved, to.Name).String()}, f.now)
 		}
 	}
 	return nil

@@ -6,7 +6,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/gossip/members"
 )
 
 // ClockLimit is how far the clock of a node may be off. A node that is off by more creates no jobs,
@@ -123,7 +122,7 @@ func Restore(r api.Restoring, aside *JobRecord, o api.WriteOptions) Change {
 		case old != nil && !old.Removed:
 			return nil, c.nameTaken(old, now)
 		case aside.Unknown != "":
-			return nil, c.newerRelease(aside)
+			return nil, c.newerRelease(aside, now)
 		}
 		next, err := c.newLife(aside.Spec, old, now)
 		if err != nil {
@@ -251,8 +250,8 @@ func (c *Core) Next(ch Change, now time.Time) (*JobRecord, error) {
 			return nil, err
 		}
 	}
-	if err := c.Readable(ch.Name); err != nil {
-		return nil, err
+	if !c.index.canRead(ch.Name) {
+		return nil, c.world(now).Readable(ch.Name)
 	}
 	old := c.index.jobs[ch.Name]
 	if err := c.permitted(ch.By, old, ch.wants); err != nil { // before any error that tells of what others have
@@ -278,7 +277,7 @@ func (c *Core) Next(ch Change, now time.Time) (*JobRecord, error) {
 	// carried over, since it may not fit the change. Refusing loses nothing: the node that wrote
 	// the field can make the change.
 	if old != nil && !old.Removed && old.Unknown != "" && !next.Removed {
-		return nil, c.newerRelease(old)
+		return nil, c.newerRelease(old, now)
 	}
 	if err := next.setDue(); err != nil {
 		return nil, err
@@ -340,7 +339,7 @@ func (c *Core) newLife(spec api.Job, old *JobRecord, now time.Time) (*JobRecord,
 	if err := c.mayCreate(); err != nil {
 		return nil, err
 	}
-	j := &JobRecord{Spec: spec, Timer: Timer{Waits: spec.Schedule != ""}, UpdatedAt: now.UTC(), Stamp: gossip.Stamp{Major: uint64(now.UnixMilli()), Minor: 1, Writer: c.writer()}}
+	j := &JobRecord{Spec: spec, Timer: Timer{Waits: spec.Schedule != ""}, UpdatedAt: now.UTC(), Stamp: c.firstStamp(uint64(now.UnixMilli()))}
 	if spec.Once() {
 		j.Taker = c.taker(0)
 	}
@@ -355,7 +354,7 @@ func (c *Core) newLife(spec api.Job, old *JobRecord, now time.Time) (*JobRecord,
 func (c *Core) nextOf(old *JobRecord, now time.Time) *JobRecord {
 	next := *old
 	next.Back, next.UpdatedAt, next.Timer.Follows = nil, now.UTC(), gossip.Stamp{}
-	next.Stamp.Minor, next.Stamp.Writer = old.Version()+1, c.writer()
+	next.Stamp = c.nextStamp(old.Stamp)
 	return &next
 }
 
@@ -387,35 +386,35 @@ func (c *Core) stale(j *JobRecord, now time.Time) error {
 }
 
 // Readable returns an error if there is a record of the job that this node cannot read.
-func (c *Core) Readable(name string) error {
-	u, ok := c.index.unread[name]
+func (w *World) Readable(name string) error {
+	u, ok := w.index.unread[name]
 	if !ok {
 		return nil
 	}
-	return api.Errorf(api.NewerRelease, "node %s cannot read job %s, which node %s wrote: %v", c.cfg.Name, name, c.writerOf(u.stamp), u.why).
+	return api.Errorf(api.NewerRelease, "node %s cannot read job %s, which node %s wrote: %v", w.name, name, w.writerOf(u.stamp), u.why).
 		WithHint("ask a node of the release that wrote it, or upgrade this one")
 }
 
 // Unreadable says which jobs this node cannot read, and why.
-func (c *Core) Unreadable() (why []string) {
-	for name, u := range c.index.unread {
-		why = append(why, fmt.Sprintf("cannot read job %s, which node %s wrote, and leaves it and its tasks alone: %v", name, c.writerOf(u.stamp), u.why))
+func (w *World) Unreadable() (why []string) {
+	for name, u := range w.index.unread {
+		why = append(why, fmt.Sprintf("cannot read job %s, which node %s wrote, and leaves it and its tasks alone: %v", name, w.writerOf(u.stamp), u.why))
 	}
 	return why
 }
 
 // newerRelease returns the error that a write would lose a field that this release does not know.
-func (c *Core) newerRelease(j *JobRecord) error {
+func (c *Core) newerRelease(j *JobRecord, now time.Time) error {
 	return api.Errorf(api.NewerRelease, "job %s has the field %.80s, which this node (%s, orch %s) does not know and would lose; node %s wrote it",
-		j.Spec.Name, j.Unknown, c.cfg.Name, c.cfg.Version, c.writerOf(j.Stamp)).
+		j.Spec.Name, j.Unknown, c.cfg.Name, c.cfg.Version, c.world(now).writerOf(j.Stamp)).
 		WithHint("ask a node of the release that wrote it, or upgrade this one")
 }
 
 // writerOf returns the name of the node that wrote a record, with its release if that is known.
-func (c *Core) writerOf(s gossip.Stamp) string {
-	name := c.index.writerOf(s)
-	if m, ok := members.Newest(c.around.Members())[string(WriterID(s))]; ok && m.Tags[tagVersion] != "" {
-		name += " (orch " + m.Tags[tagVersion] + ")"
+func (w *World) writerOf(s gossip.Stamp) string {
+	name := w.index.writerOf(s)
+	if version := w.Node(WriterID(s)).Version; version != "" {
+		name += " (orch " + version + ")"
 	}
 	return name
 }

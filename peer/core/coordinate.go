@@ -15,7 +15,7 @@ const askTime = patienceMin
 // slots. Only lower ranks ask, so nodes never wait for each other in a circle.
 func (c *Core) TakesCare(job string, life int64, now time.Time) bool {
 	j := c.index.jobs[job]
-	if !c.ready || j == nil || j.Life() != life || !c.index.canRead(job) {
+	if !c.acts() || j == nil || j.Life() != life || !c.index.canRead(job) {
 		return false
 	}
 	return c.auctions[job] || c.world(now).Coordinator(j) == c.cfg.ID || c.takingOver(j)

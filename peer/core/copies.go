@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip"
 )
 
 // A job can want copies of its named volumes on other nodes. The home of the volumes, which is the node whose engine has
@@ -78,12 +77,12 @@ func (c *Core) lookAfterCopies(w *World) []Action {
 // keepCopies lists the loads of this node whose copies are due, or are not as many as wanted.
 func (c *Core) keepCopies(w *World) (out []Action) {
 	kept := map[string]bool{}
-	for _, name := range c.withCopies() {
-		used, slots := usedOf(c.index.volumes[name]), c.mounting(name)
+	for _, name := range c.index.withCopies() {
+		used, slots := usedOf(c.index.volumes[name]), c.index.mounting(name)
 		if kept[name] || used == nil || used.Unused || used.Key.Engine != c.engine || w.firstWith(used) != c.cfg.ID || len(slots) == 0 {
 			continue // without a job, the copies stay as they are until somebody removes the volume
 		}
-		l := c.loadOf(w, slots[0])
+		l := w.loadOf(slots[0])
 		for _, name := range l.Volumes {
 			kept[name] = true
 		}
@@ -105,9 +104,9 @@ func (c *Core) keepCopies(w *World) (out []Action) {
 }
 
 // withCopies lists the volumes that have copies, or that some job wants to have them, by name.
-func (c *Core) withCopies() []string {
+func (x *index) withCopies() []string {
 	some := map[string]bool{}
-	for _, j := range c.index.jobs {
+	for _, j := range x.jobs {
 		if j.Removed || j.Spec.Copies == 0 {
 			continue
 		}
@@ -117,7 +116,7 @@ func (c *Core) withCopies() []string {
 			}
 		}
 	}
-	for name, copies := range c.index.volumes {
+	for name, copies := range x.volumes {
 		if slices.ContainsFunc(copies, func(v *VolumeCopy) bool { return v.Copy }) {
 			some[name] = true
 		}
@@ -171,8 +170,8 @@ func (c *Core) copyEngines(w *World, t *upkeep) (engines []string, usable int) {
 }
 
 // hasCopy reports whether an engine has a copy of a volume for the case that its home is lost.
-func (c *Core) hasCopy(volume, engine string) bool {
-	v := c.index.volume(VolumeKey{volume, engine})
+func (x *index) hasCopy(volume, engine string) bool {
+	v := x.volume(VolumeKey{volume, engine})
 	return v != nil && !v.Removed && v.Copy
 }
 
@@ -184,7 +183,7 @@ func (c *Core) TakesCopy(volume string, from api.NodeID, now time.Time) (life in
 	if c.meddling.CopyAnyway {
 		return 1, true
 	}
-	if used == nil || !c.hasCopy(volume, c.engine) || c.world(now).Node(from).Engine() != used.Key.Engine {
+	if used == nil || !c.index.hasCopy(volume, c.engine) || c.world(now).Node(from).Engine() != used.Key.Engine {
 		return 0, false
 	}
 	return own.Made, true
@@ -221,10 +220,10 @@ func (c *Core) copyOn(name string, on *Node, now time.Time) (v *VolumeCopy, news
 		return old, false
 	}
 	life := c.newVolume(key, now)
-	next := VolumeCopy{Node: on.ID, Name: on.Name, Driver: "local", Made: life, Key: key, Stamp: gossip.Stamp{Major: uint64(life), Minor: 1, Writer: c.writer()}}
+	next := VolumeCopy{Node: on.ID, Name: on.Name, Driver: "local", Made: life, Key: key, Stamp: c.firstStamp(uint64(life))}
 	if old != nil && !old.Removed { // its tasks have left that
 		next = *old
-		next.Stamp = c.after(old)
+		next.Stamp = c.nextStamp(old.Stamp)
 	}
 	if used := usedOf(c.index.volumes[name]); used != nil {
 		next.Options = used.Options
@@ -240,7 +239,7 @@ func (c *Core) withoutCopy(v *VolumeCopy, refused bool) *VolumeCopy {
 		return c.removalOf(v)
 	}
 	next := *v
-	next.Copy, next.Unused, next.Stamp = false, false, c.after(v)
+	next.Copy, next.Unused, next.Stamp = false, false, c.nextStamp(v.Stamp)
 	return &next
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/gossip"
 )
 
 // flowOfCopy returns the flow that sees to the copies of a load.
@@ -64,16 +63,11 @@ func (f *Flow) dropCopies(t *upkeep) error {
 	w := c.world(f.now)
 	engines, usable := c.copyEngines(w, t)
 	enough := t.count == 0 || usable >= t.count && !t.shows[engines[t.count-1]].IsZero()
-	var recs []gossip.Record
+	var recs []*VolumeCopy
 	for i, engine := range engines {
-		if i < t.count || !enough {
-			continue
+		if i >= t.count && enough {
+			recs = append(recs, c.dropped(t, engine, false)...)
 		}
-		some, err := c.dropped(t, engine, false, f.now)
-		if err != nil {
-			return err
-		}
-		recs = append(recs, some...)
 	}
 	_, err := f.storeCopies(t, recs)
 	return err
@@ -81,15 +75,15 @@ func (f *Flow) dropCopies(t *upkeep) error {
 
 // storeCopies writes records of copies, if this node is the home of the load still. Much may have changed since its last look: another node
 // may have taken over, and its data must not be removed.
-func (f *Flow) storeCopies(t *upkeep, recs []gossip.Record) (greater bool, err error) {
+func (f *Flow) storeCopies(t *upkeep, recs []*VolumeCopy) (greater bool, err error) {
 	if len(recs) > 0 && !f.core.holds(f.core.world(f.now), t.Volumes) {
 		return false, errors.New("too few other machines answer")
 	}
-	return f.store(recs...)
+	return f.storeVolumes(recs...)
 }
 
 // dropped returns the records by which an engine has no copies of a load any more.
-func (c *Core) dropped(t *upkeep, engine string, refused bool, now time.Time) (recs []gossip.Record, err error) {
+func (c *Core) dropped(t *upkeep, engine string, refused bool) (recs []*VolumeCopy) {
 	delete(t.shows, engine)
 	delete(t.faults, engine)
 	for _, name := range t.Volumes {
@@ -97,13 +91,9 @@ func (c *Core) dropped(t *upkeep, engine string, refused bool, now time.Time) (r
 		if v == nil || v.Removed || !v.Copy {
 			continue
 		}
-		r, err := c.withoutCopy(v, refused).record(now)
-		if err != nil {
-			return nil, err
-		}
-		recs = append(recs, r)
+		recs = append(recs, c.withoutCopy(v, refused))
 	}
-	return recs, nil
+	return recs
 }
 
 // addCopies chooses nodes for the copies that are missing. It returns why there are none for all of them, or nil.
@@ -123,15 +113,11 @@ func (f *Flow) addCopies(t *upkeep) *Reason {
 			}
 			on = append(on, c.world(f.now).Node(to))
 		}
-		var recs []gossip.Record
+		var recs []*VolumeCopy
 		for _, n := range on {
 			for _, name := range t.Volumes {
 				if v, news := c.copyOn(name, n, f.now); news {
-					r, err := v.record(f.now)
-					if err != nil {
-						return told(err.Error())
-					}
-					recs = append(recs, r)
+					recs = append(recs, v)
 				}
 			}
 		}
@@ -232,7 +218,7 @@ func (f *Flow) updateCopies(t *upkeep) error {
 	if err := f.do(e); err != nil {
 		return err
 	}
-	var recs []gossip.Record
+	var recs []*VolumeCopy
 	for _, id := range e.To {
 		engine := engineOf[id]
 		if t.faults[engine] = e.Failed[id]; e.Failed[id] == "" {
@@ -241,11 +227,7 @@ func (f *Flow) updateCopies(t *upkeep) error {
 			t.due = f.now.Add(firstPause)
 		}
 		if slices.Contains(e.Refused, id) {
-			some, err := c.dropped(t, engine, true, f.now)
-			if err != nil {
-				return err
-			}
-			t.not[engine], recs = f.now.Add(copyAway), append(recs, some...)
+			t.not[engine], recs = f.now.Add(copyAway), append(recs, c.dropped(t, engine, true)...)
 		}
 	}
 	_, err := f.storeCopies(t, recs)

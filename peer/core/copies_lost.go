@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip"
 )
 
 // When the home of a load is away, the nodes with copies note in the table which moment these show. So every node can tell a
@@ -19,13 +18,13 @@ func (a Date) String() string { return "date the copies of " + strings.Join(a.Vo
 
 // dateCopies lists the loads whose home is away, and whose copies on this node have not been dated since.
 func (c *Core) dateCopies(w *World) (out []Action) {
-	for _, name := range c.withCopies() {
-		used, slots := usedOf(c.index.volumes[name]), c.mounting(name)
-		if used == nil || len(slots) == 0 || !c.hasCopy(name, c.engine) || slices.ContainsFunc(w.nodesWith(used), func(id api.NodeID) bool { return w.Node(id).Up() }) {
+	for _, name := range c.index.withCopies() {
+		used, slots := usedOf(c.index.volumes[name]), c.index.mounting(name)
+		if used == nil || len(slots) == 0 || !c.index.hasCopy(name, c.engine) || slices.ContainsFunc(w.nodesWith(used), func(id api.NodeID) bool { return w.Node(id).Up() }) {
 			delete(c.dated, name)
 			continue
 		}
-		if l := c.loadOf(w, slots[0]); l.Volumes[0] == name && !c.dated[name] && c.haveCopies(l, c.engine) {
+		if l := w.loadOf(slots[0]); l.Volumes[0] == name && !c.dated[name] && c.index.haveCopies(l, c.engine) {
 			c.dated[name] = true
 			out = append(out, Date{l})
 		}
@@ -34,8 +33,8 @@ func (c *Core) dateCopies(w *World) (out []Action) {
 }
 
 // haveCopies reports whether an engine has copies of all volumes of a load.
-func (c *Core) haveCopies(l load, engine string) bool {
-	return len(l.Volumes) > 0 && !slices.ContainsFunc(l.Volumes, func(name string) bool { return !c.hasCopy(name, engine) })
+func (x *index) haveCopies(l load, engine string) bool {
+	return len(l.Volumes) > 0 && !slices.ContainsFunc(l.Volumes, func(name string) bool { return !x.hasCopy(name, engine) })
 }
 
 func (f *Flow) date(a Date) {
@@ -45,31 +44,29 @@ func (f *Flow) date(a Date) {
 		delete(c.dated, a.Volumes[0])
 		return
 	}
-	var recs []gossip.Record
+	var recs []*VolumeCopy
 	for _, name := range a.Volumes {
 		v := c.index.volume(VolumeKey{name, c.engine})
 		if v == nil || v.Removed || !v.Copy || v.Shows.Equal(e.Moment) {
 			continue
 		}
 		next := *v
-		next.Shows, next.Stamp = e.Moment.UTC(), c.after(v)
-		if r, err := next.record(f.now); err == nil {
-			recs = append(recs, r)
-		}
+		next.Shows, next.Stamp = e.Moment.UTC(), c.nextStamp(v.Stamp)
+		recs = append(recs, &next)
 	}
-	_, _ = f.store(recs...) // if too few disks have them, they are in the table of this node all the same
+	_, _ = f.storeVolumes(recs...) // if too few disks have them, they are in the table of this node all the same
 }
 
 // OwnCopies lists the volumes of which this node has copies, together those that show one moment.
-func (c *Core) OwnCopies(now time.Time) (out [][]string) {
-	w, seen := c.world(now), map[string]bool{}
-	for _, name := range c.withCopies() {
-		if seen[name] || !c.hasCopy(name, c.engine) {
+func (w *World) OwnCopies() (out [][]string) {
+	seen := map[string]bool{}
+	for _, name := range w.index.withCopies() {
+		if seen[name] || !w.index.hasCopy(name, w.engine) {
 			continue
 		}
 		names := []string{name}
-		if slots := c.mounting(name); len(slots) > 0 {
-			names = c.loadOf(w, slots[0]).Volumes
+		if slots := w.index.mounting(name); len(slots) > 0 {
+			names = w.loadOf(slots[0]).Volumes
 		}
 		for _, name := range names {
 			seen[name] = true
@@ -91,13 +88,13 @@ type FindMoment struct {
 
 // CopiesFor returns the volumes that slot k can use from now on, since a node has copies of them and their home is away. It
 // returns none if the node has no copies.
-func (c *Core) CopiesFor(k SlotKey, node api.NodeID, now time.Time) ([]string, error) {
-	w, j := c.world(now), c.index.jobs[k.Job]
+func (w *World) CopiesFor(k SlotKey, node api.NodeID) ([]string, error) {
+	j := w.index.jobs[k.Job]
 	if j == nil || w.Node(node).Engine() == "" {
 		return nil, nil
 	}
-	l := c.loadOf(w, k)
-	if !c.haveCopies(l, w.Node(node).Engine()) {
+	l := w.loadOf(k)
+	if !w.index.haveCopies(l, w.Node(node).Engine()) {
 		return nil, nil
 	}
 	for _, name := range l.Volumes {

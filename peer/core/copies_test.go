@@ -130,7 +130,7 @@ func (c *copying) auction(e *core.AskTakers) {
 
 // copies lists the nodes with copies.
 func (c *copying) copies() string {
-	all, err := c.VolumeCopies("data", c.now)
+	all, err := c.World(c.now).VolumeCopies("data")
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -104,8 +104,7 @@ type Core struct {
 	outbox   []gossip.Record // records that are in the index, but not yet in the table
 	ended    bool            // the life of a job has ended since the last look
 
-	ready     bool
-	notReady  *Reason   // why not
+	notReady  *Reason   // why the node does not act yet; nil once it does
 	actsSince time.Time // when the node began to act, or went on after it was stopped for a while
 	lookedAt  time.Time // when Wake was last called, by the wall clock
 	late      bool      // that call came late
@@ -147,8 +146,7 @@ type Core struct {
 	callers map[caller]time.Time // when they last called for bids
 
 	containers []Held
-	listed     bool                 // the containers have been listed since the start
-	listedAt   time.Time            // when the drivers were asked for the last list
+	listedAt   time.Time            // when the drivers were asked for the last list; zero before the first
 	unlisted   map[string]bool      // drivers whose last list failed
 	stopAsked  map[string]time.Time // when this run of the agent first told a container to end, by its id
 	committed  *committed           // nil if it has to be counted again
@@ -260,6 +258,17 @@ func (c *Core) Correct(key string) {
 	}
 }
 
+// put has a record encoded, and puts it into the index and the outbox.
+func (c *Core) put(encode func(time.Time) (gossip.Record, error), now time.Time) {
+	r, err := encode(now)
+	if err != nil {
+		c.log.WithError(err).Error("a record cannot be written")
+		return
+	}
+	c.note(r, now)
+	c.outbox = append(c.outbox, r)
+}
+
 // Outbox returns the records that were written since the last call. The caller has to put them into
 // the table.
 func (c *Core) Outbox() []gossip.Record {
@@ -267,10 +276,6 @@ func (c *Core) Outbox() []gossip.Record {
 	c.outbox = nil
 	return out
 }
-
-// writer returns the name of this run of the agent in stamps. Two runs of a node never write the
-// same stamp, even if one starts on an old copy of the disk.
-func (c *Core) writer() string { return string(c.cfg.ID) + "." + c.cfg.Boot }
 
 // Job returns what the node knows of a job, or nil. It must not be changed.
 func (c *Core) Job(name string) *JobRecord { return c.index.jobs[name] }

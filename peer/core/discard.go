@@ -54,7 +54,7 @@ func (c *Core) discard(now time.Time) (out []Action) {
 	maps.DeleteFunc(c.discards, func(k VolumeKey, _ *discard) bool { return c.index.copies[k] == nil })
 	slices.SortFunc(late, byUse)
 	for _, v := range late {
-		c.writeVolume(c.deleted(v), now)
+		c.put(c.deleted(v).record, now)
 	}
 	slices.SortFunc(out, func(a, b Action) int { return cmp.Compare(a.String(), b.String()) })
 	return out
@@ -86,12 +86,12 @@ func (c *Core) takeBack(w *World) {
 	slices.SortFunc(missed, byUse)
 	for _, v := range missed {
 		next := *v
-		next.Removed, next.Stamp = false, gossip.Stamp{Major: v.Stamp.Major + 1, Minor: 1, Writer: c.writer()}
+		next.Removed, next.Stamp = false, c.firstStamp(v.Stamp.Major+1)
 		if len(c.index.volumes[v.Key.Name]) > 0 && !c.othersMount(SlotKey{}, v.Key) {
 			next.Stamp.Major = uint64(c.newVolume(v.Key, w.Now)) // tasks go on with the other copy
 		}
 		c.log.WithField("volume", v.Key.Name).WithField("job", c.index.missedBy(v).Spec.Name).Warn("a volume was removed on a node that did not know of its job: keeping it")
-		c.writeVolume(&next, w.Now)
+		c.put(next.record, w.Now)
 	}
 }
 
@@ -100,14 +100,6 @@ func (c *Core) deleted(v *VolumeCopy) *VolumeCopy {
 	next := c.removalOf(v)
 	next.Made = 0
 	return next
-}
-
-// writeVolume puts the record of a volume into the index and the outbox.
-func (c *Core) writeVolume(v *VolumeCopy, now time.Time) {
-	if r, err := v.record(now); err == nil {
-		c.note(r, now)
-		c.outbox = append(c.outbox, r)
-	}
 }
 
 // removedBefore lists the removed volumes that this node knows and that the tasks of next, which follows old, must not
@@ -141,21 +133,20 @@ func (c *Core) Undeleted() (out []Discard) {
 	return out
 }
 
-// Discarded notes that the engine does not have a removed volume any more.
-func (c *Core) Discarded(a Discard, now time.Time) {
+// noteDiscarded notes that the engine does not have a removed volume any more.
+func (c *Core) noteDiscarded(a Discard, now time.Time) {
 	if d := c.discards[a.Volume]; d != nil && d.made == a.Made {
 		d.retryAt = time.Time{}
 	}
 	if v := c.index.volume(a.Volume); v != nil && v.Removed && v.Made == a.Made {
-		c.writeVolume(c.deleted(v), now)
+		c.put(c.deleted(v).record, now)
 	}
 }
 
 // removalOf returns the version of v that removes it.
 func (c *Core) removalOf(v *VolumeCopy) *VolumeCopy {
 	next := *v
-	next.Removed, next.Stamp = true, c.after(v)
-	next.Stamp.Mid = removedMid
+	next.Removed, next.Stamp = true, c.lastStamp(v.Stamp)
 	return &next
 }
 
@@ -167,7 +158,7 @@ func (c *Core) RemoveVolume(name string, node api.NodeID, now time.Time) ([]goss
 			WithHint("ask a node of the latest release, or upgrade this one")
 	}
 	w, by := c.world(now), c.index.jobsWith(name)
-	var out []gossip.Record
+	var out []*VolumeCopy
 	for _, v := range c.index.volumes[name] {
 		goes := node == "" || slices.Contains(w.nodesWith(v), node)
 		if used := w.copyOf(name); v.Copy && used != nil && slices.Contains(w.nodesWith(used), node) {
@@ -182,14 +173,10 @@ func (c *Core) RemoveVolume(name string, node api.NodeID, now time.Time) ([]goss
 		}
 		gone := c.removalOf(v)
 		gone.Unused = v.Unused || len(by) > 0
-		r, err := gone.record(now)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, r)
+		out = append(out, gone)
 	}
 	if len(out) == 0 {
 		return nil, volumeNotFound(name)
 	}
-	return out, nil
+	return volumeRecords(out, now)
 }

@@ -189,8 +189,8 @@ func (c *Core) serve(s Serve, now time.Time) {
 		e := *old.Earlier
 		e.StartedAt, a.Earlier = time.Time{}, &e
 	}
-	a.Stamp.Minor, a.Stamp.Writer = old.Stamp.Minor+1, c.writer()
-	c.write(&a, now)
+	a.Stamp = c.nextStamp(old.Stamp)
+	c.put(a.Record, now)
 }
 
 // isEarlier reports whether an epoch is that of the earlier copy on this node that a names.

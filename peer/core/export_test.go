@@ -19,6 +19,29 @@ var (
 	DecodeResources = decodeResources
 )
 
+// Steps of flows and turns that tests take one by one.
+
+func (c *Core) Report(r Report, now time.Time)     { c.report(r, now) }
+func (c *Core) Starting(s Start, now time.Time)    { c.noteStarting(s, now) }
+func (c *Core) Discarded(a Discard, now time.Time) { c.noteDiscarded(a, now) }
+
+func (c *Core) Keep(k SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
+	return c.homeRecord(k, epoch, local, shared, now)
+}
+
+func (c *Core) VolumesToMake(k SlotKey, epoch uint64, now time.Time) ([]ToMake, error) {
+	return c.volumesToMake(k, epoch, now)
+}
+
+func (c *Core) RecordVolumes(made []Made, now time.Time) ([]gossip.Record, error) {
+	return volumeRecords(c.recordVolumes(made), now)
+}
+
+func (c *Core) Withdraw(k SlotKey, made []Made, now time.Time) []gossip.Record {
+	recs, _ := volumeRecords(c.withdrawVolumes(k, made), now)
+	return recs
+}
+
 // RemovedMid is the middle part of the stamp of a removed job or member.
 const RemovedMid = removedMid
 

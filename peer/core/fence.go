@@ -62,11 +62,8 @@ func (c *Core) liftFences(l *Local, now time.Time) {
 		if len(next.Sources) == 0 {
 			next.Node, next.Name = "", ""
 		}
-		next.Stamp.Minor, next.Stamp.Writer = h.Stamp.Minor+1, c.writer()
-		if r, err := next.record(now); err == nil {
-			c.note(r, now)
-			c.outbox = append(c.outbox, r)
-		}
+		next.Stamp = c.nextStamp(h.Stamp)
+		c.put(next.record, now)
 	}
 }
 

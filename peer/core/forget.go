@@ -30,15 +30,12 @@ func (c *Core) forgetHomes(w *World) {
 		if next == nil || !c.index.canRead(k.Job) || w.mayBeFenced(h) || slices.Index(Ranks(k.Job, api.FormatTwo, w.Nodes), c.cfg.ID) != 0 {
 			continue
 		}
-		next.Stamp.Minor, next.Stamp.Writer = h.Stamp.Minor+1, c.writer()
+		next.Stamp = c.nextStamp(h.Stamp)
 		out = append(out, next)
 	}
 	slices.SortFunc(out, func(a, b *Home) int { return cmp.Or(cmp.Compare(a.Key.Job, b.Key.Job), a.Key.Slot-b.Key.Slot) })
 	for _, h := range out[:min(len(out), homesAtOnce)] {
-		if r, err := h.record(w.Now); err == nil {
-			c.note(r, w.Now)
-			c.outbox = append(c.outbox, r)
-		}
+		c.put(h.record, w.Now)
 	}
 }
 

@@ -79,7 +79,7 @@ type promise struct {
 
 // Promise lists those volumes that this member promises to the node that asks. Their records have to be on disk before it is told.
 func (c *Core) Promise(from api.NodeID, pleas []Plea, now time.Time) (out []string) {
-	if !c.ready {
+	if !c.acts() {
 		return nil // its table may be an old one
 	}
 	maps.DeleteFunc(c.promised, func(_ string, p promise) bool { return !now.Before(p.until) })

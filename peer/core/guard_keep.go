@@ -17,7 +17,7 @@ const graceShare = 8 // tasks go on for this share of a promise until an agent t
 
 // keepGuards keeps the guards of this node's volumes as they should be.
 func (c *Core) keepGuards(w *World) {
-	copied := c.withCopies()
+	copied := c.index.withCopies()
 	names := slices.Clone(copied)
 	for _, home := range c.guarded() {
 		names = append(names, home.Key.Name)
@@ -33,14 +33,11 @@ func (c *Core) keepGuards(w *World) {
 			continue
 		}
 		next := *home
-		next.Guard, next.Stamp = guard, c.after(home)
+		next.Guard, next.Stamp = guard, c.nextStamp(home.Stamp)
 		if confirmed {
 			next.Chosen++ // it wins over that of another node that wanted to take over at the same time
 		}
-		if r, err := next.record(w.Now); err == nil {
-			c.note(r, w.Now)
-			c.outbox = append(c.outbox, r)
-		}
+		c.put(next.record, w.Now)
 	}
 }
 

@@ -20,7 +20,7 @@ const maxClaims = 10
 func (f *Flow) holdData(job *api.Job, spec *runtime.Spec) error {
 	k, epoch := f.start.Key, f.start.Epoch
 	paths, err := f.core.toKeep(k, epoch)
-	volumes, fault := f.core.VolumesToMake(k, epoch, f.now)
+	volumes, fault := f.core.volumesToMake(k, epoch, f.now)
 	if err := cmp.Or(err, fault); err != nil || len(paths)+len(volumes) == 0 {
 		return err
 	}
@@ -49,7 +49,7 @@ func (f *Flow) record(driver string, k SlotKey, epoch uint64) error {
 	if err := f.claimHome(driver, k, epoch); err != nil {
 		return err
 	}
-	return f.makeVolumes(driver, k, func() ([]ToMake, error) { return f.core.VolumesToMake(k, epoch, f.now) })
+	return f.makeVolumes(driver, k, func() ([]ToMake, error) { return f.core.volumesToMake(k, epoch, f.now) })
 }
 
 // claimHome records this node as the home of a slot.
@@ -65,7 +65,7 @@ func (f *Flow) claimHome(driver string, k SlotKey, epoch uint64) error {
 			return err
 		}
 		local := slices.DeleteFunc(paths, func(path string) bool { return slices.Contains(found.Shared, path) })
-		r, err := f.core.Keep(k, epoch, local, found.Shared, f.now)
+		r, err := f.core.homeRecord(k, epoch, local, found.Shared, f.now)
 		if err != nil {
 			return err
 		}
@@ -79,12 +79,18 @@ func (f *Flow) claimHome(driver string, k SlotKey, epoch uint64) error {
 // store writes records that say where data are. Greater means that other nodes have written, too, so that
 // the caller has to look again.
 func (f *Flow) store(recs ...gossip.Record) (greater bool, err error) {
-	if len(recs) == 0 {
-		return false, nil
-	}
 	s := &Store{Records: recs}
 	err = f.do(s)
 	return len(s.Greater) > 0, err
+}
+
+// storeVolumes is store for copies of volumes, of which there may be none.
+func (f *Flow) storeVolumes(all ...*VolumeCopy) (greater bool, err error) {
+	recs, err := volumeRecords(all, f.now)
+	if err != nil || len(recs) == 0 {
+		return false, err
+	}
+	return f.store(recs...)
 }
 
 // makeVolumes makes the named volumes that an attempt at slot k needs and the engine may not have. It records
@@ -109,15 +115,15 @@ func (f *Flow) makeVolumes(driver string, k SlotKey, needed func() ([]ToMake, er
 		}
 		made = append(made, Made{v, m})
 	}
-	recs, err := c.RecordVolumes(made, f.now)
-	if err != nil || len(recs) == 0 {
-		return err
+	recs := c.recordVolumes(made)
+	if len(recs) == 0 {
+		return nil
 	}
-	if _, err := f.store(recs...); err != nil {
+	if _, err := f.storeVolumes(recs...); err != nil {
 		return err
 	}
 	if _, err = needed(); errors.As(err, new(ElsewhereError)) {
-		if _, fault := f.store(c.Withdraw(k, made, f.now)...); fault != nil {
+		if _, fault := f.storeVolumes(c.withdrawVolumes(k, made)...); fault != nil {
 			return fault
 		}
 	}
@@ -150,7 +156,7 @@ func (f *Flow) discard(a Discard) {
 		f.core.log.WithError(err).WithField("volume", a.Volume.Name).Debug("a removed volume cannot be deleted yet, trying again")
 		return
 	}
-	f.core.Discarded(a, f.now)
+	f.core.noteDiscarded(a, f.now)
 }
 
 // noteMounts remembers on which file systems the data of an attempt are.

@@ -11,20 +11,19 @@ import (
 // Images returns the images that jobs need, wherever their tasks run: those of the present and the
 // previous version of each job, also while it is stopped. It fails while this node cannot know them
 // all. Then nobody may remove an image.
-func (c *Core) Images() ([]string, error) {
-	if err := c.Ready(); err != nil {
+func (w *World) Images() ([]string, error) {
+	if err := w.Ready(); err != nil {
 		return nil, err
 	}
 	var all []string
-	for _, j := range c.index.sortedJobs() {
+	for _, j := range w.index.sortedJobs() {
 		all = append(all, j.Spec.Images()...)
 		if j.Previous != nil {
 			all = append(all, j.Previous.Images()...)
 		}
 	}
-	for name := range c.index.unread {
-		r, _ := c.around.Get(JobKey(name))
-		images, err := imagesIn(r.Value)
+	for name, u := range w.index.unread {
+		images, err := imagesIn(u.value)
 		if err != nil {
 			return nil, fmt.Errorf("it is not known which image job %s needs: %w", name, err)
 		}
@@ -59,9 +58,9 @@ func imagesIn(record []byte) ([]string, error) {
 
 // Runners returns the nodes that had the latest attempts at the tasks of a job, in order. They probably
 // have its image.
-func (c *Core) Runners(job string) []api.NodeID {
+func (w *World) Runners(job string) []api.NodeID {
 	var nodes []api.NodeID
-	for _, a := range c.index.slots[job] {
+	for _, a := range w.index.slots[job] {
 		nodes = append(nodes, a.Owner())
 	}
 	slices.Sort(nodes)

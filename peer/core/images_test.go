@@ -18,7 +18,7 @@ func TestImages(t *testing.T) {
 	c, table, web := aCore(t, now, new([]members.Member)) // its job web has no image
 	check := func(what string, want ...string) {
 		t.Helper()
-		got, err := c.Images()
+		got, err := c.World(now).Images()
 		got = slices.DeleteFunc(got, func(name string) bool { return name == "" })
 		if slices.Sort(got); err != nil || !slices.Equal(slices.Compact(got), want) {
 			t.Errorf("%s: Images = %q, %v, want %q", what, got, err, want)
@@ -53,7 +53,7 @@ func TestImages(t *testing.T) {
 
 	for _, value := range []string{`{"format":99,"spec":{"images":["app:2"]}}`, `?`} {
 		unreadable("odd", value)
-		if got, err := c.Images(); err == nil || !strings.Contains(err.Error(), "job odd") {
+		if got, err := c.World(now).Images(); err == nil || !strings.Contains(err.Error(), "job odd") {
 			t.Errorf("a job with the record %s: Images = %q, %v, want an error that names the job", value, got, err)
 		}
 		c.Take(now, nil, []string{core.JobKey("odd")})
@@ -63,7 +63,7 @@ func TestImages(t *testing.T) {
 // A node that has not compared its table with others yet may lack jobs.
 func TestImagesOfANodeThatIsNotReady(t *testing.T) {
 	c := core.New(core.Config{ID: "a", Name: "a", Around: lone{gossip.NewTable(core.Rules()), new([]members.Member)}, Log: testkit.Quiet()})
-	if got, err := c.Images(); err == nil {
+	if got, err := c.World(time.Time{}).Images(); err == nil {
 		t.Errorf("Images = %q, want an error", got)
 	}
 }

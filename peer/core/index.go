@@ -43,6 +43,7 @@ type index struct {
 // version.
 type unread struct {
 	stamp gossip.Stamp
+	value []byte
 	why   error
 }
 
@@ -159,7 +160,7 @@ func (x *index) applyJob(r gossip.Record) (news bool, err error) {
 	}
 	j, err := DecodeJob(r)
 	if err != nil {
-		own(x.owned, &x.unread)[name] = unread{r.Stamp, err}
+		own(x.owned, &x.unread)[name] = unread{r.Stamp, slices.Clone(r.Value), err}
 		if old != nil && old.Stamp.Major != r.Stamp.Major {
 			x.setJob(name, nil) // that life is over, whatever has followed it
 		}
@@ -337,7 +338,7 @@ func (x *index) sortedJobs() []*JobRecord {
 			out = append(out, j)
 		}
 	}
-	slices.SortFunc(out, ByName)
+	slices.SortFunc(out, byName)
 	return out
 }
 

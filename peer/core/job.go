@@ -14,11 +14,6 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
-// removedMid is the middle of the stamp of a removed job or member. It sorts after the
-// empty middle of every other write to that life, so no write beside or after a removal
-// brings the job back.
-const removedMid = "removed"
-
 // maxHash bounds the length of a template hash in a record, in bytes.
 const maxHash = 128
 

@@ -79,10 +79,10 @@ func (c *Core) toKeep(k SlotKey, epoch uint64) ([]string, error) {
 	return toKeep(j, a, c.index.homes[k.Home()], c.cfg.ID)
 }
 
-// Keep returns the record that makes this node the home of a slot. Local are the volumes of toKeep, and the paths that only
+// homeRecord returns the record that makes this node the home of a slot. Local are the volumes of toKeep, and the paths that only
 // this node has, shared those that others have too. The record has to be on as many disks as Disks
 // says before the attempt starts.
-func (c *Core) Keep(k SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
+func (c *Core) homeRecord(k SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
 	h := &Home{Node: c.cfg.ID, Name: c.cfg.Name, Sources: local, Shared: shared, Unused: true, Key: k.Home()}
 	h.Stamp = gossip.Stamp{Major: uint64(k.Life), Mid: ranAs(k, epoch), Minor: 1, Writer: c.writer()} // above all records that were forgotten
 	if old := c.index.homes[h.Key]; old != nil {

@@ -86,9 +86,9 @@ func (c *Core) continued(j *JobRecord, a *Assignment, s Start) string {
 
 // TemplateOf returns the template hash of the task that a container of this node runs. Its labels have an earlier one if it
 // was started again for another attempt.
-func (c *Core) TemplateOf(h *runtime.Container) string {
-	if j := c.index.jobs[h.Labels.Job]; j != nil && j.Life() == h.Labels.Life {
-		if a := c.index.slot(j.Slot(h.Labels.Slot)); a != nil && a.Owner() == c.cfg.ID && a.Again == h.ID {
+func (w *World) TemplateOf(h *runtime.Container) string {
+	if j := w.index.jobs[h.Labels.Job]; j != nil && j.Life() == h.Labels.Life {
+		if a := w.index.slot(j.Slot(h.Labels.Slot)); a != nil && a.Owner() == w.Self && a.Again == h.ID {
 			return a.Hash
 		}
 	}

@@ -113,7 +113,7 @@ func (c *Core) flowOfExtend(a Extend) *Flow {
 
 // leased reports whether all containers that write to a volume here are known to have a lease.
 func (c *Core) leased(volume string) bool {
-	slots := c.mounting(volume)
+	slots := c.index.mounting(volume)
 	return c.meddling.Without == LeaseBefore || !slices.ContainsFunc(slots, c.worksOn) && !slices.ContainsFunc(c.containers, func(h Held) bool {
 		return h.State != runtime.Exited && c.leases[h.ID].IsZero() && slices.Contains(slots, h.Key()) && len(c.guardsOf(h.Key())) > 0
 	})

@@ -67,7 +67,7 @@ func (c *Core) isComing(w *World, name string, home *VolumeCopy, waited time.Dur
 	if home.Key.Engine != c.engine {
 		return waited < comingWait && (home.To == c.cfg.ID || slices.ContainsFunc(w.nodesWith(home), func(id api.NodeID) bool { return w.Node(id).Moving() }))
 	}
-	return waited < cameWait && slices.ContainsFunc(c.mounting(name), func(k SlotKey) bool {
+	return waited < cameWait && slices.ContainsFunc(c.index.mounting(name), func(k SlotKey) bool {
 		j, a := c.index.jobs[k.Job], c.index.slot(k)
 		return a != nil && w.Node(a.Owner()).Engine() != c.engine && w.Wants(j, k.Slot) && w.Condition(j, k) != Done && w.Condition(j, k) != Spent
 	})

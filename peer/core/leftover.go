@@ -56,7 +56,7 @@ func (o Leftover) WhyEnd() *Reason {
 // WhyLeftover says why a container of another node on this machine is to be ended, or nil.
 func (c *Core) WhyLeftover(h runtime.Container, now time.Time) *Reason {
 	l := h.Labels
-	if !c.ready || !c.longDead(l.Node, now) || !c.index.canRead(l.Job) { // a node that can read the job may want it
+	if !c.acts() || !c.longDead(l.Node, now) || !c.index.canRead(l.Job) { // a node that can read the job may want it
 		return nil
 	}
 	o := Leftover{

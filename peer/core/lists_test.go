@@ -117,10 +117,10 @@ func TestAWorldStaysAsItIs(t *testing.T) {
 	for seed := range uint64(5) {
 		c, now, states := mixedCore(t, seed, 60), time.Now(), map[string]int{}
 		all := func(w *core.World) (shown []string) {
-			for _, j := range c.Jobs() {
+			for _, j := range w.AllJobs() {
 				job := w.ShowJob(j)
 				states[string(job.Status.State)]++
-				shown = append(shown, asJSON(t, job))
+				shown = append(shown, asJSON(t, job), asJSON(t, w.History(j)), asJSON(t, w.Pending(job.Name, j.Life())), asJSON(t, w.Runners(job.Name)))
 				for _, k := range w.SlotsToShow(j, true) {
 					task := w.ShowTask(j, k)
 					states[string(task.State)]++
@@ -143,7 +143,7 @@ func TestAWorldStaysAsItIs(t *testing.T) {
 				t.Errorf("no job or task of the test is %s: %v", state, states)
 			}
 		}
-		for _, j := range c.Jobs() {
+		for _, j := range c.World(now).AllJobs() {
 			c.EndAuction(core.Auction{Job: j.Spec.Name, Life: j.Life()}, "sheet-3", bidding.Result{Unplaced: []bidding.UnplacedSlot{{Slot: 0, Why: "no node answers"}}}, now)
 			for i := range 5 {
 				if a := c.Slot(j.Slot(i)); a != nil {
@@ -219,12 +219,11 @@ func BenchmarkLists(b *testing.B) {
 			short, long, locked := time.Hour, time.Hour, time.Hour
 			fastest := func(c *core.Core, all time.Duration) time.Duration {
 				began := time.Now()
-				jobs := c.Jobs()
 				w := c.World(began)
 				if c == many {
 					locked = min(locked, time.Since(began))
 				}
-				list(w, jobs)
+				list(w, w.AllJobs())
 				return min(all, time.Since(began))
 			}
 			for b.Loop() {

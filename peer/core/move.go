@@ -168,7 +168,7 @@ func (c *Core) movedHome(w *World, j *JobRecord, k SlotKey, to api.Node) *Home {
 	case old.Node == "" && len(j.Spec.Data()) == 0, old.Node != "" && cmp.Or(w.fence(j, k), w.home(j, k)) == nil:
 		return nil
 	}
-	next := &Home{Node: to.ID, Name: to.Name, Left: leftElsewhere(old.Left, to.ID), Key: old.Key, Stamp: gossip.Stamp{Major: old.Stamp.Major + 1, Minor: 1, Writer: c.writer()}}
+	next := &Home{Node: to.ID, Name: to.Name, Left: leftElsewhere(old.Left, to.ID), Key: old.Key, Stamp: c.firstStamp(old.Stamp.Major + 1)}
 	if to.ID != "" {
 		next.Sources = j.Spec.Data()
 	}
@@ -185,7 +185,7 @@ func (c *Core) movedHome(w *World, j *JobRecord, k SlotKey, to api.Node) *Home {
 func (c *Core) moveVolumes(w *World, j *JobRecord, k SlotKey, to api.Node, now time.Time) ([]gossip.Record, error) {
 	var next []*VolumeCopy
 	names, engine := j.Spec.BindingVolumes(k.Slot), w.Node(to.ID).Engine()
-	if l := c.loadOf(w, k); engine != "" && c.haveCopies(l, engine) { // they show one moment
+	if l := w.loadOf(k); engine != "" && c.index.haveCopies(l, engine) { // they show one moment
 		names = l.Volumes
 	}
 	for _, name := range names {
@@ -196,21 +196,13 @@ func (c *Core) moveVolumes(w *World, j *JobRecord, k SlotKey, to api.Node, now t
 		if to.ID != "" && w.Node(to.ID).Engine() == "" {
 			return nil, api.Errorf(api.NotMovable, "node %s has no container engine that could have volume %s", to.Name, name)
 		}
-		if own := c.index.volume(VolumeKey{name, engine}); c.hasCopy(name, engine) && used != nil {
+		if own := c.index.volume(VolumeKey{name, engine}); c.index.hasCopy(name, engine) && used != nil {
 			next = append(next, c.movedToCopy(w, used, own, to, own.Shows)...)
 			continue
 		}
 		next = append(next, c.movedVolume(w, name, used, to, notCarried)...)
 	}
-	var out []gossip.Record
-	for _, v := range next {
-		r, err := v.record(now)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, r)
-	}
-	return out, nil
+	return volumeRecords(next, now)
 }
 
 // notCarried stands for the life of a volume whose data did not come from the node that had it.
@@ -222,7 +214,7 @@ func (c *Core) movedVolume(w *World, name string, used *VolumeCopy, to api.Node,
 	key, copies := VolumeKey{name, w.Node(to.ID).Engine()}, w.Volumes(name)
 	for _, v := range copies {
 		left := *v
-		left.Stamp, left.To, left.Came = c.after(v), "", nil // its Guard stays, for an earlier home that gets this record first
+		left.Stamp, left.To, left.Came = c.nextStamp(v.Stamp), "", nil // its Guard stays, for an earlier home that gets this record first
 		if v == used {
 			left.Until = w.Now.UTC()
 		}
@@ -258,10 +250,10 @@ func (c *Core) movedToCopy(w *World, home, own *VolumeCopy, to api.Node, moment 
 
 // chosenCopy returns the record by which tasks use the volume of a node from now on. The engine may not have it.
 func (c *Core) chosenCopy(key VolumeKey, on api.Node, chosen int, now time.Time) *VolumeCopy {
-	next := VolumeCopy{Node: on.ID, Name: on.Name, Key: key, Stamp: gossip.Stamp{Major: uint64(c.newVolume(key, now)), Minor: 1, Writer: c.writer()}}
+	next := VolumeCopy{Node: on.ID, Name: on.Name, Key: key, Stamp: c.firstStamp(uint64(c.newVolume(key, now)))}
 	if old := c.index.volume(key); old != nil && !old.Removed {
 		next = *old
-		next.Stamp = c.after(old)
+		next.Stamp = c.nextStamp(old.Stamp)
 	}
 	next.Shows, next.Copy, next.Empty, next.Shared, next.Unused, next.Chosen, next.Until, next.To = time.Time{}, false, true, false, false, chosen, time.Time{}, ""
 	next.Guard, next.Came, next.Ahead = nil, nil, false

@@ -187,10 +187,11 @@ func (c *Core) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) (biddin
 			return aw, nil, &api.Refusal{Code: bidding.CodeStaleAward, Retry: bidding.RetryAfter, After: api.Duration(time.Second), Reason: "the award was decided meanwhile"}
 		}
 		if a == nil || a.Epoch() < s.Epoch {
-			c.write(&Assignment{
+			note := &Assignment{
 				State: awarded, Hash: j.Hash, Auction: aw.Auction, Auctioneer: c.cfg.ID, Because: s.Reason, Won: Cut(s.Won, 100), Key: k,
 				Stamp: gossip.Stamp{Major: s.Epoch, Mid: string(to), Writer: c.writer()},
-			}, now)
+			}
+			c.put(note.Record, now)
 		}
 		r, err := c.index.slot(k).Record(now)
 		if err != nil {
@@ -222,7 +223,7 @@ func (c *Core) decline(k SlotKey, epoch uint64, why string, now time.Time) (goss
 	}
 	no := *a
 	no.State, no.Declined, no.Reason, no.FinishedAt = api.Stopped, true, Cut(why, 200), now
-	no.Stamp.Minor, no.Stamp.Writer = a.Stamp.Minor+1, c.writer()
+	no.Stamp = c.nextStamp(a.Stamp)
 	r, err := no.Record(now)
 	if err != nil {
 		return r, false

@@ -128,7 +128,7 @@ func TestDigestAndIdempotency(t *testing.T) {
 	if next, asks, err := asked(c, ch, digestB, now); next != nil || len(asks) > 0 || err != nil {
 		t.Errorf("the request is sent again: got %+v, %v after asking for %q, want that nothing happens", next, err, asks)
 	}
-	images, err := c.Images()
+	images, err := c.World(now).Images()
 	if err != nil || !slices.Contains(images, "app:1@"+digestA) {
 		t.Errorf("the jobs need %q (%v), want the digest there", images, err)
 	}

@@ -84,8 +84,8 @@ func notWhole(name string) *api.Refusal {
 }
 
 // CanRead returns nil if this node has the copies that one of its tasks reads.
-func (c *Core) CanRead(k SlotKey, now time.Time) error {
-	if why := c.world(now).lacksCopies(c.index.jobs[k.Job], k, c.cfg.ID); why != nil {
+func (w *World) CanRead(k SlotKey) error {
+	if why := w.lacksCopies(w.index.jobs[k.Job], k, w.Self); why != nil {
 		return ElsewhereError{why}
 	}
 	return nil
@@ -106,13 +106,8 @@ func (c *Core) EndReaders(volumes []string, now time.Time) (ends []Held) {
 		}
 		ends = append(ends, h)
 		if a := c.index.slot(k); a != nil && a.Ran() == h.Labels.Epoch {
-			c.Report(Report{Key: k, Epoch: a.Epoch(), State: api.Failed, Failed: true, Reason: because(copyTaken, c.cfg.Name, read[0]).String()}, now)
+			c.report(Report{Key: k, Epoch: a.Epoch(), State: api.Failed, Failed: true, Reason: because(copyTaken, c.cfg.Name, read[0]).String()}, now)
 		}
 	}
 	return ends
-}
-
-// Listing returns the containers of this node, and when the drivers were asked. All is false if one has not answered.
-func (c *Core) Listing() (held []Held, at time.Time, all bool) {
-	return c.containers, c.listedAt, c.listed && len(c.unlisted) == 0
 }

@@ -75,7 +75,7 @@ func TestReaderWaitsForACopy(t *testing.T) {
 		t.Errorf("it waits, since %q, want that the nodes with copies are away", got)
 	}
 	k := c.Job("backup").Slot(0)
-	if err := c.CanRead(k, c.now); err == nil {
+	if err := c.World(c.now).CanRead(k); err == nil {
 		t.Error("the home of the volume would start the task")
 	}
 }

@@ -29,12 +29,13 @@ const returnShare = 168
 // for other nodes in vain, or when it is the first of a new cluster.
 func (c *Core) Wake(now time.Time) (begin bool) {
 	c.noteNap(now)
-	if !c.ready {
+	if !c.acts() {
 		c.notice(c.nodes(now))
 	}
-	if !c.ready && c.listed {
-		c.notReady = c.whyNotReady(now)
-		return c.notReady == nil
+	if !c.acts() && !c.listedAt.IsZero() {
+		why := c.whyNotReady(now)
+		c.notReady = cmp.Or(why, because(starting))
+		return why == nil
 	}
 	return false
 }
@@ -45,7 +46,7 @@ func (c *Core) Begin(now time.Time, stored error) {
 		c.notReady = told(stored.Error())
 		return
 	}
-	c.ready, c.actsSince, c.notReady = true, now, nil
+	c.actsSince, c.notReady = now, nil
 	c.log.WithField("after", now.Sub(c.cfg.Started).Round(time.Millisecond)).Info("ready")
 }
 
@@ -55,7 +56,7 @@ func (c *Core) Begin(now time.Time, stored error) {
 func (c *Core) noteNap(now time.Time) {
 	wall := now.Round(0) // the monotonic clock stands still while a machine sleeps
 	late := wall.Sub(c.lookedAt) > stoppedAfter
-	if c.ready && late && !c.late {
+	if c.acts() && late && !c.late {
 		c.actsSince = now
 	}
 	if late { // what the members have promised may be over
@@ -133,22 +134,27 @@ func (c *Core) tooFar() *Reason {
 }
 
 // Ready returns nil once this node acts, and until then an error that says why it does not.
-func (c *Core) Ready() error {
-	if c.ready {
+func (c *Core) Ready() error { return notReady(c.cfg.Name, c.notReady) }
+
+// Ready is like [Core.Ready].
+func (w *World) Ready() error { return notReady(w.name, w.NotReady) }
+
+func notReady(node string, why *Reason) error {
+	if why == nil {
 		return nil
 	}
-	e := api.Errorf(api.NotReady, "node %s is not ready: %s", c.cfg.Name, c.notReady)
+	e := api.Errorf(api.NotReady, "node %s is not ready: %s", node, why)
 	e.RetryAfter = time.Second
 	return e
 }
 
-// NotReady says why this node does not act yet, or nil.
-func (c *Core) NotReady() *Reason { return c.notReady }
+// acts reports whether the node is ready. From then on it stays so.
+func (c *Core) acts() bool { return c.notReady == nil }
 
-// State returns the state that this node gossips about itself.
-func (c *Core) State() string {
+// state returns the state that this node gossips about itself.
+func (c *Core) state() string {
 	switch m := c.index.members[c.cfg.ID]; {
-	case !c.ready:
+	case !c.acts():
 		return StateStarting
 	case c.leaving:
 		return StateLeaving

@@ -51,10 +51,10 @@ func TestMemberOfTheFirstRelease(t *testing.T) {
 		c.SetContainers(nil, nil, now)
 		c.Take(now, table.Load(now, tt.table...).Changed, nil)
 		if ready := c.Wake(now); ready != tt.ready {
-			t.Errorf("%s: ready is %v, want %v (%s)", tt.name, ready, tt.ready, c.NotReady().String())
+			t.Errorf("%s: ready is %v, want %v (%s)", tt.name, ready, tt.ready, c.World(now).NotReady.String())
 		}
-		if want := "node n2 at"; !tt.ready && (!strings.Contains(c.NotReady().String(), want) || !strings.Contains(c.NotReady().String(), "upgrade it to the second release (commit 3bdc99b) first")) {
-			t.Errorf("%s: it says %q, want that n2 has to be upgraded", tt.name, c.NotReady().String())
+		if want := "node n2 at"; !tt.ready && (!strings.Contains(c.World(now).NotReady.String(), want) || !strings.Contains(c.World(now).NotReady.String(), "upgrade it to the second release (commit 3bdc99b) first")) {
+			t.Errorf("%s: it says %q, want that n2 has to be upgraded", tt.name, c.World(now).NotReady.String())
 		}
 	}
 }

@@ -122,7 +122,7 @@ func (w *World) EarlierRuns(j *JobRecord, i int) (out []SlotKey) {
 // runsBefore returns the earlier runs of next, which runs old again. Both have to reach other nodes together: one that
 // hears of the new run alone removes the containers of the one before.
 func (c *Core) runsBefore(next, old *JobRecord, now time.Time) *Runs {
-	r := &Runs{Job: old.Spec.Name, Stamp: gossip.Stamp{Major: next.Stamp.Major, Minor: 1, Writer: c.writer()}}
+	r := &Runs{Job: old.Spec.Name, Stamp: c.firstStamp(next.Stamp.Major)}
 	if was := c.index.runs[r.Job]; was != nil && !was.Removed && was.Stamp.Major == old.Stamp.Major {
 		r.Runs = slices.Clone(was.Runs)
 	}
@@ -159,11 +159,6 @@ func (c *Core) forgetRuns(w *World) {
 	}
 	slices.SortFunc(gone, func(a, b *Runs) int { return cmp.Compare(a.Job, b.Job) })
 	for _, r := range gone {
-		stamp := r.Stamp
-		stamp.Minor, stamp.Writer = stamp.Minor+1, c.writer()
-		if rec, err := (&Runs{Job: r.Job, Stamp: stamp, Removed: true}).record(w.Now); err == nil {
-			c.note(rec, w.Now)
-			c.outbox = append(c.outbox, rec)
-		}
+		c.put((&Runs{Job: r.Job, Stamp: c.nextStamp(r.Stamp), Removed: true}).record, w.Now)
 	}
 }

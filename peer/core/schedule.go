@@ -170,10 +170,7 @@ func (c *Core) repeatWrites(now time.Time) {
 			next.Taker = run.Taker // it may have awarded tasks of the run
 		}
 		next.rehash(run)
-		if rec, err := next.Record(now); err == nil {
-			c.note(rec, now)
-			c.outbox = append(c.outbox, rec)
-		}
+		c.put(next.Record, now)
 	}
 }
 

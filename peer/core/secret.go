@@ -133,18 +133,17 @@ func (c *Core) SetSecret(name string, v SealedValue, now time.Time) (*gossip.Rec
 	v.Length = len(v.Sealed)
 	next := &Secret{Name: name, UpdatedAt: now.UTC(), Values: []SealedValue{v}}
 	if old != nil && !old.Removed {
-		next.Stamp = old.Stamp
-		next.Stamp.Minor, next.Stamp.Writer = old.Stamp.Minor+1, c.writer()
+		next.Stamp = c.nextStamp(old.Stamp)
 		return next.with(c.index.inUse(old), now)
 	}
 	if err := c.mayCreate(); err != nil {
 		return nil, err
 	}
-	if count := len(c.secretNames()); count >= api.MaxSecrets {
+	if count := len(c.index.secretNames()); count >= api.MaxSecrets {
 		return nil, api.Errorf(api.TableFull, "there are %d secrets already (at most %d)", count, api.MaxSecrets).
 			WithHint(tryFewSecrets)
 	}
-	next.Stamp = gossip.Stamp{Major: uint64(now.UnixMilli()), Minor: 1, Writer: c.writer()}
+	next.Stamp = c.firstStamp(uint64(now.UnixMilli()))
 	if old != nil {
 		next.Stamp.Major = max(next.Stamp.Major, old.Stamp.Major+1)
 	}
@@ -178,7 +177,7 @@ func (c *Core) SealAgain(name string, seal func(SealedValue) (SealedValue, bool)
 	if !changed {
 		return nil, nil
 	}
-	next.Stamp.Minor, next.Stamp.Writer = old.Stamp.Minor+1, c.writer()
+	next.Stamp = c.nextStamp(old.Stamp)
 	r, err := next.record(now)
 	return &r, err
 }
@@ -227,23 +226,22 @@ func (c *Core) RemoveSecret(name string, now time.Time) (*gossip.Record, error) 
 		return nil, api.Errorf(api.SecretInUse, "secret %s is used by %s", name, strings.Join(by, ", ")).
 			WithHint(tryOtherSecret)
 	}
-	gone := &Secret{Name: name, UpdatedAt: now.UTC(), Removed: true, Stamp: old.Stamp}
-	gone.Stamp.Mid, gone.Stamp.Minor, gone.Stamp.Writer = removedMid, old.Stamp.Minor+1, c.writer()
+	gone := &Secret{Name: name, UpdatedAt: now.UTC(), Removed: true, Stamp: c.lastStamp(old.Stamp)}
 	r, err := gone.record(now)
 	return &r, err
 }
 
-// Secrets lists the secrets or, with a name, that one, as users see them.
-func (c *Core) Secrets(name string) ([]api.Secret, error) {
+// ShowSecrets lists the secrets or, with a name, that one, as users see them.
+func (w *World) ShowSecrets(name string) ([]api.Secret, error) {
 	out := []api.Secret{}
-	for _, named := range c.secretNames() {
+	for _, named := range w.index.secretNames() {
 		if name != "" && named != name {
 			continue
 		}
-		s := c.index.secrets[named]
+		s := w.index.secrets[named]
 		out = append(out, api.Secret{
 			Name: named, Version: s.Version(), Size: s.Values[0].Size, CreatedAt: time.UnixMilli(int64(s.Stamp.Major)).UTC(), UpdatedAt: s.UpdatedAt,
-			Jobs: append([]string{}, c.index.jobsWithSecret(named)...),
+			Jobs: append([]string{}, w.index.jobsWithSecret(named)...),
 		})
 	}
 	if name != "" && len(out) == 0 {
@@ -253,8 +251,8 @@ func (c *Core) Secrets(name string) ([]api.Secret, error) {
 }
 
 // secretNames lists the secrets that are not removed.
-func (c *Core) secretNames() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.index.secrets)), func(name string) bool { return c.index.secrets[name].Removed })
+func (x *index) secretNames() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(x.secrets)), func(name string) bool { return x.secrets[name].Removed })
 }
 
 // jobsWithSecret lists the jobs that use a secret, by name.

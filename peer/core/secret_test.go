@@ -180,14 +180,14 @@ func TestRemovedSecretsAreGone(t *testing.T) {
 	}
 	s.take(r)
 	s.take(first) // from a node that was away
-	if list, err := s.Secrets(""); err != nil || len(list) != 0 {
+	if list, err := s.World(s.now).ShowSecrets(""); err != nil || len(list) != 0 {
 		t.Errorf("after the removal, there are %v, %v", list, err)
 	}
 	if _, err := s.RemoveSecret("pin", s.now); api.CodeOf(err) != api.SecretNotFound {
 		t.Errorf("removing it again: %v, want %s", err, api.SecretNotFound)
 	}
 	again := s.set("pin", "secretvalue", 3) // in the same millisecond
-	if list, err := s.Secrets("pin"); err != nil || len(list) != 1 || again.Stamp.Major <= r.Stamp.Major {
+	if list, err := s.World(s.now).ShowSecrets("pin"); err != nil || len(list) != 1 || again.Stamp.Major <= r.Stamp.Major {
 		t.Errorf("a new secret of that name is listed as %v, %v", list, err)
 	}
 }
@@ -198,7 +198,7 @@ func TestLimitsOfSecrets(t *testing.T) {
 	const seal = 64 // bytes that sealing adds, at most
 	for _, version := range []string{"a", "b"} {
 		s.set("big", version, api.MaxSecretSize+seal)
-		if list, err := s.Secrets("big"); err != nil || list[0].Version != version {
+		if list, err := s.World(s.now).ShowSecrets("big"); err != nil || list[0].Version != version {
 			t.Errorf("the value %s is listed as %v, %v", version, list, err)
 		}
 	}
@@ -223,11 +223,11 @@ func TestBrokenSecrets(t *testing.T) {
 		s := newSafe(t)
 		r.Stamp = gossip.Stamp{Major: 5, Writer: "w"}
 		s.take(&r)
-		if list, err := s.Secrets(""); err != nil || len(list) != 0 {
+		if list, err := s.World(s.now).ShowSecrets(""); err != nil || len(list) != 0 {
 			t.Errorf("%s: it is listed as %v, %v", name, list, err)
 		}
 		s.set("x", "a", 1)
-		if list, err := s.Secrets("x"); err != nil || len(list) != 1 {
+		if list, err := s.World(s.now).ShowSecrets("x"); err != nil || len(list) != 1 {
 			t.Errorf("%s: a new one is listed as %v, %v", name, list, err)
 		}
 	}

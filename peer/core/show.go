@@ -10,11 +10,14 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Jobs lists the jobs that the table has, also those that are removed, in no order.
-func (c *Core) Jobs() []*JobRecord { return slices.Collect(maps.Values(c.index.jobs)) }
+// CurrentJobs lists the jobs that are not removed, by name.
+func (w *World) CurrentJobs() []*JobRecord { return w.index.sortedJobs() }
 
-// ByName compares two jobs by their names.
-func ByName(a, b *JobRecord) int { return strings.Compare(a.Spec.Name, b.Spec.Name) }
+// AllJobs lists the jobs that the table has, also those that are removed, by name.
+func (w *World) AllJobs() []*JobRecord { return slices.SortedFunc(maps.Values(w.index.jobs), byName) }
+
+// byName compares two jobs by their names.
+func byName(a, b *JobRecord) int { return strings.Compare(a.Spec.Name, b.Spec.Name) }
 
 // ShowJob returns a job as users see it now.
 func (c *Core) ShowJob(j *JobRecord, now time.Time) api.Job { return c.world(now).ShowJob(j) }

@@ -17,7 +17,7 @@ const (
 
 // flowOfStart returns a flow that starts an attempt. Body is told what the driver has to run.
 func (c *Core) flowOfStart(s Start, body func(*Flow, *runtime.Spec)) *Flow {
-	spec, limit := c.Spec(s)
+	spec, limit := c.specToRun(s)
 	f := c.flowOn(s.Key, func(f *Flow) { body(f, &spec) })
 	f.start, f.job, f.secrets, f.limit = s, c.index.jobs[s.Key.Job], c.secretFiles(s.Key), limit
 	c.noteStart(f)
@@ -36,11 +36,11 @@ func (f *Flow) launch(spec *runtime.Spec) {
 	}
 	f.overdue, f.slowAt = f.now.Add(f.limit), f.now.Add(startQuick)
 	f.tell = func(state api.TaskState, detail string) {
-		c.Report(Report{Key: s.Key, Epoch: s.Epoch, State: state, Reason: detail}, f.now)
+		c.report(Report{Key: s.Key, Epoch: s.Epoch, State: state, Reason: detail}, f.now)
 	}
 	if s.Restarts > 0 || job.atMostOnce() {
 		f.slowAt = time.Time{}
-		c.Starting(s, f.now) // how often it was started must not be forgotten
+		c.noteStarting(s, f.now) // how often it was started must not be forgotten
 	}
 	if job.atMostOnce() && f.do(Sync{s.Key.Record()}) != nil {
 		return
@@ -83,7 +83,7 @@ func (f *Flow) report(c *runtime.Container, err error) {
 	default:
 		r.Reason, r.NoPlatform = err.Error(), errors.Is(err, runtime.ErrNoPlatform)
 	}
-	f.core.Report(r, f.now)
+	f.core.report(r, f.now)
 }
 
 // restart stops a task and starts it again. The task goes on if the next one could not start, since its

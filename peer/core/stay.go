@@ -110,13 +110,12 @@ func (p Pending) Of(task string) string {
 
 // Pending returns what this node, as coordinator, knows of slots of a job that are unserved, or
 // that stay where they should not.
-func (c *Core) Pending(job string, life int64, now time.Time) map[int]Pending {
+func (w *World) Pending(job string, life int64) map[int]Pending {
 	out := map[int]Pending{}
-	j := c.index.jobs[job]
+	j := w.index.jobs[job]
 	if j == nil || j.Life() != life {
 		return out
 	}
-	w := c.world(now)
 	for i := range w.Wanted(j) {
 		k := j.Slot(i)
 		m := w.Memory[k]

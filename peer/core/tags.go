@@ -68,7 +68,7 @@ func (c *Core) Tags() map[string]string {
 	}
 	ledger, tasks := c.Ledger()
 	tags := map[string]string{
-		tagName: c.cfg.Name, tagVersion: c.cfg.Version, tagState: c.State(),
+		tagName: c.cfg.Name, tagVersion: c.cfg.Version, tagState: c.state(),
 		tagDrivers: strings.Join(drivers, ","), tagAllow: strings.Join(c.cfg.Allow, ","), tagCapacity: encodeResources(c.cfg.Capacity),
 		tagFree: encodeResources(ledger.Free()), tagTasks: strconv.Itoa(tasks), tagZone: c.zone(),
 		tagReads: strconv.Itoa(Format),

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip"
 )
 
 // When the home of volumes has been away for as long as their [Guard] says, the node with the newest copies takes over. It asks
@@ -34,7 +33,7 @@ func (c *Core) takeOver(w *World) (out []Action) {
 	}
 	var away []string
 	for name, copies := range c.index.volumes {
-		if c.hasCopy(name, c.engine) && w.isAway(usedOf(copies)) {
+		if c.index.hasCopy(name, c.engine) && w.isAway(usedOf(copies)) {
 			away = append(away, name)
 		}
 	}
@@ -44,8 +43,8 @@ func (c *Core) takeOver(w *World) (out []Action) {
 		if seen[name] {
 			continue
 		}
-		for _, k := range c.mounting(name)[:min(1, len(c.mounting(name)))] {
-			l := c.loadOf(w, k)
+		for _, k := range c.index.mounting(name)[:min(1, len(c.index.mounting(name)))] {
+			l := w.loadOf(k)
 			for _, name := range l.Volumes {
 				seen[name] = true
 			}
@@ -66,7 +65,9 @@ func (w *World) isAway(home *VolumeCopy) bool {
 
 // canTake reports whether this node has copies of all volumes of a load whose home is away, and whether anybody wants the tasks.
 func (c *Core) canTake(w *World, l load) bool {
-	return !slices.ContainsFunc(l.Volumes, func(name string) bool { return !w.isAway(usedOf(c.index.volumes[name])) || !c.hasCopy(name, c.engine) }) &&
+	return !slices.ContainsFunc(l.Volumes, func(name string) bool {
+		return !w.isAway(usedOf(c.index.volumes[name])) || !c.index.hasCopy(name, c.engine)
+	}) &&
 		slices.ContainsFunc(l.Slots, func(k SlotKey) bool { return c.index.jobs[k.Job].Wants(k.Slot) })
 }
 
@@ -102,10 +103,7 @@ func (f *Flow) takeOver(a TakeOver) error {
 	if err != nil {
 		return err
 	}
-	recs, err := c.takenOver(a, take.Moment, agreed, of, f.now)
-	if err == nil {
-		_, err = f.store(recs...)
-	}
+	_, err = f.storeVolumes(c.takenOver(a, take.Moment, agreed, of, f.now)...)
 	return err
 }
 
@@ -148,11 +146,11 @@ func (f *Flow) isNewest(a TakeOver) error {
 func (c *Core) HasRoom(volumes []string, now time.Time) bool {
 	w := c.world(now)
 	ledger, _ := c.Ledger()
-	slots := c.mounting(volumes[0])
+	slots := c.index.mounting(volumes[0])
 	if len(slots) == 0 || w.Node(c.cfg.ID).Moving() || w.Node(c.cfg.ID).Cordoned() {
 		return false
 	}
-	j, _ := c.together(c.loadOf(w, slots[0]).Slots)
+	j, _ := c.together(w.loadOf(slots[0]).Slots)
 	return j.Spec.Resources.Fits(ledger.Free())
 }
 
@@ -204,7 +202,7 @@ func (c *Core) agreeing(g *Guard, promised func(api.NodeID) bool) (got, need int
 }
 
 // takenOver returns the records by which this node is the home of volumes whose data are of that moment.
-func (c *Core) takenOver(a TakeOver, moment time.Time, agreed, of int, now time.Time) (out []gossip.Record, err error) {
+func (c *Core) takenOver(a TakeOver, moment time.Time, agreed, of int, now time.Time) (out []*VolumeCopy) {
 	w := c.world(now)
 	for _, name := range a.Volumes {
 		home, own := usedOf(c.index.volumes[name]), c.index.volume(VolumeKey{name, c.engine})
@@ -213,14 +211,10 @@ func (c *Core) takenOver(a TakeOver, moment time.Time, agreed, of int, now time.
 				v.Guard = &Guard{Voters: home.Guard.Voters, Before: home.Guard.Before, For: home.Guard.For, Taken: true}
 				v.Came.Agreed, v.Came.Of = agreed, of
 			}
-			r, err := v.record(now)
-			if err != nil {
-				return nil, err
-			}
-			out = append(out, r)
+			out = append(out, v)
 		}
 	}
-	return out, nil
+	return out
 }
 
 // Copied says how good the copies of a node are.

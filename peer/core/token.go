@@ -58,19 +58,18 @@ func (t *TokenRecord) expired(now time.Time) bool {
 
 // show returns the token as users see it.
 func (t *TokenRecord) show(now time.Time) api.Token {
-	out := api.Token{
+	return api.Token{
 		Name: t.Name, Role: t.Role, Projects: slices.Clone(t.Projects), Allow: slices.Clone(t.Allow),
 		CreatedAt: time.UnixMilli(int64(t.Stamp.Major)).UTC(), ExpiresAt: TimeOrNil(t.ExpiresAt), Expired: t.expired(now),
 	}
-	return out
 }
 
 // Tokens lists the tokens by name.
-func (c *Core) Tokens(now time.Time) []api.Token {
+func (w *World) Tokens() []api.Token {
 	out := []api.Token{}
-	for _, name := range slices.Sorted(maps.Keys(c.index.tokens)) {
-		if t := c.index.tokens[name]; !t.Removed {
-			out = append(out, t.show(now))
+	for _, name := range slices.Sorted(maps.Keys(w.index.tokens)) {
+		if t := w.index.tokens[name]; !t.Removed {
+			out = append(out, t.show(w.Now))
 		}
 	}
 	return out
@@ -99,14 +98,14 @@ func (c *Core) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (*g
 	if old != nil && !old.Removed && !old.expired(now) {
 		return nil, api.Errorf(api.TokenExists, "there is a token %s", r.Name).WithHint(tryOtherToken, r.Name)
 	}
-	if count := len(c.Tokens(now)); count >= api.MaxTokens {
+	if count := len(c.world(now).Tokens()); count >= api.MaxTokens {
 		return nil, api.Errorf(api.TableFull, "there are %d tokens already (at most %d)", count, api.MaxTokens).WithHint(tryFewTokens)
 	}
 	t := &TokenRecord{Name: r.Name, Hash: hex.EncodeToString(hash[:]), Role: r.Role, Projects: r.Projects, Allow: r.Allow}
 	if r.Expires > 0 {
 		t.ExpiresAt = now.Add(time.Duration(r.Expires)).UTC()
 	}
-	t.Stamp = gossip.Stamp{Major: uint64(now.UnixMilli()), Minor: 1, Writer: c.writer()}
+	t.Stamp = c.firstStamp(uint64(now.UnixMilli()))
 	if old != nil {
 		t.Stamp.Major = max(t.Stamp.Major, old.Stamp.Major+1)
 	}
@@ -123,8 +122,6 @@ func (c *Core) RemoveToken(name string, now time.Time) (*gossip.Record, error) {
 	if old == nil || old.Removed {
 		return nil, api.Errorf(api.TokenNotFound, "no token is named %.80q", name).WithHint(tryTokens)
 	}
-	stamp := old.Stamp
-	stamp.Mid, stamp.Minor, stamp.Writer = removedMid, old.Stamp.Minor+1, c.writer()
-	r, err := encode(TokenPrefix+name, &TokenRecord{}, stamp, true, now)
+	r, err := encode(TokenPrefix+name, &TokenRecord{}, c.lastStamp(old.Stamp), true, now)
 	return &r, err
 }

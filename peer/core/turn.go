@@ -12,7 +12,7 @@ import (
 // records that it writes are in the outbox. If the node does not act yet, Turn returns nil for
 // both.
 func (c *Core) Turn(now time.Time) (*World, []Action) {
-	if !c.ready {
+	if !c.acts() {
 		return nil, nil
 	}
 	member, enroll := c.enroll(now)
@@ -62,7 +62,7 @@ func (c *Core) decide(w *World, now time.Time) (do []Action) {
 	for _, a := range actions {
 		switch a := a.(type) {
 		case Report:
-			c.Report(a, now)
+			c.report(a, now)
 		case Adopt:
 			c.adopt(a, now)
 		case Serve:

@@ -3,8 +3,6 @@ package core
 import (
 	"slices"
 	"time"
-
-	"github.com/exitae337/orchestergo/gossip"
 )
 
 // A node records that it has the data of a slot before the first task starts there, see [Home] and [VolumeCopy].
@@ -34,32 +32,22 @@ func (c *Core) settleData(a *Assignment, now time.Time) {
 		return
 	}
 	home, volumes := c.unusedData(a)
-	var out []gossip.Record
-	add := func(r gossip.Record, err error) {
-		if err == nil {
-			out = append(out, r)
-		}
-	}
 	if home != nil {
 		next := &Home{Left: home.Left, Key: home.Key, Stamp: home.Stamp}
 		if ran {
 			*next = *home
 			next.Unused = false
 		}
-		next.Stamp.Minor, next.Stamp.Writer = home.Stamp.Minor+1, c.writer()
-		add(next.record(now))
+		next.Stamp = c.nextStamp(home.Stamp)
+		c.put(next.record, now)
 	}
 	for _, v := range volumes {
 		next := *v
-		next.Unused, next.Stamp = false, c.after(v)
+		next.Unused, next.Stamp = false, c.nextStamp(v.Stamp)
 		if ran {
-			add(next.record(now))
+			c.put(next.record, now)
 		} else if !c.othersMount(a.Key, v.Key) {
-			add(c.removalOf(v).record(now))
+			c.put(c.removalOf(v).record, now)
 		}
-	}
-	for _, r := range out {
-		c.note(r, now)
-		c.outbox = append(c.outbox, r)
 	}
 }

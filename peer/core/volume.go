@@ -82,6 +82,18 @@ func (v *VolumeCopy) record(now time.Time) (gossip.Record, error) {
 	return encode(v.Key.Record(), v, v.Stamp, v.Removed, now)
 }
 
+// volumeRecords encodes copies of volumes.
+func volumeRecords(all []*VolumeCopy, now time.Time) (out []gossip.Record, err error) {
+	for _, v := range all {
+		r, err := v.record(now)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, r)
+	}
+	return out, nil
+}
+
 func decodeVolume(r gossip.Record) (*VolumeCopy, error) {
 	v, key, err := decode[VolumeCopy](r, ParseVolumeKey)
 	if err == nil {
@@ -167,19 +179,19 @@ type ToMake struct {
 	Discard int64 // VolumeCopy.Made of a removed copy that the engine may still have, or 0
 }
 
-// VolumesToMake lists the named volumes that the engine may not have yet, and that an attempt of
+// volumesToMake lists the named volumes that the engine may not have yet, and that an attempt of
 // this node needs. It fails if other nodes have one of them. If the attempt is no longer this
 // node's, it lists none.
-func (c *Core) VolumesToMake(k SlotKey, epoch uint64, now time.Time) ([]ToMake, error) {
+func (c *Core) volumesToMake(k SlotKey, epoch uint64, now time.Time) ([]ToMake, error) {
 	a, j := c.index.slot(k), c.index.jobs[k.Job]
 	if a == nil || j == nil || j.Life() != k.Life || a.Owner() != c.cfg.ID || a.Epoch() != epoch {
 		return nil, nil
 	}
-	return c.volumesToMake(j.specFor(a), k.Slot, now)
+	return c.volumesFor(j.specFor(a), k.Slot, now)
 }
 
-// volumesToMake is VolumesToMake for the task of spec with that index.
-func (c *Core) volumesToMake(spec *api.Job, index int, now time.Time) ([]ToMake, error) {
+// volumesFor is volumesToMake for the task of spec with that index.
+func (c *Core) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake, error) {
 	binding := spec.BindingVolumes(index)
 	var out []ToMake
 	for _, v := range spec.NamedVolumes(index) {
@@ -227,42 +239,32 @@ type Made struct {
 	runtime.Volume
 }
 
-// RecordVolumes returns the records of volumes that the engine of this node has now, without those
+// recordVolumes returns the records of volumes that the engine of this node has now, without those
 // that the table has already. They have to be on as many disks as Disks says before the task starts.
-func (c *Core) RecordVolumes(made []Made, now time.Time) ([]gossip.Record, error) {
-	var out []gossip.Record
+func (c *Core) recordVolumes(made []Made) (out []*VolumeCopy) {
 	for _, m := range made {
 		v := &VolumeCopy{Node: c.cfg.ID, Name: c.cfg.Name, Shared: m.Shared, Made: m.Made, Key: VolumeKey{m.Source, c.engine}, Driver: cmp.Or(m.Driver, "local"), Options: m.Options}
 		if v.Driver != "local" && len(v.Options) == 0 {
 			v.Options = m.ToMake.Options // Docker does not know how its plugins made volumes from other machines
 		}
-		v.Stamp = gossip.Stamp{Major: uint64(m.Life), Minor: 1, Writer: c.writer()}
+		v.Stamp = c.firstStamp(uint64(m.Life))
 		if old := c.index.volume(v.Key); old == nil || old.Removed {
 			v.Unused = m.Made == m.Life // else the engine had it already
 		} else {
 			if !old.Empty && old.Chosen != givenUp && old.Driver != "" && old.Shared == v.Shared {
 				continue
 			}
-			v.Chosen, v.Stamp = max(old.Chosen, 0), c.after(old)
+			v.Chosen, v.Stamp = max(old.Chosen, 0), c.nextStamp(old.Stamp)
 		}
-		r, err := v.record(now)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, r)
+		out = append(out, v)
 	}
-	return out, nil
+	return out
 }
 
-// after returns the stamp of this node's next write to a copy.
-func (c *Core) after(v *VolumeCopy) gossip.Stamp {
-	return gossip.Stamp{Major: v.Stamp.Major, Mid: v.Stamp.Mid, Minor: v.Stamp.Minor + 1, Writer: c.writer()}
-}
-
-// Withdraw returns records that remove the volumes which this node has just made for a task, if another
+// withdrawVolumes returns records that remove the volumes which this node has just made for a task, if another
 // node made one of them at the same time and a moment earlier. The task has to run there, and would find
-// the others here. Withdraw keeps those that another task here may use.
-func (c *Core) Withdraw(k SlotKey, made []Made, now time.Time) (out []gossip.Record) {
+// the others here. It keeps those that another task here may use.
+func (c *Core) withdrawVolumes(k SlotKey, made []Made) (out []*VolumeCopy) {
 	if !slices.ContainsFunc(made, func(m Made) bool {
 		used := usedOf(c.index.volumes[m.Source])
 		return used != nil && used.Key.Engine != c.engine
@@ -274,9 +276,7 @@ func (c *Core) Withdraw(k SlotKey, made []Made, now time.Time) (out []gossip.Rec
 		if v == nil || v.Removed || m.Made != m.Life || int64(v.Stamp.Major) != m.Life || c.othersMount(k, v.Key) {
 			continue
 		}
-		if r, err := c.removalOf(v).record(now); err == nil {
-			out = append(out, r)
-		}
+		out = append(out, c.removalOf(v))
 	}
 	return out
 }

@@ -11,7 +11,7 @@ func (c *Core) CreateVolume(driver string, v api.Volume, done func(error)) *Flow
 
 func (f *Flow) createVolume(driver string, v api.Volume) error {
 	spec := &api.Job{Volumes: []api.Volume{v}, Replicas: 1}
-	err := f.makeVolumes(driver, SlotKey{}, func() ([]ToMake, error) { return f.core.volumesToMake(spec, 0, f.now) })
+	err := f.makeVolumes(driver, SlotKey{}, func() ([]ToMake, error) { return f.core.volumesFor(spec, 0, f.now) })
 	if err != nil {
 		return err
 	}
@@ -20,10 +20,7 @@ func (f *Flow) createVolume(driver string, v api.Volume) error {
 		return nil
 	}
 	next := *made
-	next.Unused, next.Stamp = false, f.core.after(made) // else a task that fails to start would give it up
-	r, err := next.record(f.now)
-	if err == nil {
-		_, err = f.store(r)
-	}
+	next.Unused, next.Stamp = false, f.core.nextStamp(made.Stamp) // else a task that fails to start would give it up
+	_, err = f.storeVolumes(&next)
 	return err
 }

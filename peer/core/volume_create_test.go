@@ -38,7 +38,7 @@ func TestCreateVolume(t *testing.T) {
 	}
 	v.Report(core.Report{Key: v.slot, Epoch: 1, State: api.Failed, Reason: "its port is taken"}, v.now)
 	v.take(v.Outbox()...)
-	if all, err := v.VolumeCopies("data", v.now); err != nil || len(all) != 1 || !all[0].Used {
+	if all, err := v.World(v.now).VolumeCopies("data"); err != nil || len(all) != 1 || !all[0].Used {
 		t.Errorf("after a task that did not start, the volume is %+v, %v", all, err)
 	}
 	if err := v.create(t); err != nil {

@@ -13,14 +13,14 @@ import (
 
 // VolumeCopies lists the copies of all named volumes or, with a name, of that one, as users see
 // them: by name, and first that which tasks use.
-func (c *Core) VolumeCopies(name string, now time.Time) ([]api.VolumeCopy, error) {
-	w, out := c.world(now), []api.VolumeCopy{}
-	for _, named := range slices.Sorted(maps.Keys(c.index.volumes)) {
+func (w *World) VolumeCopies(name string) ([]api.VolumeCopy, error) {
+	out := []api.VolumeCopy{}
+	for _, named := range slices.Sorted(maps.Keys(w.index.volumes)) {
 		if name != "" && named != name {
 			continue
 		}
-		jobs := append([]string{}, c.index.jobsWith(named)...)
-		for _, v := range c.index.volumes[named] {
+		jobs := append([]string{}, w.index.jobsWith(named)...)
+		for _, v := range w.index.volumes[named] {
 			out = append(out, w.showVolume(v, jobs))
 		}
 	}
@@ -97,16 +97,16 @@ func (x *index) jobsWith(name string) (out []string) {
 
 // ShowTaskVolume returns an unnamed volume of a task of this node as users see it. It is used as long as the next attempt
 // would find it.
-func (c *Core) ShowTaskVolume(v runtime.TaskVolume) api.VolumeCopy {
+func (w *World) ShowTaskVolume(v runtime.TaskVolume) api.VolumeCopy {
 	k := SlotKey{Job: v.Job, Life: v.Life, Slot: v.Slot}
-	out := api.VolumeCopy{Name: v.Name, Node: c.cfg.ID, NodeName: c.cfg.Name, Engine: c.engine, CreatedAt: v.Made.UTC(), Jobs: []string{}, Path: v.Path}
+	out := api.VolumeCopy{Name: v.Name, Node: w.Self, NodeName: w.name, Engine: w.engine, CreatedAt: v.Made.UTC(), Jobs: []string{}, Path: v.Path}
 	out.Reason = fmt.Sprintf("%s of %s", v.Path, k)
-	j, a := c.index.jobs[v.Job], c.index.slot(k)
+	j, a := w.index.jobs[v.Job], w.index.slot(k)
 	switch {
 	case j == nil || j.Removed || j.Life() != v.Life:
 		out.Reason += ", whose job was removed"
 		return out
-	case v.Running || a != nil && a.Owner() == c.cfg.ID && a.Since == v.Since:
+	case v.Running || a != nil && a.Owner() == w.Self && a.Since == v.Since:
 		out.Used = true
 	default:
 		out.Reason += ", which has started elsewhere without it"

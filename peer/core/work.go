@@ -20,14 +20,20 @@ type work struct {
 	claim *bidding.Claim // of the one that starts a task: it may still run, although another node has the slot by now
 }
 
-// SetContainers says which containers there are. Unlisted are the drivers that did not answer:
-// their containers are those of the last list. At is when the drivers were asked.
-func (c *Core) SetContainers(held []Held, unlisted map[string]bool, at time.Time) {
-	c.containers, c.unlisted, c.listedAt, c.listed, c.committed = held, unlisted, at, true, nil
+// Listing is what the drivers have said about the containers of a node. It never changes.
+type Listing struct {
+	Held     []Held
+	Unlisted map[string]bool // the drivers that did not answer: their containers are those of the list before
+	At       time.Time       // when the drivers were asked; zero before the first list
 }
 
-// Containers returns those of the last list. The slice must not be changed.
-func (c *Core) Containers() []Held { return c.containers }
+// SetContainers says which containers there are.
+func (c *Core) SetContainers(held []Held, unlisted map[string]bool, at time.Time) {
+	c.containers, c.unlisted, c.listedAt, c.committed = held, unlisted, at, nil
+}
+
+// Listing returns the last list of containers.
+func (c *Core) Listing() Listing { return Listing{c.containers, c.unlisted, c.listedAt} }
 
 // Runs returns the running container of an attempt of this node, or nil. That may be an earlier copy which the
 // node kept when it was awarded the slot again, as after a failed update.
@@ -45,9 +51,6 @@ func (c *Core) Runs(id api.TaskID) *Held {
 	}
 	return nil
 }
-
-// Listed reports whether the containers have been listed since the start.
-func (c *Core) Listed() bool { return c.listed }
 
 // SetAddresses says which addresses the machine has; nil if they are not known.
 func (c *Core) SetAddresses(own []netip.Addr) { c.addresses = own }
@@ -113,7 +116,7 @@ func (c *Core) watchStart(f *Flow, l *Local) {
 	}
 	if !f.slowAt.IsZero() && !l.Now.Before(f.slowAt) {
 		f.slowAt = time.Time{}
-		c.Starting(f.start, l.Now)
+		c.noteStarting(f.start, l.Now)
 	}
 }
 
@@ -124,9 +127,9 @@ func (c *Core) noteStopAsked(id string, now time.Time) {
 	}
 }
 
-// Spec returns what the driver is told to run for a start, and how long that may take without
+// specToRun returns what the driver is told to run for a start, and how long that may take without
 // progress.
-func (c *Core) Spec(s Start) (runtime.Spec, time.Duration) {
+func (c *Core) specToRun(s Start) (runtime.Spec, time.Duration) {
 	k := s.Key
 	j, a := c.index.jobs[k.Job], c.index.slot(k)
 	hash := a.Hash
@@ -166,9 +169,9 @@ func (c *Core) containerIn(k SlotKey, epoch uint64) string {
 	return c.containers[i].ID
 }
 
-// Starting records that an attempt is being started, unless the record says more by now. Nobody has told its
+// noteStarting records that an attempt is being started, unless the record says more by now. Nobody has told its
 // container to end since, even if that is one that was told so before.
-func (c *Core) Starting(s Start, now time.Time) {
+func (c *Core) noteStarting(s Start, now time.Time) {
 	delete(c.stopAsked, c.containerIn(s.Key, s.Epoch))
 	c.update(s.Key, s.Epoch, now, func(a *Assignment) {
 		if s.Restarts > 0 || a.State == api.Accepted {
@@ -194,7 +197,7 @@ func (c *Core) RestartTask(k SlotKey, epoch uint64, now time.Time) (*Flow, error
 		return nil, api.Errorf(api.NotRunning, format, args...)
 	}
 	switch {
-	case !c.ready:
+	case !c.acts():
 		return nil, c.Ready()
 	case a == nil || j == nil || j.Life() != k.Life || a.Owner() != c.cfg.ID || a.Epoch() != epoch || !j.Wants(k.Slot):
 		return refuse("node %s does not run %s any more", c.cfg.Name, id)
@@ -224,8 +227,8 @@ func (c *Core) notRestarted(s Start, why error, now time.Time) {
 	})
 }
 
-// Report writes what this node observes of a slot of its own.
-func (c *Core) Report(r Report, now time.Time) {
+// report writes what this node observes of a slot of its own.
+func (c *Core) report(r Report, now time.Time) {
 	c.update(r.Key, r.Epoch, now, func(a *Assignment) {
 		steady := a.steadyAt(now)
 		inPlace := r.State == api.Running && a.State == api.Starting && a.Restarts > 0 // why it ended before is still of interest
@@ -306,7 +309,7 @@ func (c *Core) adopt(ad Adopt, now time.Time) {
 	a.Stamp.Major, a.Stamp.Mid, a.Stamp.Writer = l.Epoch, string(c.cfg.ID), string(c.cfg.ID)+"."+l.Boot
 	c.log.WithField("task", l.Task()).Info("wrote the record of a task from the labels of its container")
 	c.settleData(a, now)
-	c.write(a, now)
+	c.put(a.Record, now)
 }
 
 // update changes this node's record of an attempt. If the slot has had another attempt since, or
@@ -324,20 +327,8 @@ func (c *Core) update(k SlotKey, epoch uint64, now time.Time, change func(*Assig
 	if a == *old {
 		return
 	}
-	a.Stamp.Minor = old.Stamp.Minor + 1
-	a.Stamp.Writer = c.writer()
-	c.write(&a, now)
-}
-
-// write puts a record of this node into the index and the outbox.
-func (c *Core) write(a *Assignment, now time.Time) {
-	r, err := a.Record(now)
-	if err != nil {
-		c.log.WithError(err).Error("a record cannot be written")
-		return
-	}
-	c.note(r, now)
-	c.outbox = append(c.outbox, r)
+	a.Stamp.Minor, a.Stamp.Writer = old.Stamp.Minor+1, c.writer() // change may have raised the epoch
+	c.put(a.Record, now)
 }
 
 // withAddresses returns spec with only the ports that a task takes of this node, see portsHere.

@@ -26,7 +26,10 @@ type World struct {
 	Unseen   Node                       // stands for a node that is not in Nodes
 	Memory   map[SlotKey]*Memory        // what the node remembers of slots, of those where that is something
 	Auctions map[string]bool            // jobs of which this node auctions slots at the moment
+	NotReady *Reason                    // why this node does not act; nil if it does
 
+	name      string                      // of this node
+	engine    string                      // the id of its container engine
 	index     *index                      // nil in tests of the plan
 	surpluses map[*JobRecord]map[int]bool // what surplus has returned
 	owners    map[int]api.NodeID          // the nodes of the slots of global jobs; nil until indexes is called
@@ -40,7 +43,7 @@ func (c *Core) World(now time.Time) *World { return c.keep(c.world(now)) }
 
 // world is World for a look that is over before the Core changes: it needs no copies of anything.
 func (c *Core) world(now time.Time) *World {
-	w := &World{Self: c.cfg.ID, Now: now, Nodes: c.nodes(now), Unseen: c.unseen()}
+	w := &World{Self: c.cfg.ID, Now: now, Nodes: c.nodes(now), Unseen: c.unseen(), NotReady: c.notReady, name: c.cfg.Name, engine: c.engine}
 	w.read(c, c.index)
 	return w
 }

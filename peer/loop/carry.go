@@ -67,7 +67,7 @@ func (s carrying) close() {
 // copyVolumes sends volumes to another node, and what has changed in them since the last time.
 func (w *worker) copyVolumes(ctx context.Context, e *core.CopyVolumes) error {
 	if w.carry == nil {
-		return errors.New("no driver of this node has named volumes")
+		return errNoVolumes
 	}
 	to, err := w.PeerID(e.To)
 	if err != nil {

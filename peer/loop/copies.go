@@ -113,9 +113,7 @@ func (p *Loop) ownCopies(ctx context.Context, q talk.Question) talk.Answer {
 	}
 	loads := [][]string{q.Names}
 	if len(q.Names) == 0 {
-		p.Lock()
-		loads = p.Core.OwnCopies(time.Now())
-		p.Unlock()
+		loads = p.World().OwnCopies()
 	}
 	out := []api.VolumeCopy{}
 	for _, names := range loads {

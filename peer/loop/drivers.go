@@ -117,7 +117,8 @@ func (p *Loop) noteList(driver string, err error) {
 func (p *Loop) heldBy(driver string) ([]core.Held, bool) {
 	p.Lock()
 	defer p.Unlock()
-	return slices.DeleteFunc(slices.Clone(p.Core.Containers()), func(h core.Held) bool { return h.Driver != driver }), p.Core.Listed()
+	last := p.Core.Listing()
+	return slices.DeleteFunc(slices.Clone(last.Held), func(h core.Held) bool { return h.Driver != driver }), !last.At.IsZero()
 }
 
 // watchContainers keeps the list of containers and the health of the drivers up to date until ctx

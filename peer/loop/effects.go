@@ -139,7 +139,7 @@ func (w *worker) askRelease(ctx context.Context, e core.AskRelease) error {
 	if e.Node != e.Owner {
 		q.Owner = e.Owner
 	}
-	return w.order(ctx, e.Node, q)
+	return w.Tell(ctx, e.Node, q)
 }
 
 // awaitTurn waits until fewer than maxStarts tasks are starting.

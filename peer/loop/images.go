@@ -34,10 +34,7 @@ func (p *Loop) fetchImages(ctx context.Context, d runtime.Driver, job string, sp
 // nodesWithImage returns the other nodes that are alive. Those that have run the job come first, and the
 // others are in random order.
 func (p *Loop) nodesWithImage(job string) []peer.ID {
-	p.Lock()
-	runners := p.Core.Runners(job)
-	p.Unlock()
-	nodes := p.AlivePeers()
+	runners, nodes := p.World().Runners(job), p.AlivePeers()
 	rand.Shuffle(len(nodes), func(a, b int) { nodes[a], nodes[b] = nodes[b], nodes[a] })
 	rank := func(id peer.ID) int {
 		if slices.Contains(runners, talk.NodeID(id)) {

@@ -71,7 +71,7 @@ func (p *Loop) SayGoodbye() {
 	var wg sync.WaitGroup
 	for _, id := range p.Core.Alive() {
 		wg.Go(func() {
-			err := p.Ask(ctx, api.NodeID(id), talk.Question{Op: "bye", For: restartGrace, Boot: p.Boot}, func(talk.Answer) error { return nil })
+			err := p.Tell(ctx, api.NodeID(id), talk.Question{Op: "bye", For: restartGrace, Boot: p.Boot})
 			if err != nil {
 				p.Log.WithError(err).Debug("goodbye was not heard")
 			}

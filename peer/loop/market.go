@@ -64,11 +64,6 @@ func (p *Loop) beginAuction(w *core.World, a core.Auction) func(context.Context)
 	}
 }
 
-// order sends a command to a node. The answer says only that the command has arrived.
-func (p *Loop) order(ctx context.Context, to api.NodeID, q talk.Question) error {
-	return p.Ask(ctx, to, q, func(talk.Answer) error { return nil })
-}
-
 // release releases a slot of this node, see [core.Core.Release].
 func (p *Loop) release(r core.Release) {
 	p.Lock()

@@ -65,7 +65,7 @@ func (p *Loop) followServices(ctx context.Context) {
 		p.Lock()
 		w := p.Core.World(began)
 		projects := map[string]bool{}
-		for _, h := range p.Core.Containers() {
+		for _, h := range p.Core.Listing().Held {
 			if j := p.Core.Job(h.Labels.Job); j != nil && h.State != runtime.Exited {
 				projects[j.Spec.Project()] = true
 			}
@@ -82,7 +82,7 @@ func (p *Loop) followServices(ctx context.Context) {
 // nameTasks tells the names which containers ask. Lock held.
 func (p *Loop) nameTasks() {
 	var tasks []names.Task
-	for _, h := range p.Core.Containers() {
+	for _, h := range p.Core.Listing().Held {
 		if j := p.Core.Job(h.Labels.Job); j != nil && h.State == runtime.Running && h.Address.IsValid() {
 			tasks = append(tasks, names.Task{
 				ID: h.Labels.Task().String(), Job: j.Spec.Name, Only: j.Spec.Replicas == 1 && j.Spec.Type != api.GlobalJob,

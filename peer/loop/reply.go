@@ -24,7 +24,7 @@ func (p *Loop) Reply(ctx context.Context, from api.NodeID, q talk.Question) (a t
 	case "release":
 		if to := q.Owner; to != "" {
 			q.Owner = ""
-			a.Error = talk.AsError(p.order(ctx, to, q))
+			a.Error = talk.AsError(p.Tell(ctx, to, q))
 		} else {
 			p.release(core.Release{Key: slot, Epoch: q.Epoch, Job: q.Stamp})
 		}

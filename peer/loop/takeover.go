@@ -2,7 +2,6 @@ package loop
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -46,7 +45,7 @@ func (p *Loop) copied(ctx context.Context, volumes []string) (a talk.Answer) {
 // takeCopies makes the copies of volumes on this node plain volumes.
 func (p *Loop) takeCopies(ctx context.Context, e *core.TakeCopies) (err error) {
 	if p.copies == nil {
-		return errors.New("no driver of this node has named volumes")
+		return errNoVolumes
 	}
 	p.endReaders(ctx, e.Volumes)
 	e.Moment, err = p.copies.Take(ctx, e.Volumes)
@@ -56,7 +55,7 @@ func (p *Loop) takeCopies(ctx context.Context, e *core.TakeCopies) (err error) {
 // setAside keeps what this node has written to a volume before another one took over.
 func (p *Loop) setAside(ctx context.Context, e *core.SetAside) (err error) {
 	if p.copies == nil {
-		return errors.New("no driver of this node has named volumes")
+		return errNoVolumes
 	}
 	e.Kept, err = p.copies.SetAside(ctx, e.Volume, e.As, e.Life, e.Moment)
 	return err

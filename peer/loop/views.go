@@ -52,10 +52,7 @@ func (p *Loop) view(spec runtime.Spec) (view func(context.Context) (map[string]s
 	}
 	note(time.Time{})
 	return func(ctx context.Context) (map[string]string, error) {
-		p.Lock()
-		err := p.Core.CanRead(core.SlotKey{Job: spec.Labels.Job, Life: spec.Labels.Life, Slot: spec.Labels.Slot}, time.Now())
-		p.Unlock()
-		if err != nil {
+		if err := p.World().CanRead(core.SlotKey{Job: spec.Labels.Job, Life: spec.Labels.Life, Slot: spec.Labels.Slot}); err != nil {
 			return nil, err
 		}
 		return p.copies.View(ctx, name, names)
@@ -73,19 +70,19 @@ func (p *Loop) watchViews(ctx context.Context) error {
 // dropViews removes the views of tasks that have ended, also of those that an earlier agent has started.
 func (p *Loop) dropViews(ctx context.Context) {
 	p.Lock()
-	held, at, all := p.Core.Listing()
+	list := p.Core.Listing()
 	p.Unlock()
 	read := map[string]bool{}
-	for _, h := range held {
+	for _, h := range list.Held {
 		read[viewOf(h.Labels)] = h.State != runtime.Exited
 	}
 	p.views.mu.Lock()
 	for name, over := range p.views.starts {
-		if read[name] = read[name] || over.IsZero() || !over.Before(at); !over.IsZero() && over.Before(at) {
+		if read[name] = read[name] || over.IsZero() || !over.Before(list.At); !over.IsZero() && over.Before(list.At) {
 			delete(p.views.starts, name)
 		}
 	}
-	idle := p.views.cleared || !all || p.copies == nil
+	idle := p.views.cleared || list.At.IsZero() || len(list.Unlisted) > 0 || p.copies == nil
 	p.views.mu.Unlock()
 	if idle {
 		return

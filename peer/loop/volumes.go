@@ -37,7 +37,7 @@ func (p *Loop) noteEngine(ctx context.Context, d runtime.VolumeDriver) error {
 func (p *Loop) doVolume(ctx context.Context, e core.Effect) (err error) {
 	d := state.DriverWith[runtime.VolumeDriver](p.State)
 	if d == nil {
-		return errors.New("no driver of this node has named volumes")
+		return errNoVolumes
 	}
 	switch e := e.(type) {
 	case core.AskEngine:

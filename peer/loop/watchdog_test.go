@@ -44,7 +44,7 @@ func watchdogCalls(t *testing.T, others bool, slow, after time.Duration) {
 		go func() {
 			for ctx.Err() == nil {
 				p.Lock()
-				_ = p.Core.NotReady()
+				_ = p.Core.Ready()
 				p.Unlock()
 				time.Sleep(3 * time.Second)
 			}

@@ -125,8 +125,7 @@ func (p *Requests) notRestored(f replica.Aside) (left []asideJob, restored []str
 	if f.Damage != nil {
 		return []asideJob{{file: f, fault: f.Damage}}, nil
 	}
-	p.Lock()
-	defer p.Unlock()
+	w := p.World()
 	for _, r := range f.Records {
 		if !strings.HasPrefix(r.Key, core.JobPrefix) {
 			continue
@@ -138,7 +137,7 @@ func (p *Requests) notRestored(f replica.Aside) (left []asideJob, restored []str
 		h := asideJob{file: f}
 		h.job, h.fault = core.DecodeJob(r)
 		if h.fault == nil {
-			if now := p.Core.Job(h.job.Spec.Name); now != nil && now.Restored == h.job.Life() {
+			if now := w.Job(h.job.Spec.Name); now != nil && now.Restored == h.job.Life() {
 				restored = append(restored, jobOf(r))
 				continue
 			}
@@ -186,15 +185,13 @@ func (p *Requests) aside(h asideJob) api.Aside {
 		return a
 	}
 	a.Job, a.Life, a.Spec, a.Stopped = h.job.Spec.Name, h.job.Life(), h.job.AsRead(), h.job.Stopped
-	p.Lock()
-	defer p.Unlock()
-	there := p.Core.Job(a.Job)
+	there := p.World().Job(a.Job)
 	a.Taken = there != nil && !there.Removed
 	if h.file.Peer == "" {
 		a.Reason = "node " + p.Config.Name + " had it while the cluster got another secret, and the others did not know it"
 		return a
 	}
-	a.Reason = "node " + p.NameOf(api.NodeID(h.file.Peer)) + " did not know it, and node " + p.Config.Name + " was away so long that the others may have forgotten that the job was removed"
+	a.Reason = "node " + p.NameNow(api.NodeID(h.file.Peer)) + " did not know it, and node " + p.Config.Name + " was away so long that the others may have forgotten that the job was removed"
 	return a
 }
 

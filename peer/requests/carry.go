@@ -15,9 +15,7 @@ import (
 // sendTask has the node of a task copy its volumes to another one, where the task goes on then. It returns false if a
 // person has to see to the data, as with nodes of earlier releases. Note is what the user should know about them.
 func (p *Requests) sendTask(ctx context.Context, k core.SlotKey, to api.Node) (sent bool, note string, err error) {
-	p.Lock()
-	s := p.Core.Sends(k, to.ID, time.Now())
-	p.Unlock()
+	s := p.World().Sends(k, to.ID)
 	if s == nil {
 		return false, "", nil
 	}
@@ -63,9 +61,7 @@ func (p *Requests) askVolumes(ctx context.Context, node api.NodeID, q talk.Quest
 // takeCopies has a node use its copies of the volumes of a task, if it has any and their home is away. It returns what the user
 // should know about them, or "" if there are none.
 func (p *Requests) takeCopies(ctx context.Context, k core.SlotKey, to api.Node) (note string, err error) {
-	p.Lock()
-	names, err := p.Core.CopiesFor(k, to.ID, time.Now())
-	p.Unlock()
+	names, err := p.World().CopiesFor(k, to.ID)
 	if err != nil || len(names) == 0 {
 		return "", err
 	}

@@ -17,21 +17,13 @@ import (
 
 // Cluster describes the cluster, see api.Service.
 func (p *Requests) Cluster(context.Context) (api.Cluster, error) {
-	v := p.View()
-	now := time.Now()
+	w := p.World()
+	v := p.viewOf(w)
 	c := api.Cluster{
 		ID: p.Config.Secret.ClusterID(), Nodes: api.NodeCount{Known: v.Known, Alive: v.Alive}, Isolated: v.Isolated, Synced: v.Synced,
-		Profile: string(p.Config.Profile), Versions: map[string]int{}, Alarms: []api.Alarm{},
+		Profile: string(p.Config.Profile), Versions: map[string]int{}, Alarms: []api.Alarm{}, Ready: w.NotReady == nil, Jobs: len(w.CurrentJobs()),
 	}
-	p.Lock()
-	defer p.Unlock()
-	c.Ready = p.Core.Ready() == nil
-	for _, j := range p.Core.Jobs() {
-		if !j.Removed {
-			c.Jobs++
-		}
-	}
-	for _, n := range p.Core.World(now).Nodes {
+	for _, n := range w.Nodes {
 		if n.Alive && n.Version != "" {
 			c.Versions[n.Version]++
 		}
@@ -39,17 +31,19 @@ func (p *Requests) Cluster(context.Context) (api.Cluster, error) {
 	if v.Isolated {
 		c.Alarms = append(c.Alarms, api.Alarm{Code: "isolated", Detail: fmt.Sprintf("node %s knows %d other nodes and sees none of them", p.Config.Name, v.Known-1)})
 	}
-	c.Alarms = append(c.Alarms, p.alarms()...)
+	c.Alarms = append(c.Alarms, p.alarms(w)...)
 	return c, nil
 }
 
-// alarms returns the alarms of this node itself. Lock held.
-func (p *Requests) alarms() []api.Alarm {
+// alarms returns the alarms of this node itself.
+func (p *Requests) alarms(w *core.World) []api.Alarm {
+	p.Lock()
+	defer p.Unlock()
 	var out []api.Alarm
 	raise := func(code, format string, args ...any) {
 		out = append(out, api.Alarm{Code: code, Detail: fmt.Sprintf(format, args...)})
 	}
-	if why := p.Core.NotReady(); why != nil {
+	if why := w.NotReady; why != nil {
 		raise("not_ready", "node %s is not ready: %s", p.Config.Name, why)
 	}
 	if off := p.Core.ClockOff(); off > core.ClockLimit {
@@ -58,7 +52,7 @@ func (p *Requests) alarms() []api.Alarm {
 	for _, a := range p.Membership.VersionConflicts() {
 		raise("versions", "%v", a)
 	}
-	for _, why := range p.Core.Unreadable() {
+	for _, why := range w.Unreadable() {
 		raise("unreadable", "node %s %s", p.Config.Name, why)
 	}
 	if since := p.Replica.FullSince(); !since.IsZero() {
@@ -130,11 +124,8 @@ func checkJoining(j api.Joining) (identity.Secret, error) {
 // member, and the cluster never had a job. Otherwise the error says what would be lost. It may also
 // be called after Run.
 func (p *Requests) Unbound() error {
-	now := time.Now()
-	p.Lock()
-	defer p.Unlock()
 	nodes, jobs, removed := 0, 0, 0
-	for _, v := range p.Core.World(now).Nodes {
+	for _, v := range p.World().Nodes {
 		if !v.Left {
 			nodes++
 		}

@@ -69,7 +69,7 @@ func (p *Requests) Explain(ctx context.Context, name string) (api.Explanation, e
 func (p *Requests) taskStory(w *core.World, t api.Task, sheet *api.Sheet) api.TaskStory {
 	k := core.SlotKey{Job: t.Job, Life: t.Life, Slot: t.Index}
 	s := api.TaskStory{Task: t, History: p.Attempts(w, k, t.State == api.Lost)}
-	a, j := w.Slots(k), p.Core.Job(t.Job)
+	a, j := w.Slots(k), w.Job(t.Job)
 	switch {
 	case waits(t) && j != nil && w.Condition(j, k) != core.Spent:
 		s.Because = w.WhyUnserved(j, a).String()
@@ -175,18 +175,15 @@ func (p *Requests) Auction(ctx context.Context, id string, back int) (api.Sheet,
 // it or, if no node took the slot, the job's coordinator.
 func (p *Requests) lastSheet(ctx context.Context, t api.Task) (api.Sheet, error) {
 	k := core.SlotKey{Job: t.Job, Life: t.Life, Slot: t.Index}
-	p.Lock()
-	w, keeper := p.Core.World(time.Now()), p.ID
+	w, keeper := p.World(), p.ID
 	if a := w.Slots(k); a != nil && a.Auction == t.Auction {
 		keeper = a.Auctioneer
-	} else if first := w.Coordinator(p.Core.Job(t.Job)); first != "" && w.Sheet(k) != t.Auction {
+	} else if first := w.Coordinator(w.Job(t.Job)); first != "" && w.Sheet(k) != t.Auction {
 		keeper = first
 	}
-	name := w.NameOf(keeper)
-	p.Unlock()
 	sheet, err := p.sheetAt(ctx, keeper, t.Auction, t.Index)
 	if api.CodeOf(err) == api.NodeUnreachable {
-		err = api.Errorf(api.AuctionExpired, "the sheet of auction %s is gone with node %s, which held it", t.Auction, name)
+		err = api.Errorf(api.AuctionExpired, "the sheet of auction %s is gone with node %s, which held it", t.Auction, w.NameOf(keeper))
 	}
 	return sheet, err
 }

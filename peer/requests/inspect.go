@@ -68,10 +68,11 @@ func (p *Requests) ownContainers(ctx context.Context, send func([]api.Container)
 		}
 		p.Lock()
 		list = p.Own(name, list)
-		for i := range list {
-			list[i].Labels.TemplateHash = p.Core.TemplateOf(&list[i])
-		}
 		p.Unlock()
+		w := p.World()
+		for i := range list {
+			list[i].Labels.TemplateHash = w.TemplateOf(&list[i])
+		}
 		slices.SortFunc(list, func(a, b runtime.Container) int { return cmp.Compare(a.ID, b.ID) })
 		for some := range slices.Chunk(list, heldPerFrame) {
 			if err := send(containers(name, some)); err != nil {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -44,14 +43,14 @@ func (r *logReader) look(strict bool) ([]logTask, error) {
 	defer p.Unlock()
 	w := p.Core.World(time.Now())
 	if r.project != "" {
-		if r.names = p.jobsOf(r.project); len(r.names) == 0 && strict {
+		if r.names = jobsOf(w, r.project); len(r.names) == 0 && strict {
 			return nil, api.Errorf(api.JobNotFound, "there is no project %.80q", r.project).WithHint("orch projects lists them")
 		}
 	}
 	r.more = false
 	var out []logTask
 	for _, id := range r.names {
-		j, keys, err := p.namedSlots(w, id)
+		j, keys, err := namedSlots(w, id)
 		if err != nil && strict {
 			return nil, err
 		}
@@ -88,31 +87,30 @@ func (r *logReader) look(strict bool) ([]logTask, error) {
 	return out, nil
 }
 
-// jobsOf returns the jobs of a project, by name. Lock held.
-func (p *Requests) jobsOf(project string) (all []api.TaskID) {
-	for _, j := range p.Core.Jobs() {
-		if !j.Removed && j.Spec.Labels[api.LabelProject] == project {
+// jobsOf returns the jobs of a project, by name.
+func jobsOf(w *core.World, project string) (all []api.TaskID) {
+	for _, j := range w.CurrentJobs() {
+		if j.Spec.Labels[api.LabelProject] == project {
 			all = append(all, api.TaskID{Job: j.Spec.Name, Index: -1})
 		}
 	}
-	slices.SortFunc(all, func(a, b api.TaskID) int { return strings.Compare(a.Job, b.Job) })
 	return all
 }
 
-// namedSlots returns all slots of a job if the index of id is negative, or else one. Lock held.
-func (p *Requests) namedSlots(w *core.World, id api.TaskID) (*core.JobRecord, []core.SlotKey, error) {
-	j := p.Core.Job(id.Job)
-	switch {
-	case id.Index < 0 && (j == nil || j.Removed):
-		return nil, nil, core.JobNotFound(id.Job)
-	case id.Index < 0:
+// namedSlots returns all slots of a job if the index of id is negative, or else one.
+func namedSlots(w *core.World, id api.TaskID) (*core.JobRecord, []core.SlotKey, error) {
+	if id.Index < 0 {
+		j := w.Job(id.Job)
+		if j == nil || j.Removed {
+			return nil, nil, core.JobNotFound(id.Job)
+		}
 		return j, w.SlotsToShow(j, true), nil
-	case j == nil:
-		return nil, nil, api.Errorf(api.TaskNotFound, "no task %s: no job is named %s", id, id.Job)
-	case !w.Wants(j, id.Index) && w.Slots(j.Slot(id.Index)) == nil:
-		return nil, nil, noTask(j, id)
 	}
-	keys := []core.SlotKey{j.Slot(id.Index)}
+	j, k, err := findSlot(w, id, id.String())
+	if err != nil {
+		return nil, nil, err
+	}
+	keys := []core.SlotKey{k}
 	if id.Epoch == 0 {
 		keys = append(keys, w.EarlierRuns(j, id.Index)...)
 	}
@@ -285,7 +283,7 @@ func (p *Requests) logContainer(k core.SlotKey, epoch uint64) (driver, container
 			driver, container = j.Spec.Driver, e.ContainerID
 		}
 	}
-	for _, h := range p.Core.Containers() {
+	for _, h := range p.Core.Listing().Held {
 		if h.Key() == k && (h.ID == container || container == "" && h.Labels.Epoch == epoch) {
 			return h.Driver, h.ID
 		}

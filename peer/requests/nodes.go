@@ -13,11 +13,11 @@ import (
 
 // Nodes lists the nodes, see api.Service.
 func (p *Requests) Nodes(context.Context) ([]api.Node, error) {
-	w, notReady := p.nodesNow()
+	w := p.World()
 	out := []api.Node{}
 	for _, n := range w.Nodes {
 		if !n.Left {
-			out = append(out, p.showNode(w, n, notReady))
+			out = append(out, p.showNode(w, n))
 		}
 	}
 	slices.SortFunc(out, func(a, b api.Node) int {
@@ -26,21 +26,13 @@ func (p *Requests) Nodes(context.Context) ([]api.Node, error) {
 	return out, nil
 }
 
-// nodesNow returns a World of which only the nodes may be used, and why this node is not ready, or
-// nil if it is.
-func (p *Requests) nodesNow() (w *core.World, notReady *core.Reason) {
-	p.Lock()
-	defer p.Unlock()
-	return p.Core.World(time.Now()), p.Core.NotReady()
-}
-
 // showNode returns a node as users see it.
-func (p *Requests) showNode(w *core.World, n *core.Node, notReady *core.Reason) api.Node {
+func (p *Requests) showNode(w *core.World, n *core.Node) api.Node {
 	out := w.ShowNode(n)
 	if out.Self {
 		out.Reachable = true
-		if notReady != nil {
-			out.Reason = notReady.String()
+		if w.NotReady != nil {
+			out.Reason = w.NotReady.String()
 		}
 	} else {
 		out.Reachable = p.Connected(n.ID)
@@ -51,7 +43,7 @@ func (p *Requests) showNode(w *core.World, n *core.Node, notReady *core.Reason) 
 // Node returns one node, see api.Service. An exact name or id wins over the beginning of another
 // node's id, and a member over a node that has left or was removed.
 func (p *Requests) Node(_ context.Context, id string) (api.Node, error) {
-	w, notReady := p.nodesNow()
+	w := p.World()
 	var exact, begins []*core.Node
 	for _, n := range w.Nodes {
 		switch {
@@ -71,7 +63,7 @@ func (p *Requests) Node(_ context.Context, id string) (api.Node, error) {
 	case 0:
 		return api.Node{}, api.Errorf(api.NodeNotFound, "no node is named %.80q", id).WithHint("orch nodes lists them")
 	case 1:
-		return p.showNode(w, exact[0], notReady), nil
+		return p.showNode(w, exact[0]), nil
 	}
 	ids := make([]string, len(exact))
 	for i, n := range exact {
@@ -103,8 +95,9 @@ func (p *Requests) RemoveNode(ctx context.Context, id string) (api.Node, error) 
 }
 
 // View returns how much of the cluster this node sees.
-func (p *Requests) View() api.View {
-	w, notReady := p.nodesNow()
+func (p *Requests) View() api.View { return p.viewOf(p.World()) }
+
+func (p *Requests) viewOf(w *core.World) api.View {
 	v := api.View{Node: p.ID, Name: p.Config.Name}
 	for _, n := range w.Nodes {
 		if n.Alive {
@@ -114,7 +107,7 @@ func (p *Requests) View() api.View {
 			v.Known++
 		}
 	}
-	v.Synced = p.Replica.EverSynced() || notReady == nil && v.Known == 1
+	v.Synced = p.Replica.EverSynced() || w.NotReady == nil && v.Known == 1
 	v.Isolated = v.Known > 1 && (v.Alive == 1 || p.Membership.Isolated())
 	return v
 }

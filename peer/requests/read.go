@@ -3,8 +3,6 @@ package requests
 import (
 	"cmp"
 	"context"
-	"slices"
-	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
@@ -20,16 +18,9 @@ func (p *Requests) Version(context.Context) (api.Version, error) { return p.Conf
 
 // Jobs lists the jobs, see api.Service.
 func (p *Requests) Jobs(ctx context.Context) ([]api.Job, error) {
-	p.Lock()
-	jobs := p.Core.Jobs()
-	w := p.Core.World(time.Now())
-	p.Unlock()
-	slices.SortFunc(jobs, core.ByName)
-	out := []api.Job{}
-	for _, j := range jobs {
-		if !j.Removed {
-			out = append(out, w.ShowJob(j))
-		}
+	w, out := p.World(), []api.Job{}
+	for _, j := range w.CurrentJobs() {
+		out = append(out, w.ShowJob(j))
 	}
 	p.explainJobs(ctx, out)
 	return out, nil
@@ -37,19 +28,26 @@ func (p *Requests) Jobs(ctx context.Context) ([]api.Job, error) {
 
 // Job returns one job, see api.Service.
 func (p *Requests) Job(ctx context.Context, name string) (api.Job, error) {
-	p.Lock()
-	err := p.Core.Readable(name)
-	p.Unlock()
+	w := p.World()
+	j, err := findJob(w, name, false)
 	if err != nil {
 		return api.Job{}, err
 	}
-	job, there := p.JobIfThere(name)
-	if !there {
-		return api.Job{}, core.JobNotFound(name)
-	}
-	one := []api.Job{job}
+	one := []api.Job{w.ShowJob(j)}
 	p.explainJobs(ctx, one)
 	return one[0], nil
+}
+
+// findJob returns the job that a user has named. Only with removed it also finds one that was removed.
+func findJob(w *core.World, name string, removed bool) (*core.JobRecord, error) {
+	if err := w.Readable(name); err != nil {
+		return nil, err
+	}
+	j := w.Job(name)
+	if j == nil || j.Removed && !removed {
+		return nil, core.JobNotFound(name)
+	}
+	return j, nil
 }
 
 // explainJobs adds the reasons why jobs are not as wanted. If this node does not know them, it asks
@@ -75,15 +73,11 @@ func (p *Requests) explainJobs(ctx context.Context, jobs []api.Job) {
 
 // Tasks lists tasks, see api.Service.
 func (p *Requests) Tasks(ctx context.Context, f api.TaskFilter) ([]api.Task, error) {
-	p.Lock()
-	jobs, err := p.jobsFor(f)
+	w := p.World()
+	jobs, err := jobsFor(w, f)
 	if err != nil {
-		p.Unlock()
 		return nil, err
 	}
-	w := p.Core.World(time.Now())
-	p.Unlock()
-	slices.SortFunc(jobs, core.ByName)
 	tasks, shouldGo, coordinators := []api.Task{}, map[string]bool{}, map[string]api.NodeID{}
 	for _, j := range jobs {
 		for _, k := range w.SlotsToShow(j, f.All) {
@@ -107,19 +101,13 @@ func (p *Requests) Tasks(ctx context.Context, f api.TaskFilter) ([]api.Task, err
 	return tasks, nil
 }
 
-// jobsFor lists the jobs whose tasks are asked for. Lock held.
-func (p *Requests) jobsFor(f api.TaskFilter) ([]*core.JobRecord, error) {
+// jobsFor lists the jobs whose tasks are asked for, by name.
+func jobsFor(w *core.World, f api.TaskFilter) ([]*core.JobRecord, error) {
 	if f.Job == "" {
-		return p.Core.Jobs(), nil
+		return w.AllJobs(), nil
 	}
-	if err := p.Core.Readable(f.Job); err != nil {
-		return nil, err
-	}
-	j := p.Core.Job(f.Job)
-	if j == nil || j.Removed && !f.All {
-		return nil, core.JobNotFound(f.Job)
-	}
-	return []*core.JobRecord{j}, nil
+	j, err := findJob(w, f.Job, f.All)
+	return []*core.JobRecord{j}, err
 }
 
 // Task returns one task, see api.Service.
@@ -128,20 +116,13 @@ func (p *Requests) Task(ctx context.Context, id string) (api.Task, error) {
 	if err != nil {
 		return api.Task{}, err
 	}
-	p.Lock()
-	j := p.Core.Job(tid.Job)
-	if j == nil {
-		p.Unlock()
-		return api.Task{}, api.Errorf(api.TaskNotFound, "no task %s: no job is named %s", id, tid.Job)
-	}
-	k, w := j.Slot(tid.Index), p.Core.World(time.Now())
-	if !w.Wants(j, tid.Index) && p.Core.Slot(k) == nil {
-		p.Unlock()
-		return api.Task{}, noTask(j, tid)
+	w := p.World()
+	j, k, err := findSlot(w, tid, id)
+	if err != nil {
+		return api.Task{}, err
 	}
 	one := []api.Task{w.ShowTask(j, k)}
 	shouldGo, coordinators := map[string]bool{one[0].ID: w.ShouldGo(j, k)}, map[string]api.NodeID{tid.Job: w.Coordinator(j)}
-	p.Unlock()
 	if tid.Epoch != 0 && tid.Epoch != one[0].Epoch {
 		return api.Task{}, api.Errorf(api.TaskNotFound, "attempt %s is not known; the last is %s", id, one[0].Attempt)
 	}
@@ -149,12 +130,19 @@ func (p *Requests) Task(ctx context.Context, id string) (api.Task, error) {
 	return one[0], nil
 }
 
-// noTask returns the error that a job has no such task.
-func noTask(j *core.JobRecord, id api.TaskID) error {
-	if j.Spec.Type == api.GlobalJob {
-		return api.Errorf(api.TaskNotFound, "job %s has no task %s: it has one on each node that may run it", id.Job, id.Slot()).WithHint("orch ps %s lists them", id.Job)
+// findSlot returns the slot of a task, and its job. Typed is the id as the user has written it.
+func findSlot(w *core.World, id api.TaskID, typed string) (j *core.JobRecord, k core.SlotKey, err error) {
+	switch j = w.Job(id.Job); {
+	case j == nil:
+		err = api.Errorf(api.TaskNotFound, "no task %s: no job is named %s", typed, id.Job)
+	case w.Wants(j, id.Index) || w.Slots(j.Slot(id.Index)) != nil:
+		k = j.Slot(id.Index)
+	case j.Spec.Type == api.GlobalJob:
+		err = api.Errorf(api.TaskNotFound, "job %s has no task %s: it has one on each node that may run it", id.Job, id.Slot()).WithHint("orch ps %s lists them", id.Job)
+	default:
+		err = api.Errorf(api.TaskNotFound, "job %s has no task %s (it has %d)", id.Job, api.IndexName(id.Index), j.Spec.Replicas)
 	}
-	return api.Errorf(api.TaskNotFound, "job %s has no task %s (it has %d)", id.Job, api.IndexName(id.Index), j.Spec.Replicas)
+	return j, k, err
 }
 
 // waits reports whether a task should have a node, and has none.
@@ -211,33 +199,24 @@ func explain(t *api.Task, known core.Pending) {
 	}
 }
 
-// pendingOf returns what this node, as coordinator, knows about slots that wait or stay.
-func (p *Requests) pendingOf(job string, life int64) map[int]core.Pending {
-	p.Lock()
-	defer p.Unlock()
-	return p.Core.Pending(job, life, time.Now())
-}
-
 // History lists the versions of a job, see api.Service.
 func (p *Requests) History(_ context.Context, name string) ([]api.Generation, error) {
-	p.Lock()
-	defer p.Unlock()
-	j := p.Core.Job(name)
+	w := p.World()
+	j := w.Job(name)
 	if j == nil || j.Removed {
 		return nil, core.JobNotFound(name)
 	}
-	return p.Core.World(time.Now()).History(j), nil
+	return w.History(j), nil
 }
 
 // Generation returns one version of a job, see api.Service.
 func (p *Requests) Generation(_ context.Context, name, which string) (api.Job, error) {
-	p.Lock()
-	defer p.Unlock()
-	j := p.Core.Job(name)
+	w := p.World()
+	j := w.Job(name)
 	if j == nil || j.Removed {
 		return api.Job{}, core.JobNotFound(name)
 	}
-	spec := p.Core.World(time.Now()).Generation(j, which)
+	spec := w.Generation(j, which)
 	if spec == nil {
 		return api.Job{}, api.Errorf(api.JobNotFound, "generation %.80q of job %s is not known to node %s", which, name, p.Config.Name).
 			WithHint("orch history %s lists those that are; other nodes may know others", name)

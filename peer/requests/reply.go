@@ -35,7 +35,7 @@ func (p *Requests) Reply(ctx context.Context, q talk.Question, send func(talk.An
 		u, err := p.ownUsage()
 		return talk.Answer{Usage: u, Error: talk.AsError(err)}
 	case "pending":
-		return talk.Answer{Pending: p.pendingOf(q.Job, q.Life)}
+		return talk.Answer{Pending: p.World().Pending(q.Job, q.Life)}
 	case "sheet":
 		return p.serveSheet(q)
 	case "auctions":

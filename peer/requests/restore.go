@@ -54,7 +54,7 @@ func (p *Requests) restoreVolume(ctx context.Context, v api.VolumeCreation) ([]a
 		return nil, noPast(v, copies, oldest)
 	}
 	q := talk.Question{Op: "restore volume", Names: []string{v.From}, Volume: &api.Volume{Source: v.Name}, At: at, Work: restoreWait}
-	if err := p.Ask(ctx, from, q, func(talk.Answer) error { return nil }); err != nil {
+	if err := p.Tell(ctx, from, q); err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoWait)
 		defer cancel()
 		if _, undo := p.RemoveVolume(ctx, v.Name, ""); undo != nil && api.CodeOf(undo) != api.VolumeNotFound {

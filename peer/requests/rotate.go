@@ -128,7 +128,7 @@ func (p *Requests) tell(ctx context.Context, nodes []api.NodeID, q talk.Question
 	var asking sync.WaitGroup
 	for i, id := range nodes {
 		asking.Go(func() {
-			errs[i] = p.Ask(ctx, id, q, func(talk.Answer) error { return nil })
+			errs[i] = p.Tell(ctx, id, q)
 			if api.CodeOf(errs[i]) == api.BadRequest {
 				errs[i] = api.Errorf(api.NotSupported, "node %s runs a release that cannot change its secret", p.NameNow(id)).WithHint("upgrade it first")
 			}

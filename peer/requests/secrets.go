@@ -28,9 +28,7 @@ func (p *Requests) secrets(ctx context.Context, name string) ([]api.Secret, erro
 	if err := p.Ready(ctx); err != nil {
 		return nil, err
 	}
-	p.Lock()
-	defer p.Unlock()
-	return p.Core.Secrets(name)
+	return p.World().ShowSecrets(name)
 }
 
 // SetSecret gives a secret a value, see api.Service.

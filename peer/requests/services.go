@@ -12,10 +12,7 @@ import (
 
 // Services lists the services, see api.Service.
 func (p *Requests) Services(context.Context) ([]api.NamedService, error) {
-	p.Lock()
-	w := p.Core.World(time.Now())
-	p.Unlock()
-	all := w.Services()
+	all := p.World().Services()
 	p.addTraffic(all)
 	return all, nil
 }

@@ -37,11 +37,9 @@ func (p *Requests) ownTaskVolumes(ctx context.Context) talk.Answer {
 	if err != nil {
 		return talk.Answer{Error: talk.AsError(err)}
 	}
-	p.Lock()
-	defer p.Unlock()
-	out := []api.VolumeCopy{}
+	w, out := p.World(), []api.VolumeCopy{}
 	for _, v := range all {
-		out = append(out, p.Core.ShowTaskVolume(v))
+		out = append(out, w.ShowTaskVolume(v))
 	}
 	return talk.Answer{Volumes: out}
 }
@@ -50,7 +48,7 @@ func (p *Requests) ownTaskVolumes(ctx context.Context) talk.Answer {
 func (p *Requests) removeTaskVolume(ctx context.Context, name string, from api.NodeID) ([]api.VolumeCopy, error) {
 	all := slices.DeleteFunc(p.taskVolumes(ctx, name), func(v api.VolumeCopy) bool { return from != "" && v.Node != from })
 	for _, v := range all {
-		if err := p.Ask(ctx, v.Node, talk.Question{Op: "remove volume", ID: name, Work: endWait}, func(talk.Answer) error { return nil }); err != nil {
+		if err := p.Tell(ctx, v.Node, talk.Question{Op: "remove volume", ID: name, Work: endWait}); err != nil {
 			return nil, err
 		}
 	}

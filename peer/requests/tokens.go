@@ -20,13 +20,12 @@ func (p *Requests) TokenOf(value string) (api.Token, bool) {
 }
 
 // Tokens lists the tokens for the API, see api.Service.
-func (p *Requests) Tokens(ctx context.Context) ([]api.Token, error) {
-	if err := p.Ready(ctx); err != nil {
+func (p *Requests) Tokens(context.Context) ([]api.Token, error) {
+	w := p.World()
+	if err := w.Ready(); err != nil {
 		return nil, err
 	}
-	p.Lock()
-	defer p.Unlock()
-	return p.Core.Tokens(time.Now()), nil
+	return w.Tokens(), nil
 }
 
 // CreateToken creates a token for the API, see api.Service.
@@ -40,7 +39,7 @@ func (p *Requests) CreateToken(ctx context.Context, r api.TokenRequest) (api.New
 	}
 	value := api.TokenPrefix + rand.Text() + "-" + issuer.Fingerprint()
 	hash := sha256.Sum256([]byte(value))
-	err = p.writeToken(ctx, r.Name, func(now time.Time) (*gossip.Record, error) { return p.Core.CreateToken(r, hash, now) })
+	_, err = p.WriteOne(ctx, "token "+r.Name, func(now time.Time) (*gossip.Record, error) { return p.Core.CreateToken(r, hash, now) })
 	if err != nil {
 		return api.NewToken{}, err
 	}
@@ -53,8 +52,8 @@ func (p *Requests) CreateToken(ctx context.Context, r api.TokenRequest) (api.New
 
 // RemoveToken removes a token for the API, see api.Service.
 func (p *Requests) RemoveToken(ctx context.Context, name string) (was api.Token, err error) {
-	err = p.writeToken(ctx, name, func(now time.Time) (*gossip.Record, error) {
-		for _, t := range p.Core.Tokens(now) {
+	_, err = p.WriteOne(ctx, "token "+name, func(now time.Time) (*gossip.Record, error) {
+		for _, t := range p.Core.World(now).Tokens() {
 			if t.Name == name {
 				was = t
 			}
@@ -62,15 +61,4 @@ func (p *Requests) RemoveToken(ctx context.Context, name string) (was api.Token,
 		return p.Core.RemoveToken(name, now)
 	})
 	return was, err
-}
-
-func (p *Requests) writeToken(ctx context.Context, name string, next func(now time.Time) (*gossip.Record, error)) error {
-	_, err := p.WriteData(ctx, "token "+name, func(now time.Time) ([]gossip.Record, error) {
-		r, err := next(now)
-		if err != nil {
-			return nil, err
-		}
-		return []gossip.Record{*r}, nil
-	})
-	return err
 }

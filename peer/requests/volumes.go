@@ -29,9 +29,7 @@ func (p *Requests) volumes(ctx context.Context, name string) ([]api.VolumeCopy, 
 		return nil, err
 	}
 	unnamed := p.taskVolumes(ctx, name)
-	p.Lock()
-	named, err := p.Core.VolumeCopies(name, time.Now())
-	p.Unlock()
+	named, err := p.World().VolumeCopies(name)
 	p.dateCopies(ctx, named)
 	if name != "" {
 		p.askPast(ctx, name, named)
@@ -58,7 +56,7 @@ func (p *Requests) CreateVolume(ctx context.Context, v api.VolumeCreation) ([]ap
 		return nil, err
 	}
 	volume := v.Volume()
-	if err := p.Ask(ctx, on.ID, talk.Question{Op: "create volume", Volume: &volume, Work: state.EngineWait}, func(talk.Answer) error { return nil }); err != nil {
+	if err := p.Tell(ctx, on.ID, talk.Question{Op: "create volume", Volume: &volume, Work: state.EngineWait}); err != nil {
 		return nil, err
 	}
 	return p.Volume(ctx, v.Name)

@@ -42,9 +42,7 @@ func (p *Requests) Put(ctx context.Context, spec api.Job, o api.WriteOptions) (a
 
 // Remove removes a job for good, see api.Service.
 func (p *Requests) Remove(ctx context.Context, name string, o api.WriteOptions) (api.Written, error) {
-	p.Lock()
-	was := p.Core.Job(name)
-	p.Unlock()
+	was := p.World().Job(name)
 	w, err := p.Write(ctx, core.RemoveJob(name, o))
 	if err == nil && was != nil && was.Life() == w.Job.CreatedAt.UnixMilli() {
 		w.Job.Env = maps.Clone(was.Spec.Env) // the table does not have them any more
@@ -95,9 +93,7 @@ func (p *Requests) Plan(ctx context.Context, spec api.Job, create bool, o api.Wr
 		return job, err
 	}
 	result, _ := p.auctioneer.Hold(ctx, lot)
-	p.Lock()
-	defer p.Unlock()
-	p.Core.World(time.Now()).FillIn(job, result)
+	p.World().FillIn(job, result)
 	return job, nil
 }
 

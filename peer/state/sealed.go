@@ -36,9 +36,7 @@ func (p *State) SealAgain(ctx context.Context) error {
 			return nil
 		case <-time.After(sealPause + rand.N(sealPause)):
 		}
-		p.Lock()
-		all, err := p.Core.Secrets("")
-		p.Unlock()
+		all, err := p.World().ShowSecrets("")
 		for _, s := range all {
 			_, failed := p.WriteOne(ctx, "secret "+s.Name, func(now time.Time) (*gossip.Record, error) {
 				return p.Core.SealAgain(s.Name, func(v core.SealedValue) (core.SealedValue, bool) { return p.renewed(s.Name, v) }, now)

@@ -150,7 +150,7 @@ func (p *State) sight(w *core.World, n *core.Node) sight {
 			}
 		}
 		s.Isolated = known > 0 && (alive == 0 || p.Membership.Isolated())
-		s.notReady = p.Core.NotReady() != nil
+		s.notReady = w.NotReady != nil
 	} else {
 		s.reachable = p.Connected(n.ID)
 	}

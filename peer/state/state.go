@@ -123,6 +123,13 @@ func (g *guard) TryLock() bool { return g.mu.TryLock() }
 // Unlock unlocks the core. If the core may have written records, call UnlockAndPut instead.
 func (g *guard) Unlock() { g.mu.Unlock() }
 
+// World returns what this node knows now. It can be read without the lock.
+func (p *State) World() *core.World {
+	p.Lock()
+	defer p.Unlock()
+	return p.Core.World(time.Now())
+}
+
 // Wake wakes the loop. It never blocks.
 func (p *State) Wake() { Poke(p.Woken) }
 

@@ -35,6 +35,11 @@ func AsError(err error) *api.Error {
 	return api.Errorf(api.Internal, "%v", err)
 }
 
+// Tell is Ask for a question whose answer says only whether it has failed.
+func (p *Talk) Tell(ctx context.Context, to api.NodeID, q Question) error {
+	return p.Ask(ctx, to, q, func(Answer) error { return nil })
+}
+
 // Ask asks a node, which may be this one, and calls each with every answer, the last included. It fails if an answer
 // does not come in time.
 func (p *Talk) Ask(ctx context.Context, to api.NodeID, q Question, each func(Answer) error) error {

@@ -78,7 +78,7 @@ func (s *Sim) carryTo(at *host, st Step) {
 	if !at.awake() || a.core.Ready() != nil || a.core.Job(st.Job) == nil {
 		return
 	}
-	send := a.core.Sends(a.core.Job(st.Job).Slot(0), s.hosts[st.N].id, a.now())
+	send := a.core.World(a.now()).Sends(a.core.Job(st.Job).Slot(0), s.hosts[st.N].id)
 	if send == nil {
 		return
 	}

@@ -86,7 +86,7 @@ func (s *Sim) uncopied(agents []*agent) string {
 			copies++
 		}
 	}
-	known, _ := agents[0].core.VolumeCopies(jobShelf, agents[0].now())
+	known, _ := agents[0].core.World(agents[0].now()).VolumeCopies(jobShelf)
 	switch wanted := j != nil && !j.Removed; {
 	case wanted && used && copies != min(j.Spec.Copies, len(agents)-1):
 		return fmt.Sprintf("uncopied: there are %d copies, and the job wants %d", copies, j.Spec.Copies)
