@@ -157,9 +157,7 @@ func (j Job) validateAccess(bad *faults) {
 	j.validateVolumes(bad)
 	j.validateScratch(bad)
 	validateCapabilities(bad, "cap_add", capabilities(j.CapAdd))
-	if len(j.Devices) > maxMounts {
-		bad.add("devices", "at most %d", maxMounts)
-	}
+	bad.atMost("devices", len(j.Devices), maxMounts)
 	for i, d := range j.Spec().Devices {
 		at := fmt.Sprintf("devices/%d", i)
 		checkPath(bad, at+"/source", d.Source)
@@ -174,9 +172,7 @@ func (j Job) validateAccess(bad *faults) {
 const maxMounts = 64
 
 func (j Job) validateVolumes(bad *faults) {
-	if len(j.Volumes) > maxMounts {
-		bad.add("volumes", "at most %d", maxMounts)
-	}
+	bad.atMost("volumes", len(j.Volumes), maxMounts)
 	seen := map[string]bool{}
 	for i, v := range j.Spec().Volumes {
 		at := fmt.Sprintf("volumes/%d", i)

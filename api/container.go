@@ -1,12 +1,11 @@
 package api
 
 import (
-	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"net/netip"
 	"path"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -112,50 +111,14 @@ func (o ContainerOptions) spec() ContainerOptions {
 
 // or returns o with the values of old where o has none.
 func (o ContainerOptions) or(old ContainerOptions) ContainerOptions {
-	lists := func(a, b []string) []string {
-		if len(a) > 0 {
-			return a
+	given := reflect.ValueOf(o.spec()) // in which all that is empty is zero
+	to, from := reflect.ValueOf(&o).Elem(), reflect.ValueOf(old)
+	for i := range given.NumField() {
+		if given.Field(i).IsZero() {
+			to.Field(i).Set(from.Field(i))
 		}
-		return b
 	}
-	o.User, o.WorkingDir, o.Hostname = cmp.Or(o.User, old.User), cmp.Or(o.WorkingDir, old.WorkingDir), cmp.Or(o.Hostname, old.Hostname)
-	o.Init, o.ReadOnly = o.Init || old.Init, o.ReadOnly || old.ReadOnly
-	o.Entrypoint, o.ExtraHosts = lists(o.Entrypoint, old.Entrypoint), lists(o.ExtraHosts, old.ExtraHosts)
-	o.Tmpfs, o.CapDrop = lists(o.Tmpfs, old.Tmpfs), lists(o.CapDrop, old.CapDrop)
-	if len(o.Ulimits) == 0 {
-		o.Ulimits = old.Ulimits
-	}
-	o.StopSignal, o.ShmSize = cmp.Or(o.StopSignal, old.StopSignal), cmp.Or(o.ShmSize, old.ShmSize)
-	if len(o.Sysctls) == 0 {
-		o.Sysctls = old.Sysctls
-	}
-	if len(o.ContainerLabels) == 0 {
-		o.ContainerLabels = old.ContainerLabels
-	}
-	o.GroupAdd, o.StdinOpen, o.TTY = lists(o.GroupAdd, old.GroupAdd), o.StdinOpen || old.StdinOpen, o.TTY || old.TTY
-	o.Aliases = lists(o.Aliases, old.Aliases)
-	if o.Logging.isZero() {
-		o.Logging = old.Logging
-	}
-	o.NewPrivileges, o.Attended = o.NewPrivileges || old.NewPrivileges, o.Attended || old.Attended
-	if o.GPUs.IsZero() {
-		o.GPUs = old.GPUs
-	}
-	o.PidsLimit, o.NetworkMode = cmp.Or(o.PidsLimit, old.PidsLimit), cmp.Or(o.NetworkMode, old.NetworkMode)
 	return o
-}
-
-// given returns the JSON names of the options that are not empty, sorted.
-func (o ContainerOptions) given() []string {
-	var fields map[string]json.RawMessage
-	b, err := json.Marshal(o.spec())
-	if err == nil {
-		err = json.Unmarshal(b, &fields)
-	}
-	if err != nil {
-		panic(err) // cannot happen: all fields can be encoded
-	}
-	return slices.Sorted(maps.Keys(fields))
 }
 
 // ParseSecurityOpt reads an option of docker run --security-opt, as far as orch knows it. Gain is
@@ -201,7 +164,7 @@ func (j Job) validateContainer(bad *faults) {
 	}
 	if j.Driver == "process" {
 		o.WorkingDir = ""
-		for _, name := range o.given() {
+		for _, name := range slices.Sorted(maps.Keys(jsonFields(o))) { // those that are not empty
 			bad.add(name, "driver process starts a plain process, which has only working_dir of the options of a container")
 		}
 		return
@@ -266,9 +229,7 @@ func (j Job) validateSettings(bad *faults, o ContainerOptions) {
 			bad.add(at, "labels that begin with orch. are set by orch")
 		}
 	}
-	if len(o.Aliases) > 64 {
-		bad.add("aliases", "at most 64")
-	}
+	bad.atMost("aliases", len(o.Aliases), 64)
 	for i, name := range o.Aliases {
 		if !extraName.MatchString(name) {
 			bad.add(fmt.Sprintf("aliases/%d", i), "%.80q is not a host name", name)
@@ -320,8 +281,6 @@ func (j Job) validateNetwork(bad *faults, o ContainerOptions) {
 	}
 }
 
-func (l Logging) isZero() bool { return l.Driver == "" && len(l.Options) == 0 }
-
 // logOptions are the options of the log drivers that keep logs on the node.
 var logOptions = []string{"compress", "env", "env-regex", "labels", "labels-regex", "max-buffer-size", "max-file", "max-size", "mode", "tag"}
 
@@ -352,9 +311,7 @@ func (j Job) validateEntrypoint(bad *faults) {
 }
 
 func (j Job) validateTmpfs(bad *faults, tmpfs []string) {
-	if len(tmpfs) > maxMounts {
-		bad.add("tmpfs", "at most %d", maxMounts)
-	}
+	bad.atMost("tmpfs", len(tmpfs), maxMounts)
 	seen := map[string]bool{"/": true}
 	for _, v := range j.Volumes {
 		seen[v.Target] = true

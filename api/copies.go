@@ -64,18 +64,8 @@ func (j Job) validateCopies(bad *faults) {
 		bad.add("copies", "%s", why)
 	}
 	j = j.Spec()
-	for _, d := range []struct {
-		name     string
-		value    Duration
-		min, max time.Duration
-	}{
-		{"copy_every", j.CopyEvery, 10 * time.Second, 24 * time.Hour},
-		{"max_pause", j.MaxPause, time.Millisecond, time.Minute},
-	} {
-		if time.Duration(d.value) < d.min || time.Duration(d.value) > d.max {
-			bad.add(d.name, "must be from %s to %s", Duration(d.min), Duration(d.max))
-		}
-	}
+	checkRange(bad, "copy_every", time.Duration(j.CopyEvery), 10*time.Second, day)
+	checkRange(bad, "max_pause", time.Duration(j.MaxPause), time.Millisecond, time.Minute)
 	if time.Duration(j.FailoverAfter) < time.Minute {
 		bad.add("failover_after", "must be at least 1m for a job with copies, since its old task has to end before a new one starts on a copy")
 	}

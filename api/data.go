@@ -82,9 +82,7 @@ func (v Volume) isIn(dir string) bool {
 }
 
 func (j Job) validateScratch(bad *faults) {
-	if len(j.Scratch) > maxMounts {
-		bad.add("scratch", "at most %d", maxMounts)
-	}
+	bad.atMost("scratch", len(j.Scratch), maxMounts)
 	for i, dir := range j.Scratch {
 		at := fmt.Sprintf("scratch/%d", i)
 		if !path.IsAbs(dir) || dir == "/" {

@@ -84,7 +84,6 @@ func (j Job) validateHealthcheck(bad *faults) {
 	if len(h.Test) > 0 && (len(h.Test) == 1 || h.Test[1] == "" || h.Test[0] != "CMD" && h.Test[0] != "CMD-SHELL") {
 		bad.add("healthcheck/test", `write ["CMD", PROGRAM, ARGUMENT...] or ["CMD-SHELL", LINE]`)
 	}
-	const day = 24 * time.Hour
 	for _, d := range []struct {
 		name  string
 		value Duration

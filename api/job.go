@@ -259,7 +259,7 @@ func (j Job) Frozen() bool { return j.OnPartition == "freeze" }
 // Differs returns the JSON names of the fields in which the specifications of j and o differ,
 // sorted.
 func (j Job) Differs(o Job) []string {
-	a, b := j.fields(), o.fields()
+	a, b := jsonFields(j.Spec()), jsonFields(o.Spec())
 	all := maps.Clone(a) // a field that is empty may be missing in one of them
 	maps.Copy(all, b)
 	out := []string{}
@@ -271,10 +271,10 @@ func (j Job) Differs(o Job) []string {
 	return out
 }
 
-// fields returns the specification of j as JSON, by field name.
-func (j Job) fields() map[string]json.RawMessage {
+// jsonFields returns a job, or a part of one, as JSON, by field name.
+func jsonFields(v any) map[string]json.RawMessage {
 	var out map[string]json.RawMessage
-	b, err := json.Marshal(j.Spec())
+	b, err := json.Marshal(v)
 	if err == nil {
 		err = json.Unmarshal(b, &out)
 	}

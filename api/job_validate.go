@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -20,11 +21,34 @@ const (
 	minLimit  Bytes = 6 << 20 // Docker refuses a lower limit
 )
 
+const day = 24 * time.Hour
+
 // faults collects what is wrong with the fields of a request.
 type faults []FieldError
 
 func (f *faults) add(pointer, format string, args ...any) {
 	*f = append(*f, FieldError{Pointer: "#/" + pointer, Detail: fmt.Sprintf(format, args...)})
+}
+
+// atMost checks how many items a list has.
+func (f *faults) atMost(pointer string, n, most int) {
+	if n > most {
+		f.add(pointer, "at most %d", most)
+	}
+}
+
+// checkRange checks that a number or a length of time is from least to most.
+func checkRange[T cmp.Ordered](bad *faults, at string, value, least, most T) {
+	if value < least || value > most {
+		bad.add(at, "must be from %v to %v", least, most)
+	}
+}
+
+// checkChoice checks that a value is one of the choices.
+func checkChoice(bad *faults, at, value string, choices ...string) {
+	if !slices.Contains(choices, value) {
+		bad.add(at, "%.40q is none of %s", value, strings.Join(choices, ", "))
+	}
 }
 
 // invalid returns an Invalid error with these faults, or nil if there are none.
@@ -77,9 +101,7 @@ func (j Job) Workable() error {
 // validateType checks the type, and that a global job has no fields that are about several tasks on
 // a node.
 func (j Job) validateType(bad *faults) {
-	if !slices.Contains([]JobType{ServiceJob, BatchJob, GlobalJob}, j.Type) {
-		bad.add("type", "%.40q is none of service, batch, global", string(j.Type))
-	}
+	checkChoice(bad, "type", string(j.Type), string(ServiceJob), string(BatchJob), string(GlobalJob))
 	if j.Type != GlobalJob {
 		return
 	}
@@ -139,9 +161,7 @@ func (j Job) validateAmounts(bad *faults) {
 	} else if j.Type == GlobalJob && j.Replicas != 1 {
 		bad.add("replicas", "a global job has one task on each node: leave out the number of tasks")
 	}
-	if j.Resources.CPUs < 0 || j.Resources.CPUs > 1e9 {
-		bad.add("resources/cpus", "must be from 0 to 1000000")
-	}
+	checkRange(bad, "resources/cpus", j.Resources.CPUs, 0, 1_000_000*Core)
 	if j.Resources.Memory < 0 || j.Resources.Memory > 1<<50 {
 		bad.add("resources/memory", "must be from 0 to 1PiB")
 	}
@@ -186,36 +206,15 @@ func suggestUnit(b Bytes) string {
 
 // validatePolicies checks times and policies.
 func (j Job) validatePolicies(bad *faults) {
-	if !slices.Contains([]string{"always", "on-failure", "no"}, j.Restart.Policy) {
-		bad.add("restart/policy", "%.40q is none of always, on-failure, no", j.Restart.Policy)
-	}
-	if j.Restart.Attempts < 0 || j.Restart.Attempts > 1000 {
-		bad.add("restart/attempts", "must be from 0 to 1000")
-	}
-	day := 24 * time.Hour
-	for _, d := range []struct {
-		name     string
-		value    Duration
-		min, max time.Duration
-	}{
-		{"stop_timeout", j.StopTimeout, 0, time.Hour},
-		{"start_timeout", j.StartTimeout, time.Second, day},
-		{"failover_after", j.FailoverAfter, 0, 7 * day},
-	} {
-		if time.Duration(d.value) < d.min || time.Duration(d.value) > d.max {
-			bad.add(d.name, "must be from %s to %s", Duration(d.min), Duration(d.max))
-		}
-	}
+	checkChoice(bad, "restart/policy", j.Restart.Policy, "always", "on-failure", "no")
+	checkRange(bad, "restart/attempts", j.Restart.Attempts, 0, 1000)
+	checkRange(bad, "stop_timeout", time.Duration(j.StopTimeout), 0, time.Hour)
+	checkRange(bad, "start_timeout", time.Duration(j.StartTimeout), time.Second, day)
+	checkRange(bad, "failover_after", time.Duration(j.FailoverAfter), 0, 7*day)
 	j.validateUpdate(bad)
-	if j.MaxParallel < 1 || j.MaxParallel > MaxReplicas {
-		bad.add("max_parallel", "must be from 1 to %d", MaxReplicas)
-	}
-	if !slices.Contains([]string{"replace", "freeze"}, j.OnPartition) {
-		bad.add("on_partition", "%.40q is none of replace, freeze", j.OnPartition)
-	}
-	if !slices.Contains([]string{"missing", "always", "never"}, j.Pull) {
-		bad.add("pull", "%.40q is none of missing, always, never", j.Pull)
-	}
+	checkRange(bad, "max_parallel", j.MaxParallel, 1, MaxReplicas)
+	checkChoice(bad, "on_partition", j.OnPartition, "replace", "freeze")
+	checkChoice(bad, "pull", j.Pull, "missing", "always", "never")
 }
 
 // TemplateHash returns a hash of everything that a task of j is made of. When it changes, the

@@ -116,9 +116,7 @@ func (j Job) validateNeeds(bad *faults) {
 		bad.add("needs", "containers reach all services by name: only tasks of the driver process have to say which ones they need")
 		return
 	}
-	if len(j.Needs) > 64 {
-		bad.add("needs", "at most 64")
-	}
+	bad.atMost("needs", len(j.Needs), 64)
 	variables := map[string]string{}
 	for i, name := range j.Needs {
 		at := fmt.Sprintf("needs/%d", i)

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -145,18 +146,12 @@ func (j *Job) keepPlacement(old Job) {
 	if len(j.Constraints) == 0 {
 		j.Constraints = old.Constraints
 	}
-	if j.SpreadOver == "" {
-		j.SpreadOver = old.SpreadOver
-	}
-	if j.MaxPerNode == 0 {
-		j.MaxPerNode = old.MaxPerNode
-	}
+	j.SpreadOver = cmp.Or(j.SpreadOver, old.SpreadOver)
+	j.MaxPerNode = cmp.Or(j.MaxPerNode, old.MaxPerNode)
 }
 
 func (j Job) validatePlacement(bad *faults) {
-	if len(j.Constraints) > maxConstraints {
-		bad.add("constraints", "at most %d", maxConstraints)
-	}
+	bad.atMost("constraints", len(j.Constraints), maxConstraints)
 	for i, text := range j.Constraints {
 		if _, err := parseConstraint(text); err != nil {
 			bad.add(fmt.Sprintf("constraints/%d", i), "%s", err)

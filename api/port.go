@@ -89,15 +89,11 @@ func ParseHostIP(s string) (netip.Addr, error) {
 
 // validatePorts checks the ports that tasks publish on their nodes.
 func (j Job) validatePorts(bad *faults) {
-	if len(j.Ports) > MaxPorts {
-		bad.add("ports", "at most %d", MaxPorts)
-	}
+	bad.atMost("ports", len(j.Ports), MaxPorts)
 	ports := j.Spec().Ports
 	for i, p := range ports {
 		at := fmt.Sprintf("ports/%d", i)
-		if p.Published < 1 || p.Published > 65535 {
-			bad.add(at+"/published", "must be from 1 to 65535")
-		}
+		checkRange(bad, at+"/published", p.Published, 1, 65535)
 		if p.Target < 0 || p.Target > 65535 || (p.Target == 0 && j.Driver == "docker") {
 			bad.add(at+"/target", "must be from 1 to 65535")
 		} else if p.Target != p.Published && slices.Contains(j.HostNamespaces, "network") {

@@ -26,9 +26,7 @@ type Rotated struct {
 func (r Rotation) Validate() error {
 	var bad faults
 	for field, count := range map[string]int{"without": len(r.Without), "stay": len(r.Stay), "revoke": len(r.Revoke), "keep": len(r.Keep)} {
-		if count > maxRotated {
-			bad.add(field, "at most %d", maxRotated)
-		}
+		bad.atMost(field, count, maxRotated)
 	}
 	return bad.invalid("the request for another secret is not valid")
 }

@@ -110,9 +110,7 @@ func (j Job) validateSecrets(bad *faults) {
 	if j.Driver == "process" {
 		bad.add("secrets", "driver process has no secrets: they are files in containers")
 	}
-	if len(j.Secrets) > maxSecretFiles {
-		bad.add("secrets", "at most %d", maxSecretFiles)
-	}
+	bad.atMost("secrets", len(j.Secrets), maxSecretFiles)
 	taken := map[string]string{}
 	for _, v := range j.Volumes {
 		taken[v.Target] = "a volume"

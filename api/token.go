@@ -76,17 +76,13 @@ func (r TokenRequest) Validate() error {
 	if !ValidTokenName(r.Name) {
 		bad.add("name", "%.80q is not the name of a token: %s", r.Name, nameRules)
 	}
-	if !slices.Contains([]Role{ReadRole, DeployRole, AdminRole}, r.Role) {
-		bad.add("role", "%.40q is none of read, deploy, admin", string(r.Role))
-	}
+	checkChoice(&bad, "role", string(r.Role), string(ReadRole), string(DeployRole), string(AdminRole))
 	if len(r.Projects) > 0 && r.Role != DeployRole {
 		bad.add("projects", "only the role deploy has projects: read sees all, and admin changes all")
 	} else if len(r.Projects) == 0 && r.Role == DeployRole {
 		bad.add("projects", "is needed for the role deploy: the projects whose jobs it changes (%s has the jobs without a project)", DefaultProject)
 	}
-	if len(r.Projects) > 64 {
-		bad.add("projects", "at most 64")
-	}
+	bad.atMost("projects", len(r.Projects), 64)
 	for _, p := range r.Projects {
 		if !ValidProjectName(p) {
 			bad.add("projects", "%.80q is not the name of a project", p)
@@ -96,9 +92,7 @@ func (r TokenRequest) Validate() error {
 		bad.add("allow", "is only for the role deploy")
 	}
 	for _, what := range r.Allow {
-		if words := append(Allowances(), AllowProcess); !slices.Contains(words, what) {
-			bad.add("allow", "%.40q is none of %s", what, strings.Join(words, ", "))
-		}
+		checkChoice(&bad, "allow", what, append(Allowances(), AllowProcess)...)
 	}
 	if r.Expires < 0 {
 		bad.add("expires", "is in the past")

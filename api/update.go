@@ -2,7 +2,6 @@ package api
 
 import (
 	"cmp"
-	"slices"
 	"time"
 )
 
@@ -55,17 +54,10 @@ func (u UpdateConfig) or(o UpdateConfig) UpdateConfig {
 }
 
 func (j Job) validateUpdate(bad *faults) {
-	const day = Duration(24 * time.Hour)
 	u := j.Update
-	if u.Monitor != nil && (*u.Monitor < 0 || *u.Monitor > day) {
-		bad.add("update/monitor", "must be from 0s to %s", day)
-	}
-	if !slices.Contains([]string{"", StartFirst, StopFirst}, u.Order) {
-		bad.add("update/order", "%.40q is none of start-first, stop-first", u.Order)
-	}
-	if !slices.Contains([]string{"", FailureRollback, FailurePause, FailureContinue}, u.FailureAction) {
-		bad.add("update/failure_action", "%.40q is none of rollback, pause, continue", u.FailureAction)
-	}
+	checkRange(bad, "update/monitor", j.Monitor(), 0, day)
+	checkChoice(bad, "update/order", cmp.Or(u.Order, StartFirst), StartFirst, StopFirst)
+	checkChoice(bad, "update/failure_action", cmp.Or(u.FailureAction, FailureRollback), FailureRollback, FailurePause, FailureContinue)
 	if !(u.MaxFailureRatio >= 0 && u.MaxFailureRatio <= 1) {
 		bad.add("update/max_failure_ratio", "must be from 0 to 1")
 	}

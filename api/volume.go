@@ -227,9 +227,7 @@ func (v Volume) validateName(bad *faults, at string) {
 // validateNamed checks a named volume, which is at that place in the request.
 func (v Volume) validateNamed(bad *faults, at string) {
 	v.validateName(bad, at)
-	if v.Data != "" && v.Data != DataOnNode && v.Data != DataOnNetwork {
-		bad.add(at+"/data", "%.40q is none of node, network", v.Data)
-	}
+	checkChoice(bad, at+"/data", cmp.Or(v.Data, DataOnNode), DataOnNode, DataOnNetwork)
 	if len(v.Options) > maxOptions || len(v.Driver) > 128 || strings.ContainsRune(v.Driver, 0) {
 		bad.add(at, "a volume can have a driver of at most 128 bytes, and %d options", maxOptions)
 	}
