@@ -93,8 +93,7 @@ func Serve(ctx context.Context, conn Conn, run func(context.Context, api.ExecCli
 
 // asError returns the *api.Error that err is or wraps, or else one with its text.
 func asError(err error) *api.Error {
-	var known *api.Error
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[*api.Error](err); ok {
 		return known
 	}
 	return api.Errorf(api.Internal, "%v", err)

@@ -256,8 +256,7 @@ func (n connector) do(req *http.Request) (res *http.Response, sent bool, err err
 		client = n.reads
 	}
 	res, err = client.Do(req.WithContext(ctx))
-	var wrapped *url.Error
-	if errors.As(err, &wrapped) {
+	if wrapped, ok := errors.AsType[*url.Error](err); ok {
 		err = wrapped.Err // leaves out the method and address, which the caller adds
 	}
 	return res, connected.Load(), err

@@ -40,8 +40,7 @@ func decode(body []byte, v any) error {
 // JSON "it".
 func DecodeJob(saved []byte, job *api.Job) error {
 	err := decode(saved, job)
-	var e *api.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*api.Error](err); ok {
 		e.Detail = strings.Replace(e.Detail, "the body", "it", 1)
 	}
 	*job = job.Spec()

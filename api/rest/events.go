@@ -44,17 +44,14 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) error {
 	if err != nil && !out.begun && ctx.Err() == nil {
 		return err
 	}
-	if !out.begun {
-		return out.begin()
-	}
-	return nil // the client has gone, or sees that the stream has ended
+	return out.begin() // if it has begun, the client has gone, or sees that the stream has ended
 }
 
 // eventFilter reads which events a request asks for. Browsers send Last-Event-ID when they connect
 // again.
 func eventFilter(r *http.Request, now time.Time) (api.EventFilter, error) {
 	q := r.URL.Query()
-	f := api.EventFilter{After: q.Get("after"), Job: q.Get("job"), Task: q.Get("task"), Node: q.Get("node"), Follow: true}
+	f := api.EventFilter{After: q.Get("after"), Job: q.Get("job"), Task: q.Get("task"), Node: q.Get("node"), Follow: !q.Has("limit")}
 	if id := r.Header.Get("Last-Event-ID"); id != "" {
 		f.After = id
 	}
@@ -64,11 +61,8 @@ func eventFilter(r *http.Request, now time.Time) (api.EventFilter, error) {
 			return f, err
 		}
 	}
-	if q.Has("limit") {
-		f.Follow = f.Follow && q.Has("follow")
-		if f.Limit, err = strconv.Atoi(q.Get("limit")); err != nil || f.Limit < 1 {
-			return f, api.Errorf(api.BadQuery, "limit=%.40q is not a whole number from 1", q.Get("limit"))
-		}
+	if f.Limit, err = limitParameter(q); err != nil {
+		return f, err
 	}
 	if f.Since, err = timeParameter(q, "since", now); err != nil {
 		return f, err
@@ -133,8 +127,12 @@ type eventWriter struct {
 	buf   bytes.Buffer
 }
 
-// begin sends the header, and tells browsers to connect again after 2 s if the stream breaks.
+// begin sends the header, unless it is sent already, and tells browsers to connect again after 2 s
+// if the stream breaks.
 func (o *eventWriter) begin() error {
+	if o.begun {
+		return nil
+	}
 	o.begun = true
 	o.w.Header().Set("Content-Type", o.media)
 	o.w.Header().Set(headerBuffering, "no")
@@ -147,10 +145,8 @@ func (o *eventWriter) begin() error {
 
 // event writes e. It fails if the client is gone, or does not read.
 func (o *eventWriter) event(e api.Event) error {
-	if !o.begun {
-		if err := o.begin(); err != nil {
-			return err
-		}
+	if err := o.begin(); err != nil {
+		return err
 	}
 	if o.media == mediaEvents {
 		fmt.Fprintf(&o.buf, "id: %s\n", e.ID)

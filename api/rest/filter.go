@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
@@ -36,12 +35,8 @@ func readJobFilter(q url.Values) (f jobFilter, err error) {
 		f.labels = append(f.labels, label{api.LabelProject, q.Get("project"), true})
 	}
 	f.after = q.Get("after")
-	if q.Has("limit") {
-		if f.limit, err = strconv.Atoi(q.Get("limit")); err != nil || f.limit < 1 {
-			return f, api.Errorf(api.BadQuery, "limit=%.40q is not a whole number from 1", q.Get("limit"))
-		}
-	}
-	return f, nil
+	f.limit, err = limitParameter(q)
+	return f, err
 }
 
 // apply returns the selected jobs, and whether there are more of them than the limit. The jobs must
@@ -65,29 +60,6 @@ func (f jobFilter) apply(jobs []api.Job) (page []api.Job, more bool) {
 func nextPage(q url.Values, last string) string {
 	q.Set("after", last)
 	return "<" + pathJobs + "?" + q.Encode() + `>; rel="next"`
-}
-
-// A nodeFilter selects nodes from a list. Zero fields select all.
-type nodeFilter struct {
-	status api.NodeStatus
-	labels []label
-}
-
-// readNodeFilter reads which nodes a request asks for.
-func readNodeFilter(q url.Values) (f nodeFilter, err error) {
-	if f.status, err = oneOf(q, "status", api.NodeStarting, api.NodeReady, api.NodeRestarting, api.NodeDraining,
-		api.NodeDrained, api.NodeFailed, api.NodeLeft); err != nil {
-		return f, err
-	}
-	f.labels, err = readLabels(q)
-	return f, err
-}
-
-// apply returns the selected nodes.
-func (f nodeFilter) apply(nodes []api.Node) []api.Node {
-	return slices.DeleteFunc(nodes, func(n api.Node) bool {
-		return f.status != "" && n.Status != f.status || !matchesAll(f.labels, n.Labels)
-	})
 }
 
 // A label that jobs or nodes must have.
@@ -159,11 +131,20 @@ func (s *Server) services(_ http.ResponseWriter, r *http.Request) ([]api.NamedSe
 	return all, err
 }
 
+// nodes lists the nodes that have the status and the labels in the query.
 func (s *Server) nodes(_ http.ResponseWriter, r *http.Request) ([]api.Node, error) {
-	f, err := readNodeFilter(r.URL.Query())
+	q := r.URL.Query()
+	status, err := oneOf(q, "status", api.NodeStarting, api.NodeReady, api.NodeRestarting, api.NodeDraining,
+		api.NodeDrained, api.NodeFailed, api.NodeLeft)
+	if err != nil {
+		return nil, err
+	}
+	labels, err := readLabels(q)
 	if err != nil {
 		return nil, err
 	}
 	nodes, err := s.cfg.Service.Nodes(r.Context())
-	return f.apply(nodes), err
+	return slices.DeleteFunc(nodes, func(n api.Node) bool {
+		return status != "" && n.Status != status || !matchesAll(labels, n.Labels)
+	}), err
 }

@@ -30,10 +30,6 @@ func (s *Server) ready(w http.ResponseWriter, r *http.Request) error {
 	return api.Errorf(api.NotReady, "%s", err)
 }
 
-func (s *Server) version(_ http.ResponseWriter, r *http.Request) (api.Version, error) {
-	return s.cfg.Service.Version(r.Context())
-}
-
 func (s *Server) job(w http.ResponseWriter, r *http.Request) (job api.Job, err error) {
 	name := r.PathValue("name")
 	if which := r.URL.Query().Get("generation"); which != "" {
@@ -125,36 +121,12 @@ func (b scaling) Validate() error {
 	return e
 }
 
-func (s *Server) scale(w http.ResponseWriter, r *http.Request) (api.Written, error) {
-	var body scaling
-	if err := s.readValid(w, r, &body); err != nil {
-		return api.Written{}, err
-	}
-	o, err := writeOptions(r)
-	if err != nil {
-		return api.Written{}, err
-	}
-	return s.cfg.Service.Scale(r.Context(), r.PathValue("name"), *body.Replicas, o)
-}
-
-func (s *Server) restore(w http.ResponseWriter, r *http.Request) (api.Written, error) {
-	var body api.Restoring
-	if err := s.readValid(w, r, &body); err != nil {
-		return api.Written{}, err
-	}
-	o, err := writeOptions(r)
-	if err != nil {
-		return api.Written{}, err
-	}
-	return s.cfg.Service.Restore(r.Context(), r.PathValue("id"), body, o)
-}
-
 // readValid reads and validates a body.
-func (s *Server) readValid(w http.ResponseWriter, r *http.Request, body interface{ Validate() error }) error {
-	if err := readJSON(w, r, body); err != nil {
-		return s.hintVersion(r, err)
+func readValid[T validator](s *Server, w http.ResponseWriter, r *http.Request) (body T, err error) {
+	if err := readJSON(w, r, &body); err != nil {
+		return body, s.hintVersion(r, err)
 	}
-	return body.Validate()
+	return body, body.Validate()
 }
 
 func (s *Server) tasks(_ http.ResponseWriter, r *http.Request) ([]api.Task, error) {
@@ -189,27 +161,6 @@ func (s *Server) leave(w http.ResponseWriter, r *http.Request) (body leaving, er
 		return body, err
 	}
 	return body, s.cfg.Service.Leave(r.Context(), body.Force)
-}
-
-func (s *Server) cluster(_ http.ResponseWriter, r *http.Request) (api.Cluster, error) {
-	return s.cfg.Service.Cluster(r.Context())
-}
-
-// join takes the token from the body and not from the query, which proxies write to their logs.
-func (s *Server) join(w http.ResponseWriter, r *http.Request) (api.Joined, error) {
-	var body api.Joining
-	if err := s.readValid(w, r, &body); err != nil {
-		return api.Joined{}, err
-	}
-	return s.cfg.Service.JoinCluster(r.Context(), body)
-}
-
-func (s *Server) rotate(w http.ResponseWriter, r *http.Request) (api.Rotated, error) {
-	var body api.Rotation
-	if err := s.readValid(w, r, &body); err != nil {
-		return api.Rotated{}, err
-	}
-	return s.cfg.Service.Rotate(r.Context(), body)
 }
 
 func (s *Server) auction(_ http.ResponseWriter, r *http.Request) (api.Sheet, error) {

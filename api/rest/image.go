@@ -12,8 +12,8 @@ import (
 
 // pushImage streams how far the nodes are, as JSON lines.
 func (s *Server) pushImage(w http.ResponseWriter, r *http.Request) error {
-	var push api.ImagePush
-	if err := s.readValid(w, r, &push); err != nil {
+	push, err := readValid[api.ImagePush](s, w, r)
+	if err != nil {
 		return err
 	}
 	out := &eventWriter{w: w, rc: http.NewResponseController(w), media: mediaLines}
@@ -23,23 +23,18 @@ func (s *Server) pushImage(w http.ResponseWriter, r *http.Request) error {
 	}
 	defer end()
 	err = s.cfg.Service.PushImage(ctx, push, func(c api.ImageCopy) error {
-		if !out.begun {
-			if err := out.begin(); err != nil {
-				return err
-			}
+		if err := out.begin(); err != nil {
+			return err
 		}
 		if err := json.NewEncoder(&out.buf).Encode(c); err != nil {
 			return err
 		}
 		return out.flush()
 	})
-	if !out.begun && err == nil {
-		return out.begin()
+	if err != nil && !out.begun {
+		return err
 	}
-	if out.begun {
-		return nil // the client has gone
-	}
-	return err
+	return out.begin() // after the header, an error means that the client has gone
 }
 
 // PushImage implements api.Service.

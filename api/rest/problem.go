@@ -94,8 +94,7 @@ type problem struct {
 // asError returns the *api.Error that err is or wraps. If there is none, it returns one with the
 // code Internal and the text of err.
 func asError(err error) *api.Error {
-	var e *api.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*api.Error](err); ok {
 		return e
 	}
 	return &api.Error{Code: api.Internal, Detail: err.Error()}

@@ -104,6 +104,15 @@ func boolParameter(q url.Values, key string) (bool, error) {
 	}
 }
 
+// limitParameter reads how many items a page has at most. If the parameter is missing, it returns 0.
+func limitParameter(q url.Values) (int, error) {
+	n, err := strconv.Atoi(q.Get("limit"))
+	if q.Has("limit") && (err != nil || n < 1) {
+		return 0, api.Errorf(api.BadQuery, "limit=%.40q is not a whole number from 1", q.Get("limit"))
+	}
+	return n, nil
+}
+
 // timeParameter reads a time: a duration before now, seconds since 1970, or RFC 3339. A number
 // without a unit is a time, as in docker logs, and not a duration. If the parameter is missing,
 // timeParameter returns the zero time.

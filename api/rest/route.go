@@ -44,6 +44,13 @@ func jsonRoute[Out any](do func(*Server, http.ResponseWriter, *http.Request) (Ou
 	return routeTo[Out]{rt}
 }
 
+// readRoute returns rt with a handler that calls a method of api.Service which takes nothing.
+func readRoute[Out any](do func(api.Service, context.Context) (Out, error), rt route) routeTo[Out] {
+	return jsonRoute(func(s *Server, _ http.ResponseWriter, r *http.Request) (Out, error) {
+		return do(s.cfg.Service, r.Context())
+	}, rt)
+}
+
 // nameRoute returns rt with a handler that calls a method of api.Service with the name in the path.
 func nameRoute[Out any](do func(api.Service, context.Context, string) (Out, error), rt route) routeTo[Out] {
 	return jsonRoute(func(s *Server, w http.ResponseWriter, r *http.Request) (out Out, err error) {
@@ -69,6 +76,21 @@ func bodyRoute[In, Out any](do func(api.Service, context.Context, string, In) (O
 			return out, err
 		}
 		return do(s.cfg.Service, r.Context(), pathName(r), in)
+	}, rt)
+}
+
+// A validator is a body that can say what is wrong with it.
+type validator interface{ Validate() error }
+
+// validRoute returns rt with a handler that calls a method of api.Service with the body, if that is valid.
+func validRoute[In validator, Out any](do func(api.Service, context.Context, In) (Out, error), rt route) routeTo[Out] {
+	rt.in = *new(In)
+	return jsonRoute(func(s *Server, w http.ResponseWriter, r *http.Request) (out Out, err error) {
+		in, err := readValid[In](s, w, r)
+		if err != nil {
+			return out, err
+		}
+		return do(s.cfg.Service, r.Context(), in)
 	}, rt)
 }
 
@@ -99,6 +121,22 @@ func nameWriteRoute(do func(api.Service, context.Context, string, api.WriteOptio
 			return api.Written{}, err
 		}
 		return do(s.cfg.Service, r.Context(), r.PathValue("name"), o)
+	}, rt)
+}
+
+// bodyWriteRoute is like nameWriteRoute, for a method that takes a valid body too.
+func bodyWriteRoute[In validator](do func(api.Service, context.Context, string, In, api.WriteOptions) (api.Written, error), rt route) routeTo[api.Job] {
+	rt.in = *new(In)
+	return writeRoute(func(s *Server, w http.ResponseWriter, r *http.Request) (api.Written, error) {
+		in, err := readValid[In](s, w, r)
+		if err != nil {
+			return api.Written{}, err
+		}
+		o, err := writeOptions(r)
+		if err != nil {
+			return api.Written{}, err
+		}
+		return do(s.cfg.Service, r.Context(), pathName(r), in, o)
 	}, rt)
 }
 

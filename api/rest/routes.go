@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"context"
 	"net/http"
 	"slices"
 
@@ -62,7 +63,7 @@ var (
 		about: "make a code that works once, with which a browser gets a session: open / with it behind #"})
 	createSession = jsonRoute((*Server).signIn, route{id: "createSession", method: "POST", path: "/v1/session", fails: []api.Code{api.NotSupported},
 		about: "make a session, whose token is good for a day on every node; the request can have a code in place of a token"})
-	getVersion = jsonRoute((*Server).version, route{id: "getVersion", method: "GET", path: "/v1/version", about: "the version of orch on this node"})
+	getVersion = readRoute(api.Service.Version, route{id: "getVersion", method: "GET", path: "/v1/version", about: "the version of orch on this node"})
 )
 
 // Routes about jobs.
@@ -82,7 +83,9 @@ var (
 		about: "create a job or replace its specification; If-Match and If-None-Match make it conditional"})
 	removeJob = nameWriteRoute(api.Service.Remove, route{id: "removeJob", method: "DELETE", path: pathJob, query: []string{"force"}, fails: jobWriteErrors,
 		about: "remove a job and stop its tasks; force=true kills them at once"})
-	scaleJob = writeRoute((*Server).scale, route{id: "scaleJob", method: "POST", path: "/v1/jobs/{name}/scale", in: scaling{},
+	scaleJob = bodyWriteRoute(func(s api.Service, ctx context.Context, name string, in scaling, o api.WriteOptions) (api.Written, error) {
+		return s.Scale(ctx, name, *in.Replicas, o)
+	}, route{id: "scaleJob", method: "POST", path: "/v1/jobs/{name}/scale",
 		fails: append(slices.Clone(jobWriteErrors), api.NotScalable), about: `set the number of replicas: {"replicas":5}`})
 	stopJob = nameWriteRoute(api.Service.Stop, route{id: "stopJob", method: "POST", path: "/v1/jobs/{name}/stop", fails: jobWriteErrors,
 		about: "stop the tasks of a job, and keep the job"})
@@ -136,18 +139,13 @@ var (
 
 // Routes about named volumes.
 var (
-	listVolumes = jsonRoute(func(s *Server, _ http.ResponseWriter, r *http.Request) ([]api.VolumeCopy, error) {
-		return s.cfg.Service.Volumes(r.Context())
-	}, route{id: "listVolumes", method: "GET", path: "/v1/volumes", fails: []api.Code{api.NotReady}, about: "list named volumes, and the nodes that have them"})
+	listVolumes = readRoute(api.Service.Volumes, route{id: "listVolumes", method: "GET", path: "/v1/volumes", fails: []api.Code{api.NotReady},
+		about: "list named volumes, and the nodes that have them"})
 	getVolume = nameRoute(api.Service.Volume, route{id: "getVolume", method: "GET", path: "/v1/volumes/{name}", fails: volumeErrors,
 		about: "the copies of one named volume, first the one that tasks use"})
-	createVolume = jsonRoute(func(s *Server, w http.ResponseWriter, r *http.Request) (out []api.VolumeCopy, err error) {
-		var v api.VolumeCreation
-		if err := readJSON(w, r, &v); err != nil {
-			return nil, err
-		}
-		return s.cfg.Service.CreateVolume(r.Context(), v)
-	}, route{id: "createVolume", method: "POST", path: "/v1/volumes", in: api.VolumeCreation{},
+	createVolume = bodyRoute(func(s api.Service, ctx context.Context, _ string, v api.VolumeCreation) ([]api.VolumeCopy, error) {
+		return s.CreateVolume(ctx, v)
+	}, route{id: "createVolume", method: "POST", path: "/v1/volumes",
 		fails: append(slices.Clone(nodeErrors), api.VolumeDiffers, api.VolumeNotFound, api.Invalid, api.NotReady, api.NodeUnreachable, api.Stale, api.TableFull),
 		about: `make a named volume, or use one that the engine has: {"name":"pgdata","node":"n2"}; tasks that mount it run there. With from and at, it gets the data that the copies of another volume had then`})
 	removeVolume = jsonRoute(func(s *Server, w http.ResponseWriter, r *http.Request) ([]api.VolumeCopy, error) {
@@ -186,26 +184,26 @@ var (
 		about: "the containers and processes of a node, as its drivers report them"})
 	listComposeOfNode = nameRoute(api.Service.NodeCompose, route{id: "listComposeOfNode", method: "GET", path: "/v1/nodes/{id}/compose",
 		fails: append(slices.Clone(nodeCallErrors), api.NotSupported), about: "the containers of docker compose on a node that run, or start again with its engine"})
-	listUsage = jsonRoute(func(s *Server, _ http.ResponseWriter, r *http.Request) ([]api.Usage, error) {
-		return s.cfg.Service.Usage(r.Context())
-	}, route{id: "listUsage", method: "GET", path: "/v1/usage", about: "how much of their CPUs and memory the machines of the nodes use now"})
+	listUsage = readRoute(api.Service.Usage, route{id: "listUsage", method: "GET", path: "/v1/usage",
+		about: "how much of their CPUs and memory the machines of the nodes use now"})
 	getDigestOfNode = nameRoute(api.Service.NodeDigest, route{id: "getDigestOfNode", method: "GET", path: "/v1/nodes/{id}/digest", fails: nodeCallErrors,
 		about: "the digest of a node's table; nodes with the same digest have the same table"})
 	listNodesSeenByNode = nameRoute(api.Service.NodeView, route{id: "listNodesSeenByNode", method: "GET", path: "/v1/nodes/{id}/view", fails: nodeCallErrors,
 		about: "list nodes, as the named node sees them"})
 	listAsideOfNode = nameRoute(api.Service.NodeAsides, route{id: "listAsideOfNode", method: "GET", path: "/v1/nodes/{id}/aside", fails: nodeCallErrors,
 		about: "the jobs that a node set aside when it came back after a long absence and the others did not know them"})
-	restoreJob = writeRoute((*Server).restore, route{id: "restoreJob", method: "POST", path: "/v1/nodes/{id}/aside/restore", in: api.Restoring{}, status: 201,
+	restoreJob = bodyWriteRoute(api.Service.Restore, route{id: "restoreJob", method: "POST", path: "/v1/nodes/{id}/aside/restore", status: 201,
 		fails: append(slices.Clone(nodeCallErrors), api.JobNotFound, api.JobExists, api.KeyReused), about: `restore a job that a node has set aside: {"job":"web"}`})
 )
 
 // Routes about the cluster.
 var (
-	getCluster  = jsonRoute((*Server).cluster, route{id: "getCluster", method: "GET", path: "/v1/cluster", about: "the cluster as this node sees it"})
-	joinCluster = jsonRoute((*Server).join, route{id: "joinCluster", method: "POST", path: "/v1/cluster/join", in: api.Joining{},
+	getCluster = readRoute(api.Service.Cluster, route{id: "getCluster", method: "GET", path: "/v1/cluster", about: "the cluster as this node sees it"})
+	// The token is in the body and not in the query, which proxies write to their logs.
+	joinCluster = validRoute(api.Service.JoinCluster, route{id: "joinCluster", method: "POST", path: "/v1/cluster/join",
 		fails: []api.Code{api.OtherCluster, api.JoinFailed, api.WrongToken, api.NotReady, api.NotSupported},
 		about: `make this node join a cluster: {"token":"orch-join-1-…","peers":["HOST"]}`})
-	rotateSecret = jsonRoute((*Server).rotate, route{id: "rotateSecret", method: "POST", path: "/v1/cluster/rotate", in: api.Rotation{}, status: 202,
+	rotateSecret = validRoute(api.Service.Rotate, route{id: "rotateSecret", method: "POST", path: "/v1/cluster/rotate", status: 202,
 		fails: append(slices.Clone(nodeWriteErrors), api.NotSupported, api.Stale, api.Invalid, api.TokenNotFound),
 		about: `give the cluster another secret, and put out the nodes that do not get it: {"without":["n3"]}`})
 	getEvents = route{id: "getEvents", method: "GET", path: "/v1/events", query: []string{"since", "until", "after", "limit", "type", "job", "task", "node", "follow"},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"net/http"
 
 	"github.com/exitae337/orchestergo/api"
 )
@@ -29,9 +28,8 @@ var secretErrors = []api.Code{api.SecretNotFound, api.NotReady}
 
 // Routes about secrets. None returns a value.
 var (
-	listSecrets = jsonRoute(func(s *Server, _ http.ResponseWriter, r *http.Request) ([]api.Secret, error) {
-		return s.cfg.Service.Secrets(r.Context())
-	}, route{id: "listSecrets", method: "GET", path: "/v1/secrets", fails: []api.Code{api.NotReady}, about: "list secrets and configs, without their values"})
+	listSecrets = readRoute(api.Service.Secrets, route{id: "listSecrets", method: "GET", path: "/v1/secrets", fails: []api.Code{api.NotReady},
+		about: "list secrets and configs, without their values"})
 	getSecret = nameRoute(api.Service.Secret, route{id: "getSecret", method: "GET", path: "/v1/secrets/{name}", fails: secretErrors,
 		about: "one secret, without its value"})
 	setSecret = bodyRoute(func(s api.Service, ctx context.Context, name string, in newSecret) (api.Secret, error) {

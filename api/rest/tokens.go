@@ -2,7 +2,6 @@ package rest
 
 import (
 	"context"
-	"net/http"
 
 	"github.com/exitae337/orchestergo/api"
 )
@@ -11,16 +10,9 @@ var tokenErrors = []api.Code{api.NotReady, api.Stale}
 
 // Routes about tokens for the API. Only the answer to createToken has the token itself.
 var (
-	listTokens = jsonRoute(func(s *Server, _ http.ResponseWriter, r *http.Request) ([]api.Token, error) {
-		return s.cfg.Service.Tokens(r.Context())
-	}, route{id: "listTokens", method: "GET", path: "/v1/tokens", fails: []api.Code{api.NotReady}, about: "list tokens for this API, without their values"})
-	createToken = jsonRoute(func(s *Server, w http.ResponseWriter, r *http.Request) (api.NewToken, error) {
-		var body api.TokenRequest
-		if err := s.readValid(w, r, &body); err != nil {
-			return api.NewToken{}, err
-		}
-		return s.cfg.Service.CreateToken(r.Context(), body)
-	}, route{id: "createToken", method: "POST", path: "/v1/tokens", in: api.TokenRequest{},
+	listTokens = readRoute(api.Service.Tokens, route{id: "listTokens", method: "GET", path: "/v1/tokens", fails: []api.Code{api.NotReady},
+		about: "list tokens for this API, without their values"})
+	createToken = validRoute(api.Service.CreateToken, route{id: "createToken", method: "POST", path: "/v1/tokens",
 		fails: append([]api.Code{api.TokenExists, api.TableFull, api.ClockOff}, tokenErrors...),
 		about: `create a token: {"name":"ci","role":"deploy","projects":["shop"],"expires":"720h"}; only this answer has its value`})
 	removeToken = nameRoute(api.Service.RemoveToken, route{id: "removeToken", method: "DELETE", path: "/v1/tokens/{name}",
