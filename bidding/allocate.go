@@ -1,6 +1,7 @@
 package bidding
 
 import (
+	"cmp"
 	"container/heap"
 	"encoding/binary"
 	"hash/fnv"
@@ -98,15 +99,12 @@ type offer struct {
 	tie   uint64 // orders nodes with equal scores
 }
 
-// beats reports whether o wins against p.
-func (o offer) beats(p offer) bool {
-	switch {
-	case o.score != p.score:
-		return o.score > p.score
-	case o.tie != p.tie:
-		return o.tie < p.tie
+// compare is negative if o wins against p, and positive if it loses.
+func (o offer) compare(p offer) int {
+	if o.score != p.score {
+		return cmp.Compare(p.score, o.score)
 	}
-	return o.node < p.node
+	return cmp.Or(cmp.Compare(o.tie, p.tie), cmp.Compare(o.node, p.node))
 }
 
 func newAllocation(curves []Curve, rules Rules) *allocation {
@@ -144,7 +142,7 @@ func (a *allocation) placeBeside(slot int, avoid []offer) (Placement, bool) {
 			for len(z.curves) > 0 && (slices.Contains(barred, z.curves[0].node) || slices.ContainsFunc(avoid, func(o offer) bool { return o.node == z.curves[0].node })) {
 				z.passed = append(z.passed, heap.Pop(&z.curves).(*curveHead))
 			}
-			if len(z.curves) > 0 && (best == nil || z.copies < best.copies || z.copies == best.copies && z.curves[0].beats(best.curves[0].offer)) {
+			if len(z.curves) > 0 && (best == nil || z.copies < best.copies || z.copies == best.copies && z.curves[0].compare(best.curves[0].offer) < 0) {
 				best = z
 			}
 		}
@@ -181,14 +179,7 @@ func (a *allocation) restore() {
 // placeStopFirst gives slot to the best node that would stop its own old copy for it.
 func (a *allocation) placeStopFirst(slot int) (Placement, bool) {
 	p := Placement{Slot: slot, StopFirst: true}
-	offers := slices.Clone(a.stopFirstOffers[slot])
-	slices.SortFunc(offers, func(o, p offer) int {
-		if o.beats(p) {
-			return -1
-		}
-		return 1
-	})
-	for _, o := range offers {
+	for _, o := range slices.SortedFunc(slices.Values(a.stopFirstOffers[slot]), offer.compare) {
 		switch {
 		case slices.Contains(a.rules.Barred[slot], o.node):
 		case p.Node == "":
@@ -211,7 +202,7 @@ type curveHeap []*curveHead
 
 func (h curveHeap) Len() int { return len(h) }
 
-func (h curveHeap) Less(i, j int) bool { return h[i].beats(h[j].offer) }
+func (h curveHeap) Less(i, j int) bool { return h[i].compare(h[j].offer) < 0 }
 
 func (h curveHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
 

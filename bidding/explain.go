@@ -154,9 +154,4 @@ func (a *Auction) nameOf(node api.NodeID) string {
 }
 
 // displayName returns name, or a short form of the id if there is none.
-func displayName(node api.NodeID, name string) string {
-	if name == "" {
-		return node.Short()
-	}
-	return name
-}
+func displayName(node api.NodeID, name string) string { return cmp.Or(name, node.Short()) }

@@ -2,6 +2,7 @@ package bidding
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -60,12 +61,7 @@ func portKey(p api.Port, claim []byte) []byte {
 }
 
 // transport returns the protocol of p, which records may leave out.
-func transport(p api.Port) string {
-	if p.Protocol == "" {
-		return "tcp"
-	}
-	return p.Protocol
-}
+func transport(p api.Port) string { return cmp.Or(p.Protocol, "tcp") }
 
 // Ledger is what a node has committed of its resources. It is a value: With and Without
 // return changed copies. These share most memory with the original, so a bid can try out

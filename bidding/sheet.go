@@ -41,19 +41,14 @@ func (a *Auction) Sheet(now time.Time) api.Sheet {
 	for _, b := range a.order {
 		s.Bids = append(s.Bids, b.sheetBid())
 	}
-	slices.SortStableFunc(s.Bids, func(x, y api.SheetBid) int {
-		first := func(b api.SheetBid) offer {
-			o := offer{node: b.Node, score: -1, tie: tieBreak(a.lot.Seed, b.Node)}
-			if len(b.Scores) > 0 {
-				o.score = b.Scores[0]
-			}
-			return o
+	first := func(b api.SheetBid) offer {
+		o := offer{node: b.Node, score: -1, tie: tieBreak(a.lot.Seed, b.Node)}
+		if len(b.Scores) > 0 {
+			o.score = b.Scores[0]
 		}
-		if first(x).beats(first(y)) {
-			return -1
-		}
-		return 1
-	})
+		return o
+	}
+	slices.SortFunc(s.Bids, func(x, y api.SheetBid) int { return first(x).compare(first(y)) })
 	return s
 }
 

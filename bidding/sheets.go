@@ -16,23 +16,15 @@ const (
 
 // Sheets keeps the records of the latest auctions in memory. It is safe for concurrent use.
 type Sheets struct {
-	mu     sync.RWMutex // guards the fields below
-	order  []string     // ids, oldest first
-	byID   map[string]api.Sheet
-	latest map[slotID]string // the last auction about each slot
-	rows   int
-}
-
-// slotID is a slot of one life of a job.
-type slotID struct {
-	job  string
-	life int64
-	slot int
+	mu    sync.RWMutex // guards the fields below
+	order []string     // ids, oldest first
+	byID  map[string]api.Sheet
+	rows  int
 }
 
 // NewSheets returns an empty store.
 func NewSheets() *Sheets {
-	return &Sheets{byID: map[string]api.Sheet{}, latest: map[slotID]string{}}
+	return &Sheets{byID: map[string]api.Sheet{}}
 }
 
 // Add stores s. It drops the oldest sheets if there are too many, but never s itself.
@@ -45,23 +37,10 @@ func (k *Sheets) Add(s api.Sheet) {
 	k.order = append(k.order, s.ID)
 	k.byID[s.ID] = s
 	k.rows += sheetSize(s)
-	for _, slot := range s.Slots {
-		k.latest[slotID{s.Job, s.Life, slot}] = s.ID
-	}
 	for len(k.order) > 1 && (len(k.order) > maxSheets || k.rows > maxRows) {
-		k.drop(k.order[0])
+		k.rows -= sheetSize(k.byID[k.order[0]])
+		delete(k.byID, k.order[0])
 		k.order = slices.Delete(k.order, 0, 1)
-	}
-}
-
-func (k *Sheets) drop(id string) {
-	s := k.byID[id]
-	delete(k.byID, id)
-	k.rows -= sheetSize(s)
-	for _, slot := range s.Slots {
-		if at := (slotID{s.Job, s.Life, slot}); k.latest[at] == id {
-			delete(k.latest, at)
-		}
 	}
 }
 
@@ -78,10 +57,10 @@ func (k *Sheets) Get(id string) (api.Sheet, bool) {
 
 // Latest returns the sheet of the last auction about a slot. The same holds for its lists.
 func (k *Sheets) Latest(job string, life int64, slot int) (api.Sheet, bool) {
-	k.mu.RLock()
-	defer k.mu.RUnlock()
-	s, ok := k.byID[k.latest[slotID{job, life, slot}]]
-	return s, ok
+	if all := k.Of(job, life, slot); len(all) > 0 {
+		return all[0], true
+	}
+	return api.Sheet{}, false
 }
 
 // Of returns all sheets about a slot, newest first. The same holds for their lists.

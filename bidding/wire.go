@@ -22,12 +22,13 @@ type Message interface {
 	Call | Bid | Award | Answer
 	// Check fails for a message that cannot be right, whatever the state of either side.
 	Check() error
+	version() int // of the protocol
 }
 
 // Check returns what [Message.Check] says of m. It passes messages of other protocol
 // versions, since they are answered with a refusal that names the versions.
 func Check[M Message](m M) error {
-	if CheckWire(wireOf(m)) != nil {
+	if CheckWire(m.version()) != nil {
 		return nil
 	}
 	if err := m.Check(); err != nil {
@@ -36,19 +37,10 @@ func Check[M Message](m M) error {
 	return nil
 }
 
-func wireOf(m any) int {
-	switch m := m.(type) {
-	case Call:
-		return m.Wire
-	case Bid:
-		return m.Wire
-	case Award:
-		return m.Wire
-	case Answer:
-		return m.Wire
-	}
-	return 0
-}
+func (c Call) version() int   { return c.Wire }
+func (b Bid) version() int    { return b.Wire }
+func (a Award) version() int  { return a.Wire }
+func (a Answer) version() int { return a.Wire }
 
 // Check implements [Message].
 func (c Call) Check() error {
