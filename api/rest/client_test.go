@@ -18,25 +18,28 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
-// answering returns the address of a server that reads a request, sends text and closes the
-// connection.
-func answering(t *testing.T, text string) string {
+// accepting returns the address of a server that calls serve with one connection after the other.
+func accepting(t *testing.T, serve func(net.Conn)) string {
 	t.Helper()
 	l := testkit.Listen(t)
 	go func() {
-		for {
-			conn, err := l.Accept()
-			if err != nil {
-				return
-			}
-			if req, err := http.ReadRequest(bufio.NewReader(conn)); err == nil {
-				_, _ = req.Body.Read(make([]byte, 64<<10))
-				fmt.Fprint(conn, text)
-			}
-			conn.Close()
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			serve(conn)
 		}
 	}()
 	return l.Addr().String()
+}
+
+// answering returns the address of a server that reads a request, sends text and closes the
+// connection.
+func answering(t *testing.T, text string) string {
+	return accepting(t, func(conn net.Conn) {
+		defer conn.Close()
+		if req, err := http.ReadRequest(bufio.NewReader(conn)); err == nil {
+			_, _ = req.Body.Read(make([]byte, 64<<10))
+			fmt.Fprint(conn, text)
+		}
+	})
 }
 
 func TestTheNextEndpointIsTried(t *testing.T) {
@@ -185,7 +188,7 @@ func TestAWriteAfterTheServerWasReplaced(t *testing.T) { // the write must not u
 	if err != nil {
 		t.Skipf("the port was taken meanwhile: %v", err)
 	}
-	again := httptest.NewUnstartedServer(rest.NewServer(rest.Config{Service: f, View: testView, Log: silent()}))
+	again := httptest.NewUnstartedServer(newServer(f))
 	again.Listener.Close()
 	again.Listener = l
 	again.Start()
@@ -200,7 +203,7 @@ func TestUnixSocket(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	srv := rest.NewServer(rest.Config{Service: newFake(), View: testView, Log: silent()}).HTTP()
+	srv := newServer(newFake()).HTTP()
 	done := make(chan error, 1)
 	go func() { done <- srv.Serve(l) }()
 	c := dial(t, "", "unix://"+path)

@@ -11,17 +11,21 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/api/rest"
 )
+
+// record has a new server for f answer a request, without a connection.
+func record(f *fake, method, path, body string) *httptest.ResponseRecorder {
+	rec := httptest.NewRecorder()
+	req := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(body))
+	req.Header.Set("Content-Type", "application/json")
+	newServer(f).ServeHTTP(rec, req)
+	return rec
+}
 
 // post sends body to POST /v1/jobs of a new server.
 func post(body string) (*fake, *httptest.ResponseRecorder) {
 	f := newFake()
-	rec := httptest.NewRecorder()
-	req := httptest.NewRequest("POST", "http://localhost/v1/jobs", strings.NewReader(body))
-	req.Header.Set("Content-Type", "application/json")
-	rest.NewServer(rest.Config{Service: f, View: testView, Log: silent()}).ServeHTTP(rec, req)
-	return f, rec
+	return f, record(f, "POST", "/v1/jobs", body)
 }
 
 // TestReadOnlyFieldsAreIgnored checks that exactly those fields are ignored that Job.Spec leaves
@@ -69,14 +73,14 @@ func TestReadOnlyFieldsAreIgnored(t *testing.T) {
 
 func TestAnyValidJobArrivesAsItWasSent(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		text := rapid.StringOfN(rapid.RuneFrom([]rune("aZ0 <&>\"\\\u2028ü😀\t/~")), 0, 8, -1)
+		odd := rapid.StringOfN(rapid.RuneFrom([]rune("aZ0 <&>\"\\\u2028ü😀\t/~")), 0, 8, -1)
 		word := rapid.StringMatching(`[A-NP-Za-z][A-Za-z0-9_.]{0,8}[A-Za-z0-9]`)
 		job := api.NewJob()
 		job.Name = rapid.StringMatching(`[a-z0-9]([a-z0-9_-]{0,8}[a-z0-9])?`).Draw(t, "name")
 		job.Image = "nginx"
 		job.Type = rapid.SampledFrom([]api.JobType{api.ServiceJob, api.BatchJob}).Draw(t, "type")
-		job.Command = rapid.SliceOfN(text, 0, 4).Draw(t, "command")
-		job.Env = rapid.MapOfN(word, text, 0, 4).Draw(t, "env")
+		job.Command = rapid.SliceOfN(odd, 0, 4).Draw(t, "command")
+		job.Env = rapid.MapOfN(word, odd, 0, 4).Draw(t, "env")
 		job.Labels = rapid.MapOfN(word, word, 0, 4).Draw(t, "labels")
 		job.Replicas = rapid.IntRange(0, api.MaxReplicas).Draw(t, "replicas")
 		job.Resources.CPUs = api.CPUs(rapid.Int64Range(0, 1e9).Draw(t, "cpus"))
@@ -90,11 +94,8 @@ func TestAnyValidJobArrivesAsItWasSent(t *testing.T) {
 		for i := range rapid.IntRange(0, 3).Draw(t, "ports") {
 			job.Ports = append(job.Ports, api.Port{Target: 8000 + i, Published: 8000 + i, Protocol: "udp", Mode: "host"})
 		}
-		body, err := json.Marshal(job)
-		if err != nil {
-			t.Fatal(err)
-		}
-		f, rec := post(string(body))
+		body := text(job)
+		f, rec := post(body)
 		if rec.Code != 201 {
 			t.Fatalf("got %d %s for %s", rec.Code, rec.Body, body)
 		}

@@ -31,11 +31,7 @@ func stream(t *testing.T, url string, headers ...string) (*http.Response, *bufio
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
-	res, err := http.DefaultTransport.RoundTrip(request(t, "GET", url, "", headers...).WithContext(ctx))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { res.Body.Close() })
+	res := open(t, request(t, "GET", url, "", headers...).WithContext(ctx))
 	return res, bufio.NewReader(res.Body)
 }
 
@@ -130,7 +126,7 @@ func TestShutdownEndsEventStreams(t *testing.T) {
 	f := newFake()
 	f.happens = make(chan api.Event)
 	l := testkit.Listen(t)
-	srv := rest.NewServer(rest.Config{Service: f, View: testView, Log: silent()}).HTTP()
+	srv := newServer(f).HTTP()
 	go func() { _ = srv.Serve(l) }()
 	f.events = []api.Event{oneEvent()}
 	_, lines := stream(t, "http://"+l.Addr().String()+"/v1/events", "Accept", "application/x-ndjson")

@@ -91,10 +91,7 @@ func TestExecFromWebPages(t *testing.T) {
 		{[]string{"Origin", url}, http.StatusSwitchingProtocols},
 		{nil, http.StatusSwitchingProtocols},
 	} {
-		res, err := http.DefaultTransport.RoundTrip(request(t, "GET", url+"/v1/tasks/web.0/exec", "", append(c.headers, upgrade...)...))
-		if err != nil {
-			t.Fatal(err)
-		}
+		res := open(t, request(t, "GET", url+"/v1/tasks/web.0/exec", "", append(c.headers, upgrade...)...))
 		res.Body.Close()
 		equal(t, strings.Join(c.headers, " "), res.StatusCode, c.status)
 	}

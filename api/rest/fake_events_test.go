@@ -1,10 +1,51 @@
 package rest_test
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/exitae337/orchestergo/api"
 )
+
+// feed passes on what is kept and then, if it is to follow, what comes from more until that is closed.
+func feed[T any](ctx context.Context, kept []T, follow bool, more <-chan T, each func(T) error) error {
+	for _, v := range kept {
+		if err := each(v); err != nil {
+			return err
+		}
+	}
+	for follow && more != nil {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case v, ok := <-more:
+			if !ok {
+				return nil
+			}
+			if err := each(v); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (f *fake) Logs(ctx context.Context, names []string, o api.LogOptions, each func(api.LogLine) error) (err error) {
+	if err := f.call("logs ", names); err != nil {
+		return err
+	}
+	defer func() { f.logEnded <- err }()
+	for _, name := range names {
+		if err := refused["task "+name]; err != nil && !api.ValidJobName(name) {
+			return err
+		}
+	}
+	f.mu.Lock()
+	f.logOpts = o
+	lines, follow, logErr := f.lines, f.follow, f.logErr
+	f.mu.Unlock()
+	return cmp.Or(feed(ctx, lines, o.Follow, follow, each), logErr)
+}
 
 func (f *fake) Events(ctx context.Context, filter api.EventFilter, each func(api.Event) error) error {
 	if err := f.call("events"); err != nil {
@@ -14,25 +55,7 @@ func (f *fake) Events(ctx context.Context, filter api.EventFilter, each func(api
 	f.wanted = append(f.wanted, filter)
 	kept, happens := f.events, f.happens
 	f.mu.Unlock()
-	for _, e := range kept {
-		if err := each(e); err != nil {
-			return err
-		}
-	}
-	for filter.Follow && happens != nil {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case e, ok := <-happens:
-			if !ok {
-				return nil
-			}
-			if err := each(e); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return feed(ctx, kept, filter.Follow, happens, each)
 }
 
 func (f *fake) WaitJob(ctx context.Context, name string, goal api.Goal) (api.Job, bool, error) {

@@ -258,41 +258,6 @@ func (f *fake) Restart(_ context.Context, name string, o api.WriteOptions) (api.
 	return f.change("restart", name, o, func(*api.Job) bool { return true })
 }
 
-func (f *fake) Logs(ctx context.Context, names []string, o api.LogOptions, each func(api.LogLine) error) (err error) {
-	if err := f.call("logs ", names); err != nil {
-		return err
-	}
-	defer func() { f.logEnded <- err }()
-	for _, name := range names {
-		if err := refused["task "+name]; err != nil && !api.ValidJobName(name) {
-			return err
-		}
-	}
-	f.mu.Lock()
-	f.logOpts = o
-	lines, follow, logErr := f.lines, f.follow, f.logErr
-	f.mu.Unlock()
-	for _, l := range lines {
-		if err := each(l); err != nil {
-			return err
-		}
-	}
-	for o.Follow && follow != nil {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case l, ok := <-follow:
-			if !ok {
-				return logErr
-			}
-			if err := each(l); err != nil {
-				return err
-			}
-		}
-	}
-	return logErr
-}
-
 func (f *fake) Restore(ctx context.Context, node string, r api.Restoring, o api.WriteOptions) (api.Written, error) {
 	if err := f.call("restore ", node, " ", r.File); err != nil {
 		return api.Written{}, err
@@ -347,6 +312,11 @@ func silent() logrus.FieldLogger {
 	return l
 }
 
+// newServer returns a server for svc that does not listen, and has no revisions.
+func newServer(svc api.Service) *rest.Server {
+	return rest.NewServer(rest.Config{Service: svc, View: testView, Log: silent()})
+}
+
 // serve starts a server for svc. change can change its configuration, or be nil.
 func serve(t *testing.T, svc api.Service, change func(*rest.Config)) *httptest.Server {
 	t.Helper()
@@ -384,20 +354,37 @@ func equal(t *testing.T, what string, got, want any) {
 	}
 }
 
-// ask sends a request, and returns the answer and its body.
-func ask(t *testing.T, req *http.Request) (*http.Response, string) {
+// open sends a request, and returns the answer before its body is read.
+func open(t *testing.T, req *http.Request) *http.Response {
 	t.Helper()
 	res, err := http.DefaultTransport.RoundTrip(req)
 	if err != nil {
 		t.Fatalf("%s %s: %v", req.Method, req.URL, err)
 	}
-	defer res.Body.Close()
+	t.Cleanup(func() { res.Body.Close() })
+	return res
+}
+
+// ask sends a request, and returns the answer and its body.
+func ask(t *testing.T, req *http.Request) (*http.Response, string) {
+	t.Helper()
+	res := open(t, req)
 	body, err := io.ReadAll(res.Body)
-	if err != nil {
-		t.Fatalf("%s %s: read: %v", req.Method, req.URL, err)
-	}
-	if res.Header.Get("Cache-Control") == "no-store" { // the answer comes from a Server
+	testkit.Must(t, err)
+	fromServer, forBrowser := res.Header.Get("Cache-Control") == "no-store", req.Header.Get("Accept") == browser && req.URL.Path == "/"
+	if fromServer && !forBrowser { // the description of the API has no pages
 		checkAnswer(t, req, res, string(body))
 	}
 	return res, string(body)
+}
+
+// receive returns what comes from c. It ends the test if nothing does.
+func receive[T any](t *testing.T, what string, c <-chan T) (v T) {
+	t.Helper()
+	select {
+	case v = <-c:
+	case <-time.After(patience):
+		t.Fatalf("not within %s: %s", patience, what)
+	}
+	return v
 }

@@ -5,30 +5,18 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 type ctx = context.Context
 
 const patience = 20 * time.Second
-
-// ended waits until a call of Logs has ended, and returns its error.
-func (f *fake) ended(t *testing.T) error {
-	t.Helper()
-	select {
-	case err := <-f.logEnded:
-		return err
-	case <-time.After(patience):
-		t.Fatalf("the service's Logs did not end within %s", patience)
-		return nil
-	}
-}
 
 func TestLogsAsText(t *testing.T) {
 	f := newFake()
@@ -120,11 +108,7 @@ func TestAnErrorAfterLinesIsNoCleanEnd(t *testing.T) {
 	equal(t, "ndjson", body, `{"time":"2026-01-02T12:00:00.123456789Z","task":"web.0","epoch":2,"node":"n1","stream":"stdout","line":"one"}`+"\n"+
 		`{"error":"n2 is gone","code":"node_unreachable"}`+"\n")
 
-	res, err := http.Get(srv.URL + "/v1/tasks/web.0/logs")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer res.Body.Close()
+	res := open(t, request(t, "GET", srv.URL+"/v1/tasks/web.0/logs", ""))
 	text, err := io.ReadAll(res.Body)
 	equal(t, "text", string(text), "one\n")
 	if !errors.Is(err, io.ErrUnexpectedEOF) {
@@ -138,10 +122,7 @@ func TestFollowedLinesComeAtOnce(t *testing.T) {
 		f.follow = make(chan api.LogLine)
 		srv := serve(t, f, nil)
 		go func() { f.follow <- api.LogLine{Line: "first"} }()
-		res, err := http.DefaultTransport.RoundTrip(request(t, "GET", srv.URL+"/v1/tasks/web.0/logs?follow", "", "Accept", accept))
-		if err != nil {
-			t.Fatal(err)
-		}
+		res := open(t, request(t, "GET", srv.URL+"/v1/tasks/web.0/logs?follow", "", "Accept", accept))
 		lines := bufio.NewReader(res.Body)
 		for _, want := range []string{"first", "second", "third"} {
 			line, err := lines.ReadString('\n')
@@ -156,7 +137,7 @@ func TestFollowedLinesComeAtOnce(t *testing.T) {
 			}
 		}
 		res.Body.Close() // the reader leaves
-		if err := f.ended(t); !errors.Is(err, context.Canceled) {
+		if err := receive(t, "the service's Logs ends", f.logEnded); !errors.Is(err, context.Canceled) {
 			t.Errorf("the service's Logs ended with %v, want %v", err, context.Canceled)
 		}
 	}
@@ -173,7 +154,7 @@ func TestClientStopsFollowing(t *testing.T) {
 		return nil
 	})
 	equal(t, "error", err, context.Canceled)
-	if err := f.ended(t); !errors.Is(err, context.Canceled) {
+	if err := receive(t, "the service's Logs ends", f.logEnded); !errors.Is(err, context.Canceled) {
 		t.Errorf("the service's Logs ended with %v, want %v", err, context.Canceled)
 	}
 
@@ -182,13 +163,8 @@ func TestClientStopsFollowing(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- c.Logs(ctx, []string{"web.0"}, api.LogOptions{Follow: true}, nil) }()
 	cancel()
-	select {
-	case err := <-done:
-		if !errors.Is(err, context.Canceled) {
-			t.Errorf("got %v, want %v", err, context.Canceled)
-		}
-	case <-time.After(patience):
-		t.Fatal("Logs went on after its context ended")
+	if err := receive(t, "Logs ends with its context", done); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v, want %v", err, context.Canceled)
 	}
 }
 
@@ -209,12 +185,7 @@ func TestShutdownEndsStreams(t *testing.T) {
 			})
 		}()
 		if quiet {
-			for deadline := time.Now().Add(patience); len(f.called()) == 0; {
-				if time.Now().After(deadline) {
-					t.Fatal("the service was not called")
-				}
-				<-time.Tick(time.Millisecond)
-			}
+			testkit.Await(t, "the service is called", func() bool { return len(f.called()) > 0 })
 		} else {
 			<-started
 		}
@@ -223,12 +194,7 @@ func TestShutdownEndsStreams(t *testing.T) {
 			t.Errorf("shutdown with an open stream: %v", err)
 		}
 		cancel()
-		select {
-		case err := <-done:
-			equal(t, "the stream's end", api.CodeOf(err), api.NotReady)
-		case <-time.After(patience):
-			t.Fatal("the stream went on")
-		}
+		equal(t, "the stream's end", api.CodeOf(receive(t, "the stream ends", done)), api.NotReady)
 	}
 }
 
@@ -236,11 +202,8 @@ func TestShutdownCutsAReaderThatDoesNotRead(t *testing.T) {
 	f := newFake()
 	f.follow = make(chan api.LogLine)
 	srv := serve(t, f, nil)
-	res, err := http.DefaultTransport.RoundTrip(request(t, "GET", srv.URL+"/v1/tasks/web.0/logs?follow&tail=0", "", "X", firstLine(f)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer res.Body.Close()
+	go func() { f.follow <- api.LogLine{Line: "first"} }() // so that the stream begins
+	open(t, request(t, "GET", srv.URL+"/v1/tasks/web.0/logs?follow&tail=0", ""))
 	full := make(chan struct{})
 	go func() { // until the buffers are full and the handler hangs in its write
 		line := api.LogLine{Line: strings.Repeat("x", 1<<16)}
@@ -259,12 +222,6 @@ func TestShutdownCutsAReaderThatDoesNotRead(t *testing.T) {
 	if err := srv.Config.Shutdown(ctx); err != nil {
 		t.Errorf("shutdown: %v", err)
 	}
-}
-
-// firstLine writes a line in the background, so that a stream begins.
-func firstLine(f *fake) string {
-	go func() { f.follow <- api.LogLine{Line: "first"} }()
-	return "x"
 }
 
 func TestASlowReaderGetsEverything(t *testing.T) {

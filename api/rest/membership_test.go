@@ -55,13 +55,10 @@ func TestFront(t *testing.T) {
 	equal(t, "its code", readProblem(t, res, body).Code, string(api.NotReady))
 	equal(t, "when to come back", res.Header.Get("Retry-After"), "1")
 
-	server := func(f *fake) *rest.Server {
-		return rest.NewServer(rest.Config{Service: f, View: testView, Log: silent()})
-	}
 	first, second := newFake(), newFake()
 	first.follow = make(chan api.LogLine) // nothing comes
 	first.lines = []api.LogLine{{Line: "one"}}
-	front.Set(server(first))
+	front.Set(newServer(first))
 	c := dial(t, "", srv.URL)
 	started, done := make(chan struct{}, 1), make(chan error, 1)
 	go func() {
@@ -71,7 +68,7 @@ func TestFront(t *testing.T) {
 		})
 	}()
 	<-started
-	front.Set(server(second))
+	front.Set(newServer(second))
 	equal(t, "the end of the old one's stream", api.CodeOf(<-done), api.NotReady)
 	equal(t, "asked of the new one", c.Ready(t.Context()), nil)
 	equal(t, "by", second.called(), []string{"ready"})

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"reflect"
 	"regexp"
@@ -19,10 +18,10 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/scenarios/contract"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
-// document returns the document in openapi.json.
-var document = sync.OnceValues(func() (*contract.Document, error) {
+var readDocument = sync.OnceValues(func() (*contract.Document, error) {
 	b, err := os.ReadFile("openapi.json")
 	if err != nil {
 		return nil, err
@@ -30,14 +29,19 @@ var document = sync.OnceValues(func() (*contract.Document, error) {
 	return contract.Read(b)
 })
 
+// document returns the document in openapi.json.
+func document(t *testing.T) *contract.Document {
+	t.Helper()
+	doc, err := readDocument()
+	testkit.Must(t, err)
+	return doc
+}
+
 // checkAnswer fails the test if an answer does not match openapi.json. The tests call it for every
 // answer that they get.
 func checkAnswer(t *testing.T, req *http.Request, res *http.Response, body string) {
 	t.Helper()
-	doc, err := document()
-	if err != nil {
-		t.Fatal(err)
-	}
+	doc := document(t)
 	op := doc.Find(req.Method, req.URL.EscapedPath())
 	if err := doc.Check(op, req.Method, res, []byte(body)); err != nil {
 		t.Errorf("%s %.200s: %v", req.Method, req.URL, err)
@@ -83,10 +87,7 @@ func checkNullable(t *testing.T, v any, at string) {
 // TestExamples checks that each type in a request or an answer has an example. [contract.Read] has compared them
 // with their schemas.
 func TestExamples(t *testing.T) {
-	doc, err := document()
-	if err != nil {
-		t.Fatal(err)
-	}
+	doc := document(t)
 	snake := regexp.MustCompile(`^[a-z][a-z0-9_]*$`)
 	for name, s := range doc.Components.Schemas {
 		for field := range s.Value.Properties {
@@ -121,10 +122,7 @@ func TestExamples(t *testing.T) {
 
 // TestExampleRequests sends the example of each body, and checks that the server accepts it.
 func TestExampleRequests(t *testing.T) {
-	doc, err := document()
-	if err != nil {
-		t.Fatal(err)
-	}
+	doc := document(t)
 	for _, op := range doc.Operations() {
 		if op.RequestBody == nil {
 			continue
@@ -134,15 +132,8 @@ func TestExampleRequests(t *testing.T) {
 			f.put(webJob())
 		}
 		path := strings.NewReplacer("{name}", "web", "/tasks/{id}", "/tasks/web.0", "{id}", "n1").Replace(op.Path)
-		example, err := json.Marshal(op.RequestBody.Value.Content["application/json"].Schema.Value.Example)
-		if err != nil {
-			t.Fatal(err)
-		}
-		req := httptest.NewRequest(op.Method, "http://localhost"+path, bytes.NewReader(example))
-		req.Header.Set("Content-Type", "application/json")
-		rec := httptest.NewRecorder()
-		rest.NewServer(rest.Config{Service: f, View: testView, Log: silent()}).ServeHTTP(rec, req)
-		if rec.Code >= 300 {
+		example := op.RequestBody.Value.Content["application/json"].Schema.Value.Example
+		if rec := record(f, op.Method, path, text(example)); rec.Code >= 300 {
 			t.Errorf("%s with its own example: %d %s", op.OperationID, rec.Code, rec.Body)
 		}
 	}
@@ -151,25 +142,19 @@ func TestExampleRequests(t *testing.T) {
 // TestEveryFieldIsDescribed sets all fields of the types in answers, and checks that the document
 // has exactly these fields.
 func TestEveryFieldIsDescribed(t *testing.T) {
-	doc, err := document()
-	if err != nil {
-		t.Fatal(err)
-	}
+	doc := document(t)
 	source := readSource(t, "..")
 	for name, v := range map[string]any{
 		"Job": &api.Job{}, "Task": &api.Task{}, "Node": &api.Node{}, "Sheet": &api.Sheet{}, "Explanation": &api.Explanation{}, "Version": &api.Version{}, "Problem": &rest.Problem{},
 	} {
 		fillAll(t, source, reflect.ValueOf(v).Elem())
-		text, err := json.Marshal(v)
-		if err != nil {
-			t.Fatal(err)
-		}
+		answer := []byte(text(v))
 		s := doc.Components.Schemas[name].Value
-		if err := contract.Valid(s, text); err != nil {
+		if err := contract.Valid(s, answer); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 		var fields map[string]any
-		if err := json.Unmarshal(text, &fields); err != nil {
+		if err := json.Unmarshal(answer, &fields); err != nil {
 			t.Fatal(err)
 		}
 		for field := range s.Properties {
@@ -227,10 +212,7 @@ func fillAll(t *testing.T, s source, v reflect.Value) {
 
 // TestDocumentHasEveryCode checks that the document has all error codes and their statuses.
 func TestDocumentHasEveryCode(t *testing.T) {
-	doc, err := document()
-	if err != nil {
-		t.Fatal(err)
-	}
+	doc := document(t)
 	codes := doc.Components.Schemas["Code"].Value.Enum
 	equal(t, "codes", len(codes), len(allCodes(t)))
 	for i, code := range allCodes(t) {

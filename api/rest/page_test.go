@@ -2,7 +2,6 @@ package rest_test
 
 import (
 	"encoding/json"
-	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -14,20 +13,10 @@ import (
 // browser is the header Accept of browsers for a page.
 const browser = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"
 
-// browse asks for a page as browsers do. It returns the answer and its body. The description of the API has no pages, so
-// it is not held against that.
+// browse asks for a page as browsers do. It returns the answer and its body.
 func browse(t *testing.T, url string, headers ...string) (*http.Response, string) {
 	t.Helper()
-	res, err := http.DefaultTransport.RoundTrip(request(t, "GET", url, "", append([]string{"Accept", browser}, headers...)...))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer res.Body.Close()
-	body, err := io.ReadAll(res.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return res, string(body)
+	return ask(t, request(t, "GET", url, "", append([]string{"Accept", browser}, headers...)...))
 }
 
 func TestPage(t *testing.T) {
@@ -55,7 +44,7 @@ func TestPageIsMadeOnce(t *testing.T) {
 	f := newFake()
 	srv := serve(t, f, nil)
 	part := func(headers ...string) *http.Response {
-		res, _ := browse(t, srv.URL, append([]string{"Orch-Part", "true"}, headers...)...)
+		res, _ := browse(t, srv.URL+"/", append([]string{"Orch-Part", "true"}, headers...)...)
 		return res
 	}
 	tag := part().Header.Get("ETag")
@@ -71,11 +60,11 @@ func TestPageIsMadeOnce(t *testing.T) {
 func TestSessions(t *testing.T) {
 	closed := func(c *rest.Config) { c.Token, c.SessionKey = "s3cret", "s3cret" }
 	here, there := serve(t, newFake(), closed), serve(t, newFake(), closed)
-	res, body := browse(t, here.URL)
+	res, body := browse(t, here.URL+"/")
 	if res.StatusCode != http.StatusOK || !strings.Contains(body, "Sign in") || res.Header.Get("Orch-Node") != "" {
 		t.Errorf("without a token: %s from %q, want a page that signs in and names no node:\n%s", res.Status, res.Header.Get("Orch-Node"), body)
 	}
-	if res, _ := browse(t, here.URL, "Orch-Part", "true"); res.StatusCode != http.StatusUnauthorized {
+	if res, _ := browse(t, here.URL+"/", "Orch-Part", "true"); res.StatusCode != http.StatusUnauthorized {
 		t.Errorf("the content without a token: %s, want 401", res.Status)
 	}
 	code, err := dial(t, "s3cret", here.URL).SignInCode(t.Context())

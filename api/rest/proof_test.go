@@ -9,29 +9,19 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api/rest"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // relay returns the address of a program that forwards connections to the server at to.
 func relay(t *testing.T, to string) string {
-	t.Helper()
-	l := testkit.Listen(t)
-	go func() {
-		for {
-			near, err := l.Accept()
-			if err != nil {
-				return
-			}
-			far, err := net.Dial("tcp", to)
-			if err != nil {
-				near.Close()
-				continue
-			}
-			go func() { _, _ = io.Copy(far, near); far.Close() }()
-			go func() { _, _ = io.Copy(near, far); near.Close() }()
+	return accepting(t, func(near net.Conn) {
+		far, err := net.Dial("tcp", to)
+		if err != nil {
+			near.Close()
+			return
 		}
-	}()
-	return l.Addr().String()
+		go func() { _, _ = io.Copy(far, near); far.Close() }()
+		go func() { _, _ = io.Copy(near, far); near.Close() }()
+	})
 }
 
 // TestProof checks that a server can prove that it has a key, and that nobody can use the proof of
@@ -78,7 +68,7 @@ func TestProof(t *testing.T) {
 // TestAJoinTokenIsNoBearer checks that a client does not send a join token that it got by mistake.
 func TestAJoinTokenIsNoBearer(t *testing.T) {
 	sent := make(chan string, 1)
-	h := rest.NewServer(rest.Config{Service: newFake(), View: testView, Log: silent()}).HTTP()
+	h := newServer(newFake()).HTTP()
 	orch := h.Handler
 	h.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		sent <- r.Header.Get("Authorization")

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/api/rest"
 )
 
 // TestAQuietStreamShowsThatItLives checks that a stream of JSON lines without news has an empty
@@ -25,7 +24,7 @@ func TestAQuietStreamShowsThatItLives(t *testing.T) {
 			}()
 			w := httptest.NewRecorder()
 			req := request(t, "GET", "http://localhost/v1/tasks/web.0/logs?follow", "", "Accept", accept)
-			rest.NewServer(rest.Config{Service: f, View: testView, Log: silent()}).ServeHTTP(w, req)
+			newServer(f).ServeHTTP(w, req)
 			equal(t, accept+" of half a minute", w.Body.String(), want)
 			equal(t, "flushed", w.Flushed, true)
 		})

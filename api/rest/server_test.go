@@ -2,12 +2,11 @@ package rest_test
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -400,15 +399,8 @@ func TestPanicIsA500(t *testing.T) {
 }
 
 func TestRecorderWorks(t *testing.T) { // it has no deadlines and no connection
-	h := rest.NewServer(rest.Config{Service: newFake(), View: testView, Log: silent()})
-	rec := httptest.NewRecorder()
-	req := httptest.NewRequest("POST", "http://localhost/v1/jobs", strings.NewReader(`{"name":"web","image":"x"}`))
-	req.Header.Set("Content-Type", "application/json")
-	h.ServeHTTP(rec, req)
-	equal(t, "status", rec.Code, 201)
-	rec = httptest.NewRecorder()
-	h.ServeHTTP(rec, httptest.NewRequest("GET", "http://localhost/v1/tasks/web.0/logs?follow", nil))
-	equal(t, "status", rec.Code, 200)
+	equal(t, "status", record(newFake(), "POST", "/v1/jobs", `{"name":"web","image":"x"}`).Code, 201)
+	equal(t, "status", record(newFake(), "GET", "/v1/tasks/web.0/logs?follow", "").Code, 200)
 }
 
 func TestASlowBodyAndHTTP10(t *testing.T) {
@@ -432,11 +424,7 @@ func TestASlowBodyAndHTTP10(t *testing.T) {
 	}
 	defer old.Close()
 	fmt.Fprint(old, "GET /v1/jobs HTTP/1.0\r\n\r\n")
-	var all bytes.Buffer
-	if _, err := all.ReadFrom(old); err != nil {
-		t.Fatal(err)
-	}
-	if !strings.Contains(all.String(), " 421 ") {
-		t.Errorf("a request without a host: got %q, want 421", all.String())
+	if all, err := io.ReadAll(old); err != nil || !strings.Contains(string(all), " 421 ") {
+		t.Errorf("a request without a host: got %q, %v; want 421", all, err)
 	}
 }

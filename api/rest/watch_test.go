@@ -37,12 +37,7 @@ func TestReadsWaitForAChange(t *testing.T) {
 		case <-time.After(30 * time.Millisecond):
 		}
 		rev.bump()
-		select {
-		case got := <-answered:
-			equal(t, wait, got, "200 OK"+body)
-		case <-time.After(patience):
-			t.Fatalf("%s was not answered after a change", wait)
-		}
+		equal(t, wait, receive(t, wait+" is answered after a change", answered), "200 OK"+body)
 	}
 }
 
@@ -97,10 +92,5 @@ func TestOwnETagWaitsForAnotherVersion(t *testing.T) {
 	job, _ := f.get("web")
 	f.put(job)
 	rev.bump()
-	select {
-	case res := <-answered:
-		equal(t, "ETag", res.Header.Get("ETag"), `"2-abcd"`)
-	case <-time.After(patience):
-		t.Fatal("not answered when the job changed")
-	}
+	equal(t, "ETag", receive(t, "an answer after the job changed", answered).Header.Get("ETag"), `"2-abcd"`)
 }
