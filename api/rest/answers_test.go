@@ -192,6 +192,18 @@ func (f *fake) RemoveSecret(_ context.Context, name string) (api.Secret, error) 
 	return reply(f, oneSecret(), "removesecret ", name)
 }
 
+func (f *fake) Tokens(context.Context) ([]api.Token, error) {
+	return reply(f, []api.Token{oneToken()}, "tokens")
+}
+
+func (f *fake) CreateToken(_ context.Context, r api.TokenRequest) (api.NewToken, error) {
+	return reply(f, api.NewToken{Token: oneToken(), Value: api.TokenPrefix + "X"}, "createtoken ", text(r))
+}
+
+func (f *fake) RemoveToken(_ context.Context, name string) (api.Token, error) {
+	return reply(f, oneToken(), "removetoken ", name)
+}
+
 func (f *fake) Ready(context.Context) error { return f.call("ready") }
 
 func (f *fake) Version(context.Context) (api.Version, error) {

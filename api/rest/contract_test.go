@@ -153,6 +153,11 @@ func calls(ctx context.Context, svc api.Service) []call {
 		{"setsecret db-password 512000", nil, func() (any, error) { return nil, svc.SetSecret(ctx, "db-password", make([]byte, api.MaxSecretSize)) }},
 		{"setsecret login@127.0.0.1:5000 2", nil, func() (any, error) { return nil, svc.SetSecret(ctx, "login@127.0.0.1:5000", []byte{0, 255}) }},
 		{"removesecret db-password", oneSecret(), func() (any, error) { return svc.RemoveSecret(ctx, "db-password") }},
+		{"tokens", []api.Token{oneToken()}, func() (any, error) { return svc.Tokens(ctx) }},
+		{`createtoken {"name":"ci","role":"deploy","projects":["shop"]}`, api.NewToken{Token: oneToken(), Value: api.TokenPrefix + "X"}, func() (any, error) {
+			return svc.CreateToken(ctx, api.TokenRequest{Name: "ci", Role: api.DeployRole, Projects: []string{"shop"}})
+		}},
+		{"removetoken ci", oneToken(), func() (any, error) { return svc.RemoveToken(ctx, "ci") }},
 		{"ready", nil, func() (any, error) { return nil, svc.Ready(ctx) }},
 		{"version", oneVersion(), func() (any, error) { return svc.Version(ctx) }},
 	}

@@ -2,6 +2,7 @@ package rest_test
 
 import (
 	"encoding/json"
+	"net/http"
 	"net/http/httptest"
 	"reflect"
 	"strings"
@@ -141,4 +142,15 @@ func FuzzSubmit(f *testing.F) {
 			t.Errorf("got %d %s", rec.Code, rec.Body)
 		}
 	})
+}
+
+// A value that cannot be read is not repeated in the error.
+func TestSecretsAreNotInErrors(t *testing.T) {
+	srv := serve(t, newFake(), nil)
+	for _, body := range []string{`{"value":"hunter2!"}`, `{"value":123456}`, `{"value":hunter2}`, `{"hunter2":"x"`} {
+		res, answer := ask(t, request(t, "PUT", srv.URL+"/v1/secrets/x", body))
+		if res.StatusCode != http.StatusBadRequest || strings.Contains(answer, "hunter2") || strings.Contains(answer, "1234") {
+			t.Errorf("%s: %s, %s; want 400 without the value", body, res.Status, answer)
+		}
+	}
 }

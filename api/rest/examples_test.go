@@ -96,3 +96,8 @@ func oneEvent() api.Event {
 	return api.Event{ID: "boot.7", Type: api.EventTaskRunning, Time: noon, Seen: noon.Add(time.Millisecond), MonoNS: 12, UID: "9f3ac1d2",
 		Message: "web.0@2 on n1  after 3s", Job: "web", Life: 1, Task: "web.0", Epoch: 2, Node: nodeA, NodeName: "n1"}
 }
+
+func oneToken() api.Token {
+	until := noon.Add(720 * time.Hour)
+	return api.Token{Name: "ci", Role: api.DeployRole, Projects: []string{"shop"}, CreatedAt: noon, ExpiresAt: &until}
+}

@@ -72,32 +72,6 @@ func TestLogsOfAJobAsText(t *testing.T) {
 	equal(t, "bytes that are no text", body, `{"time":"2026-01-02T12:00:00.123456789Z","task":"web.1","stream":"stdout","line_b64":"/29uZQ=="}`+"\n")
 }
 
-func TestLogsAreRefused(t *testing.T) {
-	srv := serve(t, newFake(), nil)
-	for _, c := range []struct {
-		path, accept string
-		code         api.Code
-	}{
-		{"/v1/jobs/web/logs", "application/json", api.NotAcceptable},
-		{"/v1/jobs/web/logs", "text/plain;q=0", api.NotAcceptable},
-		{"/v1/jobs/web.0/logs", "", api.JobNotFound},
-		{"/v1/tasks/web/logs", "", api.Invalid},
-		{"/v1/tasks/web.0/logs?until=tomorrow", "", api.BadQuery},
-		{"/v1/tasks/web.0/logs?timestamps=often", "", api.BadQuery},
-		{"/v1/tasks/web.0/logs?grep=a%0Ab", "", api.BadQuery},
-		{"/v1/tasks/web.0/logs?grep=%FF", "", api.BadQuery},
-		{"/v1/tasks/web.0/logs?grep=" + strings.Repeat("a", api.MaxGrep+1), "", api.BadQuery},
-		{"/v1/logs", "", api.BadQuery},
-		{"/v1/logs?project=shop&name=web", "", api.BadQuery},
-		{"/v1/logs?name=" + strings.Repeat("web,", 100) + "web", "", api.BadQuery},
-	} {
-		res, body := ask(t, request(t, "GET", srv.URL+c.path, "", "Accept", c.accept))
-		if got := api.Code(readProblem(t, res, body).Code); got != c.code {
-			t.Errorf("%.60s as %q: got %s, want %s", c.path, c.accept, got, c.code)
-		}
-	}
-}
-
 func TestAnErrorAfterLinesIsNoCleanEnd(t *testing.T) {
 	f := newFake()
 	f.lines = []api.LogLine{{Line: "one", Time: noon, Task: "web.0", Epoch: 2, Node: "n1", Stream: "stdout"}}

@@ -2,6 +2,8 @@ package rest_test
 
 import (
 	"encoding/json"
+	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -125,4 +127,26 @@ func TestContractPlansAndHistory(t *testing.T) {
 		_, err = svc.Generation(ctx, "web", "9 &?")
 		equal(t, "no such generation", err.Error(), "generation 9 &? is not known")
 	})
+}
+
+// TestRestore checks that the answer for a restored job is like that for a new one.
+func TestRestore(t *testing.T) {
+	f := newFake()
+	srv := serve(t, f, nil)
+	url := srv.URL + "/v1/nodes/n2/aside/restore"
+	res, _ := ask(t, request(t, "POST", url, `{"job":"web","file":"aside-1.json"}`, "Idempotency-Key", "once"))
+	equal(t, "status", res.StatusCode, http.StatusCreated)
+	equal(t, "where it is", res.Header.Get("Location"), "/v1/jobs/web")
+	equal(t, "how safe it is", res.Header.Get("Orch-Durable"), "3/3")
+	equal(t, "asked", slices.Contains(f.called(), "restore n2 aside-1.json"), true)
+	equal(t, "the key", f.opts.Key, "once")
+	res, text := ask(t, request(t, "POST", url, `{"job":"web"}`))
+	equal(t, "again", readProblem(t, res, text).Code, string(api.JobExists))
+	equal(t, "its status", res.StatusCode, http.StatusConflict)
+
+	res, text = ask(t, request(t, "GET", srv.URL+"/v1/nodes/n2/aside", ""))
+	equal(t, "status of the list", res.StatusCode, http.StatusOK)
+	if !strings.HasPrefix(text, `[{"job":"web","life":7,`) {
+		t.Errorf("the list is %s", text)
+	}
 }
