@@ -1,7 +1,6 @@
 package api_test
 
 import (
-	"errors"
 	"strings"
 	"testing"
 
@@ -109,16 +108,11 @@ func TestAccessOfAJobIsChecked(t *testing.T) {
 		job := webJob()
 		tt.change(&job)
 		err := job.Validate()
-		var fields []string
-		if e := (*api.Error)(nil); errors.As(err, &e) {
-			for _, f := range e.Fields {
-				fields = append(fields, f.Pointer)
-			}
+		got := faultsAt(err)
+		if strings.HasPrefix(tt.what, "many") {
+			got, _, _ = strings.Cut(got, " ") // each of them is wrong in itself, too
 		}
-		if len(fields) > 0 && strings.HasPrefix(tt.what, "many") {
-			fields = fields[:1] // each of them is wrong in itself, too
-		}
-		if got := strings.Join(fields, " "); api.CodeOf(err) != tt.code || got != tt.fields {
+		if api.CodeOf(err) != tt.code || got != tt.fields {
 			t.Errorf("%s: got %v at %q, want %q at %q", tt.what, err, got, tt.code, tt.fields)
 		}
 	}

@@ -2,7 +2,6 @@ package api_test
 
 import (
 	"encoding/json"
-	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -53,8 +52,7 @@ func TestJobsThatCannotHaveCopies(t *testing.T) {
 	} {
 		job := database()
 		tt.change(&job)
-		var e *api.Error
-		if err := job.Validate(); !errors.As(err, &e) || len(e.Fields) != 1 || e.Fields[0].Pointer != "#/"+tt.field || !strings.Contains(e.Fields[0].Detail, tt.says) {
+		if err := job.Validate(); faultsAt(err) != "#/"+tt.field || !faultSays(err, tt.says) {
 			t.Errorf("%s: %v, want %q about %s", name, err, tt.says, tt.field)
 		}
 	}

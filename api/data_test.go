@@ -1,9 +1,7 @@
 package api_test
 
 import (
-	"errors"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
@@ -80,23 +78,8 @@ func TestScratchNamesAMount(t *testing.T) {
 		"/cache": "", "/other": "nothing is mounted at /other", "cache": "is not the path of a mount", "/": "is not the path of a mount", "/cache/": "is not an absolute path",
 	} {
 		j.Scratch = []string{dir}
-		err := j.Validate()
-		if want == "" && err != nil {
-			t.Errorf("scratch %s: %v", dir, err)
-		} else if want != "" && (err == nil || !strings.Contains(err.Error()+faultsOf(err), want)) {
-			t.Errorf("scratch %s: %v %s, want %q", dir, err, faultsOf(err), want)
+		if err := j.Validate(); (err == nil) != (want == "") || err != nil && !faultSays(err, want) {
+			t.Errorf("scratch %s: got %v, want %q", dir, err, want)
 		}
 	}
-}
-
-// faultsOf returns the details of all faults in err.
-func faultsOf(err error) string {
-	var e *api.Error
-	out := ""
-	if errors.As(err, &e) {
-		for _, f := range e.Fields {
-			out += f.Detail + "\n"
-		}
-	}
-	return out
 }

@@ -1,29 +1,21 @@
 package api_test
 
 import (
-	"reflect"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
 )
 
 func TestParseGPUs(t *testing.T) {
-	for text, want := range map[string]api.GPUs{
+	good := map[string]api.GPUs{
 		"": {}, "0": {}, "all": {Count: api.AllGPUs}, "-1": {Count: api.AllGPUs}, "2": {Count: 2}, "count=2": {Count: 2},
 		"device=1":                       {IDs: []string{"1"}},
 		`"device=0,GPU-3a"`:              {IDs: []string{"0", "GPU-3a"}},
 		"driver=nvidia":                  {Count: 1, Driver: "nvidia"},
 		`all,"capabilities=gpu,compute"`: {Count: api.AllGPUs, Capabilities: []string{"compute"}},
-	} {
-		if got, err := api.ParseGPUs(text); err != nil || !reflect.DeepEqual(got, want) {
-			t.Errorf("ParseGPUs(%q) is %+v (%v), want %+v", text, got, err, want)
-		}
 	}
-	for _, text := range []string{"some", "-2", "size=3", "2,device=0", `"`, "device=0,2"} {
-		if got, err := api.ParseGPUs(text); err == nil {
-			t.Errorf("ParseGPUs(%q) is %+v, want an error", text, got)
-		}
-	}
+	bad := []string{"some", "-2", "size=3", "2,device=0", `"`, "device=0,2"}
+	checkParse(t, api.ParseGPUs, good, bad)
 }
 
 // A node has to have as many GPUs as a task uses, and those that it names.

@@ -2,7 +2,6 @@ package api_test
 
 import (
 	"encoding/json"
-	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -76,13 +75,7 @@ func TestHealthchecksAreChecked(t *testing.T) {
 	} {
 		job := webJob()
 		job.Healthcheck = tt.check
-		var fields []string
-		if e := (*api.Error)(nil); errors.As(job.Validate(), &e) {
-			for _, f := range e.Fields {
-				fields = append(fields, f.Pointer)
-			}
-		}
-		if got := strings.Join(fields, " "); got != tt.fields {
+		if got := faultsAt(job.Validate()); got != tt.fields {
 			t.Errorf("%s: faults at %q, want %q", tt.what, got, tt.fields)
 		}
 	}

@@ -26,6 +26,28 @@ func procJob() api.Job {
 	return job
 }
 
+// faults returns what err says of fields.
+func faults(err error) []api.FieldError {
+	if e, ok := errors.AsType[*api.Error](err); ok {
+		return e.Fields
+	}
+	return nil
+}
+
+// faultsAt returns the pointers of the faults in err, in order and separated by spaces.
+func faultsAt(err error) string {
+	var pointers []string
+	for _, f := range faults(err) {
+		pointers = append(pointers, f.Pointer)
+	}
+	return strings.Join(pointers, " ")
+}
+
+// faultSays reports whether a fault in err has text in its detail.
+func faultSays(err error, text string) bool {
+	return slices.ContainsFunc(faults(err), func(f api.FieldError) bool { return strings.Contains(f.Detail, text) })
+}
+
 func TestValidJobs(t *testing.T) {
 	for what, change := range map[string]func(*api.Job){
 		"the defaults":  func(*api.Job) {},
@@ -146,17 +168,9 @@ func TestInvalidJobs(t *testing.T) {
 		job := webJob()
 		tt.change(&job)
 		err := job.Validate()
-		var e *api.Error
-		if !errors.As(err, &e) || e.Code != tt.code {
-			t.Errorf("%s: got %v, want %s", tt.what, err, tt.code)
+		if got := faultsAt(err); api.CodeOf(err) != tt.code || got != tt.fields {
+			t.Errorf("%s: got %v at %q, want %s at %q", tt.what, err, got, tt.code, tt.fields)
 			continue
-		}
-		var fields []string
-		for _, f := range e.Fields {
-			fields = append(fields, f.Pointer)
-		}
-		if got := strings.Join(fields, " "); got != tt.fields {
-			t.Errorf("%s: faults at %q, want %q (%v)", tt.what, got, tt.fields, err)
 		}
 		if len(err.Error()) > 2000 {
 			t.Errorf("%s: the error has %d bytes", tt.what, len(err.Error()))
@@ -210,9 +224,6 @@ func TestTemplateHash(t *testing.T) {
 	want := base.TemplateHash(0)
 	if want != "159e3f78dc38" { // of tasks that run: another would restart them all
 		t.Errorf("the hash is %q", want)
-	}
-	if len(want) != 12 {
-		t.Errorf("hash %q is not 12 digits", want)
 	}
 	hash := func(change func(*api.Job)) string {
 		job := base

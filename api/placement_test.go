@@ -70,9 +70,8 @@ func TestPlacementIsChecked(t *testing.T) {
 	} {
 		job := webJob()
 		tt.change(&job)
-		err := job.Validate()
-		if got := faultsOf(err); (err == nil) != (tt.want == "") || !strings.Contains(got, tt.want) {
-			t.Errorf("%q %q %d: got %q, want %q", job.Constraints, job.SpreadOver, job.MaxPerNode, got, tt.want)
+		if err := job.Validate(); (err == nil) != (tt.want == "") || err != nil && !faultSays(err, tt.want) {
+			t.Errorf("%q %q %d: got %v, want %q", job.Constraints, job.SpreadOver, job.MaxPerNode, err, tt.want)
 		}
 	}
 }

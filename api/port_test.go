@@ -2,7 +2,6 @@ package api_test
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -92,8 +91,7 @@ func TestPortsOnAddresses(t *testing.T) {
 	} {
 		job := webJob()
 		tt.change(&job)
-		var e *api.Error
-		if err := job.Validate(); !errors.As(err, &e) || len(e.Fields) != 1 || e.Fields[0].Pointer != tt.field || !strings.Contains(e.Fields[0].Detail, tt.says) {
+		if err := job.Validate(); faultsAt(err) != tt.field || !faultSays(err, tt.says) {
 			t.Errorf("%s: got %v, want a fault at %s that says %q", what, err, tt.field, tt.says)
 		}
 	}

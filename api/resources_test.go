@@ -3,6 +3,7 @@ package api_test
 import (
 	"encoding/json"
 	"math"
+	"reflect"
 	"strconv"
 	"strings"
 	"testing"
@@ -13,53 +14,45 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
+// checkParse checks that parse reads the good texts, and refuses the bad ones with a short error.
+func checkParse[T any](t *testing.T, parse func(string) (T, error), good map[string]T, bad []string) {
+	t.Helper()
+	for text, want := range good {
+		if got, err := parse(text); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%q is %+v, %v; want %+v", text, got, err, want)
+		}
+	}
+	for _, text := range bad {
+		if got, err := parse(text); err == nil || len(err.Error()) > 200 {
+			t.Errorf("%.80q is %+v, %v; want an error of at most 200 bytes", text, got, err)
+		}
+	}
+}
+
 func TestParseCPUs(t *testing.T) {
-	for text, want := range map[string]api.CPUs{"0": 0, "2": 2000, ".5": 500, "0.001": 1, "0.25": 250, "1e3": 1_000_000, "1000000": 1e9, "999999.999": 999_999_999, "-0": 0,
-		"500m": 500, "1500m": 1500, "0m": 0, "1000000000m": 1e9} {
-		if got, err := api.ParseCPUs(text); err != nil || got != want {
-			t.Errorf("ParseCPUs(%q) = %d, %v; want %d", text, got, err, want)
-		}
-	}
-	for _, text := range []string{"", " 1", "1 ", "x", "-1", "-0.001", "1000000.001", "1e300", "1e999", "NaN", "Inf", "-Inf", "0.0001", "0.0000000001", "1.0005", "999999.9991", "1,5", "1/2",
-		"m", "0.5m", "-1m", "1000000001m", "500M", "500 m", "500mm", "Infm", strings.Repeat("9", 1000)} {
-		got, err := api.ParseCPUs(text)
-		if err == nil {
-			t.Errorf("ParseCPUs(%q) = %d, want an error", text, got)
-		} else if len(err.Error()) > 200 {
-			t.Errorf("the error about %q… has %d bytes", text[:10], len(err.Error()))
-		}
-	}
+	good := map[string]api.CPUs{"0": 0, "2": 2000, ".5": 500, "0.001": 1, "0.25": 250, "1e3": 1_000_000, "1000000": 1e9, "999999.999": 999_999_999, "-0": 0,
+		"500m": 500, "1500m": 1500, "0m": 0, "1000000000m": 1e9}
+	bad := []string{"", " 1", "1 ", "x", "-1", "-0.001", "1000000.001", "1e300", "1e999", "NaN", "Inf", "-Inf", "0.0001", "0.0000000001", "1.0005", "999999.9991", "1,5", "1/2",
+		"m", "0.5m", "-1m", "1000000001m", "500M", "500 m", "500mm", "Infm", strings.Repeat("9", 1000)}
+	checkParse(t, api.ParseCPUs, good, bad)
 }
 
 func TestParseBytes(t *testing.T) {
-	for text, want := range map[string]api.Bytes{"0": 0, "1": 1, "64m": 64 << 20, "64MiB": 64 << 20, "512MB": 512 << 20, "1.5g": 3 << 29, "1 KiB": 1024, "1t": 1 << 40, "1024p": 1 << 60,
-		"512Mi": 512 << 20, "1Gi": 1 << 30, "1.5Gi": 3 << 29, "64Ki": 64 << 10, "512mi": 512 << 20} {
-		if got, err := api.ParseBytes(text); err != nil || got != want {
-			t.Errorf("ParseBytes(%q) = %d, %v; want %d", text, got, err, want)
-		}
-	}
-	for _, text := range []string{"", " ", "x", "-1", "-1m", "64 bananas", "m", "1e30", "1e300", "NaN", "inf", "99999999p", "1m1", "i", "1i", "1Bi", "1Mii", strings.Repeat("9", 400)} {
-		if got, err := api.ParseBytes(text); err == nil {
-			t.Errorf("ParseBytes(%q) = %d, want an error", text, got)
-		}
-	}
+	good := map[string]api.Bytes{"0": 0, "1": 1, "64m": 64 << 20, "64MiB": 64 << 20, "512MB": 512 << 20, "1.5g": 3 << 29, "1 KiB": 1024, "1t": 1 << 40, "1024p": 1 << 60,
+		"512Mi": 512 << 20, "1Gi": 1 << 30, "1.5Gi": 3 << 29, "64Ki": 64 << 10, "512mi": 512 << 20}
+	bad := []string{"", " ", "x", "-1", "-1m", "64 bananas", "m", "1e30", "1e300", "NaN", "inf", "99999999p", "1m1", "i", "1i", "1Bi", "1Mii", strings.Repeat("9", 400)}
+	checkParse(t, api.ParseBytes, good, bad)
 }
 
 func TestParseDuration(t *testing.T) {
-	for text, want := range map[string]time.Duration{"0": 0, "30": 30 * time.Second, "30s": 30 * time.Second, "1.5": 1500 * time.Millisecond, "-5": -5 * time.Second,
-		"50ms": 50 * time.Millisecond, "1h30m": 90 * time.Minute, "1d": 24 * time.Hour, "1.5d": 36 * time.Hour, "1d12h30m": 36*time.Hour + 30*time.Minute, "-1d1h": -25 * time.Hour} {
-		if got, err := api.ParseDuration(text); err != nil || time.Duration(got) != want {
-			t.Errorf("ParseDuration(%q) = %s, %v; want %s", text, got, err, want)
-		}
+	parse := func(s string) (time.Duration, error) {
+		d, err := api.ParseDuration(s)
+		return time.Duration(d), err
 	}
-	for _, text := range []string{"", " ", "d", "s", "soon", "1 d", "1day", "1h30", "1d30", "1d-2h", "12h1d", "1d1d", "Inf", "NaN", "infd", "1e3", "200000d", strings.Repeat("9", 400), strings.Repeat("9", 400) + "d"} {
-		got, err := api.ParseDuration(text)
-		if err == nil {
-			t.Errorf("ParseDuration(%q) = %s, want an error", text, got)
-		} else if len(err.Error()) > 200 {
-			t.Errorf("the error about %.10q… has %d bytes", text, len(err.Error()))
-		}
-	}
+	good := map[string]time.Duration{"0": 0, "30": 30 * time.Second, "30s": 30 * time.Second, "1.5": 1500 * time.Millisecond, "-5": -5 * time.Second,
+		"50ms": 50 * time.Millisecond, "1h30m": 90 * time.Minute, "1d": 24 * time.Hour, "1.5d": 36 * time.Hour, "1d12h30m": 36*time.Hour + 30*time.Minute, "-1d1h": -25 * time.Hour}
+	bad := []string{"", " ", "d", "s", "soon", "1 d", "1day", "1h30", "1d30", "1d-2h", "12h1d", "1d1d", "Inf", "NaN", "infd", "1e3", "200000d", strings.Repeat("9", 400), strings.Repeat("9", 400) + "d"}
+	checkParse(t, parse, good, bad)
 }
 
 func TestAmountsInJSON(t *testing.T) {
