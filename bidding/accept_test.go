@@ -27,6 +27,12 @@ func TestConsider(t *testing.T) {
 	elsewhere := func(s *situation) {
 		s.st.Known, s.st.Epoch, s.st.Owner, s.st.Served, s.st.OwnerAlive = true, 4, "other", true, true
 	}
+	mayHaveTwo := func(s *situation, has ...int) {
+		s.b.MaxPerNode = 2
+		for _, slot := range has {
+			s.b.Ledger = s.b.Ledger.With(claim(slot, 1, small))
+		}
+	}
 	tests := []struct {
 		name   string
 		change func(s *situation)
@@ -109,6 +115,16 @@ func TestConsider(t *testing.T) {
 			s.b.Ledger = s.b.Ledger.With(bidding.Claim{Job: "x", Life: 1, Epoch: 1, Resources: most})
 		}, code: "no_room"},
 		{name: "keeps its current copy, though two would not fit", change: func(s *situation) { old(s, most); s.st.CanKeep = true }, want: bidding.Verdict{Accept: true}},
+
+		// The node counts its tasks again, since it may have got others since its bid.
+		{name: "the second of two", change: func(s *situation) { mayHaveTwo(s, 1) }, want: bidding.Verdict{Accept: true}},
+		{name: "it has two by now", change: func(s *situation) { mayHaveTwo(s, 1, 2) }, code: bidding.CodeMaxPerNode},
+		{name: "a third beside the old copy", change: func(s *situation) { old(s, small); mayHaveTwo(s, 2) }, code: bidding.CodeMaxPerNode},
+		{name: "a second after the old copy", change: func(s *situation) {
+			old(s, small)
+			mayHaveTwo(s, 2)
+			s.slot.StopFirst = true
+		}, want: bidding.Verdict{Accept: true, StopFirst: true}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

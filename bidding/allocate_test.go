@@ -70,8 +70,7 @@ func drawCurves(t *rapid.T, nodes []api.NodeID, slots int) []bidding.Curve {
 		c := bidding.Curve{Node: n}
 		grades := rapid.SliceOfN(rapid.IntRange(0, 10), 0, 6).Draw(t, "scores")
 		slices.Sort(grades)
-		slices.Reverse(grades)
-		for _, g := range grades {
+		for _, g := range slices.Backward(grades) {
 			c.Scores = append(c.Scores, float64(g)/10)
 		}
 		for _, slot := range rapid.SliceOfNDistinct(rapid.IntRange(0, slots-1), 0, 2, rapid.ID[int]).Draw(t, "swaps") {

@@ -1,10 +1,11 @@
 package bidding_test
 
 import (
-	"container/heap"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"sort"
 	"testing"
 	"time"
 
@@ -20,7 +21,7 @@ type simulation struct {
 	t       *rapid.T
 	rnd     *rand.Rand
 	now     time.Time
-	queue   queue
+	queue   []scheduled // by time, and then in the order in which they were added
 	auction *bidding.Auction
 	nodes   map[api.NodeID]*simBidder
 	lot     bidding.Lot
@@ -30,7 +31,6 @@ type simulation struct {
 	accepted map[bidding.SlotEpoch][]api.NodeID
 	sent     map[bidding.SlotEpoch]map[api.NodeID]bool
 	dead     map[api.NodeID]bool
-	events   int
 }
 
 // simBidder is a bidder with a small table of its own.
@@ -47,22 +47,7 @@ type simBidder struct {
 
 type scheduled struct {
 	at time.Time
-	n  int // orders events at the same time
 	do func()
-}
-
-type queue []scheduled
-
-func (q queue) Len() int { return len(q) }
-func (q queue) Less(i, j int) bool {
-	return q[i].at.Before(q[j].at) || q[i].at.Equal(q[j].at) && q[i].n < q[j].n
-}
-func (q queue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
-func (q *queue) Push(x any)   { *q = append(*q, x.(scheduled)) }
-func (q *queue) Pop() any {
-	last := (*q)[len(*q)-1]
-	*q = (*q)[:len(*q)-1]
-	return last
 }
 
 func newSimulation(t *rapid.T) *simulation {
@@ -96,8 +81,16 @@ func newSimulation(t *rapid.T) *simulation {
 }
 
 func (m *simulation) in(d time.Duration, do func()) {
-	m.events++
-	heap.Push(&m.queue, scheduled{at: m.now.Add(d), n: m.events, do: do})
+	e := scheduled{m.now.Add(d), do}
+	later := sort.Search(len(m.queue), func(i int) bool { return m.queue[i].at.After(e.at) })
+	m.queue = slices.Insert(m.queue, later, e)
+}
+
+// step does what is first in the queue.
+func (m *simulation) step() {
+	e := m.queue[0]
+	m.now, m.queue = e.at, m.queue[1:]
+	e.do()
 }
 
 // arrives schedules what a message does. Some messages are lost, some arrive twice or late.
@@ -206,9 +199,7 @@ func (m *simulation) run() {
 	for !m.auction.Done() {
 		next := m.auction.Next()
 		if len(m.queue) > 0 && !m.queue[0].at.After(next) {
-			e := heap.Pop(&m.queue).(scheduled)
-			m.now = e.at
-			e.do()
+			m.step()
 			continue
 		}
 		if m.now = next; m.now.After(start.Add(30 * time.Minute)) {
@@ -221,17 +212,16 @@ func (m *simulation) run() {
 		m.t.Fatalf("a service's auction took %v, want at most a second for the bids and AwardPatience for each silent node", took)
 	}
 	for len(m.queue) > 0 { // deliver what is still on its way
-		e := heap.Pop(&m.queue).(scheduled)
-		m.now = e.at
-		e.do()
+		m.step()
 	}
 }
 
 func (m *simulation) check() {
 	r := m.auction.Result()
-	count := map[int]int{}
+	count, placed := map[int]int{}, map[int]uint64{}
 	for _, p := range r.Placed {
 		count[p.Slot]++
+		placed[p.Slot] = p.Epoch
 		if claim := m.nodes[p.Node].held[p.Slot]; claim.Epoch != p.Epoch {
 			m.t.Fatalf("the result has %+v as placed, but the node holds %+v", p, claim)
 		}
@@ -251,10 +241,6 @@ func (m *simulation) check() {
 	for _, u := range r.Unanswered {
 		unanswered[u.Slot] = u.Epoch
 	}
-	placed := map[int]uint64{}
-	for _, p := range r.Placed {
-		placed[p.Slot] = p.Epoch
-	}
 	for at, by := range m.accepted {
 		if len(by) > 1 {
 			m.t.Fatalf("%+v was accepted by %v, want one node", at, by)
@@ -269,26 +255,22 @@ func (m *simulation) check() {
 }
 
 func TestAuctionUnderFaults(t *testing.T) {
-	var placed, left, unanswered, silent, refused int
+	seen := map[string]int{} // slots by their result, and awards by their outcome
 	rapid.Check(t, func(t *rapid.T) {
 		m := newSimulation(t)
 		m.run()
 		m.check()
 		r := m.auction.Result()
-		placed, left, unanswered = placed+len(r.Placed), left+len(r.Unplaced), unanswered+len(r.Unanswered)
+		seen["placed"] += len(r.Placed)
+		seen["left"] += len(r.Unplaced)
+		seen["unanswered"] += len(r.Unanswered)
 		for _, row := range m.auction.Sheet(m.now).Awards {
-			switch row.Outcome {
-			case "silent":
-				silent++
-			case "refused":
-				refused++
-			}
+			seen[row.Outcome]++
 		}
 	})
-	t.Logf("placed %d, left %d, unanswered %d; awards silent %d, refused %d", placed, left, unanswered, silent, refused)
-	for what, n := range map[string]int{"placed": placed, "left": left, "unanswered": unanswered, "silent": silent, "refused": refused} {
-		if n == 0 {
-			t.Errorf("no slot or award was %s in any run: the test does not reach it", what)
+	for _, what := range []string{"placed", "left", "unanswered", "silent", "refused"} {
+		if seen[what] == 0 {
+			t.Errorf("no slot or award was %s in any run, so the test does not reach it: %v", what, seen)
 		}
 	}
 }

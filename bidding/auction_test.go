@@ -63,6 +63,13 @@ func only(t *testing.T, effects []bidding.Effect, to api.NodeID, epoch uint64) b
 	return *effects[0].Award
 }
 
+// wonByY returns an auction of one slot, in which y has bid more than x, and the award to y.
+func wonByY(t *testing.T, stopFirst bool) (*bidding.Auction, bidding.Award) {
+	t.Helper()
+	a, effects := begin(t, lot(stopFirst, 1, "x", "y"), map[api.NodeID]bidding.Bid{"x": bidOf(.5), "y": bidOf(.9)})
+	return a, only(t, effects, "y", 5)
+}
+
 func refused(slot int, code string) []bidding.Outcome {
 	return []bidding.Outcome{{Slot: slot, Refusal: &api.Refusal{Code: code, Reason: "says " + code, Retry: "capacity"}}}
 }
@@ -102,8 +109,7 @@ func TestAuctionAccepted(t *testing.T) {
 }
 
 func TestRefusalGoesToTheNextBestAtTheSameEpoch(t *testing.T) {
-	a, effects := begin(t, lot(false, 1, "x", "y"), map[api.NodeID]bidding.Bid{"x": bidOf(.5), "y": bidOf(.9)})
-	aw := only(t, effects, "y", 5)
+	a, aw := wonByY(t, false)
 	next := only(t, a.Settled("y", aw.Seq, refused(0, "no_room"), start), "x", 5)
 	if next.Seq <= aw.Seq {
 		t.Errorf("sending %d after %d: numbers must rise", next.Seq, aw.Seq)
@@ -119,8 +125,7 @@ func TestRefusalGoesToTheNextBestAtTheSameEpoch(t *testing.T) {
 }
 
 func TestUnansweredServiceGetsTheNextEpochElsewhere(t *testing.T) {
-	a, effects := begin(t, lot(false, 1, "x", "y"), map[api.NodeID]bidding.Bid{"x": bidOf(.5), "y": bidOf(.9)})
-	first := only(t, effects, "y", 5)
+	a, first := wonByY(t, false)
 	if got := a.Tick(after(bidding.AwardPatience - time.Second)); len(got) != 0 {
 		t.Fatalf("while a slow node is waited for: %+v", got)
 	}
@@ -155,14 +160,12 @@ func TestUnansweredFrozenSlotGoesToNobodyElse(t *testing.T) {
 }
 
 func TestFailedAwardCountsAsUnanswered(t *testing.T) {
-	a, effects := begin(t, lot(false, 1, "x", "y"), map[api.NodeID]bidding.Bid{"x": bidOf(.5), "y": bidOf(.9)})
-	aw := only(t, effects, "y", 5)
+	a, aw := wonByY(t, false)
 	only(t, a.Unanswered("y", aw.Seq, errors.New("stream reset"), start), "x", 6)
 }
 
 func TestBatchRepeatsToTheSameNode(t *testing.T) {
-	a, effects := begin(t, lot(true, 1, "x", "y"), map[api.NodeID]bidding.Bid{"x": bidOf(.5), "y": bidOf(.9)})
-	first := only(t, effects, "y", 5)
+	a, first := wonByY(t, true)
 	if got := a.Unanswered("y", first.Seq, errors.New("stream reset"), start); len(got) != 0 {
 		t.Fatalf("an error is repeated in its turn, not at once: %+v", got)
 	}
@@ -193,8 +196,7 @@ func TestBatchRepeatsToTheSameNode(t *testing.T) {
 }
 
 func TestDeadBatchBidderIsReplacedUnderTheNextEpoch(t *testing.T) {
-	a, effects := begin(t, lot(true, 1, "x", "y"), map[api.NodeID]bidding.Bid{"x": bidOf(.5), "y": bidOf(.9)})
-	only(t, effects, "y", 5)
+	a, _ := wonByY(t, true)
 	only(t, a.NotAlive("y", after(time.Second)), "x", 6)
 }
 
@@ -202,22 +204,18 @@ func TestKnownEpochs(t *testing.T) {
 	held := func(epoch uint64, unserved bool) []bidding.Outcome {
 		return []bidding.Outcome{{Slot: 0, Refusal: &api.Refusal{Code: "stale_epoch", Reason: "known"}, Epoch: epoch, Unserved: unserved}}
 	}
-	bids := map[api.NodeID]bidding.Bid{"x": bidOf(.5), "y": bidOf(.9)}
 	t.Run("somebody has it", func(t *testing.T) {
-		a, effects := begin(t, lot(false, 1, "x", "y"), bids)
-		aw := only(t, effects, "y", 5)
+		a, aw := wonByY(t, false)
 		if got := a.Settled("y", aw.Seq, held(7, false), start); len(got) != 0 || !a.Done() || len(a.Result().Unplaced) != 1 {
 			t.Errorf("got %+v, done=%v; want the slot left alone", got, a.Done())
 		}
 	})
 	t.Run("nobody serves it", func(t *testing.T) {
-		a, effects := begin(t, lot(false, 1, "x", "y"), bids)
-		aw := only(t, effects, "y", 5)
+		a, aw := wonByY(t, false)
 		only(t, a.Settled("y", aw.Seq, held(7, true), start), "y", 8)
 	})
 	t.Run("complete", func(t *testing.T) {
-		a, effects := begin(t, lot(true, 1, "x", "y"), bids)
-		aw := only(t, effects, "y", 5)
+		a, aw := wonByY(t, true)
 		if got := a.Settled("y", aw.Seq, held(bidding.MaxEpoch, true), start); len(got) != 0 || !a.Done() {
 			t.Errorf("got %+v, done=%v; want nothing above the epoch of complete", got, a.Done())
 		}

@@ -2,6 +2,7 @@ package bidding_test
 
 import (
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -41,19 +42,13 @@ func TestLedgerFits(t *testing.T) {
 		{name: "port of another epoch of the slot", claim: claim(0, 2, mem(1), 80), code: "port_taken", reason: "port 80/tcp is taken by web.0", retry: "capacity"},
 	}
 	for _, test := range tests {
-		t.Run(test.name, func(t *testing.T) {
-			got := ledger.Fits(test.claim)
-			if test.code == "" {
-				if got != nil {
-					t.Fatalf("got refusal %+v, want none", *got)
-				}
-				return
-			}
-			want := api.Refusal{Code: test.code, Reason: test.reason, Retry: test.retry}
-			if got == nil || *got != want {
-				t.Fatalf("got %+v, want %+v", got, want)
-			}
-		})
+		var want *api.Refusal
+		if test.code != "" {
+			want = &api.Refusal{Code: test.code, Reason: test.reason, Retry: test.retry}
+		}
+		if got := ledger.Fits(test.claim); !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got refusal %+v, want %+v", test.name, got, want)
+		}
 	}
 	udp := claim(1, 1, mem(1))
 	udp.Ports = []api.Port{{Published: 80, Protocol: "udp"}}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	"pgregory.net/rapid"
 
@@ -45,35 +44,6 @@ func TestMakeBidKeepsToTheMaximum(t *testing.T) {
 	}
 }
 
-// The node that is awarded a slot counts its tasks again, since it may have got others since its bid.
-func TestConsiderKeepsToTheMaximum(t *testing.T) {
-	for _, tt := range []struct {
-		name      string
-		claims    []bidding.Claim
-		runsOld   bool
-		stopFirst bool // as the award allows
-		want      bidding.Verdict
-		code      string
-	}{
-		{"one is possible", []bidding.Claim{claim(1, 1, small)}, false, false, bidding.Verdict{Accept: true}, ""},
-		{"it has two by now", []bidding.Claim{claim(1, 1, small), claim(2, 1, small)}, false, false, bidding.Verdict{}, bidding.CodeMaxPerNode},
-		{"beside the old copy", []bidding.Claim{claim(0, 1, small), claim(2, 1, small)}, true, false, bidding.Verdict{}, bidding.CodeMaxPerNode},
-		{"after the old copy", []bidding.Claim{claim(0, 1, small), claim(2, 1, small)}, true, true, bidding.Verdict{Accept: true, StopFirst: true}, ""},
-	} {
-		b := node("n1", roomy, tt.claims...)
-		b.MaxPerNode = 2
-		st := bidding.SlotView{Job: process("web", small), Life: 1, SameJob: true, Wanted: true, RunsOldCopy: tt.runsOld}
-		got := bidding.Consider(bidding.Award{Wire: 1, Seq: 1}, bidding.AwardSlot{Epoch: 5, StopFirst: tt.stopFirst}, st, b)
-		code := ""
-		if got.Refusal != nil {
-			code = got.Refusal.Code
-		}
-		if got.Accept != tt.want.Accept || got.StopFirst != tt.want.StopFirst || code != tt.code {
-			t.Errorf("%s: got %+v, code %q; want %+v, code %q", tt.name, got, code, tt.want, tt.code)
-		}
-	}
-}
-
 // Each slot goes to the zone with fewest copies, however good the others are. Zones that can take no
 // more are passed over.
 func TestAllocateSpreadsEvenly(t *testing.T) {
@@ -109,25 +79,16 @@ func TestAllocateSpreadsEvenly(t *testing.T) {
 // An auction spreads the slots over the zones, with the copies that run there already. A slot that a
 // node refuses goes to the same zone again if that still has fewest.
 func TestAuctionSpreadsOverALabel(t *testing.T) {
-	job := process("web", small)
-	job.SpreadOver = "rack"
-	now := time.Unix(0, 0)
-	lot := bidding.Lot{ID: "a1", Call: bidding.Call{Job: job, Zones: map[string]int{"r1": 1, "r2": 0}}}
-	for slot := range 5 {
-		lot.Slots = append(lot.Slots, bidding.LotSlot{Slot: slot, Epoch: 1})
-	}
+	l := lot(false, 5, "a", "b", "c", "d")
+	l.Call.Job.SpreadOver, l.Call.Zones = "rack", map[string]int{"r1": 1, "r2": 0}
 	racks := map[api.NodeID]string{"a": "r1", "b": "r1", "c": "r1", "d": "r2"}
-	for _, id := range []api.NodeID{"a", "b", "c", "d"} {
-		lot.Candidates = append(lot.Candidates, bidding.Candidate{ID: id, Name: string(id), Zone: racks[id]})
+	bids := map[api.NodeID]bidding.Bid{}
+	for i, c := range l.Candidates {
+		b := node(c.ID, api.Resources{CPUs: 10_000, Memory: 100 << 20})
+		b.Zone, l.Candidates[i].Zone = racks[c.ID], racks[c.ID]
+		bids[c.ID] = bidding.MakeBid(call(l.Call.Job, upTo(5)...), b)
 	}
-	auction := bidding.NewAuction(lot, new(bidding.Sequence))
-	auction.Start(now)
-	var effects []bidding.Effect
-	for id := range racks {
-		b := node(id, roomy)
-		b.Zone = racks[id]
-		effects = append(effects, auction.Bid(id, bidding.MakeBid(call(job, upTo(5)...), b), nil, now)...)
-	}
+	_, effects := begin(t, l, bids)
 	got := map[string]int{}
 	for _, e := range effects {
 		got[racks[e.To]] += len(e.Award.Slots)

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func someCall() bidding.Call {
@@ -48,50 +49,38 @@ func TestMessagesSurviveTheWire(t *testing.T) {
 }
 
 func TestDecodeRefuses(t *testing.T) {
-	tests := []struct {
-		name   string
-		change func(c *bidding.Call, a *bidding.Award, b *bidding.Bid, s *bidding.Answer)
-	}{
-		{"call without an auction", func(c *bidding.Call, _ *bidding.Award, _ *bidding.Bid, _ *bidding.Answer) { c.Auction = "" }},
-		{"a job name that is a path", func(c *bidding.Call, _ *bidding.Award, _ *bidding.Bid, _ *bidding.Answer) { c.Job.Name = "../x" }},
-		{"no slots", func(c *bidding.Call, _ *bidding.Award, _ *bidding.Bid, _ *bidding.Answer) { c.Slots = nil }},
-		{"slots out of order", func(c *bidding.Call, _ *bidding.Award, _ *bidding.Bid, _ *bidding.Answer) { c.Slots = []int{3, 3} }},
-		{"a slot beyond all", func(c *bidding.Call, _ *bidding.Award, _ *bidding.Bid, _ *bidding.Answer) {
-			c.Slots = []int{1 << 50}
-		}},
-		{"negative memory", func(c *bidding.Call, _ *bidding.Award, _ *bidding.Bid, _ *bidding.Answer) {
-			c.Job.Resources.Memory = -1
-		}},
-		{"award without a number", func(_ *bidding.Call, a *bidding.Award, _ *bidding.Bid, _ *bidding.Answer) { a.Seq = 0 }},
-		{"award without a job", func(_ *bidding.Call, a *bidding.Award, _ *bidding.Bid, _ *bidding.Answer) { a.Job = nil }},
-		{"award of epoch 0", func(_ *bidding.Call, a *bidding.Award, _ *bidding.Bid, _ *bidding.Answer) { a.Slots[0].Epoch = 0 }},
-		{"award of the epoch of complete", func(_ *bidding.Call, a *bidding.Award, _ *bidding.Bid, _ *bidding.Answer) {
-			a.Slots[0].Epoch = bidding.MaxEpoch
-		}},
-		{"award of one slot twice", func(_ *bidding.Call, a *bidding.Award, _ *bidding.Bid, _ *bidding.Answer) {
-			a.Slots = append(a.Slots, a.Slots[0])
-		}},
-		{"rising scores", func(_ *bidding.Call, _ *bidding.Award, b *bidding.Bid, _ *bidding.Answer) {
-			b.Scores = []float64{.1, .2}
-		}},
-		{"a score above 1", func(_ *bidding.Call, _ *bidding.Award, b *bidding.Bid, _ *bidding.Answer) { b.Scores = []float64{1.1} }},
-		{"stop first without scores", func(_ *bidding.Call, _ *bidding.Award, b *bidding.Bid, _ *bidding.Answer) { b.StopFirst = []int{1} }},
-		{"answer for a slot below 0", func(_ *bidding.Call, _ *bidding.Award, _ *bidding.Bid, s *bidding.Answer) {
-			s.Slots = []bidding.AnswerSlot{{Slot: -1}}
-		}},
+	type messages struct {
+		call   bidding.Call
+		award  bidding.Award
+		bid    bidding.Bid
+		answer bidding.Answer
 	}
-	for _, test := range tests {
-		t.Run(test.name, func(t *testing.T) {
-			c, a, b, s := someCall(), someAward(), bidding.Bid{Wire: 1}, bidding.Answer{Wire: 1}
-			if errs := []error{recode(t, c), recode(t, a), recode(t, b), recode(t, s)}; errors.Join(errs...) != nil {
-				t.Fatalf("before the change: %v", errs)
-			}
-			test.change(&c, &a, &b, &s)
-			err := errors.Join(recode(t, c), recode(t, a), recode(t, b), recode(t, s))
-			if !errors.Is(err, bidding.ErrMalformed) {
-				t.Errorf("got error %v, want ErrMalformed", err)
-			}
-		})
+	decode := func(m messages) error {
+		return errors.Join(recode(t, m.call), recode(t, m.award), recode(t, m.bid), recode(t, m.answer))
+	}
+	for name, change := range map[string]func(*messages){
+		"call without an auction":        func(m *messages) { m.call.Auction = "" },
+		"a job name that is a path":      func(m *messages) { m.call.Job.Name = "../x" },
+		"no slots":                       func(m *messages) { m.call.Slots = nil },
+		"slots out of order":             func(m *messages) { m.call.Slots = []int{3, 3} },
+		"a slot beyond all":              func(m *messages) { m.call.Slots = []int{1 << 50} },
+		"negative memory":                func(m *messages) { m.call.Job.Resources.Memory = -1 },
+		"award without a number":         func(m *messages) { m.award.Seq = 0 },
+		"award without a job":            func(m *messages) { m.award.Job = nil },
+		"award of epoch 0":               func(m *messages) { m.award.Slots[0].Epoch = 0 },
+		"award of the epoch of complete": func(m *messages) { m.award.Slots[0].Epoch = bidding.MaxEpoch },
+		"award of one slot twice":        func(m *messages) { m.award.Slots = append(m.award.Slots, m.award.Slots[0]) },
+		"rising scores":                  func(m *messages) { m.bid.Scores = []float64{.1, .2} },
+		"a score above 1":                func(m *messages) { m.bid.Scores = []float64{1.1} },
+		"stop first without scores":      func(m *messages) { m.bid.StopFirst = []int{1} },
+		"answer for a slot below 0":      func(m *messages) { m.answer.Slots = []bidding.AnswerSlot{{Slot: -1}} },
+	} {
+		m := messages{someCall(), someAward(), bidding.Bid{Wire: 1}, bidding.Answer{Wire: 1}}
+		testkit.Must(t, decode(m))
+		change(&m)
+		if err := decode(m); !errors.Is(err, bidding.ErrMalformed) {
+			t.Errorf("%s: got error %v, want ErrMalformed", name, err)
+		}
 	}
 }
 
@@ -135,10 +124,7 @@ func TestLargestMessagesFit(t *testing.T) {
 
 func FuzzDecode(f *testing.F) {
 	for _, m := range []any{someCall(), someAward(), bidding.MakeBid(someCall(), node("n1", mem(9))), bidding.Answer{Wire: 1, Slots: []bidding.AnswerSlot{{Slot: 1}}}} {
-		b, err := json.Marshal(m)
-		if err != nil {
-			f.Fatal(err)
-		}
+		b, _ := encoded(f, m)
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -168,8 +154,7 @@ func FuzzDecode(f *testing.F) {
 
 // again checks that a message that Decode has passed is passed again after a round trip.
 func again[M bidding.Message](t *testing.T, m M) {
-	b, _ := encoded(t, m)
-	if _, err := bidding.Decode[M](b); err != nil {
-		t.Errorf("passed once and not again: %v\n%s", err, b)
+	if err := recode(t, m); err != nil {
+		t.Errorf("passed once and not again: %v\n%+v", err, m)
 	}
 }
