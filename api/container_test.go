@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // options returns all options of a container, written as people do.
@@ -27,9 +28,7 @@ func TestContainerOptionsAreWrittenInOneWay(t *testing.T) {
 	job := webJob()
 	job.ContainerOptions, job.CapAdd = options(), []string{"net_admin", "CAP_CHOWN", "NET_ADMIN"}
 	job.Type, job.Restart.Policy = api.BatchJob, "no" // as an attended one has to be
-	if err := job.Validate(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, job.Validate())
 	want := options()
 	want.WorkingDir, want.ExtraHosts = "/app", []string{"db:10.0.0.5", "v6:::1", "node:host-gateway"}
 	want.Tmpfs, want.CapDrop = []string{"/run:size=64m,mode=1777,exec", "/tmp"}, []string{"ALL", "KILL"}
@@ -90,13 +89,9 @@ func TestEntrypointSurvives(t *testing.T) {
 		job := webJob()
 		job.Command = []string{"x"}
 		for range 2 {
-			if err := json.Unmarshal([]byte(`{"entrypoint":`+sent+`}`), &job); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, json.Unmarshal([]byte(`{"entrypoint":`+sent+`}`), &job))
 			b, err := json.Marshal(job.Spec())
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			var fields map[string]json.RawMessage
 			if err := json.Unmarshal(b, &fields); err != nil || string(fields["entrypoint"]) != want {
 				t.Fatalf("%s is stored as %q (%v), want %q", sent, fields["entrypoint"], err, want)

@@ -27,9 +27,7 @@ func someAward() bidding.Award {
 func encoded(t testing.TB, m any) (b []byte, fits bool) {
 	t.Helper()
 	b, err := json.Marshal(m)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return b, len(b) <= wire.MaxFrame
 }
 

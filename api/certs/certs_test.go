@@ -18,9 +18,7 @@ import (
 func issuer(t *testing.T, seed byte) *certs.Issuer {
 	t.Helper()
 	i, err := certs.NewIssuer(bytes.Repeat([]byte{seed}, 32), "abc")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return i
 }
 
@@ -77,9 +75,7 @@ func TestCertificateOfTheOwner(t *testing.T) {
 	addr := serve(t, certs.Server(cluster.Certificate, own.Certificate))
 	for protocol, want := range map[string]string{"http/1.1": own.Fingerprint(), certs.ClusterProtocol: cluster.Fingerprint()} {
 		conn, err := tls.Dial("tcp", addr, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{protocol, "http/1.1"}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		if got := certs.Fingerprint(conn.ConnectionState().PeerCertificates[0]); got != want {
 			t.Errorf("a client that offers %s gets the certificate %s, want %s", protocol, got, want)
 		}

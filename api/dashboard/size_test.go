@@ -28,12 +28,9 @@ func TestSize(t *testing.T) {
 	}
 	var zipped bytes.Buffer
 	z := gzip.NewWriter(&zipped)
-	if _, err := z.Write(all); err != nil {
-		t.Fatal(err)
-	}
-	if err := z.Close(); err != nil {
-		t.Fatal(err)
-	}
+	_, err := z.Write(all)
+	testkit.Must(t, err)
+	testkit.Must(t, z.Close())
 	if len(all) > maxBytes || zipped.Len() > maxZipped {
 		t.Errorf("templates, styles and scripts have %d bytes, %d with gzip; want at most %d and %d", len(all), zipped.Len(), maxBytes, maxZipped)
 	}

@@ -179,9 +179,8 @@ func TestAWriteAfterTheServerWasReplaced(t *testing.T) { // the write must not u
 	f := newFake()
 	srv := serve(t, f, nil)
 	c := dial(t, "", srv.URL)
-	if _, err := c.Jobs(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.Jobs(t.Context())
+	testkit.Must(t, err)
 	addr := srv.Listener.Addr().String()
 	srv.Close()
 	l, err := net.Listen("tcp", addr)
@@ -200,9 +199,7 @@ func TestAWriteAfterTheServerWasReplaced(t *testing.T) { // the write must not u
 func TestUnixSocket(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s")
 	l, err := net.Listen("unix", path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	srv := newServer(newFake()).HTTP()
 	done := make(chan error, 1)
 	go func() { done <- srv.Serve(l) }()
@@ -214,9 +211,7 @@ func TestUnixSocket(t *testing.T) {
 		DialContext:       func(context.Context, string, string) (net.Conn, error) { return net.Dial("unix", path) },
 	}}
 	res, err := raw.Get("http://orch/v1/jobs/web") // any host will do
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	res.Body.Close()
 	equal(t, "status with another host", res.StatusCode, http.StatusOK)
 	srv.Close()

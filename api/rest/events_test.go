@@ -130,9 +130,8 @@ func TestShutdownEndsEventStreams(t *testing.T) {
 	go func() { _ = srv.Serve(l) }()
 	f.events = []api.Event{oneEvent()}
 	_, lines := stream(t, "http://"+l.Addr().String()+"/v1/events", "Accept", "application/x-ndjson")
-	if _, err := lines.ReadString('\n'); err != nil {
-		t.Fatal(err)
-	}
+	_, err := lines.ReadString('\n')
+	testkit.Must(t, err)
 	begun := time.Now()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()

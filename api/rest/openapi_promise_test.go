@@ -154,9 +154,7 @@ func TestEveryFieldIsDescribed(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 		var fields map[string]any
-		if err := json.Unmarshal(answer, &fields); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, json.Unmarshal(answer, &fields))
 		for field := range s.Properties {
 			if _, ok := fields[field]; !ok {
 				t.Errorf("the document has %s.%s, which no answer has", name, field)

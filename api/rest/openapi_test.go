@@ -133,9 +133,7 @@ var always = []api.Code{api.BadQuery, api.NotAcceptable, api.Unauthorized, api.F
 func TestOpenAPI(t *testing.T) {
 	checkNames(t)
 	got, err := layout(describe(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if want := testkit.Golden(t, "openapi.json", got); got != want {
 		t.Error("openapi.json does not match the routes and types. To generate it: UPDATE_GOLDEN=1 go test ./api/rest -run OpenAPI")
 	}

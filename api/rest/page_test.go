@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // browser is the header Accept of browsers for a page.
@@ -68,9 +69,7 @@ func TestSessions(t *testing.T) {
 		t.Errorf("the content without a token: %s, want 401", res.Status)
 	}
 	code, err := dial(t, "s3cret", here.URL).SignInCode(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	proxied := []string{"Host", "orch.example", "Origin", "https://elsewhere.example"}
 	if _, err := dial(t, code.Token, here.URL).Jobs(t.Context()); api.CodeOf(err) != api.Unauthorized {
 		t.Errorf("the code as a token: %v, want %s", err, api.Unauthorized)
@@ -98,9 +97,7 @@ func TestSessions(t *testing.T) {
 func TestSessionsWithoutToken(t *testing.T) {
 	srv := serve(t, newFake(), func(c *rest.Config) { c.SessionKey = "k" })
 	session, err := dial(t, "", srv.URL).SignIn(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for auth, want := range map[string]int{"Bearer " + session.Token: http.StatusNotFound, "": http.StatusForbidden} {
 		res, _ := ask(t, request(t, "POST", srv.URL+"/v1/jobs/none/stop", "", "Origin", "https://orch.example", "Authorization", auth))
 		if res.StatusCode != want {

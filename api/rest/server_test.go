@@ -13,6 +13,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // problem is an error as a client sees it that knows only the RFC.
@@ -40,9 +41,7 @@ func readProblem(t *testing.T, res *http.Response, body string) problem {
 func request(t *testing.T, method, url, body string, headers ...string) *http.Request {
 	t.Helper()
 	req, err := http.NewRequest(method, url, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if body != "" {
 		req.Header.Set("Content-Type", "application/json")
 	}
@@ -232,22 +231,16 @@ func TestRecorderWorks(t *testing.T) { // it has no deadlines and no connection
 func TestASlowBodyAndHTTP10(t *testing.T) {
 	srv := serve(t, newFake(), nil)
 	conn, err := net.Dial("tcp", srv.Listener.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer conn.Close()
 	fmt.Fprint(conn, "POST /v1/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 27\r\n\r\n{\"name\":\"web\",")
 	fmt.Fprint(conn, `"image":"x"} `)
 	res, err := http.ReadResponse(bufio.NewReader(conn), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	equal(t, "status", res.StatusCode, 201)
 
 	old, err := net.Dial("tcp", srv.Listener.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer old.Close()
 	fmt.Fprint(old, "GET /v1/jobs HTTP/1.0\r\n\r\n")
 	if all, err := io.ReadAll(old); err != nil || !strings.Contains(string(all), " 421 ") {

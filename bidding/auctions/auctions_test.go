@@ -276,9 +276,7 @@ func ask(t *testing.T, from, to *testNode, id protocol.ID, raw []byte) ([]byte, 
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	s, err := from.host.NewStream(ctx, to.host.ID(), id)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer s.Close()
 	if _, err := s.Write(raw); err != nil {
 		return nil, err
@@ -326,9 +324,7 @@ func TestServerSurvivesBadRequests(t *testing.T) {
 func encoded(t *testing.T, message any) []byte {
 	t.Helper()
 	b, err := json.Marshal(message)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return b
 }
 
