@@ -154,24 +154,27 @@ func TestAWriteToAJobIsRepeatedUnderItsKey(t *testing.T) {
 }
 
 func TestAWriteThatIsGivenUp(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
 	release := make(chan struct{})
-	srv := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-release }))
+	srv := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		cancel() // only now, so that the write has arrived
+		<-release
+	}))
 	defer srv.Close()
 	defer close(release)
-	ctx, cancel := context.WithTimeout(t.Context(), 50*1e6)
-	defer cancel()
 	c := dial(t, "", srv.URL)
 	_, err := c.Stop(ctx, "web", api.WriteOptions{})
-	if !errors.Is(err, rest.ErrOutcomeUnknown) || !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("write: got %v, want %v and %v", err, rest.ErrOutcomeUnknown, context.DeadlineExceeded)
+	if !errors.Is(err, rest.ErrOutcomeUnknown) || !errors.Is(err, context.Canceled) {
+		t.Errorf("write: got %v, want %v and %v", err, rest.ErrOutcomeUnknown, context.Canceled)
 	}
 	_, err = c.Stop(ctx, "web", api.WriteOptions{}) // too late to be sent at all
-	if errors.Is(err, rest.ErrOutcomeUnknown) || !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("late write: got %v, want only %v", err, context.DeadlineExceeded)
+	if errors.Is(err, rest.ErrOutcomeUnknown) || !errors.Is(err, context.Canceled) {
+		t.Errorf("late write: got %v, want only %v", err, context.Canceled)
 	}
 	_, err = c.Jobs(ctx)
-	if !errors.Is(err, context.DeadlineExceeded) || errors.Is(err, rest.ErrUnreachable) {
-		t.Errorf("read: got %v, want %v", err, context.DeadlineExceeded)
+	if !errors.Is(err, context.Canceled) || errors.Is(err, rest.ErrUnreachable) {
+		t.Errorf("read: got %v, want %v", err, context.Canceled)
 	}
 }
 

@@ -221,9 +221,15 @@ func TestContractWait(t *testing.T) {
 	both(t, func(t *testing.T, f *fake, svc api.Service) {
 		f.put(webJob())
 		f.inVain.Store(true)
-		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
-		defer cancel()
-		job, reached, err := svc.WaitJob(ctx, "web", api.GoalComplete)
+		waitFor := func(d time.Duration) (api.Job, bool, error) {
+			ctx, cancel := context.WithTimeout(t.Context(), d)
+			defer cancel()
+			return svc.WaitJob(ctx, "web", api.GoalComplete)
+		}
+		job, reached, err := waitFor(300 * time.Millisecond)
+		if job.Generation == 0 && err == nil { // on a busy machine, no answer has come by then
+			job, reached, err = waitFor(patience)
+		}
 		equal(t, "in vain", []any{job.Name, job.Generation, reached, err}, []any{"web", uint64(1), false, nil})
 		f.inVain.Store(false)
 		job, reached, err = svc.WaitJob(t.Context(), "web", api.GoalRunning)
