@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // greedy does what Allocate does, but looks at all offers for every slot. tie orders nodes
@@ -159,7 +160,7 @@ func place5000(tb testing.TB) []bidding.Placement {
 }
 
 func TestPlace5000InOneRound(t *testing.T) {
-	begun := time.Now()
+	begun := testkit.CPUTime(t)
 	placed := place5000(t)
 	if len(placed) != 5000 {
 		t.Fatalf("placed %d of 5000", len(placed))
@@ -174,7 +175,7 @@ func TestPlace5000InOneRound(t *testing.T) {
 		}
 	}
 	// It takes some 10 ms; a step that is quadratic in the slots takes seconds.
-	if took := time.Since(begun); took > 2*time.Second {
+	if took := testkit.CPUTime(t) - begun; took > 2*time.Second {
 		t.Errorf("took %v, want a fraction of a second", took)
 	}
 }

@@ -70,7 +70,8 @@ func newSimulation(t *rapid.T) *simulation {
 	}
 	m.lot = lot(rapid.Bool().Draw(t, "stopFirst"), rapid.IntRange(1, 12).Draw(t, "slots"), ids...)
 	m.lot.Seed = m.rnd.Uint64()
-	for _, n := range m.nodes {
+	for _, id := range ids { // not in the order of the map, so that a seed repeats its run
+		n := m.nodes[id]
 		for slot := range m.lot.Slots {
 			if m.rnd.IntN(15) == 0 { // knows of an attempt that the auctioneer does not
 				n.epochs[slot], n.owners[slot] = 4+m.rnd.Uint64N(4), "elsewhere"

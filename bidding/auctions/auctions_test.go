@@ -171,7 +171,9 @@ func TestAuctionOverStreams(t *testing.T) {
 	connect(t, me, all[1:]...)
 
 	d := me.auctioneer()
-	result, sheet := d.Hold(t.Context(), lotFor(9, false, all...))
+	l := lotFor(9, false, all...)
+	l.Deadline = bidding.MaxDeadline // its own bid covers all slots, so it would not wait long for the others
+	result, sheet := d.Hold(t.Context(), l)
 	if len(result.Placed) != 9 || len(result.Unplaced) != 0 {
 		t.Fatalf("placed %d, left %+v; want all 9 placed on the three that can", len(result.Placed), result.Unplaced)
 	}
