@@ -71,7 +71,7 @@ func (c *Core) bidder(w *World, j api.Job, life int64, hash string, slots []int)
 		asked[i] = true
 		switch a := c.index.slot(SlotKey{Job: j.Name, Life: life, Slot: i}); {
 		case a == nil || !a.Accepted():
-		case a.State != api.Stopped && a.State != api.Failed && exclusive(j), c.AtMostOnce(j.Name):
+		case a.State != api.Stopped && a.State != api.Failed && exclusive(j), c.index.jobs[j.Name].atMostOnce():
 			b.Taken[i] = a.Epoch()
 		}
 	}

@@ -41,7 +41,7 @@ func (w *World) abandoned(j *JobRecord, a *Assignment) bool {
 			members++
 		}
 	}
-	return members <= 2
+	return members <= 2 || w.meddling.Without == MoveWaits
 }
 
 // whyEarlier says that a task works with a copy of its data, and what is on its earlier node, or nil.

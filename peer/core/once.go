@@ -48,9 +48,6 @@ const (
 // release stored does not, until a node has taken it over.
 func (j *JobRecord) atMostOnce() bool { return j != nil && j.Taker != nil }
 
-// AtMostOnce reports whether each task of a job runs at most once.
-func (c *Core) AtMostOnce(job string) bool { return c.index.jobs[job].atMostOnce() }
-
 // conditionAtMostOnce is [World.Condition] for a slot that runs at most once and has the record a.
 func (w *World) conditionAtMostOnce(j *JobRecord, a *Assignment) Condition {
 	switch {

@@ -29,7 +29,7 @@ func (w *World) copiesOn(name string) (out []*Node) {
 
 // lacksCopies says of which volume a node has no copy, although slot k of j reads one, or returns nil.
 func (w *World) lacksCopies(j *JobRecord, k SlotKey, id api.NodeID) *Reason {
-	if j == nil || w.Volumes == nil || w.anywhere {
+	if j == nil || w.Volumes == nil || w.meddling.ReadAnywhere {
 		return nil
 	}
 	for _, name := range j.Spec.CopiesRead(k.Slot) {

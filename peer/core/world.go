@@ -35,7 +35,7 @@ type World struct {
 	owners    map[int]api.NodeID          // the nodes of the slots of global jobs; nil until indexes is called
 	order     []int                       // the keys of owners, sorted
 	orders    *orders                     // of the nodes, by job; nil if they are not remembered
-	anywhere  bool                        // see Meddling.ReadAnywhere
+	meddling  Meddling
 }
 
 // World returns what this node knows now.
@@ -60,7 +60,7 @@ func (c *Core) keep(w *World) *World {
 // read makes w show what x and the memory of c have.
 func (w *World) read(c *Core, x *index) {
 	w.index, w.Slots, w.Homes, w.Volumes, w.Secrets, w.Job, w.Guests = x, x.slot, x.home, x.copiesOf, x.secret, x.job, x.guestsOf
-	w.Changed, w.Memory, w.Auctions, w.anywhere = x.changedAt, c.memory, c.auctions, c.meddling.ReadAnywhere
+	w.Changed, w.Memory, w.Auctions, w.meddling = x.changedAt, c.memory, c.auctions, c.meddling
 }
 
 // Node returns what is known of a node. It is never nil.

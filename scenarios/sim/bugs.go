@@ -154,6 +154,7 @@ func Bugs() []Bug {
 		Bug{Name: "no-leases", Rule: "such a task also ends if its agent cannot stop it", NoLeases: true}.in("succession"),
 		meddled("lease-after-start", string(core.LeaseFirst), core.Meddling{Without: core.LeaseFirst}).in("abrupt"),
 		meddled("lease-after-guard", string(core.LeaseBefore), core.Meddling{Without: core.LeaseBefore}).in("abrupt"),
+		meddled("hasty-move", string(core.MoveWaits), core.Meddling{Without: core.MoveWaits}).in("overeager"),
 		meddled("promised-twice", string(core.ToOne), core.Meddling{Without: core.ToOne}).in("misjudged"),
 		meddled("promised-anew", string(core.AfterRestart), core.Meddling{Without: core.AfterRestart}).in("misjudged"),
 		meddled("few-promises", string(core.MoreThanHalf), core.Meddling{Without: core.MoreThanHalf}).in("misjudged"),

@@ -89,14 +89,21 @@ func (w *worker) takeCopies(e *core.TakeCopies, done func(error)) {
 		}
 		for _, name := range e.Volumes {
 			w.sim.checkNewest(w.host, name)
-			w.sim.noteLater(name)
-			v := engine.volumes[name]
-			v.copied, v.left = false, true
-			engine.volumes[name] = v
-			w.sim.note("take", w.host.name, name)
 		}
+		w.sim.useCopies(w.host, e.Volumes)
 		done(nil)
 	})
+}
+
+// useCopies makes the copies on a host plain volumes.
+func (s *Sim) useCopies(h *host, names []string) {
+	for _, name := range names {
+		s.noteLater(name)
+		v := h.engine.volumes[name]
+		v.copied, v.left = false, true
+		h.engine.volumes[name] = v
+		s.note("take", h.name, name)
+	}
 }
 
 // checkNewest checks that no host has a newer copy of a volume that more than half of the cluster reach, as they reach h.
@@ -239,6 +246,19 @@ func abrupt(p *Plan, rng *rand.Rand, at time.Duration) {
 	p.addOf(at+16*time.Second, "owner", jobLedger, "slow", 10*time.Second)
 	p.add(at+16*time.Second, 2, "boot", 0)
 	p.addOf(at+18*time.Second+time.Duration(rng.Int64N(int64(5*time.Second))), "owner", jobLedger, "kill", 0)
+}
+
+// overeager cuts off the host of the ledger, and a person moves the task to a copy while it still runs there.
+func overeager(p *Plan, rng *rand.Rand, at time.Duration) {
+	p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true}, 3
+	for i := 1; i < p.Nodes; i++ {
+		p.add(at, i, "drain", 0)
+		p.add(at+5*time.Second, i, "resume", 0)
+	}
+	p.addWrite(at+time.Second, 0, "submit", jobLedger, 2)
+	at += 18 * time.Second
+	p.add(at, 0, "isolate", 32*time.Second)
+	p.addWrite(at+6*time.Second+time.Duration(rng.Int64N(int64(8*time.Second))), 1, "move", jobLedger, 1+rng.IntN(2))
 }
 
 // laggard cuts off one host for a while, so that its copy is old if it has one, and then loses the host of the ledger. The newest copy

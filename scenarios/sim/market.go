@@ -120,11 +120,12 @@ func (a *agent) award(au *auction, to api.NodeID, aw bidding.Award) {
 		a.apply(au, au.Settled(to, aw.Seq, aw.Refused(refusal), a.now()))
 		return
 	}
-	if !a.core.AtMostOnce(au.of.Job) {
+	job, once := a.core.AwardsOnce(aw)
+	if !once {
 		a.sendAward(au, to, aw)
 		return
 	}
-	a.confirm([]string{"j/" + au.of.Job}, func() {
+	a.confirm([]string{core.JobKey(job)}, func() {
 		aw, keys, refusal := a.core.NoteAward(to, aw, a.now())
 		a.flush()
 		if refusal != nil {

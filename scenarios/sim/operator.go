@@ -86,16 +86,16 @@ func (s *Sim) write(at *host, what string, change core.Change) {
 	if err != nil || next == nil {
 		return
 	}
-	r, err := next.Record(a.now())
+	recs, err := next.Records(a.now())
 	if err != nil {
 		s.broken(err.Error())
 		return
 	}
-	s.store(at, what, r)
+	s.store(at, what, recs[0], recs[1:]...)
 }
 
-// store has a node write a record, and acknowledge it when it is on enough disks.
-func (s *Sim) store(at *host, what string, r gossip.Record) {
+// store has a node write a record, and acknowledge it when it is on enough disks. Further records are written with it.
+func (s *Sim) store(at *host, what string, r gossip.Record, with ...gossip.Record) {
 	a := at.agent
 	r = a.written(r)
 	wanted := a.core.Disks(a.now())
@@ -117,7 +117,7 @@ func (s *Sim) store(at *host, what string, r gossip.Record) {
 			s.hurtHolders(on, wanted)
 		}
 	}
-	if !a.put(func() { count(at) }, r) {
+	if !a.put(func() { count(at) }, append(with, r)...) {
 		return
 	}
 	s.note("write", at.name, what)

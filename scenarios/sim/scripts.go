@@ -36,7 +36,7 @@ var rarest = []script{{"outlived", outlived}, {"vault", vault}, {"relic", relic}
 var newest = []script{{"everywhere", everywhere}, {"stubborn", stubborn}, {"medley", medley}, {"pantry", pantry}, {"rota", rota}, {"jar", jar}, {"errand", errand}, {"ruin", ruin}, {"hoard", hoard}, {"misfire", misfire}, {"hindsight", hindsight}, {"remnant", remnant}, {"fileserver", fileserver}, {"retreat", retreat}, {"estate", estate}, {"latedisk", latedisk}, {"recant", recant}, {"tether", tether}, {"timetable", timetable}, {"porter", porter}, {"courier", courier}, {"shelved", shelved}, {"succession", succession}, {"misjudged", misjudged}, {"laggard", laggard}, {"recruits", recruits}}
 
 // fewest holds scripts that only one seed in 512 follows.
-var fewest = []script{{"abrupt", abrupt}, {"deserter", deserter}}
+var fewest = []script{{"abrupt", abrupt}, {"deserter", deserter}, {"overeager", overeager}}
 
 // Scripts returns the names of all scripts.
 func Scripts() (names []string) {

@@ -98,6 +98,8 @@ func (s *Sim) move(at *host, st Step) {
 	names := a.core.Job(st.Job).Spec.BindingVolumes(0)
 	if st.N >= 0 {
 		to = api.Node{ID: s.hosts[st.N].id, Name: s.hosts[st.N].name}
+		copied, _ := a.core.World(a.now()).CopiesFor(k, to.ID)
+		s.useCopies(s.hosts[st.N], copied)
 	}
 	recs, err := a.core.Move(k, to, a.now())
 	if err != nil {
