@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
+	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/runtime/warden"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
@@ -68,7 +70,10 @@ func TestFreezeWriters(t *testing.T) {
 	if _, err := r.MakeVolume(t.Context(), v, 7); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = r.RemoveVolume(context.Background(), v.Source, 7) })
+	t.Cleanup(func() {
+		dockertest.Sweep(t, r.cli, r.cluster) // a volume stays while a container with it runs
+		testkit.Must(t, r.RemoveVolume(context.Background(), v.Source, 7))
+	})
 	freeze := func() (time.Duration, error) {
 		t.Helper()
 		resume, err := d.Freeze(t.Context(), []string{v.Source}, time.Minute)
@@ -107,7 +112,8 @@ func TestFreezeWriters(t *testing.T) {
 // TestFirstLease starts containers that nobody gives another lease, as if their agent had died at once.
 func TestFirstLease(t *testing.T) {
 	r := newRig(t)
-	d := newDriver(t, docker.Config{Cluster: r.cluster, Node: node, Key: key, Warden: filepath.Join(t.TempDir(), "leases")})
+	leases := filepath.Join(t.TempDir(), "leases")
+	d := newDriver(t, docker.Config{Cluster: r.cluster, Node: node, Key: key, Warden: leases})
 	spec := r.spec("db", "sleep")
 	spec.Lease = func() (time.Time, error) { return time.Time{}, runtime.ErrNoLease }
 	if _, err := d.Start(t.Context(), spec, func(api.TaskState, string) {}); !errors.Is(err, runtime.ErrNoLease) {
@@ -120,5 +126,6 @@ func TestFirstLease(t *testing.T) {
 			t.Fatalf("%s: %v", run, err)
 		}
 		testkit.Await(t, run+" ends with its first lease", func() bool { return !r.inspect(t, c.ID).State.Running })
+		testkit.Await(t, "the warden has removed that lease", func() bool { return !slices.Contains(testkit.Names(t, leases), c.ID) })
 	}
 }
