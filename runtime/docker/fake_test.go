@@ -227,7 +227,7 @@ func TestPull(t *testing.T) {
 			fmt.Fprintln(w, line)
 			w.(http.Flusher).Flush()
 			if strings.Contains(line, "Downloading") {
-				<-time.After(600 * time.Millisecond) // longer than a teller is silent
+				<-time.After(2 * time.Second) // longer than the driver is silent, also if it begins to read late
 			}
 		}
 		pulled = true

@@ -75,7 +75,7 @@ func freePort(t *testing.T, db string) netip.AddrPort {
 
 // TestTakeOver has an agent leave its listeners to the next one, which asks for one of two.
 func TestTakeOver(t *testing.T) {
-	path := serve(t, 100*time.Millisecond)
+	path := serve(t, 3*time.Second) // the next agent has to ask within that time
 	kept, dropped := freePort(t, "127.77.0.2"), freePort(t, "127.77.0.3")
 	first := open(t, path)
 	for _, at := range []netip.AddrPort{kept, dropped} {

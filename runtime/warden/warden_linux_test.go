@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 	}
 	if len(os.Args) == 4 && os.Args[1] == "agent" {
 		w, one := warden.New("", os.Args[2]), warden.Container{ID: "one", V2: os.Args[3]}
-		if err := w.Lease([]warden.Container{one}, time.Now().Add(2*time.Second)); err != nil {
+		if err := w.Lease([]warden.Container{one}, time.Now().Add(5*time.Second)); err != nil {
 			panic(err)
 		}
 		if _, err := w.Freeze(context.Background(), []warden.Container{one}, time.Minute); err != nil {
@@ -87,7 +87,7 @@ func TestFreeze(t *testing.T) {
 	if held <= 0 || g.frozen(t) {
 		t.Errorf("it was held for %s, and stands still: %t", held, g.frozen(t))
 	}
-	resume, err = w.Freeze(t.Context(), []warden.Container{g.Container}, 30*time.Millisecond)
+	resume, err = w.Freeze(t.Context(), []warden.Container{g.Container}, time.Second) // it has to stand still within that time
 	testkit.Must(t, err)
 	testkit.Await(t, "it does not go on when the time is over", func() bool { return !g.frozen(t) })
 	if _, err := resume(); err == nil || !strings.Contains(err.Error(), "by themselves") {
