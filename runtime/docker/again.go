@@ -42,10 +42,7 @@ func (d *Driver) exited(ctx context.Context, p plan, again string) (*container.I
 	}
 	switch status := in.State.Status; {
 	case status == container.StateRemoving, status == container.StateDead, status == container.StateExited && p.usesOther(in):
-		if err := d.remove(ctx, in.ID, false); !cerrdefs.IsNotFound(err) {
-			return nil, err
-		}
-		return nil, nil
+		return nil, d.remove(ctx, in.ID, false)
 	case status == container.StateExited:
 		return &in, nil
 	}

@@ -46,17 +46,10 @@ func (d *Driver) ask(ctx context.Context, image string, call func(auth string) e
 	case noAuth != nil:
 		err = fmt.Errorf("%w (no credentials: %w)", err, noAuth)
 	case refusal.MatchString(err.Error()):
-		err = refusedError{fmt.Errorf("%w (if the name is right, orch login %s lets all nodes have it)", err, domain)}
+		err = kindError{runtime.ErrRefused, fmt.Errorf("%w (if the name is right, orch login %s lets all nodes have it)", err, domain)}
 	}
 	return err
 }
-
-// refusedError is the error of a registry that wants another login. It is a runtime.ErrRefused too.
-type refusedError struct{ error }
-
-func (e refusedError) Unwrap() error { return e.error }
-
-func (refusedError) Is(target error) bool { return target == runtime.ErrRefused }
 
 // sharedCredentials returns the cluster's credentials for a registry, in the form that the engine wants, or "".
 func (d *Driver) sharedCredentials(domain string) string {

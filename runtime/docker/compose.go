@@ -3,7 +3,6 @@ package docker
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -39,7 +38,6 @@ const composeTime = 3 * time.Second
 func (d *Driver) ComposeContainers(ctx context.Context) ([]api.ComposeContainer, error) {
 	var out []api.ComposeContainer
 	err := d.engine.do(ctx, composeTime, func(ctx context.Context, l *connection) error {
-		out = nil
 		all, err := l.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("label", composeProject))})
 		if err != nil {
 			return err
@@ -64,14 +62,8 @@ func (d *Driver) ComposeContainers(ctx context.Context) ([]api.ComposeContainer,
 // time, startsAgain returns true.
 func (l *connection) startsAgain(ctx context.Context, id string) bool {
 	in, err := l.ContainerInspect(ctx, id)
-	if cerrdefs.IsNotFound(err) {
-		return false
-	}
-	if err == nil && (in.ContainerJSONBase == nil || in.HostConfig == nil || in.State == nil) {
-		err = errors.New("the answer does not describe the container")
-	}
-	if err != nil {
-		return true
+	if err != nil || in.ContainerJSONBase == nil || in.HostConfig == nil || in.State == nil {
+		return !cerrdefs.IsNotFound(err)
 	}
 	policy := in.HostConfig.RestartPolicy
 	return policy.IsAlways() || policy.IsOnFailure() && in.State.ExitCode != 0

@@ -84,7 +84,7 @@ func (d *Driver) LoadImage(ctx context.Context, id string, archive *os.File) (he
 	}
 	defer d.images.forget()
 	err = d.engine.do(ctx, 0, func(ctx context.Context, l *connection) error {
-		if free, known := d.freeDisk(l); known && free < size {
+		if free, total := d.disk(l); total > 0 && int64(free) < size {
 			return fmt.Errorf("the docker engine's disk has only %s free, and the image needs %s", api.Bytes(free), api.Bytes(size))
 		}
 		present := d.present(ctx, l)
@@ -125,14 +125,14 @@ func readLoad(body io.Reader) (id string, err error) {
 	}
 }
 
-// freeDisk returns how many bytes the engine's disk has free. That is not known if the engine may be
+// disk returns how many bytes the engine's disk has free, and in all. Both are 0 if the engine may be
 // on another machine.
-func (d *Driver) freeDisk(l *connection) (free int64, known bool) {
-	var disk syscall.Statfs_t
-	if !strings.HasPrefix(d.engine.host, "unix://") || syscall.Statfs(l.root, &disk) != nil {
-		return 0, false
+func (d *Driver) disk(l *connection) (free, total uint64) {
+	var fs syscall.Statfs_t
+	if d.socket() == "" || syscall.Statfs(l.root, &fs) != nil {
+		return 0, 0
 	}
-	return int64(disk.Bavail * uint64(disk.Bsize)), true
+	return fs.Bavail * uint64(fs.Bsize), fs.Blocks * uint64(fs.Bsize)
 }
 
 // NameImage implements runtime.ImageDriver.
@@ -252,8 +252,6 @@ func (p *pulledImages) name(engine, id, tag string, names []string) error {
 		for _, name := range names {
 			notes.Names[name] = id
 		}
-		if at := slices.IndexFunc(notes.Images, func(n pulledImage) bool { return n.ID == id }); at >= 0 && !slices.Contains(notes.Images[at].Names, tag) {
-			notes.Images[at].Names = append(notes.Images[at].Names, tag)
-		}
+		notes.addName(id, tag)
 	})
 }

@@ -91,10 +91,7 @@ func (p *plan) publish(l runtime.Labels) error {
 	}
 	p.config.ExposedPorts, p.host.PortBindings = nat.PortSet{}, nat.PortMap{}
 	for _, want := range l.Ports {
-		protocol := want.Protocol
-		if protocol == "" {
-			protocol = "tcp"
-		}
+		protocol := cmp.Or(want.Protocol, "tcp")
 		port, err := nat.NewPort(protocol, strconv.Itoa(want.Target))
 		if err != nil || want.Target < 1 || want.Published < 1 || want.Published > 65535 {
 			return fmt.Errorf("port %d:%d/%.10s cannot be published", want.Published, want.Target, protocol)

@@ -40,9 +40,7 @@ type Config struct {
 	GatewayProgram string
 	// Warden is the path of a folder for package warden, which makes it.
 	Warden string
-	// WardenProgram is the path of a program that does what orch warden does. "" means this program.
-	WardenProgram string
-	Log           logrus.FieldLogger // nil means no log
+	Log    logrus.FieldLogger // nil means no log
 }
 
 // Driver runs tasks as containers. It needs no closing. Two kinds of goroutines can outlive
@@ -96,7 +94,7 @@ func New(cfg Config) (*Driver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("docker driver: %w", err)
 	}
-	d.engine, d.pulled.path, d.warden = e, cfg.Pulled, warden.New(cfg.WardenProgram, cfg.Warden)
+	d.engine, d.pulled.path, d.warden = e, cfg.Pulled, warden.New(cfg.Warden)
 	return d, nil
 }
 

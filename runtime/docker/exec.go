@@ -94,7 +94,7 @@ func (d *Driver) startExec(ctx context.Context, in container.InspectResponse, e 
 			return err
 		}
 		x.id = created.ID
-		x.streams, err = l.ContainerExecAttach(ctx, x.id, startOptions(options))
+		x.streams, err = l.ContainerExecAttach(ctx, x.id, container.ExecAttachOptions{Tty: options.Tty, ConsoleSize: options.ConsoleSize})
 		return err
 	})
 	return x, err
@@ -109,10 +109,6 @@ func execOptions(e api.Exec, env []string) container.ExecOptions {
 		o.ConsoleSize = &[2]uint{uint(e.Rows), uint(e.Cols)}
 	}
 	return o
-}
-
-func startOptions(o container.ExecOptions) container.ExecAttachOptions {
-	return container.ExecAttachOptions{Tty: o.Tty, ConsoleSize: o.ConsoleSize}
 }
 
 // control changes the size of the terminal and sends signals until ctx ends. It begins with the first
@@ -189,20 +185,14 @@ func (x *execution) failure(ctx context.Context, tty bool, said []byte) (api.Exe
 	if err != nil || state.Running || state.Pid != 0 {
 		return api.ExecEnd{}, err
 	}
-	said = append(said, x.rest(tty)...)
-	return notRun(string(bytes.TrimSpace(said[:min(len(said), maxReason)]))), nil
-}
-
-// rest returns what the engine still has to say of a command that did not run.
-func (x *execution) rest(tty bool) (said []byte) {
-	for len(said) < maxReason {
+	for len(said) < maxReason { // the engine may have more to say
 		_, more, err := x.next(tty)
 		if err != nil {
 			break
 		}
 		said = append(said, more...)
 	}
-	return said
+	return notRun(string(bytes.TrimSpace(said[:min(len(said), maxReason)]))), nil
 }
 
 // notRun returns the end of a command that the engine cannot run for this reason. Engines do not

@@ -47,14 +47,11 @@ func (x *execution) leader(ctx context.Context) (int, error) {
 		return 0, nil
 	case err != nil:
 		return 0, err
-	case !x.owns(state.Pid):
+	case !inContainer(state.Pid, x.container):
 		return 0, errNotHere
 	}
 	return state.Pid, nil
 }
-
-// owns reports whether a process is in the container.
-func (x *execution) owns(pid int) bool { return inContainer(pid, x.container) }
 
 // inContainer reports whether a process is in the container of that ID. The engine may run elsewhere, or
 // see other numbers than the agent, so its word is not enough to send a signal.
@@ -123,7 +120,7 @@ func (x *execution) session(leader int) (all []int) {
 		if len(f) < 4 || f[0] == "Z" || f[3] != strconv.Itoa(leader) {
 			continue
 		}
-		if pid, err := strconv.Atoi(filepath.Base(filepath.Dir(name))); err == nil && x.owns(pid) {
+		if pid, err := strconv.Atoi(filepath.Base(filepath.Dir(name))); err == nil && inContainer(pid, x.container) {
 			all = append(all, pid)
 		}
 	}

@@ -49,7 +49,6 @@ func (d *Driver) Freeze(ctx context.Context, volumes []string, longest time.Dura
 // writersOf returns the IDs of the running containers that may write to one of the volumes.
 func (d *Driver) writersOf(ctx context.Context, volumes []string) (ids []string, err error) {
 	err = d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
-		ids = nil
 		for _, name := range volumes {
 			v, err := l.VolumeInspect(ctx, name)
 			if err != nil {
@@ -73,7 +72,6 @@ func (d *Driver) writersOf(ctx context.Context, volumes []string) (ids []string,
 // held says how to get hold of those containers that run, also of paused ones if paused is true.
 func (d *Driver) held(ctx context.Context, ids []string, paused bool) (out []warden.Container, err error) {
 	err = d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
-		out = nil
 		for _, id := range ids {
 			c, err := l.ContainerInspect(ctx, id)
 			if cerrdefs.IsNotFound(err) {

@@ -38,7 +38,7 @@ func TestWaysToFreeze(t *testing.T) {
 	if found.V1 == "" && found.V2 == "" {
 		t.Errorf("no cgroup of container %s was found", c.ID)
 	}
-	w := warden.New("", filepath.Join(t.TempDir(), "leases"))
+	w := warden.New(filepath.Join(t.TempDir(), "leases"))
 	for name, way := range map[string]warden.Container{
 		"v1": {ID: c.ID, V1: found.V1}, "v2": {ID: c.ID, V2: found.V2}, "engine": {ID: c.ID, Engine: found.Engine},
 	} {

@@ -242,12 +242,9 @@ func (d *Driver) gatewayImage(ctx context.Context, l *connection) (string, error
 func (d *Driver) removeGateway(ctx context.Context, node api.NodeID) error {
 	in, err := d.inspectGateway(ctx, node)
 	if err != nil {
-		if cerrdefs.IsNotFound(err) {
-			err = nil
-		}
-		return err
+		return unlessGone(err)
 	}
-	if err := d.remove(ctx, in.ID, true); err != nil && !cerrdefs.IsNotFound(err) {
+	if err := d.remove(ctx, in.ID, true); err != nil {
 		return err
 	}
 	err = d.engine.do(ctx, removeTime, func(ctx context.Context, l *connection) error {

@@ -2,6 +2,7 @@ package docker
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -79,11 +80,9 @@ func namesOf(list []image.Summary) map[string]bool {
 	names := map[string]bool{}
 	for _, i := range list {
 		names[i.ID] = true
-		for _, some := range [][]string{i.RepoTags, i.RepoDigests} {
-			for _, s := range some {
-				if name, ok := canonical(s); ok {
-					names[name] = true
-				}
+		for _, s := range slices.Concat(i.RepoTags, i.RepoDigests) {
+			if name, ok := canonical(s); ok {
+				names[name] = true
 			}
 		}
 	}

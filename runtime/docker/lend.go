@@ -97,11 +97,9 @@ func (d *Driver) makeLender(ctx context.Context, l *connection, v api.Volume) (l
 	if err != nil {
 		return lender{}, err
 	}
-	config := &container.Config{Image: in.ID, Cmd: []string{"none"}, Labels: map[string]string{labelCarrier: d.cfg.Cluster}}
 	create := func(mounts ...mount.Mount) (lender, error) {
-		host := &container.HostConfig{NetworkMode: "none", LogConfig: container.LogConfig{Type: "none"}, Mounts: mounts}
-		made, err := l.ContainerCreate(ctx, config, host, nil, nil, d.secretsName()+"-"+rand.Text())
-		return lender{id: made.ID, path: v.Target, file: len(mounts) == 0}, err
+		id, err := d.createIdle(ctx, l, d.secretsName()+"-"+rand.Text(), in.ID, mounts...)
+		return lender{id: id, path: v.Target, file: len(mounts) == 0}, err
 	}
 	first, err := create()
 	if err != nil {

@@ -104,13 +104,10 @@ func (s *listens) run(ctx context.Context, changed func()) {
 		if news {
 			changed()
 		}
-		timer := time.NewTimer(time.Until(next))
 		select {
-		case <-timer.C:
+		case <-time.After(time.Until(next)):
 		case <-s.soon:
-			timer.Stop()
 		case <-ctx.Done():
-			timer.Stop()
 			return
 		}
 	}
@@ -197,11 +194,8 @@ func readStart(path string) string {
 
 // firstNumber returns the number with which text begins, or 0.
 func firstNumber(text string) int {
-	end := strings.IndexFunc(text, func(r rune) bool { return r < '0' || r > '9' })
-	if end < 0 {
-		end = len(text)
-	}
-	n, _ := strconv.Atoi(text[:end])
+	rest := strings.TrimLeft(text, "0123456789")
+	n, _ := strconv.Atoi(text[:len(text)-len(rest)])
 	return n
 }
 

@@ -46,7 +46,7 @@ func (d *Driver) createContainer(ctx context.Context, l *connection, p plan) (ma
 	if limits.Type == "" {
 		return made, nil
 	}
-	if err := d.remove(ctx, made.ID, false); err != nil && !cerrdefs.IsNotFound(err) {
+	if err := d.remove(ctx, made.ID, false); err != nil {
 		return made, err
 	}
 	return create(limits)

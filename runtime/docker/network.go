@@ -242,10 +242,7 @@ func (d *Driver) removeNetwork(ctx context.Context, node api.NodeID) error {
 		return err
 	}
 	err = d.engine.do(ctx, removeTime, func(ctx context.Context, l *connection) error { return l.NetworkRemove(ctx, n.ID) })
-	if cerrdefs.IsNotFound(err) {
-		return nil
-	}
-	return err
+	return unlessGone(err)
 }
 
 // removeEarlier removes the networks that this node had in other clusters, with their gateways. A node that joins

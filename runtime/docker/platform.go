@@ -34,10 +34,10 @@ func (l *connection) checkImage(ctx context.Context, name string) error {
 	return nil
 }
 
-// replace pulls p's image because the one on the node is for another platform, as why says. It
+// replace pulls an image because the one on the node is for another platform, as why says. It
 // does not fail if there is no other: the node may emulate that platform.
-func (d *Driver) replace(ctx context.Context, p plan, why *platformError, progress func(api.TaskState, string)) error {
-	err := d.pull(ctx, p, progress)
+func (d *Driver) replace(ctx context.Context, name string, why *platformError, progress func(api.TaskState, string)) error {
+	err := d.pull(ctx, name, progress)
 	if err == nil || ctx.Err() != nil {
 		return err
 	}

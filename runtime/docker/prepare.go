@@ -30,14 +30,14 @@ func (d *Driver) Prepare(ctx context.Context, spec runtime.Spec, progress func(a
 		case isOther && spec.Pull == "never":
 			return nil
 		case isOther:
-			return d.replace(ctx, plan{image: spec.Image}, other, progress)
+			return d.replace(ctx, spec.Image, other, progress)
 		case !cerrdefs.IsNotFound(err):
 			return err
 		case spec.Pull == "never":
 			return errPullNever(spec.Image)
 		}
 	}
-	return d.pull(ctx, plan{image: spec.Image}, progress)
+	return d.pull(ctx, spec.Image, progress)
 }
 
 func errPullNever(image string) error {

@@ -22,19 +22,19 @@ var noPlatform = regexp.MustCompile("no matching manifest for |no match for plat
 // progressEvery is how often to report the progress of a pull.
 const progressEvery = 500 * time.Millisecond
 
-// pull pulls p's image. It takes as long as ctx allows. It also tries without credentials,
+// pull pulls an image. It takes as long as ctx allows. It also tries without credentials,
 // since most images need none.
-func (d *Driver) pull(ctx context.Context, p plan, progress func(api.TaskState, string)) error {
+func (d *Driver) pull(ctx context.Context, name string, progress func(api.TaskState, string)) error {
 	tell := func(detail string) {
 		if progress != nil {
 			progress(api.Pulling, detail)
 		}
 	}
-	tell("pulling " + p.image)
-	err := d.ask(ctx, p.image, func(auth string) error {
+	tell("pulling " + name)
+	err := d.ask(ctx, name, func(auth string) error {
 		return d.engine.do(ctx, 0, func(ctx context.Context, l *connection) error {
 			present := d.present(ctx, l)
-			body, err := l.ImagePull(ctx, p.image, image.PullOptions{RegistryAuth: auth})
+			body, err := l.ImagePull(ctx, name, image.PullOptions{RegistryAuth: auth})
 			if err != nil {
 				return err
 			}
@@ -42,7 +42,7 @@ func (d *Driver) pull(ctx context.Context, p plan, progress func(api.TaskState, 
 			if err := readPull(body, tell); err != nil {
 				return err
 			}
-			d.notePull(ctx, l, p.image, present)
+			d.notePull(ctx, l, name, present)
 			return nil
 		})
 	})
@@ -53,15 +53,18 @@ func (d *Driver) pull(ctx context.Context, p plan, progress func(api.TaskState, 
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	return pullError{fmt.Errorf("image %s: %w", p.image, err)}
+	return kindError{runtime.ErrNoImage, fmt.Errorf("image %s: %w", name, err)}
 }
 
-// pullError says why no registry has given an image. It is a runtime.ErrNoImage too.
-type pullError struct{ error }
+// kindError is an error that errors.Is takes for kind too, without the words of that.
+type kindError struct {
+	kind error
+	error
+}
 
-func (e pullError) Unwrap() error { return e.error }
+func (e kindError) Unwrap() error { return e.error }
 
-func (pullError) Is(target error) bool { return target == runtime.ErrNoImage }
+func (e kindError) Is(target error) bool { return target == e.kind }
 
 // pullMessage is a line of the engine's answer to a pull.
 type pullMessage struct {

@@ -44,13 +44,17 @@ type pulledFile struct {
 	Names map[string]string `json:"names,omitempty"`
 }
 
-// change replaces the notes about an engine by what edit makes of them. They hold even if it fails,
-// but then the next agent does not know them.
-func (p *pulledImages) change(engine string, edit func([]pulledImage) []pulledImage) error {
-	return p.edit(engine, func(notes *pulledFile) { notes.Images = edit(notes.Images) })
+// addName adds a name to the note about an image, and reports whether there is such a note.
+func (f *pulledFile) addName(id, name string) bool {
+	at := slices.IndexFunc(f.Images, func(n pulledImage) bool { return n.ID == id })
+	if at >= 0 && !slices.Contains(f.Images[at].Names, name) {
+		f.Images[at].Names = append(f.Images[at].Names, name)
+	}
+	return at >= 0
 }
 
-// edit is like change for all notes.
+// edit changes the notes about an engine. They hold even if it fails, but then the next agent does
+// not know them.
 func (p *pulledImages) edit(engine string, edit func(*pulledFile)) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -124,15 +128,10 @@ func (d *Driver) noteImage(ctx context.Context, l *connection, name string, pres
 	if err != nil {
 		return err
 	}
-	return d.pulled.change(l.id, func(notes []pulledImage) []pulledImage {
+	return d.pulled.edit(l.id, func(notes *pulledFile) {
 		full, _ := canonical(name)
-		at := slices.IndexFunc(notes, func(n pulledImage) bool { return n.ID == in.ID })
-		switch {
-		case at < 0 && !present[in.ID]:
-			return append(notes, pulledImage{ID: in.ID, Names: []string{full}})
-		case at >= 0 && !slices.Contains(notes[at].Names, full):
-			notes[at].Names = append(notes[at].Names, full)
+		if !notes.addName(in.ID, full) && !present[in.ID] {
+			notes.Images = append(notes.Images, pulledImage{ID: in.ID, Names: []string{full}})
 		}
-		return notes
 	})
 }

@@ -147,23 +147,27 @@ func (d *Driver) writeSecrets(ctx context.Context, l *connection, image string, 
 // makeCarrier makes the carrier of f. Any image will do, and the engine has this one.
 func (d *Driver) makeCarrier(ctx context.Context, l *connection, image string, f *secretFiles) error {
 	name := d.secretsName() + "-" + strconv.Itoa(f.number)
-	config := &container.Config{Image: image, Cmd: []string{"none"}, Labels: map[string]string{labelCarrier: d.cfg.Cluster}}
-	host := &container.HostConfig{
-		NetworkMode: "none", LogConfig: container.LogConfig{Type: "none"},
-		Mounts: []mount.Mount{{Type: mount.TypeBind, Source: memoryFolder, Target: carrierFolder}},
-	}
-	made, err := l.ContainerCreate(ctx, config, host, nil, nil, name)
+	memory := mount.Mount{Type: mount.TypeBind, Source: memoryFolder, Target: carrierFolder}
+	id, err := d.createIdle(ctx, l, name, image, memory)
 	if cerrdefs.IsConflict(err) { // an agent was killed while it had one
-		if err := d.remove(ctx, name, true); err != nil && !cerrdefs.IsNotFound(err) {
+		if err := d.remove(ctx, name, true); err != nil {
 			return plainError(err)
 		}
-		made, err = l.ContainerCreate(ctx, config, host, nil, nil, name)
+		id, err = d.createIdle(ctx, l, name, image, memory)
 	}
 	if cerrdefs.IsConflict(err) {
 		return plainError(err) // it is not about the name of the task's container
 	}
-	f.carrier = made.ID
+	f.carrier = id
 	return err
+}
+
+// createIdle creates a container that is never started, a carrier or a lender, and returns its ID.
+func (d *Driver) createIdle(ctx context.Context, l *connection, name, image string, mounts ...mount.Mount) (string, error) {
+	config := &container.Config{Image: image, Cmd: []string{"none"}, Labels: map[string]string{labelCarrier: d.cfg.Cluster}}
+	host := &container.HostConfig{NetworkMode: "none", LogConfig: container.LogConfig{Type: "none"}, Mounts: mounts}
+	made, err := l.ContainerCreate(ctx, config, host, nil, nil, name)
+	return made.ID, err
 }
 
 // fillCarrier writes the files to the folder of f.

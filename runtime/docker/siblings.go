@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	cerrdefs "github.com/containerd/errdefs"
-
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -37,9 +35,7 @@ func (d *Driver) Reap(ctx context.Context, c runtime.Container) error {
 	case now.Labels.Cluster != d.cfg.Cluster || d.owns(now.Labels) || now.Proof == runtime.Copied || now.Labels.Node != c.Labels.Node || nameOf(now.Labels) != nameOf(c.Labels):
 		err = errors.New("it is not another node's task in this cluster")
 	default:
-		if err = d.remove(ctx, c.ID, true); cerrdefs.IsNotFound(err) {
-			err = nil // somebody was faster
-		}
+		err = d.remove(ctx, c.ID, true)
 	}
 	if err != nil {
 		return fmt.Errorf("reap %.80s: %w", c.Labels.Task(), err)

@@ -90,7 +90,7 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec, progress func(api
 		return d.launch(ctx, name, begin, d.kill)
 	}
 	if p.pull == "always" {
-		if err := d.pull(ctx, p, progress); err != nil {
+		if err := d.pull(ctx, p.image, progress); err != nil {
 			return runtime.Container{}, err
 		}
 	}
@@ -107,7 +107,7 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec, progress func(api
 			return c, err
 		case errors.As(err, &other):
 			p.asIs = true
-			err = d.replace(ctx, p, other, progress)
+			err = d.replace(ctx, p.image, other, progress)
 		case !cerrdefs.IsNotFound(err) || !noImage.MatchString(err.Error()):
 			return c, err
 		case d.useCopy(ctx, &p):
@@ -115,7 +115,7 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec, progress func(api
 		case p.pull == "never":
 			return c, errPullNever(p.image)
 		default:
-			err = d.pull(ctx, p, progress)
+			err = d.pull(ctx, p.image, progress)
 		}
 		if err != nil {
 			return c, err
@@ -263,7 +263,7 @@ func plainError(err error) error {
 
 // discard removes a container of this node that was not started in time.
 func (d *Driver) discard(ctx context.Context, id string) {
-	if err := d.remove(ctx, id, true); err != nil && !cerrdefs.IsNotFound(err) {
+	if err := d.remove(ctx, id, true); err != nil {
 		d.cfg.Log.WithError(err).WithField("container", id).Error("cannot remove a container whose start has failed")
 	}
 }

@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,27 +39,24 @@ func (d *Driver) stop(ctx context.Context, in container.InspectResponse, c runti
 	case runtime.Exited:
 		return nil
 	case runtime.Created:
-		if err := d.remove(ctx, c.ID, true); err != nil && !cerrdefs.IsNotFound(err) {
-			return err
-		}
-		return nil
+		return d.remove(ctx, c.ID, true)
 	}
-	ended, faults, done, err := d.wait(ctx, c.ID)
+	var ended <-chan container.WaitResponse
+	var faults <-chan error
+	done, err := d.engine.open(ctx, func(ctx context.Context, l *connection) error {
+		ended, faults = l.ContainerWait(ctx, c.ID, container.WaitConditionNotRunning)
+		return nil
+	})
 	if err != nil {
 		return err
 	}
 	defer done()
 	if grace > 0 {
-		signal := in.Config.StopSignal
-		if signal == "" {
-			signal = "SIGTERM"
-		}
-		if err := d.signal(ctx, c.ID, signal); err != nil {
+		if err := d.signal(ctx, c.ID, cmp.Or(in.Config.StopSignal, "SIGTERM")); err != nil {
 			return err
 		}
 	}
-	patience := time.NewTimer(grace)
-	defer patience.Stop()
+	patience := time.After(grace)
 	for {
 		select {
 		case <-ended:
@@ -67,22 +65,12 @@ func (d *Driver) stop(ctx context.Context, in container.InspectResponse, c runti
 			return d.checkEnded(ctx, c.ID, err)
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-patience.C:
+		case <-patience:
 			if err := d.signal(ctx, c.ID, "SIGKILL"); err != nil {
 				return err
 			}
 		}
 	}
-}
-
-// wait starts to wait for the end of a container. The caller calls done when it has waited
-// enough.
-func (d *Driver) wait(ctx context.Context, id string) (ended <-chan container.WaitResponse, faults <-chan error, done func(), err error) {
-	done, err = d.engine.open(ctx, func(ctx context.Context, l *connection) error {
-		ended, faults = l.ContainerWait(ctx, id, container.WaitConditionNotRunning)
-		return nil
-	})
-	return ended, faults, done, err
 }
 
 // signal sends a signal to a container. It is no error if the container has ended, since
@@ -123,9 +111,7 @@ func (d *Driver) Remove(ctx context.Context, id string) error {
 	default:
 		_, said := in.Config.Labels[labelKeep]
 		volumes := said || len(keptIn(in)) == 0 // an earlier release has left unnamed volumes of the task to Docker
-		if err = d.removeWith(ctx, id, container.RemoveOptions{RemoveVolumes: volumes}); cerrdefs.IsNotFound(err) {
-			err = nil // it was removed meanwhile
-		}
+		err = d.removeWith(ctx, id, container.RemoveOptions{RemoveVolumes: volumes})
 		if err == nil && d.cfg.Gateway != "" {
 			_ = os.Remove(filepath.Join(d.cfg.Gateway, ownResolvConf(in.Name))) // most have none
 		}
@@ -138,14 +124,14 @@ func (d *Driver) Remove(ctx context.Context, id string) error {
 
 // remove removes a container that is known to be this node's, or that Reap may remove. With
 // force it removes a running one, too. If the engine is removing it already, it waits for
-// that, since the name is not free before.
+// that, since the name is not free before. It is no error if the container is gone.
 func (d *Driver) remove(ctx context.Context, id string, force bool) error {
 	return d.removeWith(ctx, id, container.RemoveOptions{RemoveVolumes: true, Force: force})
 }
 
 func (d *Driver) removeWith(ctx context.Context, id string, o container.RemoveOptions) error {
 	defer d.forget(id)
-	return d.engine.do(ctx, removeTime, func(ctx context.Context, l *connection) error {
+	err := d.engine.do(ctx, removeTime, func(ctx context.Context, l *connection) error {
 		err := l.ContainerRemove(ctx, id, o)
 		if !cerrdefs.IsConflict(err) || !strings.Contains(err.Error(), "already in progress") {
 			return err
@@ -161,4 +147,13 @@ func (d *Driver) removeWith(ctx context.Context, id string, o container.RemoveOp
 			return err // not found, if it is gone already
 		}
 	})
+	return unlessGone(err)
+}
+
+// unlessGone returns nil if err says that the engine does not have something, and otherwise err.
+func unlessGone(err error) error {
+	if cerrdefs.IsNotFound(err) {
+		return nil
+	}
+	return err
 }

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"time"
 
-	cerrdefs "github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/volume"
@@ -35,7 +34,6 @@ func (d *Driver) TaskVolumes(ctx context.Context) (out []runtime.TaskVolume, err
 		if err != nil {
 			return err
 		}
-		out = nil
 		for _, v := range all.Volumes {
 			life, badLife := strconv.ParseInt(v.Labels[labelLife], 10, 64)
 			slot, badSlot := strconv.Atoi(v.Labels[labelSlot])
@@ -61,9 +59,6 @@ func (d *Driver) RemoveTaskVolume(ctx context.Context, name string) error {
 		if err == nil {
 			err = l.removeVolume(ctx, d.cfg.Cluster, name)
 		}
-		if cerrdefs.IsNotFound(err) {
-			return nil
-		}
-		return err
+		return unlessGone(err)
 	})
 }

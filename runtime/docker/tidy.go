@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	cerrdefs "github.com/containerd/errdefs"
@@ -67,11 +66,10 @@ func (d *Driver) RemoveFiles(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		return d.pulled.change(l.id, func(notes []pulledImage) []pulledImage {
+		return d.pulled.edit(l.id, func(notes *pulledFile) {
 			remove = slices.DeleteFunc(all, func(i image.Summary) bool {
-				return !hasFiles(i) || !slices.ContainsFunc(notes, func(n pulledImage) bool { return n.ID == i.ID && n.gave(i) })
+				return !hasFiles(i) || !slices.ContainsFunc(notes.Images, func(n pulledImage) bool { return n.ID == i.ID && n.gave(i) })
 			})
-			return notes
 		})
 	})
 	for _, i := range remove {
@@ -90,10 +88,7 @@ func (d *Driver) takeStock(ctx context.Context, l *connection) (s sight, err err
 	for _, c := range containers {
 		s.Used[c.ImageID] = true
 	}
-	var disk syscall.Statfs_t
-	if strings.HasPrefix(d.engine.host, "unix://") && syscall.Statfs(l.root, &disk) == nil { // else the engine may be on another machine
-		s.Free, s.Total = disk.Bavail*uint64(disk.Bsize), disk.Blocks*uint64(disk.Bsize)
-	}
+	s.Free, s.Total = d.disk(l)
 	return s, err
 }
 

@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -34,10 +35,8 @@ func (d *Driver) EngineID(ctx context.Context, known string) (string, error) {
 	err := d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
 		v, err := l.VolumeInspect(ctx, runtime.EngineVolume)
 		if cerrdefs.IsNotFound(err) {
-			if known == "" {
-				known = rand.Text()
-			}
-			v, err = l.VolumeCreate(ctx, volume.CreateOptions{Name: runtime.EngineVolume, Labels: map[string]string{labelEngine: known}})
+			labels := map[string]string{labelEngine: cmp.Or(known, rand.Text())}
+			v, err = l.VolumeCreate(ctx, volume.CreateOptions{Name: runtime.EngineVolume, Labels: labels})
 		}
 		if id = v.Labels[labelEngine]; err == nil && id == "" {
 			err = fmt.Errorf("the volume %s has no label %s: remove it, and orch makes it again", runtime.EngineVolume, labelEngine)
@@ -86,7 +85,6 @@ func volumeOf(v volume.Volume) runtime.Volume {
 // not use.
 func (d *Driver) LostVolumes(ctx context.Context, names []string) (lost []string, err error) {
 	err = d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
-		lost = nil
 		for _, name := range names {
 			v, err := l.VolumeInspect(ctx, name)
 			if err != nil && !cerrdefs.IsNotFound(err) {
@@ -109,10 +107,7 @@ func (d *Driver) RemoveVolume(ctx context.Context, name string, made int64) erro
 		if err == nil && volumeOf(v).Made == made && made != 0 {
 			err = l.removeVolume(ctx, d.cfg.Cluster, name)
 		}
-		if cerrdefs.IsNotFound(err) {
-			return nil
-		}
-		return err
+		return unlessGone(err)
 	})
 }
 

@@ -44,7 +44,6 @@ func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.Volu
 			return fmt.Errorf("volume %s was made with a driver or options of its own", name)
 		}
 		writers, err := l.writers(ctx, name, out.Stands())
-		out.Writers = nil
 		for _, c := range writers {
 			out.Writers = append(out.Writers, strings.TrimPrefix(strings.Join(c.Names[:min(1, len(c.Names))], ""), "/"))
 		}

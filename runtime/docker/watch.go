@@ -48,11 +48,9 @@ func (d *Driver) Watch(ctx context.Context, changed func()) error {
 			quiet = true
 		}
 		changed()
-		timer := time.NewTimer(pause)
 		select {
-		case <-timer.C:
+		case <-time.After(pause):
 		case <-ctx.Done():
-			timer.Stop()
 			return nil
 		}
 		pause = min(2*pause, maxPause)

@@ -160,17 +160,8 @@ func (g *client) Close() error {
 
 // Listen listens on a TCP port.
 func (g *client) Listen(at netip.AddrPort) (net.Listener, error) {
-	what := "tcp " + at.String()
-	f, err := g.ask("listen " + what)
+	l, what, err := askToListen(g, "tcp", at, net.FileListener)
 	if err != nil {
-		return nil, fmt.Errorf("listen on %s in the gateway: %w", at, err)
-	}
-	defer f.Close()
-	l, err := net.FileListener(f)
-	if err != nil {
-		return nil, err
-	}
-	if err := g.keep(what, l); err != nil {
 		return nil, err
 	}
 	return &listener{l, g, what}, nil
@@ -178,32 +169,32 @@ func (g *client) Listen(at netip.AddrPort) (net.Listener, error) {
 
 // ListenPacket listens on a UDP port.
 func (g *client) ListenPacket(at netip.AddrPort) (net.PacketConn, error) {
-	what := "udp " + at.String()
-	f, err := g.ask("listen " + what)
+	c, what, err := askToListen(g, "udp", at, net.FilePacketConn)
 	if err != nil {
-		return nil, fmt.Errorf("listen on %s in the gateway: %w", at, err)
-	}
-	defer f.Close()
-	c, err := net.FilePacketConn(f)
-	if err != nil {
-		return nil, err
-	}
-	if err := g.keep(what, c); err != nil {
 		return nil, err
 	}
 	return &packets{c, g, what}, nil
 }
 
-// keep notes a socket that listens, to close it when the connection ends.
-func (g *client) keep(what string, l io.Closer) error {
+// askToListen returns a socket that listens, and what drop calls it. It is closed when the connection ends.
+func askToListen[T io.Closer](g *client, network string, at netip.AddrPort, use func(*os.File) (T, error)) (l T, what string, err error) {
+	what = network + " " + at.String()
+	f, err := g.ask("listen " + what)
+	if err != nil {
+		return l, "", fmt.Errorf("listen on %s in the gateway: %w", at, err)
+	}
+	defer f.Close()
+	if l, err = use(f); err != nil {
+		return l, "", err
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.open == nil {
 		l.Close()
-		return errEnded
+		return l, "", errEnded
 	}
 	g.open[what] = l
-	return nil
+	return l, what, nil
 }
 
 // drop closes a socket that listens here, and then in the gateway. If the connection has ended, the

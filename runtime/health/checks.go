@@ -156,10 +156,8 @@ func (c *Checks) follow(ctx context.Context, t *task, changed func()) {
 
 // sleep waits for d, and reports whether ctx goes on.
 func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(d):
 		return ctx.Err() == nil
 	case <-ctx.Done():
 		return false

@@ -1,7 +1,7 @@
 package warden
 
 import (
-	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -67,13 +67,9 @@ func writable(dir, file string) string {
 // cgroupMounts returns where version 2 and the hierarchy freezer are mounted.
 func cgroupMounts() map[string]string {
 	out := map[string]string{}
-	f, err := os.Open("/proc/self/mountinfo")
-	if err != nil {
-		return out
-	}
-	defer f.Close()
-	for lines := bufio.NewScanner(f); lines.Scan(); {
-		own, super, _ := strings.Cut(lines.Text(), " - ")
+	mounts, _ := os.ReadFile("/proc/self/mountinfo") // without it there are none
+	for line := range strings.Lines(string(mounts)) {
+		own, super, _ := strings.Cut(line, " - ")
 		mount, kind := strings.Fields(own), strings.Fields(super)
 		switch {
 		case len(mount) < 5 || len(kind) < 3 || mount[3] != "/":
@@ -130,10 +126,7 @@ func write(dir, file, value string) error {
 
 // kill ends all processes of a container. If only its engine can do that, the error may be errConflict.
 func (c Container) kill() error {
-	dir := c.V2
-	if dir == "" {
-		dir = c.V1
-	}
+	dir := cmp.Or(c.V2, c.V1)
 	if dir == "" {
 		return c.ask("kill")
 	}

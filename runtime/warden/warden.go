@@ -20,7 +20,6 @@ const answerTime = 10 * time.Second
 
 // Warden is the agent's side. It is safe for concurrent use.
 type Warden struct {
-	command []string
 	leases  string
 	turn    chan struct{} // held while containers are, and guards the process
 	process *process
@@ -44,13 +43,10 @@ type answer struct {
 	Held  time.Duration `json:"held,omitempty"` // how long the containers have stood still
 }
 
-// New returns a Warden that starts its process when it needs one. The program does what orch warden does; "" means this one.
-// The folder is for leases, and need not exist. It must not be shared with other agents.
-func New(program, folder string) *Warden {
-	if program == "" {
-		program = fmt.Sprintf("/proc/%d/exe", os.Getpid()) // also after an upgrade
-	}
-	return &Warden{command: []string{program, Command, folder}, leases: folder, turn: make(chan struct{}, 1)}
+// New returns a Warden that starts this program as its process when it needs one. The folder is for leases, and need not
+// exist. It must not be shared with other agents.
+func New(folder string) *Warden {
+	return &Warden{leases: folder, turn: make(chan struct{}, 1)}
 }
 
 // Freeze holds containers. They go on when resume is called, when this process ends, and after longest in any case. Resume
@@ -107,8 +103,8 @@ func (w *Warden) running() (*process, error) {
 			return w.process, nil
 		}
 	}
-	cmd := exec.Command(w.command[0], w.command[1:]...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // what a terminal sends to the agent is not for it
+	cmd := exec.Command(fmt.Sprintf("/proc/%d/exe", os.Getpid()), Command, w.leases) // also after an upgrade
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}                             // what a terminal sends to the agent is not for it
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err

@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 		return
 	}
 	if len(os.Args) == 4 && os.Args[1] == "agent" {
-		w, one := warden.New("", os.Args[2]), warden.Container{ID: "one", V2: os.Args[3]}
+		w, one := warden.New(os.Args[2]), warden.Container{ID: "one", V2: os.Args[3]}
 		if err := w.Lease([]warden.Container{one}, time.Now().Add(5*time.Second)); err != nil {
 			panic(err)
 		}
@@ -76,7 +76,7 @@ func (g group) frozen(t *testing.T) bool {
 
 func TestFreeze(t *testing.T) {
 	g := newGroup(t)
-	w := warden.New("", filepath.Join(t.TempDir(), "leases"))
+	w := warden.New(filepath.Join(t.TempDir(), "leases"))
 	resume, err := w.Freeze(t.Context(), []warden.Container{g.Container}, time.Minute)
 	testkit.Must(t, err)
 	if !g.frozen(t) {
@@ -129,7 +129,7 @@ func TestAgentDies(t *testing.T) {
 // TestLeasePutOff has an agent put off a lease again and again, then take it away, and then give another one that runs out.
 func TestLeasePutOff(t *testing.T) {
 	g := newGroup(t)
-	w := warden.New("", filepath.Join(t.TempDir(), "leases"))
+	w := warden.New(filepath.Join(t.TempDir(), "leases"))
 	began := time.Now()
 	const length, times = 1500 * time.Millisecond, 4
 	ticks := time.NewTicker(500 * time.Millisecond)
