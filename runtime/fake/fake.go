@@ -27,7 +27,6 @@ type Behaviour struct {
 	PullErr    error         // the error of the pull
 	StartTakes time.Duration // how long it takes until it runs
 	StartErr   error         // the error of Start, after StartTakes
-	HangStart  bool          // Start returns only when its context ends or the container is stopped
 	Detached   bool          // the container starts even if Start's context has ended by then
 
 	Ends     bool          // it ends by itself
@@ -250,6 +249,14 @@ func (d *Driver) finish(c *container, code int) bool {
 	return true
 }
 
+// end is finish for a caller without d.mu, and tells the watchers.
+func (d *Driver) end(c *container, code int) {
+	defer d.watchers.Notify()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.finish(c, code)
+}
+
 // forget removes c from the list. The caller holds d.mu.
 func (d *Driver) forget(c *container) {
 	delete(d.containers, c.ID)
@@ -294,17 +301,12 @@ func (d *Driver) Stop(ctx context.Context, id string, grace time.Duration) error
 	}
 	var patience <-chan time.Time // never, if it hangs
 	if !c.behaviour.HangStop {
-		t := time.NewTimer(takes)
-		defer t.Stop()
-		patience = t.C
+		patience = time.After(takes)
 	}
 	select {
 	case <-c.ended:
 	case <-patience:
-		d.mu.Lock()
-		d.finish(c, code)
-		d.mu.Unlock()
-		d.watchers.Notify()
+		d.end(c, code)
 	case <-ctx.Done():
 		return fmt.Errorf("stop %s: %w", id, ctx.Err())
 	}

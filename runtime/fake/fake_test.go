@@ -92,7 +92,6 @@ func TestStartFaults(t *testing.T) {
 		took time.Duration
 	}{
 		{"error", fake.Behaviour{StartTakes: time.Second, StartErr: broken}, broken, time.Second},
-		{"hang", fake.Behaviour{HangStart: true}, context.DeadlineExceeded, time.Minute},
 		{"too slow", fake.Behaviour{StartTakes: time.Hour}, context.DeadlineExceeded, time.Minute},
 		{"pull error", fake.Behaviour{PullTakes: 10 * time.Second, PullErr: broken}, broken, 10 * time.Second},
 		{"pull too slow", fake.Behaviour{PullTakes: time.Hour}, context.DeadlineExceeded, time.Minute},
@@ -202,7 +201,7 @@ func TestStops(t *testing.T) {
 
 func TestStopWhileStarting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := driver(fake.Behaviour{HangStart: true})
+		d := driver(fake.Behaviour{StartTakes: time.Hour})
 		go func() {
 			if c, err := d.Start(t.Context(), spec("web"), nil); err != nil || c.State != runtime.Exited {
 				t.Errorf("Start: %+v, %v, want it exited", c, err)

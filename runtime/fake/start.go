@@ -113,14 +113,6 @@ func (d *Driver) pull(ctx context.Context, c *container, spec runtime.Spec, prog
 
 // launch starts c after StartTakes.
 func (d *Driver) launch(ctx context.Context, c *container) error {
-	if c.behaviour.HangStart {
-		select {
-		case <-c.ended:
-			return nil
-		case <-ctx.Done():
-			return d.fail(c, ctx.Err())
-		}
-	}
 	begun := time.Now()
 	ended, err := c.wait(ctx, c.behaviour.StartTakes)
 	switch {
@@ -140,10 +132,8 @@ func (d *Driver) launch(ctx context.Context, c *container) error {
 
 // wait waits for t. ended reports whether c was stopped before that.
 func (c *container) wait(ctx context.Context, t time.Duration) (ended bool, err error) {
-	timer := time.NewTimer(t)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(t):
 		return false, nil
 	case <-c.ended:
 		return true, nil
@@ -172,12 +162,7 @@ func (d *Driver) run(c *container) {
 		d.finish(c, c.behaviour.ExitCode)
 		return
 	}
-	c.timer = time.AfterFunc(c.behaviour.RunFor, func() {
-		d.mu.Lock()
-		d.finish(c, c.behaviour.ExitCode)
-		d.mu.Unlock()
-		d.watchers.Notify()
-	})
+	c.timer = time.AfterFunc(c.behaviour.RunFor, func() { d.end(c, c.behaviour.ExitCode) })
 }
 
 // fail removes c, whose start has failed, and returns err. If c had run before, it is as it was then.

@@ -1,6 +1,7 @@
 package fake
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -13,10 +14,7 @@ var _ runtime.VolumeDriver = (*Driver)(nil)
 
 // EngineID returns known or, if that is "", an id made of the node's.
 func (d *Driver) EngineID(ctx context.Context, known string) (string, error) {
-	if known == "" {
-		known = "engineOf" + string(d.node)
-	}
-	return known, ctx.Err()
+	return cmp.Or(known, "engineOf"+string(d.node)), ctx.Err()
 }
 
 // MakeVolume makes a named volume, unless there is one.
@@ -50,24 +48,6 @@ func (d *Driver) RemoveVolume(ctx context.Context, name string, made int64) erro
 	}
 	delete(d.volumes, name)
 	return ctx.Err()
-}
-
-// LoseVolumes deletes all volumes, as when the disk of an engine was wiped.
-func (d *Driver) LoseVolumes() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	clear(d.volumes)
-}
-
-// Volumes lists the names of all volumes.
-func (d *Driver) Volumes() (names []string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for name := range d.volumes {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
 }
 
 // TaskVolumes returns none: no image here has data.
