@@ -1,7 +1,6 @@
 package docker_test
 
 import (
-	"encoding/json"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -99,14 +98,8 @@ func TestAccessThatIsAllowed(t *testing.T) {
 // container itself may be unable to do it.
 func TestPrivileged(t *testing.T) {
 	f := newFake(t)
-	var asked struct{ HostConfig container.HostConfig }
-	f.mux.HandleFunc("POST /containers/create", func(w http.ResponseWriter, r *http.Request) {
-		if err := json.NewDecoder(r.Body).Decode(&asked); err != nil {
-			t.Error(err)
-		}
-		w.WriteHeader(http.StatusBadRequest)
-	})
-	d := newDriver(t, docker.Config{Host: f.host, Cluster: "c", Node: node, Allow: []string{"privileged"}})
+	asked := f.creates(t, http.StatusBadRequest)
+	d := f.open(t, docker.Config{Allow: []string{"privileged"}})
 	spec := f.spec()
 	spec.Access.Privileged = true
 	if _, err := d.Start(t.Context(), spec, nil); err == nil {

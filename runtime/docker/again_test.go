@@ -1,12 +1,10 @@
 package docker_test
 
 import (
-	"io"
 	"net"
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
@@ -26,27 +24,18 @@ func TestStartAgain(t *testing.T) {
 	spec.Secrets = []runtime.SecretFile{{Path: "/run/secrets/password", Mode: 0o444, Value: []byte("hunter2")}}
 	first := r.start(t, spec)
 	want := []string{first.ID[:12], "hunter2", "db " + r.db.String()}
-	has := func() bool { return slices.Equal(drivertest.Texts(t, r, first.ID, api.LogOptions{Tail: -1}), want) }
+	has := func() bool { return slices.Equal(r.texts(t, first.ID), want) }
 	testkit.Await(t, "the task writes", has)
-	run := func(words ...string) int {
-		end, err := r.Exec(t.Context(), first.ID, api.Exec{Command: append([]string{"/proc/1/exe"}, words...)}, api.ExecClient{Stdout: io.Discard, Stderr: io.Discard})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return end.ExitCode
-	}
-	if code := run("touch", "/notes"); code != 0 {
+	if code := r.exec(t, first.ID, "touch", "/notes"); code != 0 {
 		t.Fatalf("touch ends with %d", code)
 	}
-	if err := r.Stop(t.Context(), first.ID, 0); err != nil {
-		t.Fatal(err)
-	}
+	r.stop(t, first.ID)
 
 	taken, err := net.Listen("tcp", ":"+strconv.Itoa(port))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.Start(t.Context(), spec, nil); err == nil || !strings.Contains(err.Error(), "in use on this node") {
+	if _, err := r.Start(t.Context(), spec, nil); !says(err, "in use on this node") {
 		t.Errorf("Start while its port is taken: %v", err)
 	}
 	taken.Close()
@@ -61,7 +50,7 @@ func TestStartAgain(t *testing.T) {
 	c := r.start(t, spec)
 	want = append(want, first.ID[:12], "hunter2", "db "+r.db.String())
 	testkit.Await(t, "the log has both runs", has)
-	if code := run("cat", "/notes"); c.ID != first.ID || !c.StartedAt.After(first.StartedAt) || code != 0 {
+	if code := r.exec(t, first.ID, "cat", "/notes"); c.ID != first.ID || !c.StartedAt.After(first.StartedAt) || code != 0 {
 		t.Errorf("it runs as %+v, and its file gives %d; want %+v again, with its file", c, code, first)
 	}
 }

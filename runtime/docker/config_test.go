@@ -1,7 +1,6 @@
 package docker_test
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"os/user"
@@ -33,17 +32,7 @@ func TestProxies(t *testing.T) {
 	t.Setenv("DOCKER_CONFIG", dir)
 	f := newFake(t)
 	f.runs()
-	var env []string
-	f.mux.HandleFunc("POST /containers/create", func(w http.ResponseWriter, r *http.Request) {
-		var asked struct{ Env []string }
-		if err := json.NewDecoder(r.Body).Decode(&asked); err != nil {
-			t.Error(err)
-		}
-		env = slices.DeleteFunc(asked.Env, func(v string) bool { return strings.HasPrefix(v, "ORCH_") })
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(http.StatusCreated)
-		fmt.Fprintf(w, `{"Id":%q}`, fakeID)
-	})
+	asked := f.creates(t, http.StatusCreated)
 	d := f.driver(t)
 	for _, tt := range []struct {
 		name, config string
@@ -65,6 +54,7 @@ func TestProxies(t *testing.T) {
 		if _, err := d.Start(t.Context(), spec, nil); err != nil {
 			t.Errorf("%s: Start: %v", tt.name, err)
 		}
+		env := slices.DeleteFunc(asked.Env, func(v string) bool { return strings.HasPrefix(v, "ORCH_") })
 		if !slices.Equal(env, tt.want) {
 			t.Errorf("%s: the environment is %q, want %q", tt.name, env, tt.want)
 		}

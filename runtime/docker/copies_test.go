@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
@@ -48,8 +47,7 @@ func copyImage(t *testing.T, from, to *docker.Driver, name string) {
 func TestCopies(t *testing.T) {
 	cli := dockertest.Client(t)
 	r := rig{cli: cli, cluster: dockertest.Cluster(t, cli), image: dockertest.Image(t, cli)}
-	registry := newRegistry(t)
-	registry.removeAll(r)
+	registry := newRegistry(t, r)
 	second := dockertest.NewSecond(t, dockertest.SecondConfig{})
 	notes := filepath.Join(t.TempDir(), "images.json")
 	r.Driver = newDriver(t, docker.Config{Cluster: r.cluster, Node: node, Pulled: filepath.Join(t.TempDir(), "images.json")})
@@ -88,21 +86,13 @@ func TestCopies(t *testing.T) {
 	if got, err := other.Digest(t.Context(), app); err == nil {
 		t.Errorf("the image came from a registry that cannot be reached: Digest = %q, want an error", got)
 	}
-	tidy := func(needed ...string) {
-		t.Helper()
-		for range 2 { // the first look notes since when nothing needs an image
-			if _, err := other.Tidy(t.Context(), needed, time.Nanosecond); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	tidy(pulled, pinned)
+	tidy(t, other, pulled, pinned)
 	awaitImage(t, other, pulled, true)
 	awaitImage(t, other, pinned, true)
-	tidy(pinned)
+	tidy(t, other, pinned)
 	awaitImage(t, other, pulled, false)
 	awaitImage(t, other, pinned, true)
-	tidy()
+	tidy(t, other)
 	awaitImage(t, other, pinned, false)
 }
 
@@ -134,7 +124,7 @@ func TestLoadImageRefuses(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			err := docker.CheckArchive(archive(t, tt.files), tt.id)
-			if tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want)) {
+			if !says(err, tt.want) {
 				t.Errorf("got %v, want %q", err, tt.want)
 			}
 		})

@@ -18,7 +18,7 @@ func TestWarningsAreLogged(t *testing.T) {
 	f.handle("POST /containers/create", http.StatusCreated, fmt.Sprintf(`{"Id":%q,"Warnings":["no swap limit","no CPU limit"]}`, fakeID))
 	f.runs()
 	log, logged := logtest.NewNullLogger()
-	d := newDriver(t, docker.Config{Host: f.host, Cluster: "c", Node: node, Log: log})
+	d := f.open(t, docker.Config{Log: log})
 	for range 2 {
 		if _, err := d.Start(t.Context(), f.spec(), nil); err != nil {
 			t.Fatalf("Start: %v", err)

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/docker/docker/api/types/container"
 
@@ -19,8 +18,7 @@ import (
 func TestDigest(t *testing.T) {
 	cli := dockertest.Client(t)
 	r := rig{cli: cli, cluster: dockertest.Cluster(t, cli)}
-	registry := newRegistry(t)
-	registry.removeAll(r)
+	registry := newRegistry(t, r)
 	d := newDriver(t, docker.Config{Cluster: r.cluster, Node: node, Pulled: filepath.Join(t.TempDir(), "images.json")})
 	digest := func(image string) string {
 		t.Helper()
@@ -73,11 +71,7 @@ func TestDigest(t *testing.T) {
 	if err := cli.ContainerRemove(t.Context(), c.ID, container.RemoveOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	for range 2 { // the first look notes since when nothing needs an image
-		if _, err := d.Tidy(t.Context(), []string{pinned}, time.Nanosecond); err != nil {
-			t.Fatal(err)
-		}
-	}
+	tidy(t, d, pinned)
 	if got := r.imagesOf(t, registry.host); len(got) != 1 {
 		t.Errorf("there are %q, want only the one that a job needs", got)
 	}

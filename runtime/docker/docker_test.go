@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	cerrdefs "github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 
 	"github.com/exitae337/orchestergo/api"
@@ -73,8 +72,7 @@ func TestLabelsAndConfinement(t *testing.T) {
 		t.Errorf("labels are %v", in.Config.Labels)
 	}
 	want := []string{string(node), "web.3", "9223372036854775808", "blue", "set by the agent", "single-node"}
-	testkit.Await(t, "all variables", func() bool { return len(drivertest.Logs(t, r, c.ID, api.LogOptions{Tail: -1})) == len(want) })
-	if got := drivertest.Texts(t, r, c.ID, api.LogOptions{Tail: -1}); !slices.Equal(got, want) {
+	if got := r.awaitTexts(t, c.ID, len(want)); !slices.Equal(got, want) {
 		t.Errorf("its environment says %q, want %q", got, want)
 	}
 }
@@ -111,7 +109,7 @@ func TestOutOfMemory(t *testing.T) {
 	} {
 		spec := r.spec(job, q.steps...)
 		spec.Limits.Memory = 32 << 20
-		c := drivertest.AwaitExit(t, r, r.start(t, spec).ID)
+		c := r.run(t, spec)
 		if c.OOM != q.want.OOM || c.ExitCode != q.want.ExitCode || c.Reason != q.want.Reason || c.FinishedAt.Before(c.StartedAt) {
 			t.Errorf("%s ended as %+v, want %+v", job, c, q.want)
 		}
@@ -164,12 +162,7 @@ func TestPortConflict(t *testing.T) {
 	if want := fmt.Sprintf("start other.0@1: port %d is in use on this node by another container", port); err == nil || err.Error() != want {
 		t.Errorf("Start: %v, want %s", err, want)
 	}
-	if err := r.Stop(t.Context(), c.ID, 0); err != nil {
-		t.Fatal(err)
-	}
-	if err := r.Remove(t.Context(), c.ID); err != nil {
-		t.Fatal(err)
-	}
+	r.discard(t, c.ID)
 	l, err := net.Listen("tcp", ":0")
 	if err != nil {
 		t.Fatal(err)
@@ -228,44 +221,15 @@ func TestForeignContainers(t *testing.T) {
 	r := newRig(t)
 	theirs := r.start(t, r.spec("ours", "sleep")) // for its labels
 	in := r.inspect(t, theirs.ID)
-	labels := func(change map[string]string) map[string]string {
-		all := map[string]string{}
-		for k, v := range in.Config.Labels {
-			all[k] = v
-		}
-		for k, v := range change {
-			all[k] = v
-		}
-		return all
-	}
 	other := dockertest.Cluster(t, r.cli)
 	siblingKey, sibling := newNode()
 	taken := strings.Replace(strings.TrimPrefix(in.Name, "/"), "-ours-", "-taken-", 1)
-	sentinels := map[string]string{}
-	for what, q := range map[string]struct {
-		name   string
-		labels map[string]string
-	}{
-		"bare":    {"", nil},
-		"cluster": {"", labels(map[string]string{"orch.cluster": other})},
-		"copy":    {"", labels(map[string]string{"orch.node": string(sibling)})},
-		"broken":  {"", labels(map[string]string{"orch.life": "long"})},
-		"name":    {taken, nil},
-	} {
-		made, err := r.cli.ContainerCreate(t.Context(), &container.Config{Image: r.image, Cmd: []string{"sleep"}, Labels: q.labels}, nil, nil, nil, q.name)
-		if err == nil {
-			t.Cleanup(func() {
-				err := r.cli.ContainerRemove(context.Background(), made.ID, container.RemoveOptions{Force: true})
-				if err != nil && !cerrdefs.IsNotFound(err) {
-					t.Errorf("remove %s: %v", what, err)
-				}
-			})
-			err = r.cli.ContainerStart(t.Context(), made.ID, container.StartOptions{})
-		}
-		if err != nil {
-			t.Fatalf("sentinel %s: %v", what, err)
-		}
-		sentinels[what] = made.ID
+	sentinels := map[string]string{
+		"bare":    r.runByHand(t, "", nil, nil),
+		"cluster": r.runByHand(t, "", in.Config.Labels, map[string]string{"orch.cluster": other}),
+		"copy":    r.runByHand(t, "", in.Config.Labels, map[string]string{"orch.node": string(sibling)}),
+		"broken":  r.runByHand(t, "", in.Config.Labels, map[string]string{"orch.life": "long"}),
+		"name":    r.runByHand(t, taken, nil, nil),
 	}
 	spec := r.spec("theirs", "sleep")
 	spec.Labels.Node, spec.Labels.Boot = sibling, "b7"
@@ -329,11 +293,7 @@ func TestHalfStarted(t *testing.T) {
 	spec := r.spec("web", "out", "ready", "sleep")
 	c := r.start(t, spec)
 	in := r.inspect(t, c.ID)
-	for _, err := range []error{r.Stop(t.Context(), c.ID, 0), r.Remove(t.Context(), c.ID)} {
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
+	r.discard(t, c.ID)
 	made, err := r.cli.ContainerCreate(t.Context(), in.Config, in.HostConfig, nil, nil, in.Name) // as by an agent killed at it
 	if err != nil {
 		t.Fatal(err)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -17,6 +18,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/registry"
 
 	"github.com/exitae337/orchestergo/api"
@@ -28,6 +31,9 @@ import (
 
 // fakeID is the ID of the fake engine's container.
 var fakeID = strings.Repeat("ab", 32)
+
+// created is the answer with which the fake engine creates that container.
+var created = fmt.Sprintf(`{"Id":%q}`, fakeID)
 
 // fakeEngine is an HTTP server with just enough of the engine's API. It can answer in ways
 // that a real engine cannot be made to.
@@ -63,9 +69,7 @@ func newFake(t *testing.T) *fakeEngine {
 		fmt.Fprintf(w, `{"NCPU":2,"Architecture":%q,"Name":%q,"DiscoveredDevices":%s}`, f.machine, hostname, cmp.Or(f.devices, "null"))
 	})
 	f.handle("GET /networks/bridge", http.StatusOK, `{"Name":"bridge","Created":"2025-11-01T00:00:00Z"}`) // it has run for long
-	l := listenUnix(t)
-	f.host = "unix://" + l.Addr().String()
-	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	f.host = serveUnix(t, func(w http.ResponseWriter, r *http.Request) {
 		if path, ok := strings.CutPrefix(r.URL.Path, "/v1."); ok {
 			version, rest, _ := strings.Cut(path, "/")
 			r.URL.Path = "/" + rest
@@ -74,7 +78,14 @@ func newFake(t *testing.T) *fakeEngine {
 			f.mu.Unlock()
 		}
 		f.mux.ServeHTTP(w, r)
-	})}
+	})
+	return f
+}
+
+// serveUnix answers requests on a Unix socket until the test ends, and returns its address.
+func serveUnix(t *testing.T, handler http.HandlerFunc) string {
+	t.Helper()
+	l, server := listenUnix(t), &http.Server{Handler: handler}
 	var serving sync.WaitGroup
 	serving.Go(func() {
 		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
@@ -82,7 +93,7 @@ func newFake(t *testing.T) *fakeEngine {
 		}
 	})
 	t.Cleanup(func() { server.Close(); serving.Wait() })
-	return f
+	return "unix://" + l.Addr().String()
 }
 
 // listenUnix listens on a Unix socket. Its directory has a short name, since the path of a
@@ -103,18 +114,37 @@ func listenUnix(t *testing.T) *net.UnixListener {
 
 // handle always gives the same answer to requests that match pattern.
 func (f *fakeEngine) handle(pattern string, status int, body string) {
-	f.mux.HandleFunc(pattern, func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(status)
-		fmt.Fprint(w, body)
-	})
+	f.mux.HandleFunc(pattern, func(w http.ResponseWriter, _ *http.Request) { reply(w, status, body) })
 }
 
-func (f *fakeEngine) saw(call string) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return slices.Contains(f.seen, call)
+func reply(w http.ResponseWriter, status int, body string) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	fmt.Fprint(w, body)
 }
+
+// creation is a request to create a container.
+type creation struct {
+	Env              []string
+	MacAddress       string
+	HostConfig       container.HostConfig
+	NetworkingConfig network.NetworkingConfig
+}
+
+// creates answers requests to create a container with that status, and notes the last one.
+func (f *fakeEngine) creates(t *testing.T, status int) *creation {
+	last := new(creation)
+	f.mux.HandleFunc("POST /containers/create", func(w http.ResponseWriter, r *http.Request) {
+		*last = creation{}
+		if err := json.NewDecoder(r.Body).Decode(last); err != nil {
+			t.Error(err)
+		}
+		reply(w, status, created)
+	})
+	return last
+}
+
+func (f *fakeEngine) saw(call string) bool { return f.count(call) > 0 }
 
 // noEvents is a stream of events that stays empty.
 func noEvents(w http.ResponseWriter, r *http.Request) {
@@ -172,8 +202,12 @@ func labelsOf(node api.NodeID) string {
 		"orch.resources":"{}","orch.ports":"[]","orch.stop_timeout":"1s"}`, node)
 }
 
-func (f *fakeEngine) driver(t *testing.T) *docker.Driver {
-	return newDriver(t, docker.Config{Host: f.host, Cluster: "c", Node: node})
+func (f *fakeEngine) driver(t *testing.T) *docker.Driver { return f.open(t, docker.Config{}) }
+
+// open returns a driver of the node in the cluster "c".
+func (f *fakeEngine) open(t *testing.T, cfg docker.Config) *docker.Driver {
+	cfg.Host, cfg.Cluster, cfg.Node = f.host, "c", node
+	return newDriver(t, cfg)
 }
 
 func (f *fakeEngine) spec() runtime.Spec {
@@ -202,7 +236,7 @@ func TestEngineVersions(t *testing.T) {
 	f.mu.Lock()
 	f.version = "1.40"
 	f.mu.Unlock()
-	if err := d.Check(t.Context()); err == nil || !strings.Contains(err.Error(), "too old") {
+	if err := d.Check(t.Context()); !says(err, "too old") {
 		t.Errorf("Check of an engine of 1.40: %v, want that it is too old", err)
 	}
 }
@@ -235,14 +269,11 @@ func TestPull(t *testing.T) {
 	f.mux.HandleFunc("POST /containers/create", func(w http.ResponseWriter, _ *http.Request) {
 		mu.Lock()
 		defer mu.Unlock()
-		w.Header().Set("Content-Type", "application/json")
 		if !pulled {
-			w.WriteHeader(http.StatusNotFound)
-			fmt.Fprint(w, `{"message":"No such image: ghcr.io/a/b:v1"}`)
+			reply(w, http.StatusNotFound, `{"message":"No such image: ghcr.io/a/b:v1"}`)
 			return
 		}
-		w.WriteHeader(http.StatusInternalServerError)
-		fmt.Fprint(w, `{"message":"mkdir /var/lib/docker/x: no space left on device"}`)
+		reply(w, http.StatusInternalServerError, `{"message":"mkdir /var/lib/docker/x: no space left on device"}`)
 	})
 	d := f.driver(t)
 	var told []string
@@ -296,7 +327,7 @@ func TestPull(t *testing.T) {
 		t.Errorf("the registry refuses the login of the node, and then that of the cluster: the last was %+v, and Start: %v", given, err)
 	}
 	write(`{"auths":`) // of no use, and in nobody's way
-	if _, err = start(`{"status":"Pulling`); err == nil || !strings.Contains(err.Error(), "ended early") {
+	if _, err = start(`{"status":"Pulling`); !says(err, "ended early") {
 		t.Errorf("Start: %v, want that the pull ended early", err)
 	}
 }
@@ -308,8 +339,7 @@ func TestStartGivenUp(t *testing.T) {
 	f.mux.HandleFunc("POST /containers/create", func(w http.ResponseWriter, _ *http.Request) {
 		asked <- struct{}{}
 		<-answer
-		w.WriteHeader(http.StatusCreated)
-		fmt.Fprintf(w, `{"Id":%q}`, fakeID)
+		reply(w, http.StatusCreated, created)
 	})
 	f.runs()
 	d := f.driver(t)
@@ -347,14 +377,11 @@ func TestStartWhileItIsRemoved(t *testing.T) {
 	f := newFake(t)
 	var removed atomic.Bool
 	f.mux.HandleFunc("POST /containers/create", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
 		if !removed.Load() {
-			w.WriteHeader(http.StatusConflict)
-			fmt.Fprint(w, `{"message":"Conflict. The container name is already in use"}`)
+			reply(w, http.StatusConflict, `{"message":"Conflict. The container name is already in use"}`)
 			return
 		}
-		w.WriteHeader(http.StatusCreated)
-		fmt.Fprintf(w, `{"Id":%q}`, fakeID)
+		reply(w, http.StatusCreated, created)
 	})
 	f.handle("GET /containers/{name}/json", http.StatusOK, fmt.Sprintf(`{"Id":"old","State":{"Status":"removing"},"Config":{"Labels":%s}}`, labelsOf(node)))
 	f.runs()
@@ -475,7 +502,7 @@ func TestOddLogs(t *testing.T) {
 			if !slices.Equal(got, q.lines) {
 				t.Errorf("lines %.200q, want %.200q", got, q.lines)
 			}
-			if q.words == "" && err != nil || q.words != "" && (err == nil || !strings.Contains(err.Error(), q.words)) {
+			if !says(err, q.words) {
 				t.Errorf("error %v, want %q", err, q.words)
 			}
 		})

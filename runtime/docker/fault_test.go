@@ -37,10 +37,10 @@ func TestNoEngine(t *testing.T) {
 	}
 	for what, q := range cases {
 		d := newDriver(t, docker.Config{Host: q.host, Cluster: "c", Node: node})
-		if err := d.Check(t.Context()); err == nil || !strings.Contains(err.Error(), q.words) {
+		if err := d.Check(t.Context()); !says(err, q.words) {
 			t.Errorf("%s: Check says %v, want %q", what, err, q.words)
 		}
-		if _, err := d.List(t.Context()); err == nil || !strings.Contains(err.Error(), q.words) {
+		if _, err := d.List(t.Context()); !says(err, q.words) {
 			t.Errorf("%s: List says %v, want %q", what, err, q.words)
 		}
 		if d.HasImage("x") {
@@ -49,30 +49,12 @@ func TestNoEngine(t *testing.T) {
 	}
 }
 
-// mute starts an engine that accepts connections and never answers.
-func mute(t *testing.T) string {
-	l := listenUnix(t)
-	var all sync.WaitGroup
-	over := make(chan struct{})
-	all.Go(func() {
-		for {
-			conn, err := l.Accept()
-			if err != nil {
-				return
-			}
-			all.Go(func() { <-over; conn.Close() })
-			all.Go(func() { _, _ = io.Copy(io.Discard, conn) })
-		}
-	})
-	t.Cleanup(func() { l.Close(); close(over); all.Wait() })
-	return "unix://" + l.Addr().String()
-}
-
 // TestEngineHangs checks that each method returns by the caller's deadline, or by its own
 // if the caller has none.
 func TestEngineHangs(t *testing.T) {
 	t.Parallel()
-	d := newDriver(t, docker.Config{Host: mute(t), Cluster: "c", Node: node})
+	mute := listenUnix(t) // the kernel accepts connections, and nobody answers
+	d := newDriver(t, docker.Config{Host: "unix://" + mute.Addr().String(), Cluster: "c", Node: node})
 	spec := rig{cluster: "c", image: "x"}.spec("web")
 	always := rig{cluster: "c", image: "x"}.spec("other")
 	always.Pull = "always"
@@ -130,22 +112,17 @@ func TestEngineHangs(t *testing.T) {
 // takes six seconds to describe itself, as on a busy machine.
 func TestEngineTakesLongToIntroduceItself(t *testing.T) {
 	t.Parallel()
-	l := listenUnix(t)
-	engine := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	host := serveUnix(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Api-Version", "1.41")
 		if strings.HasSuffix(r.URL.Path, "/info") {
 			<-time.After(6 * time.Second)
 			_, _ = io.WriteString(w, `{"ServerVersion":"20.10.24","NCPU":2}`)
 		}
-	})}
-	served := make(chan error, 1)
-	go func() { served <- engine.Serve(l) }()
-	d := newDriver(t, docker.Config{Host: "unix://" + l.Addr().String(), Cluster: "c", Node: node})
+	})
+	d := newDriver(t, docker.Config{Host: host, Cluster: "c", Node: node})
 	if err := d.Check(t.Context()); err != nil || d.EngineVersion() != "20.10.24" {
 		t.Errorf("Check says %v, and the engine is %q, want 20.10.24", err, d.EngineVersion())
 	}
-	engine.Close()
-	<-served
 }
 
 // proxy forwards connections to the real engine, and can cut them.
@@ -225,9 +202,7 @@ func TestWatchReconnects(t *testing.T) {
 	if list, err := d.List(t.Context()); err == nil {
 		t.Errorf("List = %+v with no way to the engine, want an error", list)
 	}
-	if err := r.Stop(t.Context(), lost.ID, 0); err != nil {
-		t.Fatal(err)
-	}
+	r.stop(t, lost.ID)
 	p.set(false)
 	changes.Next("the stream broke, or the engine is back")
 	changes.Await("the engine is back", func() bool {

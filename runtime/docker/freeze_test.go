@@ -97,7 +97,7 @@ func TestFreezeWriters(t *testing.T) {
 	}
 	spec.Labels.Slot = 1
 	other := r.start(t, spec)
-	if _, err := resume(); err == nil || !strings.Contains(err.Error(), "begun to write") {
+	if _, err := resume(); !says(err, "begun to write") {
 		t.Errorf("with one that came meanwhile: %v", err)
 	}
 	if err := d.Lease(t.Context(), []string{c.ID}, time.Now().Add(-time.Second)); err != nil {

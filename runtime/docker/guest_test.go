@@ -6,7 +6,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/drivertest"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
@@ -35,9 +34,7 @@ func TestGuest(t *testing.T) {
 	wants := func(id string, runs int) {
 		t.Helper()
 		want := slices.Repeat([]string{"hello", "db " + r.db.String()}, runs)
-		testkit.Await(t, "the task reaches the other one and finds db", func() bool {
-			return slices.Equal(drivertest.Texts(t, r, id, api.LogOptions{Tail: -1}), want)
-		})
+		testkit.Await(t, "the task reaches the other one and finds db", func() bool { return slices.Equal(r.texts(t, id), want) })
 	}
 	refused("without a network")
 	lender := r.start(t, vpn)
@@ -49,9 +46,7 @@ func TestGuest(t *testing.T) {
 	}
 
 	for _, id := range []string{lender.ID, first.ID} {
-		if err := r.Stop(t.Context(), id, 0); err != nil {
-			t.Fatal(err)
-		}
+		r.stop(t, id)
 	}
 	refused("while the other task does not run")
 	r.start(t, vpn)
@@ -59,9 +54,7 @@ func TestGuest(t *testing.T) {
 		t.Errorf("after both have started again, the task runs as %+v, want %s in the same network", again, first.ID)
 	}
 	wants(first.ID, 2)
-	if err := r.Stop(t.Context(), lender.ID, 0); err != nil {
-		t.Fatal(err)
-	}
+	r.stop(t, lender.ID)
 	r.start(t, vpn)
 	if together(lender.ID, first.ID) {
 		t.Error("the task counts as in a network that was made after it had started")
@@ -69,9 +62,7 @@ func TestGuest(t *testing.T) {
 
 	vpn.Labels.Epoch++
 	next := r.start(t, vpn)
-	if err := r.Stop(t.Context(), first.ID, 0); err != nil {
-		t.Fatal(err)
-	}
+	r.stop(t, first.ID)
 	guest.Network = next.ID
 	second := r.start(t, guest)
 	if _, left := drivertest.Find(t, r, first.ID); left || second.ID == first.ID || !together(next.ID, second.ID) {
@@ -89,19 +80,12 @@ func TestOwnResolvConf(t *testing.T) {
 	vpn.Access.CapAdd = []string{"NET_ADMIN"}
 	client := r.start(t, vpn)
 	other := r.start(t, r.task("web", "cat", "/etc/resolv.conf", "sleep"))
-	testkit.Await(t, "the client has emptied the file", func() bool {
-		return slices.Equal(drivertest.Texts(t, r, client.ID, api.LogOptions{Tail: -1}), []string{""})
-	})
+	testkit.Await(t, "the client has emptied the file", func() bool { return slices.Equal(r.texts(t, client.ID), []string{""}) })
 	testkit.Await(t, "the other task has its DNS server", func() bool {
-		got := drivertest.Texts(t, r, other.ID, api.LogOptions{Tail: -1})
+		got := r.texts(t, other.ID)
 		return len(got) > 1 && got[0] == "nameserver "+r.dns.String()
 	})
-	if err := r.Stop(t.Context(), client.ID, 0); err != nil {
-		t.Fatal(err)
-	}
-	if err := r.Remove(t.Context(), client.ID); err != nil {
-		t.Fatal(err)
-	}
+	r.discard(t, client.ID)
 	left, err := filepath.Glob(filepath.Join(r.cfg.Gateway, "resolv.*"))
 	if err != nil || len(left) != 1 {
 		t.Errorf("after the removal there are the files %v (%v), want one", left, err)

@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/docker/docker/api/types/container"
-
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
@@ -82,12 +80,7 @@ func TestHealthByNode(t *testing.T) {
 
 // A task on an engine whose networks this machine does not see is not called unhealthy.
 func TestHealthOutOfReach(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts an engine")
-	}
-	engine := dockertest.NewSecond(t, dockertest.SecondConfig{Machine: "m1"})
-	r := rig{cli: engine.Client(), image: dockertest.Image(t, engine.Client()), cluster: "c"}
-	r.Driver = newDriver(t, docker.Config{Host: engine.Host(), Cluster: r.cluster, Node: node, Key: key})
+	r, _ := secondRig(t, dockertest.SecondConfig{Machine: "m1"})
 	spec := r.spec("web", "serve", "8080")
 	spec.Check = api.Healthcheck{HTTP: ":8080/200", Interval: ready.Interval, Retries: 1}
 	const want = "its health cannot be checked: this node does not reach the networks of its docker engine; publish port 8080 with -p, or use --health-cmd"
@@ -98,14 +91,7 @@ func TestHealthOutOfReach(t *testing.T) {
 
 func TestHealth(t *testing.T) {
 	r := newRig(t)
-	base := r.start(t, r.spec("plain", "sleep"))
-	made, err := r.cli.ContainerCommit(t.Context(), base.ID, container.CommitOptions{
-		Changes: []string{`HEALTHCHECK --interval=50ms --retries=1 CMD ["/tiny", "cat", "/other"]`},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { dockertest.RemoveImage(t, r.cli, made.ID) })
+	checked := r.derive(t, `HEALTHCHECK --interval=50ms --retries=1 CMD ["/tiny", "cat", "/other"]`)
 	late := ready
 	late.StartPeriod = api.Duration(time.Hour)
 	rare := ready
@@ -124,10 +110,10 @@ func TestHealth(t *testing.T) {
 		"starting": {r.image, late, []string{"sleep"}, runtime.HealthStarting, ""},
 		"missing":  {r.image, api.Healthcheck{Test: []string{"CMD-SHELL", "true"}, Interval: ready.Interval, Retries: 1}, []string{"sleep"}, "", "its health check cannot run: the image has no /bin/sh"},
 		"absent":   {r.image, api.Healthcheck{Test: []string{"CMD", "curl", "localhost"}}, []string{"sleep"}, "", "its health check cannot run: the image has no curl"},
-		"image":    {made.ID, api.Healthcheck{}, []string{"sleep"}, runtime.Unhealthy, "open /other: no such file or directory"},
-		"replaced": {made.ID, ready, []string{"touch", "/ready", "sleep"}, runtime.Healthy, ""},
-		"faster":   {made.ID, api.Healthcheck{Retries: 2}, []string{"touch", "/other", "sleep"}, runtime.Healthy, ""},
-		"disabled": {made.ID, api.Healthcheck{Disable: true}, []string{"sleep"}, "", ""},
+		"image":    {checked, api.Healthcheck{}, []string{"sleep"}, runtime.Unhealthy, "open /other: no such file or directory"},
+		"replaced": {checked, ready, []string{"touch", "/ready", "sleep"}, runtime.Healthy, ""},
+		"faster":   {checked, api.Healthcheck{Retries: 2}, []string{"touch", "/other", "sleep"}, runtime.Healthy, ""},
+		"disabled": {checked, api.Healthcheck{Disable: true}, []string{"sleep"}, "", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			spec := r.spec(name, tt.steps...)
@@ -136,9 +122,7 @@ func TestHealth(t *testing.T) {
 			if !strings.HasSuffix(c.HealthReport, tt.report) || tt.report == "" && tt.want != runtime.HealthStarting && c.HealthReport != "" {
 				t.Errorf("the report is %q, want %q", c.HealthReport, tt.report)
 			}
-			if err := r.Stop(t.Context(), c.ID, 0); err != nil {
-				t.Fatal(err)
-			}
+			r.stop(t, c.ID)
 			if c, _ := drivertest.Find(t, r, c.ID); c.Health != "" || c.HealthReport != "" {
 				t.Errorf("the ended container is %s (%s), want no health", c.Health, c.HealthReport)
 			}

@@ -14,16 +14,13 @@ import (
 	"testing"
 
 	cerrdefs "github.com/containerd/errdefs"
-	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/client"
 	logtest "github.com/sirupsen/logrus/hooks/test"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/runtime/drivertest"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
@@ -60,16 +57,11 @@ func importImage(t *testing.T, cli *client.Client, files map[string]string, chan
 // TestVolumesOfTheImage uses an image with a volume. It goes with the container, unless the next one is to have it.
 func TestVolumesOfTheImage(t *testing.T) {
 	r := newRig(t)
-	c := r.start(t, r.spec("plain", "sleep"))
-	made, err := r.cli.ContainerCommit(t.Context(), c.ID, container.CommitOptions{Changes: []string{"VOLUME /data"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { dockertest.RemoveImage(t, r.cli, made.ID) })
+	withVolume := r.derive(t, "VOLUME /data")
 	spec := r.spec("web", "exit", "0")
-	spec.Image = made.ID
-	awaitImage(t, r.Driver, made.ID, true)
-	c = drivertest.AwaitExit(t, r, r.start(t, spec).ID)
+	spec.Image = withVolume
+	awaitImage(t, r.Driver, withVolume, true)
+	c := r.run(t, spec)
 	in, err := r.cli.ContainerInspect(t.Context(), c.ID)
 	if err != nil || len(in.Mounts) != 1 {
 		t.Fatalf("its mounts are %+v (%v), want one volume", in.Mounts, err)
@@ -82,19 +74,15 @@ func TestVolumesOfTheImage(t *testing.T) {
 	}
 
 	spec = r.spec("db", "env", "HOSTNAME", "sleep")
-	spec.Image, spec.Keep = made.ID, true
+	spec.Image, spec.Keep = withVolume, true
 	var hostnames []string
 	for _, command := range []string{"touch", "cat"} {
 		c := r.start(t, spec)
-		end, err := r.Exec(t.Context(), c.ID, api.Exec{Command: []string{"/proc/1/exe", command, "/data/x"}}, api.ExecClient{Stdout: io.Discard, Stderr: io.Discard})
-		if err != nil || end.ExitCode != 0 || !slices.Equal(c.Kept, []string{"/data"}) {
-			t.Errorf("%s in attempt %d, which keeps %q, ends with %+v (%v)", command, spec.Labels.Epoch, c.Kept, end, err)
+		if code := r.exec(t, c.ID, command, "/data/x"); code != 0 || !slices.Equal(c.Kept, []string{"/data"}) {
+			t.Errorf("%s in attempt %d, which keeps %q, ends with %d", command, spec.Labels.Epoch, c.Kept, code)
 		}
-		testkit.Await(t, "it says its hostname", func() bool { return len(drivertest.Logs(t, r, c.ID, api.LogOptions{Tail: -1})) == 1 })
-		hostnames = append(hostnames, drivertest.Texts(t, r, c.ID, api.LogOptions{Tail: -1})...)
-		if err := errors.Join(r.Stop(t.Context(), c.ID, 0), r.Remove(t.Context(), c.ID)); err != nil {
-			t.Fatal(err)
-		}
+		hostnames = append(hostnames, r.awaitTexts(t, c.ID, 1)...)
+		r.discard(t, c.ID)
 		spec.Labels.Epoch++
 	}
 	if hostnames[0] != hostnames[1] {
@@ -105,9 +93,7 @@ func TestVolumesOfTheImage(t *testing.T) {
 	if len(c.Kept) > 0 {
 		t.Errorf("with data that may be lost it keeps %q", c.Kept)
 	}
-	if err := errors.Join(r.Stop(t.Context(), c.ID, 0), r.Remove(t.Context(), c.ID)); err != nil {
-		t.Error(err)
-	}
+	r.discard(t, c.ID)
 }
 
 // TestImageForAnotherPlatform has an image for arm64 on a machine with another processor. The
@@ -134,7 +120,7 @@ func TestImageForAnotherPlatform(t *testing.T) {
 			f.handle("POST /containers/create", http.StatusCreated, fmt.Sprintf(`{"Id":%q,"Warnings":["not the host's platform"]}`, fakeID))
 			f.runs()
 			log, logged := logtest.NewNullLogger()
-			d := newDriver(t, docker.Config{Host: f.host, Cluster: "c", Node: node, Log: log})
+			d := f.open(t, docker.Config{Log: log})
 			spec := f.spec()
 			spec.Pull = tt.pull
 			check := func(what string, err error) {

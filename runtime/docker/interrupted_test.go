@@ -11,29 +11,19 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/runtime/drivertest"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestInterrupted restarts engines whose containers exit with 0 when they are asked to end.
 // One engine is a whole machine, with a default network. The other has no network.
 func TestInterrupted(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts engines")
-	}
 	for name, cfg := range map[string]dockertest.SecondConfig{"machine": {Machine: "m1"}, "no network": {}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			engine := dockertest.NewSecond(t, cfg)
-			r := rig{cli: engine.Client(), image: dockertest.Image(t, engine.Client()), cluster: "c"}
+			r, engine := secondRig(t, cfg)
 			open := func() *docker.Driver {
 				return newDriver(t, docker.Config{Host: engine.Host(), Cluster: r.cluster, Node: node, Key: key})
 			}
-			r.Driver = open()
-			start := func(job string, steps ...string) string {
-				spec := r.spec(job, steps...)
-				spec.Access = api.Access{}
-				return r.start(t, spec).ID
-			}
+			start := func(job string, steps ...string) string { return r.start(t, r.spec(job, steps...)).ID }
 			ended := func(what string, d runtime.Driver, id string, interrupted bool) {
 				t.Helper()
 				if c := drivertest.AwaitExit(t, d, id); c.ExitCode != 0 || c.Interrupted != interrupted {
@@ -48,7 +38,7 @@ func TestInterrupted(t *testing.T) {
 			slow := r.spec("slow", "ignore", "out", "ready", "sleep") // the engine waits for it
 			slow.Labels.StopTimeout = api.Duration(3 * time.Second)
 			for _, id := range []string{polite, r.start(t, slow).ID} {
-				testkit.Await(t, "it handles signals", func() bool { return len(drivertest.Logs(t, r, id, api.LogOptions{Tail: -1})) == 1 })
+				r.awaitTexts(t, id, 1) // it handles signals
 			}
 			ctx, cancel := context.WithCancel(t.Context())
 			watched := make(chan error, 1)
@@ -66,7 +56,7 @@ func TestInterrupted(t *testing.T) {
 			ended("by itself, after that", r, start("after", "exit", "0"), false)
 
 			polite = start("crash", "obey", "0", "out", "ready", "sleep")
-			testkit.Await(t, "it handles signals", func() bool { return len(drivertest.Logs(t, r, polite, api.LogOptions{Tail: -1})) == 1 })
+			r.awaitTexts(t, polite, 1) // it handles signals
 			engine.Kill()
 			engine.Start() // it ends what has outlived it
 			ended("stopped after a crash of the engine", open(), polite, true)

@@ -11,7 +11,6 @@ import (
 	"github.com/docker/docker/api/types/filters"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/runtime/drivertest"
 )
 
 // TestFilesOfAnotherImage mounts a directory and a file of an image that has no program.
@@ -26,12 +25,12 @@ func TestFilesOfAnotherImage(t *testing.T) {
 	for _, target := range []string{"/site", "/seed/dump.sql"} {
 		spec.Access.Volumes = append(spec.Access.Volumes, api.Volume{Type: "image", Source: files, Target: target, ReadOnly: true})
 	}
-	c := drivertest.AwaitExit(t, r, r.start(t, spec).ID)
-	got := drivertest.Texts(t, r, c.ID, api.LogOptions{Tail: -1, Streams: []string{"stdout"}})
+	c := r.run(t, spec)
+	got := r.texts(t, c.ID, "stdout")
 	if want := []string{"hello", "hallo", "create"}; !slices.Equal(got, want) {
 		t.Errorf("the task reads %q, want %q", got, want)
 	}
-	if said := drivertest.Texts(t, r, c.ID, api.LogOptions{Tail: -1, Streams: []string{"stderr"}}); len(said) != 1 || !strings.Contains(said[0], "/site/new: read-only file system") {
+	if said := r.texts(t, c.ID, "stderr"); len(said) != 1 || !strings.Contains(said[0], "/site/new: read-only file system") {
 		t.Errorf("the task says %q, want that it cannot write to the directory alone", said)
 	}
 	in, err := r.cli.ContainerInspect(t.Context(), c.ID)
@@ -47,8 +46,8 @@ func TestFilesOfAnotherImage(t *testing.T) {
 
 	spec.Command, spec.Options.ReadOnly = []string{"cat", "/seed/dump.sql"}, true
 	spec.Labels.Epoch++
-	c = drivertest.AwaitExit(t, r, r.start(t, spec).ID)
-	if got := drivertest.Texts(t, r, c.ID, api.LogOptions{Tail: -1}); !slices.Equal(got, []string{"create"}) {
+	c = r.run(t, spec)
+	if got := r.texts(t, c.ID); !slices.Equal(got, []string{"create"}) {
 		t.Errorf("with a root that is read-only, the task reads %q, want its file", got)
 	}
 

@@ -17,12 +17,7 @@ import (
 
 // TestLogConfig starts containers on an engine whose owner changes the configuration.
 func TestLogConfig(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts an engine")
-	}
-	engine := dockertest.NewSecond(t, dockertest.SecondConfig{DaemonJSON: `{"log-opts":{"max-size":"100m","max-file":"5"}}`})
-	r := rig{cli: engine.Client(), image: dockertest.Image(t, engine.Client()), cluster: "c"}
-	r.Driver = newDriver(t, docker.Config{Host: engine.Host(), Cluster: r.cluster, Node: node, Key: key})
+	r, engine := secondRig(t, dockertest.SecondConfig{DaemonJSON: `{"log-opts":{"max-size":"100m","max-file":"5"}}`})
 	drivertest.Watch(t, r)
 	if out, err := engine.Inside(t.Context(), "ip", "link", "set", "lo", "up").CombinedOutput(); err != nil { // for syslog
 		t.Fatalf("%v %s", err, out)
@@ -50,7 +45,7 @@ func TestLogConfig(t *testing.T) {
 		for _, job := range []string{"first", "second"} { // the first one finds the settings out
 			spec := r.spec(job, "out", "hello", "exit", "0")
 			spec.Labels.Epoch = uint64(i + 1)
-			c := drivertest.AwaitExit(t, r, r.start(t, spec).ID)
+			c := r.run(t, spec)
 			in := r.inspect(t, c.ID)
 			if got := in.HostConfig.LogConfig; got.Type != tt.driver || !maps.Equal(got.Config, tt.options) {
 				t.Errorf("%s: the log settings of the %s container are %+v, want %s with %v", tt.name, job, got, tt.driver, tt.options)
@@ -72,7 +67,7 @@ func TestLogConfig(t *testing.T) {
 // TestLogConfigIsAskedOnce counts what the engine is asked to create.
 func TestLogConfigIsAskedOnce(t *testing.T) {
 	f := newFake(t)
-	f.handle("POST /containers/create", http.StatusCreated, fmt.Sprintf(`{"Id":%q}`, fakeID))
+	f.handle("POST /containers/create", http.StatusCreated, created)
 	f.handle("POST /containers/"+fakeID+"/start", http.StatusNoContent, "")
 	f.handle("DELETE /containers/"+fakeID, http.StatusNoContent, "")
 	f.handle("GET /containers/"+fakeID+"/json", http.StatusOK,
@@ -100,21 +95,15 @@ func TestLogConfigIsAskedOnce(t *testing.T) {
 }
 
 func TestMissingLimits(t *testing.T) {
-	options := func(kv ...string) map[string]string {
-		m := map[string]string{}
-		for i := 0; i < len(kv); i += 2 {
-			m[kv[i]] = kv[i+1]
-		}
-		return m
-	}
+	type options = map[string]string
 	for _, tt := range []struct {
 		name       string
 		has, wants container.LogConfig
 	}{
-		{"docker's default", container.LogConfig{Type: "json-file"}, container.LogConfig{Type: "json-file", Config: options("max-size", "10m", "max-file", "3")}},
-		{"a number of files without a size", container.LogConfig{Type: "json-file", Config: options("max-file", "9")}, container.LogConfig{Type: "json-file", Config: options("max-size", "10m")}},
-		{"no limit on purpose", container.LogConfig{Type: "json-file", Config: options("max-size", "-1")}, container.LogConfig{}},
-		{"journald", container.LogConfig{Type: "journald", Config: options("tag", "x")}, container.LogConfig{}},
+		{"docker's default", container.LogConfig{Type: "json-file"}, container.LogConfig{Type: "json-file", Config: options{"max-size": "10m", "max-file": "3"}}},
+		{"a number of files without a size", container.LogConfig{Type: "json-file", Config: options{"max-file": "9"}}, container.LogConfig{Type: "json-file", Config: options{"max-size": "10m"}}},
+		{"no limit on purpose", container.LogConfig{Type: "json-file", Config: options{"max-size": "-1"}}, container.LogConfig{}},
+		{"journald", container.LogConfig{Type: "journald", Config: options{"tag": "x"}}, container.LogConfig{}},
 		{"an engine that does not say", container.LogConfig{}, container.LogConfig{}},
 	} {
 		if got := docker.MissingLimits(tt.has); got.Type != tt.wants.Type || !maps.Equal(got.Config, tt.wants.Config) {

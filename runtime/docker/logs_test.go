@@ -13,7 +13,7 @@ import (
 func TestLogs(t *testing.T) {
 	r := newRig(t)
 	before := time.Now()
-	c := drivertest.AwaitExit(t, r, r.start(t, r.spec("web", "out", "one", "err", "two", "long", "40000", "out", "three", "exit", "0")).ID)
+	c := r.run(t, r.spec("web", "out", "one", "err", "two", "long", "40000", "out", "three", "exit", "0"))
 	all := drivertest.Logs(t, r, c.ID, api.LogOptions{Tail: -1})
 	var got []string
 	for _, l := range all {
@@ -70,7 +70,7 @@ func TestLogsOfATerminal(t *testing.T) {
 	r := newRig(t)
 	spec := r.spec("web", "out", "one", "err", "two", "long", "20000", "exit", "0")
 	spec.Options.TTY, spec.Project = true, "shop"
-	c := drivertest.AwaitExit(t, r, r.start(t, spec).ID)
+	c := r.run(t, spec)
 	all := drivertest.Logs(t, r, c.ID, api.LogOptions{Tail: -1})
 	if len(all) < 3 || all[0].Line != "one" || all[1].Line != "two" || all[1].Stream != "stdout" || !strings.HasPrefix(all[2].Line, "xxx") {
 		t.Errorf("Logs = %.200v, want the lines of both streams", all)

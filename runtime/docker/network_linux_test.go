@@ -1,7 +1,6 @@
 package docker_test
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -14,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/docker/docker/api/types/network"
 	"golang.org/x/sys/unix"
 
 	"github.com/exitae337/orchestergo/runtime"
@@ -29,7 +27,7 @@ const notStarted = "network_linux_test.go"
 // TestNewHostname renames the machine while the agent runs.
 func TestNewHostname(t *testing.T) {
 	f := newFake(t)
-	d := newDriver(t, docker.Config{Host: f.host, Cluster: "c", Node: node, Gateway: t.TempDir(), GatewayProgram: notStarted})
+	d := f.open(t, docker.Config{Gateway: t.TempDir(), GatewayProgram: notStarted})
 	if err := d.Check(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -96,41 +94,33 @@ func TestNextGateway(t *testing.T) {
 	<-r.gateway.Done()
 	other := r.start(t, r.task("other", "sleep")) // it gets the last gateway's own address
 	r.restart(t)
-	if err := r.Stop(t.Context(), other.ID, 0); err != nil {
-		t.Error(err)
-	}
+	r.stop(t, other.ID)
 	connect()
-	if err := r.Stop(t.Context(), client.ID, 0); err != nil {
-		t.Error(err)
-	}
+	r.stop(t, client.ID)
+}
+
+// newFakeWithNetwork returns an engine of that version that has the node's network and the gateway's image, but no gateway.
+func newFakeWithNetwork(t *testing.T, version string) (f *fakeEngine, network string) {
+	f, network = newFake(t), docker.NetworkName("c", node)
+	f.version = version
+	f.handle("GET /networks/"+network, http.StatusOK, fmt.Sprintf(`{"Labels":{"orch.network.cluster":"c","orch.network.node":%q},"IPAM":{"Config":[{"Subnet":"172.18.0.0/20"}]}}`, node))
+	f.handle("GET /containers/"+network+"-gateway/json", http.StatusNotFound, `{"message":"No such container"}`)
+	f.handle("GET /images/{name}/json", http.StatusOK, `{}`)
+	return f, network
 }
 
 // TestGatewayOfLaterEngines has engines that take the MAC address of a container in two ways.
 func TestGatewayOfLaterEngines(t *testing.T) {
-	name := docker.NetworkName("c", node)
 	given := map[string]string{}
 	for _, version := range []string{"1.43", "1.44"} {
-		f := newFake(t)
-		f.version = version
-		f.handle("GET /networks/"+name, http.StatusOK, fmt.Sprintf(`{"Labels":{"orch.network.cluster":"c","orch.network.node":%q},"IPAM":{"Config":[{"Subnet":"172.18.0.0/20"}]}}`, node))
-		f.handle("GET /containers/"+name+"-gateway/json", http.StatusNotFound, `{"message":"No such container"}`)
-		f.handle("GET /images/{name}/json", http.StatusOK, `{}`)
-		f.mux.HandleFunc("POST /containers/create", func(w http.ResponseWriter, r *http.Request) {
-			var body struct {
-				MacAddress       string
-				NetworkingConfig network.NetworkingConfig
-			}
-			if err := json.NewDecoder(r.Body).Decode(&body); err != nil {
-				t.Error(err)
-			}
-			given[version] = body.MacAddress
-			if own := body.NetworkingConfig.EndpointsConfig[name]; own != nil {
-				given[version] += own.MacAddress
-			}
-			w.WriteHeader(http.StatusInternalServerError)
-		})
-		if _, err := newDriver(t, docker.Config{Host: f.host, Cluster: "c", Node: node, Gateway: t.TempDir(), GatewayProgram: notStarted}).OpenNetwork(t.Context()); err == nil {
+		f, name := newFakeWithNetwork(t, version)
+		asked := f.creates(t, http.StatusInternalServerError)
+		if _, err := f.open(t, docker.Config{Gateway: t.TempDir(), GatewayProgram: notStarted}).OpenNetwork(t.Context()); err == nil {
 			t.Error("OpenNetwork works without a gateway")
+		}
+		given[version] = asked.MacAddress
+		if own := asked.NetworkingConfig.EndpointsConfig[name]; own != nil {
+			given[version] += own.MacAddress
 		}
 	}
 	if got := given["1.44"]; len(got) != len("02:00:00:00:00:00") || got != given["1.43"] {
@@ -140,49 +130,31 @@ func TestGatewayOfLaterEngines(t *testing.T) {
 
 // TestGatewaySettings has engines that want the settings of the kernel in two ways, and a kernel that lacks one.
 func TestGatewaySettings(t *testing.T) {
-	name := docker.NetworkName("c", node)
 	for version, want := range map[string]string{
 		"1.45": "all.arp_ignore=0 eth0.arp_ignore=0 ", "1.46": "all.arp_ignore=0 net.ipv4.conf.IFNAME.arp_ignore=0",
 	} {
-		f := newFake(t)
-		f.version = version
-		f.handle("GET /networks/"+name, http.StatusOK, fmt.Sprintf(`{"Labels":{"orch.network.cluster":"c","orch.network.node":%q},"IPAM":{"Config":[{"Subnet":"172.18.0.0/20"}]}}`, node))
-		f.handle("GET /containers/"+name+"-gateway/json", http.StatusNotFound, `{"message":"No such container"}`)
-		f.handle("GET /images/{name}/json", http.StatusOK, `{}`)
+		f, name := newFakeWithNetwork(t, version)
 		f.handle("DELETE /containers/"+fakeID, http.StatusNoContent, "")
 		f.handle("GET /containers/"+fakeID+"/json", http.StatusOK, `{"State":{"Status":"created"},"Config":{}}`)
-		got, missing := "", ""
-		f.mux.HandleFunc("POST /containers/create", func(w http.ResponseWriter, r *http.Request) {
-			var body struct {
-				HostConfig       struct{ Sysctls map[string]string }
-				NetworkingConfig network.NetworkingConfig
-			}
-			if err := json.NewDecoder(r.Body).Decode(&body); err != nil {
-				t.Error(err)
-			}
-			got, missing = "", body.HostConfig.Sysctls["net.ipv4.tcp_tw_reuse"]
-			for _, of := range []string{"all", "eth0"} {
-				if v, ok := body.HostConfig.Sysctls["net.ipv4.conf."+of+".arp_ignore"]; ok {
-					got += of + ".arp_ignore=" + v + " "
-				}
-			}
-			got += body.NetworkingConfig.EndpointsConfig[name].DriverOpts["com.docker.network.endpoint.sysctls"]
-			w.WriteHeader(http.StatusCreated)
-			fmt.Fprintf(w, `{"Id":%q}`, fakeID)
-		})
+		asked := f.creates(t, http.StatusCreated)
 		f.mux.HandleFunc("POST /containers/"+fakeID+"/start", func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Content-Type", "application/json")
-			w.WriteHeader(http.StatusInternalServerError)
-			if missing != "" {
-				fmt.Fprint(w, `{"message":"OCI runtime create failed: open /proc/sys/net/ipv4/tcp_tw_reuse: no such file or directory"}`)
-			} else {
-				fmt.Fprint(w, `{"message":"something else"}`)
+			message := "something else"
+			if asked.HostConfig.Sysctls["net.ipv4.tcp_tw_reuse"] != "" {
+				message = "OCI runtime create failed: open /proc/sys/net/ipv4/tcp_tw_reuse: no such file or directory"
 			}
+			reply(w, http.StatusInternalServerError, fmt.Sprintf(`{"message":%q}`, message))
 		})
-		_, err := newDriver(t, docker.Config{Host: f.host, Cluster: "c", Node: node, Gateway: t.TempDir(), GatewayProgram: notStarted}).OpenNetwork(t.Context())
+		_, err := f.open(t, docker.Config{Gateway: t.TempDir(), GatewayProgram: notStarted}).OpenNetwork(t.Context())
 		if !errors.Is(err, runtime.ErrNoGateway) || !strings.HasSuffix(err.Error(), "something else") || f.count(version+" POST /containers/create") != 2 {
 			t.Errorf("with an engine of %s: %v after %q, want a second start without what the kernel lacks", version, err, f.seen)
 		}
+		got := ""
+		for _, of := range []string{"all", "eth0"} {
+			if v, ok := asked.HostConfig.Sysctls["net.ipv4.conf."+of+".arp_ignore"]; ok {
+				got += of + ".arp_ignore=" + v + " "
+			}
+		}
+		got += asked.NetworkingConfig.EndpointsConfig[name].DriverOpts["com.docker.network.endpoint.sysctls"]
 		if got != want {
 			t.Errorf("with an engine of %s: the settings are %q, want %q", version, got, want)
 		}
@@ -207,9 +179,7 @@ func TestShortConnections(t *testing.T) {
 			return err == nil
 		})
 	}
-	if err := r.Stop(t.Context(), server.ID, 0); err != nil {
-		t.Error(err)
-	}
+	r.stop(t, server.ID)
 }
 
 // TestGatewayEndsAtOnce has the engine stop the gateway just after it has answered. That says nothing about the
@@ -250,7 +220,7 @@ func TestGatewayEndsAtOnce(t *testing.T) {
 		}
 		fmt.Fprintf(w, `{"Id":%q,"State":{"Running":true},"Config":{"Image":"orch-gateway:1","Labels":%s}}`, fakeID, labels)
 	})
-	d := newDriver(t, docker.Config{Host: f.host, Cluster: "c", Node: node, Gateway: folder, GatewayProgram: notStarted})
+	d := f.open(t, docker.Config{Gateway: folder, GatewayProgram: notStarted})
 	if _, err := d.OpenNetwork(t.Context()); err == nil || errors.Is(err, runtime.ErrNoNetwork) {
 		t.Errorf("OpenNetwork: %v, want an error after which it is called again", err)
 	}

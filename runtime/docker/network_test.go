@@ -21,7 +21,6 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/miekg/dns"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
@@ -117,9 +116,7 @@ func (r *netRig) task(job string, steps ...string) runtime.Spec {
 func (r *netRig) said(t *testing.T, id string) string {
 	t.Helper()
 	drivertest.AwaitExit(t, r, id)
-	out := drivertest.Texts(t, r, id, api.LogOptions{Tail: -1, Streams: []string{"stdout"}})
-	errs := drivertest.Texts(t, r, id, api.LogOptions{Tail: -1, Streams: []string{"stderr"}})
-	return strings.Join(append(out, errs...), "\n")
+	return strings.Join(append(r.texts(t, id, "stdout"), r.texts(t, id, "stderr")...), "\n")
 }
 
 // TestNetwork has several agents after each other open one network.
@@ -151,9 +148,7 @@ func (r *netRig) testNames(t *testing.T) {
 			t.Errorf("the task %s has written\n%s\nwant\n%s", spec.Labels.Job, got, want)
 		}
 	}
-	if err := r.Stop(t.Context(), namesake.ID, 0); err != nil {
-		t.Errorf("Stop: %v", err)
-	}
+	r.stop(t, namesake.ID)
 }
 
 // testRestart has a task connect while there is no agent.
@@ -162,7 +157,7 @@ func (r *netRig) testRestart(t *testing.T) {
 	r.listen(t, 5432, "hello from the first agent")
 	r.gateway.Close()
 	late := r.start(t, r.task("late", "out", "connecting", "get", r.db.String()+":5432"))
-	testkit.Await(t, "the task connects", func() bool { return len(drivertest.Logs(t, r, late.ID, api.LogOptions{Tail: -1})) == 1 })
+	r.awaitTexts(t, late.ID, 1) // it connects
 	r.restart(t)
 	r.listen(t, 5432, "hello from the second agent")
 	if got := r.said(t, late.ID); got != "connecting\nhello from the second agent" {
@@ -234,9 +229,7 @@ func (r *netRig) testListens(t *testing.T) {
 	if err := r.RemoveNetwork(t.Context()); err == nil || !strings.Contains(err.Error(), docker.NameOf(server.Labels)) {
 		t.Errorf("RemoveNetwork: %v, want an error that names the task in it", err)
 	}
-	if err := r.Stop(t.Context(), server.ID, 0); err != nil {
-		t.Errorf("Stop: %v", err)
-	}
+	r.stop(t, server.ID)
 }
 
 // testClients has a server that tells its clients which address they have.
@@ -276,9 +269,7 @@ func (r *netRig) testClients(t *testing.T) {
 			}
 		}
 	}
-	if err := r.Stop(t.Context(), server.ID, 0); err != nil {
-		t.Errorf("Stop: %v", err)
-	}
+	r.stop(t, server.ID)
 }
 
 // testRemoval checks that nothing is left but tasks that have ended.

@@ -51,7 +51,7 @@ func TestOptionsFromInside(t *testing.T) {
 	}
 	for i, tt := range tests {
 		drivertest.AwaitExit(t, r, ids[i])
-		got := strings.Join(drivertest.Texts(t, r, ids[i], api.LogOptions{Tail: -1}), "\n") + "\n"
+		got := strings.Join(r.texts(t, ids[i]), "\n") + "\n"
 		if !regexp.MustCompile(tt.want).MatchString(got) {
 			t.Errorf("%s: the container wrote\n%s\nwant %s", tt.what, got, tt.want)
 		}
@@ -97,7 +97,7 @@ func TestOptionsThatTheNodeLacks(t *testing.T) {
 	} {
 		spec := r.spec("web", "sleep")
 		spec.Options = tt.options
-		if _, err := r.Start(t.Context(), spec, nil); err == nil || !strings.Contains(err.Error(), tt.want) {
+		if _, err := r.Start(t.Context(), spec, nil); !says(err, tt.want) {
 			t.Errorf("%s: got %v, want %q", what, err, tt.want)
 		}
 	}

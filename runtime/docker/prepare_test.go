@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/runtime/docker"
@@ -36,7 +35,7 @@ func TestPrepare(t *testing.T) {
 			spec := f.spec()
 			spec.Pull = tt.pull
 			err := f.driver(t).Prepare(t.Context(), spec, nil)
-			if tt.fails == "" && err != nil || tt.fails != "" && (err == nil || !strings.Contains(err.Error(), tt.fails)) {
+			if !says(err, tt.fails) {
 				t.Errorf("Prepare: %v, want %q", err, tt.fails)
 			}
 			if got := f.saw("1.41 POST /images/create"); got != tt.pulled {

@@ -38,7 +38,7 @@ func TestPublishOnAnAddress(t *testing.T) {
 			t.Errorf("%s on %s: %v", job, ip, err)
 		}
 	}
-	if err := start("all", "0.0.0.0"); err == nil || !strings.Contains(err.Error(), "is in use on this node") {
+	if err := start("all", "0.0.0.0"); !says(err, "is in use on this node") {
 		t.Errorf("on all addresses beside them: %v, want that the port is in use", err)
 	}
 	const far = "203.0.113.9" // of no machine
@@ -47,30 +47,12 @@ func TestPublishOnAnAddress(t *testing.T) {
 	}
 }
 
-// These are the messages of several Docker releases about an address that the machine does
-// not have.
-func TestErrorForAMissingAddress(t *testing.T) {
-	for _, s := range []string{
-		"Error starting userland proxy: listen tcp4 203.0.113.9:80: bind: cannot assign requested address",
-		"Error starting userland proxy: listen udp4 203.0.113.9:80: bind: cannot assign requested address",
-		"failed to bind host port for 203.0.113.9:80:172.17.0.2:80/tcp: cannot assign requested address",
-		"failed to bind host port 203.0.113.9:80/tcp: cannot assign requested address",
-	} {
-		if got, want := docker.Words(errors.New(s)), "port 80 cannot be published on 203.0.113.9: this node does not have that address"; got != want {
-			t.Errorf("%s: got %q, want %q", s, got, want)
-		}
-	}
-	s := "Error starting userland proxy: listen tcp6 [fd00::99]:80: bind: cannot assign requested address"
-	if got, want := docker.Words(errors.New(s)), "port 80 cannot be published on fd00::99: this node does not have that address"; got != want {
-		t.Errorf("%s: got %q, want %q", s, got, want)
-	}
-}
-
-// These are the messages of several Docker releases about a port that is in use.
-func TestErrorForATakenPort(t *testing.T) {
+// These are the messages of several Docker releases about a port that is in use, or an address that the machine does not have.
+func TestErrorsOfPorts(t *testing.T) {
 	const (
 		endpoint = "driver failed programming external connectivity on endpoint web (ab12): "
 		since28  = "failed to set up container networking: " + endpoint
+		far      = "port 80 cannot be published on 203.0.113.9: this node does not have that address"
 	)
 	for _, tt := range []struct{ name, message, want string }{
 		{"container", endpoint + "Bind for 0.0.0.0:80 failed: port is already allocated", "port 80 is in use on this node by another container"},
@@ -81,6 +63,11 @@ func TestErrorForATakenPort(t *testing.T) {
 		{"program, 29", since28 + "failed to bind host port 0.0.0.0:80/tcp: address already in use", "port 80/tcp is in use on this node by another program"},
 		{"program, 29, IPv6", since28 + "failed to bind host port [::]:53/udp: address already in use", "port 53/udp is in use on this node by another program"},
 		{"program that was faster", since28 + "failed to listen on TCP socket: address already in use", "a port of this task is in use on this node by another program"},
+		{"address", "Error starting userland proxy: listen tcp4 203.0.113.9:80: bind: cannot assign requested address", far},
+		{"address, UDP", "Error starting userland proxy: listen udp4 203.0.113.9:80: bind: cannot assign requested address", far},
+		{"address, IPv6", "Error starting userland proxy: listen tcp6 [fd00::99]:80: bind: cannot assign requested address", strings.Replace(far, "203.0.113.9", "fd00::99", 1)},
+		{"address, 28", "failed to bind host port for 203.0.113.9:80:172.17.0.2:80/tcp: cannot assign requested address", far},
+		{"address, 29", "failed to bind host port 203.0.113.9:80/tcp: cannot assign requested address", far},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if got := docker.Words(errors.New("Error response from daemon: " + tt.message)); got != tt.want {

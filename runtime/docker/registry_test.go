@@ -34,7 +34,8 @@ type aRegistry struct {
 	manifests map[string]string // digests, by "name/tag"
 }
 
-func newRegistry(t *testing.T) *aRegistry {
+// newRegistry starts a registry. When the test ends, the images that came from it are removed from the engine of g.
+func newRegistry(t *testing.T, g rig) *aRegistry {
 	t.Helper()
 	r := &aRegistry{t: t, blobs: map[string][]byte{}, manifests: map[string]string{}}
 	mux := http.NewServeMux()
@@ -62,6 +63,11 @@ func newRegistry(t *testing.T) *aRegistry {
 	t.Cleanup(server.Close)
 	r.close = server.Close
 	r.host = strings.TrimPrefix(server.URL, "http://")
+	t.Cleanup(func() {
+		for id := range g.imagesOf(t, r.host) {
+			dockertest.RemoveImage(t, g.cli, id)
+		}
+	})
 	return r
 }
 
@@ -99,13 +105,4 @@ func (r *aRegistry) name(old, name string) string {
 	defer r.mu.Unlock()
 	r.manifests[name] = r.manifests[old]
 	return r.host + "/" + name
-}
-
-// removeAll removes the images that came from the registry when the test ends.
-func (r *aRegistry) removeAll(g rig) {
-	r.t.Cleanup(func() {
-		for id := range g.imagesOf(r.t, r.host) {
-			dockertest.RemoveImage(r.t, g.cli, id)
-		}
-	})
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/drivertest"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
@@ -28,13 +27,8 @@ func TestSecrets(t *testing.T) {
 	}
 	for run := range 2 { // the same container again, as after a crash
 		c := r.start(t, spec)
-		var got []string
 		want := slices.Repeat([]string{"hunter2", "port=5432"}, run+1)
-		testkit.Await(t, "both files are read", func() bool {
-			got = drivertest.Texts(t, r, c.ID, api.LogOptions{Tail: -1})
-			return len(got) == len(want)
-		})
-		if !slices.Equal(got, want) {
+		if got := r.awaitTexts(t, c.ID, len(want)); !slices.Equal(got, want) {
 			t.Errorf("the task reads %q, want %q", got, want)
 		}
 		in := r.inspect(t, c.ID)
@@ -45,14 +39,12 @@ func TestSecrets(t *testing.T) {
 		if err != nil || len(left) > 0 {
 			t.Errorf("the engine still has the files %q (%v)", left, err)
 		}
-		if err := r.Stop(t.Context(), c.ID, 0); err != nil {
-			t.Fatal(err)
-		}
+		r.stop(t, c.ID)
 	}
 
 	spec.Labels.Epoch++
 	spec.Secrets[1].UID = 8
-	c := drivertest.AwaitExit(t, r, r.start(t, spec).ID)
+	c := r.run(t, spec)
 	if c.ExitCode != 2 {
 		t.Errorf("a task that reads a file of another user exits with %d, want 2", c.ExitCode)
 	}

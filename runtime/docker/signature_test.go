@@ -2,11 +2,9 @@ package docker_test
 
 import (
 	"crypto/ed25519"
-	"maps"
 	"strings"
 	"testing"
 
-	"github.com/docker/docker/api/types/container"
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -29,18 +27,8 @@ func TestCopiedLabels(t *testing.T) {
 		t.Fatal(err)
 	}
 	in := r.inspect(t, task.ID)
-	run := func(name string, change map[string]string) string {
-		t.Helper()
-		labels := maps.Clone(in.Config.Labels)
-		maps.Copy(labels, change)
-		made, err := r.cli.ContainerCreate(t.Context(), &container.Config{Image: r.image, Cmd: []string{"sleep"}, Labels: labels}, nil, nil, nil, name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := r.cli.ContainerStart(t.Context(), made.ID, container.StartOptions{}); err != nil {
-			t.Fatal(err)
-		}
-		return made.ID
+	run := func(name string, changes map[string]string) string {
+		return r.runByHand(t, name, in.Config.Labels, changes)
 	}
 	later := spec.Labels
 	later.Epoch = 9
@@ -65,7 +53,7 @@ func TestCopiedLabels(t *testing.T) {
 		}
 	}
 	spec.Labels.Epoch = 9
-	if _, err := r.Start(t.Context(), spec, nil); err == nil || !strings.Contains(err.Error(), "taken by a container that is not of orch") {
+	if _, err := r.Start(t.Context(), spec, nil); !says(err, "taken by a container that is not of orch") {
 		t.Errorf("Start under the name of a copy: %v, want words for it", err)
 	}
 	if err := r.cli.ContainerRename(t.Context(), task.ID, "mine-"+strings.ToLower(r.cluster)); err != nil {

@@ -39,12 +39,20 @@ func (r rig) imagesOf(t *testing.T, registry string) map[string]string {
 	return found
 }
 
+// tidy has d remove the images that are not needed.
+func tidy(t *testing.T, d *docker.Driver, needed ...string) {
+	t.Helper()
+	for range 2 { // the first look notes since when nothing needs an image
+		_, err := d.Tidy(t.Context(), needed, time.Nanosecond)
+		testkit.Must(t, err)
+	}
+}
+
 // TestTidy has an engine pull images from a registry, by order of a node and of a person.
 func TestTidy(t *testing.T) {
 	cli := dockertest.Client(t)
 	r := rig{cli: cli, cluster: dockertest.Cluster(t, cli)}
-	registry := newRegistry(t)
-	registry.removeAll(r)
+	registry := newRegistry(t, r)
 	log, logged := logtest.NewNullLogger()
 	cfg := docker.Config{Cluster: r.cluster, Node: node, Log: log, Pulled: filepath.Join(t.TempDir(), "images.json")}
 	pull := func(name, policy string) {
@@ -138,7 +146,7 @@ func TestTidyCannotSave(t *testing.T) {
 		removed.Store(true)
 		fmt.Fprint(w, `[]`)
 	})
-	d := newDriver(t, docker.Config{Host: f.host, Cluster: "c", Node: node, Pulled: filepath.Join(t.TempDir(), "missing", "images.json")})
+	d := f.open(t, docker.Config{Pulled: filepath.Join(t.TempDir(), "missing", "images.json")})
 	if err := d.Prepare(t.Context(), runtime.Spec{Image: "ghcr.io/a/b:v1", Pull: "always"}, nil); err != nil {
 		t.Fatalf("Prepare: %v", err)
 	}
@@ -160,7 +168,7 @@ func TestRemoveFiles(t *testing.T) {
 		f.handle("GET /images/orch-files:1/json", http.StatusOK, fmt.Sprintf(`{"Id":%q}`, one))
 		f.handle("GET /images/app:1/json", http.StatusOK, fmt.Sprintf(`{"Id":%q}`, two))
 		f.handle("DELETE /images/{id}", http.StatusOK, `[]`)
-		d := newDriver(t, docker.Config{Host: f.host, Cluster: "c", Node: node, Pulled: filepath.Join(t.TempDir(), "images.json")})
+		d := f.open(t, docker.Config{Pulled: filepath.Join(t.TempDir(), "images.json")})
 		for _, name := range []string{"orch-files:1", "app:1"} {
 			if err := d.AdoptImage(t.Context(), name); err != nil {
 				t.Fatal(err)
