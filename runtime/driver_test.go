@@ -48,9 +48,7 @@ func processRig(t *testing.T) rig {
 	open := func(t *testing.T) runtime.Driver {
 		t.Helper()
 		d, err := process.New(process.Config{Dir: dir, Cluster: cluster, Node: node})
-		if err != nil {
-			t.Fatalf("New: %v", err)
-		}
+		testkit.Must(t, err)
 		return d
 	}
 	return rig{
@@ -93,9 +91,7 @@ func dockerRig(t *testing.T) func(t *testing.T) rig {
 		open := func(t *testing.T) runtime.Driver {
 			t.Helper()
 			d, err := docker.New(docker.Config{Cluster: own, Node: node})
-			if err != nil {
-				t.Fatalf("New: %v", err)
-			}
+			testkit.Must(t, err)
 			return d
 		}
 		r := rig{
@@ -131,9 +127,7 @@ func (r rig) spec(what string) runtime.Spec {
 func (r rig) start(t *testing.T, spec runtime.Spec) runtime.Container {
 	t.Helper()
 	c, err := r.Start(t.Context(), spec, nil)
-	if err != nil {
-		t.Fatalf("Start: %v", err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), soon)
 		defer cancel()
@@ -250,9 +244,7 @@ var behaviours = map[string]func(t *testing.T, r rig){
 	},
 	"starts an exited one again": func(t *testing.T, r rig) {
 		first := r.start(t, r.spec("run"))
-		if err := r.Stop(t.Context(), first.ID, soon); err != nil {
-			t.Fatalf("Stop: %v", err)
-		}
+		testkit.Must(t, r.Stop(t.Context(), first.ID, soon))
 		c := r.start(t, r.spec("run"))
 		list, err := r.List(t.Context())
 		if err != nil || len(list) != 1 || c.ID != first.ID || list[0].ID != c.ID || list[0].State != runtime.Running || !list[0].StartedAt.After(first.StartedAt) {
@@ -261,9 +253,7 @@ var behaviours = map[string]func(t *testing.T, r rig){
 	},
 	"stops": func(t *testing.T, r rig) {
 		c := r.start(t, r.spec("run"))
-		if err := r.Stop(t.Context(), c.ID, soon); err != nil {
-			t.Fatalf("Stop: %v", err)
-		}
+		testkit.Must(t, r.Stop(t.Context(), c.ID, soon))
 		got, _ := drivertest.Find(t, r, c.ID)
 		if got.State != runtime.Exited || got.ExitCode != 143 || got.Reason != "killed by signal 15" {
 			t.Errorf("after Stop: %+v, want exited by signal 15", got)
@@ -275,9 +265,7 @@ var behaviours = map[string]func(t *testing.T, r rig){
 	"kills after grace": func(t *testing.T, r rig) {
 		c := r.startStubborn(t)
 		begun, grace := time.Now(), 300*time.Millisecond
-		if err := r.Stop(t.Context(), c.ID, grace); err != nil {
-			t.Fatalf("Stop: %v", err)
-		}
+		testkit.Must(t, r.Stop(t.Context(), c.ID, grace))
 		if took := time.Since(begun); took < grace {
 			t.Errorf("Stop took %s, want at least the grace of %s", took, grace)
 		}
@@ -301,9 +289,7 @@ var behaviours = map[string]func(t *testing.T, r rig){
 		if err := r.Remove(t.Context(), c.ID); err == nil {
 			t.Error("Remove of a running one: nil, want an error")
 		}
-		if err := r.Stop(t.Context(), c.ID, soon); err != nil {
-			t.Fatalf("Stop: %v", err)
-		}
+		testkit.Must(t, r.Stop(t.Context(), c.ID, soon))
 		if err := r.Remove(t.Context(), c.ID); err != nil {
 			t.Errorf("Remove: %v", err)
 		}
@@ -378,9 +364,7 @@ var behaviours = map[string]func(t *testing.T, r rig){
 		}
 		changes := drivertest.Watch(t, next)
 		changes.Forget()
-		if err := next.Stop(t.Context(), c.ID, soon); err != nil {
-			t.Fatalf("Stop: %v", err)
-		}
+		testkit.Must(t, next.Stop(t.Context(), c.ID, soon))
 		if got, _ := drivertest.Find(t, next, c.ID); got.State != runtime.Exited || got.ExitCode != 143 {
 			t.Errorf("after Stop: %+v, want exited with 143", got)
 		}
@@ -439,9 +423,7 @@ var behaviours = map[string]func(t *testing.T, r rig){
 		case <-time.After(50 * time.Millisecond): // not proof, but any time would do
 		}
 		testkit.Await(t, "it prints", func() bool { return len(drivertest.Texts(t, r, c.ID, api.LogOptions{Tail: -1})) == 3 })
-		if err := r.Stop(t.Context(), c.ID, soon); err != nil {
-			t.Fatalf("Stop: %v", err)
-		}
+		testkit.Must(t, r.Stop(t.Context(), c.ID, soon))
 		if got, want := <-done, []string{"one", "two", "three"}; !slices.Equal(got, want) {
 			t.Errorf("followed %q, want %q", got, want)
 		}

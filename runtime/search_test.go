@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestLogSearch(t *testing.T) {
@@ -34,9 +35,7 @@ func TestLogSearch(t *testing.T) {
 		search := runtime.NewLogSearch(api.LogOptions{Grep: c.text})
 		var got []string
 		for _, l := range c.lines {
-			if err := search.Pass(l, func(l api.LogLine) error { got = append(got, l.Line); return nil }); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, search.Pass(l, func(l api.LogLine) error { got = append(got, l.Line); return nil }))
 		}
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
@@ -49,13 +48,9 @@ func TestLogSearchIsBounded(t *testing.T) {
 	search, got := runtime.NewLogSearch(api.LogOptions{Grep: "end"}), 0
 	each := func(l api.LogLine) error { got += len(l.Line); return nil }
 	for range 1000 {
-		if err := search.Pass(api.LogLine{Line: strings.Repeat("x", runtime.MaxLogLine), Partial: true}, each); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, search.Pass(api.LogLine{Line: strings.Repeat("x", runtime.MaxLogLine), Partial: true}, each))
 	}
-	if err := search.Pass(api.LogLine{Line: "end"}, each); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, search.Pass(api.LogLine{Line: "end"}, each))
 	if want := 1<<20 + len("end"); got != want {
 		t.Errorf("got %d bytes of the line, want %d", got, want)
 	}

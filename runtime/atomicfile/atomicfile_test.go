@@ -14,17 +14,11 @@ import (
 func TestSave(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "secret")
-	if err := os.WriteFile(path, []byte("old, and longer than the new one"), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(path, []byte("old, and longer than the new one"), 0o644))
 	before, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer before.Close()
-	if err := atomicfile.Save(path, []byte("new")); err != nil {
-		t.Fatalf("Save: %v", err)
-	}
+	testkit.Must(t, atomicfile.Save(path, []byte("new")))
 	if b, err := os.ReadFile(path); err != nil || string(b) != "new" {
 		t.Errorf("the file has %q (%v), want the new content", b, err)
 	}
@@ -44,9 +38,7 @@ func TestSave(t *testing.T) {
 func TestSaveFails(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "taken")
-	if err := os.MkdirAll(filepath.Join(path, "full"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.MkdirAll(filepath.Join(path, "full"), 0o700))
 	if err := atomicfile.Save(path, []byte("new")); err == nil {
 		t.Error("Save has replaced a directory")
 	}

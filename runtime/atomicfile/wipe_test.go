@@ -17,15 +17,11 @@ func onDisk(t *testing.T, path, content string) func() string {
 	t.Helper()
 	testkit.Write(t, path, content)
 	f, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { f.Close() })
 	return func() string {
 		b, err := io.ReadAll(io.NewSectionReader(f, 0, 1<<20))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		return string(bytes.Trim(b, "\x00"))
 	}
 }
@@ -34,9 +30,7 @@ func TestOverwrite(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "job")
 	old := onDisk(t, path, "hunter2, in a file that is longer than the next")
 	for _, content := range []string{"new", "newer"} {
-		if err := atomicfile.Overwrite(path, []byte(content)); err != nil {
-			t.Fatalf("Overwrite: %v", err)
-		}
+		testkit.Must(t, atomicfile.Overwrite(path, []byte(content)))
 		if b, err := os.ReadFile(path); err != nil || string(b) != content {
 			t.Errorf("the file has %q (%v), want %q", b, err, content)
 		}
@@ -53,17 +47,11 @@ func TestOverwrite(t *testing.T) {
 func TestWipe(t *testing.T) {
 	dir := t.TempDir()
 	path, backup := filepath.Join(dir, "jobs"), filepath.Join(dir, "backup")
-	if err := os.Mkdir(path, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.Mkdir(path, 0o700))
 	one, two := onDisk(t, filepath.Join(path, "one"), "hunter2"), onDisk(t, filepath.Join(path, "two"), "hunter2")
-	if err := os.Link(filepath.Join(path, "two"), backup); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.Link(filepath.Join(path, "two"), backup))
 	for range 2 {
-		if err := atomicfile.Wipe(path); err != nil {
-			t.Fatalf("Wipe: %v", err)
-		}
+		testkit.Must(t, atomicfile.Wipe(path))
 	}
 	if got := strings.Join(testkit.Names(t, dir), " "); got != "backup" {
 		t.Errorf("the directory has %s, want only the backup", got)
@@ -77,9 +65,7 @@ func TestWipeTemporary(t *testing.T) {
 	dir := t.TempDir()
 	left := onDisk(t, filepath.Join(dir, ".new-123"), "hunter2")
 	onDisk(t, filepath.Join(dir, "jobs"), "{}")
-	if err := atomicfile.WipeTemporary(dir); err != nil {
-		t.Fatalf("WipeTemporary: %v", err)
-	}
+	testkit.Must(t, atomicfile.WipeTemporary(dir))
 	if got := strings.Join(testkit.Names(t, dir), " "); got != "jobs" || left() != "" {
 		t.Errorf("the directory has %s, and the disk %q, want only the jobs", got, left())
 	}

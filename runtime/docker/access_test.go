@@ -13,6 +13,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime/docker"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func volume(source string) api.Access {
@@ -23,9 +24,7 @@ func TestAccessIsForTheNodeToAllow(t *testing.T) {
 	r := newRig(t)
 	dir := t.TempDir()
 	link := filepath.Join(dir, "link")
-	if err := os.Symlink(strings.TrimPrefix(r.cli.DaemonHost(), "unix://"), link); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.Symlink(strings.TrimPrefix(r.cli.DaemonHost(), "unix://"), link))
 	for _, tt := range []struct {
 		what   string
 		allow  []string

@@ -32,9 +32,7 @@ func TestStartAgain(t *testing.T) {
 	r.stop(t, first.ID)
 
 	taken, err := net.Listen("tcp", ":"+strconv.Itoa(port))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if _, err := r.Start(t.Context(), spec, nil); !says(err, "in use on this node") {
 		t.Errorf("Start while its port is taken: %v", err)
 	}
@@ -42,9 +40,7 @@ func TestStartAgain(t *testing.T) {
 	if c, ok := drivertest.Find(t, r, first.ID); !ok || c.State != runtime.Exited {
 		t.Errorf("after a start that has failed there is %+v (%v), want the container as it was", c, ok)
 	}
-	if err := r.RemoveNetwork(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, r.RemoveNetwork(t.Context()))
 	r.restart(t)
 	spec.DNS = r.dns
 	c := r.start(t, spec)

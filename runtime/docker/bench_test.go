@@ -11,6 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // BenchmarkStart compares two ways to start 40 containers: through the driver, which is
@@ -21,9 +22,7 @@ func BenchmarkStart(b *testing.B) {
 	r := newRig(b)
 	spec := r.spec("pattern", "sleep")
 	in, err := r.cli.ContainerInspect(b.Context(), r.start(b, spec).ID)
-	if err != nil {
-		b.Fatal(err)
-	}
+	testkit.Must(b, err)
 	dockertest.Sweep(b, r.cli, r.cluster)
 	plain := func(ctx context.Context, i int) error {
 		made, err := r.cli.ContainerCreate(ctx, in.Config, in.HostConfig, nil, nil, fmt.Sprintf("%s-%d", in.Name, i))
@@ -65,9 +64,7 @@ func inParallel(b *testing.B, count, width int, one func(context.Context, int) e
 	for i := range count {
 		group.Go(func() error { return one(ctx, i) })
 	}
-	if err := group.Wait(); err != nil {
-		b.Fatal(err)
-	}
+	testkit.Must(b, group.Wait())
 	return time.Since(begun)
 }
 

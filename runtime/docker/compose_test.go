@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // A container of docker compose counts if it runs, or if the engine starts it again.
@@ -41,9 +42,7 @@ func TestComposeContainers(t *testing.T) {
 	})
 	f.handle("/", http.StatusNotFound, `{"message":"No such container"}`)
 	got, err := f.driver(t).ComposeContainers(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	names := ""
 	for _, c := range got {
 		names += fmt.Sprintf("%s %v, ", c.Name, c.Running)

@@ -12,24 +12,19 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // copyImage copies an image from one engine to another, as nodes do.
 func copyImage(t *testing.T, from, to *docker.Driver, name string) {
 	t.Helper()
 	image, err := from.FindImage(t.Context(), name)
-	if err != nil {
-		t.Fatalf("FindImage: %v", err)
-	}
+	testkit.Must(t, err)
 	archive, err := from.SaveImage(t.Context(), image.ID)
-	if err != nil {
-		t.Fatalf("SaveImage: %v", err)
-	}
+	testkit.Must(t, err)
 	defer archive.Close()
 	file, err := os.Create(filepath.Join(t.TempDir(), "image.tar"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer file.Close()
 	if _, err := io.Copy(file, archive); err != nil {
 		t.Fatal(err)
@@ -37,9 +32,7 @@ func copyImage(t *testing.T, from, to *docker.Driver, name string) {
 	if image.ID, err = to.LoadImage(t.Context(), image.ID, file); err != nil {
 		t.Fatalf("LoadImage: %v", err)
 	}
-	if err := to.NameImage(t.Context(), image, name); err != nil {
-		t.Fatalf("NameImage: %v", err)
-	}
+	testkit.Must(t, to.NameImage(t.Context(), image, name))
 }
 
 // TestCopies copies an image that came from a registry, by its digest, and one that did not. Both can be
@@ -58,13 +51,9 @@ func TestCopies(t *testing.T) {
 
 	app := registry.push("app:1")
 	digest, err := r.Digest(t.Context(), app)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	pulled := app + "@" + digest
-	if err := r.Prepare(t.Context(), runtime.Spec{Image: pulled, Pull: "missing"}, nil); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, r.Prepare(t.Context(), runtime.Spec{Image: pulled, Pull: "missing"}, nil))
 	if _, err := other.FindImage(t.Context(), pulled); err == nil {
 		t.Fatal("the other engine has the image already")
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestDigest has a tag that moves from one image to another.
@@ -23,9 +24,7 @@ func TestDigest(t *testing.T) {
 	digest := func(image string) string {
 		t.Helper()
 		got, err := d.Digest(t.Context(), image)
-		if err != nil {
-			t.Fatalf("Digest: %v", err)
-		}
+		testkit.Must(t, err)
 		return got
 	}
 	prepare := func(image string) error {
@@ -51,14 +50,10 @@ func TestDigest(t *testing.T) {
 
 	// An engine that has pulled the tag has the digest too, also after the tag has moved.
 	two := registry.push("two:1")
-	if err := prepare(two); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, prepare(two))
 	pinned := two + "@" + digest(two)
 	registry.push("two:1")
-	if err := d.Prepare(t.Context(), runtime.Spec{Image: two, Pull: "always"}, nil); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, d.Prepare(t.Context(), runtime.Spec{Image: two, Pull: "always"}, nil))
 	registry.close()
 	if err := prepare(pinned); err != nil {
 		t.Errorf("the registry is down, and the image is here: Prepare: %v", err)
@@ -68,9 +63,7 @@ func TestDigest(t *testing.T) {
 	if err != nil {
 		t.Fatalf("the engine cannot use %s: %v", pinned, err)
 	}
-	if err := cli.ContainerRemove(t.Context(), c.ID, container.RemoveOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, cli.ContainerRemove(t.Context(), c.ID, container.RemoveOptions{}))
 	tidy(t, d, pinned)
 	if got := r.imagesOf(t, registry.host); len(got) != 1 {
 		t.Errorf("there are %q, want only the one that a job needs", got)

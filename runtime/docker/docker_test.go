@@ -80,9 +80,7 @@ func TestLabelsAndConfinement(t *testing.T) {
 func TestLimitsBeyondTheEngine(t *testing.T) {
 	r := newRig(t)
 	info, err := r.cli.Info(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for job, q := range map[string]struct {
 		limit api.CPUs
 		want  int64
@@ -164,9 +162,7 @@ func TestPortConflict(t *testing.T) {
 	}
 	r.discard(t, c.ID)
 	l, err := net.Listen("tcp", ":0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer l.Close()
 	port = l.Addr().(*net.TCPAddr).Port
 	web.Labels.Ports = []api.Port{{Target: 80, Published: port}}
@@ -234,9 +230,7 @@ func TestForeignContainers(t *testing.T) {
 	spec := r.spec("theirs", "sleep")
 	spec.Labels.Node, spec.Labels.Boot = sibling, "b7"
 	made, err := newDriver(t, docker.Config{Cluster: r.cluster, Node: sibling, Key: siblingKey}).Start(t.Context(), spec, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	sentinels["node"] = made.ID
 	for what, id := range sentinels {
 		for call, err := range map[string]error{
@@ -295,9 +289,7 @@ func TestHalfStarted(t *testing.T) {
 	in := r.inspect(t, c.ID)
 	r.discard(t, c.ID)
 	made, err := r.cli.ContainerCreate(t.Context(), in.Config, in.HostConfig, nil, nil, in.Name) // as by an agent killed at it
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if got, _ := drivertest.Find(t, r, made.ID); got.State != runtime.Created || got.Labels.Task() != spec.Labels.Task() {
 		t.Errorf("List has %+v, want it created", got)
 	}

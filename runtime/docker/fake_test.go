@@ -60,9 +60,7 @@ func newFake(t *testing.T) *fakeEngine {
 		w.Header().Set("Ostype", "linux")
 	})
 	hostname, err := os.Hostname()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	f.mux.HandleFunc("GET /info", func(w http.ResponseWriter, _ *http.Request) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
@@ -101,13 +99,9 @@ func serveUnix(t *testing.T, handler http.HandlerFunc) string {
 func listenUnix(t *testing.T) *net.UnixListener {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "orch")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: filepath.Join(dir, "s"), Net: "unix"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { l.Close(); os.RemoveAll(dir) })
 	return l
 }
@@ -223,9 +217,7 @@ func TestEngineVersions(t *testing.T) {
 		f.mu.Lock()
 		f.version = version
 		f.mu.Unlock()
-		if err := d.Check(t.Context()); err != nil {
-			t.Fatalf("Check: %v", err)
-		}
+		testkit.Must(t, d.Check(t.Context()))
 		if _, err := d.List(t.Context()); err != nil || !f.saw(want) {
 			t.Errorf("with an engine of %s: %v, calls were %q, want %s", version, err, f.seen, want)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/drivertest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestNoEngine(t *testing.T) {
@@ -30,9 +31,7 @@ func TestNoEngine(t *testing.T) {
 	}
 	if os.Getuid() != 0 { // root may do everything
 		l := listenUnix(t)
-		if err := os.Chmod(l.Addr().String(), 0); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.Chmod(l.Addr().String(), 0))
 		cases["forbidden"] = struct{ host, words string }{"unix://" + l.Addr().String(), "permission denied"}
 	}
 	for what, q := range cases {

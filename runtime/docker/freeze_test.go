@@ -77,9 +77,7 @@ func TestFreezeWriters(t *testing.T) {
 	freeze := func() (time.Duration, error) {
 		t.Helper()
 		resume, err := d.Freeze(t.Context(), []string{v.Source}, time.Minute)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		return resume()
 	}
 	if held, err := freeze(); held != 0 || err != nil {
@@ -92,17 +90,13 @@ func TestFreezeWriters(t *testing.T) {
 		t.Errorf("with one: %s, %v", held, err)
 	}
 	resume, err := d.Freeze(t.Context(), []string{v.Source}, time.Minute)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	spec.Labels.Slot = 1
 	other := r.start(t, spec)
 	if _, err := resume(); !says(err, "begun to write") {
 		t.Errorf("with one that came meanwhile: %v", err)
 	}
-	if err := d.Lease(t.Context(), []string{c.ID}, time.Now().Add(-time.Second)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, d.Lease(t.Context(), []string{c.ID}, time.Now().Add(-time.Second)))
 	testkit.Await(t, "a container ends with its lease", func() bool { return !r.inspect(t, c.ID).State.Running })
 	if second, err := r.cli.ContainerInspect(t.Context(), other.ID); err != nil || !second.State.Running {
 		t.Errorf("the one without a lease does not run any more: %v", err)

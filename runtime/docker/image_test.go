@@ -43,9 +43,7 @@ func importImage(t *testing.T, cli *client.Client, files map[string]string, chan
 	t.Helper()
 	tag := "orch-test/files:" + strings.ToLower(rand.Text()[:10])
 	body, err := cli.ImageImport(t.Context(), image.ImportSource{Source: archive(t, files), SourceName: "-"}, tag, image.ImportOptions{Changes: changes})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer body.Close()
 	if said, err := io.ReadAll(body); err != nil || strings.Contains(string(said), `"error"`) {
 		t.Fatalf("import: %s (%v)", said, err)
@@ -66,9 +64,7 @@ func TestVolumesOfTheImage(t *testing.T) {
 	if err != nil || len(in.Mounts) != 1 {
 		t.Fatalf("its mounts are %+v (%v), want one volume", in.Mounts, err)
 	}
-	if err := r.Remove(t.Context(), c.ID); err != nil {
-		t.Fatalf("Remove: %v", err)
-	}
+	testkit.Must(t, r.Remove(t.Context(), c.ID))
 	if _, err := r.cli.VolumeInspect(context.Background(), in.Mounts[0].Name); !cerrdefs.IsNotFound(err) {
 		t.Errorf("the volume %s is still there (%v)", in.Mounts[0].Name, err)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime/docker"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // FuzzLabels reads labels with any content, since anybody can set them.
@@ -15,9 +16,7 @@ func FuzzLabels(f *testing.F) {
 	l := rig{cluster: "c"}.spec("web").Labels
 	l.Ports = []api.Port{{Published: 8080, Target: 80}}
 	good, err := docker.WriteLabels(l)
-	if err != nil {
-		f.Fatal(err)
-	}
+	testkit.Must(f, err)
 	f.Add("web", good["orch.life"], good["orch.slot"], good["orch.epoch"], good["orch.stop_timeout"], good["orch.resources"], good["orch.ports"])
 	f.Add("web", "07", "+1", "18446744073709551615", "-2562047h47m16.854775808s", `{"cpus":"1e6","memory":"1.5k"}`, "null")
 	f.Add("../web", "-1", "-1", "-1", "10", "[]", "{}")

@@ -11,6 +11,7 @@ import (
 	"github.com/docker/docker/api/types/filters"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestFilesOfAnotherImage mounts a directory and a file of an image that has no program.
@@ -37,9 +38,7 @@ func TestFilesOfAnotherImage(t *testing.T) {
 	if err != nil || len(in.Mounts) != 1 {
 		t.Fatalf("it mounts %+v, %v", in.Mounts, err)
 	}
-	if err := r.Remove(t.Context(), c.ID); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, r.Remove(t.Context(), c.ID))
 	if _, err := r.cli.VolumeInspect(t.Context(), in.Mounts[0].Name); !cerrdefs.IsNotFound(err) {
 		t.Errorf("the directory is left when the task is gone: %v", err)
 	}

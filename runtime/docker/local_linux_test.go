@@ -5,13 +5,12 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/runtime/docker"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestMountPoints(t *testing.T) {
 	d, err := docker.New(docker.Config{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	dir := t.TempDir()
 	at := d.MountPoint(t.Context(), filepath.Join(dir, "not", "there"))
 	if !filepath.IsAbs(at) || !d.IsMounted(at) || d.IsMounted(dir) {

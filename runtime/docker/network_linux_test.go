@@ -28,9 +28,7 @@ const notStarted = "network_linux_test.go"
 func TestNewHostname(t *testing.T) {
 	f := newFake(t)
 	d := f.open(t, docker.Config{Gateway: t.TempDir(), GatewayProgram: notStarted})
-	if err := d.Check(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, d.Check(t.Context()))
 	result := make(chan error)
 	go func() {
 		goruntime.LockOSThread() // for good: the thread with the other name ends with this function
@@ -88,9 +86,7 @@ func TestNextGateway(t *testing.T) {
 		})
 	}
 	connect()
-	if err := r.cli.ContainerKill(t.Context(), docker.NetworkName(r.cluster, node)+"-gateway", "KILL"); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, r.cli.ContainerKill(t.Context(), docker.NetworkName(r.cluster, node)+"-gateway", "KILL"))
 	<-r.gateway.Done()
 	other := r.start(t, r.task("other", "sleep")) // it gets the last gateway's own address
 	r.restart(t)
@@ -187,17 +183,11 @@ func TestShortConnections(t *testing.T) {
 func TestGatewayEndsAtOnce(t *testing.T) {
 	f := newFake(t)
 	folder, err := os.MkdirTemp("", "gw")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer os.RemoveAll(folder)
-	if err := os.Mkdir(filepath.Join(folder, "run"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.Mkdir(filepath.Join(folder, "run"), 0o700))
 	l, err := net.ListenUnix("unixpacket", &net.UnixAddr{Name: filepath.Join(folder, "run", "socket"), Net: "unixpacket"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer l.Close()
 	connected := make(chan net.Conn, 1)
 	go func() {

@@ -51,17 +51,13 @@ func (r *netRig) restart(t *testing.T) {
 	t.Helper()
 	r.Driver = newDriver(t, r.cfg)
 	g, err := r.OpenNetwork(t.Context())
-	if err != nil {
-		t.Fatalf("OpenNetwork: %v", err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { g.Close() })
 	r.gateway = g
 	r.dns = g.Addresses().Addr().Next()
 	r.db = r.dns.Next()
 	queries, err := g.ListenPacket(netip.AddrPortFrom(r.dns, 53))
-	if err != nil {
-		t.Fatalf("ListenPacket: %v", err)
-	}
+	testkit.Must(t, err)
 	started := make(chan struct{})
 	server := &dns.Server{PacketConn: queries, Handler: nameServer(r.db), NotifyStartedFunc: func() { close(started) }}
 	ended := make(chan error)
@@ -88,9 +84,7 @@ func nameServer(db netip.Addr) dns.HandlerFunc {
 func (r *netRig) listen(t *testing.T, port uint16, text string) net.Listener {
 	t.Helper()
 	l, err := r.gateway.Listen(netip.AddrPortFrom(r.db, port))
-	if err != nil {
-		t.Fatalf("Listen: %v", err)
-	}
+	testkit.Must(t, err)
 	go func() {
 		for {
 			c, err := l.Accept()
@@ -168,9 +162,7 @@ func (r *netRig) testRestart(t *testing.T) {
 // testEnd kills the gateway.
 func (r *netRig) testEnd(t *testing.T) {
 	r.restart(t)
-	if err := r.cli.ContainerKill(t.Context(), docker.NetworkName(r.cluster, node)+"-gateway", "KILL"); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, r.cli.ContainerKill(t.Context(), docker.NetworkName(r.cluster, node)+"-gateway", "KILL"))
 	select {
 	case <-r.gateway.Done():
 	case <-time.After(soon):
@@ -195,14 +187,10 @@ func (r *netRig) testListens(t *testing.T) {
 	r.restart(t)
 	changes := drivertest.Watch(t, r)
 	db, err := r.gateway.Listen(netip.AddrPortFrom(r.db, 5432))
-	if err != nil {
-		t.Fatalf("Listen: %v", err)
-	}
+	testkit.Must(t, err)
 	server := r.start(t, r.task("server", "get", r.db.String()+":5432", "listen", "8080"))
 	asks, err := db.Accept()
-	if err != nil {
-		t.Fatalf("Accept: %v", err)
-	}
+	testkit.Must(t, err)
 	if c, _ := drivertest.Find(t, r, server.ID); c.Listens == nil || len(c.Listens) > 0 {
 		t.Errorf("a task that has only a connection listens on %#v, want a list that is empty but not nil", c.Listens)
 	}
@@ -219,9 +207,7 @@ func (r *netRig) testListens(t *testing.T) {
 		t.Errorf("the next agent sees at first that the task listens on %d, want 8080", c.Listens)
 	}
 	conn, err := r.gateway.Dial(t.Context(), netip.AddrPort{}, netip.AddrPortFrom(server.Address, 8080))
-	if err != nil {
-		t.Fatalf("Dial: %v", err)
-	}
+	testkit.Must(t, err)
 	defer conn.Close()
 	if b, err := io.ReadAll(conn); err != nil || string(b) != "hello\n" {
 		t.Errorf("the task has said %q, %v", b, err)
@@ -301,9 +287,7 @@ func (r *netRig) testRemoval(t *testing.T) {
 func (r *netRig) testDeath(t *testing.T) {
 	r.restart(t)
 	c := r.start(t, r.task("left", "sleep"))
-	if err := r.open(t, "12D3KooWOther").Reap(t.Context(), c); err != nil {
-		t.Fatalf("Reap: %v", err)
-	}
+	testkit.Must(t, r.open(t, "12D3KooWOther").Reap(t.Context(), c))
 	<-r.gateway.Done()
 	name := docker.NetworkName(r.cluster, node)
 	if _, err := r.cli.NetworkInspect(t.Context(), name, network.InspectOptions{}); !cerrdefs.IsNotFound(err) {
@@ -335,14 +319,10 @@ func TestNetworkOfAProgramWithLibraries(t *testing.T) {
 	}
 	d := newDriver(t, docker.Config{Cluster: dockertest.Cluster(t, cli), Node: node, Key: key, Gateway: t.TempDir(), GatewayProgram: program})
 	g, err := d.OpenNetwork(t.Context())
-	if err != nil {
-		t.Fatalf("OpenNetwork: %v", err)
-	}
+	testkit.Must(t, err)
 	defer g.Close()
 	l, err := g.Listen(netip.AddrPortFrom(g.Addresses().Addr().Next(), 80))
-	if err != nil {
-		t.Fatalf("Listen: %v", err)
-	}
+	testkit.Must(t, err)
 	l.Close()
 }
 
@@ -374,23 +354,15 @@ func TestNetworkOfAMachine(t *testing.T) {
 		}
 	}
 	folder, err := os.Getwd()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	again := machine.Inside(t.Context(), "sh", "-c", `cd "$0" && exec "$@"`, folder, os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
 	again.Env = append(os.Environ(), onMachine+"=1", "DOCKER_HOST="+machine.Host())
 	again.Stderr = os.Stderr
 	in, err := again.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	out, err := again.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := again.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
+	testkit.Must(t, again.Start())
 	for said := bufio.NewScanner(out); said.Scan(); {
 		if said.Text() != "restart the engine" {
 			t.Log(said.Text())

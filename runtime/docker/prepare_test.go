@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/runtime/docker"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // Prepare pulls an image only if it is missing, or if the job says to pull it always.
@@ -77,9 +78,7 @@ func TestLocal(t *testing.T) {
 		}
 	}
 	link := filepath.Join(dir, "link")
-	if err := os.Symlink(l.Addr().String(), link); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.Symlink(l.Addr().String(), link))
 	if d.Local(t.Context(), link) {
 		t.Error("a link to a socket counts as data")
 	}

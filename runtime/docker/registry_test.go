@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // Media types of what a registry serves.
@@ -78,9 +79,7 @@ func (r *aRegistry) push(name string) string {
 	type object = map[string]any
 	encode := func(v any) []byte {
 		b, err := json.Marshal(v)
-		if err != nil {
-			r.t.Fatal(err)
-		}
+		testkit.Must(r.t, err)
 		return b
 	}
 	r.mu.Lock()

@@ -83,9 +83,7 @@ func (r rig) open(t testing.TB, node api.NodeID) *docker.Driver {
 func newDriver(t testing.TB, cfg docker.Config) *docker.Driver {
 	t.Helper()
 	d, err := docker.New(cfg)
-	if err != nil {
-		t.Fatalf("New: %v", err)
-	}
+	testkit.Must(t, err)
 	return d
 }
 
@@ -103,9 +101,7 @@ func (r rig) spec(job string, steps ...string) runtime.Spec {
 func (r rig) start(t testing.TB, spec runtime.Spec) runtime.Container {
 	t.Helper()
 	c, err := r.Start(t.Context(), spec, nil)
-	if err != nil {
-		t.Fatalf("Start: %v", err)
-	}
+	testkit.Must(t, err)
 	return c
 }
 

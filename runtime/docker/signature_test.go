@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/drivertest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestCopiedLabels runs containers with the labels of a task. docker run does that with an
@@ -23,9 +24,7 @@ func TestCopiedLabels(t *testing.T) {
 	task := r.start(t, spec)
 	old := r.open(t, node) // of the first release, which signs nothing
 	unsigned, err := old.Start(t.Context(), r.spec("old", "sleep"), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	in := r.inspect(t, task.ID)
 	run := func(name string, changes map[string]string) string {
 		return r.runByHand(t, name, in.Config.Labels, changes)
@@ -56,9 +55,7 @@ func TestCopiedLabels(t *testing.T) {
 	if _, err := r.Start(t.Context(), spec, nil); !says(err, "taken by a container that is not of orch") {
 		t.Errorf("Start under the name of a copy: %v, want words for it", err)
 	}
-	if err := r.cli.ContainerRename(t.Context(), task.ID, "mine-"+strings.ToLower(r.cluster)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, r.cli.ContainerRename(t.Context(), task.ID, "mine-"+strings.ToLower(r.cluster)))
 	if c, _ := drivertest.Find(t, r, task.ID); c.Proof != runtime.Copied {
 		t.Errorf("once it is renamed its labels are %q, want %q", c.Proof, runtime.Copied)
 	}
@@ -68,13 +65,9 @@ func TestCopiedLabels(t *testing.T) {
 // it, or tasks would count as copies after an upgrade.
 func TestSignatureStays(t *testing.T) {
 	key, err := crypto.UnmarshalEd25519PrivateKey(ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	id, err := peer.IDFromPrivateKey(key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	l := rig{cluster: "c"}.spec("web").Labels
 	l.Node, l.Ports = api.NodeID(id.String()), []api.Port{{Target: 80, Published: 8080, Protocol: "tcp", Mode: "host"}}
 	labels := map[string]string{

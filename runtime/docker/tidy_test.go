@@ -27,9 +27,7 @@ import (
 func (r rig) imagesOf(t *testing.T, registry string) map[string]string {
 	t.Helper()
 	list, err := r.cli.ImageList(context.Background(), image.ListOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	found := map[string]string{}
 	for _, i := range list {
 		if strings.Contains(strings.Join(append(i.RepoDigests, i.RepoTags...), " "), registry+"/") {
@@ -66,9 +64,7 @@ func TestTidy(t *testing.T) {
 		var freed int64
 		for range 2 { // the first look notes since when nothing needs an image
 			n, err := newDriver(t, cfg).Tidy(t.Context(), needed, time.Nanosecond)
-			if err != nil {
-				t.Fatalf("Tidy: %v", err)
-			}
+			testkit.Must(t, err)
 			freed += n
 		}
 		before := len(logged.AllEntries())
@@ -83,9 +79,7 @@ func TestTidy(t *testing.T) {
 
 	byHand := registry.push("hand:1")
 	body, err := cli.ImagePull(t.Context(), byHand, image.PullOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	testkit.Await(t, "it is pulled", func() bool { _, err := cli.ImageInspect(t.Context(), byHand); return err == nil })
 	body.Close()
 	pull(byHand, "always")
@@ -102,13 +96,9 @@ func TestTidy(t *testing.T) {
 	left("the tag has moved", []string{"app:latest", "hand:1"}, latest)
 
 	c, err := cli.ContainerCreate(t.Context(), &container.Config{Image: latest, Labels: map[string]string{"orch.cluster": r.cluster}}, nil, nil, nil, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	left("a container has it", []string{"app:latest", "hand:1"})
-	if err := cli.ContainerRemove(t.Context(), c.ID, container.RemoveOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, cli.ContainerRemove(t.Context(), c.ID, container.RemoveOptions{}))
 	left("nothing needs it", []string{"hand:1"})
 
 	two := registry.push("two:1")
@@ -119,9 +109,7 @@ func TestTidy(t *testing.T) {
 
 	tagged := registry.push("tagged:1")
 	pull(tagged, "missing")
-	if err := cli.ImageTag(t.Context(), tagged, registry.host+"/mine:1"); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, cli.ImageTag(t.Context(), tagged, registry.host+"/mine:1"))
 	left("a person has given it a name", []string{"hand:1", "mine:1 tagged:1"})
 }
 
@@ -147,9 +135,7 @@ func TestTidyCannotSave(t *testing.T) {
 		fmt.Fprint(w, `[]`)
 	})
 	d := f.open(t, docker.Config{Pulled: filepath.Join(t.TempDir(), "missing", "images.json")})
-	if err := d.Prepare(t.Context(), runtime.Spec{Image: "ghcr.io/a/b:v1", Pull: "always"}, nil); err != nil {
-		t.Fatalf("Prepare: %v", err)
-	}
+	testkit.Must(t, d.Prepare(t.Context(), runtime.Spec{Image: "ghcr.io/a/b:v1", Pull: "always"}, nil))
 	for _, want := range []int64{0, 1000, 0} {
 		if freed, err := d.Tidy(t.Context(), nil, time.Nanosecond); err != nil || freed != want {
 			t.Errorf("Tidy = %d, %v, want %d", freed, err, want)
@@ -170,9 +156,7 @@ func TestRemoveFiles(t *testing.T) {
 		f.handle("DELETE /images/{id}", http.StatusOK, `[]`)
 		d := f.open(t, docker.Config{Pulled: filepath.Join(t.TempDir(), "images.json")})
 		for _, name := range []string{"orch-files:1", "app:1"} {
-			if err := d.AdoptImage(t.Context(), name); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, d.AdoptImage(t.Context(), name))
 		}
 		if err := d.RemoveFiles(t.Context()); err != nil {
 			t.Errorf("RemoveFiles: %v", err)

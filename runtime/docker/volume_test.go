@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime/drivertest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // A volume can be removed although a task that has ended still has it, and not while one runs.
@@ -22,9 +23,7 @@ func TestRemoveVolumeOfEndedTask(t *testing.T) {
 	if err := r.RemoveVolume(t.Context(), v.Source, made); err == nil {
 		t.Fatal("the volume of a running task was removed")
 	}
-	if err := r.Stop(t.Context(), c.ID, time.Second); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, r.Stop(t.Context(), c.ID, time.Second))
 	if err := r.RemoveVolume(t.Context(), v.Source, made); err != nil {
 		t.Errorf("after the task has ended: %v", err)
 	}

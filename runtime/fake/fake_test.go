@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func spec(job string) runtime.Spec {
@@ -183,9 +184,7 @@ func TestStops(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				d, t0 := driver(c.does), time.Now()
 				got, err := d.Start(t.Context(), spec("web"), nil)
-				if err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, err)
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
 				if err := d.Stop(ctx, got.ID, 10*time.Second); !errors.Is(err, c.want) || time.Since(t0) != c.took {
@@ -218,9 +217,7 @@ func TestVanishAndFault(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := fake.New("n1", "c")
 		c, err := d.Start(t.Context(), spec("web"), nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		if d.Vanish("nobody") || d.Kill("nobody", 1) || !d.Vanish(c.ID) {
 			t.Error("Vanish and Kill must say whether there was one")
 		}
@@ -257,14 +254,10 @@ func TestReboot(t *testing.T) {
 			t.Fatalf("Start: %v", err)
 		}
 		runs, err := d.Start(t.Context(), spec("api"), nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		d.Reboot(0)
 		all, err := d.List(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		for _, c := range all {
 			if want := c.ID == runs.ID; c.State != runtime.Exited || c.Interrupted != want {
 				t.Errorf("%s is %s, interrupted: %v, want exited and %v", c.ID, c.State, c.Interrupted, want)

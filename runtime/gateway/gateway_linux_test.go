@@ -33,9 +33,7 @@ func serve(t *testing.T, takeOver time.Duration) string {
 func serveAt(t *testing.T, p gateway.Pace) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "gw")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	path, ended := filepath.Join(dir, "s"), make(chan error)
 	go func() { ended <- gateway.ServeHere(ctx, path, addresses, p) }()
@@ -66,11 +64,31 @@ func open(t *testing.T, path string) runtime.Gateway {
 func freePort(t *testing.T, db string) netip.AddrPort {
 	t.Helper()
 	l, err := net.Listen("tcp", db+":0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer l.Close()
 	return netip.MustParseAddrPort(l.Addr().String())
+}
+
+// send sends a datagram from a socket that is open until the test ends, and returns that.
+func send(t *testing.T, to string, b []byte) net.Conn {
+	t.Helper()
+	c, err := net.Dial("udp", to)
+	testkit.Must(t, err)
+	t.Cleanup(func() { c.Close() })
+	_, err = c.Write(b)
+	testkit.Must(t, err)
+	return c
+}
+
+// leave has an agent listen for datagrams, and go.
+func leave(t *testing.T, path string, ports ...netip.AddrPort) {
+	t.Helper()
+	g := open(t, path)
+	for _, at := range ports {
+		_, err := g.ListenPacket(at)
+		testkit.Must(t, err)
+	}
+	g.Close()
 }
 
 // TestTakeOver has an agent leave its listeners to the next one, which asks for one of two.
@@ -99,9 +117,7 @@ func TestTakeOver(t *testing.T) {
 		t.Fatalf("Listen as the next agent: %v", err)
 	}
 	c, err := l.Accept()
-	if err != nil {
-		t.Fatalf("Accept: %v", err)
-	}
+	testkit.Must(t, err)
 	c.Close()
 	if b, err := io.ReadAll(waiting); err != nil || len(b) != 0 {
 		t.Errorf("the connection that waited has read %q, %v, want its end", b, err)
@@ -131,25 +147,14 @@ func TestTakeOver(t *testing.T) {
 func TestPackets(t *testing.T) {
 	g := open(t, serve(t, time.Minute))
 	server, err := g.ListenPacket(freePort(t, "127.77.0.2"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	client, err := net.Dial("udp", server.LocalAddr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
-	if _, err := client.Write([]byte("who?")); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
+	client := send(t, server.LocalAddr().String(), []byte("who?"))
 	b := make([]byte, 10)
 	if n, from, err := server.ReadFrom(b); err != nil || string(b[:n]) != "who?" || from.String() != client.LocalAddr().String() {
 		t.Errorf("got %q from %v, %v", b[:n], from, err)
 	}
 	inside, err := g.DialPacket(netip.MustParseAddrPort(server.LocalAddr().String()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer inside.Close()
 	if _, is := inside.(*net.UDPConn); !is {
 		t.Errorf("DialPacket returns a %T, want a *net.UDPConn", inside)
@@ -175,33 +180,15 @@ func TestWaitingPackets(t *testing.T) {
 		queries = freePort(t, "127.77.0.7")
 	}
 	path := serveAt(t, gateway.Pace{TakeOver: time.Minute, DNS: netip.MustParseAddrPort("127.0.0.1:1"), Queries: queries.Port()})
-	first := open(t, path)
-	if _, err := first.ListenPacket(at); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := first.ListenPacket(queries); err != nil {
-		t.Fatal(err)
-	}
-	first.Close()
+	leave(t, path, at, queries)
 	if _, err := dns.Exchange(new(dns.Msg).SetQuestion("db.", dns.TypeA), queries.String()); err != nil {
 		t.Fatalf("the program does not answer queries: %v", err)
 	}
-	client, err := net.Dial("udp", at.String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
 	query, err := new(dns.Msg).SetQuestion("db.", dns.TypeA).Pack() // it looks like one
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := client.Write(query); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
+	send(t, at.String(), query)
 	c, err := open(t, path).ListenPacket(at)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	b := make([]byte, 100)
 	if n, _, err := c.ReadFrom(b); err != nil || !bytes.Equal(b[:n], query) {
 		t.Errorf("the next agent reads %q, %v, want what came before it", b[:n], err)
@@ -223,9 +210,7 @@ func TestBadRequests(t *testing.T) {
 		}
 	}
 	c, err := net.Dial("unixpacket", path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer c.Close()
 	b := make([]byte, 1000)
 	for _, request := range []string{"", "listen", "listen tcp", "listen tcp db:80", "open tcp 127.77.0.2:80", "socket sctp", strings.Repeat("x", 600)} {
@@ -245,9 +230,7 @@ func TestBadRequests(t *testing.T) {
 func TestDial(t *testing.T) {
 	g := open(t, serve(t, time.Minute))
 	full, err := g.Listen(freePort(t, "127.77.0.2"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := g.Dial(ctx, netip.AddrPort{}, netip.MustParseAddrPort(full.Addr().String())); !errors.Is(err, context.Canceled) {
@@ -266,9 +249,7 @@ func TestDial(t *testing.T) {
 // leave them to the next agent.
 func TestNoAgent(t *testing.T) {
 	outside, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	resolver := &dns.Server{PacketConn: outside, Handler: dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
 		if q.Question[0].Name != "silent.test." {
 			_ = w.WriteMsg(new(dns.Msg).SetRcode(q, dns.RcodeNameError)) // without an answer the test fails
@@ -278,11 +259,7 @@ func TestNoAgent(t *testing.T) {
 	t.Cleanup(func() { outside.Close() })
 	at := freePort(t, "127.77.0.5")
 	path := serveAt(t, gateway.Pace{TakeOver: time.Minute, DNS: netip.MustParseAddrPort(outside.LocalAddr().String()), Queries: at.Port()})
-	first := open(t, path)
-	if _, err := first.ListenPacket(at); err != nil {
-		t.Fatal(err)
-	}
-	first.Close()
+	leave(t, path, at)
 	ask := func(name string) int {
 		m, err := dns.Exchange(new(dns.Msg).SetQuestion(name, dns.TypeA), at.String())
 		if err != nil {
@@ -291,14 +268,10 @@ func TestNoAgent(t *testing.T) {
 		return m.Rcode
 	}
 	greedy, err := (&net.Dialer{LocalAddr: &net.UDPAddr{IP: net.IPv4(127, 0, 0, 2)}}).Dial("udp", at.String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer greedy.Close()
 	for range 200 {
-		if err := (&dns.Conn{Conn: greedy}).WriteMsg(new(dns.Msg).SetQuestion("silent.test.", dns.TypeA)); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, (&dns.Conn{Conn: greedy}).WriteMsg(new(dns.Msg).SetQuestion("silent.test.", dns.TypeA)))
 	}
 	if code := ask("tasks.db."); code != dns.RcodeServerFailure {
 		t.Errorf("without an agent, the code for the tasks of a service is %d, want %d", code, dns.RcodeServerFailure)
@@ -308,14 +281,8 @@ func TestNoAgent(t *testing.T) {
 	}
 
 	c, err := open(t, path).ListenPacket(at)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if client, err := net.Dial("udp", at.String()); err != nil {
-		t.Fatal(err)
-	} else if _, err := client.Write([]byte("for the agent")); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
+	send(t, at.String(), []byte("for the agent"))
 	buf := make([]byte, 100)
 	if n, _, err := c.ReadFrom(buf); err != nil || string(buf[:n]) != "for the agent" {
 		t.Errorf("the next agent reads %q, %v", buf[:n], err)

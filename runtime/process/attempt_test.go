@@ -19,13 +19,9 @@ func FuzzAttempt(f *testing.F) {
 	const id = "web.17.3.2"
 	dir := f.TempDir()
 	d := open(f, dir)
-	if err := os.Mkdir(filepath.Join(dir, id), 0o700); err != nil {
-		f.Fatal(err)
-	}
+	testkit.Must(f, os.Mkdir(filepath.Join(dir, id), 0o700))
 	labels, err := json.Marshal(spec("web").Labels)
-	if err != nil {
-		f.Fatal(err)
-	}
+	testkit.Must(f, err)
 	const leader = `{"pid":7,"stamp":"b/1","started_at":"2025-11-22T21:00:00Z"}`
 	f.Add(labels, leader, "", "0\n")
 	f.Add(labels, leader, `{"exit_code":137,"reason":"killed by signal 9","finished_at":"2025-11-22T21:00:01Z"}`, "137\n")

@@ -22,12 +22,8 @@ func BenchmarkCrowd(b *testing.B) {
 	crowd := exec.Command("sh", "-c", fmt.Sprintf("i=0; while [ $i -lt %d ]; do sleep 1000 & i=$((i+1)); done; echo; wait", others))
 	crowd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	out, err := crowd.StdoutPipe()
-	if err == nil {
-		err = crowd.Start()
-	}
-	if err != nil {
-		b.Fatal(err)
-	}
+	testkit.Must(b, err)
+	testkit.Must(b, crowd.Start())
 	b.Cleanup(func() { _, _ = unix.Kill(-crowd.Process.Pid, unix.SIGKILL), crowd.Wait() })
 	if _, err := out.Read(make([]byte, 1)); err != nil {
 		b.Fatal(err)

@@ -79,9 +79,7 @@ func TestLateChecksEnd(t *testing.T) {
 	before := len(started())
 	testkit.Await(t, "another check begins", func() bool { find(t, d, c.ID); return len(started()) > before })
 	begun := time.Now()
-	if err := d.Stop(t.Context(), c.ID, time.Hour); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, d.Stop(t.Context(), c.ID, time.Hour))
 	if took := time.Since(begun); took > soon {
 		t.Errorf("its end took %s", took)
 	}

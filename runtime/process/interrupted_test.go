@@ -52,13 +52,7 @@ func TestEndsWithoutAnAgent(t *testing.T) {
 			dir := t.TempDir()
 			killAgent(t, dir, c.command...)
 			var leader struct{ PID int }
-			b, err := os.ReadFile(filepath.Join(dir, id, "leader.json"))
-			if err == nil {
-				err = json.Unmarshal(b, &leader)
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, json.Unmarshal([]byte(testkit.Read(t, filepath.Join(dir, id, "leader.json"))), &leader))
 			c.end(t, dir, leader.PID)
 			testkit.Await(t, "the task has ended", func() bool { return !alive(t, leader.PID) })
 			for _, agent := range []string{"the next agent", "the one after that"} {
@@ -83,17 +77,14 @@ func TestEndsBeforeAnAgent(t *testing.T) {
 		{"stopped by the agent", func(d *process.Driver, c runtime.Container) error { return d.Stop(context.Background(), c.ID, soon) }, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			dir := t.TempDir()
-			d := open(t, dir)
+			d := open(t, t.TempDir())
 			got := start(t, d, spec("web", obliging...))
-			pidFile(t, filepath.Join(dir, got.ID, "work", "pid"))
-			if err := c.end(d, got); err != nil {
-				t.Fatal(err)
-			}
+			pidFile(t, filepath.Join(d.Dir(), got.ID, "work", "pid"))
+			testkit.Must(t, c.end(d, got))
 			if got = drivertest.AwaitExit(t, d, got.ID); got.ExitCode != 0 || got.Interrupted {
 				t.Errorf("it ended as %+v, want code 0 and not interrupted", got)
 			}
-			if got = find(t, open(t, dir), got.ID); got.ExitCode != 0 || got.Interrupted != c.next {
+			if got = find(t, open(t, d.Dir()), got.ID); got.ExitCode != 0 || got.Interrupted != c.next {
 				t.Errorf("for the next agent it ended as %+v, want code 0 and Interrupted %t", got, c.next)
 			}
 		})
@@ -106,10 +97,6 @@ const earlierBoot = "another/1"
 func writeLeader(t *testing.T, attempt string, pid int, stamp string) {
 	t.Helper()
 	b, err := json.Marshal(map[string]any{"pid": pid, "stamp": stamp, "started_at": time.Now()})
-	if err == nil {
-		err = os.WriteFile(filepath.Join(attempt, "leader.json"), b, 0o600)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
+	testkit.Write(t, filepath.Join(attempt, "leader.json"), b)
 }

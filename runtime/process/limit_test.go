@@ -56,15 +56,11 @@ func needHoles(t *testing.T, d *process.Driver, id, dir string) {
 	t.Helper()
 	path := filepath.Join(dir, "stdout.log")
 	write(t, path, strings.Repeat("x\n", most))
-	if err := d.CutLogs(id, most, keep); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, d.CutLogs(id, most, keep))
 	if info, err := os.Stat(path); err != nil || info.Size() == 0 {
 		t.Skipf("this file system cannot free the beginning of a file (%v)", err)
 	}
-	if err := os.Truncate(path, 0); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.Truncate(path, 0))
 }
 
 // Whatever a task writes and whenever old output is dropped, its logs are the end of what it
@@ -128,9 +124,7 @@ func TestLimitWithinALine(t *testing.T) {
 	d, id, dir := exited(t)
 	needHoles(t, d, id, dir)
 	write(t, filepath.Join(dir, "stdout.log"), strings.Repeat("x", 3*most)+"end")
-	if err := d.CutLogs(id, most, keep); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, d.CutLogs(id, most, keep))
 	got := strings.Join(drivertest.Texts(t, d, id, api.LogOptions{Tail: -1}), "")
 	if len(got) < keep || len(got) > most || strings.Trim(got, "x") != "end" {
 		t.Errorf("%d bytes that end with %q, want the last %d", len(got), got[max(0, len(got)-5):], keep)
@@ -154,9 +148,7 @@ func TestLogOfATaskThatHasWrittenATerabyte(t *testing.T) {
 		}
 	}
 	write(t, path, numbered(0, most))
-	if err := d.CutLogs(id, most, keep); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, d.CutLogs(id, most, keep))
 	if info, err := os.Stat(path); err != nil || info.Size() != 0 {
 		t.Errorf("the file has %d bytes (%v), want it empty", info.Size(), err)
 	}
@@ -198,11 +190,10 @@ func numbered(first, n int) (text string) {
 }
 
 func TestFollowWhileOutputIsDropped(t *testing.T) {
-	dir := t.TempDir()
-	d := open(t, dir)
+	d := open(t, t.TempDir())
 	c := start(t, d, spec("web", "sleep", "1000"))
-	path := filepath.Join(dir, c.ID, "stdout.log")
-	needHoles(t, d, c.ID, filepath.Join(dir, c.ID))
+	path := filepath.Join(d.Dir(), c.ID, "stdout.log")
+	needHoles(t, d, c.ID, filepath.Join(d.Dir(), c.ID))
 	cut := func() {
 		if err := d.CutLogs(c.ID, most, keep); err != nil {
 			t.Errorf("CutLogs: %v", err)
@@ -235,10 +226,9 @@ func TestFollowWhileOutputIsDropped(t *testing.T) {
 
 // Some file systems cannot free the beginning of a file. There the driver empties it.
 func TestFollowAFileThatIsEmptied(t *testing.T) {
-	dir := t.TempDir()
-	d := open(t, dir)
+	d := open(t, t.TempDir())
 	c := start(t, d, spec("web", "sleep", "1000"))
-	path := filepath.Join(dir, c.ID, "stdout.log")
+	path := filepath.Join(d.Dir(), c.ID, "stdout.log")
 	write(t, path, "one\ntwo\nunfinished")
 	got := follow(t, d, c.ID, api.LogOptions{Tail: -1}, func(string) {}, func() {
 		if err := os.Truncate(path, 0); err != nil {

@@ -126,9 +126,7 @@ func TestLogTimesAndSince(t *testing.T) {
 	testkit.Write(t, filepath.Join(dir, "stdout.log"), "a\nb\nc\nd\n")
 	c := find(t, d, id)
 	last := c.StartedAt.Add(40 * time.Second)
-	if err := os.Chtimes(filepath.Join(dir, "stdout.log"), last, last); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.Chtimes(filepath.Join(dir, "stdout.log"), last, last))
 	for i, l := range drivertest.Logs(t, d, id, api.LogOptions{Tail: -1}) {
 		if want := c.StartedAt.Add(time.Duration(i+1) * 10 * time.Second); l.Time.Sub(want).Abs() > time.Millisecond {
 			t.Errorf("line %d is dated %s, want %s", i, l.Time, want)
@@ -146,10 +144,9 @@ func TestLogTimesAndSince(t *testing.T) {
 }
 
 func TestLogStreamsOfARunningTask(t *testing.T) {
-	dir := t.TempDir()
-	d := open(t, dir)
+	d := open(t, t.TempDir())
 	c := start(t, d, spec("web", "sh", "-c", "echo out; echo err >&2; printf unfinished; echo $$ >pid; exec sleep 1000"))
-	pidFile(t, filepath.Join(dir, c.ID, "work", "pid"))
+	pidFile(t, filepath.Join(d.Dir(), c.ID, "work", "pid"))
 	if got, want := drivertest.Texts(t, d, c.ID, api.LogOptions{Tail: -1, Streams: []string{"stderr"}}), []string{"err"}; !slices.Equal(got, want) {
 		t.Errorf("stderr: %q, want %q", got, want)
 	}

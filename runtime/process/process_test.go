@@ -66,9 +66,7 @@ func open(t testing.TB, dir string) *process.Driver {
 func openFor(t testing.TB, dir, cluster string, node api.NodeID) *process.Driver {
 	t.Helper()
 	d, err := process.New(process.Config{Dir: dir, Cluster: cluster, Node: node})
-	if err != nil {
-		t.Fatalf("New: %v", err)
-	}
+	testkit.Must(t, err)
 	return d
 }
 
@@ -76,9 +74,7 @@ func openFor(t testing.TB, dir, cluster string, node api.NodeID) *process.Driver
 func start(t *testing.T, d *process.Driver, s runtime.Spec) runtime.Container {
 	t.Helper()
 	c, err := d.Start(t.Context(), s, nil)
-	if err != nil {
-		t.Fatalf("Start: %v", err)
-	}
+	testkit.Must(t, err)
 	stopAfter(t, d, c.ID)
 	return c
 }
@@ -105,13 +101,12 @@ func find(t *testing.T, d *process.Driver, id string) runtime.Container {
 // run runs a command to its end, and returns a file from its working directory.
 func run(t *testing.T, file string, s runtime.Spec) string {
 	t.Helper()
-	dir := t.TempDir()
-	d := open(t, dir)
+	d := open(t, t.TempDir())
 	c := drivertest.AwaitExit(t, d, start(t, d, s).ID)
 	if c.ExitCode != 0 {
 		t.Fatalf("it ended as %+v, want code 0", c)
 	}
-	return testkit.Read(t, filepath.Join(dir, c.ID, "work", file))
+	return testkit.Read(t, filepath.Join(d.Dir(), c.ID, "work", file))
 }
 
 // pidFile waits until the task has written a process number, and returns it.
@@ -151,9 +146,7 @@ func TestArgumentsAreNotInterpreted(t *testing.T) {
 
 func TestWorkingDirectory(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "tool"), []byte("#!/bin/sh\npwd -P >pwd\n"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(filepath.Join(dir, "tool"), []byte("#!/bin/sh\npwd -P >pwd\n"), 0o700))
 	s := spec("web", "./tool")
 	s.Options.WorkingDir = dir
 	d := open(t, t.TempDir())
@@ -293,9 +286,7 @@ func TestStopRightAfterStart(t *testing.T) {
 	d := open(t, t.TempDir())
 	for range 20 {
 		c := start(t, d, spec("web", "sleep", "1000"))
-		if err := d.Stop(t.Context(), c.ID, soon); err != nil {
-			t.Fatalf("Stop: %v", err)
-		}
+		testkit.Must(t, d.Stop(t.Context(), c.ID, soon))
 		if got := find(t, d, c.ID); got.ExitCode != 143 {
 			t.Fatalf("it ended as %+v, want 143", got)
 		}
@@ -318,13 +309,9 @@ func TestStopAfterAStartThatWasCalledOff(t *testing.T) {
 			}
 		}()
 		c, err := d.Start(ctx, spec("web", "sleep", "1000"), nil)
-		if err != nil {
-			t.Fatalf("Start: %v", err)
-		}
+		testkit.Must(t, err)
 		stopAfter(t, d, c.ID)
-		if err := d.Stop(t.Context(), c.ID, soon); err != nil {
-			t.Fatalf("Stop: %v", err)
-		}
+		testkit.Must(t, d.Stop(t.Context(), c.ID, soon))
 		if got := find(t, d, c.ID); got.ExitCode != 143 {
 			t.Fatalf("it ended as %+v, want 143", got)
 		}
@@ -336,9 +323,7 @@ func TestStopAfterAStartThatWasCalledOff(t *testing.T) {
 func TestWrapperWithoutAnAgent(t *testing.T) {
 	for script, want := range map[string]int{"exit 5": 5, "kill -PIPE $$": 128 + int(syscall.SIGPIPE)} {
 		agent, child, err := os.Pipe()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		agent.Close()
 		cmd := exec.Command("/bin/sh", "-c", process.Wrapper, t.TempDir(), "/bin/sh", "-c", script)
 		cmd.Stdin, cmd.ExtraFiles = strings.NewReader("go\n"), []*os.File{child}
@@ -351,13 +336,10 @@ func TestWrapperWithoutAnAgent(t *testing.T) {
 }
 
 func TestStopLetsTheTaskEndAsItLikes(t *testing.T) {
-	dir := t.TempDir()
-	d := open(t, dir)
+	d := open(t, t.TempDir())
 	c := start(t, d, spec("web", "sh", "-c", `trap 'echo bye; exit 3' TERM; echo $$ >pid; while :; do sleep 0.05; done`))
-	pidFile(t, filepath.Join(dir, c.ID, "work", "pid"))
-	if err := d.Stop(t.Context(), c.ID, soon); err != nil {
-		t.Fatalf("Stop: %v", err)
-	}
+	pidFile(t, filepath.Join(d.Dir(), c.ID, "work", "pid"))
+	testkit.Must(t, d.Stop(t.Context(), c.ID, soon))
 	if got := find(t, d, c.ID); got.ExitCode != 3 || got.Reason != "" {
 		t.Errorf("it ended as %+v, want code 3", got)
 	}
@@ -389,10 +371,9 @@ func TestNothingOfATaskSurvives(t *testing.T) {
 			if _, err := exec.LookPath("setsid"); err != nil && strings.Contains(c.script, "setsid") {
 				t.Skip("no setsid here")
 			}
-			dir := t.TempDir()
-			d := open(t, dir)
+			d := open(t, t.TempDir())
 			got := start(t, d, spec("web", "sh", "-c", c.script))
-			pid := pidFile(t, filepath.Join(dir, got.ID, "work", "pid"))
+			pid := pidFile(t, filepath.Join(d.Dir(), got.ID, "work", "pid"))
 			if c.end != nil {
 				c.end(t, d, got)
 			}
@@ -414,12 +395,8 @@ func startAgent(t *testing.T, dir string, command ...string) (said func() string
 	agent := exec.Command(os.Args[0], command...)
 	agent.Env = append(os.Environ(), agentDir+"="+dir)
 	out, err := agent.StdoutPipe()
-	if err == nil {
-		err = agent.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
+	testkit.Must(t, agent.Start())
 	lines := bufio.NewReader(out)
 	said = func() string {
 		line, err := lines.ReadString('\n')
@@ -460,9 +437,7 @@ func TestAgentDiesWhileStarting(t *testing.T) {
 		stopAfter(t, d, "web.17.3.2")
 		testkit.Await(t, "processes and list agree", func() bool {
 			list, err := d.List(t.Context())
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			running := 0
 			for _, c := range list {
 				if c.State == runtime.Running {
@@ -470,9 +445,7 @@ func TestAgentDiesWhileStarting(t *testing.T) {
 				}
 			}
 			out, err := exec.Command("ps", "-A", "-o", "args=").Output()
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			outcomes[running]++
 			return strings.Count(string(out), filepath.Join(dir, "web.17.3.2")) == running
 		})
@@ -492,10 +465,9 @@ func TestTaskOutlivesItsAgent(t *testing.T) {
 	if c := drivertest.AwaitExit(t, d, "web.17.3.2"); c.ExitCode != 5 || c.FinishedAt.Before(c.StartedAt) {
 		t.Errorf("it ended as %+v, want code 5", c)
 	}
-	var lines []string
-	err := d.Logs(t.Context(), "web.17.3.2", api.LogOptions{Tail: -1, Follow: true}, func(l api.LogLine) error { lines = append(lines, l.Line); return nil })
-	if want := []string{"one", "two"}; err != nil || !slices.Equal(lines, want) {
-		t.Errorf("it wrote %q (%v), want %q", lines, err, want)
+	lines := drivertest.Texts(t, d, "web.17.3.2", api.LogOptions{Tail: -1, Follow: true})
+	if want := []string{"one", "two"}; !slices.Equal(lines, want) {
+		t.Errorf("it wrote %q, want %q", lines, want)
 	}
 }
 
@@ -545,14 +517,10 @@ func TestReusedProcessNumberIsNotKilled(t *testing.T) {
 	c := drivertest.AwaitExit(t, d, start(t, d, spec("web", "true")).ID)
 	stranger := exec.Command("sleep", "1000")
 	stranger.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	if err := stranger.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, stranger.Start())
 	t.Cleanup(func() { _ = stranger.Process.Kill(); _ = stranger.Wait() })
 	for _, file := range []string{"end.json", "exit"} {
-		if err := os.Remove(filepath.Join(dir, c.ID, file)); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.Remove(filepath.Join(dir, c.ID, file)))
 	}
 	writeLeader(t, filepath.Join(dir, c.ID), stranger.Process.Pid, earlierBoot)
 	next := open(t, dir)
@@ -574,17 +542,13 @@ func TestListSeesWhatOthersChange(t *testing.T) {
 	gone, stays := spec("gone", "true"), spec("stays", "true")
 	for _, s := range []runtime.Spec{gone, stays} {
 		c := drivertest.AwaitExit(t, d, start(t, d, s).ID)
-		if err := os.Chtimes(filepath.Join(dir, c.ID), time.Time{}, time.Now().Add(-time.Hour)); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.Chtimes(filepath.Join(dir, c.ID), time.Time{}, time.Now().Add(-time.Hour)))
 	}
 	if got := find(t, d, "stays.17.3.2"); got.ExitCode != 0 {
 		t.Fatalf("it is %+v, want code 0", got)
 	}
 	next, end := filepath.Join(dir, "stays.17.3.2", "next"), filepath.Join(dir, "stays.17.3.2", "end.json")
-	if err := errors.Join(os.RemoveAll(filepath.Join(dir, "gone.17.3.2")), os.WriteFile(next, []byte(`{"exit_code":9}`), 0o600), os.Rename(next, end)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, errors.Join(os.RemoveAll(filepath.Join(dir, "gone.17.3.2")), os.WriteFile(next, []byte(`{"exit_code":9}`), 0o600), os.Rename(next, end)))
 	if list, err := d.List(t.Context()); err != nil || len(list) != 1 || list[0].ExitCode != 9 {
 		t.Errorf("List = %+v (%v), want one that ended with 9", list, err)
 	}
@@ -593,9 +557,7 @@ func TestListSeesWhatOthersChange(t *testing.T) {
 func TestTemporaryAndForeignDirectories(t *testing.T) {
 	dir := t.TempDir()
 	for _, path := range []string{".new-1/work", ".gone-2/attempt", "other", "web.17.3.9", "cut.17.3.9"} {
-		if err := os.MkdirAll(filepath.Join(dir, path), 0o700); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.MkdirAll(filepath.Join(dir, path), 0o700))
 	}
 	testkit.Write(t, filepath.Join(dir, "web.17.3.9", "labels.json"), `{"job":"web`)
 	testkit.Write(t, filepath.Join(dir, "cut.17.3.9", "labels.json"), "") // as after a power cut

@@ -51,9 +51,7 @@ func TestSiblings(t *testing.T) {
 	if err := stranger.Reap(t.Context(), got[0]); err == nil {
 		t.Error("a driver of another cluster reaped it")
 	}
-	if err := living.Reap(t.Context(), got[0]); err != nil {
-		t.Fatalf("reap: %v", err)
-	}
+	testkit.Must(t, living.Reap(t.Context(), got[0]))
 	if got, err := living.Siblings(t.Context()); err != nil || len(got) != 0 {
 		t.Errorf("siblings after reaping = %v, %v, want none", got, err)
 	}
@@ -95,9 +93,7 @@ func TestForgedVariables(t *testing.T) {
 				}
 				forged.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(c.user), Gid: nobody}}
 			}
-			if err := forged.Start(); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, forged.Start())
 			defer func() { _, _ = forged.Process.Kill(), forged.Wait() }()
 			got, err := living.Siblings(t.Context())
 			if err != nil || len(got) != 1+c.want {

@@ -103,8 +103,9 @@ func (w *Warden) running() (*process, error) {
 			return w.process, nil
 		}
 	}
-	cmd := exec.Command(fmt.Sprintf("/proc/%d/exe", os.Getpid()), Command, w.leases) // also after an upgrade
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}                             // what a terminal sends to the agent is not for it
+	program := fmt.Sprintf("/proc/%d/exe", os.Getpid()) // also after an upgrade
+	cmd := exec.Command(program, Command, w.leases)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // what a terminal sends to the agent is not for it
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err

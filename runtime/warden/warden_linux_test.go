@@ -69,9 +69,7 @@ func newGroup(t *testing.T) group {
 
 func (g group) frozen(t *testing.T) bool {
 	t.Helper()
-	b, err := os.ReadFile(filepath.Join(g.V2, "cgroup.events"))
-	testkit.Must(t, err)
-	return strings.Contains(string(b), "frozen 1")
+	return strings.Contains(testkit.Read(t, filepath.Join(g.V2, "cgroup.events")), "frozen 1")
 }
 
 func TestFreeze(t *testing.T) {
