@@ -3,11 +3,13 @@ package warden
 import (
 	"encoding/json"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
@@ -30,11 +32,26 @@ type lease struct {
 // Lease has containers killed at a time, unless a later call puts that off. This also holds if the agent dies. Leases do not
 // outlast the machine's restart, and neither do containers.
 func (w *Warden) Lease(all []Container, until time.Time) error {
-	now, boot, err := sinceBoot()
+	if err := w.writeLeases(all, until); err != nil {
+		return err
+	}
+	w.turn <- struct{}{}
+	defer func() { <-w.turn }()
+	_, err := w.running()
+	return err
+}
+
+func (w *Warden) writeLeases(all []Container, until time.Time) error {
+	if err := os.MkdirAll(w.leases, 0o700); err != nil {
+		return err
+	}
+	locked, err := lock(w.leases, syscall.LOCK_SH)
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(w.leases, 0o700); err != nil {
+	defer locked.Close()
+	now, boot, err := sinceBoot()
+	if err != nil {
 		return err
 	}
 	for _, c := range all {
@@ -46,10 +63,21 @@ func (w *Warden) Lease(all []Container, until time.Time) error {
 			return err
 		}
 	}
-	w.turn <- struct{}{}
-	defer func() { <-w.turn }()
-	_, err = w.running()
-	return err
+	return nil
+}
+
+// lock locks the folder with the leases until the result is closed. The agent shares the lock while it writes leases, and the
+// process has it alone while it removes one.
+func lock(folder string, how int) (io.Closer, error) {
+	f, err := os.Open(folder)
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(f.Fd()), how); err != nil {
+		f.Close()
+		return nil, err
+	}
+	return f, nil
 }
 
 // Release ends the leases of containers, if there are any, and lets them go on.
@@ -80,12 +108,16 @@ func eachLease(folder string, do func(path string, l lease)) {
 	files, _ := os.ReadDir(folder) // without the folder there are none
 	for _, f := range files {
 		path := filepath.Join(folder, f.Name())
-		b, err := os.ReadFile(path)
-		var l lease
-		if err == nil && json.Unmarshal(b, &l) == nil && l.Container.ID == f.Name() {
+		if l, ok := readLease(path); ok {
 			do(path, l)
 		}
 	}
+}
+
+func readLease(path string) (l lease, ok bool) {
+	b, err := os.ReadFile(path)
+	ok = err == nil && json.Unmarshal(b, &l) == nil && l.Container.ID == filepath.Base(path)
+	return l, ok
 }
 
 func anyLease(folder string) (some bool) {
@@ -108,8 +140,21 @@ func endOver(folder string) {
 				return
 			}
 		}
-		_ = os.Remove(path)
+		removeLease(path, l)
 	})
+}
+
+// removeLease removes a lease that is over, unless the agent has replaced it since, to start the container again. It never waits
+// for the agent, which may be stuck while other leases end.
+func removeLease(path string, over lease) {
+	locked, err := lock(filepath.Dir(path), syscall.LOCK_EX|syscall.LOCK_NB)
+	if err != nil {
+		return
+	}
+	defer locked.Close()
+	if l, ok := readLease(path); ok && l == over {
+		_ = os.Remove(path)
+	}
 }
 
 // beLast notes that this process is the one that was started last.

@@ -3,10 +3,14 @@ package warden_test
 import (
 	"context"
 	"fmt"
+	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -129,7 +133,7 @@ func TestLeasePutOff(t *testing.T) {
 	g := newGroup(t)
 	w := warden.New(filepath.Join(t.TempDir(), "leases"))
 	began := time.Now()
-	const length, times = 1500 * time.Millisecond, 4
+	const length, times = 3 * time.Second, 8
 	ticks := time.NewTicker(500 * time.Millisecond)
 	defer ticks.Stop()
 	for range times {
@@ -140,12 +144,35 @@ func TestLeasePutOff(t *testing.T) {
 	select {
 	case <-g.ended:
 		t.Error("it was killed after its lease had been taken away")
-	case <-time.After(2 * length):
+	case <-time.After(length + time.Second):
 	}
-	began = began.Add(2 * length)
+	began = began.Add(length + time.Second)
 	testkit.Must(t, w.Lease([]warden.Container{g.Container}, time.Now().Add(length)))
 	<-g.ended
 	if lasted := time.Since(began); lasted < (times-1)*500*time.Millisecond+length {
 		t.Errorf("it was killed after %s", lasted)
 	}
+}
+
+// The agent starts a container again, with a new lease, while the one before is being ended. The new lease has to hold too.
+func TestLeaseAfterLease(t *testing.T) {
+	dir := t.TempDir()
+	w, c := warden.New(filepath.Join(dir, "leases")), warden.Container{ID: "one", Engine: filepath.Join(dir, "engine")}
+	l, err := net.Listen("unix", c.Engine)
+	testkit.Must(t, err)
+	defer l.Close()
+	var kills atomic.Int32
+	go func() {
+		_ = http.Serve(l, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+			if kills.Add(1) > 1 {
+				return
+			}
+			if err := w.Lease([]warden.Container{c}, time.Now().Add(time.Second)); err != nil {
+				t.Error(err)
+			}
+		}))
+	}()
+	testkit.Must(t, w.Lease([]warden.Container{c}, time.Now()))
+	testkit.Await(t, "the second lease ends the container", func() bool { return kills.Load() > 1 })
+	testkit.Await(t, "that lease is removed", func() bool { return !slices.Contains(testkit.Names(t, filepath.Join(dir, "leases")), c.ID) })
 }
