@@ -51,18 +51,14 @@ func changeAll[W, T any](ctx context.Context, verb string, names []string, out *
 // removes makes cmd remove what its arguments name, and print what each was.
 func removes[T any](env *Env, cmd *cobra.Command, p output.Printer[T], remove func(client, context.Context, string) (T, error)) *cobra.Command {
 	var f formatFlags
-	f.register(cmd, "name")
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
-		if err := checkFormat[T](&f, env, cmd); err != nil {
-			return err
-		}
 		out := &output.Collector[T]{Out: env.Stdout, Printer: p, Options: f.Options}
 		return with(env, cmd, func(ctx context.Context, c client) error {
 			write := func(ctx context.Context, name string) (T, error) { return remove(c, ctx, name) }
 			return changeAll(ctx, "remove", names, out, write, func(was T) (output.List[T], error) { return output.All([]T{was}) })
 		})
 	}
-	return cmd
+	return withFormat[T](env, cmd, &f, "name")
 }
 
 // A jobChange is a command that changes jobs and waits until their tasks are as asked.

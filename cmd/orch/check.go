@@ -56,9 +56,6 @@ The exit code is 6 if there is a violation, 5 if something is unsettled or silen
   orch check --wait 1m -o json`,
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := checkFormat[check.Finding](&f, env, cmd); err != nil {
-				return err
-			}
 			return with(env, cmd, func(ctx context.Context, c client) error {
 				s, found, err := lookForFaults(ctx, env, c, time.Duration(wait))
 				if err != nil {
@@ -84,9 +81,8 @@ The exit code is 6 if there is a violation, 5 if something is unsettled or silen
 			})
 		},
 	}
-	f.register(cmd, "table")
 	cmd.Flags().Var(&wait, "wait", "how long to look again; 0 looks once, and reports no violation")
-	return cmd
+	return withFormat[check.Finding](env, cmd, &f, "table")
 }
 
 // lookForFaults looks at the cluster until nothing is wrong, or another look would be

@@ -73,7 +73,6 @@ codes are those of orch run.`,
 	f.StringVarP(&d.source.Project, "project", "p", "", "`NAME` of the project (default: as the file says, or the name of its directory)")
 	f.StringArrayVar(&d.source.Profiles, "profile", nil, "also run the services of this `PROFILE`; * is all")
 	f.StringArrayVar(&d.source.EnvFiles, "env-file", nil, "read variables for the file from `FILE` in place of .env")
-	d.format.register(cmd, "name")
 	f.BoolVar(&d.dryRun, "dry-run", false, "change nothing, and say what would change and where the tasks would run")
 	f.BoolVar(&d.prune, "prune", false, "remove the services of the project that the file does not have any more")
 	f.BoolVar(&d.takeOver, "take-over", false, "go on with a project that was deployed from another place, as after its directory was moved")
@@ -85,13 +84,10 @@ codes are those of orch run.`,
 	cmd.ValidArgsFunction = func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		return []cobra.Completion{"yaml", "yml"}, cobra.ShellCompDirectiveFilterFileExt
 	}
-	return cmd
+	return withFormat[api.Job](env, cmd, &d.format, "name")
 }
 
 func (d *deployCommand) run(cmd *cobra.Command, args []string) error {
-	if err := checkFormat[api.Job](&d.format, d.env, cmd); err != nil {
-		return err
-	}
 	if err := d.read(cmd.Context(), args); err != nil {
 		return err
 	}

@@ -27,7 +27,6 @@ type eventsCommand struct {
 
 func newEventsCommand(env *Env) *cobra.Command {
 	e := &eventsCommand{env: env, list: []api.Event{}}
-	formats := []string{"table", "json", "ndjson"}
 	cmd := &cobra.Command{
 		Use:   "events",
 		Short: "Print what has happened in the cluster",
@@ -46,27 +45,20 @@ If the node that is asked dies, -f goes on with another one of --api or ORCH_API
   orch events -f -p shop
   orch events -f --filter job=web -o ndjson`,
 		Args: noArguments,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := checkWord("-o", e.format, formats...); err != nil {
-				return err
-			}
-			return e.run(cmd)
-		},
+		RunE: e.run,
 	}
 	f := cmd.Flags()
 	f.BoolVarP(&e.follow, "follow", "f", false, "go on with new events until Ctrl-C")
 	f.StringVar(&e.since, "since", "", "begin with events at `TIME`: 10m (ago), RFC 3339, or seconds since 1970")
 	f.StringVar(&e.until, "until", "", "end with events at `TIME`, as --since")
 	f.StringArrayVar(&e.filters, "filter", nil, "print only events with `KEY=VALUE`; keys: type (also a family: task, node, secret), job, task, node")
-	f.StringVarP(&e.format, "output", "o", "table", "print in a `FORMAT`: "+strings.Join(formats, ", "))
 	f.StringVarP(&e.project, "project", "p", "", "print only events of the jobs of this `PROJECT`")
 	_ = cmd.RegisterFlagCompletionFunc("project", completeNames(env, []string{wordProject})) // fails only if there is no such flag
 	complete(cmd, "filter", "type=", "job=", "task=", "node=")
-	complete(cmd, "output", formats...)
-	return cmd
+	return withOutput(cmd, &e.format)
 }
 
-func (e *eventsCommand) run(cmd *cobra.Command) error {
+func (e *eventsCommand) run(cmd *cobra.Command, _ []string) error {
 	if e.follow && e.format == "json" {
 		return exit.Usagef("-f and -o json do not go together: one document is one answer (-o ndjson has one a line)")
 	}

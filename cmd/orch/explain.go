@@ -25,7 +25,6 @@ type explainCommand struct {
 
 func newExplainCommand(env *Env) *cobra.Command {
 	e := &explainCommand{env: env}
-	formats := []string{"table", "json", "ndjson"}
 	cmd := &cobra.Command{
 		Use:        "explain JOB|TASK",
 		SuggestFor: []string{"why", "describe"},
@@ -40,17 +39,10 @@ one that tried to: which nodes were asked, their bids, and what each score is ma
 		Example: `  orch explain web
   orch explain web.2
   orch explain --all -o ndjson >auctions.ndjson`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkWord("-o", e.format, formats...); err != nil {
-				return err
-			}
-			return e.run(cmd, args)
-		},
+		RunE: e.run,
 	}
 	cmd.Flags().BoolVar(&e.all, "all", false, "for a job, print the auction of every task; for a task, the earlier ones too")
-	cmd.Flags().StringVarP(&e.format, "output", "o", "table", "print in a `FORMAT`: "+strings.Join(formats, ", "))
-	complete(cmd, "output", formats...)
-	return cmd
+	return withOutput(cmd, &e.format)
 }
 
 func (e *explainCommand) run(cmd *cobra.Command, args []string) error {

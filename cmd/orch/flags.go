@@ -31,6 +31,33 @@ func (f *formatFlags) register(cmd *cobra.Command, usual string) {
 	complete(cmd, "format", "json", "{{json .}}")
 }
 
+// withFormat gives cmd, which prints Ts, the flags f. They are checked before it runs.
+func withFormat[T any](env *Env, cmd *cobra.Command, f *formatFlags, usual string) *cobra.Command {
+	f.register(cmd, usual)
+	return checkFirst(cmd, func() error { return checkFormat[T](f, env, cmd) })
+}
+
+// withOutput is withFormat for a command that prints a stream or a text, and so has only -o.
+func withOutput(cmd *cobra.Command, format *string) *cobra.Command {
+	formats := []string{"table", "json", "ndjson"}
+	cmd.Flags().StringVarP(format, "output", "o", "table", "print in a `FORMAT`: "+strings.Join(formats, ", "))
+	complete(cmd, "output", formats...)
+	return checkFirst(cmd, func() error { return checkWord("-o", *format, formats...) })
+}
+
+// checkFirst has the RunE that cmd has now run only if check passes. PreRunE would be too early: some commands
+// check their arguments in RunE, and a wrong argument is named first.
+func checkFirst(cmd *cobra.Command, check func() error) *cobra.Command {
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := check(); err != nil {
+			return err
+		}
+		return run(cmd, args)
+	}
+	return cmd
+}
+
 // checkFormat completes f, and refuses flags that cannot print a T.
 func checkFormat[T any](f *formatFlags, env *Env, cmd *cobra.Command) error {
 	if err := checkWord("-o", f.Format, f.allowed...); err != nil {
@@ -79,8 +106,7 @@ func checkWord(flag, value string, allowed ...string) error {
 type listFlags struct {
 	formatFlags
 	quiet, watch bool
-	filter       []string
-	keys         []filterKey
+	filters      map[string][]string // the values of --filter, by key
 }
 
 // A filterKey is a key of --filter, and the values that it may have; nil is any.
@@ -89,36 +115,32 @@ type filterKey struct {
 	values []string
 }
 
-// register adds the flags.
-func (l *listFlags) register(cmd *cobra.Command, keys ...filterKey) {
-	l.keys = keys
-	l.formatFlags.register(cmd, "table")
+// withList is withFormat for a list.
+func withList[T any](env *Env, cmd *cobra.Command, l *listFlags, keys ...filterKey) *cobra.Command {
+	var filters []string
 	f := cmd.Flags()
 	f.BoolVarP(&l.quiet, "quiet", "q", false, "print only names, as -o name does")
 	f.BoolVar(&l.noTrunc, "no-trunc", false, "do not cut long texts and ids")
 	f.BoolVarP(&l.watch, "watch", "w", false, "update the list every second until Ctrl-C; if stdout is not a terminal, print only changes")
 	if len(keys) > 0 {
 		names := namesOfKeys(keys)
-		f.StringArrayVarP(&l.filter, "filter", "f", nil, "show only items with `KEY=VALUE`; keys: "+strings.Join(names, ", "))
+		f.StringArrayVarP(&filters, "filter", "f", nil, "show only items with `KEY=VALUE`; keys: "+strings.Join(names, ", "))
 		complete(cmd, "filter", strings.Split(strings.Join(names, "= ")+"=", " ")...)
 	}
-}
-
-// checkList is checkFormat for a list. It returns the filters by key.
-func checkList[T any](l *listFlags, env *Env, cmd *cobra.Command) (map[string][]string, error) {
-	if err := checkFormat[T](&l.formatFlags, env, cmd); err != nil {
-		return nil, err
-	}
-	if l.quiet {
-		if cmd.Flags().Changed("output") && l.Format != "name" || l.Template != "" {
-			return nil, exit.Usagef("-q and another form of output do not go together")
+	checkFirst(cmd, func() (err error) {
+		if l.quiet {
+			if cmd.Flags().Changed("output") && l.Format != "name" || l.Template != "" {
+				return exit.Usagef("-q and another form of output do not go together")
+			}
+			l.Format = "name"
 		}
-		l.Format = "name"
-	}
-	if l.watch && l.Format == "json" {
-		return nil, exit.Usagef("-w and -o json do not go together: one document is one answer (-o ndjson has one a line)")
-	}
-	return parseFilters(l.filter, l.keys)
+		if l.watch && l.Format == "json" {
+			return exit.Usagef("-w and -o json do not go together: one document is one answer (-o ndjson has one a line)")
+		}
+		l.filters, err = parseFilters(filters, keys)
+		return err
+	})
+	return withFormat[T](env, cmd, &l.formatFlags, "table")
 }
 
 // parseFilters reads KEY=VALUE pairs. A key may have several values.

@@ -37,16 +37,12 @@ time, as can happen on the two sides of a network partition.`,
 			return jobNames(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if _, err := checkList[api.Generation](&l, env, cmd); err != nil {
-				return err
-			}
 			return show(env, cmd, &l, generationPrinter(env), "show the history of "+args[0], func(ctx context.Context, c client) (output.List[api.Generation], error) {
 				return read[api.Generation](ctx, c, "/v1/jobs/"+args[0]+"/history", nil)
 			})
 		},
 	}
-	l.register(cmd)
-	return cmd
+	return withList[api.Generation](env, cmd, &l)
 }
 
 // imageText is the name of an image with the beginning of its digest, which is enough to tell two

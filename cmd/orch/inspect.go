@@ -47,12 +47,8 @@ func newNodeInspectCommand(env *Env) *cobra.Command {
 // inspectCommand completes cmd. Only is the type to look for, "" for any.
 func inspectCommand(env *Env, only *string, cmd *cobra.Command) *cobra.Command {
 	f := &formatFlags{allowed: []string{"json", "ndjson", "name"}}
-	f.register(cmd, "json")
 	cmd.Args = someNames
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
-		if err := checkFormat[any](f, env, cmd); err != nil {
-			return err
-		}
 		if *only != "" {
 			if err := checkWord("--type", *only, types...); err != nil {
 				return err
@@ -82,7 +78,7 @@ func inspectCommand(env *Env, only *string, cmd *cobra.Command) *cobra.Command {
 			return errs.orNil()
 		})
 	}
-	return cmd
+	return withFormat[any](env, cmd, f, "json")
 }
 
 func nameOf(v any) string {

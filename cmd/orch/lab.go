@@ -245,9 +245,6 @@ func newLabListCommand(env *Env) *cobra.Command {
 		Example: "  orch lab ls -o json",
 		Args:    noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := checkFormat[keeper.Node](f, env, cmd); err != nil {
-				return err
-			}
 			nodes, err := askLab(cmd.Context(), keeper.Order{Do: "list"})
 			if err != nil {
 				return err
@@ -255,8 +252,7 @@ func newLabListCommand(env *Env) *cobra.Command {
 			return printLab(env, f.Options, nodes)
 		},
 	}
-	f.register(cmd, "table")
-	return cmd
+	return withFormat[keeper.Node](env, cmd, f, "table")
 }
 
 // newLabFaultCommand makes a command that does something to nodes.

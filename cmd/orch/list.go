@@ -23,18 +23,13 @@ type getter[T any] func(context.Context, client) (output.List[T], error)
 // keys follow; nil keeps all.
 func printsList[T any](env *Env, cmd *cobra.Command, from string, p output.Printer[T], keep func(T, map[string][]string) bool, keys ...filterKey) *cobra.Command {
 	var l listFlags
-	l.register(cmd, keys...)
 	cmd.Args = noArguments
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		filters, err := checkList[T](&l, env, cmd)
-		if err != nil {
-			return err
-		}
 		return show(env, cmd, &l, p, "list "+path.Base(from), func(ctx context.Context, c client) (output.List[T], error) {
-			return read(ctx, c, from, func(item T) bool { return keep == nil || keep(item, filters) })
+			return read(ctx, c, from, func(item T) bool { return keep == nil || keep(item, l.filters) })
 		})
 	}
-	return cmd
+	return withList[T](env, cmd, &l, keys...)
 }
 
 // show prints the list that get returns, once or with -w until ctx is done. Its errors

@@ -26,12 +26,8 @@ func newNodesCommand(env *Env) *cobra.Command {
   orch nodes -o csv`,
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			filters, err := checkList[api.Node](&l, env, cmd)
-			if err != nil {
-				return err
-			}
 			return show(env, cmd, &l, nodePrinter(env, l.noTrunc), "list nodes", func(ctx context.Context, c client) (output.List[api.Node], error) {
-				list, err := read(ctx, c, "/v1/nodes", func(node api.Node) bool { return keepNode(node, filters) })
+				list, err := read(ctx, c, "/v1/nodes", func(node api.Node) bool { return keepNode(node, l.filters) })
 				if v, ok := c.View(); ok && err == nil && (l.Format == "table" || l.Format == "wide") && env.IsTerminal(env.Stderr) && !l.watch {
 					fmt.Fprintf(env.Stderr, "# seen from %s, %d of %d alive\n", output.Clean(v.Name), v.Alive, v.Known)
 				}
@@ -39,9 +35,8 @@ func newNodesCommand(env *Env) *cobra.Command {
 			})
 		},
 	}
-	l.register(cmd, filterKey{"status", words(api.NodeStarting, api.NodeReady, api.NodeRestarting, api.NodeDraining, api.NodeDrained, api.NodeFailed, api.NodeLeft)},
+	return withList[api.Node](env, cmd, &l, filterKey{"status", words(api.NodeStarting, api.NodeReady, api.NodeRestarting, api.NodeDraining, api.NodeDrained, api.NodeFailed, api.NodeLeft)},
 		filterKey{"driver", nil}, filterKey{"label", nil})
-	return cmd
 }
 
 func keepNode(node api.Node, filters map[string][]string) bool {

@@ -31,9 +31,6 @@ func newProjectsCommand(env *Env) *cobra.Command {
 		Example: "  orch projects\n  orch ps -p shop",
 		Args:    noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if _, err := checkList[project](&l, env, cmd); err != nil {
-				return err
-			}
 			return show(env, cmd, &l, projectPrinter(), "list projects", func(ctx context.Context, c client) (output.List[project], error) {
 				jobs, err := c.Jobs(ctx)
 				if err != nil {
@@ -43,8 +40,7 @@ func newProjectsCommand(env *Env) *cobra.Command {
 			})
 		},
 	}
-	l.register(cmd)
-	return cmd
+	return withList[project](env, cmd, &l)
 }
 
 // projectsOf returns the projects that jobs belong to, by name.

@@ -34,11 +34,7 @@ last known state, and the reason in the field unknown.`,
   orch ps -f node=vps1 -f state=running
   orch ps -q -f state=pending`,
 		RunE: func(cmd *cobra.Command, jobs []string) error {
-			filters, err := checkList[api.Task](&l, env, cmd)
-			if err != nil {
-				return err
-			}
-			if jobs = append(jobs, filters["job"]...); len(jobs) > 0 {
+			if jobs = append(jobs, l.filters["job"]...); len(jobs) > 0 {
 				if err := jobNames(cmd, jobs); err != nil {
 					return err
 				}
@@ -51,17 +47,16 @@ last known state, and the reason in the field unknown.`,
 						return output.List[api.Task]{}, err
 					}
 				}
-				list, err := readTasks(ctx, c, taskQueries(names, filters["node"], filters["state"], all))
+				list, err := readTasks(ctx, c, taskQueries(names, l.filters["node"], l.filters["state"], all))
 				slices.SortStableFunc(list.Items, func(a, b output.Item[api.Task]) int { return byIndex(a.Value, b.Value) })
 				return list, err
 			})
 		},
 	}
-	l.register(cmd, filterKey{"job", nil}, filterKey{"node", nil},
-		filterKey{"state", words(api.Pending, api.Accepted, api.Pulling, api.Starting, api.Running, api.Stopping, api.Stopped, api.Failed, api.Complete, api.Lost)})
 	projectFlag(env, cmd, &project)
 	cmd.Flags().BoolVarP(&all, "all", "a", false, "also list tasks that have ended and are not wanted any more")
-	return cmd
+	return withList[api.Task](env, cmd, &l, filterKey{"job", nil}, filterKey{"node", nil},
+		filterKey{"state", words(api.Pending, api.Accepted, api.Pulling, api.Starting, api.Running, api.Stopping, api.Stopped, api.Failed, api.Complete, api.Lost)})
 }
 
 // taskQueries returns a query for each combination of jobs, nodes and states, since

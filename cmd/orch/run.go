@@ -69,7 +69,6 @@ docker compose run does. No IMAGE is given then, and a command is optional.`,
 	f := cmd.Flags()
 	f.SetInterspersed(false)
 	r.spec.Register(f)
-	r.format.register(cmd, "name")
 	f.BoolVarP(&r.detach, "detach", "d", false, "do not wait until the job runs")
 	f.BoolVar(&r.waitForRoom, "wait", false, "go on waiting when no node has room")
 	f.Var(&r.timeout, "timeout", "how long to wait; 0 waits for ever")
@@ -80,13 +79,10 @@ docker compose run does. No IMAGE is given then, and a command is optional.`,
 	f.BoolVar(&r.remove, "rm", false, "wait for the end of the program, print its output, and remove the job")
 	f.StringVar(&r.like, "like", "", "run a command in a task like those of this `JOB`")
 	f.StringVar(&r.ifMatch, "if-match", "", "replace the job of that name if it has this `ETAG`; * is any")
-	return cmd
+	return withFormat[api.Job](env, cmd, &r.format, "name")
 }
 
 func (r *runCommand) run(cmd *cobra.Command, args []string) error {
-	if err := checkFormat[api.Job](&r.format, r.env, cmd); err != nil {
-		return err
-	}
 	if r.remove && r.detach {
 		return &exit.UsageError{Text: "--rm has no use with -d", Hint: dockerFlags["rm"]}
 	}

@@ -118,9 +118,6 @@ func newScenarioListCommand(env *Env) *cobra.Command {
   orch scenario list -o json`,
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := checkFormat[scenario](&f, env, cmd); err != nil {
-				return err
-			}
 			var all []scenario
 			for _, name := range experiment.BuiltIn() {
 				file, _, err := readScenario(name)
@@ -141,8 +138,7 @@ func newScenarioListCommand(env *Env) *cobra.Command {
 			}}.Print(env.Stdout, f.Options, l)
 		},
 	}
-	f.register(cmd, "table")
-	return cmd
+	return withFormat[scenario](env, cmd, &f, "table")
 }
 
 func newScenarioShowCommand(env *Env) *cobra.Command {

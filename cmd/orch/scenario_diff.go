@@ -51,9 +51,6 @@ so few runs.`,
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkFormat[results.Difference](&f, env, cmd); err != nil {
-				return err
-			}
 			both := make([]*results.Result, 2)
 			for _, arg := range args {
 				if info, err := os.Stat(arg); err == nil && info.IsDir() {
@@ -75,8 +72,7 @@ so few runs.`,
 			return printDifferences(env, f.Options, results.Compare(both[0], both[1]))
 		},
 	}
-	f.register(cmd, "table")
-	return cmd
+	return withFormat[results.Difference](env, cmd, &f, "table")
 }
 
 // resultOf returns the folder of a result. If arg is a scenario, it is run first.

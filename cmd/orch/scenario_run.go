@@ -55,7 +55,6 @@ The exit code is 6 if something is not as the scenario expects.`,
 		ValidArgsFunction: scenarioNames,
 		RunE:              s.run,
 	}
-	s.format.register(cmd, "table")
 	f := cmd.Flags()
 	f.BoolVar(&s.quick, "quick", false, fmt.Sprintf("a first answer: %d runs with the first number of nodes", quickRuns))
 	f.IntVar(&s.repeat, "repeat", 0, "make `N` runs of each combination, whatever the file says")
@@ -65,7 +64,7 @@ The exit code is 6 if something is not as the scenario expects.`,
 	f.BoolVarP(&s.verbose, "verbose", "v", false, "also say what is done to each node")
 	f.BoolVar(&s.enclosed, "enclosed", false, "")
 	_ = f.MarkHidden("enclosed") // the flag exists
-	return cmd
+	return withFormat[results.Figure](env, cmd, &s.format, "table")
 }
 
 // enclose runs the same command in a process namespace, so that nothing is left if this process is killed.
@@ -91,9 +90,6 @@ func (s *scenarioRun) enclose(ctx context.Context) error {
 }
 
 func (s *scenarioRun) run(cmd *cobra.Command, args []string) error {
-	if err := checkFormat[results.Figure](&s.format, s.env, cmd); err != nil {
-		return err
-	}
 	r, err := s.prepare(cmd, args[0])
 	if err != nil {
 		return err

@@ -42,7 +42,6 @@ are replaced step by step.`,
 		Example: `  openssl rand -hex 16 | orch secret create db-password
   orch secret create site.conf ./nginx.conf`,
 	}
-	f.register(cmd, "name")
 	cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveDefault // files
@@ -50,9 +49,6 @@ are replaced step by step.`,
 		return completeNames(env, []string{wordKept})(cmd, args, typed)
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := checkFormat[api.Secret](f, env, cmd); err != nil {
-			return err
-		}
 		if len(args) == 0 || len(args) > 2 {
 			return exit.Usagef("write: %s", cmd.UseLine())
 		}
@@ -78,7 +74,7 @@ are replaced step by step.`,
 			return secretPrinter(env).Print(env.Stdout, f.Options, list)
 		})
 	}
-	return cmd
+	return withFormat[api.Secret](env, cmd, f, "name")
 }
 
 // readValue reads the value of a secret from a file, or from standard input if that is "" or "-".

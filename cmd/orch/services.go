@@ -29,19 +29,14 @@ shop-db:5432. Each connection goes to a task that is ready, on whichever node.`,
   orch services db.shop
   orch services -f project=shop -o json`,
 		RunE: func(cmd *cobra.Command, names []string) error {
-			filters, err := checkList[api.NamedService](&l, env, cmd)
-			if err != nil {
-				return err
-			}
 			return show(env, cmd, &l, servicePrinter(), "list services", func(ctx context.Context, c client) (output.List[api.NamedService], error) {
 				return readServices(ctx, c, names, func(s api.NamedService) bool {
-					return matches(filters["project"], cmp.Or(s.Project, api.DefaultProject))
+					return matches(l.filters["project"], cmp.Or(s.Project, api.DefaultProject))
 				})
 			})
 		},
 	}
-	l.register(cmd, filterKey{"project", nil})
-	return cmd
+	return withList[api.NamedService](env, cmd, &l, filterKey{"project", nil})
 }
 
 // readServices lists the named services, or all if there are no names.

@@ -40,9 +40,6 @@ The files are CSV: ` + trace.Columns + `.`,
   orch simulate --nodes nodes.csv --tasks tasks.csv -o json | jq .allocated.cpu.first_refusal`,
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := checkFormat[trace.Result](f, env, cmd); err != nil {
-				return err
-			}
 			if nodes == "" || tasks == "" {
 				return exit.Usagef("orch simulate needs --nodes and --tasks")
 			}
@@ -73,8 +70,7 @@ The files are CSV: ` + trace.Columns + `.`,
 	flags.IntVar(&cfg.Rate, "rate", 100, "`TASKS` that come in a second")
 	flags.DurationVar(&cfg.Gossip, "gossip", time.Second, "`AGE` of what a node knows of the others")
 	flags.Uint64Var(&cfg.Seed, "seed", 1, "`NUMBER` from which chance begins: the same one gives the same result")
-	f.register(cmd, "table")
-	return cmd
+	return withFormat[trace.Result](env, cmd, f, "table")
 }
 
 // readTrace reads a file of nodes or tasks.

@@ -62,14 +62,10 @@ func newVersionCommand(env *Env) *cobra.Command {
   orch version --format '{{.Client.Version}}'`,
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := checkFormat[versions](&f, env, cmd); err != nil {
-				return err
-			}
 			return ask(env, cmd, func(ctx context.Context, c client) error { return printVersions(ctx, env, c, f.Options) })
 		},
 	}
-	f.register(cmd, "table")
-	return cmd
+	return withFormat[versions](env, cmd, &f, "table")
 }
 
 // printVersions prints the version of this program even if no node can be reached.

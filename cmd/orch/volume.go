@@ -83,11 +83,7 @@ func newVolumeInspectCommand(env *Env) *cobra.Command {
 		Long:    "Print all copies of named volumes, as a JSON array. Of each volume, the copy that tasks use\ncomes first.",
 		Example: "  orch volume inspect pgdata --format '{{.NodeName}}'",
 	}
-	f.register(cmd, "json")
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
-		if err := checkFormat[api.VolumeCopy](f, env, cmd); err != nil {
-			return err
-		}
 		return ask(env, cmd, func(ctx context.Context, c client) error {
 			var found output.List[api.VolumeCopy]
 			var errs errorList
@@ -104,7 +100,7 @@ func newVolumeInspectCommand(env *Env) *cobra.Command {
 			return errs.orNil()
 		})
 	}
-	return cmd
+	return withFormat[api.VolumeCopy](env, cmd, f, "json")
 }
 
 func newVolumeCreateCommand(env *Env) *cobra.Command {
@@ -151,12 +147,8 @@ after a partition, can be removed with --node.`,
 		Example: `  orch volume rm pgdata
   orch volume rm pgdata --node vps2`,
 	}
-	f.register(cmd, "name")
 	cmd.Flags().StringVar(&node, "node", "", "remove only the copy on this `NODE`")
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
-		if err := checkFormat[api.VolumeCopy](f, env, cmd); err != nil {
-			return err
-		}
 		out := &output.Collector[api.VolumeCopy]{Out: env.Stdout, Printer: volumePrinter(env), Options: f.Options}
 		return with(env, cmd, func(ctx context.Context, c client) error {
 			write := func(ctx context.Context, name string) ([]api.VolumeCopy, error) {
@@ -172,7 +164,7 @@ after a partition, can be removed with --node.`,
 			})
 		})
 	}
-	return cmd
+	return withFormat[api.VolumeCopy](env, cmd, f, "name")
 }
 
 // removeWithVolumes removes a job, and the named volumes that no other job uses. It says which ones stay,

@@ -32,11 +32,7 @@ Each copy remembers those of the last hour or two, the last one of each hour for
 of each day for a week. It forgets some earlier when they take more room than the volume.`,
 		Example: `  orch volume history pgdata`,
 	}
-	l.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
-		if _, err := checkList[pastMoment](&l, env, cmd); err != nil {
-			return err
-		}
 		return show(env, cmd, &l, pastPrinter(env), "show the history of "+names[0], func(ctx context.Context, c client) (output.List[pastMoment], error) {
 			copies, err := read[api.VolumeCopy](ctx, c, "/v1/volumes/"+url.PathEscape(names[0]), nil)
 			if err != nil {
@@ -45,7 +41,7 @@ of each day for a week. It forgets some earlier when they take more room than th
 			return output.All(pastOf(copies.Items))
 		})
 	}
-	return cmd
+	return withList[pastMoment](env, cmd, &l)
 }
 
 // pastOf lists the moments that copies of a volume remember, newest first.
