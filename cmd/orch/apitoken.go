@@ -27,11 +27,8 @@ put them into ORCH_TOKEN. The roles are:
 
 An API on loopback, as nodes have it by default, asks nobody for a token: whoever can use
 that machine is an admin there.`,
-		Args: noSuchCommand,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newAPITokenCreateCommand(env), newAPITokenListCommand(env), newAPITokenRemoveCommand(env))
-	return cmd
+	return family(cmd, newAPITokenCreateCommand(env), newAPITokenListCommand(env), newAPITokenRemoveCommand(env))
 }
 
 func newAPITokenCreateCommand(env *Env) *cobra.Command {
@@ -75,11 +72,7 @@ a mount of one of its directories, needs --allow here as well as on the node.`,
 					return fmt.Errorf("cannot create token %s: %w", r.Name, err)
 				}
 				if format == "json" {
-					b, err := output.Encode(made)
-					if err == nil {
-						_, err = env.Stdout.Write(b)
-					}
-					return err
+					return output.PrintJSON(env.Stdout, made)
 				}
 				_, err = fmt.Fprintln(env.Stdout, made.Value)
 				return err

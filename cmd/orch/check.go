@@ -62,11 +62,7 @@ The exit code is 6 if there is a violation, 5 if something is unsettled or silen
 					return err
 				}
 				if len(found) > 0 || f.Format != "table" {
-					l, err := output.All(found)
-					if err == nil {
-						err = findingPrinter().Print(env.Stdout, f.Options, l)
-					}
-					if err != nil {
+					if err := findingPrinter().PrintAll(env.Stdout, f.Options, found); err != nil {
 						return err
 					}
 				}

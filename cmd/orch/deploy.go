@@ -261,7 +261,6 @@ func (d *deployCommand) show(ctx context.Context, cmd *cobra.Command, c client) 
 	}
 	var slots []api.PlanSlot
 	var what []string
-	open := 0
 	for _, s := range d.plan.Services {
 		s.KeepReservation(d.jobs[s.Job.Name])
 		planned, err := c.Plan(ctx, s.Job, false, d.options(s.Job))
@@ -274,17 +273,8 @@ func (d *deployCommand) show(ctx context.Context, cmd *cobra.Command, c client) 
 			line += ": " + strings.Join(d.jobs[s.Job.Name].Differs(planned), ", ")
 		}
 		what = append(what, line)
-		for _, slot := range planned.Plan.Slots {
-			if slot.Node == "" && slot.Action != "stop" {
-				open++
-			}
-		}
 	}
-	l, err := output.All(slots)
-	if err == nil {
-		err = planPrinter().Print(d.env.Stdout, d.format.Options, l)
-	}
-	if err != nil {
+	if err := planPrinter().PrintAll(d.env.Stdout, d.format.Options, slots); err != nil {
 		return err
 	}
 	for _, name := range d.orphans() {
@@ -295,9 +285,5 @@ func (d *deployCommand) show(ctx context.Context, cmd *cobra.Command, c client) 
 	for _, line := range what {
 		d.say("dry run: %s", line)
 	}
-	if open > 0 {
-		d.say("%s would find no node", output.Count(open, "task"))
-		return exit.Status(exit.Waiting)
-	}
-	return nil
+	return allPlaced(d.env, slots)
 }

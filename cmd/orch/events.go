@@ -77,7 +77,7 @@ func (e *eventsCommand) run(cmd *cobra.Command, _ []string) error {
 			return fmt.Errorf("cannot read events: %w", err)
 		}
 		if err == nil && e.format == "json" {
-			err = e.printJSON(e.list)
+			err = output.PrintJSON(e.env.Stdout, e.list)
 		}
 		return err
 	})
@@ -142,17 +142,9 @@ func (e *eventsCommand) print(event api.Event) error {
 		e.list = append(e.list, event)
 		return nil
 	case e.format == "ndjson":
-		return e.printJSON(event)
+		return output.PrintJSON(e.env.Stdout, event)
 	}
 	_, err := fmt.Fprintf(e.env.Stdout, "%s  %-15s  %s\n", e.timeText(event.Time), output.Clean(string(event.Type)), output.Clean(event.Message))
-	return err
-}
-
-func (e *eventsCommand) printJSON(v any) error {
-	b, err := output.Encode(v)
-	if err == nil {
-		_, err = e.env.Stdout.Write(b)
-	}
 	return err
 }
 

@@ -108,13 +108,7 @@ func (e *explainCommand) printAuctions(ctx context.Context, c client, name strin
 			ids = append(ids, t.ID)
 		}
 	}
-	return eachAuction(ctx, c, ids, e.all, func(s api.Sheet) error {
-		b, err := output.Encode(s)
-		if err == nil {
-			_, err = e.env.Stdout.Write(b)
-		}
-		return err
-	})
+	return eachAuction(ctx, c, ids, e.all, func(s api.Sheet) error { return output.PrintJSON(e.env.Stdout, s) })
 }
 
 // eachAuction calls do once for the last auction of each task and, with all, for the

@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -58,19 +57,7 @@ func order(env *Env, cmd *cobra.Command, o keeper.Order) error {
 	if err != nil {
 		return err
 	}
-	return printLab(env, output.Options{Format: "table"}, nodes)
-}
-
-func printLab(env *Env, o output.Options, nodes []keeper.Node) error {
-	var list output.List[keeper.Node]
-	for _, n := range nodes {
-		raw, err := json.Marshal(n)
-		if err != nil {
-			return err
-		}
-		list.Items = append(list.Items, output.Item[keeper.Node]{Raw: raw, Value: n})
-	}
-	return labPrinter.Print(env.Stdout, o, list)
+	return labPrinter.PrintAll(env.Stdout, output.Options{Format: "table"}, nodes)
 }
 
 func askLab(ctx context.Context, o keeper.Order) ([]keeper.Node, error) {
@@ -249,7 +236,7 @@ func newLabListCommand(env *Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return printLab(env, f.Options, nodes)
+			return labPrinter.PrintAll(env.Stdout, f.Options, nodes)
 		},
 	}
 	return withFormat[keeper.Node](env, cmd, f, "table")

@@ -192,18 +192,23 @@ func (r *runCommand) plan(cmd *cobra.Command, job api.Job) error {
 			tellNextRun(r.env, planned)
 		}
 		fmt.Fprintf(r.env.Stderr, "dry run: %s %s; nothing is stored\n", planned.Plan.Action, job.Name)
-		open := 0
-		for _, s := range planned.Plan.Slots {
-			if s.Node == "" && s.Action != "stop" {
-				open++
-			}
-		}
-		if open > 0 {
-			fmt.Fprintf(r.env.Stderr, "%s would find no node\n", output.Count(open, "task"))
-			return exit.Status(exit.Waiting)
-		}
-		return nil
+		return allPlaced(r.env, planned.Plan.Slots)
 	})
+}
+
+// allPlaced ends a dry run. If tasks would find no node, it says so and returns exit code 5.
+func allPlaced(env *Env, slots []api.PlanSlot) error {
+	open := 0
+	for _, s := range slots {
+		if s.Node == "" && s.Action != "stop" {
+			open++
+		}
+	}
+	if open == 0 {
+		return nil
+	}
+	fmt.Fprintf(env.Stderr, "%s would find no node\n", output.Count(open, "task"))
+	return exit.Status(exit.Waiting)
 }
 
 func planPrinter() output.Printer[api.PlanSlot] {

@@ -126,16 +126,12 @@ func newScenarioListCommand(env *Env) *cobra.Command {
 				}
 				all = append(all, scenario{name, file.Question})
 			}
-			l, err := output.All(all)
-			if err != nil {
-				return err
-			}
 			name := func(s scenario) string { return s.Name }
 			f.MaxCell = 0 // a question is to be read
 			return output.Printer[scenario]{Name: name, Columns: []output.Column[scenario]{
 				{Head: "NAME", Key: "name", Cell: name},
 				{Head: "QUESTION", Key: "question", Cell: func(s scenario) string { return s.Question }},
-			}}.Print(env.Stdout, f.Options, l)
+			}}.PrintAll(env.Stdout, f.Options, all)
 		},
 	}
 	return withFormat[scenario](env, cmd, &f, "table")

@@ -106,16 +106,12 @@ func printDifferences(env *Env, o output.Options, all []results.Difference) erro
 	if len(all) == 0 {
 		return exit.Usagef("the two results have no combination of settings with the same measure: run both with the same --nodes")
 	}
-	l, err := output.All(all)
-	if err != nil {
-		return err
-	}
 	median := func(head, key string, get func(results.Difference) results.Number) output.Column[results.Difference] {
 		return output.Column[results.Difference]{Head: head, Key: key,
 			Cell:  func(d results.Difference) string { return results.Show(get(d), d.Unit) },
 			Value: func(d results.Difference) string { return fmt.Sprint(float64(get(d))) }}
 	}
-	err = output.Printer[results.Difference]{Columns: []output.Column[results.Difference]{
+	err := output.Printer[results.Difference]{Columns: []output.Column[results.Difference]{
 		{Head: "CASE", Key: "case", Cell: func(d results.Difference) string { return cmp.Or(d.Case, "-") }},
 		{Head: "MEASURE", Key: "measure", Cell: func(d results.Difference) string { return d.Measure }},
 		median("MEDIAN OF A", "a", func(d results.Difference) results.Number { return d.A }),
@@ -123,7 +119,7 @@ func printDifferences(env *Env, o output.Options, all []results.Difference) erro
 		{Head: "RUNS", Cell: func(d results.Difference) string { return fmt.Sprintf("%d and %d", d.RunsA, d.RunsB) }},
 		{Head: "P", Key: "p", Cell: func(d results.Difference) string { return fmt.Sprintf("%.3f", d.P) }},
 		{Head: "RESULT", Key: "differs", Cell: differenceText, Value: func(d results.Difference) string { return fmt.Sprint(d.Differs) }},
-	}}.Print(env.Stdout, o, l)
+	}}.PrintAll(env.Stdout, o, all)
 	if err == nil && !slices.ContainsFunc(all, func(d results.Difference) bool { return d.Differs }) {
 		fmt.Fprintln(env.Stderr, "no difference found")
 	}

@@ -182,11 +182,7 @@ func (s *scenarioRun) tell(r *results.Result, run results.Run) {
 
 // conclude prints the figures, and returns an error if something is not as expected.
 func (s *scenarioRun) conclude(r *results.Result) error {
-	l, err := output.All(r.Figures())
-	if err != nil {
-		return err
-	}
-	if err := figurePrinter().Print(s.env.Stdout, s.format.Options, l); err != nil {
+	if err := figurePrinter().PrintAll(s.env.Stdout, s.format.Options, r.Figures()); err != nil {
 		return err
 	}
 	for _, w := range r.Warnings() {
@@ -210,14 +206,10 @@ func (s *scenarioRun) conclude(r *results.Result) error {
 }
 
 func figurePrinter() output.Printer[results.Figure] {
-	number := func(get func(results.Figure) results.Number) func(results.Figure) string {
-		return func(f results.Figure) string { return results.Show(get(f), f.Unit) }
-	}
-	value := func(get func(results.Figure) results.Number) func(results.Figure) string {
-		return func(f results.Figure) string { return fmt.Sprint(float64(get(f))) }
-	}
 	column := func(head, key string, get func(results.Figure) results.Number) output.Column[results.Figure] {
-		return output.Column[results.Figure]{Head: head, Key: key, Cell: number(get), Value: value(get)}
+		return output.Column[results.Figure]{Head: head, Key: key,
+			Cell:  func(f results.Figure) string { return results.Show(get(f), f.Unit) },
+			Value: func(f results.Figure) string { return fmt.Sprint(float64(get(f))) }}
 	}
 	return output.Printer[results.Figure]{
 		Name: func(f results.Figure) string { return f.Measure },

@@ -67,11 +67,7 @@ are replaced step by step.`,
 			if err != nil {
 				return err
 			}
-			list, err := output.All([]api.Secret{s})
-			if err != nil {
-				return err
-			}
-			return secretPrinter(env).Print(env.Stdout, f.Options, list)
+			return secretPrinter(env).PrintAll(env.Stdout, f.Options, []api.Secret{s})
 		})
 	}
 	return withFormat[api.Secret](env, cmd, f, "name")

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -60,7 +59,7 @@ The files are CSV: ` + trace.Columns + `.`,
 			for _, rule := range []string{trace.BestFit, trace.Random} {
 				s.Beside = append(s.Beside, trace.Place(on, these, rule, cfg))
 			}
-			return s.print(cmd.Context(), env.Stdout, f)
+			return s.print(env.Stdout, f)
 		},
 	}
 	flags := cmd.Flags()
@@ -87,7 +86,7 @@ func readTrace[T any](name string, read func(io.Reader) ([]T, error)) ([]T, erro
 	return all, nil
 }
 
-func (s simulation) print(_ context.Context, w io.Writer, f *formatFlags) error {
+func (s simulation) print(w io.Writer, f *formatFlags) error {
 	if f.Format == "json" {
 		return json.NewEncoder(w).Encode(s)
 	}

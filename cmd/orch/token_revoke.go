@@ -57,11 +57,7 @@ func (r *rotateCommand) askRevoked(all []api.Token) (names []string, ok bool, er
 		return nil, false, exit.Usagef("nobody can be asked here which tokens for the API stop working: add --revoke with some of %s, or all, or none", strings.Join(known, ","))
 	}
 	r.say("These tokens for the API go on working, unless you revoke them:")
-	list, err := output.All(all)
-	if err == nil {
-		err = tokenPrinter(r.env).Print(r.env.Stderr, output.Options{Format: "table"}, list)
-	}
-	if err != nil {
+	if err := tokenPrinter(r.env).PrintAll(r.env.Stderr, output.Options{Format: "table"}, all); err != nil {
 		return nil, false, err
 	}
 	for {

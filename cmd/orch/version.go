@@ -82,15 +82,15 @@ func printVersions(ctx context.Context, env *Env, c client, o output.Options) er
 			failed = output.Printer[versions]{}.Print(env.Stdout, o, l)
 		}
 	} else {
-		rows := []output.Item[versionRow]{{Value: versionRow{"client", both.Client}}}
+		rows := []versionRow{{"client", both.Client}}
 		if both.Server != nil {
 			name := "server"
 			if view, ok := c.View(); ok {
 				name += " " + view.Name
 			}
-			rows = append(rows, output.Item[versionRow]{Value: versionRow{name, server}})
+			rows = append(rows, versionRow{name, server})
 		}
-		failed = versionPrinter().Print(env.Stdout, o, output.List[versionRow]{Items: rows})
+		failed = versionPrinter().PrintAll(env.Stdout, o, rows)
 	}
 	switch {
 	case failed != nil || err == nil:

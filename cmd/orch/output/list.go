@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"slices"
 )
 
@@ -69,12 +70,17 @@ func All[T any](values []T) (List[T], error) {
 // Encode is v as the API writes it: JSON on one line, with a newline at its end.
 func Encode(v any) ([]byte, error) {
 	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(v); err != nil {
+	if err := PrintJSON(&b, v); err != nil {
 		return nil, fmt.Errorf("print as JSON: %w", err)
 	}
 	return b.Bytes(), nil
+}
+
+// PrintJSON writes what Encode returns.
+func PrintJSON(w io.Writer, v any) error {
+	enc := json.NewEncoder(w)
+	enc.SetEscapeHTML(false)
+	return enc.Encode(v)
 }
 
 // JSON is what -o json prints.

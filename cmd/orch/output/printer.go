@@ -83,6 +83,15 @@ func (p Printer[T]) Print(w io.Writer, o Options, l List[T]) error {
 	return nil
 }
 
+// PrintAll writes values that do not come from the API as if they did.
+func (p Printer[T]) PrintAll(w io.Writer, o Options, values []T) error {
+	l, err := All(values)
+	if err != nil {
+		return err
+	}
+	return p.Print(w, o, l)
+}
+
 func (p Printer[T]) table(o Options, l List[T]) *Table {
 	t := &Table{MaxCell: o.MaxCell, states: map[int]bool{}}
 	columns := slices.DeleteFunc(slices.Clone(p.Columns), func(c Column[T]) bool { return c.Head == "" || c.Wide && o.Format != "wide" })
@@ -211,10 +220,5 @@ func (c *Changes[T]) rows(w io.Writer, at string, changed List[T], gone []string
 	if !header {
 		lines = lines[1:]
 	}
-	for _, line := range lines {
-		if _, err := fmt.Fprintln(w, line); err != nil {
-			return err
-		}
-	}
-	return nil
+	return printLines(w, lines)
 }

@@ -21,8 +21,10 @@ type Table struct {
 func (t *Table) Add(cells ...string) { t.Rows = append(t.Rows, cells) }
 
 // Print writes the table to w.
-func (t *Table) Print(w io.Writer) error {
-	for _, line := range t.Lines() {
+func (t *Table) Print(w io.Writer) error { return printLines(w, t.Lines()) }
+
+func printLines(w io.Writer, lines []string) error {
+	for _, line := range lines {
 		if _, err := fmt.Fprintln(w, line); err != nil {
 			return err
 		}
