@@ -100,11 +100,13 @@ func newAPITokenListCommand(env *Env) *cobra.Command {
 	}, "/v1/tokens", tokenPrinter(env), nil)
 }
 
+func tokenName(t api.Token) string { return t.Name }
+
 func tokenPrinter(env *Env) output.Printer[api.Token] {
 	return output.Printer[api.Token]{
-		Name: func(t api.Token) string { return t.Name },
+		Name: tokenName,
 		Columns: []output.Column[api.Token]{
-			{Head: "TOKEN", Key: "name", Cell: func(t api.Token) string { return t.Name }},
+			{Head: "TOKEN", Key: "name", Cell: tokenName},
 			{Head: "ROLE", Key: "role", Cell: func(t api.Token) string { return string(t.Role) }},
 			{Head: "PROJECTS", Key: "projects", Cell: func(t api.Token) string { return cmp.Or(strings.Join(t.Projects, ","), "-") }},
 			{Head: "ALLOW", Key: "allow", Cell: func(t api.Token) string { return cmp.Or(strings.Join(t.Allow, ","), "-") }},

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -41,12 +42,9 @@ func (env *Env) newClient(endpoints []string, token string) (client, error) {
 
 // dial makes a client for --api or ORCH_API. It sends nothing yet.
 func dial(env *Env, cmd *cobra.Command) (client, error) {
-	list, from := env.Getenv("ORCH_API"), "ORCH_API"
+	list, from := cmp.Or(env.Getenv("ORCH_API"), defaultAPI), "ORCH_API"
 	if given, _ := cmd.Flags().GetString("api"); given != "" {
 		list, from = given, "--api"
-	}
-	if list == "" {
-		list = defaultAPI
 	}
 	var endpoints []string
 	for one := range strings.SplitSeq(list, ",") {

@@ -126,40 +126,25 @@ func namesOf(ctx context.Context, env *Env, c client, word string) []string {
 	switch word {
 	case wordVol:
 		volumes, _ := c.Volumes(ctx)
-		for _, v := range volumes {
-			names = append(names, v.Name)
-		}
-		names = slices.Compact(names)
+		names = slices.Compact(texts(volumes, func(v api.VolumeCopy) string { return v.Name }))
 	case wordServe:
 		services, _ := c.Services(ctx)
-		for _, s := range services {
-			names = append(names, s.FullName())
-		}
+		names = texts(services, api.NamedService.FullName)
 	case wordKept:
 		secrets, _ := c.Secrets(ctx)
-		for _, s := range secrets {
-			names = append(names, s.Name)
-		}
+		names = texts(secrets, func(s api.Secret) string { return s.Name })
 	case wordToken:
 		tokens, _ := c.Tokens(ctx)
-		for _, t := range tokens {
-			names = append(names, t.Name)
-		}
+		names = texts(tokens, tokenName)
 	case wordProject:
 		jobs, _ := c.Jobs(ctx)
-		for _, p := range projectsOf(jobs) {
-			names = append(names, p.Name)
-		}
+		names = texts(projectsOf(jobs), func(p project) string { return p.Name })
 	case wordJob, wordScale:
 		jobs, _ := c.Jobs(ctx)
-		for _, j := range jobs {
-			names = append(names, j.Name+strings.TrimPrefix(word, wordJob))
-		}
+		names = texts(jobs, func(j api.Job) string { return j.Name + strings.TrimPrefix(word, wordJob) })
 	case wordTask:
 		tasks, _ := c.Tasks(ctx, api.TaskFilter{})
-		for _, t := range tasks {
-			names = append(names, t.ID)
-		}
+		names = texts(tasks, func(t api.Task) string { return t.ID })
 	case wordAside:
 		quiet := *env
 		quiet.Stderr = io.Discard

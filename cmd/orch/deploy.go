@@ -31,7 +31,8 @@ type deployCommand struct {
 	dir      string              // of the project
 	named    bool                // somebody has chosen its name
 	jobs     map[string]api.Job  // the jobs of the project that there are, by name
-	here     api.NodeID          // the node of this machine, if services may need that
+	here     api.Node            // the node of this machine, if services may need that
+	needs    []string            // what it has to allow for the services that start there
 	inTheWay map[string][]string // for a new job, the orphans that have to stop before it starts
 }
 
@@ -92,35 +93,7 @@ func (d *deployCommand) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	return with(d.env, cmd, func(ctx context.Context, c client) error {
-		if err := d.compare(ctx, c); err != nil {
-			return err
-		}
-		if err := d.claim(); err != nil {
-			return err
-		}
-		if name := d.plan.Hidden(); name != "" && len(d.jobs) == 0 { // the name of a project that runs stays
-			d.say("warning: to all containers, %s means a service of this project, and no host of the internet. -p gives the project another name", name)
-		}
-		if err := d.checkPlatforms(ctx, c); err != nil {
-			return err
-		}
-		if err := d.findLenders(ctx, c); err != nil {
-			return err
-		}
-		node, needs, err := d.bind(ctx, c)
-		if err != nil {
-			return err
-		}
-		if err := d.together(ctx, c); err != nil {
-			return err
-		}
-		if err := d.look(ctx, c); err != nil {
-			return err
-		}
-		if err := d.permit(ctx, c, node, needs); err != nil {
-			return err
-		}
-		if err := d.checkVolumes(ctx, c); err != nil {
+		if err := d.check(ctx, c); err != nil {
 			return err
 		}
 		d.tellCopies()
@@ -202,6 +175,25 @@ func (d *deployCommand) say(text string, args ...any) {
 	fmt.Fprintln(d.env.Stderr, output.Clean(fmt.Sprintf(text, args...)))
 }
 
+// check fits the plan to the cluster, and fails if the project would not work there. It changes no job.
+func (d *deployCommand) check(ctx context.Context, c client) error {
+	if err := d.compare(ctx, c); err != nil {
+		return err
+	}
+	if err := d.claim(); err != nil {
+		return err
+	}
+	if name := d.plan.Hidden(); name != "" && len(d.jobs) == 0 { // the name of a project that runs stays
+		d.say("warning: to all containers, %s means a service of this project, and no host of the internet. -p gives the project another name", name)
+	}
+	for _, step := range []func(context.Context, client) error{d.checkPlatforms, d.findLenders, d.bind, d.together, d.look, d.permit, d.checkVolumes} {
+		if err := step(ctx, c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // compare finds the jobs of the project that there are. It fails if a job of somebody else has the name
 // of a service.
 func (d *deployCommand) compare(ctx context.Context, c client) error {
@@ -217,7 +209,7 @@ func (d *deployCommand) compare(ctx context.Context, c client) error {
 		if own {
 			d.jobs[job.Name] = job
 		}
-		if !own && slices.ContainsFunc(d.plan.Services, func(s compose.Service) bool { return s.Job.Name == job.Name }) {
+		if !own && d.plan.Has(job.Name) {
 			return api.Errorf(api.JobExists, "there is a job %s already that does not belong to the project %s", job.Name, d.plan.Project).
 				WithHint("orch rm %s removes it; -p gives the project another name", job.Name)
 		}
@@ -235,7 +227,7 @@ func (d *deployCommand) compare(ctx context.Context, c client) error {
 func (d *deployCommand) orphans() []string {
 	var names []string
 	for name, job := range d.jobs {
-		if !job.Attended && !slices.Contains(d.plan.Disabled, name) && !slices.ContainsFunc(d.plan.Services, func(s compose.Service) bool { return s.Job.Name == name }) {
+		if !job.Attended && !slices.Contains(d.plan.Disabled, name) && !d.plan.Has(name) {
 			names = append(names, name)
 		}
 	}

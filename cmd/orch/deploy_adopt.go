@@ -43,21 +43,18 @@ func (d *deployCommand) findVolumes(ctx context.Context, c client, ask bool) err
 	return nil
 }
 
-// adopts says that a service starts on this machine, since its volumes are here. It can move later, with them. It returns what
+// adopts says that a service starts on this machine, since its volumes are here. It can move later, with them. It notes what
 // this node has to allow for that.
-func (d *deployCommand) adopts(s *compose.Service, node api.Node) (needs []string) {
+func (d *deployCommand) adopts(s *compose.Service) {
 	if len(s.Adopts) == 0 {
-		return nil
+		return
 	}
-	var names []string
-	for _, v := range s.Adopts {
-		names = append(names, v.Source)
-	}
-	d.say("%s starts on %s, which has its data in the volume %s", s.Name, node.Name, strings.Join(names, ", "))
+	names := texts(s.Adopts, func(v api.Volume) string { return v.Source })
+	d.say("%s starts on %s, which has its data in the volume %s", s.Name, d.here.Name, strings.Join(names, ", "))
 	if d.dryRun { // the cluster will only know the volumes later
-		s.Job.Constraints = append(s.Job.Constraints, onNode+string(node.ID))
+		s.Job.Constraints = append(s.Job.Constraints, onNode+string(d.here.ID))
 	}
-	return []string{api.AllowHostMounts}
+	d.needs = append(d.needs, api.AllowHostMounts)
 }
 
 // adopt tells the cluster which volumes of the services this machine has. If the node cannot do that, since it runs an
@@ -66,13 +63,13 @@ func (d *deployCommand) adopt(ctx context.Context, c client) error {
 	for i := range d.plan.Services {
 		s := &d.plan.Services[i]
 		for _, v := range s.Adopts {
-			_, err := c.CreateVolume(ctx, api.VolumeCreation{Name: v.Source, Node: string(d.here), Driver: v.Driver, Options: v.Options})
+			_, err := c.CreateVolume(ctx, api.VolumeCreation{Name: v.Source, Node: string(d.here.ID), Driver: v.Driver, Options: v.Options})
 			if api.CodeOf(err) == api.VolumeDiffers || ctx.Err() != nil {
 				return fmt.Errorf("cannot use the volume %s of this machine: %w", v.Source, err)
 			}
 			if err != nil {
 				d.say("warning: %s can run only on this machine, since the cluster does not take over its volume: %v", s.Name, err)
-				s.Job.Constraints = append(s.Job.Constraints, onNode+string(d.here))
+				s.Job.Constraints = append(s.Job.Constraints, onNode+string(d.here.ID))
 				break
 			}
 		}

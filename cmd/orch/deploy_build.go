@@ -49,7 +49,7 @@ func (d *deployCommand) build(ctx context.Context, s compose.Service) (string, e
 		return "", err
 	}
 	hash := strings.TrimPrefix(id, "sha256:")
-	name := repository(s.Job.Image) + ":" + hash[:min(12, len(hash))]
+	name := compose.Repository(s.Job.Image) + ":" + hash[:min(12, len(hash))]
 	_, err = d.docker(ctx, nil, "tag", id, name)
 	return name, err
 }

@@ -16,42 +16,41 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 )
 
-// bind has the services that need something of this machine run only here, and says so. It returns the node of
+// bind has the services that need something of this machine run only here, and says so. It notes the node of
 // this machine, and what that has to allow.
-func (d *deployCommand) bind(ctx context.Context, c client) (node api.Node, needs []string, err error) {
+func (d *deployCommand) bind(ctx context.Context, c client) (err error) {
 	if !slices.ContainsFunc(d.plan.Services, func(s compose.Service) bool {
 		return s.Here() != "" || s.Build != nil || len(s.Trees) > 0 || slices.ContainsFunc(s.Job.Volumes, api.Volume.Named)
 	}) {
-		return node, nil, nil
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
-	if node, err = c.Node(ctx, "self"); err != nil {
-		return node, nil, fmt.Errorf("cannot find out which node this machine is: %w", err)
+	if d.here, err = c.Node(ctx, "self"); err != nil {
+		return fmt.Errorf("cannot find out which node this machine is: %w", err)
 	}
-	local := isLocal(node)
-	if err := d.findVolumes(ctx, c, local && slices.Contains(node.Drivers, "docker")); err != nil {
-		return node, nil, err
+	local := isLocal(d.here)
+	if err := d.findVolumes(ctx, c, local && slices.Contains(d.here.Drivers, "docker")); err != nil {
+		return err
 	}
-	d.here = node.ID
 	for i := range d.plan.Services {
 		s := &d.plan.Services[i]
 		if !local {
-			if err := notHere(s, node); err != nil {
-				return node, nil, err
+			if err := notHere(s, d.here); err != nil {
+				return err
 			}
 		}
 		why := cmp.Or(s.Here(), d.hereWith(s))
 		if why == "" {
-			needs = append(needs, d.adopts(s, node)...)
+			d.adopts(s)
 			continue
 		}
 		d.plan.MountLive(s)
-		needs = append(needs, s.Job.Access().Needs()...)
-		s.Job.Constraints = append(s.Job.Constraints, "node.id=="+string(node.ID))
-		d.say("%s runs only on %s: %s", s.Name, node.Name, why)
+		d.needs = append(d.needs, s.Job.Access().Needs()...)
+		s.Job.Constraints = append(s.Job.Constraints, onNode+string(d.here.ID))
+		d.say("%s runs only on %s: %s", s.Name, d.here.Name, why)
 	}
-	return node, needs, nil
+	return nil
 }
 
 // tellCopies says of what tasks get copies, so that nobody waits for a change to reach them.

@@ -72,7 +72,7 @@ func followLinks(volumes []api.Volume) []api.Volume {
 func onOtherNode(a, b api.Job) bool {
 	node := func(j api.Job) string {
 		for _, text := range j.Constraints {
-			if id, ok := strings.CutPrefix(text, "node.id=="); ok {
+			if id, ok := strings.CutPrefix(text, onNode); ok {
 				return id
 			}
 		}
@@ -128,7 +128,7 @@ func (d *deployCommand) lookAtCompose(ctx context.Context, c client, fresh []com
 func (d *deployCommand) clash(fresh []compose.Service, with api.ComposeContainer, on api.Node) error {
 	for _, s := range fresh {
 		data := s.Job.BothWrite(api.Job{Volumes: with.Volumes})
-		own := with.Project == d.plan.Project || with.Dir == d.dir || repository(with.Image) == repository(s.Job.Image)
+		own := with.Project == d.plan.Project || with.Dir == d.dir || compose.Repository(with.Image) == compose.Repository(s.Job.Image)
 		if data == "" || !own {
 			continue
 		}
@@ -155,15 +155,6 @@ func (d *deployCommand) downCommand(c api.ComposeContainer) string {
 		words = "cd '" + strings.ReplaceAll(c.Dir, "'", `'\''`) + "' && " + words
 	}
 	return words
-}
-
-// repository returns the name of an image without its tag and digest.
-func repository(image string) string {
-	name, _, _ := strings.Cut(image, "@")
-	if colon := strings.LastIndexByte(name, ':'); colon > strings.LastIndexByte(name, '/') {
-		name = name[:colon]
-	}
-	return name
 }
 
 // stopFirst stops an orphan before a service starts that has its data, and waits until it has ended.

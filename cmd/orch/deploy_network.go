@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -12,12 +13,7 @@ import (
 
 // hereWith returns why a service can run only on this machine, since one with which it shares a network can, or "".
 func (d *deployCommand) hereWith(s *compose.Service) string {
-	network := func(s *compose.Service) string {
-		if lender := s.Job.NetworkOf(); lender != "" {
-			return lender
-		}
-		return s.Job.Name
-	}
+	network := func(s *compose.Service) string { return cmp.Or(s.Job.NetworkOf(), s.Job.Name) }
 	for i := range d.plan.Services {
 		if o := &d.plan.Services[i]; o != s && network(o) == network(s) && o.Here() != "" {
 			return fmt.Sprintf("it shares its network with %s, which %s", o.Name, strings.TrimPrefix(o.Here(), "it "))
@@ -34,7 +30,7 @@ func (d *deployCommand) findLenders(ctx context.Context, c client) error {
 		s := &d.plan.Services[i]
 		name := s.Job.NetworkOf()
 		is := func(o api.NamedService) bool { return o.Job == name }
-		if name == "" || slices.ContainsFunc(d.plan.Services, func(o compose.Service) bool { return o.Job.Name == name }) {
+		if name == "" || d.plan.Has(name) {
 			continue
 		}
 		if services == nil {

@@ -20,19 +20,19 @@ import (
 // restartLimit is how long the agent of this machine may take to answer again.
 const restartLimit = 30 * time.Second
 
-// permit fails if services need more of machines than these allow. Node is this machine, and needs has what services
-// need that run only here. On its terminal, root can allow it at once.
-func (d *deployCommand) permit(ctx context.Context, c client, node api.Node, needs []string) error {
+// permit fails if services need more of machines than these allow. On the terminal of this one, root can allow it at once.
+func (d *deployCommand) permit(ctx context.Context, c client) error {
 	more, err := d.needsAnywhere(ctx, c)
 	if err != nil {
 		return err
 	}
+	node := d.here
 	if len(more) > 0 && node.ID == "" {
 		if node, err = c.Node(ctx, "self"); err != nil {
 			return fmt.Errorf("cannot find out which node this machine is: %w", err)
 		}
 	}
-	needs = slices.Compact(slices.Sorted(slices.Values(slices.Concat(needs, more))))
+	needs := slices.Compact(slices.Sorted(slices.Values(slices.Concat(d.needs, more))))
 	lacks := api.Lacks(needs, node.Allow)
 	if lacks == "" {
 		return nil

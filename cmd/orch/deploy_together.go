@@ -65,7 +65,7 @@ func (d *deployCommand) common(ctx context.Context, c client, group []*compose.S
 			return node, nil
 		}
 		if len(s.Adopts) > 0 {
-			bound = append(bound, string(d.here))
+			bound = append(bound, string(d.here.ID))
 		}
 		needs = append(needs, s.Job.Access().Needs()...)
 	}

@@ -103,10 +103,7 @@ func (e *explainCommand) printAuctions(ctx context.Context, c client, name strin
 		if err != nil {
 			return err
 		}
-		ids = nil
-		for _, t := range tasks {
-			ids = append(ids, t.ID)
-		}
+		ids = texts(tasks, func(t api.Task) string { return t.ID })
 	}
 	return eachAuction(ctx, c, ids, e.all, func(s api.Sheet) error { return output.PrintJSON(e.env.Stdout, s) })
 }
@@ -275,10 +272,7 @@ func (e *explainCommand) explainJob(ctx context.Context, c client, name string) 
 	if !e.all {
 		return e.printRefusals(story)
 	}
-	var ids []string
-	for _, t := range story.Tasks {
-		ids = append(ids, t.Task.ID)
-	}
+	ids := texts(story.Tasks, func(t api.TaskStory) string { return t.Task.ID })
 	return eachAuction(ctx, c, ids, false, func(s api.Sheet) error {
 		return e.printLines(append([]string{""}, sheet.Lines(s, -1)...))
 	})

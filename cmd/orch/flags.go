@@ -168,11 +168,7 @@ func parseFilters(filters []string, keys []filterKey) (map[string][]string, erro
 }
 
 func namesOfKeys(keys []filterKey) []string {
-	var names []string
-	for _, k := range keys {
-		names = append(names, k.name)
-	}
-	return names
+	return texts(keys, func(k filterKey) string { return k.name })
 }
 
 // matches reports whether got is one of the values of a filter, or there are none.
@@ -193,9 +189,13 @@ func hasLabels(labels map[string]string, wanted []string) bool {
 
 // words converts constants of the API to strings.
 func words[T ~string](values ...T) []string {
-	texts := make([]string, len(values))
-	for i, v := range values {
-		texts[i] = string(v)
+	return texts(values, func(v T) string { return string(v) })
+}
+
+// texts returns a text for each of items, such as its name.
+func texts[T any](items []T, text func(T) string) (all []string) {
+	for _, item := range items {
+		all = append(all, text(item))
 	}
-	return texts
+	return all
 }

@@ -103,10 +103,7 @@ of their node.`,
 				_, _ = keeper.Ask(context.WithoutCancel(cmd.Context()), dir, keeper.Order{Do: "down"}) // what matters is why it did not come up
 				return fmt.Errorf("the lab did not come up: %w", err)
 			}
-			apis := make([]string, len(nodes))
-			for i, n := range nodes {
-				apis[i] = n.API
-			}
+			apis := texts(nodes, func(n keeper.Node) string { return n.API })
 			fmt.Fprintf(env.Stderr, "a cluster of %d is up; orch lab down ends it\n", len(nodes))
 			fmt.Fprintf(env.Stdout, "export ORCH_API=%s\n", strings.Join(apis, ","))
 			return nil

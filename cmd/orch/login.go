@@ -29,12 +29,7 @@ out: a wrong password shows when a node pulls an image.
 A node on which somebody has run docker login as the user of the agent tries that login first.`,
 		Example: `  orch login ghcr.io -u deploy
   orch login registry.example:5000 -u ci --password-stdin < token`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 1 {
-				return exit.Usagef("one registry at a time: %q is one too many", args[1])
-			}
-			return nil
-		},
+		Args: oneRegistry,
 	}
 	cmd.Flags().StringVarP(&l.Username, "username", "u", "", "`USER` of the registry")
 	cmd.Flags().BoolVar(&fromStdin, "password-stdin", false, "read the password from standard input")
@@ -59,6 +54,14 @@ A node on which somebody has run docker login as the user of the agent tries tha
 		})
 	}
 	return cmd
+}
+
+// oneRegistry wants at most one argument.
+func oneRegistry(_ *cobra.Command, args []string) error {
+	if len(args) > 1 {
+		return exit.Usagef("one registry at a time: %q is one too many", args[1])
+	}
+	return nil
 }
 
 // readLogin asks for what l lacks.
@@ -104,12 +107,7 @@ func newLogoutCommand(env *Env) *cobra.Command {
 		Use:     "logout [REGISTRY]",
 		Short:   "Remove the login for a registry from all nodes",
 		Example: "  orch logout ghcr.io",
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 1 {
-				return exit.Usagef("one registry at a time: %q is one too many", args[1])
-			}
-			return nil
-		},
+		Args:    oneRegistry,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			registry := api.RegistryName(strings.Join(args, ""))
 			return with(env, cmd, func(ctx context.Context, c client) error {

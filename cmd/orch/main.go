@@ -82,8 +82,6 @@ func newRoot(env *Env) *cobra.Command {
 		Use:               "orch",
 		Short:             "Run containers on your machines, with no master",
 		Long:              firstScreen,
-		Args:              noSuchCommand,
-		RunE:              func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		DisableAutoGenTag: true,
@@ -119,9 +117,9 @@ func newRoot(env *Env) *cobra.Command {
 	addHelp(root)
 	root.InitDefaultCompletionCmd()
 	if c, _, err := root.Find([]string{"completion"}); err == nil { // cobra's accepts any argument
-		c.Args, c.RunE = noSuchCommand, func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
+		family(c)
 	}
 	registerCompletion(env, root)
 	takeServiceNames(env, root)
-	return root
+	return family(root)
 }

@@ -90,9 +90,7 @@ func readScenario(arg string) (f experiment.File, name string, err error) {
 	}
 	f, err = experiment.Parse(arg, s)
 	if err != nil {
-		wrong := exit.Usagef("%v", err)
-		wrong.Hint = "orch scenario --help lists all that a file can say"
-		return f, "", wrong
+		return f, "", &exit.UsageError{Text: err.Error(), Hint: "orch scenario --help lists all that a file can say"}
 	}
 	return f, strings.TrimSuffix(filepath.Base(arg), filepath.Ext(arg)), nil
 }

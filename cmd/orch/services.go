@@ -90,10 +90,7 @@ func servicePrinter() output.Printer[api.NamedService] {
 			{Key: "ready", Cell: func(s api.NamedService) string { return strconv.Itoa(len(ready(s))) }},
 			{Key: "tasks", Cell: func(s api.NamedService) string { return strconv.Itoa(len(s.Tasks)) }},
 			{Head: "ANSWERS", Key: "answers", Cell: func(s api.NamedService) string {
-				var words []string
-				for _, t := range ready(s) {
-					words = append(words, t.Task+" on "+cmp.Or(t.NodeName, t.Node.Short()))
-				}
+				words := texts(ready(s), func(t api.ServiceTask) string { return t.Task + " on " + cmp.Or(t.NodeName, t.Node.Short()) })
 				return cmp.Or(strings.Join(words, ", "), "-")
 			}},
 			{Head: "REASON", Key: "reason", Cell: func(s api.NamedService) string { return s.Reason }},
@@ -103,10 +100,7 @@ func servicePrinter() output.Printer[api.NamedService] {
 
 // openPorts is "5432, 53/udp", followed by the ports that every node has: "8080, *:80->8080/tcp".
 func openPorts(s api.NamedService) string {
-	var parts []string
-	for _, p := range s.Ports {
-		parts = append(parts, strconv.Itoa(p))
-	}
+	parts := texts(s.Ports, strconv.Itoa)
 	for _, p := range s.UDPPorts {
 		parts = append(parts, strconv.Itoa(p)+"/udp")
 	}

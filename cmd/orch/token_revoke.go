@@ -33,10 +33,7 @@ func (r *rotateCommand) chooseTokens(all []api.Token, asked *api.Rotation) (kept
 	case slices.Equal(asked.Revoke, []string{revokeNone}):
 		asked.Revoke = nil
 	case slices.Equal(asked.Revoke, []string{revokeAll}):
-		asked.Revoke = nil
-		for _, t := range all {
-			asked.Revoke = append(asked.Revoke, t.Name)
-		}
+		asked.Revoke = texts(all, tokenName)
 	}
 	asked.Keep = []string{}
 	for _, t := range all {
@@ -49,10 +46,7 @@ func (r *rotateCommand) chooseTokens(all []api.Token, asked *api.Rotation) (kept
 
 // askRevoked asks a person which tokens stop working, until the answer names only tokens that there are.
 func (r *rotateCommand) askRevoked(all []api.Token) (names []string, ok bool, err error) {
-	var known []string
-	for _, t := range all {
-		known = append(known, t.Name)
-	}
+	known := texts(all, tokenName)
 	if !r.env.IsTerminal(r.env.Stdin) {
 		return nil, false, exit.Usagef("nobody can be asked here which tokens for the API stop working: add --revoke with some of %s, or all, or none", strings.Join(known, ","))
 	}

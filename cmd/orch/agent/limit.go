@@ -72,13 +72,13 @@ func (l *limitListener) serve(server *http.Server) error {
 	}
 	server.ConnState = func(conn net.Conn, s http.ConnState) {
 		if s == http.StateIdle {
-			conn.(*limitedConn).startHeader()
+			conn.(*limitedConn).setInBody(false)
 		}
 	}
 	handler := server.Handler
 	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn := r.Context().Value(key{}).(*limitedConn)
-		conn.endHeader()
+		conn.setInBody(true)
 		if secure, ok := conn.Conn.(*certs.Conn); ok {
 			r.TLS = secure.State()
 		}
@@ -99,18 +99,12 @@ type limitedConn struct {
 	closed bool
 }
 
-func (c *limitedConn) startHeader() {
+// setInBody says that a header has ended, or that the next one begins.
+func (c *limitedConn) setInBody(inBody bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.resetHeader() // of a request that did not get to the handler
-	c.inBody = false
-}
-
-func (c *limitedConn) endHeader() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.resetHeader()
-	c.inBody = true
+	c.resetHeader() // also that of a request that did not get to the handler
+	c.inBody = inBody
 }
 
 // resetHeader makes room for another long header if this was one. Lock held.

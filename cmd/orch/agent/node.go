@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -107,12 +108,8 @@ func (a *agent) newPeer(ctx context.Context, to membership) (*peer.Peer, error) 
 		if err != nil {
 			return nil, fmt.Errorf("find out what this machine has: %w (give --cpus and --memory)", err)
 		}
-		if a.Capacity.CPUs == 0 {
-			a.Capacity.CPUs = machine.CPUs
-		}
-		if a.Capacity.Memory == 0 {
-			a.Capacity.Memory = machine.Memory
-		}
+		a.Capacity.CPUs = cmp.Or(a.Capacity.CPUs, machine.CPUs)
+		a.Capacity.Memory = cmp.Or(a.Capacity.Memory, machine.Memory)
 	}
 	if a.known.Cluster != to.secret.ClusterID() {
 		a.known.Kept = identity.Kept{} // from another cluster

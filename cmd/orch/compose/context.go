@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"archive/tar"
 	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
@@ -51,33 +50,16 @@ func addContext(w io.Writer, root, dockerfile string) error {
 	if err != nil {
 		return err
 	}
-	if root, err = filepath.EvalSymlinks(root); err != nil {
-		return err
-	}
-	out := tar.NewWriter(w)
-	size := int64(0)
-	err = walk(root, func(name, rel string, info fs.FileInfo) error {
-		skip := false
-		if rel != "." {
-			if skip, err = ignored.MatchesOrParentMatches(rel); err != nil {
-				return err
-			}
+	return archive(w, root, false, func(rel string, info fs.FileInfo) (string, bool, error) {
+		if rel == "." {
+			return rel, true, nil
 		}
-		switch {
-		case skip && info.IsDir() && !ignored.Exclusions(): // nothing below it is read again
-			return filepath.SkipDir
-		case skip:
-			return nil
+		skip, err := ignored.MatchesOrParentMatches(rel)
+		if err == nil && skip && info.IsDir() && !ignored.Exclusions() { // nothing below it is read again
+			err = filepath.SkipDir
 		}
-		if size += info.Size(); size > maxTree {
-			return fmt.Errorf("%s has more than %d bytes", root, maxTree)
-		}
-		return add(out, name, rel, info, false)
+		return rel, !skip, err
 	})
-	if err != nil {
-		return err
-	}
-	return out.Close()
 }
 
 // ignoredFiles reads which files docker build leaves out. A list for this Dockerfile alone comes first.

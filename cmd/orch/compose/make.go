@@ -30,6 +30,11 @@ func (p Plan) Jobs() (jobs []api.Job) {
 	return jobs
 }
 
+// Has reports whether a job is that of one of the services.
+func (p Plan) Has(job string) bool {
+	return slices.ContainsFunc(p.Services, func(s Service) bool { return s.Job.Name == job })
+}
+
 // Service is a service of the files as a job.
 type Service struct {
 	Name     string

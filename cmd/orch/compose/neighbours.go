@@ -22,11 +22,7 @@ func (p part) neighbours() {
 	if !slices.Contains(p.job.Access().Needs(), "engine-socket") {
 		return
 	}
-	name, _, _ := strings.Cut(p.Image, "@")
-	if colon := strings.LastIndexByte(name, ':'); colon > strings.LastIndexByte(name, '/') {
-		name = name[:colon]
-	}
-	is := func(end string) bool { return strings.HasSuffix("/"+name, end) }
+	is := func(end string) bool { return strings.HasSuffix("/"+Repository(p.Image), end) }
 	switch {
 	case slices.ContainsFunc(replacers, is):
 		p.warn(p.at("image"), "it replaces containers, which orch then takes for failed ones: leave this service out, and get new images with orch deploy --pull")
@@ -38,6 +34,15 @@ func (p part) neighbours() {
 		}
 		p.warn(p.at("image"), "it finds only the containers of its own machine. For those on others, write their names into its configuration, as in http://web:80")
 	}
+}
+
+// Repository returns the name of an image without its tag and digest.
+func Repository(image string) string {
+	name, _, _ := strings.Cut(image, "@")
+	if colon := strings.LastIndexByte(name, ':'); colon > strings.LastIndexByte(name, '/') {
+		name = name[:colon]
+	}
+	return name
 }
 
 // found returns the services that a proxy finds. If one of them or the proxy runs on all machines, it returns none.

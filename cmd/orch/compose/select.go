@@ -2,6 +2,7 @@ package compose
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -56,15 +57,7 @@ func (p *Plan) serviceNames() (names []string) {
 
 // builtFrom reports whether the build of s begins with the image of that service.
 func (s Service) builtFrom(service string) bool {
-	if s.Build == nil {
-		return false
-	}
-	for _, from := range s.Build.AdditionalContexts {
-		if from == types.ServicePrefix+service {
-			return true
-		}
-	}
-	return false
+	return s.Build != nil && slices.Contains(slices.Collect(maps.Values(s.Build.AdditionalContexts)), types.ServicePrefix+service)
 }
 
 // dropValues drops the values that no service of the plan uses.

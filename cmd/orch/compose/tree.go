@@ -40,27 +40,21 @@ func (t Tree) Archive(w io.Writer) error { return t.write(w, true) }
 // write writes the archive. Only if it is exact, it has the times of the files, and the owners of those
 // that everybody can read. They do not make another image of the same content.
 func (t Tree) write(w io.Writer, exact bool) error {
-	root, err := filepath.EvalSymlinks(t.Source)
+	return archive(w, t.Source, exact, func(rel string, _ fs.FileInfo) (string, bool, error) {
+		return path.Join(t.Target, rel)[1:], true, nil
+	})
+}
+
+// archive writes source and the files, directories and links below it as a tar archive. Choose gets the path of each from
+// source, with slashes. It returns its name in the archive, and whether it belongs there.
+func archive(w io.Writer, source string, exact bool, choose func(rel string, info fs.FileInfo) (as string, ok bool, err error)) error {
+	root, err := filepath.EvalSymlinks(source)
 	if err != nil {
 		return err
 	}
 	out := tar.NewWriter(w)
 	size := int64(0)
-	err = walk(root, func(name, rel string, info fs.FileInfo) error {
-		if size += info.Size(); size > maxTree {
-			return fmt.Errorf("%s has more than %d bytes", t.Source, maxTree)
-		}
-		return add(out, name, path.Join(t.Target, rel)[1:], info, exact)
-	})
-	if err != nil {
-		return err
-	}
-	return out.Close()
-}
-
-// walk calls each for root and all files, directories and links below it. Rel is the path from root, with slashes.
-func walk(root string, each func(name, rel string, info fs.FileInfo) error) error {
-	return filepath.WalkDir(root, func(name string, _ fs.DirEntry, err error) error {
+	err = filepath.WalkDir(root, func(name string, _ fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -72,8 +66,19 @@ func walk(root string, each func(name, rel string, info fs.FileInfo) error) erro
 		if err != nil {
 			return err
 		}
-		return each(name, filepath.ToSlash(rel), info)
+		as, ok, err := choose(filepath.ToSlash(rel), info)
+		if err != nil || !ok {
+			return err
+		}
+		if size += info.Size(); size > maxTree {
+			return fmt.Errorf("%s has more than %d bytes", source, maxTree)
+		}
+		return add(out, name, as, info, exact)
 	})
+	if err != nil {
+		return err
+	}
+	return out.Close()
 }
 
 // add writes a file or directory to an archive, under the name as.

@@ -39,7 +39,7 @@ func (f *containerFlags) register(set *pflag.FlagSet) {
 // setContainer sets in job what the flags of containerFlags say.
 func (f *Flags) setContainer(job *api.Job) error {
 	c := &f.container
-	for name, set := range map[string]func(){
+	f.ifGiven(map[string]func(){
 		"user":       func() { job.User = c.User },
 		"workdir":    func() { job.WorkingDir = c.WorkingDir },
 		"entrypoint": func() { job.Entrypoint = []string{c.entrypoint} },
@@ -51,11 +51,7 @@ func (f *Flags) setContainer(job *api.Job) error {
 		"tmpfs":      func() { job.Tmpfs = filled(c.Tmpfs) },
 		"cap-drop":   func() { job.CapDrop = filled(c.CapDrop) },
 		"cap-add":    func() { job.CapAdd = filled(c.capAdd) },
-	} {
-		if f.set.Changed(name) {
-			set()
-		}
-	}
+	})
 	for _, option := range filled(c.security) {
 		gain, known := api.ParseSecurityOpt(option)
 		if !known {

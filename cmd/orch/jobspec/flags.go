@@ -100,15 +100,11 @@ func (f *Flags) Job(words []string) (api.Job, error) {
 			return job, err
 		}
 	}
-	for name, set := range map[string]func(){
+	f.ifGiven(map[string]func(){
 		"name":   func() { job.Name = f.name },
 		"type":   func() { job.Type = api.JobType(f.jobType) },
 		"driver": func() { job.Driver = f.driver },
-	} {
-		if f.set.Changed(name) {
-			set()
-		}
-	}
+	})
 	if f.schedule != "" && !f.set.Changed("type") {
 		job.Type = api.BatchJob
 	}
@@ -145,7 +141,7 @@ func (f *Flags) checkProgram(job api.Job, words []string) error {
 
 // Change sets in job what the flags of RegisterChanges say.
 func (f *Flags) Change(job *api.Job) error {
-	for name, set := range map[string]func(){
+	f.ifGiven(map[string]func(){
 		"replicas":       func() { job.Replicas = f.replicas },
 		"stop-timeout":   func() { job.StopTimeout = api.Duration(f.stopTimeout) },
 		"start-timeout":  func() { job.StartTimeout = api.Duration(f.startTimeout) },
@@ -161,17 +157,22 @@ func (f *Flags) Change(job *api.Job) error {
 		},
 		"pack":       func() { job.Pack = f.pack },
 		"privileged": func() { job.Privileged = f.privileged },
-	} {
-		if f.set.Changed(name) {
-			set()
-		}
-	}
+	})
 	for _, set := range []func(*api.Job) error{f.setResources, f.setVariables, f.setLabels, f.setRestart, f.setPorts, f.setMounts, f.setCopies, f.setDevices, f.setNamespaces, f.setContainer, f.setPlacement, f.setHealth, f.setRolling, f.setNames, f.setSecrets} {
 		if err := set(job); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// ifGiven calls the function of each flag that was given, in any order.
+func (f *Flags) ifGiven(flags map[string]func()) {
+	for name, set := range flags {
+		if f.set.Changed(name) {
+			set()
+		}
+	}
 }
 
 // setResources sets reservations and limits. --cpus and -m set both, so that tasks
@@ -237,10 +238,7 @@ func DefaultName(job api.Job, suffix string) string {
 		return '-'
 	}, strings.ToLower(base))
 	base = strings.Trim(base[:min(len(base), 50)], "-_")
-	if base == "" {
-		base = "job"
-	}
-	return base + "-" + suffix
+	return cmp.Or(base, "job") + "-" + suffix
 }
 
 // Seconds is the value of a flag for a duration: "1m30s", "1d", or "10" for seconds.

@@ -2,7 +2,6 @@ package jobspec
 
 import (
 	"errors"
-	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -26,15 +25,13 @@ func (p *placement) register(set *pflag.FlagSet) {
 
 // setPlacement sets what the flags say. An empty constraint or label removes those of the job.
 func (f *Flags) setPlacement(job *api.Job) error {
-	if f.set.Changed("constraint") {
-		job.Constraints = slices.DeleteFunc(slices.Clone(f.placement.constraints), func(text string) bool { return text == "" })
-	}
-	if f.set.Changed("spread-over") || f.set.Changed("placement-pref") {
-		job.SpreadOver = f.placement.spreadOver
-	}
-	if f.set.Changed("max-per-node") {
-		job.MaxPerNode = f.placement.maxPerNode
-	}
+	p := &f.placement
+	f.ifGiven(map[string]func(){
+		"constraint":     func() { job.Constraints = filled(p.constraints) },
+		"spread-over":    func() { job.SpreadOver = p.spreadOver },
+		"placement-pref": func() { job.SpreadOver = p.spreadOver },
+		"max-per-node":   func() { job.MaxPerNode = p.maxPerNode },
+	})
 	return nil
 }
 

@@ -26,7 +26,7 @@ func (r *rolling) register(set *pflag.FlagSet) {
 
 func (f *Flags) setRolling(job *api.Job) error {
 	r := &f.rolling
-	for name, set := range map[string]func(){
+	f.ifGiven(map[string]func(){
 		"update-monitor":           func() { job.Update.Monitor = new(api.Duration(r.monitor)) },
 		"update-order":             func() { job.Update.Order = r.order },
 		"update-failure-action":    func() { job.Update.FailureAction = r.action },
@@ -36,10 +36,6 @@ func (f *Flags) setRolling(job *api.Job) error {
 				job.MaxParallel = api.MaxReplicas
 			}
 		},
-	} {
-		if f.set.Changed(name) {
-			set()
-		}
-	}
+	})
 	return nil
 }
