@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -55,7 +56,9 @@ func TestCheck(t *testing.T) {
 		"check-moved": {"check", func(f *fake) {
 			all, _ := f.tasks(0)
 			f.tasks = func(look int) ([]api.Task, error) {
-				list := append([]api.Task{}, all...)
+				f.mu.Lock()
+				defer f.mu.Unlock()
+				list := slices.Clone(all)
 				if look < 4 {
 					list[2].State, list[2].Reason = api.Starting, "pulled"
 					f.strays = map[string][]api.Container{"n2": {stray}}

@@ -557,6 +557,8 @@ func (f *fake) NodeContainers(ctx context.Context, id string) ([]api.Container, 
 				Epoch: t.Epoch, Hash: t.TemplateHash, State: "running", Resources: t.Resources})
 		}
 	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	return append(held, f.strays[n.Name]...), err
 }
 
