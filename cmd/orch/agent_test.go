@@ -32,35 +32,11 @@ func TestSystemd(t *testing.T) {
 		t.Skip("no systemd here")
 	}
 	self, err := os.Executable() // a program that is there
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	file := filepath.Join(t.TempDir(), "orch.service")
 	testkit.Write(t, file, call(nil, setup{args: []string{"systemd", "--binary", self}}).out)
 	if out, err := exec.Command(verify, "verify", file).CombinedOutput(); strings.Contains(string(out), "orch.service") {
 		t.Errorf("systemd-analyze verify: %v\n%s", err, out)
-	}
-}
-
-// A client does not send a join token, only the API token that is derived from it.
-func TestAJoinTokenIsNotSent(t *testing.T) {
-	secret := identity.NewSecret()
-	for given, want := range map[string]string{
-		secret.Token():          secret.APIToken(),
-		secret.Token() + "\n":   secret.APIToken(),
-		secret.APIToken():       secret.APIToken(),
-		"orch-api-1-whatever":   "orch-api-1-whatever",
-		"a token of some proxy": "a token of some proxy",
-	} {
-		f := exampleCluster()
-		if got := call(f, setup{env: map[string]string{"ORCH_TOKEN": given}, args: []string{"jobs"}}); got.code != 0 || f.token != want {
-			t.Errorf("%.14s…: sent %q, want %q (exit %d)", given, f.token, want, got.code)
-		}
-	}
-	mistyped := secret.Token()[:40]
-	got := call(exampleCluster(), setup{env: map[string]string{"ORCH_TOKEN": mistyped}, args: []string{"jobs"}})
-	if got.code != exit.Error || !strings.Contains(got.err, "join token") || strings.Contains(got.err, mistyped[12:20]) {
-		t.Errorf("mistyped: got %s", got.text())
 	}
 }
 
@@ -102,9 +78,7 @@ func TestJoinDoesNotWaitForAnEngine(t *testing.T) {
 	dir := t.TempDir()
 	socket := filepath.Join(dir, "engine")
 	l, err := net.Listen("unix", socket) // takes calls, and never answers one
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer l.Close()
 	t.Setenv("DOCKER_HOST", "unix://"+socket)
 	f := newCluster(nil)

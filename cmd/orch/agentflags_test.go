@@ -2,13 +2,13 @@ package main
 
 import (
 	"errors"
-	"io"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // An agent cannot listen on the address of another machine.
@@ -27,14 +27,10 @@ func TestORCHAPINamesANode(t *testing.T) {
 
 // A stray comma in /etc/orch/env must not keep a machine out of its cluster.
 func TestListsOfWords(t *testing.T) {
-	env := &Env{Getenv: func(name string) string {
-		return map[string]string{"ORCH_ALLOW": ",privileged, host-mounts,,devices,"}[name]
-	}, Environ: func() []string { return nil }, Stderr: io.Discard}
+	env := newEnv(map[string]string{"ORCH_ALLOW": ",privileged, host-mounts,,devices,"})
 	cmd, f := &cobra.Command{}, &agentFlags{}
 	f.register(cmd.Flags(), env)
-	if err := errors.Join(cmd.ParseFlags([]string{"--drivers", "docker, process,"}), fromEnvironment(cmd, env), f.parseDrivers()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, errors.Join(cmd.ParseFlags([]string{"--drivers", "docker, process,"}), fromEnvironment(cmd, env), f.parseDrivers()))
 	if got, want := strings.Join(f.Allow, " ")+"; "+strings.Join(f.Drivers, " "), "devices host-mounts privileged; docker process"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
@@ -55,13 +51,11 @@ func TestPortsAreTyped(t *testing.T) {
 		{"--ports 8000", map[string]string{"ORCH_API": "n1:7070,n2:7070"}, "127.0.0.1:8000"},
 		{"--ports 8000 --api 127.0.0.1:9001", map[string]string{"ORCH_API": "127.0.0.1:9000"}, "127.0.0.1:9001"},
 	} {
-		env := &Env{Getenv: func(name string) string { return c.env[name] }, Environ: func() []string { return nil }, Stderr: io.Discard}
+		env := newEnv(c.env)
 		cmd, f := &cobra.Command{}, &agentFlags{}
 		f.register(cmd.Flags(), env)
 		cmd.Flags().String("api", "", "")
-		if err := cmd.ParseFlags(strings.Fields(c.args)); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, cmd.ParseFlags(strings.Fields(c.args)))
 		if err := errors.Join(fromEnvironment(cmd, env), f.parseAddresses(cmd, env)); err != nil || f.API != c.want {
 			t.Errorf("%q with %v: the API is at %s (%v), want %s", c.args, c.env, f.API, err, c.want)
 		}

@@ -30,7 +30,7 @@ func checkedFake() *fake {
 	}
 	tasks := []api.Task{checkedTask(web, 0, 2, api.Running, "running"), checkedTask(web, 1, 2, api.Running, "running"), checkedTask(web, 2, 2, api.Running, "running"),
 		checkedTask(calc, 0, 1, api.Complete, "complete")}
-	f.tasks = func(int) ([]api.Task, error) { return tasks, nil }
+	f.tasks = steps(tasks)
 	return f
 }
 
@@ -47,14 +47,14 @@ func TestCheck(t *testing.T) {
 		took  time.Duration
 	}{
 		"check":        {"check", func(*fake) {}, exit.Done, 0},
-		"check-no-job": {"check -o json", func(f *fake) { f.jobs, f.tasks = nil, func(int) ([]api.Task, error) { return nil, nil } }, exit.Done, 0},
+		"check-no-job": {"check -o json", func(f *fake) { f.jobs, f.tasks = nil, steps(nil) }, exit.Done, 0},
 		"check-violated": {"check", func(f *fake) {
 			f.digests, f.strays = map[string]string{"n3": "00000000000000bb"}, map[string][]api.Container{"n2": {stray}}
 		}, exit.Failed, 15 * time.Second},
 		"check-json":  {"check -o ndjson", func(f *fake) { f.strays = map[string][]api.Container{"n2": {stray}} }, exit.Failed, 15 * time.Second},
 		"check-short": {"check --wait 5 -o csv", func(f *fake) { f.strays = map[string][]api.Container{"n2": {stray}} }, exit.Waiting, 5 * time.Second},
 		"check-moved": {"check", func(f *fake) {
-			all, _ := f.tasks(0)
+			all, _ := f.tasks(1)
 			f.tasks = func(look int) ([]api.Task, error) {
 				f.mu.Lock()
 				defer f.mu.Unlock()

@@ -108,9 +108,7 @@ func TestDeployThroughALink(t *testing.T) {
 		dir, err = filepath.Abs(dir)
 	}
 	link := filepath.Join(t.TempDir(), "shop")
-	if err := errors.Join(err, os.Mkdir("pg", 0o755), os.Symlink(dir, link)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, errors.Join(err, os.Mkdir("pg", 0o755), os.Symlink(dir, link)))
 	t.Chdir(link)
 	f := obedientCluster("")
 	f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Address: "127.0.0.1:7071", Drivers: []string{"docker"}, Allow: []string{api.AllowHostMounts}}}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestDeployNetworks has services that use the networks of others, in this project and elsewhere.
@@ -29,9 +30,7 @@ func TestDeployNetworks(t *testing.T) {
 	}
 	for job, want := range map[string]string{"shop-vpn": "1", "shop-web": "1 job:shop-vpn", "shop-feed": "0 job:media-gluetun", "shop-late": "0 job:nobody"} {
 		i, err := f.find(job)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		bound := "0"
 		if len(f.jobs[i].Constraints) > 0 {
 			bound = "1"

@@ -32,9 +32,7 @@ const shopFile = `services:
 func shop(t *testing.T, content string) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "shop")
-	if err := os.Mkdir(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.Mkdir(dir, 0o755))
 	t.Chdir(dir)
 	testkit.Write(t, "compose.yaml", content)
 }
@@ -80,9 +78,9 @@ func obedientCluster(failing string) *fake {
 				task.State = api.Complete
 			}
 			if job.Name == failing {
-				task.State, task.Reason, task.ExitCode = api.Failed, "exited with code 3", pointer(3)
+				task.State, task.Reason, task.ExitCode = api.Failed, "exited with code 3", new(3)
 				if job.Restart.Policy == "always" {
-					task.Reason, task.ExitCode = "exited with code 0", pointer(0)
+					task.Reason, task.ExitCode = "exited with code 0", new(0)
 				}
 			}
 			all = append(all, task)
@@ -114,9 +112,7 @@ func TestDeployInOrder(t *testing.T) {
 		t.Errorf("again: got %q and %s, want no change", f.calls, got.text())
 	}
 	i, err := f.find("shop-migrate")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	f.jobs[i].Status = &api.Status{State: api.JobComplete, Wanted: 1, Over: true}
 	if got = deploy(t, f); got.code != 0 || !slices.Equal(f.calls, []string{"restart shop-migrate"}) {
 		t.Errorf("after a service has ended: got %q and %s, want that it runs again", f.calls, got.text())
@@ -161,9 +157,7 @@ func TestDeployOfADomain(t *testing.T) {
 // TestDeploySomeServices names services. The directory of one has its name, and another job is left as it is.
 func TestDeploySomeServices(t *testing.T) {
 	shop(t, shopFile)
-	if err := os.Mkdir("migrate", 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.Mkdir("migrate", 0o755))
 	f := obedientCluster("")
 	f.put(api.Job{Name: "shop-web", Labels: map[string]string{api.LabelProject: "shop"}}, api.WriteOptions{})
 	f.calls = nil

@@ -1,12 +1,10 @@
 package main
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // An update with the same image is for what was pushed under its name.
@@ -42,11 +40,9 @@ func TestUpdateOfTheSameImage(t *testing.T) {
 // A job file can name a digest, which is for the image in the file only.
 func TestRunWithADigest(t *testing.T) {
 	digest := "sha256:" + strings.Repeat("9f", 32)
-	file := filepath.Join(t.TempDir(), "job.json")
-	testkit.Write(t, file, `{"name":"web","image":"nginx:1","digest":"`+digest+`"}`)
+	file := save(t, `{"name":"web","image":"nginx:1","digest":"`+digest+`"}`)
 	for image, want := range map[string]string{"": digest, "nginx:2": ""} {
 		f := newCluster(nil)
-		f.jobs = nil
 		got := orch(f, strings.Fields("run -d -f "+file+" "+image)...)
 		if got.code != 0 || len(f.jobs) != 1 || f.jobs[0].Digest != want {
 			t.Errorf("run with the image %q: got %s and the jobs %+v, want the digest %q", image, got.text(), f.jobs, want)

@@ -15,7 +15,7 @@ const docsFile = "../../.github/commands.md"
 
 // TestDocs checks that docsFile is up to date; make docs writes it.
 func TestDocs(t *testing.T) {
-	if page := commandsPage(testRoot()); page != testkit.Golden(t, docsFile, page) {
+	if page := commandsPage(newRoot(newEnv(nil))); page != testkit.Golden(t, docsFile, page) {
 		t.Errorf("%s is not what the commands say of themselves: make docs", docsFile)
 	}
 }

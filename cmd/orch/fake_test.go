@@ -9,6 +9,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -48,13 +49,12 @@ type fake struct {
 	refusals []api.RefusalGroup
 	logs     func(context.Context, []string, api.LogOptions, func(api.LogLine) error) error
 	// tasks returns the tasks at each poll; look counts from 1.
-	tasks   func(look int) ([]api.Task, error)
-	err     error          // of every call
-	drains  api.NodeStatus // of a node after DrainNode; "" is drained at once
-	drained api.Draining   // of the last DrainNode
-	keeps   bool           // Leave does not come to its end
-	after   func(*fake)    // called after each write
-	events  []api.Event
+	tasks  func(look int) ([]api.Task, error)
+	err    error          // of every call
+	drains api.NodeStatus // of a node after DrainNode; "" is drained at once
+	keeps  bool           // Leave does not come to its end
+	after  func(*fake)    // called after each write
+	events []api.Event
 	// silent has Node and RestartTask hang until their context ends.
 	silent bool
 	// digests of tables, and containers without a task, by the name of the node. The
@@ -117,7 +117,18 @@ func (f *fake) Submit(_ context.Context, job api.Job, _ api.WriteOptions) (api.W
 	return api.Written{Job: job, Disks: f.disks, Wanted: 3}, nil
 }
 
-// Put checks If-Match. The ETag of generation 2 is "2-x".
+// checkMatch checks If-Match for the job with that index, after somebody else may have changed it.
+func (f *fake) checkMatch(i int, o api.WriteOptions) error {
+	if f.beforePut != nil {
+		f.beforePut(&f.jobs[i])
+	}
+	if current := f.jobs[i]; !o.Meets(current.ETag) {
+		return &api.Error{Code: api.Stale, Detail: "it is another", Current: &current}
+	}
+	return nil
+}
+
+// Put replaces a job. The ETag of generation 2 is "2-x".
 func (f *fake) Put(_ context.Context, job api.Job, o api.WriteOptions) (api.Written, error) {
 	if f.put != nil {
 		return f.put(job, o), nil
@@ -129,12 +140,8 @@ func (f *fake) Put(_ context.Context, job api.Job, o api.WriteOptions) (api.Writ
 		return api.Written{}, err
 	}
 	f.calls = append(f.calls, fmt.Sprintf("put %s if %s", job.Name, o.IfMatch))
-	if f.beforePut != nil {
-		f.beforePut(&f.jobs[i])
-	}
-	if !o.Meets(f.jobs[i].ETag) {
-		current := f.jobs[i]
-		return api.Written{}, &api.Error{Code: api.Stale, Detail: "it is another", Current: &current}
+	if err := f.checkMatch(i, o); err != nil {
+		return api.Written{}, err
 	}
 	job.Generation = f.jobs[i].Generation + 1
 	job.ETag, job.Template, job.Status = fmt.Sprintf("%d-x", job.Generation), job.TemplateHash(0), f.jobs[i].Status
@@ -164,7 +171,7 @@ func waiting(job api.Job) *api.Status {
 	if job.Schedule == "" {
 		return nil
 	}
-	return &api.Status{State: api.JobScheduled, NextRun: pointer(base.Add(7*time.Hour + 20*time.Minute))}
+	return &api.Status{State: api.JobScheduled, NextRun: new(base.Add(7*time.Hour + 20*time.Minute))}
 }
 
 func (f *fake) History(context.Context, string) ([]api.Generation, error) {
@@ -252,14 +259,10 @@ func (f *fake) Remove(_ context.Context, name string, _ api.WriteOptions) (api.W
 	return w, err
 }
 
-// Scale checks If-Match as Put does.
 func (f *fake) Scale(_ context.Context, name string, n int, o api.WriteOptions) (api.Written, error) {
 	if i, err := f.find(name); err == nil {
-		if f.beforePut != nil {
-			f.beforePut(&f.jobs[i])
-		}
-		if current := f.jobs[i]; !o.Meets(current.ETag) {
-			return api.Written{}, &api.Error{Code: api.Stale, Detail: "it is another", Current: &current}
+		if err := f.checkMatch(i, o); err != nil {
+			return api.Written{}, err
 		}
 	}
 	return f.write(name, fmt.Sprintf("scale to %d", n), func(j *api.Job) { j.Replicas = n })
@@ -377,7 +380,7 @@ func (f *fake) MoveTask(ctx context.Context, id string, m api.Moving) (api.Task,
 	if m.Node != "" {
 		next.Node = t.Home
 	}
-	f.tasks = func(int) ([]api.Task, error) { return []api.Task{next}, nil }
+	f.tasks = steps([]api.Task{next})
 	return t, nil
 }
 
@@ -420,8 +423,7 @@ func (f *fake) RemoveNode(_ context.Context, id string) (api.Node, error) {
 	return api.Node{}, api.Errorf(api.NodeNotFound, "there is no node %s", id)
 }
 
-func (f *fake) DrainNode(ctx context.Context, id string, d api.Draining) (api.Node, error) {
-	f.drained = d
+func (f *fake) DrainNode(ctx context.Context, id string, _ api.Draining) (api.Node, error) {
 	if n, err := f.Node(ctx, id); err != nil {
 		return n, err
 	}
@@ -523,11 +525,17 @@ func (f *fake) NodeDigest(ctx context.Context, id string) (api.Digest, error) {
 
 func (f *fake) NodeView(ctx context.Context, _ string) ([]api.Node, error) { return f.Nodes(ctx) }
 
-func (f *fake) NodeAsides(ctx context.Context, id string) ([]api.Aside, error) {
+// answering is Node for a question that the node itself has to answer.
+func (f *fake) answering(ctx context.Context, id string) (api.Node, error) {
 	n, err := f.Node(ctx, id)
 	if f.mute == n.Name {
-		return nil, api.Errorf(api.NodeUnreachable, "node %s cannot be reached: stream reset", n.Name)
+		return api.Node{}, api.Errorf(api.NodeUnreachable, "node %s cannot be reached: stream reset", n.Name)
 	}
+	return n, err
+}
+
+func (f *fake) NodeAsides(ctx context.Context, id string) ([]api.Aside, error) {
+	n, err := f.answering(ctx, id)
 	return f.asides[n.Name], err
 }
 
@@ -545,9 +553,9 @@ func (f *fake) Restore(ctx context.Context, node string, r api.Restoring, o api.
 
 // NodeContainers returns a container for each running task, and f.strays.
 func (f *fake) NodeContainers(ctx context.Context, id string) ([]api.Container, error) {
-	n, err := f.Node(ctx, id)
-	if f.mute == n.Name {
-		return nil, api.Errorf(api.NodeUnreachable, "node %s cannot be reached: stream reset", n.Name)
+	n, err := f.answering(ctx, id)
+	if err != nil {
+		return nil, err
 	}
 	tasks, _ := f.tasks(f.looks)
 	var held []api.Container
@@ -559,7 +567,7 @@ func (f *fake) NodeContainers(ctx context.Context, id string) ([]api.Container, 
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return append(held, f.strays[n.Name]...), err
+	return append(held, f.strays[n.Name]...), nil
 }
 
 func (f *fake) Version(context.Context) (api.Version, error) {
@@ -568,14 +576,18 @@ func (f *fake) Version(context.Context) (api.Version, error) {
 
 func (f *fake) View() (api.View, bool) { return f.view, f.seen }
 
+// server serves f as a node does. With a token, it demands that.
+func (f *fake) server(token string) *rest.Server {
+	return rest.NewServer(rest.Config{Service: f, View: func() api.View { return f.view }, Token: token, Log: testkit.Quiet()})
+}
+
 // Raw returns what a server with this Service answers.
 func (f *fake) Raw(_ context.Context, path string) ([]byte, error) {
 	if f.err != nil {
 		return nil, f.err
 	}
-	s := rest.NewServer(rest.Config{Service: f, View: func() api.View { return f.view }, Log: testkit.Quiet()})
 	w := httptest.NewRecorder()
-	s.ServeHTTP(w, httptest.NewRequest("GET", "http://localhost"+path, nil))
+	f.server("").ServeHTTP(w, httptest.NewRequest("GET", "http://localhost"+path, nil))
 	if w.Code != 200 {
 		var e api.Error
 		if err := json.Unmarshal(w.Body.Bytes(), &e); err != nil {
@@ -592,9 +604,6 @@ type result struct {
 	out, err string
 }
 
-// A terminal is a buffer for the output of a command.
-type terminal struct{ bytes.Buffer }
-
 // A setup is a command line and its environment.
 type setup struct {
 	ctx      context.Context
@@ -605,24 +614,27 @@ type setup struct {
 	args     []string
 }
 
-// environ returns env as os.Environ would.
-func environ(env map[string]string) (list []string) {
-	for key, value := range env {
-		list = append(list, key+"="+value)
+// newEnv returns a world without a terminal that has these variables, and whose output is lost.
+func newEnv(variables map[string]string) *Env {
+	var environ []string
+	for key, value := range variables {
+		environ = append(environ, key+"="+value)
 	}
-	return list
+	return &Env{
+		Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: io.Discard,
+		Getenv:     func(key string) string { return variables[key] },
+		Environ:    func() []string { return environ },
+		IsTerminal: func(any) bool { return false },
+		Now:        func() time.Time { return base },
+	}
 }
 
 // call runs a command line against f, or over HTTP if f is nil.
 func call(f *fake, s setup) result {
-	var out, errs terminal
-	env := &Env{
-		Stdin: strings.NewReader(s.stdin), Stdout: &out, Stderr: &errs,
-		Getenv:     func(key string) string { return s.env[key] },
-		Environ:    func() []string { return environ(s.env) },
-		IsTerminal: func(stream any) bool { return s.terminal },
-		Now:        func() time.Time { return base },
-	}
+	var out, errs bytes.Buffer
+	env := newEnv(s.env)
+	env.Stdin, env.Stdout, env.Stderr = strings.NewReader(s.stdin), &out, &errs
+	env.IsTerminal = func(any) bool { return s.terminal }
 	if s.now != nil {
 		env.Now = s.now
 	}
@@ -661,8 +673,6 @@ func (r result) text() string {
 	return fmt.Sprintf("%s--- stderr\n%s--- exit %d\n", r.out, r.err, r.code)
 }
 
-func pointer[T any](v T) *T { return &v }
-
 // task makes a task of web.
 func task(index int, state api.TaskState, node string) api.Task {
 	t := api.Task{
@@ -673,7 +683,7 @@ func task(index int, state api.TaskState, node string) api.Task {
 	}
 	if node != "" {
 		t.Node, t.NodeName = api.NodeID("12D3KooW"+node+strings.Repeat("x", 8)), node
-		t.StartedAt = pointer(base.Add(-time.Hour))
+		t.StartedAt = new(base.Add(-time.Hour))
 	} else {
 		t.Attempt, t.Epoch = t.ID, 0
 	}

@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
-
-	"github.com/exitae337/orchestergo/api"
 )
 
 // commands returns cmd and all commands below it that help shows.
@@ -20,13 +18,6 @@ func commands(cmd *cobra.Command) []*cobra.Command {
 		all = append(all, commands(c)...)
 	}
 	return all
-}
-
-// testRoot is the command orch, for tests of its help.
-func testRoot() *cobra.Command {
-	env := &Env{Stdin: strings.NewReader(""), Stdout: &terminal{}, Stderr: &terminal{}, Getenv: func(string) string { return "" },
-		IsTerminal: func(any) bool { return false }}
-	return newRoot(env)
 }
 
 func TestHelp(t *testing.T) {
@@ -48,7 +39,7 @@ func TestHelp(t *testing.T) {
 
 // TestHelpOfEachCommand wants a short description and an example for each command.
 func TestHelpOfEachCommand(t *testing.T) {
-	root := testRoot()
+	root := newRoot(newEnv(nil))
 	for _, cmd := range commands(root) {
 		if cmd.Short == "" || strings.HasSuffix(cmd.Short, ".") {
 			t.Errorf("%s: the first words are %q, want some, without a full stop", cmd.CommandPath(), cmd.Short)
@@ -117,7 +108,7 @@ func TestCompletionOfShells(t *testing.T) {
 			t.Errorf("%s: got %s", shell, got.text())
 		}
 	}
-	if got := orch(withJobs(func(int) ([]api.Task, error) { return nil, nil }, "web"), cobra.ShellCompNoDescRequestCmd, "logs", ""); got.out != "web\n:4\n" {
+	if got := orch(withJobs(steps(nil), "web"), cobra.ShellCompNoDescRequestCmd, "logs", ""); got.out != "web\n:4\n" {
 		t.Errorf("logs: got %s", got.text())
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
@@ -14,7 +13,7 @@ import (
 // overTheWire serves f over HTTP, and returns the address.
 func overTheWire(t *testing.T, f *fake, token string) string {
 	t.Helper()
-	s := httptest.NewServer(rest.NewServer(rest.Config{Service: f, View: func() api.View { return f.view }, Token: token, Log: testkit.Quiet()}))
+	s := httptest.NewServer(f.server(token))
 	t.Cleanup(s.Close)
 	return strings.TrimPrefix(s.URL, "http://")
 }

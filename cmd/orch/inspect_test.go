@@ -84,7 +84,7 @@ func TestTasksOfANode(t *testing.T) {
 	if got := orch(f, "ps", "-f", "node=vps9"); got.code != exit.NotFound || !strings.Contains(got.err, "there is no node vps9") {
 		t.Errorf("node=vps9: got %s", got.text())
 	}
-	f.tasks = func(int) ([]api.Task, error) { return nil, nil }
+	f.tasks = steps(nil)
 	if got := orch(f, "ps", "-q"); got.code != 0 || got.out != "" {
 		t.Errorf("without tasks: got %s", got.text())
 	}

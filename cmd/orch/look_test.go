@@ -44,17 +44,17 @@ func exampleCluster() *fake {
 	first.Node, first.Ports, first.Auction = nodes[0].ID, []api.Port{{Target: 80, Published: 80, Protocol: "tcp", Mode: "host"}}, "6e01"
 	first.ContainerID = "0123456789abcdef0123456789abcdef"
 	second.Node, second.Ports, second.Auction = nodes[2].ID, first.Ports, "7f3a"
-	second.Attempt, second.Epoch, second.StartedAt, second.Restarts = "web.1@2", 2, pointer(base.Add(-4*time.Second)), 1
-	second.Reason, second.PID, second.ExitCode = "moved from vps2: node failed", 4711, pointer(0)
+	second.Attempt, second.Epoch, second.StartedAt, second.Restarts = "web.1@2", 2, new(base.Add(-4*time.Second)), 1
+	second.Reason, second.PID, second.ExitCode = "moved from vps2: node failed", 4711, new(0)
 	third.CreatedAt, third.Reason, third.Auction = base.Add(-time.Minute), "port 80 taken on vps1, home; old draining; vps2 failed", "9b10"
 
 	return &fake{
 		view: api.View{Node: "8Qm3vT4k", Name: "vps1", Alive: 3, Known: 4, Synced: true}, seen: true,
 		nodes: nodes, jobs: []api.Job{nightly, web}, disks: 3,
-		tasks:  func(int) ([]api.Task, error) { return []api.Task{third, second, first}, nil },
+		tasks:  steps([]api.Task{third, second, first}),
 		sheets: map[string]api.Sheet{"web.1": wonSheet(nodes), "web.2": refusedSheet(nodes)},
 		past: map[string][]api.Attempt{"web.1": {
-			{Attempt: "web.1@1", Epoch: 1, NodeName: "vps2", From: base.Add(-148 * time.Minute), Until: pointer(base.Add(-8 * time.Second)), Ended: "lost"},
+			{Attempt: "web.1@1", Epoch: 1, NodeName: "vps2", From: base.Add(-148 * time.Minute), Until: new(base.Add(-8 * time.Second)), Ended: "lost"},
 			{Attempt: "web.1@2", Epoch: 2, NodeName: "home", From: base.Add(-5 * time.Second)},
 		}},
 		refusals: []api.RefusalGroup{
@@ -142,7 +142,7 @@ func TestGolden(t *testing.T) {
 func TestLongTextsAreCutOnlyOnATerminal(t *testing.T) {
 	long := strings.Repeat("because ", 20) + "that"
 	f := exampleCluster()
-	f.tasks = func(int) ([]api.Task, error) { return []api.Task{because(task(0, api.Pending, ""), long)}, nil }
+	f.tasks = steps([]api.Task{because(task(0, api.Pending, ""), long)})
 	for _, c := range []struct {
 		setup setup
 		whole bool

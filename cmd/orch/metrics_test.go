@@ -22,11 +22,8 @@ func startAgent(t *testing.T, more ...string) string {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	out, done := &banner{api: make(chan string, 1)}, make(chan int, 1)
-	env := &Env{
-		Stdin: strings.NewReader(""), Stdout: out, Stderr: t.Output(),
-		Getenv: func(string) string { return "" }, Environ: func() []string { return nil },
-		IsTerminal: func(any) bool { return false }, Now: time.Now,
-	}
+	env := newEnv(nil)
+	env.Stdout, env.Stderr, env.Now = out, t.Output(), time.Now
 	args := append([]string{"start", "--name", "n1", "--data-dir", t.TempDir(), "--drivers", "process", "--profile", "fast", "--bind", "127.0.0.1",
 		"--advertise", "127.0.0.1", "--gossip-port", "0", "--peer-port", "0", "--api", "127.0.0.1:0"}, more...)
 	go func() { done <- execute(ctx, env, args) }()
@@ -65,14 +62,10 @@ func (b *banner) Write(p []byte) (int, error) {
 func fetch(t *testing.T, url string) (int, string) {
 	t.Helper()
 	res, err := http.Get(url)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer res.Body.Close()
 	b, err := io.ReadAll(res.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return res.StatusCode, string(b)
 }
 
@@ -87,9 +80,7 @@ func refuseConnection(t *testing.T, at string) {
 	defer tick.Stop()
 	for late := time.After(20 * time.Second); ; {
 		res, err := http.Post(at+"/v1/jobs", "application/json", strings.NewReader(job)) // the node may be starting
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		res.Body.Close()
 		if conn, err := net.Dial("tcp", "127.0.0.1:"+port); err == nil {
 			_, _ = io.Copy(io.Discard, conn) // until it is reset
@@ -184,14 +175,10 @@ func TestProfiles(t *testing.T) {
 		t.Errorf("with --pprof: %d %.200s", status, text)
 	}
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, at+"/debug/pprof/", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	req.Host = "evil.example"
 	res, err := http.DefaultClient.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	res.Body.Close()
 	if res.StatusCode != http.StatusMisdirectedRequest {
 		t.Errorf("from a foreign host: %d", res.StatusCode)

@@ -84,17 +84,15 @@ func TestNodesAreChangedTogether(t *testing.T) {
 // People see the health of a task in its state, and programs in a field of its own.
 func TestPsShowsHealth(t *testing.T) {
 	f := exampleCluster()
-	f.tasks = func(int) ([]api.Task, error) {
-		var all []api.Task
-		for i, health := range []string{"", "starting", "healthy", "unhealthy"} {
-			one := task(i, api.Running, "n1")
-			if one.Health = health; health == "unhealthy" {
-				one.HealthReport = "GET :80/: 503"
-			}
-			all = append(all, one)
+	var all []api.Task
+	for i, health := range []string{"", "starting", "healthy", "unhealthy"} {
+		one := task(i, api.Running, "n1")
+		if one.Health = health; health == "unhealthy" {
+			one.HealthReport = "GET :80/: 503"
 		}
-		return all, nil
+		all = append(all, one)
 	}
+	f.tasks = steps(all)
 	got := orch(f, "ps")
 	for i, want := range []string{"  running  ", "  running (health: starting)  ", "  running (healthy)  ", "  running (unhealthy)  "} {
 		if line := strings.Split(got.out, "\n")[i+1]; !strings.Contains(line, want) || strings.HasSuffix(line, "  GET :80/: 503") != (i == 3) {
@@ -110,9 +108,7 @@ func TestPsShowsHealth(t *testing.T) {
 func TestCSV(t *testing.T) {
 	f := exampleCluster()
 	reason := "said \"no\", twice;\nand \x1b[2J"
-	f.tasks = func(int) ([]api.Task, error) {
-		return []api.Task{because(task(0, api.Pending, ""), reason), task(1, api.Running, "n1")}, nil
-	}
+	f.tasks = steps([]api.Task{because(task(0, api.Pending, ""), reason), task(1, api.Running, "n1")})
 	for _, line := range []string{"ps -o csv", "jobs -o csv", "nodes -o csv", "version -o csv"} {
 		got := orch(f, strings.Fields(line)...)
 		rows, err := csv.NewReader(strings.NewReader(got.out)).ReadAll()
@@ -148,7 +144,7 @@ func TestCSVHasNoFormulas(t *testing.T) {
 		"a=1":                      "a=1",
 	} {
 		f := exampleCluster()
-		f.tasks = func(int) ([]api.Task, error) { return []api.Task{because(task(0, api.Pending, ""), reason)}, nil }
+		f.tasks = steps([]api.Task{because(task(0, api.Pending, ""), reason)})
 		got := orch(f, "ps", "-o", "csv")
 		rows, err := csv.NewReader(strings.NewReader(got.out)).ReadAll()
 		if err != nil || len(rows) != 2 {

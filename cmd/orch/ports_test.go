@@ -15,7 +15,7 @@ func TestPortsShowTheirAddress(t *testing.T) {
 	f.jobs[1].Ports = ports
 	one := task(0, api.Running, "vps1")
 	one.Ports = ports
-	f.tasks = func(int) ([]api.Task, error) { return []api.Task{one}, nil }
+	f.tasks = steps([]api.Task{one})
 	const text = "127.0.0.1:6379->6379/tcp, [::1]:8080->80/tcp"
 	for _, line := range []string{"ps", "ps -o wide", "ps -o csv", "jobs -o wide", "jobs -o csv"} {
 		if got := call(f, setup{args: strings.Fields(line)}); got.code != 0 || !strings.Contains(got.out, text) {

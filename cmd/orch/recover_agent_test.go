@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"io"
 	"net/http/httptest"
 	"net/netip"
 	"os"
@@ -11,8 +10,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
@@ -36,22 +33,15 @@ func (processes) Name() string { return "process" }
 // anAgent starts a node, alone in its cluster, and returns the address of its API.
 func anAgent(t *testing.T, dir *identity.Dir) string {
 	t.Helper()
-	log, local := logrus.New(), netip.MustParseAddr("127.0.0.1")
-	log.SetOutput(io.Discard)
+	log, local := testkit.Quiet(), netip.MustParseAddr("127.0.0.1")
 	secret := identity.NewSecret()
-	if err := dir.SetSecret(secret); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, dir.SetSecret(secret))
 	p, err := peer.New(peer.Config{
 		Dir: dir, Secret: secret, Name: "n1", Bind: local.String(), Advertise: local, Profile: presence.ProfileFast, Fresh: true, Log: log,
 		Drivers: []driver.Driver{processes{enginefake.New(dir.ID, secret.ClusterID())}}, Capacity: api.Resources{CPUs: 4000, Memory: 4 << 30},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := p.Open(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
+	testkit.Must(t, p.Open(t.Context()))
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- p.Run(ctx) }()
@@ -61,9 +51,7 @@ func anAgent(t *testing.T, dir *identity.Dir) string {
 			t.Errorf("the agent ended with %v", err)
 		}
 	})
-	if err := p.AwaitReady(t.Context(), time.Minute); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, p.AwaitReady(t.Context(), time.Minute))
 	s := httptest.NewServer(rest.NewServer(rest.Config{Service: p, View: p.View, Log: log}))
 	t.Cleanup(s.Close)
 	return strings.TrimPrefix(s.URL, "http://")
@@ -72,23 +60,15 @@ func anAgent(t *testing.T, dir *identity.Dir) string {
 // TestRecoverFromAnAgent restores a job that a real node has set aside.
 func TestRecoverFromAnAgent(t *testing.T) {
 	dir, err := identity.Open(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { _ = dir.Close() })
 	job := api.NewJob()
 	job.Name, job.Driver, job.Command, job.Replicas = "web", "process", []string{"run"}, 2
 	value, err := json.Marshal(core.JobRecord{Spec: job})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	file, err := json.Marshal(replica.Aside{Time: time.Now(), Peer: "n2", Records: []gossip.Record{{Key: "j/web", Value: value, Stamp: gossip.Stamp{Major: 7, Minor: 3, Writer: "w"}, Time: 7}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Mkdir(filepath.Join(dir.Path, "aside"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
+	testkit.Must(t, os.Mkdir(filepath.Join(dir.Path, "aside"), 0o700))
 	testkit.Write(t, filepath.Join(dir.Path, "aside", "aside-7.json"), file)
 
 	env := map[string]string{"ORCH_API": anAgent(t, dir)}

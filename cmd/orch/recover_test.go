@@ -25,10 +25,7 @@ func recoverable() *fake {
 	nightly := aside("n3", "aside-2.json", "nightly", 1)
 	nightly.Spec.Type, nightly.Complete = api.BatchJob, 2
 	f.jobs, f.disks = nil, 3
-	f.tasks = func(int) ([]api.Task, error) {
-		list := []api.Task{task(0, api.Running, "n1"), task(1, api.Running, "n2"), task(2, api.Running, "n2")}
-		return list, nil
-	}
+	f.tasks = steps([]api.Task{task(0, api.Running, "n1"), task(1, api.Running, "n2"), task(2, api.Running, "n2")})
 	f.asides = map[string][]api.Aside{
 		"n2": {aside("n2", "aside-1.json", "web", 3)},
 		"n3": {aside("n3", "aside-2.json", "web", 4), nightly, {Node: checkedID("n3"), NodeName: "n3", Time: base.Add(-25 * time.Hour), File: "aside-9.json",

@@ -83,9 +83,7 @@ func TestInspectAndRun(t *testing.T) {
 	f := exampleCluster()
 	printed := orch(f, "inspect", "web")
 	want, err := f.Job(t.Context(), "web")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	f = newCluster(nil)
 	got := orch(f, "run", "-d", "-f", save(t, powerShell(printed.out)))
 	if got.code != 0 || len(f.jobs) != 1 || len(f.jobs[0].Differs(want)) > 0 {

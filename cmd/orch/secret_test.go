@@ -3,14 +3,12 @@ package main
 import (
 	"context"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func (f *fake) Secret(_ context.Context, name string) (api.Secret, error) {
@@ -42,8 +40,7 @@ func (f *fake) RemoveSecret(ctx context.Context, name string) (api.Secret, error
 }
 
 func TestSecretCommands(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "conf")
-	testkit.Write(t, file, "port=5432")
+	file := save(t, "port=5432")
 	f := newCluster(nil)
 	f.secrets = map[string]string{}
 	for _, c := range []struct {

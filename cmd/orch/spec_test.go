@@ -2,23 +2,18 @@ package main
 
 import (
 	"encoding/json"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/peer/identity"
 )
 
 func TestRunMakesTheJobThatTheFlagsAskFor(t *testing.T) {
-	dir := t.TempDir()
-	job := filepath.Join(dir, "job.json")
-	text := `{"name":"web","image":"nginx:1","replicas":2,"env":{"A":"file"},"command":null,"ports":[{"published":80,"target":80}],"generation":9,"status":{"state":"running"}}`
-	testkit.Write(t, job, text)
-	env := filepath.Join(dir, "env")
-	testkit.Write(t, env, "# a comment\n\nA=\"quoted\"\nB=from file\nC\n")
+	job := save(t, `{"name":"web","image":"nginx:1","replicas":2,"env":{"A":"file"},"command":null,"ports":[{"published":80,"target":80}],"generation":9,"status":{"state":"running"}}`)
+	env := save(t, "# a comment\n\nA=\"quoted\"\nB=from file\nC\n")
 	docker := func(change func(*api.Job)) api.Job {
 		j := api.NewJob()
 		j.Name, j.Image = "web", "nginx"
@@ -124,9 +119,10 @@ func TestRunMakesTheJobThatTheFlagsAskFor(t *testing.T) {
 	}
 }
 
+// A client does not send a join token, only the API token that is derived from it.
 func TestTokenAndAddresses(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "token")
-	testkit.Write(t, file, "from-file\n")
+	secret := identity.NewSecret()
+	file := save(t, "from-file\n")
 	for _, c := range []struct {
 		env  map[string]string
 		want string
@@ -134,13 +130,23 @@ func TestTokenAndAddresses(t *testing.T) {
 		{nil, ""},
 		{map[string]string{"ORCH_TOKEN": "from-env"}, "from-env"},
 		{map[string]string{"ORCH_TOKEN": "from-env", "ORCH_TOKEN_FILE": file}, "from-file"},
+		{map[string]string{"ORCH_TOKEN": secret.Token()}, secret.APIToken()},
+		{map[string]string{"ORCH_TOKEN": secret.Token() + "\n"}, secret.APIToken()},
+		{map[string]string{"ORCH_TOKEN": secret.APIToken()}, secret.APIToken()},
+		{map[string]string{"ORCH_TOKEN": "orch-api-1-whatever"}, "orch-api-1-whatever"},
+		{map[string]string{"ORCH_TOKEN": "a token of some proxy"}, "a token of some proxy"},
 	} {
 		f := exampleCluster()
 		if got := call(f, setup{env: c.env, args: []string{"jobs"}}); got.code != 0 || f.token != c.want {
 			t.Errorf("%v: sent the token %q, want %q (exit %d)", c.env, f.token, c.want, got.code)
 		}
 	}
-	got := call(exampleCluster(), setup{env: map[string]string{"ORCH_TOKEN_FILE": "/nosuch/token"}, args: []string{"jobs"}})
+	mistyped := secret.Token()[:40]
+	got := call(exampleCluster(), setup{env: map[string]string{"ORCH_TOKEN": mistyped}, args: []string{"jobs"}})
+	if got.code != exit.Error || !strings.Contains(got.err, "join token") || strings.Contains(got.err, mistyped[12:20]) {
+		t.Errorf("mistyped: got %s", got.text())
+	}
+	got = call(exampleCluster(), setup{env: map[string]string{"ORCH_TOKEN_FILE": "/nosuch/token"}, args: []string{"jobs"}})
 	if got.code != exit.Error || !strings.Contains(got.err, "the token of ORCH_TOKEN_FILE: /nosuch/token: no such file") {
 		t.Errorf("without the file: got %s", got.text())
 	}

@@ -45,17 +45,13 @@ func TestNeighbour(t *testing.T) {
 		t.Skip("this is a part of other tests")
 	}
 	key, err := hex.DecodeString(os.Getenv("NEIGHBOUR_KEY"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	network, address := "tcp", "127.0.0.1:0"
 	if path, ok := strings.CutPrefix(os.Getenv("NEIGHBOUR_AT"), unixScheme); ok {
 		network, address = "unix", path
 	}
 	l, err := net.Listen(network, address)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	f := exampleCluster()
 	f.joined = api.Joined{Cluster: api.Cluster{ID: "p7nsv65s"}}
 	orch := rest.NewServer(rest.Config{Service: f, View: func() api.View { return f.view }, Token: os.Getenv("NEIGHBOUR_TOKEN"), Key: key, Log: testkit.Quiet()})
@@ -90,16 +86,10 @@ func (n neighbour) start(t *testing.T) (address string, sent func() string) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: anotherUser, Gid: anotherUser}}
 	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
+	testkit.Must(t, cmd.Start())
 	said := bufio.NewReader(out)
 	end := sync.OnceValue(func() string {
 		_ = in.Close() // ends it
@@ -123,27 +113,17 @@ func TestStrangers(t *testing.T) {
 	}
 	secret := identity.NewSecret()
 	ours, err := identity.Open(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(ours.SetSecret(secret), ours.Close()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
+	testkit.Must(t, errors.Join(ours.SetSecret(secret), ours.Close()))
 	key, _, err := identity.ReadProofKey(ours.Path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	public := t.TempDir() // where another user can make a socket
-	if err := errors.Join(os.Chmod(filepath.Dir(public), 0o755), os.Chmod(public, 0o777)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, errors.Join(os.Chmod(filepath.Dir(public), 0o755), os.Chmod(public, 0o777)))
 	theirs := t.TempDir()
 	if _, err := identity.Open(theirs); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Chown(filepath.Join(theirs, "key"), anotherUser, anotherUser); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.Chown(filepath.Join(theirs, "key"), anotherUser, anotherUser))
 	join := "join 192.0.2.1 --data-dir " + ours.Path
 	const whose = "belongs to the user with the id 54321, and not to root or to you\nhint: if that is your agent, run this command as the same user, "
 	for _, c := range []struct {

@@ -86,8 +86,7 @@ func TestTokensThatCannotBeRead(t *testing.T) {
 		{"capitals", strings.ToUpper(token), "join token"},
 		{"a later form", "orch-join-2-abcdefgh", "join token"},
 	} {
-		file := filepath.Join(t.TempDir(), "token")
-		testkit.Write(t, file, c.saved)
+		file := save(t, c.saved)
 		for _, s := range []setup{
 			{env: map[string]string{"ORCH_TOKEN_FILE": file}, args: []string{"jobs"}},
 			{args: []string{"join", "n1", "--data-dir", t.TempDir(), "--token-file", file}},
@@ -123,9 +122,7 @@ func TestTokenOfADataDirectory(t *testing.T) {
 	first, second := identity.NewSecret(), identity.NewSecret()
 	dirs := map[identity.Secret]string{first: t.TempDir(), second: t.TempDir()}
 	for secret, dir := range dirs {
-		if err := (&identity.Dir{Path: dir}).SetSecret(secret); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, (&identity.Dir{Path: dir}).SetSecret(secret))
 	}
 	env := map[string]string{"ORCH_DATA_DIR": dirs[first]}
 	for want, args := range map[string][]string{

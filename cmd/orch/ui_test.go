@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"io"
 	"net"
 	"net/http"
 	"path/filepath"
@@ -42,26 +41,20 @@ func TestUI(t *testing.T) {
 func TestUIOfASocket(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "api")
 	l, err := net.Listen("unix", socket)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	s := rest.NewServer(rest.Config{Service: exampleCluster(), View: func() api.View { return api.View{} }, Log: testkit.Quiet()}).HTTP()
 	go func() { _ = s.Serve(l) }()
 	t.Cleanup(func() { _ = s.Close() })
 
 	ctx, cancel := context.WithCancel(t.Context())
-	at, ended := newLines(), make(chan error, 1)
-	u := &uiCommand{env: &Env{Stdout: at, Stderr: io.Discard, Getenv: func(string) string { return "" }, IsTerminal: func(any) bool { return false }}}
+	at, ended := make(lines, 10), make(chan error, 1)
+	u := &uiCommand{env: newEnv(nil)}
+	u.env.Stdout = at
 	go func() { ended <- u.pass(ctx, socket) }()
 	page := strings.TrimSpace(<-at)
 	for url, want := range map[string]int{page: http.StatusOK, page + "v1/jobs": http.StatusOK, page[:strings.LastIndex(page[:len(page)-1], "/")+1]: http.StatusNotFound} {
-		res, err := http.Get(url)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_ = res.Body.Close()
-		if res.StatusCode != want {
-			t.Errorf("GET %s = %s, want %d", url, res.Status, want)
+		if got, _ := fetch(t, url); got != want {
+			t.Errorf("GET %s = %d, want %d", url, got, want)
 		}
 	}
 	cancel()
@@ -72,8 +65,6 @@ func TestUIOfASocket(t *testing.T) {
 
 // lines has what is written to it.
 type lines chan string
-
-func newLines() lines { return make(lines, 10) }
 
 func (l lines) Write(b []byte) (int, error) {
 	l <- string(b)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // rollingWeb is a cluster with a job web, whose two tasks are replaced one after the
@@ -189,9 +190,7 @@ func TestUpdateBesideAnother(t *testing.T) {
 // A pipe, such as <(sops -d env), can be read only once.
 func TestUpdateFromAPipe(t *testing.T) {
 	r, w, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer r.Close()
 	if _, err := w.WriteString("B=2\n"); err != nil {
 		t.Fatal(err)
@@ -222,19 +221,6 @@ func TestUpdateIsRefused(t *testing.T) {
 	}
 }
 
-func TestUpdateThatFails(t *testing.T) {
-	f, old := rollingWeb()
-	f.tasks = func(int) ([]api.Task, error) {
-		bad, waits := because(task(0, api.Failed, "n1"), "exited with code 1"), task(1, api.Running, "n1")
-		bad.TemplateHash, waits.TemplateHash = f.jobs[0].TemplateHash(0), old.TemplateHash(0)
-		return []api.Task{bad, waits}, nil
-	}
-	got, _ := inTime(t, f, setup{args: []string{"update", "web", "--image", "broken"}})
-	if got.code != exit.Failed || !strings.Contains(got.err, "web.0 failed on n1: exited with code 1") {
-		t.Errorf("got %s, want exit %d and why", got.text(), exit.Failed)
-	}
-}
-
 // TestAdviceAfterAFailedUpdate has a job that goes back by itself a while after its new task has failed, and one that does
 // not. By then, a rollback to the form before the current one would bring the bad one back.
 func TestAdviceAfterAFailedUpdate(t *testing.T) {
@@ -254,7 +240,7 @@ func TestAdviceAfterAFailedUpdate(t *testing.T) {
 		if goesBack {
 			want = "The job went back to its earlier form, since web.0: no such image."
 		}
-		if got.code != exit.Failed || !strings.Contains(got.err, want) || took > time.Minute {
+		if got.code != exit.Failed || !strings.Contains(got.err, "web.0 failed on n1: no such image") || !strings.Contains(got.err, want) || took > time.Minute {
 			t.Errorf("goes back: %v: after %s got %s, want %q", goesBack, took, got.text(), want)
 		}
 	}

@@ -1,23 +1,15 @@
 package main
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestBadCommandLines wants a usage error before a node is asked for anything: the fake
 // would panic.
 func TestBadCommandLines(t *testing.T) {
-	dir := t.TempDir()
-	file := func(name, text string) string {
-		path := filepath.Join(dir, name)
-		testkit.Write(t, path, text)
-		return path
-	}
 	for _, c := range []struct{ line, words string }{
 		{"rnu nginx", `there is no command "orch rnu"`},
 		{"rnu nginx", "did you mean rm or run?"},
@@ -81,7 +73,7 @@ func TestBadCommandLines(t *testing.T) {
 		{"run -p 99999:80 nginx", `"99999" is not a port (1 to 65535)`},
 		{"run -p 0:80 nginx", `"0" is not a port`},
 		{"run --timeout -1s nginx", "it is negative"},
-		{"run -f " + dir, "is a directory"},
+		{"run -f " + t.TempDir(), "is a directory"},
 		{"run -f -", "standard input: it is empty"},
 		{"run --cpus 0.0001 nginx", "finer than a thousandth"},
 		{"run -m 12parsecs nginx", `--memory: "12parsecs" is not an amount of memory`},
@@ -89,7 +81,7 @@ func TestBadCommandLines(t *testing.T) {
 		{"run -e =x nginx", "the name is missing"},
 		{"run -e ORCH_X=1 nginx", "names that begin with ORCH_ are set by orch"},
 		{"run --env-file /nosuch/file nginx", "--env-file /nosuch/file: no such file or directory"},
-		{"run --env-file " + file("env", "# fine\nA=1\n=x\n") + " nginx", "line 3"},
+		{"run --env-file " + save(t, "# fine\nA=1\n=x\n") + " nginx", "line 3"},
 		{"run -p 80 nginx", "write HOST:TARGET, as 80:80"},
 		{"run -p 127.0.0.1:80 nginx", "write the port of the node and that of the container, as 127.0.0.1:80:80"},
 		{"run -p 127.0.0.1::80 nginx", "the port of the node is missing: write it before \":80\""},
@@ -134,16 +126,16 @@ func TestBadCommandLines(t *testing.T) {
 		{"run --pid container:db nginx", `--pid "container:db": there is host`},
 		{"run --driver process --privileged sleep", "privileged: driver process gives its tasks"},
 		{"run -f /nosuch/job.json", "no such file or directory"},
-		{"run -f " + file("a.json", `{"name":"web","imge":"nginx"}`), "imge: is not a known field; did you mean image?"},
-		{"run -f " + file("b.json", `{"name":"web","replicas":"three"}`), "replicas: must be a whole number"},
-		{"run -f " + file("c.json", "{\n\"name\": nginx}"), "it is not JSON: line 2, column 10"},
-		{"run -f " + file("d.json", `{"name":"web"`), "unexpected end of JSON input"},
-		{"run -f " + file("e.json", ""), "it is empty"},
-		{"run -f " + file("f.json", `{"image":"a"}{"image":"b"}`), "line 1, column 14: invalid character '{' after top-level value"},
-		{"run -f " + file("g.json", `[{"image":"a"},{"image":"b"}]`), "must be an object, not a list"},
-		{"run -f " + file("i.json", `{"image":"a","replicas":1,"replicas":5}`), "replicas: is given twice"},
-		{"run -f " + file("j.json", `{"image":"a","replicas":1,"Replicas":5}`), "Replicas: is not a known field; did you mean replicas?"},
-		{"run -f " + file("h.json", `{"image":"a","stop_timeout":true}`), "stop_timeout"},
+		{"run -f " + save(t, `{"name":"web","imge":"nginx"}`), "imge: is not a known field; did you mean image?"},
+		{"run -f " + save(t, `{"name":"web","replicas":"three"}`), "replicas: must be a whole number"},
+		{"run -f " + save(t, "{\n\"name\": nginx}"), "it is not JSON: line 2, column 10"},
+		{"run -f " + save(t, `{"name":"web"`), "unexpected end of JSON input"},
+		{"run -f " + save(t, ""), "it is empty"},
+		{"run -f " + save(t, `{"image":"a"}{"image":"b"}`), "line 1, column 14: invalid character '{' after top-level value"},
+		{"run -f " + save(t, `[{"image":"a"},{"image":"b"}]`), "must be an object, not a list"},
+		{"run -f " + save(t, `{"image":"a","replicas":1,"replicas":5}`), "replicas: is given twice"},
+		{"run -f " + save(t, `{"image":"a","replicas":1,"Replicas":5}`), "Replicas: is not a known field; did you mean replicas?"},
+		{"run -f " + save(t, `{"image":"a","stop_timeout":true}`), "stop_timeout"},
 		{"ps web.0", "web.0 is a task; its job is web"},
 		{"ps Web", `"Web" is not the name of a job`},
 		{"ps ../../etc", "is not the name of a job"},

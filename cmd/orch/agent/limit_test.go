@@ -30,9 +30,7 @@ func TestLimitListener(t *testing.T) {
 	}()
 	for range 3 {
 		conn, err := net.Dial("tcp", l.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		defer conn.Close()
 	}
 	first, second := <-accepted, <-accepted
@@ -69,9 +67,7 @@ func TestLongHeaders(t *testing.T) {
 
 	ask := func(padding int) error {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+l.Addr().String(), strings.NewReader(strings.Repeat("b", 100<<10)))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		r.Header.Set("X-Padding", strings.Repeat("a", padding))
 		res, err := http.DefaultClient.Do(r)
 		if err != nil {
@@ -88,9 +84,7 @@ func TestLongHeaders(t *testing.T) {
 	}
 	begin := func() net.Conn {
 		c, err := net.Dial("tcp", l.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		t.Cleanup(func() { _ = c.Close() })
 		_, _ = c.Write([]byte("GET / HTTP/1.1\r\nX-Padding: " + strings.Repeat("a", 20<<10))) // fails when it is cut off
 		return c

@@ -41,9 +41,7 @@ func TestListenUnix(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "s")
 	l, err := agent.ListenUnix(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o660 {
 		t.Errorf("the socket is %v, %v, want mode 660", info.Mode(), err)
 	}
@@ -58,15 +56,11 @@ func TestListenUnix(t *testing.T) {
 	}
 	wantError(path, "another program (maybe an orch agent) listens there")
 	l.(*net.UnixListener).SetUnlinkOnClose(false) // as after kill -9
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, l.Close())
 	if l, err = agent.ListenUnix(path); err != nil {
 		t.Fatalf("after a dead one: %v", err)
 	}
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, l.Close())
 	if _, err := os.Lstat(path); err == nil {
 		t.Error("the socket is there after it was closed")
 	}
@@ -80,12 +74,8 @@ func TestListenUnix(t *testing.T) {
 	wantError(filepath.Join(dir, "none", "s"), "there is no directory")
 	wantError(filepath.Join(file, "s"), "not a directory")
 	open := filepath.Join(dir, "open")
-	if err := os.Mkdir(open, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Chmod(open, 0o777); err != nil { // whatever the umask
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.Mkdir(open, 0o700))
+	testkit.Must(t, os.Chmod(open, 0o777)) // whatever the umask
 	wantError(filepath.Join(open, "s"), "everybody may change the directory")
 }
 

@@ -2,9 +2,11 @@ package agent_test
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -12,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/exitae337/orchestergo/cmd/orch/agent"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // raiseAndTell is set when the test runs itself, to raise the priority of a new process.
@@ -51,9 +54,7 @@ func tellPriority(t *testing.T) {
 		t.Skipf("it may not: %v", err)
 	}
 	threads, err := os.ReadDir("/proc/self/task")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	all := map[int]bool{}
 	for _, thread := range threads {
 		var id int
@@ -64,10 +65,6 @@ func tellPriority(t *testing.T) {
 			all[nice] = true
 		}
 	}
-	var values []int
-	for nice := range all {
-		values = append(values, nice)
-	}
 	session := "-10" // also where the kernel does not group processes by session
 	if had != 0 {
 		session = "0"
@@ -75,5 +72,5 @@ func tellPriority(t *testing.T) {
 	if b, err := os.ReadFile("/proc/self/autogroup"); err == nil {
 		session = strings.Fields(string(b))[2]
 	}
-	fmt.Printf("had %d, threads %v, session %s\n", had, values, session)
+	fmt.Printf("had %d, threads %v, session %s\n", had, slices.Sorted(maps.Keys(all)), session)
 }

@@ -186,20 +186,8 @@ func TestCompare(t *testing.T) {
 		"a copy kept for a later epoch": {func(s *cluster) {
 			s.Tasks[0].Epoch, s.Tasks[0].Attempt, s.Tasks[0].ContainerID = 3, "web.0@3", s.Reports[idOf("n1")].Containers[0].ID
 		}, nil},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := healthy()
-			c.spoil(&s)
-			checkFound(t, check.Compare(s.Snapshot), c.want)
-		})
-	}
-}
 
-func TestCompareContainers(t *testing.T) {
-	for name, c := range map[string]struct {
-		plant func(*cluster)
-		want  []string
-	}{
+		// Containers that should not be there.
 		"of no job": {func(s *cluster) {
 			s.hold(api.Task{Job: "old", Life: 5, Node: idOf("n2")}, 4)
 		}, []string{"violation|unwanted|old.0@4|n2|runs, and no job has that name"}},
@@ -262,7 +250,7 @@ func TestCompareContainers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := healthy()
-			c.plant(&s)
+			c.spoil(&s)
 			checkFound(t, check.Compare(s.Snapshot), c.want)
 		})
 	}

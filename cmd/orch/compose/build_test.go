@@ -1,8 +1,6 @@
 package compose_test
 
 import (
-	"errors"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -72,19 +70,12 @@ func TestImageWithoutSource(t *testing.T) {
 func TestBuildHash(t *testing.T) {
 	const plain = "services:\n  web:\n    image: x\n    build: {context: ., args: {V: \"1\"}}\n"
 	dir := write(t, "compose.yaml", plain)
-	file := func(name, content string) {
-		t.Helper()
-		if err := errors.Join(os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755), os.WriteFile(filepath.Join(dir, name), []byte(content), 0o644)); err != nil {
-			t.Fatal(err)
-		}
-	}
+	file := func(name, content string) { put(t, filepath.Join(dir, name), content, 0o644) }
 	hash := func() string {
 		t.Helper()
 		p := read(t, dir, compose.Source{})
 		got, err := compose.Make(p).Services[0].BuildHash()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		return got
 	}
 	file("Dockerfile", "FROM scratch\n")

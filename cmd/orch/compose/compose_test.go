@@ -44,14 +44,10 @@ func TestProjects(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			golden, err := filepath.Abs(filepath.Join("testdata", name, "want.json"))
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			p := read(t, filepath.Dir(golden), s)
 			b, err := json.MarshalIndent(summary(t, compose.Make(p)), "", "  ")
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			got := strings.ReplaceAll(string(b), filepath.Dir(golden), "DIR") + "\n"
 			if got != testkit.Golden(t, golden, got) {
 				t.Errorf("got %s\nwhich %s does not have", got, golden)
@@ -107,13 +103,9 @@ func unusual(t *testing.T, job api.Job) map[string]any {
 // fields returns a job as JSON has it.
 func fields(t *testing.T, job api.Job) map[string]any {
 	t.Helper()
-	var out map[string]any
 	b, err := json.Marshal(job.Spec())
-	if err == nil {
-		err = json.Unmarshal(b, &out)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
+	var out map[string]any
+	testkit.Must(t, json.Unmarshal(b, &out))
 	return out
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // shop makes a directory with files to mount, and returns the plan for a service that mounts some.
@@ -31,13 +32,9 @@ func shop(t *testing.T, dir, more string, mounts ...string) compose.Plan {
 		{"certs/site.crt", "x", 0o644}, {"certs/site.key", "x", 0o600}, {"pem/all.pem", "-----BEGIN CERTIFICATE-----\n-----BEGIN PRIVATE KEY-----\n", 0o644},
 		{"large/key", large, 0o600},
 	} {
-		name := filepath.Join(dir, f.name)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(f.content), f.mode), os.Chmod(name, f.mode)); err != nil {
-			t.Fatal(err)
-		}
+		put(t, filepath.Join(dir, f.name), f.content, f.mode)
 	}
-	p := read(t, dir, compose.Source{})
-	return compose.Make(p)
+	return compose.Make(read(t, dir, compose.Source{}))
 }
 
 // TestWhatIsHandedOut wants each machine to get what tasks only read, and data to stay where it is.
@@ -71,9 +68,7 @@ func TestWhatIsHandedOut(t *testing.T) {
 			continue // a machine without time zones
 		}
 		dir := t.TempDir()
-		if err := os.MkdirAll(filepath.Join(dir, "beside"), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.MkdirAll(filepath.Join(dir, "beside"), 0o755))
 		plan := shop(t, filepath.Join(dir, "shop"), tt.more, tt.mount)
 		web := plan.Services[0]
 		var all []string
@@ -126,27 +121,21 @@ func TestTree(t *testing.T) {
 	tree := func() compose.Tree { return shop(t, dir, "", "./pages:/srv/pages:ro").Services[0].Trees[0] }
 	first := tree()
 	var archive bytes.Buffer
-	if err := first.Archive(&archive); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, first.Archive(&archive))
 	var got []string
 	for in := tar.NewReader(&archive); ; {
 		h, err := in.Next()
 		if errors.Is(err, io.EOF) {
 			break
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		got = append(got, h.Name)
 	}
 	if want := []string{"srv/pages/", "srv/pages/de/", "srv/pages/de/index.html", "srv/pages/index.html"}; !slices.Equal(got, want) {
 		t.Errorf("the archive has %q, want %q", got, want)
 	}
 	index := filepath.Join(dir, "pages/index.html")
-	if err := os.Chtimes(index, time.Time{}, time.Unix(1, 0)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.Chtimes(index, time.Time{}, time.Unix(1, 0)))
 	if same := tree(); same.Image != first.Image {
 		t.Errorf("a new time makes %s of %s", same.Image, first.Image)
 	}

@@ -1,6 +1,7 @@
 package compose_test
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -17,11 +18,14 @@ import (
 func write(t *testing.T, name, content string) (dir string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "shop")
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	testkit.Write(t, filepath.Join(dir, name), content)
+	put(t, filepath.Join(dir, name), content, 0o600)
 	return dir
+}
+
+// put writes a file with that mode, whatever the umask, and makes the directories above it.
+func put(t *testing.T, name, content string, mode os.FileMode) {
+	t.Helper()
+	testkit.Must(t, errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(content), mode), os.Chmod(name, mode)))
 }
 
 // TestFilesAsPeopleSaveThem reads the same file in the forms that editors give it.
@@ -193,9 +197,8 @@ secrets:
   key:
     file: missing.key
 `
-	p := read(t, write(t, "compose.yaml", content), compose.Source{})
 	var got []string
-	for _, f := range compose.Make(p).Refused() {
+	for _, f := range planOf(t, content).Refused() {
 		got = append(got, f.Where+" "+f.Key)
 	}
 	want := []string{

@@ -1,7 +1,6 @@
 package compose_test
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -22,15 +21,9 @@ func TestMoving(t *testing.T) {
 			dir := t.TempDir()
 			file := "services:\n  db: {image: db, x-orch-copies: 1, volumes: " + tt.volumes + "}\n  other: {image: other, volumes: " + tt.other + "}\n"
 			for name, content := range map[string]string{"compose.yaml": file, "data/app.conf": "a = 1\n", "data/app.db": "\x00"} {
-				if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755); err != nil {
-					t.Fatal(err)
-				}
-				if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o644); err != nil {
-					t.Fatal(err)
-				}
+				put(t, filepath.Join(dir, name), content, 0o644)
 			}
-			p := read(t, dir, compose.Source{})
-			plan := compose.Make(p)
+			plan := compose.Make(read(t, dir, compose.Source{}))
 			refused := ""
 			for _, f := range plan.Refused() {
 				refused += f.String()
@@ -55,13 +48,8 @@ func TestMoving(t *testing.T) {
 
 // Two directories never get the same volume, or a service would find the data of one in both.
 func TestMovingNames(t *testing.T) {
-	dir := t.TempDir()
-	file := "services:\n  db: {image: db, x-orch-copies: 0, volumes: ['/srv/a_b:/1', '/srv/a/b:/2', '/srv/a b:/3', '/q:/4']}\n"
-	if err := os.WriteFile(filepath.Join(dir, "compose.yaml"), []byte(file), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	p := read(t, dir, compose.Source{})
-	plan, seen := compose.Make(p), map[string]string{}
+	const file = "services:\n  db: {image: db, x-orch-copies: 0, volumes: ['/srv/a_b:/1', '/srv/a/b:/2', '/srv/a b:/3', '/q:/4']}\n"
+	plan, seen := planOf(t, file), map[string]string{}
 	for _, v := range plan.Services[0].Job.Volumes {
 		if other := seen[v.Source]; other != "" {
 			t.Errorf("%s and %s are both the volume %s", other, v.Directory(), v.Source)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestSelect wants a service with what it needs, as in a plan for all of them. The faults of the others do not count.
@@ -28,9 +29,7 @@ secrets: {key: {environment: HOME}, cert: {environment: HOME}}
 		names := strings.Fields(c.names)
 		p := read(t, write(t, "compose.yaml", content), compose.Source{Services: names, Environ: []string{"HOME=/"}})
 		all, got := compose.Make(p), compose.Make(p)
-		if err := got.Select(names); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, got.Select(names))
 		var kept []string
 		for _, s := range got.Services {
 			kept = append(kept, s.Name)

@@ -68,12 +68,9 @@ func TestServices(t *testing.T) {
 }
 
 func TestCopiesAreNotWritten(t *testing.T) {
-	p, err := load(t, write(t, "compose.yaml", "services:\n  backup:\n    image: x\n    volumes:\n      - data@copy:/data\nvolumes: {data: {}}\n"), compose.Source{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	plan := planOf(t, "services:\n  backup:\n    image: x\n    volumes:\n      - data@copy:/data\nvolumes: {data: {}}\n")
 	want := "compose.yaml:5: services.backup.volumes.0: tasks can only read a copy: write data@copy:/data:ro, or read_only: true"
-	if got := compose.Make(p).Refused(); len(got) != 1 || got[0].String() != want {
+	if got := plan.Refused(); len(got) != 1 || got[0].String() != want {
 		t.Errorf("got %v, want %s", got, want)
 	}
 }
@@ -89,14 +86,14 @@ func TestNetworks(t *testing.T) {
 		"network_mode: host":                          "shop_default",
 		"networks: {proxy: {}, back: {aliases: [b]}}": "proxy shop_back",
 	} {
-		p := read(t, write(t, "compose.yaml", "name: shop\nservices:\n  web:\n    image: x\n    "+service+`
+		plan := planOf(t, "name: shop\nservices:\n  web:\n    image: x\n    "+service+`
 networks:
   back:
   proxy: {external: true}
   renamed: {name: back}
   front: {external: true, name: edge_front}
-`), compose.Source{})
-		if got := strings.Join(compose.Make(p).Services[0].Job.Networks(), " "); got != want {
+`)
+		if got := strings.Join(plan.Services[0].Job.Networks(), " "); got != want {
 			t.Errorf("%s: the networks are %q, want %q", service, got, want)
 		}
 	}
@@ -147,9 +144,8 @@ func TestLines(t *testing.T) {
           - node.labels.zone==eu
           - ssd
 `
-	p := read(t, write(t, "compose.yaml", content), compose.Source{})
 	var got []string
-	for _, f := range compose.Make(p).Findings {
+	for _, f := range planOf(t, content).Findings {
 		line, _, _ := strings.Cut(f.String(), ": ")
 		got = append(got, strings.Join(append([]string{line, f.Key}, f.Also...), " "))
 	}

@@ -12,25 +12,20 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/exitae337/orchestergo/cmd/orch/token"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // newTerminal returns a terminal, and the end at which a person types.
 func newTerminal(t *testing.T) (terminal, person *os.File) {
 	t.Helper()
 	person, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { person.Close() })
 	fd := int(person.Fd())
 	n, err := unix.IoctlGetInt(fd, unix.TIOCGPTN)
-	if err = errors.Join(err, unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, errors.Join(err, unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0)))
 	terminal, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", n), os.O_RDWR|unix.O_NOCTTY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { terminal.Close() })
 	return terminal, person
 }
@@ -39,9 +34,7 @@ func TestPrompt(t *testing.T) {
 	tty, person := newTerminal(t)
 	echoes := func() bool {
 		s, err := unix.IoctlGetTermios(int(tty.Fd()), unix.TCGETS)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		return s.Lflag&unix.ECHO != 0
 	}
 	source := token.Source{Stdin: tty, Stderr: io.Discard, Terminal: true, Getenv: func(string) string { return "" }}
