@@ -23,9 +23,7 @@ func TestSystemd(t *testing.T) {
 		}
 	}
 	for _, bad := range []string{"orch", "/a b", "/a\nExecStart=/bin/sh", "/100%"} {
-		if got := call(nil, setup{args: []string{"systemd", "--binary", bad}}); got.code != exit.Usage {
-			t.Errorf("--binary %q: got %s", bad, got.text())
-		}
+		call(nil, setup{args: []string{"systemd", "--binary", bad}}).want(t, exit.Usage)
 	}
 	verify, err := exec.LookPath("systemd-analyze")
 	if err != nil {
@@ -49,28 +47,15 @@ func TestJoinAsks(t *testing.T) {
 	}
 	f := newCluster(nil)
 	f.joined = api.Joined{Cluster: api.Cluster{ID: "p7nsv65s", Nodes: api.NodeCount{Known: 3, Alive: 3}}}
-	if got := run(f, token+"\n", "--join-timeout", "20s"); got.code != 0 || got.out != "joined cluster p7nsv65s (3 nodes)\n" {
-		t.Errorf("got %s", got.text())
-	}
-	if want := "join " + token + " [n1 n2:7171] 20s"; len(f.calls) != 1 || f.calls[0] != want {
-		t.Errorf("asked %q, want %q", f.calls, want)
-	}
+	got := run(f, token+"\n", "--join-timeout", "20s").want(t, exit.Done).wantOut(t, "joined cluster p7nsv65s (3 nodes)\n")
+	got.wantCalls(t, "join "+token+" [n1 n2:7171] 20s")
 	f.joined.Already = true
-	if got := run(f, token); got.code != 0 || got.out != "already a member (3 nodes)\n" {
-		t.Errorf("again: got %s", got.text())
-	}
+	run(f, token).want(t, exit.Done).wantOut(t, "already a member (3 nodes)\n")
 	f.refused = api.Errorf(api.OtherCluster, "this node belongs to cluster kids6ijy (3 nodes, 2 jobs)").WithHint("orch leave first")
-	if got := run(f, token); got.code != exit.Refused || !strings.Contains(got.err, "(3 nodes, 2 jobs)\nhint: orch leave first\n") {
-		t.Errorf("of another cluster: got %s", got.text())
-	}
+	run(f, token).want(t, exit.Refused, "(3 nodes, 2 jobs)\nhint: orch leave first\n")
 	f.refused = api.Errorf(api.JoinFailed, "cannot reach n1")
-	if got := run(f, token); got.code != exit.Error {
-		t.Errorf("nobody there: got %s", got.text())
-	}
-	f = newCluster(nil)
-	if got := run(f, ""); got.code != exit.Error || len(f.calls) > 0 {
-		t.Errorf("without a token: got %s, asked %q", got.text(), f.calls)
-	}
+	run(f, token).want(t, exit.Error)
+	run(newCluster(nil), "").want(t, exit.Error).wantCalls(t, "")
 }
 
 // --join-timeout includes the time to open the drivers.

@@ -16,9 +16,7 @@ func TestORCHAPINamesANode(t *testing.T) {
 	for _, command := range []string{"start", "join n1"} {
 		args := append(strings.Fields(command), "--data-dir", t.TempDir())
 		got := call(nil, setup{args: args, env: map[string]string{"ORCH_API": "192.0.2.77:7070", "ORCH_TYPO": "x"}})
-		if got.code != exit.Usage || !strings.Contains(got.err, "ORCH_API=192.0.2.77:7070: 192.0.2.77 is not an address of this machine") {
-			t.Errorf("%s: got %s", command, got.text())
-		}
+		got.want(t, exit.Usage, "ORCH_API=192.0.2.77:7070: 192.0.2.77 is not an address of this machine")
 		if !strings.Contains(got.err, "warning: the environment variable ORCH_TYPO means nothing") || strings.Contains(got.err, "variable ORCH_API means") {
 			t.Errorf("%s warns of %s", command, got.err)
 		}

@@ -41,65 +41,53 @@ func TestChanges(t *testing.T) {
 		code  int
 		out   string
 		err   string
-		calls []string
+		calls string
 		took  [2]time.Duration
 	}{
 		"scale up": {"scale web=2", [][]api.Task{list(running), list(running), list(running), list(running, other)}, 0, "web\n", "web 2/2 running",
-			[]string{"scale to 2 web"}, [2]time.Duration{300 * time.Millisecond, time.Second}},
+			"scale to 2 web", [2]time.Duration{300 * time.Millisecond, time.Second}},
 		"scale down": {"scale web 1", [][]api.Task{list(running, other), list(running, unwanted(other)), list(running, unwanted(other)), list(running)}, 0, "web\n", "web 1/1 running: 1 to stop",
-			[]string{"scale to 1 web"}, [2]time.Duration{300 * time.Millisecond, time.Second}},
+			"scale to 1 web", [2]time.Duration{300 * time.Millisecond, time.Second}},
 		"scale, no room": {"scale web=2", [][]api.Task{list(running, because(task(1, api.Pending, ""), "no room"))}, exit.Waiting, "", "web.1 no room\nThe job is kept",
-			[]string{"scale to 2 web"}, [2]time.Duration{0, time.Second}},
+			"scale to 2 web", [2]time.Duration{0, time.Second}},
 		"stop": {"stop web", [][]api.Task{list(running), list(unwanted(running)), list(stopping), list(stopped)}, 0, "web\n", "web.0 stopping on n1",
-			[]string{"stop web"}, [2]time.Duration{300 * time.Millisecond, time.Second}},
+			"stop web", [2]time.Duration{300 * time.Millisecond, time.Second}},
 		"stop takes too long": {"stop --timeout 3s web", [][]api.Task{list(stopping)}, exit.Waiting, "", "Not all stopped after 3s",
-			[]string{"stop web"}, [2]time.Duration{3 * time.Second, 4 * time.Second}},
+			"stop web", [2]time.Duration{3 * time.Second, 4 * time.Second}},
 		"stop detached": {"stop -d web", [][]api.Task{list(stopping)}, 0, "web\n", "stored on 3 nodes",
-			[]string{"stop web"}, [2]time.Duration{0, 0}},
+			"stop web", [2]time.Duration{0, 0}},
 		"stop with a dead node": {"stop web", [][]api.Task{list(task(0, api.Lost, "n1"))}, 0, "web\n", "warning: web.0 was on n1, which is not alive",
-			[]string{"stop web"}, [2]time.Duration{0, time.Second}},
+			"stop web", [2]time.Duration{0, time.Second}},
 		"rm": {"rm web", [][]api.Task{list(running), list(stopping), list(stopped)}, 0, "web\n", "web none left\n",
-			[]string{"remove web"}, [2]time.Duration{100 * time.Millisecond, time.Second}},
+			"remove web", [2]time.Duration{100 * time.Millisecond, time.Second}},
 		"rm, made anew meanwhile": {"rm web", [][]api.Task{list(running), list(stopping), list(later)}, 0, "web\n", "",
-			[]string{"remove web"}, [2]time.Duration{100 * time.Millisecond, time.Second}},
-		"rm as JSON": {"rm -o json web", [][]api.Task{nil}, 0, `{"name":"web"`, "", []string{"remove web"}, [2]time.Duration{0, time.Second}},
+			"remove web", [2]time.Duration{100 * time.Millisecond, time.Second}},
+		"rm as JSON": {"rm -o json web", [][]api.Task{nil}, 0, `{"name":"web"`, "", "remove web", [2]time.Duration{0, time.Second}},
 		"rm of several, one is not there": {"rm web nosuch api", [][]api.Task{nil}, exit.NotFound, "web\napi\n", "error: cannot remove nosuch: there is no job nosuch",
-			[]string{"remove web", "remove api"}, [2]time.Duration{0, time.Second}},
+			"remove web, remove api", [2]time.Duration{0, time.Second}},
 		"restart": {"restart web", [][]api.Task{list(running), list(running), list(running), list(running), list(renewed)}, 0, "web\n", "",
-			[]string{"restart web"}, [2]time.Duration{300 * time.Millisecond, time.Second}},
+			"restart web", [2]time.Duration{300 * time.Millisecond, time.Second}},
 		"restart that never ends": {"restart --timeout 2s web", [][]api.Task{list(running)}, exit.Waiting, "", "Not as asked after 2s",
-			[]string{"restart web"}, [2]time.Duration{2 * time.Second, 3 * time.Second}},
+			"restart web", [2]time.Duration{2 * time.Second, 3 * time.Second}},
 	} {
-		f := withJobs(steps(c.looks...), "web", "api")
-		got, took := inTime(t, f, setup{args: strings.Fields(c.line)})
-		if got.code != c.code || !strings.HasPrefix(got.out, c.out) || (c.out == "") != (got.out == "") || !strings.Contains(got.err, c.err) {
-			t.Errorf("%s: got %s\nwant exit %d, %q, and %q on stderr", name, got.text(), c.code, c.out, c.err)
-		}
-		if !slices.Equal(f.calls, c.calls) {
-			t.Errorf("%s: got the calls %q, want %q", name, f.calls, c.calls)
-		}
-		if took < c.took[0] || took > c.took[1] {
-			t.Errorf("%s: took %s, want %s to %s", name, took, c.took[0], c.took[1])
-		}
+		t.Run(name, func(t *testing.T) {
+			got := waited(t, withJobs(steps(c.looks...), "web", "api"), c.line)
+			got.want(t, c.code, c.err).wantCalls(t, c.calls).wantTook(t, c.took[0], c.took[1])
+			if !strings.HasPrefix(got.out, c.out) || (c.out == "") != (got.out == "") {
+				t.Errorf("got %q on stdout, want %q", got.out, c.out)
+			}
+		})
 	}
 }
 
 func TestAJobThatIsStopped(t *testing.T) {
 	f := withJobs(steps(nil, nil, []api.Task{task(0, api.Running, "n1")}), "web")
 	f.jobs[0].Status = &api.Status{State: api.JobStopped}
-	got, _ := inTime(t, f, setup{args: []string{"scale", "web=1"}})
-	if got.code != 0 || !strings.Contains(got.err, "web is stopped, and stays so") {
-		t.Errorf("scale: got %s", got.text())
-	}
-	if got, _ = inTime(t, f, setup{args: []string{"restart", "web"}}); got.code != 0 || !strings.Contains(got.err, "web 1/1 running") {
-		t.Errorf("restart: got %s", got.text())
-	}
+	waited(t, f, "scale web=1").want(t, exit.Done, "web is stopped, and stays so")
+	waited(t, f, "restart web").want(t, exit.Done, "web 1/1 running")
 	f = newCluster(steps([]api.Task{task(0, api.Starting, "n1")}))
 	f.after = func(f *fake) { f.jobs[0].Status = &api.Status{State: api.JobStopped} }
-	got, _ = inTime(t, f, setup{args: []string{"run", "--name", "web", "nginx"}})
-	if got.code != exit.Refused || !strings.Contains(got.err, "web was stopped by somebody meanwhile") {
-		t.Errorf("run: got %s", got.text())
-	}
+	waited(t, f, "run --name web nginx").want(t, exit.Refused, "web was stopped by somebody meanwhile")
 }
 
 func TestDrainTellsHowItComesAlong(t *testing.T) {
@@ -124,7 +112,7 @@ func TestDrainTellsHowItComesAlong(t *testing.T) {
 		f.nodes[2].Status = api.NodeDrained
 		return nil, nil
 	}
-	got, _ := inTime(t, f, setup{args: []string{"node", "drain", "home"}})
+	got := waited(t, f, "node drain home")
 	var told []string
 	for line := range strings.Lines(got.err) {
 		_, line, _ = strings.Cut(line, " ")
@@ -148,7 +136,7 @@ func TestDrainThatTakesTooLong(t *testing.T) {
 		left.Node, left.Stays = f.nodes[2].ID, "cannot move: no room"
 		return []api.Task{left}, nil
 	}
-	got, _ := inTime(t, f, setup{args: []string{"node", "drain", "home", "--timeout", "2s"}})
+	got := waited(t, f, "node drain home --timeout 2s")
 	if want := "\nhome still has web.0; it goes on draining. orch explain says why a task does not move; --force stops it\n  web.0 cannot move: no room\n"; got.code != exit.Waiting || !strings.HasSuffix(got.err, want) {
 		t.Errorf("got %s, want exit %d and %q", got.text(), exit.Waiting, want)
 	}
@@ -175,9 +163,7 @@ func TestDrainOfOldCopies(t *testing.T) {
 			}
 			return []api.Task{moved}, nil
 		}
-		if got, _ := inTime(t, f, setup{args: strings.Fields(c.line)}); got.code != exit.Waiting || !strings.Contains(got.err, c.want) {
-			t.Errorf("%s, old copy %t: got %s\nwant exit %d and %q", c.line, c.serving, got.text(), exit.Waiting, c.want)
-		}
+		waited(t, f, c.line).want(t, exit.Waiting, c.want)
 	}
 }
 
@@ -208,7 +194,7 @@ func TestDrainLeavesData(t *testing.T) {
 			}
 			return []api.Task{left}, nil
 		}
-		got, _ := inTime(t, f, setup{args: strings.Fields(line)})
+		got := waited(t, f, line)
 		if line == "leave" {
 			self, _ := f.Node(t.Context(), "self")
 			want.says = strings.Replace(want.says, "home still", self.Name+" still", 1)
@@ -241,10 +227,7 @@ func TestDrainThatIsOver(t *testing.T) {
 				}
 				return nil, nil
 			}
-			got, took := inTime(t, f, setup{args: strings.Fields(line)})
-			if got.code != want.code || took > 2*time.Second || !strings.Contains(got.err, want.say) {
-				t.Errorf("%s, which is %s then: after %s got %s, want exit %d at once and %q", line, status, took, got.text(), want.code, want.say)
-			}
+			waited(t, f, line).want(t, want.code, want.say).wantTook(t, 0, 2*time.Second)
 		}
 	}
 }
@@ -255,12 +238,10 @@ func TestLeaveIsForOneMachine(t *testing.T) {
 	env := map[string]string{"ORCH_API": "n1:7070,n2:7070"}
 	f.nodes[0].Self = true
 	f.volumes = []api.VolumeCopy{{Name: "pgdata", Node: f.nodes[0].ID}, {Name: "other", Node: "elsewhere"}}
-	got, _ := inTime(t, f, setup{env: env, args: []string{"leave"}})
-	if got.code != exit.Done || !slices.Equal(f.endpoints, []string{"n1:7070"}) {
-		t.Errorf("leave: got %s from %q, want n1 alone to be asked", got.text(), f.endpoints)
-	}
-	if !strings.Contains(got.err, "on this machine stay the volumes pgdata: ") {
-		t.Errorf("leave says %q, want the volume that stays", got.err)
+	got := inTime(t, f, setup{env: env, args: []string{"leave"}})
+	got.want(t, exit.Done, "on this machine stay the volumes pgdata: ")
+	if !slices.Equal(f.endpoints, []string{"n1:7070"}) {
+		t.Errorf("leave asked %q, want n1 alone", f.endpoints)
 	}
 	if got := call(f, setup{env: env, args: []string{"nodes"}}); len(f.endpoints) != 2 {
 		t.Errorf("nodes: got %s from %q, want both", got.text(), f.endpoints)
@@ -272,10 +253,7 @@ func TestAnAgentThatStandsStill(t *testing.T) {
 	for _, line := range []string{"leave", "restart web.0"} {
 		f := exampleCluster()
 		f.silent = true
-		got, took := inTime(t, f, setup{args: strings.Fields(line)})
-		if got.code != exit.Unreachable || took != answerLimit {
-			t.Errorf("%s: after %s got %s, want exit %d after %s", line, took, got.text(), exit.Unreachable, answerLimit)
-		}
+		waited(t, f, line).want(t, exit.Unreachable).wantTook(t, answerLimit, answerLimit)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -83,16 +82,10 @@ func TestCheck(t *testing.T) {
 		}, exit.Waiting, time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				f := checkedFake()
-				c.spoil(f)
-				begun := time.Now()
-				got := call(f, setup{args: strings.Fields(c.line), now: time.Now})
-				if took := time.Since(begun); got.code != c.code || took != c.took {
-					t.Errorf("exit %d after %v, want %d after %v", got.code, took, c.code, c.took)
-				}
-				checkGolden(t, name, "$ orch "+c.line+"\n"+got.text())
-			})
+			f := checkedFake()
+			c.spoil(f)
+			got := waited(t, f, c.line).want(t, c.code).wantTook(t, c.took, c.took)
+			checkGolden(t, name, got.transcript())
 		})
 	}
 }

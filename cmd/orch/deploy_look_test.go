@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/exit"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
@@ -55,9 +56,7 @@ func TestDeployBesideCompose(t *testing.T) {
 	f := obedientCluster("") // what runs already is not refused
 	deploy(t, f)
 	f.compose = on("vps1", "shop", "postgres:16", "shop_pg", false)
-	if got := deploy(t, f); got.code != 0 {
-		t.Errorf("a service that runs: got %s", got.text())
-	}
+	deploy(t, f).want(t, exit.Done)
 }
 
 // TestDeployRenamed renames a service that has data.
@@ -67,10 +66,7 @@ func TestDeployRenamed(t *testing.T) {
 	f := obedientCluster("")
 	deploy(t, f)
 	testkit.Write(t, "compose.yaml", strings.Replace(databaseFile, "db:", "database:", 1))
-	f.calls = nil
-	if got := deploy(t, f); got.code != 2 || len(f.calls) > 0 || !strings.Contains(got.err, "database would write to shop_pg at the same time as shop-db") || !strings.Contains(got.err, "--prune") {
-		t.Errorf("got %s and %q", got.text(), f.calls)
-	}
+	deploy(t, f).want(t, exit.Usage, "database would write to shop_pg at the same time as shop-db", "--prune").wantCalls(t, "")
 	tasks, failing := f.tasks, ""
 	f.tasks = func(look int) ([]api.Task, error) { // those of a stopped job have ended
 		all, err := tasks(look)
@@ -92,11 +88,9 @@ func TestDeployRenamed(t *testing.T) {
 		{"shop-database", 6, "stop shop-db, put shop-database", "orch rm shop-database && orch restart shop-db goes back to it"},
 		{"", 0, "stop shop-db, put shop-database, remove shop-db", "shop-db stops first"},
 	} {
-		f.jobs, f.calls = slices.DeleteFunc(f.jobs, func(j api.Job) bool { return j.Name == "shop-database" }), nil
+		f.jobs = slices.DeleteFunc(f.jobs, func(j api.Job) bool { return j.Name == "shop-database" })
 		failing = c.failing
-		if got := deploy(t, f, "--prune"); got.code != c.code || strings.Join(f.calls, ", ") != c.calls || !strings.Contains(got.err, c.says) {
-			t.Errorf("got %s and %q, want %s", got.text(), f.calls, c.calls)
-		}
+		deploy(t, f, "--prune").want(t, c.code, c.says).wantCalls(t, c.calls)
 	}
 }
 
@@ -113,7 +107,5 @@ func TestDeployThroughALink(t *testing.T) {
 	f := obedientCluster("")
 	f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Address: "127.0.0.1:7071", Drivers: []string{"docker"}, Allow: []string{api.AllowHostMounts}}}
 	f.compose = map[string][]api.ComposeContainer{"self": {{Name: "shop-db-1", Project: "shop", Volumes: []api.Volume{{Type: "bind", Source: filepath.Join(dir, "pg"), Target: "/data"}}}}}
-	if got := deploy(t, f); got.code != 2 || !strings.Contains(got.err, "docker compose down") {
-		t.Errorf("got %s", got.text())
-	}
+	deploy(t, f).want(t, exit.Usage, "docker compose down")
 }

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/exit"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
@@ -63,10 +64,7 @@ func TestDeployFromElsewhere(t *testing.T) {
 	}
 	first := f.jobs[0].Labels[api.LabelOrigin]
 	shop(t, strings.Replace(web, "nginx", "apache", 1))
-	f.calls = nil
-	if got := deploy(t, f); got.code != 4 || len(f.calls) > 0 || !strings.Contains(got.err, "-p NAME") || !strings.Contains(got.err, "--take-over") || !strings.Contains(got.err, first) {
-		t.Errorf("the second: got %s and %q", got.text(), f.calls)
-	}
+	deploy(t, f).want(t, exit.Refused, "-p NAME", "--take-over", first).wantCalls(t, "")
 	for _, c := range []struct {
 		args string
 		same bool // the project keeps its origin
@@ -78,9 +76,7 @@ func TestDeployFromElsewhere(t *testing.T) {
 	}
 	testkit.Write(t, "compose.yaml", "name: shop\n"+web)
 	f.jobs[0].Labels[api.LabelOrigin] = "n9:/srv/shop"
-	if got := deploy(t, f); got.code != 0 {
-		t.Errorf("with a name in the file: got %s", got.text())
-	}
+	deploy(t, f).want(t, exit.Done)
 }
 
 // TestDeployOfACheckout deploys the same repository from two places.

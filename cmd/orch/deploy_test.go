@@ -93,30 +93,19 @@ func obedientCluster(failing string) *fake {
 // deploy runs orch deploy in virtual time.
 func deploy(t *testing.T, f *fake, args ...string) result {
 	t.Helper()
-	got, _ := inTime(t, f, setup{args: append([]string{"deploy"}, args...)})
-	return got
+	return inTime(t, f, setup{args: append([]string{"deploy"}, args...)})
 }
 
 func TestDeployInOrder(t *testing.T) {
 	shop(t, shopFile)
 	f := obedientCluster("")
-	got := deploy(t, f)
-	if want := "put shop-db, put shop-migrate, put shop-web"; got.code != 0 || strings.Join(f.calls, ", ") != want {
-		t.Errorf("got %q and %s, want %s", f.calls, got.text(), want)
-	}
-	if got.out != "shop-db\nshop-migrate\nshop-web\n" || !strings.Contains(got.err, "3 of 3 services changed") {
-		t.Errorf("got %s", got.text())
-	}
-	f.calls = nil
-	if got = deploy(t, f); got.code != 0 || len(f.calls) > 0 || !strings.Contains(got.err, "shop has not changed") {
-		t.Errorf("again: got %q and %s, want no change", f.calls, got.text())
-	}
+	got := deploy(t, f).want(t, exit.Done, "3 of 3 services changed")
+	got.wantOut(t, "shop-db\nshop-migrate\nshop-web\n").wantCalls(t, "put shop-db, put shop-migrate, put shop-web")
+	deploy(t, f).want(t, exit.Done, "shop has not changed").wantCalls(t, "")
 	i, err := f.find("shop-migrate")
 	testkit.Must(t, err)
 	f.jobs[i].Status = &api.Status{State: api.JobComplete, Wanted: 1, Over: true}
-	if got = deploy(t, f); got.code != 0 || !slices.Equal(f.calls, []string{"restart shop-migrate"}) {
-		t.Errorf("after a service has ended: got %q and %s, want that it runs again", f.calls, got.text())
-	}
+	deploy(t, f).want(t, exit.Done).wantCalls(t, "restart shop-migrate")
 }
 
 // TestDeployNeedsEachOther has a service that is healthy only once another one runs, which starts after it.
@@ -137,10 +126,7 @@ func TestDeployNeedsEachOther(t *testing.T) {
 		}
 		return tasks, err
 	}
-	got := deploy(t, f)
-	if want := "put shop-proxy, put shop-app, put shop-web"; got.code != 0 || strings.Join(f.calls, ", ") != want {
-		t.Errorf("got %q and %s, want %s", f.calls, got.text(), want)
-	}
+	deploy(t, f).want(t, exit.Done).wantCalls(t, "put shop-proxy, put shop-app, put shop-web")
 }
 
 // TestDeployOfADomain wants a warning before the project has its name for good.
@@ -160,64 +146,40 @@ func TestDeploySomeServices(t *testing.T) {
 	testkit.Must(t, os.Mkdir("migrate", 0o755))
 	f := obedientCluster("")
 	f.put(api.Job{Name: "shop-web", Labels: map[string]string{api.LabelProject: "shop"}}, api.WriteOptions{})
-	f.calls = nil
-	if got := deploy(t, f, "migrate", "--prune"); got.code != 0 || strings.Join(f.calls, ", ") != "put shop-db, put shop-migrate" {
-		t.Errorf("got %q and %s, want migrate and what it needs", f.calls, got.text())
-	}
-	if got := deploy(t, f, "wbe"); got.code != exit.Usage || !strings.Contains(got.err, "it has db, migrate, web") {
-		t.Errorf("got %s", got.text())
-	}
-	if got := deploy(t, f, "other.yaml"); got.code != exit.Usage || !strings.Contains(got.err, "there is no file other.yaml") {
-		t.Errorf("got %s", got.text())
-	}
+	deploy(t, f, "migrate", "--prune").want(t, exit.Done).wantCalls(t, "put shop-db, put shop-migrate")
+	deploy(t, f, "wbe").want(t, exit.Usage, "it has db, migrate, web")
+	deploy(t, f, "other.yaml").want(t, exit.Usage, "there is no file other.yaml")
 }
 
 func TestDeployStopsWhereAServiceFails(t *testing.T) {
 	shop(t, shopFile)
-	f := obedientCluster("shop-migrate")
-	got := deploy(t, f)
-	if want := "put shop-db, put shop-migrate"; got.code != exit.Failed || strings.Join(f.calls, ", ") != want {
-		t.Errorf("got %q and %s, want %s", f.calls, got.text(), want)
-	}
-	if !strings.Contains(got.err, "exited with code 3") || !strings.Contains(got.err, "shop-web is left as it is, since it depends on migrate") {
-		t.Errorf("got %s", got.text())
-	}
+	got := deploy(t, obedientCluster("shop-migrate")).wantCalls(t, "put shop-db, put shop-migrate")
+	got.want(t, exit.Failed, "exited with code 3", "shop-web is left as it is, since it depends on migrate")
 }
 
 // TestDeployOfWhatEnds wants a hint for a service that does its work and ends.
 func TestDeployOfWhatEnds(t *testing.T) {
 	shop(t, "services:\n  seed: {image: \"shop:1\", restart: always}\n")
-	if got := deploy(t, obedientCluster("shop-seed")); got.code != exit.Failed || !strings.Contains(got.err, "write restart: on-failure in the file") {
-		t.Errorf("got %s", got.text())
-	}
+	deploy(t, obedientCluster("shop-seed")).want(t, exit.Failed, "write restart: on-failure in the file")
 }
 
 func TestDeployChangesNothingAfterAnError(t *testing.T) {
 	shop(t, shopFile+"    isolation: hyperv\n")
-	f := obedientCluster("")
-	got := deploy(t, f)
-	if got.code != exit.Usage || len(f.calls) > 0 || !strings.Contains(got.err, "error: compose.yaml:13: services.db.isolation") {
-		t.Errorf("got %q and %s", f.calls, got.text())
-	}
+	deploy(t, obedientCluster("")).want(t, exit.Usage, "error: compose.yaml:13: services.db.isolation").wantCalls(t, "")
 }
 
 // TestDeployPrintsFaultsOnLines has a file with a fault whose cause is that there is no .env.
 func TestDeployPrintsFaultsOnLines(t *testing.T) {
 	shop(t, "services:\n  web: {image: \"nginx:1\", volumes: [\"${DATA}:/data\"]}\n")
 	testkit.Write(t, ".env.example", "DATA=./data\n")
-	if got := deploy(t, obedientCluster("")); got.code != exit.Usage || !strings.Contains(got.err, "\nthere is no .env, which sets variables: cp .env.example .env") {
-		t.Errorf("got %s", got.text())
-	}
+	deploy(t, obedientCluster("")).want(t, exit.Usage, "\nthere is no .env, which sets variables: cp .env.example .env")
 }
 
 func TestDeployLeavesJobsOfOthersAlone(t *testing.T) {
 	shop(t, shopFile)
 	f := obedientCluster("")
 	f.jobs = []api.Job{{Name: "shop-web"}}
-	got := deploy(t, f)
-	if got.code != exit.Refused || len(f.calls) > 0 || !strings.Contains(got.err, "does not belong to the project shop") {
-		t.Errorf("got %q and %s", f.calls, got.text())
-	}
+	deploy(t, f).want(t, exit.Refused, "does not belong to the project shop").wantCalls(t, "")
 }
 
 func TestDeployPrunes(t *testing.T) {
@@ -225,13 +187,8 @@ func TestDeployPrunes(t *testing.T) {
 	f := obedientCluster("")
 	f.put(api.Job{Name: "shop-old", Labels: map[string]string{api.LabelProject: "shop"}}, api.WriteOptions{})
 	f.put(api.Job{Name: "blog-old", Labels: map[string]string{api.LabelProject: "blog"}}, api.WriteOptions{})
-	if got := deploy(t, f); got.code != 0 || !strings.Contains(got.err, "shop-old") || !strings.Contains(got.err, "--prune") {
-		t.Errorf("got %s", got.text())
-	}
-	f.calls = nil
-	if got := deploy(t, f, "--prune"); got.code != 0 || strings.Join(f.calls, ", ") != "remove shop-old" {
-		t.Errorf("got %q and %s, want shop-old removed", f.calls, got.text())
-	}
+	deploy(t, f).want(t, exit.Done, "shop-old", "--prune")
+	deploy(t, f, "--prune").want(t, exit.Done).wantCalls(t, "remove shop-old")
 }
 
 // TestDeployBuildsForAll wants the image that was built for one service in all that name it. The builder hands it over
@@ -281,7 +238,7 @@ func TestDeployBuildsOnlyChanges(t *testing.T) {
 		if c.change != "" {
 			testkit.Write(t, c.change, "")
 		}
-		got, _ := inTime(t, f, setup{args: append([]string{"deploy"}, c.args...), env: map[string]string{"LOG": log, "PATH": os.Getenv("PATH")}})
+		got := inTime(t, f, setup{args: append([]string{"deploy"}, c.args...), env: map[string]string{"LOG": log, "PATH": os.Getenv("PATH")}})
 		builds, err := os.ReadFile(log)
 		if err != nil || got.code != 0 || len(builds) != c.builds || f.jobs[0].Image != c.image {
 			t.Errorf("deploy %q after a change of %q: got %d builds and %s (%v), want %d and %s; %s", c.args, c.change, len(builds), f.jobs[0].Image, err, c.builds, c.image, got.text())
@@ -344,7 +301,7 @@ func TestDeployAsksForPermissions(t *testing.T) {
 		f.agentFile = filepath.Join(t.TempDir(), "env")
 		f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "home", Self: true, Status: api.NodeReady, Address: "127.0.0.1:7071"}}
 		testkit.Write(t, f.agentFile, c.before)
-		got, _ := inTime(t, f, setup{args: []string{"deploy"}, stdin: c.answer, terminal: c.terminal})
+		got := inTime(t, f, setup{args: []string{"deploy"}, stdin: c.answer, terminal: c.terminal})
 		if after := readAll(f.agentFile); got.code != c.code || after != c.after || (len(f.jobs) == 2) != (c.code == 0) {
 			t.Errorf("%q: got %s and the file %q, want exit code %d and %q", c.answer, got.text(), after, c.code, c.after)
 		}
@@ -362,14 +319,12 @@ func TestDeployHandsOutDirectories(t *testing.T) {
 	log := filepath.Join(program(t, "docker", docker), "log")
 	f := obedientCluster("")
 	f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Address: "127.0.0.1:7071"}}
-	got, _ := inTime(t, f, setup{args: []string{"deploy"}, env: map[string]string{"LOG": log, "PATH": os.Getenv("PATH")}})
+	got := inTime(t, f, setup{args: []string{"deploy"}, env: map[string]string{"LOG": log, "PATH": os.Getenv("PATH")}})
 	done, err := os.ReadFile(log)
 	if want := "images\nimport\nsrv/html/\nsrv/html/index.html\n"; err != nil || got.code != 0 || string(done) != want {
 		t.Fatalf("docker was asked for %q (%v), want %q; %s", done, err, want, got.text())
 	}
-	if want := "tasks get copies of html: after a change there, run orch deploy again"; !strings.Contains(got.err, want) {
-		t.Errorf("got %s, want %q", got.text(), want)
-	}
+	got.want(t, exit.Done, "tasks get copies of html: after a change there, run orch deploy again")
 	if v := f.jobs[0].Volumes; len(v) != 1 || !v[0].OfImage() || len(f.jobs[0].Constraints) > 0 {
 		t.Errorf("the job mounts %+v and runs only where %q", v, f.jobs[0].Constraints)
 	}

@@ -26,9 +26,7 @@ func TestEvents(t *testing.T) {
 	want := "18:39:06.000  node.failed      vps2: connection refused; 1 task to move\n" +
 		"18:39:06.103  task.placed      web.1@2 → home  0.871 before vps1 0.693\n" +
 		"2025-12-31 18:39:06.000  task.failed      web.0@1 on vps1: \\x1b[31mred\\nline\n"
-	if got.code != 0 || got.out != want || got.err != "# events were missed\n" {
-		t.Errorf("got %s\nwant %s", got.text(), want)
-	}
+	got.want(t, exit.Done).wantOut(t, want).wantErr(t, "# events were missed\n")
 	if asked := f.calls[0]; !strings.Contains(asked, "Since:2026-01-02 18:30:06") || !strings.Contains(asked, "Types:[node task.failed] Job:web Task:web.0@1 Node:vps2 Follow:true") {
 		t.Errorf("asked for %s", asked)
 	}
@@ -51,9 +49,7 @@ func TestEvents(t *testing.T) {
 		"events --since yesterday":             "--since",
 		"events web":                           "takes no",
 	} {
-		if got := orch(happened(), strings.Fields(line)...); got.code != exit.Usage || !strings.Contains(got.err, want) {
-			t.Errorf("%s: got %s\nwant exit 2 and %q", line, got.text(), want)
-		}
+		orch(happened(), strings.Fields(line)...).want(t, exit.Usage, want)
 	}
 }
 
@@ -64,16 +60,10 @@ func TestWaitCommand(t *testing.T) {
 		return j
 	}
 	f := &fake{jobs: []api.Job{job("web", api.JobRunning), job("api", api.JobDegraded)}}
-	if got := orch(f, "wait", "web"); got.code != 0 || got.out != "web\n" || got.err != "" {
-		t.Errorf("got %s", got.text())
-	}
-	got, took := inTime(t, f, setup{args: strings.Fields("wait --timeout 3s web api")})
-	if got.code != exit.Waiting || got.out != "web\n" || !strings.Contains(got.err, "api is not running: degraded: no room") || took < 3*time.Second || took > 4*time.Second {
-		t.Errorf("after %v: %s", took, got.text())
-	}
+	orch(f, "wait", "web").want(t, exit.Done).wantOut(t, "web\n").wantErr(t, "")
+	got := waited(t, f, "wait --timeout 3s web api")
+	got.want(t, exit.Waiting, "api is not running: degraded: no room").wantOut(t, "web\n").wantTook(t, 3*time.Second, 4*time.Second)
 	for line, want := range map[string]int{"wait none": exit.NotFound, "wait": exit.Usage, "wait --for ever web": exit.Usage} {
-		if got := orch(f, strings.Fields(line)...); got.code != want {
-			t.Errorf("%s: got %s, want exit %d", line, got.text(), want)
-		}
+		orch(f, strings.Fields(line)...).want(t, want)
 	}
 }

@@ -4,12 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/exit"
 )
 
 // Exec ends with the last word of the command as its exit code. It does not find the program nosuch.
@@ -35,12 +34,8 @@ func (f *fake) Exec(_ context.Context, name string, e api.Exec, c api.ExecClient
 // TestTaskByNode gives the task of a global job the name of its node.
 func TestTaskByNode(t *testing.T) {
 	f := &fake{nodes: []api.Node{{ID: "12D3KooWQYhTNQdmr3ArTeUHRYzFg94BKyTkoWBDWez9kSCVe2Xo", Name: "n1"}}}
-	if got := orch(f, "exec", "agent.n1", "0"); got.code != 0 || !slices.Equal(f.calls, []string{`agent.QYhTNQdm ["0"] map[]`}) {
-		t.Errorf("got the calls %q and %s", f.calls, got.text())
-	}
-	if got := orch(f, "exec", "agent.n2", "sh"); got.code != 125 || !strings.Contains(got.err, "is neither a job nor a task") {
-		t.Errorf("with an unknown node: %s", got.text())
-	}
+	orch(f, "exec", "agent.n1", "0").want(t, exit.Done).wantCalls(t, `agent.QYhTNQdm ["0"] map[]`)
+	orch(f, "exec", "agent.n2", "sh").want(t, exit.NoExec, "is neither a job nor a task")
 }
 
 // The exit code is that of the command, and 125 for all errors of orch.
@@ -60,14 +55,7 @@ func TestExec(t *testing.T) {
 		{[]string{"-it", "web", "sh"}, nil, 125, "", "error: -t with -i needs a terminal, and stdin is none: leave out -t\nhint: orch exec --help shows how it is used\n", ""},
 		{[]string{"--detach", "web", "sh"}, nil, 125, "", "error: unknown flag: --detach\nhint: orch exec --help shows how it is used\n", ""},
 	} {
-		f := &fake{err: c.fails}
-		got := orch(f, append([]string{"exec"}, c.words...)...)
-		call := ""
-		if len(f.calls) > 0 {
-			call = f.calls[0]
-		}
-		if got.code != c.code || got.out != c.out || got.err != c.err || call != c.call {
-			t.Errorf("orch exec %q: got code %d, %q, %q and the call %q; want %d, %q, %q and %q", c.words, got.code, got.out, got.err, call, c.code, c.out, c.err, c.call)
-		}
+		got := orch(&fake{err: c.fails}, append([]string{"exec"}, c.words...)...)
+		got.want(t, c.code).wantOut(t, c.out).wantErr(t, c.err).wantCalls(t, c.call)
 	}
 }

@@ -1,22 +1,15 @@
 package main
 
-// The tests of the commands are in package main, since a program exports nothing. They run
-// whole command lines with execute.
-
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http/httptest"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
-	"testing"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -596,81 +589,6 @@ func (f *fake) Raw(_ context.Context, path string) ([]byte, error) {
 		return nil, &e
 	}
 	return w.Body.Bytes(), nil
-}
-
-// A result is the exit code and the output of a command line.
-type result struct {
-	code     int
-	out, err string
-}
-
-// A setup is a command line and its environment.
-type setup struct {
-	ctx      context.Context
-	env      map[string]string
-	stdin    string
-	now      func() time.Time
-	terminal bool
-	args     []string
-}
-
-// newEnv returns a world without a terminal that has these variables, and whose output is lost.
-func newEnv(variables map[string]string) *Env {
-	var environ []string
-	for key, value := range variables {
-		environ = append(environ, key+"="+value)
-	}
-	return &Env{
-		Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: io.Discard,
-		Getenv:     func(key string) string { return variables[key] },
-		Environ:    func() []string { return environ },
-		IsTerminal: func(any) bool { return false },
-		Now:        func() time.Time { return base },
-	}
-}
-
-// call runs a command line against f, or over HTTP if f is nil.
-func call(f *fake, s setup) result {
-	var out, errs bytes.Buffer
-	env := newEnv(s.env)
-	env.Stdin, env.Stdout, env.Stderr = strings.NewReader(s.stdin), &out, &errs
-	env.IsTerminal = func(any) bool { return s.terminal }
-	if s.now != nil {
-		env.Now = s.now
-	}
-	if f != nil {
-		env.agentFile = f.agentFile
-		env.connect = func(endpoints []string, token string) (client, error) {
-			if _, err := rest.NewClient(endpoints, token); err != nil {
-				return nil, err
-			}
-			f.token, f.endpoints = token, endpoints
-			return f, nil
-		}
-	}
-	if s.ctx == nil {
-		s.ctx = context.Background()
-	}
-	code := execute(s.ctx, env, s.args)
-	return result{code, out.String(), errs.String()}
-}
-
-// orch runs a command line against f.
-func orch(f *fake, args ...string) result { return call(f, setup{args: args}) }
-
-// checkGolden compares got with testdata/name.golden, or writes it if the
-// environment has UPDATE_GOLDEN.
-func checkGolden(t *testing.T, name, got string) {
-	t.Helper()
-	file := filepath.Join("testdata", name+".golden")
-	if want := testkit.Golden(t, file, got); got != want {
-		t.Errorf("got:\n%s\nwant, as in %s:\n%s", got, file, want)
-	}
-}
-
-// text is r as in golden files.
-func (r result) text() string {
-	return fmt.Sprintf("%s--- stderr\n%s--- exit %d\n", r.out, r.err, r.code)
 }
 
 // task makes a task of web.

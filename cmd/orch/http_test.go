@@ -54,17 +54,10 @@ func TestOverHTTP(t *testing.T) {
 	if got := call(nil, setup{env: env, args: strings.Fields("jobs -o json -f type=batch")}); !strings.HasPrefix(got.out, `[{"name":"nightly"`) || strings.Contains(got.out, `"web"`) {
 		t.Errorf("filtered: got %s", got.text())
 	}
-	if got := call(nil, setup{env: env, args: strings.Fields("run --name web --stable 0 nginx")}); got.code != exit.Refused || !strings.Contains(got.err, "the name is taken (generation 4") {
-		t.Errorf("run: got %s", got.text())
-	}
-	if got := call(nil, setup{env: env, args: strings.Fields("ps nosuch")}); got.code != exit.NotFound || !strings.Contains(got.err, "error: cannot list tasks: there is no job nosuch\nhint: orch jobs") {
-		t.Errorf("ps of no job: got %s", got.text())
-	}
+	call(nil, setup{env: env, args: strings.Fields("run --name web --stable 0 nginx")}).want(t, exit.Refused, "the name is taken (generation 4")
+	got := call(nil, setup{env: env, args: strings.Fields("ps nosuch")})
+	got.want(t, exit.NotFound, "error: cannot list tasks: there is no job nosuch\nhint: orch jobs")
 	env["ORCH_TOKEN"] = "wrong"
-	if got := call(nil, setup{env: env, args: []string{"jobs"}}); got.code != exit.Forbidden {
-		t.Errorf("with a wrong token: got %s", got.text())
-	}
-	if got := call(nil, setup{env: env, args: []string{"--api", testkit.Nobody(t), "jobs"}}); got.code != exit.Unreachable || !strings.Contains(got.err, "hint: is a node running there?") {
-		t.Errorf("where nobody listens: got %s", got.text())
-	}
+	call(nil, setup{env: env, args: []string{"jobs"}}).want(t, exit.Forbidden)
+	call(nil, setup{env: env, args: []string{"--api", testkit.Nobody(t), "jobs"}}).want(t, exit.Unreachable, "hint: is a node running there?")
 }

@@ -38,8 +38,6 @@ func TestImagePush(t *testing.T) {
 		"image push app:2":    {exit.NotFound, "node n1 has no image app:2"},
 		"image push":          {exit.Usage, "an image is missing"},
 	} {
-		if got := orch(&fake{}, strings.Fields(line)...); got.code != want.code || got.out != "" || !strings.Contains(got.err, want.says) {
-			t.Errorf("%s: got %s\nwant exit %d and %q", line, got.text(), want.code, want.says)
-		}
+		orch(&fake{}, strings.Fields(line)...).want(t, want.code, want.says).wantOut(t, "")
 	}
 }

@@ -18,10 +18,7 @@ func TestInspect(t *testing.T) {
 		"inspect --type node -o name home":                    "Zx7TbRn1\n",
 		"node inspect -o name old vps2":                       "Hc81LmPq\nJk29dQwE\n",
 	} {
-		got := orch(f, strings.Fields(line)...)
-		if got.out != want || got.code != 0 {
-			t.Errorf("orch %s: got %s\nwant %q", line, got.text(), want)
-		}
+		orch(f, strings.Fields(line)...).want(t, exit.Done).wantOut(t, want)
 	}
 	got := orch(f, "inspect", "web", "web.1", "vps1")
 	var all []map[string]any
@@ -39,27 +36,16 @@ func TestInspect(t *testing.T) {
 
 func TestInspectOfWhatIsNotThere(t *testing.T) {
 	got := orch(exampleCluster(), "inspect", "nosuch", "web", "a/b\x1b")
-	if got.code != exit.NotFound || !strings.HasPrefix(got.out, "[\n    {\n        \"name\": \"web\"") {
-		t.Errorf("got %s, want what is there, and exit %d", got.text(), exit.NotFound)
+	if !strings.HasPrefix(got.out, "[\n    {\n        \"name\": \"web\"") {
+		t.Errorf("got %s, want what is there", got.text())
 	}
-	for _, want := range []string{
+	got.want(t, exit.NotFound,
 		"error: cannot inspect \"nosuch\": there is no job, task or node of that name\nhint: orch jobs",
-		`error: cannot inspect "a/b\x1b": there is no`,
-	} {
-		if !strings.Contains(got.err, want) {
-			t.Errorf("got %q on stderr, want %q", got.err, want)
-		}
-	}
-	if got := orch(&fake{err: api.Errorf(api.VolumeNotFound, "no volume is named pgdata")}, "volume", "inspect", "pgdata"); got.code != exit.NotFound {
-		t.Errorf("a volume that is not there: got %s, want exit %d", got.text(), exit.NotFound)
-	}
-	if got := orch(exampleCluster(), "node", "inspect", "web"); got.code != exit.NotFound || got.out != "[]\n" || !strings.Contains(got.err, "there is no node web") {
-		t.Errorf("of no node: got %s", got.text())
-	}
+		`error: cannot inspect "a/b\x1b": there is no`)
+	orch(&fake{err: api.Errorf(api.VolumeNotFound, "no volume is named pgdata")}, "volume", "inspect", "pgdata").want(t, exit.NotFound)
+	orch(exampleCluster(), "node", "inspect", "web").want(t, exit.NotFound, "there is no node web").wantOut(t, "[]\n")
 	got = orch(exampleCluster(), strings.Fields("inspect web --format {{.Nmae}}")...)
-	if got.code != exit.Error || !strings.Contains(got.err, "there is no field .Nmae; there are .Name .Type") {
-		t.Errorf("of no field: got %s", got.text())
-	}
+	got.want(t, exit.Error, "there is no field .Nmae; there are .Name .Type")
 }
 
 // TestNamesOfLists tries other names of the commands that list things.
@@ -67,9 +53,7 @@ func TestNamesOfLists(t *testing.T) {
 	for _, lines := range [][]string{{"jobs", "ls", "job ls"}, {"nodes", "node ls", "node list"}} {
 		want := orch(exampleCluster(), lines[0])
 		for _, line := range lines[1:] {
-			if got := orch(exampleCluster(), strings.Fields(line)...); got.out != want.out || got.code != 0 {
-				t.Errorf("orch %s: got %s, want what orch %s prints", line, got.text(), lines[0])
-			}
+			orch(exampleCluster(), strings.Fields(line)...).want(t, exit.Done).wantOut(t, want.out)
 		}
 	}
 }
@@ -77,15 +61,9 @@ func TestNamesOfLists(t *testing.T) {
 func TestTasksOfANode(t *testing.T) {
 	f := exampleCluster()
 	for _, name := range []string{"vps1", "self", string(f.nodes[0].ID)} {
-		if got := orch(f, "ps", "-q", "-f", "node="+name); got.code != 0 || got.out != "web.0\n" {
-			t.Errorf("node=%s: got %s", name, got.text())
-		}
+		orch(f, "ps", "-q", "-f", "node="+name).want(t, exit.Done).wantOut(t, "web.0\n")
 	}
-	if got := orch(f, "ps", "-f", "node=vps9"); got.code != exit.NotFound || !strings.Contains(got.err, "there is no node vps9") {
-		t.Errorf("node=vps9: got %s", got.text())
-	}
+	orch(f, "ps", "-f", "node=vps9").want(t, exit.NotFound, "there is no node vps9")
 	f.tasks = steps(nil)
-	if got := orch(f, "ps", "-q"); got.code != 0 || got.out != "" {
-		t.Errorf("without tasks: got %s", got.text())
-	}
+	orch(f, "ps", "-q").want(t, exit.Done).wantOut(t, "")
 }

@@ -44,12 +44,8 @@ func TestLogsOfAJob(t *testing.T) {
 		line("web.0", "one"), line("web.10", "two"), missing("web.1", "n2", api.NodeUnreachable, "node unreachable"),
 		missing("web.10", "n1", api.NodeUnreachable, "node unreachable"), missing("web.2", "", api.TaskNotFound, "it is pending"), line("web.0", "three"))
 	got := orch(f, "logs", "web")
-	if want := "web.0 | one\nweb.10 | two\nweb.0  | three\n"; got.code != 0 || got.out != want {
-		t.Errorf("got %s\nwant\n%s", got.text(), want)
-	}
-	if want := "n2: no logs (node unreachable): web.1\nn1: no more logs (node unreachable): web.10\nweb.2: no logs (it is pending)\n"; got.err != want {
-		t.Errorf("got on stderr\n%swant\n%s", got.err, want)
-	}
+	got.want(t, exit.Done).wantOut(t, "web.0 | one\nweb.10 | two\nweb.0  | three\n")
+	got.wantErr(t, "n2: no logs (node unreachable): web.1\nn1: no more logs (node unreachable): web.10\nweb.2: no logs (it is pending)\n")
 	if asked.Tail != 100 || !slices.Equal(*names, []string{"web"}) {
 		t.Errorf("asked for %v with %+v", *names, *asked)
 	}
@@ -64,9 +60,7 @@ func TestLogsOfOneTask(t *testing.T) {
 	half.Partial = true
 	f, _, asked := writes(nil, half, line("web.0", "whole\t\x1b[31mred\x1b[0m\x1b[H\r"), half, line("web.1", "\xffx"))
 	got := orch(f, strings.Fields("logs -t -n 7 --since 2026-01-02T00:00:00Z --until 6s web.0")...)
-	if want := "2026-01-02T18:40:06Z half whole\tred\\x1b[H\n2026-01-02T18:40:06Z half \n2026-01-02T18:40:06Z \ufffdx\n"; got.out != want || got.code != 0 {
-		t.Errorf("got %s, want %q", got.text(), want)
-	}
+	got.want(t, exit.Done).wantOut(t, "2026-01-02T18:40:06Z half whole\tred\\x1b[H\n2026-01-02T18:40:06Z half \n2026-01-02T18:40:06Z \ufffdx\n")
 	if asked.Tail != 7 || asked.Follow || !asked.Since.Equal(time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)) || !asked.Until.Equal(base.Add(-6*time.Second)) {
 		t.Errorf("asked with %+v", *asked)
 	}
@@ -87,9 +81,7 @@ func TestLogsWithAText(t *testing.T) {
 	}
 	f, _, _ = writes(nil)
 	got = orch(f, "logs", "--grep", "warn|err", "web.0")
-	if want := "no line has the text warn|err; --grep takes no regular expressions\n"; got.code != 0 || got.out != "" || got.err != want {
-		t.Errorf("a regular expression: got %s, want %s", got.text(), want)
-	}
+	got.want(t, exit.Done).wantOut(t, "").wantErr(t, "no line has the text warn|err; --grep takes no regular expressions\n")
 }
 
 // Nodes of the second release do not know projects. They are asked for the jobs.
@@ -131,17 +123,13 @@ func TestLogsThatCannotBeRead(t *testing.T) {
 		{nil, "logs web -n -1", exit.Usage, "neither a number of lines nor all"},
 	} {
 		f, _, _ := writes(c.end)
-		if got := orch(f, strings.Fields(c.line)...); got.code != c.code || got.out != "" || !strings.Contains(got.err, c.says) {
-			t.Errorf("%s: got %s\nwant exit %d and %q", c.line, got.text(), c.code, c.says)
-		}
+		orch(f, strings.Fields(c.line)...).want(t, c.code, c.says).wantOut(t, "")
 	}
 }
 
 func TestFollowedLogsEndWithCtrlC(t *testing.T) {
 	f, _, asked := writes(nil, line("web.0", "one"))
-	ctx, interrupt := context.WithCancel(t.Context())
-	defer time.AfterFunc(10*time.Millisecond, interrupt).Stop()
-	got := call(f, setup{ctx: ctx, args: []string{"logs", "-f", "web"}})
+	got := inTime(t, f, setup{interrupt: 10 * time.Millisecond, args: []string{"logs", "-f", "web"}})
 	if got.out != "web.0 | one\n" || got.err != "" || got.code != exit.Interrupted || !asked.Follow {
 		t.Errorf("got %s, asked with %+v", got.text(), *asked)
 	}

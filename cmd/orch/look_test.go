@@ -134,7 +134,7 @@ func TestGolden(t *testing.T) {
 		"node-rm-not":      "node rm vps9",
 	} {
 		t.Run(name, func(t *testing.T) {
-			checkGolden(t, name, "$ orch "+line+"\n"+orch(exampleCluster(), strings.Fields(line)...).text())
+			checkGolden(t, name, orch(exampleCluster(), strings.Fields(line)...).transcript())
 		})
 	}
 }
@@ -168,9 +168,7 @@ func TestRemoteNamesCannotDriveTheTerminal(t *testing.T) {
 	if !strings.Contains(got.out, `vps1\x1b[2J\u202e\n *`) {
 		t.Errorf("got %q, want the name with escapes", got.out)
 	}
-	if !strings.Contains(got.err, "sees none of the other nodes (it knows 3)") {
-		t.Errorf("got %q on stderr, want a warning that the node is isolated", got.err)
-	}
+	got.want(t, exit.Done, "sees none of the other nodes (it knows 3)")
 }
 
 func TestVersion(t *testing.T) {
@@ -185,14 +183,10 @@ func TestVersion(t *testing.T) {
 		t.Errorf("without a node: got %s", got.text())
 	}
 	f.err = api.Errorf(api.Unauthorized, "no token")
-	if got = orch(f, "version"); got.code != exit.Forbidden {
-		t.Errorf("without a token: got %s", got.text())
-	}
+	orch(f, "version").want(t, exit.Forbidden)
 }
 
 func TestNodesSaysWhoseViewItIs(t *testing.T) {
 	got := call(exampleCluster(), setup{args: []string{"nodes", "--color", "never"}, terminal: true})
-	if got.code != 0 || got.err != "# seen from vps1, 3 of 4 alive\n" {
-		t.Errorf("on a terminal: got %s", got.text())
-	}
+	got.want(t, exit.Done).wantErr(t, "# seen from vps1, 3 of 4 alive\n")
 }

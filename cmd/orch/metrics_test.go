@@ -187,7 +187,5 @@ func TestProfiles(t *testing.T) {
 		t.Errorf("without --pprof: %d", status)
 	}
 	got := call(nil, setup{args: []string{"start", "--pprof", "--api", "0.0.0.0:7070", "--data-dir", t.TempDir()}})
-	if got.code != exit.Usage || !strings.Contains(got.err, "--pprof") {
-		t.Errorf("beyond loopback: got %s", got.text())
-	}
+	got.want(t, exit.Usage, "--pprof")
 }

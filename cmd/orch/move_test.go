@@ -1,7 +1,6 @@
 package main
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
@@ -23,9 +22,6 @@ func TestMove(t *testing.T) {
 		"move web.0 a b":   {exit.Usage, "", `"b" is one word too many`, ""},
 	} {
 		f := withJobs(steps([]api.Task{task(0, api.Running, "n1")}), "web")
-		got, _ := inTime(t, f, setup{args: strings.Fields(line)})
-		if got.code != want.code || got.out != want.out || !strings.Contains(got.err, want.says) || strings.Join(f.calls, "; ") != want.did {
-			t.Errorf("%s: got %s, called %q; want exit %d, %q and %q", line, got.text(), f.calls, want.code, want.says, want.did)
-		}
+		waited(t, f, line).want(t, want.code, want.says).wantOut(t, want.out).wantCalls(t, want.did)
 	}
 }

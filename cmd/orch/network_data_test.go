@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/exit"
 )
 
 const nfsFile = `services:
@@ -32,7 +33,5 @@ func TestWarningOfTwoWriters(t *testing.T) {
 	}
 	f := exampleCluster()
 	f.volumes = []api.VolumeCopy{{Name: "pg", Shared: true}} // somebody has made it with docker volume create
-	if got := orch(f, "run", "-d", "--name", "db", "-v", "pg:/data", "postgres:17"); got.code != 0 || !strings.Contains(got.err, warning) || !strings.Contains(got.err, "orch update db --on-partition freeze") {
-		t.Errorf("got %s, want a warning", got.text())
-	}
+	orch(f, "run", "-d", "--name", "db", "-v", "pg:/data", "postgres:17").want(t, exit.Done, warning, "orch update db --on-partition freeze")
 }

@@ -35,10 +35,7 @@ func TestForms(t *testing.T) {
 		for i := range words {
 			words[i] = strings.ReplaceAll(words[i], "_", " ")
 		}
-		got := orch(exampleCluster(), words...)
-		if got.code != 0 || got.out != want {
-			t.Errorf("orch %s: got %s\nwant %q", line, got.text(), want)
-		}
+		orch(exampleCluster(), words...).want(t, exit.Done).wantOut(t, want)
 	}
 }
 
@@ -53,9 +50,7 @@ func TestOneHeaderForSeveralJobs(t *testing.T) {
 func TestJobsOfAProject(t *testing.T) {
 	f := exampleCluster()
 	f.jobs[1].Labels = map[string]string{api.LabelProject: "shop"}
-	if got := orch(f, "jobs", "-q", "-f", "project=shop"); got.code != 0 || got.out != f.jobs[1].Name+"\n" {
-		t.Errorf("got %s, want %s alone", got.text(), f.jobs[1].Name)
-	}
+	orch(f, "jobs", "-q", "-f", "project=shop").want(t, exit.Done).wantOut(t, f.jobs[1].Name+"\n")
 }
 
 // If one node cannot be changed, the others still are.
@@ -99,9 +94,7 @@ func TestPsShowsHealth(t *testing.T) {
 			t.Errorf("web.%d is shown as %q, want %q", i, line, want)
 		}
 	}
-	if got := orch(f, "ps", "--format", "{{.State}} {{.Health}}"); got.out != "running \nrunning starting\nrunning healthy\nrunning unhealthy\n" {
-		t.Errorf("programs get %q", got.out)
-	}
+	orch(f, "ps", "--format", "{{.State}} {{.Health}}").wantOut(t, "running \nrunning starting\nrunning healthy\nrunning unhealthy\n")
 }
 
 // TestCSV reads the output with a CSV reader, whatever characters are in it.
@@ -217,9 +210,7 @@ func TestWatchPrintsChanges(t *testing.T) {
 	one := func(ts ...api.Task) []api.Task { return ts }
 	looks := steps(one(starting, other), one(starting, other), one(running, other), one(other))
 	got := watched(t, newCluster(looks), false, "ps -w --format {{.ID}}:{{.State}}")
-	if got.out != "web.0:starting\nweb.1:running\nweb.0:running\n" {
-		t.Errorf("got %s, want each change once", got.text())
-	}
+	got.wantOut(t, "web.0:starting\nweb.1:running\nweb.0:running\n") // each change once
 	got = watched(t, newCluster(looks), false, "ps -w")
 	lines := strings.Split(strings.TrimSpace(got.out), "\n")
 	if len(lines) != 5 || !strings.HasPrefix(lines[0], "TIME ") || !strings.HasPrefix(lines[3], "2000-01-01T00:00:02Z  web.0  home  running") ||
@@ -248,9 +239,7 @@ func TestWatchWarnsOnce(t *testing.T) {
 func TestUnsyncedNodesAreTold(t *testing.T) {
 	f := exampleCluster()
 	f.view.Synced = false
-	if got := orch(f, "jobs"); got.code != 0 || !strings.Contains(got.err, "warning: vps1 has started and not yet heard from another node") {
-		t.Errorf("got %s", got.text())
-	}
+	orch(f, "jobs").want(t, exit.Done, "warning: vps1 has started and not yet heard from another node")
 }
 
 // With -o json, errors are JSON as well.

@@ -31,7 +31,5 @@ func TestPortsShowTheirAddress(t *testing.T) {
 // no machine has such an address.
 func TestPublishOnIsAnAddressOfThisMachine(t *testing.T) {
 	got := call(newCluster(nil), setup{args: []string{"start", "--data-dir", t.TempDir() + "/new", "--publish-on", "203.0.113.9"}})
-	if want := "--publish-on 203.0.113.9: this machine does not have that address (it has 127.0.0.1"; got.code != exit.Error || !strings.Contains(got.err, want) {
-		t.Errorf("got %s, want exit code %d and %q", got.text(), exit.Error, want)
-	}
+	got.want(t, exit.Error, "--publish-on 203.0.113.9: this machine does not have that address (it has 127.0.0.1")
 }

@@ -46,15 +46,15 @@ func TestRecover(t *testing.T) {
 		"recover-node":    {"recover --node n2 -o json", nil, exit.Done, ""},
 		"recover-taken":   {"recover -o name", func(f *fake) { f.asides["n2"][0].Taken = true }, exit.Done, ""},
 		"recover-silent":  {"recover -o csv", func(f *fake) { f.nodes[1].Status, f.mute = api.NodeFailed, "n1" }, exit.Error, ""},
-		"recover-job":     {"recover web", nil, exit.Done, "restore web of aside-2.json from n3; submit web"},
-		"recover-of-node": {"recover -d --node n2 web", nil, exit.Done, "restore web of aside-1.json from n2; submit web"},
+		"recover-job":     {"recover web", nil, exit.Done, "restore web of aside-2.json from n3, submit web"},
+		"recover-of-node": {"recover -d --node n2 web", nil, exit.Done, "restore web of aside-1.json from n2, submit web"},
 		"recover-file": {"recover -d /var/lib/orch/aside/aside-2.json", nil, exit.Done,
-			"restore nightly of aside-2.json from n3; submit nightly; restore web of aside-2.json from n3; submit web"},
+			"restore nightly of aside-2.json from n3, submit nightly, restore web of aside-2.json from n3, submit web"},
 		"recover-not":    {"recover nosuch", nil, exit.NotFound, ""},
 		"recover-broken": {"recover aside-9.json", nil, exit.NotFound, ""},
 		"recover-exists": {"recover -d web nightly", func(f *fake) {
 			f.jobs = []api.Job{{Name: "web", Generation: 9, CreatedAt: base.Add(-time.Minute)}}
-		}, exit.Refused, "restore nightly of aside-2.json from n3; submit nightly; restore web of aside-2.json from n3"},
+		}, exit.Refused, "restore nightly of aside-2.json from n3, submit nightly, restore web of aside-2.json from n3"},
 		"recover-stopped": {"recover web", func(f *fake) {
 			f.asides["n3"][0].Stopped = true
 			f.after = func(f *fake) {
@@ -62,25 +62,20 @@ func TestRecover(t *testing.T) {
 					f.jobs[0].Status = &api.Status{State: api.JobStopped}
 				}
 			}
-		}, exit.Done, "restore web of aside-2.json from n3; submit web"},
+		}, exit.Done, "restore web of aside-2.json from n3, submit web"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := recoverable()
 			if c.spoil != nil {
 				c.spoil(f)
 			}
-			got := orch(f, strings.Fields(c.line)...)
-			if calls := strings.Join(f.calls, "; "); got.code != c.code || calls != c.calls {
-				t.Errorf("exit %d after %q, want %d after %q", got.code, calls, c.code, c.calls)
-			}
-			checkGolden(t, name, "$ orch "+c.line+"\n"+got.text())
+			got := orch(f, strings.Fields(c.line)...).want(t, c.code).wantCalls(t, c.calls)
+			checkGolden(t, name, got.transcript())
 		})
 	}
 	f := recoverable()
 	f.err = errUnreachable()
-	if got := orch(f, "recover", "web"); got.code != exit.Unreachable || len(f.calls) > 0 {
-		t.Errorf("where nobody answers: got %s", got.text())
-	}
+	orch(f, "recover", "web").want(t, exit.Unreachable).wantCalls(t, "")
 }
 
 // If several nodes have set a job aside, its latest version is restored.

@@ -65,9 +65,7 @@ func TestRefusals(t *testing.T) {
 		{"ps", strings.TrimPrefix(refusing.URL, "http://"), right, exit.Error, "not in the form of orch's API (is that its address?)", ""},
 	} {
 		got := call(nil, setup{env: map[string]string{"ORCH_API": c.api, "ORCH_TOKEN": c.token}, args: strings.Fields(c.line)})
-		if got.code != c.code || got.out != "" {
-			t.Errorf("orch %s at %s: got exit %d and %q on stdout, want %d and nothing", c.line, c.api, got.code, got.out, c.code)
-		}
+		got.want(t, c.code).wantOut(t, "")
 		first, rest, _ := strings.Cut(got.err, "\n")
 		if !strings.HasPrefix(first, "error: ") || !strings.Contains(first, c.words) || !strings.Contains(rest, c.hint) || c.hint != "" && !strings.HasPrefix(rest, "hint: ") {
 			t.Errorf("orch %s at %s: got %q, want %q and the hint %q", c.line, c.api, got.err, c.words, c.hint)

@@ -12,14 +12,8 @@ func TestRestartOfATask(t *testing.T) {
 	cluster := func(state api.TaskState) *fake {
 		return withJobs(steps([]api.Task{task(0, state, "n1")}), "web")
 	}
-	got, _ := inTime(t, cluster(api.Running), setup{args: strings.Fields("restart web.0")})
-	if got.code != 0 || got.out != "web.0\n" || got.err != "" {
-		t.Errorf("got %s", got.text())
-	}
-	f := cluster(api.Running)
-	if got = orch(f, "restart", "-d", "web.0"); got.code != 0 || got.out != "web.0\n" || len(f.calls) != 1 {
-		t.Errorf("detached: got %s, called %v", got.text(), f.calls)
-	}
+	waited(t, cluster(api.Running), "restart web.0").want(t, exit.Done).wantOut(t, "web.0\n").wantErr(t, "")
+	orch(cluster(api.Running), "restart", "-d", "web.0").want(t, exit.Done).wantOut(t, "web.0\n").wantCalls(t, "restart task web.0")
 	for line, want := range map[string]struct {
 		code int
 		says string
@@ -30,8 +24,6 @@ func TestRestartOfATask(t *testing.T) {
 		"restart web.0 Web":     {exit.Usage, "not the name of a job"},
 		"restart web.0 -o json": {exit.Usage, "orch inspect web.0 shows one"},
 	} {
-		if got := orch(cluster(api.Failed), strings.Fields(line)...); got.code != want.code || !strings.Contains(got.err, want.says) {
-			t.Errorf("%s: got %s\nwant exit %d and %q", line, got.text(), want.code, want.says)
-		}
+		orch(cluster(api.Failed), strings.Fields(line)...).want(t, want.code, want.says)
 	}
 }

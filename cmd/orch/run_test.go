@@ -1,11 +1,9 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -26,18 +24,6 @@ func newCluster(tasks func(look int) ([]api.Task, error)) *fake {
 // steps returns other tasks at each poll, and those of the last step from then on.
 func steps(looks ...[]api.Task) func(int) ([]api.Task, error) {
 	return func(n int) ([]api.Task, error) { return looks[min(n, len(looks))-1], nil }
-}
-
-// inTime runs a command line in virtual time, and returns how long it took.
-func inTime(t *testing.T, f *fake, s setup) (got result, took time.Duration) {
-	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		start := time.Now()
-		s.now = func() time.Time { return time.Now().UTC() }
-		got = call(f, s)
-		took = time.Since(start)
-	})
-	return got, took
 }
 
 func TestRun(t *testing.T) {
@@ -77,11 +63,8 @@ func TestRun(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := newCluster(steps(c.looks...))
 			f.disks = c.disks
-			got, took := inTime(t, f, setup{args: strings.Fields(c.line)})
-			if took < c.took[0] || took > c.took[1] {
-				t.Errorf("took %s, want %s to %s", took, c.took[0], c.took[1])
-			}
-			checkGolden(t, name, "$ orch "+c.line+"\n"+got.text())
+			got := waited(t, f, c.line).wantTook(t, c.took[0], c.took[1])
+			checkGolden(t, name, got.transcript())
 		})
 	}
 }
@@ -95,7 +78,7 @@ func TestRunWarnsOfPorts(t *testing.T) {
 	}
 	const want = "warning: web runs, but port 80 of this node cannot be opened\n"
 	for flag, warns := range map[string]bool{"--ingress": true, "-p": false} {
-		got, _ := inTime(t, f, setup{args: []string{"run", "--name", "web", flag, "80:80", "nginx"}})
+		got := inTime(t, f, setup{args: []string{"run", "--name", "web", flag, "80:80", "nginx"}})
 		if got.code != 0 || strings.Contains(got.err, want) != warns || strings.Contains(got.err, "port 81") {
 			t.Errorf("%s: got %s, want the warning: %v", flag, got.text(), warns)
 		}
@@ -115,36 +98,26 @@ func TestRunIsRefused(t *testing.T) {
 		"run-invalid":     {err: &api.Error{Code: api.UnknownField, Detail: "the body has fields that this version does not know", Fields: []api.FieldError{{Pointer: "#/pack", Detail: "is not a known field"}}, Hint: "this node runs orch 0.0.9"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			checkGolden(t, name, "$ orch run --name web nginx\n"+orch(f, "run", "--name", "web", "nginx").text())
+			checkGolden(t, name, orch(f, "run", "--name", "web", "nginx").transcript())
 		})
 	}
 	got := orch(&fake{jobs: []api.Job{taken}}, "run", "-o", "json", "--name", "web", "nginx")
-	if !strings.Contains(got.err, `#job_exists","title":"the job exists","status":409,"detail":"the name is taken`) || got.code != exit.Refused {
-		t.Errorf("with -o json: got %s, want the problem as JSON", got.text())
-	}
+	got.want(t, exit.Refused, `#job_exists","title":"the job exists","status":409,"detail":"the name is taken`)
 }
 
 func TestRunIsInterrupted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithCancel(t.Context())
-		time.AfterFunc(time.Second, cancel)
-		f := newCluster(steps([]api.Task{task(0, api.Pulling, "home")}))
-		got := call(f, setup{ctx: ctx, now: time.Now, args: []string{"run", "--name", "web", "nginx"}})
-		if got.code != exit.Interrupted || got.out != "" || !strings.Contains(got.err, "web goes on without being watched") {
-			t.Errorf("got %s", got.text())
-		}
-	})
+	f := newCluster(steps([]api.Task{task(0, api.Pulling, "home")}))
+	got := inTime(t, f, setup{interrupt: time.Second, args: []string{"run", "--name", "web", "nginx"}})
+	got.want(t, exit.Interrupted, "web goes on without being watched").wantOut(t, "")
 }
 
 func TestRunIsDrawnInPlaceOnATerminal(t *testing.T) {
 	f := newCluster(steps([]api.Task{task(0, api.Starting, "home")}, []api.Task{task(0, api.Starting, "home")}, []api.Task{task(0, api.Running, "home")}))
-	got, _ := inTime(t, f, setup{terminal: true, args: []string{"run", "--name", "web", "--stable", "0", "nginx"}})
+	got := inTime(t, f, setup{terminal: true, args: []string{"run", "--name", "web", "--stable", "0", "nginx"}})
 	want := "\x1b[?7lweb  1 task  stored on 3 nodes  placed: home 1  0/1 running: 1 starting\n  web.0  starting on home\x1b[?7h\n" +
 		"\x1b[2F\x1b[J\x1b[?7lweb  1 task  stored on 3 nodes  placed: home 1  1/1 running\n  web.0  running on home\x1b[?7h\n"
-	if got.err != want || got.out != "web\n" || got.code != 0 {
-		t.Errorf("got\n%q\nwant\n%q\n(stdout %q, exit %d)", got.err, want, got.out, got.code)
-	}
-	got, _ = inTime(t, newCluster(f.tasks), setup{terminal: true, env: map[string]string{"TERM": "dumb"}, args: []string{"run", "--name", "web", "--stable", "0", "nginx"}})
+	got.want(t, exit.Done).wantOut(t, "web\n").wantErr(t, want)
+	got = inTime(t, newCluster(f.tasks), setup{terminal: true, env: map[string]string{"TERM": "dumb"}, args: []string{"run", "--name", "web", "--stable", "0", "nginx"}})
 	if strings.Contains(got.err, "\x1b") {
 		t.Errorf("on a dumb terminal: got %q", got.err)
 	}
@@ -160,14 +133,10 @@ func TestWaitingOutlastsAnAgentThatRestarts(t *testing.T) {
 			return running, nil
 		})
 	}
-	got, _ := inTime(t, start(30), setup{args: []string{"run", "--name", "web", "nginx"}})
-	if got.code != 0 || got.out != "web\n" {
-		t.Errorf("after 4 s: got %s", got.text())
-	}
-	got, took := inTime(t, start(1000), setup{args: []string{"run", "--name", "web", "nginx"}})
-	if got.code != exit.Unreachable || took < progress.Patience || took > 2*progress.Patience || !strings.Contains(got.err, "cannot watch web, which was accepted") {
-		t.Errorf("without end: after %s got %s", took, got.text())
-	}
+	got := waited(t, start(30), "run --name web nginx")
+	got.want(t, exit.Done).wantOut(t, "web\n")
+	got = waited(t, start(1000), "run --name web nginx")
+	got.want(t, exit.Unreachable, "cannot watch web, which was accepted").wantTook(t, progress.Patience, 2*progress.Patience)
 }
 
 func TestRunMakesAName(t *testing.T) {
@@ -180,9 +149,7 @@ func TestRunMakesAName(t *testing.T) {
 	if got := orch(f, "run", "-d", "--driver", "process", "/bin/sleep", "1d"); !strings.HasPrefix(got.out, "sleep-") {
 		t.Errorf("got %s", got.text())
 	}
-	if got := orch(f, "run", "-d", strings.Repeat("x", 200)); got.code != 0 {
-		t.Errorf("of a long image: got %s", got.text())
-	}
+	orch(f, "run", "-d", strings.Repeat("x", 200)).want(t, exit.Done)
 }
 
 // Flags after the image are part of the command, as with docker, and run says so if

@@ -59,11 +59,8 @@ func TestFilesThatAreNotText(t *testing.T) {
 		{"--env-file", strings.Repeat("A=1\n", 300_000), "it is larger than the limit of 1048576 bytes"},
 		{"-f", strings.Repeat(" ", 1<<20) + "{}", "it is larger than the limit of 1048576 bytes"},
 	} {
-		f, file := newCluster(nil), save(t, c.saved)
-		got := orch(f, "run", "-d", c.flag, file, "nginx")
-		if want := file + ": " + c.want; got.code != exit.Usage || len(f.calls) > 0 || !strings.Contains(got.err, want) {
-			t.Errorf("%s: got %s, want %q", c.flag, got.text(), want)
-		}
+		file := save(t, c.saved)
+		orch(newCluster(nil), "run", "-d", c.flag, file, "nginx").want(t, exit.Usage, file+": "+c.want).wantCalls(t, "")
 	}
 }
 

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
@@ -20,7 +19,7 @@ func TestSchedule(t *testing.T) {
 		{"update", "backup", "--schedule", "@daily"},
 		{"run", "--rm", "--schedule", "@daily", "--name", "x", "backup:1"},
 	} {
-		text += "$ orch " + strings.Join(args, " ") + "\n" + orch(f, args...).text()
+		text += orch(f, args...).transcript()
 	}
 	checkGolden(t, "schedule", text)
 	if job, err := f.Job(t.Context(), "backup"); err != nil || job.Type != api.BatchJob || job.Schedule != "@daily" || job.TimeZone != "Europe/Berlin" {

@@ -47,9 +47,7 @@ func TestServices(t *testing.T) {
 			t.Errorf("orch %s: got %s, want %q", line, got.text(), want)
 		}
 	}
-	if got := orch(serving(), "services", "dbs"); got.code != exit.NotFound || !strings.Contains(got.err, "did you mean db.shop?") {
-		t.Errorf("a service that does not exist: got %s, want exit code %d and a suggestion", got.text(), exit.NotFound)
-	}
+	orch(serving(), "services", "dbs").want(t, exit.NotFound, "did you mean db.shop?")
 }
 
 func TestFlagsForNamesAndPorts(t *testing.T) {
@@ -91,9 +89,7 @@ func TestFlagsForNamesAndPorts(t *testing.T) {
 		"--project Shop nginx":                                          `--project "Shop" is not the name of a project`,
 		"--needs db nginx":                                              "containers reach all services by name",
 	} {
-		if got := orch(newCluster(nil), append([]string{"run", "-d"}, strings.Fields(line)...)...); got.code != exit.Usage || !strings.Contains(got.err, want) {
-			t.Errorf("%s: got %s, want exit code %d and %q", line, got.text(), exit.Usage, want)
-		}
+		orch(newCluster(nil), append([]string{"run", "-d"}, strings.Fields(line)...)...).want(t, exit.Usage, want)
 	}
 }
 

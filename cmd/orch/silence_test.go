@@ -22,10 +22,7 @@ func TestAnEngineDoesNotAnswer(t *testing.T) {
 		f := withJobs(steps([]api.Task{stuck}), "web")
 		f.nodes = []api.Node{{ID: stuck.Node, Name: "n1", Status: api.NodeReady, Unusable: []string{"docker"}}}
 		f.drains = api.NodeDraining
-		got, took := inTime(t, f, setup{args: strings.Fields(line)})
-		if got.code != exit.Waiting || !strings.Contains(got.err, why) || took > 30*time.Second {
-			t.Errorf("%s: after %s, got %s\nwant exit code %d and %q", line, took, got.text(), exit.Waiting, why)
-		}
+		waited(t, f, line).want(t, exit.Waiting, why).wantTook(t, 0, 30*time.Second)
 	}
 }
 
@@ -41,13 +38,9 @@ func TestAnEngineRestarts(t *testing.T) {
 		return []api.Task{task(0, api.Running, "n1")}, nil
 	}, "web")
 	f.nodes = []api.Node{{Name: "n1", Status: api.NodeReady, Unusable: []string{"docker"}}}
-	if got, took := inTime(t, f, setup{args: strings.Fields("scale web=1")}); got.code != exit.Done {
-		t.Errorf("after %s, got %s\nwant exit code %d", took, got.text(), exit.Done)
-	}
-	f.tasks = steps([]api.Task{waits})
-	if got, took := inTime(t, f, setup{args: strings.Fields("scale web=1")}); got.code != exit.Waiting || took > 30*time.Second {
-		t.Errorf("where the engine stays away: after %s, got %s\nwant exit code %d within 30 s", took, got.text(), exit.Waiting)
-	}
+	waited(t, f, "scale web=1").want(t, exit.Done)
+	f.tasks = steps([]api.Task{waits}) // the engine stays away
+	waited(t, f, "scale web=1").want(t, exit.Waiting).wantTook(t, 0, 30*time.Second)
 }
 
 // TestUnknownTasksAreShown wants lists to say that nobody knows how a task is, and why. The state stays one

@@ -147,11 +147,7 @@ func TestTokenAndAddresses(t *testing.T) {
 		t.Errorf("mistyped: got %s", got.text())
 	}
 	got = call(exampleCluster(), setup{env: map[string]string{"ORCH_TOKEN_FILE": "/nosuch/token"}, args: []string{"jobs"}})
-	if got.code != exit.Error || !strings.Contains(got.err, "the token of ORCH_TOKEN_FILE: /nosuch/token: no such file") {
-		t.Errorf("without the file: got %s", got.text())
-	}
+	got.want(t, exit.Error, "the token of ORCH_TOKEN_FILE: /nosuch/token: no such file")
 	got = call(exampleCluster(), setup{env: map[string]string{"ORCH_API": "n1"}, args: []string{"jobs"}})
-	if got.code != exit.Usage || !strings.Contains(got.err, "ORCH_API: ") {
-		t.Errorf("with a bad ORCH_API: got %s", got.text())
-	}
+	got.want(t, exit.Usage, "ORCH_API: ")
 }

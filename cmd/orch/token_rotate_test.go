@@ -52,10 +52,9 @@ func TestRotateAsks(t *testing.T) {
 		if !c.tokens {
 			f.tokens = nil
 		}
-		got, _ := inTime(t, f, setup{args: strings.Fields(c.line), terminal: c.terminal, stdin: c.stdin})
-		calls := strings.Join(f.calls, "\n")
-		if got.code != c.code || !strings.Contains(calls, c.rotates) || strings.Contains(calls, "rotate") != (c.rotates != "") || !strings.Contains(got.err, c.says) {
-			t.Errorf("%s: the calls are %q, want %q, exit code %d and %q; got %s", name, calls, c.rotates, c.code, c.says, got.text())
+		got := inTime(t, f, setup{args: strings.Fields(c.line), terminal: c.terminal, stdin: c.stdin})
+		if got.code != c.code || !strings.Contains(got.calls, c.rotates) || strings.Contains(got.calls, "rotate") != (c.rotates != "") || !strings.Contains(got.err, c.says) {
+			t.Errorf("%s: the calls are %q, want %q, exit code %d and %q; got %s", name, got.calls, c.rotates, c.code, c.says, got.text())
 		}
 	}
 }

@@ -61,11 +61,10 @@ func TestSavedTokens(t *testing.T) {
 		} {
 			f := newCluster(nil)
 			f.joined = api.Joined{Cluster: api.Cluster{ID: "p7nsv65s"}}
-			source := strings.Join(s.args[:min(1, len(s.args))], "")
 			s.args = append([]string{"join", "n1", "--data-dir", t.TempDir()}, s.args...)
 			got := call(f, s)
-			if want := "join " + secret.Token() + " [n1] 9s"; got.code != 0 || len(f.calls) != 1 || f.calls[0] != want {
-				t.Errorf("%s, join by %s %v: asked %q, want %q (%s)", name, source, s.env, f.calls, want, got.text())
+			if want := "join " + secret.Token() + " [n1] 9s"; got.code != 0 || got.calls != want {
+				t.Errorf("%s, with %v: asked %q, want %q (%s)", name, s.env, got.calls, want, got.transcript())
 			}
 		}
 	}
@@ -131,8 +130,6 @@ func TestTokenOfADataDirectory(t *testing.T) {
 		second.Token():    {"token", "--data-dir", dirs[second]},
 		second.APIToken(): {"token", "--api", "--data-dir", dirs[second]},
 	} {
-		if got := call(&fake{}, setup{env: env, args: args}); got.code != 0 || got.out != want+"\n" {
-			t.Errorf("orch %q: got %s, want %s", args, got.text(), want)
-		}
+		call(&fake{}, setup{env: env, args: args}).want(t, exit.Done).wantOut(t, want+"\n")
 	}
 }

@@ -40,7 +40,7 @@ func TestATaskIsTriedElsewhere(t *testing.T) {
 			if !works {
 				want = exit.Failed
 			}
-			if got, _ := inTime(t, f, setup{args: strings.Fields(line)}); got.code != want {
+			if got := waited(t, f, line); got.code != want {
 				t.Errorf("%s, and the second node works: %t: got %s, want exit code %d", line, works, got.text(), want)
 			}
 		}

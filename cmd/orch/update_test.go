@@ -54,10 +54,8 @@ func TestUpdate(t *testing.T) {
 		f, want := rollingWeb()
 		want.Env, want.Labels = maps.Clone(want.Env), maps.Clone(want.Labels)
 		tt.change(&want)
-		got, took := inTime(t, f, setup{args: strings.Fields(line)})
-		if got.code != 0 || got.out != "web\n" || !slices.Equal(f.calls, []string{"put web if 1-x"}) {
-			t.Errorf("%s: got %s and the calls %q", line, got.text(), f.calls)
-		}
+		got := waited(t, f, line)
+		got.want(t, exit.Done).wantOut(t, "web\n").wantCalls(t, "put web if 1-x")
 		if diff := want.Differs(f.jobs[0]); len(diff) > 0 {
 			t.Errorf("%s: %v is not as asked: %+v", line, diff, f.jobs[0])
 		}
@@ -66,8 +64,8 @@ func TestUpdate(t *testing.T) {
 				t.Errorf("%s: is told %q, want %q there: %v", line, got.err, part, tt.rolls)
 			}
 		}
-		if rolled := took > time.Second+4*150*time.Millisecond; rolled != tt.rolls {
-			t.Errorf("%s: waited for %v, rolls: %v", line, took, tt.rolls)
+		if rolled := got.took > time.Second+4*150*time.Millisecond; rolled != tt.rolls {
+			t.Errorf("%s: waited for %v, rolls: %v", line, got.took, tt.rolls)
 		}
 	}
 }
@@ -81,10 +79,7 @@ func TestUpdateWatchesNewTasks(t *testing.T) {
 		all[1].Unproven = look > 6 && look < 9
 		return all, err
 	}
-	got, _ := inTime(t, f, setup{args: []string{"update", "web", "--image", "nginx:2", "--update-monitor", "5s"}})
-	if want := "1/2 running: 1 new, watched for 5s\n"; got.code != 0 || !strings.Contains(got.err, want) {
-		t.Errorf("got %s, want %q", got.text(), want)
-	}
+	waited(t, f, "update web --image nginx:2 --update-monitor 5s").want(t, exit.Done, "1/2 running: 1 new, watched for 5s\n")
 }
 
 // TestUpdateOfContainerOptions changes each option of a job that has them all, and then removes it.
@@ -133,7 +128,7 @@ func TestUpdateOfContainerOptions(t *testing.T) {
 func TestUpdateLetsTasksRunAnywhereAgain(t *testing.T) {
 	f, want := rollingWeb()
 	f.jobs[0].Constraints, f.jobs[0].SpreadOver, f.jobs[0].MaxPerNode = []string{"node.id!=x"}, "rack", 2
-	got, _ := inTime(t, f, setup{args: strings.Fields("update web --constraint= --spread-over= --max-per-node 0")})
+	got := waited(t, f, "update web --constraint= --spread-over= --max-per-node 0")
 	if diff := want.Differs(f.jobs[0]); got.code != 0 || len(diff) > 0 {
 		t.Errorf("%v is not as asked: %s", diff, got.text())
 	}
@@ -164,21 +159,20 @@ func TestUpdateBesideAnother(t *testing.T) {
 	for what, tt := range map[string]struct {
 		theirs func(*api.Job)
 		code   int
-		calls  []string
+		calls  string
 		say    string
 	}{
-		"another field":  {func(j *api.Job) { j.Replicas = 1 }, 0, []string{"put web if 1-x", "put web if 9-y"}, ""},
-		"the same field": {func(j *api.Job) { j.Image = "other" }, exit.Refused, []string{"put web if 1-x"}, "error: cannot update web: somebody else changed its image meanwhile (generation 9)"},
+		"another field":  {func(j *api.Job) { j.Replicas = 1 }, 0, "put web if 1-x, put web if 9-y", ""},
+		"the same field": {func(j *api.Job) { j.Image = "other" }, exit.Refused, "put web if 1-x", "error: cannot update web: somebody else changed its image meanwhile (generation 9)"},
 	} {
-		f, _ := rollingWeb()
-		f.beforePut = func(j *api.Job) {
-			tt.theirs(j)
-			j.Generation, j.ETag = 9, "9-y"
-		}
-		got, _ := inTime(t, f, setup{args: []string{"update", "-d", "web", "--image", "nginx:2"}})
-		if got.code != tt.code || !slices.Equal(f.calls, tt.calls) || !strings.Contains(got.err, tt.say) {
-			t.Errorf("%s: got %s and the calls %q, want exit %d, %q and %q", what, got.text(), f.calls, tt.code, tt.calls, tt.say)
-		}
+		t.Run(what, func(t *testing.T) {
+			f, _ := rollingWeb()
+			f.beforePut = func(j *api.Job) {
+				tt.theirs(j)
+				j.Generation, j.ETag = 9, "9-y"
+			}
+			waited(t, f, "update -d web --image nginx:2").want(t, tt.code, tt.say).wantCalls(t, tt.calls)
+		})
 	}
 	f, _ := rollingWeb()
 	f.beforePut = func(j *api.Job) { j.ETag += "z" } // somebody else is always faster
@@ -215,9 +209,7 @@ func TestUpdateIsRefused(t *testing.T) {
 		"update nosuch --image x":          exit.NotFound,
 	} {
 		f, _ := rollingWeb()
-		if got := orch(f, strings.Fields(line)...); got.code != code || len(f.calls) > 0 {
-			t.Errorf("%s: got %s and the calls %q, want exit %d and nothing written", line, got.text(), f.calls, code)
-		}
+		orch(f, strings.Fields(line)...).want(t, code).wantCalls(t, "")
 	}
 }
 
@@ -235,14 +227,12 @@ func TestAdviceAfterAFailedUpdate(t *testing.T) {
 			bad.TemplateHash, waits.TemplateHash = f.jobs[0].TemplateHash(0), old.TemplateHash(0)
 			return []api.Task{bad, waits}, nil
 		}
-		got, took := inTime(t, f, setup{args: []string{"update", "web", "--image", "ngnix"}})
+		got := waited(t, f, "update web --image ngnix")
 		want := fmt.Sprintf("orch rollback web %d\n", before)
 		if goesBack {
 			want = "The job went back to its earlier form, since web.0: no such image."
 		}
-		if got.code != exit.Failed || !strings.Contains(got.err, "web.0 failed on n1: no such image") || !strings.Contains(got.err, want) || took > time.Minute {
-			t.Errorf("goes back: %v: after %s got %s, want %q", goesBack, took, got.text(), want)
-		}
+		got.want(t, exit.Failed, "web.0 failed on n1: no such image", want).wantTook(t, 0, time.Minute)
 	}
 }
 
@@ -273,21 +263,17 @@ func TestUpdateThatFitsNowhere(t *testing.T) {
 		}
 		return []api.Task{stays, other}, nil
 	}
-	got, took := inTime(t, f, setup{args: []string{"update", "web", "-m", "64g"}})
-	if got.code != exit.Waiting || took > time.Minute || !strings.Contains(got.err, "\n  web.0-1 cannot be replaced: no room\nWhat runs stays until a node fits.") {
-		t.Errorf("after %s got %s, want exit %d at once and why", took, got.text(), exit.Waiting)
-	}
+	got := waited(t, f, "update web -m 64g")
+	got.want(t, exit.Waiting, "\n  web.0-1 cannot be replaced: no room\nWhat runs stays until a node fits.").wantTook(t, 0, time.Minute)
 }
 
 func TestRunIfMatch(t *testing.T) {
 	f, _ := rollingWeb()
-	got, _ := inTime(t, f, setup{args: []string{"run", "--name", "web", "--if-match", "1-x", "-n", "2", "nginx:2"}})
+	got := waited(t, f, "run --name web --if-match 1-x -n 2 nginx:2")
 	if got.code != 0 || f.jobs[0].Image != "nginx:2" || !slices.Equal(f.calls, []string{"put web if 1-x"}) {
 		t.Errorf("got %s and the calls %q", got.text(), f.calls)
 	}
-	if got = orch(f, "run", "-d", "--name", "web", "--if-match", "1-x", "nginx:3"); got.code != exit.Refused {
-		t.Errorf("the ETag is old: got %s", got.text())
-	}
+	orch(f, "run", "-d", "--name", "web", "--if-match", "1-x", "nginx:3").want(t, exit.Refused)
 }
 
 func TestHistoryAndDryRun(t *testing.T) {
@@ -303,10 +289,8 @@ func TestHistoryAndDryRun(t *testing.T) {
 	} {
 		f := newCluster(nil)
 		got := orch(f, strings.Fields(tt.line)...)
-		if got.code != tt.code || len(f.calls) > 0 {
-			t.Errorf("%s: got %s and the calls %q, want exit %d and nothing written", tt.line, got.text(), f.calls, tt.code)
-		}
-		checkGolden(t, name, "$ orch "+tt.line+"\n"+got.text())
+		got.want(t, tt.code).wantCalls(t, "")
+		checkGolden(t, name, got.transcript())
 	}
 }
 
@@ -316,7 +300,5 @@ func TestRollback(t *testing.T) {
 	if got.code != 0 || !slices.Contains(f.calls, "put web if "+want.ETag) || f.jobs[0].Image != "nginx:3" {
 		t.Errorf("rollback: %s, calls %q, image %s, want that of generation 3", got.text(), f.calls, f.jobs[0].Image)
 	}
-	if got := orch(f, "rollback", "web", "3", "4"); got.code != 2 {
-		t.Errorf("two generations: %s", got.text())
-	}
+	orch(f, "rollback", "web", "3", "4").want(t, exit.Usage)
 }

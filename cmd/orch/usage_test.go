@@ -201,11 +201,8 @@ func TestBadCommandLines(t *testing.T) {
 		{"--api nowhere ps", "the port is missing"},
 		{"--api ssh://n1:7070 ps", "only https, http and unix are spoken"},
 	} {
-		f := &fake{}
-		got := orch(f, strings.Fields(c.line)...)
-		if got.code != exit.Usage || len(f.calls) > 0 || got.out != "" {
-			t.Errorf("orch %s: got exit %d and %q on stdout, want %d and nothing", c.line, got.code, got.out, exit.Usage)
-		}
+		got := orch(&fake{}, strings.Fields(c.line)...)
+		got.want(t, exit.Usage).wantOut(t, "").wantCalls(t, "")
 		if !strings.HasPrefix(got.err, "error: ") || !strings.Contains(got.err, c.words) {
 			t.Errorf("orch %s: got %q, want an error with %q", c.line, got.err, c.words)
 		}

@@ -16,15 +16,12 @@ func TestVolumeHistory(t *testing.T) {
 	f := &fake{volumes: []api.VolumeCopy{{Name: "pgdata", NodeName: "n1", Used: true},
 		{Name: "pgdata", NodeName: "n2", Copy: true, Past: []time.Time{at(-60), at(-2), at(-1)}},
 		{Name: "pgdata", NodeName: "n3", Copy: true, Past: []time.Time{at(-2), at(-1)}}}}
-	got := orch(f, "volume", "history", "pgdata")
 	want := `MOMENT                AGE  NODES
 2026-01-02T18:39:06Z  59s  n2,n3
 2026-01-02T18:38:06Z  1m   n2,n3
 2026-01-02T17:40:06Z  59m  n2
 `
-	if got.out != want {
-		t.Errorf("got %s, want\n%s", got.text(), want)
-	}
+	orch(f, "volume", "history", "pgdata").wantOut(t, want)
 }
 
 func TestVolumeRestore(t *testing.T) {
@@ -46,8 +43,6 @@ func TestVolumeRestore(t *testing.T) {
 		}
 	}
 	for args, want := range map[string]string{"pgdata": "--as pgdata-old", "pgdata --as old --at 25:00": `--at "25:00"`} {
-		if got := orch(&fake{}, append([]string{"volume", "restore"}, strings.Fields(args)...)...); got.code != exit.Usage || !strings.Contains(got.err, want) {
-			t.Errorf("restore %s: got %s, want exit %d and %s", args, got.text(), exit.Usage, want)
-		}
+		orch(&fake{}, append([]string{"volume", "restore"}, strings.Fields(args)...)...).want(t, exit.Usage, want)
 	}
 }
