@@ -140,7 +140,7 @@ func withList[T any](env *Env, cmd *cobra.Command, l *listFlags, keys ...filterK
 		l.filters, err = parseFilters(filters, keys)
 		return err
 	})
-	return withFormat[T](env, cmd, &l.formatFlags, "table")
+	return withFormat[T](env, cmd, &l.formatFlags, "table") // its check comes before the one above
 }
 
 // parseFilters reads KEY=VALUE pairs. A key may have several values.
