@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -74,7 +75,7 @@ const metricsTable = "../../api/rest/METRICS.md"
 // refuseConnection connects to a port that leads to a service without tasks.
 func refuseConnection(t *testing.T, at string) {
 	t.Helper()
-	_, port, _ := net.SplitHostPort(testkit.Nobody(t))
+	port := strconv.Itoa(testkit.FreePort(t))
 	job := `{"name":"site","image":"site:1","ports":[{"mode":"ingress","published":` + port + `,"target":80}]}`
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
