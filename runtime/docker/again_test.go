@@ -18,7 +18,7 @@ import (
 func TestStartAgain(t *testing.T) {
 	r := newNetRig(t)
 	t.Cleanup(func() { _ = os.RemoveAll(r.SecretsFolder()) }) // if the engine runs on this machine
-	port := freePort(t)
+	port := testkit.FreePort(t)
 	spec := r.task("web", "env", "HOSTNAME", "cat", "/run/secrets/password", "lookup", "db", "sleep")
 	spec.Labels.Ports = []api.Port{{Target: 80, Published: port}}
 	spec.Secrets = []runtime.SecretFile{{Path: "/run/secrets/password", Mode: 0o444, Value: []byte("hunter2")}}

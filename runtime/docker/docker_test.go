@@ -41,7 +41,7 @@ func TestLabelsAndConfinement(t *testing.T) {
 	r := newRig(t)
 	spec := r.spec("web", "env", "ORCH_NODE", "env", "ORCH_TASK", "env", "ORCH_EPOCH", "env", "COLOUR", "env", "ORCH_LIFE", "env", "discovery.type", "sleep")
 	spec.Labels.Slot, spec.Labels.Epoch = 3, 1<<63
-	port := freePort(t)
+	port := testkit.FreePort(t)
 	spec.Labels.Ports = []api.Port{{Target: 80, Published: port, Protocol: "tcp", Mode: "host"}, {Target: 53, Published: port, Protocol: "udp", Mode: "host"}}
 	spec.Env = map[string]string{"COLOUR": "blue", "ORCH_LIFE": "set by the agent", "discovery.type": "single-node"}
 	spec.Limits = api.Resources{CPUs: 250, Memory: 64 << 20}
@@ -151,7 +151,7 @@ func TestChangesByOthers(t *testing.T) {
 func TestPortConflict(t *testing.T) {
 	r := newRig(t)
 	web := r.spec("web", "listen", "80")
-	port := freePort(t)
+	port := testkit.FreePort(t)
 	web.Labels.Ports = []api.Port{{Target: 80, Published: port, Protocol: "tcp"}}
 	c := r.start(t, web)
 	other := web

@@ -43,7 +43,7 @@ var ready = api.Healthcheck{Test: []string{"CMD", "/tiny", "cat", "/ready"}, Int
 // TestHealthByNode has the node make the checks, and the next agent after it.
 func TestHealthByNode(t *testing.T) {
 	r := newRig(t)
-	port := freePort(t)
+	port := testkit.FreePort(t)
 	often := api.Duration(50 * time.Millisecond)
 	for name, tt := range map[string]struct {
 		check  api.Healthcheck

@@ -9,13 +9,14 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime/docker"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // For the engine one port on two addresses is two ports, and 0.0.0.0 includes IPv6
 // addresses. [api.Port.Collides] assumes the same.
 func TestPublishOnAnAddress(t *testing.T) {
 	r := newRig(t)
-	port := freePort(t)
+	port := testkit.FreePort(t)
 	start := func(job, ip string) error {
 		spec := r.spec(job, "listen", "80")
 		spec.Labels.Ports = []api.Port{{Target: 80, Published: port, Protocol: "tcp", Mode: "host", HostIP: ip}}

@@ -6,10 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
-	"os"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -205,23 +202,4 @@ func (r rig) nothingLeft(t testing.TB) {
 	if list, err := r.cli.ContainerList(t.Context(), with); err != nil || len(list) != 0 {
 		t.Errorf("there are %+v (%v), want nothing left behind", list, err)
 	}
-}
-
-// portsTried keeps freePort from returning a port again that an engine may not have given up yet.
-var portsTried atomic.Int32
-
-// freePort returns a port that stays free while a test takes its time: the kernel hands out higher ones by itself, and
-// the nodes of other packages' tests have lower ones.
-func freePort(t *testing.T) int {
-	t.Helper()
-	const first, count = 32100, 600
-	for range count {
-		port := first + (os.Getpid()+int(portsTried.Add(1)))%count // another run of these tests begins elsewhere
-		if l, err := net.Listen("tcp", fmt.Sprint(":", port)); err == nil {
-			l.Close()
-			return port
-		}
-	}
-	t.Fatalf("no port from %d to %d is free", first, first+count-1)
-	return 0
 }

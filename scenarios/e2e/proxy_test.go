@@ -36,7 +36,7 @@ func startNginx(ctx context.Context, t *testing.T, to string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir, at := t.TempDir(), testkit.Nobody(t)
+	dir, at := t.TempDir(), fmt.Sprint("127.0.0.1:", testkit.FreePort(t))
 	conf := filepath.Join(dir, "nginx.conf")
 	if err := os.WriteFile(conf, fmt.Appendf(nil, nginxConf, dir, at, to), 0o600); err != nil {
 		t.Fatal(err)

@@ -2,8 +2,11 @@
 package testkit
 
 import (
+	"fmt"
 	"io"
 	"net"
+	"os"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -59,19 +62,37 @@ func Listen(t testing.TB) net.Listener {
 	return l
 }
 
-// Nobody returns an address of loopback that refuses connections.
+// Nobody returns an address of loopback that refuses connections until the test ends. It is the near end of a connection, so the
+// kernel gives its port to no other test.
 func Nobody(t testing.TB) string {
 	t.Helper()
-	l := Listen(t)
-	Must(t, l.Close())
-	return l.Addr().String()
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}} // a port that is bound is not shared with other connections
+	c, err := dialer.Dial("tcp", Listen(t).Addr().String())
+	Must(t, err)
+	t.Cleanup(func() { _ = c.Close() })
+	return c.LocalAddr().String()
 }
 
-// FreePort returns a TCP port that was free on all addresses a moment ago.
+// portsTried keeps FreePort from returning a port again that an engine may not have given up yet.
+var portsTried atomic.Int32
+
+// FreePort returns a TCP port that is free on all addresses, and that no other test gets until this one ends. Linux hands out higher
+// ports by itself, and the nodes of labs have lower ones. A test claims a port by listening on another one that belongs to it.
 func FreePort(t testing.TB) int {
 	t.Helper()
-	l, err := net.Listen("tcp", ":0")
-	Must(t, err)
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
+	const first, count = 32100, 300
+	for range count {
+		port := first + (os.Getpid()+int(portsTried.Add(1)))%count
+		claim, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port+count))
+		if err != nil {
+			continue
+		}
+		t.Cleanup(func() { _ = claim.Close() })
+		if l, err := net.Listen("tcp", fmt.Sprint(":", port)); err == nil {
+			Must(t, l.Close())
+			return port
+		}
+	}
+	t.Fatalf("no port from %d to %d is free", first, first+count-1)
+	return 0
 }
