@@ -120,40 +120,32 @@ func (n *Net) Kill(name string) {
 // Partition splits the network: only nodes in the same group reach each other.
 // Nodes in no group form one more. It replaces an earlier partition.
 func (n *Net) Partition(groups ...[]string) {
-	n.mu.Lock()
-	n.group = map[string]int{}
-	for i, g := range groups {
-		for _, name := range g {
-			n.group[name] = i + 1
+	n.rewire(func() {
+		n.group = map[string]int{}
+		for i, g := range groups {
+			for _, name := range g {
+				n.group[name] = i + 1
+			}
 		}
-	}
-	n.mu.Unlock()
-	n.thaw()
+	})
 }
 
 // Cut cuts the link between two nodes, both ways.
 func (n *Net) Cut(a, b string) {
-	n.mu.Lock()
-	n.cuts[[2]string{a, b}], n.cuts[[2]string{b, a}] = true, true
-	n.mu.Unlock()
-	n.thaw()
+	n.rewire(func() { n.cuts[[2]string{a, b}], n.cuts[[2]string{b, a}] = true, true })
 }
 
 // CutOneWay stops what one node sends to another, but not the other way round.
 func (n *Net) CutOneWay(from, to string) {
-	n.mu.Lock()
-	n.cuts[[2]string{from, to}] = true
-	n.mu.Unlock()
-	n.thaw()
+	n.rewire(func() { n.cuts[[2]string{from, to}] = true })
 }
 
 // Mend undoes Cut and CutOneWay between two nodes.
 func (n *Net) Mend(a, b string) {
-	n.mu.Lock()
-	delete(n.cuts, [2]string{a, b})
-	delete(n.cuts, [2]string{b, a})
-	n.mu.Unlock()
-	n.thaw()
+	n.rewire(func() {
+		delete(n.cuts, [2]string{a, b})
+		delete(n.cuts, [2]string{b, a})
+	})
 }
 
 // Reach reports whether what one node sends to another arrives.
@@ -165,11 +157,10 @@ func (n *Net) Reach(from, to string) bool {
 
 // Heal undoes Partition, Cut and CutOneWay. What was in flight arrives.
 func (n *Net) Heal() {
-	n.mu.Lock()
-	n.group = nil
-	clear(n.cuts)
-	n.mu.Unlock()
-	n.thaw()
+	n.rewire(func() {
+		n.group = nil
+		clear(n.cuts)
+	})
 }
 
 // SetLoss sets the share of packets that are lost, from 0 to 1. Streams lose nothing.
@@ -187,11 +178,12 @@ func (n *Net) SetDelay(least, most time.Duration) {
 	n.least, n.most = least, most
 }
 
-// thaw updates all open connections after a change of the cuts: it freezes those across a cut
-// link, and unfreezes the others.
-func (n *Net) thaw() {
+// rewire changes the cuts. Then it freezes the open connections across a cut link, and unfreezes
+// the others.
+func (n *Net) rewire(change func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	change()
 	for l := range n.links {
 		for i, h := range l.dirs {
 			frozen := n.cut(l.ends[i], l.ends[1-i])

@@ -63,8 +63,6 @@ type cluster struct {
 	used  []api.Resources
 }
 
-func newCluster(nodes []Node) *cluster { return &cluster{nodes, make([]api.Resources, len(nodes))} }
-
 func (c *cluster) fits(i int, t Task) bool { return c.used[i].Add(t.Needs).Fits(c.nodes[i].Has) }
 
 // shares returns how much of each resource is allocated.
@@ -83,25 +81,22 @@ func ratio(part, whole int64) float64 {
 	return math.Round(1e4*float64(part)/float64(whole)) / 1e4
 }
 
-// A rule chooses a node for a task, or returns -1.
-type rule interface {
-	choose(at int, t Task) int
-	report(*Result)
-}
-
 // Place places the tasks by a rule.
 func Place(nodes []Node, tasks []Task, name string, cfg Config) Result {
-	c := newCluster(nodes)
-	var by rule
+	c := &cluster{nodes, make([]api.Resources, len(nodes))}
+	r := Result{Rule: name, Allocated: map[string]Share{}}
+	var choose func(Task) int // returns the index of a node, or -1
+	var auctions *orch
 	switch name {
 	case Orch:
-		by = newOrch(c, cfg)
+		auctions = newOrch(nodes, cfg)
+		choose = func(t Task) int { return auctions.choose(r.Decisions, t) }
 	case BestFit:
-		by = bestFit{c}
+		choose = c.bestFit
 	default:
-		by = random{c, rand.New(rand.NewPCG(cfg.Seed, 1))}
+		rng := rand.New(rand.NewPCG(cfg.Seed, 1))
+		choose = func(t Task) int { return c.anyFit(t, rng) }
 	}
-	r := Result{Rule: name, Allocated: map[string]Share{}}
 	var first [2]float64
 	refused := map[api.Resources]bool{} // what no node can take any more
 	for placed := true; placed; {
@@ -110,7 +105,7 @@ func Place(nodes []Node, tasks []Task, name string, cfg Config) Result {
 			if refused[t.Needs] || t.Needs == (api.Resources{}) { // any number of tasks that need nothing would fit
 				continue
 			}
-			i := by.choose(r.Decisions, t)
+			i := choose(t)
 			r.Decisions++
 			if i < 0 {
 				if len(refused) == 0 {
@@ -126,19 +121,21 @@ func Place(nodes []Node, tasks []Task, name string, cfg Config) Result {
 	}
 	cpus, memory := c.shares()
 	r.Allocated["cpu"], r.Allocated["memory"] = Share{first[0], cpus}, Share{first[1], memory}
-	by.report(&r)
+	if auctions != nil {
+		r.Refusals = auctions.refusals
+		r.Calls = math.Round(10*float64(auctions.calls)/float64(cmp.Or(r.Placed, 1))) / 10
+	}
 	return r
 }
 
-type bestFit struct{ *cluster }
-
-func (b bestFit) choose(_ int, t Task) int {
+// bestFit takes the node on which fewest CPUs stay free.
+func (c *cluster) bestFit(t Task) int {
 	best, left := -1, 2.0
-	for i, n := range b.nodes {
-		if !b.fits(i, t) {
+	for i, n := range c.nodes {
+		if !c.fits(i, t) {
 			continue
 		}
-		free := n.Has.Sub(b.used[i]).Sub(t.Needs)
+		free := n.Has.Sub(c.used[i]).Sub(t.Needs)
 		if l := float64(free.CPUs) / float64(n.Has.CPUs); l < left {
 			best, left = i, l
 		}
@@ -146,32 +143,22 @@ func (b bestFit) choose(_ int, t Task) int {
 	return best
 }
 
-func (b bestFit) report(*Result) {}
-
-// random takes any node that has room.
-type random struct {
-	*cluster
-	rng *rand.Rand
-}
-
-func (r random) choose(_ int, t Task) int {
+// anyFit takes any node that has room.
+func (c *cluster) anyFit(t Task, rng *rand.Rand) int {
 	var able []int
-	for i := range r.nodes {
-		if r.fits(i, t) {
+	for i := range c.nodes {
+		if c.fits(i, t) {
 			able = append(able, i)
 		}
 	}
 	if len(able) == 0 {
 		return -1
 	}
-	return able[r.rng.IntN(len(able))]
+	return able[rng.IntN(len(able))]
 }
-
-func (r random) report(*Result) {}
 
 // orch holds an auction for each task, as a node of orch does.
 type orch struct {
-	*cluster
 	cfg      Config
 	rng      *rand.Rand
 	ledgers  []bidding.Ledger
@@ -191,9 +178,9 @@ type placement struct {
 // start is when all auctions begin: nothing takes time.
 var start = time.Unix(0, 0)
 
-func newOrch(c *cluster, cfg Config) *orch {
-	o := &orch{cluster: c, cfg: cfg, rng: rand.New(rand.NewPCG(cfg.Seed, 2)), refusals: map[string]int{}}
-	for i, n := range c.nodes {
+func newOrch(nodes []Node, cfg Config) *orch {
+	o := &orch{cfg: cfg, rng: rand.New(rand.NewPCG(cfg.Seed, 2)), refusals: map[string]int{}}
+	for i, n := range nodes {
 		o.ledgers = append(o.ledgers, bidding.NewLedger(n.Has, nil))
 		o.heard = append(o.heard, bidding.Candidate{
 			ID: api.NodeID(strconv.Itoa(i)), Name: n.Name, Alive: true, State: string(api.NodeReady), Drivers: []string{driver}, Capacity: n.Has, Free: n.Has,
@@ -234,9 +221,4 @@ func (o *orch) choose(at int, t Task) int {
 		return i // nothing has changed since the bid, so the node accepts
 	}
 	return -1
-}
-
-func (o *orch) report(r *Result) {
-	r.Refusals = o.refusals
-	r.Calls = math.Round(10*float64(o.calls)/float64(cmp.Or(r.Placed, 1))) / 10
 }
