@@ -140,11 +140,7 @@ func (p *parser) file(f *File, root *yaml.Node) {
 		case "steps":
 			p.steps(f, value)
 		case "measure":
-			names := make([]string, len(Measures))
-			for i, m := range Measures {
-				names[i] = m.Name
-			}
-			f.Measure = p.list(value, key, names)
+			f.Measure = p.list(value, key, measureNames())
 		case "expect":
 			p.expect(f, value)
 		}
@@ -207,7 +203,7 @@ func parseExpectation(key, value string) (Expectation, error) {
 	e.Measure, e.Figure = key[:dot], key[dot+1:]
 	i := slices.IndexFunc(Measures, func(m Measure) bool { return m.Name == e.Measure })
 	if i < 0 {
-		return e, fmt.Errorf("there is no measure %.40q, only %s", e.Measure, measureNames())
+		return e, fmt.Errorf("there is no measure %.40q, only %s", e.Measure, strings.Join(measureNames(), ", "))
 	}
 	m := condition.FindStringSubmatch(value)
 	if m == nil {
@@ -229,12 +225,12 @@ func parseExpectation(key, value string) (Expectation, error) {
 	return e, nil
 }
 
-func measureNames() string {
+func measureNames() []string {
 	names := make([]string, len(Measures))
 	for i, m := range Measures {
 		names[i] = m.Name
 	}
-	return strings.Join(names, ", ")
+	return names
 }
 
 func kindNames() []string {

@@ -19,7 +19,7 @@ func (p *parser) steps(f *File, n *yaml.Node) {
 		p.fault(n, "steps: write a list, with a dash before each step")
 		return
 	}
-	jobs := map[string]int{} // tasks of those that run; in a file with several numbers, the last
+	jobs := map[string]bool{} // those that run
 	for _, one := range n.Content {
 		before := len(p.faults)
 		s := p.step(follow(one))
@@ -35,23 +35,22 @@ func (p *parser) steps(f *File, n *yaml.Node) {
 }
 
 // jobs checks that a step is about a job that exists then.
-func (p *parser) jobs(at *yaml.Node, s Step, f *File, jobs map[string]int) {
-	_, exists := jobs[s.Job]
+func (p *parser) jobs(at *yaml.Node, s Step, f *File, jobs map[string]bool) {
 	switch {
-	case s.Do == "run" && exists:
+	case s.Do == "run" && jobs[s.Job]:
 		p.fault(at, "run: the job %s runs already: update changes it", s.Job)
 	case s.Do == "run":
-		jobs[s.Job] = 1
+		jobs[s.Job] = true
 		if slices.ContainsFunc(f.Steps, func(o Step) bool { return o.Do == "run" && (o.Image == "") != (s.Image == "") }) {
 			p.fault(at, "run: all jobs of an experiment have images, or none has")
 		}
-	case s.Job != "" && !exists && s.Is != "gone":
+	case s.Job != "" && !jobs[s.Job] && s.Is != "gone":
 		p.fault(at, "%s: there is no job %s at this step: start it with run: {name: %s}", s.Do, s.Job, s.Job)
 	case s.Do == "remove":
 		delete(jobs, s.Job)
 	}
 	for _, t := range []Target{s.Target, s.To} {
-		if _, ok := jobs[t.job]; t.job != "" && !ok {
+		if t.job != "" && !jobs[t.job] {
 			p.fault(at, "%s: %q is of a job that does not run at this step", s.Do, t.Text)
 		}
 	}
@@ -94,7 +93,7 @@ func (p *parser) keys(s *Step, kind Kind, value *yaml.Node) {
 	before := len(p.faults)
 	switch null := value.Tag == "!!null"; {
 	case value.Kind == yaml.MappingNode && len(names) > 0:
-		p.pairs(value, kind.Name, names, func(name string, value *yaml.Node) { take(name, value) })
+		p.pairs(value, kind.Name, names, take)
 	case null && (len(names) == 0 || kind.Short == ""):
 	case len(names) == 0:
 		p.fault(value, "%s: it takes no value: write only %s", kind.Name, kind.Name)

@@ -1,6 +1,7 @@
 package results
 
 import (
+	"cmp"
 	"slices"
 
 	"golang.org/x/perf/benchmath"
@@ -43,12 +44,7 @@ func Compare(a, b *Result) []Difference {
 	for i := range all {
 		order[i] = &all[i]
 	}
-	slices.SortStableFunc(order, func(x, y *Difference) int {
-		if x.P < y.P {
-			return -1
-		}
-		return 1
-	})
+	slices.SortStableFunc(order, func(x, y *Difference) int { return cmp.Compare(x.P, y.P) })
 	for i, d := range order {
 		if d.P > (1-confidence)/float64(len(order)-i) {
 			break

@@ -20,7 +20,7 @@ func Measure(events []Event) map[string]float64 {
 		m.take(e)
 	}
 	values := map[string]float64{
-		"incomplete": m.incomplete, "task-seconds lost": m.lost, "moves": float64(m.moves),
+		"incomplete": m.incomplete, "task-seconds lost": m.lost, "moves": float64(len(movesOf(events))),
 	}
 	if m.cluster.Counted {
 		values["task-seconds twice"] = m.twice
@@ -49,11 +49,10 @@ func (r *Result) valuesOf(run Run) map[string]float64 {
 	return values
 }
 
-// A span is the time from something until something else.
+// A span is the time from an event until something else.
 type span struct {
-	from, took float64
-	fault      Event
-	over       bool
+	from Event
+	took float64 // Never until it is over
 }
 
 // A meter follows a run.
@@ -61,8 +60,6 @@ type meter struct {
 	cluster                            *Cluster
 	now                                float64
 	incomplete, lost, twice            float64
-	moves                              int
-	homes                              map[string]string // the node that had each task last
 	noticed, repaired, started, merged []*span
 }
 
@@ -97,14 +94,11 @@ func (m *meter) take(e Event) {
 	m.cluster.Apply(e)
 	end(m.merged, e.At, func(*span) bool { return m.cluster.Second == 0 })
 	if slices.Contains([]string{"node.failed", "node.restarting", "node.isolated"}, e.What) {
-		end(m.noticed, e.At, func(s *span) bool { return s.fault.touches(e.Nodes) })
-	}
-	if e.What == "task.running" {
-		m.move(e)
+		end(m.noticed, e.At, func(s *span) bool { return s.from.touches(e.Nodes) })
 	}
 	whole := !slices.ContainsFunc(m.cluster.Jobs(), func(name string) bool { return m.cluster.Missing(name) > 0 })
 	end(m.repaired, e.At, func(*span) bool { return whole })
-	end(m.started, e.At, func(s *span) bool { return m.cluster.Settled(s.fault.Job) })
+	end(m.started, e.At, func(s *span) bool { return m.cluster.Settled(s.from.Job) })
 }
 
 // touches reports whether a fault is about one of the nodes.
@@ -112,23 +106,13 @@ func (e Event) touches(nodes []string) bool {
 	return slices.ContainsFunc(nodes, func(n string) bool { return slices.Contains(e.Nodes, n) || slices.Contains(e.To, n) })
 }
 
-func (m *meter) move(e Event) {
-	if m.homes == nil {
-		m.homes = map[string]string{}
-	}
-	if last := m.homes[e.Task]; last != "" && last != e.Nodes[0] {
-		m.moves++
-	}
-	m.homes[e.Task] = e.Nodes[0]
-}
-
-func newSpan(e Event) *span { return &span{from: e.At, took: Never, fault: e} }
+func newSpan(e Event) *span { return &span{e, Never} }
 
 // end ends the spans that are over.
 func end(spans []*span, at float64, over func(*span) bool) {
 	for _, s := range spans {
-		if !s.over && over(s) {
-			s.over, s.took = true, at-s.from
+		if s.took == Never && over(s) {
+			s.took = at - s.from.At
 		}
 	}
 }

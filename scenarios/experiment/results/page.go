@@ -15,7 +15,7 @@ import (
 var pageText string
 
 var page = template.Must(template.New("page").Funcs(template.FuncMap{
-	"show":  func(v Number, unit string) string { return Show(v, unit) },
+	"show":  Show[Number],
 	"about": func(name string) string { return experiment.MeasureNamed(name).About },
 }).Parse(pageText))
 

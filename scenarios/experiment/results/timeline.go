@@ -1,6 +1,7 @@
 package results
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -43,27 +44,36 @@ type move struct {
 	task, from, to string
 }
 
+// movesOf returns the moves of a run.
+func movesOf(events []Event) (all []move) {
+	homes := map[string]string{} // the node that had each task last
+	for _, e := range events {
+		if e.What != "task.running" {
+			continue
+		}
+		if home := homes[e.Task]; home != "" && home != e.Nodes[0] {
+			all = append(all, move{e.At, e.Task, home, e.Nodes[0]})
+		}
+		homes[e.Task] = e.Nodes[0]
+	}
+	return all
+}
+
 // endOf is the event that ends each fault.
 var endOf = map[string]string{LabKill: LabStarted, LabFreeze: LabThaw, LabRestart: LabStarted, LabCut: LabMend, LabSlow: LabFast}
 
 // timelineOf follows the events of a run, which are sorted.
 func timelineOf(events []Event) timeline {
-	t, c := timeline{}, NewCluster()
+	t, c := timeline{moves: movesOf(events)}, NewCluster()
 	if len(events) == 0 {
 		return t
 	}
 	end, last := events[len(events)-1].At, 0.0
-	homes, open := map[string]string{}, map[string]*stay{}
+	open := map[string]*stay{}
 	for i, e := range events {
 		c.Apply(e)
 		t.count(c, e.At)
 		t.follow(c, e.At, end, open)
-		if e.What == "task.running" {
-			if home := homes[e.Task]; home != "" && home != e.Nodes[0] {
-				t.moves = append(t.moves, move{e.At, e.Task, home, e.Nodes[0]})
-			}
-			homes[e.Task] = e.Nodes[0]
-		}
 		if e.What == "task.running" || strings.HasPrefix(e.What, "lab.") && e.What != LabEnd {
 			last = e.At
 		}
@@ -143,12 +153,7 @@ func (t *timeline) follow(c *Cluster, at, end float64, open map[string]*stay) {
 
 // arrange puts each stay into the first row of its node that is free.
 func (t *timeline) arrange() {
-	slices.SortStableFunc(t.stays, func(a, b *stay) int {
-		if a.from != b.from {
-			return int(math.Copysign(1, a.from-b.from))
-		}
-		return strings.Compare(a.task, b.task)
-	})
+	slices.SortStableFunc(t.stays, func(a, b *stay) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(a.task, b.task)) })
 	free := map[string][]float64{} // when each row of a node is free
 	for _, s := range t.stays {
 		rows := free[s.node]
