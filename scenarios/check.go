@@ -151,19 +151,16 @@ func (l *Lab) CheckGone(ctx context.Context, job string) error {
 
 // Brief describes tasks in one line: where each runs, or why it does not.
 func Brief(tasks []api.Task) string {
-	s := ""
+	all := make([]string, len(tasks))
 	for i, t := range tasks {
-		if i > 0 {
-			s += ", "
-		}
 		switch {
 		case t.State == api.Running:
-			s += t.Attempt + " on " + t.NodeName
+			all[i] = t.Attempt + " on " + t.NodeName
 		case t.Reason != "":
-			s += fmt.Sprintf("%s %s (%s)", t.Attempt, t.State, t.Reason)
+			all[i] = fmt.Sprintf("%s %s (%s)", t.Attempt, t.State, t.Reason)
 		default:
-			s += t.Attempt + " " + string(t.State)
+			all[i] = t.Attempt + " " + string(t.State)
 		}
 	}
-	return s
+	return strings.Join(all, ", ")
 }

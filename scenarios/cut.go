@@ -29,15 +29,16 @@ func (c *Cut) String() string {
 	if c.BothWays {
 		arrow = " | "
 	}
-	return names(c.From) + arrow + names(c.To) + " (" + string(c.Loss) + ")"
+	return strings.Join(Names(c.From), ",") + arrow + strings.Join(Names(c.To), ",") + " (" + string(c.Loss) + ")"
 }
 
-func names(nodes []*Node) string {
+// Names returns the names of nodes.
+func Names(nodes []*Node) []string {
 	all := make([]string, len(nodes))
 	for i, n := range nodes {
 		all[i] = n.Name
 	}
-	return strings.Join(all, ",")
+	return all
 }
 
 // Cut adds a cut to those that there are. The lab must have been made with a Network

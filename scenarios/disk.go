@@ -186,7 +186,6 @@ func (l *Lab) PutBack(ctx context.Context, n *Node) error {
 	if err := n.emptyDisk(nil); err != nil {
 		return err
 	}
-	n.forgetID()
 	return runCommand(exec.CommandContext(ctx, "cp", "-aT", n.copyDir(), n.DataDir))
 }
 
@@ -195,20 +194,10 @@ func (l *Lab) PutBack(ctx context.Context, n *Node) error {
 // "key" it joins as a new node with the same name.
 func (l *Lab) WipeDisk(n *Node, keep ...string) error {
 	l.logf("%s: wipe the disk, but for %v", n.Name, keep)
-	if err := n.emptyDisk(keep); err != nil {
-		return err
-	}
-	n.forgetID()
-	return nil
+	return n.emptyDisk(keep)
 }
 
-// forgetID makes the next AwaitReady ask the node for its id again.
-func (n *Node) forgetID() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.id = ""
-}
-
+// emptyDisk removes the node's data, except the files in keep. The next AwaitReady asks it for its id again.
 func (n *Node) emptyDisk(keep []string) error {
 	if n.Running() {
 		return fmt.Errorf("change the disk of %s: its agent runs", n.Name)
@@ -220,6 +209,7 @@ func (n *Node) emptyDisk(keep []string) error {
 	if err != nil {
 		return err
 	}
+	n.setID("")
 	files, err := os.ReadDir(n.DataDir)
 	for _, f := range files {
 		if !slices.Contains(keep, f.Name()) {

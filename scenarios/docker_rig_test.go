@@ -152,7 +152,5 @@ func taskAt(ctx context.Context, t testing.TB, n *scenarios.Node, id string) api
 // eventually waits until ok returns nil, and ends the test if it does not within that time.
 func eventually(ctx context.Context, t testing.TB, what string, within time.Duration, ok func(context.Context) error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(ctx, within)
-	defer cancel()
-	must(t, scenarios.Eventually(ctx, what, func() error { return ok(ctx) }))
+	must(t, scenarios.Within(ctx, within, what, ok))
 }

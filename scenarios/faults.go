@@ -21,9 +21,7 @@ func (l *Lab) Kill(ctx context.Context, n *Node) error {
 // KillHost kills the agent and its tasks, which to other nodes is the death of the host. The
 // agent is killed first, so that it cannot notice the end of its tasks.
 func (l *Lab) KillHost(ctx context.Context, n *Node) error {
-	l.logf("%s: kill the agent and its tasks", n.Name)
-	pids := n.pidsByAPI(ctx)
-	return n.endHost(ctx, pids)
+	return l.KillHosts(ctx, func() {}, n)
 }
 
 // Terminate asks the agent to end (SIGTERM) and returns when it has. It returns an error if

@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,21 +73,11 @@ func NewLab(cfg LabConfig) (*Lab, error) {
 		return nil, fmt.Errorf("lab: no orch to start (make build makes bin/orch): %w", err)
 	}
 	cfg.Binary = binary
-	if cfg.Profile == "" {
-		cfg.Profile = "fast"
-	}
-	if cfg.Driver == "" {
-		cfg.Driver = "process"
-	}
-	if cfg.Resources == (api.Resources{}) {
-		cfg.Resources = api.Resources{CPUs: 4 * api.Core, Memory: 4 << 30}
-	}
-	if cfg.FirstPort == 0 {
-		cfg.FirstPort = 10000 + blockStep*rand.IntN(2000)
-	}
-	if cfg.Log == nil {
-		cfg.Log = io.Discard
-	}
+	cfg.Profile = cmp.Or(cfg.Profile, "fast")
+	cfg.Driver = cmp.Or(cfg.Driver, "process")
+	cfg.Resources = cmp.Or(cfg.Resources, api.Resources{CPUs: 4 * api.Core, Memory: 4 << 30})
+	cfg.FirstPort = cmp.Or(cfg.FirstPort, 10000+blockStep*rand.IntN(2000))
+	cfg.Log = cmp.Or(cfg.Log, io.Discard)
 	l := &Lab{cfg: cfg, nextPort: cfg.FirstPort}
 	if cfg.Driver == "docker" {
 		if l.engines, err = openEngines(cfg.Engines); err != nil {
@@ -159,8 +150,7 @@ func Demolish(ctx context.Context, dir string) (int, error) {
 		}
 	}
 	killed, err := sweep(ctx, dir, engines)
-	err = errors.Join(err, closeEngines(engines), unmountBelow(ctx, dir))
-	if err != nil {
+	if err := errors.Join(err, closeEngines(engines), unmountBelow(ctx, dir)); err != nil {
 		return killed, fmt.Errorf("demolish: %w", err)
 	}
 	if err := os.RemoveAll(dir); err != nil {
@@ -259,7 +249,10 @@ func (l *Lab) launch(ctx context.Context, offers api.Resources) (*Node, error) {
 	if err := n.run(ctx, verb); err != nil {
 		return nil, err
 	}
-	return n, n.awaitAPI(ctx)
+	return n, n.await(ctx, "the API of "+n.Name+" answers", func() error {
+		_, err := n.client.Version(ctx)
+		return err
+	})
 }
 
 // door returns the node to join and the file with the token. In an empty lab the node is nil.
@@ -362,10 +355,8 @@ func (l *Lab) Close() error {
 	for _, n := range l.Nodes() {
 		errs = append(errs, n.end(ctx))
 	}
-	if _, err := sweep(ctx, l.dir, l.engines); err != nil {
-		errs = append(errs, err)
-	}
-	errs = append(errs, closeEngines(l.engines), unmountBelow(ctx, l.dir))
+	_, err := sweep(ctx, l.dir, l.engines)
+	errs = append(errs, err, closeEngines(l.engines), unmountBelow(ctx, l.dir))
 	for _, n := range l.Nodes() {
 		errs = append(errs, n.unplug())
 	}

@@ -182,12 +182,7 @@ func submit(ctx context.Context, t testing.TB, n *scenarios.Node, j api.Job) api
 // ([scenarios.Lab.CheckJob]).
 func settle(ctx context.Context, t testing.TB, lab *scenarios.Lab, job string, want int, within time.Duration) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(ctx, within)
-	defer cancel()
-	what := fmt.Sprintf("%s runs %d times", job, want)
-	if err := scenarios.Eventually(ctx, what, func() error { return lab.CheckJob(ctx, job, want) }); err != nil {
-		t.Fatal(err)
-	}
+	eventually(ctx, t, fmt.Sprintf("%s runs %d times", job, want), within, func(ctx context.Context) error { return lab.CheckJob(ctx, job, want) })
 }
 
 // tasksOf returns the tasks of a job as a node lists them.

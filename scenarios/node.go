@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -108,6 +109,12 @@ func (n *Node) ID() api.NodeID {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.id
+}
+
+func (n *Node) setID(id api.NodeID) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.id = id
 }
 
 // PID is the process ID of the agent that was started last, or 0.
@@ -214,21 +221,7 @@ func (n *Node) env() []string {
 
 // cleanEnv returns our environment without the variables that orch reads.
 func cleanEnv() []string {
-	var env []string
-	for _, v := range os.Environ() {
-		if !strings.HasPrefix(v, "ORCH_") {
-			env = append(env, v)
-		}
-	}
-	return env
-}
-
-// awaitAPI returns when the API answers, whether or not the node is ready.
-func (n *Node) awaitAPI(ctx context.Context) error {
-	return n.await(ctx, "the API of "+n.Name+" answers", func() error {
-		_, err := n.client.Version(ctx)
-		return err
-	})
+	return slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ORCH_") })
 }
 
 // AwaitReady returns when the node is ready.
@@ -276,9 +269,7 @@ func (n *Node) learnID(ctx context.Context) error {
 	}
 	for _, m := range nodes {
 		if m.Self {
-			n.mu.Lock()
-			n.id = m.ID
-			n.mu.Unlock()
+			n.setID(m.ID)
 			return nil
 		}
 	}

@@ -39,9 +39,6 @@ type process struct {
 	env     []string
 }
 
-// errLeft says that some processes could not be ended.
-var errLeft = errors.New("processes are left")
-
 // procsIn returns the processes of tasks whose directory is below dir, in the order of their
 // IDs. There was a moment at which all of them ran: those that ended while the table was read
 // are left out. Otherwise two attempts that followed each other could seem to run at once.
@@ -164,7 +161,7 @@ func sweepUntil(ctx context.Context, list func() ([]int, error)) (killed int, er
 		select {
 		case <-ctx.Done():
 			if quiet == 0 {
-				return len(seen), fmt.Errorf("%w: %v", errLeft, pids)
+				return len(seen), fmt.Errorf("processes are left: %v", pids)
 			}
 			return len(seen), ctx.Err()
 		case <-tick.C:

@@ -36,6 +36,13 @@ func Eventually(ctx context.Context, what string, ok func() error) error {
 	}
 }
 
+// Within is [Eventually] with a time limit, which also holds for the context that ok gets.
+func Within(ctx context.Context, limit time.Duration, what string, ok func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return Eventually(ctx, what, func() error { return ok(ctx) })
+}
+
 // Throughout calls ok about every ten milliseconds for the duration d, and returns its first
 // error. It takes at most one call longer than d: a caller may keep a node paused meanwhile.
 func Throughout(ctx context.Context, d time.Duration, ok func() error) error {

@@ -135,13 +135,12 @@ func (k *keeper) serve(ctx context.Context, c net.Conn) {
 }
 
 func (k *keeper) do(ctx context.Context, o Order) error {
-	if o.Do == "list" {
+	switch o.Do {
+	case "list":
 		return nil
-	}
-	if o.Do == "add" {
+	case "add":
 		return k.add(ctx, o.Count)
-	}
-	if o.Do == "heal" {
+	case "heal":
 		return k.heal(ctx)
 	}
 	nodes, err := k.named(o.Nodes)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -164,7 +165,8 @@ func (inj *injector) pause(ctx context.Context, nodes []*scenarios.Node, d time.
 // or both.
 func (inj *injector) cut(loss scenarios.Loss, out, in bool) action {
 	return func(ctx context.Context, nodes []*scenarios.Node, d time.Duration) error {
-		c := &scenarios.Cut{From: nodes, To: inj.others(nodes), Loss: loss, BothWays: out && in}
+		others := slices.DeleteFunc(inj.lab.Nodes(), func(n *scenarios.Node) bool { return slices.Contains(nodes, n) })
+		c := &scenarios.Cut{From: nodes, To: others, Loss: loss, BothWays: out && in}
 		if !out {
 			c.From, c.To = c.To, c.From
 		}
@@ -183,20 +185,6 @@ func (inj *injector) during(ctx context.Context, c *scenarios.Cut, d time.Durati
 		err = scenarios.Pause(ctx, d)
 	}
 	return errors.Join(err, inj.lab.Mend(context.WithoutCancel(ctx), c))
-}
-
-func (inj *injector) others(nodes []*scenarios.Node) []*scenarios.Node {
-	in := map[*scenarios.Node]bool{}
-	for _, n := range nodes {
-		in[n] = true
-	}
-	var all []*scenarios.Node
-	for _, n := range inj.nodes {
-		if !in[n] {
-			all = append(all, n)
-		}
-	}
-	return all
 }
 
 // fill fills a disk. The agent may end because of that, and is then started again.
@@ -309,11 +297,10 @@ func (inj *injector) powerCut(ctx context.Context, nodes []*scenarios.Node, d ti
 	for i := range nodes {
 		g.Go(func() error {
 			turn := (i + int(d/tenth)) % len(nodes)
-			err := scenarios.Pause(gctx, d*time.Duration(turn)/time.Duration(len(nodes)))
-			if err == nil {
-				err = inj.restart(gctx, nodes[i])
+			if err := scenarios.Pause(gctx, d*time.Duration(turn)/time.Duration(len(nodes))); err != nil {
+				return err
 			}
-			return err
+			return inj.restart(gctx, nodes[i])
 		})
 	}
 	return g.Wait()

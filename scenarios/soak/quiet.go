@@ -37,7 +37,7 @@ func (r *runner) quiet(ctx context.Context) error {
 }
 
 func (r *runner) dirs(ctx context.Context) (map[string]bool, error) {
-	copies, err := copiesIn(ctx, r.cfg.Lab)
+	copies, err := r.cfg.Lab.Copies(ctx)
 	all := map[string]bool{}
 	for _, c := range copies {
 		all[c.Dir] = true

@@ -136,7 +136,7 @@ func (r *runner) round(ctx context.Context, round int) error {
 	}
 	working, stop := context.WithCancel(ctx)
 	var work sync.WaitGroup
-	work.Go(func() { r.wl.run(working, workers, workerPause) })
+	work.Go(func() { r.wl.run(working) })
 	err := r.inj.carryOut(ctx, steps)
 	stop()
 	work.Wait()
@@ -158,9 +158,7 @@ func (r *runner) round(ctx context.Context, round int) error {
 // check waits until orch check finds nothing. That command also compares the whole tables of
 // the nodes.
 func (r *runner) check(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.Settle)
-	defer cancel()
-	return scenarios.Eventually(ctx, "orch check finds nothing", func() error {
+	return scenarios.Within(ctx, r.cfg.Settle, "orch check finds nothing", func(ctx context.Context) error {
 		out, err := r.cfg.Lab.Orch(ctx, "check", "--api", r.cfg.Lab.Nodes()[0].APIAddr())
 		if err == nil && out.Code != 0 {
 			err = fmt.Errorf("exit code %d: %s%s", out.Code, out.Stdout, out.Stderr)
@@ -171,10 +169,8 @@ func (r *runner) check(ctx context.Context) error {
 
 // settle waits until [runner.look] finds nothing wrong, and returns how long that took.
 func (r *runner) settle(ctx context.Context) (time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.Settle)
-	defer cancel()
 	began, told := time.Now(), time.Now()
-	err := scenarios.Eventually(ctx, "everything is as it should be", func() error {
+	err := scenarios.Within(ctx, r.cfg.Settle, "everything is as it should be", func(ctx context.Context) error {
 		err := r.look(ctx)
 		if err != nil && time.Since(told) > tellEvery {
 			told = time.Now()
@@ -307,9 +303,7 @@ func (r *runner) clearUp(ctx context.Context) error {
 	if r.cfg.Raced {
 		base.memory = math.MaxInt64 / 2
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.Settle)
-	defer cancel()
-	return scenarios.Eventually(ctx, "the agents are as at the beginning", func() (err error) {
+	return scenarios.Within(ctx, r.cfg.Settle, "the agents are as at the beginning", func(ctx context.Context) (err error) {
 		if r.After, err = vitalsOf(ctx, r.cfg.Lab); err != nil {
 			return err
 		}
@@ -325,14 +319,11 @@ func (r *runner) clearUp(ctx context.Context) error {
 // broken returns an error with the broken promises that were seen during the run.
 func (r *runner) broken() error {
 	var errs []error
-	for _, f := range r.seen.faults {
+	for _, f := range slices.Concat(r.seen.faults, r.cfg.Lab.Fallen()) {
 		errs = append(errs, errors.New(f))
 	}
 	for _, task := range r.seen.missing() {
 		errs = append(errs, fmt.Errorf("%s has not come back", task))
-	}
-	for _, f := range r.cfg.Lab.Fallen() {
-		errs = append(errs, errors.New(f))
 	}
 	for _, n := range r.cfg.Lab.Nodes() {
 		errs = append(errs, crash(n))

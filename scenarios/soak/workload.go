@@ -88,11 +88,11 @@ func newWorkload(lab *scenarios.Lab, jn *journal, names []string, seed uint64) *
 
 // run makes requests from several workers until ctx ends. Each worker makes one request in
 // every pause.
-func (wl *workload) run(ctx context.Context, workers int, pause time.Duration) {
+func (wl *workload) run(ctx context.Context) {
 	var wg sync.WaitGroup
 	for range workers {
 		wg.Go(func() {
-			tick := time.NewTicker(pause)
+			tick := time.NewTicker(workerPause)
 			defer tick.Stop()
 			for {
 				select {

@@ -26,8 +26,7 @@ func Experiment(ctx context.Context, cfg Config, r *results.Result, dir string, 
 			before := Now()
 			var err error
 			run.Events, err = Run(ctx, cfg, c, rand.New(rand.NewPCG(r.Seed, uint64(run.Number))))
-			var unfinished *Unfinished
-			if errors.As(err, &unfinished) {
+			if unfinished, ok := errors.AsType[*Unfinished](err); ok {
 				run.Failed, err = unfinished.Text, nil
 			}
 			if err != nil {

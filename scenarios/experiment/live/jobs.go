@@ -1,6 +1,7 @@
 package live
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,8 +33,7 @@ func (x *run) change(ctx context.Context, s experiment.Step) error {
 	case "update":
 		job.Env = map[string]string{"EXPERIMENT_STEP": strconv.Itoa(s.Line)} // so that it differs
 		if s.For > 0 {
-			monitor := api.Duration(s.For)
-			job.Update.Monitor = &monitor
+			job.Update.Monitor = new(api.Duration(s.For))
 		}
 		e.What = results.LabUpdated
 	case "remove":
@@ -46,9 +46,7 @@ func (x *run) change(ctx context.Context, s experiment.Step) error {
 			return err
 		})
 	}
-	if s.Image != "" {
-		job.Image = s.Image
-	}
+	job.Image = cmp.Or(s.Image, job.Image)
 	if s.Command != nil {
 		job.Command = s.Command
 	}
@@ -66,22 +64,19 @@ const askLimit = 30 * time.Second
 // ask sends a request to the first node that is up. Request can be called several times.
 func (x *run) ask(ctx context.Context, request func(api.Service) error) error {
 	var refused error
-	err := within(ctx, askLimit, func(ctx context.Context) error {
-		return scenarios.Eventually(ctx, "a node takes the request", func() error {
-			for _, n := range x.cluster().Nodes {
-				if !n.Up() {
-					continue
-				}
-				err := request(x.nodes([]string{n.Name})[0].Service())
-				var e *api.Error
-				if errors.As(err, &e) && e.Code != api.NotReady && e.Code != api.Internal {
-					refused = fmt.Errorf("%s refuses: %w", n.Name, err)
-					return nil
-				}
-				return err
+	err := scenarios.Within(ctx, askLimit, "a node takes the request", func(context.Context) error {
+		for _, n := range x.cluster().Nodes {
+			if !n.Up() {
+				continue
 			}
-			return errors.New("no node is up")
-		})
+			err := request(x.nodes([]string{n.Name})[0].Service())
+			if e, ok := errors.AsType[*api.Error](err); ok && e.Code != api.NotReady && e.Code != api.Internal {
+				refused = fmt.Errorf("%s refuses: %w", n.Name, err)
+				return nil
+			}
+			return err
+		}
+		return errors.New("no node is up")
 	})
 	return errors.Join(refused, err)
 }

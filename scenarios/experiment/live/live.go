@@ -25,11 +25,10 @@ const checkLimit = 30 * time.Second
 
 // Config says how to run an experiment.
 type Config struct {
-	Binary    string    // the orch to start as nodes
-	Driver    string    // for the jobs: "process" or "docker"
-	Network   bool      // the nodes have networks of their own, which needs Linux and root
-	FirstPort int       // where the search for free ports begins; 0 is a random port
-	Log       io.Writer // gets what is done to the nodes; nil discards it
+	Binary  string    // the orch to start as nodes
+	Driver  string    // for the jobs: "process" or "docker"
+	Network bool      // the nodes have networks of their own, which needs Linux and root
+	Log     io.Writer // gets what is done to the nodes; nil discards it
 }
 
 // An Unfinished error says that a wait took too long. The run is a result like others: something was not
@@ -66,22 +65,22 @@ type run struct {
 // an error. Nothing of the cluster is left, unless the error says so. The random source draws the nodes of
 // steps such as "any two".
 func Run(ctx context.Context, cfg Config, c experiment.Case, r *rand.Rand) (events []results.Event, err error) {
-	lab, err := scenarios.NewLab(scenarios.LabConfig{
-		Binary: cfg.Binary, Driver: cfg.Driver, Network: cfg.Network, FirstPort: cfg.FirstPort, Profile: c.Profile, Log: cfg.Log,
-	})
+	lab, err := scenarios.NewLab(scenarios.LabConfig{Binary: cfg.Binary, Driver: cfg.Driver, Network: cfg.Network, Profile: c.Profile, Log: cfg.Log})
 	if err != nil {
 		return nil, err
 	}
 	x := &run{lab: lab, rand: r, known: map[string]bool{}, jobs: map[string]api.Job{}, doubt: make(chan struct{})}
 	defer func() { err = errors.Join(err, lab.Close()) }()
-	if err := within(ctx, startLimit, func(ctx context.Context) error { return lab.Start(ctx, c.Nodes) }); err != nil {
+	starting, cancel := context.WithTimeout(ctx, startLimit)
+	defer cancel()
+	if err := lab.Start(starting, c.Nodes); err != nil {
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
 		return nil, fmt.Errorf("start %d nodes: %w", c.Nodes, err)
 	}
 	x.began = time.Now()
-	x.note(results.Event{What: results.LabReady, Nodes: names(lab.Nodes())})
+	x.note(results.Event{What: results.LabReady, Nodes: scenarios.Names(lab.Nodes())})
 	listening, stop := context.WithCancel(ctx)
 	var listeners sync.WaitGroup
 	listen := func(nodes []*scenarios.Node) {
@@ -119,9 +118,7 @@ func (x *run) check(ctx context.Context) error {
 		if !c.Settled(job) {
 			continue // the experiment did not wait for that
 		}
-		err := within(ctx, checkLimit, func(ctx context.Context) error {
-			return scenarios.Eventually(ctx, "the nodes agree", func() error { return x.lab.CheckJob(ctx, job, c.Wanted(job)) })
-		})
+		err := scenarios.Within(ctx, checkLimit, "the nodes agree", func(ctx context.Context) error { return x.lab.CheckJob(ctx, job, c.Wanted(job)) })
 		if err != nil && ctx.Err() == nil {
 			return &Unfinished{"at the end: " + err.Error()}
 		}
@@ -130,9 +127,7 @@ func (x *run) check(ctx context.Context) error {
 		if c.Wanted(job) > 0 {
 			continue
 		}
-		err := within(ctx, checkLimit, func(ctx context.Context) error {
-			return scenarios.Eventually(ctx, job+" is gone", func() error { return x.lab.CheckGone(ctx, job) })
-		})
+		err := scenarios.Within(ctx, checkLimit, job+" is gone", func(ctx context.Context) error { return x.lab.CheckGone(ctx, job) })
 		if err != nil && ctx.Err() == nil {
 			return &Unfinished{"at the end: " + err.Error()}
 		}
@@ -169,10 +164,7 @@ func (x *run) listen(ctx context.Context, n *scenarios.Node) {
 				return nil
 			})
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(listenAgain):
-		}
+		_ = scenarios.Pause(ctx, listenAgain) // the loop ends with ctx
 	}
 }
 
@@ -193,18 +185,3 @@ func (x *run) hear(e api.Event) {
 
 // seconds are whole microseconds. The clocks of the nodes say no more.
 func seconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1e6 }
-
-// within calls do with a limit of time.
-func within(ctx context.Context, limit time.Duration, do func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	return do(ctx)
-}
-
-func names(nodes []*scenarios.Node) []string {
-	all := make([]string, len(nodes))
-	for i, n := range nodes {
-		all[i] = n.Name
-	}
-	return all
-}

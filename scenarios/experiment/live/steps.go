@@ -106,7 +106,7 @@ func (x *run) restart(ctx context.Context, nodes []*scenarios.Node) error {
 	defer cancel()
 	alive := slices.DeleteFunc(slices.Clone(nodes), func(n *scenarios.Node) bool { return !n.Running() })
 	if len(alive) > 0 {
-		x.note(results.Event{What: results.LabRestart, Nodes: names(alive)})
+		x.note(results.Event{What: results.LabRestart, Nodes: scenarios.Names(alive)})
 		if err := each(alive, func(n *scenarios.Node) error { return x.lab.Terminate(ctx, n) }); err != nil {
 			return err
 		}
@@ -117,7 +117,7 @@ func (x *run) restart(ctx context.Context, nodes []*scenarios.Node) error {
 	if err := x.lab.Restart(ctx, nodes...); err != nil {
 		return err
 	}
-	x.note(results.Event{What: results.LabStarted, Nodes: names(nodes)})
+	x.note(results.Event{What: results.LabStarted, Nodes: scenarios.Names(nodes)})
 	return nil
 }
 
@@ -193,16 +193,14 @@ func (x *run) join(ctx context.Context, count int) error {
 
 // wait waits for the state of a job that a step names.
 func (x *run) wait(ctx context.Context, s experiment.Step) error {
-	limited, cancel := context.WithTimeout(ctx, s.Within)
-	defer cancel()
-	err := scenarios.Eventually(limited, s.Job+" is "+s.Is, func() error {
+	err := scenarios.Within(ctx, s.Within, s.Job+" is "+s.Is, func(limited context.Context) error {
 		c := x.cluster()
 		switch {
 		case s.Is == "gone" && c.Wanted(s.Job) > 0:
 			return errors.New("it was not removed")
 		case s.Is == "gone":
 			return x.gone(limited, s.Job)
-		case s.Is != "gone" && !c.Settled(s.Job):
+		case !c.Settled(s.Job):
 			if n := c.Missing(s.Job); n > 0 {
 				return fmt.Errorf("%d of %d tasks are missing", n, c.Wanted(s.Job))
 			}
@@ -264,13 +262,7 @@ func (x *run) view(ctx context.Context) experiment.View {
 }
 
 func (x *run) nodes(names []string) []*scenarios.Node {
-	var nodes []*scenarios.Node
-	for _, n := range x.lab.Nodes() {
-		if slices.Contains(names, n.Name) {
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
+	return slices.DeleteFunc(x.lab.Nodes(), func(n *scenarios.Node) bool { return !slices.Contains(names, n.Name) })
 }
 
 // each calls do for all nodes at once.
