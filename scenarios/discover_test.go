@@ -30,11 +30,7 @@ func TestJoinWithoutAnAddress(t *testing.T) {
 	hosts[2].runs("orch start", "") // an agent that is alone
 	allList(t, hosts[2:3], "d3 192.168.2.9:7071")
 	out := hosts[2].must("echo " + strings.TrimSpace(token) + " | orch join --token-file -")
-	for _, want := range []string{"found 2 nodes of cluster ", "  10.0.0.1:7071  d1\n", "  10.0.0.2:7071  d2\n", "(3 nodes)"} {
-		if !strings.Contains(out, want) {
-			t.Errorf("orch join said %q, want %q", out, want)
-		}
-	}
+	says(t, "orch join", out, "found 2 nodes of cluster ", "  10.0.0.1:7071  d1\n", "  10.0.0.2:7071  d2\n", "(3 nodes)")
 	allList(t, hosts[:3], "d1 10.0.0.1:7071", "d2 10.0.0.2:7071", "d3 10.0.0.3:7071")
 
 	other.runs("orch start", "")

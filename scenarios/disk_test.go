@@ -51,9 +51,7 @@ func TestDiskFails(t *testing.T) {
 			must(t, tt.fail(victim))
 
 			jobs := writeUntilEnd(ctx, t, tt.name, victim, others[0])
-			if said := victim.LastWords(); !strings.Contains(said, "error: ") || !strings.Contains(said, victim.DataDir) || !strings.Contains(said, tt.words) {
-				t.Errorf("the agent does not say why it ended: %s", said)
-			}
+			says(t, "the agent that has ended", victim.LastWords(), "error: ", victim.DataDir, tt.words)
 			serves(ctx, t, lab, "web", 6, others)
 			wants(ctx, t, lab, []string{victim.DataDir, tt.words}, "start", "--data-dir", victim.DataDir, "--ports", strconv.Itoa(victim.Base))
 

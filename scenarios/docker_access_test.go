@@ -41,9 +41,7 @@ func TestDockerWhatNodesAllow(t *testing.T) {
 	const mounts = "does not allow host-mounts (add that to its --allow)"
 	explained, err := lab.Orch(ctx, "explain", "files.0", "--api", n2.APIAddr())
 	must(t, err)
-	if !strings.Contains(explained.Stdout, "n2 "+mounts) {
-		t.Errorf("orch explain says\n%s\nwant n2: %s", explained.Stdout, mounts)
-	}
+	says(t, "orch explain", explained.Stdout, "n2 "+mounts)
 
 	tag, err := tinyImage()
 	must(t, err)
@@ -62,10 +60,6 @@ func TestDockerWhatNodesAllow(t *testing.T) {
 		if out.Code != c.code {
 			t.Errorf("%s: exit code %d, want %d: %s", what, out.Code, c.code, out.Stderr)
 		}
-		for _, want := range c.words {
-			if !strings.Contains(out.Stderr, want) {
-				t.Errorf("%s: it says %q, want %q in it", what, out.Stderr, want)
-			}
-		}
+		says(t, what, out.Stderr, c.words...)
 	}
 }

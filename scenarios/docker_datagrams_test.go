@@ -42,9 +42,7 @@ func TestDockerDatagrams(t *testing.T) {
 			}
 			return nil
 		})
-		if s := b.types(ctx, run+"query dns:53"); !strings.Contains(s.stdout, "0.0.0.0") {
-			t.Errorf("from %s, the DNS server answers %q, exit code %d", from, s.stdout, s.code)
-		}
+		says(t, "the DNS server, asked from "+from+",", b.types(ctx, run+"query dns:53").stdout, "0.0.0.0")
 	}
 	a.must("orch stop shop-dns")
 	b.eventually(ctx, "orch run --rm --project shop --constraint node.hostname==b -m 32m tiny:1 query dns:53", func(s said) error {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // asForDocker has what people write for Docker, and what Docker takes.
@@ -35,12 +36,12 @@ func mountsLive(t *testing.T, types func(int, ...string) scenarios.Output, dir, 
 	write := func(port string) { // as editors do: the file is a new one
 		must(t, os.MkdirAll(filepath.Join(dir, "certs"), 0o755))
 		for name, content := range map[string]string{"site.conf": "port=" + port, "certs/key": "key of " + port} {
-			must(t, os.WriteFile(filepath.Join(dir, "new"), []byte(content), 0o600))
+			testkit.Write(t, filepath.Join(dir, "new"), content)
 			must(t, os.Rename(filepath.Join(dir, "new"), filepath.Join(dir, name)))
 		}
 	}
 	write("81")
-	must(t, os.WriteFile(file, []byte(strings.ReplaceAll(asForDocker, "IMAGE", image)), 0o600))
+	testkit.Write(t, file, strings.ReplaceAll(asForDocker, "IMAGE", image))
 	says(t, "deploy", types(0, "deploy", "-p", project, file).Stderr, "site runs only on n1", "Traefik does not see these labels")
 	says(t, "before the change", types(0, "logs", project+"-site").Stdout, "port=81", "key of 81")
 	if got := types(0, "logs", project+"-alone").Stdout; !strings.Contains(got, "done") || strings.Contains(got, "eth0") {

@@ -2,7 +2,6 @@ package scenarios_test
 
 import (
 	"context"
-	"strings"
 	"testing"
 )
 
@@ -42,9 +41,7 @@ func findNames(ctx context.Context, t *testing.T, a, b *machine, tiny string) {
 	}
 	ask := func(task, step, want string) {
 		t.Helper()
-		if s := a.types(ctx, "orch exec "+task+" -- /tiny "+step); !strings.Contains(s.stdout, want) {
-			t.Errorf("%s in %s says %q, want %q", step, task, s.stdout+s.stderr, want)
-		}
+		says(t, step+" in "+task, a.types(ctx, "orch exec "+task+" -- /tiny "+step).stdout, want)
 	}
 	for _, name := range []string{"app", "notes", "pages", "tasks.app"} {
 		ask("edge-front", "get "+name+":8080", "hello")

@@ -89,9 +89,7 @@ func forgetImage(dir string) error {
 func boxes(t testing.TB, name string, replicas int, steps ...string) api.Job {
 	t.Helper()
 	tag, err := tinyImage()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	j := api.NewJob()
 	j.Name, j.Replicas = name, replicas
 	j.Driver, j.Image, j.Pull, j.Command = "docker", tag, "never", steps

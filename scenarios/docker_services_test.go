@@ -36,9 +36,7 @@ func TestDockerServices(t *testing.T) {
 		a.eventually(ctx, "orch services", func(s said) error { return lines(s.stdout, 2, "1/1") })
 		job := "ask-" + strings.ReplaceAll(name, ".", "-")
 		a.must("orch run --type batch --project shop --name " + job + " --constraint node.hostname==b -m 32m tiny:1 get " + name + ":5432")
-		if s := a.types(ctx, "orch logs "+job); !strings.Contains(s.stdout, "hello") {
-			t.Errorf("%s:5432 answers %q", name, s.stdout)
-		}
+		says(t, name+":5432", a.types(ctx, "orch logs "+job).stdout, "hello")
 	}
 
 	if s := a.types(ctx, "orch run --rm --project shop --constraint node.hostname==b -m 32m tiny:1 get db:5432"); s.code != 0 || !strings.Contains(s.stdout, "hello") {
@@ -82,10 +80,9 @@ func TestDockerServices(t *testing.T) {
 	must(t, err)
 	must(t, visits.Wait())
 	t.Log(said.String())
-	if asked := 0; true {
-		if _, err := fmt.Sscanf(said.String(), "%d asked, 0 failed", &asked); err != nil || asked < 20 {
-			t.Errorf("during an update and a drain: %s, want at least 20 asked and none failed", said.String())
-		}
+	asked := 0
+	if _, err := fmt.Sscanf(said.String(), "%d asked, 0 failed", &asked); err != nil || asked < 20 {
+		t.Errorf("during an update and a drain: %s, want at least 20 asked and none failed", said.String())
 	}
 
 	b.must("orch leave")
@@ -133,9 +130,7 @@ func deploySameName(ctx context.Context, t *testing.T, a, b *machine) {
 		t.Errorf("the first project has changed from %q to %q", before, now)
 	}
 	b.must(deploy + " --take-over")
-	if now := a.types(ctx, web).stdout; !strings.Contains(now, "82") {
-		t.Errorf("after --take-over the project is %q, want that of b", now)
-	}
+	says(t, "the project after --take-over", a.types(ctx, web).stdout, "82")
 	a.must("orch rm -p app && orch rm -p other")
 }
 

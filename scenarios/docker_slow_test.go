@@ -105,9 +105,7 @@ func visit(ctx context.Context, address string) error {
 		if err := ask(context.WithoutCancel(ctx), address); err != nil {
 			return fmt.Errorf("after %d answers: %w", asked, err)
 		}
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-ctx.Done():
+		if scenarios.Pause(ctx, 20*time.Millisecond) != nil {
 			return nil
 		}
 	}

@@ -80,9 +80,7 @@ func TestStartErrors(t *testing.T) {
 // at which nothing listens. gossipOnly returns its gossip address.
 func gossipOnly(t *testing.T, tokenFile string, peerPort int) string {
 	t.Helper()
-	token, err := os.ReadFile(tokenFile)
-	must(t, err)
-	secret, err := identity.ParseToken(strings.TrimSpace(string(token)))
+	secret, err := identity.ParseToken(strings.TrimSpace(testkit.Read(t, tokenFile)))
 	must(t, err)
 	dir, err := identity.Open(t.TempDir())
 	must(t, err)
@@ -154,11 +152,7 @@ func wants(ctx context.Context, t *testing.T, lab *scenarios.Lab, words []string
 	if out.Code == 0 || out.Took > 10*time.Second {
 		t.Errorf("orch %s: exit code %d after %s, want a failure in under 10s", args[0], out.Code, out.Took)
 	}
-	for _, w := range words {
-		if !strings.Contains(out.Stderr, w) {
-			t.Errorf("orch %s does not mention %q: %s", args[0], w, out.Stderr)
-		}
-	}
+	says(t, "orch "+args[0], out.Stderr, words...)
 	if !strings.Contains(out.Stderr, "error: ") || strings.Contains(out.Stderr, "goroutine ") {
 		t.Errorf("orch %s: want a line that begins with error, and no stack: %s", args[0], out.Stderr)
 	}

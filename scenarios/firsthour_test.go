@@ -2,20 +2,15 @@ package scenarios_test
 
 import (
 	"errors"
-	"flag"
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/exitae337/orchestergo/runtime/docker/tinyimage"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
-
-// update writes the golden files anew (go test ./scenarios -run FirstHour -update).
-var update = flag.Bool("update", false, "write the golden files anew")
 
 // A transcript has commands and their output, without what differs between runs.
 type transcript struct{ strings.Builder }
@@ -53,22 +48,6 @@ func comparable(text string) string {
 		text = v.what.ReplaceAllString(text, v.as)
 	}
 	return text
-}
-
-// golden compares the transcript with the golden file of that name.
-func (tr *transcript) golden(t *testing.T, name string) {
-	t.Helper()
-	path := filepath.Join("testdata", name+".golden")
-	if *update {
-		must(t, os.MkdirAll("testdata", 0o755))
-		must(t, os.WriteFile(path, []byte(tr.String()), 0o644))
-		return
-	}
-	want, err := os.ReadFile(path)
-	must(t, err)
-	if got := tr.String(); got != string(want) {
-		t.Errorf("what was typed and answered differs from %s (-update writes it anew); got:\n%s\nwant:\n%s", path, got, want)
-	}
 }
 
 // TestFirstHourWithDocker is the first hour of a person who knows Docker and has three machines:
@@ -127,9 +106,7 @@ func TestFirstHourWithDocker(t *testing.T) {
 	}
 	kept(vps1, "orch run --name web nginx:1.28", 4)
 	kept(vps1, "orch start web", 2)
-	if s := typed(vps1, "orch scale web=4", 5); !strings.Contains(s.stderr, "port 80/tcp is taken") { // everywhere
-		t.Errorf("it does not say what is in the way")
-	}
+	says(t, "a task too many", typed(vps1, "orch scale web=4", 5).stderr, "port 80/tcp is taken") // everywhere
 
 	// A machine reboots.
 	if code := vps2.shutdown(); code != 0 {
@@ -142,9 +119,7 @@ func TestFirstHourWithDocker(t *testing.T) {
 	typed(vps1, "orch scale web 3", 0)
 
 	// The reasons, and the logs.
-	if s := typed(vps2, "orch explain web.0", 0); !strings.Contains(s.stdout, "first placement") { // the sheet may be gone with vps2's memory
-		t.Errorf("orch explain web.0 does not say why")
-	}
+	says(t, "orch explain", typed(vps2, "orch explain web.0", 0).stdout, "first placement") // the sheet may be gone with vps2's memory
 	typed(vps2, "orch explain web", 0)
 	typed(vps1, "orch logs web", 0)
 
@@ -162,7 +137,10 @@ func TestFirstHourWithDocker(t *testing.T) {
 	}
 	kept(home, "docker ps --quiet --filter label=orch.cluster", 0)
 	vps1.eventually(ctx, "orch nodes", func(s said) error { return lines(s.stdout, 2, " ready ") })
-	tr.golden(t, "firsthour-docker")
+	const golden = "testdata/firsthour-docker.golden"
+	if got, want := tr.String(), testkit.Golden(t, golden, tr.String()); got != want {
+		t.Errorf("what was typed and answered differs from %s (UPDATE_GOLDEN=1 writes it anew); got:\n%s\nwant:\n%s", golden, got, want)
+	}
 }
 
 // lines returns an error unless exactly want lines contain the text.

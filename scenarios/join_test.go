@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // joinAt runs orch join on the machine of a node.
@@ -90,13 +91,7 @@ func TestJoinARunningAgent(t *testing.T) {
 		}
 		return nil
 	}))
-	left, err := os.ReadDir(n.DataDir)
-	must(t, err)
-	var names []string
-	for _, f := range left {
-		names = append(names, f.Name())
-	}
-	if got := strings.Join(names, " "); got != "key lock" {
+	if got := strings.Join(testkit.Names(t, n.DataDir), " "); got != "key lock" {
 		t.Errorf("after it left there are %s, want the key and the lock", got)
 	}
 }
@@ -105,7 +100,7 @@ func TestJoinARunningAgent(t *testing.T) {
 func strangeToken(t *testing.T) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "token")
-	must(t, os.WriteFile(path, []byte(identity.NewSecret().Token()), 0o600))
+	testkit.Write(t, path, identity.NewSecret().Token())
 	return path
 }
 

@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -113,19 +114,14 @@ func (j *journal) String() string {
 	return fmt.Sprintf("%d writes acknowledged, by the disks they were said to be on %v; %d without an answer", j.acknowledged, j.disks, j.unknown)
 }
 
-// versioned returns a job without tasks, which has a version as a label.
-func versioned(name, version string) api.Job {
-	j := sleeper(name, 0)
-	j.Labels = map[string]string{"version": version}
-	return j
-}
-
-// write creates, changes or removes a job through n, so that it has that version.
+// write creates, changes or removes a job without tasks through n, so that it has that version as a label.
 func write(ctx context.Context, n *scenarios.Node, name, version string) (api.Written, error) {
 	if version == removed {
 		return n.Service().Remove(ctx, name, api.WriteOptions{})
 	}
-	return n.Service().Put(ctx, versioned(name, version), api.WriteOptions{})
+	j := sleeper(name, 0)
+	j.Labels = map[string]string{"version": version}
+	return n.Service().Put(ctx, j, api.WriteOptions{})
 }
 
 // onDisk returns the version of a job in the data file of a node, or "none" if the file has no
@@ -160,17 +156,13 @@ func holders(t *testing.T, lab *scenarios.Lab, job, version string) []*scenarios
 
 // bootAll starts nodes one after the other, 50 ms apart, and returns when all are ready.
 func bootAll(ctx context.Context, lab *scenarios.Lab, order []*scenarios.Node) error {
-	var starts []chan error
-	for _, n := range order {
-		done := make(chan error, 1)
-		starts = append(starts, done)
-		go func() { done <- lab.Restart(ctx, n) }()
+	var starts sync.WaitGroup
+	errs := make([]error, len(order))
+	for i, n := range order {
+		starts.Go(func() { errs[i] = lab.Restart(ctx, n) })
 		<-time.After(50 * time.Millisecond)
 	}
-	var errs []error
-	for _, done := range starts {
-		errs = append(errs, <-done)
-	}
+	starts.Wait()
 	return errors.Join(errs...)
 }
 

@@ -51,9 +51,7 @@ func TestClaimBlockWhileProcessesStart(t *testing.T) {
 
 func TestClaimBlock(t *testing.T) {
 	base, claim, err := scenarios.ClaimBlock(21000)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	next := func(why string) {
 		t.Helper()
 		got, other, err := scenarios.ClaimBlock(base)
@@ -102,14 +100,10 @@ func TestLabTakesNoDirectoryWithThingsInIt(t *testing.T) {
 
 func TestLabSaysWhyANodeDoesNotStart(t *testing.T) {
 	fake := filepath.Join(t.TempDir(), "orch")
-	if err := os.WriteFile(fake, []byte("#!/bin/sh\necho \"error: $1 wants $ORCH_API a rest\" >&2\nexit 3\n"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(fake, []byte("#!/bin/sh\necho \"error: $1 wants $ORCH_API a rest\" >&2\nexit 3\n"), 0o700))
 	t.Setenv("ORCH_API", "something that a user of the tests has set, not")
 	lab, err := scenarios.NewLab(scenarios.LabConfig{Binary: fake, Dir: filepath.Join(t.TempDir(), "lab")})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	err = lab.Start(deadline(t, 20*time.Second), 2)
 	if err == nil || !strings.Contains(err.Error(), "exit status 3") || !strings.Contains(err.Error(), "error: start wants  a rest") {
 		t.Errorf("Start of what ends at once = %v, want how it ended and its last words", err)
@@ -133,9 +127,7 @@ func TestLabEndsWhatIsItsOwn(t *testing.T) {
 		t.Skip("this system does not show the environment of /bin/sh")
 	}
 	lab, err := scenarios.NewLab(scenarios.LabConfig{Binary: "/bin/sh", Dir: filepath.Join(t.TempDir(), "lab")})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	own := lookAlike(t, filepath.Join(lab.Dir(), "n1/data/tasks/web.1.0.1"))
 	twin := lookAlike(t, filepath.Join(lab.Dir(), "n2/data/tasks/web.1.0.1"))
 	foreign := lookAlike(t, lab.Dir()+"-other/n1/data/tasks/web.1.0.1")
@@ -147,13 +139,9 @@ func TestLabEndsWhatIsItsOwn(t *testing.T) {
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	procs, err := lab.Procs()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if got, err := lab.Copies(t.Context()); err != nil || len(got) != 2 || got[0].Task != "web.0" || got[1].Task != "web.0" {
 		t.Errorf("Copies = %v, %v, want one of web.0 of each node", got, err)
 	}
@@ -165,23 +153,9 @@ func TestLabEndsWhatIsItsOwn(t *testing.T) {
 	if err := lab.Close(); err != nil {
 		t.Fatalf("Close = %v", err)
 	}
-	for _, c := range []child{own, twin} {
-		select {
-		case <-c.done:
-		case <-time.After(10 * time.Second):
-			t.Errorf("process %d of the lab lives after Close", c.pid)
-		}
-	}
+	wasEnded(t, lab, foreign, own, twin)
 	if procs, err := lab.Procs(); err != nil || len(procs) != 0 {
 		t.Errorf("after Close, Procs = %v, %v, want none", procs, err)
-	}
-	if _, err := os.Stat(lab.Dir()); !os.IsNotExist(err) {
-		t.Errorf("after Close, the directory: %v, want that it is gone", err)
-	}
-	select {
-	case <-foreign.done:
-		t.Error("Close ended a process of another lab")
-	default:
 	}
 }
 
@@ -189,27 +163,33 @@ func TestLabEndsWhatIsItsOwn(t *testing.T) {
 // from it.
 func TestDemolish(t *testing.T) {
 	lab, err := scenarios.NewLab(scenarios.LabConfig{Binary: "/bin/sh", Dir: filepath.Join(t.TempDir(), "lab")})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	agent := start(t, exec.Command(os.Args[0], "-test.run=^TestHelperWaits$", "--", "--data-dir", filepath.Join(lab.Dir(), "n1/data")))
 	reader := start(t, exec.Command(os.Args[0], "-test.run=^TestHelperWaits$", "--", "--read", filepath.Join(lab.Dir(), "n1/data")))
 	killed, err := scenarios.Demolish(deadline(t, 20*time.Second), lab.Dir())
 	if err != nil || killed != 1 {
 		t.Fatalf("Demolish = %d, %v, want that 1 is killed", killed, err)
 	}
-	select {
-	case <-agent.done:
-	case <-time.After(10 * time.Second):
-		t.Error("the agent lives after Demolish")
-	}
-	select {
-	case <-reader.done:
-		t.Error("Demolish ended a process that only looks into the lab")
-	default:
+	wasEnded(t, lab, reader, agent)
+}
+
+// wasEnded checks that the directory of a lab and its own processes are gone, and that a foreign one still runs.
+func wasEnded(t *testing.T, lab *scenarios.Lab, foreign child, own ...child) {
+	t.Helper()
+	for _, c := range own {
+		select {
+		case <-c.done:
+		case <-time.After(10 * time.Second):
+			t.Errorf("process %d of the lab still runs", c.pid)
+		}
 	}
 	if _, err := os.Stat(lab.Dir()); !os.IsNotExist(err) {
-		t.Errorf("after Demolish, the directory: %v, want that it is gone", err)
+		t.Errorf("the directory of the lab: %v, want that it is gone", err)
+	}
+	select {
+	case <-foreign.done:
+		t.Error("a process that is not of the lab was ended")
+	default:
 	}
 }
 
@@ -246,9 +226,7 @@ func start(t *testing.T, cmd *exec.Cmd) child {
 		cmd.Env = append(os.Environ(), "SCENARIOS_HELPER=1")
 	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, cmd.Start())
 	done := make(chan struct{})
 	go func() {
 		_ = cmd.Wait()

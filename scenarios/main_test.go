@@ -16,6 +16,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // patience is the time limit of a test. Those with docker engines have three times as much.
@@ -119,18 +120,14 @@ func newLab(t testing.TB, cfg scenarios.LabConfig) (context.Context, *scenarios.
 		t.Skip("starts real nodes")
 	}
 	binary, err := orchBinary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	cfg.Binary = binary
 	cfg.Log = t.Output()
 	if cfg.FirstPort == 0 {
 		cfg.FirstPort = 10000 + 1000*int(regions.Add(1)%22)
 	}
 	lab, err := scenarios.NewLab(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Cleanup(func() {
 		if t.Failed() {
 			for _, n := range lab.Nodes() {
@@ -151,9 +148,7 @@ func newLab(t testing.TB, cfg scenarios.LabConfig) (context.Context, *scenarios.
 func startLab(t testing.TB, nodes int, cfg scenarios.LabConfig) (context.Context, *scenarios.Lab) {
 	t.Helper()
 	ctx, lab := newLab(t, cfg)
-	if err := lab.Start(ctx, nodes); err != nil {
-		t.Fatal(err)
-	}
+	must(t, lab.Start(ctx, nodes))
 	return ctx, lab
 }
 
@@ -196,9 +191,4 @@ func tasksOf(ctx context.Context, t testing.TB, n *scenarios.Node, job string) [
 }
 
 // must ends the test if there is an error.
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must

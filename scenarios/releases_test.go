@@ -13,6 +13,7 @@ import (
 
 	protocol "github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // anyRelease replaces version.go in gossip/wire. The program takes the versions of the protocol from
@@ -44,7 +45,7 @@ func releases(t *testing.T, wires ...[2]int) []string {
 	_, err = os.Stat(file) // if it were missing, the build would add a file instead of replacing it
 	must(t, err)
 	instead := filepath.Join(t.TempDir(), "version.go")
-	must(t, os.WriteFile(instead, []byte(anyRelease), 0o600))
+	testkit.Write(t, instead, anyRelease)
 	b, err := json.Marshal(map[string]any{"Replace": map[string]string{file: instead}})
 	must(t, err)
 	list := filepath.Join(t.TempDir(), "overlay.json")
@@ -137,14 +138,8 @@ func tooFar(ctx context.Context, t *testing.T, lab *scenarios.Lab, far string, w
 		if cmd.ProcessState.ExitCode() < 1 || took > 10*time.Second {
 			t.Errorf("a join of a release too far off ended with %v after %s, want a refusal within 10 s", err, took)
 		}
-		for _, want := range []string{
-			"the versions of orch are too far apart", fmt.Sprintf("in the versions %d to %d", wire[0], wire[1]), fmt.Sprintf(" in %d to %d: ", farWire[0], farWire[1]),
-			"upgrade orch on node " + old.GossipAddr(),
-		} {
-			if !strings.Contains(string(out), want) {
-				t.Errorf("the refusal does not say %q:\n%s", want, out)
-			}
-		}
+		says(t, "the refusal", string(out), "the versions of orch are too far apart", "upgrade orch on node "+old.GossipAddr(),
+			fmt.Sprintf("in the versions %d to %d", wire[0], wire[1]), fmt.Sprintf(" in %d to %d: ", farWire[0], farWire[1]))
 	}
 	eventually(ctx, t, "the old node raises an alarm", 5*time.Second, func(ctx context.Context) error {
 		c, err := old.Service().Cluster(ctx)
@@ -161,9 +156,7 @@ func tooFar(ctx context.Context, t *testing.T, lab *scenarios.Lab, far string, w
 	if nodes, err := old.Service().Nodes(ctx); err != nil || len(nodes) != 3 {
 		t.Errorf("it knows %d nodes, %v, want 3: one was kept out", len(nodes), err)
 	}
-	log, err := os.ReadFile(old.LogFile())
-	must(t, err)
-	if got := strings.Count(string(log), "the versions of orch are too far apart"); got != 2 {
+	if got := strings.Count(testkit.Read(t, old.LogFile()), "the versions of orch are too far apart"); got != 2 {
 		t.Errorf("the log says so %d times, want once for each node that came", got)
 	}
 	if got := lab.Fallen(); len(got) > 0 {

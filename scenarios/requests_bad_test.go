@@ -40,9 +40,7 @@ func badRequests(ctx context.Context, t *testing.T, a *asker) {
 func refused(t *testing.T, a *asker, tt bad) {
 	t.Helper()
 	res, body, err := a.ask(tt.m, 10*time.Second)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if res.StatusCode != tt.status {
 		t.Errorf("status %d, want %d: %.300s", res.StatusCode, tt.status, body)
 	}
@@ -190,45 +188,36 @@ func badHeaders() []bad {
 
 // badFraming returns requests that do not make clear where they end, and what is not HTTP.
 func badFraming() []bad {
-	chunked := func(chunks string) message {
-		m := wire("POST", "/v1/jobs", "", "Content-Type: application/json", "Transfer-Encoding: chunked")
-		m.text, m.last = append(m.text, chunks...), true
-		return m
-	}
-	sized := func(size string) message {
-		m := wire("POST", "/v1/jobs", goodJob, "Content-Length: "+size)
+	last := func(m message) message {
 		m.last = true
 		return m
 	}
+	bodiless := func(header ...string) message {
+		return last(post("", append([]string{"Content-Type: application/json"}, header...)...))
+	}
+	chunked := func(chunks string, header ...string) message {
+		m := bodiless(append([]string{"Transfer-Encoding: chunked"}, header...)...)
+		m.text = append(m.text, chunks...)
+		return m
+	}
+	sized := func(size string) message { return last(post(goodJob, "Content-Length: "+size)) }
 	raw := func(text string) message { return message{method: "GET", target: "/", text: []byte(text), last: true} }
 	return []bad{
-		{"a transfer encoding that is none", wire("POST", "/v1/jobs", goodJob, "Transfer-Encoding: gzip"), 501, "", "Unsupported transfer encoding"},
-		{"two transfer encodings", wire("POST", "/v1/jobs", goodJob, "Transfer-Encoding: gzip, chunked"), 501, "", "Unsupported transfer encoding"},
+		{"a transfer encoding that is none", post(goodJob, "Transfer-Encoding: gzip"), 501, "", "Unsupported transfer encoding"},
+		{"two transfer encodings", post(goodJob, "Transfer-Encoding: gzip, chunked"), 501, "", "Unsupported transfer encoding"},
 		{"a chunk that is none", chunked("zz\r\n"), 400, api.BadRequest, "did not arrive whole"},
 		{"a chunk of negative size", chunked("-5\r\nhello\r\n"), 400, api.BadRequest, "did not arrive whole"},
 		{"a chunk of huge size", chunked("ffffffffffffffffff\r\n"), 400, api.BadRequest, "did not arrive whole"},
 		{"a chunk that goes on", chunked("2\r\n{}}\r\n0\r\n\r\n"), 400, api.BadRequest, "did not arrive whole"},
 		{"2 MiB in chunks", chunked(strings.Repeat("1000\r\n"+strings.Repeat(" ", 4096)+"\r\n", 512) + "0\r\n\r\n"), 413, api.TooLarge, "1048576"},
-		{"chunks and a length", func() message {
-			m := wire("POST", "/v1/jobs", "", "Content-Type: application/json", "Transfer-Encoding: chunked", "Content-Length: 3")
-			m.text, m.last = append(m.text, "2\r\n[]\r\n0\r\n\r\n"...), true
-			return m
-		}(), 400, api.BadRequest, "must be an object"},
+		{"chunks and a length", chunked("2\r\n[]\r\n0\r\n\r\n", "Content-Length: 3"), 400, api.BadRequest, "must be an object"},
 		{"a negative length", sized("-1"), 400, "", "400 Bad Request"},
 		{"a length that is none", sized("many"), 400, "", "400 Bad Request"},
 		{"a huge length", sized("99999999999999999999"), 400, "", "400 Bad Request"},
 		{"too short a length", sized("10"), 400, api.BadRequest, "not JSON"},
-		{"two lengths", wire("POST", "/v1/jobs", goodJob, "Content-Length: 5", "Content-Length: 6"), 400, "", "400 Bad Request"},
-		{"2 MiB that are only announced", func() message {
-			m := wire("POST", "/v1/jobs", "", "Content-Type: application/json", "Content-Length: 2097152", "Expect: 100-continue")
-			m.last = true
-			return m
-		}(), 413, api.TooLarge, "1048576"},
-		{"an expectation that is none", func() message {
-			m := wire("POST", "/v1/jobs", goodJob, "Expect: miracle")
-			m.last = true
-			return m
-		}(), 417, "", ""},
+		{"two lengths", post(goodJob, "Content-Length: 5", "Content-Length: 6"), 400, "", "400 Bad Request"},
+		{"2 MiB that are only announced", bodiless("Content-Length: 2097152", "Expect: 100-continue"), 413, api.TooLarge, "1048576"},
+		{"an expectation that is none", last(post(goodJob, "Expect: miracle")), 417, "", ""},
 		{"no Host", raw("GET /v1/jobs HTTP/1.1\r\n\r\n"), 400, "", "Host"},
 		{"HTTP/1.0 without a Host", raw("GET / HTTP/1.0\r\n\r\n"), 421, api.WrongHost, ""},
 		{"HTTP/3.0", raw("GET / HTTP/3.0\r\nHost: localhost\r\n\r\n"), 505, "", "505"},

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -65,12 +66,7 @@ func wire(method, target, body string, header ...string) message {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "%s %s HTTP/1.1\r\n", method, target)
 	has := func(name string) bool {
-		for _, h := range header {
-			if strings.HasPrefix(h, name+":") {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(header, func(h string) bool { return strings.HasPrefix(h, name+":") })
 	}
 	if !has("Host") {
 		b.WriteString("Host: localhost\r\n")

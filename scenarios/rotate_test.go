@@ -2,7 +2,6 @@ package scenarios_test
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestAStolenMachine puts a machine out of its cluster. Tasks elsewhere go on, a member that was away gets in again with
@@ -59,7 +59,7 @@ func TestAStolenMachine(t *testing.T) {
 	}))
 	next := filepath.Join(t.TempDir(), "token")
 	token := types(0, "token", "--data-dir", first.DataDir).Stdout
-	must(t, os.WriteFile(next, []byte(token), 0o600))
+	testkit.Write(t, next, token)
 	if out := joinAt(ctx, t, lab, away, first.GossipAddr(), next); out.Code != 0 {
 		t.Errorf("the member that was away: %+v", out)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/scenarios"
 	"github.com/exitae337/orchestergo/scenarios/soak"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // The flags of TestSoak, which make soak sets. Without -soak.over the test is skipped.
@@ -55,9 +56,7 @@ func TestSoak(t *testing.T) {
 	kinds := slices.DeleteFunc(soak.Kinds(links, disks), func(k soak.Kind) bool { return !strings.HasPrefix(string(k), *soakOnly) })
 	_, lab := newLab(t, cfg)
 	ctx := deadline(t, 3**soakOver+10*time.Minute)
-	if err := lab.Start(ctx, *soakNodes); err != nil {
-		t.Fatal(err)
-	}
+	must(t, lab.Start(ctx, *soakNodes))
 	seed := *soakSeed
 	if seed == 0 {
 		seed = uint64(time.Now().UnixMilli())
@@ -83,8 +82,6 @@ func keepLogs(t *testing.T, lab *scenarios.Lab, dir string) {
 	}
 	must(t, os.MkdirAll(dir, 0o700))
 	for _, n := range lab.Nodes() {
-		log, err := os.ReadFile(n.LogFile())
-		must(t, err)
-		must(t, os.WriteFile(filepath.Join(dir, n.Name+".log"), log, 0o600))
+		testkit.Write(t, filepath.Join(dir, n.Name+".log"), testkit.Read(t, n.LogFile()))
 	}
 }

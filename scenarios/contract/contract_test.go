@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/scenarios/contract"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 const text = `{"openapi": "3.0.3", "info": {"title": "things", "version": "1"},
@@ -23,9 +24,7 @@ const text = `{"openapi": "3.0.3", "info": {"title": "things", "version": "1"},
 func read(t *testing.T) *contract.Document {
 	t.Helper()
 	doc, err := contract.Read([]byte(text))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return doc
 }
 

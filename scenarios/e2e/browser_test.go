@@ -15,18 +15,27 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
-// openBrowser starts Chromium without a window. Without Chromium the tests are skipped, except in CI.
+// need returns the path of a program. Without it the test is skipped, except in CI.
+func need(t *testing.T, program string) string {
+	t.Helper()
+	path, err := exec.LookPath(program)
+	if err != nil {
+		path, err = exec.LookPath("/usr/sbin/" + program)
+	}
+	if err != nil && os.Getenv("CI") == "" {
+		t.Skipf("there is no %[1]s: apt-get install %[1]s", program)
+	}
+	testkit.Must(t, err)
+	return path
+}
+
+// openBrowser starts Chromium without a window.
 func openBrowser(ctx context.Context, t *testing.T) context.Context {
 	t.Helper()
-	path, err := exec.LookPath("chromium")
-	if err != nil && os.Getenv("CI") == "" {
-		t.Skip("there is no chromium")
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	path := need(t, "chromium")
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.WSURLReadTimeout(time.Minute))
 	ctx, cancel := chromedp.NewExecAllocator(ctx, options...)
 	t.Cleanup(cancel)
@@ -111,17 +120,13 @@ func startLab(ctx context.Context, t *testing.T, nodes int, cfg scenarios.LabCon
 	}
 	cfg.Binary, cfg.Log = binary, t.Output()
 	lab, err := scenarios.NewLab(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() {
 		if err := lab.Close(); err != nil {
 			t.Error(err)
 		}
 	})
-	if err := lab.Start(ctx, nodes); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, lab.Start(ctx, nodes))
 	return lab
 }
 
@@ -144,18 +149,12 @@ func (b tab) picture(name string) {
 		return
 	}
 	for screen, size := range map[string][2]int64{"desktop": {1280, 800}, "phone": {390, 844}} {
-		if err := chromedp.Do(b.ctx, chromedp.EmulateViewport(size[0], size[1])); err != nil {
-			b.t.Fatal(err)
-		}
+		testkit.Must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(size[0], size[1])))
 		picture, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
 		if err == nil {
 			err = os.WriteFile(filepath.Join(dir, name+"-"+screen+".png"), picture, 0o644)
 		}
-		if err != nil {
-			b.t.Fatal(err)
-		}
+		testkit.Must(b.t, err)
 	}
-	if err := chromedp.Do(b.ctx, chromedp.ResetViewport()); err != nil {
-		b.t.Fatal(err)
-	}
+	testkit.Must(b.t, chromedp.Do(b.ctx, chromedp.ResetViewport()))
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // full is for a machine that does nothing else, see make page.
@@ -30,9 +31,7 @@ func TestCrowd(t *testing.T) {
 	tab.await(fmt.Sprintf(`document.querySelectorAll("[id^=node-]").length === %d && %s`, nodes, allRun))
 	tab.picture("crowd")
 	for _, n := range lab.Nodes()[nodes-lost:] {
-		if err := lab.KillHost(ctx, n); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, lab.KillHost(ctx, n))
 	}
 	for _, n := range lab.Nodes()[nodes-lost:] {
 		tab.await(fmt.Sprintf(`!document.querySelector("#node-%s [id^=task-]")`, n.ID()))

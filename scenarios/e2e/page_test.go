@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // patience is the time limit of all tests together.
@@ -43,9 +44,7 @@ func TestPage(t *testing.T) {
 			tabs = append(tabs, openTab(t, browser, url))
 			tabs[len(tabs)-1].await(`document.querySelectorAll("[id^='task-web.'] .chip:not(.bad)").length === 6`)
 		}
-		if err := lab.KillHost(ctx, nodes[2]); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, lab.KillHost(ctx, nodes[2]))
 		for _, tab := range tabs {
 			tab.show()
 			tab.await(fmt.Sprintf(`document.getElementById("node-%s").innerText.includes("does not answer")`, nodes[2].ID()))

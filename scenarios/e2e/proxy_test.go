@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -22,44 +21,27 @@ http {
 	server { listen %[2]s; location / { proxy_pass http://%[3]s; } }
 }`
 
-// startNginx passes what comes to the address that it returns on to another one. Without nginx the test is skipped, except
-// in CI.
+// startNginx passes what comes to the address that it returns on to another one.
 func startNginx(ctx context.Context, t *testing.T, to string) string {
 	t.Helper()
-	path, err := exec.LookPath("nginx")
-	if err != nil {
-		path, err = exec.LookPath("/usr/sbin/nginx")
-	}
-	if err != nil && os.Getenv("CI") == "" {
-		t.Skip("there is no nginx: apt-get install nginx")
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	path := need(t, "nginx")
 	dir, at := t.TempDir(), fmt.Sprint("127.0.0.1:", testkit.FreePort(t))
 	conf := filepath.Join(dir, "nginx.conf")
-	if err := os.WriteFile(conf, fmt.Appendf(nil, nginxConf, dir, at, to), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Write(t, conf, fmt.Sprintf(nginxConf, dir, at, to))
 	nginx := exec.Command(path, "-p", dir, "-e", "stderr", "-c", conf)
 	nginx.Stderr = t.Output()
-	if err := nginx.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, nginx.Start())
 	t.Cleanup(func() {
 		_ = nginx.Process.Kill()
 		_ = nginx.Wait()
 	})
-	err = scenarios.Eventually(ctx, "nginx answers", func() error {
+	testkit.Must(t, scenarios.Eventually(ctx, "nginx answers", func() error {
 		c, err := net.Dial("tcp", at)
 		if err == nil {
 			err = c.Close()
 		}
 		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	}))
 	return at
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/scenarios/experiment"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 const start = "question: x\nsteps:\n  - run: {name: web}\n"
@@ -77,9 +78,7 @@ func TestBuiltIn(t *testing.T) {
 
 func TestCases(t *testing.T) {
 	f, err := experiment.Parse("f", "question: x\nnodes: [3, 5]\nsteps:\n  - run: {name: web, replicas: [2, 4]}\n  - scale: {job: web, replicas: 9}\n")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	var got []string
 	for _, c := range f.Cases() {
 		got = append(got, c.Name)

@@ -9,22 +9,17 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/exitae337/orchestergo/scenarios/experiment"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // The schema takes the experiments that come with orch, and refuses what Parse refuses.
 func TestSchema(t *testing.T) {
 	doc, err := jsonschema.UnmarshalJSON(strings.NewReader(string(experiment.Schema())))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	c := jsonschema.NewCompiler()
-	if err := c.AddResource("schema.json", doc); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, c.AddResource("schema.json", doc))
 	schema, err := c.Compile("schema.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	files := map[string]bool{
 		start + "  - kill: {node: any two}\n  - wait: 5\n  - heal\n  - heal:\nexpect: {repaired.p90: < 5s}\n": true,
 		start + "  - kil: n1\n":                  false,
@@ -40,13 +35,9 @@ func TestSchema(t *testing.T) {
 	}
 	for text, want := range files {
 		var value any
-		if err := yaml.Unmarshal([]byte(text), &value); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, yaml.Unmarshal([]byte(text), &value))
 		b, err := json.Marshal(value)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		value, _ = jsonschema.UnmarshalJSON(strings.NewReader(string(b)))
 		_, parsed := experiment.Parse("f", text)
 		if got := schema.Validate(value); (got == nil) != want || (parsed == nil) != want {

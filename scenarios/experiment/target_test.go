@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/scenarios/experiment"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestPick(t *testing.T) {
@@ -36,9 +37,7 @@ func TestPick(t *testing.T) {
 		"all but four":      "is no node now",
 	} {
 		parsed, err := experiment.ParseTarget(target)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		nodes, err := parsed.Pick(view, []string{"n1", "n3"}, seeded())
 		got := strings.Join(nodes, " ")
 		if err != nil {
@@ -50,9 +49,7 @@ func TestPick(t *testing.T) {
 	}
 	for target, want := range map[string]int{"any": 1, "any two": 2, "half": 2, "all but one": 3} {
 		parsed, err := experiment.ParseTarget(target)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		first, err := parsed.Pick(view, nil, seeded())
 		again, _ := parsed.Pick(view, nil, seeded())
 		if err != nil || len(first) != want || strings.Join(first, " ") != strings.Join(again, " ") {

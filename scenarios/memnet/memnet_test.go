@@ -18,27 +18,22 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/scenarios/memnet"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func listen(t *testing.T, nd *memnet.Node, port int) net.Listener {
 	t.Helper()
 	l, err := nd.Listen(port)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return l
 }
 
 func connect(t *testing.T, from *memnet.Node, l net.Listener) (dialled, accepted net.Conn) {
 	t.Helper()
 	dialled, err := from.Dial(t.Context(), "tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	accepted, err = l.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return dialled, accepted
 }
 
@@ -142,13 +137,9 @@ func TestPartitionHoldsWhatIsInFlight(t *testing.T) {
 func newHost(t *testing.T, nd *memnet.Node) host.Host {
 	t.Helper()
 	key, _, err := crypto.GenerateEd25519Key(rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	h, err := nd.Host(key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return h
 }
 
@@ -164,9 +155,7 @@ func TestHostsTalkAndNoticeAKill(t *testing.T) {
 		a.Network().Notify(&network.NotifyBundle{DisconnectedF: func(network.Network, network.Conn) { gone <- time.Now() }})
 		p2ptest.Connect(t, a, b)
 		s, err := a.NewStream(t.Context(), b.ID(), "/echo")
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		_, _ = s.Write([]byte("hello"))
 		_ = s.CloseWrite()
 		if got, err := io.ReadAll(s); err != nil || string(got) != "hello" {

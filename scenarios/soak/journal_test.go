@@ -17,9 +17,6 @@ func said(life, version, replicas int, spec string) *api.Job {
 	return &j
 }
 
-// as returns the claim of a request that was acknowledged with this job.
-func as(j *api.Job) claim { return claimOf(j) }
-
 // unsure returns the claim of a request without an answer.
 func unsure(j *api.Job) claim {
 	c := claimOf(j)
@@ -33,82 +30,46 @@ func TestJournal(t *testing.T) {
 	gone := claim{want: want{gone: true}, life: 1000, version: 3}
 	create := unsure(again)
 	create.life = 0
+	type step func(*journal)
+	acked := func(c claim) step { return func(jn *journal) { jn.acknowledged("web-1", c, true, time.Now()) } }
+	ack := func(j *api.Job) step { return acked(claimOf(j)) }
+	onFew := func(j *api.Job) step {
+		return func(jn *journal) { jn.acknowledged("web-1", claimOf(j), false, time.Now()) }
+	}
+	doubt := func(c claim) step { return func(jn *journal) { jn.doubted("web-1", c) } }
+	see := func(jn *journal) { jn.seen("web-1", again) }
+	spread := func(jn *journal) { jn.spread(time.Now().Add(time.Hour)) }
+	destroy := (*journal).destroyed
+	three, two, threeAgain, five := said(1000, 1, 3, "a"), said(1000, 2, 2, "a"), said(1000, 3, 3, "a"), said(2000, 2, 5, "c")
+	type jobs = []*api.Job // nil is a job that does not exist
 	tests := map[string]struct {
-		do      func(*journal)
-		ok, bad []*api.Job // nil is a job that does not exist
+		steps   []step
+		ok, bad jobs
 	}{
-		"nothing was asked": {func(*journal) {}, []*api.Job{nil}, []*api.Job{v1}},
-		"acknowledged": {func(jn *journal) { jn.acknowledged("web-1", as(v1), true, time.Now()) },
-			[]*api.Job{v1}, []*api.Job{nil, v2}},
-		"the first of two is not enough": {func(jn *journal) {
-			jn.acknowledged("web-1", as(v1), true, time.Now())
-			jn.acknowledged("web-1", as(v2), true, time.Now())
-		}, []*api.Job{v2}, []*api.Job{nil, v1, v2other}},
-		"no answer: either": {func(jn *journal) {
-			jn.acknowledged("web-1", as(v1), true, time.Now())
-			jn.doubted("web-1", unsure(v2))
-		}, []*api.Job{v1, v2}, []*api.Job{nil, v2other}},
-		"no answer: but not what it was before": {func(jn *journal) {
-			jn.acknowledged("web-1", as(said(1000, 1, 3, "a")), true, time.Now())
-			jn.acknowledged("web-1", as(said(1000, 2, 2, "a")), true, time.Now())
-			jn.doubted("web-1", unsure(said(1000, 3, 3, "a")))
-		}, []*api.Job{said(1000, 2, 2, "a"), said(1000, 3, 3, "a")}, []*api.Job{nil, said(1000, 1, 3, "a")}},
-		"the same version may win": {func(jn *journal) {
-			jn.acknowledged("web-1", as(v1), true, time.Now())
-			jn.doubted("web-1", unsure(v2))
-			jn.acknowledged("web-1", as(v2other), true, time.Now())
-		}, []*api.Job{v2, v2other}, []*api.Job{nil, v1}},
-		"an older version loses": {func(jn *journal) {
-			jn.acknowledged("web-1", as(v1), true, time.Now())
-			jn.doubted("web-1", unsure(v2))
-			jn.acknowledged("web-1", as(v3), true, time.Now())
-		}, []*api.Job{v3}, []*api.Job{nil, v1, v2}},
-		"removed": {func(jn *journal) {
-			jn.acknowledged("web-1", as(v1), true, time.Now())
-			jn.doubted("web-1", unsure(v2))
-			jn.acknowledged("web-1", gone, true, time.Now())
-		}, []*api.Job{nil}, []*api.Job{v1, v2}},
-		"a removal without an answer holds for its life": {func(jn *journal) {
-			jn.acknowledged("web-1", as(v1), true, time.Now())
-			jn.doubted("web-1", gone)
-			jn.acknowledged("web-1", as(v3), true, time.Now())
-		}, []*api.Job{nil, v3}, []*api.Job{v1}},
-		"and not for the next": {func(jn *journal) {
-			jn.acknowledged("web-1", as(v1), true, time.Now())
-			jn.doubted("web-1", gone)
-			jn.acknowledged("web-1", gone, true, time.Now())
-			jn.acknowledged("web-1", as(again), true, time.Now())
-		}, []*api.Job{again}, []*api.Job{nil, v1}},
-		"a creation without an answer may come late": {func(jn *journal) {
-			jn.doubted("web-1", create)
-			jn.acknowledged("web-1", as(v1), true, time.Now())
-		}, []*api.Job{v1, again}, []*api.Job{nil}},
-		"and once it is seen it has its place": {func(jn *journal) {
-			jn.doubted("web-1", create)
-			jn.seen("web-1", again)
-			jn.acknowledged("web-1", as(said(2000, 2, 5, "c")), true, time.Now())
-		}, []*api.Job{said(2000, 2, 5, "c")}, []*api.Job{nil, again}},
-		"on too few disks, none of which was lost": {func(jn *journal) {
-			jn.acknowledged("web-1", as(v1), true, time.Now())
-			jn.acknowledged("web-1", as(v2), false, time.Now())
-		}, []*api.Job{v2}, []*api.Job{nil, v1}},
-		"on too few disks, and one was lost": {func(jn *journal) {
-			jn.acknowledged("web-1", as(v1), true, time.Now())
-			jn.acknowledged("web-1", as(v2), false, time.Now())
-			jn.acknowledged("web-1", as(v3), false, time.Now())
-			jn.destroyed()
-		}, []*api.Job{v1, v2, v3}, []*api.Job{nil}},
-		"on enough disks by the time one was lost": {func(jn *journal) {
-			jn.acknowledged("web-1", as(v1), true, time.Now())
-			jn.acknowledged("web-1", as(v2), false, time.Now())
-			jn.spread(time.Now().Add(time.Hour))
-			jn.destroyed()
-		}, []*api.Job{v2}, []*api.Job{nil, v1}},
+		"nothing was asked":                     {nil, jobs{nil}, jobs{v1}},
+		"acknowledged":                          {[]step{ack(v1)}, jobs{v1}, jobs{nil, v2}},
+		"the first of two is not enough":        {[]step{ack(v1), ack(v2)}, jobs{v2}, jobs{nil, v1, v2other}},
+		"no answer: either":                     {[]step{ack(v1), doubt(unsure(v2))}, jobs{v1, v2}, jobs{nil, v2other}},
+		"no answer: but not what it was before": {[]step{ack(three), ack(two), doubt(unsure(threeAgain))}, jobs{two, threeAgain}, jobs{nil, three}},
+		"the same version may win":              {[]step{ack(v1), doubt(unsure(v2)), ack(v2other)}, jobs{v2, v2other}, jobs{nil, v1}},
+		"an older version loses":                {[]step{ack(v1), doubt(unsure(v2)), ack(v3)}, jobs{v3}, jobs{nil, v1, v2}},
+
+		"removed": {[]step{ack(v1), doubt(unsure(v2)), acked(gone)}, jobs{nil}, jobs{v1, v2}},
+		"a removal without an answer holds for its life": {[]step{ack(v1), doubt(gone), ack(v3)}, jobs{nil, v3}, jobs{v1}},
+		"and not for the next":                           {[]step{ack(v1), doubt(gone), acked(gone), ack(again)}, jobs{again}, jobs{nil, v1}},
+		"a creation without an answer may come late":     {[]step{doubt(create), ack(v1)}, jobs{v1, again}, jobs{nil}},
+		"and once it is seen it has its place":           {[]step{doubt(create), see, ack(five)}, jobs{five}, jobs{nil, again}},
+
+		"on too few disks, none of which was lost": {[]step{ack(v1), onFew(v2)}, jobs{v2}, jobs{nil, v1}},
+		"on too few disks, and one was lost":       {[]step{ack(v1), onFew(v2), onFew(v3), destroy}, jobs{v1, v2, v3}, jobs{nil}},
+		"on enough disks by the time one was lost": {[]step{ack(v1), onFew(v2), spread, destroy}, jobs{v2}, jobs{nil, v1}},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			jn := newJournal([]string{"web-1"})
-			tt.do(jn)
+			for _, do := range tt.steps {
+				do(jn)
+			}
 			for _, j := range tt.ok {
 				if err := jn.judge("web-1", j); err != nil {
 					t.Errorf("%v, want that to be right", err)

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 	"github.com/exitae337/orchestergo/scenarios/experiment/live"
 	"github.com/exitae337/orchestergo/scenarios/experiment/results"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // try runs the steps of an experiment once, with three nodes.
@@ -22,9 +23,7 @@ func try(ctx context.Context, t *testing.T, steps string) ([]results.Event, erro
 		t.Skip("starts real nodes of the program that ORCH_BIN names; make test sets it")
 	}
 	f, err := experiment.Parse("test", "question: x\nsteps:\n"+steps)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	tmp := t.TempDir()
 	t.Setenv("TMPDIR", tmp)
 	events, err := live.Run(ctx, live.Config{Binary: binary, Driver: f.Driver(), Log: t.Output()}, f.Cases()[0], rand.New(rand.NewPCG(1, 1)))
@@ -54,9 +53,7 @@ func TestRun(t *testing.T) {
   - remove: web
   - wait: {job: web, is: gone}
 `)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	got := results.Measure(events)
 	for _, name := range []string{"noticed", "repaired", "started", "task-seconds lost", "moves"} {
 		if v := got[name]; v < 0 || v > 60 || name != "repaired" && v == 0 {

@@ -18,22 +18,16 @@ import (
 func sample(t *testing.T, text string, repairs ...float64) (*results.Result, string) {
 	t.Helper()
 	f, err := experiment.Parse("test", text)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	r := &results.Result{File: f, About: results.About{Name: "a_b", Nodes: f.Nodes, Planned: len(repairs)}}
 	dir := filepath.Join(t.TempDir(), "result")
-	if err := r.Create(dir); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, r.Create(dir))
 	for i, took := range repairs {
 		events := whole(lab(2, results.LabKill, "n1"), lab(2.5, "node.failed", "n1"))
 		if took < 100 {
 			events = append(events, runs(2+took, 0, 2, "n2"))
 		}
-		if err := r.Add(dir, results.Run{Number: i + 1, Events: append(events, lab(200, results.LabEnd))}); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, r.Add(dir, results.Run{Number: i + 1, Events: append(events, lab(200, results.LabEnd))}))
 	}
 	return r, dir
 }
@@ -42,9 +36,7 @@ const hostile = `question: "<script>alert(1)</script> 50% of $x_1 & a|b \\input{
 
 func TestReports(t *testing.T) {
 	r, dir := sample(t, hostile, 1, 2, 3, 4, 5, 1000)
-	if err := r.WriteReports(dir); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, r.WriteReports(dir))
 	read := func(name string) string {
 		return testkit.Read(t, filepath.Join(dir, name))
 	}
@@ -77,12 +69,8 @@ func TestReports(t *testing.T) {
 	}
 
 	again, err := results.Read(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := again.WriteReports(dir); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
+	testkit.Must(t, again.WriteReports(dir))
 	for name, want := range before {
 		if got := read(name); got != want {
 			t.Errorf("%s differs after it was made again:\n%s\nwant\n%s", name, got, want)
@@ -120,9 +108,7 @@ func TestFigures(t *testing.T) {
 func TestFailedRun(t *testing.T) {
 	r, dir := sample(t, "question: x?\nsteps: [kill: n1]\nmeasure: [noticed, repaired, task-seconds lost, moves]\n")
 	r.Planned = 1
-	if err := r.Add(dir, results.Run{Number: 1, Failed: "too slow", Events: whole(lab(2, results.LabEnd))}); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, r.Add(dir, results.Run{Number: 1, Failed: "too slow", Events: whole(lab(2, results.LabEnd))}))
 	for _, f := range r.Figures() {
 		if want := f.Measure != "moves"; (f.Median == results.Number(results.Never)) != want {
 			t.Errorf("%s is %v, want that it is endless: %v", f.Measure, f.Median, want)
