@@ -3,6 +3,8 @@ package scenarios_test
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -62,8 +64,9 @@ func TestFirstHourWithDocker(t *testing.T) {
 	vps1 := net.machine("vps1", "203.0.113.7/24", "100.64.0.3/24")
 	vps2 := net.machine("vps2", "198.51.100.20/24", "100.64.0.4/24")
 	home := net.machine("home", "192.168.1.9/24", "100.64.0.9/24")
-	program, err := build("tiny", "../runtime/docker/tinyimage/tiny")
+	_, err := tinyImage() // it builds tiny
 	must(t, err)
+	program := filepath.Join(os.Getenv(root), "tiny")
 	for _, m := range []*machine{vps1, vps2, home} {
 		for _, tag := range []string{"nginx:1.27", "nginx:1.28"} { // instead of a pull, since there is no registry
 			must(t, tinyimage.Import(ctx, m.Host(), tag, program))
