@@ -27,8 +27,7 @@ func measureRepairs(ctx context.Context, b *testing.B, lab *scenarios.Lab, patie
 			victim := fullest(ctx, b, lab, "web")
 			r := healOnce(ctx, b, lab, victim)
 			noticed, healed = append(noticed, r.Noticed), append(healed, r.Healed)
-			must(b, lab.Restart(ctx, victim))
-			must(b, lab.AwaitReady(ctx))
+			bringBack(ctx, b, lab, victim)
 			settle(ctx, b, lab, "web", 6, patience)
 		}
 	}

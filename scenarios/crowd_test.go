@@ -15,8 +15,7 @@ func TestManyJoinAtOnce(t *testing.T) {
 	t.Parallel()
 	ctx, lab := newLab(t, scenarios.LabConfig{Profile: "lan", Env: []string{"ORCH_JOIN_TIMEOUT=40s"}})
 	t.Logf("formed within %s", form(ctx, t, lab, 15))
-	submit(ctx, t, lab.Nodes()[7], sleeper("many", 60))
-	settle(ctx, t, lab, "many", 60, 60*time.Second)
+	place(ctx, t, lab, lab.Nodes()[7], sleeper("many", 60), 60*time.Second)
 }
 
 // form starts nodes at once, and returns how long it took until each was connected to all others.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -47,17 +46,15 @@ func TestDiskFails(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			settle(ctx, t, lab, "web", 6, 30*time.Second)
 			victim := fullest(ctx, t, lab, "web")
-			others := slices.DeleteFunc(lab.Nodes(), func(n *scenarios.Node) bool { return n == victim })
 			must(t, tt.fail(victim))
 
-			jobs := writeUntilEnd(ctx, t, tt.name, victim, others[0])
+			jobs := writeUntilEnd(ctx, t, tt.name, victim, others(lab, victim)[0])
 			says(t, "the agent that has ended", victim.LastWords(), "error: ", victim.DataDir, tt.words)
-			serves(ctx, t, lab, "web", 6, others)
+			serves(ctx, t, lab, "web", 6, others(lab, victim))
 			wants(ctx, t, lab, []string{victim.DataDir, tt.words}, "start", "--data-dir", victim.DataDir, "--ports", strconv.Itoa(victim.Base))
 
 			must(t, tt.mend(victim))
-			must(t, lab.Restart(ctx, victim))
-			must(t, lab.AwaitReady(ctx))
+			bringBack(ctx, t, lab, victim)
 			jobs = append(jobs, submit(ctx, t, victim, sleeper(tt.name, 1)).Name)
 			for _, job := range jobs {
 				settle(ctx, t, lab, job, 1, 30*time.Second)

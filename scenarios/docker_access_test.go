@@ -29,8 +29,7 @@ func TestDockerWhatNodesAllow(t *testing.T) {
 	testkit.Write(t, filepath.Join(dir, "file"), "")
 	job := ownNetwork(boxes(t, "files", 3))
 	job.Volumes = []api.Volume{{Source: dir, Target: "/data", ReadOnly: true}}
-	submit(ctx, t, n2, job)
-	settle(ctx, t, lab, "files", 3, engineTime)
+	place(ctx, t, lab, n2, job, engineTime)
 	for _, task := range tasksOf(ctx, t, n2, "files") {
 		in := inspect(ctx, t, lab.Engine(), task.ContainerID)
 		in.Mounts = slices.DeleteFunc(in.Mounts, func(m container.MountPoint) bool { return m.Destination == "/etc/resolv.conf" }) // orch's own
@@ -43,8 +42,6 @@ func TestDockerWhatNodesAllow(t *testing.T) {
 	must(t, err)
 	says(t, "orch explain", explained.Stdout, "n2 "+mounts)
 
-	tag, err := tinyImage()
-	must(t, err)
 	for what, c := range map[string]struct {
 		flags string
 		code  int
@@ -54,7 +51,7 @@ func TestDockerWhatNodesAllow(t *testing.T) {
 		"capabilities": {"--cap-add net_admin --cap-add net_raw", 5, []string{"n1", "n2", ": does not allow capabilities,net-raw (add that to its --allow)"}},
 		"the socket":   {"-v /var/run/docker.sock:/s", 5, []string{"n1: does not allow engine-socket (", "n2: does not allow engine-socket,host-mounts ("}},
 	} {
-		words := append(append([]string{"run", "--api", n1.APIAddr(), "--pull", "never"}, strings.Fields(c.flags)...), tag, "sleep")
+		words := append(append([]string{"run", "--api", n1.APIAddr(), "--pull", "never"}, strings.Fields(c.flags)...), tinyTag(t), "sleep")
 		out, err := lab.Orch(ctx, words...)
 		must(t, err)
 		if out.Code != c.code {

@@ -3,7 +3,6 @@ package scenarios_test
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestDockerBackup reads a copy of a volume to which another task writes all the time. It waits for a copy, runs where that is, and finds
@@ -23,47 +23,32 @@ func TestDockerBackup(t *testing.T) {
 	ctx, lab := startDocker(t, 2, scenarios.LabConfig{Engines: map[string]string{"n1": engines["n1"].Host(), "n2": engines["n2"].Host()}})
 	db := boxes(t, "db", 1, "rows", "/data/rows")
 	db.Volumes = []api.Volume{{Type: "volume", Source: "pgdata", Target: "/data"}}
-	submit(ctx, t, lab.Nodes()[0], db)
-	settle(ctx, t, lab, "db", 1, engineTime)
+	place(ctx, t, lab, lab.Nodes()[0], db, engineTime)
 	home := nodeOf(ctx, t, lab, "db.0")
-	other := lab.Nodes()[0]
-	if other == home {
-		other = lab.Nodes()[1]
-	}
+	other := others(lab, home)[0]
 	types := typist(ctx, t, lab, home)
 	backup := []string{"run", "--detach", "--restart", "no", "--name", "backup", "--pull", "never", "--network", "host", "-v"}
 	bad := types(2, append(backup, "pgdata@copy:/data", db.Image, "sleep")...)
 	says(t, "a copy to write to", bad.Stderr, "pgdata@copy:/data:ro")
 	types(0, append(backup, "pgdata@copy:/data:ro", db.Image, "cat", "/data/rows", "out", "later", "wait", "25s", "cat", "/data/rows", "touch", "/data/more")...)
-	task := func(state api.TaskState, why string) func(context.Context) error {
-		return func(ctx context.Context) error {
-			at, err := home.Service().Task(ctx, "backup.0")
-			if err == nil && (at.State != state || !strings.Contains(at.Reason, why)) {
-				err = fmt.Errorf("backup.0 is %s: %s", at.State, at.Reason)
-			}
-			return err
-		}
+	becomes := func(within time.Duration, state api.TaskState, why string) {
+		t.Helper()
+		awaitTask(ctx, t, home, "backup.0", within, func(now api.Task) bool { return now.State == state && strings.Contains(now.Reason, why) })
 	}
-	eventually(ctx, t, "it waits for a copy", engineTime, task(api.Pending, "orch update db --copies 1"))
+	becomes(engineTime, api.Pending, "orch update db --copies 1")
 	types(0, "update", "db", "--copies", "1", "--copy-every", "10s")
-	eventually(ctx, t, "it runs", 2*engineTime, task(api.Running, ""))
-	if on := nodeOf(ctx, t, lab, "backup.0"); on != other {
-		t.Errorf("the task that reads the copy runs on %s, and the copy is on %s", on.Name, other.Name)
-	}
+	becomes(2*engineTime, api.Running, "")
+	isOn(ctx, t, lab, "backup.0", other) // where the copy is
 
 	engine, err := engines[other.Name].Client().VolumeInspect(ctx, runtime.EngineVolume)
 	must(t, err)
-	views := func() []os.DirEntry {
-		all, err := os.ReadDir(filepath.Join(filepath.Dir(engine.Mountpoint), "orch-views"))
-		must(t, err)
-		return all
-	}
+	views := func() []string { return testkit.Names(t, filepath.Join(filepath.Dir(engine.Mountpoint), "orch-views")) }
 	must(t, lab.Kill(ctx, other))
 	must(t, lab.Restart(ctx, other))
 	if got := len(views()); got != 1 {
 		t.Errorf("%d views, want that of the task that runs", got)
 	}
-	eventually(ctx, t, "it ends", 2*engineTime, task(api.Failed, "code 2"))
+	becomes(2*engineTime, api.Failed, "code 2")
 	out, err := lab.Orch(ctx, "logs", "--raw", "-n", "all", "backup.0", "--api", home.APIAddr())
 	must(t, err)
 	read, fault := "", "" // an engine does not keep the order of the two streams
@@ -79,7 +64,7 @@ func TestDockerBackup(t *testing.T) {
 	}
 	eventually(ctx, t, "no view", time.Minute, func(context.Context) error {
 		if left := views(); len(left) > 0 {
-			return fmt.Errorf("there is still %s", left[0].Name())
+			return fmt.Errorf("there is still %s", left[0])
 		}
 		return nil
 	})

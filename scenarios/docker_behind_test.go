@@ -108,9 +108,7 @@ func watchWords(ctx context.Context, t testing.TB, n *scenarios.Node, attempt st
 // ID.
 func sentinel(ctx context.Context, t testing.TB, engine *client.Client, labels map[string]string) string {
 	t.Helper()
-	tag, err := tinyImage()
-	must(t, err)
-	c, err := engine.ContainerCreate(ctx, &container.Config{Image: tag, Cmd: []string{"sleep"}, Labels: labels}, &container.HostConfig{NetworkMode: "host"}, nil, nil, "")
+	c, err := engine.ContainerCreate(ctx, &container.Config{Image: tinyTag(t), Cmd: []string{"sleep"}, Labels: labels}, &container.HostConfig{NetworkMode: "host"}, nil, nil, "")
 	if err != nil {
 		t.Fatalf("create a container that is not orch's: %v", err)
 	}

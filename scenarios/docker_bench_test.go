@@ -62,8 +62,7 @@ func throughOrch(ctx context.Context, b *testing.B, lab *scenarios.Lab, job api.
 		b.Fatalf("there are %d containers, want %d", len(list), job.Replicas)
 	}
 	pattern := inspect(ctx, b, lab.Engine(), list[0].ID)
-	_, err = n.Service().Remove(ctx, job.Name, api.WriteOptions{})
-	must(b, err)
+	remove(ctx, b, n, job.Name)
 	noneLeft(ctx, b, lab)
 	return took, pattern
 }

@@ -4,15 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/exitae337/orchestergo/runtime/docker/tinyimage"
 )
 
 // BenchmarkBesideBulk has three machines with links of 20 or 100 Mbit/s. It measures how long nodes need
@@ -69,11 +65,9 @@ type bulkLab struct {
 func newBulkLab(ctx context.Context, b *testing.B) *bulkLab {
 	l := &bulkLab{b: b, took: map[string][]float64{}}
 	net, names := newNetwork(b), []string{"a", "b", "c"}
-	_, err := tinyImage() // it builds tiny
-	must(b, err)
 	for i, name := range names {
 		m := net.machine(name, fmt.Sprintf("203.0.113.%d/24", 7+i))
-		must(b, tinyimage.Import(ctx, m.Host(), "tiny:1", filepath.Join(os.Getenv(root), "tiny")))
+		haveImage(b, m.Host(), "tiny:1")
 		if i == 0 {
 			m.agent(ctx, "orch start --drivers docker,process")
 		} else {
@@ -84,7 +78,7 @@ func newBulkLab(ctx context.Context, b *testing.B) *bulkLab {
 	for _, name := range names {
 		l.all[0].must("orch run --name pour-" + name + " --constraint node.hostname==" + name + " tiny:1 pour 80")
 	}
-	l.all[0].eventually(ctx, "orch services", func(s said) error { return lines(s.stdout, 3, "1/1") })
+	l.all[0].prints(ctx, "orch services", 3, "1/1")
 	for i, name := range names {
 		take := strings.Repeat(" take pour-"+names[(i+1)%3]+":80", 1000)
 		l.all[0].must(fmt.Sprintf("orch run --name take-%s -n %d --constraint node.hostname==%s tiny:1%s", name, []int{3, 3, 2}[i], name, take))
@@ -180,7 +174,7 @@ func (l *bulkLab) death(ctx context.Context, when string) {
 	d.Stdin = strings.NewReader(a.types(ctx, "orch token").stdout)
 	must(l.b, d.Start())
 	for _, m := range l.all {
-		m.eventually(ctx, "orch nodes --filter status=ready", func(s said) error { return lines(s.stdout, 1, name+" ") })
+		m.prints(ctx, "orch nodes --filter status=ready", 1, name+" ")
 	}
 	killed, err := strconv.ParseInt(strings.TrimSpace(c.types(ctx, "date +%s%N; kill -KILL $(cat /run/d)").stdout), 10, 64)
 	must(l.b, err)

@@ -3,15 +3,11 @@ package scenarios_test
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/scenarios"
 )
 
 // TestDockerCopies runs a database whose volume has a copy on the other node. It moves there with what has changed since, and its
@@ -19,20 +15,13 @@ import (
 // It counts its starts in a file of the volume.
 func TestDockerCopies(t *testing.T) {
 	t.Parallel()
-	second := secondEngine(t, dockertest.SecondConfig{})
-	ctx, lab := startDocker(t, 2, scenarios.LabConfig{Engines: map[string]string{"n2": second.Host()}})
-	name := strings.ToLower(filepath.Base(lab.Dir())) + "-data" // other tests use the first engine too
-	db := boxes(t, "db", 1, "count", "/data/runs", "sleep")
-	db.Volumes = []api.Volume{{Type: "volume", Source: name, Target: "/data"}}
+	ctx, lab, _ := startWithSecond(t, 2)
+	db, name := counter(t, lab)
 	db.Copies, db.CopyEvery, db.FailoverAfter = 1, api.Duration(10*time.Second), api.Duration(time.Minute)
 	submit(ctx, t, lab.Nodes()[0], db)
-	t.Cleanup(func() { _ = lab.Engine().VolumeRemove(context.WithoutCancel(ctx), name, true) })
 	runsFor(ctx, t, lab, 1)
 	home := nodeOf(ctx, t, lab, "db.0")
-	other := lab.Nodes()[0]
-	if other == home {
-		other = lab.Nodes()[1]
-	}
+	other := others(lab, home)[0]
 	shows := func(what, pattern string, args ...string) {
 		t.Helper()
 		eventually(ctx, t, what, 2*engineTime, func(ctx context.Context) error {

@@ -23,11 +23,8 @@ const datagramsFile = `services:
 // firewall lets none of them in. A DNS client takes only answers that come from the address that it has asked.
 func TestDockerDatagrams(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts real machines")
-	}
 	ctx := deadline(t, 3*patience)
-	a, b, _ := twoMachines(ctx, t)
+	a, b := twoMachines(ctx, t)
 	if s := a.types(ctx, "orch deploy -p shop -f -", datagramsFile); s.code != 0 || strings.Contains(s.stderr, "ignored") {
 		t.Fatalf("orch deploy: exit code %d\n%s", s.code, s.stderr)
 	}

@@ -15,7 +15,9 @@ import (
 	"github.com/docker/docker/client"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 const buildAndMount = `services:
@@ -30,20 +32,16 @@ const buildAndMount = `services:
 // nor the files that are mounted.
 func TestDockerDeploy(t *testing.T) {
 	t.Parallel()
-	second := bareEngine(t)
+	second := bareEngine(t, dockertest.SecondConfig{})
 	ctx, lab := startDocker(t, 2, scenarios.LabConfig{
 		Engines: map[string]string{"n2": second.Host()},
 		Flags:   func(string) []string { return []string{"--allow", api.AllowHostMounts} },
 	})
 	types := typist(ctx, t, lab, lab.Nodes()[0])
-	_, err := tinyImage() // builds the program
-	must(t, err)
-	program, err := os.ReadFile(filepath.Join(os.Getenv(root), "tiny"))
-	must(t, err)
 	dir := filepath.Join(lab.Dir(), strings.ToLower(filepath.Base(lab.Dir())))
 	must(t, os.MkdirAll(filepath.Join(dir, "pages"), 0o755))
 	for name, content := range map[string]string{
-		"compose.yaml": buildAndMount, "Dockerfile": "FROM scratch\nCOPY tiny /tiny\nENTRYPOINT [\"/tiny\"]\n", "tiny": string(program),
+		"compose.yaml": buildAndMount, "Dockerfile": "FROM scratch\nCOPY tiny /tiny\nENTRYPOINT [\"/tiny\"]\n", "tiny": testkit.Read(t, tinyProgram(t)),
 		"pages/index.html": "hello from " + filepath.Base(dir), "site.conf": "port=80",
 	} {
 		must(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o755))

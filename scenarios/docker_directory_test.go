@@ -23,14 +23,14 @@ volumes:
 func TestDockerDirectory(t *testing.T) {
 	t.Parallel()
 	ctx := deadline(t, 2*patience)
-	a, b, _ := twoMachines(ctx, t, "--allow", "host-mounts")
+	a, b := twoMachines(ctx, t, "--allow", "host-mounts")
 	a.must("mkdir -p /var/lib/shop/data && cd /var/lib/shop && cat >compose.yaml <<'END'" + directoryFile + "END")
 	a.must("docker volume create shop_old && docker run --rm -v shop_old:/old -v /var/lib/shop/data:/dir -v /var/lib/shop/more:/more tiny:1 count /old/runs count /dir/runs count /more/runs")
 	a.must("cd /var/lib/shop && orch deploy")
 	runs := func(m *machine, want int) {
 		t.Helper()
 		for _, dir := range []string{"/var/lib/shop/data", "/var/lib/shop/more", "$(docker volume inspect -f '{{.Mountpoint}}' shop_old)"} {
-			m.eventually(ctx, "cat "+dir+"/runs", func(s said) error { return lines(s.stdout, want, "") })
+			m.prints(ctx, "cat "+dir+"/runs", want, "")
 		}
 	}
 	runs(a, 2)

@@ -24,8 +24,7 @@ func TestDockerDrainAndLeave(t *testing.T) {
 	asked := lab.Nodes()[0]
 	job := boxes(t, "web", replicas)
 	job.MaxParallel = 2
-	submit(ctx, t, asked, job)
-	settle(ctx, t, lab, "web", replicas, engineTime)
+	place(ctx, t, lab, asked, job, engineTime)
 
 	drained := lab.Nodes()[1]
 	types := typist(ctx, t, lab, asked)
@@ -65,12 +64,8 @@ func leave(ctx context.Context, t *testing.T, lab *scenarios.Lab, n *scenarios.N
 		}
 		return nil
 	})
-	list, err := lab.Containers(ctx)
-	must(t, err)
-	for _, c := range list {
-		if c.Node == n.ID() {
-			t.Errorf("%s has left, and its container of %s@%d is still there (%s)", n.Name, c.Task, c.Epoch, c.State)
-		}
+	for _, c := range containersOf(ctx, t, lab, n) {
+		t.Errorf("%s has left, and its container of %s@%d is still there (%s)", n.Name, c.Task, c.Epoch, c.State)
 	}
 }
 

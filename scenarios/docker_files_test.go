@@ -9,8 +9,6 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/scenarios"
 )
 
 // TestDockerFiles runs a task that counts its starts in two files: one in a directory for which its image wants a
@@ -18,8 +16,7 @@ import (
 // restart of the engine, with the host name and the log, as with Docker. The first is there after an update too.
 func TestDockerFiles(t *testing.T) {
 	t.Parallel()
-	second := secondEngine(t, dockertest.SecondConfig{})
-	ctx, lab := startDocker(t, 1, scenarios.LabConfig{Engines: map[string]string{"n1": second.Host()}})
+	ctx, lab, second := startWithSecond(t, 1)
 	asked, engine := lab.Nodes()[0], second.Client()
 	types := typist(ctx, t, lab, asked)
 	db := ownNetwork(boxes(t, "db", 1, "count", "/data/runs", "count", "/notes", "env", "HOSTNAME", "sleep"))

@@ -16,10 +16,7 @@ import (
 func TestDockerGuest(t *testing.T) {
 	t.Parallel()
 	ctx, lab := startDocker(t, 2, scenarios.LabConfig{})
-	engine, err := scenarios.OpenEngine()
-	must(t, err)
-	defer engine.Close()
-	n := lab.Nodes()[0]
+	engine, n := lab.Engine(), lab.Nodes()[0]
 	guest := ownNetwork(boxes(t, "web", 1, "get", "127.0.0.1:9000", "sleep")) // get fails in any other network
 	guest.NetworkMode = "job:vpn"
 	submit(ctx, t, n, guest)

@@ -20,8 +20,7 @@ import (
 func TestDockerHostsFail(t *testing.T) {
 	t.Parallel()
 	ctx, lab := startDocker(t, 3, scenarios.LabConfig{})
-	submit(ctx, t, lab.Nodes()[0], ownNetwork(boxes(t, "web", 4)))
-	settle(ctx, t, lab, "web", 4, engineTime)
+	place(ctx, t, lab, lab.Nodes()[0], ownNetwork(boxes(t, "web", 4)), engineTime)
 	victim := fullest(ctx, t, lab, "web")
 	before := births(ctx, t, lab)
 	same := func() error {
@@ -32,8 +31,7 @@ func TestDockerHostsFail(t *testing.T) {
 	}
 	must(t, lab.Terminate(ctx, victim))
 	must(t, scenarios.Throughout(ctx, time.Second, same))
-	must(t, lab.Restart(ctx, victim))
-	must(t, lab.AwaitReady(ctx))
+	bringBack(ctx, t, lab, victim)
 	settle(ctx, t, lab, "web", 4, engineTime)
 	must(t, scenarios.Throughout(ctx, time.Second, same))
 
@@ -48,22 +46,8 @@ func TestDockerHostsFail(t *testing.T) {
 			t.Errorf("after the power cut, the container of %s is %s", c.Task, c.State)
 		}
 	}
-	must(t, lab.Restart(ctx, lab.Nodes()...))
-	must(t, lab.AwaitReady(ctx))
+	bringBack(ctx, t, lab, lab.Nodes()...)
 	settle(ctx, t, lab, "web", 4, engineTime)
-}
-
-// heldBy counts the running containers of a node.
-func heldBy(ctx context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node) (held int) {
-	t.Helper()
-	list, err := lab.Containers(ctx)
-	must(t, err)
-	for _, c := range list {
-		if c.Runs() && c.Node == n.ID() {
-			held++
-		}
-	}
-	return held
 }
 
 // TestDockerDeadSiblingIsReaped kills an agent for good and leaves its containers. Its tasks
@@ -85,8 +69,7 @@ func TestDockerDeadSiblingIsReaped(t *testing.T) {
 	must(t, lab.Kill(ctx, victim))
 	died := time.Now()
 	asked := lab.Alive()[0]
-	_, err := asked.Service().Remove(ctx, "done", api.WriteOptions{})
-	must(t, err)
+	remove(ctx, t, asked, "done")
 	eventually(ctx, t, "all tasks run on survivors", engineTime, func(ctx context.Context) error {
 		if held := on(ctx, t, asked, "web"); held[lab.Alive()[0].ID()]+held[lab.Alive()[1].ID()] != 4 {
 			return fmt.Errorf("they run on %v", held)

@@ -3,8 +3,6 @@ package scenarios_test
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/docker/docker/api/types/container"
@@ -35,13 +33,7 @@ func TestDockerEngineRestarted(t *testing.T) {
 			t.Fatalf("%s runs on %v, want some on each node", job, held)
 		}
 	}
-	eventually(ctx, t, "all tasks of work handle signals", engineTime, func(ctx context.Context) error {
-		out, err := lab.Orch(ctx, "logs", "work", "--api", well.APIAddr())
-		if err == nil && strings.Count(out.Stdout, "ready") != 3 {
-			err = fmt.Errorf("they say %q", out.Stdout)
-		}
-		return err
-	})
+	awaitOutput(ctx, t, lab, well, engineTime, 3, "ready", "logs", "work") // then they handle signals
 	strangers := map[*client.Client]string{}
 	for _, engine := range []*client.Client{lab.Engine(), plain.Client(), live.Client()} {
 		strangers[engine] = sentinel(ctx, t, engine, nil)
@@ -107,8 +99,7 @@ func TestDockerEngineCannotStart(t *testing.T) {
 	nothingLeft(ctx, t, lab, "web") // also on a disk that is full
 
 	engine.FreeDisk()
-	submit(ctx, t, well, boxes(t, "new", 2))
-	settle(ctx, t, lab, "new", 2, engineTime)
+	place(ctx, t, lab, well, boxes(t, "new", 2), engineTime)
 	if held := on(ctx, t, well, "new"); held[hurt.ID()] != 1 {
 		t.Errorf("with room again, they run on %v, want one on each", held)
 	}

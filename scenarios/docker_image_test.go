@@ -3,7 +3,6 @@ package scenarios_test
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -13,26 +12,13 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/runtime/docker/tinyimage"
 	"github.com/exitae337/orchestergo/scenarios"
 )
-
-// bareEngine starts an engine that has no image. It reaches no registry, since it has no network.
-func bareEngine(t testing.TB) *dockertest.Second {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("starts an engine")
-	}
-	dockertest.Client(t)
-	return dockertest.NewSecond(t, dockertest.SecondConfig{})
-}
 
 // newBuild makes an image on the machine's engine, and gives it the tag. It returns its ID.
 func newBuild(ctx context.Context, t testing.TB, engine *client.Client, tag string) string {
 	t.Helper()
-	_, err := tinyImage() // builds the program
-	must(t, err)
-	must(t, tinyimage.Import(ctx, engine.DaemonHost(), tag, filepath.Join(os.Getenv(root), "tiny")))
+	haveImage(t, engine.DaemonHost(), tag)
 	in, err := engine.ImageInspect(ctx, tag)
 	must(t, err)
 	t.Cleanup(func() { _, _ = engine.ImageRemove(context.WithoutCancel(ctx), in.ID, image.RemoveOptions{Force: true}) })
@@ -57,7 +43,7 @@ func imagesOf(ctx context.Context, t testing.TB, lab *scenarios.Lab, job string)
 // does the same with a new build of the same name.
 func TestDockerImagePush(t *testing.T) {
 	t.Parallel()
-	second := bareEngine(t)
+	second := bareEngine(t, dockertest.SecondConfig{})
 	ctx, lab := startDocker(t, 2, scenarios.LabConfig{Engines: map[string]string{"n2": second.Host()}})
 	types := typist(ctx, t, lab, lab.Nodes()[0])
 	tag := strings.ToLower(filepath.Base(lab.Dir())) + "/app"
@@ -89,7 +75,7 @@ func TestDockerImagePush(t *testing.T) {
 // image, and the registry is gone.
 func TestDockerImageFailover(t *testing.T) {
 	t.Parallel()
-	second := bareEngine(t)
+	second := bareEngine(t, dockertest.SecondConfig{})
 	ctx, lab := startDocker(t, 3, scenarios.LabConfig{Engines: map[string]string{"n3": second.Host()}})
 	asked := lab.Nodes()[0]
 	types := typist(ctx, t, lab, asked)
@@ -99,8 +85,7 @@ func TestDockerImageFailover(t *testing.T) {
 	types(0, "node", "cordon", "n3")
 	job := boxes(t, "app", 1)
 	job.Image, job.Pull = tag, "missing"
-	submit(ctx, t, asked, job)
-	settle(ctx, t, lab, "app", 1, engineTime)
+	place(ctx, t, lab, asked, job, engineTime)
 	types(0, "node", "resume", "n3")
 	must(t, lab.KillHost(ctx, lab.Nodes()[1]))
 	settle(ctx, t, lab, "app", 1, engineTime)

@@ -22,7 +22,7 @@ func TestLabRemovesItsOwnContainers(t *testing.T) {
 		return map[string]string{"orch.lock": filepath.Join(dir, "n1/data/lock"), "orch.task": "web.0", "orch.epoch": "7", "orch.node": "id"}
 	}
 	dir := filepath.Join(t.TempDir(), "lab")
-	others := []string{sentinel(ctx, t, engine, lock(dir+"-other")), sentinel(ctx, t, engine, nil)}
+	strangers := []string{sentinel(ctx, t, engine, lock(dir+"-other")), sentinel(ctx, t, engine, nil)}
 	for name, end := range map[string]func(*scenarios.Lab) error{
 		"closed": (*scenarios.Lab).Close,
 		"demolished": func(lab *scenarios.Lab) error {
@@ -45,7 +45,7 @@ func TestLabRemovesItsOwnContainers(t *testing.T) {
 			t.Errorf("the container of the lab that was %s: %v, want that it is gone", name, err)
 		}
 	}
-	for _, id := range others {
+	for _, id := range strangers {
 		intact(ctx, t, engine, id)
 	}
 }

@@ -35,9 +35,7 @@ networks: {proxy: {external: true}}
 func findNames(ctx context.Context, t *testing.T, a, b *machine, tiny string) {
 	t.Helper()
 	for project, file := range map[string]string{"wiki": wikiFile, "edge": edgeFile} {
-		if s := a.types(ctx, "orch deploy -p "+project+" -f -", file); s.code != 0 {
-			t.Fatalf("orch deploy of %s: exit code %d", project, s.code)
-		}
+		a.must("orch deploy -p "+project+" -f -", file)
 	}
 	ask := func(task, step, want string) {
 		t.Helper()
@@ -50,13 +48,13 @@ func findNames(ctx context.Context, t *testing.T, a, b *machine, tiny string) {
 	for _, server := range []string{"127.0.0.2", "127.0.0.3"} {
 		must(t, b.shell(context.WithoutCancel(ctx), "exec "+tiny+" names "+server).Start()) // it ends with the machine
 		b.must("echo nameserver " + server + " >/run/resolv.conf && mount --bind /run/resolv.conf /etc/resolv.conf")
-		b.eventually(ctx, "orch exec edge-master -- /tiny lookup www.example.org", func(s said) error { return lines(s.stdout, 1, server) })
+		b.prints(ctx, "orch exec edge-master -- /tiny lookup www.example.org", 1, server)
 	}
 	b.Configure(`{"live-restore":true}`)
 	b.must("kill -HUP $(pidof dockerd)")
-	b.eventually(ctx, "docker info -f '{{.LiveRestoreEnabled}}'", func(s said) error { return lines(s.stdout, 1, "true") })
+	b.prints(ctx, "docker info -f '{{.LiveRestoreEnabled}}'", 1, "true")
 	b.Stop()
 	b.Start()
-	b.eventually(ctx, "orch exec edge-master -- /tiny lookup www.example.org lookup app.wiki", func(s said) error { return lines(s.stdout, 2, ".") })
+	b.prints(ctx, "orch exec edge-master -- /tiny lookup www.example.org lookup app.wiki", 2, ".")
 	a.must("orch rm -p wiki && orch rm -p edge")
 }

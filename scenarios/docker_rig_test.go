@@ -31,9 +31,7 @@ const engineTime = time.Minute
 // skipped; in CI it fails.
 func startDocker(t testing.TB, nodes int, cfg scenarios.LabConfig) (context.Context, *scenarios.Lab) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts real nodes")
-	}
+	notShort(t)
 	dockertest.Client(t)
 	cfg.Driver = "docker"
 	if cfg.Flags == nil { // boxes uses the network of the host
@@ -60,6 +58,21 @@ var tinyImage = sync.OnceValues(func() (string, error) {
 	defer cancel()
 	return tag, tinyimage.Import(ctx, "", tag, path)
 })
+
+// tinyTag returns the name of the image of tiny.
+func tinyTag(t testing.TB) string {
+	t.Helper()
+	tag, err := tinyImage()
+	must(t, err)
+	return tag
+}
+
+// tinyProgram returns the path of the program tiny.
+func tinyProgram(t testing.TB) string {
+	t.Helper()
+	tinyTag(t) // builds it
+	return filepath.Join(os.Getenv(root), "tiny")
+}
 
 // forgetImage removes the image that a run of the tests with the directory dir has made.
 func forgetImage(dir string) error {
@@ -88,11 +101,9 @@ func forgetImage(dir string) error {
 // as everything else; see ownNetwork.
 func boxes(t testing.TB, name string, replicas int, steps ...string) api.Job {
 	t.Helper()
-	tag, err := tinyImage()
-	must(t, err)
 	j := api.NewJob()
 	j.Name, j.Replicas = name, replicas
-	j.Driver, j.Image, j.Pull, j.Command = "docker", tag, "never", steps
+	j.Driver, j.Image, j.Pull, j.Command = "docker", tinyTag(t), "never", steps
 	j.HostNamespaces = []string{"network"}
 	if len(steps) == 0 {
 		j.Command = []string{"sleep"}

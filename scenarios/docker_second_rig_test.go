@@ -3,14 +3,11 @@ package scenarios_test
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/docker/docker/client"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
@@ -18,24 +15,34 @@ import (
 	"github.com/exitae337/orchestergo/scenarios"
 )
 
-// secondEngine starts a docker engine that the test may break. It has the image of tiny.
+// bareEngine starts a docker engine that the test may break. It has no image and reaches no registry, since it has no network.
+func bareEngine(t testing.TB, cfg dockertest.SecondConfig) *dockertest.Second {
+	t.Helper()
+	notShort(t)
+	dockertest.Client(t) // the other nodes use the machine's engine
+	return dockertest.NewSecond(t, cfg)
+}
+
+// secondEngine is bareEngine with the image of tiny.
 func secondEngine(t testing.TB, cfg dockertest.SecondConfig) *dockertest.Second {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts an engine")
-	}
-	dockertest.Client(t) // the other nodes use the machine's engine
-	s := dockertest.NewSecond(t, cfg)
-	tag, err := tinyImage()
-	must(t, err)
-	haveImage(t, s.Client(), tag)
+	s := bareEngine(t, cfg)
+	haveImage(t, s.Host(), tinyTag(t))
 	return s
 }
 
-// haveImage imports the image of tiny into an engine under the tag.
-func haveImage(t testing.TB, engine *client.Client, tag string) {
+// startWithSecond starts nodes, the last of which has a second engine.
+func startWithSecond(t testing.TB, nodes int) (context.Context, *scenarios.Lab, *dockertest.Second) {
 	t.Helper()
-	must(t, tinyimage.Import(t.Context(), engine.DaemonHost(), tag, filepath.Join(os.Getenv(root), "tiny")))
+	second := secondEngine(t, dockertest.SecondConfig{})
+	ctx, lab := startDocker(t, nodes, scenarios.LabConfig{Engines: map[string]string{fmt.Sprint("n", nodes): second.Host()}})
+	return ctx, lab, second
+}
+
+// haveImage imports the image of tiny under the tag into the engine at host.
+func haveImage(t testing.TB, host, tag string) {
+	t.Helper()
+	must(t, tinyimage.Import(t.Context(), host, tag, tinyProgram(t)))
 }
 
 // on returns how many tasks of a job run on each node, as asked lists them.
@@ -71,8 +78,7 @@ func awaitUsable(ctx context.Context, t testing.TB, asked, n *scenarios.Node, us
 func nothingLeft(ctx context.Context, t testing.TB, lab *scenarios.Lab, jobs ...string) {
 	t.Helper()
 	for _, job := range jobs {
-		_, err := lab.Alive()[0].Service().Remove(ctx, job, api.WriteOptions{})
-		must(t, err)
+		remove(ctx, t, lab.Alive()[0], job)
 	}
 	noneLeft(ctx, t, lab)
 }
@@ -87,4 +93,43 @@ func noneLeft(ctx context.Context, t testing.TB, lab *scenarios.Lab) {
 		}
 		return err
 	})
+}
+
+// awaitOutput repeats a command of orch at a node until its output matches a pattern so many times.
+func awaitOutput(ctx context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node, within time.Duration, times int, pattern string, args ...string) {
+	t.Helper()
+	matches := regexp.MustCompile(pattern)
+	eventually(ctx, t, fmt.Sprintf("orch %s says %q %d times", args[0], pattern, times), within, func(ctx context.Context) error {
+		out, err := lab.Orch(ctx, append(args, "--api", n.APIAddr())...)
+		if err == nil && len(matches.FindAllString(out.Stdout, -1)) != times {
+			err = fmt.Errorf("it says:\n%s", out.Stdout)
+		}
+		return err
+	})
+}
+
+// awaitTask waits until a task is as ok wants it.
+func awaitTask(ctx context.Context, t *testing.T, n *scenarios.Node, id string, within time.Duration, ok func(api.Task) bool) (now api.Task) {
+	t.Helper()
+	eventually(ctx, t, id+" gets there", within, func(ctx context.Context) (err error) {
+		if now, err = n.Service().Task(ctx, id); err == nil && !ok(now) {
+			err = fmt.Errorf("%s is %s %s after %d restarts: %s", now.Attempt, now.State, now.Health, now.Restarts, now.Reason)
+		}
+		return err
+	})
+	return now
+}
+
+// containersOf returns the containers of a node, also those that have ended.
+func containersOf(ctx context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node) []scenarios.Container {
+	t.Helper()
+	list, err := lab.Containers(ctx)
+	must(t, err)
+	return slices.DeleteFunc(list, func(c scenarios.Container) bool { return c.Node != n.ID() })
+}
+
+// heldBy counts the running containers of a node.
+func heldBy(ctx context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node) int {
+	t.Helper()
+	return len(slices.DeleteFunc(containersOf(ctx, t, lab, n), func(c scenarios.Container) bool { return !c.Runs() }))
 }

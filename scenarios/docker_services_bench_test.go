@@ -2,13 +2,9 @@ package scenarios_test
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/exitae337/orchestergo/runtime/docker/tinyimage"
 )
 
 // BenchmarkServices measures connections from a container on machine a to services: directly to the address of
@@ -19,10 +15,8 @@ func BenchmarkServices(b *testing.B) {
 	ctx := deadline(b, 10*patience)
 	net := newNetwork(b)
 	here, there := net.machine("a", "203.0.113.7/24"), net.machine("b", "203.0.113.8/24")
-	_, err := tinyImage() // it builds tiny
-	must(b, err)
 	for _, m := range []*machine{here, there} {
-		must(b, tinyimage.Import(ctx, m.Host(), "tiny:1", filepath.Join(os.Getenv(root), "tiny")))
+		haveImage(b, m.Host(), "tiny:1")
 	}
 	here.agent(ctx, "orch start")
 	there.agent(ctx, "orch join 203.0.113.7 --token-file -", here.types(ctx, "orch token").stdout)
@@ -32,7 +26,7 @@ func BenchmarkServices(b *testing.B) {
 		here.must("orch run --name pour-" + node + on + "pour 80")
 	}
 	here.must("orch run --name client --constraint node.hostname==a tiny:1 sleep")
-	here.eventually(ctx, "orch services", func(s said) error { return lines(s.stdout, 4, "1/1") })
+	here.prints(ctx, "orch services", 4, "1/1")
 	says := func(line string) []float64 {
 		b.Helper()
 		s := here.types(ctx, line)

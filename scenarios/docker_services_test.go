@@ -4,12 +4,8 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/exitae337/orchestergo/runtime/docker/tinyimage"
 )
 
 // pair has two services that are healthy once each reaches the other by its name.
@@ -24,16 +20,14 @@ const pair = `services:
 // if the new version listens on another port. After orch leave, the machine is as it was.
 func TestDockerServices(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts real machines")
-	}
 	ctx := deadline(t, 3*patience)
-	a, b, tiny := twoMachines(ctx, t)
+	a, b := twoMachines(ctx, t)
+	tiny := tinyProgram(t)
 
 	a.must("orch run --name db --project shop --constraint node.hostname==a -m 32m tiny:1 listen 5432")
 	a.must("orch run --name web --ingress 8080:80 --constraint node.hostname==b -m 32m tiny:1 listen 80")
 	for _, name := range []string{"db", "db.shop", "shop-db"} {
-		a.eventually(ctx, "orch services", func(s said) error { return lines(s.stdout, 2, "1/1") })
+		a.prints(ctx, "orch services", 2, "1/1")
 		job := "ask-" + strings.ReplaceAll(name, ".", "-")
 		a.must("orch run --type batch --project shop --name " + job + " --constraint node.hostname==b -m 32m tiny:1 get " + name + ":5432")
 		says(t, name+":5432", a.types(ctx, "orch logs "+job).stdout, "hello")
@@ -46,17 +40,15 @@ func TestDockerServices(t *testing.T) {
 		t.Errorf("a program that fails ends with exit code %d, want its own", s.code)
 	}
 
-	if s := a.types(ctx, "orch deploy -p pair -f -", pair); s.code != 0 {
-		t.Errorf("two services that need each other to be healthy: exit code %d", s.code)
-	}
-	a.eventually(ctx, "orch ps -p pair", func(s said) error { return lines(s.stdout, 2, "(healthy)") })
+	a.must("orch deploy -p pair -f -", pair)
+	a.prints(ctx, "orch ps -p pair", 2, "(healthy)")
 
 	a.must("orch run --name mail --ingress 25:25 --constraint node.hostname==a -m 32m tiny:1 greet 25")
 	a.must("iptables -A INPUT -p tcp --dport 25 -j ACCEPT")
-	b.eventually(ctx, tiny+" get 203.0.113.7:25", func(s said) error { return lines(s.stdout, 1, "203.0.113.8:") })
+	b.prints(ctx, tiny+" get 203.0.113.7:25", 1, "203.0.113.8:")
 	a.must("orch run --name relay --ingress 26:26,proxy --constraint node.hostname==a -m 32m tiny:1 repeat 26")
-	b.eventually(ctx, tiny+" get 203.0.113.8:26", func(s said) error { return lines(s.stdout, 1, "PROXY TCP4 203.0.113.8 203.0.113.8 ") })
-	b.eventually(ctx, tiny+" get [::1]:26", func(s said) error { return lines(s.stdout, 1, "PROXY TCP6 ::1 ::1 ") })
+	b.prints(ctx, tiny+" get 203.0.113.8:26", 1, "PROXY TCP4 203.0.113.8 203.0.113.8 ")
+	b.prints(ctx, tiny+" get [::1]:26", 1, "PROXY TCP6 ::1 ::1 ")
 
 	findNames(ctx, t, a, b, tiny)
 	deploySameName(ctx, t, a, b)
@@ -89,27 +81,23 @@ func TestDockerServices(t *testing.T) {
 	if code := b.ends(patience); code != 0 {
 		t.Errorf("the agent of b ended with %d after orch leave, want 0", code)
 	}
-	b.eventually(ctx, "docker ps -aq; docker network ls -q --filter label=orch.network.node; docker images -q orch-gateway", lines0)
+	b.prints(ctx, "docker ps -aq; docker network ls -q --filter label=orch.network.node; docker images -q orch-gateway", 0, "")
 }
 
-// twoMachines returns two machines in one cluster, whose firewalls let only orch's own ports in, and the path of tiny. Their
-// agents have those flags.
-func twoMachines(ctx context.Context, t *testing.T, flags ...string) (a, b *machine, tiny string) {
+// twoMachines returns two machines in one cluster, whose firewalls let only orch's own ports in. Their agents have those flags.
+func twoMachines(ctx context.Context, t *testing.T, flags ...string) (a, b *machine) {
 	t.Helper()
 	net := newNetwork(t)
 	a, b = net.machine("a", "203.0.113.7/24"), net.machine("b", "203.0.113.8/24")
-	tiny = filepath.Join(os.Getenv(root), "tiny")
-	_, err := tinyImage() // it builds tiny
-	must(t, err)
 	for _, m := range []*machine{a, b} {
-		must(t, tinyimage.Import(ctx, m.Host(), "tiny:1", tiny))
+		haveImage(t, m.Host(), "tiny:1")
 		m.must(`iptables -P INPUT DROP && iptables -P FORWARD DROP && iptables -A INPUT -i lo -j ACCEPT &&
 			iptables -A INPUT -m conntrack --ctstate ESTABLISHED,RELATED -j ACCEPT &&
 			iptables -A INPUT -p tcp -m multiport --dports 7071,7072 -j ACCEPT && iptables -A INPUT -p udp --dport 7071 -j ACCEPT`)
 	}
 	a.agent(ctx, strings.Join(append([]string{"orch start"}, flags...), " "))
 	b.agent(ctx, strings.Join(append([]string{"orch join 203.0.113.7 --token-file -"}, flags...), " "), a.types(ctx, "orch token").stdout)
-	return a, b, tiny
+	return a, b
 }
 
 // deploySameName deploys two projects from directories of the same name on two machines. The second one changes
@@ -133,6 +121,3 @@ func deploySameName(ctx context.Context, t *testing.T, a, b *machine) {
 	says(t, "the project after --take-over", a.types(ctx, web).stdout, "82")
 	a.must("orch rm -p app && orch rm -p other")
 }
-
-// lines0 returns an error if a command has printed anything.
-func lines0(s said) error { return lines(s.stdout, 0, "") }

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/scenarios"
 )
 
 // TestDockerDoesNotAnswer has an engine hang while the agent of its node lives. orch says that nobody knows how
@@ -17,26 +15,18 @@ import (
 // answers.
 func TestDockerDoesNotAnswer(t *testing.T) {
 	t.Parallel()
-	second := secondEngine(t, dockertest.SecondConfig{})
-	ctx, lab := startDocker(t, 2, scenarios.LabConfig{Engines: map[string]string{"n2": second.Host()}})
+	ctx, lab, second := startWithSecond(t, 2)
 	well, hurt := lab.Nodes()[0], lab.Nodes()[1]
 	types := typist(ctx, t, lab, well)
 	for _, name := range []string{"db", "cache", "queue"} {
 		j := boxes(t, name, 1)
 		j.Volumes = []api.Volume{{Type: "volume", Source: name + "-" + strings.ToLower(hurt.ID().Short()), Target: "/data"}}
 		j.Constraints = []string{"node.id==" + string(hurt.ID())}
-		submit(ctx, t, well, j)
-		settle(ctx, t, lab, name, 1, engineTime)
+		place(ctx, t, lab, well, j, engineTime)
 	}
 	second.Freeze()
 	why := "Docker on " + hurt.Name + " has not answered for"
-	eventually(ctx, t, "the tasks are unknown", time.Minute, func(ctx context.Context) error {
-		out, err := lab.Orch(ctx, "ps", "--api", well.APIAddr())
-		if err == nil && strings.Count(out.Stdout, why) != 3 {
-			err = fmt.Errorf("orch ps says\n%s", out.Stdout)
-		}
-		return err
-	})
+	awaitOutput(ctx, t, lab, well, time.Minute, 3, why, "ps")
 	says(t, "ps", types(0, "ps").Stdout, "unknown (was running)")
 	says(t, "nodes", types(0, "nodes").Stdout, "ready (no docker)")
 	says(t, "inspect", types(0, "inspect", "db.0").Stdout, `"state": "running"`, why)

@@ -66,31 +66,19 @@ func TestDockerSlowPrograms(t *testing.T) {
 		t.Errorf("late during its update: %v", err)
 	}
 
-	awaitTask(ctx, t, node, "rare.0", func(now api.Task) bool { return now.State == api.Running && now.Restarts == 1 })
+	awaitTask(ctx, t, node, "rare.0", engineTime, func(now api.Task) bool { return now.State == api.Running && now.Restarts == 1 })
 	answers(ctx, t, rareAt)
-	awaitTask(ctx, t, node, "rare.0", func(now api.Task) bool { return now.Health == "healthy" }) // long before its engine checks it
-	awaitTask(ctx, t, node, "migrates.0", func(now api.Task) bool { return now.Health == "healthy" && now.Epoch == 2 && now.Restarts == 0 })
+	awaitTask(ctx, t, node, "rare.0", engineTime, func(now api.Task) bool { return now.Health == "healthy" }) // long before its engine checks it
+	awaitTask(ctx, t, node, "migrates.0", engineTime, func(now api.Task) bool { return now.Health == "healthy" && now.Epoch == 2 && now.Restarts == 0 })
 	answers(ctx, t, migratesAt)
 	says(t, "migrates", types(0, "logs", "migrates").Stdout, "run 2")
-	awaitTask(ctx, t, node, "breaks.0", func(now api.Task) bool {
+	awaitTask(ctx, t, node, "breaks.0", engineTime, func(now api.Task) bool {
 		return now.State == api.Failed && strings.Contains(now.Reason, "generation 2 failed too, so it waits for another update or orch restart breaks")
 	})
 	says(t, "breaks", types(0, "logs", "breaks").Stdout, "refuses /data/new")
 	types(0, "rm", "--volumes", "migrates", "rare", "late", "breaks")
 	awaitNoVolume(ctx, t, lab.Engine(), migrates.Volumes[0].Source)
 	awaitNoVolume(ctx, t, lab.Engine(), breaks.Volumes[0].Source)
-}
-
-// awaitTask waits until a task is as ok wants it.
-func awaitTask(ctx context.Context, t *testing.T, n *scenarios.Node, id string, ok func(api.Task) bool) {
-	t.Helper()
-	eventually(ctx, t, id+" gets there", engineTime, func(ctx context.Context) error {
-		now, err := n.Service().Task(ctx, id)
-		if err == nil && !ok(now) {
-			err = fmt.Errorf("%s is %s %s after %d restarts: %s", now.Attempt, now.State, now.Health, now.Restarts, now.Reason)
-		}
-		return err
-	})
 }
 
 // answers waits until a server of tiny answers.

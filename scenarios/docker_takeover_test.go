@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -46,36 +44,17 @@ func takesOver(t *testing.T, lose func(context.Context, testing.TB, *scenarios.L
 	db := boxes(t, "db", 1, "rows", "/data/rows")
 	db.Volumes = []api.Volume{{Type: "volume", Source: data, Target: "/data"}}
 	db.Copies, db.CopyEvery, db.FailoverAfter = 2, api.Duration(10*time.Second), api.Duration(time.Minute)
-	submit(ctx, t, lab.Nodes()[0], db)
-	settle(ctx, t, lab, "db", 1, engineTime)
+	place(ctx, t, lab, lab.Nodes()[0], db, engineTime)
 	home := nodeOf(ctx, t, lab, "db.0")
-	copies := regexp.MustCompile(data + ` .*copy, \d+s old`)
-	eventually(ctx, t, "two copies", 2*engineTime, func(ctx context.Context) error {
-		out, err := lab.Orch(ctx, "volume", "ls", "--api", home.APIAddr())
-		if err == nil && len(copies.FindAllString(out.Stdout, -1)) != 2 {
-			err = fmt.Errorf("there are not:\n%s", out.Stdout)
-		}
-		return err
-	})
+	awaitOutput(ctx, t, lab, home, 2*engineTime, 2, data+` .*copy, \d+s old`, "volume", "ls")
 
 	died := time.Now()
 	lose(ctx, t, lab, home)
-	asked := lab.Nodes()[0]
-	if asked == home {
-		asked = lab.Nodes()[1]
-	}
-	var moment time.Time
-	eventually(ctx, t, "the task runs with a copy", 3*time.Minute, func(ctx context.Context) error {
-		task, err := asked.Service().Task(ctx, "db.0")
-		if err != nil {
-			return err
-		}
-		var ok bool
-		if moment, ok = copyMoment(task); task.State != api.Running || !ok {
-			return fmt.Errorf("it is %s (%s)", task.State, task.Reason)
-		}
-		return nil
-	})
+	asked := others(lab, home)[0]
+	moment, _ := copyMoment(awaitTask(ctx, t, asked, "db.0", 3*time.Minute, func(now api.Task) bool {
+		_, fromCopy := copyMoment(now)
+		return now.State == api.Running && fromCopy
+	}))
 	task := taskAt(ctx, t, asked, "db.0")
 	took := task.StartedAt.Sub(died)
 	var rows, last int64
@@ -101,13 +80,7 @@ func takesOver(t *testing.T, lose func(context.Context, testing.TB, *scenarios.L
 	}
 
 	must(t, mend(ctx, lab, home))
-	eventually(ctx, t, "the later rows are kept", 2*engineTime, func(ctx context.Context) error {
-		out, err := lab.Orch(ctx, "volume", "ls", "--api", asked.APIAddr())
-		if err == nil && !strings.Contains(out.Stdout, data+"."+home.Name+"-") {
-			err = fmt.Errorf("they are not:\n%s", out.Stdout)
-		}
-		return err
-	})
+	awaitOutput(ctx, t, lab, asked, 2*engineTime, 1, `(?s)`+data+`\.`+home.Name+`-.*`, "volume", "ls") // the later rows are kept; further mentions are part of the match
 }
 
 // copyMoment returns the moment of the copy with which a task has started, as orch ps names it.
@@ -129,14 +102,6 @@ func removeVolumes(t testing.TB, engine *client.Client, prefix string) {
 			must(t, engine.VolumeRemove(ctx, v.Name, true))
 		}
 	}
-}
-
-// containersOf returns the containers of a node, also those that have ended.
-func containersOf(ctx context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node) []scenarios.Container {
-	t.Helper()
-	list, err := lab.Containers(ctx)
-	must(t, err)
-	return slices.DeleteFunc(list, func(c scenarios.Container) bool { return c.Node != n.ID() })
 }
 
 // killMachine kills the agent of a node and its containers, as the death of a machine does.

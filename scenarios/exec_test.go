@@ -23,8 +23,7 @@ func TestExecProcess(t *testing.T) {
 	must(t, err)
 	job := sleeper("web", 1)
 	job.Env = map[string]string{"GREETING": "hello"}
-	submit(ctx, t, lab.Nodes()[0], job)
-	settle(ctx, t, lab, "web", 1, patience)
+	place(ctx, t, lab, lab.Nodes()[0], job, patience)
 	testExec(ctx, t, lab, "web", tiny)
 }
 
@@ -34,8 +33,7 @@ func TestExecDocker(t *testing.T) {
 	ctx, lab := startDocker(t, 2, scenarios.LabConfig{})
 	job := boxes(t, "web", 1)
 	job.Env = map[string]string{"GREETING": "hello"}
-	submit(ctx, t, lab.Nodes()[0], job)
-	settle(ctx, t, lab, "web", 1, engineTime)
+	place(ctx, t, lab, lab.Nodes()[0], job, engineTime)
 	testExec(ctx, t, lab, "web", "/tiny")
 	out, err := lab.Orch(ctx, "exec", "--api", lab.Nodes()[0].APIAddr(), "--privileged", "web", "/tiny", "out", "x")
 	must(t, err)

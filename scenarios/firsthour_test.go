@@ -3,14 +3,11 @@ package scenarios_test
 import (
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/runtime/docker/tinyimage"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
@@ -56,20 +53,14 @@ func comparable(text string) string {
 // two with public addresses, and one at home that the others reach through a VPN.
 func TestFirstHourWithDocker(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts real machines")
-	}
 	ctx := deadline(t, 3*patience) // three new engines share the machine
 	net := newNetwork(t)
 	vps1 := net.machine("vps1", "203.0.113.7/24", "100.64.0.3/24")
 	vps2 := net.machine("vps2", "198.51.100.20/24", "100.64.0.4/24")
 	home := net.machine("home", "192.168.1.9/24", "100.64.0.9/24")
-	_, err := tinyImage() // it builds tiny
-	must(t, err)
-	program := filepath.Join(os.Getenv(root), "tiny")
 	for _, m := range []*machine{vps1, vps2, home} {
 		for _, tag := range []string{"nginx:1.27", "nginx:1.28"} { // instead of a pull, since there is no registry
-			must(t, tinyimage.Import(ctx, m.Host(), tag, program))
+			haveImage(t, m.Host(), tag)
 		}
 	}
 	var tr transcript
@@ -94,7 +85,7 @@ func TestFirstHourWithDocker(t *testing.T) {
 			t.Errorf("the agent of %s prints the token", m.name)
 		}
 	}
-	vps1.eventually(ctx, "orch nodes", func(s said) error { return lines(s.stdout, 3, " ready ") })
+	vps1.prints(ctx, "orch nodes", 3, " ready ")
 
 	// A job.
 	const web = "orch run --name web --replicas 3 -p 80:80 -m 64MB nginx:1.27 listen 80"
@@ -105,7 +96,7 @@ func TestFirstHourWithDocker(t *testing.T) {
 		return errors.Join(lines(s.stdout, 3, " running "), lines(s.stdout, 3, "80->80/tcp"), lines(s.stdout, 3, "64MiB"))
 	})
 	for _, addr := range []string{"203.0.113.7", "100.64.0.4", "100.64.0.9"} {
-		vps1.eventually(ctx, "bash -c 'head -1 </dev/tcp/"+addr+"/80'", func(s said) error { return lines(s.stdout, 1, "") })
+		vps1.prints(ctx, "bash -c 'head -1 </dev/tcp/"+addr+"/80'", 1, "")
 	}
 	kept(vps1, "orch run --name web nginx:1.28", 4)
 	kept(vps1, "orch start web", 2)
@@ -115,10 +106,10 @@ func TestFirstHourWithDocker(t *testing.T) {
 	if code := vps2.shutdown(); code != 0 {
 		t.Errorf("the agent of vps2 ended with %d at a shutdown, want 0", code)
 	}
-	vps1.eventually(ctx, "orch nodes", func(s said) error { return lines(s.stdout, 1, "restarting (") })
+	vps1.prints(ctx, "orch nodes", 1, "restarting (")
 	vps2.Start()
 	vps2.agent(ctx, "orch start")
-	vps1.eventually(ctx, "orch ps --filter state=running", func(s said) error { return lines(s.stdout, 3, " running") })
+	vps1.prints(ctx, "orch ps --filter state=running", 3, " running")
 	typed(vps1, "orch scale web 3", 0)
 
 	// The reasons, and the logs.
@@ -128,9 +119,9 @@ func TestFirstHourWithDocker(t *testing.T) {
 
 	// Another version, and the end.
 	typed(vps1, "orch update web --image nginx:1.28", 0)
-	vps1.eventually(ctx, "orch inspect web | grep -c nginx:1.28", func(s said) error { return lines(s.stdout, 1, "") })
+	vps1.prints(ctx, "orch inspect web | grep -c nginx:1.28", 1, "")
 	typed(vps1, "orch stop web", 0)
-	vps1.eventually(ctx, "docker ps -q --filter label=orch.cluster", func(s said) error { return lines(s.stdout, 0, "") })
+	vps1.prints(ctx, "docker ps -q --filter label=orch.cluster", 0, "")
 	typed(vps1, "orch restart web", 0)
 	typed(vps1, "orch rm web", 0)
 	kept(vps1, "orch ps", 0)
@@ -139,7 +130,7 @@ func TestFirstHourWithDocker(t *testing.T) {
 		t.Errorf("the agent of home ended with %d after orch leave, want 0", code)
 	}
 	kept(home, "docker ps --quiet --filter label=orch.cluster", 0)
-	vps1.eventually(ctx, "orch nodes", func(s said) error { return lines(s.stdout, 2, " ready ") })
+	vps1.prints(ctx, "orch nodes", 2, " ready ")
 	const golden = "testdata/firsthour-docker.golden"
 	if got, want := tr.String(), testkit.Golden(t, golden, tr.String()); got != want {
 		t.Errorf("what was typed and answered differs from %s (UPDATE_GOLDEN=1 writes it anew); got:\n%s\nwant:\n%s", golden, got, want)

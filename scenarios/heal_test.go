@@ -49,8 +49,7 @@ func TestHostsDie(t *testing.T) {
 		return nil
 	})
 	settle(ctx, t, lab, "web", 6, 30*time.Second)
-	must(t, lab.Restart(ctx, nodes[:4]...))
-	must(t, lab.AwaitReady(ctx))
+	bringBack(ctx, t, lab, nodes[:4]...)
 	settle(ctx, t, lab, "web", 6, 20*time.Second)
 }
 
@@ -59,8 +58,7 @@ func TestHostsDie(t *testing.T) {
 func TestPausedNode(t *testing.T) {
 	t.Parallel()
 	ctx, lab := startLab(t, 3, scenarios.LabConfig{Profile: "lan"}) // which takes about 6 s to find a node dead
-	submit(ctx, t, lab.Nodes()[0], sleeper("web", 6))
-	settle(ctx, t, lab, "web", 6, 20*time.Second)
+	place(ctx, t, lab, lab.Nodes()[0], sleeper("web", 6), 20*time.Second)
 	victim, before := fullest(ctx, t, lab, "web"), copiesOf(t, lab, "web")
 	for range 2 {
 		must(t, lab.Pause(victim))
@@ -69,8 +67,7 @@ func TestPausedNode(t *testing.T) {
 		must(t, scenarios.Throughout(ctx, time.Second, func() error { return unmoved(t, lab, "web", before) }))
 	}
 	must(t, lab.Pause(victim))
-	others := slices.DeleteFunc(lab.Nodes(), func(n *scenarios.Node) bool { return n == victim })
-	serves(ctx, t, lab, "web", 6, others)
+	serves(ctx, t, lab, "web", 6, others(lab, victim))
 	must(t, lab.Resume(victim))
 	settle(ctx, t, lab, "web", 6, 40*time.Second)
 }

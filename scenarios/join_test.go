@@ -136,8 +136,7 @@ func TestWaysToJoin(t *testing.T) {
 	t.Run("with a job of its own", func(t *testing.T) {
 		_, busy := startLab(t, 1, scenarios.LabConfig{})
 		n := busy.Nodes()[0]
-		submit(ctx, t, n, sleeper("web", 1))
-		settle(ctx, t, busy, "web", 1, 10*time.Second)
+		place(ctx, t, busy, n, sleeper("web", 1), 10*time.Second)
 		must(t, busy.Terminate(ctx, n))
 		wants(ctx, t, lab, []string{"belongs to cluster", "hint: "}, "join", first.GossipAddr(), "--token-file", token, "--data-dir", n.DataDir, "--ports", strconv.Itoa(n.Base))
 	})
@@ -165,8 +164,7 @@ func TestUnixSocket(t *testing.T) {
 		t.Errorf("the socket has the mode %o, want 660", info.Mode().Perm())
 	}
 	wants(ctx, t, lab, []string{socket, "listens there"}, "start", "--data-dir", t.TempDir(), "--ports", freeBlock(t), "--api", n.APIAddr())
-	submit(ctx, t, n, sleeper("web", 1))
-	settle(ctx, t, lab, "web", 1, 10*time.Second)
+	place(ctx, t, lab, n, sleeper("web", 1), 10*time.Second)
 	must(t, lab.Kill(ctx, n)) // leaves the socket behind
 	must(t, lab.Restart(ctx, n))
 	settle(ctx, t, lab, "web", 1, 10*time.Second)

@@ -74,6 +74,7 @@ func needNetwork(t testing.TB) {
 // and the default route, and tailscale0 has the second address, if there is one.
 func (n *network) machine(name string, addrs ...string) *machine {
 	n.t.Helper()
+	notShort(n.t)
 	binary, err := orchBinary()
 	must(n.t, err)
 	m := &machine{Second: dockertest.NewSecond(n.t, dockertest.SecondConfig{Machine: name}), t: n.t, name: name}
@@ -119,9 +120,9 @@ func (m *machine) types(ctx context.Context, line string, stdin ...string) said 
 }
 
 // must runs a command line that has to succeed.
-func (m *machine) must(line string) {
+func (m *machine) must(line string, stdin ...string) {
 	m.t.Helper()
-	if s := m.types(m.t.Context(), line); s.code != 0 {
+	if s := m.types(m.t.Context(), line, stdin...); s.code != 0 {
 		m.t.Fatalf("%s$ %s: exit code %d\n%s%s", m.name, line, s.code, s.stdout, s.stderr)
 	}
 }
@@ -194,4 +195,10 @@ func (m *machine) off() {
 func (m *machine) eventually(ctx context.Context, line string, ok func(said) error) {
 	m.t.Helper()
 	eventually(ctx, m.t, m.name+"$ "+line, 30*time.Second, func(ctx context.Context) error { return ok(m.types(ctx, line)) })
+}
+
+// prints repeats a command line until exactly want lines of its output contain the text.
+func (m *machine) prints(ctx context.Context, line string, want int, text string) {
+	m.t.Helper()
+	m.eventually(ctx, line, func(s said) error { return lines(s.stdout, want, text) })
 }

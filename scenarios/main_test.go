@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -112,13 +113,19 @@ var regions = func() *atomic.Uint32 {
 	return n
 }()
 
+// notShort skips a test with -short.
+func notShort(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("builds or starts real nodes")
+	}
+}
+
 // newLab makes an empty lab and a context with the test's time limit. The lab is closed after
 // the test. If the test fails, the last lines of the nodes' logs are shown.
 func newLab(t testing.TB, cfg scenarios.LabConfig) (context.Context, *scenarios.Lab) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts real nodes")
-	}
+	notShort(t)
 	binary, err := orchBinary()
 	must(t, err)
 	cfg.Binary = binary
@@ -178,6 +185,32 @@ func submit(ctx context.Context, t testing.TB, n *scenarios.Node, j api.Job) api
 func settle(ctx context.Context, t testing.TB, lab *scenarios.Lab, job string, want int, within time.Duration) {
 	t.Helper()
 	eventually(ctx, t, fmt.Sprintf("%s runs %d times", job, want), within, func(ctx context.Context) error { return lab.CheckJob(ctx, job, want) })
+}
+
+// place submits a job to a node and waits until all its replicas run.
+func place(ctx context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node, j api.Job, within time.Duration) {
+	t.Helper()
+	submit(ctx, t, n, j)
+	settle(ctx, t, lab, j.Name, j.Replicas, within)
+}
+
+// remove removes a job through a node.
+func remove(ctx context.Context, t testing.TB, n *scenarios.Node, job string) {
+	t.Helper()
+	_, err := n.Service().Remove(ctx, job, api.WriteOptions{})
+	must(t, err)
+}
+
+// bringBack starts the agents of nodes again, and waits until all nodes see each other.
+func bringBack(ctx context.Context, t testing.TB, lab *scenarios.Lab, nodes ...*scenarios.Node) {
+	t.Helper()
+	must(t, lab.Restart(ctx, nodes...))
+	must(t, lab.AwaitReady(ctx))
+}
+
+// others returns all nodes of the lab but one.
+func others(lab *scenarios.Lab, but *scenarios.Node) []*scenarios.Node {
+	return slices.DeleteFunc(lab.Nodes(), func(n *scenarios.Node) bool { return n == but })
 }
 
 // tasksOf returns the tasks of a job as a node lists them.

@@ -46,8 +46,7 @@ func TestTasksRunAtMostOnce(t *testing.T) {
 		must(t, scenarios.Throughout(ctx, time.Duration(rng.Int64N(int64(150*time.Millisecond))), once))
 		victim := lab.Nodes()[rng.IntN(3)]
 		must(t, lab.Kill(ctx, victim))
-		must(t, lab.Restart(ctx, victim))
-		must(t, lab.AwaitReady(ctx))
+		bringBack(ctx, t, lab, victim)
 	}
 	for _, n := range lab.Nodes() {
 		for i := range rounds {

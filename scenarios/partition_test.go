@@ -38,8 +38,7 @@ func TestPartition(t *testing.T) {
 	for _, loss := range []scenarios.Loss{scenarios.Silence, scenarios.Refusal} {
 		t.Run(string(loss), func(t *testing.T) {
 			few, many, old := "few-"+string(loss), "many-"+string(loss), "old-"+string(loss)
-			submit(ctx, t, right[0], sleeper(old, 3))
-			settle(ctx, t, lab, old, 3, 20*time.Second)
+			place(ctx, t, lab, right[0], sleeper(old, 3), 20*time.Second)
 			must(t, lab.Cut(ctx, &scenarios.Cut{From: left, To: right, BothWays: true, Loss: loss}))
 			for _, side := range [][]*scenarios.Node{left, right} {
 				serves(ctx, t, lab, "web", 6, side)

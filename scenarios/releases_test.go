@@ -40,6 +40,7 @@ func versions() (oldest, newest int) {
 // newest version each.
 func releases(t *testing.T, wires ...[2]int) []string {
 	t.Helper()
+	notShort(t)
 	file, err := filepath.Abs("../gossip/wire/version.go")
 	must(t, err)
 	_, err = os.Stat(file) // if it were missing, the build would add a file instead of replacing it
@@ -66,9 +67,6 @@ func releases(t *testing.T, wires ...[2]int) []string {
 // without a common version cannot join, and its error says why.
 func TestReleasesThatFollowEachOther(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("builds and starts real nodes")
-	}
 	wire := [2]int{protocol.MinVersion, protocol.MaxVersion}
 	nextWire, farWire := [2]int{wire[0], wire[1] + 1}, [2]int{wire[1] + 2, wire[1] + 2}
 	programs := releases(t, nextWire, farWire)
@@ -113,8 +111,7 @@ func TestReleasesThatFollowEachOther(t *testing.T) {
 		for _, job := range jobs {
 			settle(ctx, t, lab, job, 3, 40*time.Second)
 		}
-		must(t, lab.Restart(ctx, victim))
-		must(t, lab.AwaitReady(ctx))
+		bringBack(ctx, t, lab, victim)
 	}
 	for _, job := range jobs {
 		settle(ctx, t, lab, job, 3, 40*time.Second)

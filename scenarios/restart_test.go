@@ -22,8 +22,7 @@ func TestAgentsRestart(t *testing.T) {
 	for name, replicas := range map[string]int{"web": 6, "gone": 3} {
 		job := sleeper(name, replicas)
 		job.FailoverAfter = api.Duration(30 * time.Second)
-		submit(ctx, t, lab.Nodes()[0], job)
-		settle(ctx, t, lab, name, replicas, 20*time.Second)
+		place(ctx, t, lab, lab.Nodes()[0], job, 20*time.Second)
 	}
 
 	victim := fullest(ctx, t, lab, "web")
@@ -36,8 +35,7 @@ func TestAgentsRestart(t *testing.T) {
 	}
 	must(t, lab.Kill(ctx, victim))
 	must(t, scenarios.Throughout(ctx, time.Second, same))
-	must(t, lab.Restart(ctx, victim))
-	must(t, lab.AwaitReady(ctx))
+	bringBack(ctx, t, lab, victim)
 	settle(ctx, t, lab, "web", 6, 20*time.Second)
 	must(t, scenarios.Throughout(ctx, time.Second, same))
 	if now, _ := identities(ctx, t, lab); !maps.Equal(now, tasks) {
@@ -61,8 +59,7 @@ func TestAgentsRestart(t *testing.T) {
 		}
 		return err
 	})
-	must(t, lab.Restart(ctx, lab.Nodes()[1:]...))
-	must(t, lab.AwaitReady(ctx))
+	bringBack(ctx, t, lab, lab.Nodes()[1:]...)
 	settle(ctx, t, lab, "web", 6, 60*time.Second)
 	must(t, scenarios.Throughout(ctx, 2*time.Second, func() error {
 		return errors.Join(lab.CheckGone(ctx, "gone"), lab.CheckJob(ctx, "web", 6))

@@ -31,8 +31,7 @@ func TestAStolenMachine(t *testing.T) {
 	must(t, err)
 	job := sleeper("web", 4)
 	job.FailoverAfter = api.Duration(time.Second)
-	submit(ctx, t, first, job)
-	settle(ctx, t, lab, "web", 4, 30*time.Second)
+	place(ctx, t, lab, first, job, 30*time.Second)
 	here := func(task api.Task) bool { return task.Node == first.ID() }
 	tasks := tasksOf(ctx, t, first, "web")
 	before := tasks[slices.IndexFunc(tasks, here)]

@@ -16,11 +16,7 @@ import (
 // both releases share the work meanwhile.
 func TestUpgradeFromTheSecondRelease(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("builds and starts real nodes")
-	}
-	second := buildRelease(t, secondRelease)
-	ctx, lab, upgrade := startOld(t, second)
+	ctx, lab, upgrade := startOld(t, buildRelease(t, secondRelease))
 	first, old := lab.Nodes()[0], lab.Nodes()[2]
 
 	web, each, once, eu := sleeper("web", 6), sleeper("each", 1), sleeper("once", 2), sleeper("eu", 2)
@@ -46,8 +42,7 @@ func TestUpgradeFromTheSecondRelease(t *testing.T) {
 
 	upgrade(first, specs)
 	shared := sleeper("shared", 6)
-	submit(ctx, t, first, shared)
-	settle(ctx, t, lab, "shared", 6, 20*time.Second)
+	place(ctx, t, lab, first, shared, 20*time.Second)
 	_, err = old.Service().Scale(ctx, "shared", 7, api.WriteOptions{})
 	must(t, err)
 	settle(ctx, t, lab, "shared", 7, 20*time.Second)
@@ -55,8 +50,7 @@ func TestUpgradeFromTheSecondRelease(t *testing.T) {
 		t.Errorf("the upgraded node has %d of 7 tasks that all can run, want some", here)
 	}
 	onlyUpgraded(ctx, t, lab, first)
-	_, err = first.Service().Remove(ctx, "shared", api.WriteOptions{})
-	must(t, err)
+	remove(ctx, t, first, "shared")
 	eventually(ctx, t, "shared is gone", 20*time.Second, func(ctx context.Context) error { return lab.CheckGone(ctx, "shared") })
 	upgrade(lab.Nodes()[1], specs)
 	upgrade(old, specs)
@@ -88,7 +82,6 @@ func onlyUpgraded(ctx context.Context, t *testing.T, lab *scenarios.Lab, upgrade
 		}
 		return nil
 	})
-	_, err := upgraded.Service().Remove(ctx, "rests", api.WriteOptions{})
-	must(t, err)
+	remove(ctx, t, upgraded, "rests")
 	eventually(ctx, t, "rests is gone", 20*time.Second, func(ctx context.Context) error { return lab.CheckGone(ctx, "rests") })
 }

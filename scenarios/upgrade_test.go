@@ -28,6 +28,7 @@ const (
 // skipped if the checkout does not have that history.
 func buildRelease(t *testing.T, commit string) string {
 	t.Helper()
+	notShort(t)
 	source := t.TempDir()
 	archive := exec.Command("git", "archive", "--format=tar", commit)
 	archive.Dir = ".."
@@ -67,9 +68,6 @@ func specifications(ctx context.Context, t *testing.T, n *scenarios.Node) map[st
 // that joins then is left out.
 func TestFirstRelease(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("builds and starts real nodes")
-	}
 	first := buildRelease(t, firstRelease)
 	var upgraded atomic.Bool
 	ctx, lab := startLab(t, 3, scenarios.LabConfig{BinaryOf: func(string) string {
@@ -102,8 +100,7 @@ func TestFirstRelease(t *testing.T) {
 	}
 	must(t, lab.Terminate(ctx, n2))
 	must(t, lab.Terminate(ctx, n3))
-	must(t, lab.Restart(ctx, n2, n3))
-	must(t, lab.AwaitReady(ctx))
+	bringBack(ctx, t, lab, n2, n3)
 	settle(ctx, t, lab, "web", 6, 20*time.Second)
 	if got := specifications(ctx, t, n1); !maps.Equal(got, specs) {
 		t.Errorf("after the upgrade there are the jobs %v, want %v", got, specs)
@@ -155,8 +152,7 @@ func startOld(t *testing.T, release string) (context.Context, *scenarios.Lab, fu
 		t.Helper()
 		must(t, lab.Terminate(ctx, n))
 		upgraded.Add(1)
-		must(t, lab.Restart(ctx, n))
-		must(t, lab.AwaitReady(ctx))
+		bringBack(ctx, t, lab, n)
 		if got := specifications(ctx, t, n); !maps.Equal(got, jobs) {
 			t.Errorf("after its upgrade %s has the jobs %v, want %v", n.Name, got, jobs)
 		}
@@ -191,6 +187,5 @@ func olderClient(ctx context.Context, t *testing.T, first string, n *scenarios.N
 	if got.Env["X"] != "1" || got.Ports[0].HostIP != "127.0.0.1" {
 		t.Errorf("after an update by the first release the job has env %v and ports %+v, want X=1 and the address kept", got.Env, got.Ports)
 	}
-	_, err = n.Service().Remove(ctx, "db", api.WriteOptions{})
-	must(t, err)
+	remove(ctx, t, n, "db")
 }
