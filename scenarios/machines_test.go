@@ -27,10 +27,10 @@ type machine struct {
 	t    testing.TB
 	name string
 	env  []string
-	log  bytes.Buffer // standard error of its agent
-	out  bytes.Buffer // standard output of its agent
-	cmd  *exec.Cmd    // its agent; nil while there is none
-	done chan error   // gets the agent's error when it ends
+	log  buffer     // standard error of its agent
+	out  buffer     // standard output of its agent
+	cmd  *exec.Cmd  // its agent; nil while there is none
+	done chan error // gets the agent's error when it ends
 }
 
 // A network connects machines and hosts.
@@ -130,8 +130,7 @@ func (m *machine) must(line string, stdin ...string) {
 // agent starts the machine's agent with a command line, and returns when the node is ready.
 func (m *machine) agent(ctx context.Context, line string, stdin ...string) {
 	m.t.Helper()
-	m.log.Reset()
-	m.out.Reset()
+	m.log, m.out = buffer{}, buffer{}
 	m.cmd, m.done = m.shell(context.WithoutCancel(ctx), "echo $$ >/run/agent; exec "+line), make(chan error, 1)
 	m.cmd.Stdin, m.cmd.Stdout, m.cmd.Stderr = strings.NewReader(strings.Join(stdin, "")), &m.out, &m.log
 	must(m.t, m.cmd.Start())
