@@ -7,8 +7,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	mathrand "math/rand/v2"
+	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -44,12 +45,14 @@ func memberConfig(id string) presence.Config {
 
 func memberBoot() string { return fmt.Sprintf("b%d", time.Now().UnixNano()) }
 
+var portsTried atomic.Int32
+
 // memberPort returns a free port below the range from which the kernel picks ports, so that it is
-// still free when the test uses it again.
+// still free when the test uses it again. No other test of this process gets the same one.
 func memberPort(t *testing.T) int {
 	t.Helper()
 	for range 100 {
-		port := 20000 + mathrand.IntN(10000)
+		port := 20000 + (os.Getpid()*100+int(portsTried.Add(1)))%10000
 		if presence.CheckPort(t.Context(), "tcp", "127.0.0.1", port, "") == nil &&
 			presence.CheckPort(t.Context(), "udp", "127.0.0.1", port, "") == nil {
 			return port
