@@ -10,7 +10,6 @@ import (
 	"io"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -38,9 +37,6 @@ type attack struct {
 // accepted.
 func newAttack(t *testing.T, set func(*replica.Config)) *attack {
 	a := &attack{t: t, node: startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), set), evil: p2ptest.New(t), boot: "evil"}
-	testkit.Await(t, "the node to serve its protocols", func() bool {
-		return slices.Contains(a.node.host.Mux().Protocols(), replica.PushProtocol) // the last protocol that it adds
-	})
 	p2ptest.Connect(t, a.evil, a.node.host)
 	a.sync()
 	return a

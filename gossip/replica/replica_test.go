@@ -56,6 +56,9 @@ func startNode(t testing.TB, h host.Host, path string, set func(*replica.Config)
 		return runErr
 	}}
 	t.Cleanup(func() { n.stop() })
+	testkit.Await(t, "the node to serve its protocols", func() bool {
+		return slices.Contains(h.Mux().Protocols(), replica.PushProtocol) // the last protocol that it adds
+	})
 	return n
 }
 
