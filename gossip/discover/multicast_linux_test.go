@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip/discover"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // inNetwork runs the calling test again in a network namespace of its own, after a line of shell
@@ -67,9 +68,7 @@ func node(name, addr string) discover.Node {
 func listen(t *testing.T, addr string) {
 	t.Helper()
 	l, err := net.Listen("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { l.Close() })
 }
 
@@ -120,9 +119,7 @@ func TestPortIsTaken(t *testing.T) {
 		return
 	}
 	c, err := net.ListenPacket("udp4", ":5353")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer c.Close()
 	_, err = discover.Find(t.Context(), key)
 	for what, err := range map[string]error{"find": err, "answer": discover.Answer(t.Context(), key, nil)} {
@@ -191,9 +188,7 @@ func connect(t *testing.T, link, addr, want string) *machine {
 	if m.ready, err = m.cmd.StdinPipe(); err == nil {
 		err = m.cmd.Start()
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	line := fmt.Sprintf(`ip link add %[1]s type veth peer name eth0 netns %[2]d
 ip addr add %[3]s dev %[1]s
 ip link set %[1]s addrgenmode none up

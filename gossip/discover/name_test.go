@@ -11,15 +11,14 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/exitae337/orchestergo/gossip/discover"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // startDNS starts a DNS server on loopback with the given records, and returns a resolver that asks it.
 func startDNS(t *testing.T, records ...string) *net.Resolver {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	server := &dns.Server{PacketConn: conn, Handler: dns.HandlerFunc(func(w dns.ResponseWriter, asked *dns.Msg) {
 		answer, known := new(dns.Msg).SetReply(asked), false
 		answer.RecursionAvailable = true
@@ -88,9 +87,7 @@ func TestLookup(t *testing.T) {
 		"dns:both.test":       "192.0.2.10:8000 192.0.2.3:7071",
 	} {
 		n, _, err := discover.ParseName(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		addrs, err := n.Lookup(t.Context(), r, 7071)
 		var got []string
 		for _, a := range addrs {

@@ -11,6 +11,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/exitae337/orchestergo/gossip/discover"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 var (
@@ -22,9 +23,7 @@ var (
 func must[T any](t *testing.T) func(T, error) T {
 	return func(v T, err error) T {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		return v
 	}
 }

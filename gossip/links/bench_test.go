@@ -75,9 +75,7 @@ func BenchmarkOneStream(b *testing.B) {
 	for way, addr := range openWays(b, send) {
 		b.Run(way, func(b *testing.B) {
 			c, err := net.Dial("tcp", addr)
-			if err != nil {
-				b.Fatal(err)
-			}
+			testkit.Must(b, err)
 			defer c.Close()
 			buf := make([]byte, 1<<20)
 			b.SetBytes(int64(len(buf)))
@@ -135,16 +133,12 @@ func BenchmarkMessageBesideBulk(b *testing.B) {
 				default:
 					continue
 				}
-				if err != nil {
-					b.Fatal(err)
-				}
+				testkit.Must(b, err)
 				defer c.Close()
 				go io.Copy(io.Discard, c)
 			}
 			s, err := near.main.NewStream(b.Context(), far.main.ID(), "/echo")
-			if err != nil {
-				b.Fatal(err)
-			}
+			testkit.Must(b, err)
 			var took []time.Duration
 			for b.Loop() {
 				began := time.Now()
@@ -162,14 +156,10 @@ func BenchmarkMessageBesideBulk(b *testing.B) {
 func BenchmarkLatency(b *testing.B) {
 	near, far := openNode(b, false), openNode(b, false)
 	link := delayed(b, far.main.Addrs()[0], 50*time.Millisecond)
-	if err := near.main.Connect(b.Context(), peer.AddrInfo{ID: far.main.ID(), Addrs: []ma.Multiaddr{link}}); err != nil {
-		b.Fatal(err)
-	}
+	testkit.Must(b, near.main.Connect(b.Context(), peer.AddrInfo{ID: far.main.ID(), Addrs: []ma.Multiaddr{link}}))
 	go serveTask(far.replaceTask(b), send)
 	c, err := near.Dial(b.Context(), "user", far.main.ID(), "echo", 80)
-	if err != nil {
-		b.Fatal(err)
-	}
+	testkit.Must(b, err)
 	defer c.Close()
 	if _, err := io.CopyN(io.Discard, c, 64<<20); err != nil { // until the window has grown
 		b.Fatal(err)
@@ -187,9 +177,7 @@ func BenchmarkLatency(b *testing.B) {
 func delayed(b *testing.B, to ma.Multiaddr, delay time.Duration) ma.Multiaddr {
 	b.Helper()
 	target, err := manet.ToNetAddr(to)
-	if err != nil {
-		b.Fatal(err)
-	}
+	testkit.Must(b, err)
 	l := testkit.Listen(b)
 	go serveTask(l, func(c *net.TCPConn) {
 		d, err := net.Dial("tcp", target.String())
@@ -201,9 +189,7 @@ func delayed(b *testing.B, to ma.Multiaddr, delay time.Duration) ma.Multiaddr {
 		copyLate(b.Context(), c, d, delay)
 	})
 	addr, err := manet.FromNetAddr(l.Addr())
-	if err != nil {
-		b.Fatal(err)
-	}
+	testkit.Must(b, err)
 	return addr
 }
 

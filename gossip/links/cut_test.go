@@ -38,17 +38,11 @@ func dialMemoryTask(context.Context, peer.ID, string, string, uint16) (net.Conn,
 func openVirtual(t *testing.T, nd *memnet.Node) (host.Host, *links.Links) {
 	t.Helper()
 	key, _, err := crypto.GenerateEd25519Key(rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	h, err := nd.Host(key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	l, err := links.Open(links.Config{Host: h, Data: p2p.Config{Transport: nd.HostTransport}, Accept: dialMemoryTask, MostAccepted: 1 << 20, Log: testkit.Quiet()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return h, l
 }
 
@@ -73,9 +67,7 @@ func TestCut(t *testing.T) {
 		p2ptest.Connect(t, a, b)
 		dial := func() (links.Conn, error) { return from.Dial(t.Context(), "user", b.ID(), "echo", 80) }
 		old, err := dial()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		time.Sleep(24 * time.Hour)
 		if err := says(old); err != nil {
 			t.Errorf("after a day without traffic: %v", err)

@@ -9,15 +9,14 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip/links"
 	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // openPackets opens a port on which the task of a node sends back each datagram.
 func (n *node) openPackets(t *testing.T, at string) {
 	t.Helper()
 	c, err := net.ListenPacket("udp", at)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { c.Close() })
 	n.packets = c
 	go func() {
@@ -37,16 +36,12 @@ func TestFlow(t *testing.T) {
 	p2ptest.Connect(t, a.main, b.main)
 	b.openPackets(t, "127.0.0.1:0")
 	f, err := a.DialFlow(t.Context(), b.main.ID(), "echo", 8125)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer f.Close()
 	sent := [][]byte{[]byte("hits:1|c"), {}, bytes.Repeat([]byte{7}, 1500), bytes.Repeat([]byte{8}, 65507), []byte("last")}
 	for _, together := range []int{1, len(sent)} {
 		for i := 0; i < len(sent); i += together {
-			if err := f.Send(sent[i : i+together]...); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, f.Send(sent[i:i+together]...))
 			for _, want := range sent[i : i+together] {
 				if got, err := f.Receive(); err != nil || !bytes.Equal(got, want) {
 					t.Fatalf("%d at once: got %d bytes (%.8q), %v, want the %d that were sent", together, len(got), got, err, len(want))
@@ -64,22 +59,16 @@ func TestFlowToLateTask(t *testing.T) {
 	at := b.packets.LocalAddr().String()
 	b.packets.Close()
 	f, err := a.DialFlow(t.Context(), b.main.ID(), "echo", 8125)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer f.Close()
 	for range 10 {
-		if err := f.Send([]byte("early")); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, f.Send([]byte("early")))
 	}
 	if got, err := roundTrip(t, a, b, "ping"); got != "ping" || err != nil { // by then, the machine has refused some
 		t.Fatalf("got %q, %v, want ping", got, err)
 	}
 	b.openPackets(t, at)
-	if err := f.Send([]byte("late")); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, f.Send([]byte("late")))
 	for got := []byte("early"); string(got) != "late"; {
 		if got, err = f.Receive(); err != nil {
 			t.Fatalf("%v, want the answer to what came when the task listened", err)
@@ -112,13 +101,9 @@ func TestFlowEndsWithItsNode(t *testing.T) {
 	p2ptest.Connect(t, a.main, b.main)
 	b.openPackets(t, "127.0.0.1:0")
 	f, err := a.DialFlow(t.Context(), b.main.ID(), "echo", 8125)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer f.Close()
-	if err := b.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, b.Close())
 	if d, err := f.Receive(); err == nil {
 		t.Errorf("received %q, want an error", d)
 	}

@@ -22,13 +22,9 @@ func pair(t testing.TB) (a, b *net.TCPConn) {
 	t.Helper()
 	l := testkit.Listen(t)
 	c, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	d, err := l.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { c.Close(); d.Close() })
 	return c.(*net.TCPConn), d.(*net.TCPConn)
 }
@@ -50,13 +46,9 @@ var ways = map[string]func(t *testing.T, ctx context.Context, joined chan<- [2]i
 		listener := b.replaceTask(t)
 		p2ptest.Connect(t, a.main, b.main)
 		out, err := a.Dial(t.Context(), "user", b.main.ID(), "echo", 80)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		got, err := listener.Accept()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		client, in := pair(t)
 		go func() {
 			sent, received := links.Join(ctx, in, out)

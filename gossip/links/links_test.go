@@ -50,9 +50,7 @@ func openNode(t testing.TB, hidden bool) *node {
 func (n *node) open(t testing.TB) {
 	t.Helper()
 	l, err := links.Open(links.Config{Host: n.main, Data: p2p.Config{Network: secret(), Limits: p2ptest.Limits(t)}, Accept: n.accept, MostAccepted: cmp.Or(n.most, 1<<20), Log: testkit.Quiet()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	n.Links = l
 	t.Cleanup(func() { l.Close() })
 }
@@ -218,23 +216,17 @@ func TestStrangerIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	key, err := p2p.NewDataKey()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	stranger := p2ptest.Open(t, p2p.Config{DialOnly: true, Key: key, Network: secret()})
 	p2ptest.Connect(t, stranger, b.main)
 	hello := map[string]any{"node": a.main.ID().String(), "signature": []byte("of somebody else")}
 	var answer struct{ Error string }
-	if err := p2p.Request(t.Context(), stranger, b.main.ID(), "/orch/links/hello/1", wire.Limits{Bytes: 4096, Elements: 8}, hello, &answer); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, p2p.Request(t.Context(), stranger, b.main.ID(), "/orch/links/hello/1", wire.Limits{Bytes: 4096, Elements: 8}, hello, &answer))
 	if answer.Error == "" {
 		t.Error("the hello of a stranger was accepted, want an error")
 	}
 	s, err := stranger.NewStream(t.Context(), b.main.ID(), "/orch/links/carry/1")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	before := b.accepted.Load()
 	s.Write([]byte("\x04\x00\x50echo"))
 	if n, err := s.Read(make([]byte, 1)); err == nil {
@@ -251,12 +243,8 @@ func TestClose(t *testing.T) {
 	p2ptest.Connect(t, a.main, b.main)
 	for _, closing := range []*node{b, a} {
 		c, err := a.Dial(t.Context(), "user", b.main.ID(), "echo", 80)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := closing.Close(); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
+		testkit.Must(t, closing.Close())
 		if _, err := io.ReadAll(c); err == nil {
 			t.Error("the connection ended in order, want an error")
 		}

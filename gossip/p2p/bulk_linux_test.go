@@ -22,14 +22,10 @@ import (
 func sentLast(t *testing.T) (n int) {
 	t.Helper()
 	open, err := os.ReadDir("/proc/self/fd")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for _, f := range open {
 		fd, err := strconv.Atoi(f.Name())
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		if priority, err := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_PRIORITY); err == nil && priority == 2 {
 			n++
 		}
@@ -41,9 +37,7 @@ func sentLast(t *testing.T) (n int) {
 func openData(t *testing.T) host.Host {
 	t.Helper()
 	key, err := p2p.NewDataKey()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return p2ptest.Open(t, p2p.Config{Key: key, DialOnly: true})
 }
 
@@ -68,12 +62,8 @@ func TestDataOfAllSizes(t *testing.T) {
 	data := openData(t)
 	p2ptest.Connect(t, data, server)
 	s, err := data.NewStream(t.Context(), server.ID(), "/echo")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.SetDeadline(time.Now().Add(time.Minute)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
+	testkit.Must(t, s.SetDeadline(time.Now().Add(time.Minute)))
 	random := rand.New(rand.NewPCG(1, 2))
 	for i := range 300 {
 		sent := make([]byte, 1+random.IntN(100_000>>(i%12)))

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestClient asks a server that ends each stream after some answers, as servers do after some time.
@@ -64,9 +65,7 @@ func TestClientEnds(t *testing.T) {
 	}})
 	c := p2p.NewClient(client, "/greet", limits)
 	var got string
-	if err := c.Ask(t.Context(), of.ID(), "first", &got); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, c.Ask(t.Context(), of.ID(), "first", &got))
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
 		<-asked

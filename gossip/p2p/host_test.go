@@ -19,6 +19,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func open(t *testing.T, key byte) host.Host {
@@ -72,9 +73,7 @@ func TestPortInUse(t *testing.T) {
 func TestListensForBothFamilies(t *testing.T) {
 	server := p2ptest.Open(t, p2p.Config{})
 	port, err := server.Network().ListenAddresses()[0].ValueForProtocol(ma.P_TCP)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for ip, addr := range map[string]string{"127.0.0.1": "/ip4/127.0.0.1/tcp/", "::1": "/ip6/::1/tcp/"} {
 		own, err := net.Listen("tcp", net.JoinHostPort(ip, "0"))
 		if err != nil {
@@ -88,9 +87,7 @@ func TestListensForBothFamilies(t *testing.T) {
 		}
 	}
 	number, err := strconv.Atoi(port)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if h, err := p2p.Open(p2p.Config{Port: number}); !errors.Is(err, syscall.EADDRINUSE) {
 		t.Errorf("a port that is taken: got %v, want that it is in use", err)
 		if err == nil {

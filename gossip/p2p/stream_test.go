@@ -63,9 +63,7 @@ func TestNoPlace(t *testing.T) {
 	}})
 	first := make(chan error, 1)
 	open, err := client.NewStream(t.Context(), of.ID(), "/wait")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if _, err := open.Write([]byte{3}); err != nil { // libp2p opens a stream with its first byte
 		t.Fatal(err)
 	}

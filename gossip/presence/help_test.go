@@ -73,13 +73,9 @@ func startMember(t *testing.T, cfg presence.Config) *memberNode {
 func startMemberOf(t *testing.T, cfg presence.Config, oldest, newest int) *memberNode {
 	t.Helper()
 	m, err := presence.New(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	m.Speak(oldest, newest)
-	if err := m.Open(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, m.Open(t.Context()))
 	ctx, cancel := context.WithCancel(context.Background())
 	n := &memberNode{Membership: m, cfg: cfg, cancel: cancel, done: make(chan error, 1)}
 	go func() { n.done <- m.Run(ctx) }()
@@ -150,9 +146,7 @@ func memberEventually(t *testing.T, limit time.Duration, what string, ok func() 
 func memberHost(t *testing.T) (host.Host, int) {
 	t.Helper()
 	key, _, err := crypto.GenerateEd25519Key(rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return memberHostOf(t, key)
 }
 
@@ -180,9 +174,7 @@ func memberWithHost(t *testing.T) presence.Config {
 func memberPeerID(t *testing.T, id string) peer.ID {
 	t.Helper()
 	pid, err := peer.Decode(id)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return pid
 }
 

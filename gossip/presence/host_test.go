@@ -18,6 +18,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/presence"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // startWithHosts starts n nodes with libp2p hosts, and waits until all are connected.
@@ -52,9 +53,7 @@ func TestMemberProcess(t *testing.T) {
 		t.Skip("only run by other tests")
 	}
 	n := startMember(t, memberWithHost(t))
-	if err := n.Join(t.Context(), []string{join}); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, n.Join(t.Context(), []string{join}))
 	fmt.Printf("node %s\n", n.cfg.ID)
 	_, _ = io.Copy(io.Discard, os.Stdin)
 }
@@ -65,16 +64,10 @@ func startProcess(t *testing.T, join string) (id string, process *os.Process) {
 	cmd := exec.Command(os.Args[0], "-test.run=^TestMemberProcess$")
 	cmd.Env = append(os.Environ(), "ORCH_TEST_JOIN="+join)
 	stdin, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	stdout, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
+	testkit.Must(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = stdin.Close()
 		_ = cmd.Process.Kill()
@@ -97,9 +90,7 @@ func TestFastDeathOfAProcess(t *testing.T) {
 			})
 		}
 		start := time.Now()
-		if err := process.Kill(); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, process.Kill())
 		for _, s := range survivors {
 			memberEventually(t, 15*time.Second, "fast death", func() bool { dead, _, _ := s.Dead(id); return dead })
 		}
@@ -119,9 +110,7 @@ func TestLostConnectionIsMadeAgain(t *testing.T) {
 	t.Parallel()
 	nodes := startWithHosts(t, 3)
 	a, b := nodes[0], nodes[1]
-	if err := a.cfg.Host.Network().ClosePeer(b.cfg.Host.ID()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, a.cfg.Host.Network().ClosePeer(b.cfg.Host.ID()))
 	memberEventually(t, 5*time.Second, "connected again", func() bool {
 		return a.cfg.Host.Network().Connectedness(b.cfg.Host.ID()) == network.Connected
 	})
@@ -164,9 +153,7 @@ func TestCheckReachableAsksABusyHelperAgain(t *testing.T) {
 	refused := make(chan error, presence.TestMemberSlots+1)
 	for range presence.TestMemberSlots + 1 {
 		s, err := node.cfg.Host.NewStream(t.Context(), helper.cfg.Host.ID(), presence.TestDialbackProtocol)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		if _, err := s.Write([]byte{0x80}); err != nil { // the beginning of a request
 			t.Fatal(err)
 		}
@@ -233,9 +220,7 @@ func FuzzDialback(f *testing.F) {
 	const o, r, u = members.ProbeOpen, members.ProbeRefused, members.ProbeUnclear
 	for _, answer := range []presence.DialbackAnswer{{GossipTCP: o, GossipUDP: o, PeerTCP: o}, {GossipTCP: o, GossipUDP: u, PeerTCP: r}} {
 		b, err := json.Marshal(answer)
-		if err != nil {
-			f.Fatal(err)
-		}
+		testkit.Must(f, err)
 		f.Add(frameOf(string(b)))
 	}
 	f.Add(frameOf(`{"boot":"b1"}`))

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // FuzzMemberTags reads members of Serf with any name, address and tags. What is accepted must stay
@@ -38,9 +39,7 @@ func FuzzMemberTags(f *testing.F) {
 		}
 		m.Status = members.Alive
 		b, err := presence.EncodeBook(m)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		if book, ok := presence.ParseBook(b); !ok || book[m.ID].Addr() != m.Addr {
 			t.Errorf("a book with %+v cannot be read: %s", m, b)
 		}

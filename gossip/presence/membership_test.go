@@ -37,9 +37,7 @@ func TestMembersJoinSpreadTagsAndFail(t *testing.T) {
 		t.Errorf("tag of node1 at node3: got %q, want node1", got)
 	}
 	for i := range 50 {
-		if err := nodes[0].SetTags(map[string]string{"free": fmt.Sprint(i)}); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, nodes[0].SetTags(map[string]string{"free": fmt.Sprint(i)}))
 	}
 	for _, n := range nodes {
 		memberEventually(t, 10*time.Second, "last tags at "+n.cfg.ID, func() bool {
@@ -52,9 +50,7 @@ func TestMembersJoinSpreadTagsAndFail(t *testing.T) {
 	nodes[2].stop(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	if err := nodes[3].Leave(ctx); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, nodes[3].Leave(ctx))
 	nodes[3].stop(t)
 	for _, n := range nodes[:2] {
 		memberEventually(t, 15*time.Second, "a crash is failed, a goodbye is left", func() bool {
@@ -69,9 +65,7 @@ func TestMembersJoinSpreadTagsAndFail(t *testing.T) {
 func TestTagsThatDoNotFit(t *testing.T) {
 	t.Parallel()
 	n := startMember(t, memberConfig("big"))
-	if err := n.SetTags(map[string]string{"a": "1"}); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, n.SetTags(map[string]string{"a": "1"}))
 	for _, tags := range []map[string]string{{"x": strings.Repeat("y", 500)}, {".p": "1"}, {"": "1"}} {
 		if err := n.SetTags(tags); err == nil {
 			t.Errorf("tags of %d entries were accepted, want an error", len(tags))
@@ -107,22 +101,16 @@ func TestPortInUse(t *testing.T) {
 	t.Parallel()
 	taken := map[string]int{"udp": memberPort(t), "tcp": memberPort(t)} // each port is taken only for that protocol
 	udp, err := net.ListenPacket("udp", fmt.Sprintf("127.0.0.1:%d", taken["udp"]))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer func() { _ = udp.Close() }()
 	tcp, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", taken["tcp"]))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer func() { _ = tcp.Close() }()
 	for network, port := range taken {
 		cfg := memberConfig("ppp")
 		cfg.Port = port
 		m, err := presence.New(cfg)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		want := fmt.Sprintf("port %d/%s is in use by another program: choose --gossip-port", port, network)
 		if err := m.Open(t.Context()); err == nil || err.Error() != want {
 			t.Errorf("got %v, want %s", err, want)

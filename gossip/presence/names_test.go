@@ -13,6 +13,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/exitae337/orchestergo/gossip/presence"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // A nameServer is a DNS server on loopback. Its name nodes.test has SRV records with ports of this
@@ -28,9 +29,7 @@ func startDNS(t *testing.T) *nameServer {
 	ns := &nameServer{}
 	ns.ports.Store(&[]int{})
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	server := &dns.Server{PacketConn: conn, Handler: dns.HandlerFunc(func(w dns.ResponseWriter, asked *dns.Msg) {
 		answer := new(dns.Msg).SetReply(asked)
 		answer.RecursionAvailable = true

@@ -178,13 +178,9 @@ func TestBookKeepsLivingNodes(t *testing.T) {
 	see(false, memberAt("a", "192.0.2.1:7", members.Failed), memberAt("b", "192.0.2.2:7", members.Failed))
 	see(true, memberAt("a", "192.0.2.3:7", members.Alive), memberAt("c", "192.0.2.4:7", members.Alive))
 	see(true, memberAt("c", "192.0.2.4:7", members.Left))
-	if err := book.Save(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, book.Save())
 	again, _, err := presence.TestOpenBook(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for id, want := range map[string]string{"a": "192.0.2.3:7", "b": "", "c": "", "self": ""} {
 		if got := again.Addr(id); got != want {
 			t.Errorf("%s is at %q in the book, want %q", id, got, want)
@@ -201,19 +197,13 @@ func TestBookKeepsLivingNodes(t *testing.T) {
 func TestBookKeepsEarlierAddresses(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "peers.json")
 	book, _, err := presence.TestOpenBook(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for _, at := range []string{"192.0.2.1:7", "192.0.2.2:7", "192.0.2.1:7", "192.0.2.3:7", "192.0.2.3:7"} {
 		book.Update(members.Newest([]members.Member{memberAt("a", at, members.Alive)}), "self", time.Now())
 	}
-	if err := book.Save(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, book.Save())
 	again, _, err := presence.TestOpenBook(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if got, want := again.Earlier("a"), []string{"192.0.2.1:7", "192.0.2.2:7"}; again.Addr("a") != "192.0.2.3:7" || !slices.Equal(got, want) {
 		t.Errorf("the node is at %s and was at %q, want 192.0.2.3:7 and %q", again.Addr("a"), got, want)
 	}
@@ -225,9 +215,7 @@ func TestBookKeepsEarlierAddresses(t *testing.T) {
 		}
 		book.Update(members.Newest(crowd), "self", time.Now())
 	}
-	if err := book.Save(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, book.Save())
 	again, aside, err := presence.TestOpenBook(path)
 	if err != nil || aside != "" {
 		t.Fatalf("a full book is not readable: %q, %v", aside, err)

@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/scenarios/memnet"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // simNode is a node on a simulated network, in virtual time.
@@ -28,28 +29,18 @@ func startSim(t *testing.T, net *memnet.Net, name string, profile presence.Profi
 	t.Helper()
 	nd := net.Node(name)
 	key, _, err := crypto.GenerateEd25519Key(simSeed(name))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	h, err := nd.Host(key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	tr, err := nd.Transport()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	cfg := memberConfig(h.ID().String())
 	cfg.Bind, cfg.Advertise, cfg.Port, cfg.PeerPort = "", nd.Addr(), memnet.GossipPort, memnet.PeerPort
 	cfg.Host, cfg.Transport, cfg.Dial = h, tr, nd.Dial
 	cfg.Profile, cfg.Seeds = profile, seeds
 	m, err := presence.New(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := m.Open(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
+	testkit.Must(t, m.Open(t.Context()))
 	ctx, cancel := context.WithCancel(context.Background())
 	n := &simNode{name: name, memberNode: &memberNode{Membership: m, cfg: cfg, cancel: cancel, done: make(chan error, 1)}}
 	go func() { n.done <- m.Run(ctx) }()
@@ -222,9 +213,7 @@ func TestSimVerdictLapses(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		// The connection breaks, but the other node still listens.
 		a, b := nodes[0], nodes[1]
-		if err := a.cfg.Host.Network().ClosePeer(b.cfg.Host.ID()); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, a.cfg.Host.Network().ClosePeer(b.cfg.Host.ID()))
 		for range 300 {
 			if dead, why, _ := a.Dead(b.cfg.ID); dead {
 				t.Fatalf("dead without a refusal: %s", why)
@@ -261,9 +250,7 @@ func TestSimTagsReachAll(t *testing.T) {
 		missed := 0
 		for round := range rounds {
 			for _, n := range nodes {
-				if err := n.SetTags(map[string]string{"round": fmt.Sprint(round)}); err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, n.SetTags(map[string]string{"round": fmt.Sprint(round)}))
 			}
 			time.Sleep(2500 * time.Millisecond) // sent once, and not yet repeated
 			for _, n := range nodes {

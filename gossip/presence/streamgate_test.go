@@ -28,13 +28,9 @@ const (
 func gossipMessage(t *testing.T, key []byte, start string, size int) []byte {
 	t.Helper()
 	block, err := aes.NewCipher(key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	gcm, err := cipher.NewGCM(block)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	sizeAndType := binary.BigEndian.AppendUint32([]byte{10}, uint32(size))
 	plain := make([]byte, size-1-gcm.NonceSize()-gcm.Overhead())
 	copy(plain, start)
@@ -54,9 +50,7 @@ func TestStrangersTakeNoMemory(t *testing.T) {
 		sent := make(chan net.Conn)
 		for range 16 {
 			c, err := net.Dial("tcp", node.gossipAddr())
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			defer c.Close()
 			go func() {
 				_, _ = c.Write(message[:len(message)-1]) // fails if the node closes the stream, as it may
@@ -77,9 +71,7 @@ func TestStrangersTakeNoMemory(t *testing.T) {
 func TestStrangersAreAnswered(t *testing.T) {
 	node := startMember(t, memberConfig("a"))
 	c, err := net.Dial("tcp", node.gossipAddr())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer c.Close()
 	if _, err := c.Write(gossipMessage(t, memberKey(2), stateStart, 1<<20)); err != nil {
 		t.Fatal(err)
@@ -99,17 +91,13 @@ func TestAnswersOfMembersAreRead(t *testing.T) {
 		"a fault": gossipMessage(t, memberKey(2), stateStart, 100),
 	} {
 		c, err := net.Dial("tcp", node.gossipAddr())
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		defer c.Close()
 		if _, err := c.Write(message); err != nil {
 			t.Fatal(err)
 		}
 		r, err := presence.AnsweredStream(c, memberKey(1))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		got, err := io.ReadAll(r)
 		if err != nil || len(got) <= 34 || len(got) != 5+int(binary.BigEndian.Uint32(got[1:])) {
 			t.Errorf("the answer to %s is cut off after %d bytes, %v", what, len(got), err)
@@ -167,9 +155,7 @@ func (c caller) RemoteAddr() net.Addr {
 func atGate(t *testing.T, test func(t *testing.T, g presence.TestGate, call func(addr string) net.Conn)) {
 	synctest.Test(t, func(t *testing.T) {
 		g, err := presence.NewTestGate(memberKey(1), 4, 3)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		defer g.Close()
 		test(t, g, func(addr string) net.Conn {
 			near, far := net.Pipe()

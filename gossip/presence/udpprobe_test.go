@@ -20,9 +20,7 @@ import (
 func startProber(t *testing.T, key byte, name string) (*presence.TestUDPProber, netip.AddrPort) {
 	t.Helper()
 	u, err := presence.NewTestUDPProber(memberKey(key), name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	var forward sync.WaitGroup
 	forward.Go(u.Forward)
 	t.Cleanup(func() {
@@ -38,9 +36,7 @@ func startProber(t *testing.T, key byte, name string) (*presence.TestUDPProber, 
 func udpSocket(t *testing.T) (net.PacketConn, netip.AddrPort) {
 	t.Helper()
 	c, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { _ = c.Close() })
 	return c, c.LocalAddr().(*net.UDPAddr).AddrPort()
 }
@@ -55,9 +51,7 @@ func udpSend(t *testing.T, c net.PacketConn, to netip.AddrPort, b []byte) {
 // udpReceive reads one datagram.
 func udpReceive(t *testing.T, c net.PacketConn) ([]byte, netip.AddrPort) {
 	t.Helper()
-	if err := c.SetReadDeadline(time.Now().Add(20 * time.Second)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, c.SetReadDeadline(time.Now().Add(20*time.Second)))
 	buf := make([]byte, 1<<16)
 	n, from, err := c.ReadFrom(buf)
 	if err != nil {
@@ -182,14 +176,10 @@ func TestUDPProberPassesPacketsOn(t *testing.T) {
 // may end the probe, and only probes of this boot may be answered.
 func FuzzUDPProbe(f *testing.F) {
 	u, err := presence.NewTestUDPProber(memberKey(1), "me")
-	if err != nil {
-		f.Fatal(err)
-	}
+	testkit.Must(f, err)
 	f.Cleanup(func() { _ = u.Shutdown() })
 	asker, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err != nil {
-		f.Fatal(err)
-	}
+	testkit.Must(f, err)
 	f.Cleanup(func() { _ = asker.Close() })
 	asked, last := presence.TestUDPNonce{1}, presence.TestUDPNonce{2}
 	for _, b := range [][]byte{

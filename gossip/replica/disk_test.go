@@ -25,9 +25,7 @@ func withChecksum(b []byte) []byte {
 
 func FuzzDiskRecord(f *testing.F) {
 	good, err := replica.EncodeRecord(jobRecord("a", 1, 1, "n"))
-	if err != nil {
-		f.Fatal(err)
-	}
+	testkit.Must(f, err)
 	f.Add([]byte("j/a"), good)
 	f.Add([]byte("j/a"), good[4:])
 	f.Add([]byte("j/b"), good[4:])
@@ -43,9 +41,7 @@ func FuzzDiskRecord(f *testing.F) {
 				t.Fatalf("took %v under %q", r, key)
 			}
 			again, err := replica.EncodeRecord(r)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			if r2, err := replica.DecodeRecord(key, again); err != nil || fmt.Sprint(r2) != fmt.Sprint(r) {
 				t.Fatalf("%v becomes %v, %v", r, r2, err)
 			}
@@ -56,9 +52,7 @@ func FuzzDiskRecord(f *testing.F) {
 // FuzzDiskMeta checks that a table works with any Meta that can be decoded.
 func FuzzDiskMeta(f *testing.F) {
 	good, err := replica.EncodeMeta(gossip.Meta{Floor: 5, LastSync: 6, Heard: map[string]int64{"x": 7}})
-	if err != nil {
-		f.Fatal(err)
-	}
+	testkit.Must(f, err)
 	f.Add(good[4:])
 	for _, b := range []string{"null", `{"floor":9223372036854775807}`, `{"heard":{"x":-1,"":0},"last_sync":-9223372036854775808}`, `{"heard":[]}`} {
 		f.Add([]byte(b))
@@ -71,9 +65,7 @@ func FuzzDiskMeta(f *testing.F) {
 		tbl := gossip.NewTable(testRules)
 		tbl.SetMeta(m)
 		b, err = replica.EncodeMeta(tbl.Meta())
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		again, err := replica.DecodeMeta(b)
 		if m.Heard == nil {
 			m.Heard = map[string]int64{}
@@ -94,9 +86,7 @@ func FuzzDiskMeta(f *testing.F) {
 func FuzzAsideFile(f *testing.F) {
 	dir := f.TempDir()
 	name, err := replica.WriteAside(dir, replica.Aside{Time: testStart, Peer: "p", Records: []gossip.Record{jobRecord("a", 1, 1, "n")}, Settled: []string{"j/b"}})
-	if err != nil {
-		f.Fatal(err)
-	}
+	testkit.Must(f, err)
 	good := []byte(testkit.Read(f, name))
 	f.Add(good)
 	f.Add(good[:len(good)/2])

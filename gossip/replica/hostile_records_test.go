@@ -63,9 +63,7 @@ func TestAMillionTinyRecords(t *testing.T) {
 	const room = 1 << 14
 	a := newAttack(t, func(c *replica.Config) { c.MaxRecords = room })
 	job := jobRecord("web", 7, 1, "n")
-	if err := a.node.Put(t.Context(), job); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, a.node.Put(t.Context(), job))
 	base := used()
 	const frames, each = 100, 10_000
 	var s network.Stream
@@ -119,9 +117,7 @@ func TestAMillionTinyRecords(t *testing.T) {
 		t.Errorf("a removal in a full table: %v", err)
 	}
 	honest := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), nil)
-	if err := honest.Put(t.Context(), jobRecord("theirs", 7, 1, "h")); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, honest.Put(t.Context(), jobRecord("theirs", 7, 1, "h")))
 	p2ptest.Connect(t, honest.host, a.node.host)
 	testkit.Await(t, "the removal, and all else, at an honest peer with room", func() bool { return hasRecord(honest, gone) && honest.Len() == room+1 })
 	if ack, err := honest.Replicate(t.Context(), 2, jobRecord("more", 7, 1, "h")); err != nil || ack.Disks != 1 {

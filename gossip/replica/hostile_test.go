@@ -72,9 +72,7 @@ func (a *attack) sync() {
 func (a *attack) stream(id protocol.ID) network.Stream {
 	a.t.Helper()
 	s, err := a.evil.NewStream(a.t.Context(), a.node.host.ID(), id)
-	if err != nil {
-		a.t.Fatal(err)
-	}
+	testkit.Must(a.t, err)
 	a.t.Cleanup(func() { _ = s.Reset() })
 	return s
 }
@@ -87,9 +85,7 @@ func (a *attack) unhurt(base usage) {
 	p2ptest.Connect(a.t, honest.host, a.node.host)
 	job := jobRecord("honest", 7, uint64(time.Now().UnixNano()), "h")
 	testkit.Await(a.t, "an honest peer to sync", func() bool { return honest.Synced(a.node.host.ID()) })
-	if err := honest.Put(a.t.Context(), job); err != nil {
-		a.t.Fatal(err)
-	}
+	testkit.Must(a.t, honest.Put(a.t.Context(), job))
 	testkit.Await(a.t, "an honest peer to be heard", func() bool { return hasRecord(a.node, job) })
 	if err := honest.stop(); err != nil {
 		a.t.Error(err)
@@ -122,9 +118,7 @@ func hostileWrite(t *testing.T, w io.Writer, v any) {
 	if err == nil {
 		err = msgio.NewVarintWriter(w).WriteMsg(b)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 }
 
 func hostileRead(t *testing.T, r io.Reader, v any) {
@@ -133,9 +127,7 @@ func hostileRead(t *testing.T, r io.Reader, v any) {
 	if err == nil {
 		err = json.Unmarshal(b, v)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 }
 
 // frameOf returns a frame: b, preceded by its length.
@@ -307,9 +299,7 @@ func TestPeerThatNeverReads(t *testing.T) {
 	for v := uint64(1); v <= 400; v++ {
 		job.Key = fmt.Sprint("j/web", v%3)
 		job.Value, job.Stamp.Minor = make([]byte, 200<<10), v
-		if err := a.node.PutAsync(job); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, a.node.PutAsync(job))
 		if v%4 == 0 { // the caller gives up soon, but its push goes on for a while
 			safe := jobRecord("durable", 7, v, "n")
 			go func() { _, _ = a.node.Replicate(ctx, 2, safe) }()

@@ -25,9 +25,7 @@ func TestSetAsideGoesToAFile(t *testing.T) {
 		c.Now, c.Retention = clock, 200*time.Millisecond
 	})
 	job := jobRecord("web", 7, 1, "a")
-	if err := a.Put(t.Context(), tombstoneOf(job, clock(), "a")); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, a.Put(t.Context(), tombstoneOf(job, clock(), "a")))
 	now.Add(1000)
 	testkit.Await(t, "the tombstone to go", func() bool { return a.Len() == 0 && a.Meta().Floor > 0 })
 
@@ -36,9 +34,7 @@ func TestSetAsideGoesToAFile(t *testing.T) {
 		c.Now = clock
 		c.OnAside = func(a replica.Aside) { told <- a }
 	})
-	if err := b.Put(t.Context(), job, slotRecord("web", 7, 1, 1, "b")); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, b.Put(t.Context(), job, slotRecord("web", 7, 1, 1, "b")))
 	p2ptest.Connect(t, a.host, b.host)
 	select {
 	case aside := <-told:
@@ -55,9 +51,7 @@ func TestSetAsideGoesToAFile(t *testing.T) {
 	if a.Len() != 0 || b.Len() != 0 {
 		t.Errorf("%d and %d records are left", a.Len(), b.Len())
 	}
-	if err := b.stop(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, b.stop())
 	if _, recs, _ := openStore(t, b.path); len(recs) != 0 {
 		t.Errorf("on disk: %v", recs)
 	}
@@ -73,18 +67,14 @@ func TestWhatCannotBeSetAsideIsNotBroughtBack(t *testing.T) {
 	s.Commit(replica.Batch{Meta: &gossip.Meta{Floor: floor.UnixMilli(), LastSync: now().UnixMilli()}})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := errors.Join(s.Run(ctx), s.Close()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, errors.Join(s.Run(ctx), s.Close()))
 	here := startNode(t, p2ptest.New(t), path, func(c *replica.Config) { c.Now = now })
 
 	dir := filepath.Join(t.TempDir(), "aside")
 	testkit.Write(t, dir, "") // a file where the directory should be
 	away := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) { c.Now, c.AsideDir = now, dir })
 	job := jobRecord("web", 7, 1, "a")
-	if err := away.Put(t.Context(), job); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, away.Put(t.Context(), job))
 	p2ptest.Connect(t, here.host, away.host)
 	for range 3 {
 		if err := away.SyncNow(t.Context(), here.host.ID()); err == nil {
@@ -94,9 +84,7 @@ func TestWhatCannotBeSetAsideIsNotBroughtBack(t *testing.T) {
 			t.Fatalf("the node that was away has %d records, the other %d; want 1 and 0", away.Len(), here.Len())
 		}
 	}
-	if err := os.Remove(dir); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.Remove(dir))
 	testkit.Await(t, "the job to be set aside", func() bool {
 		return away.SyncNow(t.Context(), here.host.ID()) == nil && away.Len() == 0
 	})
@@ -123,9 +111,7 @@ func TestSetAsideRequiresNewSyncs(t *testing.T) {
 	knows := gossip.Member{ID: here.host.ID().String(), Joined: testStart.UnixMilli()} // so that the order of the other syncs does not matter
 	b, c := start(0, knows), start(0, knows)
 	job := jobRecord("web", 7, 1, "a")
-	if err := b.Put(t.Context(), job); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, b.Put(t.Context(), job))
 	p2ptest.Connect(t, b.host, c.host)
 	id := c.host.ID()
 	testkit.Await(t, "a sync of the two that were away", func() bool { return b.Synced(id) && c.Synced(b.host.ID()) && hasRecord(c, job) })
@@ -134,9 +120,7 @@ func TestSetAsideRequiresNewSyncs(t *testing.T) {
 	}
 
 	now.Add(1000)
-	if err := here.Put(t.Context(), tombstoneOf(job, clock(), "a")); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, here.Put(t.Context(), tombstoneOf(job, clock(), "a")))
 	now.Add(1000)
 	testkit.Await(t, "the tombstone to go", func() bool { return here.Len() == 0 && here.Meta().Floor > 0 })
 	c.host.RemoveStreamHandler(replica.SyncProtocol) // prevents another sync
@@ -175,14 +159,10 @@ func TestSetAsideIsNotPushed(t *testing.T) {
 	})
 	job := jobRecord("web", 7, 1, "a")
 	for _, n := range []*testNode{here, back} {
-		if err := n.Put(t.Context(), job); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, n.Put(t.Context(), job))
 	}
 	now.Add(1000)
-	if err := here.Put(t.Context(), tombstoneOf(job, clock(), "a")); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, here.Put(t.Context(), tombstoneOf(job, clock(), "a")))
 	now.Add(1000)
 	testkit.Await(t, "the tombstone to go", func() bool { return here.Len() == 0 && here.Meta().Floor > 0 })
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // Two halves of a cluster are cut off from each other and go on writing. Afterwards all nodes have
@@ -28,14 +29,10 @@ func TestHealInVirtualTime(t *testing.T) {
 		done := make(chan error, 4)
 		for i := range 4 {
 			h, err := net.GenPeer()
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			r, err := replica.New(replica.Config{Host: h, Boot: fmt.Sprint(i), Path: filepath.Join(dir, fmt.Sprint(i), "t.db"),
 				Rules: testRules, Retention: 20 * time.Minute, Log: testLog(t), Members: func() []gossip.Member { return members }})
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			members = append(members, gossip.Member{ID: h.ID().String(), Joined: time.Now().UnixMilli()})
 			nodes = append(nodes, r)
 			go func() { done <- r.Run(ctx) }()
@@ -48,9 +45,7 @@ func TestHealInVirtualTime(t *testing.T) {
 				}
 			}
 		}()
-		if err := net.LinkAll(); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, net.LinkAll())
 		ids := net.Peers()
 		connect := func(same bool) {
 			for i, a := range ids {
@@ -64,9 +59,7 @@ func TestHealInVirtualTime(t *testing.T) {
 			}
 		}
 		put := func(i int, recs ...gossip.Record) {
-			if err := nodes[i].Put(ctx, recs...); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, nodes[i].Put(ctx, recs...))
 		}
 		connect(false)
 		put(0, jobRecord("x", 7, 1, "0"))

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/scenarios/memnet"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // A replica syncs with a host that connects, unless the host only carries data.
@@ -24,9 +25,7 @@ func TestDataHostHasNoTable(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := memnet.New(1)
 				h, err := n.Node("a").Host(nil)
-				if err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, err)
 				cfg := p2p.Config{DialOnly: true, Transport: n.Node("b").HostTransport}
 				if !want {
 					if cfg.Key, err = p2p.NewDataKey(); err != nil {
@@ -34,15 +33,11 @@ func TestDataHostHasNoTable(t *testing.T) {
 					}
 				}
 				other, err := p2p.Open(cfg)
-				if err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, err)
 				var syncs atomic.Int64
 				r, err := replica.New(replica.Config{Host: h, Boot: "1", Path: path, Rules: testRules, Log: testLog(t),
 					Alive: func() []peer.ID { return nil }, OnSync: func(time.Duration, error) { syncs.Add(1) }})
-				if err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, err)
 				ctx, cancel := context.WithCancel(t.Context())
 				done := make(chan error, 1)
 				go func() { done <- r.Run(ctx) }()

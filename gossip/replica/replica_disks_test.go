@@ -78,9 +78,7 @@ func TestReplicateIgnoresDisksOfNonMembers(t *testing.T) {
 	for v, unsynced := range []bool{false, true} {
 		if unsynced {
 			id := nodes[1].host.ID()
-			if err := nodes[0].host.Network().ClosePeer(id); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, nodes[0].host.Network().ClosePeer(id))
 			testkit.Await(t, "the end of the connection", func() bool { return !nodes[0].Synced(id) })
 		}
 		job := jobRecord("web", 7, uint64(v+1), "a")
@@ -128,9 +126,7 @@ func TestReplicateFindsAGreaterRecord(t *testing.T) {
 		name := fmt.Sprintf("web-%d", i)
 		deaf.Store(true)
 		greater := jobRecord(name, 7, 5, "b")
-		if err := nodes[1].Put(t.Context(), greater); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, nodes[1].Put(t.Context(), greater))
 		deaf.Store(false)
 		ack, err := nodes[0].Replicate(t.Context(), 2, jobRecord(name, 7, 1, "a"))
 		if errors.Is(err, gossip.ErrStale) {

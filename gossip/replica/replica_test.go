@@ -43,9 +43,7 @@ func startNode(t testing.TB, h host.Host, path string, set func(*replica.Config)
 		set(&cfg)
 	}
 	r, err := replica.New(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- r.Run(ctx) }()
@@ -91,9 +89,7 @@ func hasRecord(r interface {
 func TestPutSpreads(t *testing.T) {
 	nodes := startCluster(t, 3, nil)
 	job, slot := jobRecord("web", 7, 1, "a"), slotRecord("web", 7, 1, 1, "a")
-	if err := nodes[0].Put(t.Context(), slot, job); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, nodes[0].Put(t.Context(), slot, job))
 	for i, n := range nodes {
 		testkit.Await(t, fmt.Sprintf("both records on node %d", i), func() bool { return hasRecord(n, job) && hasRecord(n, slot) })
 	}
@@ -101,18 +97,14 @@ func TestPutSpreads(t *testing.T) {
 		t.Errorf("digests %s and %s differ", a, b)
 	}
 	next := slotRecord("web", 7, 1, 2, "a")
-	if err := nodes[1].PutAsync(next); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, nodes[1].PutAsync(next))
 	testkit.Await(t, "the next version", func() bool { return hasRecord(nodes[0], next) && hasRecord(nodes[2], next) })
 }
 
 func TestPutIsAllOrNothing(t *testing.T) {
 	n := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), nil)
 	there := jobRecord("web", 7, 2, "a")
-	if err := n.Put(t.Context(), there); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, n.Put(t.Context(), there))
 	var stale *gossip.StaleError
 	err := n.Put(t.Context(), jobRecord("other", 7, 1, "a"), jobRecord("web", 7, 1, "a"))
 	if !errors.As(err, &stale) || !errors.Is(err, gossip.ErrStale) || len(stale.Current) != 1 || !reflect.DeepEqual(stale.Current[0], there) {
@@ -133,19 +125,11 @@ func TestRestartKeepsData(t *testing.T) {
 	h, path := p2ptest.New(t), filepath.Join(t.TempDir(), "table.db")
 	n := startNode(t, h, path, nil)
 	job := jobRecord("web", 7, 1, "a")
-	if err := n.Put(t.Context(), job); err != nil {
-		t.Fatal(err)
-	}
-	if err := n.PutAsync(slotRecord("web", 7, 1, 1, "a")); err != nil {
-		t.Fatal(err)
-	}
-	if err := n.SetValue(t.Context(), "book", []byte("x")); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, n.Put(t.Context(), job))
+	testkit.Must(t, n.PutAsync(slotRecord("web", 7, 1, 1, "a")))
+	testkit.Must(t, n.SetValue(t.Context(), "book", []byte("x")))
 	digest := n.Digest()
-	if err := n.stop(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, n.stop())
 	n = startNode(t, h, path, nil)
 	if n.Digest() != digest || n.Len() != 2 || string(n.Value("book")) != "x" {
 		t.Errorf("after a restart: digest %s, %d records, value %q; want %s, 2, x", n.Digest(), n.Len(), n.Value("book"), digest)
@@ -162,12 +146,8 @@ func TestReturningNodeCatchesUp(t *testing.T) {
 	if ack, err := nodes[0].Replicate(t.Context(), 2, jobRecord("web", 7, 1, "a"), slotRecord("web", 7, 1, 1, "a")); err != nil || ack.Disks != 2 {
 		t.Fatalf("ack %+v, %v", ack, err)
 	}
-	if err := nodes[1].stop(); err != nil {
-		t.Fatal(err)
-	}
-	if err := nodes[0].Put(t.Context(), jobRecord("web", 9, 1, "a"), slotRecord("web", 9, 1, 1, "a")); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, nodes[1].stop())
+	testkit.Must(t, nodes[0].Put(t.Context(), jobRecord("web", 9, 1, "a"), slotRecord("web", 9, 1, 1, "a")))
 	var mu sync.Mutex
 	var dropped []string
 	back := startNode(t, nodes[1].host, nodes[1].path, func(c *replica.Config) {
@@ -186,9 +166,7 @@ func TestReturningNodeCatchesUp(t *testing.T) {
 		defer mu.Unlock()
 		return slices.Equal(dropped, []string{"a/web/7/1"})
 	})
-	if err := back.stop(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, back.stop())
 	if _, recs, _ := openStore(t, back.path); len(recs) != 2 {
 		t.Errorf("on disk: %v, want the new life only", recs)
 	}
@@ -202,17 +180,11 @@ func TestNothingIsTakenBeforeASync(t *testing.T) {
 	p2ptest.Connect(t, stranger, n.host)
 	old := jobRecord("old", 3, 1, "s")
 	s, err := stranger.NewStream(t.Context(), n.host.ID(), replica.PushProtocol)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer s.Close()
-	if err := msgio.NewVarintWriter(s).WriteMsg(replica.EncodePush("boot", old)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, msgio.NewVarintWriter(s).WriteMsg(replica.EncodePush("boot", old)))
 	reply, err := msgio.NewVarintReader(s).ReadMsg()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if unsynced, err := replica.DecodePushReply(reply); err != nil || !unsynced {
 		t.Errorf("reply %s, %v, want unsynced", reply, err)
 	}
@@ -233,9 +205,7 @@ func TestReceiveAfterASync(t *testing.T) {
 	}
 	testkit.Await(t, "what was received to spread", func() bool { return hasRecord(nodes[2], job) })
 	id := nodes[1].host.ID()
-	if err := nodes[0].host.Network().ClosePeer(id); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, nodes[0].host.Network().ClosePeer(id))
 	testkit.Await(t, "the end of the connection", func() bool { return !nodes[0].Synced(id) })
 	p2ptest.Connect(t, nodes[0].host, nodes[1].host)
 	testkit.Await(t, "a sync on the new connection", func() bool { return nodes[0].Synced(id) })
@@ -260,9 +230,7 @@ func TestAntiEntropyRepairsWhatPushesMiss(t *testing.T) {
 	p2ptest.Connect(t, a.host, b.host)
 	testkit.Await(t, "the first sync", func() bool { return a.Synced(b.host.ID()) && b.EverSynced() })
 	job := jobRecord("web", 7, 1, "a")
-	if err := a.Put(t.Context(), job); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, a.Put(t.Context(), job))
 	testkit.Await(t, "anti-entropy", func() bool { return hasRecord(b, job) })
 }
 
@@ -282,9 +250,7 @@ func TestSilentPeerDelaysNobody(t *testing.T) {
 	}
 	for v := uint64(2); v < 5; v++ { // b does not push, so a has to ask
 		job := jobRecord("web", 7, v, "b")
-		if err := b.Put(t.Context(), job); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, b.Put(t.Context(), job))
 		testkit.Await(t, "anti-entropy beside the deaf peer", func() bool { return hasRecord(a, job) })
 	}
 }
@@ -384,13 +350,9 @@ func TestDeliveredChangesAreFreed(t *testing.T) {
 	go func() { first <- put(1) }() // delivers all later changes too
 	testkit.Await(t, "the first to be told", func() bool { _, ok := n.Get(job.Key); return ok })
 	for v := uint64(2); v <= many; v++ {
-		if err := put(v); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, put(v))
 	}
 	close(hear)
-	if err := <-first; err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, <-first)
 	testkit.Await(t, "old records to be let go", func() bool { return used().heap < base.heap+many*size/4 })
 }

@@ -121,9 +121,7 @@ func TestStoreCutInFreePages(t *testing.T) {
 		gone.Delete = append(gone.Delete, r.Key)
 	}
 	for _, b := range []replica.Batch{{Put: manyRecords(2000)}, gone, {Put: manyRecords(1)}, {Put: manyRecords(2)}} {
-		if err := s.Commit(b)(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, s.Commit(b)(t.Context()))
 	}
 	s.Close()
 	whole := testkit.Read(t, path)
@@ -137,9 +135,7 @@ func TestStoreDamaged(t *testing.T) {
 	whole := func(t *testing.T, path string) []byte {
 		s, _, _ := openStore(t, path)
 		runStore(t, s)
-		if err := s.Commit(replica.Batch{Put: manyRecords(2000)})(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, s.Commit(replica.Batch{Put: manyRecords(2000)})(t.Context()))
 		s.Close()
 		return []byte(testkit.Read(t, path))
 	}
@@ -168,9 +164,7 @@ func TestStoreDamaged(t *testing.T) {
 					t.Errorf("open: %v, which tells the user of %q", err, inside)
 				}
 			}
-			if err := os.Rename(path, path+".bad"); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, os.Rename(path, path+".bad"))
 			openStore(t, path) // fails if the damaged file is still locked
 		})
 	}
@@ -199,9 +193,7 @@ func TestStoreOtherFormat(t *testing.T) {
 func editStore(t *testing.T, path, bucket, key string, value []byte) (old []byte) {
 	t.Helper()
 	db, err := bolt.Open(path, 0o600, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer db.Close()
 	err = db.Update(func(tx *bolt.Tx) error {
 		old = append(old, tx.Bucket([]byte(bucket)).Get([]byte(key))...)
@@ -210,9 +202,7 @@ func editStore(t *testing.T, path, bucket, key string, value []byte) (old []byte
 		}
 		return tx.Bucket([]byte(bucket)).Put([]byte(key), value)
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return old
 }
 
@@ -220,9 +210,7 @@ func TestStoreQuarantinesWhatItCannotRead(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "table.db")
 	s, _, _ := openStore(t, path)
 	runStore(t, s)
-	if err := s.Commit(replica.Batch{Put: []gossip.Record{jobRecord("a", 1, 1, "n"), jobRecord("b", 1, 1, "n")}})(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, s.Commit(replica.Batch{Put: []gossip.Record{jobRecord("a", 1, 1, "n"), jobRecord("b", 1, 1, "n")}})(t.Context()))
 	s.Close()
 	bad := editStore(t, path, "records", "j/b", nil)
 	bad[len(bad)-3] ^= 1
@@ -288,9 +276,7 @@ func TestAsideFiles(t *testing.T) {
 		}
 	}
 
-	if err := errors.Join(got[1].Drop(func(r gossip.Record) bool { return r.Key == "j/a" }), os.WriteFile(got[0].File, []byte(`{"records": [`), 0o600)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, errors.Join(got[1].Drop(func(r gossip.Record) bool { return r.Key == "j/a" }), os.WriteFile(got[0].File, []byte(`{"records": [`), 0o600)))
 	got, err = replica.ListAside(dir)
 	if err != nil || len(got) != 2 {
 		t.Fatalf("list: %v, %v, want two files", got, err)
@@ -332,24 +318,16 @@ func TestStoreForgetsWhatWasRemoved(t *testing.T) {
 	stop := runStore(t, s)
 	stays := gossip.Record{Key: "s/stays", Value: []byte("stays-here"), Stamp: gossip.Stamp{Major: 1, Writer: "w"}}
 	gone := gossip.Record{Key: "s/gone", Value: []byte(strings.Repeat("hunter2 ", 10_000)), Stamp: gossip.Stamp{Major: 1, Writer: "w"}}
-	if err := s.Commit(replica.Batch{Put: []gossip.Record{stays, gone}})(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, s.Commit(replica.Batch{Put: []gossip.Record{stays, gone}})(t.Context()))
 	gone.Value, gone.Removed, gone.Stamp.Minor = nil, true, 1
-	if err := s.Commit(replica.Batch{Put: []gossip.Record{gone}})(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, s.Commit(replica.Batch{Put: []gossip.Record{gone}})(t.Context()))
 	inBase64 := "aHVudGVyMi" // records are JSON
 	before, err := os.ReadFile(path)
 	if err != nil || !strings.Contains(string(before), inBase64) {
 		t.Fatalf("the value was never in the file (%v), so this test shows nothing", err)
 	}
-	if err := stop(); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, stop())
+	testkit.Must(t, s.Close())
 	after, err := os.ReadFile(path)
 	if err != nil || strings.Contains(string(after), inBase64) {
 		t.Errorf("the removed value is still in the file (%v)", err)
