@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip/wire"
@@ -104,15 +105,13 @@ type SyncOutput struct {
 // StartSync begins a sync and returns the first message. Everything in the table must be on disk
 // before the message is sent, because it tells the peer that this node holds these records.
 func (t *Table) StartSync(now time.Time, a SyncArgs) (*Session, SyncMessage) {
-	s := t.session(now, a)
+	s := t.AnswerSync(now, a)
 	s.state = expectReply
 	return s, SyncMessage{Hello: s.hello(), Last: true}
 }
 
 // AnswerSync returns the session of the node that receives the first message.
-func (t *Table) AnswerSync(now time.Time, a SyncArgs) *Session { return t.session(now, a) }
-
-func (t *Table) session(now time.Time, a SyncArgs) *Session {
+func (t *Table) AnswerSync(now time.Time, a SyncArgs) *Session {
 	return &Session{
 		t: t, args: a, began: now.UnixMilli(),
 		floor:      t.meta.Floor,
@@ -302,10 +301,7 @@ func (s *Session) receive(now time.Time, m SyncMessage, out *SyncOutput) error {
 	for _, r := range m.Records {
 		s.theirKeys[r.Key] = struct{}{}
 	}
-	for _, h := range m.Heads {
-		s.compare(h)
-	}
-	for _, h := range m.Offers {
+	for _, h := range slices.Concat(m.Heads, m.Offers) {
 		s.compare(h)
 	}
 	s.theirWants = append(s.theirWants, m.Wants...)

@@ -149,14 +149,10 @@ func (t *Table) Split(recs []Record) [][]Record {
 	recs = slices.Clone(recs)
 	parentsFirst(t.rules, recs)
 	var out [][]Record
-	size := 0
-	for i, r := range recs {
-		n := recordSize(r)
-		if i == 0 || size+n > frameTarget {
-			out, size = append(out, nil), 0
+	for _, frame := range (SyncMessage{Records: recs}).split() {
+		if len(frame.Records) > 0 {
+			out = append(out, frame.Records)
 		}
-		size += n
-		out[len(out)-1] = append(out[len(out)-1], r)
 	}
 	return out
 }

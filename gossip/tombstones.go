@@ -111,7 +111,8 @@ func (t *Table) Expire(now time.Time, members []Member) (dropped []string) {
 	t.forgetNonMembers(members)
 	var due []*entry
 	for _, e := range t.tombstones {
-		if e.expired && t.confirmedByAll(e, members) {
+		lacksIt := func(p Member) bool { return t.confirmed[p.ID].rev < e.rev }
+		if e.expired && !slices.ContainsFunc(members, lacksIt) {
 			due = append(due, e)
 		}
 	}
@@ -132,15 +133,6 @@ func (t *Table) Expire(now time.Time, members []Member) (dropped []string) {
 		t.generation++ // a sync in progress may have offered a tombstone that is gone now
 	}
 	return dropped
-}
-
-func (t *Table) confirmedByAll(e *entry, members []Member) bool {
-	for _, p := range members {
-		if t.confirmed[p.ID].rev < e.rev {
-			return false
-		}
-	}
-	return true
 }
 
 // rememberDropped notes that a tombstone was dropped, so that this node does not ask for it when a

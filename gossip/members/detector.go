@@ -312,11 +312,7 @@ func (d *Detector) helpers(id string) []string {
 
 // removeUnneeded deletes the peers about which nothing has to be remembered.
 func (d *Detector) removeUnneeded() {
-	for id, p := range d.peers {
-		if !p.alive && p.state != stateConnected {
-			delete(d.peers, id)
-		}
-	}
+	maps.DeleteFunc(d.peers, func(_ string, p *detectorPeer) bool { return !p.alive && p.state != stateConnected })
 }
 
 func (d *Detector) ids() []string { return slices.Sorted(maps.Keys(d.peers)) }

@@ -16,6 +16,8 @@ import (
 // reasonFlag is the Why of an address that the user chose.
 const reasonFlag = "--advertise"
 
+var loopback = netip.MustParseAddr("127.0.0.1")
+
 // Advertised is the address that a node tells the others to use. The node stores it, so that it
 // keeps the address after a restart.
 type Advertised struct {
@@ -152,7 +154,7 @@ func fromNetwork(peer string, source netip.Addr, ifaces []NetInterface) Advertis
 			return Advertised{Addr: i.Addrs[0], Reason: "the first address; there is no default route"}
 		}
 	}
-	return Advertised{Addr: netip.AddrFrom4([4]byte{127, 0, 0, 1}), Reason: "no other address: only this machine reaches it"}
+	return Advertised{Addr: loopback, Reason: "no other address: only this machine reaches it"}
 }
 
 // SplitAdvertise splits the value of --advertise into an address or interface name, and a port,

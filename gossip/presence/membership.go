@@ -1,6 +1,7 @@
 package presence
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -256,11 +257,8 @@ func (m *Membership) serfConfig(transport memberlist.Transport) *serf.Config {
 	list := p.memberlist()
 	list.Transport = transport
 	list.Merge, list.Alive = gatekeeper{m}, gatekeeper{m}
-	list.BindPort, list.AdvertisePort = m.cfg.Port, m.cfg.Port
-	if m.cfg.AdvertisePort != 0 {
-		list.AdvertisePort = m.cfg.AdvertisePort
-	}
-	list.AdvertiseAddr = m.advertised().String()
+	list.BindPort, list.AdvertisePort = m.cfg.Port, cmp.Or(m.cfg.AdvertisePort, m.cfg.Port)
+	list.AdvertiseAddr = cmp.Or(m.cfg.Advertise.Unmap(), boundAddr(m.cfg.Bind), loopback).String()
 	list.SecretKey = m.cfg.Key
 	list.LogOutput = nil
 
@@ -279,16 +277,6 @@ func (m *Membership) serfConfig(transport memberlist.Transport) *serf.Config {
 	// down nodes whose address has changed.
 	conf.EnableNameConflictResolution = false
 	return conf
-}
-
-func (m *Membership) advertised() netip.Addr {
-	if m.cfg.Advertise.IsValid() {
-		return m.cfg.Advertise.Unmap()
-	}
-	if a, err := netip.ParseAddr(m.cfg.Bind); err == nil && !a.IsUnspecified() {
-		return a.Unmap()
-	}
-	return netip.AddrFrom4([4]byte{127, 0, 0, 1})
 }
 
 // drainEvents receives Serf's events. Serf sends them with its own lock held, and stands still if

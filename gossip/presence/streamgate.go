@@ -1,6 +1,7 @@
 package presence
 
 import (
+	"bytes"
 	"context"
 	"crypto/aes"
 	"crypto/cipher"
@@ -51,10 +52,10 @@ type streamGate struct {
 // gateStream is an incoming stream that is open, whether memberlist has it already or not.
 type gateStream struct {
 	net.Conn
-	from     netip.Addr
-	hasKey   bool   // the sender has shown that it has the key; guarded by streamGate.mu
-	buffered []byte // read by the gate, but not by memberlist yet
-	release  func() // gives back what the stream occupies
+	from    netip.Addr
+	hasKey  bool      // the sender has shown that it has the key; guarded by streamGate.mu
+	in      io.Reader // for memberlist: what the gate has read, and then the rest
+	release func()    // gives back what the stream occupies
 }
 
 func newStreamGate(key []byte) (*streamGate, error) {
@@ -159,16 +160,15 @@ func (g *streamGate) check(ctx context.Context, s *gateStream) error {
 	if err != nil {
 		return err
 	}
+	s.in = io.MultiReader(bytes.NewReader(label), bytes.NewReader(head), s.Conn)
 	if !hasKey(g.key, head) {
 		// memberlist replies when it cannot decrypt a message. That is how a node learns that it
 		// has the token of another cluster. It reads the reply only after sending its whole
 		// message, so the rest is read and thrown away.
-		truncateMessage(head)
-		s.buffered = append(label, head...)
+		truncateMessage(head) // in place, so s.in has the short one
 		_, err := io.CopyN(io.Discard, s.Conn, size-sealedSize)
 		return err
 	}
-	s.buffered = append(label, head...)
 	g.mu.Lock()
 	s.hasKey = true
 	g.mu.Unlock()
@@ -187,14 +187,7 @@ func (g *streamGate) check(ctx context.Context, s *gateStream) error {
 }
 
 // Read implements net.Conn.
-func (s *gateStream) Read(b []byte) (int, error) {
-	if len(s.buffered) == 0 {
-		return s.Conn.Read(b)
-	}
-	n := copy(b, s.buffered)
-	s.buffered = s.buffered[n:]
-	return n, nil
-}
+func (s *gateStream) Read(b []byte) (int, error) { return s.in.Read(b) }
 
 // Close implements net.Conn.
 func (s *gateStream) Close() error {

@@ -1,6 +1,7 @@
 package presence
 
 import (
+	"bytes"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/subtle"
@@ -82,31 +83,23 @@ func hasKey(key cipher.Block, head []byte) bool {
 // may answer at its address. If the answer is not encrypted with the key, only its head is read.
 type answeredStream struct {
 	net.Conn
-	key       cipher.Block
-	headRead  bool
-	buffered  []byte // read, but not by memberlist yet
-	truncated bool   // nothing follows after buffered
+	key cipher.Block
+	in  io.Reader // what memberlist gets; nil until the head is read
 }
 
 // Read implements net.Conn.
 func (s *answeredStream) Read(b []byte) (int, error) {
-	if !s.headRead {
+	if s.in == nil {
 		head, _, err := readMessageHead(s.Conn)
 		if err != nil {
 			return 0, err
 		}
-		if s.truncated = !hasKey(s.key, head); s.truncated {
+		if hasKey(s.key, head) {
+			s.in = io.MultiReader(bytes.NewReader(head), s.Conn)
+		} else {
 			truncateMessage(head)
+			s.in = bytes.NewReader(head)
 		}
-		s.headRead, s.buffered = true, head
 	}
-	if len(s.buffered) > 0 {
-		n := copy(b, s.buffered)
-		s.buffered = s.buffered[n:]
-		return n, nil
-	}
-	if s.truncated {
-		return 0, io.EOF
-	}
-	return s.Conn.Read(b)
+	return s.in.Read(b)
 }
