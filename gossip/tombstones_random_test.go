@@ -136,27 +136,21 @@ func (h *history) up(i int) {
 	}
 }
 
-// settle ends all faults and lets all nodes sync.
-func (h *history) settle(t fatalf) {
+// heal ends all faults.
+func (h *history) heal() {
 	h.cut = [3][3]bool{}
 	for i := range h.nodes {
 		h.up(i)
 	}
-	for range 4 {
-		h.now = h.now.Add(10 * time.Hour)
-		for a := range h.nodes {
-			for b := range h.nodes {
-				h.sync(t, a, b)
-				h.expire(t, a)
-			}
-		}
-	}
-	for _, s := range h.nodes[1:] {
-		if s.table.Digest() != h.nodes[0].table.Digest() {
-			t.Fatalf("settled, node %s has\n%v\nnode 0 has\n%v", s.id, allRecords(s.table), allRecords(h.nodes[0].table))
-		}
-	}
+}
+
+// checkSettled wants the same records on all nodes, and neither tombstones nor what was removed.
+func (h *history) checkSettled(t fatalf) {
+	first := h.nodes[0].table
 	for _, s := range h.nodes {
+		if s.table.Digest() != first.Digest() || !sameRecords(allRecords(s.table), allRecords(first)) {
+			t.Fatalf("settled, node %s has\n%v\nnode 0 has\n%v", s.id, allRecords(s.table), allRecords(first))
+		}
 		for _, r := range allRecords(s.table) {
 			if r.Removed {
 				t.Fatalf("settled for 40 hours, node %s still has %v", s.id, r)
@@ -173,11 +167,17 @@ func TestNothingComesBackAndNothingIsLost(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := newHistory()
 		t.Repeat(h.actions())
-		h.settle(t)
-		newest := make(map[string]gossip.Record)
-		for _, r := range allRecords(h.nodes[0].table) {
-			newest[r.Key] = r
+		h.heal()
+		for range 4 {
+			h.now = h.now.Add(10 * time.Hour)
+			for a := range h.nodes {
+				for b := range h.nodes {
+					h.sync(t, a, b)
+					h.expire(t, a)
+				}
+			}
 		}
+		h.checkSettled(t)
 		for _, name := range []string{"x", "y"} {
 			var life uint64 // the greatest life wins
 			for k := range h.created {
@@ -186,9 +186,9 @@ func TestNothingComesBackAndNothingIsLost(t *testing.T) {
 					life = max(life, l)
 				}
 			}
-			r, ok := newest["j/"+name]
+			r, ok := h.nodes[0].table.Get("j/" + name)
 			if life > 0 && !h.removed[fmt.Sprint("j/", name, " ", life)] && (!ok || r.Stamp.Major != life) {
-				t.Fatalf("life %d of %s was never removed and is lost: %v", life, name, newest)
+				t.Fatalf("life %d of %s was never removed and is lost: %v", life, name, allRecords(h.nodes[0].table))
 			}
 		}
 		for _, s := range h.nodes {
@@ -222,10 +222,7 @@ func TestOldDiskBringsNothingBack(t *testing.T) {
 		delete(acts, "expire") // its check does not allow for old disks
 		acts["age"] = func(t *rapid.T) { h.age(rapid.IntRange(0, 2).Draw(t, "node")) }
 		t.Repeat(acts)
-		h.cut = [3][3]bool{}
-		for i := range h.nodes {
-			h.up(i)
-		}
+		h.heal()
 		for range 4 {
 			h.now = h.now.Add(10 * time.Hour)
 			for a := range h.nodes {
@@ -235,18 +232,6 @@ func TestOldDiskBringsNothingBack(t *testing.T) {
 				h.age(a)
 			}
 		}
-		for _, s := range h.nodes {
-			for _, r := range allRecords(s.table) {
-				if r.Removed {
-					t.Fatalf("settled for 40 hours, node %s still has %v", s.id, r)
-				}
-				if h.removed[lifeOf(r)] {
-					t.Fatalf("%s is back on node %s", lifeOf(r), s.id)
-				}
-			}
-			if !sameRecords(visibleRecords(s.table, h.now), visibleRecords(h.nodes[0].table, h.now)) {
-				t.Fatalf("settled, node %s differs from node 0", s.id)
-			}
-		}
+		h.checkSettled(t)
 	})
 }

@@ -97,11 +97,14 @@ func TestDetectorConfirmedRefusalIsADeath(t *testing.T) {
 	r.want("a", true, "a late answer of another helper")
 }
 
-func TestDetectorAlone(t *testing.T) {
+// deadAlone returns a rig whose only peer, a, has died. That needs no confirmation.
+func deadAlone(t *testing.T) *detectorRig {
+	t.Helper()
 	r := newDetectorRig(t, "a")
 	r.lose("a")
 	r.answer(members.ProbeRefused)
 	r.want("a", true, "no other peer is alive")
+	return r
 }
 
 // TestDetectorSeveralAtOnce loses the connections to several peers at the same moment. Each dial to
@@ -217,9 +220,7 @@ func TestDetectorLapsesAndIsNotSetAgain(t *testing.T) {
 
 // TestDetectorSerfIsLate keeps a dead peer silent for the longest time that Serf may need.
 func TestDetectorSerfIsLate(t *testing.T) {
-	r := newDetectorRig(t, "a")
-	r.lose("a")
-	r.answer(members.ProbeRefused)
+	r := deadAlone(t)
 	for range 7 {
 		r.wait(detectorHold)
 		r.answer(members.ProbeUnclear)
@@ -231,14 +232,10 @@ func TestDetectorSerfIsLate(t *testing.T) {
 }
 
 func TestDetectorSerfEndsTheVerdict(t *testing.T) {
-	r := newDetectorRig(t, "a")
-	r.lose("a")
-	r.answer(members.ProbeRefused)
+	r := deadAlone(t)
 	r.d.Members(map[string]string{"a": "2"}, detectorHold)
 	r.want("a", false, "a new boot is alive")
-	r = newDetectorRig(t, "a")
-	r.lose("a")
-	r.answer(members.ProbeRefused)
+	r = deadAlone(t)
 	r.members()
 	r.want("a", false, "Serf says it now")
 }

@@ -10,10 +10,12 @@ import (
 	"github.com/exitae337/orchestergo/gossip/share"
 )
 
-// At the limit, the largest user is refused first. Each letter is one thing of the user of that name.
-func TestLargestUserIsRefusedFirst(t *testing.T) {
-	for order, want := range map[string]string{"aab": "aab", "aaaaa": "aaa", "aaab": "aab", "aaabb": "aab", "aaabbb": "aab", "abcd": "abc", "aaabc": "abc"} {
-		l, got := share.New(3), ""
+// goOn checks a limit of three. Each letter of a key is one thing that the user of that name begins, and
+// the value has the numbers of those that are open afterwards.
+func goOn(t *testing.T, limit func(most int) *share.Limit, tests map[string]string) {
+	t.Helper()
+	for order, want := range tests {
+		l, got := limit(3), []string{}
 		var all []context.Context
 		for _, user := range order {
 			ctx, _ := l.Begin(t.Context(), string(user))
@@ -22,35 +24,24 @@ func TestLargestUserIsRefusedFirst(t *testing.T) {
 		for i, ctx := range all {
 			switch {
 			case ctx.Err() == nil:
-				got += order[i : i+1]
-			case !errors.Is(context.Cause(ctx), share.ErrMost):
-				t.Errorf("of %s, number %d ended with %v, want %v", order, i, context.Cause(ctx), share.ErrMost)
-			}
-		}
-		if got != want {
-			t.Errorf("of %s, %s go on, want %s", order, got, want)
-		}
-	}
-}
-
-// A rolling limit refuses nobody who has something open, and ends the oldest of the largest user.
-func TestRolling(t *testing.T) {
-	for order, want := range map[string]string{"aaaaa": "3 4 5", "aabb": "1 2 4", "aaab": "2 3 4", "abba": "2 3 4", "abcd": "1 2 3"} {
-		l, got := share.NewRolling(3), []string{}
-		var all []context.Context
-		for _, user := range order {
-			ctx, _ := l.Begin(t.Context(), string(user))
-			all = append(all, ctx)
-		}
-		for i, ctx := range all {
-			if ctx.Err() == nil {
 				got = append(got, strconv.Itoa(i+1))
+			case !errors.Is(context.Cause(ctx), share.ErrMost):
+				t.Errorf("of %s, number %d ended with %v, want %v", order, i+1, context.Cause(ctx), share.ErrMost)
 			}
 		}
 		if open := strings.Join(got, " "); open != want {
 			t.Errorf("of %s, number %s are open, want %s", order, open, want)
 		}
 	}
+}
+
+func TestLargestUserIsRefusedFirst(t *testing.T) {
+	goOn(t, share.New, map[string]string{"aab": "1 2 3", "aaaaa": "1 2 3", "aaab": "2 3 4", "aaabb": "2 3 4", "aaabbb": "2 3 4", "abcd": "1 2 3", "aaabc": "3 4 5"})
+}
+
+// A rolling limit refuses nobody who has something open, and ends the oldest of the largest user.
+func TestRolling(t *testing.T) {
+	goOn(t, share.NewRolling, map[string]string{"aaaaa": "3 4 5", "aabb": "1 2 4", "aaab": "2 3 4", "abba": "2 3 4", "abcd": "1 2 3"})
 }
 
 // What has ended makes room, and to end it twice makes no more.
