@@ -2,7 +2,6 @@ package presence_test
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip/presence"
@@ -13,19 +12,16 @@ import (
 // more, and does not take it for failed. When the third node is really gone, this costs the late
 // one a few seconds.
 func TestSimOverloadedNodeAsksOnceMore(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		net := memnet.New(7)
-		nodes := startSims(t, net, 3, presence.ProfileFast)
-		simWithin(t, 30*time.Second, "3 nodes form", func() bool { return allSee(nodes, 3) })
+	inCluster(t, 7, 3, presence.ProfileFast, func(t *testing.T, net *memnet.Net, nodes []*memberNode) {
 		time.Sleep(5 * time.Second)
 		late, inTime, third := nodes[0], nodes[1], nodes[2]
-		failed := func(n *simNode) bool { return n.statusOf(third.cfg.ID) == "failed" }
+		failed := func(n *memberNode) bool { return n.statusOf(third.cfg.ID) == "failed" }
 
 		late.BeLate(200 * time.Millisecond)
 		net.Partition([]string{third.name})
-		simWithin(t, 10*time.Second, "the node in time believes Serf", func() bool { return failed(inTime) })
+		within(t, 10*time.Second, "the node in time believes Serf", func() bool { return failed(inTime) })
 		net.Heal()
-		simWithin(t, 30*time.Second, "the third is alive to all", func() bool {
+		within(t, 30*time.Second, "the third is alive to all", func() bool {
 			if failed(late) {
 				t.Fatal("the late node takes the third for failed, though it answers")
 			}
@@ -34,12 +30,11 @@ func TestSimOverloadedNodeAsksOnceMore(t *testing.T) {
 
 		late.BeLate(200 * time.Millisecond)
 		net.Partition([]string{third.name})
-		simWithin(t, 10*time.Second, "the node in time believes Serf", func() bool { return failed(inTime) })
-		took := simWithin(t, 10*time.Second, "the late node believes Serf as well", func() bool { return failed(late) })
+		within(t, 10*time.Second, "the node in time believes Serf", func() bool { return failed(inTime) })
+		took := within(t, 10*time.Second, "the late node believes Serf as well", func() bool { return failed(late) })
 		if took > 6*time.Second {
 			t.Errorf("this took %v more, want little more than the 4s of a ping", took)
 		}
 		net.Heal() // a node stops only when its handshakes have ended, and one with the third would wait for ever
-		stopSims(t, nodes)
 	})
 }

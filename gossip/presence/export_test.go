@@ -20,14 +20,10 @@ import (
 
 // Access for the tests, which are in another package.
 
-type (
-	TestConnectPlan = connectPlan
-	TestRedialPlan  = redialPlan
-	TestBook        = peerBook
-	TestUDPProber   = udpProber
-)
+type TestUDPProber = udpProber
 
 var (
+	ParseMember          = parseMember
 	TestOpenBook         = openBook
 	TestParseSerfLog     = parseSerfLog
 	TestSerfLogger       = serfLogger
@@ -91,9 +87,6 @@ func ReadDialback(s network.Stream) (boot string, err error) {
 func ReadDialbackAnswer(s network.Stream) (a DialbackAnswer, err error) {
 	return a, p2p.NewStream(s, frameLimits).Receive(&a)
 }
-
-// ParseMember converts a member of Serf.
-func ParseMember(s serf.Member) (members.Member, bool) { return parseMember(s) }
 
 // SerfMember returns m as Serf lists it.
 func SerfMember(m members.Member) serf.Member {

@@ -3,9 +3,7 @@ package presence_test
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -13,12 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/crypto"
-	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/wire"
@@ -29,6 +25,7 @@ import (
 type memberNode struct {
 	*presence.Membership
 	cfg    presence.Config
+	name   string // on a simulated network
 	cancel context.CancelFunc
 	done   chan error
 }
@@ -117,6 +114,10 @@ func (n *memberNode) statusOf(id string) string {
 	return strings.Join(s, ",")
 }
 
+func (n *memberNode) connected(to peer.ID) bool {
+	return n.cfg.Host.Network().Connectedness(to) == network.Connected
+}
+
 func (n *memberNode) alive() int {
 	count := 0
 	for _, m := range members.Newest(n.Members()) {
@@ -127,55 +128,29 @@ func (n *memberNode) alive() int {
 	return count
 }
 
-// memberEventually polls in real time until ok returns true.
-func memberEventually(t *testing.T, limit time.Duration, what string, ok func() bool) {
+// within polls until ok returns true, in real or in virtual time, and returns how long that took.
+func within(t *testing.T, limit time.Duration, what string, ok func() bool) time.Duration {
 	t.Helper()
-	deadline := time.After(limit)
+	start := time.Now()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
-	for !ok() {
-		select {
-		case <-deadline:
+	for ; !ok(); <-tick.C {
+		if time.Since(start) > limit {
 			t.Fatalf("not within %v: %s", limit, what)
-		case <-tick.C:
 		}
 	}
+	return time.Since(start)
 }
 
-// memberHost returns a real libp2p host on loopback, and its port.
-func memberHost(t *testing.T) (host.Host, int) {
-	t.Helper()
-	key, _, err := crypto.GenerateEd25519Key(rand.Reader)
-	testkit.Must(t, err)
-	return memberHostOf(t, key)
-}
-
-func memberHostOf(t *testing.T, key crypto.PrivKey) (host.Host, int) {
-	t.Helper()
-	h := p2ptest.Open(t, p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0", Key: key})
-	var port int
-	for _, a := range h.Network().ListenAddresses() {
-		if _, err := fmt.Sscanf(a.String(), "/ip4/127.0.0.1/tcp/%d", &port); err == nil {
-			return h, port
-		}
-	}
-	t.Fatal(errors.New("host listens nowhere"))
-	return nil, 0
-}
-
+// memberWithHost configures a node with a real libp2p host on loopback.
 func memberWithHost(t *testing.T) presence.Config {
 	t.Helper()
-	h, port := memberHost(t)
+	h := p2ptest.New(t)
 	cfg := memberConfig(h.ID().String())
-	cfg.Host, cfg.PeerPort = h, port
-	return cfg
-}
-
-func memberPeerID(t *testing.T, id string) peer.ID {
-	t.Helper()
-	pid, err := peer.Decode(id)
+	cfg.Host = h
+	_, err := fmt.Sscanf(h.Addrs()[0].String(), "/ip4/127.0.0.1/tcp/%d", &cfg.PeerPort)
 	testkit.Must(t, err)
-	return pid
+	return cfg
 }
 
 // frameOf returns a frame: b, preceded by its length.

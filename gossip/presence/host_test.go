@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/presence"
@@ -36,9 +37,7 @@ func startWithHosts(t *testing.T, n int) []*memberNode {
 	for _, a := range nodes {
 		for _, b := range nodes {
 			if a != b {
-				memberEventually(t, 15*time.Second, "full mesh", func() bool {
-					return a.cfg.Host.Network().Connectedness(b.cfg.Host.ID()) == network.Connected
-				})
+				within(t, 15*time.Second, "full mesh", func() bool { return a.connected(b.cfg.Host.ID()) })
 			}
 		}
 	}
@@ -84,15 +83,17 @@ func TestFastDeathOfAProcess(t *testing.T) {
 	for _, n := range []int{3, 1} {
 		survivors := startWithHosts(t, n)
 		id, process := startProcess(t, survivors[0].gossipAddr())
+		pid, err := peer.Decode(id)
+		testkit.Must(t, err)
 		for _, s := range survivors {
-			memberEventually(t, 15*time.Second, "connected to the process", func() bool {
-				return s.statusOf(id) == "alive" && s.cfg.Host.Network().Connectedness(memberPeerID(t, id)) == network.Connected
+			within(t, 15*time.Second, "connected to the process", func() bool {
+				return s.statusOf(id) == "alive" && s.connected(pid)
 			})
 		}
 		start := time.Now()
 		testkit.Must(t, process.Kill())
 		for _, s := range survivors {
-			memberEventually(t, 15*time.Second, "fast death", func() bool { dead, _, _ := s.Dead(id); return dead })
+			within(t, 15*time.Second, "fast death", func() bool { dead, _, _ := s.Dead(id); return dead })
 		}
 		t.Logf("%d survivors: all know after %v", n, time.Since(start))
 		for _, s := range survivors {
@@ -111,9 +112,7 @@ func TestLostConnectionIsMadeAgain(t *testing.T) {
 	nodes := startWithHosts(t, 3)
 	a, b := nodes[0], nodes[1]
 	testkit.Must(t, a.cfg.Host.Network().ClosePeer(b.cfg.Host.ID()))
-	memberEventually(t, 5*time.Second, "connected again", func() bool {
-		return a.cfg.Host.Network().Connectedness(b.cfg.Host.ID()) == network.Connected
-	})
+	within(t, 5*time.Second, "connected again", func() bool { return a.connected(b.cfg.Host.ID()) })
 	if dead, why, _ := a.Dead(b.cfg.ID); dead {
 		t.Errorf("a node that listens counts as dead: %s", why)
 	}
@@ -136,7 +135,7 @@ func TestCheckReachable(t *testing.T) {
 	if fmt.Sprint(err) != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
-	if err := good.CheckReachable(t.Context(), memberPeerID(t, good.cfg.ID)); err == nil {
+	if err := good.CheckReachable(t.Context(), good.cfg.Host.ID()); err == nil {
 		t.Error("a node can ask itself")
 	}
 }
@@ -146,9 +145,7 @@ func TestCheckReachableAsksABusyHelperAgain(t *testing.T) {
 	helper := startMember(t, memberWithHost(t))
 	node := startMember(t, memberWithHost(t))
 	node.join(t, helper)
-	memberEventually(t, 10*time.Second, "connected", func() bool {
-		return node.cfg.Host.Network().Connectedness(helper.cfg.Host.ID()) == network.Connected
-	})
+	within(t, 10*time.Second, "connected", func() bool { return node.connected(helper.cfg.Host.ID()) })
 	var busy []network.Stream
 	refused := make(chan error, presence.TestMemberSlots+1)
 	for range presence.TestMemberSlots + 1 {

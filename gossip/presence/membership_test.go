@@ -31,7 +31,7 @@ func TestMembersJoinSpreadTagsAndFail(t *testing.T) {
 		}
 	}
 	for _, n := range nodes {
-		memberEventually(t, 10*time.Second, n.cfg.ID+" sees 4", func() bool { return n.alive() == 4 })
+		within(t, 10*time.Second, n.cfg.ID+" sees 4", func() bool { return n.alive() == 4 })
 	}
 	if got := members.Newest(nodes[3].Members())["node1"].Tags["name"]; got != "node1" {
 		t.Errorf("tag of node1 at node3: got %q, want node1", got)
@@ -40,7 +40,7 @@ func TestMembersJoinSpreadTagsAndFail(t *testing.T) {
 		testkit.Must(t, nodes[0].SetTags(map[string]string{"free": fmt.Sprint(i)}))
 	}
 	for _, n := range nodes {
-		memberEventually(t, 10*time.Second, "last tags at "+n.cfg.ID, func() bool {
+		within(t, 10*time.Second, "last tags at "+n.cfg.ID, func() bool {
 			return members.Newest(n.Members())["node0"].Tags["free"] == "49"
 		})
 	}
@@ -53,7 +53,7 @@ func TestMembersJoinSpreadTagsAndFail(t *testing.T) {
 	testkit.Must(t, nodes[3].Leave(ctx))
 	nodes[3].stop(t)
 	for _, n := range nodes[:2] {
-		memberEventually(t, 15*time.Second, "a crash is failed, a goodbye is left", func() bool {
+		within(t, 15*time.Second, "a crash is failed, a goodbye is left", func() bool {
 			return n.statusOf("node2") == "failed" && n.statusOf("node3") == "left"
 		})
 	}
@@ -74,7 +74,7 @@ func TestTagsThatDoNotFit(t *testing.T) {
 	if err := n.SetTags(map[string]string{"x": strings.Repeat("y", 460)}); err != nil {
 		t.Errorf("tags that fit: %v", err)
 	}
-	memberEventually(t, 5*time.Second, "the latest tags", func() bool { return len(n.Self().Tags["x"]) == 460 })
+	within(t, 5*time.Second, "the latest tags", func() bool { return len(n.Self().Tags["x"]) == 460 })
 }
 
 func TestRestartedBootIsSeenAtOnce(t *testing.T) {
@@ -83,16 +83,16 @@ func TestRestartedBootIsSeenAtOnce(t *testing.T) {
 	first.Port = memberPort(t)
 	a, b := startMember(t, memberConfig("aaa")), startMember(t, first)
 	b.join(t, a)
-	memberEventually(t, 5*time.Second, "a sees b", func() bool { return a.alive() == 2 })
+	within(t, 5*time.Second, "a sees b", func() bool { return a.alive() == 2 })
 	b.stop(t)
 	cfg := memberConfig("bbb")
 	cfg.Port = first.Port // the same address, with which a name without a boot would fail
 	again := startMember(t, cfg)
 	again.join(t, a)
-	memberEventually(t, 5*time.Second, "a sees the new boot", func() bool {
+	within(t, 5*time.Second, "a sees the new boot", func() bool {
 		return members.Newest(a.Members())["bbb"].Boot == cfg.Boot
 	})
-	memberEventually(t, 10*time.Second, "the old boot fails, the new one lives", func() bool {
+	within(t, 10*time.Second, "the old boot fails, the new one lives", func() bool {
 		return a.statusOf("bbb") == "failed,alive"
 	})
 }
@@ -181,7 +181,7 @@ func TestBookBringsTheClusterBack(t *testing.T) {
 		}
 	}
 	for _, n := range nodes {
-		memberEventually(t, 10*time.Second, n.cfg.ID+" sees 3", func() bool { return n.alive() == 3 })
+		within(t, 10*time.Second, n.cfg.ID+" sees 3", func() bool { return n.alive() == 3 })
 		cfg := n.cfg
 		cfg.Boot, cfg.Started = memberBoot(), time.Now()
 		cfgs = append(cfgs, cfg)
@@ -197,7 +197,7 @@ func TestBookBringsTheClusterBack(t *testing.T) {
 		nodes[i] = startMember(t, cfg)
 	}
 	for _, n := range nodes {
-		memberEventually(t, 15*time.Second, n.cfg.ID+" is back among 3", func() bool { return n.alive() == 3 })
+		within(t, 15*time.Second, n.cfg.ID+" is back among 3", func() bool { return n.alive() == 3 })
 	}
 }
 
@@ -216,7 +216,7 @@ func TestAloneAtAnEarlierAddress(t *testing.T) {
 		cfg.BookPath = filepath.Join(t.TempDir(), "peers.json")
 		testkit.Write(t, cfg.BookPath, book)
 		n := startMember(t, cfg)
-		memberEventually(t, 15*time.Second, name+": they are together", func() bool { return n.alive() == 2 })
+		within(t, 15*time.Second, name+": they are together", func() bool { return n.alive() == 2 })
 		n.stop(t)
 	}
 }
@@ -326,7 +326,7 @@ func TestReleasesTooFarApart(t *testing.T) {
 	}
 	old, between, last := start("old", 1, 1), start("between", 1, 2), start("last", 2, 3)
 	between.join(t, old)
-	memberEventually(t, 10*time.Second, "two releases see each other", func() bool { return old.alive() == 2 && between.alive() == 2 })
+	within(t, 10*time.Second, "two releases see each other", func() bool { return old.alive() == 2 && between.alive() == 2 })
 	if w, ok := old.VersionsOf("between"); !ok || w != (wire.Versions{Min: 1, Max: 2}) {
 		t.Errorf("the older one knows that the newer one speaks %v, %v, want 1 to 2", w, ok)
 	}
@@ -343,7 +343,7 @@ func TestReleasesTooFarApart(t *testing.T) {
 		}
 	}
 	for _, n := range []*memberNode{old, between, last} {
-		memberEventually(t, 5*time.Second, n.cfg.ID+" reports the incompatible pair", func() bool {
+		within(t, 5*time.Second, n.cfg.ID+" reports the incompatible pair", func() bool {
 			return len(n.VersionConflicts()) == 1 && n.VersionConflicts()[0].Involves("old") && n.VersionConflicts()[0].Involves("last")
 		})
 	}
@@ -355,9 +355,9 @@ func TestReleasesTooFarApart(t *testing.T) {
 	cfg.Boot, cfg.Started, cfg.Port = memberBoot(), time.Now(), 0
 	upgraded := startMemberOf(t, cfg, 1, 2)
 	upgraded.join(t, between)
-	memberEventually(t, 10*time.Second, "the upgraded one is alive", func() bool { return between.statusOf("old") == "failed,alive" })
+	within(t, 10*time.Second, "the upgraded one is alive", func() bool { return between.statusOf("old") == "failed,alive" })
 	last.join(t, between)
-	memberEventually(t, 10*time.Second, "all three are in one cluster", func() bool {
+	within(t, 10*time.Second, "all three are in one cluster", func() bool {
 		return upgraded.alive() == 3 && last.alive() == 3 && len(last.VersionConflicts())+len(between.VersionConflicts()) == 0
 	})
 }

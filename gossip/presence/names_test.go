@@ -65,10 +65,10 @@ func TestNodesFindEachOtherByName(t *testing.T) {
 		known = append(known, cfg.Port)
 		nodes = append(nodes, startMember(t, cfg))
 	}
-	memberEventually(t, 20*time.Second, "all have asked in vain", func() bool { return ns.asked.Load() >= 8 })
+	within(t, 20*time.Second, "all have asked in vain", func() bool { return ns.asked.Load() >= 8 })
 	ns.ports.Store(&known)
 	for _, n := range nodes {
-		memberEventually(t, 20*time.Second, n.cfg.ID+" sees 4", func() bool { return n.alive() == 4 })
+		within(t, 20*time.Second, n.cfg.ID+" sees 4", func() bool { return n.alive() == 4 })
 	}
 }
 

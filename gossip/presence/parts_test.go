@@ -186,8 +186,7 @@ func TestBookKeepsLivingNodes(t *testing.T) {
 			t.Errorf("%s is at %q in the book, want %q", id, got, want)
 		}
 	}
-	files, _ := os.ReadDir(filepath.Dir(path))
-	if len(files) != 1 {
+	if files := testkit.Names(t, filepath.Dir(path)); len(files) != 1 {
 		t.Errorf("saving left %d files, want 1", len(files))
 	}
 }

@@ -18,14 +18,9 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
-// simNode is a node on a simulated network, in virtual time.
-type simNode struct {
-	*memberNode
-	name string
-}
-
-// startSim starts the named node. Its key, and so its ID, is derived from the name.
-func startSim(t *testing.T, net *memnet.Net, name string, profile presence.Profile, seeds ...string) *simNode {
+// startSim starts the named node on a simulated network, in virtual time. Its key, and so its ID, is
+// derived from the name.
+func startSim(t *testing.T, net *memnet.Net, name string, profile presence.Profile, seeds ...string) *memberNode {
 	t.Helper()
 	nd := net.Node(name)
 	key, _, err := crypto.GenerateEd25519Key(simSeed(name))
@@ -38,12 +33,8 @@ func startSim(t *testing.T, net *memnet.Net, name string, profile presence.Profi
 	cfg.Bind, cfg.Advertise, cfg.Port, cfg.PeerPort = "", nd.Addr(), memnet.GossipPort, memnet.PeerPort
 	cfg.Host, cfg.Transport, cfg.Dial = h, tr, nd.Dial
 	cfg.Profile, cfg.Seeds = profile, seeds
-	m, err := presence.New(cfg)
-	testkit.Must(t, err)
-	testkit.Must(t, m.Open(t.Context()))
-	ctx, cancel := context.WithCancel(context.Background())
-	n := &simNode{name: name, memberNode: &memberNode{Membership: m, cfg: cfg, cancel: cancel, done: make(chan error, 1)}}
-	go func() { n.done <- m.Run(ctx) }()
+	n := startMember(t, cfg)
+	n.name = name
 	return n
 }
 
@@ -57,39 +48,37 @@ func (s simSeed) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func startSims(t *testing.T, net *memnet.Net, count int, profile presence.Profile) []*simNode {
+func startSims(t *testing.T, net *memnet.Net, count int, profile presence.Profile) []*memberNode {
 	t.Helper()
 	seed := fmt.Sprintf("%s:%d", net.Node("n00").Addr(), memnet.GossipPort)
-	var nodes []*simNode
+	var nodes []*memberNode
 	for i := range count {
 		nodes = append(nodes, startSim(t, net, fmt.Sprintf("n%02d", i), profile, seed))
 	}
 	return nodes
 }
 
-// simWithin lets virtual time pass until ok returns true, and returns how long that took.
-func simWithin(t *testing.T, limit time.Duration, what string, ok func() bool) time.Duration {
-	t.Helper()
-	start := time.Now()
-	for !ok() {
-		if time.Since(start) > limit {
-			t.Fatalf("not within %v: %s", limit, what)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-	return time.Since(start)
+// inCluster runs a test in virtual time, once all its nodes see each other. The seed is that of the network.
+func inCluster(t *testing.T, seed int64, count int, profile presence.Profile, test func(*testing.T, *memnet.Net, []*memberNode)) {
+	synctest.Test(t, func(t *testing.T) {
+		net := memnet.New(seed)
+		nodes := startSims(t, net, count, profile)
+		within(t, 30*time.Second, "the nodes form a cluster", func() bool { return allSee(nodes, count) })
+		test(t, net, nodes)
+		stopSims(t, nodes)
+	})
 }
 
 // stopSims stops all nodes, and waits until all their goroutines have ended. Otherwise synctest
 // fails.
-func stopSims(t *testing.T, nodes []*simNode) {
+func stopSims(t *testing.T, nodes []*memberNode) {
 	for _, n := range nodes {
 		n.stop(t)
 	}
 	time.Sleep(5 * time.Minute)
 }
 
-func allSee(nodes []*simNode, count int) bool {
+func allSee(nodes []*memberNode, count int) bool {
 	for _, n := range nodes {
 		if n.alive() != count {
 			return false
@@ -99,14 +88,11 @@ func allSee(nodes []*simNode, count int) bool {
 }
 
 func TestSimDeathOfOneOfTen(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		net := memnet.New(1)
-		nodes := startSims(t, net, 10, presence.ProfileLAN)
-		simWithin(t, 30*time.Second, "10 nodes form", func() bool { return allSee(nodes, 10) })
+	inCluster(t, 1, 10, presence.ProfileLAN, func(t *testing.T, net *memnet.Net, nodes []*memberNode) {
 		time.Sleep(10 * time.Second) // until all nodes are connected
 		victim, rest := nodes[9], nodes[:9]
 		net.Kill(victim.name)
-		fast := simWithin(t, time.Second, "fast death at all", func() bool {
+		fast := within(t, time.Second, "fast death at all", func() bool {
 			for _, n := range rest {
 				if dead, _, _ := n.Dead(victim.cfg.ID); !dead {
 					return false
@@ -115,13 +101,13 @@ func TestSimDeathOfOneOfTen(t *testing.T) {
 			return true
 		})
 		victim.stop(t)
-		slow := simWithin(t, 30*time.Second, "Serf's death at all", func() bool { return allSee(rest, 9) })
+		slow := within(t, 30*time.Second, "Serf's death at all", func() bool { return allSee(rest, 9) })
 		t.Logf("fast after %v, Serf after %v more", fast, slow)
 		if fast > 100*time.Millisecond {
 			t.Errorf("the death was known after %v, want at most 100ms", fast)
 		}
 		again := startSim(t, net, victim.name, presence.ProfileLAN, victim.cfg.Seeds...)
-		simWithin(t, 10*time.Second, "the restarted node is alive to all", func() bool {
+		within(t, 10*time.Second, "the restarted node is alive to all", func() bool {
 			for _, n := range rest {
 				if dead, _, _ := n.Dead(victim.cfg.ID); dead || members.Newest(n.Members())[victim.cfg.ID].Boot != again.cfg.Boot {
 					return false
@@ -129,7 +115,7 @@ func TestSimDeathOfOneOfTen(t *testing.T) {
 			}
 			return allSee(rest, 10)
 		})
-		stopSims(t, append(rest, again))
+		nodes[9] = again // to be stopped with the others
 	})
 }
 
@@ -138,14 +124,14 @@ func TestSimLeaveOutlivesItsCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := startSims(t, memnet.New(3), 2, presence.ProfileFast)
 		stays, goes := nodes[0], nodes[1]
-		simWithin(t, 10*time.Second, "both see 2", func() bool { return allSee(nodes, 2) })
+		within(t, 10*time.Second, "both see 2", func() bool { return allSee(nodes, 2) })
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
 		if err := goes.Leave(ctx); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("leave within a millisecond: got %v, want %v", err, context.DeadlineExceeded)
 		}
 		goes.stop(t)
-		simWithin(t, 10*time.Second, "the goodbye is heard", func() bool { return stays.statusOf(goes.cfg.ID) == "left" })
+		within(t, 10*time.Second, "the goodbye is heard", func() bool { return stays.statusOf(goes.cfg.ID) == "left" })
 		stopSims(t, nodes)
 	})
 }
@@ -154,42 +140,35 @@ func TestSimLeaveOutlivesItsCaller(t *testing.T) {
 // Until it does, the last node must not take any of them for alive again.
 func TestSimLastOfFive(t *testing.T) {
 	for _, profile := range []presence.Profile{presence.ProfileLAN, presence.ProfileFast} {
-		synctest.Test(t, func(t *testing.T) {
-			net := memnet.New(5)
-			nodes := startSims(t, net, 5, profile)
-			simWithin(t, 30*time.Second, "5 nodes form", func() bool { return allSee(nodes, 5) })
+		inCluster(t, 5, 5, profile, func(t *testing.T, net *memnet.Net, nodes []*memberNode) {
 			time.Sleep(10 * time.Second)
 			last, gone := nodes[0], nodes[1:]
 			for _, n := range gone {
 				net.Kill(n.name)
 			}
-			seemsAlive := func(n *simNode) bool {
+			seemsAlive := func(n *memberNode) bool {
 				dead, _, _ := last.Dead(n.cfg.ID)
 				return !dead && last.statusOf(n.cfg.ID) == "alive"
 			}
-			simWithin(t, time.Second, "all four are dead", func() bool { return !slices.ContainsFunc(gone, seemsAlive) })
-			slow := simWithin(t, 2*time.Minute, "Serf's death of all", func() bool {
+			within(t, time.Second, "all four are dead", func() bool { return !slices.ContainsFunc(gone, seemsAlive) })
+			slow := within(t, 2*time.Minute, "Serf's death of all", func() bool {
 				if i := slices.IndexFunc(gone, seemsAlive); i >= 0 {
 					t.Fatalf("%s seems to be alive again", gone[i].name)
 				}
 				return last.alive() == 1
 			})
 			t.Logf("%s: Serf says so after %v; usually within %v", profile, slow, profile.DetectionTime(5))
-			stopSims(t, nodes)
 		})
 	}
 }
 
 func TestSimPartitionHeals(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		net := memnet.New(2)
-		nodes := startSims(t, net, 10, presence.ProfileFast)
-		simWithin(t, 30*time.Second, "10 nodes form", func() bool { return allSee(nodes, 10) })
+	inCluster(t, 2, 10, presence.ProfileFast, func(t *testing.T, net *memnet.Net, nodes []*memberNode) {
 		time.Sleep(5 * time.Second)
 		left, right := nodes[:9], nodes[9:]
 		net.Partition([]string{right[0].name})
-		simWithin(t, 5*time.Second, "the node that is alone is isolated", func() bool { return right[0].Isolated() })
-		simWithin(t, time.Minute, "both sides see only themselves", func() bool { return allSee(left, 9) && allSee(right, 1) })
+		within(t, 5*time.Second, "the node that is alone is isolated", func() bool { return right[0].Isolated() })
+		within(t, time.Minute, "both sides see only themselves", func() bool { return allSee(left, 9) && allSee(right, 1) })
 		for _, n := range left {
 			if dead, why, _ := n.Dead(right[0].cfg.ID); dead || n.Isolated() {
 				t.Errorf("%s across a partition: dead=%v (%s), isolated=%v", n.name, dead, why, n.Isolated())
@@ -197,19 +176,15 @@ func TestSimPartitionHeals(t *testing.T) {
 		}
 		time.Sleep(10 * time.Minute)
 		net.Heal()
-		took := simWithin(t, 20*time.Second, "whole again", func() bool { return allSee(nodes, 10) })
+		took := within(t, 20*time.Second, "whole again", func() bool { return allSee(nodes, 10) })
 		t.Logf("whole %v after the heal", took)
-		stopSims(t, nodes)
 	})
 }
 
 // A verdict of the fast detector ends after the time that Serf needs, and is not repeated for the
 // same boot.
 func TestSimVerdictLapses(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		net := memnet.New(3)
-		nodes := startSims(t, net, 4, presence.ProfileLAN)
-		simWithin(t, 30*time.Second, "4 nodes form", func() bool { return allSee(nodes, 4) })
+	inCluster(t, 3, 4, presence.ProfileLAN, func(t *testing.T, net *memnet.Net, nodes []*memberNode) {
 		time.Sleep(10 * time.Second)
 		// The connection breaks, but the other node still listens.
 		a, b := nodes[0], nodes[1]
@@ -223,7 +198,7 @@ func TestSimVerdictLapses(t *testing.T) {
 		// Its libp2p host closes, but its gossip goes on. All dials are refused, and Serf says that
 		// it is alive.
 		_ = b.cfg.Host.Close()
-		simWithin(t, time.Second, "refused and confirmed", func() bool { dead, _, _ := a.Dead(b.cfg.ID); return dead })
+		within(t, time.Second, "refused and confirmed", func() bool { dead, _, _ := a.Dead(b.cfg.ID); return dead })
 		hold := presence.ProfileLAN.DetectionTime(4)
 		time.Sleep(hold + time.Second)
 		for range 1000 {
@@ -235,17 +210,13 @@ func TestSimVerdictLapses(t *testing.T) {
 		if got := a.statusOf(b.cfg.ID); got != "alive" {
 			t.Errorf("Serf says %s, want alive", got)
 		}
-		stopSims(t, nodes)
 	})
 }
 
 // Serf passes new tags on to randomly chosen nodes. In a small cluster there are few such messages,
 // so their number matters.
 func TestSimTagsReachAll(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		net := memnet.New(6)
-		nodes := startSims(t, net, 7, presence.ProfileLAN)
-		simWithin(t, 30*time.Second, "7 nodes form", func() bool { return allSee(nodes, 7) })
+	inCluster(t, 6, 7, presence.ProfileLAN, func(t *testing.T, net *memnet.Net, nodes []*memberNode) {
 		const rounds = 100
 		missed := 0
 		for round := range rounds {
@@ -264,7 +235,6 @@ func TestSimTagsReachAll(t *testing.T) {
 		if want := 6; missed > want { // usually none; about 20 with memberlist's default
 			t.Errorf("%d of %d were not reached, want at most %d", missed, rounds*7*6, want)
 		}
-		stopSims(t, nodes)
 	})
 }
 
@@ -290,15 +260,12 @@ func TestSimJoinIsQuickToGiveUp(t *testing.T) {
 				t.Errorf("%s: took %v, want less than 10s", addr, took)
 			}
 		}
-		stopSims(t, []*simNode{n})
+		stopSims(t, []*memberNode{n})
 	})
 }
 
 func TestSimReachableByTCPOnly(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		net := memnet.New(5)
-		nodes := startSims(t, net, 2, presence.ProfileLAN)
-		simWithin(t, 30*time.Second, "2 nodes form", func() bool { return allSee(nodes, 2) })
+	inCluster(t, 5, 2, presence.ProfileLAN, func(t *testing.T, net *memnet.Net, nodes []*memberNode) {
 		a, b := nodes[0], nodes[1]
 		if err := b.CheckReachable(t.Context(), a.cfg.Host.ID()); err != nil {
 			t.Errorf("reachable: %v", err)
@@ -309,6 +276,5 @@ func TestSimReachableByTCPOnly(t *testing.T) {
 		if got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
-		stopSims(t, nodes)
 	})
 }

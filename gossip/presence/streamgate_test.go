@@ -67,15 +67,21 @@ func TestStrangersTakeNoMemory(t *testing.T) {
 	startMember(t, memberConfig("b")).join(t, node)
 }
 
+// sendTo opens a stream to the gossip port of a node until the test ends, and sends a message.
+func sendTo(t *testing.T, node *memberNode, message []byte) net.Conn {
+	t.Helper()
+	c, err := net.Dial("tcp", node.gossipAddr())
+	testkit.Must(t, err)
+	t.Cleanup(func() { _ = c.Close() })
+	_, err = c.Write(message)
+	testkit.Must(t, err)
+	return c
+}
+
 // A node of another cluster gets an answer, even to a large message.
 func TestStrangersAreAnswered(t *testing.T) {
 	node := startMember(t, memberConfig("a"))
-	c, err := net.Dial("tcp", node.gossipAddr())
-	testkit.Must(t, err)
-	defer c.Close()
-	if _, err := c.Write(gossipMessage(t, memberKey(2), stateStart, 1<<20)); err != nil {
-		t.Fatal(err)
-	}
+	c := sendTo(t, node, gossipMessage(t, memberKey(2), stateStart, 1<<20))
 	if answer, err := io.ReadAll(c); err != nil || len(answer) == 0 || answer[0] != 10 {
 		t.Errorf("the answer is %q, %v; want an encrypted message", answer, err)
 	}
@@ -90,12 +96,7 @@ func TestAnswersOfMembersAreRead(t *testing.T) {
 		"a probe": gossipMessage(t, memberKey(1), "\x00\x82\xa4Node\xa0\xa5SeqNo\x05", 100),
 		"a fault": gossipMessage(t, memberKey(2), stateStart, 100),
 	} {
-		c, err := net.Dial("tcp", node.gossipAddr())
-		testkit.Must(t, err)
-		defer c.Close()
-		if _, err := c.Write(message); err != nil {
-			t.Fatal(err)
-		}
+		c := sendTo(t, node, message)
 		r, err := presence.AnsweredStream(c, memberKey(1))
 		testkit.Must(t, err)
 		got, err := io.ReadAll(r)

@@ -33,7 +33,7 @@ func startProber(t *testing.T, key byte, name string) (*presence.TestUDPProber, 
 }
 
 // udpSocket returns a socket of another program, and its address.
-func udpSocket(t *testing.T) (net.PacketConn, netip.AddrPort) {
+func udpSocket(t testing.TB) (net.PacketConn, netip.AddrPort) {
 	t.Helper()
 	c, err := net.ListenPacket("udp", "127.0.0.1:0")
 	testkit.Must(t, err)
@@ -178,9 +178,7 @@ func FuzzUDPProbe(f *testing.F) {
 	u, err := presence.NewTestUDPProber(memberKey(1), "me")
 	testkit.Must(f, err)
 	f.Cleanup(func() { _ = u.Shutdown() })
-	asker, err := net.ListenPacket("udp", "127.0.0.1:0")
-	testkit.Must(f, err)
-	f.Cleanup(func() { _ = asker.Close() })
+	asker, _ := udpSocket(f)
 	asked, last := presence.TestUDPNonce{1}, presence.TestUDPNonce{2}
 	for _, b := range [][]byte{
 		u.Datagram(presence.TestUDPAsk, asked, "me"), u.Datagram(presence.TestUDPAsk, asked, "you"), u.Datagram(presence.TestUDPAnswer, asked, "you"),
