@@ -14,7 +14,6 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 
 	"github.com/exitae337/orchestergo/gossip/links"
-	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
@@ -25,8 +24,7 @@ import (
 // directly, and through both nodes.
 func openWays(b *testing.B, serve func(*net.TCPConn)) map[string]string {
 	b.Helper()
-	near, far := openNode(b, false), openNode(b, false)
-	p2ptest.Connect(b, near.main, far.main)
+	near, far := openPair(b)
 	task := far.replaceTask(b)
 	gateway := testkit.Listen(b)
 	go serveTask(task, serve)
@@ -108,8 +106,7 @@ func send(c *net.TCPConn) {
 func BenchmarkMessageBesideBulk(b *testing.B) {
 	for _, bulk := range []string{"none", "data-connection", "main-connection"} {
 		b.Run(bulk, func(b *testing.B) {
-			near, far := openNode(b, false), openNode(b, false)
-			p2ptest.Connect(b, near.main, far.main)
+			near, far := openPair(b)
 			task := far.replaceTask(b)
 			go serveTask(task, send)
 			far.main.SetStreamHandler("/bulk", func(s network.Stream) {
@@ -124,7 +121,7 @@ func BenchmarkMessageBesideBulk(b *testing.B) {
 				var err error
 				switch bulk {
 				case "data-connection":
-					c, err = near.Dial(b.Context(), "user", far.main.ID(), "echo", 80)
+					c, err = near.dial(b, far)
 				case "main-connection":
 					c, err = near.main.NewStream(b.Context(), far.main.ID(), "/bulk")
 					if err == nil {
@@ -158,7 +155,7 @@ func BenchmarkLatency(b *testing.B) {
 	link := delayed(b, far.main.Addrs()[0], 50*time.Millisecond)
 	testkit.Must(b, near.main.Connect(b.Context(), peer.AddrInfo{ID: far.main.ID(), Addrs: []ma.Multiaddr{link}}))
 	go serveTask(far.replaceTask(b), send)
-	c, err := near.Dial(b.Context(), "user", far.main.ID(), "echo", 80)
+	c, err := near.dial(b, far)
 	testkit.Must(b, err)
 	defer c.Close()
 	if _, err := io.CopyN(io.Discard, c, 64<<20); err != nil { // until the window has grown

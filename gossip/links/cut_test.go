@@ -2,7 +2,6 @@ package links_test
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"io"
 	"net"
@@ -10,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -37,9 +35,7 @@ func dialMemoryTask(context.Context, peer.ID, string, string, uint16) (net.Conn,
 
 func openVirtual(t *testing.T, nd *memnet.Node) (host.Host, *links.Links) {
 	t.Helper()
-	key, _, err := crypto.GenerateEd25519Key(rand.Reader)
-	testkit.Must(t, err)
-	h, err := nd.Host(key)
+	h, err := nd.Host(nil)
 	testkit.Must(t, err)
 	l, err := links.Open(links.Config{Host: h, Data: p2p.Config{Transport: nd.HostTransport}, Accept: dialMemoryTask, MostAccepted: 1 << 20, Log: testkit.Quiet()})
 	testkit.Must(t, err)
@@ -108,21 +104,17 @@ func TestCut(t *testing.T) {
 // for whom the oldest connection ends. The others go on, the other direction has its own limit, and there is room
 // again when one ends.
 func TestLimit(t *testing.T) {
-	a, b := openNode(t, false), openNode(t, false)
+	a, b := openPair(t)
 	a.memory, b.memory = true, true
-	p2ptest.Connect(t, a.main, b.main)
-	dial := func(from, to *node) (links.Conn, error) {
-		return from.Dial(t.Context(), "user", to.main.ID(), "echo", 80)
-	}
 	var open []links.Conn
 	for i := range 4000 {
-		c, err := dial(a, b)
+		c, err := a.dial(t, b)
 		if err != nil {
 			t.Fatalf("connection %d: %v", i+1, err)
 		}
 		open = append(open, c)
 	}
-	if _, err := dial(a, b); !errors.Is(err, links.Busy) {
+	if _, err := a.dial(t, b); !errors.Is(err, links.Busy) {
 		t.Errorf("connection 4,001: got %v, want %v", err, links.Busy)
 	}
 	if c, err := a.Dial(t.Context(), "another", b.main.ID(), "echo", 80); err != nil || says(c) != nil {
@@ -132,7 +124,7 @@ func TestLimit(t *testing.T) {
 		t.Error("the oldest connection goes on, want that it has made room")
 	}
 	open = open[1:]
-	if c, err := dial(b, a); err != nil || says(c) != nil {
+	if c, err := b.dial(t, a); err != nil || says(c) != nil {
 		t.Errorf("in the other direction: %v", err)
 	}
 	for i, c := range open {
@@ -142,7 +134,7 @@ func TestLimit(t *testing.T) {
 	}
 	open[0].Close()
 	testkit.Await(t, "room for one more", func() bool {
-		c, err := dial(a, b)
+		c, err := a.dial(t, b)
 		return err == nil && says(c) == nil
 	})
 }

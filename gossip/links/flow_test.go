@@ -30,14 +30,20 @@ func (n *node) openPackets(t *testing.T, at string) {
 	}()
 }
 
+// openFlow opens a flow to the task of another node until the test ends.
+func (n *node) openFlow(t *testing.T, to *node) links.Flow {
+	t.Helper()
+	f, err := n.DialFlow(t.Context(), to.main.ID(), "echo", 8125)
+	testkit.Must(t, err)
+	t.Cleanup(func() { f.Close() })
+	return f
+}
+
 // Each datagram arrives as it was sent: an empty one, and the largest that IPv4 has.
 func TestFlow(t *testing.T) {
-	a, b := openNode(t, false), openNode(t, false)
-	p2ptest.Connect(t, a.main, b.main)
+	a, b := openPair(t)
 	b.openPackets(t, "127.0.0.1:0")
-	f, err := a.DialFlow(t.Context(), b.main.ID(), "echo", 8125)
-	testkit.Must(t, err)
-	defer f.Close()
+	f := a.openFlow(t, b)
 	sent := [][]byte{[]byte("hits:1|c"), {}, bytes.Repeat([]byte{7}, 1500), bytes.Repeat([]byte{8}, 65507), []byte("last")}
 	for _, together := range []int{1, len(sent)} {
 		for i := 0; i < len(sent); i += together {
@@ -53,23 +59,19 @@ func TestFlow(t *testing.T) {
 
 // A task that does not listen yet loses datagrams, but not those that come when it does.
 func TestFlowToLateTask(t *testing.T) {
-	a, b := openNode(t, false), openNode(t, false)
-	p2ptest.Connect(t, a.main, b.main)
+	a, b := openPair(t)
 	b.openPackets(t, "127.0.0.1:0")
 	at := b.packets.LocalAddr().String()
 	b.packets.Close()
-	f, err := a.DialFlow(t.Context(), b.main.ID(), "echo", 8125)
-	testkit.Must(t, err)
-	defer f.Close()
+	f := a.openFlow(t, b)
 	for range 10 {
 		testkit.Must(t, f.Send([]byte("early")))
 	}
-	if got, err := roundTrip(t, a, b, "ping"); got != "ping" || err != nil { // by then, the machine has refused some
-		t.Fatalf("got %q, %v, want ping", got, err)
-	}
+	testkit.Must(t, ping(t, a, b)) // by then, the machine has refused some
 	b.openPackets(t, at)
 	testkit.Must(t, f.Send([]byte("late")))
 	for got := []byte("early"); string(got) != "late"; {
+		var err error
 		if got, err = f.Receive(); err != nil {
 			t.Fatalf("%v, want the answer to what came when the task listened", err)
 		}
@@ -78,8 +80,7 @@ func TestFlowToLateTask(t *testing.T) {
 
 // Nodes that know no datagrams, and those without the task, say so.
 func TestFlowRefusals(t *testing.T) {
-	a, b := openNode(t, false), openNode(t, false)
-	p2ptest.Connect(t, a.main, b.main)
+	a, b := openPair(t)
 	b.openPackets(t, "127.0.0.1:0")
 	if _, err := a.DialFlow(t.Context(), b.main.ID(), "gone", 8125); !errors.Is(err, links.NoTask) {
 		t.Errorf("got %v, want %v", err, links.NoTask)
@@ -90,19 +91,16 @@ func TestFlowRefusals(t *testing.T) {
 	if _, err := a.DialFlow(t.Context(), second.main.ID(), "echo", 8125); err == nil || !strings.Contains(err.Error(), "not supported") {
 		t.Errorf("got %v, want that this is not supported", err)
 	}
-	if got, err := roundTrip(t, a, second, "ping"); got != "ping" || err != nil {
-		t.Errorf("after the refusal, a connection gets %q, %v, want ping", got, err)
+	if err := ping(t, a, second); err != nil {
+		t.Errorf("a connection after the refusal: %v", err)
 	}
 }
 
 // When the node of a task goes, so does the flow, and its user can choose another task.
 func TestFlowEndsWithItsNode(t *testing.T) {
-	a, b := openNode(t, false), openNode(t, false)
-	p2ptest.Connect(t, a.main, b.main)
+	a, b := openPair(t)
 	b.openPackets(t, "127.0.0.1:0")
-	f, err := a.DialFlow(t.Context(), b.main.ID(), "echo", 8125)
-	testkit.Must(t, err)
-	defer f.Close()
+	f := a.openFlow(t, b)
 	testkit.Must(t, b.Close())
 	if d, err := f.Receive(); err == nil {
 		t.Errorf("received %q, want an error", d)

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip/links"
-	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
@@ -29,35 +28,24 @@ func pair(t testing.TB) (a, b *net.TCPConn) {
 	return c.(*net.TCPConn), d.(*net.TCPConn)
 }
 
-// ways are the ways from a client to a task: within a node, and between nodes. Each returns the end
-// of the client and that of the task. joined gets the bytes that were copied to the task and back.
-var ways = map[string]func(t *testing.T, ctx context.Context, joined chan<- [2]int64) (client, task *net.TCPConn){
-	"one node": func(t *testing.T, ctx context.Context, joined chan<- [2]int64) (client, task *net.TCPConn) {
-		client, in := pair(t)
+// ways are the ways to a task: within a node, and between nodes. Each returns the two ends of a connection.
+var ways = map[string]func(t *testing.T) (out links.Conn, task *net.TCPConn){
+	"one node": func(t *testing.T) (links.Conn, *net.TCPConn) {
 		task, out := pair(t)
-		go func() {
-			sent, received := links.Join(ctx, in, out)
-			joined <- [2]int64{sent, received}
-		}()
-		return client, task
+		return out, task
 	},
-	"two nodes": func(t *testing.T, ctx context.Context, joined chan<- [2]int64) (client, task *net.TCPConn) {
-		a, b := openNode(t, false), openNode(t, false)
+	"two nodes": func(t *testing.T) (links.Conn, *net.TCPConn) {
+		a, b := openPair(t)
 		listener := b.replaceTask(t)
-		p2ptest.Connect(t, a.main, b.main)
-		out, err := a.Dial(t.Context(), "user", b.main.ID(), "echo", 80)
+		out, err := a.dial(t, b)
 		testkit.Must(t, err)
-		got, err := listener.Accept()
+		task, err := listener.Accept()
 		testkit.Must(t, err)
-		client, in := pair(t)
-		go func() {
-			sent, received := links.Join(ctx, in, out)
-			joined <- [2]int64{sent, received}
-		}()
-		return client, got.(*net.TCPConn)
+		return out, task.(*net.TCPConn)
 	},
 }
 
+// eachWay joins a client to a task in each way. joined gets the bytes that were copied to the task and back.
 func eachWay(t *testing.T, f func(t *testing.T, client, task *net.TCPConn, stop context.CancelFunc, joined <-chan [2]int64)) {
 	t.Helper()
 	for name, open := range ways {
@@ -65,7 +53,12 @@ func eachWay(t *testing.T, f func(t *testing.T, client, task *net.TCPConn, stop 
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			joined := make(chan [2]int64, 1)
-			client, task := open(t, ctx, joined)
+			out, task := open(t)
+			client, in := pair(t)
+			go func() {
+				sent, received := links.Join(ctx, in, out)
+				joined <- [2]int64{sent, received}
+			}()
 			for _, c := range []*net.TCPConn{client, task} {
 				c.SetDeadline(time.Now().Add(20 * time.Second))
 			}

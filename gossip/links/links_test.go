@@ -47,6 +47,14 @@ func openNode(t testing.TB, hidden bool) *node {
 	return n
 }
 
+// openPair opens two nodes, of which a has dialled b.
+func openPair(t testing.TB) (a, b *node) {
+	t.Helper()
+	a, b = openNode(t, false), openNode(t, false)
+	p2ptest.Connect(t, a.main, b.main)
+	return a, b
+}
+
 func (n *node) open(t testing.TB) {
 	t.Helper()
 	l, err := links.Open(links.Config{Host: n.main, Data: p2p.Config{Network: secret(), Limits: p2ptest.Limits(t)}, Accept: n.accept, MostAccepted: cmp.Or(n.most, 1<<20), Log: testkit.Quiet()})
@@ -61,11 +69,7 @@ func (n *node) replaceTask(t testing.TB) net.Listener {
 	if n.task != nil {
 		n.task.Close()
 	}
-	var err error
-	if n.task, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { n.task.Close() })
+	n.task = testkit.Listen(t)
 	return n.task
 }
 
@@ -104,22 +108,28 @@ func echo(c *net.TCPConn) {
 	c.Close()
 }
 
-// roundTrip sends text to the task of another node and returns what comes back.
-func roundTrip(t testing.TB, from, to *node, text string) (string, error) {
-	t.Helper()
-	c, err := from.Dial(t.Context(), "user", to.main.ID(), "echo", 80)
+// dial connects to the task of another node.
+func (n *node) dial(t testing.TB, to *node) (links.Conn, error) {
+	return n.Dial(t.Context(), "user", to.main.ID(), "echo", 80)
+}
+
+// ping sends a text to the task of another node, and returns an error unless it comes back.
+func ping(t testing.TB, from, to *node) error {
+	c, err := from.dial(t, to)
 	if err != nil {
-		return "", err
+		return err
 	}
 	defer c.Close()
-	if _, err := io.WriteString(c, text); err != nil {
-		return "", err
+	if _, err := io.WriteString(c, "ping"); err != nil {
+		return err
 	}
 	if err := c.CloseWrite(); err != nil {
-		return "", err
+		return err
 	}
-	b, err := io.ReadAll(c)
-	return string(b), err
+	if got, err := io.ReadAll(c); string(got) != "ping" || err != nil {
+		return fmt.Errorf("got %q, %v, want ping", got, err)
+	}
+	return nil
 }
 
 func dataConns(n *node) (count int) {
@@ -143,8 +153,8 @@ func TestNodeThatCannotBeDialled(t *testing.T) {
 				first, second = open, hidden
 			}
 			for _, dir := range [][2]*node{{first, second}, {second, first}} {
-				if got, err := roundTrip(t, dir[0], dir[1], "ping"); got != "ping" || err != nil {
-					t.Errorf("got %q, %v, want ping", got, err)
+				if err := ping(t, dir[0], dir[1]); err != nil {
+					t.Error(err)
 				}
 			}
 			if got := dataConns(open); got != 1 {
@@ -158,8 +168,7 @@ func TestNodeThatCannotBeDialled(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
-	a, b := openNode(t, false), openNode(t, false)
-	p2ptest.Connect(t, a.main, b.main)
+	a, b := openPair(t)
 	for _, tt := range []struct {
 		task string
 		port uint16
@@ -181,8 +190,7 @@ func TestRefusals(t *testing.T) {
 // Many connections at once share one attempt to make the data connection. After the connection
 // broke, the next one makes it again.
 func TestDataConnectionIsSharedAndMadeAgain(t *testing.T) {
-	a, b := openNode(t, false), openNode(t, false)
-	p2ptest.Connect(t, a.main, b.main)
+	a, b := openPair(t)
 	for round := range 3 {
 		var all sync.WaitGroup
 		for i := range 50 {
@@ -191,8 +199,8 @@ func TestDataConnectionIsSharedAndMadeAgain(t *testing.T) {
 				if i%2 == 1 {
 					from, to = b, a
 				}
-				if got, err := roundTrip(t, from, to, "ping"); got != "ping" || err != nil {
-					t.Errorf("round %d: got %q, %v, want ping", round, got, err)
+				if err := ping(t, from, to); err != nil {
+					t.Errorf("round %d: %v", round, err)
 				}
 			})
 		}
@@ -210,11 +218,8 @@ func TestDataConnectionIsSharedAndMadeAgain(t *testing.T) {
 
 // A host with the secret cannot pass for the second host of a node.
 func TestStrangerIsRefused(t *testing.T) {
-	a, b := openNode(t, false), openNode(t, false)
-	p2ptest.Connect(t, a.main, b.main)
-	if _, err := roundTrip(t, a, b, "ping"); err != nil {
-		t.Fatal(err)
-	}
+	a, b := openPair(t)
+	testkit.Must(t, ping(t, a, b))
 	key, err := p2p.NewDataKey()
 	testkit.Must(t, err)
 	stranger := p2ptest.Open(t, p2p.Config{DialOnly: true, Key: key, Network: secret()})
@@ -239,10 +244,9 @@ func TestStrangerIsRefused(t *testing.T) {
 
 // Close ends the connections that are carried, on both nodes.
 func TestClose(t *testing.T) {
-	a, b := openNode(t, false), openNode(t, false)
-	p2ptest.Connect(t, a.main, b.main)
+	a, b := openPair(t)
 	for _, closing := range []*node{b, a} {
-		c, err := a.Dial(t.Context(), "user", b.main.ID(), "echo", 80)
+		c, err := a.dial(t, b)
 		testkit.Must(t, err)
 		testkit.Must(t, closing.Close())
 		if _, err := io.ReadAll(c); err == nil {
@@ -250,7 +254,7 @@ func TestClose(t *testing.T) {
 		}
 		closing.open(t)
 	}
-	if got, err := roundTrip(t, a, b, "ping"); got != "ping" || err != nil {
-		t.Errorf("after both were opened again: got %q, %v, want ping", got, err)
+	if err := ping(t, a, b); err != nil {
+		t.Errorf("after both were opened again: %v", err)
 	}
 }
