@@ -24,7 +24,7 @@ func withChecksum(b []byte) []byte {
 }
 
 func FuzzDiskRecord(f *testing.F) {
-	good, err := replica.EncodeRecord(jobRecord("a", 1, 1, "n"))
+	good, err := replica.EncodeDisk(jobRecord("a", 1, 1, "n"))
 	testkit.Must(f, err)
 	f.Add([]byte("j/a"), good)
 	f.Add([]byte("j/a"), good[4:])
@@ -40,7 +40,7 @@ func FuzzDiskRecord(f *testing.F) {
 			if r.Key != string(key) || r.Check() != nil {
 				t.Fatalf("took %v under %q", r, key)
 			}
-			again, err := replica.EncodeRecord(r)
+			again, err := replica.EncodeDisk(r)
 			testkit.Must(t, err)
 			if r2, err := replica.DecodeRecord(key, again); err != nil || fmt.Sprint(r2) != fmt.Sprint(r) {
 				t.Fatalf("%v becomes %v, %v", r, r2, err)
@@ -51,22 +51,22 @@ func FuzzDiskRecord(f *testing.F) {
 
 // FuzzDiskMeta checks that a table works with any Meta that can be decoded.
 func FuzzDiskMeta(f *testing.F) {
-	good, err := replica.EncodeMeta(gossip.Meta{Floor: 5, LastSync: 6, Heard: map[string]int64{"x": 7}})
+	good, err := replica.EncodeDisk(gossip.Meta{Floor: 5, LastSync: 6, Heard: map[string]int64{"x": 7}})
 	testkit.Must(f, err)
 	f.Add(good[4:])
 	for _, b := range []string{"null", `{"floor":9223372036854775807}`, `{"heard":{"x":-1,"":0},"last_sync":-9223372036854775808}`, `{"heard":[]}`} {
 		f.Add([]byte(b))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		m, err := replica.DecodeMeta(withChecksum(b))
-		if err != nil {
+		var m, again gossip.Meta
+		if err := replica.DecodeDisk(withChecksum(b), &m); err != nil {
 			return
 		}
 		tbl := gossip.NewTable(testRules)
 		tbl.SetMeta(m)
-		b, err = replica.EncodeMeta(tbl.Meta())
+		b, err := replica.EncodeDisk(tbl.Meta())
 		testkit.Must(t, err)
-		again, err := replica.DecodeMeta(b)
+		err = replica.DecodeDisk(b, &again)
 		if m.Heard == nil {
 			m.Heard = map[string]int64{}
 		}

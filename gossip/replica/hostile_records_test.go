@@ -3,15 +3,12 @@ package replica_test
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/network"
-	"github.com/libp2p/go-msgio"
-
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
@@ -29,11 +26,8 @@ func TestMalformedAndLaterRecords(t *testing.T) {
 		{"k":"j/nowriter","s":{"a":1}},
 		{"k":"a/none/7/1","s":{"a":1,"w":"e"}},
 		{"k":"j/later","v":"eyJsYXRlciI6MX0=","s":{"a":7,"w":"e","z":5},"t":1,"later":true}]}`
-	if _, err := s.Write(frameOf(later)); err != nil {
-		t.Fatal(err)
-	}
 	var reply struct{ Refused []string }
-	hostileRead(t, s, &reply)
+	ask(t, s, later, &reply)
 	if len(reply.Refused) != 4 {
 		t.Errorf("refused %q, want the four malformed ones", reply.Refused)
 	}
@@ -44,11 +38,8 @@ func TestMalformedAndLaterRecords(t *testing.T) {
 	for _, junk := range []string{`{"min":9,"max":9,"boot":"evil"}`, `[]`, `nonsense`, ``} {
 		s := a.stream(replica.PushProtocol)
 		_ = s.SetDeadline(time.Now().Add(30 * time.Second))
-		if _, err := s.Write(frameOf(junk)); err != nil {
-			t.Fatal(err)
-		}
 		var no struct{ Error string }
-		hostileRead(t, s, &no)
+		ask(t, s, junk, &no)
 		_ = s.Reset()
 		if !strings.Contains(no.Error, "sync protocol") {
 			t.Errorf("%q: the answer is %q, want an error", junk, no.Error)
@@ -66,9 +57,9 @@ func TestAMillionTinyRecords(t *testing.T) {
 	testkit.Must(t, a.node.Put(t.Context(), job))
 	base := used()
 	const frames, each = 100, 10_000
-	var s network.Stream
-	for f, sent := 0, 0; f < frames; f, sent = f+1, sent+1 {
-		if sent%10 == 0 { // a stream may stay open only for a limited time
+	var s *p2p.Stream
+	for f := range frames {
+		if f%10 == 0 { // a stream may stay open only for a limited time
 			s = a.stream(replica.PushProtocol)
 			_ = s.SetDeadline(time.Now().Add(30 * time.Second))
 		}
@@ -81,18 +72,15 @@ func TestAMillionTinyRecords(t *testing.T) {
 			fmt.Fprintf(&b, `{"k":"j/%d","s":{"a":1,"w":"e"}}`, f*each+i)
 		}
 		b.WriteString("]}")
-		if _, err := s.Write(frameOf(b.String())); err != nil {
-			t.Fatal(err)
-		}
 		var reply struct {
 			Refused []string
 			Error   string
 		}
-		hostileRead(t, s, &reply)
+		ask(t, s, b.String(), &reply)
 		if reply.Error != "" || (f > room/each && len(reply.Refused) != each) {
 			t.Fatalf("frame %d: %d refused, %q; want all %d refused above the limit", f, len(reply.Refused), reply.Error, each)
 		}
-		if sent%10 == 9 {
+		if f%10 == 9 {
 			_ = s.Reset()
 		}
 	}
@@ -116,7 +104,7 @@ func TestAMillionTinyRecords(t *testing.T) {
 	if err := a.node.Put(t.Context(), gone); err != nil {
 		t.Errorf("a removal in a full table: %v", err)
 	}
-	honest := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), nil)
+	honest := newNode(t, nil)
 	testkit.Must(t, honest.Put(t.Context(), jobRecord("theirs", 7, 1, "h")))
 	p2ptest.Connect(t, honest.host, a.node.host)
 	testkit.Await(t, "the removal, and all else, at an honest peer with room", func() bool { return hasRecord(honest, gone) && honest.Len() == room+1 })
@@ -139,10 +127,10 @@ func TestSlowOwnerHoldsPushesBack(t *testing.T) {
 			for v := range each {
 				job := jobRecord(fmt.Sprint("job", i, "-", v), 7, 1, "e")
 				job.Value = make([]byte, size)
-				if msgio.NewVarintWriter(s).WriteMsg(replica.EncodeLazyPush(a.boot, job)) != nil {
+				if s.SendBytes(replica.EncodePush(a.boot, false, job)) != nil {
 					return
 				}
-				if _, err := msgio.NewVarintReader(s).ReadMsg(); err != nil {
+				if _, err := s.NextBytes(); err != nil {
 					return
 				}
 			}

@@ -3,12 +3,8 @@ package replica_test
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
@@ -17,11 +13,12 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/protocol"
-	"github.com/libp2p/go-msgio"
 
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/replica"
+	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
@@ -36,7 +33,7 @@ type attack struct {
 // newAttack starts both, and lets the hostile peer complete a sync, so that its pushes are
 // accepted.
 func newAttack(t *testing.T, set func(*replica.Config)) *attack {
-	a := &attack{t: t, node: startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), set), evil: p2ptest.New(t), boot: "evil"}
+	a := &attack{t: t, node: newNode(t, set), evil: p2ptest.New(t), boot: "evil"}
 	p2ptest.Connect(t, a.evil, a.node.host)
 	a.sync()
 	return a
@@ -49,29 +46,25 @@ func (a *attack) sync() {
 	session, hello := empty.StartSync(time.Now(), gossip.SyncArgs{Peer: a.node.host.ID().String(), Boot: a.boot})
 	s := a.stream(replica.SyncProtocol)
 	defer s.Close()
-	for send := []gossip.SyncMessage{hello}; ; {
-		for _, m := range send {
-			hostileWrite(a.t, s, m)
-		}
+	testkit.Must(a.t, s.Send(hello))
+	for over := false; !over; {
 		var m gossip.SyncMessage
-		hostileRead(a.t, s, &m)
+		testkit.Must(a.t, s.Receive(&m))
 		out, err := session.Step(time.Now(), m)
-		if err != nil {
-			a.t.Fatalf("sync of an empty table: %v", err)
+		testkit.Must(a.t, err)
+		for _, m := range out.Send {
+			testkit.Must(a.t, s.Send(m))
 		}
-		if send = out.Send; out.Over {
-			for _, m := range send {
-				hostileWrite(a.t, s, m)
-			}
-			break
-		}
+		over = out.Over
 	}
 	testkit.Await(a.t, "the hostile peer to have synced", func() bool { return a.node.Synced(a.evil.ID()) })
 }
 
-func (a *attack) stream(id protocol.ID) network.Stream {
+var frameLimits = wire.Limits{Bytes: wire.MaxFrame, Elements: 1 << 16}
+
+func (a *attack) stream(id protocol.ID) *p2p.Stream {
 	a.t.Helper()
-	s, err := a.evil.NewStream(a.t.Context(), a.node.host.ID(), id)
+	s, err := p2p.OpenStream(a.t.Context(), a.evil, a.node.host.ID(), frameLimits, id)
 	testkit.Must(a.t, err)
 	a.t.Cleanup(func() { _ = s.Reset() })
 	return s
@@ -81,7 +74,7 @@ func (a *attack) stream(id protocol.ID) network.Stream {
 // memory nor goroutines behind.
 func (a *attack) unhurt(base usage) {
 	a.t.Helper()
-	honest := startNode(a.t, p2ptest.New(a.t), filepath.Join(a.t.TempDir(), "table.db"), nil)
+	honest := newNode(a.t, nil)
 	p2ptest.Connect(a.t, honest.host, a.node.host)
 	job := jobRecord("honest", 7, uint64(time.Now().UnixNano()), "h")
 	testkit.Await(a.t, "an honest peer to sync", func() bool { return honest.Synced(a.node.host.ID()) })
@@ -112,27 +105,11 @@ func used() usage {
 	return usage{runtime.NumGoroutine(), m.HeapAlloc}
 }
 
-func hostileWrite(t *testing.T, w io.Writer, v any) {
+// ask sends a frame as it is, and reads the answer.
+func ask[T string | []byte](t *testing.T, s *p2p.Stream, frame T, answer any) {
 	t.Helper()
-	b, err := json.Marshal(v)
-	if err == nil {
-		err = msgio.NewVarintWriter(w).WriteMsg(b)
-	}
-	testkit.Must(t, err)
-}
-
-func hostileRead(t *testing.T, r io.Reader, v any) {
-	t.Helper()
-	b, err := msgio.NewVarintReader(r).ReadMsg()
-	if err == nil {
-		err = json.Unmarshal(b, v)
-	}
-	testkit.Must(t, err)
-}
-
-// frameOf returns a frame: b, preceded by its length.
-func frameOf(b string) []byte {
-	return append(binary.AppendUvarint(nil, uint64(len(b))), b...)
+	testkit.Must(t, s.SendBytes([]byte(frame)))
+	testkit.Must(t, s.Receive(answer))
 }
 
 // A peer that opens too many streams is refused, and the others can still open theirs.
@@ -158,7 +135,7 @@ func TestStreamLimitOfOnePeer(t *testing.T) {
 			}
 			said := make(chan string, 1)
 			go func() {
-				b, _ := msgio.NewVarintReader(s).ReadMsg()
+				b, _ := s.NextBytes()
 				said <- string(b)
 			}()
 			select {
@@ -189,7 +166,7 @@ func TestFloodOfPushes(t *testing.T) {
 			job.Value = make([]byte, 300<<10)
 			for v := uint64(1); v < 20; v++ {
 				job.Stamp.Minor = v
-				if msgio.NewVarintWriter(s).WriteMsg(replica.EncodePush(a.boot, job)) != nil {
+				if s.SendBytes(replica.EncodePush(a.boot, true, job)) != nil {
 					return
 				}
 			}
@@ -248,15 +225,12 @@ func TestNonsenseInASync(t *testing.T) {
 				frames, frame = 40, `{"heads":[{"k":"x"}`+strings.Repeat(`,{"k":"x"}`, 1<<14)+`]}`
 			}
 			for range frames {
-				if _, err := s.Write(frameOf(frame)); err != nil {
+				if err := s.SendBytes([]byte(frame)); err != nil {
 					break
 				}
 			}
-			b, err := msgio.NewVarintReader(s).ReadMsg()
 			var said gossip.SyncMessage
-			if err == nil {
-				err = json.Unmarshal(b, &said)
-			}
+			err := s.Receive(&said)
 			if err != nil && !errors.Is(err, network.ErrReset) || err == nil && !strings.Contains(said.Error, "sync protocol") {
 				t.Errorf("the answer is %+v, %v; want an error or the end", said, err)
 			}
@@ -269,14 +243,14 @@ func TestNonsenseInASync(t *testing.T) {
 }
 
 // begun returns the stream of a sync in which the node has answered the hello.
-func (a *attack) begun(hello gossip.SyncMessage) network.Stream {
+func (a *attack) begun(hello gossip.SyncMessage) *p2p.Stream {
 	a.t.Helper()
 	for {
 		s := a.stream(replica.SyncProtocol)
 		_ = s.SetDeadline(time.Now().Add(30 * time.Second))
-		hostileWrite(a.t, s, hello)
+		testkit.Must(a.t, s.Send(hello))
 		var reply gossip.SyncMessage
-		hostileRead(a.t, s, &reply)
+		testkit.Must(a.t, s.Receive(&reply))
 		if reply.Hello != nil {
 			return s
 		}

@@ -1,8 +1,6 @@
 package replica_test
 
 import (
-	"context"
-	"errors"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -16,37 +14,48 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
+// testClock shows testStart until the test moves it on.
+type testClock struct{ seconds atomic.Int64 }
+
+func (c *testClock) now() time.Time {
+	return testStart.Add(time.Duration(c.seconds.Load()) * time.Second)
+}
+
+func awaitAside(t *testing.T, told <-chan replica.Aside) (a replica.Aside) {
+	t.Helper()
+	select {
+	case a = <-told:
+	case <-time.After(testkit.Soon):
+		t.Fatal("nothing was set aside")
+	}
+	return a
+}
+
 // A node returns after the tombstone of its job was dropped: the job is set aside in a file.
 func TestSetAsideGoesToAFile(t *testing.T) {
-	var now atomic.Int64
-	now.Store(testStart.UnixMilli())
-	clock := func() time.Time { return time.UnixMilli(now.Load()) }
-	a := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) {
-		c.Now, c.Retention = clock, 200*time.Millisecond
+	var clock testClock
+	a := newNode(t, func(c *replica.Config) {
+		c.Now, c.Retention = clock.now, 200*time.Millisecond
 	})
 	job := jobRecord("web", 7, 1, "a")
-	testkit.Must(t, a.Put(t.Context(), tombstoneOf(job, clock(), "a")))
-	now.Add(1000)
+	testkit.Must(t, a.Put(t.Context(), tombstoneOf(job, clock.now(), "a")))
+	clock.seconds.Add(1)
 	testkit.Await(t, "the tombstone to go", func() bool { return a.Len() == 0 && a.Meta().Floor > 0 })
 
 	told := make(chan replica.Aside, 1)
-	b := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) {
-		c.Now = clock
+	b := newNode(t, func(c *replica.Config) {
+		c.Now = clock.now
 		c.OnAside = func(a replica.Aside) { told <- a }
 	})
 	testkit.Must(t, b.Put(t.Context(), job, slotRecord("web", 7, 1, 1, "b")))
 	p2ptest.Connect(t, a.host, b.host)
-	select {
-	case aside := <-told:
-		if len(aside.Records) != 2 || aside.Peer != a.host.ID().String() {
-			t.Errorf("set aside %+v", aside)
-		}
-		files, err := replica.ListAside(filepath.Join(filepath.Dir(b.path), "aside"))
-		if err != nil || len(files) != 1 || files[0].File != aside.File || !reflect.DeepEqual(files[0].Records, aside.Records) {
-			t.Errorf("files %+v, %v", files, err)
-		}
-	case <-time.After(60 * time.Second):
-		t.Fatal("nothing was set aside")
+	aside := awaitAside(t, told)
+	if len(aside.Records) != 2 || aside.Peer != a.host.ID().String() {
+		t.Errorf("set aside %+v", aside)
+	}
+	files, err := replica.ListAside(filepath.Join(filepath.Dir(b.path), "aside"))
+	if err != nil || len(files) != 1 || files[0].File != aside.File || !reflect.DeepEqual(files[0].Records, aside.Records) {
+		t.Errorf("files %+v, %v", files, err)
 	}
 	if a.Len() != 0 || b.Len() != 0 {
 		t.Errorf("%d and %d records are left", a.Len(), b.Len())
@@ -62,17 +71,12 @@ func TestSetAsideGoesToAFile(t *testing.T) {
 func TestWhatCannotBeSetAsideIsNotBroughtBack(t *testing.T) {
 	floor := testStart.Add(time.Hour)
 	now := func() time.Time { return floor.Add(50 * time.Hour) }
-	path := filepath.Join(t.TempDir(), "table.db")
-	s, _, _ := openStore(t, path)
-	s.Commit(replica.Batch{Meta: &gossip.Meta{Floor: floor.UnixMilli(), LastSync: now().UnixMilli()}})
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	testkit.Must(t, errors.Join(s.Run(ctx), s.Close()))
+	path := closedStore(t, replica.Batch{Meta: &gossip.Meta{Floor: floor.UnixMilli(), LastSync: now().UnixMilli()}})
 	here := startNode(t, p2ptest.New(t), path, func(c *replica.Config) { c.Now = now })
 
 	dir := filepath.Join(t.TempDir(), "aside")
 	testkit.Write(t, dir, "") // a file where the directory should be
-	away := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) { c.Now, c.AsideDir = now, dir })
+	away := newNode(t, func(c *replica.Config) { c.Now, c.AsideDir = now, dir })
 	job := jobRecord("web", 7, 1, "a")
 	testkit.Must(t, away.Put(t.Context(), job))
 	p2ptest.Connect(t, here.host, away.host)
@@ -96,13 +100,11 @@ func TestWhatCannotBeSetAsideIsNotBroughtBack(t *testing.T) {
 // After a node has set records aside, it merges nothing from peers that may have been away as well
 // until they have synced again.
 func TestSetAsideRequiresNewSyncs(t *testing.T) {
-	var now atomic.Int64
-	now.Store(testStart.UnixMilli())
-	clock := func() time.Time { return time.UnixMilli(now.Load()) }
+	var clock testClock
 	told := make(chan replica.Aside, 1)
 	start := func(retention time.Duration, members ...gossip.Member) *testNode {
-		return startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) {
-			c.Now, c.Retention, c.SyncEvery = clock, retention, time.Hour
+		return newNode(t, func(c *replica.Config) {
+			c.Now, c.Retention, c.SyncEvery = clock.now, retention, time.Hour
 			c.OnAside = func(a replica.Aside) { told <- a }
 			c.Members = func() []gossip.Member { return members }
 		})
@@ -119,17 +121,13 @@ func TestSetAsideRequiresNewSyncs(t *testing.T) {
 		t.Fatalf("before: taken %v, %v", ok, err)
 	}
 
-	now.Add(1000)
-	testkit.Must(t, here.Put(t.Context(), tombstoneOf(job, clock(), "a")))
-	now.Add(1000)
+	clock.seconds.Add(1)
+	testkit.Must(t, here.Put(t.Context(), tombstoneOf(job, clock.now(), "a")))
+	clock.seconds.Add(1)
 	testkit.Await(t, "the tombstone to go", func() bool { return here.Len() == 0 && here.Meta().Floor > 0 })
 	c.host.RemoveStreamHandler(replica.SyncProtocol) // prevents another sync
 	p2ptest.Connect(t, here.host, b.host)
-	select {
-	case <-told:
-	case <-time.After(60 * time.Second):
-		t.Fatal("nothing was set aside")
-	}
+	awaitAside(t, told)
 	if ok, err := b.Receive(t.Context(), id, jobRecord("web", 7, 3, "c")); ok || err != nil || b.Len() != 0 {
 		t.Errorf("after: taken %v, %v, and %d records are there; want it refused", ok, err, b.Len())
 	}
@@ -139,16 +137,14 @@ func TestSetAsideRequiresNewSyncs(t *testing.T) {
 // A write waits for the first sync with a peer, and that sync sets the record aside. Then it must
 // not be pushed, because the peer no longer knows that the job was removed.
 func TestSetAsideIsNotPushed(t *testing.T) {
-	var now atomic.Int64
-	now.Store(testStart.UnixMilli())
-	clock := func() time.Time { return time.UnixMilli(now.Load()) }
-	here := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) {
-		c.Now, c.Retention = clock, 200*time.Millisecond
+	var clock testClock
+	here := newNode(t, func(c *replica.Config) {
+		c.Now, c.Retention = clock.now, 200*time.Millisecond
 	})
 	told, gate := make(chan replica.Aside, 1), make(chan struct{})
 	var shut atomic.Bool
-	back := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) {
-		c.Now = clock
+	back := newNode(t, func(c *replica.Config) {
+		c.Now = clock.now
 		c.OnAside = func(a replica.Aside) { told <- a }
 		c.Members = func() []gossip.Member { // called at the beginning of a sync
 			if shut.Load() {
@@ -161,9 +157,9 @@ func TestSetAsideIsNotPushed(t *testing.T) {
 	for _, n := range []*testNode{here, back} {
 		testkit.Must(t, n.Put(t.Context(), job))
 	}
-	now.Add(1000)
-	testkit.Must(t, here.Put(t.Context(), tombstoneOf(job, clock(), "a")))
-	now.Add(1000)
+	clock.seconds.Add(1)
+	testkit.Must(t, here.Put(t.Context(), tombstoneOf(job, clock.now(), "a")))
+	clock.seconds.Add(1)
 	testkit.Await(t, "the tombstone to go", func() bool { return here.Len() == 0 && here.Meta().Floor > 0 })
 
 	shut.Store(true)
@@ -175,11 +171,7 @@ func TestSetAsideIsNotPushed(t *testing.T) {
 	}()
 	testkit.Await(t, "the write", func() bool { r, ok := back.Get(job.Key); return ok && r.Stamp.Minor == 2 })
 	close(gate)
-	select {
-	case <-told:
-	case <-time.After(60 * time.Second):
-		t.Fatal("nothing was set aside")
-	}
+	awaitAside(t, told)
 	if ack := <-acks; ack.Disks != 1 || here.Len() != 0 || back.Len() != 0 {
 		t.Errorf("it is on %d disks, and %d and %d records are left; want it set aside", ack.Disks, here.Len(), back.Len())
 	}

@@ -1,50 +1,59 @@
 package replica_test
 
 import (
-	"context"
-	"fmt"
-	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	mocknet "github.com/libp2p/go-libp2p/p2p/net/mock"
 
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/replica"
+	"github.com/exitae337/orchestergo/scenarios/memnet"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
+
+func inVirtualTime(t *testing.T, test func(*testing.T)) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(5 * time.Minute) }) // until libp2p's goroutines have ended
+		test(t)
+	})
+}
+
+// virtualNode starts a node on a simulated network.
+func virtualNode(t *testing.T, on *memnet.Node, set func(*replica.Config)) *testNode {
+	t.Helper()
+	h, err := on.Host(nil)
+	testkit.Must(t, err)
+	t.Cleanup(func() { _ = h.Close() })
+	return startNode(t, h, tablePath(t), set)
+}
 
 // Two halves of a cluster are cut off from each other and go on writing. Afterwards all nodes have
 // the same records, and tombstones are dropped when they are old enough.
 func TestHealInVirtualTime(t *testing.T) {
-	dir := t.TempDir()
-	synctest.Test(t, func(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
 		net := mocknet.New()
-		defer time.Sleep(5 * time.Minute) // until libp2p's goroutines have ended
 		defer net.Close()
 		var members []gossip.Member
-		var nodes []*replica.Replica
-		ctx, cancel := context.WithCancel(t.Context())
-		done := make(chan error, 4)
-		for i := range 4 {
+		var nodes []*testNode
+		for range 4 {
 			h, err := net.GenPeer()
 			testkit.Must(t, err)
-			r, err := replica.New(replica.Config{Host: h, Boot: fmt.Sprint(i), Path: filepath.Join(dir, fmt.Sprint(i), "t.db"),
-				Rules: testRules, Retention: 20 * time.Minute, Log: testLog(t), Members: func() []gossip.Member { return members }})
-			testkit.Must(t, err)
 			members = append(members, gossip.Member{ID: h.ID().String(), Joined: time.Now().UnixMilli()})
-			nodes = append(nodes, r)
-			go func() { done <- r.Run(ctx) }()
 		}
-		defer func() {
-			cancel()
-			for range nodes {
-				if err := <-done; err != nil {
-					t.Error(err)
-				}
-			}
-		}()
+		for _, h := range net.Hosts() {
+			n := startNode(t, h, tablePath(t), func(c *replica.Config) {
+				c.Retention, c.SyncEvery = 20*time.Minute, 2*time.Second
+				c.Members = func() []gossip.Member { return members }
+			})
+			defer func() { testkit.Must(t, n.stop()) }()
+			nodes = append(nodes, n)
+		}
 		testkit.Must(t, net.LinkAll())
 		ids := net.Peers()
 		connect := func(same bool) {
@@ -59,7 +68,7 @@ func TestHealInVirtualTime(t *testing.T) {
 			}
 		}
 		put := func(i int, recs ...gossip.Record) {
-			testkit.Must(t, nodes[i].Put(ctx, recs...))
+			testkit.Must(t, nodes[i].Put(t.Context(), recs...))
 		}
 		connect(false)
 		put(0, jobRecord("x", 7, 1, "0"))
@@ -87,4 +96,30 @@ func TestHealInVirtualTime(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A replica syncs with a host that connects, unless the host only carries data.
+func TestDataHostHasNoTable(t *testing.T) {
+	for name, want := range map[string]bool{"node": true, "data host": false} {
+		inVirtualTime(t, func(t *testing.T) {
+			net := memnet.New(1)
+			var syncs atomic.Int64
+			n := virtualNode(t, net.Node("a"), func(c *replica.Config) {
+				c.Alive, c.SyncEvery = func() []peer.ID { return nil }, 2*time.Second
+				c.OnSync = func(time.Duration, error) { syncs.Add(1) }
+			})
+			cfg := p2p.Config{DialOnly: true, Transport: net.Node("b").HostTransport}
+			if !want {
+				var err error
+				cfg.Key, err = p2p.NewDataKey()
+				testkit.Must(t, err)
+			}
+			p2ptest.Connect(t, p2ptest.Open(t, cfg), n.host)
+			time.Sleep(time.Minute)
+			if got := syncs.Load() > 0; got != want {
+				t.Errorf("tried to sync with a %s: got %t, want %t", name, got, want)
+			}
+			testkit.Must(t, n.stop())
+		})
+	}
 }

@@ -145,7 +145,7 @@ func TestReplicateFindsAGreaterRecord(t *testing.T) {
 
 func TestReplicateEndsWithItsContext(t *testing.T) {
 	h := p2ptest.New(t)
-	n := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), nil)
+	n := newNode(t, nil)
 	p2ptest.Connect(t, n.host, h)
 	h.SetStreamHandler(replica.SyncProtocol, func(network.Stream) {}) // accepts streams, and never answers
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)

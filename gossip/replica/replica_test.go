@@ -1,10 +1,8 @@
 package replica_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"sync"
@@ -16,15 +14,22 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
-	"github.com/libp2p/go-msgio"
 
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/gossiptest"
+	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
-// testNode is a running replica on a real libp2p host.
+var (
+	testRules, testStart     = gossiptest.Rules, gossiptest.Start
+	jobRecord, slotRecord    = gossiptest.Job, gossiptest.Slot
+	tombstoneOf, manyRecords = gossiptest.Tombstone, gossiptest.Many
+)
+
+// testNode is a running replica on a libp2p host.
 type testNode struct {
 	*replica.Replica
 	host host.Host
@@ -44,27 +49,24 @@ func startNode(t testing.TB, h host.Host, path string, set func(*replica.Config)
 	}
 	r, err := replica.New(cfg)
 	testkit.Must(t, err)
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- r.Run(ctx) }()
-	var once sync.Once
-	var runErr error
-	n := &testNode{Replica: r, host: h, path: path, stop: func() error {
-		once.Do(func() { cancel(); runErr = <-done })
-		return runErr
-	}}
-	t.Cleanup(func() { n.stop() })
+	n := &testNode{Replica: r, host: h, path: path, stop: run(t, r.Run)}
 	testkit.Await(t, "the node to serve its protocols", func() bool {
 		return slices.Contains(h.Mux().Protocols(), replica.PushProtocol) // the last protocol that it adds
 	})
 	return n
 }
 
+// newNode starts a node on loopback, with an empty table.
+func newNode(t testing.TB, set func(*replica.Config)) *testNode {
+	t.Helper()
+	return startNode(t, p2ptest.New(t), tablePath(t), set)
+}
+
 func startCluster(t testing.TB, n int, set func(*replica.Config)) []*testNode {
 	t.Helper()
 	var nodes []*testNode
 	for range n {
-		nodes = append(nodes, startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), set))
+		nodes = append(nodes, newNode(t, set))
 	}
 	for i, a := range nodes {
 		for _, b := range nodes[i+1:] {
@@ -79,10 +81,8 @@ func startCluster(t testing.TB, n int, set func(*replica.Config)) []*testNode {
 	return nodes
 }
 
-func hasRecord(r interface {
-	Get(string) (gossip.Record, bool)
-}, want gossip.Record) bool {
-	got, ok := r.Get(want.Key)
+func hasRecord(n *testNode, want gossip.Record) bool {
+	got, ok := n.Get(want.Key)
 	return ok && reflect.DeepEqual(got, want)
 }
 
@@ -102,7 +102,7 @@ func TestPutSpreads(t *testing.T) {
 }
 
 func TestPutIsAllOrNothing(t *testing.T) {
-	n := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), nil)
+	n := newNode(t, nil)
 	there := jobRecord("web", 7, 2, "a")
 	testkit.Must(t, n.Put(t.Context(), there))
 	var stale *gossip.StaleError
@@ -122,7 +122,7 @@ func TestPutIsAllOrNothing(t *testing.T) {
 }
 
 func TestRestartKeepsData(t *testing.T) {
-	h, path := p2ptest.New(t), filepath.Join(t.TempDir(), "table.db")
+	h, path := p2ptest.New(t), tablePath(t)
 	n := startNode(t, h, path, nil)
 	job := jobRecord("web", 7, 1, "a")
 	testkit.Must(t, n.Put(t.Context(), job))
@@ -175,18 +175,16 @@ func TestReturningNodeCatchesUp(t *testing.T) {
 // Records from a peer that has not completed a sync are not merged, neither from a push nor from
 // another protocol.
 func TestNothingIsTakenBeforeASync(t *testing.T) {
-	n := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), nil)
+	n := newNode(t, nil)
 	stranger := p2ptest.New(t)
 	p2ptest.Connect(t, stranger, n.host)
 	old := jobRecord("old", 3, 1, "s")
-	s, err := stranger.NewStream(t.Context(), n.host.ID(), replica.PushProtocol)
+	s, err := p2p.OpenStream(t.Context(), stranger, n.host.ID(), frameLimits, replica.PushProtocol)
 	testkit.Must(t, err)
 	defer s.Close()
-	testkit.Must(t, msgio.NewVarintWriter(s).WriteMsg(replica.EncodePush("boot", old)))
-	reply, err := msgio.NewVarintReader(s).ReadMsg()
-	testkit.Must(t, err)
-	if unsynced, err := replica.DecodePushReply(reply); err != nil || !unsynced {
-		t.Errorf("reply %s, %v, want unsynced", reply, err)
+	var reply struct{ Unsynced bool }
+	if ask(t, s, replica.EncodePush("boot", true, old), &reply); !reply.Unsynced {
+		t.Errorf("reply %+v, want unsynced", reply)
 	}
 	if synced, err := n.Receive(t.Context(), stranger.ID(), old); synced || err != nil {
 		t.Errorf("Receive: %v, %v, want not synced", synced, err)
@@ -225,8 +223,8 @@ func TestManyNodesForwardChanges(t *testing.T) {
 
 func TestAntiEntropyRepairsWhatPushesMiss(t *testing.T) {
 	none := func() []peer.ID { return nil }
-	a := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) { c.Alive = none })
-	b := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) { c.SyncEvery = 50 * time.Millisecond })
+	a := newNode(t, func(c *replica.Config) { c.Alive = none })
+	b := newNode(t, func(c *replica.Config) { c.SyncEvery = 50 * time.Millisecond })
 	p2ptest.Connect(t, a.host, b.host)
 	testkit.Await(t, "the first sync", func() bool { return a.Synced(b.host.ID()) && b.EverSynced() })
 	job := jobRecord("web", 7, 1, "a")
@@ -240,8 +238,8 @@ func TestSilentPeerDelaysNobody(t *testing.T) {
 	for _, p := range []protocol.ID{replica.SyncProtocol, replica.PushProtocol} {
 		deaf.SetStreamHandler(p, func(network.Stream) {})
 	}
-	a := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) { c.SyncEvery = 20 * time.Millisecond })
-	b := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) { c.Alive = func() []peer.ID { return nil } })
+	a := newNode(t, func(c *replica.Config) { c.SyncEvery = 20 * time.Millisecond })
+	b := newNode(t, func(c *replica.Config) { c.Alive = func() []peer.ID { return nil } })
 	p2ptest.Connect(t, a.host, deaf)
 	p2ptest.Connect(t, a.host, b.host)
 	job := jobRecord("web", 7, 1, "a")
@@ -256,7 +254,7 @@ func TestSilentPeerDelaysNobody(t *testing.T) {
 }
 
 func TestFullDiskEndsRun(t *testing.T) {
-	n := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), nil)
+	n := newNode(t, nil)
 	n.LimitDisk(1 << 16)
 	big := jobRecord("big", 1, 1, "n")
 	big.Value = make([]byte, gossip.MaxValue)
@@ -274,7 +272,7 @@ func TestOnChangeInOrder(t *testing.T) {
 	ready := make(chan struct{})
 	var mu sync.Mutex
 	var seen []uint64
-	n = startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) {
+	n = newNode(t, func(c *replica.Config) {
 		c.OnChange = func(changed []gossip.Record, _ []string) {
 			<-ready
 			for _, r := range changed {
@@ -311,7 +309,7 @@ func TestOnChangeInOrder(t *testing.T) {
 }
 
 func FuzzPushFrame(f *testing.F) {
-	f.Add(replica.EncodePush("b", jobRecord("web", 7, 1, "a")))
+	f.Add(replica.EncodePush("b", true, jobRecord("web", 7, 1, "a")))
 	f.Add([]byte(`{"min":1,"max":1,"boot":"b","records":[{}],"later":[1]}`))
 	f.Add([]byte(`{"min":3,"max":1,"boot":"b"}`))
 	f.Add([]byte(``))
@@ -336,7 +334,7 @@ func FuzzPushFrame(f *testing.F) {
 func TestDeliveredChangesAreFreed(t *testing.T) {
 	const many, size = 100, 200 << 10
 	hear := make(chan struct{})
-	n := startNode(t, p2ptest.New(t), filepath.Join(t.TempDir(), "table.db"), func(c *replica.Config) {
+	n := newNode(t, func(c *replica.Config) {
 		c.OnChange = func([]gossip.Record, []string) { <-hear }
 	})
 	base := used()

@@ -26,6 +26,8 @@ func testLog(t testing.TB) logrus.FieldLogger {
 	return log
 }
 
+func tablePath(t testing.TB) string { return filepath.Join(t.TempDir(), "table.db") }
+
 func openStore(t testing.TB, path string) (*replica.Store, []gossip.Record, gossip.Meta) {
 	t.Helper()
 	s, recs, meta, err := replica.OpenStore(path, testLog(t))
@@ -36,19 +38,27 @@ func openStore(t testing.TB, path string) (*replica.Store, []gossip.Record, goss
 	return s, recs, meta
 }
 
-// runStore runs s until stop is called, which returns Run's error.
-func runStore(t testing.TB, s *replica.Store) (stop func() error) {
+// run calls f until the test ends or stop is called, which returns the error of f.
+func run(t testing.TB, f func(context.Context) error) (stop func() error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { done <- s.Run(ctx) }()
-	var once sync.Once
-	var err error
-	stop = func() error {
-		once.Do(func() { cancel(); err = <-done })
-		return err
-	}
+	go func() { done <- f(ctx) }()
+	stop = sync.OnceValue(func() error { cancel(); return <-done })
 	t.Cleanup(func() { stop() })
 	return stop
+}
+
+// closedStore returns the path of a new file to which these batches were written, one by one.
+func closedStore(t *testing.T, batches ...replica.Batch) string {
+	t.Helper()
+	path := tablePath(t)
+	s, _, _ := openStore(t, path)
+	run(t, s.Run)
+	for _, b := range batches {
+		testkit.Must(t, s.Commit(b)(t.Context()))
+	}
+	testkit.Must(t, s.Close())
+	return path
 }
 
 func TestStoreKeepsWhatWasCommitted(t *testing.T) {
@@ -57,7 +67,7 @@ func TestStoreKeepsWhatWasCommitted(t *testing.T) {
 	if len(recs) != 0 {
 		t.Fatalf("a new file has %v", recs)
 	}
-	stop := runStore(t, s)
+	stop := run(t, s.Run)
 	a, b, c := jobRecord("a", 1, 1, "n"), jobRecord("b", 1, 1, "n"), tombstoneOf(jobRecord("c", 1, 1, "n"), testStart, "n")
 	meta := gossip.Meta{Floor: 5, LastSync: 6, Heard: map[string]int64{"x": 7}}
 	s.Commit(replica.Batch{Put: []gossip.Record{a, b}})
@@ -86,19 +96,14 @@ func TestStoreKeepsWhatWasCommitted(t *testing.T) {
 }
 
 func TestStoreCommitsLazilyByItself(t *testing.T) {
-	s, _, _ := openStore(t, filepath.Join(t.TempDir(), "table.db"))
-	runStore(t, s)
+	s, _, _ := openStore(t, tablePath(t))
+	run(t, s.Run)
 	s.Commit(replica.Batch{Put: []gossip.Record{jobRecord("a", 1, 1, "n")}})
-	for deadline := time.Now().Add(20 * time.Second); s.Pending(); {
-		if time.Now().After(deadline) {
-			t.Fatal("nothing was written though nobody waits")
-		}
-		<-time.After(5 * time.Millisecond)
-	}
+	testkit.Await(t, "a write for which nobody waits", func() bool { return !s.Pending() })
 }
 
 func TestStoreInUse(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "table.db")
+	path := tablePath(t)
 	openStore(t, path)
 	start := time.Now()
 	_, _, _, err := replica.OpenStore(path, testLog(t))
@@ -113,17 +118,11 @@ func TestStoreInUse(t *testing.T) {
 // The file is cut off where it has only free pages. All records could still be read, but the file
 // is damaged.
 func TestStoreCutInFreePages(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "table.db")
-	s, _, _ := openStore(t, path)
-	runStore(t, s)
 	gone := replica.Batch{}
 	for _, r := range manyRecords(2000) {
 		gone.Delete = append(gone.Delete, r.Key)
 	}
-	for _, b := range []replica.Batch{{Put: manyRecords(2000)}, gone, {Put: manyRecords(1)}, {Put: manyRecords(2)}} {
-		testkit.Must(t, s.Commit(b)(t.Context()))
-	}
-	s.Close()
+	path := closedStore(t, []replica.Batch{{Put: manyRecords(2000)}, gone, {Put: manyRecords(1)}, {Put: manyRecords(2)}}...)
 	whole := testkit.Read(t, path)
 	testkit.Write(t, path, whole[:len(whole)/2])
 	if _, _, _, err := replica.OpenStore(path, testLog(t)); !errors.Is(err, replica.ErrCorrupt) {
@@ -132,13 +131,6 @@ func TestStoreCutInFreePages(t *testing.T) {
 }
 
 func TestStoreDamaged(t *testing.T) {
-	whole := func(t *testing.T, path string) []byte {
-		s, _, _ := openStore(t, path)
-		runStore(t, s)
-		testkit.Must(t, s.Commit(replica.Batch{Put: manyRecords(2000)})(t.Context()))
-		s.Close()
-		return []byte(testkit.Read(t, path))
-	}
 	for name, damage := range map[string]func([]byte) []byte{
 		"not a table": func([]byte) []byte { return []byte(strings.Repeat("hello\n", 5000)) },
 		"short":       func(b []byte) []byte { return b[:100] },
@@ -152,9 +144,8 @@ func TestStoreDamaged(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			path := filepath.Join(t.TempDir(), "table.db")
-			damaged := damage(whole(t, path))
-			testkit.Write(t, path, damaged)
+			path := closedStore(t, replica.Batch{Put: manyRecords(2000)})
+			testkit.Write(t, path, damage([]byte(testkit.Read(t, path))))
 			_, _, _, err := replica.OpenStore(path, testLog(t))
 			if !errors.Is(err, replica.ErrCorrupt) || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), "move it away") {
 				t.Fatalf("open: %v, want ErrCorrupt with the path and what to do", err)
@@ -180,9 +171,7 @@ func TestStoreNotAllowed(t *testing.T) {
 }
 
 func TestStoreOtherFormat(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "table.db")
-	s, _, _ := openStore(t, path)
-	s.Close()
+	path := closedStore(t)
 	editStore(t, path, "meta", "format", []byte("orch-table/9"))
 	_, _, _, err := replica.OpenStore(path, testLog(t))
 	if err == nil || errors.Is(err, replica.ErrCorrupt) || !strings.Contains(err.Error(), "orch-table/9") {
@@ -207,11 +196,7 @@ func editStore(t *testing.T, path, bucket, key string, value []byte) (old []byte
 }
 
 func TestStoreQuarantinesWhatItCannotRead(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "table.db")
-	s, _, _ := openStore(t, path)
-	runStore(t, s)
-	testkit.Must(t, s.Commit(replica.Batch{Put: []gossip.Record{jobRecord("a", 1, 1, "n"), jobRecord("b", 1, 1, "n")}})(t.Context()))
-	s.Close()
+	path := closedStore(t, replica.Batch{Put: []gossip.Record{jobRecord("a", 1, 1, "n"), jobRecord("b", 1, 1, "n")}})
 	bad := editStore(t, path, "records", "j/b", nil)
 	bad[len(bad)-3] ^= 1
 	editStore(t, path, "records", "j/b", bad)
@@ -234,10 +219,10 @@ func TestStoreQuarantinesWhatItCannotRead(t *testing.T) {
 }
 
 func TestStoreDiskFull(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "table.db")
+	path := tablePath(t)
 	s, _, _ := openStore(t, path)
 	s.LimitSize(1 << 16)
-	stop := runStore(t, s)
+	stop := run(t, s.Run)
 	big := jobRecord("big", 1, 1, "n")
 	big.Value = make([]byte, gossip.MaxValue)
 	err := s.Commit(replica.Batch{Put: []gossip.Record{big}})(t.Context())
@@ -294,8 +279,8 @@ func TestAsideFiles(t *testing.T) {
 }
 
 func BenchmarkCommit100Waiters(b *testing.B) {
-	s, _, _ := openStore(b, filepath.Join(b.TempDir(), "table.db"))
-	runStore(b, s)
+	s, _, _ := openStore(b, tablePath(b))
+	run(b, s.Run)
 	epoch := uint64(0)
 	for b.Loop() {
 		epoch++
@@ -313,24 +298,22 @@ func BenchmarkCommit100Waiters(b *testing.B) {
 
 // What was removed cannot be read in the file any more, and what is left is whole.
 func TestStoreForgetsWhatWasRemoved(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "table.db")
+	path := tablePath(t)
 	s, _, _ := openStore(t, path)
-	stop := runStore(t, s)
+	stop := run(t, s.Run)
 	stays := gossip.Record{Key: "s/stays", Value: []byte("stays-here"), Stamp: gossip.Stamp{Major: 1, Writer: "w"}}
 	gone := gossip.Record{Key: "s/gone", Value: []byte(strings.Repeat("hunter2 ", 10_000)), Stamp: gossip.Stamp{Major: 1, Writer: "w"}}
 	testkit.Must(t, s.Commit(replica.Batch{Put: []gossip.Record{stays, gone}})(t.Context()))
 	gone.Value, gone.Removed, gone.Stamp.Minor = nil, true, 1
 	testkit.Must(t, s.Commit(replica.Batch{Put: []gossip.Record{gone}})(t.Context()))
 	inBase64 := "aHVudGVyMi" // records are JSON
-	before, err := os.ReadFile(path)
-	if err != nil || !strings.Contains(string(before), inBase64) {
-		t.Fatalf("the value was never in the file (%v), so this test shows nothing", err)
+	if !strings.Contains(testkit.Read(t, path), inBase64) {
+		t.Fatal("the value was never in the file, so this test shows nothing")
 	}
 	testkit.Must(t, stop())
 	testkit.Must(t, s.Close())
-	after, err := os.ReadFile(path)
-	if err != nil || strings.Contains(string(after), inBase64) {
-		t.Errorf("the removed value is still in the file (%v)", err)
+	if strings.Contains(testkit.Read(t, path), inBase64) {
+		t.Error("the removed value is still in the file")
 	}
 	_, recs, _ := openStore(t, path)
 	if len(recs) != 2 || !reflect.DeepEqual(recs[1], stays) {
