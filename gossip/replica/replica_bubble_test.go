@@ -1,6 +1,7 @@
 package replica_test
 
 import (
+	"reflect"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -122,4 +123,38 @@ func TestDataHostHasNoTable(t *testing.T) {
 			testkit.Must(t, n.stop())
 		})
 	}
+}
+
+// Post holds a record back for the given time. If a later record has to go at once, both go in one push.
+func TestPostHoldsRecordsBack(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		net, pushes := memnet.New(1), make(chan []gossip.Record, 3)
+		from := virtualNode(t, net.Node("a"), nil)
+		to := virtualNode(t, net.Node("b"), func(c *replica.Config) {
+			c.OnChange = func(changed []gossip.Record, _ []string) { pushes <- changed }
+		})
+		p2ptest.Connect(t, from.host, to.host)
+		post := func(r gossip.Record) time.Time {
+			time.Sleep(time.Second) // until the first sync or the last push is over
+			posted := time.Now()
+			onDisk, err := from.Post(time.Minute, r)
+			testkit.Must(t, err)
+			testkit.Must(t, onDisk(t.Context()))
+			return posted
+		}
+		wantPush := func(posted time.Time, after time.Duration, want ...gossip.Record) {
+			t.Helper()
+			got := <-pushes
+			if took := time.Since(posted); took.Truncate(10*time.Millisecond) != after || !reflect.DeepEqual(got, want) {
+				t.Fatalf("got %v after %v, want %v after %v", got, took, want, after)
+			}
+		}
+		alone, held, urgent := jobRecord("alone", 7, 1, "a"), jobRecord("held", 7, 1, "a"), jobRecord("urgent", 7, 1, "a")
+		wantPush(post(alone), time.Minute, alone)
+
+		posted := post(held)
+		time.Sleep(10 * time.Second)
+		testkit.Must(t, from.Put(t.Context(), urgent))
+		wantPush(posted, 10*time.Second, held, urgent)
+	})
 }

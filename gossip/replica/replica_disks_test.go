@@ -55,17 +55,6 @@ func TestReplicatePassesSlowDisks(t *testing.T) {
 	}
 }
 
-// A record that may wait goes along when a later one has to go.
-func TestPostGoesWithLaterRecords(t *testing.T) {
-	nodes := startCluster(t, 2, func(c *replica.Config) { c.SyncEvery = time.Hour })
-	first, second := jobRecord("web", 7, 1, "a"), jobRecord("db", 7, 1, "a")
-	onDisk, err := nodes[0].Post(time.Hour, first)
-	testkit.Must(t, err)
-	testkit.Must(t, onDisk(t.Context()))
-	testkit.Must(t, nodes[0].Put(t.Context(), second))
-	testkit.Await(t, "both records on the other node", func() bool { return hasRecord(nodes[1], first) && hasRecord(nodes[1], second) })
-}
-
 // The disk of a node that is not a member yet does not count, whether the record arrives by a push
 // or by the first sync.
 func TestReplicateIgnoresDisksOfNonMembers(t *testing.T) {
