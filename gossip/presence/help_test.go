@@ -5,9 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"os"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -42,21 +40,14 @@ func memberConfig(id string) presence.Config {
 
 func memberBoot() string { return fmt.Sprintf("b%d", time.Now().UnixNano()) }
 
-var portsTried atomic.Int32
-
-// memberPort returns a free port below the range from which the kernel picks ports, so that it is
-// still free when the test uses it again. No other test of this process gets the same one.
+// memberPort returns a port that is free for TCP and UDP, and that no other test gets.
 func memberPort(t *testing.T) int {
 	t.Helper()
-	for range 100 {
-		port := 20000 + (os.Getpid()*100+int(portsTried.Add(1)))%10000
-		if presence.CheckPort(t.Context(), "tcp", "127.0.0.1", port, "") == nil &&
-			presence.CheckPort(t.Context(), "udp", "127.0.0.1", port, "") == nil {
+	for {
+		if port := testkit.FreePort(t); presence.CheckPort(t.Context(), "udp", "127.0.0.1", port, "") == nil {
 			return port
 		}
 	}
-	t.Fatal("no free port between 20000 and 30000")
-	return 0
 }
 
 // startMember opens and runs a node. It is stopped without a Leave, like after a crash, by stop or
