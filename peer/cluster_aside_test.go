@@ -72,6 +72,7 @@ func TestClusterRestoresWhatWasSetAside(t *testing.T) {
 		}
 
 		here, away := c.nodes[:2], c.nodes[2:]
+		c.pass(time.Second) // until the last changes are on all disks, and not only on those that acknowledged them
 		c.crash(away...)
 		c.settle(2*time.Minute, here...)
 		for _, name := range []string{"web", "old", "idle"} {
