@@ -2,12 +2,14 @@ package names_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -53,6 +55,10 @@ func serveDNS(t *testing.T, h dns.Handler) string {
 	t.Helper()
 	l := testkit.Listen(t)
 	packets, err := net.ListenPacket("udp", l.Addr().String())
+	for errors.Is(err, syscall.EADDRINUSE) { // the port was free for TCP only
+		l = testkit.Listen(t)
+		packets, err = net.ListenPacket("udp", l.Addr().String())
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
