@@ -17,12 +17,7 @@ func TestClusterOfOneDoesNotWait(t *testing.T) {
 				c.run(30*time.Second, service("web", 1))
 				c.kill(c.nodes...)
 				c.nodes[0].start(false)
-				took := c.within(time.Minute, "the node is ready", func() string {
-					if err := c.nodes[0].agent.Ready(t.Context()); err != nil {
-						return err.Error()
-					}
-					return ""
-				})
+				took := c.within(time.Minute, "the node is ready", ready(c.nodes[:1]))
 				if took < want.least || took > want.most {
 					t.Errorf("the node is ready after %v, want %v to %v", took, want.least, want.most)
 				}

@@ -11,18 +11,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// seen returns a condition for within: ok is true of target as every node sees it.
-func (c *cluster) seen(target *node, ok func(api.Node) bool) func() string {
-	return func() string {
-		for _, n := range c.nodes {
-			if v, err := n.agent.Node(c.t.Context(), string(target.id)); err != nil || !ok(v) {
-				return fmt.Sprintf("%s sees it as %+v, %v", n.name, v, err)
-			}
-		}
-		return ""
-	}
-}
-
 // A cordoned node gets no new tasks, but keeps those it has and still coordinates its jobs, also
 // after a restart. After a resume it takes tasks that wait for room.
 func TestClusterCordon(t *testing.T) {
@@ -50,12 +38,9 @@ func TestClusterCordon(t *testing.T) {
 			t.Errorf("the nodes not asked for a bid are %+v, want %s, because it is cordoned", sheet.NotAsked, victim.name)
 		}
 
-		victim.stop()
-		victim.start(false)
+		c.restart(victim)
 		c.settle(time.Minute, c.nodes...)
-		if why := cordoned(); why != "" {
-			t.Errorf("after a restart: %s", why)
-		}
+		c.holds("after a restart", cordoned)
 		if got := runs("web", victim); got != had || runs("api", victim) != 0 || strings.Contains(fmt.Sprint(c.starts(begun)), "on "+victim.name) {
 			t.Errorf("%s runs %d tasks of web and %d of api, want the %d tasks of web that it had; tasks started: %v", victim.name, got, runs("api", victim), had, c.starts(begun))
 		}
@@ -71,12 +56,7 @@ func TestClusterCordon(t *testing.T) {
 		if n, err := asked.agent.ResumeNode(t.Context(), victim.name); err != nil || n.Cordoned {
 			t.Fatalf("the resumed node is %+v, %v", n, err)
 		}
-		c.within(5*time.Second, "the resumed node runs the task that waited", func() string {
-			if runs("late", victim) == 1 {
-				return ""
-			}
-			return "late.0 does not run"
-		})
+		c.within(5*time.Second, "the resumed node runs the task that waited", running(1, "late", victim))
 	})
 }
 
@@ -88,8 +68,7 @@ func TestClusterLabels(t *testing.T) {
 		victim := c.ownerOf("web.0")
 		asked := c.rest(victim)[0]
 		restart := func() {
-			victim.stop()
-			victim.start(false)
+			c.restart(victim)
 			c.settle(time.Minute, c.nodes...)
 		}
 		sees := func(want map[string]string) {

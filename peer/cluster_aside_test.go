@@ -20,12 +20,10 @@ func (c *cluster) asides(n, keeper *node) map[string]api.Aside {
 	c.t.Helper()
 	var list []api.Aside
 	// Gossip can report a node before a connection to it works.
-	c.within(30*time.Second, n.name+" gets the list from "+keeper.name, func() (why string) {
+	c.within(30*time.Second, n.name+" gets the list from "+keeper.name, func() string {
 		var err error
-		if list, err = n.agent.NodeAsides(c.t.Context(), keeper.name); err != nil {
-			why = err.Error()
-		}
-		return why
+		list, err = n.agent.NodeAsides(c.t.Context(), keeper.name)
+		return failure(list, err)
 	})
 	out := map[string]api.Aside{}
 	for _, a := range list {
@@ -36,10 +34,9 @@ func (c *cluster) asides(n, keeper *node) map[string]api.Aside {
 
 // alarms returns the codes of the alarms that n reports, each followed by a space.
 func (n *node) alarms() string {
+	n.c.t.Helper()
 	cluster, err := n.agent.Cluster(n.c.t.Context())
-	if err != nil {
-		return err.Error()
-	}
+	testkit.Must(n.c.t, err)
 	codes := ""
 	for _, a := range cluster.Alarms {
 		codes += a.Code + " "
@@ -57,35 +54,25 @@ func TestClusterRestoresWhatWasSetAside(t *testing.T) {
 		c.restart(c.nodes...)
 		c.settle(time.Minute, c.nodes...)
 		ctx, asked := t.Context(), c.nodes[0]
-		c.submit(asked, service("web", 3))
-		c.submit(asked, service("old", 2))
-		c.submit(asked, service("kept", 2))
-		c.submit(asked, service("idle", 2))
-		c.settle(time.Minute, c.nodes...)
-		c.did(asked.agent.Scale(ctx, "web", 4, api.WriteOptions{}))
-		c.did(asked.agent.Stop(ctx, "idle", api.WriteOptions{}))
-		c.want["web"], c.want["idle"] = 4, 0
+		c.run(time.Minute, service("web", 3), service("old", 2), service("kept", 2), service("idle", 2))
+		c.scale(asked, "web", 4)
+		c.halt(asked, "idle")
 		c.settle(time.Minute, c.nodes...)
 		was, err := asked.agent.Job(ctx, "web")
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 
 		here, away := c.nodes[:2], c.nodes[2:]
 		c.pass(time.Second) // until the last changes are on all disks, and not only on those that acknowledged them
 		c.crash(away...)
 		c.settle(2*time.Minute, here...)
 		for _, name := range []string{"web", "old", "idle"} {
-			c.did(asked.agent.Remove(ctx, name, api.WriteOptions{}))
-			delete(c.want, name)
+			c.remove(asked, name)
 		}
 		for _, n := range away {
 			c.did(asked.agent.RemoveNode(ctx, n.name))
 		}
 		time.Sleep(retention + 2*time.Minute)
-		for _, n := range away {
-			n.start(false)
-		}
+		c.restartAll()
 		c.settle(2*time.Minute, c.nodes...)
 
 		for _, n := range away {
@@ -132,18 +119,15 @@ func TestClusterRestoresWhatWasSetAside(t *testing.T) {
 
 		// A job cannot be restored while another has its name. Once restored, it cannot be restored
 		// again, even after it was removed.
-		c.submit(asked, service("old", 1))
-		c.settle(time.Minute, c.nodes...) // so that all nodes know the new job
+		c.run(time.Minute, service("old", 1)) // so that all nodes know the new job
 		if e := c.refused(api.JobExists)(restore(away[1], api.Restoring{Job: "old"}, api.WriteOptions{})); e.Current == nil || e.Current.Replicas != 1 {
 			t.Errorf("the refusal names %+v as the current job, want the one with 1 replica", e.Current)
 		}
 		if got := c.asides(asked, away[1]); !got["old"].Taken {
 			t.Errorf("the list does not say that the name of old is taken: %+v", got)
 		}
-		c.did(asked.agent.Remove(ctx, "old", api.WriteOptions{}))
-		c.did(asked.agent.Remove(ctx, "web", api.WriteOptions{}))
-		delete(c.want, "old")
-		delete(c.want, "web")
+		c.remove(asked, "old")
+		c.remove(asked, "web")
 		c.settle(time.Minute, c.nodes...)
 		time.Sleep(retention + 2*time.Minute)
 		c.refused(api.JobNotFound)(restore(away[0], api.Restoring{Job: "web"}, api.WriteOptions{}))
@@ -172,9 +156,7 @@ func TestClusterForgetsWhatWasSetAside(t *testing.T) {
 		testkit.Must(t, os.MkdirAll(dir, 0o700))
 		for name, until := range map[string]time.Time{"old": c.now().Add(30 * time.Minute), "new": {}} {
 			b, err := json.Marshal(replica.Aside{Time: c.now().Add(-100 * 24 * time.Hour), Until: until, Records: []gossip.Record{{Key: core.JobPrefix + name}}})
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			testkit.Must(t, os.WriteFile(filepath.Join(dir, "aside-"+name+".json"), b, 0o600))
 		}
 		n.start(false)

@@ -1,9 +1,7 @@
 package peer_test
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -13,39 +11,15 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
-
-// within lets time pass until ok returns "", and returns how long that took. Until then, ok returns
-// what is missing. If that takes longer than limit, the test fails. what names the awaited state in
-// the failure.
-func (c *cluster) within(limit time.Duration, what string, ok func() string) time.Duration {
-	c.t.Helper()
-	begun := time.Now()
-	for {
-		why := ok()
-		if why == "" {
-			return time.Since(begun)
-		}
-		if time.Since(begun) > limit {
-			c.t.Fatalf("timed out after %v waiting until %s: %s", limit, what, why)
-		}
-		c.pass(50 * time.Millisecond)
-	}
-}
-
-// settle waits until nodes run exactly what is wanted. See unsettled.
-func (c *cluster) settle(limit time.Duration, nodes ...*node) time.Duration {
-	c.t.Helper()
-	return c.within(limit, "the cluster is settled", func() string { return c.unsettled(nodes...) })
-}
 
 // cutOff cuts off the first n nodes, and waits until both sides run all that is wanted.
 func (c *cluster) cutOff(n int) (left, right []*node) {
 	c.t.Helper()
 	c.settle(10*time.Second, c.nodes...)
 	left, right = c.nodes[:n], c.nodes[n:]
-	c.twice = true
-	c.net.Partition(names(left))
+	c.split(left)
 	c.settle(time.Minute, left...)
 	c.settle(time.Minute, right...)
 	return left, right
@@ -192,9 +166,7 @@ func (c *cluster) byID(id api.NodeID) *node {
 // containers lists the containers on n that have not exited.
 func (n *node) containers() []runtime.Container {
 	all, err := n.engine.List(n.c.t.Context())
-	if err != nil {
-		n.c.t.Fatal(err)
-	}
+	testkit.Must(n.c.t, err)
 	return slices.DeleteFunc(all, func(h runtime.Container) bool { return h.State == runtime.Exited })
 }
 
@@ -246,14 +218,20 @@ func (c *cluster) starts(since time.Time) []string {
 	return out
 }
 
+// wantStarts fails the test unless exactly that many tasks were started since a time.
+func (c *cluster) wantStarts(since time.Time, want int, what string) {
+	c.t.Helper()
+	if got := c.starts(since); len(got) != want {
+		c.t.Errorf("%s: tasks started: %v, want %d", what, got, want)
+	}
+}
+
 // noStarts waits, and fails the test if a task was started meanwhile.
 func (c *cluster) noStarts(wait time.Duration, what string) {
 	c.t.Helper()
 	begun := c.now()
 	time.Sleep(wait)
-	if got := c.starts(begun); len(got) > 0 {
-		c.t.Errorf("%s: tasks started within %v: %v, want none", what, wait, got)
-	}
+	c.wantStarts(begun, 0, what)
 }
 
 // checkHistory checks what must be true at all times. No node runs more than it has room for, or
@@ -328,57 +306,8 @@ func (c *cluster) placement() string {
 			out = append(out, fmt.Sprintf("%s %s", n.name, h.ID))
 		}
 	}
-	slices.SortFunc(out, cmp.Compare[string])
+	slices.Sort(out)
 	return strings.Join(out, ", ")
-}
-
-// service returns a job that the engines of the tests can run.
-func service(name string, replicas int) api.Job {
-	j := api.NewJob()
-	j.Name, j.Driver, j.Command, j.Replicas = name, "process", []string{"run"}, replicas
-	j.Resources = api.Resources{CPUs: 1000, Memory: 64 << 20}
-	return j
-}
-
-// submit asks n to create a job, which settle expects to run from then on.
-func (c *cluster) submit(n *node, j api.Job) api.Job {
-	c.t.Helper()
-	w, err := n.agent.Submit(c.t.Context(), j, api.WriteOptions{})
-	if err != nil {
-		c.t.Fatalf("submit job %s to %s: %v", j.Name, n.name, err)
-	}
-	if !w.Durable() && !c.twice {
-		c.t.Errorf("%s is on %d disks, want %d", j.Name, w.Disks, w.Wanted)
-	}
-	c.want[j.Name] = j.Replicas
-	if j.Type == api.BatchJob {
-		delete(c.want, j.Name)
-	}
-	c.frozen[j.Name] = j.OnPartition == "freeze"
-	return w.Job
-}
-
-// run submits jobs to the first node, and waits until their tasks run.
-func (c *cluster) run(limit time.Duration, jobs ...api.Job) time.Duration {
-	c.t.Helper()
-	for _, j := range jobs {
-		c.submit(c.nodes[0], j)
-	}
-	return c.settle(limit, c.nodes...)
-}
-
-// scale asks n for that many tasks of a job, which settle expects to run from then on.
-func (c *cluster) scale(n *node, job string, tasks int) {
-	c.t.Helper()
-	c.did(n.agent.Scale(c.t.Context(), job, tasks, api.WriteOptions{}))
-	c.want[job] = tasks
-}
-
-// remove asks n to remove a job, of which settle expects no tasks from then on.
-func (c *cluster) remove(n *node, job string) {
-	c.t.Helper()
-	c.did(n.agent.Remove(c.t.Context(), job, api.WriteOptions{}))
-	delete(c.want, job)
 }
 
 // restart ends the agents of nodes, and starts the next ones, one after the other.
@@ -388,24 +317,6 @@ func (c *cluster) restart(nodes ...*node) {
 		n.stop()
 		n.start(false)
 	}
-}
-
-// did fails the test if a request did not succeed.
-func (c *cluster) did(_ any, err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-}
-
-// coordinator returns the coordinator of a job, according to n.
-func (c *cluster) coordinator(n *node, job string) *node {
-	c.t.Helper()
-	j, err := n.agent.Job(c.t.Context(), job)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	return c.byID(j.Coordinator)
 }
 
 // rest returns all nodes except some.
@@ -420,9 +331,6 @@ func names(nodes []*node) []string {
 	}
 	return out
 }
-
-// sorted returns the keys of m in order.
-func sorted[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
 // difference lists the lines that only one of two tables has.
 func difference(a, b []string) string {

@@ -58,12 +58,8 @@ func (s shifted) Write(b []byte) (int, error) {
 func (c *cluster) clockIsOff(limit time.Duration, off bool, nodes ...*node) {
 	c.t.Helper()
 	for _, n := range nodes {
-		took := c.within(limit, fmt.Sprintf("%s reports its clock as off: %v", n.name, off), func() string {
-			if got := n.alarms(); strings.Contains(got, "clock_off") != off {
-				return "it reports the alarms " + strconv.Quote(got)
-			}
-			return ""
-		})
+		alarmed := func() bool { return strings.Contains(n.alarms(), "clock_off") }
+		took := c.within(limit, n.name+" reports whether its clock is off", is(alarmed, off))
 		c.t.Logf("%s reported it after %v", n.name, took)
 	}
 }
@@ -130,8 +126,7 @@ func TestClusterClocksOfTwoDiffer(t *testing.T) {
 		c.clockIsOff(90*time.Second, true, c.nodes...)
 		for i, n := range c.nodes {
 			c.refused(api.ClockOff)(n.agent.Submit(t.Context(), service("new", 1), api.WriteOptions{}))
-			c.did(n.agent.Scale(t.Context(), "web", 3+i, api.WriteOptions{}))
-			c.want["web"] = 3 + i
+			c.scale(n, "web", 3+i)
 			c.settle(time.Minute, c.nodes...)
 		}
 

@@ -28,13 +28,13 @@ func TestClusterSameTagNewImage(t *testing.T) {
 		ran := map[string]bool{}
 		for _, n := range c.nodes {
 			n.engine.Registry = registry
-			n.engine.Script = func(s runtime.Spec) fake.Behaviour {
-				mu.Lock()
-				defer mu.Unlock()
-				ran[s.Image] = true
-				return fake.Behaviour{}
-			}
 		}
+		c.play(func(s runtime.Spec) fake.Behaviour {
+			mu.Lock()
+			defer mu.Unlock()
+			ran[s.Image] = true
+			return fake.Behaviour{}
+		})
 		runs := func(what string, want ...string) {
 			t.Helper()
 			mu.Lock()
@@ -94,9 +94,7 @@ func TestClusterKeepsGenerations(t *testing.T) {
 			for _, n := range c.nodes {
 				n.stop()
 			}
-			for _, n := range c.nodes {
-				n.start(false)
-			}
+			c.restartAll()
 			c.settle(time.Minute, c.nodes...)
 		}
 		spec := service("web", 1)
@@ -111,9 +109,7 @@ func TestClusterKeepsGenerations(t *testing.T) {
 		}
 		files := func() []string {
 			all, err := filepath.Glob(filepath.Join(c.dir, "*", "generations", "*"))
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			return all
 		}
 		restart()

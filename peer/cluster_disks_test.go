@@ -16,13 +16,10 @@ func TestClusterOldDisk(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
-				ctx, o := t.Context(), api.WriteOptions{}
 				for _, name := range []string{"gone", "anew", "less", "more", "idle"} {
 					c.submit(c.nodes[0], service(name, 5))
 				}
-				batch := service("calc", 5)
-				batch.Type, batch.Command = api.BatchJob, []string{"batch"}
-				c.submit(c.nodes[0], batch)
+				c.submit(c.nodes[0], batch("calc", 5))
 				c.within(10*time.Second, "thirty tasks run", c.exactly(30, c.nodes))
 				away := c.nodes[4]
 				disk := away.copyDisk()
@@ -32,13 +29,11 @@ func TestClusterOldDisk(t *testing.T) {
 				if how.wiped {
 					disk = nil
 				}
-				c.did(c.nodes[0].agent.Remove(ctx, "gone", o))
-				c.did(c.nodes[1].agent.Remove(ctx, "anew", o))
-				c.did(c.nodes[2].agent.Stop(ctx, "idle", o))
-				c.did(c.nodes[3].agent.Scale(ctx, "less", 1, o))
-				c.did(c.nodes[3].agent.Scale(ctx, "more", 7, o))
-				c.want["less"], c.want["more"], c.want["idle"] = 1, 7, 0
-				delete(c.want, "gone")
+				c.remove(c.nodes[0], "gone")
+				c.remove(c.nodes[1], "anew")
+				c.halt(c.nodes[2], "idle")
+				c.scale(c.nodes[3], "less", 1)
+				c.scale(c.nodes[3], "more", 7)
 				anew := service("anew", 2)
 				anew.Env["V"] = "2"
 				c.submit(c.nodes[2], anew)
@@ -56,14 +51,8 @@ func TestClusterOldDisk(t *testing.T) {
 				back := c.now()
 				c.settle(time.Second, c.nodes...)
 				c.quiet(time.Minute, "after the node returned")
-				for _, n := range c.nodes {
-					if j, err := n.agent.Job(ctx, "calc"); err != nil || j.Status.State != api.JobComplete {
-						t.Errorf("%s says that calc is %+v, %v, want it complete", n.name, j.Status, err)
-					}
-				}
-				if got := c.starts(back); len(got) > 0 {
-					t.Errorf("tasks started: %v, want none", got)
-				}
+				c.holds("the batch job is complete", jobIs(c.nodes, "calc", func(j api.Job) bool { return j.Status.State == api.JobComplete }))
+				c.wantStarts(back, 0, "after the node returned")
 			})
 		})
 	}

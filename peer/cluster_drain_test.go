@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
@@ -24,33 +23,18 @@ func TestClusterDrain(t *testing.T) {
 		had := runs("web", victim)
 		begun := c.now()
 		c.did(c.rest(victim)[0].agent.DrainNode(t.Context(), victim.name, api.Draining{}))
-		empty := func() string {
-			if got := len(victim.containers()); got > 0 {
-				return fmt.Sprintf("%d containers are left", got)
-			}
-			return ""
-		}
+		empty := c.exactly(0, []*node{victim})
 		took := c.within(time.Minute, "the node is drained", empty)
 		t.Logf("%d tasks moved in %v", had, took)
 		if low, high, _ := c.extremes("web", begun); low < 10 || high > 12 || len(c.starts(begun)) != had {
 			t.Errorf("%d to %d copies ran, tasks started: %v; want 10 to 12 copies and %d starts", low, high, c.starts(begun), had)
 		}
 		c.noStarts(time.Minute, "after the drain")
-		victim.stop()
-		victim.start(false)
-		c.within(30*time.Second, "the node is back, and all see it drained", func() string {
-			for _, n := range c.nodes {
-				if v, err := n.agent.Node(t.Context(), victim.name); err != nil || v.Status != api.NodeDrained {
-					return fmt.Sprintf("%s sees it as %s, %v", n.name, v.Status, err)
-				}
-			}
-			return ""
-		})
+		c.restart(victim)
+		c.within(30*time.Second, "the node is back, and all see it drained", nodeIs(c.nodes, victim.name, func(n api.Node) bool { return n.Status == api.NodeDrained }))
 		c.submit(victim, service("api", 10))
 		c.within(30*time.Second, "twenty tasks run", c.exactly(20, c.nodes))
-		if why := empty(); why != "" {
-			t.Error(why)
-		}
+		c.holds("the drained node gets no new tasks", empty)
 		c.did(victim.agent.ResumeNode(t.Context(), "self"))
 		c.settle(30*time.Second, c.nodes...)
 		c.noStarts(time.Minute, "after the resume")
@@ -74,9 +58,7 @@ func TestClusterDrainAndResumeAtOnce(t *testing.T) {
 		}
 		asked.Wait()
 		for _, do := range []func(context.Context, string) (api.Node, error){victim.agent.CordonNode, victim.agent.drain, victim.agent.ResumeNode} {
-			if _, err := do(t.Context(), "self"); err != nil {
-				t.Fatal(err)
-			}
+			c.did(do(t.Context(), "self"))
 		}
 		c.within(10*time.Second, "all nodes see it ready", c.seen(victim, func(n api.Node) bool { return n.Status == api.NodeReady && !n.Cordoned }))
 	})
@@ -91,9 +73,7 @@ func (a *agent) drain(ctx context.Context, id string) (api.Node, error) {
 // stops, and runs again when there is room.
 func TestClusterDrainWithin(t *testing.T) {
 	inCluster(t, 2, eightCPUs, func(t *testing.T, c *cluster) {
-		j := service("web", 12)
-		j.Resources.CPUs = 1000
-		c.run(10*time.Second, j)
+		c.run(10*time.Second, service("web", 12))
 		victim, other := c.nodes[0], c.nodes[1]
 		minute := api.Duration(time.Minute)
 		c.did(other.agent.DrainNode(t.Context(), victim.name, api.Draining{Timeout: &minute}))
@@ -107,23 +87,9 @@ func TestClusterDrainWithin(t *testing.T) {
 		}
 		c.did(other.agent.ResumeNode(t.Context(), victim.name))
 		c.settle(10*time.Second, c.nodes...)
-		late := api.Duration(-1)
-		if _, err := other.agent.DrainNode(t.Context(), victim.name, api.Draining{Timeout: &late}); api.CodeOf(err) != api.Invalid {
-			t.Errorf("a timeout below 0: %v, want %s", err, api.Invalid)
-		}
+		negative := api.Duration(-1)
+		c.refused(api.Invalid)(other.agent.DrainNode(t.Context(), victim.name, api.Draining{Timeout: &negative}))
 	})
-}
-
-// script sets how all tasks behave from now on.
-func (c *cluster) script(b fake.Behaviour) {
-	c.play(func(runtime.Spec) fake.Behaviour { return b })
-}
-
-// play sets how tasks behave from now on, by what they run.
-func (c *cluster) play(script func(runtime.Spec) fake.Behaviour) {
-	for _, n := range c.nodes {
-		n.engine.Script = script
-	}
 }
 
 // A batch task must not run twice at once. So when its node drains, the task first stops there, and
@@ -134,9 +100,7 @@ func TestClusterDrainBatch(t *testing.T) {
 		t.Run(fmt.Sprintf("cut=%t", cut), func(t *testing.T) {
 			inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
 				c.script(fake.Behaviour{Ends: true, RunFor: time.Minute, StopTakes: 2 * time.Second})
-				j := service("calc", 2)
-				j.Type = api.BatchJob
-				c.submit(c.nodes[0], j)
+				c.submit(c.nodes[0], batch("calc", 2))
 				c.within(10*time.Second, "both tasks run", c.exactly(2, c.nodes))
 				time.Sleep(10 * time.Second)
 				first := c.coordinator(c.nodes[0], "calc")
@@ -167,15 +131,7 @@ func TestClusterLeave(t *testing.T) {
 		begun := c.now()
 		had := runs("web", gone)
 		testkit.Must(t, gone.agent.Leave(t.Context(), false))
-		c.within(2*time.Minute, "its agent has ended", func() string {
-			select {
-			case <-gone.agent.done:
-				return ""
-			default:
-				return fmt.Sprintf("%d tasks are left", runs("web", gone))
-			}
-		})
-		gone.agent = nil
+		c.left(2*time.Minute, gone)
 		c.settle(30*time.Second, c.nodes[:3]...)
 		if low, _, _ := c.extremes("web", begun); low < 8 || len(c.starts(begun)) != had {
 			t.Errorf("at least %d copies ran, tasks started: %v; want 8, and %d starts", low, c.starts(begun), had)

@@ -1,7 +1,6 @@
 package peer_test
 
 import (
-	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -34,9 +33,8 @@ func TestClusterEngineHangs(t *testing.T) {
 // start than it allows does not run, until the engines are faster again.
 func TestClusterEnginesFail(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
-		broken := errors.New("no space left on device")
 		for _, n := range c.nodes[:2] {
-			n.mood.set(false, time.Second, broken)
+			n.mood.set(false, time.Second, errNoSpace)
 		}
 		took := c.run(2*time.Minute, service("web", 10))
 		t.Logf("the job was placed on the other nodes in %v", took)
@@ -45,17 +43,13 @@ func TestClusterEnginesFail(t *testing.T) {
 		}
 		slow := service("slow", 4)
 		slow.StartTimeout = api.Duration(10 * time.Second)
-		for _, n := range c.nodes {
-			n.mood.set(false, 15*time.Second, nil)
-		}
+		c.slow(15 * time.Second)
 		c.submit(c.nodes[1], slow)
 		c.pass(90 * time.Second)
 		if got := runs("slow", c.nodes...); got > 0 {
 			t.Errorf("%d tasks run although they take too long to start", got)
 		}
-		for _, n := range c.nodes {
-			n.mood.set(false, 0, nil)
-		}
+		c.slow(0)
 		took = c.settle(10*time.Minute, c.nodes...)
 		t.Logf("the slow job runs %v after the engines work again", took)
 		c.quiet(time.Minute, "after the engines work again")
@@ -66,9 +60,7 @@ func TestClusterEnginesFail(t *testing.T) {
 // end each task runs once.
 func TestClusterKillWhileStarting(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
-		for _, n := range c.nodes {
-			n.mood.set(false, 5*time.Second, nil)
-		}
+		c.slow(5 * time.Second)
 		c.twice = true // a node can die before the others learn what it has accepted
 		for i := range 8 {
 			c.submit(c.nodes[i%5], service(fmt.Sprintf("job%d", i), 3))

@@ -126,3 +126,22 @@ func (h *handle) Logs(ctx context.Context, id string, o api.LogOptions, each fun
 	}
 	return h.Driver.Logs(ctx, id, o, each)
 }
+
+// slow makes all starts and stops take that long from now on.
+func (c *cluster) slow(takes time.Duration) {
+	for _, n := range c.nodes {
+		n.mood.set(false, takes, nil)
+	}
+}
+
+// script sets how all tasks behave from now on.
+func (c *cluster) script(b fake.Behaviour) {
+	c.play(func(runtime.Spec) fake.Behaviour { return b })
+}
+
+// play sets how tasks behave from now on, by what they run.
+func (c *cluster) play(script func(runtime.Spec) fake.Behaviour) {
+	for _, n := range c.nodes {
+		n.engine.Script = script
+	}
+}

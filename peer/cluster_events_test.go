@@ -17,13 +17,11 @@ import (
 
 // replay is the state of the cluster as the events of one node describe it.
 type replay struct {
-	mu     sync.Mutex               // guards the other fields
-	tasks  map[string]api.EventType // the last event of each task
-	nodes  map[string]api.EventType // the last event of each node, by name
-	uids   map[string]string        // uid → type and message
-	twice  []string                 // messages of events that came more than once
-	resets int
-	last   string // id of the last event
+	mu    sync.Mutex               // guards the other fields
+	tasks map[string]api.EventType // the last event of each task
+	nodes map[string]api.EventType // the last event of each node, by name
+	uids  map[string]string        // uid → type and message
+	twice []string                 // messages of events that came more than once
 }
 
 // replayOf follows the events of n until the test ends.
@@ -46,11 +44,8 @@ func (c *cluster) replayOf(n *node) *replay {
 func (r *replay) take(e api.Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.last = e.ID
 	family, _, _ := strings.Cut(string(e.Type), ".")
 	switch {
-	case e.Type == api.EventReset:
-		r.resets++
 	case family == "task":
 		if e.Type != api.EventTaskSuperseded {
 			r.tasks[e.Task] = e.Type
@@ -67,13 +62,11 @@ func (r *replay) take(e api.Event) {
 	r.uids[e.UID] = string(e.Type) + " " + e.Message
 }
 
-func (r *replay) of(what string) (map[string]api.EventType, []string) {
+// state returns copies of the fields with these names.
+func (r *replay) state() (tasks, nodes map[string]api.EventType, twice []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if what == "nodes" {
-		return maps.Clone(r.nodes), slices.Clone(r.twice)
-	}
-	return maps.Clone(r.tasks), slices.Clone(r.twice)
+	return maps.Clone(r.tasks), maps.Clone(r.nodes), slices.Clone(r.twice)
 }
 
 // has returns the messages of all events of a type, sorted.
@@ -123,25 +116,17 @@ func TestClusterEvents(t *testing.T) {
 		victim.start(false)
 		c.settle(30*time.Second, c.nodes...)
 		c.did(c.nodes[0].agent.DrainNode(t.Context(), "n2", api.Draining{}))
-		c.within(time.Minute, "n2 is drained", func() string {
-			n, err := c.nodes[0].agent.Node(t.Context(), "n2")
-			if err != nil || n.Status != api.NodeDrained {
-				return fmt.Sprint(n.Status, err)
-			}
-			return ""
-		})
-		c.did(c.nodes[1].agent.Scale(t.Context(), "web", 4, api.WriteOptions{}))
-		delete(c.want, "web")
+		c.within(time.Minute, "n2 is drained", nodeIs(c.nodes[:1], "n2", func(n api.Node) bool { return n.Status == api.NodeDrained }))
+		c.scale(c.nodes[1], "web", 4)
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
 		for i, r := range all {
-			tasks, twice := r.of("tasks")
+			tasks, nodes, twice := r.state()
 			want := map[string]api.EventType{"web.0": api.EventTaskRunning, "web.1": api.EventTaskRunning, "web.2": api.EventTaskRunning,
 				"web.3": api.EventTaskRunning, "web.4": api.EventTaskStopped, "web.5": api.EventTaskStopped}
 			if !maps.Equal(tasks, want) {
 				t.Errorf("the last events of the tasks on %s are %v", c.nodes[i].name, tasks)
 			}
-			nodes, _ := r.of("nodes")
 			delete(nodes, c.nodes[i].name)
 			if nodes["n3"] != api.EventNodeReady || i != 2 && nodes["n2"] != api.EventNodeDrained {
 				t.Errorf("the last events of the nodes on %s are %v", c.nodes[i].name, nodes)
@@ -176,10 +161,8 @@ func TestClusterWaits(t *testing.T) {
 		heard := make(chan string, 1)
 		go func() { heard <- asked.Revision(ctx, "api", known) }()
 		time.Sleep(30 * time.Second)
-		select {
-		case <-heard:
-			t.Error("a client woke up although nothing had changed")
-		default:
+		if len(heard) > 0 {
+			t.Fatal("a client woke up although nothing had changed")
 		}
 		c.scale(c.nodes[1], "api", 2)
 		begun := time.Now()
@@ -221,17 +204,15 @@ func TestClusterIsolatedEvents(t *testing.T) {
 		c.run(10*time.Second, service("web", 3))
 		alone := c.nodes[1]
 		r := c.replayOf(alone)
-		c.twice = true
-		c.net.Partition(names([]*node{alone}))
+		c.split([]*node{alone})
 		c.settle(time.Minute, alone)
 		if got := r.has(api.EventNodeIsolated); len(got) != 1 {
 			t.Errorf("the node that was cut off reports %q, want one event", got)
 		}
-		c.net.Heal()
+		c.heal()
 		c.settle(time.Minute, c.nodes...)
 		time.Sleep(30 * time.Second)
-		tasks, _ := r.of("tasks")
-		nodes, twice := r.of("nodes")
+		tasks, nodes, twice := r.state()
 		for _, n := range c.nodes {
 			if nodes[n.name] != api.EventNodeReady {
 				t.Errorf("after the partition the last event of %s is %s", n.name, nodes[n.name])
@@ -252,19 +233,14 @@ func TestClusterIsolatedEvents(t *testing.T) {
 func TestClusterEventsNameTokens(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
 		ctx := api.WithCaller(t.Context(), api.Token{Name: "boss", Role: api.AdminRole})
-		a, zone := c.nodes[0].agent, "eu"
-		c.did(a.LabelNode(ctx, "n1", api.LabelChange{"zone": &zone}))
+		a := c.nodes[0].agent
+		c.did(a.LabelNode(ctx, "n1", api.LabelChange{"zone": new("eu")}))
 		testkit.Must(t, a.SetSecret(ctx, "pin", []byte("hunter2")))
 		c.did(a.CreateToken(ctx, api.TokenRequest{Name: "ci", Role: api.ReadRole}))
 		c.did(a.Submit(ctx, service("web", 1), api.WriteOptions{}))
 		victim := c.nodes[1]
 		c.crash(victim)
-		c.within(time.Minute, "n1 is removed", func() string {
-			if _, err := a.RemoveNode(ctx, "n1"); err != nil {
-				return err.Error()
-			}
-			return ""
-		})
+		c.within(time.Minute, "n1 is removed", func() string { return failure(a.RemoveNode(ctx, "n1")) })
 		time.Sleep(5 * time.Second)
 		want := []api.EventType{api.EventNodeChanged, api.EventSecretSet, api.EventTokenCreated, api.EventJobCreated, api.EventNodeLeft}
 		for _, n := range c.rest(victim) {

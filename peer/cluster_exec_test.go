@@ -46,13 +46,10 @@ func TestClusterExec(t *testing.T) {
 				t.Errorf("%s: got %v, want %s with %q", want.name, err, want.code, want.text)
 			}
 		}
-		c.did(c.nodes[0].agent.Stop(t.Context(), "db", api.WriteOptions{}))
-		c.want["db"] = 0
+		c.halt(c.nodes[0], "db")
 		c.settle(10*time.Second, c.nodes...)
-		_, err := c.exec(c.nodes[2], "db.0", "", "date")
-		var e *api.Error
-		if !errors.As(err, &e) || e.Code != api.NotRunning || e.Hint != "orch restart db starts the job" {
-			t.Errorf("in a stopped task: got %#v, want how to start it", err)
+		if e := c.refused(api.NotRunning)(c.exec(c.nodes[2], "db.0", "", "date")); e.Hint != "orch restart db starts the job" {
+			t.Errorf("in a stopped task: got %#v, want how to start it", e)
 		}
 	})
 }
@@ -66,22 +63,16 @@ func TestClusterExecWithoutTheNode(t *testing.T) {
 		c.run(10*time.Second, j)
 		there := c.ownerOf("web.2")
 		from := c.rest(there)[0]
-		ended := make(chan error, 1)
-		begun := make(chan struct{})
-		go func() {
-			_, err := from.agent.Exec(t.Context(), "web.2", api.Exec{Command: []string{"wait"}}, api.ExecClient{Stdout: closer(begun), Stderr: closer(begun)})
-			ended <- err
-		}()
-		<-begun
+		ended := from.execWait(t.Context(), "web.2")
 		c.crash(there)
 		c.want["web"] = 2
 		if err := <-ended; api.CodeOf(err) != api.NodeUnreachable {
 			t.Errorf("a node that dies: got %v, want %s", err, api.NodeUnreachable)
 		}
 		c.says("web.2", func(t api.Task) bool { return t.State == api.Lost })
-		begunAgain := time.Now()
-		if _, err := c.exec(from, "web.2", "", "date"); api.CodeOf(err) != api.NodeUnreachable || time.Since(begunAgain) > time.Second {
-			t.Errorf("a dead node: got %v after %v, want %s at once", err, time.Since(begunAgain), api.NodeUnreachable)
+		begun := time.Now()
+		if _, err := c.exec(from, "web.2", "", "date"); api.CodeOf(err) != api.NodeUnreachable || time.Since(begun) > time.Second {
+			t.Errorf("a dead node: got %v after %v, want %s at once", err, time.Since(begun), api.NodeUnreachable)
 		}
 	})
 }
@@ -92,17 +83,24 @@ func TestClusterExecClientGone(t *testing.T) {
 		c.run(10*time.Second, service("web", 1))
 		from := c.rest(c.ownerOf("web.0"))[0]
 		ctx, cancel := context.WithCancel(t.Context())
-		begun, ended := make(chan struct{}), make(chan error, 1)
-		go func() {
-			_, err := from.agent.Exec(ctx, "web", api.Exec{Command: []string{"wait"}}, api.ExecClient{Stdout: closer(begun), Stderr: closer(begun)})
-			ended <- err
-		}()
-		<-begun
+		ended := from.execWait(ctx, "web")
 		cancel()
 		if err := <-ended; !errors.Is(err, context.Canceled) {
 			t.Errorf("got %v, want %v", err, context.Canceled)
 		}
 	})
+}
+
+// execWait runs a command that does not end by itself, and returns when it has begun. The channel gets
+// the result of the call.
+func (n *node) execWait(ctx context.Context, name string) <-chan error {
+	begun, ended := make(closer), make(chan error, 1)
+	go func() {
+		_, err := n.agent.Exec(ctx, name, api.Exec{Command: []string{"wait"}}, api.ExecClient{Stdout: begun, Stderr: begun})
+		ended <- err
+	}()
+	<-begun
+	return ended
 }
 
 // closer is closed by the first write.

@@ -1,13 +1,13 @@
 package peer_test
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // Explain says why a task moved: which node failed, and on which nodes the task ran before. It can
@@ -42,9 +42,7 @@ func TestClusterExplainsAMove(t *testing.T) {
 		if before, err := asked.agent.Auction(t.Context(), id, 1); err != nil || before.ID != first.ID {
 			t.Errorf("the previous auction is %s, %v; want %s", before.ID, err, first.ID)
 		}
-		if _, err := asked.agent.Auction(t.Context(), id, 2); api.CodeOf(err) != api.AuctionExpired {
-			t.Errorf("the auction before that: %v, want %s", err, api.AuctionExpired)
-		}
+		c.refused(api.AuctionExpired)(asked.agent.Auction(t.Context(), id, 2))
 
 		keeper := c.byID(last(t, asked, id).Auctioneer)
 		if keeper == asked || keeper == c.ownerOf(id) {
@@ -63,9 +61,7 @@ func TestClusterExplainsAMove(t *testing.T) {
 func last(t *testing.T, n *node, id string) api.Sheet {
 	t.Helper()
 	sheet, err := n.agent.Auction(t.Context(), id, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return sheet
 }
 
@@ -77,21 +73,13 @@ func TestClusterExplainsWhatWaits(t *testing.T) {
 		j.Resources.Memory = 64 << 30
 		c.submit(c.nodes[0], j)
 		delete(c.want, "big")
-		c.within(20*time.Second, "every node explains why big does not run", func() string {
-			for _, n := range c.nodes {
-				e, err := n.agent.Explain(t.Context(), "big")
-				if err != nil || len(e.Tasks) != 2 || len(e.Refusals) != 1 || len(e.Refusals[0].Nodes) != 3 || !slices.Equal(e.Refusals[0].Slots, []int{0, 1}) {
-					return fmt.Sprintf("%s explains %+v, %v", n.name, e, err)
-				}
-				if j, err := n.agent.Job(t.Context(), "big"); err != nil || !strings.HasPrefix(j.Status.Reason, "big.0: needs 64GiB; ") {
-					return fmt.Sprintf("%s says about the job %+v, %v", n.name, j.Status, err)
-				}
-				if want := "needs 64GiB; the best is n0 with 8GiB free of 8GiB (never fits on any node here)"; e.Tasks[1].Task.Reason != want {
-					return fmt.Sprintf("%s says %q, want %q", n.name, e.Tasks[1].Task.Reason, want)
-				}
-			}
-			return ""
-		})
+		c.within(20*time.Second, "every node explains why big does not run", allOf(
+			shows(c.nodes, (*agent).Explain, "big", func(e api.Explanation) bool {
+				return len(e.Tasks) == 2 && len(e.Refusals) == 1 && len(e.Refusals[0].Nodes) == 3 && slices.Equal(e.Refusals[0].Slots, []int{0, 1}) &&
+					e.Tasks[1].Task.Reason == "needs 64GiB; the best is n0 with 8GiB free of 8GiB (never fits on any node here)"
+			}),
+			jobIs(c.nodes, "big", func(j api.Job) bool { return strings.HasPrefix(j.Status.Reason, "big.0: needs 64GiB; ") }),
+		))
 		c.did(c.nodes[0].agent.Remove(t.Context(), "big", api.WriteOptions{}))
 		many := service("many", 130)
 		many.Resources = api.Resources{CPUs: 100, Memory: 1 << 20}

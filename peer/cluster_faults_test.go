@@ -1,11 +1,11 @@
 package peer_test
 
 import (
-	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"testing/synctest"
+
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // These functions change the network, and note that for the checks.
@@ -59,21 +59,15 @@ func (n *node) copyDisk() []byte {
 // lost everything but the node's key.
 func (n *node) startFrom(disk []byte) {
 	n.c.t.Helper()
-	if n.old != nil {
-		<-n.old
-	}
+	n.ended()
 	n.c.twice = true // it may start an attempt again that it does not remember
 	n.c.died(n)
 	clear(n.c.complete[n])
 	if disk != nil {
 		n.restore(disk)
-		n.start(false)
-		return
-	}
-	for _, name := range []string{"table.db", "peers.json"} {
-		if err := os.Remove(filepath.Join(n.path, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			n.c.t.Fatal(err)
-		}
+	} else {
+		testkit.Must(n.c.t, os.RemoveAll(filepath.Join(n.path, "table.db")))
+		testkit.Must(n.c.t, os.RemoveAll(filepath.Join(n.path, "peers.json")))
 	}
 	n.start(false)
 }

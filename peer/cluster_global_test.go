@@ -29,26 +29,20 @@ func TestClusterGlobalJob(t *testing.T) {
 		for _, n := range c.nodes {
 			script(n)
 		}
-		j := service("agent", 1)
-		j.Type, j.Driver, j.Image, j.Command = api.GlobalJob, "docker", "agent", []string{"run"}
+		j := container("agent", "agent", 1)
+		j.Type = api.GlobalJob
 		c.submit(c.nodes[0], j)
-		running := func(wanted int, state api.JobState) {
+		running := func(wanted int) {
 			t.Helper()
-			c.within(2*time.Minute, "the job runs where it may", func() string {
-				for _, n := range c.live() {
-					job, err := n.agent.Job(t.Context(), "agent")
-					if err != nil || job.Status.State != state || job.Status.Running != wanted || job.Status.Wanted != wanted {
-						return n.name + ": " + string(job.Status.State) + " " + job.Status.Reason
-					}
-				}
-				return ""
-			})
+			c.within(2*time.Minute, "the job runs where it may", jobIs(c.live(), "agent", func(j api.Job) bool {
+				return j.Status.State == api.JobRunning && j.Status.Running == wanted && j.Status.Wanted == wanted
+			}))
 		}
-		running(2, api.JobRunning)
+		running(2)
 		joined := c.add(eightCPUs)
 		script(joined)
 		joined.start(false)
-		running(3, api.JobRunning)
+		running(3)
 		for _, n := range c.nodes {
 			if got, want := runs("agent", n), 1; got != want && n != other || got != 0 && n == other {
 				t.Errorf("%s runs %d tasks", n.name, got)
@@ -58,16 +52,9 @@ func TestClusterGlobalJob(t *testing.T) {
 		spoiled = true
 		j.Command = []string{"run", "badly"}
 		c.did(c.nodes[0].agent.Put(t.Context(), j, api.WriteOptions{}))
-		c.within(2*time.Minute, "the job goes back", func() string {
-			if job, err := c.nodes[1].agent.Job(t.Context(), "agent"); err != nil || job.RolledBack == nil {
-				return "it has not gone back"
-			}
-			return ""
-		})
-		running(3, api.JobRunning)
+		c.within(2*time.Minute, "the job goes back", jobIs(c.nodes[1:2], "agent", func(j api.Job) bool { return j.RolledBack != nil }))
+		running(3)
 
-		if _, err := c.nodes[0].agent.Scale(t.Context(), "agent", 5, api.WriteOptions{}); api.CodeOf(err) != api.NotScalable {
-			t.Errorf("scaling: got %v, want %s", err, api.NotScalable)
-		}
+		c.refused(api.NotScalable)(c.nodes[0].agent.Scale(t.Context(), "agent", 5, api.WriteOptions{}))
 	})
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/serf/serf"
-	libp2ppeer "github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-msgio"
 
 	"github.com/exitae337/orchestergo/api"
@@ -25,9 +24,7 @@ func (c *cluster) gossiper() *serf.Serf {
 	c.t.Helper()
 	nd := c.net.Node("gossiper")
 	tr, err := nd.Transport()
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, err)
 	conf := serf.DefaultConfig()
 	conf.NodeName = "gossiper"
 	conf.Logger = log.New(io.Discard, "", 0)
@@ -36,11 +33,9 @@ func (c *cluster) gossiper() *serf.Serf {
 	list.SecretKey, list.Label, list.Logger = c.secret.GossipKey(), "orch", conf.Logger
 	conf.MemberlistConfig = list
 	s, err := serf.Create(conf)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, err)
 	c.t.Cleanup(func() { _ = s.Shutdown() })
-	if _, err := s.Join([]string{fmt.Sprintf("%s:%d", c.net.Node(c.nodes[0].name).Addr(), memnet.GossipPort)}, true); err != nil {
+	if _, err := s.Join([]string{c.nodes[0].address()}, true); err != nil {
 		c.t.Fatal(err)
 	}
 	return s
@@ -73,18 +68,9 @@ func TestClusterGoodbyeForAnother(t *testing.T) {
 		liar := c.rest(victim, boss)[0]
 		_, boot, _ := strings.Cut(c.known(c.gossiper(), victim, serf.StatusAlive), ".")
 		bye, err := json.Marshal(map[string]any{"op": "bye", "boot": boot, "for": time.Minute})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		for _, to := range c.rest(victim, liar) {
-			id, err := libp2ppeer.Decode(string(to.id))
-			if err != nil {
-				t.Fatal(err)
-			}
-			s, err := liar.agent.host.NewStream(t.Context(), id, "/orch/data/1")
-			if err != nil {
-				t.Fatal(err)
-			}
+			s := liar.stream(to)
 			testkit.Must(t, msgio.NewVarintWriter(s).WriteMsg(bye))
 			_, _ = io.Copy(io.Discard, s)
 		}
@@ -107,20 +93,11 @@ func TestClusterLeaveForAnother(t *testing.T) {
 		begun := c.now()
 		testkit.Must(t, liar.RemoveFailedNode(name))
 		c.pass(time.Minute)
-		if got := c.starts(begun); len(got) > 0 {
-			t.Errorf("tasks started after a false report that the node left: %v, want none", got)
-		}
+		c.wantStarts(begun, 0, "after a false report that the node left")
 		victim.start(false)
 		c.settle(30*time.Second, c.nodes...)
 		testkit.Must(t, victim.agent.Leave(t.Context(), false))
 		c.left(time.Minute, victim)
-		c.within(10*time.Second, "all nodes know that the node left", func() string {
-			for _, n := range c.rest(victim) {
-				if v, err := n.agent.Node(t.Context(), string(victim.id)); err != nil || v.Status != api.NodeLeft {
-					return fmt.Sprintf("%s sees it as %s, %v", n.name, v.Status, err)
-				}
-			}
-			return ""
-		})
+		c.within(10*time.Second, "all nodes know that the node left", nodeIs(c.rest(victim), string(victim.id), func(n api.Node) bool { return n.Status == api.NodeLeft }))
 	})
 }

@@ -26,14 +26,9 @@ func TestClusterHealth(t *testing.T) {
 			if err != nil || !owner.engine.SetHealth(task.ContainerID, health, report) {
 				t.Fatalf("the container of %+v does not run (%v)", task, err)
 			}
-			c.within(10*time.Second, "all nodes say that it is "+string(health), func() string {
-				for _, n := range c.nodes {
-					if task, err := n.agent.Task(t.Context(), "web.0"); err != nil || task.Health != string(health) || task.HealthReport != report {
-						return fmt.Sprintf("%s says %q (%s), %v", n.name, task.Health, task.HealthReport, err)
-					}
-				}
-				return ""
-			})
+			c.within(10*time.Second, "all nodes say that it is "+string(health), taskIs(c.nodes, "web.0", func(task api.Task) bool {
+				return task.Health == string(health) && task.HealthReport == report
+			}))
 		}
 		is(runtime.HealthStarting, "")
 		is(runtime.Healthy, "")

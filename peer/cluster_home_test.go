@@ -2,7 +2,6 @@ package peer_test
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -15,8 +14,7 @@ import (
 
 // database returns a job whose tasks write to a directory of their node.
 func database(replicas int) api.Job {
-	j := service("pg", replicas)
-	j.Driver, j.Image, j.Command = "docker", "postgres", []string{"run"}
+	j := container("pg", "postgres", replicas)
 	j.Volumes = []api.Volume{{Source: "/d/pg", Target: "/data"}}
 	return j
 }
@@ -42,19 +40,6 @@ func (c *cluster) alone(job string, stays bool) {
 			running[slot], home[slot] = h.ID, h.Labels.Node
 		}
 	}
-}
-
-// says waits until ok returns true for the task id as every node reports it.
-func (c *cluster) says(id string, ok func(api.Task) bool) {
-	c.t.Helper()
-	c.within(time.Minute, "all nodes report the expected state of "+id, func() string {
-		for _, n := range c.live() {
-			if task, err := n.agent.Task(c.t.Context(), id); err != nil || !ok(task) {
-				return fmt.Sprintf("%s says that the task is %s on %s, reason %q, stays %q, %v", n.name, task.State, task.NodeName, task.Reason, task.Stays, err)
-			}
-		}
-		return ""
-	})
 }
 
 // A task that writes to a directory of its node runs only there, one copy at a time, through
@@ -109,21 +94,18 @@ func TestClusterFindsDataAgain(t *testing.T) {
 		c.alone("pg", true)
 
 		other := c.rest(owner)[0]
-		if _, err := other.agent.MoveTask(t.Context(), "pg.0", api.Moving{}); api.CodeOf(err) != api.NotMovable {
-			t.Errorf("moving the task without naming a node, while the node with its data is alive: %v, want not_movable", err)
-		}
+		// While the node with its data is alive, a move has to name a node.
+		c.refused(api.NotMovable)(other.agent.MoveTask(t.Context(), "pg.0", api.Moving{}))
 		c.did(other.agent.MoveTask(t.Context(), "pg.0", api.Moving{Node: other.name}))
 		c.says("pg.0", func(t api.Task) bool { return t.State == api.Running && t.Node == other.id && t.Home == other.id })
 
 		c.crash(other)
 		c.says("pg.0", func(t api.Task) bool { return strings.Contains(t.Reason, "has been away since") })
-		there := c.nodes[slices.IndexFunc(c.nodes, func(n *node) bool { return n != owner && n != other })]
-		_, err := owner.agent.MoveTask(t.Context(), "pg.0", api.Moving{})
-		refused := new(api.Error)
-		errors.As(err, &refused)
+		there := c.rest(owner, other)[0]
+		refused := c.refused(api.NotMovable)(owner.agent.MoveTask(t.Context(), "pg.0", api.Moving{}))
 		for _, want := range []string{owner.name + " has an old copy of its data (/d/pg), last used ", "orch move pg.0 " + owner.name + " starts it with that copy", "orch move pg.0 " + there.name + " starts it without"} {
 			if !strings.Contains(refused.Detail+"; "+refused.Hint, want) {
-				t.Errorf("moving the task to any node, although one has old data: %v (%s), want %q", err, refused.Hint, want)
+				t.Errorf("moving the task to any node, although one has old data: %v (%s), want %q", refused, refused.Hint, want)
 			}
 		}
 		c.did(owner.agent.MoveTask(t.Context(), "pg.0", api.Moving{Node: there.name}))
@@ -151,8 +133,8 @@ func failedStartBindsNothing(t *testing.T, v api.Volume) {
 	inClusterOf(t, "docker", 2, eightCPUs, func(t *testing.T, c *cluster) {
 		job := database(1)
 		job.Resources.CPUs, job.Volumes = 6000, []api.Volume{v}
-		first := service("web", 1) // leaves room for pg on one node only
-		first.Driver, first.Image, first.Resources.CPUs = "docker", "web", 6000
+		first := container("web", "web", 1) // leaves room for pg on one node only
+		first.Resources.CPUs = 6000
 		c.run(30*time.Second, first)
 		full := c.ownerOf("web.0")
 		broken := c.rest(full)[0]
@@ -200,8 +182,8 @@ func TestClusterFetchesBeforeItStops(t *testing.T) {
 				return b
 			}
 		}
-		web := service("web", 2) // one on each node, so that neither can move
-		web.Driver, web.Image, web.Ports = "docker", "web", []api.Port{{Target: 80, Published: 80}}
+		web := container("web", "web", 2) // one on each node, so that neither can move
+		web.Ports = []api.Port{{Target: 80, Published: 80}}
 		for _, j := range []api.Job{web, database(1)} {
 			c.run(30*time.Second, j)
 			begun := c.now()

@@ -17,24 +17,24 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
+// stream opens a stream for questions from n to another node, on which the test can write anything.
+func (n *node) stream(to *node) network.Stream {
+	t := n.c.t
+	t.Helper()
+	id, err := libp2ppeer.Decode(string(to.id))
+	testkit.Must(t, err)
+	s, err := n.agent.host.NewStream(t.Context(), id, "/orch/data/1")
+	testkit.Must(t, err)
+	t.Cleanup(func() { _ = s.Reset() })
+	return s
+}
+
 // One node sends endless requests, invalid messages or an endless answer. The other nodes still
 // answer each other.
 func TestHostileNode(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
 		c.run(30*time.Second, service("web", 3))
 		sane, asked, evil := c.nodes[0], c.nodes[1], c.nodes[2]
-		target, err := libp2ppeer.Decode(string(asked.id))
-		if err != nil {
-			t.Fatal(err)
-		}
-		open := func() network.Stream {
-			s, err := evil.agent.host.NewStream(t.Context(), target, "/orch/data/1")
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { _ = s.Reset() })
-			return s
-		}
 		answers := func(what string) {
 			t.Helper()
 			if _, err := sane.agent.NodeContainers(t.Context(), asked.name); err != nil {
@@ -44,10 +44,8 @@ func TestHostileNode(t *testing.T) {
 
 		said := make(chan string, 100)
 		for range 100 { // streams that never send a complete question
-			s := open()
-			if _, err := s.Write([]byte{0x80}); err != nil {
-				t.Fatal(err)
-			}
+			s := evil.stream(asked)
+			c.did(s.Write([]byte{0x80}))
 			go func() {
 				b, _ := msgio.NewVarintReader(s).ReadMsg()
 				said <- string(b)
@@ -66,7 +64,7 @@ func TestHostileNode(t *testing.T) {
 
 		for _, junk := range []string{`{`, `[]`, `{"op":"logs","logs":{"follow":1}}`, `{"op":"nonsense"}`, `{"op":"restore"}`,
 			`{"op":[` + strings.Repeat("[", 1000), `{"x":[0` + strings.Repeat(",0", 1<<18) + `]}`} {
-			s := open()
+			s := evil.stream(asked)
 			if err := msgio.NewVarintWriter(s).WriteMsg([]byte(junk)); err != nil {
 				continue // the other side has closed the stream
 			}
@@ -75,7 +73,7 @@ func TestHostileNode(t *testing.T) {
 		answers("after nonsense")
 
 		for i := range 100 { // runs of an agent that never existed
-			s := open()
+			s := evil.stream(asked)
 			b := fmt.Sprintf(`{"op":"bye","boot":"b%d","for":1000000000000}`, i)
 			testkit.Must(t, msgio.NewVarintWriter(s).WriteMsg([]byte(b)))
 			_, _ = io.Copy(io.Discard, s)
@@ -91,9 +89,7 @@ func TestHostileNode(t *testing.T) {
 				err = msgio.NewVarintWriter(s).WriteMsg(b)
 			}
 		})
-		if _, err := sane.agent.NodeContainers(t.Context(), evil.name); api.CodeOf(err) != api.NodeUnreachable || !strings.Contains(err.Error(), "its answer is over") {
-			t.Errorf("an endless answer gives %v", err)
-		}
+		c.refused(api.NodeUnreachable, "its answer is over")(sane.agent.NodeContainers(t.Context(), evil.name))
 		if endless > 200 {
 			t.Errorf("%d frames of an endless answer were read, want 200 at most", endless)
 		}
@@ -112,18 +108,15 @@ func TestUnreadableRecords(t *testing.T) {
 		} {
 			testkit.Must(t, c.nodes[0].agent.Replica.Put(t.Context(), gossip.Record{Key: key, Value: []byte(value), Stamp: stamp, Time: 1}))
 		}
-		c.within(time.Minute, "all nodes have the records", func() string {
-			for _, n := range c.nodes {
-				if dump := strings.Join(n.agent.dump(), "\n"); !strings.Contains(dump, "j/poison") || !strings.Contains(dump, "z/later") {
-					return n.name + " does not have them"
-				}
+		c.within(time.Minute, "all nodes have the records", onEach(c.nodes, func(n *node) string {
+			if dump := strings.Join(n.agent.dump(), "\n"); !strings.Contains(dump, "j/poison") || !strings.Contains(dump, "z/later") {
+				return "it does not have them"
 			}
 			return ""
-		})
+		}))
 		c.submit(c.nodes[1], service("web", 3))
 		c.settle(time.Minute, c.nodes...)
-		c.nodes[2].stop()
-		c.nodes[2].start(false) // the node reads the records from its disk
+		c.restart(c.nodes[2]) // the node reads the records from its disk
 		c.settle(2*time.Minute, c.nodes...)
 	})
 }
@@ -140,47 +133,22 @@ func TestFullTable(t *testing.T) {
 		c.submit(n, service("web", 2)) // 3 records, and the node itself has one
 		c.settle(time.Minute, n)
 		for i := range 4 {
-			j := service(fmt.Sprint("fill", i), 0)
-			c.submit(n, j)
+			c.submit(n, service(fmt.Sprint("fill", i), 0))
 		}
-		_, err := n.agent.Submit(t.Context(), service("more", 0), api.WriteOptions{})
-		if api.CodeOf(err) != api.TableFull || !strings.Contains(err.Error(), "8 records of 8") {
-			t.Errorf("a job beyond the limit: %v", err)
-		}
-		alarmed := func() string {
-			info, err := n.agent.Cluster(t.Context())
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, a := range info.Alarms {
-				if a.Code == "table_full" {
-					return ""
-				}
-			}
-			return fmt.Sprintf("the alarms are %+v", info.Alarms)
-		}
-		c.within(10*time.Second, "the alarm is raised", alarmed)
-		if _, err := n.agent.Scale(t.Context(), "web", 1, api.WriteOptions{}); err != nil {
-			t.Errorf("scaling a job in a full table: %v", err)
-		}
+		c.refused(api.TableFull, "8 records of 8")(n.agent.Submit(t.Context(), service("more", 0), api.WriteOptions{}))
+		alarmed := func() bool { return strings.Contains(n.alarms(), "table_full ") }
+		c.within(10*time.Second, "the alarm is raised", is(alarmed, true))
+		c.scale(n, "web", 1)
 		for i := range 4 {
-			if _, err := n.agent.Remove(t.Context(), fmt.Sprint("fill", i), api.WriteOptions{}); err != nil {
-				t.Errorf("removing a job in a full table: %v", err)
-			}
-		}
-		c.want["web"] = 1
-		for i := range 4 {
-			delete(c.want, fmt.Sprint("fill", i))
+			c.remove(n, fmt.Sprint("fill", i))
 		}
 		c.settle(time.Minute, n)
 		<-time.After(5 * time.Minute)
-		if alarmed() == "" {
-			t.Error("there is room again, but the alarm is still raised")
-		}
+		c.holds("there is room again, so the alarm is over", is(alarmed, false))
 		c.submit(n, service("more", 1))
 		c.settle(time.Minute, n)
 		var raised, cleared int
-		err = n.agent.Events(t.Context(), api.EventFilter{}, func(e api.Event) error {
+		err := n.agent.Events(t.Context(), api.EventFilter{}, func(e api.Event) error {
 			switch {
 			case e.Type == api.EventAlarmTable:
 				raised++
@@ -189,9 +157,7 @@ func TestFullTable(t *testing.T) {
 			}
 			return nil
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		if raised != 1 || cleared != 1 {
 			t.Errorf("%d events say that the table is full and %d that it has room again, want one each", raised, cleared)
 		}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer"
 	"github.com/exitae337/orchestergo/peer/identity"
-	"github.com/exitae337/orchestergo/scenarios/memnet"
 )
 
 // Each node can describe the cluster, and can show what any other node has and sees.
@@ -53,16 +53,11 @@ func TestClusterInspect(t *testing.T) {
 			t.Errorf("docker compose has %+v on %s, %v, want an empty list", compose, asked.name, err)
 		}
 		c.kill(other)
-		c.within(time.Minute, "the dead node is unreachable", func() string {
+		c.within(time.Minute, "the dead node is unreachable", is(func() api.Code {
 			_, err := asked.agent.NodeDigest(t.Context(), other.name)
-			if api.CodeOf(err) != api.NodeUnreachable {
-				return fmt.Sprint(err)
-			}
-			return ""
-		})
-		if _, err := asked.agent.NodeContainers(t.Context(), "nobody"); api.CodeOf(err) != api.NodeNotFound {
-			t.Errorf("containers of a node that does not exist: %v", err)
-		}
+			return api.CodeOf(err)
+		}, api.NodeUnreachable))
+		c.refused(api.NodeNotFound)(asked.agent.NodeContainers(t.Context(), "nobody"))
 		other.start(false)
 		c.settle(2*time.Minute, c.nodes...)
 	})
@@ -73,7 +68,7 @@ func TestClusterInspect(t *testing.T) {
 func TestClusterJoinAgain(t *testing.T) {
 	inCluster(t, 2, eightCPUs, func(t *testing.T, c *cluster) {
 		ctx, n := t.Context(), c.nodes[1]
-		peers := []string{fmt.Sprintf("%s:%d", c.net.Node(c.nodes[0].name).Addr(), memnet.GossipPort)}
+		peers := []string{c.nodes[0].address()}
 		got, err := n.agent.JoinCluster(ctx, api.Joining{Token: c.secret.Token(), Peers: peers})
 		if err != nil || !got.Already || got.Cluster.Nodes.Known != 2 {
 			t.Errorf("joining its own cluster: %+v, %v", got, err)
@@ -97,28 +92,23 @@ func TestClusterMove(t *testing.T) {
 		ctx, n := t.Context(), c.nodes[0]
 		next := identity.NewSecret()
 		strange := api.Joining{Token: next.Token(), Peers: []string{"10.0.0.9"}, Timeout: api.Duration(time.Second)}
-		if _, err := n.agent.JoinCluster(ctx, strange); api.CodeOf(err) != api.NotSupported {
-			t.Errorf("without a Move function: %v", err)
-		}
+		c.refused(api.NotSupported)(n.agent.JoinCluster(ctx, strange)) // without Config.Move
 		n.stop()
-		n.move = func(_ context.Context, s identity.Secret, j api.Joining) (api.Joined, error) {
+		move := func(_ context.Context, s identity.Secret, j api.Joining) (api.Joined, error) {
 			if s != next || j.Within() != time.Second || len(j.Peers) != 1 {
 				t.Errorf("Move was called for cluster %s with %+v", s.ClusterID(), j)
 			}
 			return api.Joined{Cluster: api.Cluster{ID: s.ClusterID()}}, nil
 		}
+		n.flags = func(cfg *peer.Config) { cfg.Move = move }
 		n.start(true)
 		c.settle(30*time.Second, n)
 		if got, err := n.agent.JoinCluster(ctx, strange); err != nil || got.Already || got.Cluster.ID != next.ClusterID() {
 			t.Errorf("without a job: %+v, %v", got, err)
 		}
 		c.submit(n, service("web", 1))
-		if _, err := n.agent.JoinCluster(ctx, strange); api.CodeOf(err) != api.OtherCluster {
-			t.Errorf("while it has a job: %v", err)
-		}
+		c.refused(api.OtherCluster)(n.agent.JoinCluster(ctx, strange))
 		c.did(n.agent.Remove(ctx, "web", api.WriteOptions{}))
-		if _, err := n.agent.JoinCluster(ctx, strange); api.CodeOf(err) != api.OtherCluster {
-			t.Errorf("after the job was removed: %v", err)
-		}
+		c.refused(api.OtherCluster)(n.agent.JoinCluster(ctx, strange))
 	})
 }

@@ -3,6 +3,7 @@ package peer_test
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -21,21 +22,9 @@ func TestClusterUpdateRolls(t *testing.T) {
 		c.run(30*time.Second, service("web", 6))
 		begun := c.now()
 		c.did(c.nodes[1].agent.Restart(t.Context(), "web", api.WriteOptions{}))
-		updated := func() string {
-			j, err := c.nodes[2].agent.Job(t.Context(), "web")
-			if err != nil {
-				return err.Error()
-			}
-			if len(c.starts(begun)) < 6 || j.Status.State != api.JobRunning {
-				return fmt.Sprintf("the job is %s, and %d tasks were started", j.Status.State, len(c.starts(begun)))
-			}
-			return c.unsettled(c.nodes...)
-		}
-		took := c.within(2*time.Minute, "all tasks were replaced", updated)
+		took := c.within(2*time.Minute, "all tasks were replaced", allOf(c.startsReach(begun, 6), c.nodes[2].state("web", api.JobRunning), c.settled))
 		t.Logf("6 tasks updated in %v", took)
-		if got := c.starts(begun); len(got) != 6 {
-			t.Errorf("tasks started: %v, want each task once", got)
-		}
+		c.wantStarts(begun, 6, "during the update")
 		low, high, starting := c.extremes("web", begun)
 		if low < 6 || high > 7 || starting > 1 {
 			t.Errorf("%d to %d copies ran, and %d were being started at once; want 6 or 7, and one start at a time", low, high, starting)
@@ -90,24 +79,12 @@ func (c *cluster) extremes(job string, since time.Time) (low, high, starting int
 func TestClusterBatchCompletesOnce(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
 		c.script(fake.Behaviour{Ends: true, RunFor: 20 * time.Second})
-		j := service("calc", 4)
-		j.Type = api.BatchJob
-		c.submit(c.nodes[0], j)
+		c.submit(c.nodes[0], batch("calc", 4))
 		c.within(time.Minute, "the job is complete", c.nodes[0].state("calc", api.JobComplete))
 		c.settle(10*time.Second, c.nodes...)
-		owners := []*node{}
-		for _, h := range c.history() {
-			if !slices.Contains(owners, h.node) {
-				owners = append(owners, h.node)
-			}
-		}
-		c.crash(slices.Compact([]*node{owners[0], c.coordinator(c.nodes[0], "calc")})...)
+		c.crash(slices.Compact([]*node{c.history()[0].node, c.coordinator(c.nodes[0], "calc")})...)
 		c.noStarts(5*time.Minute, "after a node of the job and its coordinator died")
-		for _, n := range c.nodes {
-			if n.agent == nil {
-				n.start(false)
-			}
-		}
+		c.restartAll()
 		c.settle(time.Minute, c.nodes...)
 		c.noStarts(10*time.Minute, "after the nodes returned")
 		c.within(time.Second, "the job is still complete", c.nodes[4].state("calc", api.JobComplete))
@@ -118,9 +95,7 @@ func TestClusterBatchCompletesOnce(t *testing.T) {
 func TestClusterBatchOwnerDies(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
 		c.script(fake.Behaviour{Ends: true, RunFor: time.Minute})
-		j := service("calc", 1)
-		j.Type = api.BatchJob
-		c.submit(c.nodes[0], j)
+		c.submit(c.nodes[0], batch("calc", 1))
 		c.within(10*time.Second, "the task runs", c.exactly(1, c.nodes))
 		time.Sleep(10 * time.Second)
 		owner := c.pick(func(n *node) bool { return runs("calc", n) > 0 })
@@ -146,8 +121,7 @@ func TestClusterFailingTask(t *testing.T) {
 				return fake.Behaviour{}
 			}
 		}
-		j := service("broken", 1)
-		c.submit(c.nodes[0], j)
+		c.submit(c.nodes[0], service("broken", 1))
 		delete(c.want, "broken")
 		time.Sleep(30 * time.Minute)
 		var at []time.Time
@@ -178,7 +152,7 @@ func TestClusterFailingTask(t *testing.T) {
 			t.Errorf("the last pause is %v, want 2 to 6 minutes", last)
 		}
 		if len(on) < 3 {
-			t.Errorf("the task was tried only on %v, want at least 3 nodes", sorted(on))
+			t.Errorf("the task was tried only on %v, want at least 3 nodes", slices.Sorted(maps.Keys(on)))
 		}
 		c.did(c.nodes[1].agent.Remove(t.Context(), "broken", api.WriteOptions{}))
 		took := c.run(2*time.Minute, service("picky", 1))
@@ -221,21 +195,17 @@ func TestClusterRestartInPlace(t *testing.T) {
 func TestClusterScaleStopRestart(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
 		c.run(10*time.Second, service("web", 3))
-		zero := c.pick(func(n *node) bool {
-			return slices.ContainsFunc(n.containers(), func(h runtime.Container) bool { return h.Labels.Slot == 0 })
-		})
+		zero := c.ownerOf("web.0")
 		id := zero.containers()[0].ID
 		for i, count := range []int{1, 3, 0, 2, 3} {
-			c.did(c.nodes[i].agent.Scale(t.Context(), "web", count, api.WriteOptions{}))
-			c.want["web"] = count
+			c.scale(c.nodes[i], "web", count)
 			took := c.settle(30*time.Second, c.nodes...)
 			t.Logf("scaled to %d in %v", count, took)
 			if count > 0 && i < 2 && !slices.ContainsFunc(zero.containers(), func(h runtime.Container) bool { return h.ID == id }) {
 				t.Errorf("scaling to %d restarted slot 0", count)
 			}
 		}
-		c.did(c.nodes[1].agent.Stop(t.Context(), "web", api.WriteOptions{}))
-		c.want["web"] = 0
+		c.halt(c.nodes[1], "web")
 		c.within(30*time.Second, "all tasks have stopped", running(0, "web", c.nodes...))
 		c.noStarts(10*time.Minute, "while the job is stopped")
 		c.did(c.nodes[2].agent.Restart(t.Context(), "web", api.WriteOptions{}))

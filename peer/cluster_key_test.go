@@ -53,8 +53,7 @@ func TestClusterKeyOnAnotherNode(t *testing.T) {
 func TestClusterKeyUntilItIsSpread(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
 		alone := c.nodes[2]
-		c.twice = true
-		c.net.Partition([]string{alone.name})
+		c.split([]*node{alone})
 		time.Sleep(time.Minute)
 		o := api.WriteOptions{Key: "k"}
 		for range 2 {
@@ -63,7 +62,7 @@ func TestClusterKeyUntilItIsSpread(t *testing.T) {
 				t.Fatalf("during the partition: got %+v, %v, want 1 of 3 disks", w, err)
 			}
 		}
-		c.net.Heal()
+		c.heal()
 		c.want["web"] = 1
 		c.settle(time.Minute, c.nodes...)
 		w, err := alone.agent.Submit(t.Context(), service("web", 1), o)
@@ -84,12 +83,7 @@ func TestClusterKeys(t *testing.T) {
 		// its condition does not hold any more.
 		begun := c.now()
 		c.did(c.nodes[1].agent.Restart(ctx, "web", key("r")))
-		c.within(time.Minute, "the job was restarted", func() string {
-			if got := c.starts(begun); len(got) < 2 {
-				return fmt.Sprintf("tasks started: %v", got)
-			}
-			return c.unsettled(c.nodes...)
-		})
+		c.within(time.Minute, "the job was restarted", allOf(c.startsReach(begun, 2), c.settled))
 		again, err := c.nodes[2].agent.Restart(ctx, "web", key("r"))
 		if err != nil || !again.Existed {
 			t.Errorf("the repeated restart: got %+v, %v, want no change", again, err)
@@ -110,17 +104,14 @@ func TestClusterKeys(t *testing.T) {
 		c.did(c.nodes[1].agent.Remove(ctx, "web", key("x")))
 		delete(c.want, "web")
 		c.settle(time.Minute, c.nodes...)
-		for what, o := range map[string]api.WriteOptions{"put": key("p"), "remove": key("x")} {
-			var err error
-			if what == "put" {
-				w, err = c.nodes[2].agent.Put(ctx, service("web", 2), o)
-			} else {
-				w, err = c.nodes[2].agent.Remove(ctx, "web", o)
-			}
+		gone := func(w api.Written, err error) {
+			t.Helper()
 			if err != nil || !w.Existed || w.Job.Status.State != api.JobRemoving {
-				t.Errorf("%s repeated after the removal: got %+v, %v, want a removed job", what, w, err)
+				t.Errorf("a request repeated after the removal: got %+v, %v, want a removed job", w, err)
 			}
 		}
+		gone(c.nodes[2].agent.Put(ctx, service("web", 2), key("p")))
+		gone(c.nodes[2].agent.Remove(ctx, "web", key("x")))
 		c.refused(api.JobNotFound)(c.nodes[2].agent.Remove(ctx, "web", key("another")))
 
 		// Of many keys, only the last few are remembered.

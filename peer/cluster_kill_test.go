@@ -1,7 +1,6 @@
 package peer_test
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -32,9 +31,7 @@ func TestClusterKillOne(t *testing.T) {
 				c.crash(victim)
 				took := c.settle(5*time.Second, c.rest(victim)...)
 				t.Logf("%d of 6 tasks were lost with %s, and run again after %v", lost, victim.name, took)
-				if got := c.starts(killed); len(got) != lost {
-					t.Errorf("%d tasks were lost, tasks started: %v", lost, got)
-				}
+				c.wantStarts(killed, lost, "after the node died")
 				tasks, err := c.rest(victim)[0].agent.Tasks(t.Context(), api.TaskFilter{Job: "web"})
 				if err != nil || len(tasks) != 6 {
 					t.Errorf("got %d tasks, %v, want 6", len(tasks), err)
@@ -48,9 +45,7 @@ func TestClusterKillOne(t *testing.T) {
 				victim.start(false)
 				c.settle(30*time.Second, c.nodes...)
 				c.noStarts(time.Minute, "after the node returned")
-				if got := c.starts(back); len(got) > 0 {
-					t.Errorf("the return of the node started %v, want no starts", got)
-				}
+				c.wantStarts(back, 0, "since the node returned")
 			})
 		})
 	}
@@ -72,17 +67,8 @@ func TestClusterKillBesideANewcomer(t *testing.T) {
 			c.pass(since)
 			victim := c.pick(func(n *node) bool { return n != newcomer && runs("web", n) > 0 })
 			c.crash(victim)
-			all := func() string {
-				running := 0
-				for _, n := range c.rest(victim) {
-					running += runs("web", n)
-				}
-				if running < 6 {
-					return fmt.Sprintf("%d tasks run", running)
-				}
-				return ""
-			}
-			if took := c.within(10*time.Second, "6 tasks run", all); took > 2*time.Second {
+			all := func() bool { return runs("web", c.rest(victim)...) >= 6 }
+			if took := c.within(10*time.Second, "6 tasks run", is(all, true)); took > 2*time.Second {
 				t.Errorf("a node died %v after the coordinator returned, and its tasks were replaced after %v, want 2s at most", since, took)
 			}
 			victim.start(false)
@@ -129,9 +115,7 @@ func TestClusterKillFourOfFive(t *testing.T) {
 		if got := c.starts(killed); len(got) > 6 {
 			t.Errorf("tasks started: %v, want at most 6", got)
 		}
-		for _, n := range c.nodes[:4] {
-			n.start(false)
-		}
+		c.restartAll()
 		c.settle(time.Minute, c.nodes...)
 		c.noStarts(time.Minute, "after four nodes returned")
 	})
@@ -176,9 +160,7 @@ func TestClusterAgentDiesTasksLive(t *testing.T) {
 		lost := runs("web", victim)
 		c.kill(victim)
 		c.settle(10*time.Second, c.rest(victim)...)
-		if got := c.starts(killed); len(got) != lost {
-			t.Errorf("%d tasks were lost, tasks started: %v", lost, got)
-		}
+		c.wantStarts(killed, lost, "after the agent died")
 		victim.start(false)
 		c.settle(30*time.Second, c.nodes...)
 		c.noStarts(time.Minute, "after the node returned")
@@ -207,9 +189,7 @@ func TestClusterGracefulRestart(t *testing.T) {
 		victim.stop()
 		c.noStarts(55*time.Second, "while the others wait for the node")
 		took := c.settle(30*time.Second, c.rest(victim)...)
-		if got := c.starts(stopped); len(got) != lost {
-			t.Errorf("%d tasks had to move, tasks started: %v", lost, got)
-		}
+		c.wantStarts(stopped, lost, "after the others have waited in vain")
 		t.Logf("the tasks moved %v after the stop", took+55*time.Second)
 		victim.start(false)
 		c.settle(30*time.Second, c.nodes...)

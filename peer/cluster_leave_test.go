@@ -29,9 +29,7 @@ func (c *cluster) left(limit time.Duration, nodes ...*node) {
 // again. The drain still completes.
 func TestClusterDrainUnderFaults(t *testing.T) {
 	inCluster(t, 6, eightCPUs, func(t *testing.T, c *cluster) {
-		for _, n := range c.nodes {
-			n.mood.set(false, 2*time.Second, nil)
-		}
+		c.slow(2 * time.Second)
 		j := service("web", 18)
 		j.FailoverAfter = api.Duration(20 * time.Second)
 		c.run(time.Minute, j)
@@ -45,19 +43,9 @@ func TestClusterDrainUnderFaults(t *testing.T) {
 		c.kill(gone)
 		c.pass(5 * time.Second)
 		gone.start(false)
-		c.within(2*time.Minute, "the node is drained", func() string {
-			if got := len(gone.containers()); got > 0 || runs("web", c.nodes...) != 18 {
-				return fmt.Sprintf("%d containers are left on the node, and %d run in the cluster", got, runs("web", c.nodes...))
-			}
-			return ""
-		})
+		c.within(2*time.Minute, "the node is drained", allOf(c.exactly(0, []*node{gone}), running(18, "web", c.nodes...)))
 		boss.start(false)
-		c.within(time.Minute, "the node is resumed", func() string {
-			if _, err := gone.agent.ResumeNode(t.Context(), "self"); err != nil {
-				return err.Error()
-			}
-			return ""
-		})
+		c.within(time.Minute, "the node is resumed", func() string { return failure(gone.agent.ResumeNode(t.Context(), "self")) })
 		c.settle(2*time.Minute, c.nodes...)
 		c.quiet(time.Minute, "after the drain")
 	})

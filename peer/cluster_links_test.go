@@ -50,8 +50,7 @@ func TestClusterBadLinks(t *testing.T) {
 					c.submit(n, service(fmt.Sprintf("job%d", i), 2))
 				}
 				c.did(seen[0].agent.Restart(ctx, "web", o))
-				c.did(seen[1].agent.Scale(ctx, "api", 8, o))
-				c.want["api"] = 8
+				c.scale(seen[1], "api", 8)
 				took := c.settle(2*time.Minute, seen...)
 				t.Logf("jobs were placed and changed in %v", took)
 				died := c.nodes[4]
@@ -101,9 +100,7 @@ func TestClusterFlappingLinks(t *testing.T) {
 			c.pass(time.Duration(1+i%3) * time.Second)
 		}
 		c.settle(time.Minute, c.nodes...)
-		if got := c.starts(begun); len(got) > 0 {
-			t.Errorf("tasks started: %v, want none, since the other nodes always saw both", got)
-		}
+		c.wantStarts(begun, 0, "while the other nodes always saw both")
 		begun = c.now()
 		for i := range 15 {
 			c.split(c.nodes[:1])
@@ -130,9 +127,7 @@ func TestClusterSlowNetwork(t *testing.T) {
 		t.Logf("the tasks were placed after %v", took)
 		calm := c.now()
 		c.pass(3 * time.Minute)
-		if got := c.starts(calm); len(got) > 0 {
-			t.Errorf("tasks started: %v, want none, since no node died", got)
-		}
+		c.wantStarts(calm, 0, "while no node died")
 		c.crash(c.nodes[3])
 		took = c.settle(time.Minute, c.rest(c.nodes[3])...)
 		t.Logf("the lost tasks run again after %v", took)

@@ -43,21 +43,6 @@ func (c *cluster) logs(n *node, o api.LogOptions, names ...string) (lines, fault
 	return lines, faults, err
 }
 
-// ownerOf returns the node on which a task runs, according to the first live node.
-func (c *cluster) ownerOf(id string) *node {
-	c.t.Helper()
-	for _, n := range c.nodes {
-		if n.agent != nil {
-			task, err := n.agent.Task(c.t.Context(), id)
-			if err != nil {
-				c.t.Fatal(err)
-			}
-			return c.byID(task.Node)
-		}
-	}
-	return nil
-}
-
 // The logs of a job come from all its nodes. A dead node is reported at once, and one that does not
 // answer after two seconds. The client still gets the logs of all others.
 func TestClusterLogsWithADeadNode(t *testing.T) {
@@ -124,16 +109,6 @@ func (c *cluster) follow(ctx context.Context, n *node, o api.LogOptions, names .
 	}, done
 }
 
-// is returns a condition for within: a client has read want.
-func is(read func() string, want string) func() string {
-	return func() string {
-		if got := read(); got != want {
-			return fmt.Sprintf("got %q, want %q", got, want)
-		}
-		return ""
-	}
-}
-
 // When a task's node dies, a client that follows its logs is told so, and then gets the new
 // attempt's log from its first line. The old attempt's log can be read again when its node returns.
 // Following ends when the job is removed.
@@ -157,8 +132,7 @@ func TestClusterLogsAreFollowedAcrossAMove(t *testing.T) {
 		if _, _, err := c.logs(asked, api.LogOptions{Tail: -1}, "web.0@3"); api.CodeOf(err) != api.TaskNotFound {
 			t.Errorf("logs of an attempt that does not exist: %v, want %s", err, api.TaskNotFound)
 		}
-		delete(c.want, "web")
-		c.did(asked.agent.Remove(t.Context(), "web", api.WriteOptions{}))
+		c.remove(asked, "web")
 		select {
 		case err := <-end:
 			if err != nil || read() != want {
@@ -292,12 +266,7 @@ func TestClusterLogsOfManyQuietTasks(t *testing.T) {
 		c.run(time.Minute, service("web", 24))
 		ctx, cancel := context.WithCancel(t.Context())
 		read, end := c.follow(ctx, c.nodes[0], api.LogOptions{Tail: -1}, "web")
-		c.within(time.Second, "one line of each task was read", func() string {
-			if got := len(strings.Fields(read())); got != 24 {
-				return fmt.Sprintf("got %d lines, want 24", got)
-			}
-			return ""
-		})
+		c.within(time.Second, "one line of each task was read", is(func() int { return len(strings.Fields(read())) }, 24))
 		cancel()
 		<-end
 	})
@@ -324,12 +293,8 @@ func TestClusterLogsHaveALimit(t *testing.T) {
 		if api.CodeOf(err) != api.TooMany || !strings.Contains(err.Error(), want) {
 			t.Errorf("one log more than allowed: got %v, want %s", err, want)
 		}
-		if _, err := asked.agent.NodeContainers(t.Context(), owner.name); err != nil {
-			t.Errorf("a question at the limit: %v", err)
-		}
-		if _, err := asked.agent.LabelNode(t.Context(), owner.name, api.LabelChange{}); err != nil {
-			t.Errorf("a change at the limit: %v", err)
-		}
+		c.did(asked.agent.NodeContainers(t.Context(), owner.name))
+		c.did(asked.agent.LabelNode(t.Context(), owner.name, api.LabelChange{}))
 		cancel()
 		for _, end := range ends {
 			<-end

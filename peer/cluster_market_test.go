@@ -2,13 +2,13 @@ package peer_test
 
 import (
 	"fmt"
-	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // Twenty jobs are submitted to all nodes at once, but there is room for only twelve. Exactly twelve
@@ -17,7 +17,7 @@ import (
 func TestClusterOvercommit(t *testing.T) {
 	inCluster(t, 5, api.Resources{CPUs: 3000, Memory: 8 << 30}, func(t *testing.T, c *cluster) {
 		c.nodes[4].stop() // the other four have room for three tasks each
-		c.within(2*time.Minute, "the four other nodes agree", func() string { return c.unsettled(c.nodes[:4]...) })
+		c.settle(2*time.Minute, c.nodes[:4]...)
 		nodes := c.nodes[:4]
 		var submits sync.WaitGroup
 		for i := range 20 {
@@ -30,9 +30,7 @@ func TestClusterOvercommit(t *testing.T) {
 		submits.Wait()
 		c.within(30*time.Second, "twelve tasks run", c.exactly(12, nodes))
 		time.Sleep(2 * time.Minute)
-		if why := c.exactly(12, nodes)(); why != "" {
-			t.Error(why)
-		}
+		c.holds("twelve tasks still run", c.exactly(12, nodes))
 		tasks, err := nodes[1].agent.Tasks(t.Context(), api.TaskFilter{State: api.Pending})
 		if err != nil || len(tasks) != 8 {
 			t.Fatalf("%d tasks are pending, %v; want 8", len(tasks), err)
@@ -49,53 +47,11 @@ func TestClusterOvercommit(t *testing.T) {
 			gone := n.containers()[0].Labels.Job
 			c.did(nodes[i+1].agent.Remove(t.Context(), gone, api.WriteOptions{}))
 		}
-		took := c.within(15*time.Second, "three waiting jobs start", func() string {
-			if why := c.exactly(12, nodes)(); why != "" {
-				return why
-			}
-			if got := len(c.starts(time.Time{})); got != 15 {
-				return fmt.Sprintf("%d tasks were started in all, want 15", got)
-			}
-			return ""
-		})
+		started := func() int { return len(c.starts(time.Time{})) }
+		took := c.within(15*time.Second, "three waiting jobs start", allOf(c.exactly(12, nodes), is(started, 15)))
 		t.Logf("three waiting jobs run %v after three others were removed", took)
 		c.noStarts(10*time.Minute, "while all nodes are full")
 	})
-}
-
-// exactly returns a condition for within: that many containers exist on nodes.
-func (c *cluster) exactly(want int, nodes []*node) func() string {
-	return func() string {
-		got := 0
-		for _, n := range nodes {
-			got += len(n.containers())
-		}
-		if got != want {
-			return fmt.Sprintf("%d containers run, want %d", got, want)
-		}
-		return ""
-	}
-}
-
-// running returns a condition for within: that many tasks of a job run on nodes.
-func running(want int, job string, nodes ...*node) func() string {
-	return func() string {
-		if got := runs(job, nodes...); got != want {
-			return fmt.Sprintf("%d tasks run", got)
-		}
-		return ""
-	}
-}
-
-// state returns a condition for within: n says that a job has that state.
-func (n *node) state(job string, want api.JobState) func() string {
-	return func() string {
-		j, err := n.agent.Job(n.c.t.Context(), job)
-		if err != nil || j.Status.State != want {
-			return fmt.Sprintf("the job is %+v, %v", j.Status, err)
-		}
-		return ""
-	}
 }
 
 // A task that waits for room starts soon after a new node joins.
@@ -104,9 +60,7 @@ func TestClusterJoinMakesRoom(t *testing.T) {
 		c.submit(c.nodes[0], service("web", 6))
 		c.within(30*time.Second, "five tasks run", c.exactly(5, c.nodes))
 		time.Sleep(10 * time.Minute) // longer than the longest pause between two attempts
-		if why := c.exactly(5, c.nodes)(); why != "" {
-			t.Error(why)
-		}
+		c.holds("five tasks still run", c.exactly(5, c.nodes))
 		sixth := c.add(api.Resources{CPUs: 2000, Memory: 8 << 30})
 		sixth.start(false)
 		took := c.settle(15*time.Second, c.nodes...)
@@ -142,17 +96,10 @@ func TestClusterQuietHour(t *testing.T) {
 		}
 		c.settle(30*time.Second, c.nodes...)
 		time.Sleep(20 * time.Second)
-		digest, auctions, before := c.nodes[0].agent.Replica.Digest(), c.auctions(), c.placement()
-		c.noStarts(time.Hour, "in an hour without changes")
-		if got := c.auctions(); len(got) < 13 || !slices.Equal(got, auctions) {
-			t.Errorf("auctions were held: the last ones are %v, before they were %v", got, auctions)
+		if got := c.auctions(); len(got) < 13 {
+			t.Errorf("the last auctions are %v, want one for each of 13 tasks", got)
 		}
-		if got := c.nodes[0].agent.Replica.Digest(); got != digest {
-			t.Error("the table has changed")
-		}
-		if got := c.placement(); got != before {
-			t.Errorf("the placement was\n%s\nand is\n%s", before, got)
-		}
+		c.quiet(time.Hour, "in an hour without changes")
 		c.settle(time.Second, c.nodes...)
 	})
 }
@@ -161,9 +108,7 @@ func TestClusterQuietHour(t *testing.T) {
 func (c *cluster) auctions() []string {
 	live := c.live()
 	tasks, err := live[0].agent.Tasks(c.t.Context(), api.TaskFilter{})
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, err)
 	var out []string
 	for _, n := range live {
 		for _, t := range tasks {

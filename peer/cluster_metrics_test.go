@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // measured adds up a metric over nodes: the values, or the number of samples of a histogram, and
@@ -15,9 +17,7 @@ func (c *cluster) measured(name, value string, nodes ...*node) (total, sum float
 		r := prometheus.NewRegistry()
 		r.MustRegister(n.agent.Metrics())
 		all, err := r.Gather()
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		testkit.Must(c.t, err)
 		for _, family := range all {
 			if family.GetName() != name {
 				continue

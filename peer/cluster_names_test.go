@@ -1,7 +1,6 @@
 package peer_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -50,11 +49,6 @@ func TestClusterNameOfARemovedNode(t *testing.T) {
 		heir := c.add(eightCPUs)
 		heir.flags = func(cfg *peer.Config) { cfg.Name = dead.name }
 		heir.start(false)
-		c.within(time.Minute, "the name is that of the new node", func() string {
-			if got, err := ask.Node(t.Context(), dead.name); err != nil || got.ID != heir.id {
-				return fmt.Sprintf("%s, %v; want %s", got.ID, err, heir.id)
-			}
-			return ""
-		})
+		c.within(time.Minute, "the name is that of the new node", nodeIs(c.nodes[:1], dead.name, func(n api.Node) bool { return n.ID == heir.id }))
 	})
 }

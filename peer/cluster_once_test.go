@@ -15,32 +15,17 @@ import (
 func TestClusterOnce(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
 		c.script(fake.Behaviour{Ends: true, RunFor: time.Second, ExitCode: 3})
-		spec := service("import", 2)
-		spec.Type, spec.Restart.Policy = api.BatchJob, "no"
+		spec := batch("import", 2)
+		spec.Restart.Policy = "no"
 		begun := c.now()
 		c.submit(c.nodes[0], spec)
-		over := func() string {
-			for _, n := range c.nodes {
-				j, err := n.agent.Job(t.Context(), "import")
-				if err != nil || j.Status.State != api.JobFailed || j.Status.Failed != 2 {
-					return fmt.Sprintf("%s says that the job is %+v, %v", n.name, j.Status, err)
-				}
-			}
-			return ""
-		}
+		over := jobIs(c.nodes, "import", func(j api.Job) bool { return j.Status.State == api.JobFailed && j.Status.Failed == 2 })
 		c.within(20*time.Second, "all nodes report the failure", over)
 		c.noStarts(10*time.Minute, "after the tasks failed")
-		if got := c.starts(begun); len(got) != 2 {
-			t.Errorf("tasks started: %v, want one start of each task", got)
-		}
+		c.wantStarts(begun, 2, "with two tasks that run once")
 		again := c.now()
 		c.did(c.nodes[1].agent.Restart(t.Context(), "import", api.WriteOptions{}))
-		c.within(20*time.Second, "the job failed again", func() string {
-			if got := c.starts(again); len(got) < 2 {
-				return fmt.Sprintf("tasks started: %v", got)
-			}
-			return over()
-		})
+		c.within(20*time.Second, "the job failed again", allOf(c.startsReach(again, 2), over))
 	})
 }
 
@@ -51,8 +36,8 @@ func TestClusterEarlierRuns(t *testing.T) {
 		c.play(func(s runtime.Spec) fake.Behaviour {
 			return fake.Behaviour{Ends: true, RunFor: time.Second, ExitCode: 3, Output: []string{s.Env["ORCH_TASK"]}}
 		})
-		spec := service("import", 2)
-		spec.Type, spec.Restart.Policy = api.BatchJob, "no"
+		spec := batch("import", 2)
+		spec.Restart.Policy = "no"
 		c.submit(c.nodes[0], spec)
 		// check waits until all nodes show so many runs that have failed.
 		check := func(runs int) {
@@ -108,19 +93,15 @@ func TestClusterEarlierRuns(t *testing.T) {
 func TestClusterInterrupted(t *testing.T) {
 	inCluster(t, 1, eightCPUs, func(t *testing.T, c *cluster) {
 		n := c.nodes[0]
-		n.engine.Script = func(runtime.Spec) fake.Behaviour { return fake.Behaviour{Ends: true, RunFor: time.Minute} }
-		spec := service("import", 1)
-		spec.Type = api.BatchJob
+		c.script(fake.Behaviour{Ends: true, RunFor: time.Minute})
 		begun := c.now()
-		c.submit(n, spec)
+		c.submit(n, batch("import", 1))
 		c.within(10*time.Second, "the job runs", n.state("import", api.JobRunning))
 		n.stop()
 		n.engine.Reboot(0)
 		n.start(false)
 		c.within(10*time.Second, "the job runs again", n.state("import", api.JobRunning))
 		c.within(2*time.Minute, "the job is complete", n.state("import", api.JobComplete))
-		if got := c.starts(begun); len(got) != 2 {
-			t.Errorf("tasks started: %v, want two starts", got)
-		}
+		c.wantStarts(begun, 2, "with a reboot")
 	})
 }

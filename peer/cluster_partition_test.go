@@ -24,11 +24,9 @@ func TestClusterPartition(t *testing.T) {
 		// After ten seconds, each side knows that later news comes from the other side.
 		c.noStarts(10*time.Second, "during the partition")
 		healed := c.now()
-		c.net.Heal()
-		took := c.settle(time.Minute, c.nodes...)
-		if got := c.starts(healed); len(got) > 0 {
-			t.Errorf("the cluster settled %v after the partition and started %v, want no starts, since each side ran all tasks", took, got)
-		}
+		c.heal()
+		c.settle(time.Minute, c.nodes...)
+		c.wantStarts(healed, 0, "after a partition in which each side ran all tasks")
 		c.noStarts(time.Minute, "after the partition")
 	})
 }
@@ -45,14 +43,12 @@ func TestClusterRemoveDuringPartition(t *testing.T) {
 		c.did(right[1].agent.Restart(t.Context(), "web", api.WriteOptions{}))
 		c.did(right[1].agent.Scale(t.Context(), "api", 3, api.WriteOptions{}))
 		time.Sleep(10 * time.Second)
-		c.net.Heal()
+		c.heal()
 		delete(c.want, "web")
 		c.want["api"] = 3
 		c.settle(time.Minute, c.nodes...)
 		c.noStarts(10*time.Minute, "after the removal")
-		if _, err := right[2].agent.Job(t.Context(), "web"); api.CodeOf(err) != api.JobNotFound {
-			t.Errorf("the removed job still exists: %v", err)
-		}
+		c.refused(api.JobNotFound)(right[2].agent.Job(t.Context(), "web"))
 		// The name can be used again, on every node.
 		c.submit(right[2], service("web", 2))
 		c.settle(10*time.Second, c.nodes...)
@@ -76,9 +72,7 @@ func TestClusterReturnsToARemovedJob(t *testing.T) {
 		back := c.now()
 		away.start(false)
 		c.settle(2*time.Minute, c.nodes...)
-		if got := c.starts(back); len(got) > 0 {
-			t.Errorf("tasks started: %v", got)
-		}
+		c.wantStarts(back, 0, "after the agent returned")
 	})
 }
 
@@ -91,7 +85,7 @@ func TestClusterConflict(t *testing.T) {
 		c.did(left[0].agent.Scale(t.Context(), "web", 2, api.WriteOptions{}))
 		c.did(right[0].agent.Scale(t.Context(), "web", 3, api.WriteOptions{}))
 		time.Sleep(10 * time.Second)
-		c.net.Heal()
+		c.heal()
 		c.within(time.Minute, "all nodes have the same change", func() string {
 			for _, n := range c.nodes {
 				j, err := n.agent.Job(t.Context(), "web")

@@ -25,8 +25,7 @@ func TestClusterImageForOnePlatform(t *testing.T) {
 				return b
 			}
 		}
-		j := service("web", 4)
-		j.Driver, j.Image, j.Command = "docker", "web", []string{"run"}
+		j := container("web", "web", 4)
 		c.run(15*time.Second, j)
 		if got := runs("web", fits); got != j.Replicas {
 			t.Errorf("%s runs %d tasks, want all %d", fits.name, got, j.Replicas)
@@ -59,12 +58,7 @@ func TestClusterFollowsLabels(t *testing.T) {
 		})
 		for _, n := range []*node{c.nodes[1], c.nodes[2]} {
 			label(n, "ssd")
-			c.within(15*time.Second, "both tasks run on "+n.name, func() string {
-				if runs("web", n) != 2 {
-					return "running are " + c.placement()
-				}
-				return ""
-			})
+			c.within(15*time.Second, "both tasks run on "+n.name, running(2, "web", n))
 			label(n, "hdd")
 		}
 		c.says("web.0", func(t api.Task) bool {
@@ -80,12 +74,11 @@ func TestClusterGPUs(t *testing.T) {
 		with := c.nodes[1:]
 		for _, n := range with {
 			n.flags = func(cfg *peer.Config) { cfg.GPUs = 1 }
-			n.stop()
-			n.start(false)
+			c.restart(n)
 		}
 		c.settle(time.Minute, c.nodes...)
-		j := service("jellyfin", 1)
-		j.Driver, j.Image, j.GPUs = "docker", "web", api.GPUs{Count: api.AllGPUs}
+		j := container("jellyfin", "web", 1)
+		j.GPUs = api.GPUs{Count: api.AllGPUs}
 		c.run(10*time.Second, j)
 		j.Name, j.GPUs.Count = "immich", 1
 		c.run(10*time.Second, j)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // byAction counts the slots of a plan by action.
@@ -78,16 +79,9 @@ func TestClusterPlan(t *testing.T) {
 		}
 		more.Type = api.BatchJob
 		check("another type", more, false, "replace", map[string]int{"create": 1, "stop": 4})
-		_, err := c.nodes[1].agent.Plan(ctx, more, true, api.WriteOptions{})
-		if api.CodeOf(err) != api.JobExists {
-			t.Errorf("creating a job that exists: %v", err)
-		}
-		if _, err = c.nodes[1].agent.Plan(ctx, more, false, api.WriteOptions{IfMatch: "9-x"}); api.CodeOf(err) != api.Stale {
-			t.Errorf("a dry run with an old ETag: %v", err)
-		}
-		if got := c.starts(calm); len(got) > 0 {
-			t.Errorf("dry runs started %v", got)
-		}
+		c.refused(api.JobExists)(c.nodes[1].agent.Plan(ctx, more, true, api.WriteOptions{}))
+		c.refused(api.Stale)(c.nodes[1].agent.Plan(ctx, more, false, api.WriteOptions{IfMatch: "9-x"}))
+		c.wantStarts(calm, 0, "during dry runs")
 		c.settle(10*time.Second, c.nodes...)
 	})
 }
@@ -100,9 +94,7 @@ func TestClusterHistory(t *testing.T) {
 		history := func(n *node) []api.Generation {
 			t.Helper()
 			list, err := n.agent.History(ctx, "web")
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			return list
 		}
 		first := c.submit(c.nodes[0], service("web", 2))
@@ -113,7 +105,7 @@ func TestClusterHistory(t *testing.T) {
 		a.Env["SIDE"], b.Env["SIDE"] = "left", "right"
 		sides := map[string]*node{c.put(left[0], a, api.WriteOptions{}).Job.ETag: left[1], c.put(right[0], b, api.WriteOptions{}).Job.ETag: right[1]}
 		time.Sleep(10 * time.Second)
-		c.net.Heal()
+		c.heal()
 		c.settle(2*time.Minute, c.nodes...)
 		won := history(c.nodes[4])[0]
 		delete(sides, won.ETag)
@@ -139,9 +131,7 @@ func TestClusterHistory(t *testing.T) {
 		if got, err := c.nodes[3].agent.Generation(ctx, "web", "1"); err != nil || got.Replicas != 2 {
 			t.Errorf("generation 1: got %+v, %v", got, err)
 		}
-		if _, err := c.nodes[3].agent.Generation(ctx, "web", "77"); api.CodeOf(err) != api.JobNotFound {
-			t.Errorf("generation 77: %v", err)
-		}
+		c.refused(api.JobNotFound)(c.nodes[3].agent.Generation(ctx, "web", "77"))
 
 		// A node that restarts still knows what it has seen.
 		seen := history(c.nodes[4])
@@ -155,13 +145,12 @@ func TestClusterHistory(t *testing.T) {
 
 		// Only the last versions are kept.
 		for i := range 60 {
-			c.did(c.nodes[0].agent.Scale(ctx, "web", i%2, api.WriteOptions{}))
+			c.scale(c.nodes[0], "web", i%2)
 			time.Sleep(10 * time.Millisecond)
 		}
 		if got := len(history(c.nodes[1])); got != 17 {
 			t.Errorf("%d versions are kept, want 17", got)
 		}
-		c.want["web"] = 1
 		c.settle(time.Minute, c.nodes...)
 	})
 }

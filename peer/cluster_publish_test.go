@@ -2,25 +2,19 @@ package peer_test
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/runtime"
 )
-
-// containers is a driver that jobs can name as docker.
-type containers struct{ runtime.Driver }
-
-func (containers) Name() string { return "docker" }
 
 // redis returns a job that publishes its port on the address ip, or on the node's default if ip is
 // "".
 func redis(name, ip string) api.Job {
-	j := service(name, 1)
-	j.Driver, j.Image = "docker", "redis:8"
+	j := container(name, "redis:8", 1)
 	j.Ports = []api.Port{{Target: 6379, Published: 6379, Protocol: "tcp", Mode: "host", HostIP: ip}}
 	return j
 }
@@ -29,17 +23,13 @@ func redis(name, ip string) api.Job {
 // same port on different addresses. A node refuses a job that wants an address which its machine
 // does not have.
 func TestClusterPublishesOnAddresses(t *testing.T) {
-	inCluster(t, 1, eightCPUs, func(t *testing.T, c *cluster) {
+	inClusterOf(t, "docker", 1, eightCPUs, func(t *testing.T, c *cluster) {
 		n := c.nodes[0]
 		n.stop()
-		n.flags = func(cfg *peer.Config) {
-			cfg.PublishOn, cfg.Drivers = netip.MustParseAddr("127.0.0.1"), []runtime.Driver{containers{cfg.Drivers[0]}}
-		}
+		n.flags = func(cfg *peer.Config) { cfg.PublishOn = netip.MustParseAddr("127.0.0.1") }
 		n.start(true)
 		c.settle(time.Minute, n)
-		c.submit(n, redis("db", ""))
-		c.submit(n, redis("cache", "127.0.0.2"))
-		c.settle(time.Minute, n)
+		c.run(time.Minute, redis("db", ""), redis("cache", "127.0.0.2"))
 		for _, h := range n.containers() {
 			want := map[string]string{"db": "127.0.0.1", "cache": "127.0.0.2"}[h.Labels.Job]
 			if got := h.Labels.Ports[0].HostIP; got != want {
@@ -57,18 +47,9 @@ func TestClusterPublishesOnAddresses(t *testing.T) {
 		} {
 			c.submit(n, redis(name, tt.ip))
 			delete(c.want, name)
-			c.within(time.Minute, name+" is refused", func() string {
-				e, err := n.agent.Explain(t.Context(), name)
-				if err != nil {
-					return err.Error()
-				}
-				for _, r := range e.Refusals {
-					if strings.HasPrefix(r.Reason, tt.why) {
-						return ""
-					}
-				}
-				return "no node gives this reason"
-			})
+			c.within(time.Minute, name+" is refused", shows(c.nodes, (*agent).Explain, name, func(e api.Explanation) bool {
+				return slices.ContainsFunc(e.Refusals, func(r api.RefusalGroup) bool { return strings.HasPrefix(r.Reason, tt.why) })
+			}))
 			c.did(n.agent.Remove(t.Context(), name, api.WriteOptions{}))
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // scheduleRoom is the capacity of each node. It is so small that not all jobs fit when many nodes
@@ -235,9 +236,7 @@ func (r *run) finish() {
 	r.t.Logf("settled after %v, and once more after %v", took, again)
 	r.quiet(time.Minute, "after the cluster is settled")
 	jobs, err := r.nodes[0].agent.Jobs(r.t.Context())
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	testkit.Must(r.t, err)
 	for _, fault := range r.check(jobs, r.lost) {
 		r.t.Error(fault)
 	}

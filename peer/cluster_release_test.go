@@ -21,20 +21,17 @@ func (c *cluster) written(job string, edit func(record, spec map[string]any)) go
 	var record map[string]any
 	testkit.Must(c.t, json.Unmarshal(r.Value, &record))
 	edit(record, record["spec"].(map[string]any))
-	var err error
-	if r.Value, err = json.Marshal(record); err != nil {
-		c.t.Fatal(err)
-	}
+	value, err := json.Marshal(record)
+	testkit.Must(c.t, err)
+	r.Value = value
 	r.Stamp.Minor, r.Stamp.Writer = r.Stamp.Minor+1, string(c.nodes[1].id)+".future"
 	testkit.Must(c.t, n.agent.Replica.Put(c.t.Context(), r))
-	c.within(10*time.Second, "all nodes have the record as it was written", func() string {
-		for _, n := range c.nodes {
-			if got, _ := n.agent.Replica.Get(r.Key); !bytes.Equal(got.Value, r.Value) {
-				return n.name + " has " + string(got.Value)
-			}
+	c.within(10*time.Second, "all nodes have the record as it was written", onEach(c.nodes, func(n *node) string {
+		if got, _ := n.agent.Replica.Get(r.Key); !bytes.Equal(got.Value, r.Value) {
+			return "it has " + string(got.Value)
 		}
 		return ""
-	})
+	}))
 	return r
 }
 
@@ -47,8 +44,7 @@ func TestClusterOfOneReleaseMeetsTheNext(t *testing.T) {
 		asked := c.nodes[2].agent
 		fails := func(about string) {
 			t.Helper()
-			_, err := asked.Scale(t.Context(), "web", 9, api.WriteOptions{})
-			e := c.refused(api.NewerRelease)(api.Written{}, err)
+			e := c.refused(api.NewerRelease)(asked.Scale(t.Context(), "web", 9, api.WriteOptions{}))
 			if !strings.Contains(e.Detail, about) || !strings.Contains(e.Detail, "node n1 ") || e.Hint == "" {
 				t.Errorf("got the error %v (%s), want one that names %s and the node that wrote it", e, e.Hint, about)
 			}
@@ -80,8 +76,7 @@ func TestClusterOfOneReleaseMeetsTheNext(t *testing.T) {
 			t.Error("got a job that cannot be read, want an error")
 		}
 		before := len(c.nodes[1].containers())
-		c.nodes[1].stop()
-		c.nodes[1].start(false) // so that it does not remember the earlier version
+		c.restart(c.nodes[1]) // so that it does not remember the earlier version
 		c.noStarts(2*time.Minute, "while no node can read the job")
 		if got := len(c.nodes[1].containers()); got != before || got == 0 {
 			t.Errorf("a node that cannot read the job runs %d of its containers, want the %d that it ran before", got, before)
@@ -93,12 +88,10 @@ func TestClusterOfOneReleaseMeetsTheNext(t *testing.T) {
 		}
 
 		c.written("web", func(record, spec map[string]any) { delete(record, "format"); delete(spec, "gpu") })
-		c.want["web"] = 6
-		c.did(c.nodes[1].agent.Scale(t.Context(), "web", 6, api.WriteOptions{}))
+		c.scale(c.nodes[1], "web", 6)
 		c.settle(30*time.Second, c.nodes...)
 		c.written("web", func(_, spec map[string]any) { spec["gpu"] = 1 })
-		delete(c.want, "web")
-		c.did(asked.Remove(t.Context(), "web", api.WriteOptions{}))
+		c.remove(c.nodes[2], "web")
 		c.settle(30*time.Second, c.nodes...)
 	})
 }

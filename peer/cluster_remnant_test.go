@@ -36,17 +36,12 @@ func TestClusterUpdateWithFewMembers(t *testing.T) {
 			j.Env = map[string]string{"X": "crash"}
 			c.did(asked.Put(t.Context(), j, api.WriteOptions{}))
 		}
-		c.within(time.Minute, "pg has its earlier form again, and web says why it does not", func() string {
-			pg, err := asked.Job(t.Context(), "pg")
-			if err != nil || pg.RolledBack == nil || pg.Env["X"] != "" {
-				return "pg has not gone back"
-			}
-			job, err := asked.Job(t.Context(), "web")
-			if err != nil || job.RolledBack != nil || !strings.Contains(job.Status.Reason, "only 2 of 5 members are alive: orch rollback web") {
-				return "web says " + job.Status.Reason
-			}
-			return ""
-		})
+		c.within(time.Minute, "pg has its earlier form again, and web says why it does not", allOf(
+			jobIs(left[1:], "pg", func(j api.Job) bool { return j.RolledBack != nil && j.Env["X"] == "" }),
+			jobIs(left[1:], "web", func(j api.Job) bool {
+				return j.RolledBack == nil && strings.Contains(j.Status.Reason, "only 2 of 5 members are alive: orch rollback web")
+			}),
+		))
 		c.did(asked.Put(t.Context(), web, api.WriteOptions{}))
 		c.settle(time.Minute, left...)
 	})

@@ -2,7 +2,6 @@ package peer_test
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -25,16 +24,10 @@ func TestClusterRestartOfATask(t *testing.T) {
 		if err != nil || task.Attempt != "web.1@1" || task.State != api.Starting || task.Restarts != 1 || task.Reason != "restarted in place: asked to" {
 			t.Fatalf("restarting web.1: %+v, %v", task, err)
 		}
-		if _, err := asked.agent.RestartTask(t.Context(), "web.1@1"); api.CodeOf(err) != api.NotRunning {
-			t.Errorf("restarting it again at once: %v, want %s", err, api.NotRunning)
-		}
-		c.within(20*time.Second, "the task runs again", func() string {
-			task, err := asked.agent.Task(t.Context(), "web.1")
-			if err != nil || task.State != api.Running || task.Restarts != 1 || task.Epoch != 1 || !task.StartedAt.After(begun) {
-				return fmt.Sprintf("web.1 is %+v, %v", task, err)
-			}
-			return ""
-		})
+		c.refused(api.NotRunning)(asked.agent.RestartTask(t.Context(), "web.1@1"))
+		c.within(20*time.Second, "the task runs again", taskIs([]*node{asked}, "web.1", func(task api.Task) bool {
+			return task.State == api.Running && task.Restarts == 1 && task.Epoch == 1 && task.StartedAt.After(begun)
+		}))
 		if got := c.starts(begun); len(got) != 1 || !strings.HasPrefix(got[0], "web.1@1 on "+owner.name) {
 			t.Errorf("tasks started: %v, want one start of web.1@1", got)
 		}
@@ -44,15 +37,10 @@ func TestClusterRestartOfATask(t *testing.T) {
 		c.settle(10*time.Second, c.nodes...)
 		c.noStarts(time.Minute, "after the restart")
 
-		if _, err := asked.agent.RestartTask(t.Context(), "web.7"); api.CodeOf(err) != api.TaskNotFound {
-			t.Errorf("restarting a task that does not exist: %v, want %s", err, api.TaskNotFound)
-		}
-		delete(c.want, "web")
-		c.did(asked.agent.Stop(t.Context(), "web", api.WriteOptions{}))
+		c.refused(api.TaskNotFound)(asked.agent.RestartTask(t.Context(), "web.7"))
+		c.halt(asked, "web")
 		c.within(20*time.Second, "all tasks have stopped", running(0, "web", c.nodes...))
-		if _, err := asked.agent.RestartTask(t.Context(), "web.1"); api.CodeOf(err) != api.NotRunning {
-			t.Errorf("restarting a stopped task: %v, want %s", err, api.NotRunning)
-		}
+		c.refused(api.NotRunning)(asked.agent.RestartTask(t.Context(), "web.1"))
 		select {
 		case err := <-end:
 			if got := strings.Join(strings.Fields(read()), " "); err != nil && !errors.Is(err, t.Context().Err()) || got != "one two" {

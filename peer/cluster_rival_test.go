@@ -2,7 +2,6 @@ package peer_test
 
 import (
 	"os"
-	"strings"
 	"testing"
 	"time"
 
@@ -25,8 +24,7 @@ func (c *cluster) copyOf(n *node) *node {
 func TestClusterCopiedDirectory(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
 		all, first := c.nodes, c.nodes[2]
-		c.submit(all[0], service("web", 6))
-		c.settle(time.Minute, all...)
+		c.run(time.Minute, service("web", 6))
 		twin, begun := c.copyOf(first), c.now()
 		twin.start(false)
 		for range 60 {
@@ -36,16 +34,10 @@ func TestClusterCopiedDirectory(t *testing.T) {
 			}
 		}
 		address, _ := first.agent.Addresses()
-		if err := twin.agent.Ready(t.Context()); api.CodeOf(err) != api.NotReady || !strings.Contains(err.Error(), "another agent runs with this node's key at "+address) {
-			t.Errorf("%s says %v, want the address of the original", twin.name, err)
-		}
-		if err := first.agent.Ready(t.Context()); err != nil {
-			t.Errorf("the original, %s, says %v", first.name, err)
-		}
+		c.refused(api.NotReady, "another agent runs with this node's key at "+address)(nil, twin.agent.Ready(t.Context()))
+		c.holds("the original is still ready", ready([]*node{first}))
 		c.kill(twin)
 		c.settle(2*time.Minute, all...)
-		if got := c.starts(begun); len(got) > 0 {
-			t.Errorf("tasks started since the copy was made: %v, want none", got)
-		}
+		c.wantStarts(begun, 0, "since the copy was made")
 	})
 }

@@ -1,6 +1,7 @@
 package peer_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -58,13 +59,8 @@ func (r *rekeys) carryOut(lasts time.Duration) (names []string) {
 		for n, s := range next {
 			n.stop()
 			dir, err := identity.Open(n.path)
-			if err == nil {
-				err = dir.SetSecret(s)
-				_ = dir.Close()
-			}
-			if err != nil {
-				r.c.t.Fatal(err)
-			}
+			testkit.Must(r.c.t, err)
+			testkit.Must(r.c.t, errors.Join(dir.SetSecret(s), dir.Close()))
 			n.start(false)
 			names = append(names, n.name)
 		}
@@ -82,21 +78,14 @@ func TestClusterRotate(t *testing.T) {
 		stolen, stay := c.nodes[3], c.nodes[:3]
 		testkit.Must(t, c.nodes[0].agent.SetSecret(t.Context(), "pin", []byte("hunter2")))
 		before, err := c.nodes[0].agent.Secret(t.Context(), "pin")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := c.nodes[0].agent.Rotate(t.Context(), api.Rotation{Stay: []api.NodeID{stay[0].id, stay[1].id}, Without: []string{stolen.name}}); api.CodeOf(err) != api.Stale {
-			t.Errorf("with a member that nobody named: got %v, want %s", err, api.Stale)
-		}
+		testkit.Must(t, err)
+		// A rotation has to name all members and all tokens, and only tokens that exist.
+		c.refused(api.Stale)(c.nodes[0].agent.Rotate(t.Context(), api.Rotation{Stay: []api.NodeID{stay[0].id, stay[1].id}, Without: []string{stolen.name}}))
 		for _, name := range []string{"ci", "stolen"} {
 			c.did(c.nodes[0].agent.CreateToken(t.Context(), api.TokenRequest{Name: name, Role: api.ReadRole}))
 		}
-		if _, err := c.nodes[0].agent.Rotate(t.Context(), api.Rotation{Keep: []string{"ci"}}); api.CodeOf(err) != api.Stale {
-			t.Errorf("with a token that nobody named: got %v, want %s", err, api.Stale)
-		}
-		if _, err := c.nodes[0].agent.Rotate(t.Context(), api.Rotation{Revoke: []string{"c1"}}); api.CodeOf(err) != api.TokenNotFound {
-			t.Errorf("with the name of no token: got %v, want %s", err, api.TokenNotFound)
-		}
+		c.refused(api.Stale)(c.nodes[0].agent.Rotate(t.Context(), api.Rotation{Keep: []string{"ci"}}))
+		c.refused(api.TokenNotFound)(c.nodes[0].agent.Rotate(t.Context(), api.Rotation{Revoke: []string{"c1"}}))
 		r.deaf = []*node{c.nodes[2]}
 		done, err := c.nodes[0].agent.Rotate(t.Context(), api.Rotation{Without: []string{stolen.name}, Revoke: []string{"stolen"}, Keep: []string{"ci"}})
 		if err != nil || len(done.Stay) != 3 || !slices.Equal(done.Out, []api.NodeID{stolen.id}) {
@@ -105,26 +94,17 @@ func TestClusterRotate(t *testing.T) {
 		if got := r.carryOut(time.Minute); !slices.Equal(got, []string{"n0", "n1", "n2"}) {
 			t.Fatalf("%v started again, want the three that stay, once", got)
 		}
-		c.within(time.Minute, "those that stay see each other, and the stolen node is alone", func() string {
-			var seen []string
-			for _, n := range c.nodes {
-				v := n.agent.View()
-				seen = append(seen, strings.Repeat("|", v.Alive))
+		c.within(time.Minute, "those that stay see each other, and the stolen node is alone", is(func() (alive [4]int) {
+			for i, n := range c.nodes {
+				alive[i] = n.agent.View().Alive
 			}
-			if text := strings.Join(seen, " "); text != "||| ||| ||| |" {
-				return text
-			}
-			return ""
-		})
+			return alive
+		}, [4]int{3, 3, 3, 1}))
 		if left, err := c.nodes[1].agent.Tokens(t.Context()); err != nil || len(left) != 1 || left[0].Name != "ci" {
 			t.Errorf("the tokens are %+v, %v, want only ci", left, err)
 		}
-		if _, err := c.nodes[1].agent.RemoveNode(t.Context(), stolen.name); err != nil {
-			t.Error(err)
-		}
-		if err := c.nodes[1].agent.SetSecret(t.Context(), "pin", []byte("hunter2")); err != nil {
-			t.Error(err)
-		}
+		c.did(c.nodes[1].agent.RemoveNode(t.Context(), stolen.name))
+		testkit.Must(t, c.nodes[1].agent.SetSecret(t.Context(), "pin", []byte("hunter2")))
 		if after, err := c.nodes[1].agent.Secret(t.Context(), "pin"); err != nil || after.Version != before.Version {
 			t.Errorf("the same value has version %s, %v, want %s as before", after.Version, err, before.Version)
 		}

@@ -60,14 +60,7 @@ func TestClusterSchedule(t *testing.T) {
 		c.pass(10 * time.Minute)
 		want("without its coordinator", "00:30")
 		c.restartAll()
-		c.within(time.Minute, "the nodes are ready", func() string {
-			for _, n := range c.nodes {
-				if err := n.agent.Ready(t.Context()); err != nil {
-					return err.Error()
-				}
-			}
-			return ""
-		})
+		c.within(time.Minute, "the nodes are ready", ready(c.nodes))
 
 		next("15m")
 		c.pass(20 * time.Minute)
@@ -152,22 +145,16 @@ func TestClusterScheduleParted(t *testing.T) {
 		c.put(c.nodes[0], service("service", 1), api.WriteOptions{})
 		c.pass(5 * time.Minute)
 		c.heal()
-		c.within(time.Minute, "all nodes know of the writes", func() string {
-			for _, n := range c.nodes {
+		c.within(time.Minute, "all nodes know of the writes", allOf(
+			onEach(c.nodes, func(n *node) string {
 				if j, err := n.agent.Job(t.Context(), "gone"); err == nil {
-					return fmt.Sprintf("%s still has the job that was removed: %+v", n.name, j.Status)
+					return fmt.Sprintf("it still has the job that was removed: %+v", j.Status)
 				}
-				if j, err := n.agent.Job(t.Context(), "paused"); err != nil || j.Status.State != api.JobStopped {
-					return fmt.Sprintf("%s says that the stopped job is %+v, %v", n.name, j.Status, err)
-				}
-				if j, err := n.agent.Job(t.Context(), "edited"); err != nil || j.Env["LEVEL"] != "debug" {
-					return fmt.Sprintf("%s has the variables %v, %v", n.name, j.Env, err)
-				}
-				if j, err := n.agent.Job(t.Context(), "service"); err != nil || j.Type != api.ServiceJob || j.Status.Running != 1 {
-					return fmt.Sprintf("%s says of the job that became a service: %+v, %v", n.name, j.Status, err)
-				}
-			}
-			return ""
-		})
+				return ""
+			}),
+			jobIs(c.nodes, "paused", func(j api.Job) bool { return j.Status.State == api.JobStopped }),
+			jobIs(c.nodes, "edited", func(j api.Job) bool { return j.Env["LEVEL"] == "debug" }),
+			jobIs(c.nodes, "service", func(j api.Job) bool { return j.Type == api.ServiceJob && j.Status.Running == 1 }),
+		))
 	})
 }

@@ -28,13 +28,12 @@ func TestClusterSecrets(t *testing.T) {
 			}
 			return fake.Behaviour{}
 		})
-		started := func() []string {
+		started := func() string {
 			mu.Lock()
 			defer mu.Unlock()
-			return slices.Sorted(slices.Values(got))
+			return strings.Join(slices.Sorted(slices.Values(got)), ", ")
 		}
-		job := service("db", 2)
-		job.Driver, job.Image = "docker", "postgres"
+		job := container("db", "postgres", 2)
 		job.Secrets = []api.SecretFile{{Secret: "pin"}}
 		c.submit(c.nodes[0], job)
 		c.says("db.0", func(task api.Task) bool {
@@ -45,21 +44,14 @@ func TestClusterSecrets(t *testing.T) {
 			got = nil
 			mu.Unlock()
 			testkit.Must(t, c.nodes[1].agent.SetSecret(t.Context(), "pin", []byte(value)))
-			want := []string{"db.0 /run/secrets/pin " + value, "db.1 /run/secrets/pin " + value}
-			c.within(2*time.Minute, "both tasks start with "+value, func() string {
-				if all := started(); !slices.Equal(all, want) {
-					return strings.Join(all, ", ")
-				}
-				return ""
-			})
+			want := "db.0 /run/secrets/pin " + value + ", db.1 /run/secrets/pin " + value
+			c.within(2*time.Minute, "both tasks start with "+value, is(started, want))
 		}
 		for _, n := range c.nodes {
 			if r, ok := n.agent.Replica.Get("s/pin"); !ok || bytes.Contains(r.Value, []byte("hunter")) {
 				t.Errorf("%s has the record %q, want one in which nobody can read the value", n.name, r.Value)
 			}
 		}
-		if _, err := c.nodes[2].agent.RemoveSecret(t.Context(), "pin"); api.CodeOf(err) != api.SecretInUse {
-			t.Errorf("removing the secret of a job: %v, want %s", err, api.SecretInUse)
-		}
+		c.refused(api.SecretInUse)(c.nodes[2].agent.RemoveSecret(t.Context(), "pin"))
 	})
 }

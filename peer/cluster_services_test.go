@@ -6,19 +6,11 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/runtime"
 )
 
 // Every node knows which tasks of a service take connections, and says so when there are none.
 func TestClusterKnowsServices(t *testing.T) {
-	inCluster(t, 2, eightCPUs, func(t *testing.T, c *cluster) {
-		for _, n := range c.nodes {
-			n.stop()
-			n.flags = func(cfg *peer.Config) { cfg.Drivers = []runtime.Driver{containers{cfg.Drivers[0]}} }
-			n.start(true)
-		}
-		c.settle(time.Minute, c.nodes...)
+	inClusterOf(t, "docker", 2, eightCPUs, func(t *testing.T, c *cluster) {
 		db, mute := redis("shop-db", ""), redis("mute", "")
 		db.Replicas, mute.Ports = 2, nil
 		db.Labels = map[string]string{api.LabelProject: "shop"}
@@ -40,9 +32,7 @@ func TestClusterKnowsServices(t *testing.T) {
 			if e, err := n.agent.Explain(t.Context(), "mute"); err != nil || e.Service == nil || e.Service.Reason == "" {
 				t.Errorf("a node does not explain why nobody answers for a task without a port: %+v (%v)", e.Service, err)
 			}
-			if _, err := n.agent.NamedService(t.Context(), "shop"); api.CodeOf(err) != api.JobNotFound {
-				t.Errorf("a service that does not exist: got %v", err)
-			}
+			c.refused(api.JobNotFound)(n.agent.NamedService(t.Context(), "shop"))
 			for _, h := range n.containers() {
 				if ports := h.Labels.Ports; h.Labels.Job == "shop-db" && (len(ports) != 1 || ports[0].Published != 5000) {
 					t.Errorf("the container publishes %v, want only the port of its node", ports)

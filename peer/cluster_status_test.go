@@ -2,7 +2,6 @@ package peer_test
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -25,26 +24,18 @@ func TestClusterSaysWhatServes(t *testing.T) {
 		})
 		says := func(what string, want api.Status, serves string) {
 			t.Helper()
-			c.within(30*time.Second, what, func() string {
-				for _, n := range c.nodes {
-					task, err := n.agent.Task(t.Context(), "web.0")
-					job, errJob := n.agent.Job(t.Context(), "web")
-					if err := errors.Join(err, errJob); err != nil {
-						return err.Error()
+			c.within(30*time.Second, what, allOf(
+				taskIs(c.nodes, "web.0", func(task api.Task) bool {
+					s := task.Serving
+					if s == nil {
+						return serves == ""
 					}
-					got := ""
-					if s := task.Serving; s != nil {
-						got = s.Attempt + " on " + s.NodeName
-					}
-					if got != serves || serves != "" && !task.State.Live() && !strings.HasSuffix(task.Reason, "no such program; web.0@1 still runs on "+strings.TrimPrefix(serves, "web.0@1 on ")) {
-						return fmt.Sprintf("%s says that %q still runs, with the reason %q; want %q", n.name, got, task.Reason, serves)
-					}
-					if s := *job.Status; s.State != want.State || s.Running != want.Running || !strings.Contains(s.Reason, "no such program") {
-						return fmt.Sprintf("%s says about the job %+v, want %+v", n.name, s, want)
-					}
-				}
-				return ""
-			})
+					return s.Attempt+" on "+s.NodeName == serves && (task.State.Live() || strings.HasSuffix(task.Reason, "no such program; web.0@1 still runs on "+s.NodeName))
+				}),
+				jobIs(c.nodes, "web", func(j api.Job) bool {
+					return j.Status.State == want.State && j.Status.Running == want.Running && strings.Contains(j.Status.Reason, "no such program")
+				}),
+			))
 		}
 		j := service("web", 1)
 		j.Update.FailureAction = api.FailurePause

@@ -16,19 +16,16 @@ func TestClusterSaysWhatStays(t *testing.T) {
 		const none = ""
 		says := func(what, stays, reason string) {
 			t.Helper()
-			c.within(30*time.Second, what, func() string {
-				for _, n := range c.nodes {
-					task, err := n.agent.Task(t.Context(), "web.0")
-					if err != nil || !strings.HasPrefix(task.Stays, stays) || stays == none && task.Stays != none {
-						return fmt.Sprintf("%s says about the task %q, %v; want %q", n.name, task.Stays, err, stays)
+			begins := func(got, want string) bool { return strings.HasPrefix(got, want) && (want != none || got == none) }
+			c.within(30*time.Second, what, allOf(
+				taskIs(c.nodes, "web.0", func(task api.Task) bool { return begins(task.Stays, stays) }),
+				onEach(c.nodes, func(n *node) string {
+					if jobs, err := n.agent.Jobs(t.Context()); err != nil || len(jobs) != 1 || !begins(jobs[0].Status.Reason, reason) {
+						return fmt.Sprintf("the jobs are %+v, %v; want %q", jobs, err, reason)
 					}
-					jobs, err := n.agent.Jobs(t.Context())
-					if err != nil || len(jobs) != 1 || !strings.HasPrefix(jobs[0].Status.Reason, reason) || reason == none && jobs[0].Status.Reason != none {
-						return fmt.Sprintf("%s says about the jobs %+v, %v; want %q", n.name, jobs, err, reason)
-					}
-				}
-				return ""
-			})
+					return ""
+				}),
+			))
 		}
 		j := service("web", 1)
 		j.Resources.CPUs = 6000

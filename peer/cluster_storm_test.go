@@ -21,9 +21,7 @@ func TestClusterThirty(t *testing.T) {
 		c.crash(dead...)
 		took = c.settle(30*time.Second, c.rest(dead...)...)
 		t.Logf("%d tasks run again %v after five nodes died", lost, took)
-		if got := c.starts(killed); len(got) != lost {
-			t.Errorf("%d tasks were lost, tasks started: %v", lost, got)
-		}
+		c.wantStarts(killed, lost, "after five nodes died")
 		c.restartAll()
 		c.settle(time.Minute, c.nodes...)
 		c.quiet(10*time.Second, "after five nodes returned")
@@ -34,9 +32,7 @@ func TestClusterThirty(t *testing.T) {
 // these jobs, but each task is still started only once.
 func TestClusterJoinWhilePlacing(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
-		for _, n := range c.nodes {
-			n.mood.set(false, 2*time.Second, nil)
-		}
+		c.slow(2 * time.Second)
 		begun := c.now()
 		c.submit(c.nodes[0], service("web", 35))
 		for range 15 {
@@ -44,21 +40,12 @@ func TestClusterJoinWhilePlacing(t *testing.T) {
 		}
 		c.submit(c.nodes[1], service("api", 30))
 		for i := range 10 {
-			j := service(fmt.Sprintf("calc%d", i), 3)
-			j.Type, j.Command = api.BatchJob, []string{"batch"}
-			c.submit(c.nodes[i%5], j)
+			c.submit(c.nodes[i%5], batch(fmt.Sprintf("calc%d", i), 3))
 		}
-		c.within(10*time.Second, "all tasks were started", func() string {
-			if got := len(c.starts(begun)); got < 95 {
-				return fmt.Sprintf("%d tasks were started", got)
-			}
-			return ""
-		})
+		c.within(10*time.Second, "all tasks were started", c.startsReach(begun, 95))
 		c.pass(batchRuns)
 		c.settle(time.Minute, c.nodes...)
-		if got := c.starts(begun); len(got) != 95 {
-			t.Errorf("%d starts, want one for each of 95 tasks: %v", len(got), got)
-		}
+		c.wantStarts(begun, 95, "while nodes joined")
 	})
 }
 
@@ -80,9 +67,7 @@ func TestClusterRollingRestart(t *testing.T) {
 		}
 		c.remove(c.nodes[3], "api")
 		c.settle(10*time.Second, c.nodes...)
-		if got := c.starts(begun); len(got) > 0 {
-			t.Errorf("restarting the agents started %v, want no starts", got)
-		}
+		c.wantStarts(begun, 0, "while the agents restarted")
 		after := c.placement()
 		for i, n := range c.nodes {
 			c.kill(n)

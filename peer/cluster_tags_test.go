@@ -1,11 +1,11 @@
 package peer_test
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // A node tells the others about large changes of its free resources at most once a second, and
@@ -18,29 +18,19 @@ func TestClusterTellsWhatIsFree(t *testing.T) {
 		c.settle(time.Minute, c.nodes...)
 		free := func() api.CPUs {
 			n, err := other.agent.Node(t.Context(), busy.name)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			return n.Free.CPUs
-		}
-		heard := func(want api.CPUs) func() string {
-			return func() string {
-				if got := free(); got != want {
-					return fmt.Sprintf("got %d free, want %d", got, want)
-				}
-				return ""
-			}
 		}
 		c.submit(busy, service("a", 1))
 		c.pass(20 * time.Second)
 		c.submit(busy, service("b", 1))
-		c.within(3*time.Second, "a small change is known, as it is the first in a long time", heard(98_000))
+		c.within(3*time.Second, "a small change is known, as it is the first in a long time", is(free, 98_000))
 		c.submit(busy, service("c", 1))
 		c.pass(6 * time.Second)
 		if got := free(); got != 98_000 {
 			t.Errorf("right after another small change %d is free, want still 98000", got)
 		}
-		c.within(8*time.Second, "a small change is known after ten seconds", heard(97_000))
+		c.within(8*time.Second, "a small change is known after ten seconds", is(free, 97_000))
 
 		big := service("big", 0)
 		big.Resources.CPUs = 6_000
@@ -48,8 +38,7 @@ func TestClusterTellsWhatIsFree(t *testing.T) {
 		begun, last, told := c.now(), free(), 0
 		for i := range 50 {
 			if i%5 == 0 {
-				c.want["big"]++
-				c.did(busy.agent.Scale(t.Context(), "big", c.want["big"], api.WriteOptions{}))
+				c.scale(busy, "big", c.want["big"]+1)
 			}
 			c.pass(100 * time.Millisecond)
 			if now := free(); now != last {
@@ -59,6 +48,6 @@ func TestClusterTellsWhatIsFree(t *testing.T) {
 		if took := time.Since(begun); told < 3 || told > int(took/time.Second)+1 {
 			t.Errorf("ten large changes in %v were sent %d times, want at least 3 times, and at most once a second", took, told)
 		}
-		c.within(2*time.Second, "the last large change is known", heard(37_000))
+		c.within(2*time.Second, "the last large change is known", is(free, 37_000))
 	})
 }

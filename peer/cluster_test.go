@@ -62,9 +62,7 @@ type node struct {
 	agent  *agent        // nil while none runs
 	old    chan struct{} // closed when the previous agent has ended
 
-	// These change the configuration of its agents, if they are not nil.
-	move  func(context.Context, identity.Secret, api.Joining) (api.Joined, error)
-	flags func(*peer.Config)
+	flags func(*peer.Config) // changes the configuration of its agents, if it is not nil
 }
 
 // agent is one run of orch on a node.
@@ -103,9 +101,7 @@ func inClusterOf(t *testing.T, engine string, count int, room api.Resources, f f
 			c.add(room)
 		}
 		c.nodes[0].start(true)
-		for _, n := range c.nodes[1:] {
-			n.start(false)
-		}
+		c.restartAll()
 		c.settle(30*time.Second, c.nodes...)
 		f(t, c)
 	})
@@ -117,9 +113,7 @@ func (c *cluster) add(room api.Resources) *node {
 	name := fmt.Sprintf("n%d", len(c.nodes))
 	n := &node{c: c, name: name, path: filepath.Join(c.dir, name), room: room}
 	dir, err := identity.Open(n.path)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, err)
 	n.id = dir.ID
 	n.engine = fake.New(n.id, c.secret.ClusterID())
 	n.engine.Script = n.mood.script
@@ -133,9 +127,7 @@ func (c *cluster) add(room api.Resources) *node {
 // start starts an agent on the node, once the previous agent has ended.
 func (n *node) start(fresh bool) {
 	n.c.t.Helper()
-	if n.old != nil {
-		<-n.old
-	}
+	n.ended()
 	a, err := n.open(fresh)
 	if err != nil {
 		n.c.t.Fatalf("start %s: %v", n.name, err)
@@ -151,6 +143,13 @@ func (n *node) start(fresh bool) {
 		a.driver.lost.Store(true)
 		_ = a.dir.Close()
 	}()
+}
+
+// ended waits until the last agent on the node has ended, if there was one.
+func (n *node) ended() {
+	if n.old != nil {
+		<-n.old
+	}
 }
 
 func (n *node) open(fresh bool) (*agent, error) {
@@ -169,16 +168,15 @@ func (n *node) open(fresh bool) (*agent, error) {
 	}
 	var seeds []string
 	for _, other := range n.c.nodes[:min(2, len(n.c.nodes))] {
-		if other == n {
-			continue
+		if other != n {
+			seeds = append(seeds, other.address())
 		}
-		seeds = append(seeds, fmt.Sprintf("%s:%d", n.c.net.Node(other.name).Addr(), memnet.GossipPort))
 	}
 	a := &agent{node: n, host: &muffled{Host: &dated{Host: h, node: n}}, driver: &handle{Driver: n.engine, name: n.c.engine, mood: &n.mood}, dir: dir, done: make(chan struct{})}
 	cfg := peer.Config{
 		Dir: dir, Secret: n.c.secret, Name: n.name, Advertise: nd.Addr(), GossipPort: memnet.GossipPort, PeerPort: memnet.PeerPort,
 		Profile: presence.ProfileLAN, Drivers: []runtime.Driver{a.driver}, Capacity: n.room, Labels: n.labels, Allow: api.Allowances(), Version: api.Version{Version: "test"},
-		Seeds: seeds, Fresh: fresh, Retention: n.c.retention, MaxRecords: n.c.maxRecords, Move: n.move, Log: clusterLog(n.c.t), Host: a.host, Transport: tr, Dial: nd.Dial,
+		Seeds: seeds, Fresh: fresh, Retention: n.c.retention, MaxRecords: n.c.maxRecords, Log: clusterLog(n.c.t), Host: a.host, Transport: tr, Dial: nd.Dial,
 		Stuck: func() { n.c.t.Errorf("at %s the loop of %s is stuck", clock(time.Now()), n.name) },
 	}
 	if n.flags != nil {
@@ -189,6 +187,11 @@ func (n *node) open(fresh bool) (*agent, error) {
 		return nil, err
 	}
 	return a, a.Open(context.Background())
+}
+
+// address returns where the agents of n gossip.
+func (n *node) address() string {
+	return fmt.Sprintf("%s:%d", n.c.net.Node(n.name).Addr(), memnet.GossipPort)
 }
 
 // clusterLog returns a logger whose output is shown if the test fails. ORCH_TEST_LOG=debug makes it
@@ -249,9 +252,7 @@ func (c *cluster) crash(victims ...*node) {
 // snapshot returns the table as it is on disk.
 func (n *node) snapshot() []byte {
 	b, err := os.ReadFile(filepath.Join(n.path, "table.db"))
-	if err != nil {
-		n.c.t.Fatal(err)
-	}
+	testkit.Must(n.c.t, err)
 	return b
 }
 
@@ -265,16 +266,12 @@ func (n *node) restore(disk []byte) {
 // goroutines is left.
 func (c *cluster) end() {
 	var ends sync.WaitGroup
-	for _, n := range c.nodes {
-		if n.agent != nil {
-			ends.Go(n.stop)
-		}
+	for _, n := range c.live() {
+		ends.Go(n.stop)
 	}
 	ends.Wait()
 	for _, n := range c.nodes {
-		if n.old != nil {
-			<-n.old
-		}
+		n.ended()
 	}
 	time.Sleep(5 * time.Minute)
 	c.checkHistory()

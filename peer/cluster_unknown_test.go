@@ -25,8 +25,8 @@ func clusterUnknownTasks(t *testing.T, restarts bool) {
 		c.run(30*time.Second, database(1))
 		owner := c.ownerOf("pg.0")
 		others := c.rest(owner)
-		web := service("web", 1)
-		web.Driver, web.Image, web.Constraints = "docker", "nginx", []string{"node.id==" + string(owner.id)}
+		web := container("web", "nginx", 1)
+		web.Constraints = []string{"node.id==" + string(owner.id)}
 		c.submit(others[0], web)
 		c.settle(30*time.Second, c.nodes...)
 		web.Constraints = nil
@@ -45,16 +45,12 @@ func clusterUnknownTasks(t *testing.T, restarts bool) {
 		c.says("pg.0", func(t api.Task) bool {
 			return t.State == api.Running && strings.Contains(t.Unknown, "Docker on "+owner.name+" has not answered for") && strings.Contains(t.Reason, t.Unknown)
 		})
-		for _, n := range asked {
-			job, err := n.agent.Job(t.Context(), "pg")
-			if err != nil || job.Status.State != api.JobDegraded || !strings.Contains(job.Status.Reason, "pg.0: Docker on "+owner.name) {
-				t.Errorf("%s says that pg is %+v, %v; want it degraded, and the reason", n.name, job.Status, err)
-			}
-			node, err := n.agent.Node(t.Context(), owner.name)
-			if err != nil || len(node.Unusable) != 1 || !strings.HasPrefix(node.Reason, "docker: ") {
-				t.Errorf("%s says that %s cannot use %q, %q, %v; want docker, and the reason", n.name, owner.name, node.Unusable, node.Reason, err)
-			}
-		}
+		c.holds("pg is degraded, and says why", jobIs(asked, "pg", func(j api.Job) bool {
+			return j.Status.State == api.JobDegraded && strings.Contains(j.Status.Reason, "pg.0: Docker on "+owner.name)
+		}))
+		c.holds("its node cannot use docker, and says why", nodeIs(asked, owner.name, func(n api.Node) bool {
+			return len(n.Unusable) == 1 && strings.HasPrefix(n.Reason, "docker: ")
+		}))
 		c.pass(time.Minute)
 		c.says("web.0", func(t api.Task) bool { return t.State == api.Running && t.Node != owner.id && t.Unknown == "" })
 

@@ -180,9 +180,7 @@ func (c *cluster) quiet(wait time.Duration, what string) {
 	digest, auctions, before := live[0].agent.Replica.Digest(), c.auctions(), c.placement()
 	begun := c.now()
 	c.pass(wait)
-	if got := c.starts(begun); len(got) > 0 {
-		c.t.Errorf("%s: tasks started within %v: %v, want none", what, wait, got)
-	}
+	c.wantStarts(begun, 0, what)
 	if got := c.auctions(); !slices.Equal(got, auctions) {
 		c.t.Errorf("%s: auctions were held within %v: the last ones are %v, before they were %v", what, wait, got, auctions)
 	}
@@ -192,9 +190,7 @@ func (c *cluster) quiet(wait time.Duration, what string) {
 	if got := c.placement(); got != before {
 		c.t.Errorf("%s: the placement was\n%s\nand is\n%s", what, before, got)
 	}
-	if why := c.leftBehind(); why != "" {
-		c.t.Errorf("%s: %s", what, why)
-	}
+	c.holds(what, c.leftBehind)
 }
 
 // live returns the nodes on which an agent runs.

@@ -1,40 +1,16 @@
 package peer_test
 
 import (
-	"errors"
-	"fmt"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
-
-// put asks n to create or replace a job, which settle expects to run from then on.
-func (c *cluster) put(n *node, j api.Job, o api.WriteOptions) api.Written {
-	c.t.Helper()
-	w, err := n.agent.Put(c.t.Context(), j, o)
-	if err != nil {
-		c.t.Fatalf("put %s to %s: %v", j.Name, n.name, err)
-	}
-	c.want[j.Name] = j.Replicas
-	return w
-}
-
-// refused returns a function that fails the test unless a write failed with the code want. The
-// function returns the error.
-func (c *cluster) refused(want api.Code) func(api.Written, error) *api.Error {
-	c.t.Helper()
-	return func(_ api.Written, err error) *api.Error {
-		c.t.Helper()
-		var e *api.Error
-		if !errors.As(err, &e) || e.Code != want {
-			c.t.Fatalf("got %v, want the error %s", err, want)
-		}
-		return e
-	}
-}
 
 // A new specification replaces the tasks one by one, and each new copy runs before the old one
 // stops. A change that does not concern running tasks, such as the job's labels, restarts none.
@@ -68,12 +44,7 @@ func TestClusterPut(t *testing.T) {
 		begun := c.now()
 		more.Env, more.MaxParallel = map[string]string{"V": "2"}, 1
 		changed := c.put(c.nodes[3], more, api.WriteOptions{})
-		took := c.within(2*time.Minute, "all tasks were replaced", func() string {
-			if got := len(c.starts(begun)); got < 7 {
-				return fmt.Sprintf("%d tasks were started", got)
-			}
-			return c.unsettled(c.nodes...)
-		})
+		took := c.within(2*time.Minute, "all tasks were replaced", allOf(c.startsReach(begun, 7), c.settled))
 		t.Logf("7 tasks updated in %v", took)
 		low, high, starting := c.extremes("web", begun)
 		if got := c.starts(begun); len(got) != 7 || low < 7 || high > 8 || starting > 1 {
@@ -97,8 +68,7 @@ func TestClusterPutBatch(t *testing.T) {
 		c.play(func(s runtime.Spec) fake.Behaviour {
 			return fake.Behaviour{Ends: true, RunFor: time.Duration(1+s.Labels.Slot*60) * time.Second}
 		})
-		j := service("calc", 2)
-		j.Type = api.BatchJob
+		j := batch("calc", 2)
 		first := c.submit(c.nodes[0], j)
 		time.Sleep(10 * time.Second) // calc.0 is complete, calc.1 runs
 		j.Env = map[string]string{"V": "2"}
@@ -106,26 +76,15 @@ func TestClusterPutBatch(t *testing.T) {
 		if err != nil || w.Created || w.Job.ID == first.ID {
 			t.Fatalf("got %+v, %v, want a job with another id than %s", w, err, first.ID)
 		}
-		c.within(2*time.Minute, "the new job is complete", func() string {
-			got, err := c.nodes[2].agent.Job(t.Context(), "calc")
-			if err != nil || got.Status.State != api.JobComplete {
-				return fmt.Sprintf("the job is %+v, %v", got.Status, err)
-			}
-			return c.unsettled(c.nodes...)
-		})
+		c.within(2*time.Minute, "the new job is complete", allOf(c.nodes[2].state("calc", api.JobComplete), c.settled))
 		lives := map[int64]int{}
 		for _, h := range c.history() {
 			if h.Event == fake.Starting {
 				lives[h.Labels.Life]++
 			}
 		}
-		if len(lives) != 2 {
+		if got := slices.Collect(maps.Values(lives)); !slices.Equal(got, []int{2, 2}) {
 			t.Errorf("starts by life of the job: %v, want 2 lives with 2 starts each", lives)
-		}
-		for life, starts := range lives {
-			if starts != 2 {
-				t.Errorf("life %d: %d starts, want 2", life, starts)
-			}
 		}
 	})
 }
@@ -143,12 +102,10 @@ func TestClusterETagsOfTwoSides(t *testing.T) {
 			t.Fatalf("the sides made generation %d with ETag %s and generation %d with ETag %s, want one generation and two ETags", read[0].Generation, read[0].ETag, read[1].Generation, read[1].ETag)
 		}
 		time.Sleep(10 * time.Second)
-		c.net.Heal()
+		c.heal()
 		c.settle(2*time.Minute, c.nodes...)
 		won, err := c.nodes[4].agent.Job(t.Context(), "web")
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		for _, job := range read {
 			job.Replicas = 3
 			for _, n := range c.nodes {
@@ -160,7 +117,8 @@ func TestClusterETagsOfTwoSides(t *testing.T) {
 				}
 			}
 		}
-		if w := c.put(c.nodes[1], func() api.Job { won.Replicas = 3; return won }(), api.WriteOptions{IfMatch: won.ETag}); w.Job.Generation != won.Generation+1 {
+		won.Replicas = 3
+		if w := c.put(c.nodes[1], won, api.WriteOptions{IfMatch: won.ETag}); w.Job.Generation != won.Generation+1 {
 			t.Errorf("a put with the current ETag made generation %d, want the next one", w.Job.Generation)
 		}
 		c.settle(time.Minute, c.nodes...)

@@ -19,9 +19,7 @@ import (
 func TestManyNodesOfOneAddress(t *testing.T) {
 	for _, from := range []string{"/ip4/10.1.2.3/tcp/7072", "/ip6/fd00::3/tcp/7072"} {
 		limits, err := peer.OpenLimits()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		defer limits.Close()
 		call := func(from string) (network.ConnManagementScope, error) {
 			return limits.OpenConnection(network.DirInbound, true, ma.StringCast(from))
@@ -58,9 +56,7 @@ func TestManyNodesOfOneAddress(t *testing.T) {
 // can still open the streams that they need for themselves.
 func TestReadersLeaveStreamsToNodes(t *testing.T) {
 	limits, err := peer.OpenLimits()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer limits.Close()
 	open := func(conn network.ConnManagementScope, dir network.Direction, id protocol.ID, streams int) {
 		t.Helper()
@@ -81,9 +77,7 @@ func TestReadersLeaveStreamsToNodes(t *testing.T) {
 	var conns []network.ConnManagementScope
 	for range talk.LogsOfAll / talk.LogsOfOne {
 		conn, err := limits.OpenConnection(network.DirInbound, true, ma.StringCast("/ip4/10.1.2.3/tcp/7072"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		testkit.Must(t, conn.SetPeer(libp2ppeer.ID(fmt.Sprint("n", len(conns)))))
 		conns = append(conns, conn)
 	}
