@@ -84,12 +84,9 @@ func (n *node) sender(server netip.Addr, name string) net.Conn {
 // ask sends a datagram and returns the answer.
 func ask(t *testing.T, c net.Conn, text string) string {
 	t.Helper()
-	if _, err := c.Write([]byte(text)); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.SetReadDeadline(time.Now().Add(20 * time.Second)); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.Write([]byte(text))
+	testkit.Must(t, err)
+	testkit.Must(t, c.SetReadDeadline(time.Now().Add(20*time.Second)))
 	b := make([]byte, 1<<16)
 	size, err := c.Read(b) // only from the address to which it writes, since c is connected
 	if err != nil {
@@ -150,9 +147,7 @@ func TestFloodOfDatagrams(t *testing.T) {
 	to := n.sender(shop, "log").RemoteAddr().String()
 	for i := range 3000 {
 		c, err := net.Dial("udp", to)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		for range 5 {
 			_, _ = c.Write(large) // what the kernel has no room for is lost
 		}

@@ -59,9 +59,7 @@ func serveDNS(t *testing.T, h dns.Handler) string {
 		l = testkit.Listen(t)
 		packets, err = net.ListenPacket("udp", l.Addr().String())
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for _, s := range []*dns.Server{{Listener: l, Handler: h}, {PacketConn: packets, Handler: h}} {
 		started := make(chan struct{})
 		s.NotifyStartedFunc = func() { close(started) }
@@ -95,14 +93,8 @@ func TestDNS(t *testing.T) {
 	mail.Hostname, www.Hostname = "Mail.lan", "www.example.test"
 	n.Set([]api.NamedService{service("shop", "db", nil), mail, www}, nil)
 	shop := n.prepare("shop")
-	db, err := n.lookup(shop, "db")
-	if err != nil {
-		t.Fatal(err)
-	}
-	post, err := n.lookup(shop, "mail")
-	if err != nil {
-		t.Fatal(err)
-	}
+	db := n.address(shop, "db")
+	post := n.address(shop, "mail")
 	known := "NOERROR " + db.String()
 	for _, c := range []struct {
 		network, name string
@@ -260,10 +252,7 @@ func TestOwnName(t *testing.T) {
 	app.Networks = []string{"proxy"}
 	n.Set([]api.NamedService{service("edge", "master", nil, task("edge-master.0@1", "n1")), service("edge", "db", nil, task("edge-db.0@1", "n2")), app}, nil)
 	edge := n.prepare("edge")
-	db, err := n.lookup(edge, "db")
-	if err != nil {
-		t.Fatal(err)
-	}
+	db := n.address(edge, "db")
 	self := netip.MustParseAddr("127.0.0.1") // from which the test asks
 	for _, c := range []struct {
 		name string
@@ -310,9 +299,7 @@ func TestGreedyTask(t *testing.T) {
 	n.gateway.Load().mu.Unlock()
 	for range 20 {
 		c, err := greedy.DialContext(t.Context(), "tcp", at)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		defer c.Close()
 		asked.Go(func() {
 			q := new(dns.Msg).SetQuestion("slow.test.", dns.TypeA)

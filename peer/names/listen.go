@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"syscall"
 	"time"
@@ -28,8 +29,9 @@ func (n *Names) listen(p *plan) {
 		if n.opened[at] != nil || !at.onNode() && !n.gateway.Load().runs() {
 			continue
 		}
-		err := n.open(at)
+		c, err := n.open(at)
 		if err == nil {
+			n.opened[at] = c
 			delete(n.faults, at)
 		} else if fault := explain(at, err); n.faults[at] != fault {
 			n.faults[at] = fault
@@ -40,27 +42,19 @@ func (n *Names) listen(p *plan) {
 }
 
 // open opens a place. The caller holds mu.
-func (n *Names) open(p place) error {
+func (n *Names) open(p place) (io.Closer, error) {
 	g := n.gateway.Load()
 	switch p.kind {
 	case dnsThere:
-		c, err := n.serveDNS(g, p)
-		if err == nil {
-			n.opened[p] = c
-		}
-		return err
+		return n.serveDNS(g, p)
 	case datagrams:
-		c, err := n.serveDatagrams(g, p)
-		if err == nil {
-			n.opened[p] = c
-		}
-		return err
+		return n.serveDatagrams(g, p)
 	case toTasks:
 		l, err := g.Listen(p.at)
 		if err == nil {
 			n.serve(g.ctx, p, l)
 		}
-		return err
+		return l, err
 	}
 	host := ""
 	if p.at.Addr().IsValid() {
@@ -70,13 +64,11 @@ func (n *Names) open(p place) error {
 	if err == nil {
 		n.serve(n.ctx, p, l)
 	}
-	return err
+	return l, err
 }
 
-// serve carries all connections that come to l until l is closed. It ends them when ctx ends. The
-// caller holds mu.
+// serve carries all connections that come to l until l is closed. It ends them when ctx ends.
 func (n *Names) serve(ctx context.Context, p place, l net.Listener) {
-	n.opened[p] = l
 	n.carried.Go(func() {
 		for {
 			c, err := l.Accept()

@@ -153,6 +153,7 @@ func (n *Names) Local(project, service string) (netip.AddrPort, error) {
 	for port := uint16(firstLocal); port <= lastLocal; port++ {
 		at := netip.AddrPortFrom(loopback, port)
 		if l, err := net.Listen("tcp4", at.String()); err == nil {
+			n.opened[place{forPrograms, at}] = l
 			n.serve(n.ctx, place{forPrograms, at}, l)
 			e.Port = port
 			n.unsaved.Store(true)

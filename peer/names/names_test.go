@@ -42,10 +42,8 @@ func start(t *testing.T, f *fleet, file, resolver string) *node {
 	t.Helper()
 	n := &node{t: t, projects: map[netip.Addr]string{}}
 	n.resolvers.Store(&[]string{resolver})
-	log := logrus.New()
-	log.SetOutput(t.Output())
 	n.Names = names.Open(names.Config{
-		Node: "n1", File: file, PublishOn: netip.MustParseAddr("127.0.0.1"), Dial: f.Dial, DialFlow: f.DialFlow, Join: join, Log: log,
+		Node: "n1", File: file, PublishOn: netip.MustParseAddr("127.0.0.1"), Dial: f.Dial, DialFlow: f.DialFlow, Join: join, Log: testLog(t),
 		OpenGateway: func(context.Context) (runtime.Gateway, error) {
 			g := newGateway("10.7.8.0/24", resolver)
 			n.gateway.Store(g)
@@ -53,18 +51,28 @@ func start(t *testing.T, f *fleet, file, resolver string) *node {
 		},
 		Resolvers: func() []string { return *n.resolvers.Load() },
 	})
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		n.Run(ctx)
-	}()
-	n.stop = func() {
-		cancel()
-		<-done
-	}
-	t.Cleanup(n.stop)
+	n.stop = run(t, n.Names)
 	return n
+}
+
+// run runs n until the test ends or stop is called.
+func run(t *testing.T, n *names.Names) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { n.Run(ctx) })
+	stop = func() {
+		cancel()
+		running.Wait()
+	}
+	t.Cleanup(stop)
+	return stop
+}
+
+// testLog returns a log that is shown if the test fails.
+func testLog(t *testing.T) *logrus.Logger {
+	log := logrus.New()
+	log.SetOutput(t.Output())
+	return log
 }
 
 // prepare returns the address of a project's DNS server.
@@ -73,9 +81,7 @@ func (n *node) prepare(project string) netip.Addr {
 	ctx, cancel := context.WithTimeout(n.t.Context(), 20*time.Second)
 	defer cancel()
 	a, err := n.Prepare(ctx, project)
-	if err != nil {
-		n.t.Fatal(err)
-	}
+	testkit.Must(n.t, err)
 	n.projects[a] = project
 	n.asks(a)
 	return a
@@ -98,15 +104,31 @@ func (n *node) lookup(server netip.Addr, name string) (netip.Addr, error) {
 	return found[0].Unmap(), nil
 }
 
-// call sends text to a service as a task of the server's project, and returns what came back, or "refused" or "reset".
-func (n *node) call(server netip.Addr, name string, port uint16, text string) string {
+// address is lookup for a name that has to exist.
+func (n *node) address(server netip.Addr, name string) netip.Addr {
+	n.t.Helper()
+	a, err := n.lookup(server, name)
+	testkit.Must(n.t, err)
+	return a
+}
+
+// wantAnswer fails the test unless call returns want.
+func (n *node) wantAnswer(what string, server netip.Addr, name string, port uint16, want string) {
+	n.t.Helper()
+	if got := n.call(server, name, port); got != want {
+		n.t.Errorf("%s: got %q, want %q", what, got, want)
+	}
+}
+
+// call sends "hello" to a service as a task of the server's project, and returns what came back, or "refused" or "reset".
+func (n *node) call(server netip.Addr, name string, port uint16) string {
 	n.asks(server)
 	a, err := n.lookup(server, name)
 	if err != nil {
 		return err.Error()
 	}
 	c, err := n.gateway.Load().connect(n.t.Context(), "tcp", netip.AddrPortFrom(a, port))
-	return talk(c, err, text)
+	return talk(c, err, "hello")
 }
 
 // talk sends text, ends the writing, and reads until the end. It takes the result of Dial, since a
@@ -150,30 +172,22 @@ func TestService(t *testing.T) {
 	n.Set([]api.NamedService{db, service("blog", "web", nil)}, []string{"shop"})
 	shop, blog := n.prepare("shop"), n.prepare("blog")
 
-	if got, want := n.call(shop, "db", 5432, "hello"), "shop-db.0@1 hello"; got != want {
-		t.Errorf("db of the own project: got %q, want %q", got, want)
-	}
-	if got, want := n.call(blog, "db.shop", 5432, "hello"), "shop-db.0@1 hello"; got != want {
-		t.Errorf("db of another project: got %q, want %q", got, want)
-	}
-	if got, want := n.call(shop, "db", 5433, ""), "refused"; got != want {
-		t.Errorf("a port on which no task listens: got %q, want %q", got, want)
-	}
-	if got := n.call(blog, "db", 5432, ""); !strings.Contains(got, "no such host") {
+	n.wantAnswer("db of the own project", shop, "db", 5432, "shop-db.0@1 hello")
+	n.wantAnswer("db of another project", blog, "db.shop", 5432, "shop-db.0@1 hello")
+	n.wantAnswer("a port on which no task listens", shop, "db", 5433, "refused")
+	if got := n.call(blog, "db", 5432); !strings.Contains(got, "no such host") {
 		t.Errorf("db in a project that has none: got %q, want no such host", got)
 	}
 
 	// The task on this node is being stopped, and then the other too.
 	db.Tasks = []api.ServiceTask{db.Tasks[0], {Task: "shop-db.0@1", Node: "n1", Ports: []int{5432}}}
 	n.Set([]api.NamedService{db}, []string{"shop"})
-	testkit.Await(t, "the other task", func() bool { return n.call(shop, "db", 5432, "hello") == "shop-db.1@1 hello" })
+	testkit.Await(t, "the other task", func() bool { return n.call(shop, "db", 5432) == "shop-db.1@1 hello" })
 	none := db
 	none.Tasks, none.Ports = nil, nil
 	n.Set([]api.NamedService{none}, []string{"shop"})
 	time.AfterFunc(100*time.Millisecond, func() { n.Set([]api.NamedService{db}, []string{"shop"}) })
-	if got, want := n.call(shop, "db", 5432, "hello"), "shop-db.1@1 hello"; got != want {
-		t.Errorf("while the next task starts: got %q, want %q", got, want)
-	}
+	n.wantAnswer("while the next task starts", shop, "db", 5432, "shop-db.1@1 hello")
 
 	testkit.Await(t, "the end of all connections", func() bool { return n.Stats()["shop-db"].Open == 0 })
 	s := n.Stats()["shop-db"]
@@ -190,18 +204,16 @@ func TestTaskThatDoesNotAnswer(t *testing.T) {
 	db := service("shop", "db", []int{5432}, task("shop-db.0@1", "n1", 5432), task("shop-db.1@1", "n2", 5432))
 	n.Set([]api.NamedService{db}, nil)
 	shop := n.prepare("shop")
-	if got, want := n.call(shop, "db", 5432, "hello"), "shop-db.1@1 hello"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	n.wantAnswer("while one task is gone", shop, "db", 5432, "shop-db.1@1 hello")
 	db.Tasks = db.Tasks[:1]
 	n.Set([]api.NamedService{db}, nil)
-	testkit.Await(t, "a reset", func() bool { return n.call(shop, "db", 5432, "hello") == "reset" })
+	testkit.Await(t, "a reset", func() bool { return n.call(shop, "db", 5432) == "reset" })
 	s := n.Stats()["shop-db"]
 	if want := "shop-db.0@1 on n1 does not answer on port 5432: connection refused"; s.Refused != 1 || s.Refusal != want || s.Answers {
 		t.Errorf("%d refusals, the last for %q, and it answers: %t; want 1 for %q", s.Refused, s.Refusal, s.Answers, want)
 	}
 	f.start("shop-db.0@1", 5432)
-	if n.call(shop, "db", 5432, "hello"); !n.Stats()["shop-db"].Answers {
+	if n.call(shop, "db", 5432); !n.Stats()["shop-db"].Answers {
 		t.Error("the task answers, and the figures do not say so")
 	}
 }
@@ -210,9 +222,7 @@ func TestTaskThatDoesNotAnswer(t *testing.T) {
 func TestPortThatIsBeingClosed(t *testing.T) {
 	n := start(t, newFleet(t), filepath.Join(t.TempDir(), "addresses.json"), "")
 	n.Set([]api.NamedService{service("shop", "db", []int{5432})}, nil)
-	if _, err := n.lookup(n.prepare("shop"), "db"); err != nil {
-		t.Fatal(err)
-	}
+	n.address(n.prepare("shop"), "db")
 	closed := make(chan string)
 	n.gateway.Load().last = func(at netip.AddrPort) {
 		if at.Port() == 5432 {
@@ -234,9 +244,7 @@ func TestPortThatIsBeingClosed(t *testing.T) {
 func TestStatsWaitForNothing(t *testing.T) {
 	n := start(t, newFleet(t), filepath.Join(t.TempDir(), "addresses.json"), "")
 	n.Set([]api.NamedService{service("shop", "db", []int{5432})}, nil)
-	if _, err := n.lookup(n.prepare("shop"), "db"); err != nil {
-		t.Fatal(err)
-	}
+	n.address(n.prepare("shop"), "db")
 	answered := make(chan bool)
 	n.gateway.Load().last = func(at netip.AddrPort) { // the gateway hangs until Stats has returned
 		if at.Port() != 5432 {
@@ -267,9 +275,7 @@ func TestNodeIsSoonBack(t *testing.T) {
 	f.away = 3
 	n := start(t, f, filepath.Join(t.TempDir(), "addresses.json"), "")
 	n.Set([]api.NamedService{service("shop", "db", []int{5432}, task("shop-db.0@1", "n1", 5432))}, nil)
-	if got, want := n.call(n.prepare("shop"), "db", 5432, "hello"), "shop-db.0@1 hello"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	n.wantAnswer("while the node is away", n.prepare("shop"), "db", 5432, "shop-db.0@1 hello")
 }
 
 // TestGatewayEnds kills the gateway while a connection is open, and then restarts the agent.
@@ -281,15 +287,10 @@ func TestGatewayEnds(t *testing.T) {
 	table := []api.NamedService{service("shop", "db", []int{5432}, task("shop-db.0@1", "n1", 5432)), service("shop", "a", nil)}
 	n.Set(table, []string{"shop"})
 	shop := n.prepare("shop")
-	db, err := n.lookup(shop, "db")
-	if err != nil {
-		t.Fatal(err)
-	}
+	db := n.address(shop, "db")
 	first := n.gateway.Load()
 	c, err := first.connect(t.Context(), "tcp", netip.AddrPortFrom(db, 5432))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer c.Close()
 	if _, err := io.ReadFull(c, make([]byte, len("shop-db.0@1 "))); err != nil {
 		t.Fatal(err)
@@ -302,9 +303,7 @@ func TestGatewayEnds(t *testing.T) {
 	if got := n.prepare("shop"); got != shop {
 		t.Errorf("the DNS server moved from %s to %s", shop, got)
 	}
-	if got, want := n.call(shop, "db", 5432, "again"), "shop-db.0@1 again"; got != want {
-		t.Errorf("with the next gateway: got %q, want %q", got, want)
-	}
+	n.wantAnswer("with the next gateway", shop, "db", 5432, "shop-db.0@1 hello")
 
 	second := n.gateway.Load()
 	n.stop()
@@ -374,28 +373,19 @@ func TestGatewayThatCannotRun(t *testing.T) {
 // TestNoAddressLeft has three services, three projects and a network with two addresses. Services take none as long as
 // nobody asks for them.
 func TestNoAddressLeft(t *testing.T) {
-	log := logrus.New()
-	log.SetOutput(t.Output())
-	n := names.Open(names.Config{File: filepath.Join(t.TempDir(), "addresses.json"), Log: log, OpenGateway: func(context.Context) (runtime.Gateway, error) {
+	n := names.Open(names.Config{File: filepath.Join(t.TempDir(), "addresses.json"), Log: testLog(t), OpenGateway: func(context.Context) (runtime.Gateway, error) {
 		return newGateway("10.7.8.0/30", ""), nil
 	}})
 	n.Set([]api.NamedService{service("shop", "a", nil), service("shop", "b", nil), service("shop", "c", nil)}, nil)
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		n.Run(ctx)
-	}()
+	run(t, n)
 	for _, project := range []string{"shop", "blog"} {
-		if _, err := n.Prepare(ctx, project); err != nil {
+		if _, err := n.Prepare(t.Context(), project); err != nil {
 			t.Errorf("Prepare(%s): %v", project, err)
 		}
 	}
-	if _, err := n.Prepare(ctx, "wiki"); err == nil || !strings.Contains(err.Error(), "all addresses") {
+	if _, err := n.Prepare(t.Context(), "wiki"); err == nil || !strings.Contains(err.Error(), "all addresses") {
 		t.Errorf("Prepare fails with %v, want an error that says that all addresses are in use", err)
 	}
-	cancel()
-	<-done
 }
 
 // TestIngress changes the table all the time while clients use a port of the node.
@@ -410,38 +400,27 @@ func TestIngress(t *testing.T) {
 	web.Ingress = []api.Port{{Target: 80, Published: port, Protocol: "tcp", Mode: api.PortIngress}}
 
 	taken, err := net.Listen("tcp", at)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	n.Set([]api.NamedService{web}, nil)
 	testkit.Await(t, "a fault", func() bool { return len(n.Stats()["shop-web"].Faults) == 1 })
 	if got := n.Stats()["shop-web"].Faults[0]; !strings.Contains(got, "another program uses it") {
 		t.Errorf("the fault is %q, want one that says that another program uses the port", got)
 	}
-	if err := taken.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, taken.Close())
 	n.Set([]api.NamedService{web}, nil)
 	testkit.Await(t, "the port", func() bool { return len(n.Stats()["shop-web"].Faults) == 0 })
 	c, err := net.Dial("tcp", at)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	client := c.LocalAddr().String()
 	talk(c, nil, "hello")
 	if f.last.String() != client {
 		t.Errorf("the task was connected with %s, want the client %s", f.last, client)
 	}
 
-	stop := make(chan struct{})
+	var stop atomic.Bool
 	var changes sync.WaitGroup
 	changes.Go(func() {
-		for i := 0; ; i++ {
-			select {
-			case <-stop:
-				return
-			default:
-			}
+		for i := 0; !stop.Load(); i++ {
 			w := web
 			w.Tasks = web.Tasks[i%2 : i%2+1]
 			n.Set([]api.NamedService{w, service("shop", string(rune('a'+i%20)), []int{i%9 + 1})}, []string{"shop"})
@@ -459,7 +438,7 @@ func TestIngress(t *testing.T) {
 		})
 	}
 	clients.Wait()
-	close(stop)
+	stop.Store(true)
 	changes.Wait()
 	n.Set(nil, nil)
 	testkit.Await(t, "the end of the port", func() bool {
@@ -559,15 +538,14 @@ func TestProxyProtocol(t *testing.T) {
 	}
 	n.Set([]api.NamedService{mail}, nil)
 	for at, family := range map[string]string{"127.0.0.1": "TCP4", "::1": "TCP6"} {
-		if l, err := net.Listen("tcp", net.JoinHostPort(at, "0")); err != nil {
+		l, err := net.Listen("tcp", net.JoinHostPort(at, "0"))
+		if err != nil {
 			t.Logf("this machine has no %s", at)
 			continue
-		} else if err := l.Close(); err != nil {
-			t.Fatal(err)
 		}
+		testkit.Must(t, l.Close())
 		var c net.Conn
 		testkit.Await(t, "the port on "+at, func() bool {
-			var err error
 			c, err = net.Dial("tcp", net.JoinHostPort(at, strconv.Itoa(port)))
 			return err == nil
 		})
@@ -591,9 +569,7 @@ func TestLocal(t *testing.T) {
 	}
 	n.Set(nil, []string{"shop"})
 	at, err := n.Local("shop", "db")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	call := func() string {
 		c, err := net.Dial("tcp", at.String())
 		return talk(c, err, "hello")

@@ -133,14 +133,7 @@ func (p *plan) nameOf(t target) string {
 func order(tasks []api.ServiceTask, port int, node api.NodeID, shuffle func(n int, swap func(i, j int))) []api.ServiceTask {
 	tasks = slices.DeleteFunc(slices.Clone(tasks), func(t api.ServiceTask) bool { return !t.Ready || !slices.Contains(t.Ports, port) })
 	shuffle(len(tasks), func(i, j int) { tasks[i], tasks[j] = tasks[j], tasks[i] })
-	slices.SortStableFunc(tasks, func(a, b api.ServiceTask) int {
-		switch {
-		case a.Node == b.Node, a.Node != node && b.Node != node:
-			return 0
-		case a.Node == node:
-			return -1
-		}
-		return 1
-	})
-	return tasks
+	own := slices.DeleteFunc(slices.Clone(tasks), func(t api.ServiceTask) bool { return t.Node != node })
+	others := slices.DeleteFunc(tasks, func(t api.ServiceTask) bool { return t.Node == node })
+	return append(own, others...)
 }
