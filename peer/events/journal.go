@@ -92,17 +92,14 @@ func (j *Journal) Run(ctx context.Context, l *Log) error {
 		if len(some) > 0 {
 			j.report(j.write(some))
 		}
+		var pause <-chan time.Time
 		switch at = upto; {
 		case len(some) == eventBatch:
 			continue
 		case ending:
 			return nil
 		case len(some) > 0:
-			news = nil // others that come soon are written together
-		}
-		var pause <-chan time.Time
-		if news == nil {
-			pause = time.After(writeEvery)
+			news, pause = nil, time.After(writeEvery) // others that come soon are written together
 		}
 		select {
 		case <-ctx.Done():

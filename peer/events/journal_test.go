@@ -136,15 +136,11 @@ func TestJournalIsBounded(t *testing.T) {
 			}
 		})
 		entries, err := os.ReadDir(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		size := int64(0)
 		for _, e := range entries {
 			info, err := e.Info()
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			size += info.Size()
 		}
 		if size > events.MaxDisk || size < events.MaxDisk*9/10 {

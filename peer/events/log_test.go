@@ -11,6 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/events"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // fill adds count events of a job, one second apart.
@@ -31,9 +32,7 @@ func read(t *testing.T, l *events.Log, f api.EventFilter) []string {
 		got = append(got, e.ID)
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return got
 }
 

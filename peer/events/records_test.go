@@ -26,12 +26,6 @@ func node(id api.NodeID, boot string, status api.NodeStatus, why string) events.
 	return events.Node{ID: id, Name: string(id), Boot: boot, Status: status, Why: why}
 }
 
-// isolated returns n as it is when it sees no other node.
-func isolated(n events.Node) events.Node {
-	n.Isolated = true
-	return n
-}
-
 // open returns slot 0 of web, which is wanted but not served.
 func open(rec *core.Assignment, gone bool, since time.Time, flaps int) events.OpenSlot {
 	return events.OpenSlot{Key: core.SlotKey{Job: "web", Life: 1}, Record: rec, Gone: gone, Since: since, OwnerFlaps: flaps, Why: "so it is"}
@@ -44,6 +38,14 @@ func lines(events []api.Event) []string {
 		out = append(out, string(e.Type)+" "+e.Message)
 	}
 	return out
+}
+
+// wantLines fails the test unless the lines of events are want.
+func wantLines(t *testing.T, what string, events []api.Event, want ...string) {
+	t.Helper()
+	if got := lines(events); !slices.Equal(got, want) {
+		t.Errorf("%s:\n got %q\nwant %q", what, got, want)
+	}
 }
 
 // attemptOf returns the nth record that the owner of slot 0 of web writes in an epoch.
@@ -115,10 +117,7 @@ func TestSlotEvents(t *testing.T) {
 		{"another copy wins after a partition", attemptOf(2, "a", 2, api.Running), attemptOf(2, "b", 1, api.Running), false,
 			[]string{"task.superseded web.0@2 on a: by web.0@2 on b", "task.placed web.0@2 → b", "task.running web.0@2 on b  after 1.5s"}},
 	} {
-		got := teller.Slot(c.prev, c.next, c.lost, dawn.Add(time.Minute))
-		if g := lines(got); !slices.Equal(g, c.want) {
-			t.Errorf("%s:\n got %q\nwant %q", c.name, g, c.want)
-		}
+		wantLines(t, c.name, teller.Slot(c.prev, c.next, c.lost, dawn.Add(time.Minute)), c.want...)
 	}
 	e := teller.Slot(attemptOf(2, "b", 2, api.Running), failed, false, dawn)[0]
 	if e.Task != "web.0" || e.Attempt() != "web.0@2" || e.Node != "b" || e.Life != 1 || *e.ExitCode != 3 || !e.Time.Equal(dawn.Add(time.Hour)) {
@@ -172,9 +171,7 @@ func TestJobEvents(t *testing.T) {
 			[]string{"job.conflict web two writes were made beside each other: that of node BBBBbbbb counts, that of node AAAAaaaa is void", "job.created web created with 3 replicas"}},
 	} {
 		got := events.Job(c.prev, c.next, dawn)
-		if g := lines(got); !slices.Equal(g, c.want) {
-			t.Errorf("%s:\n got %q\nwant %q", c.name, g, c.want)
-		}
+		wantLines(t, c.name, got, c.want...)
 		for _, e := range got {
 			if e.Job != "web" || e.Life == 0 || e.Generation == 0 || e.UID == "" {
 				t.Errorf("%s: a field of event %+v is missing or wrong", c.name, e)
@@ -185,6 +182,8 @@ func TestJobEvents(t *testing.T) {
 
 func TestNodeEvents(t *testing.T) {
 	ready := node("n2", "b1", api.NodeReady, "")
+	isolated := ready
+	isolated.Isolated = true
 	failed := node("n2", "b1", api.NodeFailed, "connection refused")
 	for _, c := range []struct {
 		name string
@@ -203,17 +202,11 @@ func TestNodeEvents(t *testing.T) {
 		{"restarted before it was seen to be gone", &ready, node("n2", "b2", api.NodeReady, ""), []string{"node.ready n2"}},
 		{"is back", &failed, ready, []string{"node.ready n2"}},
 		{"leaves", &ready, node("n2", "b1", api.NodeLeft, "removed by node X"), []string{"node.left n2: removed by node X"}},
-		{"isolated", &ready, isolated(ready), []string{"node.isolated n2: sees none of the other nodes"}},
+		{"isolated", &ready, isolated, []string{"node.isolated n2: sees none of the other nodes"}},
+		{"not isolated any more", &isolated, ready, []string{"node.ready n2: sees other nodes again"}},
 	} {
 		got, _ := c.next.Changed(c.prev, dawn)
-		if g := lines(got); !slices.Equal(g, c.want) {
-			t.Errorf("%s:\n got %q\nwant %q", c.name, g, c.want)
-		}
-	}
-	cut := isolated(ready)
-	got, _ := ready.Changed(&cut, dawn)
-	if g, want := lines(got), []string{"node.ready n2: sees other nodes again"}; !slices.Equal(g, want) {
-		t.Errorf("not isolated any more: got %q, want %q", g, want)
+		wantLines(t, c.name, got, c.want...)
 	}
 }
 
@@ -221,15 +214,9 @@ func TestAlarmEvents(t *testing.T) {
 	on := map[string]events.Alarm{"driver/n2/docker": {
 		Kind: api.EventAlarmDriver, Node: "n2", Name: "n2", Since: dawn, What: "driver docker does not work", Over: "driver docker works",
 	}}
-	if got, want := lines(events.Alarms(nil, on, dawn)), []string{"alarm.driver n2: driver docker does not work"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
-	if got := events.Alarms(on, on, dawn); len(got) > 0 {
-		t.Errorf("an alarm that goes on: got %q, want nothing", lines(got))
-	}
-	if got, want := lines(events.Alarms(on, nil, dawn)), []string{"alarm.cleared n2: driver docker works"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	wantLines(t, "an alarm begins", events.Alarms(nil, on, dawn), "alarm.driver n2: driver docker does not work")
+	wantLines(t, "it goes on", events.Alarms(on, on, dawn))
+	wantLines(t, "it ends", events.Alarms(on, nil, dawn), "alarm.cleared n2: driver docker works")
 }
 
 // A slot that nobody serves is told once as pending or lost, however long that lasts.
@@ -240,22 +227,16 @@ func TestOpenEvents(t *testing.T) {
 		t.Helper()
 		var got []api.Event
 		got, state = teller.Open(state, next, dawn.Add(after))
-		if g := lines(got); !slices.Equal(g, append([]string{}, want...)) {
-			t.Errorf("after %v: got %q, want %q", after, g, want)
-		}
+		wantLines(t, "after "+after.String(), got, want...)
 	}
 	step(open(nil, false, dawn, 0), 0)
 	step(open(nil, false, dawn, 0), events.PendingAfter, "task.pending web.0: so it is")
 	step(open(nil, false, dawn, 0), time.Hour)
 	step(open(running, true, dawn, 0), time.Hour, "task.lost web.0@2 on a: so it is")
 	step(open(running, true, dawn, 0), 2*time.Hour)
-	if got, want := lines(teller.Back(state, running, dawn)), []string{"task.running web.0@2 on a: its node is back"}; !slices.Equal(got, want) {
-		t.Errorf("after the node came back: got %q, want %q", got, want)
-	}
+	wantLines(t, "after the node came back", teller.Back(state, running, dawn), "task.running web.0@2 on a: its node is back")
 	for _, gone := range []*core.Assignment{nil, stopped, attemptOf(3, "b", 1, api.Accepted)} {
-		if got := teller.Back(state, gone, dawn); len(got) > 0 {
-			t.Errorf("after another attempt: got %q, want nothing", lines(got))
-		}
+		wantLines(t, "after another attempt", teller.Back(state, gone, dawn))
 	}
 	step(open(running, true, dawn, 1), 3*time.Hour, "task.lost web.0@2 on a: so it is")
 	step(open(stopped, false, dawn, 1), 3*time.Hour, "task.pending web.0: so it is")

@@ -75,24 +75,17 @@ func TestAThousandStreams(t *testing.T) {
 		t.Errorf("an idle stream takes %d bytes of memory, want at most %d", each, perStream)
 	}
 
-	answers := make(chan time.Duration)
 	stop := make(chan struct{})
-	go func() {
-		defer close(answers)
+	var took []time.Duration
+	var asking sync.WaitGroup
+	asking.Go(func() {
 		for {
 			select {
 			case <-stop:
 				return
 			case <-time.After(10 * time.Millisecond):
-				answers <- askOnce(t, addr)
+				took = append(took, askOnce(t, addr))
 			}
-		}
-	}()
-	var took []time.Duration
-	var collected sync.WaitGroup
-	collected.Go(func() {
-		for d := range answers {
-			took = append(took, d)
 		}
 	})
 	for n := range happening / 100 {
@@ -105,7 +98,7 @@ func TestAThousandStreams(t *testing.T) {
 	}
 	readers.Wait()
 	close(stop)
-	collected.Wait()
+	asking.Wait()
 	worst := slices.Max(took)
 	busy := heap()
 	t.Logf("%d streams: %d KiB each while idle, %d KiB with %d events; %d other requests, the slowest took %v",
@@ -150,17 +143,13 @@ func serveSlowly(t *testing.T, svc api.Service) string {
 func openStream(t *testing.T, addr, filter string) (net.Conn, *bufio.Reader) {
 	t.Helper()
 	c, err := net.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { c.Close() })
 	fmt.Fprintf(c, "GET /v1/events?%s HTTP/1.1\r\nHost: localhost\r\nAccept: application/x-ndjson\r\n\r\n", filter)
 	r := bufio.NewReaderSize(c, 1<<10)
 	for {
 		line, err := r.ReadSlice('\n')
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		if bytes.Contains(line, []byte(`"mark"`)) {
 			return c, r
 		}
