@@ -157,11 +157,21 @@ func TestDerivedKeys(t *testing.T) {
 func openDir(t *testing.T, path string) *identity.Dir {
 	t.Helper()
 	d, err := identity.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { _ = d.Close() }) // some tests have closed it already
 	return d
+}
+
+// writeTable writes to the table in a directory, as an agent would.
+func writeTable(t *testing.T, d *identity.Dir, b replica.Batch) {
+	t.Helper()
+	store, _, _, err := replica.OpenStore(filepath.Join(d.Path, "table.db"), testLog(t))
+	testkit.Must(t, err)
+	written := store.Commit(b)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	// Run writes what was committed, even though ctx has ended.
+	testkit.Must(t, errors.Join(store.Run(ctx), written(t.Context()), store.Close()))
 }
 
 func TestDir(t *testing.T) {
@@ -169,6 +179,9 @@ func TestDir(t *testing.T) {
 	d := openDir(t, path)
 	if d.ID == "" || d.Path != path || d.LockPath() != filepath.Join(path, "lock") {
 		t.Errorf("a new directory is %+v", d)
+	}
+	if info, err := os.Stat(path); err != nil || info.Mode() != fs.ModeDir|0o700 {
+		t.Errorf("got mode %v, %v, want 0700", info.Mode(), err)
 	}
 	if _, err := identity.Open(path); !errors.Is(err, identity.ErrInUse) {
 		t.Errorf("second open: got %v, want ErrDirInUse", err)
@@ -179,9 +192,7 @@ func TestDir(t *testing.T) {
 	if other.ID == d.ID {
 		t.Errorf("two new directories have the same id %s", d.ID)
 	}
-	if err := d.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, d.Close())
 	if again := openDir(t, path); again.ID != d.ID || !again.Key.Equals(d.Key) {
 		t.Errorf("after a restart the node is %s, was %s", again.ID, d.ID)
 	}
@@ -208,13 +219,9 @@ func TestForget(t *testing.T) {
 	d := openDir(t, t.TempDir())
 	for _, name := range []string{"table.db", "secret", "mounts.json", "generations/web.json", "aside/aside-1.json", "aside/.new-1", "tasks/web.1.0.1/stdout.log"} {
 		path := filepath.Join(d.Path, name)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte("hunter2"), 0o600)); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte("hunter2"), 0o600)))
 	}
-	if err := d.Forget(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, d.Forget())
 	left, err := filepath.Glob(filepath.Join(d.Path, "*"))
 	if want := []string{filepath.Join(d.Path, "key"), d.LockPath()}; err != nil || !slices.Equal(left, want) {
 		t.Errorf("after Forget there are %q (%v), want %q", left, err, want)
@@ -233,22 +240,12 @@ func TestUnboundDir(t *testing.T) {
 		"a job, even removed":     {[]string{"m/self", "j/web"}, false},
 	} {
 		d, log := openDir(t, t.TempDir()), logrus.New()
-		store, _, _, err := replica.OpenStore(filepath.Join(d.Path, "table.db"), log)
-		if err != nil {
-			t.Fatal(err)
-		}
 		var b replica.Batch
 		for _, key := range tt.keys {
 			key = strings.Replace(key, "self", string(d.ID), 1)
 			b.Put = append(b.Put, gossip.Record{Key: key, Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}, Removed: true})
 		}
-		written := store.Commit(b)
-		ctx, cancel := context.WithCancel(t.Context())
-		cancel()
-		// Run writes what was committed, even though ctx has ended.
-		if err := errors.Join(store.Run(ctx), written(t.Context()), store.Close()); err != nil {
-			t.Fatal(err)
-		}
+		writeTable(t, d, b)
 		if got := d.Unbound(log); got != tt.want {
 			t.Errorf("%s: unbound is %v, want %v", name, got, tt.want)
 		}
@@ -275,9 +272,7 @@ func TestDirSecret(t *testing.T) {
 	d := openDir(t, path)
 	secret := identity.NewSecret()
 	for range 2 { // the second call replaces the file
-		if err := d.SetSecret(secret); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, d.SetSecret(secret))
 	}
 	if got, ok, err := d.Secret(); got != secret || !ok || err != nil {
 		t.Errorf("got %x, %v, %v, want %x", got, ok, err, secret)
@@ -286,9 +281,7 @@ func TestDirSecret(t *testing.T) {
 		t.Errorf("without the lock: got %x, %v, %v, want %x", got, ok, err, secret)
 	}
 	entries, err := os.ReadDir(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if len(entries) != 3 { // lock, key, secret
 		t.Errorf("the directory has %v, want only lock, key and secret", entries)
 	}
@@ -303,19 +296,9 @@ func TestDirSecret(t *testing.T) {
 	}
 }
 
-func TestNewDirIsPrivate(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "data")
-	openDir(t, path)
-	if info, err := os.Stat(path); err != nil || info.Mode() != fs.ModeDir|0o700 {
-		t.Errorf("got mode %v, %v, want 0700", info.Mode(), err)
-	}
-}
-
 func TestCorruptKey(t *testing.T) {
 	good := t.TempDir()
-	if err := openDir(t, good).Close(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, openDir(t, good).Close())
 	key := testkit.Read(t, filepath.Join(good, "key"))
 	for what, b := range map[string]string{"empty": "", "text": "not a key", "truncated": key[:len(key)/2], "zeros": strings.Repeat("\x00", len(key))} {
 		t.Run(what, func(t *testing.T) {
@@ -352,18 +335,13 @@ func TestReadProofKey(t *testing.T) {
 			t.Error("reading the key of an empty directory succeeded, want an error")
 		}
 		for range 2 {
-			d, err := identity.Open(path)
-			if err != nil {
-				t.Fatal(err)
-			}
+			d := openDir(t, path)
 			key, owner, err := identity.ReadProofKey(path)
 			if err != nil || len(key) != 32 || owner != os.Getuid() {
 				t.Errorf("got %d bytes of user %d, %v, want 32 of user %d", len(key), owner, err, os.Getuid())
 			}
 			keys[string(key)] = true
-			if err := errors.Join(d.Forget(), d.Close()); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, errors.Join(d.Forget(), d.Close()))
 		}
 	}
 	if len(keys) != 2 {

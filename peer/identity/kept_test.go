@@ -1,8 +1,6 @@
 package identity_test
 
 import (
-	"context"
-	"errors"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -21,19 +19,13 @@ import (
 
 func TestKept(t *testing.T) {
 	log := testLog(t)
-	dir, err := identity.Open(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer dir.Close()
+	dir := openDir(t, t.TempDir())
 	want := identity.Kept{Cluster: "ours", Name: "n2", Advertised: presence.Advertised{
 		Addr: netip.MustParseAddr("100.64.0.2"), Port: 8000, Interface: "wg0", Peer: "100.64.0.1", Reason: "--advertise"}}
 	if got := dir.Kept("ours", "host", log); got != (identity.Kept{Cluster: "ours"}) {
 		t.Errorf("a new directory keeps %+v, want nothing", got)
 	}
-	if err := dir.Keep(want); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, dir.Keep(want))
 	if got := dir.Kept("ours", "host", log); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
@@ -50,9 +42,7 @@ func TestKept(t *testing.T) {
 			t.Errorf("%s: got %+v, want nothing", name, got)
 		}
 	}
-	if err := dir.Forget(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, dir.Forget())
 	if _, err := os.Stat(path); !os.IsNotExist(err) {
 		t.Errorf("after Forget %s still exists: %v", path, err)
 	}
@@ -66,35 +56,18 @@ func TestKeptOfAnOlderRelease(t *testing.T) {
 		"127.0.0.1:7071": "invalid IP", // the node had no network when it wrote this
 	} {
 		log := testLog(t)
-		dir, err := identity.Open(t.TempDir())
-		if err != nil {
-			t.Fatal(err)
-		}
+		dir := openDir(t, t.TempDir())
 		m := &core.MemberRecord{ID: dir.ID, Name: "n2", Address: address, Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}}
-		record, err := (*core.MemberRecord).Record(m, time.Now())
-		if err != nil {
-			t.Fatal(err)
-		}
-		store, _, _, err := replica.OpenStore(filepath.Join(dir.Path, "table.db"), log)
-		if err != nil {
-			t.Fatal(err)
-		}
-		written := store.Commit(replica.Batch{Put: []gossip.Record{record}})
-		ctx, cancel := context.WithCancel(t.Context())
-		cancel()
-		// Run writes what was committed, even though ctx has ended.
-		if err := errors.Join(store.Run(ctx), written(t.Context()), store.Close()); err != nil {
-			t.Fatal(err)
-		}
+		record, err := m.Record(time.Now())
+		testkit.Must(t, err)
+		writeTable(t, dir, replica.Batch{Put: []gossip.Record{record}})
 		if got := dir.Kept("ours", "host", log); got.Advertised.Addr.String() != want || got.Name != "n2" {
 			t.Errorf("the table has n2 at %s: got %s at %s, want n2 at %s", address, got.Name, got.Advertised.Addr, want)
 		}
 		if got := dir.Kept("ours", "n2", log); got.Name != "" {
 			t.Errorf("the name is the default, that of the machine: got %q, want none", got.Name)
 		}
-		if err := dir.Close(); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, dir.Close())
 	}
 }
 

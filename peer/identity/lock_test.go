@@ -13,22 +13,14 @@ import (
 // A container's labels can name any file as the lock of its agent. Only a regular file is opened,
 // as others could block or have side effects.
 func TestLockFree(t *testing.T) {
-	agent, err := identity.Open(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer agent.Close()
+	agent := openDir(t, t.TempDir())
 	dir := t.TempDir()
 	free, fifo := filepath.Join(dir, "lock"), filepath.Join(dir, "fifo")
 	testkit.Write(t, free, "")
-	if err := syscall.Mkfifo(fifo, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, syscall.Mkfifo(fifo, 0o600))
 	// While it has a writer, opening the FIFO for reading does not block.
 	writer, err := os.OpenFile(fifo, os.O_RDWR, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer writer.Close()
 	for _, c := range []struct {
 		name, path string

@@ -242,9 +242,7 @@ func TestPush(t *testing.T) {
 	n := newNodes(t, 2)
 	id := n[0].build("app:1", size)
 	image, err := n[0].FindImage(t.Context(), "app:1")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	to := n[1].host.ID()
 	if err := n[0].Push(t.Context(), to, "app:1", image, func(string) {}); err != nil || n[1].names["app:1"] != id {
 		t.Errorf("Push: %v; the other node has %v", err, n[1].names)
