@@ -24,16 +24,25 @@ type node struct {
 	*carrytest.Node
 }
 
-func newNodes(t *testing.T, n int) (nodes []*node) {
+// newPair returns two nodes, the first of which has an empty volume db.
+func newPair(t *testing.T) (a, b *node) {
 	t.Helper()
-	for _, one := range carrytest.New(t, n) {
-		c := carry.Open(carry.Config{
-			Dir: filepath.Join(t.TempDir(), "notes"), Engine: one.Engine, Links: one.Links, Log: carrytest.Quiet(), Turns: &place.Turns{},
+	open := func(n *carrytest.Node) *node {
+		return &node{carry.Open(carry.Config{
+			Dir: filepath.Join(t.TempDir(), "notes"), Engine: n.Engine, Links: n.Links, Log: testkit.Quiet(), Turns: &place.Turns{},
 			Prepare: func(context.Context, string) error { return nil }, Removed: func(string) bool { return false },
-		})
-		nodes = append(nodes, &node{c, one})
+		}), n}
 	}
-	return nodes
+	nodes := carrytest.New(t, 2)
+	a, b = open(nodes[0]), open(nodes[1])
+	a.make(t)
+	return a, b
+}
+
+func (n *node) make(t *testing.T) {
+	t.Helper()
+	_, err := n.MakeVolume(t.Context(), api.Volume{Source: "db"}, 1)
+	testkit.Must(t, err)
 }
 
 // write changes the volume as a task does.
@@ -85,10 +94,7 @@ func (n *node) bring(ctx context.Context, to *node, during func()) (*carry.Sendi
 }
 
 func TestThereAndBack(t *testing.T) {
-	nodes := newNodes(t, 2)
-	a, b := nodes[0], nodes[1]
-	_, err := a.MakeVolume(t.Context(), api.Volume{Source: "db"}, 1)
-	testkit.Must(t, err)
+	a, b := newPair(t)
 	a.write(t, "rows", "1")
 	a.write(t, "large", strings.Repeat("x", 3<<20))
 	s, err := a.bring(t.Context(), b, func() { a.write(t, "rows", "2") })
@@ -111,12 +117,8 @@ func TestThereAndBack(t *testing.T) {
 
 // TestOthersData has a volume of that name on the other node, which somebody has made or changed.
 func TestOthersData(t *testing.T) {
-	nodes := newNodes(t, 2)
-	a, b := nodes[0], nodes[1]
-	for _, n := range nodes {
-		_, err := n.MakeVolume(t.Context(), api.Volume{Source: "db"}, 1)
-		testkit.Must(t, err)
-	}
+	a, b := newPair(t)
+	b.make(t)
 	a.write(t, "rows", "a")
 	check := func(want bool) {
 		t.Helper()
@@ -144,12 +146,9 @@ func TestOthersData(t *testing.T) {
 }
 
 func TestWriterThere(t *testing.T) {
-	nodes := newNodes(t, 2)
-	a, b := nodes[0], nodes[1]
-	_, err := a.MakeVolume(t.Context(), api.Volume{Source: "db"}, 1)
-	testkit.Must(t, err)
+	a, b := newPair(t)
 	a.write(t, "rows", "1")
-	_, err = a.bring(t.Context(), b, func() { b.Write("someone") })
+	_, err := a.bring(t.Context(), b, func() { b.Write("someone") })
 	if err == nil || !strings.Contains(err.Error(), "container someone uses") || b.read(t) != "" {
 		t.Errorf("with a container that uses the volume: %v; it has %q", err, b.read(t))
 	}
@@ -162,10 +161,7 @@ func TestWriterThere(t *testing.T) {
 
 // TestBroken ends the transfer at random moments. The other node must have all data or none, and a later transfer succeeds.
 func TestBroken(t *testing.T) {
-	nodes := newNodes(t, 2)
-	a, b := nodes[0], nodes[1]
-	_, err := a.MakeVolume(t.Context(), api.Volume{Source: "db"}, 1)
-	testkit.Must(t, err)
+	a, b := newPair(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	whole, broken := map[string]bool{"": true}, 0
 	for i := range 25 {
@@ -191,7 +187,7 @@ func TestBroken(t *testing.T) {
 	if broken == 0 {
 		t.Error("no transfer broke")
 	}
-	_, err = a.bring(t.Context(), b, func() {})
+	_, err := a.bring(t.Context(), b, func() {})
 	testkit.Must(t, err)
 	if b.read(t) != a.read(t) {
 		t.Errorf("in the end, the other node has\n%s\nwant\n%s", b.read(t), a.read(t))

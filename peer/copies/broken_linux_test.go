@@ -9,14 +9,14 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestBroken ends connections and updates at random moments. Whatever happens, the copy is as the volumes were at one of the
 // moments that were sent, and it is never older than the one that was confirmed last.
 func TestBroken(t *testing.T) {
-	nodes := newNodes(t, 2)
-	home, b := nodes[0], nodes[1]
-	home.make(t, volumes...)
+	home, b := newPair(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	broken := 0
 	for round := range 4 {
@@ -46,8 +46,7 @@ func TestBroken(t *testing.T) {
 				confirmed = written
 			}
 		}
-		_, err := b.Take(t.Context(), volumes)
-		must(t, err)
+		b.take(t)
 		first := b.read(t, "db", "file0")
 		for _, v := range volumes {
 			for f := range 5 {
@@ -57,7 +56,7 @@ func TestBroken(t *testing.T) {
 			}
 		}
 		for _, v := range volumes {
-			must(t, b.RemoveVolume(t.Context(), v, 0))
+			testkit.Must(t, b.RemoveVolume(t.Context(), v, 0))
 		}
 	}
 	if broken == 0 {
@@ -81,9 +80,7 @@ func (e ending) Err() error {
 // TestEnded ends an update at each point at which it looks whether it may go on. The next one, before which nothing more has
 // changed, brings all that is missing.
 func TestEnded(t *testing.T) {
-	nodes := newNodes(t, 2)
-	home, b := nodes[0], nodes[1]
-	home.make(t, volumes...)
+	home, b := newPair(t)
 	ended := 0
 	for at := range 25 {
 		home.write(t, "db", "rows", "old")
@@ -98,13 +95,12 @@ func TestEnded(t *testing.T) {
 			runtime.Gosched()
 		}
 		home.update(t, b)
-		_, err := b.Take(t.Context(), volumes)
-		must(t, err)
+		b.take(t)
 		if got, want := b.read(t, "db", "rows"), fmt.Sprint("new", at); got != want {
 			t.Errorf("after an update that ended at point %d, the copy has %q, want %q", at, got, want)
 		}
 		for _, v := range volumes {
-			must(t, b.RemoveVolume(t.Context(), v, 0))
+			testkit.Must(t, b.RemoveVolume(t.Context(), v, 0))
 		}
 	}
 	if ended < 5 {

@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/carry/carrytest"
 	"github.com/exitae337/orchestergo/peer/carry/place"
 	"github.com/exitae337/orchestergo/peer/copies"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 type node struct {
@@ -33,12 +34,13 @@ func (n *node) Freeze(context.Context, []string, time.Duration) (func() (time.Du
 	return func() (time.Duration, error) { n.holding = false; return time.Millisecond, nil }, nil
 }
 
+// newNodes returns nodes, the first of which is the home of the volumes.
 func newNodes(t *testing.T, n int) (nodes []*node) {
 	t.Helper()
 	for _, one := range carrytest.New(t, n) {
 		n := &node{Node: one}
 		n.Copies = copies.Open(copies.Config{
-			Engine: one.Engine, Freezer: n, Links: one.Links, Log: carrytest.Quiet(), Turns: &place.Turns{},
+			Engine: one.Engine, Freezer: n, Links: one.Links, Log: testkit.Quiet(), Turns: &place.Turns{},
 			Prepare: func(context.Context, string) error { return nil }, Takes: func(name string, _ peer.ID) (int64, bool) {
 				return map[string]int64{"db": 7, "log": 8}[name], !n.barred.Load()
 			},
@@ -46,28 +48,29 @@ func newNodes(t *testing.T, n int) (nodes []*node) {
 		t.Cleanup(n.Close)
 		nodes = append(nodes, n)
 	}
+	nodes[0].make(t, volumes...)
 	return nodes
 }
 
-func must(t testing.TB, err error) {
+// newPair returns the home of the volumes, and another node.
+func newPair(t *testing.T) (home, b *node) {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	nodes := newNodes(t, 2)
+	return nodes[0], nodes[1]
 }
 
 func (n *node) make(t *testing.T, volumes ...string) {
 	t.Helper()
 	for _, name := range volumes {
 		_, err := n.MakeVolume(t.Context(), api.Volume{Source: name}, 1)
-		must(t, err)
+		testkit.Must(t, err)
 	}
 }
 
 // write changes a volume as a task does.
 func (n *node) write(t *testing.T, volume, name, content string) {
 	t.Helper()
-	must(t, os.WriteFile(filepath.Join(n.At(volume), name), []byte(content), 0o600))
+	testkit.Must(t, os.WriteFile(filepath.Join(n.At(volume), name), []byte(content), 0o600))
 }
 
 // read returns what a file of a volume begins with.
@@ -77,7 +80,7 @@ func (n *node) read(t *testing.T, volume, name string) string {
 	if os.IsNotExist(err) {
 		return "none"
 	}
-	must(t, err)
+	testkit.Must(t, err)
 	return string(b[:min(10, len(b))])
 }
 
@@ -87,7 +90,7 @@ var volumes = []string{"db", "log"}
 func (n *node) update(t *testing.T, to ...*node) copies.Updated {
 	t.Helper()
 	out, err := n.Update(t.Context(), order(to...))
-	must(t, err)
+	testkit.Must(t, err)
 	for id, why := range out.Failed {
 		t.Fatalf("the copy on %s: %v", id, why)
 	}
@@ -113,14 +116,21 @@ func order(to ...*node) copies.Update {
 func (n *node) moment(t *testing.T) time.Time {
 	t.Helper()
 	at, err := n.Moment(t.Context(), volumes)
-	must(t, err)
+	testkit.Must(t, err)
+	return at
+}
+
+// take makes the copies plain volumes, and returns the moment that they show.
+func (n *node) take(t *testing.T) time.Time {
+	t.Helper()
+	at, err := n.Take(t.Context(), volumes)
+	testkit.Must(t, err)
 	return at
 }
 
 func TestCopies(t *testing.T) {
 	nodes := newNodes(t, 3)
 	home, b, c := nodes[0], nodes[1], nodes[2]
-	home.make(t, volumes...)
 	home.write(t, "db", "rows", "1")
 	home.write(t, "db", "large", strings.Repeat("x", 3<<20))
 	home.write(t, "log", "lines", "1")
@@ -144,8 +154,7 @@ func TestCopies(t *testing.T) {
 	home.write(t, "log", "lines", "2")
 	second := home.update(t, b, c)
 	home.write(t, "db", "rows", "3")
-	at, err := b.Take(t.Context(), volumes)
-	must(t, err)
+	at := b.take(t)
 	if got := b.read(t, "db", "rows") + b.read(t, "log", "lines") + b.read(t, "db", "large"); got != "22xxxxxxxxxx" || !at.Equal(second.At) || !b.moment(t).Equal(at) {
 		t.Errorf("the copy has %q of %v, want that of %v", got, at, second.At)
 	}
@@ -169,7 +178,7 @@ func TestCopies(t *testing.T) {
 	if !home.moment(t).Equal(back.At) {
 		t.Errorf("the earlier home has a copy of %v, want %v", home.moment(t), back.At)
 	}
-	must(t, home.Drop(t.Context(), "db"))
+	testkit.Must(t, home.Drop(t.Context(), "db"))
 	if !home.moment(t).IsZero() {
 		t.Error("there is still a copy after Drop")
 	}
@@ -179,7 +188,6 @@ func TestCopies(t *testing.T) {
 func TestLater(t *testing.T) {
 	nodes := newNodes(t, 3)
 	home, b, c := nodes[0], nodes[1], nodes[2]
-	home.make(t, volumes...)
 	home.write(t, "db", "rows", "1")
 	home.write(t, "log", "lines", strings.Repeat("1", 100_000))
 	home.update(t, b)
@@ -187,8 +195,8 @@ func TestLater(t *testing.T) {
 		home.write(t, "db", "rows", change)
 		home.write(t, "log", "lines", strings.Repeat(change, 100_000-i*10_000))
 		if i == 1 {
-			must(t, b.Links.Close())
-			must(t, b.Host.Close())
+			testkit.Must(t, b.Links.Close())
+			testkit.Must(t, b.Host.Close())
 		}
 		var out copies.Updated
 		var err error
@@ -197,13 +205,12 @@ func TestLater(t *testing.T) {
 				break
 			}
 		}
-		must(t, err)
+		testkit.Must(t, err)
 		if (out.Failed[b.Host.ID()] == nil) != (i == 0) || !c.moment(t).Equal(out.At) {
 			t.Errorf("update %d: %+v; the copy says %v", i, out, c.moment(t))
 		}
 	}
-	_, err := c.Take(t.Context(), volumes)
-	must(t, err)
+	c.take(t)
 	if got := c.read(t, "db", "rows") + c.read(t, "log", "lines"); got != "44444444444" {
 		t.Errorf("the copy has %q", got)
 	}
@@ -211,44 +218,40 @@ func TestLater(t *testing.T) {
 
 // A node that is not to have a copy any more takes no further difference, not even on a connection that it has.
 func TestOnlyWhoIsToHaveACopyTakesIt(t *testing.T) {
-	n := newNodes(t, 2)
-	n[0].make(t, volumes...)
-	n[0].write(t, "db", "a", "one")
-	n[1].barred.Store(true)
-	out, _ := n[0].Update(t.Context(), order(n[1]))
-	if why := out.Failed[n[1].Host.ID()]; why == nil || !strings.Contains(why.Error(), "not to have a copy") {
+	home, b := newPair(t)
+	home.write(t, "db", "a", "one")
+	b.barred.Store(true)
+	out, _ := home.Update(t.Context(), order(b))
+	if why := out.Failed[b.Host.ID()]; why == nil || !strings.Contains(why.Error(), "not to have a copy") {
 		t.Errorf("the first update ends with %v, want a refusal", why)
 	}
-	n[1].barred.Store(false)
-	n[0].update(t, n[1])
-	was := n[1].moment(t)
-	n[0].write(t, "db", "a", "two")
-	n[1].barred.Store(true)
-	if out, _ := n[0].Update(t.Context(), order(n[1])); out.Failed[n[1].Host.ID()] == nil {
+	b.barred.Store(false)
+	home.update(t, b)
+	was := b.moment(t)
+	home.write(t, "db", "a", "two")
+	b.barred.Store(true)
+	if out, _ := home.Update(t.Context(), order(b)); out.Failed[b.Host.ID()] == nil {
 		t.Error("a node that is not to have a copy any more was brought up to date")
 	}
-	if at := n[1].moment(t); !at.Equal(was) {
+	if at := b.moment(t); !at.Equal(was) {
 		t.Errorf("the copy shows %s, want %s", at, was)
 	}
 }
 
 // A home has to know which nodes can never have a copy, so that it chooses others.
 func TestDataOfSomebodyElseStay(t *testing.T) {
-	n := newNodes(t, 2)
-	n[0].make(t, volumes...)
-	n[1].make(t, "db")
-	n[1].write(t, "db", "a", "mine")
-	out, _ := n[0].Update(t.Context(), order(n[1]))
-	if why := out.Failed[n[1].Host.ID()]; !errors.Is(why, copies.ErrRefused) || n[1].read(t, "db", "a") != "mine" {
-		t.Errorf("the update ends with %v, and the volume has %q; want a refusal, and the volume as it was", why, n[1].read(t, "db", "a"))
+	home, b := newPair(t)
+	b.make(t, "db")
+	b.write(t, "db", "a", "mine")
+	out, _ := home.Update(t.Context(), order(b))
+	if why := out.Failed[b.Host.ID()]; !errors.Is(why, copies.ErrRefused) || b.read(t, "db", "a") != "mine" {
+		t.Errorf("the update ends with %v, and the volume has %q; want a refusal, and the volume as it was", why, b.read(t, "db", "a"))
 	}
 }
 
 // TestTooLate gives the last round too little time. The copy stays as it was, and the next one has all changes.
 func TestTooLate(t *testing.T) {
-	nodes := newNodes(t, 2)
-	home, b := nodes[0], nodes[1]
-	home.make(t, volumes...)
+	home, b := newPair(t)
 	home.write(t, "db", "rows", "1")
 	first := home.update(t, b)
 	home.write(t, "db", "rows", "2")
@@ -264,8 +267,7 @@ func TestTooLate(t *testing.T) {
 		t.Errorf("soon afterwards, containers were held again for nothing (%v)", err)
 	}
 	second := home.update(t, b) // with more time
-	at, err := b.Take(t.Context(), volumes)
-	must(t, err)
+	at := b.take(t)
 	if got := b.read(t, "db", "rows") + b.read(t, "log", "lines"); got != "22" || !at.Equal(second.At) {
 		t.Errorf("the copy has %q of %v, want that of %v", got, at, second.At)
 	}
@@ -274,9 +276,7 @@ func TestTooLate(t *testing.T) {
 // TestBusy has a node that takes long until it can have a copy.
 func TestBusy(t *testing.T) {
 	copies.SetBusyEvery(time.Millisecond)
-	nodes := newNodes(t, 2)
-	home, b := nodes[0], nodes[1]
-	home.make(t, volumes...)
+	home, b := newPair(t)
 	home.write(t, "db", "large", strings.Repeat("x", 100<<20))
 	home.update(t, b)
 	home.Break()
@@ -290,21 +290,18 @@ func TestBusy(t *testing.T) {
 
 // TestClockSetBack has a home whose clock was ahead. The next copy is the newest all the same.
 func TestClockSetBack(t *testing.T) {
-	nodes := newNodes(t, 2)
-	home, b := nodes[0], nodes[1]
-	home.make(t, volumes...)
+	home, b := newPair(t)
 	home.write(t, "db", "rows", "1")
 	home.settle(t, b)
 	ahead := time.Now().Add(time.Hour).Truncate(time.Second)
 	for _, v := range volumes {
-		must(t, os.Chtimes(filepath.Join(b.At(v), "../orch-copy/names"), ahead, ahead))
+		testkit.Must(t, os.Chtimes(filepath.Join(b.At(v), "../orch-copy/names"), ahead, ahead))
 	}
 	home.Break()
 	b.Break()
 	home.write(t, "db", "rows", "2")
 	out := home.update(t, b)
-	at, err := b.Take(t.Context(), volumes)
-	must(t, err)
+	at := b.take(t)
 	if got := b.read(t, "db", "rows"); got != "2" || !at.Equal(out.At) || !at.After(ahead) {
 		t.Errorf("the copy has %q of %v, after one of %v", got, at, ahead)
 	}
@@ -312,26 +309,24 @@ func TestClockSetBack(t *testing.T) {
 
 // TestRestore brings back earlier moments while the copy is brought up to date.
 func TestRestore(t *testing.T) {
-	nodes := newNodes(t, 2)
-	home, b := nodes[0], nodes[1]
-	home.make(t, volumes...)
+	home, b := newPair(t)
 	var moments []time.Time
 	for _, rows := range []string{"1", "2", "3"} {
 		home.write(t, "db", "rows", rows)
 		home.write(t, "db", "only"+rows, rows)
 		moments = append(moments, home.update(t, b).At)
-		must(t, os.Remove(filepath.Join(home.At("db"), "only"+rows)))
+		testkit.Must(t, os.Remove(filepath.Join(home.At("db"), "only"+rows)))
 	}
 	home.settle(t, b)
 	past, err := b.Past(t.Context(), "db")
-	must(t, err)
+	testkit.Must(t, err)
 	for _, at := range moments {
 		if !slices.ContainsFunc(past, at.Equal) {
 			t.Fatalf("the copy remembers %v, want also %v", past, at)
 		}
 	}
 	b.make(t, "old", "used")
-	must(t, b.Restore(t.Context(), "db", "old", moments[1]))
+	testkit.Must(t, b.Restore(t.Context(), "db", "old", moments[1]))
 	if got := b.read(t, "old", "rows") + b.read(t, "old", "only1") + b.read(t, "old", "only2"); got != "2none2" {
 		t.Errorf("the second moment has %q, want 2, no first file and a second one", got)
 	}

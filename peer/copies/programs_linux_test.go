@@ -22,6 +22,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/copies"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/warden"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestMain lets the test binary be the process that holds containers.
@@ -73,13 +74,13 @@ func newRig(t testing.TB) *rig {
 	t.Helper()
 	volume := "orch-test-" + strings.ToLower(rand.Text()[:8])
 	d, err := docker.New(docker.Config{Cluster: volume, Node: "node", Allow: []string{"host-mounts"}, Warden: filepath.Join(t.TempDir(), "warden")})
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(func() { _ = exec.Command("docker", "volume", "rm", "-f", volume).Run() })
 	run(t, "docker", "volume", "create", volume)
 	nodes := carrytest.New(t, 2)
 	r := &rig{to: nodes[1], volume: volume}
 	config := copies.Config{
-		Engine: d, Freezer: d, Links: nodes[0].Links, Log: carrytest.Quiet(), Turns: &place.Turns{},
+		Engine: d, Freezer: d, Links: nodes[0].Links, Log: testkit.Quiet(), Turns: &place.Turns{},
 		Prepare: func(context.Context, string) error { return nil }, Takes: func(string, peer.ID) (int64, bool) { return 1, true },
 	}
 	r.home = copies.Open(config)
@@ -108,8 +109,8 @@ func (r *rig) start(t testing.TB, p carrytest.Program, flags ...string) *atomic.
 	t.Helper()
 	cmd := exec.Command("docker", inContainer(p, r.volume, append(flags, "--name", r.volume)...)...)
 	out, err := cmd.StdoutPipe()
-	must(t, err)
-	must(t, cmd.Start())
+	testkit.Must(t, err)
+	testkit.Must(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = exec.Command("docker", "kill", r.volume).Run()
 		_ = cmd.Wait()
@@ -140,7 +141,7 @@ func (r *rig) start(t testing.TB, p carrytest.Program, flags ...string) *atomic.
 func (r *rig) update(t testing.TB) copies.Updated {
 	t.Helper()
 	out, err := r.home.Update(t.Context(), copies.Update{Volumes: []string{r.volume}, To: order(&node{Node: r.to}).To, MaxPause: 10 * time.Second})
-	must(t, err)
+	testkit.Must(t, err)
 	for _, why := range out.Failed {
 		t.Fatal(why)
 	}
@@ -151,7 +152,7 @@ func (r *rig) update(t testing.TB) copies.Updated {
 func (r *rig) check(t testing.TB, p carrytest.Program) string {
 	t.Helper()
 	_, err := r.copy.Take(t.Context(), []string{r.volume})
-	must(t, err)
-	defer func() { must(t, r.to.RemoveVolume(t.Context(), r.volume, 0)) }()
+	testkit.Must(t, err)
+	defer func() { testkit.Must(t, r.to.RemoveVolume(t.Context(), r.volume, 0)) }()
 	return run(t, append([]string{"docker"}, inContainer(p, r.to.At(r.volume), "-e", "CHECK=1")...)...)
 }

@@ -9,22 +9,17 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/copies"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // shown returns what views show of the two files of the test.
 func shown(t *testing.T, views map[string]string) string {
 	t.Helper()
-	db, err := os.ReadFile(filepath.Join(views["db"], "rows"))
-	must(t, err)
-	log, err := os.ReadFile(filepath.Join(views["log"], "lines"))
-	must(t, err)
-	return string(db) + string(log)
+	return testkit.Read(t, filepath.Join(views["db"], "rows")) + testkit.Read(t, filepath.Join(views["log"], "lines"))
 }
 
 func TestView(t *testing.T) {
-	nodes := newNodes(t, 2)
-	home, b := nodes[0], nodes[1]
-	home.make(t, volumes...)
+	home, b := newPair(t)
 	b.make(t, runtime.EngineVolume)
 	if _, err := b.View(t.Context(), "early", volumes); !errors.Is(err, copies.ErrNoCopy) {
 		t.Errorf("a view without a copy: %v", err)
@@ -40,7 +35,7 @@ func TestView(t *testing.T) {
 	}
 	view := func(name string) map[string]string {
 		views, err := b.View(t.Context(), name, volumes)
-		must(t, err)
+		testkit.Must(t, err)
 		return views
 	}
 	write("1")
@@ -53,10 +48,9 @@ func TestView(t *testing.T) {
 		t.Errorf("the views show %s, want 1133", got)
 	}
 
-	_, err := b.Take(t.Context(), volumes)
-	must(t, err)
+	b.take(t)
 	b.write(t, "db", "rows", "4")
-	must(t, b.RemoveVolume(t.Context(), "log", 8))
+	testkit.Must(t, b.RemoveVolume(t.Context(), "log", 8))
 	if got := shown(t, first) + shown(t, again); got != "1133" {
 		t.Errorf("after tasks have taken one volume, and another one was removed, the views show %s", got)
 	}

@@ -9,14 +9,12 @@ import (
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/host"
-	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/links"
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // Engine is a runtime.FilesDriver whose volumes are below a directory of the test.
@@ -124,9 +122,4 @@ func (n *Node) Break() {
 			_ = c.Close()
 		}
 	}
-}
-
-// Quiet returns a log that nobody reads.
-func Quiet() *logrus.Logger {
-	return testkit.Quiet()
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -41,15 +42,7 @@ func (s *Source) blind() bool {
 	}
 	defer f.Close()
 	var on unix.Statfs_t
-	if unix.Fstatfs(int(f.Fd()), &on) != nil {
-		return true
-	}
-	for _, magic := range mappable {
-		if on.Type == magic {
-			return false
-		}
-	}
-	return true
+	return unix.Fstatfs(int(f.Fd()), &on) != nil || !slices.Contains(mappable, on.Type)
 }
 
 // flush writes the changed pages of a file to the disk.

@@ -14,14 +14,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/carry/tree"
 	"github.com/exitae337/orchestergo/peer/carry/treetest"
 	"github.com/exitae337/orchestergo/peer/copies/store"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 var errKilled = errors.New("killed")
 
@@ -39,6 +33,8 @@ func newPair(t *testing.T) *pair {
 	for i := range p.at {
 		p.at[i], p.copy[i] = t.TempDir(), t.TempDir()
 	}
+	testkit.Must(t, p.open())
+	testkit.Must(t, p.connect())
 	return p
 }
 
@@ -56,9 +52,9 @@ func (p *pair) open() error {
 	p.close()
 	for _, dir := range p.copy {
 		root, err := os.OpenRoot(dir)
-		must(p.T, err)
+		testkit.Must(p.T, err)
 		s, err := store.Open(root, p.alive)
-		must(p.T, err)
+		testkit.Must(p.T, err)
 		p.stores = append(p.stores, s)
 	}
 	return store.Settle(p.stores)
@@ -79,7 +75,7 @@ func (p *pair) connect() error {
 			return err
 		}
 		root, err := os.OpenRoot(p.at[i])
-		must(p.T, err)
+		testkit.Must(p.T, err)
 		p.Cleanup(func() { _ = root.Close() })
 		p.sources[i] = tree.NewStoreSource(root, has)
 	}
@@ -107,18 +103,18 @@ func (p *pair) shows() (string, time.Time) {
 	var roots []*os.Root
 	for _, dir := range p.copy {
 		root, err := os.OpenRoot(dir)
-		must(p.T, err)
+		testkit.Must(p.T, err)
 		defer root.Close()
 		roots = append(roots, root)
 	}
 	at, err := store.Moment(roots)
-	must(p.T, err)
+	testkit.Must(p.T, err)
 	if at.IsZero() {
 		return "", at
 	}
 	out := ""
 	for i, s := range p.stores {
-		must(p.T, s.Arrange())
+		testkit.Must(p.T, s.Arrange())
 		out += describe(p.T, filepath.Join(p.copy[i], store.Tree))
 	}
 	return out, at
@@ -143,8 +139,6 @@ func TestKilled(t *testing.T) {
 	for seed := range uint64(6) {
 		p, rng := newPair(t), rand.New(rand.NewPCG(seed, 1))
 		states, last, killed, all := map[int64]string{time.Time{}.Unix(): ""}, time.Time{}, 0, 0
-		must(t, p.open())
-		must(t, p.connect())
 		var seen views
 		for i := range 25 {
 			for range rng.IntN(20) {
@@ -178,7 +172,7 @@ func TestKilled(t *testing.T) {
 				seen.add(t, p, states[shown.Unix()])
 			}
 			if last = shown; killed > 0 {
-				must(t, p.connect())
+				testkit.Must(t, p.connect())
 			}
 			all, killed = all+killed, 0
 		}
@@ -194,27 +188,27 @@ func TestKilled(t *testing.T) {
 func (p *pair) checkPast(states map[int64]string) (all []time.Time) {
 	p.Helper()
 	above, err := os.OpenRoot("/")
-	must(p.T, err)
+	testkit.Must(p.T, err)
 	defer above.Close()
 	first, err := above.OpenRoot(p.copy[0][1:])
-	must(p.T, err)
+	testkit.Must(p.T, err)
 	defer first.Close()
 	all, err = store.Past(first)
-	must(p.T, err)
+	testkit.Must(p.T, err)
 	for _, at := range all {
 		got := ""
 		for _, dir := range p.copy {
 			to := p.TempDir()
-			must(p.T, store.Clone(p.Context(), above, dir[1:], to[1:]))
+			testkit.Must(p.T, store.Clone(p.Context(), above, dir[1:], to[1:]))
 			root, err := os.OpenRoot(to)
-			must(p.T, err)
+			testkit.Must(p.T, err)
 			s, err := store.Open(root, func() error { return nil })
-			must(p.T, err)
-			must(p.T, store.Settle([]*store.Store{s}))
-			must(p.T, s.Rewind(at))
-			must(p.T, s.Arrange())
+			testkit.Must(p.T, err)
+			testkit.Must(p.T, store.Settle([]*store.Store{s}))
+			testkit.Must(p.T, s.Rewind(at))
+			testkit.Must(p.T, s.Arrange())
 			got += describe(p.T, filepath.Join(to, store.Tree))
-			must(p.T, s.Close())
+			testkit.Must(p.T, s.Close())
 		}
 		if want := states[at.Unix()]; got != want {
 			p.Errorf("the copies bring back %v as\n%s\nwant\n%s", at, got, want)
@@ -226,8 +220,6 @@ func (p *pair) checkPast(states map[int64]string) (all []time.Time) {
 // TestPast changes two volumes for ten days. Their copies remember the moments that they should, as the volumes were then.
 func TestPast(t *testing.T) {
 	p, rng := newPair(t), rand.New(rand.NewPCG(1, 2))
-	must(t, p.open())
-	must(t, p.connect())
 	at, states := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC), map[int64]string{}
 	var all []time.Time
 	for end := at.Add(10 * 24 * time.Hour); at.Before(end); {
@@ -242,7 +234,7 @@ func TestPast(t *testing.T) {
 			treetest.Meddle(p.at[rng.IntN(2)], rng)
 		}
 		states[at.Unix()] = describe(t, p.at[0]) + describe(t, p.at[1])
-		must(t, p.send(at))
+		testkit.Must(t, p.send(at))
 		all = append(all, at)
 	}
 	p.close()

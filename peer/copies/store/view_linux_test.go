@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/carry/treetest"
 	"github.com/exitae337/orchestergo/peer/copies/store"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // views has what views had when they were made, by their directories.
@@ -22,8 +23,8 @@ func (v *views) add(t *testing.T, p *pair, want string) {
 	for i, s := range p.stores {
 		at[i] = t.TempDir()
 		root, err := os.OpenRoot(at[i])
-		must(t, err)
-		must(t, errors.Join(s.View(root), root.Close()))
+		testkit.Must(t, err)
+		testkit.Must(t, errors.Join(s.View(root), root.Close()))
 	}
 	if *v == nil {
 		*v = views{}
@@ -46,10 +47,8 @@ func (v views) check(t *testing.T) {
 func TestViewStandsStill(t *testing.T) {
 	p, rng := newPair(t), rand.New(rand.NewPCG(1, 2))
 	defer p.close()
-	must(t, p.open())
-	must(t, p.connect())
 	root, err := os.OpenRoot(t.TempDir())
-	must(t, err)
+	testkit.Must(t, err)
 	defer root.Close()
 	if err := p.stores[0].View(root); !errors.Is(err, store.ErrNoView) {
 		t.Errorf("a view of a copy that is not whole: %v", err)
@@ -59,11 +58,11 @@ func TestViewStandsStill(t *testing.T) {
 		for range 20 {
 			treetest.Meddle(p.at[rng.IntN(2)], rng)
 		}
-		must(t, p.send(time.Unix(int64(i), 0)))
+		testkit.Must(t, p.send(time.Unix(int64(i), 0)))
 		seen.add(t, p, describe(t, p.at[0])+describe(t, p.at[1]))
 	}
 	for i, s := range p.stores {
-		must(t, errors.Join(s.Arrange(), s.Detach()))
+		testkit.Must(t, errors.Join(s.Arrange(), s.Detach()))
 		for range 200 {
 			treetest.Meddle(filepath.Join(p.copy[i], store.Whole), rng)
 		}
@@ -78,21 +77,19 @@ func TestViewStandsStill(t *testing.T) {
 func TestViewTakesNoRoom(t *testing.T) {
 	p := newPair(t)
 	defer p.close()
-	must(t, p.open())
-	must(t, p.connect())
 	var photos, rows []os.FileInfo
 	for i := range 2 {
-		must(t, errors.Join(os.WriteFile(filepath.Join(p.at[0], "photo"), []byte("same"), 0o600), os.WriteFile(filepath.Join(p.at[0], "rows"), []byte{byte(i)}, 0o600)))
-		must(t, os.Chtimes(filepath.Join(p.at[0], "photo"), time.Unix(1, 0), time.Unix(1, 0)))
-		must(t, p.send(time.Unix(int64(i), 0)))
+		testkit.Must(t, errors.Join(os.WriteFile(filepath.Join(p.at[0], "photo"), []byte("same"), 0o600), os.WriteFile(filepath.Join(p.at[0], "rows"), []byte{byte(i)}, 0o600)))
+		testkit.Must(t, os.Chtimes(filepath.Join(p.at[0], "photo"), time.Unix(1, 0), time.Unix(1, 0)))
+		testkit.Must(t, p.send(time.Unix(int64(i), 0)))
 		at := t.TempDir()
 		root, err := os.OpenRoot(at)
-		must(t, err)
-		must(t, errors.Join(p.stores[0].View(root), root.Close()))
+		testkit.Must(t, err)
+		testkit.Must(t, errors.Join(p.stores[0].View(root), root.Close()))
 		photo, err := os.Stat(filepath.Join(at, store.Tree, "photo"))
-		must(t, err)
+		testkit.Must(t, err)
 		row, err := os.Stat(filepath.Join(at, store.Tree, "rows"))
-		must(t, err)
+		testkit.Must(t, err)
 		photos, rows = append(photos, photo), append(rows, row)
 	}
 	if !os.SameFile(photos[0], photos[1]) || os.SameFile(rows[0], rows[1]) {
