@@ -1,12 +1,16 @@
 package peer_test
 
 import (
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/fake"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
@@ -88,5 +92,93 @@ func TestClusterExplainsWhatWaits(t *testing.T) {
 		if err != nil || len(e.Tasks) != 100 || e.Omitted != 30 || e.Tasks[0].Award == nil {
 			t.Errorf("of 130 tasks %d are explained and %d omitted, %v; want 100 and 30", len(e.Tasks), e.Omitted, err)
 		}
+	})
+}
+
+// A new version of a task cannot start. Every node then reports that the old copy still runs, and
+// where, until that copy ends too.
+func TestClusterSaysWhatServes(t *testing.T) {
+	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
+		c.play(func(s runtime.Spec) fake.Behaviour {
+			if s.Labels.Epoch > 1 {
+				return fake.Behaviour{StartErr: errors.New("no such program")}
+			}
+			return fake.Behaviour{}
+		})
+		says := func(what string, want api.Status, serves string) {
+			t.Helper()
+			c.within(30*time.Second, what, allOf(
+				taskIs(c.nodes, "web.0", func(task api.Task) bool {
+					s := task.Serving
+					if s == nil {
+						return serves == ""
+					}
+					return s.Attempt+" on "+s.NodeName == serves && (task.State.Live() || strings.HasSuffix(task.Reason, "no such program; web.0@1 still runs on "+s.NodeName))
+				}),
+				jobIs(c.nodes, "web", func(j api.Job) bool {
+					return j.Status.State == want.State && j.Status.Running == want.Running && strings.Contains(j.Status.Reason, "no such program")
+				}),
+			))
+		}
+		j := service("web", 1)
+		j.Update.FailureAction = api.FailurePause
+		c.run(30*time.Second, j)
+		owner := c.ownerOf("web.0")
+		old := owner.containers()[0]
+		j.Command = []string{"other"}
+		c.did(c.nodes[1].agent.Put(t.Context(), j, api.WriteOptions{}))
+		delete(c.want, "web")
+		says("all nodes report the old copy", api.Status{State: api.JobUpdating, Running: 1}, "web.0@1 on "+owner.name)
+		time.Sleep(10 * time.Minute) // during which many starts fail
+		says("all nodes still report the old copy", api.Status{State: api.JobUpdating, Running: 1}, "web.0@1 on "+owner.name)
+		if !slices.ContainsFunc(owner.containers(), func(h runtime.Container) bool { return h.ID == old.ID && h.State == runtime.Running }) {
+			t.Errorf("the old copy %s does not run any more", old.ID)
+		}
+		owner.engine.Kill(old.ID, 1)
+		says("all nodes report that no copy runs", api.Status{State: api.JobFailed}, "")
+	})
+}
+
+// A task has to move or to be replaced, but no node can take it. It goes on running where it is,
+// and every node says why. If the task is not what the job asks for, the job's status says so too.
+func TestClusterSaysWhatStays(t *testing.T) {
+	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
+		const none = ""
+		says := func(what, stays, reason string) {
+			t.Helper()
+			begins := func(got, want string) bool { return strings.HasPrefix(got, want) && (want != none || got == none) }
+			c.within(30*time.Second, what, allOf(
+				taskIs(c.nodes, "web.0", func(task api.Task) bool { return begins(task.Stays, stays) }),
+				onEach(c.nodes, func(n *node) string {
+					if jobs, err := n.agent.Jobs(t.Context()); err != nil || len(jobs) != 1 || !begins(jobs[0].Status.Reason, reason) {
+						return fmt.Sprintf("the jobs are %+v, %v; want %q", jobs, err, reason)
+					}
+					return ""
+				}),
+			))
+		}
+		j := service("web", 1)
+		j.Resources.CPUs = 6000
+		c.run(30*time.Second, j)
+		owner := c.ownerOf("web.0")
+		for _, n := range c.rest(owner) {
+			c.did(n.agent.CordonNode(t.Context(), "self"))
+		}
+		says("no node reports a problem before the drain", none, none)
+		c.did(owner.agent.DrainNode(t.Context(), "self", api.Draining{}))
+		// The job has no problem, since the task runs as specified.
+		says("all nodes say that the task cannot move", "cannot move: ", none)
+		c.did(owner.agent.ResumeNode(t.Context(), "self"))
+		says("no node reports a problem after the resume", none, none)
+
+		large := j
+		large.Resources.Memory = 64 << 30
+		c.did(owner.agent.Put(t.Context(), large, api.WriteOptions{}))
+		says("all nodes say that the task cannot be replaced", "cannot be replaced: needs ", "web.0 cannot be replaced: needs ")
+		if task, err := owner.agent.Task(t.Context(), "web.0"); err != nil || task.Epoch != 1 || task.State != api.Running || task.Resources != j.Resources {
+			t.Errorf("the task is %+v, %v; want the old version running", task, err)
+		}
+		c.did(owner.agent.Put(t.Context(), j, api.WriteOptions{}))
+		says("no node reports a problem after the change was undone", none, none)
 	})
 }
