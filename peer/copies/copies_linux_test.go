@@ -184,6 +184,22 @@ func TestCopies(t *testing.T) {
 	}
 }
 
+// Directories of one project lie side by side. The home has to know of each by itself that nothing was written after its copy.
+func TestNeighbours(t *testing.T) {
+	home, b := newPair(t)
+	home.Flat = true
+	for _, name := range volumes {
+		testkit.Must(t, os.MkdirAll(home.At(name), 0o755))
+		home.write(t, name, "file", name)
+	}
+	at := home.update(t, b).At
+	for _, name := range volumes {
+		if kept, err := home.SetAside(t.Context(), name, name+".old", 9, at); kept || err != nil {
+			t.Errorf("SetAside(%s) = %t, %v; want that nothing is kept", name, kept, err)
+		}
+	}
+}
+
 // TestLater has a node get its first copy while another one has some already, and one lose its connection.
 func TestLater(t *testing.T) {
 	nodes := newNodes(t, 3)

@@ -28,12 +28,13 @@ func (l *load) note(at time.Time, changed bool) error {
 		} else if old, err := v.sent(); err == nil {
 			s.Since, s.Digest = old.Since, old.Digest
 		}
+		name := v.place.Beside(sentFile)
 		b, err := json.Marshal(s)
 		if err == nil {
-			err = v.place.WriteFile(sentFile+".new", b, 0o600)
+			err = v.place.WriteFile(name+".new", b, 0o600)
 		}
 		if err == nil {
-			err = v.place.Rename(sentFile+".new", sentFile)
+			err = v.place.Rename(name+".new", name)
 		}
 		if err != nil {
 			return err
@@ -43,7 +44,7 @@ func (l *load) note(at time.Time, changed bool) error {
 }
 
 func (v *volume) sent() (s sent, err error) {
-	b, err := v.place.ReadFile(sentFile)
+	b, err := v.place.ReadFile(v.place.Beside(sentFile))
 	if err == nil {
 		err = json.Unmarshal(b, &s)
 	}

@@ -20,7 +20,8 @@ import (
 // Engine is a runtime.FilesDriver whose volumes are below a directory of the test.
 type Engine struct {
 	runtime.FilesDriver
-	dir string
+	Flat bool // the volumes stand for directories with the same parent
+	dir  string
 
 	mu      sync.Mutex // guards the fields below
 	made    map[string]int64
@@ -49,7 +50,12 @@ func (e *Engine) Blind(why error) {
 }
 
 // At returns the directory with the data of a volume.
-func (e *Engine) At(name string) string { return filepath.Join(e.dir, name, "_data") }
+func (e *Engine) At(name string) string {
+	if e.Flat {
+		return filepath.Join(e.dir, "project", name)
+	}
+	return filepath.Join(e.dir, name, "_data")
+}
 
 // VolumeFiles is that of runtime.FilesDriver.
 func (e *Engine) VolumeFiles(_ context.Context, name string) (runtime.VolumeFiles, error) {
