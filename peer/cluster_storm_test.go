@@ -96,7 +96,7 @@ func TestClusterStaggeredBoots(t *testing.T) {
 		c.settle(10*time.Second, c.nodes...)
 		c.crash(c.nodes...)
 		c.pass(10 * time.Minute)
-		for i := range rand.New(rand.NewPCG(5, 1)).Perm(7) {
+		for _, i := range rand.New(rand.NewPCG(5, 1)).Perm(7) {
 			switch i {
 			case 2:
 				c.nodes[i].startFrom(stale)
