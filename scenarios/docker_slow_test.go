@@ -89,14 +89,13 @@ func answers(ctx context.Context, t *testing.T, address string) {
 
 // visit asks a server until ctx ends. It returns an error if there was no answer once.
 func visit(ctx context.Context, address string) error {
-	for asked := 0; ; asked++ {
+	for asked, goesOn := 0, true; goesOn; asked++ {
 		if err := ask(context.WithoutCancel(ctx), address); err != nil {
 			return fmt.Errorf("after %d answers: %w", asked, err)
 		}
-		if scenarios.Pause(ctx, 20*time.Millisecond) != nil {
-			return nil
-		}
+		goesOn = scenarios.Pause(ctx, 20*time.Millisecond) == nil
 	}
+	return nil
 }
 
 // ask connects once, and reads the answer.

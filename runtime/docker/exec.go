@@ -185,14 +185,20 @@ func (x *execution) failure(ctx context.Context, tty bool, said []byte) (api.Exe
 	if err != nil || state.Running || state.Pid != 0 {
 		return api.ExecEnd{}, err
 	}
-	for len(said) < maxReason { // the engine may have more to say
+	said = append(said, x.rest(tty)...)
+	return notRun(string(bytes.TrimSpace(said[:min(len(said), maxReason)]))), nil
+}
+
+// rest returns what the engine still has to say of a command that did not run.
+func (x *execution) rest(tty bool) (said []byte) {
+	for len(said) < maxReason {
 		_, more, err := x.next(tty)
 		if err != nil {
 			break
 		}
 		said = append(said, more...)
 	}
-	return notRun(string(bytes.TrimSpace(said[:min(len(said), maxReason)]))), nil
+	return said
 }
 
 // notRun returns the end of a command that the engine cannot run for this reason. Engines do not
