@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+	"golang.org/x/term"
 
 	"github.com/exitae337/orchestergo/cmd/orch/token"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
@@ -75,5 +76,9 @@ func TestPrompt(t *testing.T) {
 	case <-time.After(20 * time.Second):
 		t.Error("interrupted: it goes on waiting for the token")
 	}
-	fmt.Fprintln(person) // ends the reading
+	// The reading goes on, and sets the terminal back when it ends. By then no other terminal may have the number of this one.
+	_, err := term.MakeRaw(int(tty.Fd()))
+	testkit.Must(t, err)
+	fmt.Fprintln(person)
+	testkit.Await(t, "the reading ends", echoes)
 }
