@@ -97,9 +97,8 @@ type SyncOutput struct {
 	Durable bool
 	Send    []SyncMessage
 	// Complete says that each side has all records that the other had when the sync began. It holds
-	// once Send is out.
+	// once Send is out, and no more messages follow.
 	Complete bool
-	Over     bool // no more messages follow after Send
 }
 
 // StartSync begins a sync and returns the first message. Everything in the table must be on disk
@@ -353,7 +352,7 @@ func (s *Session) complete(now time.Time, out *SyncOutput) error {
 		return err
 	}
 	s.state = syncOver
-	out.Complete, out.Over = true, true
+	out.Complete = true
 	t := s.t
 	if h := t.confirmed[s.args.Peer]; h.boot == s.theirHello.Boot && h.rev < s.baseRev {
 		t.confirmed[s.args.Peer] = confirmation{boot: h.boot, rev: s.baseRev}

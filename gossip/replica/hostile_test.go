@@ -55,7 +55,7 @@ func (a *attack) sync() {
 		for _, m := range out.Send {
 			testkit.Must(a.t, s.Send(m))
 		}
-		over = out.Over
+		over = out.Complete
 	}
 	testkit.Await(a.t, "the hostile peer to have synced", func() bool { return a.node.Synced(a.evil.ID()) })
 }

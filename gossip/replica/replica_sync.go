@@ -169,7 +169,7 @@ func (c *syncRun) run(ctx context.Context, session *gossip.Session) error {
 				return err
 			}
 		}
-		over = out.Over
+		over = out.Complete
 	}
 	if len(c.merged) <= maxForwarded {
 		c.r.spread(c.merged, c.peer, 0)

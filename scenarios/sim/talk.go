@@ -256,7 +256,7 @@ func (c *conversation) step(side int, m gossip.SyncMessage) bool {
 			a.completed(c, side)
 		}
 		if len(out.Send) > 0 {
-			c.send(side, out.Send, out.Over)
+			c.send(side, out.Send, out.Complete)
 		}
 	}
 	if out.Durable {
@@ -264,7 +264,7 @@ func (c *conversation) step(side int, m gossip.SyncMessage) bool {
 	} else {
 		rest()
 	}
-	return !out.Over
+	return !out.Complete
 }
 
 // completed marks a sync as complete on one side.
