@@ -196,6 +196,9 @@ func (c *Core) Disks(now time.Time) int {
 			n++
 		}
 	}
+	if n >= durableDisks {
+		return durableDisks
+	}
 	for id, v := range c.nodes(now) {
 		if c.index.members[id] == nil && v.Coordinates() {
 			n++
