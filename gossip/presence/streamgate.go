@@ -160,12 +160,15 @@ func (g *streamGate) check(ctx context.Context, s *gateStream) error {
 	if err != nil {
 		return err
 	}
+	known := hasKey(g.key, head)
+	if !known {
+		truncateMessage(head)
+	}
 	s.in = io.MultiReader(bytes.NewReader(label), bytes.NewReader(head), s.Conn)
-	if !hasKey(g.key, head) {
+	if !known {
 		// memberlist replies when it cannot decrypt a message. That is how a node learns that it
 		// has the token of another cluster. It reads the reply only after sending its whole
 		// message, so the rest is read and thrown away.
-		truncateMessage(head) // in place, so s.in has the short one
 		_, err := io.CopyN(io.Discard, s.Conn, size-sealedSize)
 		return err
 	}

@@ -9,6 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
+// This file has the steps by which a node leaves its cluster.
+
 // removalTries is how often a node that leaves writes its removal, if others change its record at the same time.
 const removalTries = 5
 
@@ -88,7 +90,7 @@ func (c *Core) Depart() *Flow {
 		if err := f.do(Withdraw{}); err != nil {
 			c.log.WithError(err).Warn("this node has not left cleanly")
 		}
-		for _, a := range c.Undeleted() { // no container has them any more
+		for _, a := range c.Undeleted() { // no task has them any more
 			if err := f.do(DeleteVolume{a.Volume.Name, a.Made}); err != nil {
 				c.log.WithError(err).Error(because(volumeLeft, a.Volume.Name).String())
 			}

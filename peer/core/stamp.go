@@ -2,6 +2,8 @@ package core
 
 import "github.com/exitae337/orchestergo/gossip"
 
+// This file makes the stamps of the records that this node writes. The package comment says how stamps are ordered.
+
 // removedMid is the middle of the stamp of a removal. It sorts after the empty middle of every other write to that life, so no
 // write beside or after a removal undoes it.
 const removedMid = "removed"

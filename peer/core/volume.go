@@ -261,7 +261,7 @@ func (c *Core) recordVolumes(made []Made) (out []*VolumeCopy) {
 	return out
 }
 
-// withdrawVolumes returns records that remove the volumes which this node has just made for a task, if another
+// withdrawVolumes returns the removals of the volumes which this node has just made for a task, if another
 // node made one of them at the same time and a moment earlier. The task has to run there, and would find
 // the others here. It keeps those that another task here may use.
 func (c *Core) withdrawVolumes(k SlotKey, made []Made) (out []*VolumeCopy) {

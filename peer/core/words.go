@@ -266,7 +266,7 @@ const (
 // What a node leaves behind.
 const (
 	stillMember Code = "the others may count this node as failed: orch node rm makes them forget it"
-	volumeLeft  Code = "the removed volume %s could not be deleted, and is left behind: docker volume rm %[1]s deletes it"
+	volumeLeft  Code = "the removed volume %s could not be deleted, and is left behind: remove the containers that use it (docker ps -a --filter volume=%[1]s), and then run docker volume rm %[1]s"
 )
 
 // What a user can do about an error.

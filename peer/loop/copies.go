@@ -17,6 +17,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/talk"
 )
 
+// This file brings the copies of volumes up to date, and answers questions about those on this node.
+
 // movePause is how long a task may stand still while its copy on the node to which it moves is brought up to date. It is about
 // to stop anyway.
 const movePause = 10 * time.Second

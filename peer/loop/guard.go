@@ -7,8 +7,12 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/peer/talk"
+	"github.com/exitae337/orchestergo/runtime"
 )
+
+// This file carries out the promises and leases that keep two nodes from writing to one volume, see core/guard.go.
 
 // promiseWait is how long a member may take to promise volumes. One that is later is asked again soon.
 const promiseWait = 2 * time.Second
@@ -52,4 +56,21 @@ func (p *Loop) promise(ctx context.Context, from api.NodeID, pleas []core.Plea) 
 	names := p.Core.Promise(from, pleas, time.Now())
 	p.Unlock()
 	return talk.Answer{Names: names, Error: talk.AsError(p.Replica.Flush(ctx))}
+}
+
+// lease gives containers a lease: they end at its time, even if this agent is dead by then.
+func (p *Loop) lease(ctx context.Context, e core.Lease) error {
+	if d := state.DriverWith[runtime.Leaser](p.State); d != nil {
+		return d.Lease(ctx, e.Containers, e.Until)
+	}
+	return nil
+}
+
+// firstLease returns runtime.Spec.Lease for a task.
+func (p *Loop) firstLease(l runtime.Labels) func() (time.Time, error) {
+	return func() (time.Time, error) {
+		p.Lock()
+		defer p.Unlock()
+		return p.Core.FirstLease(l, time.Now())
+	}
 }

@@ -7,6 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/talk"
 )
 
+// This file answers questions about the earlier moments of the copies on this node.
+
 // past answers the question which moments of a volume this node can bring back.
 func (p *Loop) past(ctx context.Context, q talk.Question) talk.Answer {
 	if p.copies == nil || len(q.Names) != 1 {

@@ -6,10 +6,10 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/peer/talk"
-	"github.com/exitae337/orchestergo/runtime"
 )
+
+// This file carries out the steps by which a node takes over with its copies, and by which the earlier home keeps its later data.
 
 // findCopies asks other nodes how good their copies of volumes are.
 func (p *Loop) findCopies(ctx context.Context, e *core.FindCopies) error {
@@ -59,21 +59,4 @@ func (p *Loop) setAside(ctx context.Context, e *core.SetAside) (err error) {
 	}
 	e.Kept, err = p.copies.SetAside(ctx, e.Volume, e.As, e.Life, e.Moment)
 	return err
-}
-
-// lease gives containers a lease: they end at its time, even if this agent is dead by then.
-func (p *Loop) lease(ctx context.Context, e core.Lease) error {
-	if d := state.DriverWith[runtime.Leaser](p.State); d != nil {
-		return d.Lease(ctx, e.Containers, e.Until)
-	}
-	return nil
-}
-
-// firstLease returns runtime.Spec.Lease for a task.
-func (p *Loop) firstLease(l runtime.Labels) func() (time.Time, error) {
-	return func() (time.Time, error) {
-		p.Lock()
-		defer p.Unlock()
-		return p.Core.FirstLease(l, time.Now())
-	}
 }

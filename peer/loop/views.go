@@ -11,6 +11,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
+// This file gives tasks a fixed view of a copy to read, and removes it when they have ended.
+
 const (
 	viewPause   = 10 * time.Second    // between two looks for views that no task reads any more
 	viewLasts   = 30 * 24 * time.Hour // of an agent that shares the engine, or has shared it

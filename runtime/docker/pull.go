@@ -56,7 +56,7 @@ func (d *Driver) pull(ctx context.Context, name string, progress func(api.TaskSt
 	return kindError{runtime.ErrNoImage, fmt.Errorf("image %s: %w", name, err)}
 }
 
-// kindError is an error that errors.Is takes for kind too, without the words of that.
+// kindError is an error that also matches kind in errors.Is. The text of kind is not part of its message.
 type kindError struct {
 	kind error
 	error

@@ -176,7 +176,7 @@ func (g *client) ListenPacket(at netip.AddrPort) (net.PacketConn, error) {
 	return &packets{c, g, what}, nil
 }
 
-// askToListen returns a socket that listens, and what drop calls it. It is closed when the connection ends.
+// askToListen returns a socket that listens, and its name for drop. The socket is closed when the connection ends.
 func askToListen[T io.Closer](g *client, network string, at netip.AddrPort, use func(*os.File) (T, error)) (l T, what string, err error) {
 	what = network + " " + at.String()
 	f, err := g.ask("listen " + what)

@@ -62,8 +62,8 @@ func Listen(t testing.TB) net.Listener {
 	return l
 }
 
-// Nobody returns an address of loopback that refuses connections until the test ends. It is the near end of a connection, so the
-// kernel gives its port to no other test.
+// Nobody returns an address of loopback that refuses connections until the test ends. An open connection has it as its local
+// address, so the kernel gives its port to no other test.
 func Nobody(t testing.TB) string {
 	t.Helper()
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}} // a port that is bound is not shared with other connections
