@@ -55,14 +55,6 @@ func (k *Sheets) Get(id string) (api.Sheet, bool) {
 	return s, ok
 }
 
-// Latest returns the sheet of the last auction about a slot. The same holds for its lists.
-func (k *Sheets) Latest(job string, life int64, slot int) (api.Sheet, bool) {
-	if all := k.Of(job, life, slot); len(all) > 0 {
-		return all[0], true
-	}
-	return api.Sheet{}, false
-}
-
 // Of returns all sheets about a slot, newest first. The same holds for their lists.
 func (k *Sheets) Of(job string, life int64, slot int) []api.Sheet {
 	k.mu.RLock()

@@ -152,22 +152,22 @@ func TestSheets(t *testing.T) {
 		t.Error("the second of 1,001 is gone")
 	}
 	for slot, want := range map[int]string{50: "a1000", 0: "a1000", 9: "a999"} {
-		if s, ok := sheets.Latest("web", 1, slot); !ok || s.ID != want {
-			t.Errorf("the latest of slot %d is %q, want %s", slot, s.ID, want)
+		if got := sheets.Of("web", 1, slot)[0].ID; got != want {
+			t.Errorf("the latest of slot %d is %q, want %s", slot, got, want)
 		}
 	}
-	if _, ok := sheets.Latest("web", 2, 0); ok {
+	if len(sheets.Of("web", 2, 0)) > 0 {
 		t.Error("another life has a sheet")
 	}
 	sheets.Add(sheet(2000, upTo(250_000)...))
 	if _, ok := sheets.Get("a1000"); ok {
 		t.Error("the rows of a huge auction did not push out others")
 	}
-	huge, ok := sheets.Latest("web", 1, 200_000)
-	if !ok {
+	huge := sheets.Of("web", 1, 200_000)
+	if len(huge) != 1 {
 		t.Fatal("the last auction is not kept")
 	}
-	if about := bidding.SheetForSlot(huge, 3); len(about.Slots) != 1 || len(about.Awards) != 0 {
+	if about := bidding.SheetForSlot(huge[0], 3); len(about.Slots) != 1 || len(about.Awards) != 0 {
 		t.Errorf("about slot 3: %v %v, want its slot and no award", about.Slots, about.Awards)
 	}
 }

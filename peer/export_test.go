@@ -12,8 +12,10 @@ import (
 
 // LastAuction returns the id of the last auction that this node held for a slot, or "".
 func (p *Peer) LastAuction(k core.SlotKey) string {
-	s, _ := p.loop.Auctioneer.Sheets().Latest(k.Job, k.Life, k.Slot)
-	return s.ID
+	if all := p.loop.Auctioneer.Sheets().Of(k.Job, k.Life, k.Slot); len(all) > 0 {
+		return all[0].ID
+	}
+	return ""
 }
 
 // OpenLimits returns the limits on connections and streams from all other nodes.
