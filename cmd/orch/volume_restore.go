@@ -38,7 +38,11 @@ of each day for a week. It forgets some earlier when they take more room than th
 			if err != nil {
 				return output.List[pastMoment]{}, err
 			}
-			return output.All(pastOf(copies.Items))
+			past := pastOf(copies.Items)
+			if len(past) == 0 && !l.watch {
+				fmt.Fprintln(env.Stderr, output.Clean(whyNoPast(names[0], copies.Items)))
+			}
+			return output.All(past)
 		})
 	}
 	return withList[pastMoment](env, cmd, &l)
@@ -56,6 +60,18 @@ func pastOf(copies []output.Item[api.VolumeCopy]) (all []pastMoment) {
 		}
 	}
 	return all
+}
+
+// whyNoPast says why a volume has no moment that can be restored, and what to do.
+func whyNoPast(name string, all []output.Item[api.VolumeCopy]) string {
+	why := name + " has no copies, and only copies remember earlier moments"
+	switch {
+	case slices.ContainsFunc(all, func(c output.Item[api.VolumeCopy]) bool { return c.Value.Copy }):
+		return "no copy of " + name + " can be restored now: orch volume ls says why"
+	case len(all) > 0 && len(all[0].Value.Jobs) > 0:
+		return why + ": orch update " + all[0].Value.Jobs[0] + " --copies 1 keeps one"
+	}
+	return why
 }
 
 func pastPrinter(env *Env) output.Printer[pastMoment] {

@@ -21,7 +21,12 @@ func TestVolumeHistory(t *testing.T) {
 2026-01-02T18:38:06Z  1m   n2,n3
 2026-01-02T17:40:06Z  59m  n2
 `
-	orch(f, "volume", "history", "pgdata").wantOut(t, want)
+	orch(f, "volume", "history", "pgdata").wantOut(t, want).wantErr(t, "")
+
+	f.volumes[1].Past, f.volumes[2].Past = nil, nil
+	orch(f, "volume", "history", "pgdata").want(t, exit.Done, "no copy of pgdata can be restored now")
+	f.volumes = []api.VolumeCopy{{Name: "pgdata", NodeName: "n1", Used: true, Jobs: []string{"pg"}}}
+	orch(f, "volume", "history", "pgdata").want(t, exit.Done, "pgdata has no copies", "orch update pg --copies 1")
 }
 
 func TestVolumeRestore(t *testing.T) {
