@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,6 +19,12 @@ import (
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
+
+// TestMain sets the usual umask, since what is done with a directory depends on who may read it.
+func TestMain(m *testing.M) {
+	syscall.Umask(0o022)
+	m.Run()
+}
 
 // A result is what a command line did.
 type result struct {

@@ -111,6 +111,7 @@ func TestStrangers(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("only root can start a program as another user")
 	}
+	testkit.Must(t, os.Chmod("/proc/self/exe", 0o755)) // a strict umask has kept others from running it
 	secret := identity.NewSecret()
 	ours, err := identity.Open(t.TempDir())
 	testkit.Must(t, err)

@@ -7,12 +7,19 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"unicode/utf16"
 
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
+
+// TestMain sets the usual umask, since what is done with a directory depends on who may read it.
+func TestMain(m *testing.M) {
+	syscall.Umask(0o022)
+	m.Run()
+}
 
 // write makes a directory with one file.
 func write(t *testing.T, name, content string) (dir string) {
@@ -22,7 +29,7 @@ func write(t *testing.T, name, content string) (dir string) {
 	return dir
 }
 
-// put writes a file with that mode, whatever the umask, and makes the directories above it.
+// put writes a file with that mode, and makes the directories above it.
 func put(t *testing.T, name, content string, mode os.FileMode) {
 	t.Helper()
 	testkit.Must(t, errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(content), mode), os.Chmod(name, mode)))
