@@ -25,6 +25,9 @@ const RunsPrefix = "e/"
 // runsKept is how many earlier runs of a job are remembered.
 const runsKept = exitedKept
 
+// runsLate is how long after a write of a job its earlier runs are waited for. The clock of the writer may be off.
+const runsLate = 2 * ClockLimit
+
 // Runs are the earlier runs of a job. Major of its stamp is the life that followed them.
 type Runs struct {
 	Runs []EarlierRun `json:"runs"` // oldest first
@@ -82,8 +85,21 @@ func (x *index) applyRuns(rec gossip.Record) (news bool, err error) {
 	return true, nil
 }
 
-// isRun reports whether that life of a job was an earlier run of it.
-func (x *index) isRun(job string, life int64) bool {
+// awaitsRuns reports whether the record of the earlier runs of a job may still be on its way. It is written together with
+// the job, but an award brings the job alone, and may arrive first.
+func (x *index) awaitsRuns(job string, now time.Time) bool {
+	j, r := x.jobs[job], x.runs[job]
+	if j == nil || j.Removed || !j.atMostOnce() && j.Spec.Schedule == "" {
+		return false
+	}
+	return (r == nil || int64(r.Stamp.Major) < j.Life()) && now.Sub(j.UpdatedAt) < runsLate
+}
+
+// isRun reports whether that life of a job was an earlier run of it, or may still turn out to be one.
+func (x *index) isRun(job string, life int64, now time.Time) bool {
+	if x.awaitsRuns(job, now) {
+		return true
+	}
 	r := x.runs[job]
 	return r != nil && !r.Removed && (life == int64(r.Stamp.Major) || slices.ContainsFunc(r.Runs, func(run EarlierRun) bool { return run.Life == life }))
 }
@@ -119,8 +135,7 @@ func (w *World) EarlierRuns(j *JobRecord, i int) (out []SlotKey) {
 	return out
 }
 
-// runsBefore returns the earlier runs of next, which runs old again. Both have to reach other nodes together: one that
-// hears of the new run alone removes the containers of the one before.
+// runsBefore returns the earlier runs of next, which runs old again. They have to be written together with next.
 func (c *Core) runsBefore(next, old *JobRecord, now time.Time) *Runs {
 	r := &Runs{Job: old.Spec.Name, Stamp: c.firstStamp(next.Stamp.Major)}
 	if was := c.index.runs[r.Job]; was != nil && !was.Removed && was.Stamp.Major == old.Stamp.Major {
@@ -151,6 +166,9 @@ func (c *Core) forgetRuns(w *World) {
 	for name, r := range c.index.runs {
 		j := c.index.jobs[name]
 		if r.Removed || !c.index.canRead(name) || j == nil && !c.livesKnown(w) || j != nil && !j.Removed && j.Life() <= int64(r.Stamp.Major) {
+			continue
+		}
+		if c.index.awaitsRuns(name, w.Now) {
 			continue
 		}
 		if ranks := Ranks(name, Format, w.Nodes); len(ranks) > 0 && ranks[0] == c.cfg.ID {

@@ -98,7 +98,7 @@ func (c *Core) local(w *World) *Local {
 		Containers: c.containers, Unlisted: c.unlisted, Busy: map[SlotKey]bool{}, Again: map[SlotKey]Again{}, StopAsked: map[string]time.Time{}, Changed: c.index.changedAt,
 		Trusted:      func(id api.NodeID) bool { n := nodes[id]; return n != nil && n.trusted(w.Now) },
 		LivesKnown:   c.livesKnown(w),
-		EarlierRun:   c.index.isRun,
+		EarlierRun:   func(job string, life int64) bool { return c.index.isRun(job, life, w.Now) },
 		Unwanted:     c.unwantedHere(w),
 		DrainExpired: c.drainExpired(w.Now),
 		HeadStart:    headStart,

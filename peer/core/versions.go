@@ -103,6 +103,9 @@ func (j *JobRecord) follows(old *JobRecord) bool {
 	if j.Timer.Follows != (gossip.Stamp{}) {
 		return !j.overrules(old)
 	}
+	if j.Spec.Schedule != "" && old.Spec.Schedule != "" && j.Version() > old.Version() {
+		return true // the runs of a job with a schedule go on counting its versions
+	}
 	prev := j.Previous
 	if prev == nil {
 		return false

@@ -1,0 +1,73 @@
+package core_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
+)
+
+// An award brings the new run of a job without the record of its earlier runs. The node keeps their containers, and
+// the record that it has, while the new one may still come.
+func TestEarlierRunsComeLate(t *testing.T) {
+	s := newSafe(t)
+	s.now = s.now.Add(time.Hour)
+	spec := api.NewJob()
+	spec.Name, spec.Driver, spec.Type, spec.Restart.Policy = "import", "fake", api.BatchJob, "no"
+	create(t, s.Core, s.table, spec, s.now)
+	var held []core.Held
+	check := func(when string, pass time.Duration, want int) {
+		t.Helper()
+		s.now = s.now.Add(pass)
+		s.SetContainers(held, nil, s.now)
+		got := 0
+		for _, a := range turn(s.Core, s.now) {
+			if _, ok := a.(core.Remove); ok {
+				got++
+			}
+		}
+		for _, r := range s.Outbox() {
+			if strings.HasPrefix(r.Key, core.RunsPrefix) {
+				got++
+			}
+		}
+		if got != want {
+			t.Errorf("%s, after %d runs: the node removes %d containers and records, want %d", when, len(held), got, want)
+		}
+	}
+	for run := range 3 {
+		held = append(held, core.Held{Driver: "fake", Container: runtime.Container{
+			ID: fmt.Sprint("c", run), State: runtime.Exited, FinishedAt: s.now,
+			Labels: runtime.Labels{Job: "import", Life: s.Job("import").Life(), Epoch: 1, Node: "a", Boot: "b1"},
+		}})
+		next, err := s.Next(core.RestartJob("import", api.WriteOptions{}), s.now)
+		testkit.Must(t, err)
+		recs, err := next.Records(s.now)
+		testkit.Must(t, err)
+		s.take(&recs[0])
+		check("with the job alone", time.Second, 0)
+		if run < 2 {
+			s.take(&recs[1])
+			check("with both records", time.Hour, 0)
+		}
+	}
+	check("when the record does not come, as from a node of the second release", 3*time.Minute, 4)
+}
+
+// A run that a user begins is no other job, so the job keeps its history.
+func TestRunByHandIsNoConflict(t *testing.T) {
+	s := newSafe(t)
+	spec := api.NewJob()
+	spec.Name, spec.Driver, spec.Type, spec.Schedule = "report", "fake", api.BatchJob, "0 3 * * *"
+	create(t, s.Core, s.table, spec, s.now)
+	before := s.Job("report")
+	put(t, s.Core, s.table, core.RestartJob("report", api.WriteOptions{}), s.now.Add(time.Minute))
+	if core.Conflicting(before, s.Job("report")) {
+		t.Error("the restart conflicts with the version that it was made from, want that it follows it")
+	}
+}
