@@ -66,10 +66,10 @@ func pastOf(copies []output.Item[api.VolumeCopy]) (all []pastMoment) {
 func whyNoPast(name string, all []output.Item[api.VolumeCopy]) string {
 	why := name + " has no copies, and only copies remember earlier moments"
 	switch {
-	case slices.ContainsFunc(all, func(c output.Item[api.VolumeCopy]) bool { return c.Value.Copy }):
-		return "no copy of " + name + " can be restored now: orch volume ls says why"
+	case slices.ContainsFunc(all, func(c output.Item[api.VolumeCopy]) bool { return c.Value.Copy || c.Value.Reason != "" }):
+		return name + " has no copy that can be restored now: orch volume ls shows how its copies stand"
 	case len(all) > 0 && len(all[0].Value.Jobs) > 0:
-		return why + ": orch update " + all[0].Value.Jobs[0] + " --copies 1 keeps one"
+		return why + ": orch update " + all[0].Value.Jobs[0] + " --copies 1 keeps one on another machine"
 	}
 	return why
 }

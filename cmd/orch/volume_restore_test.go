@@ -24,9 +24,11 @@ func TestVolumeHistory(t *testing.T) {
 	orch(f, "volume", "history", "pgdata").wantOut(t, want).wantErr(t, "")
 
 	f.volumes[1].Past, f.volumes[2].Past = nil, nil
-	orch(f, "volume", "history", "pgdata").want(t, exit.Done, "no copy of pgdata can be restored now")
+	orch(f, "volume", "history", "pgdata").want(t, exit.Done, "no copy that can be restored now")
 	f.volumes = []api.VolumeCopy{{Name: "pgdata", NodeName: "n1", Used: true, Jobs: []string{"pg"}}}
 	orch(f, "volume", "history", "pgdata").want(t, exit.Done, "pgdata has no copies", "orch update pg --copies 1")
+	f.volumes[0].Reason = "has 0 of 1 copies of its data: there is no other node that could have it"
+	orch(f, "volume", "history", "pgdata").want(t, exit.Done, "orch volume ls")
 }
 
 func TestVolumeRestore(t *testing.T) {
