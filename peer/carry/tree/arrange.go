@@ -104,15 +104,19 @@ func (a *arrangement) resize(name string, e Entry) error {
 		return nil
 	}
 	f, blocks := a.source.inodes[e.ID], int((e.Size+block-1)/block)
+	cut := f.size > e.Size && e.Size%block != 0
 	if f.size != e.Size {
 		if err := a.send(Step{Do: Resize, Name: name, Entry: e}); err != nil {
 			return err
 		}
 		f.size = e.Size
 	}
-	f.sums = f.sums[:min(blocks, len(f.sums))] // if the last block has another length now, it has another sum, too
+	f.sums = f.sums[:min(blocks, len(f.sums))] // if the last block is longer now, it has another sum, too
 	for len(f.sums) < blocks {
 		f.sums = append(f.sums, zeroSum)
+	}
+	if cut {
+		f.sums[blocks-1] = unknown // the block has lost its end, and may get its length back before it is read
 	}
 	return nil
 }

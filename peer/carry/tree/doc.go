@@ -5,7 +5,7 @@
 // round, the copy is equal after it.
 //
 // Files are compared in blocks of 8 KiB, by hashes that the source keeps in memory. A round reads only the files whose
-// inode has changed since the last one. A file that was renamed is known by its inode, so it is not sent again.
+// inode or size has changed since the last one. A file that was renamed is known by its inode, so it is not sent again.
 //
 // A copy has names, content, holes, owners, permissions, times, extended attributes (with them ACLs), hard and symbolic
 // links, pipes and devices. It has no sockets, which are of no use without the program that made them.

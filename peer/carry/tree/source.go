@@ -150,6 +150,9 @@ func (s *Source) look(last bool) (now map[string]Entry, stale []uint64, err erro
 			s.inodes[id] = f
 		}
 		fresh := f.changed != changed
+		if seen[id] && otherFile(now[f.name], e, fresh) {
+			return fmt.Errorf("%s has the inode of %s, but differs: %w", name, f.name, errMoved)
+		}
 		if fresh {
 			if f.extended, err = extended(dir, base, info.Mode()); err != nil {
 				return fmt.Errorf("%s: %w", name, err)
@@ -162,7 +165,8 @@ func (s *Source) look(last bool) (now map[string]Entry, stale []uint64, err erro
 				return err
 			}
 		case info.Mode().IsRegular():
-			if e.ID = id; !seen[id] && (fresh || blind) {
+			// A write sets the ctime when it begins, so a file can grow after that.
+			if e.ID = id; !seen[id] && (fresh || blind || f.size != e.Size) {
 				stale = append(stale, id)
 			}
 		}
@@ -176,6 +180,12 @@ func (s *Source) look(last bool) (now map[string]Entry, stale []uint64, err erro
 		maps.DeleteFunc(s.inodes, func(id uint64, _ *inode) bool { return !seen[id] })
 	}
 	return now, stale, err
+}
+
+// otherFile reports whether two names of one inode show a regular file in different states. It has changed between the two
+// looks, or its number was given to another one. A round can go by only one of the states.
+func otherFile(first, next Entry, changed bool) bool {
+	return (first.Mode.IsRegular() || next.Mode.IsRegular()) && (changed || first.Size != next.Size || first.Mode != next.Mode)
 }
 
 // read sends the changed blocks of files.

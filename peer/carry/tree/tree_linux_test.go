@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"syscall"
 	"testing"
@@ -175,9 +174,7 @@ func TestMapped(t *testing.T) {
 	for i := range 6 {
 		b[i*50_000], b[500_000] = byte(i+1), byte(i)
 		if i%3 == 0 {
-			for written := time.Now(); time.Since(written) < 30*time.Millisecond; { // until the file is not new any more
-				runtime.Gosched()
-			}
+			age()
 		}
 		p.round(false)
 		b[i*50_000]++

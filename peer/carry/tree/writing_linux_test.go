@@ -1,0 +1,78 @@
+package tree_test
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/carry/tree"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
+)
+
+// age waits until what was written last is not new any more.
+func age() {
+	for written := time.Now(); time.Since(written) < 30*time.Millisecond; {
+		runtime.Gosched()
+	}
+}
+
+// A write sets the times of a file when it begins. A round that looks while the write goes on finds the last times, but not
+// the last size.
+func TestWriteUnderWay(t *testing.T) {
+	p := newPair(t)
+	name := filepath.Join(p.at, "log")
+	f, err := os.Create(name)
+	testkit.Must(t, err)
+	defer f.Close()
+	var writing sync.WaitGroup
+	var over atomic.Bool
+	writing.Go(func() {
+		defer over.Store(true)
+		if _, err := f.Write(bytes.Repeat([]byte("line"), 8<<20)); err != nil {
+			t.Error(err)
+		}
+	})
+	for size := int64(0); size == 0 && !over.Load(); {
+		info, err := os.Stat(name)
+		testkit.Must(t, err)
+		size = info.Size()
+	}
+	ended := sync.OnceFunc(func() { writing.Wait(); age() })
+	p.source.Progress = func(tree.Round) error { ended(); return nil }
+	p.round(false)
+	p.round(true)
+	p.equal()
+}
+
+// A file has several names, and another size each time that a round looks at one of them.
+func TestLinksOfBusyFile(t *testing.T) {
+	p := newPair(t)
+	f, err := os.Create(filepath.Join(p.at, "a"))
+	testkit.Must(t, err)
+	defer f.Close()
+	for _, name := range []string{"b", "c", "d"} {
+		testkit.Must(t, os.Link(f.Name(), filepath.Join(p.at, name)))
+	}
+	var writing sync.WaitGroup
+	var stop atomic.Bool
+	writing.Go(func() {
+		for i := int64(0); !stop.Load(); i++ {
+			_, _ = f.WriteAt([]byte("row"), 100_000)
+			_ = f.Truncate(i % 9 * 10_000)
+		}
+	})
+	defer writing.Wait()
+	defer stop.Store(true)
+	for range 100 {
+		p.round(false)
+	}
+	stop.Store(true)
+	writing.Wait()
+	p.round(true)
+	p.equal()
+}
