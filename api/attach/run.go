@@ -28,14 +28,14 @@ type client struct {
 // Run connects c with the command that a node runs at the other end of conn, and returns how the
 // command ended. It does not close conn. A call of c.Stdin.Read may be in progress when it returns.
 func Run(ctx context.Context, conn Conn, e api.Exec, c api.ExecClient) (api.ExecEnd, error) {
-	ctx, cancel := context.WithCancel(ctx)
+	sending, cancel := context.WithCancel(ctx) // the caller may close conn when ctx ends, before this context does
 	defer cancel()
 	l := &client{conn: conn, room: semaphore.NewWeighted(math.MaxInt64)}
 	l.room.TryAcquire(math.MaxInt64) // none until the node says so
 	if e.Stdin && c.Stdin != nil {
-		go l.sendInput(ctx, c.Stdin)
+		go l.sendInput(sending, c.Stdin)
 	}
-	go l.sendControl(ctx, c.Control)
+	go l.sendControl(sending, c.Control)
 	for {
 		m, err := conn.Read(ctx)
 		switch {
