@@ -28,7 +28,8 @@ type client struct {
 // Run connects c with the command that a node runs at the other end of conn, and returns how the
 // command ended. It does not close conn. A call of c.Stdin.Read may be in progress when it returns.
 func Run(ctx context.Context, conn Conn, e api.Exec, c api.ExecClient) (api.ExecEnd, error) {
-	sending, cancel := context.WithCancel(ctx) // the caller may close conn when ctx ends, before this context does
+	// The loop below checks ctx, and not sending. When ctx ends, the caller may close conn before sending has ended.
+	sending, cancel := context.WithCancel(ctx)
 	defer cancel()
 	l := &client{conn: conn, room: semaphore.NewWeighted(math.MaxInt64)}
 	l.room.TryAcquire(math.MaxInt64) // none until the node says so

@@ -111,7 +111,7 @@ func TestStrangers(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("only root can start a program as another user")
 	}
-	testkit.Must(t, os.Chmod("/proc/self/exe", 0o755)) // a strict umask has kept others from running it
+	testkit.Must(t, os.Chmod("/proc/self/exe", 0o755)) // the other user runs it, even if it was built under a strict umask
 	secret := identity.NewSecret()
 	ours, err := identity.Open(t.TempDir())
 	testkit.Must(t, err)

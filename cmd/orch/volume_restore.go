@@ -67,7 +67,7 @@ func whyNoPast(name string, all []output.Item[api.VolumeCopy]) string {
 	why := name + " has no copies, and only copies remember earlier moments"
 	switch {
 	case slices.ContainsFunc(all, func(c output.Item[api.VolumeCopy]) bool { return c.Value.Copy || c.Value.Reason != "" }):
-		return name + " has no copy that can be restored now: orch volume ls shows how its copies stand"
+		return name + " has no copy that can be restored now: orch volume ls shows the state of its copies"
 	case len(all) > 0 && len(all[0].Value.Jobs) > 0:
 		return why + ": orch update " + all[0].Value.Jobs[0] + " --copies 1 keeps one on another machine"
 	}

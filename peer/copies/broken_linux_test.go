@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/carry/treetest"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
@@ -91,9 +91,7 @@ func TestEnded(t *testing.T) {
 		if _, err := home.Update(ctx, order(b)); err != nil {
 			ended++
 		}
-		for written := time.Now(); time.Since(written) < 30*time.Millisecond; { // until the files are not new any more
-			runtime.Gosched()
-		}
+		treetest.Age()
 		home.update(t, b)
 		b.take(t)
 		if got, want := b.read(t, "db", "rows"), fmt.Sprint("new", at); got != want {

@@ -25,7 +25,7 @@ const RunsPrefix = "e/"
 // runsKept is how many earlier runs of a job are remembered.
 const runsKept = exitedKept
 
-// runsLate is how long after a write of a job its earlier runs are waited for. The clock of the writer may be off.
+// runsLate is how long after the write of a job a node waits for the record of its earlier runs. It allows for clocks that differ.
 const runsLate = 2 * ClockLimit
 
 // Runs are the earlier runs of a job. Major of its stamp is the life that followed them.

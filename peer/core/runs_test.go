@@ -59,7 +59,7 @@ func TestEarlierRunsComeLate(t *testing.T) {
 	check("when the record does not come, as from a node of the second release", 3*time.Minute, 4)
 }
 
-// A run that a user begins is no other job, so the job keeps its history.
+// When a user restarts a job with a schedule, the new run follows the old version. It does not conflict with it.
 func TestRunByHandIsNoConflict(t *testing.T) {
 	s := newSafe(t)
 	spec := api.NewJob()

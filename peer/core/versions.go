@@ -104,7 +104,7 @@ func (j *JobRecord) follows(old *JobRecord) bool {
 		return !j.overrules(old)
 	}
 	if j.Spec.Schedule != "" && old.Spec.Schedule != "" && j.Version() > old.Version() {
-		return true // the runs of a job with a schedule go on counting its versions
+		return true // each run of a job with a schedule is a new life, but its version numbers continue
 	}
 	prev := j.Previous
 	if prev == nil {

@@ -41,7 +41,7 @@ const (
 	fastStreams = 10                      // read all task events; all other streams ask for events that never happen
 	perStream   = 128 << 10               // bytes
 	happening   = events.MaxEvents + 6000 // events, more than are kept
-	slowest     = 25 * time.Second        // answer to another request on a busy machine; a slow reader is cut after 30 s
+	slowest     = 10 * time.Second        // answer to another request on a busy machine; a slow reader is cut after 30 s
 )
 
 // TestAThousandStreams opens many streams of events, and lets more events happen than are kept.

@@ -15,7 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
-// TestMain sets the usual umask, since what is done with a directory depends on who may read it.
+// TestMain sets the usual umask, since orch deploy treats a directory differently if others cannot read it.
 func TestMain(m *testing.M) {
 	syscall.Umask(0o022)
 	m.Run()

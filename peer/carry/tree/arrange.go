@@ -116,7 +116,7 @@ func (a *arrangement) resize(name string, e Entry) error {
 		f.sums = append(f.sums, zeroSum)
 	}
 	if cut {
-		f.sums[blocks-1] = unknown // the block has lost its end, and may get its length back before it is read
+		f.sums[blocks-1] = unknown // the old sum would still match if the file gets its old content back before it is read
 	}
 	return nil
 }

@@ -182,8 +182,8 @@ func (s *Source) look(last bool) (now map[string]Entry, stale []uint64, err erro
 	return now, stale, err
 }
 
-// otherFile reports whether two names of one inode show a regular file in different states. It has changed between the two
-// looks, or its number was given to another one. A round can go by only one of the states.
+// otherFile reports whether two names with one inode number disagree about a regular file. Either the file has changed during
+// the walk, or a new file has got its number. Changed says that the ctimes differ. A round can copy only one state of a file.
 func otherFile(first, next Entry, changed bool) bool {
 	return (first.Mode.IsRegular() || next.Mode.IsRegular()) && (changed || first.Size != next.Size || first.Mode != next.Mode)
 }

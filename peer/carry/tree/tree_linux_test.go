@@ -174,7 +174,7 @@ func TestMapped(t *testing.T) {
 	for i := range 6 {
 		b[i*50_000], b[500_000] = byte(i+1), byte(i)
 		if i%3 == 0 {
-			age()
+			treetest.Age()
 		}
 		p.round(false)
 		b[i*50_000]++

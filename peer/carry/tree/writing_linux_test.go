@@ -4,22 +4,14 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/exitae337/orchestergo/peer/carry/tree"
+	"github.com/exitae337/orchestergo/peer/carry/treetest"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
-
-// age waits until what was written last is not new any more.
-func age() {
-	for written := time.Now(); time.Since(written) < 30*time.Millisecond; {
-		runtime.Gosched()
-	}
-}
 
 // A write sets the times of a file when it begins. A round that looks while the write goes on finds the last times, but not
 // the last size.
@@ -42,7 +34,7 @@ func TestWriteUnderWay(t *testing.T) {
 		testkit.Must(t, err)
 		size = info.Size()
 	}
-	ended := sync.OnceFunc(func() { writing.Wait(); age() })
+	ended := sync.OnceFunc(func() { writing.Wait(); treetest.Age() })
 	p.source.Progress = func(tree.Round) error { ended(); return nil }
 	p.round(false)
 	p.round(true)
@@ -73,6 +65,21 @@ func TestLinksOfBusyFile(t *testing.T) {
 	}
 	stop.Store(true)
 	writing.Wait()
+	p.round(true)
+	p.equal()
+}
+
+// A file is cut in the middle of a block, and is renamed before the round can read it. Then it gets its old content back.
+func TestCutAndWrittenAgain(t *testing.T) {
+	p := newPair(t)
+	name, renamed, content := filepath.Join(p.at, "a"), filepath.Join(p.at, "b"), bytes.Repeat([]byte("x"), 8<<10)
+	testkit.Write(t, name, content)
+	p.round(true)
+	testkit.Must(t, os.Truncate(name, 100))
+	rename := sync.OnceValue(func() error { return os.Rename(name, renamed) })
+	p.source.Progress = func(tree.Round) error { return rename() }
+	p.round(false)
+	testkit.Write(t, renamed, content)
 	p.round(true)
 	p.equal()
 }

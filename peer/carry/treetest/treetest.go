@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -62,6 +63,13 @@ func Describe(t testing.TB, root string) map[string]string {
 		return nil
 	}))
 	return out
+}
+
+// Age waits until a round trusts the ctimes of the files that were just written. The kernel sets these, so virtual time is of no use.
+func Age() {
+	for written := time.Now(); time.Since(written) < 30*time.Millisecond; {
+		runtime.Gosched()
+	}
 }
 
 // Meddle does something to a file or directory. Errors do not matter: the name may be something else.
