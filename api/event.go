@@ -54,12 +54,15 @@ const (
 
 // The types of events about what else people change.
 const (
-	EventVolumeMoved   EventType = "volume.moved" // tasks are to use the copy of another node, or none
-	EventVolumeRemoved EventType = "volume.removed"
-	EventSecretSet     EventType = "secret.set" // also of logins for registries, which are secrets
-	EventSecretRemoved EventType = "secret.removed"
-	EventTokenCreated  EventType = "token.created"
-	EventTokenRemoved  EventType = "token.removed"
+	EventVolumeMoved    EventType = "volume.moved" // tasks are to use the copy of another node, or none
+	EventVolumeRemoved  EventType = "volume.removed"
+	EventVolumeSetAside EventType = "volume.set_aside" // data that would have been replaced are kept under another name
+	EventVolumeHistory  EventType = "volume.history"   // earlier moments have gone before their time
+	EventVolumeDamaged  EventType = "volume.damaged"   // a copy differs from its checksums, or has gone
+	EventSecretSet      EventType = "secret.set"       // also of logins for registries, which are secrets
+	EventSecretRemoved  EventType = "secret.removed"
+	EventTokenCreated   EventType = "token.created"
+	EventTokenRemoved   EventType = "token.removed"
 )
 
 // The types of events about the stream itself. Nodes do not keep them.
@@ -78,7 +81,7 @@ func EventTypes() []EventType {
 		EventJobCreated, EventJobUpdated, EventJobStopped, EventJobRemoved, EventJobConflict,
 		EventTaskPending, EventTaskPlaced, EventTaskPulling, EventTaskCopying, EventTaskRunning, EventTaskHealthy, EventTaskUnhealthy, EventTaskExited, EventTaskFailed, EventTaskStopped, EventTaskSuperseded, EventTaskLost, EventTaskComplete,
 		EventNodeJoined, EventNodeReady, EventNodeDraining, EventNodeDrained, EventNodeRestarting, EventNodeFailed, EventNodeLeft, EventNodeIsolated, EventNodeChanged,
-		EventVolumeMoved, EventVolumeRemoved, EventSecretSet, EventSecretRemoved, EventTokenCreated, EventTokenRemoved,
+		EventVolumeMoved, EventVolumeRemoved, EventVolumeSetAside, EventVolumeHistory, EventVolumeDamaged, EventSecretSet, EventSecretRemoved, EventTokenCreated, EventTokenRemoved,
 		EventAlarmDriver, EventAlarmClock, EventAlarmSetAside, EventAlarmTable, EventAlarmService, EventAlarmCleared,
 	}
 }

@@ -32,6 +32,8 @@ func (s TaskState) Final() bool { return s == Stopped || s == Failed || s == Com
 // Moving says to which node a task moves.
 type Moving struct {
 	Node string `json:"node"` // id, short id or name; empty for any node that takes the task
+	// WithoutData starts the task with what the node has, or with empty volumes, although another node has a copy of its data.
+	WithoutData bool `json:"without_data,omitempty"`
 }
 
 // NotRestarted begins the Reason of a task that still runs because something that it needs to
