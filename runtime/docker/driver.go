@@ -74,7 +74,7 @@ type Driver struct {
 var _ runtime.Driver = (*Driver)(nil)
 
 // New returns a driver. It does not connect yet, so the engine need not run. An error means
-// that cfg cannot work with any engine.
+// that cfg cannot work with any engine. It resumes containers that an earlier agent has left frozen.
 func New(cfg Config) (*Driver, error) {
 	d := &Driver{cfg: cfg, relist: make(chan struct{}, 1), checks: health.New(), carriers: newCarriers(), listens: newListens(), networking: make(chan struct{}, 1), starting: map[string]int{}, cache: map[string]*cachedContainer{}, endedAlone: map[string]time.Time{}, warned: map[string]bool{}}
 	for _, what := range cfg.Allow {
@@ -95,6 +95,11 @@ func New(cfg Config) (*Driver, error) {
 		return nil, fmt.Errorf("docker driver: %w", err)
 	}
 	d.engine, d.pulled.path, d.warden = e, cfg.Pulled, warden.New(cfg.Warden)
+	if cfg.Warden != "" {
+		if err := d.warden.Recover(); err != nil {
+			d.cfg.Log.WithError(err).Warn("the process that ends containers without the agent could not be started")
+		}
+	}
 	return d, nil
 }
 

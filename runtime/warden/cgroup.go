@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -27,21 +28,27 @@ type Container struct {
 func Find(id string, pid int, engine string) Container {
 	c := Container{ID: id, Engine: engine}
 	mounts := cgroupMounts()
-	groups, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid)) // none if the agent does not see its processes
-	for line := range strings.Lines(string(groups)) {
-		parts := strings.SplitN(strings.TrimSpace(line), ":", 3) // number, hierarchies, path
-		if len(parts) != 3 {
-			continue
-		}
-		switch at := groupOf(parts[2], id); {
-		case at == "":
-		case parts[0] == "0":
-			c.V2 = writable(filepath.Join(mounts["cgroup2"], at), "cgroup.freeze")
-		case parts[1] == "freezer":
-			c.V1 = writable(filepath.Join(mounts["freezer"], at), "freezer.state")
-		}
+	groups := cgroupsOf(pid)
+	if at := groupOf(groups["cgroup2"], id); at != "" {
+		c.V2 = writable(filepath.Join(mounts["cgroup2"], at), "cgroup.freeze")
+	}
+	if at := groupOf(groups["freezer"], id); at != "" {
+		c.V1 = writable(filepath.Join(mounts["freezer"], at), "freezer.state")
 	}
 	return c
+}
+
+// cgroupsOf returns the cgroups of a process by hierarchy, with "cgroup2" for version 2. There are none if this process does
+// not see the other.
+func cgroupsOf(pid int) map[string]string {
+	out := map[string]string{}
+	groups, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
+	for line := range strings.Lines(string(groups)) {
+		if parts := strings.SplitN(strings.TrimSpace(line), ":", 3); len(parts) == 3 { // number, hierarchies, path
+			out[cmp.Or(parts[1], "cgroup2")] = parts[2]
+		}
+	}
+	return out
 }
 
 // groupOf returns the part of a cgroup's path that leads to that of a container. Its processes can be in groups below that.
@@ -64,7 +71,7 @@ func writable(dir, file string) string {
 	return dir
 }
 
-// cgroupMounts returns where version 2 and the hierarchy freezer are mounted.
+// cgroupMounts returns where version 2 and the hierarchies freezer and name=systemd are mounted.
 func cgroupMounts() map[string]string {
 	out := map[string]string{}
 	mounts, _ := os.ReadFile("/proc/self/mountinfo") // without it there are none
@@ -77,6 +84,8 @@ func cgroupMounts() map[string]string {
 			out["cgroup2"] = mount[4]
 		case kind[0] == "cgroup" && strings.Contains(","+kind[2]+",", ",freezer,"):
 			out["freezer"] = mount[4]
+		case kind[0] == "cgroup" && strings.Contains(","+kind[2]+",", ",name=systemd,"):
+			out["name=systemd"] = mount[4]
 		}
 	}
 	return out
@@ -99,6 +108,9 @@ func (c Container) resume() error {
 		return write(c.V2, "cgroup.freeze", "0")
 	case c.V1 != "":
 		return write(c.V1, "freezer.state", "THAWED")
+	}
+	if c.Engine == "" {
+		return nil // it cannot have been frozen
 	}
 	return c.post("unpause")
 }
@@ -148,6 +160,19 @@ func (c Container) kill() error {
 		}
 		<-time.After(10 * time.Millisecond)
 	}
+}
+
+// inReach reports whether a container may have processes that kill could end.
+func (c Container) inReach() bool {
+	if dir := cmp.Or(c.V2, c.V1); dir != "" {
+		pids, err := pidsBelow(dir)
+		return err != nil || len(pids) > 0
+	}
+	conn, err := net.DialTimeout("unix", c.Engine, time.Second)
+	if err == nil {
+		conn.Close()
+	}
+	return !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ECONNREFUSED)
 }
 
 // pidsBelow lists the processes of a cgroup, and of those below it. There are none if the cgroup has gone.

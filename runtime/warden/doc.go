@@ -8,6 +8,9 @@
 //     that off. When it is over, the warden kills the container. A warden that has lost its agent goes on until a new one has
 //     come, or no lease is left.
 //
+// The warden itself may be killed. It outlives the signals that end an agent, and leaves the agent's systemd service. If it dies all
+// the same, the agent resumes what it held and starts another one. If both die, the next agent does that.
+//
 // A container is held by its cgroup, which takes about a millisecond, or else by its engine, which takes longer.
 //
 // # Files
@@ -15,5 +18,7 @@
 //   - warden.go: what an agent calls
 //   - serve.go: the process
 //   - lease.go: leases
+//   - hold.go, held.go: frozen containers, and the file that names them
+//   - unit.go: leaving the agent's service
 //   - cgroup.go, engine.go: the ways to hold and to kill a container
 package warden

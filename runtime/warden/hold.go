@@ -3,15 +3,19 @@ package warden
 import (
 	"errors"
 	"fmt"
+	"os"
+	"syscall"
 	"time"
 )
 
 // hold is what the process keeps frozen.
 type hold struct {
-	all   []Container
-	since time.Time
-	over  <-chan time.Time // gets something when the time is over
-	ended time.Duration    // how long it was, if it ended before the agent said so
+	folder string
+	file   *os.File // heldFile, locked; nil while nothing is held
+	all    []Container
+	since  time.Time
+	over   <-chan time.Time // gets something when the time is over
+	ended  time.Duration    // how long it was, if it ended before the agent said so
 }
 
 // begin freezes containers, and returns when all stand still. If one does not within the time, all go on.
@@ -19,12 +23,35 @@ func (h *hold) begin(all []Container, longest time.Duration) error {
 	if len(h.all) > 0 {
 		return errors.New("other containers are held already")
 	}
-	*h = hold{all: all, since: time.Now(), over: time.After(longest)}
-	err := h.freeze(longest)
+	f, err := h.note(all)
 	if err != nil {
+		return fmt.Errorf("note which containers are held: %w", err)
+	}
+	*h = hold{folder: h.folder, file: f, all: all, since: time.Now(), over: time.After(longest)}
+	if err = h.freeze(longest); err != nil {
 		_ = h.resume()
 	}
 	return err
+}
+
+// note writes to heldFile which containers are about to be frozen, and returns the locked file. It first resumes those that were
+// left frozen, since nothing would name them afterwards.
+func (h *hold) note(all []Container) (*os.File, error) {
+	f, err := lockHeld(h.folder, os.O_CREATE, syscall.LOCK_EX)
+	if err != nil {
+		return nil, err
+	}
+	if left := readHeld(f); len(left) > 0 {
+		err = resumeAll(f, left)
+	}
+	if err == nil {
+		err = writeHeld(f, all)
+	}
+	if err != nil {
+		f.Close()
+		return nil, err
+	}
+	return f, nil
 }
 
 func (h *hold) freeze(longest time.Duration) error {
@@ -56,6 +83,9 @@ func (h *hold) end() (time.Duration, error) {
 	if h.ended > 0 {
 		return h.ended, fmt.Errorf("the containers went on by themselves after %s", h.ended.Round(time.Millisecond))
 	}
+	if h.file == nil {
+		return 0, errors.New("the containers were not held to the end")
+	}
 	held := time.Since(h.since)
 	return held, h.resume()
 }
@@ -68,12 +98,10 @@ func (h *hold) late() {
 	}
 }
 
-func (h *hold) resume() (err error) {
-	for _, c := range h.all {
-		if fault := c.resume(); fault != nil {
-			err = errors.Join(err, fmt.Errorf("container %.12s cannot be resumed: %w", c.ID, fault))
-		}
-	}
-	h.all, h.over = nil, nil
+// resume ends the hold. If a container does not go on, tend tries again.
+func (h *hold) resume() error {
+	defer h.file.Close()
+	err := resumeAll(h.file, h.all)
+	h.file, h.all, h.over = nil, nil, nil
 	return err
 }

@@ -125,6 +125,12 @@ func anyLease(folder string) (some bool) {
 	return some
 }
 
+// anyInReach reports whether a container with a lease may still run, and could be killed.
+func anyInReach(folder string) (some bool) {
+	eachLease(folder, func(_ string, l lease) { some = some || l.Container.inReach() })
+	return some
+}
+
 // endOver kills the containers whose leases are over. What does not succeed is tried again with the next look.
 func endOver(folder string) {
 	now, boot, err := sinceBoot()

@@ -4,14 +4,24 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"os/signal"
+	"syscall"
 	"time"
 )
 
 // look is how often the process looks for leases that are over.
 const look = time.Second
 
-// Serve carries out the orders of an agent, until there is nothing more to do after the end of in.
+// Serve carries out the orders of an agent, until there is nothing more to do after the end of in. It takes over the signals of
+// this process, and moves it out of the agent's systemd service.
+//
+// Neither a signal nor the end of ctx ends Serve while its agent lives or a container with a lease runs: another node will count
+// on that container's end. They only keep it from waiting for the leases of containers that have ended, as at a shutdown.
 func Serve(ctx context.Context, in io.Reader, out io.Writer, leases string) error {
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGABRT)
+	defer stop()
+	signal.Ignore(syscall.SIGPIPE) // from an answer to an agent that has died
+	leaveUnit()
 	orders := make(chan order)
 	go func() {
 		defer close(orders)
@@ -23,22 +33,18 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, leases string) erro
 			orders <- o
 		}
 	}()
-	if err := holdOrders(ctx, orders, json.NewEncoder(out), leases); err != nil {
+	if err := holdOrders(orders, json.NewEncoder(out), leases); err != nil {
 		return err
 	}
-	for anyLease(leases) && isLast(leases) { // the agent has gone
-		select {
-		case <-time.After(look):
-		case <-ctx.Done():
-			return nil
-		}
-		endOver(leases)
+	for anyWork(leases) && isLast(leases) && (ctx.Err() == nil || anyInReach(leases)) { // the agent has gone
+		<-time.After(look)
+		tend(leases)
 	}
 	return nil
 }
 
 // holdOrders carries out orders until there are no more. Then no container is held.
-func holdOrders(ctx context.Context, orders <-chan order, out *json.Encoder, leases string) error {
+func holdOrders(orders <-chan order, out *json.Encoder, leases string) error {
 	if err := beLast(leases); err != nil {
 		return err
 	}
@@ -48,13 +54,13 @@ func holdOrders(ctx context.Context, orders <-chan order, out *json.Encoder, lea
 		for ticks := time.Tick(look); ; {
 			select {
 			case <-ticks:
-				endOver(leases)
+				tend(leases)
 			case <-done:
 				return
 			}
 		}
 	}()
-	var h hold
+	h := hold{folder: leases}
 	defer h.late()
 	for {
 		var a answer
@@ -72,8 +78,6 @@ func holdOrders(ctx context.Context, orders <-chan order, out *json.Encoder, lea
 		case <-h.over:
 			h.late()
 			continue
-		case <-ctx.Done():
-			return nil
 		}
 		if err != nil {
 			a.Error = err.Error()

@@ -49,6 +49,37 @@ func New(folder string) *Warden {
 	return &Warden{leases: folder, turn: make(chan struct{}, 1)}
 }
 
+// Recover looks after the containers that an earlier agent has left, since its process may have been killed with it. It kills
+// those whose leases are over, resumes those that are still frozen, and starts a process if a lease is left.
+func (w *Warden) Recover() error {
+	if !anyWork(w.leases) {
+		return nil
+	}
+	tend(w.leases)
+	return w.restart()
+}
+
+// restart starts a process if there is none, and a container needs one.
+func (w *Warden) restart() (err error) {
+	w.turn <- struct{}{}
+	defer func() { <-w.turn }()
+	if anyWork(w.leases) {
+		_, err = w.running()
+	}
+	return err
+}
+
+// replace does the work of a process that has ended, until another one runs or none is needed.
+func (w *Warden) replace() {
+	for anyWork(w.leases) {
+		tend(w.leases)
+		<-time.After(look) // the next process may end at once too
+		if w.restart() == nil {
+			return
+		}
+	}
+}
+
 // Freeze holds containers. They go on when resume is called, when this process ends, and after longest in any case. Resume
 // returns how long they have stood still, and fails if they went on before it was called. Only one caller at a time can hold
 // containers. The others wait.
@@ -119,7 +150,6 @@ func (w *Warden) running() (*process, error) {
 	}
 	p := &process{pipe: in, orders: json.NewEncoder(in), answer: make(chan answer, 1)}
 	go func() {
-		defer close(p.answer)
 		answers := json.NewDecoder(out)
 		for {
 			var a answer
@@ -128,7 +158,9 @@ func (w *Warden) running() (*process, error) {
 			}
 			p.answer <- a
 		}
-		_ = cmd.Wait() // whatever it ended with, the next order starts another one
+		_ = cmd.Wait() // how it ended makes no difference
+		close(p.answer)
+		w.replace()
 	}()
 	w.process = p
 	return p, nil

@@ -27,9 +27,16 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	if len(os.Args) == 4 && os.Args[1] == "agent" {
+	if len(os.Args) == 6 && os.Args[1] == "agent" {
+		lease, err := time.ParseDuration(os.Args[4])
+		if unit := os.Args[5]; err == nil && unit != "" {
+			err = os.WriteFile(filepath.Join(unit, "cgroup.procs"), fmt.Append(nil, os.Getpid()), 0)
+		}
+		if err != nil {
+			panic(err)
+		}
 		w, one := warden.New(os.Args[2]), warden.Container{ID: "one", V2: os.Args[3]}
-		if err := w.Lease([]warden.Container{one}, time.Now().Add(5*time.Second)); err != nil {
+		if err := w.Lease([]warden.Container{one}, time.Now().Add(lease)); err != nil {
 			panic(err)
 		}
 		if _, err := w.Freeze(context.Background(), []warden.Container{one}, time.Minute); err != nil {
@@ -44,6 +51,7 @@ func TestMain(m *testing.M) {
 // group is a cgroup with one process, as a container has it.
 type group struct {
 	warden.Container
+	pid   int
 	ended chan struct{}
 }
 
@@ -58,9 +66,9 @@ func newGroup(t *testing.T) group {
 	if at == "" || os.Mkdir(at, 0o755) != nil {
 		t.Skip("no cgroup can be made here")
 	}
-	sleeper := exec.Command("sleep", "60")
+	sleeper := exec.Command("sleep", "600")
 	testkit.Must(t, sleeper.Start())
-	g := group{warden.Container{ID: "one", V2: at}, make(chan struct{})}
+	g := group{warden.Container{ID: "one", V2: at}, sleeper.Process.Pid, make(chan struct{})}
 	go func() { _ = sleeper.Wait(); close(g.ended) }()
 	t.Cleanup(func() {
 		_ = sleeper.Process.Kill()
@@ -74,6 +82,20 @@ func newGroup(t *testing.T) group {
 func (g group) frozen(t *testing.T) bool {
 	t.Helper()
 	return strings.Contains(testkit.Read(t, filepath.Join(g.V2, "cgroup.events")), "frozen 1")
+}
+
+// startAgent starts a process that gives a lease to g, and freezes it. If unit is not "", it first moves to that cgroup.
+func startAgent(t *testing.T, g group, folder string, lease time.Duration, unit string) *exec.Cmd {
+	t.Helper()
+	agent := exec.Command("/proc/self/exe", "agent", folder, g.V2, lease.String(), unit)
+	out, err := agent.StdoutPipe()
+	testkit.Must(t, err)
+	testkit.Must(t, agent.Start())
+	t.Cleanup(func() { _ = agent.Process.Kill(); _ = agent.Wait() })
+	if _, err := out.Read(make([]byte, 6)); err != nil || !g.frozen(t) {
+		t.Fatalf("the agent holds nothing: %v", err)
+	}
+	return agent
 }
 
 func TestFreeze(t *testing.T) {
@@ -105,13 +127,7 @@ func TestFreeze(t *testing.T) {
 func TestAgentDies(t *testing.T) {
 	g := newGroup(t)
 	folder := filepath.Join(t.TempDir(), "leases")
-	agent := exec.Command("/proc/self/exe", "agent", folder, g.V2)
-	out, err := agent.StdoutPipe()
-	testkit.Must(t, err)
-	testkit.Must(t, agent.Start())
-	if _, err := out.Read(make([]byte, 6)); err != nil || !g.frozen(t) {
-		t.Fatalf("the agent holds nothing: %v", err)
-	}
+	agent := startAgent(t, g, folder, 5*time.Second, "")
 	testkit.Must(t, agent.Process.Signal(syscall.SIGKILL))
 	_ = agent.Wait()
 	testkit.Await(t, "the container does not go on", func() bool { return !g.frozen(t) })
@@ -125,7 +141,7 @@ func TestAgentDies(t *testing.T) {
 	case <-time.After(20 * time.Second):
 		t.Fatal("it goes on after its lease")
 	}
-	testkit.Await(t, "the lease stays", func() bool { files, _ := os.ReadDir(folder); return len(files) == 1 })
+	testkit.Await(t, "the lease stays", func() bool { return !slices.Contains(testkit.Names(t, folder), g.ID) })
 }
 
 // TestLeasePutOff has an agent put off a lease again and again, then take it away, and then give another one that runs out.
