@@ -11,6 +11,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/transport"
 	rcmgr "github.com/libp2p/go-libp2p/p2p/host/resource-manager"
 	"github.com/libp2p/go-libp2p/p2p/net/connmgr"
 	"github.com/libp2p/go-libp2p/x/rate"
@@ -107,14 +108,22 @@ func listenPort(h host.Host) int {
 	return 0
 }
 
+// virtualHost is a Config.Host of a test in virtual time whose node is to have a second host, too.
+type virtualHost interface {
+	// HostTransport is the field Transport of [p2p.Config] for the second host.
+	HostTransport(transport.Upgrader, network.ResourceManager) transport.Transport
+}
+
 // openLinks opens the node's second host, which carries the connections between tasks.
-func (p *Peer) openLinks() (*links.Links, error) {
-	limits, err := openLimits()
-	if err != nil {
-		return nil, err
+func (p *Peer) openLinks() (_ *links.Links, err error) {
+	data := p2p.Config{UserAgent: "orch/" + p.Config.Version.Version}
+	if h, ok := p.Config.Host.(virtualHost); ok {
+		data.Transport = h.HostTransport
+	} else {
+		data.Network = p.Config.Secret.NetworkKey()
+		if data.Limits, err = openLimits(); err != nil {
+			return nil, err
+		}
 	}
-	return links.Open(links.Config{
-		Host: p.Host, Data: p2p.Config{Network: p.Config.Secret.NetworkKey(), Limits: limits, UserAgent: "orch/" + p.Config.Version.Version},
-		Accept: p.loop.Accept, MostAccepted: names.MostConnections(), Log: p.Log,
-	})
+	return links.Open(links.Config{Host: p.Host, Data: data, Accept: p.loop.Accept, MostAccepted: names.MostConnections(), Log: p.Log})
 }

@@ -52,8 +52,8 @@ func (p *Peer) Open(ctx context.Context) (err error) {
 	if err = p.OpenGossip(ctx); err != nil {
 		return err
 	}
-	var carried *links.Links // nodes in virtual time carry no connections
-	if p.Config.Host == nil {
+	var carried *links.Links // nodes in virtual time carry no connections, unless their host says how
+	if _, virtual := p.Config.Host.(virtualHost); virtual || p.Config.Host == nil {
 		if carried, err = p.openLinks(); err != nil {
 			return err
 		}
