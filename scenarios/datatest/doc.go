@@ -1,0 +1,32 @@
+// Package datatest tests that orch never loses good data of a named volume. It has nothing but tests, for Linux, which need
+// neither root nor Docker.
+//
+// Whole nodes run in one process, in the virtual time of testing/synctest. The network and the containers are in memory. The
+// tables, volumes, copies and histories are real files, and the tests reach the nodes only through api.Service. One task writes
+// to one volume. A model knows what it has written, and checks after each step:
+//
+//   - Each moment that a copy lists can be restored, and has what the volume had then.
+//   - Each file that the task has neither deleted nor overwritten is in a listed volume or copy, unless a person has removed
+//     that by name, or the file was only on a disk that was destroyed.
+//   - A copy keeps its history.
+//   - The task never runs on two machines. It starts only on data that the volume has had, and on an empty volume only if a
+//     person has asked for that.
+//
+// TestSeeds draws its steps from a seed, and a run that fails prints them. The order in which goroutines run is not drawn, so a
+// seed may need several runs to fail again:
+//
+//	go test ./scenarios/datatest -run TestSeeds -seeds 2000
+//	go test ./scenarios/datatest -run TestSeeds -seed 17 -count 10
+//
+// With ORCH_TEST_LOG=info or debug, it also prints the logs of the agents.
+//
+// # Files
+//
+//   - engine: a container engine whose volumes are directories
+//   - cluster: the machines and their agents
+//   - faults: what can happen to a machine and its disks
+//   - files: the contents of a volume, and how the task changes them
+//   - person: commands, and the advice in messages
+//   - model: what has to be true
+//   - seeds, cases: the tests
+package datatest

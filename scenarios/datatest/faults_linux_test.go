@@ -1,0 +1,226 @@
+package datatest
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// kill ends the agent as kill -9 does. Its containers go on.
+func (m *machine) kill() {
+	m.c.note("the agent of %s is killed", m)
+	m.endAgent()
+}
+
+// crash cuts the power of the machine.
+func (m *machine) crash() {
+	m.c.note("%s loses power", m)
+	m.link(false) // nobody is told that its connections have ended
+	m.engine.Reboot(137)
+	m.endAgent()
+}
+
+// endAgent ends the agent, if one runs, so that nothing that it does meanwhile reaches the network, the engine or its table.
+func (m *machine) endAgent() {
+	if m.agent == nil {
+		return
+	}
+	m.c.pass(0)
+	path := filepath.Join(m.dataDir(), identity.Table)
+	before, err := os.ReadFile(path)
+	m.c.must(err)
+	m.agent = nil
+	m.c.net.Kill(m.name)
+	deaf := m.engine.deaf.Swap(true)
+	m.end()
+	m.engine.deaf.Store(deaf)
+	m.c.must(os.WriteFile(path, before, 0o600))
+}
+
+// boot brings a machine back that is down or isolated.
+func (m *machine) boot() {
+	m.c.note("%s is back", m)
+	m.isolated = false
+	m.link(true)
+	if m.agent == nil {
+		m.start()
+	}
+}
+
+// isolate cuts the machine off. Its agent and its containers go on.
+func (m *machine) isolate() {
+	m.c.note("%s is cut off", m)
+	m.isolated = true
+	m.link(false)
+}
+
+// link mends or cuts the links of m with the reachable machines.
+func (m *machine) link(up bool) {
+	for _, o := range m.c.machines {
+		if up && o.reachable() {
+			m.c.net.Mend(m.name, o.name)
+		} else if !up && o != m {
+			m.c.net.Cut(m.name, o.name)
+		}
+	}
+}
+
+// powerCut has all machines be off for a time, which costs the test nothing.
+func (c *cluster) powerCut(d time.Duration) {
+	up := c.those((*machine).reachable)
+	for _, m := range c.machines {
+		m.crash()
+	}
+	c.pass(d)
+	for _, m := range up {
+		m.boot()
+	}
+	c.await("the nodes are ready", 5*time.Minute, c.allReady)
+}
+
+// snapshot is a machine as it was.
+type snapshot struct {
+	dir     string
+	volumes map[string]runtime.Volume
+}
+
+// save takes a snapshot of the machine with all its disks.
+func (m *machine) save() {
+	m.c.pass(0)
+	m.c.note("a snapshot is taken of %s", m)
+	m.saved = &snapshot{m.root + ".snapshot", m.engine.known()}
+	m.c.must(copyTree(m.saved.dir, m.root))
+}
+
+// setBack crashes the machine, and gives it the disks of its snapshot. Unlike in a real one, the files get other inodes.
+func (m *machine) setBack() {
+	m.crash()
+	m.c.note("%s is set back to its snapshot", m)
+	m.c.must(copyTree(m.root, m.saved.dir))
+	m.engine.setKnown(m.saved.volumes)
+	all, err := m.engine.List(m.c.t.Context())
+	m.c.must(err)
+	for _, c := range all {
+		m.engine.Vanish(c.ID)
+	}
+	m.c.model.destroyed(func(p place) bool { return p.on == m })
+}
+
+// copyTree replaces the directory to by a copy of from, with its permissions, hard links and times of modification.
+func copyTree(to, from string) error {
+	if err := os.RemoveAll(to); err != nil {
+		return err
+	}
+	var infos []fs.FileInfo
+	var paths []string
+	err := filepath.Walk(from, func(path string, info fs.FileInfo, err error) error {
+		if err != nil {
+			return err
+		}
+		twin := slices.IndexFunc(infos, func(o fs.FileInfo) bool { return os.SameFile(o, info) })
+		target := to + strings.TrimPrefix(path, from)
+		infos, paths = append(infos, info), append(paths, target)
+		switch {
+		case info.IsDir():
+			return os.Mkdir(target, 0o700)
+		case twin >= 0:
+			return os.Link(paths[twin], target)
+		}
+		b, err := os.ReadFile(path)
+		return errors.Join(err, os.WriteFile(target, b, 0o600))
+	})
+	for i, info := range infos {
+		err = errors.Join(err, os.Chmod(paths[i], info.Mode()), os.Chtimes(paths[i], time.Time{}, info.ModTime()))
+	}
+	return err
+}
+
+// prune deletes the volume or its copy behind the back of orch. It reports false if there is none, or a container uses it.
+func (m *machine) prune() bool {
+	m.c.pass(0)
+	parts := m.parts()
+	if len(parts) == 0 || m.engine.prune(volume) != nil {
+		return false
+	}
+	m.c.note("somebody deletes volume %s on %s", volume, m)
+	for _, dir := range parts {
+		m.c.must(os.RemoveAll(dir))
+	}
+	m.c.model.destroyed(func(p place) bool { return p.on == m && p.name == volume })
+	return true
+}
+
+// parts lists the directory of the volume and, after it, what orch keeps beside that.
+func (m *machine) parts() []string {
+	dir := m.engine.dirOf(volume)
+	if _, err := os.Stat(dir); err != nil {
+		return nil
+	}
+	pattern := "orch-*"
+	if m.c.onDisk {
+		pattern = "." + volume + ".orch-*"
+	}
+	beside, err := filepath.Glob(filepath.Join(filepath.Dir(dir), pattern))
+	m.c.must(err)
+	return append([]string{dir}, beside...)
+}
+
+// The kinds of damage.
+func zeroed(content string) string { return strings.Repeat("\x00", 4<<10) + content[4<<10:] }
+
+func cutShort(content string) string { return content[:len(content)/2] }
+
+// damage spoils a file of the volume or its copy, wherever m keeps it, and leaves its time of modification. The file is the
+// first that has, or has had, a path with that prefix. Damage reports false if there is none.
+func (m *machine) damage(prefix string, spoil func(string) string) bool {
+	m.c.pass(0)
+	for i, dir := range m.parts() {
+		all, err := read(dir)
+		m.c.must(err)
+		for _, v := range all.versions() {
+			name := m.c.model.pathOf(m, v.content)
+			if len(v.content) < pageLen || !strings.HasPrefix(name, prefix) || name == "" {
+				continue
+			}
+			path, bad := filepath.Join(dir, v.path), spoil(v.content)
+			info, err := os.Stat(path)
+			m.c.must(err)
+			m.c.must(errors.Join(os.WriteFile(path, []byte(bad), 0o600), os.Chtimes(path, time.Time{}, info.ModTime())))
+			m.c.note("on %s, %v becomes %v", m, version{name, v.content}, version{strings.TrimPrefix(path, m.root), bad})
+			if i == 0 {
+				m.c.model.volumeDamaged(m, all, m.c.filesOn(m, volume))
+			} else {
+				m.c.model.copyDamaged(m, bad)
+			}
+			return true
+		}
+	}
+	return false
+}
+
+// loseDisk crashes the machine and takes its second disk away, which leaves an empty mount point.
+func (m *machine) loseDisk() {
+	m.crash()
+	m.c.note("%s will boot without its disk", m)
+	m.c.must(errors.Join(os.Rename(m.disk(), m.root+".disk"), os.Mkdir(m.disk(), 0o755)))
+	m.engine.Mount(m.c.mountPoint(), false)
+	m.diskless = true
+	m.c.model.unplugged(m)
+}
+
+// findDisk crashes the machine and mounts its disk again. That hides what was written below the mount point.
+func (m *machine) findDisk() {
+	m.crash()
+	m.c.note("%s will boot with its disk", m)
+	m.c.must(errors.Join(os.RemoveAll(m.disk()), os.Rename(m.root+".disk", m.disk())))
+	m.engine.Mount(m.c.mountPoint(), true)
+	m.diskless = false
+	m.c.model.plugged(m)
+}
