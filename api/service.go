@@ -76,9 +76,10 @@ type Service interface {
 	// task moves there with its named volumes: its present node copies them first, and
 	// MoveTask does not wait for that. Volumes that the other node has already are used as
 	// they are, and so are directories. Task.Moves says what becomes of the data.
-	// Otherwise it moves to any node that takes it, and starts without data. MoveTask fails
-	// with NotMovable if no data bind the task to a node, or if its node is alive and m names
-	// no other.
+	// If the node of the task is lost, the task starts with a whole copy of its volumes, also
+	// if m names another node or none. Only if there is no copy, or with m.WithoutData, it
+	// starts without data. MoveTask fails with NotMovable if no data bind the task to a node,
+	// if its node is alive and m names no other, or if the copy is out of reach.
 	MoveTask(ctx context.Context, id string, m Moving) (Task, error)
 	// Logs calls each with the log lines of jobs and tasks, ordered by time, from all nodes
 	// that have them. For a job ("web") these are the lines of the latest attempt at every

@@ -70,7 +70,7 @@ var told = []struct {
 func trouble(t api.EventType) bool {
 	switch t {
 	case api.EventTaskPending, api.EventTaskUnhealthy, api.EventTaskExited, api.EventTaskFailed, api.EventTaskLost,
-		api.EventNodeFailed, api.EventNodeIsolated, api.EventJobConflict:
+		api.EventNodeFailed, api.EventNodeIsolated, api.EventJobConflict, api.EventVolumeSetAside, api.EventVolumeHistory, api.EventVolumeDamaged:
 		return true
 	}
 	return strings.HasPrefix(string(t), "alarm.") && t != api.EventAlarmCleared

@@ -112,6 +112,7 @@ func calls(ctx context.Context, svc api.Service) []call {
 		{"task web.0@2", oneTask(), func() (any, error) { return svc.Task(ctx, "web.0@2") }},
 		{"restarttask web.0@2", oneTask(), func() (any, error) { return svc.RestartTask(ctx, "web.0@2") }},
 		{`movetask web.0 {"node":"n2"}`, oneTask(), func() (any, error) { return svc.MoveTask(ctx, "web.0", api.Moving{Node: "n2"}) }},
+		{`movetask web.0 {"node":"","without_data":true}`, oneTask(), func() (any, error) { return svc.MoveTask(ctx, "web.0", api.Moving{WithoutData: true}) }},
 		{"explain web", oneExplanation(), func() (any, error) { return svc.Explain(ctx, "web") }},
 		{"explain web.0", oneExplanation(), func() (any, error) { return svc.Explain(ctx, "web.0") }},
 		{"auction web.0 0", oneSheet(), func() (any, error) { return svc.Auction(ctx, "web.0", 0) }},

@@ -94,6 +94,7 @@ var examples = map[string]any{
 	"Version":            oneVersion(),
 	"Event":              oneEvent(),
 	"NamedService":       oneService(),
+	"Verification":       verified()[1],
 	"VolumeCopy":         oneVolume(),
 	"Secret":             oneSecret(),
 	"NewSecret":          object{"value": "aHVudGVyMg=="},

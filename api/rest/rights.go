@@ -32,7 +32,8 @@ var rights = map[string]struct{ read, deploy rule }{
 
 	"listServices": {yes, yes}, "getService": {yes, yes},
 	"listVolumes": {yes, yes}, "getVolume": {yes, yes}, "createVolume": {no, no}, "removeVolume": {no, ownVolume},
-	"listSecrets": {yes, yes}, "getSecret": {yes, yes}, "setSecret": {no, ownSecret}, "removeSecret": {no, ownSecret},
+	"verifyVolume": {no, ownVolume}, // it keeps disks busy, and names files
+	"listSecrets":  {yes, yes}, "getSecret": {yes, yes}, "setSecret": {no, ownSecret}, "removeSecret": {no, ownSecret},
 	"listTokens": {no, no}, "createToken": {no, no}, "removeToken": {no, no},
 	"pushImage": {no, no}, // another image under a name that jobs of other projects use
 

@@ -81,6 +81,7 @@ func TestRoles(t *testing.T) {
 		{read, "POST", "/v1/tasks/shop-web.0/exec", exec, 403},
 		{read, "GET", "/v1/tasks/shop-web.0/exec", "", 403},
 		{read, "PUT", "/v1/secrets/shop_key", `{"value":"eA=="}`, 403},
+		{read, "POST", "/v1/volumes/shop_data/verify", "", 403},
 		{read, "POST", "/v1/cluster/join", `{"token":"x"}`, 403},
 
 		{shop, "GET", "/v1/jobs/blog-web", "", 200},
@@ -101,6 +102,8 @@ func TestRoles(t *testing.T) {
 		{shop, "PUT", "/v1/secrets/login@docker.io", `{"value":"eA=="}`, 403},
 		{shop, "PUT", "/v1/secrets/blog_key", `{"value":"eA=="}`, 403},
 		{shop, "DELETE", "/v1/secrets/gone", "", 403},
+		{shop, "POST", "/v1/volumes/shop_data/verify", "", 200},
+		{shop, "POST", "/v1/volumes/blog_data/verify", "", 403},
 		{shop, "POST", "/v1/nodes/n2/drain", "", 403},
 		{shop, "POST", "/v1/cluster/leave", `{"force":true}`, 403},
 		{shop, "POST", "/v1/tokens", `{"name":"x","role":"admin"}`, 403},

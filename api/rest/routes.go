@@ -116,7 +116,7 @@ var (
 		fails: append(slices.Clone(taskErrors), api.NotRunning, api.NotReady, api.NodeUnreachable), about: "restart a task on its node"})
 	moveTask = bodyRoute(api.Service.MoveTask, route{id: "moveTask", method: "POST", path: "/v1/tasks/{id}/move", optional: true,
 		fails: slices.Concat(taskErrors, nodeWriteErrors, []api.Code{api.NotMovable, api.Stale, api.TableFull}),
-		about: `move a task that is bound to the node with its data: {"node":"n2"}, which copies its named volumes, or {} for any node that takes it, without the data`})
+		about: `move a task that is bound to the node with its data: {"node":"n2"}, which copies its named volumes, or {} if its node is lost. It starts with a whole copy if there is one, unless without_data is true`})
 	execInTask = route{id: "execInTask", method: "POST", path: pathExec, in: api.Exec{}, media: textOrLines, out: api.ExecEntry{},
 		handle: (*Server).exec, fails: execErrors,
 		about: `run a command in a running task, or in the only one of a job: {"command":["ls","-l"]}; the answer is its output, and the trailer Orch-Exit-Code its exit code`}
@@ -156,6 +156,9 @@ var (
 	}, route{id: "removeVolume", method: "DELETE", path: "/v1/volumes/{name}", query: []string{"node"},
 		fails: append(slices.Concat(volumeErrors, nodeErrors), api.VolumeInUse, api.NewerRelease, api.Stale, api.TableFull),
 		about: "remove a named volume that no job uses, with its data; with node=n2, only there"})
+	verifyVolume = route{id: "verifyVolume", method: "POST", path: "/v1/volumes/{name}/verify", query: []string{"node"}, media: linesOnly, out: api.Verification{},
+		handle: (*Server).verifyVolume, fails: slices.Concat(volumeErrors, nodeErrors, []api.Code{api.NotSupported, api.TooMany}),
+		about: "read the copies of a named volume against their checksums, and fetch again what differs; with node=n2, only there. The answer says how far each node is"}
 )
 
 // Routes about images.
@@ -226,7 +229,7 @@ func routes() []route {
 
 		listServices.route, getService.route,
 
-		listVolumes.route, getVolume.route, createVolume.route, removeVolume.route,
+		listVolumes.route, getVolume.route, createVolume.route, removeVolume.route, verifyVolume,
 
 		listSecrets.route, getSecret.route, setSecret.route, removeSecret.route,
 		listTokens.route, createToken.route, removeToken.route,

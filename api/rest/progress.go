@@ -1,0 +1,57 @@
+package rest
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+)
+
+// writeProgress answers a request that takes long with a line of JSON each time that do calls each.
+func writeProgress[T any](s *Server, w http.ResponseWriter, r *http.Request, do func(ctx context.Context, each func(T) error) error) error {
+	out := &eventWriter{w: w, rc: http.NewResponseController(w), media: mediaLines}
+	ctx, end, err := s.beginStream(r, out.rc)
+	if err != nil {
+		return err
+	}
+	defer end()
+	err = do(ctx, func(one T) error {
+		if err := out.begin(); err != nil {
+			return err
+		}
+		if err := json.NewEncoder(&out.buf).Encode(one); err != nil {
+			return err
+		}
+		return out.flush()
+	})
+	if err != nil && !out.begun {
+		return err
+	}
+	return out.begin() // after the header, an error means that the client has gone
+}
+
+// readProgress sends a request that the server answers with writeProgress, and calls each with the lines.
+func readProgress[T any](ctx context.Context, c *Client, rt route, q request, each func(T) error) error {
+	q.accept = mediaLines
+	res, err := rt.send(ctx, c, q)
+	if err != nil {
+		return err
+	}
+	defer res.Body.Close() // if the nodes are not done, they stop
+	lines := bufio.NewScanner(res.Body)
+	lines.Buffer(nil, maxLogEntry)
+	for lines.Scan() {
+		var one T
+		if err := json.Unmarshal(lines.Bytes(), &one); err != nil {
+			return fmt.Errorf("the answer is not in the form of orch's API: %w", err)
+		}
+		if err := each(one); err != nil {
+			return err
+		}
+	}
+	if err := lines.Err(); err != nil && ctx.Err() == nil {
+		return fmt.Errorf("the connection to the node broke: %w", err)
+	}
+	return ctx.Err()
+}
