@@ -56,6 +56,7 @@ func (p part) mounts() {
 		p.job.Volumes = append(p.job.Volumes, v)
 	}
 	p.job.Copies = max(p.job.Copies, p.copies(p.at(), p.Extensions[copiesKey]))
+	p.refuseMountPoints()
 	p.job.Scratch = append(p.job.Scratch, p.extension("x-orch-scratch")...)
 	if given := p.extension("x-orch-on-partition"); len(given) > 0 {
 		p.job.OnPartition = strings.Join(given, ",")

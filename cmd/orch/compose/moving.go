@@ -13,6 +13,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/carry/mounts"
 )
 
 // copiesKey has the number of copies of what a service or a volume keeps.
@@ -38,9 +39,37 @@ func (m *maker) findMoving() {
 				m.refuse(at, "%s is a file, and keeps the service on this machine. With %s, it has to be in a directory that the service mounts", dir, copiesKey)
 			case other != "":
 				m.refuse(at, "%s and %s, which is mounted too, lie in each other. With %s, mount only the outer one", dir, other, copiesKey)
+			case isMountPoint(dir):
+				m.refuse(at, "%s", mountPointText(dir))
 			default:
 				m.moving[dir] = api.NamedVolume(volumeOf(dir), dir)
 			}
+		}
+	}
+}
+
+// isMountPoint reports whether a file system is mounted at dir, or at where its symbolic links lead. If that cannot be told, the
+// node finds out when it copies the directory.
+func isMountPoint(dir string) bool {
+	points, _ := mounts.In(dir)
+	return slices.Contains(points, ".")
+}
+
+// mountPointText says why a mount point cannot move. A copy lies beside its directory, and takes its place by a rename.
+func mountPointText(dir string) string {
+	return fmt.Sprintf("%s is a mount point, which orch cannot replace with a copy. With %s, move the data into a directory below it, and write that: %s",
+		dir, copiesKey, path.Join(dir, "data"))
+}
+
+// refuseMountPoints refuses the named volumes of a service with copiesKey that stand for a mount point.
+func (p part) refuseMountPoints() {
+	for _, c := range p.Volumes {
+		named := p.Project.Volumes[c.Source]
+		if c.Type != types.VolumeTypeVolume || p.job.Copies == 0 && p.Extensions[copiesKey] == nil && named.Extensions[copiesKey] == nil {
+			continue
+		}
+		if dir := (api.Volume{Type: "volume", Driver: named.Driver, Options: named.DriverOpts}).Directory(); dir != "" && isMountPoint(dir) {
+			p.refuse([]string{"volumes", c.Source, "driver_opts", "device"}, "%s", mountPointText(dir))
 		}
 	}
 }
