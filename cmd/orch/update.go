@@ -91,7 +91,7 @@ exit code 4 and overwrites nothing.`,
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		u.command = args[1:]
-		if _, err := u.edit(api.NewJob()); err != nil { // checks the flags
+		if err := u.checkFlags(); err != nil {
 			return err
 		}
 		if len(u.command) == 0 && !slices.ContainsFunc(changing, f.Changed) {
@@ -100,6 +100,14 @@ exit code 4 and overwrites nothing.`,
 		return u.run(cmd, args[:1])
 	}
 	return u.register(cmd)
+}
+
+// checkFlags fails if the flags fit no job. Whether they fit the one that is meant shows when that has been read.
+func (u *updateCommand) checkFlags() error {
+	job := api.NewJob()
+	job.Copies = 1 // some flags are only for jobs with copies
+	_, err := u.edit(job)
+	return err
 }
 
 // edit returns job with the changes of the command line.

@@ -302,3 +302,21 @@ func TestRollback(t *testing.T) {
 	}
 	orch(f, "rollback", "web", "3", "4").want(t, exit.Usage)
 }
+
+// The flags about copies need no --copies beside them if the job has copies.
+func TestUpdateOfAJobWithCopies(t *testing.T) {
+	for flag, field := range map[string]func(api.Job) api.Duration{
+		"--max-pause":      func(j api.Job) api.Duration { return j.MaxPause },
+		"--copy-every":     func(j api.Job) api.Duration { return j.CopyEvery },
+		"--failover-after": func(j api.Job) api.Duration { return j.FailoverAfter },
+	} {
+		f, _ := rollingWeb()
+		f.jobs[0].Copies, f.jobs[0].Volumes = 2, []api.Volume{{Type: "volume", Source: "data", Target: "/data"}}
+		waited(t, f, "update web -d "+flag+" 60s").want(t, exit.Done)
+		if got := f.jobs[0]; field(got) != api.Duration(time.Minute) || got.Copies != 2 {
+			t.Errorf("%s: got %s and %d copies, want 1m and 2", flag, field(got), got.Copies)
+		}
+	}
+	f, _ := rollingWeb()
+	waited(t, f, "update web --max-pause 5s").want(t, exit.Usage, "the job has none: add --copies 1").wantCalls(t, "")
+}
