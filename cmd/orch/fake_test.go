@@ -28,6 +28,8 @@ type fake struct {
 	secrets  map[string]string // their values
 	services []api.NamedService
 	differs  string // a job that asks for a volume which exists with other options
+	moves    string // what MoveTask says of the data
+	unmoved  bool   // MoveTask leaves the tasks as they are
 	api.Service
 	view   api.View
 	seen   bool // the view is known
@@ -367,8 +369,11 @@ func (f *fake) MoveTask(ctx context.Context, id string, m api.Moving) (api.Task,
 	if err != nil {
 		return t, err
 	}
-	f.did("move task %s to %q", id, m.Node)
-	t.Home = api.NodeID(m.Node)
+	f.did("move task %s to %q%s", id, m.Node, map[bool]string{true: " without data"}[m.WithoutData])
+	t.Home, t.Moves = api.NodeID(m.Node), f.moves
+	if f.unmoved {
+		return t, nil
+	}
 	next := t
 	if m.Node != "" {
 		next.Node = t.Home

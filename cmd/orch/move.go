@@ -12,9 +12,14 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/output"
 )
 
+// moveLimit is how long the request to move a task may take. A node has five minutes to put a large copy in place, and would
+// stop if the command gave up before.
+const moveLimit = 5*time.Minute + answerLimit
+
 func newMoveCommand(env *Env) *cobra.Command {
 	var timeout time.Duration
 	var detach bool
+	var to api.Moving
 	cmd := &cobra.Command{
 		Use:   "move TASK [NODE]",
 		Short: "Move a task to another node, with its volumes",
@@ -22,24 +27,32 @@ func newMoveCommand(env *Env) *cobra.Command {
 
 The volumes are copied while the task runs. Then the task stops, the last changes are copied,
 and it starts on NODE. Other tasks that mount the volumes move too. If something fails, the
-task goes on where it is, and orch tries again. To give up, move it to the node where it is.
+task goes on where it is, and orch tries again. If it keeps failing, the command ends with the
+reason and exit code 5. To give up, move the task to the node where it is.
+
+A copy on NODE (orch run --copies) is verified and repaired first, and only differences are
+sent. File systems that are mounted below a volume stay behind: the command names them at once.
 
 If NODE has a volume of that name already, the task uses that as it is, unless orch left it
-there when the task moved away. Directories of the node are not copied either: the task uses
+there when the task moved away. Data that a move would replace are set aside as a volume of
+their own, which orch volume ls lists. Directories of the node are not copied: the task uses
 what is at the same path. For these, stop the job, copy the data, move the task, and restart
 the job.
 
-If the node of the task is lost, and NODE has a copy of the volumes (orch run --copies), the
-task starts with that. orch ps says of which moment the copy is.
+If the node of the task is lost, or has lost the data, the task starts with a whole copy if
+there is one, also if NODE is another node or is left out. orch ps says of which moment the
+copy is. If the copy is out of reach, the command refuses. --without-data starts the task all
+the same, with what NODE has or with empty volumes.
 
-Without NODE, the task starts without the data on any node that takes it. Do that if its
-node will not come back. If another node has an old copy of the data, which the task left
-there when it moved, the command says how old that is, and what to do.
+If there is no copy and no NODE, the task starts without the data on any node that takes it.
+Do that if its node will not come back. If another node has old data, which the task left
+there when it moved, the command says how old they are, and what to do.
 
 A task that waits for a disk starts with what the directory has now, if you move it to the
 node where it is.`,
 		Example: `  orch move pg.0 vps2
-  orch move pg.0                                    # its node is lost: start without the data
+  orch move pg.0                                    # its node is lost: start with a copy, if there is one
+  orch move pg.0 vps3 --without-data                # start empty, although there is a copy
   orch stop pg && ssh vps1 rsync -a /srv/pg/ vps2:/srv/pg/ && orch move pg.0 vps2 && orch restart pg`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
@@ -51,19 +64,18 @@ node where it is.`,
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var to api.Moving
 			if len(args) > 1 {
 				to.Node = args[1]
 			}
 			return with(env, cmd, func(ctx context.Context, c client) error {
-				limited, cancel := context.WithTimeout(ctx, answerLimit)
+				limited, cancel := context.WithTimeout(ctx, moveLimit)
 				defer cancel()
 				t, err := c.MoveTask(limited, args[0], to)
 				if err != nil {
 					return fmt.Errorf("cannot move %s: %w", output.Shorten(args[0], 80), err)
 				}
 				if t.Moves != "" {
-					fmt.Fprintf(env.Stderr, "%s: %s\n", t.ID, t.Moves)
+					fmt.Fprintf(env.Stderr, "%s: %s\n", t.ID, output.Clean(t.Moves))
 				}
 				if t.Desired != "stopped" && !detach {
 					if err := newWaiter(env, c, timeout).UntilMoved(ctx, t); err != nil {
@@ -76,6 +88,7 @@ node where it is.`,
 		},
 	}
 	cmd.Flags().DurationVar(&timeout, "timeout", 10*time.Minute, "stop waiting after that; 0 waits for ever")
+	cmd.Flags().BoolVar(&to.WithoutData, "without-data", false, "if the task's node is lost, start with what NODE has or empty, although there is a copy")
 	cmd.Flags().BoolVarP(&detach, "detach", "d", false, "do not wait until the task runs there")
 	return cmd
 }

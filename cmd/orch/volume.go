@@ -22,7 +22,11 @@ func newVolumeCommand(env *Env) *cobra.Command {
 		Aliases: []string{"volumes"},
 		Short:   "Manage named volumes",
 		Long: `Manage named volumes. orch run -v NAME:/path makes a volume on the node where the task runs.
-All tasks that mount it run there.`,
+All tasks that mount it run there. With --copies, other nodes keep copies and a history of it.
+
+orch deletes data that you name: orch volume rm, orch rm --volumes, or a lower --copies. Data
+that a move or a failover would replace are set aside as a volume of their own, and stay until
+you remove it.`,
 	}
 	return family(cmd, newVolumeListCommand(env), newVolumeInspectCommand(env), newVolumeCreateCommand(env), newVolumeRemoveCommand(env),
 		newVolumeHistoryCommand(env), newVolumeRestoreCommand(env))
@@ -35,7 +39,11 @@ func newVolumeListCommand(env *Env) *cobra.Command {
 		Short:   "List volumes, and the nodes that have them",
 		Long: `List named volumes with their copies on other nodes (orch run --copies), and those in which
 images keep data without a name. The reason says whose data that is. It stays after its job was
-removed, or when the task has started on another node, until you remove it.`,
+removed, or when the task has started on another node, until you remove it.
+
+The reason also says how old a copy is and what is wrong with it, and why data were set aside.
+To look at these, mount their volume in a job. Copies beyond the number that --copies asks for
+stay until you remove them with orch volume rm --node, or lower --copies.`,
 		Example: `  orch volume ls
   orch volume ls -f node=vps2`,
 	}, "/v1/volumes", volumePrinter(env), keepVolume, filterKey{"node", nil}, filterKey{"job", nil})
@@ -57,7 +65,7 @@ func volumePrinter(env *Env) output.Printer[api.VolumeCopy] {
 				Value: func(v api.VolumeCopy) string { return output.Timestamp(v.CreatedAt) }},
 			{Key: "used", Cell: func(v api.VolumeCopy) string { return strconv.FormatBool(v.Used) }},
 			{Head: "ENGINE", Key: "engine", Wide: true, Cell: func(v api.VolumeCopy) string { return v.Engine }},
-			{Head: "REASON", Key: "reason", Cell: func(v api.VolumeCopy) string { return copyText(v, env.Now()) }, Value: func(v api.VolumeCopy) string { return v.Reason }},
+			{Head: "REASON", Key: "reason", Whole: true, Cell: func(v api.VolumeCopy) string { return copyText(v, env.Now()) }, Value: func(v api.VolumeCopy) string { return v.Reason }},
 		},
 	}
 }
@@ -142,12 +150,16 @@ func newVolumeRemoveCommand(env *Env) *cobra.Command {
 		Aliases: []string{"remove"},
 		Short:   "Remove named volumes with their data",
 		Long: `Remove named volumes with their data. A node that is away deletes the data when it is back.
-The jobs that use a volume have to be removed first. A copy that tasks do not use, as
-after a partition, can be removed with --node.`,
+The jobs that use a volume have to be removed first. Its copies and their history go with it.
+Volumes that were set aside have names of their own, and stay. So does a directory of a node
+for which a volume stands.
+
+With --node, only what that node has is removed, and the copies on other nodes stay. That also
+works while jobs use the volume, for a copy or other data that their tasks do not use.`,
 		Example: `  orch volume rm pgdata
   orch volume rm pgdata --node vps2`,
 	}
-	cmd.Flags().StringVar(&node, "node", "", "remove only the copy on this `NODE`")
+	cmd.Flags().StringVar(&node, "node", "", "remove only what this `NODE` has")
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
 		out := &output.Collector[api.VolumeCopy]{Out: env.Stdout, Printer: volumePrinter(env), Options: f.Options}
 		return with(env, cmd, func(ctx context.Context, c client) error {
@@ -193,10 +205,24 @@ func removeWithVolumes(ctx context.Context, env *Env, c client, name string, lat
 			if _, err := c.RemoveVolume(ctx, v.Name, ""); err != nil && api.CodeOf(err) != api.VolumeNotFound {
 				return w, fmt.Errorf("the job is removed, but not its volume %s: %w", v.Name, err)
 			}
+			tellWhatStays(env, w.Job, v.Name, all)
 		}
 		done = v.Name
 	}
 	return w, removeValues(ctx, c, w.Job)
+}
+
+// tellWhatStays names the data that outlive a volume of a removed job: the directory for which it stood, and the volumes among
+// all that were set aside from it.
+func tellWhatStays(env *Env, job api.Job, name string, all []api.VolumeCopy) {
+	if i := slices.IndexFunc(job.Volumes, func(v api.Volume) bool { return v.Source == name && v.Directory() != "" }); i >= 0 {
+		fmt.Fprintf(env.Stderr, "the directory %s stays where tasks have used it\n", output.Clean(job.Volumes[i].Directory()))
+	}
+	for _, v := range all {
+		if strings.HasPrefix(v.Name, name+".") && len(v.Jobs) == 0 {
+			fmt.Fprintf(env.Stderr, "volume %s on %s stays. orch volume rm %[1]s removes it\n", output.Clean(v.Name), output.Clean(v.NodeName))
+		}
+	}
 }
 
 // removeValues removes the secrets and configs that orch deploy has made for a removed job. Their names

@@ -29,7 +29,8 @@ func newVolumeHistoryCommand(env *Env) *cobra.Command {
 		Short: "List the moments to which a volume can be restored",
 		Long: `List the moments to which a volume with copies (orch run --copies) can be restored, newest first.
 Each copy remembers those of the last hour or two, the last one of each hour for a day, and the last one
-of each day for a week. It forgets some earlier when they take more room than the volume.`,
+of each day for a week. It forgets some earlier when they take more room than the volume has had in
+that week, or than half of the free disk. The moment before a large loss goes last.`,
 		Example: `  orch volume history pgdata`,
 	}
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {

@@ -94,14 +94,13 @@ func (p *Requests) dateCopies(ctx context.Context, all []api.VolumeCopy) {
 	told := listFromAll(ctx, p, talk.Question{Op: "copies"}, func(a talk.Answer) []api.VolumeCopy { return a.Volumes })
 	for i := range all {
 		v := &all[i]
-		if !v.Copy || v.Reason != "" {
+		if !v.Copy {
 			continue
 		}
-		v.Reason = "its node does not say how old the copy is"
-		for _, t := range told {
-			if t.Name == v.Name && t.Node == v.Node {
-				v.Shows, v.Reason = t.Shows, t.Reason
-			}
+		if at := slices.IndexFunc(told, func(t api.VolumeCopy) bool { return t.Name == v.Name && t.Node == v.Node }); at >= 0 {
+			v.Shows, v.Reason = told[at].Shows, core.Also(v.Reason, told[at].Reason)
+		} else if v.Reason == "" {
+			v.Reason = "its node does not say how old the copy is"
 		}
 	}
 }

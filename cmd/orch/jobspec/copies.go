@@ -14,7 +14,7 @@ type copyFlags struct {
 }
 
 func (c *copyFlags) register(set *pflag.FlagSet) {
-	set.IntVar(&c.count, "copies", 0, "keep copies of the named volumes on `N` other nodes, up to a minute old, in case the task's node is lost; 0 deletes them")
+	set.IntVar(&c.count, "copies", 0, "keep copies of the named volumes on `N` other nodes, up to a minute old, in case the task's node is lost; a lower number deletes copies with their history")
 	set.Var(&c.every, "copy-every", "how often the copies are brought up to date (default 1m)")
 	set.Var(&c.maxPause, "max-pause", "how long the tasks may stand still each time (default 1s)")
 }

@@ -36,6 +36,7 @@ type Column[T any] struct {
 	Key   string // in CSV; "" leaves the column out
 	Wide  bool   // in tables only with -o wide
 	State bool   // may be coloured
+	Whole bool   // is never cut, since it says what to do; for the last column
 	Age   bool   // changes with time alone, so a change is not news
 	Cell  func(T) string
 	Value func(T) string // for CSV; nil is Cell, with "" for "-"
@@ -93,11 +94,11 @@ func (p Printer[T]) PrintAll(w io.Writer, o Options, values []T) error {
 }
 
 func (p Printer[T]) table(o Options, l List[T]) *Table {
-	t := &Table{MaxCell: o.MaxCell, states: map[int]bool{}}
+	t := &Table{MaxCell: o.MaxCell, states: map[int]bool{}, whole: map[int]bool{}}
 	columns := slices.DeleteFunc(slices.Clone(p.Columns), func(c Column[T]) bool { return c.Head == "" || c.Wide && o.Format != "wide" })
 	for i, c := range columns {
 		t.Header = append(t.Header, c.Head)
-		t.states[i] = c.State && o.Colour
+		t.states[i], t.whole[i] = c.State && o.Colour, c.Whole
 	}
 	for _, item := range l.Items {
 		row := make([]string, len(columns))

@@ -15,6 +15,7 @@ type Table struct {
 	MaxCell int // longer cells are cut to so many characters; 0 cuts none
 
 	states map[int]bool // the columns to colour
+	whole  map[int]bool // the columns that are not cut
 }
 
 // Add appends a row.
@@ -43,7 +44,9 @@ func (t *Table) Lines() []string {
 	var width []int
 	for n, row := range rows {
 		for i, c := range row {
-			c = Shorten(Clean(c), t.MaxCell)
+			if c = Clean(c); !t.whole[i] {
+				c = Shorten(c, t.MaxCell)
+			}
 			cells[n] = append(cells[n], c)
 			if i == len(width) {
 				width = append(width, 0)

@@ -44,10 +44,11 @@ func (w *Waiter) UntilRestarted(ctx context.Context, restarted api.Task) error {
 }
 
 // UntilMoved waits until a task runs on its new node. Moved is the task as the
-// request to move it returned it.
+// request to move it returned it. The wait ends early if the move does not get on.
 func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
 	var last api.Task
 	var quiet silence
+	stuck := stall{earlier: moved.Stays}
 	said := map[string]bool{}
 	err := w.Poll(ctx, func(ctx context.Context) (bool, error) {
 		t, err := w.Service.Task(ctx, moved.ID)
@@ -58,12 +59,16 @@ func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
 			w.log("%s", line)
 		}
 		if (t.State == api.Running || t.State == api.Complete) && (moved.Home == "" || t.Node == moved.Home) && t.Unknown == "" {
-			quiet = silence{}
+			quiet, stuck = silence{}, stall{}
 			return true, err
 		}
-		return quiet.lasts(w.Now(), []api.Task{t}), err
+		return quiet.lasts(w.Now(), []api.Task{t}) || err == nil && stuck.lasts(w.Now(), t), err
 	})
 	switch {
+	case err == nil && stuck.why != "":
+		w.say("%s %s", moved.ID, stuck.why)
+		w.say("orch goes on trying without being watched. orch explain %s", moved.ID)
+		return exit.Status(exit.Waiting)
 	case err == nil && quiet.why != "":
 		w.say("%s has not moved: %s. Its old copy may still write there. It moves when the engine answers, or when that machine is switched off", moved.ID, quiet.why)
 		return exit.Status(exit.Waiting)
