@@ -69,12 +69,19 @@ type Alarm struct {
 	// Code is for programs. It is "not_ready", "isolated", "clock_off", "driver" (a driver cannot
 	// be used), "table_full", "set_aside" (the node has set aside jobs), "versions" (the version of
 	// another node is too old or too new to work with this one), "other_secret" (the cluster has got
-	// another secret, which this node does not have), or "unreadable" (a newer version
-	// has written a job that this node cannot read, so the node leaves the job and its tasks
-	// alone).
+	// another secret, which this node does not have), "clone" (a second agent runs with the key of a
+	// node, as on a cloned machine), "table_lost" (the table of a node was damaged or lost, and no
+	// other member has given it back), or "unreadable" (a newer version has written a job that this
+	// node cannot read, so the node leaves the job and its tasks alone).
 	Code   string `json:"code"`
 	Detail string `json:"detail"` // for people
 }
+
+// The codes of alarms that wait for a person.
+const (
+	AlarmClone     = "clone"
+	AlarmTableLost = "table_lost"
+)
 
 // Joining is what a node needs to join a cluster.
 type Joining struct {

@@ -44,12 +44,14 @@ const (
 	EventNodeIsolated   EventType = "node.isolated" // the node that reports this sees none of the others
 	EventNodeChanged    EventType = "node.changed"  // somebody drains or cordons it, has it take tasks again, or changes its labels
 
-	EventAlarmDriver   EventType = "alarm.driver"     // a node can no longer use one of its drivers
-	EventAlarmClock    EventType = "alarm.clock_off"  // the clock of this node differs too much from the others'
-	EventAlarmSetAside EventType = "alarm.set_aside"  // a node came back after a long absence, and set aside jobs that no other node knows
-	EventAlarmTable    EventType = "alarm.table_full" // the table of a node is full, and a record was not stored
-	EventAlarmService  EventType = "alarm.service"    // a node cannot carry connections to a service
-	EventAlarmCleared  EventType = "alarm.cleared"    // the problem of an earlier alarm is gone
+	EventAlarmDriver    EventType = "alarm.driver"     // a node can no longer use one of its drivers
+	EventAlarmClock     EventType = "alarm.clock_off"  // the clock of this node differs too much from the others'
+	EventAlarmSetAside  EventType = "alarm.set_aside"  // a node came back after a long absence, and set aside jobs that no other node knows
+	EventAlarmTable     EventType = "alarm.table_full" // the table of a node is full, and a record was not stored
+	EventAlarmService   EventType = "alarm.service"    // a node cannot carry connections to a service
+	EventAlarmClone     EventType = "alarm.clone"      // a second machine has the key of a node, or the id of its container engine
+	EventAlarmTableLost EventType = "alarm.table_lost" // the table of a node was damaged or lost
+	EventAlarmCleared   EventType = "alarm.cleared"    // the problem of an earlier alarm is gone
 )
 
 // The types of events about what else people change.
@@ -82,7 +84,7 @@ func EventTypes() []EventType {
 		EventTaskPending, EventTaskPlaced, EventTaskPulling, EventTaskCopying, EventTaskRunning, EventTaskHealthy, EventTaskUnhealthy, EventTaskExited, EventTaskFailed, EventTaskStopped, EventTaskSuperseded, EventTaskLost, EventTaskComplete,
 		EventNodeJoined, EventNodeReady, EventNodeDraining, EventNodeDrained, EventNodeRestarting, EventNodeFailed, EventNodeLeft, EventNodeIsolated, EventNodeChanged,
 		EventVolumeMoved, EventVolumeRemoved, EventVolumeSetAside, EventVolumeHistory, EventVolumeDamaged, EventSecretSet, EventSecretRemoved, EventTokenCreated, EventTokenRemoved,
-		EventAlarmDriver, EventAlarmClock, EventAlarmSetAside, EventAlarmTable, EventAlarmService, EventAlarmCleared,
+		EventAlarmDriver, EventAlarmClock, EventAlarmSetAside, EventAlarmTable, EventAlarmService, EventAlarmClone, EventAlarmTableLost, EventAlarmCleared,
 	}
 }
 

@@ -53,9 +53,10 @@ type Node struct {
 	Arch       string            `json:"arch"`
 	OS         string            `json:"os"`
 	SeenAt     time.Time         `json:"seen_at"`
-	Reachable  bool              `json:"reachable"`       // the node that answers has a connection to it
-	Restarting Duration          `json:"restarting_left"` // how much longer the others wait for it to restart
-	Reason     string            `json:"reason"`          // why it has failed, is not ready or cannot use a driver
+	Reachable  bool              `json:"reachable"`        // the node that answers has a connection to it
+	Restarting Duration          `json:"restarting_left"`  // how much longer the others wait for it to restart
+	Reason     string            `json:"reason"`           // why it has failed, is not ready or cannot use a driver
+	Alarms     []Alarm           `json:"alarms,omitempty"` // what a person has to decide about this node: "clone" or "table_lost", with the steps
 }
 
 // Draining says how long a node that drains waits for other nodes to take its tasks.

@@ -204,7 +204,7 @@ func findingPrinter() output.Printer[check.Finding] {
 			{Head: "TASK", Key: "task", Cell: func(f check.Finding) string { return cmp.Or(f.Task, "-") }},
 			{Head: "NODE", Key: "node", Cell: func(f check.Finding) string { return cmp.Or(f.NodeName, "-") }, Value: func(f check.Finding) string { return string(f.Node) }},
 			{Key: "node_name", Cell: func(f check.Finding) string { return f.NodeName }},
-			{Head: "FOUND", Key: "found", Cell: func(f check.Finding) string { return f.Found }},
+			{Head: "FOUND", Key: "found", Whole: true, Cell: func(f check.Finding) string { return f.Found }},
 			{Head: "EXPECTED", Key: "expected", Cell: func(f check.Finding) string { return f.Expected }},
 		},
 	}

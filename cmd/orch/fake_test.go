@@ -35,6 +35,7 @@ type fake struct {
 	seen   bool // the view is known
 	nodes  []api.Node
 	tokens []api.Token
+	alarms []api.Alarm
 	// agentFile has ORCH_ALLOW= with what nodes allow, if it is not "".
 	agentFile string
 
@@ -484,7 +485,7 @@ func (f *fake) JoinCluster(_ context.Context, j api.Joining) (api.Joined, error)
 
 // Cluster describes a cluster whose nodes are all ready.
 func (f *fake) Cluster(context.Context) (api.Cluster, error) {
-	return api.Cluster{Ready: true, Nodes: api.NodeCount{Known: len(f.nodes), Alive: len(f.nodes)}}, f.err
+	return api.Cluster{Ready: true, Alarms: f.alarms, Nodes: api.NodeCount{Known: len(f.nodes), Alive: len(f.nodes)}}, f.err
 }
 
 // Tokens lists f.tokens.

@@ -10,11 +10,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/output"
 )
 
 // watchEvery is how often -w reads a list.
 const watchEvery = time.Second
+
+// alarmLimit is how long a command that has printed its list waits for the alarms.
+const alarmLimit = 2 * time.Second
 
 // A getter asks a node for a list.
 type getter[T any] func(context.Context, client) (output.List[T], error)
@@ -50,8 +54,24 @@ func show[T any](env *Env, cmd *cobra.Command, l *listFlags, p output.Printer[T]
 		if err != nil {
 			return err
 		}
+		if l.Format == "table" || l.Format == "wide" {
+			defer warnOfAlarms(ctx, env, c)
+		}
 		return p.Print(env.Stdout, l.Options, list)
 	})
+}
+
+// warnOfAlarms prints the alarms that wait for a person, since lists can be empty or wrong because of them. Without an answer it
+// says nothing.
+func warnOfAlarms(ctx context.Context, env *Env, c client) {
+	ctx, cancel := context.WithTimeout(ctx, alarmLimit)
+	defer cancel()
+	cluster, _ := c.Cluster(ctx)
+	for _, a := range cluster.Alarms {
+		if a.Code == api.AlarmClone || a.Code == api.AlarmTableLost {
+			fmt.Fprintf(env.Stderr, "warning: %s\n", output.Clean(a.Detail))
+		}
+	}
 }
 
 // watch prints a list until ctx is done. On a terminal it draws the whole list again

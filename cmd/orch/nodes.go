@@ -104,7 +104,14 @@ func nodePrinter(env *Env, wholeIDs bool) output.Printer[api.Node] {
 
 // nodeStatus is the status, with how long or how many tasks it still takes, and what does not work.
 func nodeStatus(node api.Node) string {
+	has := func(code string) bool {
+		return slices.ContainsFunc(node.Alarms, func(a api.Alarm) bool { return a.Code == code })
+	}
 	switch {
+	case has(api.AlarmClone):
+		return string(node.Status) + " (has a clone)"
+	case has(api.AlarmTableLost):
+		return string(node.Status) + " (table lost)"
 	case node.Status == api.NodeRestarting && node.Restarting > 0:
 		return fmt.Sprintf("restarting (%s left)", output.Span(time.Duration(node.Restarting)))
 	case node.Status == api.NodeDraining:

@@ -64,6 +64,9 @@ func Compare(s Snapshot) []Finding {
 	}
 	for _, n := range s.Nodes {
 		c.checkAnswer(n)
+		for _, a := range n.Alarms {
+			c.add(n.ID, Finding{Kind: Violation, Rule: a.Code, Found: a.Detail, Expected: "that a person decides"})
+		}
 	}
 	for _, t := range s.Tasks {
 		if t.Home != "" && t.Desired != "stopped" {

@@ -36,7 +36,7 @@ type Column[T any] struct {
 	Key   string // in CSV; "" leaves the column out
 	Wide  bool   // in tables only with -o wide
 	State bool   // may be coloured
-	Whole bool   // is never cut, since it says what to do; for the last column
+	Whole bool   // is never cut, since it says what to do
 	Age   bool   // changes with time alone, so a change is not news
 	Cell  func(T) string
 	Value func(T) string // for CSV; nil is Cell, with "" for "-"
