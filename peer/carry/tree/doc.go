@@ -8,13 +8,17 @@
 // inode or size has changed since the last one. A file that was renamed is known by its inode, so it is not sent again.
 //
 // A copy has names, content, holes, owners, permissions, times, extended attributes (with them ACLs), hard and symbolic
-// links, pipes and devices. It has no sockets, which are of no use without the program that made them.
+// links, pipes and devices. It has no sockets, which are of no use without the program that made them. Nothing
+// crosses a mount below the root: a copy has an empty directory where one is mounted, and nothing where a single file is.
+// Subvolumes of btrfs are no mounts, and become plain directories.
 //
 // Both sides use os.Root, so that no link leads out of the tree.
 //
 // # Files
 //
 //   - entry.go: what is known of a name, and the steps
+//   - directory.go: looking at one name, without crossing a mount
+//   - checksums.go: the checksums of all files
 //   - walk.go: all names of a tree
 //   - source.go: looking at the original
 //   - arrange.go: from the names that the copy has to those of the original

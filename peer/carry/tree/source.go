@@ -33,6 +33,7 @@ var (
 // Source is a tree that is being copied. It is not safe for concurrent use.
 type Source struct {
 	root   *os.Root
+	top    uint64 // the device of root
 	inodes map[uint64]*inode
 	has    State            // what the copy has; the IDs are those of the copy until the first round
 	names  map[string]Entry // what the tree had in the last round
@@ -139,11 +140,15 @@ func (s *Source) State() State {
 func (s *Source) look(last bool) (now map[string]Entry, stale []uint64, err error) {
 	now = map[string]Entry{}
 	blind, seen := (last || s.store) && s.blind(), map[uint64]bool{}
-	err = walk(s.root, last, func(dir *os.Root, base, name string, info fs.FileInfo) (err error) {
+	err = walk(s.root, last, func(dir *directory, base, name string, st status) (err error) {
 		if _, twice := now[name]; twice { // it was renamed while the directory was read
 			return errMoved
 		}
-		id, e, changed := identify(info)
+		id, e, changed := st.id, st.Entry, st.changed
+		if s.top = dir.top; st.mount {
+			now[name] = e
+			return nil
+		}
 		f := s.inodes[id]
 		if f == nil {
 			f = &inode{}
@@ -153,18 +158,14 @@ func (s *Source) look(last bool) (now map[string]Entry, stale []uint64, err erro
 		if seen[id] && otherFile(now[f.name], e, fresh) {
 			return fmt.Errorf("%s has the inode of %s, but differs: %w", name, f.name, errMoved)
 		}
-		if fresh {
-			if f.extended, err = extended(dir, base, info.Mode()); err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
-		}
-		e.Extended = f.extended
-		switch {
-		case info.Mode()&fs.ModeSymlink != 0:
-			if e.Link, err = dir.Readlink(base); err != nil {
+		if fresh || e.Mode&fs.ModeSymlink != 0 {
+			if e, err = dir.entry(base, st); err != nil {
 				return err
 			}
-		case info.Mode().IsRegular():
+			f.extended = e.Extended
+		}
+		e.Extended = f.extended
+		if e.Mode.IsRegular() {
 			// A write sets the ctime when it begins, so a file can grow after that.
 			if e.ID = id; !seen[id] && (fresh || blind || f.size != e.Size) {
 				stale = append(stale, id)
@@ -274,11 +275,11 @@ func (s *Source) settle(id uint64, f *inode) error {
 	if err := flush(in); err != nil {
 		return err
 	}
-	info, err := in.Stat()
+	st, err := statAt(in, "", false)
 	if err != nil {
 		return err
 	}
-	if _, _, changed := identify(info); changed != f.changed || began.Add(-tick).UnixNano() < changed {
+	if st.changed != f.changed || began.Add(-tick).UnixNano() < st.changed {
 		return errMoved
 	}
 	return nil
@@ -289,9 +290,9 @@ func (s *Source) open(id uint64, f *inode) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	info, err := in.Stat()
+	st, err := statAt(in, "", false)
 	if err == nil {
-		if now, _, _ := identify(info); now != id { // a directory was renamed, which changes no ctime below it
+		if idOf(s.top, st.device, st.inode) != id { // a directory was renamed, which changes no ctime below it
 			err = errMoved
 		}
 	}
@@ -311,7 +312,7 @@ func (s *Source) readChunk(id uint64, f *inode, size, offset int64, last bool, b
 	defer in.Close()
 	for end := min(offset+chunk, size); offset < end; offset += piece {
 		b := buf[:min(piece, end-offset)]
-		if hole(in, offset, int64(len(b))) {
+		if nextData(in, offset) >= offset+int64(len(b)) {
 			copy(b, zeros)
 		} else {
 			n, err := in.ReadAt(b, offset)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -14,17 +15,68 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// identify returns the number of an inode, what it says of a name, and when it was last changed.
-func identify(info fs.FileInfo) (id uint64, e Entry, changed int64) {
-	st := info.Sys().(*syscall.Stat_t)
-	e = Entry{Mode: info.Mode(), UID: st.Uid, GID: st.Gid, Modified: info.ModTime().UnixNano()}
-	if info.Mode().IsRegular() {
-		e.Size = st.Size
+// statAt returns the status of a name in a directory, without its id, or that of f itself if base is empty. With cached, no
+// server of a network file system is asked.
+func statAt(f *os.File, base string, cached bool) (status, error) {
+	flags, sync := unix.AT_SYMLINK_NOFOLLOW|unix.AT_NO_AUTOMOUNT|unix.AT_EMPTY_PATH, unix.AT_STATX_SYNC_AS_STAT
+	if cached {
+		sync = unix.AT_STATX_DONT_SYNC
 	}
-	if info.Mode()&fs.ModeDevice != 0 {
-		e.Device = st.Rdev
+	var x unix.Statx_t
+	err := unix.Statx(int(f.Fd()), base, flags|sync, unix.STATX_BASIC_STATS, &x)
+	if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EPERM) { // before Linux 4.11, or under an old seccomp filter
+		x, err = oldStat(f, base, flags)
 	}
-	return st.Ino, e, st.Ctim.Nano()
+	if errors.Is(err, unix.EINTR) {
+		return statAt(f, base, cached)
+	}
+	if err != nil {
+		return status{}, err
+	}
+	st := status{
+		Entry:  Entry{Mode: modeOf(x.Mode), UID: x.Uid, GID: x.Gid, Modified: x.Mtime.Sec*1e9 + int64(x.Mtime.Nsec)},
+		device: unix.Mkdev(x.Dev_major, x.Dev_minor), inode: x.Ino,
+		changed: x.Ctime.Sec*1e9 + int64(x.Ctime.Nsec), allocated: int64(x.Blocks) * 512,
+		mount: x.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0, sure: x.Attributes_mask&unix.STATX_ATTR_MOUNT_ROOT != 0,
+	}
+	if st.Mode.IsRegular() {
+		st.Size = int64(x.Size)
+	}
+	if st.Mode&fs.ModeDevice != 0 {
+		st.Device = unix.Mkdev(x.Rdev_major, x.Rdev_minor)
+	}
+	return st, nil
+}
+
+// oldStat stands in for statx(2).
+func oldStat(f *os.File, base string, flags int) (unix.Statx_t, error) {
+	var st unix.Stat_t
+	err := unix.Fstatat(int(f.Fd()), base, &st, flags)
+	stamp := func(t unix.Timespec) unix.StatxTimestamp {
+		sec, nsec := t.Unix()
+		return unix.StatxTimestamp{Sec: sec, Nsec: uint32(nsec)}
+	}
+	return unix.Statx_t{
+		Mode: uint16(st.Mode), Uid: st.Uid, Gid: st.Gid, Ino: st.Ino, Size: uint64(st.Size), Blocks: uint64(st.Blocks),
+		Mtime: stamp(st.Mtim), Ctime: stamp(st.Ctim),
+		Dev_major: unix.Major(st.Dev), Dev_minor: unix.Minor(st.Dev), Rdev_major: unix.Major(st.Rdev), Rdev_minor: unix.Minor(st.Rdev),
+	}, err
+}
+
+// fileTypes has the types of package fs at the numbers that Linux has for them.
+var fileTypes = [16]fs.FileMode{
+	unix.DT_DIR: fs.ModeDir, unix.DT_LNK: fs.ModeSymlink, unix.DT_FIFO: fs.ModeNamedPipe, unix.DT_SOCK: fs.ModeSocket,
+	unix.DT_BLK: fs.ModeDevice, unix.DT_CHR: fs.ModeDevice | fs.ModeCharDevice,
+}
+
+func modeOf(raw uint16) fs.FileMode {
+	mode := fileTypes[raw>>12] | fs.FileMode(raw)&fs.ModePerm
+	for i, bit := range [...]fs.FileMode{fs.ModeSticky, fs.ModeSetgid, fs.ModeSetuid} {
+		if raw&(unix.S_ISVTX<<i) != 0 {
+			mode |= bit
+		}
+	}
+	return mode
 }
 
 // Links returns how many names a file has.
@@ -54,10 +106,13 @@ func flush(f *os.File) error {
 	return err
 }
 
-// hole reports whether a part of a file takes no room on the disk, and so reads as zeros.
-func hole(f *os.File, offset, size int64) bool {
+// nextData returns where the first data at or after offset are. All before that is a hole, and reads as zeros.
+func nextData(f *os.File, offset int64) int64 {
 	next, err := unix.Seek(int(f.Fd()), offset, unix.SEEK_DATA)
-	return errors.Is(err, unix.ENXIO) || err == nil && next >= offset+size
+	if errors.Is(err, unix.ENXIO) {
+		return math.MaxInt64
+	}
+	return max(next, offset)
 }
 
 // Copy copies a file to an empty one, and leaves out the holes.
@@ -90,15 +145,7 @@ func Copy(to, from *os.File) error {
 var unsent = []string{"security.selinux", "system.nfs4_acl"}
 
 // extended returns the extended attributes of a file or directory.
-func extended(dir *os.Root, base string, mode fs.FileMode) (string, error) {
-	if !mode.IsRegular() && !mode.IsDir() {
-		return "", nil
-	}
-	f, err := dir.OpenFile(base, os.O_RDONLY|unix.O_NONBLOCK, 0)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
+func extended(f *os.File) (string, error) {
 	all, err := attributesOf(f)
 	if err != nil || len(all) == 0 {
 		return "", err

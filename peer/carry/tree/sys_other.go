@@ -10,7 +10,7 @@ import (
 
 // Only Linux has engines whose volumes a node can read.
 
-func identify(fs.FileInfo) (id uint64, e Entry, changed int64) { return 0, Entry{}, 0 }
+func statAt(*os.File, string, bool) (status, error) { return status{}, errors.ErrUnsupported }
 
 // Links returns how many names a file has.
 func Links(fs.FileInfo) int { return 1 }
@@ -22,9 +22,9 @@ func (s *Source) blind() bool { return true }
 
 func flush(*os.File) error { return errors.ErrUnsupported }
 
-func hole(*os.File, int64, int64) bool { return false }
+func nextData(_ *os.File, offset int64) int64 { return offset }
 
-func extended(*os.Root, string, fs.FileMode) (string, error) { return "", errors.ErrUnsupported }
+func extended(*os.File) (string, error) { return "", errors.ErrUnsupported }
 
 func extend(*os.File, string, Entry) error { return errors.ErrUnsupported }
 

@@ -8,6 +8,8 @@ import (
 	"path"
 	"path/filepath"
 	"strconv"
+
+	"github.com/exitae337/orchestergo/peer/carry/erase"
 )
 
 // The directories of a [Target].
@@ -16,7 +18,7 @@ const (
 	parkDir = "parked" // has files that are about to get another name
 )
 
-// Target is a copy. It is not safe for concurrent use.
+// Target is a copy that is not whole yet, which is why its steps may delete and overwrite. It is not safe for concurrent use.
 type Target struct {
 	root *os.Root
 	file *os.File // the last one that was written to, or nil
@@ -25,7 +27,7 @@ type Target struct {
 
 // OpenTarget opens the copy in the directory at root, and makes an empty one if there is none.
 func OpenTarget(root *os.Root) (*Target, error) {
-	if err := root.RemoveAll(parkDir); err != nil {
+	if err := erase.Tree(erase.Unfinished, root, parkDir); err != nil {
 		return nil, err
 	}
 	for _, dir := range []string{parkDir, Dir} {
@@ -58,7 +60,7 @@ func Look(root *os.Root) (State, error) {
 // Close must be called before the copy is used.
 func (t *Target) Close() error {
 	err := t.closeFile()
-	return errors.Join(err, t.root.RemoveAll(parkDir))
+	return errors.Join(err, erase.Tree(erase.Unfinished, t.root, parkDir))
 }
 
 func (t *Target) closeFile() error {
@@ -76,7 +78,7 @@ func (t *Target) Apply(s Step) error {
 		return fmt.Errorf("%.300q is not a name in a tree", s.Name+s.From)
 	}
 	if s.Do == Write {
-		return t.write(s)
+		return erase.Do(erase.Unfinished, s.Name, func() error { return t.write(s) })
 	}
 	if err := t.closeFile(); err != nil {
 		return err
@@ -84,19 +86,19 @@ func (t *Target) Apply(s Step) error {
 	name, parked := path.Join(Dir, s.Name), path.Join(parkDir, strconv.FormatUint(s.Entry.ID, 10))
 	switch s.Do {
 	case Remove:
-		return t.root.Remove(name)
+		return erase.File(erase.Unfinished, t.root, name)
 	case Park:
 		return t.root.Rename(name, parked)
 	case Unpark:
 		return t.root.Rename(parked, name)
 	case Forget:
-		return t.root.Remove(parked)
+		return erase.File(erase.Unfinished, t.root, parked)
 	case Make:
 		return t.make(name, s.Entry)
 	case Hard:
 		return t.root.Link(path.Join(Dir, s.From), name)
 	case Resize:
-		return t.resize(name, s.Entry.Size)
+		return erase.Do(erase.Unfinished, s.Name, func() error { return t.resize(name, s.Entry.Size) })
 	case Set:
 		return t.set(name, s.Entry)
 	}

@@ -4,10 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path"
-	"slices"
 	"syscall"
 
 	"github.com/cespare/xxhash/v2"
@@ -18,63 +16,42 @@ import (
 var errMoved = errors.New("the name stands for another file by now")
 
 // visitor is told of a name. Base is the name in dir.
-type visitor func(dir *os.Root, base, name string, info fs.FileInfo) error
+type visitor func(dir *directory, base, name string, st status) error
 
-// walk calls visit for each name in a tree, but for sockets: first for directories, and then for what is in them. Unless
+// walk calls visit for each name in a tree that a copy has: first for directories, and then for what is in them. Unless
 // still, programs may write to the tree, and names that vanish are left out.
 func walk(root *os.Root, still bool, visit visitor) error {
-	info, err := root.Lstat(".")
-	if err == nil {
-		err = visit(root, ".", ".", info)
-	}
+	top, err := openTop(root)
 	if err != nil {
 		return err
 	}
-	return walkBelow(root, ".", still, visit)
+	defer top.close()
+	return visitOne(top, ".", still, visit)
 }
 
-func walkBelow(dir *os.Root, at string, still bool, visit visitor) error {
-	names, err := namesIn(dir)
+func visitOne(dir *directory, base string, still bool, visit visitor) error {
+	st, err := dir.stat(base)
+	if err != nil || st.omitted() {
+		return err
+	}
+	if err := visit(dir, base, path.Join(dir.name, base), st); err != nil || !st.Mode.IsDir() || st.mount {
+		return err
+	}
+	below, err := dir.enter(base, st.id)
+	if err != nil {
+		return err
+	}
+	defer below.close()
+	names, err := below.list()
 	if err != nil {
 		return err
 	}
 	for _, base := range names {
-		err := visitOne(dir, base, path.Join(at, base), still, visit)
-		if err != nil && (still || !moved(err)) {
+		if err := visitOne(below, base, still, visit); err != nil && (still || !moved(err)) {
 			return err
 		}
 	}
 	return nil
-}
-
-func visitOne(dir *os.Root, base, name string, still bool, visit visitor) error {
-	info, err := dir.Lstat(base)
-	if err != nil || info.Mode()&fs.ModeSocket != 0 {
-		return err
-	}
-	if err := visit(dir, base, name, info); err != nil || !info.IsDir() {
-		return err
-	}
-	below, err := dir.OpenRoot(base)
-	if err != nil {
-		if now, fault := dir.Lstat(base); fault != nil || !now.IsDir() { // package os has an error of its own for that
-			err = errMoved
-		}
-		return err
-	}
-	defer below.Close()
-	return walkBelow(below, name, still, visit)
-}
-
-func namesIn(dir *os.Root) ([]string, error) {
-	f, err := dir.Open(".")
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	names, err := f.Readdirnames(-1)
-	slices.Sort(names)
-	return names, err
 }
 
 // moved reports whether a name has gone or is something else now. This is usual while programs write.
@@ -97,25 +74,30 @@ func Free(root *os.Root) int64 {
 }
 
 // Attributes returns what the tree at root has of a file, to which nobody writes, apart from its content and ID.
-func Attributes(root *os.Root, name string) (e Entry, err error) {
-	info, err := root.Lstat(name)
+func Attributes(root *os.Root, name string) (Entry, error) {
+	f, err := root.Open(path.Dir(name))
 	if err != nil {
-		return e, err
+		return Entry{}, err
 	}
-	_, e, _ = identify(info)
-	e.Extended, err = extended(root, name, info.Mode())
+	defer f.Close()
+	dir := &directory{file: f, name: path.Dir(name)}
+	st, err := dir.stat(path.Base(name))
+	if err != nil {
+		return Entry{}, err
+	}
+	e, err := dir.entry(path.Base(name), st)
+	e.ID, e.Link = 0, ""
 	return e, err
 }
 
 // Mark returns a text that is another one after any change below the root of the tree. It does not read the files.
 func Mark(root *os.Root) (string, error) {
 	sum := xxhash.New()
-	err := walk(root, true, func(_ *os.Root, _, name string, info fs.FileInfo) error {
-		id, _, changed := identify(info)
+	err := walk(root, true, func(_ *directory, _, name string, st status) error {
 		if name == "." {
-			changed = 0 // the tree can get another name
+			st.changed = 0 // the tree can get another name
 		}
-		b := binary.AppendVarint(binary.AppendUvarint([]byte(name+"\x00"), id), changed)
+		b := binary.AppendVarint(binary.AppendUvarint([]byte(name+"\x00"), st.inode), st.changed) // devices get other numbers at a boot
 		_, err := sum.Write(b)
 		return err
 	})

@@ -1,0 +1,62 @@
+package tree_test
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/exitae337/orchestergo/peer/carry/tree"
+	"github.com/exitae337/orchestergo/peer/carry/treetest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
+)
+
+func openRoot(t testing.TB, dir string) *os.Root {
+	t.Helper()
+	root, err := os.OpenRoot(dir)
+	testkit.Must(t, err)
+	t.Cleanup(func() { _ = root.Close() })
+	return root
+}
+
+// The mounts are of the file system that the tree is on, so that no device number gives them away.
+func TestNothingCrossesAMount(t *testing.T) {
+	p, other := newPair(t), t.TempDir()
+	testkit.Must(t, os.MkdirAll(filepath.Join(p.at, "a/archive"), 0o755))
+	for _, name := range []string{filepath.Join(p.at, "own"), filepath.Join(p.at, "single"), filepath.Join(other, "photo")} {
+		testkit.Write(t, name, []byte(name))
+	}
+	treetest.Bind(t, other, filepath.Join(p.at, "a/archive"))
+	treetest.Bind(t, filepath.Join(other, "photo"), filepath.Join(p.at, "single"))
+	root, want := openRoot(t, p.at), []string{".", "a", "a/archive", "own"}
+
+	p.round(true)
+	if got := slices.Sorted(maps.Keys(treetest.Describe(t, filepath.Join(p.copy, tree.Dir)))); !slices.Equal(got, want) {
+		t.Errorf("names of the copy: got %q, want %q", got, want)
+	}
+	if got := slices.Sorted(maps.Keys(checksums(t, p.at))); !slices.Equal(got, want) {
+		t.Errorf("names with checksums: got %q, want %q", got, want)
+	}
+	before, err := tree.Mark(root)
+	testkit.Must(t, err)
+	testkit.Write(t, filepath.Join(other, "photo"), []byte("changed"))
+	testkit.Write(t, filepath.Join(other, "new"), "")
+	if got, err := tree.Mark(root); got != before || err != nil {
+		t.Errorf("mark after changes beyond the mounts: got %s, %v, want %s", got, err, before)
+	}
+}
+
+// The root of a tree is a mount point, and covers another one, which the kernel still lists.
+func TestCoveredMountHidesNothing(t *testing.T) {
+	p, disk := newPair(t), t.TempDir()
+	for _, dir := range []string{p.at, disk} {
+		testkit.Must(t, os.Mkdir(filepath.Join(dir, "a"), 0o755))
+	}
+	testkit.Write(t, filepath.Join(disk, "a/file"), []byte("content"))
+	treetest.Bind(t, t.TempDir(), filepath.Join(p.at, "a"))
+	treetest.Bind(t, disk, p.at)
+	p.connect()
+	p.round(true)
+	p.equal()
+}
