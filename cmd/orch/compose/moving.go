@@ -41,6 +41,7 @@ func (m *maker) findMoving() {
 				m.refuse(at, "%s and %s, which is mounted too, lie in each other. With %s, mount only the outer one", dir, other, copiesKey)
 			case isMountPoint(dir):
 				m.refuse(at, "%s", mountPointText(dir))
+				fallthrough // or the service would also be refused for mounting a directory that does not move
 			default:
 				m.moving[dir] = api.NamedVolume(volumeOf(dir), dir)
 			}
