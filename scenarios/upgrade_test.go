@@ -18,10 +18,11 @@ import (
 	"github.com/exitae337/orchestergo/scenarios"
 )
 
-// The commits of the releases. Every later build works with their data, and with nodes of the second one.
+// The commits of the releases. Every later build works with their data, and with nodes of the second and third one.
 const (
 	firstRelease  = "a3dea1c"
 	secondRelease = "3bdc99b"
+	thirdRelease  = "585abb0" // the first with format 3, and with copies of volumes
 )
 
 // buildRelease builds the program of a release from the history of this repository. The test is
@@ -190,12 +191,22 @@ func olderClient(ctx context.Context, t *testing.T, first string, n *scenarios.N
 	remove(ctx, t, n, "db")
 }
 
-// TestUpgradeFromTheSecondRelease upgrades a cluster of the second release, one node after the other.
+// TestUpgrade upgrades a cluster of an earlier release, one node after the other.
 // All that its nodes have stored is there afterwards, the tasks are the same processes, and nodes of
 // both releases share the work meanwhile.
-func TestUpgradeFromTheSecondRelease(t *testing.T) {
+func TestUpgrade(t *testing.T) {
 	t.Parallel()
-	ctx, lab, upgrade := startOld(t, buildRelease(t, secondRelease))
+	for release, format := range map[string]int{secondRelease: api.FormatTwo, thirdRelease: api.FormatThree} {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			upgradeFrom(t, release, format)
+		})
+	}
+}
+
+// upgradeFrom is TestUpgrade for a release that knows jobs up to this format.
+func upgradeFrom(t *testing.T, release string, format int) {
+	ctx, lab, upgrade := startOld(t, buildRelease(t, release))
 	first, old := lab.Nodes()[0], lab.Nodes()[2]
 
 	web, each, once, eu := sleeper("web", 6), sleeper("each", 1), sleeper("once", 2), sleeper("eu", 2)
@@ -228,7 +239,9 @@ func TestUpgradeFromTheSecondRelease(t *testing.T) {
 	if here := on(ctx, t, first, "shared")[first.ID()]; here == 0 || here == 7 {
 		t.Errorf("the upgraded node has %d of 7 tasks that all can run, want some", here)
 	}
-	onlyUpgraded(ctx, t, lab, first)
+	if format < api.FormatThree {
+		onlyUpgraded(ctx, t, lab, first)
+	}
 	remove(ctx, t, first, "shared")
 	eventually(ctx, t, "shared is gone", 20*time.Second, func(ctx context.Context) error { return lab.CheckGone(ctx, "shared") })
 	upgrade(lab.Nodes()[1], specs)

@@ -19,7 +19,7 @@ const root = "../.."
 // if the checkout does not have the history of a release.
 func eachRelease(t *testing.T, test func(t *testing.T, file func(path string) []byte)) {
 	t.Helper()
-	for _, release := range []string{"a3dea1c", "3bdc99b"} {
+	for _, release := range []string{"a3dea1c", "3bdc99b", "585abb0"} {
 		t.Run(release, func(t *testing.T) {
 			test(t, func(path string) []byte {
 				show := exec.Command("git", "show", release+":"+path)

@@ -1,0 +1,168 @@
+package scenarios_test
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
+)
+
+// A copied is a lab in which each node has an engine of its own. The task db.0 has the volume data, and all other nodes have
+// copies. The test writes in place of the task.
+type copied struct {
+	*scenarios.Lab
+	t       *testing.T
+	ctx     context.Context
+	engines map[string]*dockertest.Second // by the name of the node
+}
+
+// startCopied starts the lab, and the task on its first node, with these files.
+func startCopied(t *testing.T, nodes int, cfg scenarios.LabConfig, every time.Duration, files map[string]string) *copied {
+	t.Helper()
+	c := &copied{t: t, engines: map[string]*dockertest.Second{}}
+	cfg.Engines = map[string]string{}
+	for i := range nodes {
+		name := fmt.Sprint("n", i+1)
+		c.engines[name] = secondEngine(t, dockertest.SecondConfig{})
+		cfg.Engines[name] = c.engines[name].Host()
+	}
+	c.ctx, c.Lab = startDocker(t, nodes, cfg)
+	home := c.Nodes()[0]
+	_, err := home.Service().CreateVolume(c.ctx, api.VolumeCreation{Name: "data"})
+	must(t, err)
+	c.write(home, files)
+	db := boxes(t, "db", 1)
+	db.Volumes = []api.Volume{{Type: "volume", Source: "data", Target: "/data"}}
+	db.Copies, db.CopyEvery = nodes-1, api.Duration(every)
+	place(c.ctx, t, c.Lab, home, db, engineTime)
+	return c
+}
+
+// dir returns where a node has the files of a volume.
+func (c *copied) dir(n *scenarios.Node, volume string) string {
+	c.t.Helper()
+	v, err := c.engines[n.Name].Client().VolumeInspect(c.ctx, volume)
+	must(c.t, err)
+	return v.Mountpoint
+}
+
+// files returns the contents of the files of a volume, by name.
+func (c *copied) files(n *scenarios.Node, volume string) map[string]string {
+	c.t.Helper()
+	dir, out := c.dir(n, volume), map[string]string{}
+	all, err := os.ReadDir(dir)
+	must(c.t, err)
+	for _, file := range all {
+		out[file.Name()] = testkit.Read(c.t, filepath.Join(dir, file.Name()))
+	}
+	return out
+}
+
+// write gives the volume these files and no others. It leaves alone those that are so already.
+func (c *copied) write(home *scenarios.Node, files map[string]string) {
+	c.t.Helper()
+	dir, before := c.dir(home, "data"), c.files(home, "data")
+	for name, content := range files {
+		if before[name] != content {
+			testkit.Write(c.t, filepath.Join(dir, name), content)
+		}
+		delete(before, name)
+	}
+	for name := range before {
+		must(c.t, os.Remove(filepath.Join(dir, name)))
+	}
+}
+
+// has checks the files of a volume.
+func (c *copied) has(n *scenarios.Node, volume string, want map[string]string) {
+	c.t.Helper()
+	if got := c.files(n, volume); !maps.Equal(got, want) {
+		c.t.Errorf("volume %s on %s has %.30q, want %.30q", volume, n.Name, got, want)
+	}
+}
+
+// awaitCopies waits until all copies show the present, and returns a moment that none is older than.
+func (c *copied) awaitCopies() time.Time {
+	c.t.Helper()
+	since := time.Now()
+	eventually(c.ctx, c.t, "all copies are up to date", 2*engineTime, func(ctx context.Context) error {
+		all, err := c.Nodes()[0].Service().Volume(ctx, "data")
+		current := 0
+		for _, v := range all {
+			if v.Copy && v.Shows != nil && v.Shows.After(since) {
+				current++
+			}
+		}
+		if err == nil && current < len(c.Nodes())-1 {
+			err = fmt.Errorf("there are %+v", all)
+		}
+		return err
+	})
+	return time.Now()
+}
+
+// TestDockerUpgradeWithCopies upgrades nodes of the third release one by one, while they have copies with a history. Copies go on
+// between both releases in both directions, a task moves between them, and each earlier moment can still be restored.
+func TestDockerUpgradeWithCopies(t *testing.T) {
+	t.Parallel()
+	release := buildRelease(t, thirdRelease)
+	var upgraded sync.Map
+	version := func(n int) map[string]string { // one file stays, one changes, and one comes and goes
+		return map[string]string{"large": strings.Repeat("stays ", 1<<19), "changes": fmt.Sprint("version ", n), fmt.Sprint("only-", n): "is deleted"}
+	}
+	c := startCopied(t, 3, scenarios.LabConfig{BinaryOf: func(node string) string {
+		if _, is := upgraded.Load(node); is {
+			return ""
+		}
+		return release
+	}}, 10*time.Second, version(0))
+	n1, n2, n3 := c.Nodes()[0], c.Nodes()[1], c.Nodes()[2]
+	types := typist(c.ctx, t, c.Lab, n2)
+	moments := []time.Time{c.awaitCopies()} // of each version
+	next := func(home *scenarios.Node) {
+		t.Helper()
+		c.write(home, version(len(moments)))
+		moments = append(moments, c.awaitCopies())
+	}
+	upgrade := func(n *scenarios.Node) {
+		t.Helper()
+		must(t, c.Terminate(c.ctx, n))
+		upgraded.Store(n.Name, true)
+		bringBack(c.ctx, t, c.Lab, n)
+	}
+	restores := func(n *scenarios.Node) {
+		t.Helper()
+		for i, at := range moments {
+			name := fmt.Sprintf("%s-%d-of-%d", n.Name, i, len(moments))
+			if _, err := n.Service().CreateVolume(c.ctx, api.VolumeCreation{Name: name, Node: n.Name, From: "data", At: &at}); err != nil {
+				t.Errorf("%s cannot restore version %d of %d: %v", n.Name, i, len(moments), err)
+				continue
+			}
+			c.has(n, name, version(i))
+		}
+	}
+	next(n1)
+
+	upgrade(n2)
+	restores(n2)
+	next(n1) // from the old release to the new one
+	upgrade(n1)
+	next(n1) // from the new release to the old one
+	restores(n3)
+
+	types(0, "move", "db.0", n3.Name)
+	c.has(n3, "data", version(len(moments)-1))
+	next(n3)
+	upgrade(n3)
+	restores(n2)
+}
