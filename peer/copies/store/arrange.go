@@ -1,16 +1,12 @@
 package store
 
 import (
-	"bufio"
-	"encoding/gob"
 	"errors"
-	"maps"
+	"io/fs"
 	"os"
-	"path"
 	"slices"
-	"strconv"
-	"time"
 
+	"github.com/exitae337/orchestergo/peer/carry/erase"
 	"github.com/exitae337/orchestergo/peer/carry/tree"
 )
 
@@ -20,74 +16,75 @@ const Tree = tree.Dir
 // Whole is the name of the tree after [Store.Detach].
 const Whole = "whole"
 
-// namesIn returns the names in a file of the copy.
-func (s *Store) namesIn(file string) (names map[string]tree.Entry, err error) {
-	f, err := s.root.Open(file)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	decode := gob.NewDecoder(bufio.NewReader(f))
-	var at time.Time
-	err = errors.Join(decode.Decode(&at), decode.Decode(&names))
-	return names, err
-}
-
 // Arrange makes the tree of the copy at Tree, as the volume had it. Its files are links to those of the copy, and no view has
-// them. What an earlier call has left is made anew.
+// them. What an earlier call has left is made anew. Damaged files are taken as they are, and missing ones are left out: see [Check].
 func (s *Store) Arrange() error {
-	names, err := s.namesIn(namesFile)
-	if err == nil {
-		err = s.root.RemoveAll(Tree)
-	}
-	for _, e := range names {
-		if err == nil && e.ID != 0 {
-			err = s.inOrder(func() error { return s.files.own(fileOf(e.ID)) })
-		}
-	}
+	x, err := openIndex(s.root, namesFile)
 	if err != nil {
 		return err
 	}
-	t, err := tree.OpenTarget(s.root)
+	defer x.close()
+	if err := erase.Tree(erase.Scratch, s.root, Tree); err != nil {
+		return err
+	}
+	err = x.eachFile(func(id uint64, _ file) error {
+		return s.withRoom(func() error { return s.files.own(fileOf(id)) })
+	})
 	if err != nil {
 		return err
 	}
-	return errors.Join(s.arrange(t, names), t.Close())
+	return s.link(x, s.root)
 }
 
-// arrange makes the tree of the copy in t.
-func (s *Store) arrange(t *tree.Target, names map[string]tree.Entry) error {
+// link makes the tree of an index at Tree in the directory to, with links to the files of the copy.
+func (s *Store) link(x *index, to *os.Root) error {
 	files, err := s.root.Open(filesDir)
 	if err != nil {
 		return err
 	}
 	defer files.Close()
-	sorted := slices.Sorted(maps.Keys(names))
-	for _, name := range sorted { // a directory comes before what is in it
-		if name == "." {
-			continue
+	return s.arrange(x, to, nil, func(t *tree.Target, name string, id uint64) error { return t.Link(files, formatID(id), name) })
+}
+
+// arrange makes the tree of an index at Tree in the directory to, with the names that only wants, or all if that is nil. Put
+// makes a regular file, which is left out if the error is fs.ErrNotExist.
+func (s *Store) arrange(x *index, to *os.Root, only func(string) bool, put func(t *tree.Target, name string, id uint64) error) error {
+	t, err := tree.OpenTarget(to)
+	if err != nil {
+		return err
+	}
+	var dirs []tree.Step // get their attributes last, when nothing changes in them any more
+	err = x.eachName(func(name string, e tree.Entry) error {
+		if only != nil && !only(name) {
+			return nil
 		}
-		e := names[name]
-		err := s.inOrder(func() error {
-			if e.ID == 0 {
-				return t.Apply(tree.Step{Do: tree.Make, Name: name, Entry: e})
+		set, err := tree.Step{Do: tree.Set, Name: name, Entry: e}, s.alive()
+		switch {
+		case err != nil:
+		case name == ".":
+			dirs = slices.Insert(dirs, 0, set)
+			return nil
+		case e.ID == 0:
+			err = t.Apply(tree.Step{Do: tree.Make, Name: name, Entry: e})
+		default:
+			if err = put(t, name, e.ID); errors.Is(err, fs.ErrNotExist) {
+				return nil
 			}
-			return t.Link(files, path.Base(fileOf(e.ID)), name)
-		})
+		}
 		if err != nil {
 			return err
 		}
-	}
-	for _, name := range slices.Backward(sorted) {
-		if err := t.Apply(tree.Step{Do: tree.Set, Name: name, Entry: names[name]}); err != nil {
-			return err
+		if e.Mode.IsDir() {
+			dirs = append(dirs, set)
+			return nil
 		}
+		return t.Apply(set)
+	})
+	for i := len(dirs) - 1; i >= 0 && err == nil; i-- {
+		err = t.Apply(dirs[i])
 	}
-	return nil
+	return errors.Join(err, t.Close())
 }
-
-// fileOf returns the name of a file in the copy.
-func fileOf(id uint64) string { return path.Join(filesDir, strconv.FormatUint(id, 10)) }
 
 // Detach gives the tree that Arrange has made the name [Whole], and removes the files of the copy, so that the tree alone has
 // them. The moment stays. From then on the copy cannot be brought up to date. Detach can be called again after an error.
@@ -97,7 +94,7 @@ func (s *Store) Detach() error {
 			return err
 		}
 	}
-	return s.inOrder(func() error { return s.root.RemoveAll(filesDir) })
+	return s.inOrder(s.remove(erase.Scratch, filesDir))
 }
 
 // Detached reports whether the tree is there, with all files.

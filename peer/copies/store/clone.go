@@ -3,13 +3,13 @@ package store
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path"
+	"strings"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/carry/tree"
+	"github.com/exitae337/orchestergo/peer/carry/erase"
 )
 
 // clonePause is the time between two tries to catch a copy while nothing changes it.
@@ -17,23 +17,20 @@ const clonePause = 50 * time.Millisecond
 
 // Clone makes the copy in the empty directory to equal to the one in the directory from, earlier moments included. Both lie
 // below above, on one disk. They share the data of their files until one of them changes these. Others may bring the copy at
-// from up to date meanwhile.
+// from up to date meanwhile. The error is ErrNoView if that is not whole.
 func Clone(ctx context.Context, above *os.Root, from, to string) error {
+	root, err := above.OpenRoot(from)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	c := cloner{above: above, root: root, from: from, to: to}
 	for {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		same, err := tryClone(above, from, to)
-		if same && err == nil {
-			return nil
-		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if same, err := c.try(); same || err != nil {
 			return err
-		}
-		for _, name := range []string{filesDir, pastDir, namesFile} {
-			if err := above.RemoveAll(path.Join(to, name)); err != nil {
-				return err
-			}
 		}
 		select {
 		case <-ctx.Done():
@@ -42,108 +39,105 @@ func Clone(ctx context.Context, above *os.Root, from, to string) error {
 	}
 }
 
-// tryClone reports whether nothing has changed meanwhile. Files of a copy only change between the time when a moment is sure and
-// the time when the copy shows it.
-func tryClone(above *os.Root, from, to string) (same bool, err error) {
-	root, err := above.OpenRoot(from)
+type cloner struct {
+	above, root *os.Root
+	from, to    string
+}
+
+// try reports whether nothing has changed meanwhile. Files of a copy only change between the time when a moment is sure and the
+// time when the copy shows it. What an earlier try has linked stays if it is still right, so each try is quicker than the first.
+func (c cloner) try() (same bool, err error) {
+	before, err := outline(c.root)
 	if err != nil {
 		return false, err
 	}
-	defer root.Close()
-	before, err := settled(root)
-	if err != nil || before.IsZero() {
+	if sure, err := exists(c.root, sureFile); err != nil || sure {
 		return false, err
 	}
-	if err := above.Link(path.Join(from, namesFile), path.Join(to, namesFile)); err != nil {
-		return false, err
+	if whole, err := exists(c.root, namesFile); err != nil || !whole {
+		return false, errors.Join(err, ErrNoView)
 	}
-	for _, name := range []string{pastDir, filesDir} {
-		if err := linkAll(above, path.Join(from, name), path.Join(to, name)); err != nil {
-			return false, err
-		}
+	if err := c.mirror("."); err != nil {
+		return false, unlessMissing(err)
 	}
-	after, err := settled(root)
-	return after.Equal(before), err
+	after, err := outline(c.root)
+	return after == before, err
 }
 
-// settled returns the moment that a copy shows, or zero if it is about to show another one.
-func settled(root *os.Root) (time.Time, error) {
-	if _, err := root.Lstat(sureFile); !errors.Is(err, fs.ErrNotExist) {
-		return time.Time{}, err
+// cloned reports whether a clone has a name of the copy.
+func cloned(name string) bool {
+	switch name {
+	case namesFile, filesDir, historyDir, legacyDir, damageDir:
+		return true
+	case draftFile, mergedFile:
+		return false
 	}
-	return moment(root, namesFile)
+	return strings.HasPrefix(name, basePrefix) || strings.Contains(name, "/")
 }
 
-// linkAll makes the directory to, with links to all files of the directory from.
-func linkAll(above *os.Root, from, to string) error {
-	dir, err := above.Open(from)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+// mirror gives a directory of the clone links to the files of that of the copy, and nothing else.
+func (c cloner) mirror(dir string) error {
+	from, to := path.Join(c.from, dir), path.Join(c.to, dir)
+	if err := c.above.MkdirAll(to, 0o700); err != nil {
+		return err
 	}
+	names, err := list(c.above, to)
 	if err != nil {
 		return err
 	}
-	defer dir.Close()
-	names, err := dir.Readdirnames(-1)
-	if err == nil {
-		err = above.Mkdir(to, 0o700)
-	}
-	if err != nil {
-		return err
-	}
+	has := map[string]bool{}
 	for _, name := range names {
-		if err := above.Link(path.Join(from, name), path.Join(to, name)); err != nil {
+		has[name] = true
+	}
+	entries, err := readDir(c.above, from)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		name := path.Join(dir, e.Name())
+		switch {
+		case !cloned(name):
+			continue
+		case e.IsDir():
+			err = c.mirror(name)
+		default:
+			err = c.link(name, has[e.Name()])
+		}
+		if err != nil {
+			return err
+		}
+		delete(has, e.Name())
+	}
+	for name := range has {
+		if err := erase.Tree(erase.Scratch, c.above, path.Join(to, name)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Rewind brings back an earlier moment, and forgets those after it, see [Past]. Afterwards the copy shares no file with others.
-// After an error, or if the node dies, it is of no use.
-func (s *Store) Rewind(to time.Time) error {
-	s.files.loose = true
-	names, err := s.namesIn(namesFile)
-	if err != nil {
-		return err
-	}
-	all, err := pastOf(s.root)
-	if err != nil {
-		return err
-	}
-	at, err := moment(s.root, namesFile)
-	for ; err == nil && at.After(to) && len(all) > 0; all = all[:len(all)-1] {
-		at = all[len(all)-1].at
-		err = s.back(at, names)
-	}
-	if err != nil {
-		return err
-	}
-	if !at.Equal(to) {
-		return fmt.Errorf("the copy does not have %s any more", to.Format(time.RFC3339))
-	}
-	for _, e := range names {
-		if e.ID != 0 {
-			if err := s.files.own(fileOf(e.ID)); err != nil {
-				return err
-			}
+func (c cloner) link(name string, linked bool) error {
+	from, to := path.Join(c.from, name), path.Join(c.to, name)
+	if linked {
+		a, err := c.above.Lstat(from)
+		if err != nil {
+			return err
+		}
+		if b, err := c.above.Lstat(to); err != nil || os.SameFile(a, b) {
+			return err
+		}
+		if err := erase.File(erase.Scratch, c.above, to); err != nil {
+			return err
 		}
 	}
-	return s.inOrder(s.files.close, func() error { return s.write(newFile, to, names) }, s.rename(newFile, namesFile))
+	return c.above.Link(from, to)
 }
 
-// back carries out the file of an earlier moment. Names are those of the next one, and then of that one.
-func (s *Store) back(at time.Time, names map[string]tree.Entry) error {
-	before := change{}
-	err := s.read(pastFile(at), &before, func(step tree.Step) error {
-		return s.inOrder(func() error { return s.files.do(step) })
-	})
-	for name, e := range before {
-		if e == (tree.Entry{}) {
-			delete(names, name)
-		} else {
-			names[name] = e
-		}
+func readDir(root *os.Root, name string) ([]fs.DirEntry, error) {
+	dir, err := root.Open(name)
+	if err != nil {
+		return nil, err
 	}
-	return err
+	defer dir.Close()
+	return dir.ReadDir(-1)
 }

@@ -3,29 +3,64 @@ package store
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
-	"path"
 	"strconv"
 
+	"github.com/exitae337/orchestergo/peer/carry/erase"
 	"github.com/exitae337/orchestergo/peer/carry/tree"
 )
+
+// manyFiles is from how many files on it is quicker to have the whole file system written to the disk.
+const manyFiles = 500
+
+// fileOf returns the name of a file in the copy.
+func fileOf(id uint64) string { return filesDir + "/" + formatID(id) }
+
+func formatID(id uint64) string { return strconv.FormatUint(id, 10) }
+
+func parseID(name string) (uint64, bool) {
+	id, err := strconv.ParseUint(name, 10, 64)
+	return id, err == nil && name[0] != '0'
+}
+
+// idOf returns the file that a step changes, or an error if a copy cannot carry out the step.
+func idOf(s tree.Step) (uint64, error) {
+	id, ok := parseID(s.Name)
+	switch {
+	case !ok:
+		return 0, fmt.Errorf("%.300q is not the name of a file in a copy", s.Name)
+	case s.Do != tree.Make && s.Do != tree.Remove && s.Do != tree.Resize && s.Do != tree.Write:
+		return 0, fmt.Errorf("this node does not know step %d of a copy", s.Do)
+	case min(s.Offset, s.Entry.Size) < 0 || max(s.Offset, s.Entry.Size) > mostSize/2:
+		return 0, fmt.Errorf("no file can have the size %d or the offset %d", s.Entry.Size, s.Offset)
+	case len(s.Name)+len(s.Data) > mostData:
+		return 0, errors.New("a step is too large")
+	}
+	return id, nil
+}
 
 // files carries out steps, each of which may have been carried out before.
 type files struct {
 	root *os.Root
 	file *os.File // the last one that was written to, or nil
-	name string   // of that file
+	id   uint64   // of that file
 
 	packer  tree.Packer
-	written map[string]bool // not on the disk yet
+	written map[uint64]bool // not on the disk yet; at most manyFiles
 	loose   bool            // nothing is lost if these files are
 }
 
-// sync waits until all that was written is on the disk. Other programs use the disk too, so it does not ask for their files.
+// sync waits until all that was written is on the disk. Other programs use the disk too, so it asks for their files only if the
+// copy has many.
 func (f *files) sync() error {
-	for name := range f.written {
-		if err := syncFile(f.root, path.Join(filesDir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if len(f.written) == manyFiles {
+		if err := tree.Sync(f.root); err != nil {
+			return err
+		}
+		clear(f.written)
+	}
+	for id := range f.written {
+		if err := unlessMissing(syncFile(f.root, fileOf(id))); err != nil {
 			return err
 		}
 	}
@@ -33,85 +68,96 @@ func (f *files) sync() error {
 	return syncFile(f.root, filesDir)
 }
 
-func syncFile(root *os.Root, name string) error {
-	f, err := root.Open(name)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
-}
-
 func (f *files) close() error {
 	if f.file == nil {
 		return nil
 	}
 	err := f.file.Close()
-	f.file, f.name = nil, ""
+	f.file, f.id = nil, 0
 	return err
 }
 
 // own sees to it that no other name shares a file with the copy, since that would see what is written.
 func (f *files) own(name string) error {
 	info, err := f.root.Lstat(name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
 	if err != nil || tree.Links(info) == 1 {
+		return unlessMissing(err)
+	}
+	if err := erase.File(erase.Scratch, f.root, ownFile); err != nil {
 		return err
 	}
-	from, err := f.root.Open(name)
-	if err != nil {
-		return err
+	if err := copyFile(f.root, ownFile, f.root, name, !f.loose); err != nil {
+		return errors.Join(err, erase.File(erase.Scratch, f.root, ownFile))
 	}
-	defer from.Close()
-	to, err := f.root.Create(ownFile)
-	if err != nil {
-		return err
-	}
-	err = tree.Copy(to, from)
-	if !f.loose && err == nil {
-		err = to.Sync()
-	}
-	if err = errors.Join(err, to.Close()); err != nil {
-		return err
-	}
-	return f.root.Rename(ownFile, name)
+	return erase.Do(erase.Scratch, name, func() error { return f.root.Rename(ownFile, name) })
 }
 
-func (f *files) do(s tree.Step) error {
-	if _, err := strconv.ParseUint(s.Name, 10, 64); err != nil {
-		return fmt.Errorf("%.300q is not the name of a file in a copy", s.Name)
+// copyFile makes a new file with the content and the holes of another one. If durable, it waits until that is on the disk.
+func copyFile(to *os.Root, as string, from *os.Root, name string, durable bool) error {
+	in, err := from.Open(name)
+	if err != nil {
+		return err
 	}
-	if f.name != s.Name || s.Do == tree.Remove {
+	defer in.Close()
+	out, err := to.OpenFile(as, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	if err = tree.Copy(out, in); err == nil && durable {
+		err = out.Sync()
+	}
+	return errors.Join(err, out.Close())
+}
+
+// do carries out a step. Why is the reason to give up what that replaces.
+func (f *files) do(why erase.Reason, s tree.Step) error {
+	id, err := idOf(s)
+	if err != nil {
+		return err
+	}
+	anew := s.Do == tree.Remove || s.Do == tree.Make || s.Do == tree.Resize && s.Entry.Size == 0
+	if f.id != id || anew {
 		if err := f.close(); err != nil {
 			return err
 		}
 	}
-	name := path.Join(filesDir, s.Name)
-	if s.Do == tree.Remove {
-		return remove(f.root, name)
-	}
-	if f.file == nil {
-		if err := f.own(name); err != nil {
+	if anew {
+		if err := erase.File(why, f.root, fileOf(id)); err != nil || s.Do == tree.Remove {
 			return err
 		}
-		file, err := f.root.OpenFile(name, os.O_WRONLY|os.O_CREATE, 0o600)
-		if err != nil {
-			return err
-		}
-		f.file, f.name, f.written[s.Name] = file, s.Name, true
 	}
-	switch s.Do {
-	case tree.Make:
-		return f.file.Truncate(0)
-	case tree.Resize:
-		return f.file.Truncate(s.Entry.Size)
-	case tree.Write:
-		s, err := f.packer.Unpack(s)
-		if err == nil {
-			_, err = f.file.WriteAt(s.Data, s.Offset)
-		}
+	if err := f.open(id); err != nil || anew {
 		return err
 	}
-	return fmt.Errorf("this node does not know step %d of a copy", s.Do)
+	if s, err = f.packer.Unpack(s); err != nil {
+		return unreadable(difference, err)
+	}
+	return erase.Do(why, s.Name, func() error {
+		if s.Do == tree.Resize {
+			return f.file.Truncate(s.Entry.Size)
+		}
+		_, err := f.file.WriteAt(s.Data, s.Offset)
+		return err
+	})
+}
+
+func (f *files) open(id uint64) error {
+	if f.file != nil {
+		return nil
+	}
+	if err := f.own(fileOf(id)); err != nil {
+		return err
+	}
+	file, err := f.root.OpenFile(fileOf(id), os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	if f.file, f.id = file, id; len(f.written) < manyFiles {
+		f.written[id] = true
+	}
+	return nil
+}
+
+func resizeStep(id uint64, size int64) tree.Step {
+	return tree.Step{Do: tree.Resize, Name: formatID(id), Entry: tree.Entry{Size: size}}
 }

@@ -1,270 +1,213 @@
 package store
 
 import (
-	"bufio"
-	"encoding/gob"
+	"cmp"
 	"errors"
-	"io"
+	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/carry/tree"
 )
 
-// A copy remembers earlier moments. Before a difference is carried out, what it is about to replace goes to a file in the
-// directory past. The name of that file is the moment that the copy shows until then, in ns since 1970. The file leads from
-// the next moment back to that one: a [change], and then steps. These can be carried out again, and also when files between the
-// two are missing or were left out.
-const pastDir = "past"
-
+// The history is a chain of records, each of which leads from a moment back to an earlier one. The name of a record has both, in
+// ns since 1970, so a missing record breaks the chain and cannot lead to a moment that never was.
 const (
-	leastPast = 1 << 30 // bytes that all earlier moments may take, also if the volume is smaller
-	fewPast   = 8       // so few moments are not merged any more to save room
+	historyDir = "history"
+	renamedDir = historyDir + "/files" // has a directory for a moment, with the files that were deleted after it
+	draftFile  = historyDir + "/draft" // the record for the difference that is prepared
+	mergedFile = historyDir + "/merged"
 )
 
-// change says how the names of a volume were at a moment, as far as they differ from those at the next one. The zero Entry
-// stands for a name that did not exist.
-type change map[string]tree.Entry
-
-// earlier is a moment that a copy remembers.
-type earlier struct {
-	at   time.Time
-	size int64 // of its file, in bytes
+// record is a file of the history.
+type record struct {
+	name     string
+	at, next int64 // it leads from next back to at
+	size     int64 // of its file, in bytes
+	legacy   bool  // it has the format of releases without checksums
+	damaged  bool
+	covered  bool // it was merged into another one, and is about to go
+	recordMeta
 }
 
-func pastFile(at time.Time) string { return path.Join(pastDir, strconv.FormatInt(at.UnixNano(), 10)) }
+func recordName(at, next int64) string { return fmt.Sprintf("%s/%d_%d", historyDir, at, next) }
 
-// pastOf lists the earlier moments of the copy at root, the oldest first.
-func pastOf(root *os.Root) (all []earlier, err error) {
-	dir, err := root.Open(pastDir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
+func renamedOf(at int64) string { return path.Join(renamedDir, strconv.FormatInt(at, 10)) }
+
+// markDamaged marks a record by taking away the permission to write. That needs no room, and reaches the history through a
+// [Clone] of it, too.
+func markDamaged(root *os.Root, name string) error { return root.Chmod(name, 0o400) }
+
+// recordsOf lists the records of a copy without reading them, the oldest first.
+func recordsOf(root *os.Root) (all []record, err error) {
+	names, err := list(root, historyDir)
 	if err != nil {
 		return nil, err
 	}
-	defer dir.Close()
-	infos, err := dir.Readdir(-1)
-	for _, info := range infos {
-		if ns, err := strconv.ParseInt(info.Name(), 10, 64); err == nil {
-			all = append(all, earlier{time.Unix(0, ns).UTC(), info.Size()})
+	for _, name := range names {
+		r := record{name: path.Join(historyDir, name)}
+		name, r.legacy = strings.CutSuffix(name, legacySuffix)
+		at, next, _ := strings.Cut(name, "_")
+		var bad [2]error
+		r.at, bad[0] = strconv.ParseInt(at, 10, 64)
+		r.next, bad[1] = strconv.ParseInt(next, 10, 64)
+		if bad[0] == nil && bad[1] == nil {
+			all = append(all, r)
 		}
 	}
-	slices.SortFunc(all, func(a, b earlier) int { return a.at.Compare(b.at) })
+	if all, err = withLegacy(root, all); err != nil {
+		return nil, err
+	}
+	slices.SortFunc(all, func(a, b record) int {
+		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(b.next, a.next), cmp.Compare(bit(a.legacy), bit(b.legacy)))
+	})
+	for i, cover := 1, 0; i < len(all); i++ {
+		if all[i].covered = all[i].next <= all[cover].next; !all[i].covered {
+			cover = i
+		}
+	}
+	return all, nil
+}
+
+// historyOf is like recordsOf, with what the records say of themselves. Known has that by name, and is brought up to date.
+func historyOf(root *os.Root, known map[string]recordMeta) (all []record, err error) {
+	for {
+		if all, err = recordsOf(root); err != nil {
+			return nil, err
+		}
+		for i := 0; i < len(all) && err == nil; i++ {
+			err = all[i].describe(root, known)
+		}
+		if !errors.Is(err, fs.ErrNotExist) { // else somebody thins the history
+			break
+		}
+	}
+	if len(known) > 2*len(all) {
+		clear(known)
+	}
 	return all, err
 }
 
+func (r *record) describe(root *os.Root, known map[string]recordMeta) error {
+	info, err := root.Lstat(r.name)
+	if err != nil {
+		return err
+	}
+	r.size, r.damaged = info.Size(), info.Mode()&0o200 == 0
+	var ok bool
+	if r.recordMeta, ok = known[r.name]; ok || r.legacy {
+		return nil
+	}
+	err = readNote(root, r.name, &r.recordMeta)
+	if errors.Is(err, ErrDamaged) || err == nil && (r.At != r.at || r.Next != r.next) || !info.Mode().IsRegular() {
+		r.damaged, r.recordMeta = true, recordMeta{}
+		return nil
+	}
+	if err == nil {
+		known[r.name] = r.recordMeta
+	}
+	return err
+}
+
+// chain returns the records that lead back from a moment without a gap, the oldest first. Unless hopeful, it ends before a
+// damaged one.
+func chain(all []record, from int64, hopeful bool) (out []record) {
+	for _, r := range slices.Backward(all) {
+		if r.covered || r.next != from {
+			continue
+		}
+		if r.damaged && !hopeful {
+			break
+		}
+		out, from = append(out, r), r.at
+	}
+	slices.Reverse(out)
+	return out
+}
+
 // Past returns the moments that [Store.Rewind] can bring back, the oldest first. The last one is what the copy shows.
+//
+// It leaves out moments that need a part of the history that is known to be damaged or missing. Damage of the copy itself does
+// not count, since the home repairs that.
 func Past(root *os.Root) (moments []time.Time, err error) {
+	for {
+		before, err := outline(root)
+		if err != nil {
+			return nil, err
+		}
+		moments, fault := past(root)
+		if after, err := outline(root); err != nil || after == before {
+			return moments, errors.Join(fault, err)
+		}
+	}
+}
+
+// outline returns a text that is another one after the copy or its history has changed.
+func outline(root *os.Root) (string, error) {
+	s, err := stampOf(root)
+	if err != nil {
+		return "", err
+	}
+	all, err := recordsOf(root)
+	var b strings.Builder
+	for _, r := range all {
+		b.WriteString(r.name)
+	}
+	return fmt.Sprint(s, b.String()), err
+}
+
+func past(root *os.Root) ([]time.Time, error) {
 	at, err := moment(root, namesFile)
 	if err != nil || at.IsZero() {
 		return nil, err
 	}
-	all, err := pastOf(root)
-	for _, e := range all {
-		if e.at.Before(at) {
-			moments = append(moments, e.at)
-		}
-	}
-	return append(moments, at), err
-}
-
-// remember writes down what the difference that is sure is about to replace. If this fails, nothing leads back to earlier
-// moments any more.
-func (s *Store) remember() error {
-	at, err := moment(s.root, namesFile)
-	if err != nil || at.IsZero() {
-		return err
-	}
-	if _, err := s.root.Lstat(pastFile(at)); err == nil { // and a part of the difference may have been carried out
-		return nil
-	}
-	before, err := s.namesIn(namesFile)
+	all, err := historyOf(root, map[string]recordMeta{})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if s.most, err = s.mostPast(before); err != nil {
-		return err
-	}
-	return s.record(at, s.most, func(r *recorder) error { return s.replaced(r, before) })
-}
-
-// orForget forgets all earlier moments if what keeps them fails, for instance because the disk is full. What the copy shows
-// matters more.
-func (s *Store) orForget(keep func() error) func() error {
-	return func() error {
-		err := keep()
-		if err != nil && s.alive() == nil {
-			return s.root.RemoveAll(pastDir)
+	moments, gaps := []time.Time{at}, damage{}
+	for _, r := range slices.Backward(chain(all, at.UnixNano(), false)) {
+		if gaps, err = r.lacks(root, gaps); errors.Is(err, ErrDamaged) {
+			break
+		} else if err != nil {
+			return nil, err
 		}
-		return err
+		if len(gaps) == 0 {
+			moments = append(moments, time.Unix(0, r.at).UTC())
+		}
 	}
+	slices.Reverse(moments)
+	return moments, nil
 }
 
-// replaced has r write down all that the difference replaces.
-func (s *Store) replaced(r *recorder, before map[string]tree.Entry) error {
-	after, err := s.namesIn(sureFile)
+// lacks returns the blocks that the moment of a record lacks, given those that the next one lacks.
+func (r record) lacks(root *os.Root, later damage) (damage, error) {
+	if r.legacy || len(later) == 0 && r.Renamed == 0 {
+		gaps := maps.Clone(later)
+		gaps.join(r.Gaps)
+		return gaps, nil
+	}
+	var t tables
+	defer t.close()
+	if err := t.open(root, r.name, nil); err != nil {
+		return nil, err
+	}
+	gaps, err := carry(t.Stack, r.Gaps, later)
 	if err != nil {
+		return nil, err
+	}
+	return gaps, eachUndo(t.Stack, func(id uint64, u undo) error {
+		if !u.renamed || u.flawed {
+			return nil
+		}
+		has, err := sizeOf(root, u.file(id))
+		if has != u.fileSize {
+			gaps.join(damage{id: {{0, max(1, u.left)}}})
+		}
 		return err
-	}
-	names := change{}
-	for name, e := range before {
-		if after[name] != e {
-			names[name] = e
-		}
-	}
-	for name := range after {
-		if _, ok := before[name]; !ok {
-			names[name] = tree.Entry{}
-		}
-	}
-	if err := gob.NewEncoder(r.out).Encode(names); err != nil {
-		return err
-	}
-	old := &replacing{root: s.root, to: r}
-	defer old.close()
-	return s.read(difference, nil, old.keep)
-}
-
-// replacing reads what steps are about to replace.
-type replacing struct {
-	root *os.Root
-	to   *recorder
-	name string   // of the file of the last step
-	file *os.File // nil if the copy does not have it
-	data [unit]byte
-}
-
-func (o *replacing) close() {
-	if o.file != nil {
-		_ = o.file.Close() // it was only read
-	}
-	o.name, o.file = "", nil
-}
-
-// open goes on to another file, and writes down its size.
-func (o *replacing) open(name string) (err error) {
-	o.close()
-	size := int64(-1)
-	if o.file, err = o.root.Open(path.Join(filesDir, name)); err == nil {
-		size, err = o.file.Seek(0, io.SeekEnd)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	o.name = name
-	_, err = o.to.file(name, size)
-	return err
-}
-
-// keep writes down what a step is about to replace.
-func (o *replacing) keep(step tree.Step) error {
-	if step.Name != o.name {
-		if err := o.open(step.Name); err != nil {
-			return err
-		}
-	}
-	f := o.to.files[step.Name]
-	from, to := int64(0), f.size
-	switch step.Do {
-	case tree.Resize:
-		from = step.Entry.Size
-	case tree.Write:
-		from, to = step.Offset, min(to, step.Offset+step.Len())
-	}
-	for at := from - from%unit; at < to; at += unit {
-		if f.has(at) {
-			continue
-		}
-		n, err := o.file.ReadAt(o.data[:], at)
-		if err != nil && !errors.Is(err, io.EOF) {
-			return err
-		}
-		if err := o.to.write(f, tree.Step{Do: tree.Write, Name: step.Name, Offset: at, Data: o.data[:n]}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// record makes the file of an earlier moment, of at most so many bytes.
-func (s *Store) record(at time.Time, room int64, write func(*recorder) error) error {
-	if err := s.root.Mkdir(pastDir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	name := path.Join(pastDir, newFile)
-	f, err := s.root.Create(name)
-	if err != nil {
-		return err
-	}
-	buffer := bufio.NewWriterSize(f, 256<<10)
-	r := &recorder{out: buffer, room: room, files: map[string]*recorded{}, alive: s.alive}
-	if err := errors.Join(write(r), buffer.Flush(), f.Sync(), f.Close()); err != nil {
-		return errors.Join(err, s.root.Remove(name))
-	}
-	return s.inOrder(s.rename(name, pastFile(at)), func() error { return syncFile(s.root, pastDir) })
-}
-
-// unit is what a recorder writes down at once, in bytes.
-const unit = 8 << 10
-
-// recorder writes down how files were. What it is told first of a part counts.
-type recorder struct {
-	out    *bufio.Writer
-	room   int64 // for further bytes
-	files  map[string]*recorded
-	alive  func() error
-	packer tree.Packer
-}
-
-// recorded is what a recorder has of a file.
-type recorded struct {
-	size   int64    // negative if the file did not exist
-	blocks []uint64 // a bit for each unit
-}
-
-func (f *recorded) has(offset int64) bool {
-	at := offset / unit
-	return at/64 < int64(len(f.blocks)) && f.blocks[at/64]&(1<<(at%64)) != 0
-}
-
-// file says which size a file had. Negative means that it did not exist.
-func (r *recorder) file(name string, size int64) (*recorded, error) {
-	if f := r.files[name]; f != nil {
-		return f, nil
-	}
-	f := &recorded{size: size}
-	r.files[name] = f
-	step := tree.Step{Do: tree.Resize, Name: name, Entry: tree.Entry{Size: size}}
-	if size < 0 {
-		step = tree.Step{Do: tree.Remove, Name: name}
-	}
-	return f, writeStep(r.out, step)
-}
-
-// write writes down a unit of a file, unless r has it.
-func (r *recorder) write(f *recorded, step tree.Step) error {
-	if step.Offset >= f.size || f.has(step.Offset) {
-		return nil
-	}
-	at := step.Offset / unit
-	f.blocks = append(f.blocks, make([]uint64, max(0, at/64+1-int64(len(f.blocks))))...)
-	f.blocks[at/64] |= 1 << (at % 64)
-	if left := f.size - step.Offset; step.Len() > left { // the file has grown since
-		whole, err := new(tree.Packer).Unpack(step)
-		if err != nil {
-			return err
-		}
-		step = whole
-		step.Data = step.Data[:left]
-	}
-	step = r.packer.Pack(step)
-	if r.room -= int64(len(step.Data)); r.room < 0 {
-		return errors.New("earlier moments would take too much room")
-	}
-	return errors.Join(r.alive(), writeStep(r.out, step))
+	})
 }

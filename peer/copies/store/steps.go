@@ -3,11 +3,9 @@ package store
 import (
 	"bufio"
 	"encoding/binary"
-	"encoding/gob"
 	"errors"
-	"fmt"
 	"io"
-	"io/fs"
+	"os"
 
 	"github.com/exitae337/orchestergo/peer/carry/tree"
 )
@@ -54,33 +52,31 @@ func readStep(in *bufio.Reader, buf []byte) (s tree.Step, err error) {
 	return tree.Step{Do: tree.Do(head[0]), Offset: head[1], Entry: tree.Entry{Size: head[2]}, Packed: int(head[3]), Name: string(buf[:name]), Data: buf[name : name+data]}, nil
 }
 
-// read decodes a file of the copy: first what head points to, unless that is nil, and then steps. The data of a step is only
-// valid until do returns. It is no error if there is no such file.
-func (s *Store) read(name string, head any, do func(tree.Step) error) error {
-	f, err := s.root.Open(name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
+// readSteps calls do with the steps of the difference, if there is one. The data of a step are only valid until do returns.
+func readSteps(root *os.Root, do func(tree.Step) error) error {
+	f, err := root.Open(difference)
 	if err != nil {
-		return err
+		return unlessMissing(err)
 	}
 	defer f.Close()
-	in := bufio.NewReaderSize(f, 256<<10)
-	if head != nil {
-		if err := gob.NewDecoder(in).Decode(head); err != nil { // it reads no further, since in is buffered
-			return fmt.Errorf("%s cannot be read: %w", name, err)
-		}
-	}
-	for buf := make([]byte, mostData); do != nil; {
+	return eachStep(difference, bufio.NewReaderSize(f, bufferSize), do)
+}
+
+// eachStep calls do with the steps up to the end of the file of that name.
+func eachStep(name string, in *bufio.Reader, do func(tree.Step) error) error {
+	for buf := make([]byte, mostData); ; {
 		step, err := readStep(in, buf)
 		if errors.Is(err, io.EOF) {
 			return nil
-		} else if err != nil {
-			return fmt.Errorf("%s cannot be read: %w", name, err)
+		}
+		if err == nil {
+			_, err = idOf(step)
+		}
+		if err != nil {
+			return unreadable(name, err)
 		}
 		if err := do(step); err != nil {
 			return err
 		}
 	}
-	return nil
 }

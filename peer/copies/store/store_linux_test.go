@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/carry/tree"
@@ -16,6 +17,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/copies/store"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
+
+const day = 24 * time.Hour
 
 var errKilled = errors.New("killed")
 
@@ -219,37 +222,40 @@ func (p *pair) checkPast(states map[int64]string) (all []time.Time) {
 
 // TestPast changes two volumes for ten days. Their copies remember the moments that they should, as the volumes were then.
 func TestPast(t *testing.T) {
-	p, rng := newPair(t), rand.New(rand.NewPCG(1, 2))
-	at, states := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC), map[int64]string{}
-	var all []time.Time
-	for end := at.Add(10 * 24 * time.Hour); at.Before(end); {
-		step := 10 * time.Hour
-		if left := end.Sub(at); left < 2*time.Hour {
-			step = 10 * time.Minute
-		} else if left < 27*time.Hour {
-			step = time.Hour
+	synctest.Test(t, func(t *testing.T) {
+		p, rng := newPair(t), rand.New(rand.NewPCG(1, 2))
+		began, states := time.Now().UTC(), map[int64]string{}
+		var all []time.Time
+		for end := began.Add(10 * day); ; {
+			for range 1 + rng.IntN(5) {
+				treetest.Meddle(p.at[rng.IntN(2)], rng)
+			}
+			at := time.Now().UTC()
+			states[at.Unix()] = describe(t, p.at[0]) + describe(t, p.at[1])
+			testkit.Must(t, p.send(at))
+			if all = append(all, at); at.After(end) {
+				break
+			}
+			step := 10 * time.Hour
+			if left := end.Sub(at); left < 2*time.Hour {
+				step = 10 * time.Minute
+			} else if left < 27*time.Hour {
+				step = time.Hour
+			}
+			time.Sleep(step/2 + time.Duration(rng.Int64N(int64(step/2))))
 		}
-		at = at.Add(step/2 + time.Duration(rng.Int64N(int64(step/2))))
-		for range 1 + rng.IntN(5) {
-			treetest.Meddle(p.at[rng.IntN(2)], rng)
+		p.close()
+		got, now := p.checkPast(states), time.Now()
+		for i, at := range all[:len(all)-1] {
+			next := all[i+1]
+			age := now.Sub(next)
+			want := age < time.Hour || age < 25*time.Hour && next.Hour() != at.Hour() || age < 8*day && next.Day() != at.Day()
+			if has := slices.Contains(got, at); want && !has || has && age >= 8*day {
+				t.Errorf("the moment %v was replaced %v ago, and is remembered: %v", at, age, has)
+			}
 		}
-		states[at.Unix()] = describe(t, p.at[0]) + describe(t, p.at[1])
-		testkit.Must(t, p.send(at))
-		all = append(all, at)
-	}
-	p.close()
-	got := p.checkPast(states)
-	var want []time.Time
-	for i, m := range all {
-		next, age := at, at.Sub(m)
-		if i+1 < len(all) {
-			next = all[i+1]
+		if len(got) >= len(all)*9/10 {
+			t.Errorf("the copies remember %d of %d moments", len(got), len(all))
 		}
-		if !m.Before(at.Truncate(time.Hour).Add(-time.Hour)) || age < 25*time.Hour && next.Hour() != m.Hour() || age < 8*24*time.Hour && next.Day() != m.Day() {
-			want = append(want, m)
-		}
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("after ten days, at %v, the copies remember %v, want %v", at, got, want)
-	}
+	})
 }

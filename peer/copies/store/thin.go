@@ -1,144 +1,324 @@
 package store
 
 import (
-	"encoding/gob"
-	"maps"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"math"
 	"slices"
+	"syscall"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/carry/tree"
+	"github.com/exitae337/orchestergo/peer/carry/erase"
+	"github.com/exitae337/orchestergo/peer/copies/store/retain"
 )
 
-// How long a copy remembers how many moments.
-const (
-	hourly = 25 * time.Hour     // the last of each hour
-	daily  = 8 * 24 * time.Hour // the last of each day
+const ledgerFile = "ledger"
+
+// idleThinning is how often the history of a volume that does not change is looked at.
+const idleThinning = time.Minute
+
+// The monotonic clock of this process tells how much time has passed. No clock can tell that of the time between two processes.
+var (
+	process = rand.Text()
+	started = time.Now()
 )
 
-// kept returns which earlier moments to keep when a copy shows now: all of this hour and the one before, the last of each hour
-// for a day, and the last of each day for a week. All begins with the oldest.
-func kept(all []time.Time, now time.Time) (keep []time.Time) {
-	for i, at := range all {
-		next, age, span := now, now.Sub(at), 24*time.Hour
-		if i+1 < len(all) {
-			next = all[i+1]
-		}
-		if age < hourly {
-			span = time.Hour
-		}
-		recent := now.Truncate(time.Hour).Sub(at) <= time.Hour
-		if recent || age < daily && !next.Truncate(span).Equal(at.Truncate(span)) {
-			keep = append(keep, at)
-		}
-	}
-	return keep
+// ledger is a [retain.Ledger] on the disk.
+type ledger struct {
+	retain.Ledger
+	Process string        // that wrote it
+	Uptime  time.Duration // of that process, then
+	// Undated is the time on the clock that counts for moments which a release without a ledger has replaced.
+	Undated *time.Duration `json:",omitempty"`
 }
 
-// thin forgets earlier moments that are too many, or take too much room.
-func (s *Store) thin() error {
-	now, err := moment(s.root, namesFile)
+// ledger reads the ledger, and puts its clock forward. One that is missing or damaged begins anew, and learns from the records.
+func (s *Store) ledger() (*ledger, error) {
+	l := &ledger{}
+	if err := readNote(s.root, ledgerFile, l); errors.Is(err, ErrDamaged) {
+		l = &ledger{}
+	} else if unlessMissing(err) != nil {
+		return nil, err
+	}
+	uptime := time.Since(started)
+	if l.Process == process {
+		l.Clock += max(0, uptime-l.Uptime)
+	}
+	if l.Process == "" {
+		all, err := historyOf(s.root, map[string]recordMeta{})
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range all {
+			l.Clock = max(l.Clock, r.Clock)
+		}
+	}
+	l.Process, l.Uptime = process, uptime
+	return l, nil
+}
+
+// shelf is the history of a copy, as thinning sees it.
+type shelf struct {
+	*ledger
+	usable []record // the chain that leads back from the newest moment, the oldest first
+	broken []record // all others, likewise
+}
+
+// shelf finishes a merge that was interrupted, and returns the history.
+func (s *Store) shelf(l *ledger) (*shelf, error) {
+	if s.metas == nil {
+		s.metas = map[string]recordMeta{}
+	}
+	all, err := historyOf(s.root, s.metas)
+	if err == nil {
+		err = s.dropCovered(all)
+	}
+	if err != nil {
+		return nil, err
+	}
+	all = slices.DeleteFunc(all, func(r record) bool { return r.covered })
+	l.date(all)
+	shown, err := soundMoment(s.root, namesFile)
+	if err != nil {
+		return nil, err
+	}
+	newest := shown.UnixNano()
+	if n := len(all); n > 0 && all[n-1].at == newest { // its difference is being carried out
+		newest = all[n-1].next
+	}
+	h := &shelf{ledger: l, usable: chain(all, newest, false)}
+	for i, n := 0, 0; i < len(all); i++ {
+		if n < len(h.usable) && h.usable[n].name == all[i].name {
+			n++
+		} else {
+			h.broken = append(h.broken, all[i])
+		}
+	}
+	return h, nil
+}
+
+// date has the ledger take note of new records, and gives a time to those that do not tell theirs: rather too late than too early.
+func (l *ledger) date(all []record) {
+	for i, r := range all {
+		if all[i].Undated = r.Undated || r.legacy; !all[i].Undated && r.Next != 0 {
+			l.Note(r.Turn)
+		}
+	}
+	if !slices.ContainsFunc(all, func(r record) bool { return r.Undated }) {
+		l.Undated = nil
+	} else if l.Undated == nil {
+		l.Undated = new(l.Clock)
+	}
+	later := l.Clock
+	for i, r := range slices.Backward(all) {
+		if r.Undated {
+			all[i].Clock = *l.Undated
+		} else if r.Next == 0 {
+			all[i].Clock = later
+		}
+		later = all[i].Clock
+	}
+}
+
+func (h *shelf) moments() (all []retain.Moment) {
+	for _, r := range h.usable {
+		all = append(all, retain.Moment{At: r.at, Clock: r.Clock, Pinned: r.Undated})
+	}
+	return all
+}
+
+// bytes returns the room that the history takes.
+func (h *shelf) bytes() (copied, renamed int64) {
+	for _, r := range slices.Concat(h.broken, h.usable) {
+		copied, renamed = copied+r.size, renamed+r.Renamed
+	}
+	return copied, renamed
+}
+
+func (s *Store) thinIdle() error {
+	if !s.thinned.IsZero() && time.Since(s.thinned) < idleThinning {
+		return nil
+	}
+	return s.thin(true)
+}
+
+// thin forgets the earlier moments that are too old, too many, or take too much room. Still says that the volume has not changed.
+func (s *Store) thin(still bool) error {
+	s.thinned = time.Now()
+	l, err := s.ledger()
 	if err != nil {
 		return err
 	}
-	for {
-		all, err := pastOf(s.root)
-		if err != nil || len(all) == 0 {
+	if _, err := s.shelf(l); err != nil {
+		return err
+	}
+	if still {
+		l.Still()
+	}
+	if err := s.withRoom(func() error { return writeNote(s.root, ledgerFile+tempSuffix, ledgerFile, l) }); err != nil {
+		return err
+	}
+	h, err := s.shelf(l)
+	if err != nil {
+		return err
+	}
+	if err := s.thinByTime(h); err != nil && !isFull(err) { // a merge can wait for room
+		return err
+	}
+	return s.spare("The history has outgrown its room", func(h *shelf) bool {
+		copied, renamed := h.bytes()
+		return h.Fits(copied, renamed, s.free())
+	})
+}
+
+func (s *Store) thinByTime(h *shelf) error {
+	for _, r := range h.broken {
+		if !h.Expired(r.Clock) {
+			break
+		}
+		if err := s.drop(r); err != nil {
 			return err
 		}
-		var moments []time.Time
-		var size int64
-		for _, e := range all {
-			moments, size = append(moments, e.at), size+e.size
-		}
-		keep := kept(moments, now)
-		if len(keep) == len(all) {
-			switch {
-			case size <= s.most || s.most == 0:
-				return nil
-			case len(all) > fewPast: // every other one
-				keep = slices.DeleteFunc(keep, func(at time.Time) bool { return slices.Index(moments, at)%2 == 1 })
-			default:
-				keep = keep[1:]
+	}
+	return s.keepOnly(h, h.Keep(h.moments()))
+}
+
+// keepOnly forgets all usable moments but some. What leads back to one that goes is added to the record of the one before it.
+// It stops without an error at a record that turns out to be damaged, and is marked then.
+func (s *Store) keepOnly(h *shelf, keep []bool) error {
+	for first, end := 0, 1; first < len(keep); first, end = end, end+1 {
+		if !keep[first] {
+			if err := s.drop(h.usable[first]); err != nil {
+				return err
 			}
+			continue
 		}
-		if err := s.keepOnly(moments, keep); err != nil {
-			return err
-		}
-	}
-}
-
-// mostPast returns how many bytes all earlier moments may take: as many as the volume with these names, and half of what is
-// free on the disk.
-func (s *Store) mostPast(names map[string]tree.Entry) (int64, error) {
-	size, room := int64(0), tree.Free(s.root)
-	for _, e := range names {
-		size += e.Size
-	}
-	all, err := pastOf(s.root)
-	for _, e := range all {
-		room += e.size
-	}
-	return min(max(size, leastPast), room/2), err
-}
-
-// keepOnly forgets all earlier moments but some. What leads back to one that goes is added to the file of the one before it.
-func (s *Store) keepOnly(all, keep []time.Time) error {
-	for first := 0; first < len(all); {
-		end := first + 1
-		for end < len(all) && !slices.Contains(keep, all[end]) {
+		for end < len(keep) && !keep[end] {
 			end++
 		}
-		if slices.Contains(keep, all[first]) {
-			if err := s.merge(all[first:end]); err != nil {
-				return err
-			}
-			first++
+		if end == first+1 {
+			continue
 		}
-		for _, at := range all[first:end] {
-			if err := s.inOrder(s.remove(pastFile(at))); err != nil {
-				return err
-			}
+		if err := s.merge(h.usable[first:end]); errors.Is(err, ErrDamaged) {
+			return s.alive()
+		} else if err != nil {
+			return err
 		}
-		first = end
+		all, err := recordsOf(s.root)
+		if err == nil {
+			err = s.dropCovered(all)
+		}
+		if err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-// merge has the file of the first moment lead back from the one after the last.
-func (s *Store) merge(group []time.Time) error {
-	if len(group) == 1 {
-		return nil
+// drop removes a record that no usable one comes before, with its files.
+func (s *Store) drop(r record) error {
+	all, err := recordsOf(s.root)
+	if err != nil {
+		return err
 	}
-	names := change{}
-	for _, at := range slices.Backward(group) {
-		var older change
-		if err := s.read(pastFile(at), &older, nil); err != nil {
+	first := r.at
+	if len(all) > 0 && all[0].name == r.name { // also files whose record was lost
+		first = math.MinInt64
+	}
+	moments, err := s.renamedIn(first, r.next)
+	if err != nil {
+		return err
+	}
+	if len(moments) > 0 { // so that Past does not list it while its files go
+		if err := s.inOrder(func() error { return markDamaged(s.root, r.name) }, s.sync(r.name)); err != nil {
 			return err
 		}
-		maps.Copy(names, older)
 	}
-	return s.record(group[0], 1<<62, func(r *recorder) error {
-		if err := gob.NewEncoder(r.out).Encode(names); err != nil {
+	for _, at := range moments {
+		if err := s.inOrder(s.remove(erase.Thinned, renamedOf(at))); err != nil {
 			return err
 		}
-		for _, at := range group {
-			if err := s.read(pastFile(at), new(change), r.step); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	}
+	return s.inOrder(s.remove(erase.Thinned, r.name))
 }
 
-// step adds a step of another file.
-func (r *recorder) step(step tree.Step) error {
-	switch step.Do {
-	case tree.Remove:
-		_, err := r.file(step.Name, -1)
-		return err
-	case tree.Resize:
-		_, err := r.file(step.Name, step.Entry.Size)
+// spare gives up earlier moments before their time, until enough says so or none is left. It tells of that, beginning with why.
+func (s *Store) spare(why string, enough func(*shelf) bool) error {
+	l, err := s.ledger()
+	if err != nil {
 		return err
 	}
-	return r.write(r.files[step.Name], step)
+	had, has := -1, 0
+	defer func() {
+		if has < had {
+			s.notify(fmt.Sprintf("%s, so %d of its %d earlier moments went before their time.", why, had-has, had))
+		}
+	}()
+	for before := ""; ; {
+		h, err := s.shelf(l)
+		if err != nil {
+			return err
+		}
+		has = len(h.usable)
+		if had = max(had, has); enough(h) || has+len(h.broken) == 0 {
+			return nil
+		}
+		now := fmt.Sprint(has, len(h.broken))
+		if now == before {
+			return fmt.Errorf("%w: its history cannot be thinned", ErrDamaged)
+		}
+		before = now
+		if len(h.broken) > 0 {
+			err = s.drop(h.broken[0])
+		} else if err = s.keepOnly(h, h.Spare(h.moments())); isFull(err) { // there is no room to merge
+			if h, err = s.shelf(l); err == nil && len(h.usable) > 0 {
+				err = s.drop(h.usable[0])
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+const diskFull = "The disk of the copy is full"
+
+// dropAll gives up the whole history, since the disk has no room for the record that would lead to it.
+func (s *Store) dropAll() error { return s.spare(diskFull, func(*shelf) bool { return false }) }
+
+// withRoom calls do, and again while that fails for a full disk and the history has something to give.
+func (s *Store) withRoom(do func() error) error {
+	if err := s.alive(); err != nil {
+		return err
+	}
+	err := do()
+	if !isFull(err) {
+		return err
+	}
+	thinned := false
+	fault := s.spare(diskFull, func(*shelf) bool {
+		if thinned {
+			err = do()
+		}
+		thinned = true
+		return !isFull(err)
+	})
+	return errors.Join(err, fault)
+}
+
+// makeRoom thins the history until the disk has so many bytes free. It keeps the history if all of it would not be enough.
+func (s *Store) makeRoom(need int64) error {
+	if s.free() >= need {
+		return nil
+	}
+	err := s.spare(diskFull, func(h *shelf) bool {
+		copied, renamed := h.bytes()
+		free := s.free()
+		return free >= need || free+copied+renamed < need
+	})
+	if free := s.free(); err == nil && free < need {
+		return fmt.Errorf("the disk has only %d MB free, and the difference may need %d MB: %w", free>>20, need>>20, syscall.ENOSPC)
+	}
+	return err
 }

@@ -1,0 +1,127 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/carry/erase"
+	"github.com/exitae337/orchestergo/peer/carry/tree"
+	"github.com/exitae337/orchestergo/peer/copies/store/table"
+)
+
+// Prepare ends the difference, with all names that the volume has at a moment. That must be later than the one that the copy
+// shows. When Prepare returns, all of the difference is on the disk, and so is what the history needs.
+//
+// The error is ErrDamaged if damage was found that [Store.State] has not reported.
+func (s *Store) Prepare(at time.Time, names map[string]tree.Entry) error {
+	if err := s.inOrder(s.begin); err != nil {
+		return err
+	}
+	change, err := changeTo(s.shown, names)
+	if err != nil {
+		return err
+	}
+	return s.PrepareChange(at, change)
+}
+
+// changeTo returns how names differ from those of an index.
+func changeTo(x *index, names map[string]tree.Entry) (map[string]tree.Entry, error) {
+	if len(x.Stack) == 0 {
+		return names, nil
+	}
+	change, known := map[string]tree.Entry{}, 0
+	err := x.eachName(func(name string, old tree.Entry) error {
+		now, ok := names[name]
+		if ok {
+			known++
+		}
+		if now != old {
+			change[name] = now
+		}
+		return nil
+	})
+	for name, e := range names {
+		if err != nil || known == len(names) {
+			break
+		}
+		var old []byte
+		if old, err = x.Get(nameKey(name)); len(old) == 0 {
+			change[name] = e
+			known++
+		}
+	}
+	return change, err
+}
+
+// PrepareChange is like Prepare, with only the names that differ from those of [Store.Names]. The zero Entry says that a name
+// has gone.
+func (s *Store) PrepareChange(at time.Time, change map[string]tree.Entry) error {
+	if err := s.inOrder(s.begin, func() error { return s.noticeDamage(s.reported) }, s.files.close); err != nil {
+		return err
+	}
+	if shown := time.Unix(0, s.shown.At); s.whole && !at.After(shown) {
+		return fmt.Errorf("the copy shows %s, and %s is not later", shown.UTC().Format(time.RFC3339Nano), at.UTC().Format(time.RFC3339Nano))
+	}
+	err := s.inOrder(s.complete, func() error { return s.writeNext(at, change) }, s.endDifference, s.rename(newFile, nextFile), s.sync("."))
+	s.prepared = err == nil
+	return err
+}
+
+// complete waits until all steps are on the disk, and finds the checksums that they have left open.
+func (s *Store) complete() error {
+	if !s.whole {
+		return errors.Join(s.pending.completeFromFiles(s.root), tree.Sync(s.root)) // many files at once
+	}
+	if s.arrive == nil {
+		s.size = 0
+		return nil
+	}
+	if err := s.inOrder(s.buffer.Flush, s.arrive.Sync); err != nil {
+		return err
+	}
+	bad, err := s.pending.completeFromSteps(s.root)
+	if err != nil || len(bad) == 0 {
+		return err
+	}
+	return errors.Join(noteDamage(s.root, bad), damaged(s.shown, bad))
+}
+
+// writeNext writes the index of the next moment to newFile, and the record that leads back from there.
+func (s *Store) writeNext(at time.Time, change map[string]tree.Entry) error {
+	if err := s.makeRoom(s.size); err != nil { // else it might not be possible to carry out the difference
+		return err
+	}
+	var grown int64
+	changes, err := s.writeChange(func(w *table.Writer) (err error) {
+		if grown, err = s.pending.writeFiles(w); err != nil {
+			return err
+		}
+		return addNames(w, change)
+	})
+	if err != nil {
+		return err
+	}
+	defer changes.close()
+	next := s.shown.under(changes.Stack)
+	next.At, next.Bytes = at.UnixNano(), next.Bytes+grown
+	return s.inOrder(
+		func() error { return s.withRoom(func() error { return next.save(s.root, newFile) }) },
+		func() error { return s.remember(changes.Stack, next.head) },
+	)
+}
+
+// writeChange returns a table of changes to the index. It has no name on the disk, and the caller must close it.
+func (s *Store) writeChange(fill func(*table.Writer) error) (*tables, error) {
+	t := &tables{}
+	err := s.inOrder(
+		func() error { return s.withRoom(func() error { return createTable(s.root, changeFile, nil, fill) }) },
+		func() error { return t.open(s.root, changeFile, nil) },
+		s.remove(erase.Scratch, changeFile),
+	)
+	if err != nil {
+		t.close()
+		return nil, err
+	}
+	return t, nil
+}
