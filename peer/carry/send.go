@@ -44,7 +44,6 @@ type Sending struct {
 	data   *os.Root
 	source *tree.Source
 	free   int64 // on the disk of the node
-	had    int64 // bytes of the volume that were there already
 }
 
 // Begin begins to carry a volume of this node to another one. The caller must call Close.
@@ -76,9 +75,6 @@ func (s *Sending) begin(ctx context.Context, via *links.Links, to peer.ID, v Vol
 		return err
 	}
 	s.Foreign, s.Made, s.free = has.Foreign, has.Made, has.Free
-	for _, e := range has.Has.Entries {
-		s.had += e.Size
-	}
 	s.source = tree.NewSource(s.data, has.Has)
 	s.source.Gentle = true
 	return nil
@@ -137,12 +133,12 @@ func (s *Sending) round(ctx context.Context, last bool, tell func(string)) error
 	defer context.AfterFunc(ctx, s.line.Close)()
 	var told time.Time
 	s.source.Progress = func(r tree.Round) error {
-		if r.Read == 0 && r.Size-s.had > s.free && !last {
-			return fmt.Errorf("its disk has only %s free, and volume %s needs %s", api.Bytes(s.free), s.name, api.Bytes(r.Size))
+		if r.Read == 0 && r.Room-r.Had > s.free && !last {
+			return fmt.Errorf("its disk has only %s free, and volume %s needs %s", api.Bytes(s.free), s.name, api.Bytes(r.Room))
 		}
 		if now := time.Now(); now.Sub(told) >= tellEvery {
 			told = now
-			tell(fmt.Sprintf("%d%% of %s", min(99, 100*r.Read/max(1, r.Size)), api.Bytes(r.Size)))
+			tell(fmt.Sprintf("%d%% of %s", min(99, 100*r.Read/max(1, r.Room)), api.Bytes(r.Room)))
 		}
 		return ctx.Err()
 	}

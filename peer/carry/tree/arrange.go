@@ -14,9 +14,25 @@ type arrangement struct {
 	touched map[string]bool // directories of the copy whose times have changed by what was done in them
 }
 
-// adopt takes over what the copy had before the first round. Its files have other IDs: one counts as the file that has
-// its name here.
-func (s *Source) adopt(now map[string]Entry) {
+// fillTree sends the steps of a round to a copy that is a tree.
+func (s *Source) fillTree(in *reader, stale []*inode) error {
+	a := arrangement{source: s, now: s.Names(), send: in.send}
+	if err := a.names(); err != nil {
+		return err
+	}
+	if err := in.read(stale); err != nil {
+		return err
+	}
+	err := a.attributes()
+	for _, f := range stale {
+		f.written = false
+	}
+	s.has.Entries = a.now
+	return err
+}
+
+// adoptTree is adopt for a copy that is a tree. Its files have other IDs: one counts as the file that has its name here.
+func (s *Source) adoptTree() {
 	const foreign = 1 << 63 // no inode has such a number
 	ids, taken := map[uint64]uint64{}, map[uint64]bool{}
 	for _, name := range slices.Sorted(maps.Keys(s.has.Entries)) {
@@ -25,16 +41,17 @@ func (s *Source) adopt(now map[string]Entry) {
 			continue
 		}
 		id, known := ids[old.ID]
-		if here := now[name].ID; !known && here != 0 && !taken[here] {
-			id, taken[here] = here, true
-			s.inodes[id].sums, s.inodes[id].size = s.has.Sums[old.ID], old.Size
+		if f := s.lookup(name); !known && f != nil && f.mode.IsRegular() && !taken[f.id] {
+			id, taken[f.id] = f.id, true
+			s.inherit(f, old)
 		} else if !known {
 			id = old.ID | foreign
+			s.inherit(nil, old)
 		}
 		ids[old.ID], old.ID = id, id
 		s.has.Entries[name] = old
 	}
-	s.has.Sums = nil
+	s.has = State{Entries: s.has.Entries}
 }
 
 // names sends the steps that give the copy all names, and its files their sizes.
@@ -71,14 +88,16 @@ func (a *arrangement) names() error {
 			case parked[e.ID]:
 				step.Do, parked[e.ID] = Unpark, false
 			default:
-				a.source.inodes[e.ID].size, a.source.inodes[e.ID].sums = 0, nil
+				a.source.files[e.ID].resized(0)
 			}
 			if err := a.change(step); err != nil {
 				return err
 			}
 		}
-		at[e.ID] = name
-		if err := a.resize(name, e); err != nil {
+		if at[e.ID] = name; e.ID == 0 {
+			continue
+		}
+		if err := a.source.files[e.ID].resize(name, a.send); err != nil {
 			return err
 		}
 	}
@@ -98,34 +117,11 @@ func (a *arrangement) change(step Step) error {
 	return a.send(step)
 }
 
-// resize gives the file at name its size. What it gains reads as zeros.
-func (a *arrangement) resize(name string, e Entry) error {
-	if e.ID == 0 {
-		return nil
-	}
-	f, blocks := a.source.inodes[e.ID], int((e.Size+block-1)/block)
-	cut := f.size > e.Size && e.Size%block != 0
-	if f.size != e.Size {
-		if err := a.send(Step{Do: Resize, Name: name, Entry: e}); err != nil {
-			return err
-		}
-		f.size = e.Size
-	}
-	f.sums = f.sums[:min(blocks, len(f.sums))] // if the last block is longer now, it has another sum, too
-	for len(f.sums) < blocks {
-		f.sums = append(f.sums, zeroSum)
-	}
-	if cut {
-		f.sums[blocks-1] = unknown // the old sum would still match if the file gets its old content back before it is read
-	}
-	return nil
-}
-
 // attributes sends the attributes of all names of which the copy has others.
 func (a *arrangement) attributes() error {
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(a.now))) {
 		e := a.now[name]
-		if e == a.source.has.Entries[name] && !a.touched[name] && (e.ID == 0 || !a.source.inodes[e.ID].written) {
+		if e == a.source.has.Entries[name] && !a.touched[name] && (e.ID == 0 || !a.source.files[e.ID].written) {
 			continue
 		}
 		if err := a.send(Step{Do: Set, Name: name, Entry: e}); err != nil {

@@ -103,6 +103,12 @@ func (d *directory) stat(base string) (status, error) {
 	return st, nil
 }
 
+// has reports whether a name may exist.
+func (d *directory) has(base string) bool {
+	_, err := d.stat(base)
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
 // open opens a name for reading. It fails with errMoved unless that still stands for the inode with this ID.
 func (d *directory) open(base string, id uint64) (*os.File, error) {
 	fd, err := unix.Openat(int(d.file.Fd()), base, unix.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)

@@ -45,9 +45,3 @@ type Step struct {
 	Data   []byte
 	Packed int // the size of Data before a [Packer] compressed it; 0 if none did
 }
-
-// State is what a copy has: its names, and the hashes of the blocks of its files by their IDs.
-type State struct {
-	Entries map[string]Entry
-	Sums    map[uint64][]uint64
-}

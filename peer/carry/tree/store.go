@@ -11,8 +11,12 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// unknown is the sum of a block of which a copy has something else, whatever the original has.
-const unknown = 0
+// store is what a [Source] knows of a copy that is a store, beside the inodes.
+type store struct {
+	gone  []uint64         // the IDs of files that it has, and the tree does not
+	names map[string]Entry // see Source.Match; nil after the first round
+	ids   *Translation
+}
 
 // NewStoreSource returns the tree at root, whose copy is a store: a directory that has each regular file once, with its ID
 // as name, and nothing else. [Source.Names] has the rest. So the steps are only Make, Remove, Resize and Write.
@@ -20,80 +24,100 @@ const unknown = 0
 // After an error of [Source.Round], the next round goes on, if send has kept each step that it was called with.
 func NewStoreSource(root *os.Root, has State) *Source {
 	s := NewSource(root, has)
-	s.store = true
+	s.store = &store{ids: &Translation{}}
 	return s
 }
 
-// Names returns all names that the tree had in the last round. The caller must not change them.
-func (s *Source) Names() map[string]Entry { return s.names }
+// storeName returns the name of a file in a store.
+func storeName(id uint64) string { return strconv.FormatUint(id, 10) }
+
+// Match has the files of a store count as those of the tree that have their names, whatever their IDs. Names are those of the store,
+// with its IDs. Match must be called before the first round, which fills in the translation before its first step. The caller has to
+// translate all steps and names for this store, also those of a Source that this one joins.
+func (s *Source) Match(names map[string]Entry) *Translation {
+	s.store.names = names
+	return s.store.ids
+}
+
+// adoptStore is adopt for a store.
+func (s *Source) adoptStore() {
+	*s.store.ids = translate(s.pair(s.store.names))
+	back := s.store.ids.inverse()
+	for name, old := range s.has.Entries {
+		there, err := strconv.ParseUint(name, 10, 64)
+		if err != nil {
+			continue // the directory itself
+		}
+		f := s.files[back.id(there)]
+		if s.inherit(f, old); f != nil {
+			f.stored = true
+		} else {
+			s.store.gone = append(s.store.gone, back.id(there))
+		}
+	}
+	slices.Sort(s.store.gone)
+	s.has, s.store.names = State{}, nil
+}
+
+// fillStore sends the steps of a round to a store.
+func (s *Source) fillStore(in *reader, stale []*inode) error {
+	for len(s.store.gone) > 0 {
+		id := s.store.gone[0]
+		s.store.gone = s.store.gone[1:]
+		if err := in.send(Step{Do: Remove, Name: storeName(id)}); err != nil {
+			return err
+		}
+	}
+	s.store.gone = nil
+	for _, f := range stale {
+		if !f.stored {
+			f.stored = true
+			if err := in.send(Step{Do: Make, Name: storeName(f.id)}); err != nil {
+				return err
+			}
+		}
+		if err := f.resize(storeName(f.id), in.send); err != nil {
+			return err
+		}
+	}
+	return in.read(stale)
+}
 
 // Digest returns a sum of all that the tree had in the last round. It stays the same on one file system.
 func (s *Source) Digest() uint64 {
-	sum := xxhash.New()
-	for _, name := range slices.Sorted(maps.Keys(s.names)) {
-		e := s.names[name]
+	sum, names := xxhash.New(), s.Names()
+	var b [8]byte
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		e := names[name]
 		fmt.Fprintf(sum, "%q %+v\n", name, e)
-		if e.ID != 0 {
-			for _, one := range s.inodes[e.ID].sums {
-				_, _ = sum.Write(binary.LittleEndian.AppendUint64(nil, one))
-			}
+		for i := range blocksIn(e.Size) {
+			binary.LittleEndian.PutUint64(b[:], s.files[e.ID].sums.at(i))
+			_, _ = sum.Write(b[:])
 		}
 	}
 	return sum.Sum64()
 }
 
-// copied returns what the copy has to have, if these are the names of the tree.
-func (s *Source) copied(now map[string]Entry) map[string]Entry {
-	if !s.store {
-		return now
-	}
-	out := map[string]Entry{".": {Mode: os.ModeDir}}
-	for _, e := range now {
-		if e.ID != 0 {
-			out[strconv.FormatUint(e.ID, 10)] = Entry{ID: e.ID, Size: e.Size}
-		}
-	}
-	return out
-}
-
-// nameOf returns the name of a file in the copy.
-func (s *Source) nameOf(id uint64, f *inode) string {
-	if s.store {
-		return strconv.FormatUint(id, 10)
-	}
-	return f.name
-}
-
-// doubt has the next round read files again.
-func (s *Source) doubt(ids []uint64) {
-	for _, id := range ids {
-		s.inodes[id].changed = 0
-	}
-}
-
-// Join makes s the source of the stores that o had, too. Both have had a round of the same tree. Afterwards, o is of no use.
-// The steps that make the stores alike go to own, for those that s had, and to others. Where contents differ, the next round
-// sends them to all.
+// Join makes s the source of the stores that o had, too. Both have just had a round of the same tree, without an error. Afterwards,
+// o is of no use. The steps that make the stores alike go to own, for those that s had, and to others. Where contents differ, the next
+// round sends them to all.
 func (s *Source) Join(o *Source, own, others func(Step) error) error {
-	for name, e := range o.has.Entries {
-		if _, ok := s.has.Entries[name]; !ok {
-			if err := others(Step{Do: Remove, Name: name, Entry: e}); err != nil {
+	for id := range o.files {
+		if s.files[id] == nil {
+			if err := others(Step{Do: Remove, Name: storeName(id)}); err != nil {
 				return err
 			}
 		}
 	}
-	for name, e := range s.has.Entries {
-		if e.ID == 0 {
-			continue
-		}
-		f, there := s.inodes[e.ID], o.inodes[e.ID]
-		if _, ok := o.has.Entries[name]; !ok || there == nil {
+	for id, f := range s.files {
+		there := o.files[id]
+		if there == nil {
 			there = &inode{}
-			if err := others(Step{Do: Make, Name: name, Entry: e}); err != nil {
+			if err := others(Step{Do: Make, Name: storeName(id)}); err != nil {
 				return err
 			}
 		}
-		if err := f.join(name, there, own, others); err != nil {
+		if err := f.join(there, own, others); err != nil {
 			return err
 		}
 	}
@@ -101,25 +125,25 @@ func (s *Source) Join(o *Source, own, others func(Step) error) error {
 }
 
 // join gives two copies of a file the lesser of their sizes, and marks the blocks in which they differ.
-func (f *inode) join(name string, there *inode, own, others func(Step) error) error {
-	size := min(f.size, there.size)
-	cut := Step{Do: Resize, Name: name, Entry: Entry{Size: size}}
-	if f.size != size {
-		if err := own(cut); err != nil {
+func (f *inode) join(there *inode, own, others func(Step) error) error {
+	size := min(f.copied, there.copied)
+	if f.copied != there.copied {
+		longer, send := f, own
+		if f.copied == size {
+			longer, send = there, others
+		}
+		if err := send(Step{Do: Resize, Name: storeName(f.id), Entry: Entry{Size: size}}); err != nil {
 			return err
 		}
-		f.changed = 0
+		longer.resized(size)
+		f.trust = unread
 	}
-	if there.size != size {
-		if err := others(cut); err != nil {
-			return err
-		}
-		f.changed = 0
-	}
-	f.size, f.sums = size, f.sums[:(size+block-1)/block]
-	for i, sum := range f.sums {
-		if sum != there.sums[i] || f.changed == 0 && i == len(f.sums)-1 {
-			f.sums[i], f.changed = unknown, 0
+	for _, n := range append(f.sums.chunks(), there.sums.chunks()...) {
+		for i := n * perChunk; i < min((n+1)*perChunk, blocksIn(size)); i++ {
+			if f.sums.at(i) != there.sums.at(i) {
+				f.sums.forget(i, size)
+				f.trust = unread
+			}
 		}
 	}
 	return nil

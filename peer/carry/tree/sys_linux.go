@@ -86,8 +86,9 @@ func Links(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Nlink
 // the disk.
 var mappable = []int64{unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.F2FS_SUPER_MAGIC}
 
-// blind reports whether programs may have written to files without a trace in their inodes.
-func (s *Source) blind() bool {
+// Blind reports whether programs can write to files of the tree without a trace in their inodes, as on ZFS, NFS and tmpfs. Then a
+// round for which they stand still has to read all files.
+func (s *Source) Blind() bool {
 	f, err := s.root.Open(".")
 	if err != nil {
 		return true
@@ -257,8 +258,8 @@ func Sync(root *os.Root) error {
 	return unix.Syncfs(int(f.Fd()))
 }
 
-// Swap gives each of two directories the name of the other one, at once.
-func Swap(root *os.Root, a, b string) error {
+// exchange gives each of two directories the name of the other one, at once.
+func exchange(root *os.Root, a, b string) error {
 	f, err := root.Open(".")
 	if err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"time"
 )
 
 // Only Linux has engines whose volumes a node can read.
@@ -18,7 +19,12 @@ func Links(fs.FileInfo) int { return 1 }
 // Copy copies a file to an empty one, and leaves out the holes.
 func Copy(_, _ *os.File) error { return errors.ErrUnsupported }
 
-func (s *Source) blind() bool { return true }
+// Blind reports whether programs can write to files of the tree without a trace in their inodes.
+func (s *Source) Blind() bool { return true }
+
+func horizon() int64 { return 0 }
+
+func monotonic() time.Duration { return 1 }
 
 func flush(*os.File) error { return errors.ErrUnsupported }
 
@@ -37,5 +43,4 @@ func link(*os.File, string, *os.File, string) error { return errors.ErrUnsupport
 // Sync writes all that was written to the file system of root to its disk.
 func Sync(*os.Root) error { return errors.ErrUnsupported }
 
-// Swap gives each of two directories the name of the other one, at once.
-func Swap(*os.Root, string, string) error { return errors.ErrUnsupported }
+func exchange(*os.Root, string, string) error { return errors.ErrUnsupported }

@@ -38,23 +38,20 @@ func OpenTarget(root *os.Root) (*Target, error) {
 	return &Target{root: root}, nil
 }
 
-// State looks at all files, and returns what the copy has.
+// State looks at all files, and returns what the copy has, as [Look] does.
 func (t *Target) State() (State, error) {
+	state, err := t.SparseState()
+	return state.Dense(), err
+}
+
+// SparseState is like State, but as [LookSparse] does.
+func (t *Target) SparseState() (State, error) {
 	root, err := t.root.OpenRoot(Dir)
 	if err != nil {
 		return State{}, err
 	}
 	defer root.Close()
-	return Look(root)
-}
-
-// Look returns what a tree has, to which nobody writes.
-func Look(root *os.Root) (State, error) {
-	s := NewSource(root, State{})
-	if _, err := s.Round(true, func(Step) error { return nil }); err != nil {
-		return State{}, err
-	}
-	return s.State(), nil
+	return LookSparse(root)
 }
 
 // Close must be called before the copy is used.

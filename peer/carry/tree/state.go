@@ -1,0 +1,84 @@
+package tree
+
+import (
+	"maps"
+	"os"
+	"slices"
+)
+
+// State is what a copy has: its names, and the hashes of the blocks of its files by their IDs.
+type State struct {
+	Entries map[string]Entry
+	Sums    map[uint64][]uint64
+	// Sparse has the files with large holes in place of Sums: the hashes of each 512 blocks, by the number of that chunk. Blocks that
+	// are not listed have zeros. A node that does not know this field would take such a file for one of zeros: see [State.Dense].
+	Sparse map[uint64]map[int64][]uint64
+}
+
+// Look returns what a tree has, to which nobody writes. All files are in Sums.
+func Look(root *os.Root) (State, error) {
+	state, err := LookSparse(root)
+	return state.Dense(), err
+}
+
+// LookSparse is like [Look], but has files with large holes in Sparse.
+func LookSparse(root *os.Root) (State, error) {
+	s := NewStoreSource(root, State{})
+	if _, err := s.Round(true, func(Step) error { return nil }); err != nil {
+		return State{}, err
+	}
+	out := State{Entries: s.Names(), Sums: make(map[uint64][]uint64, len(s.files)), Sparse: map[uint64]map[int64][]uint64{}}
+	for id, f := range s.files {
+		if chunks := (f.size + chunk - 1) / chunk; chunks <= int64(len(f.sums.rest))+1 {
+			out.Sums[id] = f.sums.dense(f.size)
+			continue
+		}
+		out.Sparse[id] = map[int64][]uint64{}
+		for _, n := range f.sums.chunks() {
+			out.Sparse[id][n] = f.sums.of(n)
+		}
+	}
+	return out, nil
+}
+
+// Dense returns the state with all files in Sums, where a hole of 1 GiB takes 1 MiB.
+func (s State) Dense() State {
+	out := State{Entries: s.Entries, Sums: s.Sums}
+	if len(s.Sparse) == 0 {
+		return out
+	}
+	out.Sums = map[uint64][]uint64{}
+	maps.Copy(out.Sums, s.Sums)
+	for _, e := range s.Entries {
+		if _, ok := s.Sparse[e.ID]; ok {
+			sparse := s.sumsOf(e)
+			out.Sums[e.ID] = sparse.dense(e.Size)
+		}
+	}
+	return out
+}
+
+// sumsOf returns the sums of a file, which share memory with the state. Those that the state lacks are unknown.
+func (s State) sumsOf(e Entry) (out sums) {
+	if sparse, ok := s.Sparse[e.ID]; ok {
+		for n, listed := range sparse {
+			if n >= 0 && n <= e.Size/chunk {
+				out.put(n, listed[:min(len(listed), perChunk)])
+			}
+		}
+		out.cut(e.Size)
+		return out
+	}
+	all := s.Sums[e.ID]
+	for int64(len(all)) < blocksIn(e.Size) {
+		all = append(all, unknown)
+	}
+	var n int64
+	for listed := range slices.Chunk(all[:max(0, blocksIn(e.Size))], perChunk) {
+		if slices.ContainsFunc(listed, func(sum uint64) bool { return sum != zeroSum }) {
+			out.put(n, listed)
+		}
+		n++
+	}
+	return out
+}

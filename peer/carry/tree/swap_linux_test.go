@@ -1,0 +1,64 @@
+package tree_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/exitae337/orchestergo/peer/carry/tree"
+	"github.com/exitae337/orchestergo/peer/carry/treetest"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
+)
+
+// A swap by renames ends after each of its steps. Then either directory is recovered, perhaps after an engine has made the
+// missing one anew.
+func TestCrashInSwap(t *testing.T) {
+	for done, want := range []string{"ab", "ab", "ab", "ab", "ba", "ba"} {
+		for variant := range 4 {
+			top := t.TempDir()
+			dirs := []string{filepath.Join(top, "one/_data"), filepath.Join(top, "other/_data")}
+			for i, dir := range dirs {
+				testkit.Must(t, os.MkdirAll(dir, 0o755))
+				testkit.Write(t, filepath.Join(dir, "file"), "ab"[i:i+1])
+			}
+			for _, step := range tree.SwapSteps(dirs[0], dirs[1])[:done] {
+				testkit.Must(t, step())
+			}
+			if variant >= 2 {
+				testkit.Must(t, os.MkdirAll(dirs[0], 0o755))
+				testkit.Must(t, os.MkdirAll(dirs[1], 0o755))
+			}
+			testkit.Must(t, tree.RecoverSwap(dirs[variant%2]))
+			got := ""
+			for _, dir := range dirs {
+				b, err := os.ReadFile(filepath.Join(dir, "file"))
+				testkit.Must(t, err)
+				got += string(b)
+			}
+			testkit.Must(t, tree.RecoverSwap(dirs[1-variant%2]))
+			if names := treetest.Describe(t, top); got != want || len(names) != 7 {
+				t.Errorf("after %d steps, variant %d: got %q and %d names, want %q and 7", done, variant, got, len(names), want)
+			}
+		}
+	}
+}
+
+// Both names have got data after the crash, so that the third directory has no place.
+func TestRecoveryOfSwapDeletesNothing(t *testing.T) {
+	top := t.TempDir()
+	a, b := filepath.Join(top, "a"), filepath.Join(top, "b")
+	fill := func(dir, content string) {
+		testkit.Must(t, os.Mkdir(dir, 0o755))
+		testkit.Write(t, filepath.Join(dir, "file"), content)
+	}
+	fill(a, "a")
+	fill(b, "b")
+	for _, step := range tree.SwapSteps(a, b)[:3] {
+		testkit.Must(t, step())
+	}
+	fill(b, "new")
+	err := tree.RecoverSwap(b)
+	if kept, _ := os.ReadFile(filepath.Join(top, ".b.orch-swapped/file")); err == nil || string(kept) != "b" {
+		t.Errorf("got %v and the earlier data %q, want an error and %q", err, kept, "b")
+	}
+}
