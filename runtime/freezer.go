@@ -13,6 +13,23 @@ type Freezer interface {
 	Freeze(ctx context.Context, volumes []string, longest time.Duration) (resume func() (time.Duration, error), err error)
 }
 
+// ProcessFreezer is a Freezer that can also name the processes that it holds. The files that these have open are the only ones that
+// can have changed without a report of the kernel.
+type ProcessFreezer interface {
+	Freezer
+	// FreezeProcesses is like Freeze.
+	FreezeProcesses(ctx context.Context, volumes []string, longest time.Duration) (Frozen, error)
+}
+
+// Frozen are containers that stand still.
+type Frozen struct {
+	// Resume is that of [Freezer.Freeze].
+	Resume func() (time.Duration, error)
+	// Processes returns the IDs of all processes that may write to the volumes, as this process sees them. It does not ask the
+	// engine, and fails if it cannot tell. It must be called before Resume.
+	Processes func() ([]int, error)
+}
+
 // Leaser is a driver that can end containers without the agent.
 type Leaser interface {
 	// Lease has containers killed at a time, unless a later call puts that off. This also holds if the agent dies. With the

@@ -67,6 +67,10 @@ func (c *Copies) Close() {
 	c.open.Wait()
 }
 
+// version is what this node says of itself in the first message and in the reply to that. From version 1 on, a node knows
+// reply.Names, message.Changes and [tree.State.Sparse]. The third release says nothing, which is version 0.
+const version = 1
+
 // message is one message to a node that has copies. The first one has Volumes.
 type message struct {
 	Volumes []string // of the load, sorted
@@ -76,10 +80,13 @@ type message struct {
 	Volume int // in Volumes, to whose copy Step belongs
 	Step   tree.Step
 
-	// The copies are complete with all steps so far, and show this moment, in ns since 1970. Without Names, nothing has changed
-	// since the last one.
-	At    int64
-	Names []map[string]tree.Entry // of each volume
+	// The copies are complete with all steps so far, and show this moment, in ns since 1970. Without Names and Changes, nothing
+	// has changed since the last one.
+	At      int64
+	Names   []map[string]tree.Entry // of each volume
+	Changes []map[string]tree.Entry // in place of Names: those that differ from the last moment, see [tree.Source.Changes]
+
+	Version int // in the first message
 }
 
 // reply answers the first message, and each with a moment.
@@ -89,10 +96,13 @@ type reply struct {
 	Error   string
 	Refused bool // see ErrRefused
 
-	Made []int64 // what the engine has noted with each volume
-	Free int64   // bytes on the disk
-	At   int64   // the moment that the copies show, in ns since 1970; 0 or less if they show none
-	Has  []tree.State
+	Made  []int64 // what the engine has noted with each volume
+	Free  int64   // bytes on the disk
+	At    int64   // the moment that the copies show, in ns since 1970; 0 or less if they show none
+	Has   []tree.State
+	Names []map[string]tree.Entry // of each copy, with its own IDs of files
+
+	Version int
 }
 
 func (r reply) err() error {
@@ -115,7 +125,10 @@ type Update struct {
 	Jobs     []string      // whose tasks would start where the copies are
 	To       []peer.ID     // nodes that are to have copies; others get no more differences
 	MaxPause time.Duration // how long containers may stand still
-	Tell     func(string)  // is told how far a first copy is, often; may be nil
+	// Last says that the tasks have stopped, and that these copies are about to take the place of the volumes. Then all files are
+	// read that are not settled (see package tree), however long that takes.
+	Last bool
+	Tell func(string) // is told how far a first copy is, often; may be nil
 }
 
 // Updated says how an update went.
@@ -137,9 +150,9 @@ func (c *Copies) Update(ctx context.Context, u Update) (out Updated, err error) 
 	defer end()
 	l.sent = 0
 	l.await(ctx, u.Tell)
-	if out.At, out.Pause, err = l.update(ctx, u.MaxPause); l.reconnect(u) { // the only copies were there, and their node has started anew
+	if out.At, out.Pause, err = l.update(ctx, u); l.reconnect(u) { // the only copies were there, and their node has started anew
 		l.await(ctx, u.Tell)
-		out.At, out.Pause, err = l.update(ctx, u.MaxPause)
+		out.At, out.Pause, err = l.update(ctx, u)
 	}
 	out.Sent, out.Made, out.Failed = l.sent, map[peer.ID]map[string]int64{}, map[peer.ID]error{}
 	for _, id := range u.To {

@@ -7,6 +7,12 @@
 // links. It looks while the programs run, and then once more while their containers stand still. What it finds then is little, and stays
 // in memory until they run again. If the first look finds nothing, no container is stopped.
 //
+// In a large tree, the second look is only at what the kernel has reported since the first one began, and at the files that the
+// containers have open. Of the names, only those that have changed are sent.
+//
+// A copy keeps its own IDs of files. At the start of a connection it tells its names, and the home matches the files by their paths. So a
+// new home sends only differences.
+//
 // One [tree.Source] serves all copies that are up to date. A node that has none yet, or whose connection broke, is brought close
 // with a source of its own, and then joins the others.
 //
@@ -16,6 +22,7 @@
 //   - load.go: the volumes of a load at their home
 //   - round.go: what an update does
 //   - hold.go: the last round, while containers stand still
+//   - watch.go: what spares that round a walk
 //   - remote.go: a node that has a copy, as the home sees it
 //   - receive.go: the other end
 //   - take.go: from a copy to volumes that tasks use, and back

@@ -152,13 +152,26 @@ func (c *Copies) receive(ctx context.Context, m message, home peer.ID) (all []*s
 		has.At = at.UnixNano()
 	}
 	for _, s := range all {
-		state, err := s.State()
-		if err != nil {
+		if err := has.describe(s, m.Version); err != nil {
 			return all, has, err
 		}
-		has.Has = append(has.Has, state)
 	}
 	return all, has, nil
+}
+
+// describe adds what a copy has to the reply to the first message, in a form that a home of that version knows.
+func (r *reply) describe(s *store.Store, home int) error {
+	state, err := s.State()
+	if err != nil {
+		return err
+	}
+	if home == 0 {
+		r.Has = append(r.Has, state.Dense())
+		return nil
+	}
+	names, err := s.Names()
+	r.Version, r.Has, r.Names = version, append(r.Has, state), append(r.Names, names)
+	return err
 }
 
 // volume returns the place of a volume that has no data, and makes the volume if there is none.
@@ -278,7 +291,7 @@ func (c *Copies) follow(all []*store.Store, in *gob.Decoder, out *gob.Encoder, m
 		}
 		data = m.Step.Data
 		switch {
-		case m.Volume < 0 || m.Volume >= len(all) || m.Names != nil && len(m.Names) != len(all):
+		case m.Volume < 0 || m.Volume >= len(all) || m.Names != nil && len(m.Names) != len(all) || m.Changes != nil && len(m.Changes) != len(all):
 			return errors.New("a message names a volume that there is not")
 		case m.At == 0:
 			if fault == nil {
@@ -315,10 +328,13 @@ func show(all []*store.Store, m message) error {
 	at := time.Unix(0, m.At).UTC()
 	for i, s := range all {
 		var err error
-		if m.Names == nil {
-			err = s.Still(at)
-		} else {
+		switch {
+		case m.Names != nil:
 			err = s.Prepare(at, m.Names[i])
+		case m.Changes != nil:
+			err = s.PrepareChange(at, m.Changes[i])
+		default:
+			err = s.Still(at)
 		}
 		if err != nil {
 			return err

@@ -27,10 +27,13 @@ type remote struct {
 
 	line    *line.Line
 	packer  tree.Packer
-	made    []int64        // what its engine has noted with each volume
-	shows   time.Time      // which moment its copies showed when it was connected
-	sources []*tree.Source // nil once it has joined those of the load
-	err     error          // why its copies are not kept up to date any more
+	made    []int64             // what its engine has noted with each volume
+	shows   time.Time           // which moment its copies showed when it was connected
+	sources []*tree.Source      // nil once it has joined those of the load
+	ids     []*tree.Translation // for each volume, from the IDs of its files to those of the copy
+	version int
+	named   bool  // its copies have the names that the sources of the load had at the last moment
+	err     error // why its copies are not kept up to date any more
 }
 
 // begin connects to a node, and brings its copies close in the background.
@@ -38,7 +41,7 @@ func (l *load) begin(to peer.ID, u Update) *remote {
 	r := &remote{near: make(chan struct{})}
 	ctx, cancel := context.WithCancel(l.ctx)
 	r.cancel = cancel
-	first := message{Volumes: l.names, Jobs: u.Jobs}
+	first := message{Volumes: l.names, Jobs: u.Jobs, Version: version}
 	for _, v := range l.volumes {
 		first.Dirs = append(first.Dirs, v.dir)
 	}
@@ -90,15 +93,19 @@ func (r *remote) bring(ctx context.Context, cfg Config, to peer.ID, first messag
 	if err != nil {
 		return err
 	}
-	if len(has.Has) != len(volumes) || len(has.Made) != len(volumes) {
+	if len(has.Has) != len(volumes) || len(has.Made) != len(volumes) || has.Version > 0 && len(has.Names) != len(volumes) {
 		return fmt.Errorf("it has answered for %d volumes of %d", len(has.Has), len(volumes))
 	}
 	r.made, r.shows = has.Made, time.Unix(0, has.At)
 	for i, v := range volumes {
 		s := tree.NewStoreSource(v.data, has.Has[i])
 		s.Gentle = true
-		s.Progress = r.progress(ctx, first.Volumes[i], sizeOf(has.Has[i]), has.Free)
-		r.sources = append(r.sources, s)
+		s.Progress = r.progress(ctx, first.Volumes[i], has.Free, sizeOf(has.Has[i]) == 0)
+		var names map[string]tree.Entry // without them, files are matched by their IDs
+		if r.version = has.Version; r.version > 0 {
+			names = has.Names[i]
+		}
+		r.sources, r.ids = append(r.sources, s), append(r.ids, s.Match(names))
 	}
 	for range mostRounds {
 		began := time.Now()
@@ -116,16 +123,16 @@ func (r *remote) bring(ctx context.Context, cfg Config, to peer.ID, first messag
 }
 
 // progress returns what is told of each round, and ends it if the disk is too small.
-func (r *remote) progress(ctx context.Context, name string, had, free int64) func(tree.Round) error {
+func (r *remote) progress(ctx context.Context, name string, free int64, empty bool) func(tree.Round) error {
 	return func(now tree.Round) error {
-		if now.Read == 0 && now.Size-had > free {
-			err := fmt.Errorf("its disk has only %s free, and volume %s needs %s", api.Bytes(free), name, api.Bytes(now.Size))
-			if had == 0 {
+		if now.Read == 0 && now.Room-now.Had > free {
+			err := fmt.Errorf("its disk has only %s free, and volume %s needs %s", api.Bytes(free), name, api.Bytes(now.Room))
+			if empty {
 				err = fmt.Errorf("%w: %w", ErrRefused, err)
 			}
 			return err
 		}
-		r.tell(fmt.Sprintf("%d%% of the %s of %s", min(99, 100*now.Read/max(1, now.Size)), api.Bytes(now.Size), name))
+		r.tell(fmt.Sprintf("%d%% of the %s of %s", min(99, 100*now.Read/max(1, now.Room)), api.Bytes(now.Room), name))
 		return ctx.Err()
 	}
 }
@@ -149,7 +156,17 @@ func (r *remote) round() error {
 
 // send returns what sends steps of a volume.
 func (r *remote) send(volume int) func(tree.Step) error {
-	return func(s tree.Step) error { return r.line.Send(message{Volume: volume, Step: r.packer.Pack(s)}) }
+	return func(s tree.Step) error {
+		return r.line.Send(message{Volume: volume, Step: r.ids[volume].Step(r.packer.Pack(s))})
+	}
+}
+
+// translate returns the names of each volume with the IDs that the copies have.
+func (r *remote) translate(names []map[string]tree.Entry) (out []map[string]tree.Entry) {
+	for i, ids := range r.ids {
+		out = append(out, ids.Names(names[i]))
+	}
+	return out
 }
 
 func (r *remote) ask(ctx context.Context, m message) (has reply, err error) {

@@ -54,30 +54,26 @@ func (l *load) joined() (out []*remote) {
 }
 
 // update brings all copies up to date that are near.
-func (l *load) update(ctx context.Context, longest time.Duration) (at time.Time, pause time.Duration, err error) {
+func (l *load) update(ctx context.Context, u Update) (at time.Time, pause time.Duration, err error) {
 	at = l.moment(time.Now())
-	if why := l.late.why(at, longest); why != nil {
+	if why := l.late.why(at, u.MaxPause); why != nil && !u.Last {
 		return l.at, 0, why
 	}
-	if err = ctx.Err(); err == nil {
-		err = l.round(ctx)
-	}
-	if err == nil {
-		err = l.join(ctx)
-	}
-	if err != nil {
+	var watched watchers
+	defer watched.close()
+	if err = l.approach(ctx, u.Last, &watched); err != nil {
 		return l.at, 0, err
 	}
 	if len(l.joined()) == 0 {
 		l.sources = nil
 		return time.Time{}, 0, nil
 	}
-	if !l.dirty {
-		l.show(ctx, message{At: at.UnixNano()})
+	if !l.dirty && !u.Last {
+		l.show(ctx, at, func(*remote) message { return message{} })
 		return l.done(at, false), 0, nil
 	}
-	found, at, pause, err := l.hold(ctx, longest)
-	if l.late.note(time.Now(), longest, err) {
+	found, at, pause, err := l.hold(ctx, u, watched)
+	if l.late.note(time.Now(), u.MaxPause, err) {
 		for _, r := range l.joined() {
 			r.err = err // its difference would grow with each try
 		}
@@ -90,11 +86,7 @@ func (l *load) update(ctx context.Context, longest time.Duration) (at time.Time,
 	if err != nil {
 		return l.at, pause, err
 	}
-	m := message{At: at.UnixNano()}
-	for _, s := range l.sources {
-		m.Names = append(m.Names, s.Names())
-	}
-	l.show(ctx, m)
+	l.show(ctx, at, l.namer())
 	return l.done(at, true), pause, nil
 }
 
@@ -108,17 +100,35 @@ func (l *load) moment(now time.Time) time.Time {
 	return l.last.Add(time.Millisecond)
 }
 
+// approach does what can be done while programs write. It leaves in watched what knows of their changes since.
+func (l *load) approach(ctx context.Context, last bool, watched *watchers) error {
+	if last { // the last round does all, and nobody waits for less than the whole
+		return l.join(ctx)
+	}
+	for range 2 { // what has flooded the watchers may be over
+		watched.close()
+		*watched = l.watch()
+		if err := l.round(ctx); err != nil {
+			return err
+		}
+		if err := l.join(ctx); err != nil || !l.dirty || watched.collect() {
+			return err
+		}
+	}
+	return nil
+}
+
 // round looks for changes while programs write, and sends them.
 func (l *load) round(ctx context.Context) error {
 	for i, s := range l.sources {
-		s.Progress = func(tree.Round) error { return ctx.Err() }
+		s.Thorough, s.Progress = true, func(tree.Round) error { return ctx.Err() }
 		r, err := s.Round(false, l.send(i))
 		l.dirty = l.dirty || !r.Same // also after an error: a part may have been sent
 		if err != nil {
 			return err
 		}
 	}
-	return nil
+	return ctx.Err()
 }
 
 // send returns what sends steps of a volume to all nodes whose copies are up to date. It never fails.
@@ -129,7 +139,7 @@ func (l *load) send(volume int) func(tree.Step) error {
 		l.sent += int64(len(s.Data))
 		for _, r := range to {
 			if r.err == nil {
-				r.err = r.line.Send(message{Volume: volume, Step: s})
+				r.err = r.line.Send(message{Volume: volume, Step: r.ids[volume].Step(s)})
 			}
 		}
 		return nil
@@ -165,10 +175,31 @@ func (l *load) join(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// show tells all nodes that their copies are complete, and waits until they are.
-func (l *load) show(ctx context.Context, m message) {
+// namer returns what makes the message with the names of the last round, for each node that is joined. Only one that is new, or
+// of version 0, gets all names.
+func (l *load) namer() func(*remote) message {
+	var all, changes []map[string]tree.Entry
+	for _, s := range l.sources {
+		changes = append(changes, s.Changes())
+	}
+	return func(r *remote) message {
+		if r.named && r.version > 0 {
+			return message{Changes: r.translate(changes)}
+		}
+		for _, s := range l.sources[len(all):] {
+			all = append(all, s.Names())
+		}
+		r.named = true
+		return message{Names: r.translate(all)}
+	}
+}
+
+// show tells all nodes that their copies are complete, and waits until they are. Names returns the rest of the message for a node.
+func (l *load) show(ctx context.Context, at time.Time, names func(*remote) message) {
 	var asking sync.WaitGroup
 	for _, r := range l.joined() {
+		m := names(r)
+		m.At = at.UnixNano()
 		asking.Go(func() { _, r.err = r.ask(ctx, m) })
 	}
 	asking.Wait()

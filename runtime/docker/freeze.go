@@ -1,10 +1,15 @@
 package docker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -15,25 +20,39 @@ import (
 )
 
 var (
-	_ runtime.Freezer = (*Driver)(nil)
-	_ runtime.Leaser  = (*Driver)(nil)
+	_ runtime.ProcessFreezer = (*Driver)(nil)
+	_ runtime.Leaser         = (*Driver)(nil)
 )
 
 // Freeze stops all processes of the containers that may write to one of the volumes, also of those that orch has not started.
 func (d *Driver) Freeze(ctx context.Context, volumes []string, longest time.Duration) (resume func() (time.Duration, error), err error) {
+	frozen, err := d.FreezeProcesses(ctx, volumes, longest)
+	return frozen.Resume, err
+}
+
+// FreezeProcesses is like Freeze. It finds the processes in the cgroups of the containers.
+func (d *Driver) FreezeProcesses(ctx context.Context, volumes []string, longest time.Duration) (frozen runtime.Frozen, err error) {
 	before, err := d.writersOf(ctx, volumes)
 	if err != nil {
-		return nil, err
+		return frozen, err
+	}
+	all, err := d.held(ctx, before, false)
+	if err != nil {
+		return frozen, err
 	}
 	thaw := func() (time.Duration, error) { return 0, nil }
-	if all, err := d.held(ctx, before, false); err != nil {
-		return nil, err
-	} else if len(all) > 0 {
+	if len(all) > 0 {
 		if thaw, err = d.warden.Freeze(ctx, all, longest); err != nil {
-			return nil, err
+			return frozen, err
 		}
 	}
-	return func() (time.Duration, error) {
+	frozen.Processes = func() ([]int, error) {
+		if len(all) < len(before) {
+			return nil, errors.New("a container is paused, or has just ended")
+		}
+		return processesOf(all)
+	}
+	frozen.Resume = func() (time.Duration, error) {
 		held, err := thaw()
 		if err != nil {
 			return held, err
@@ -43,7 +62,36 @@ func (d *Driver) Freeze(ctx context.Context, volumes []string, longest time.Dura
 			err = errors.New("another container has begun to write meanwhile")
 		}
 		return held, err
-	}, nil
+	}
+	return frozen, nil
+}
+
+// processesOf returns the processes in the cgroups of containers, and in the groups below these.
+func processesOf(all []warden.Container) (pids []int, err error) {
+	for _, c := range all {
+		group := cmp.Or(c.V2, c.V1)
+		if group == "" {
+			return nil, fmt.Errorf("the agent does not see the cgroup of container %.12s", c.ID)
+		}
+		err := filepath.WalkDir(group, func(name string, entry fs.DirEntry, err error) error {
+			if err != nil || entry.Name() != "cgroup.procs" {
+				return err
+			}
+			list, err := os.ReadFile(name)
+			for word := range strings.FieldsSeq(string(list)) {
+				pid, _ := strconv.Atoi(word)
+				if pid <= 0 { // it is in another PID namespace
+					return fmt.Errorf("the agent does not see the processes of container %.12s", c.ID)
+				}
+				pids = append(pids, pid)
+			}
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return pids, nil
 }
 
 // writersOf returns the IDs of the running containers that may write to one of the volumes.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -88,11 +89,14 @@ func TestFreezeWriters(t *testing.T) {
 	if held, err := freeze(); held <= 0 || err != nil {
 		t.Errorf("with one: %s, %v", held, err)
 	}
-	resume, err := d.Freeze(t.Context(), []string{v.Source}, time.Minute)
+	frozen, err := d.FreezeProcesses(t.Context(), []string{v.Source}, time.Minute)
 	testkit.Must(t, err)
+	if got, err := frozen.Processes(); err != nil || !slices.Contains(got, c.PID) {
+		t.Errorf("processes: got %d, %v, want %d among them", got, err, c.PID)
+	}
 	spec.Labels.Slot = 1
 	other := r.start(t, spec)
-	if _, err := resume(); !says(err, "begun to write") {
+	if _, err := frozen.Resume(); !says(err, "begun to write") {
 		t.Errorf("with one that came meanwhile: %v", err)
 	}
 	testkit.Must(t, d.Lease(t.Context(), []string{c.ID}, time.Now().Add(-time.Second)))

@@ -9,7 +9,7 @@ import (
 // State is what a copy has: its names, and the hashes of the blocks of its files by their IDs.
 type State struct {
 	Entries map[string]Entry
-	Sums    map[uint64][]uint64
+	Sums    map[uint64][]uint64 // they may end early if the rest is zeros; 0 is the hash of no block
 	// Sparse has the files with large holes in place of Sums: the hashes of each 512 blocks, by the number of that chunk. Blocks that
 	// are not listed have zeros. A node that does not know this field would take such a file for one of zeros: see [State.Dense].
 	Sparse map[uint64]map[int64][]uint64
@@ -58,7 +58,7 @@ func (s State) Dense() State {
 	return out
 }
 
-// sumsOf returns the sums of a file, which share memory with the state. Those that the state lacks are unknown.
+// sumsOf returns the sums of a file, which share memory with the state.
 func (s State) sumsOf(e Entry) (out sums) {
 	if sparse, ok := s.Sparse[e.ID]; ok {
 		for n, listed := range sparse {
@@ -70,11 +70,8 @@ func (s State) sumsOf(e Entry) (out sums) {
 		return out
 	}
 	all := s.Sums[e.ID]
-	for int64(len(all)) < blocksIn(e.Size) {
-		all = append(all, unknown)
-	}
 	var n int64
-	for listed := range slices.Chunk(all[:max(0, blocksIn(e.Size))], perChunk) {
+	for listed := range slices.Chunk(all[:max(0, min(int64(len(all)), blocksIn(e.Size)))], perChunk) {
 		if slices.ContainsFunc(listed, func(sum uint64) bool { return sum != zeroSum }) {
 			out.put(n, listed)
 		}
