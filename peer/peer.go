@@ -22,6 +22,8 @@ type Peer struct {
 	loop *loop.Loop
 }
 
+var _ api.VolumeVerifier = (*Peer)(nil) // the server of the API looks for it
+
 // New checks cfg and returns a node that does nothing yet.
 func New(cfg Config) (*Peer, error) {
 	s, err := state.New(cfg)
@@ -66,6 +68,9 @@ func (p *Peer) Open(ctx context.Context) (err error) {
 
 // reply answers a question of another node, or of this one.
 func (p *Peer) reply(ctx context.Context, from api.NodeID, q talk.Question, send func(talk.Answer) error) talk.Answer {
+	if q.Op == talk.Verify {
+		return p.loop.Verify(ctx, q, send)
+	}
 	if a, known := p.loop.Reply(ctx, from, q); known {
 		return a
 	}

@@ -63,6 +63,11 @@ func (w *worker) updateCopies(ctx context.Context, e *core.UpdateCopies) error {
 func (w *worker) moveCopied(ctx context.Context, e *core.CopyVolumes, to peer.ID) error {
 	tell := w.progress()
 	u := copies.Update{Volumes: slices.Sorted(maps.Keys(e.Volumes)), Jobs: e.Jobs, To: []peer.ID{to}, MaxPause: movePause, Tell: func(detail string) { tell(api.Running, detail) }}
+	if !e.Last {
+		if err := w.repairCopies(ctx, e.To, u); err != nil {
+			return err
+		}
+	}
 	updated, err := w.copies.Update(ctx, u)
 	if err = cmp.Or(err, updated.Failed[to]); err != nil || !e.Last {
 		return err

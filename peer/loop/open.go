@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/peer/carry"
 	"github.com/exitae337/orchestergo/peer/copies"
+	"github.com/exitae337/orchestergo/peer/copies/scrub"
 	"github.com/exitae337/orchestergo/peer/images"
 	"github.com/exitae337/orchestergo/peer/names"
 	"github.com/exitae337/orchestergo/peer/state"
@@ -33,14 +34,15 @@ type Loop struct {
 	Images     *images.Images // copies of images from and to other nodes; nil without a driver that has them
 	Left       chan struct{}  // this node is leaving, and nothing holds it any more
 
-	carry    *carry.Carry   // named volumes from and to other nodes; nil without a driver that has them as files
-	copies   *copies.Copies // of named volumes, on and from other nodes; nil if carry is
-	auctions *p2p.Server    // answers auctioneers
-	links    *links.Links   // connections between tasks of two nodes; nil in virtual time
-	turns    atomic.Uint64  // how often the loop has looked
-	relist   chan struct{}  // containers may have changed
-	recheck  chan struct{}  // a driver may have changed
-	ops      sync.WaitGroup // goroutines of the loop's actions
+	carry    *carry.Carry    // named volumes from and to other nodes; nil without a driver that has them as files
+	copies   *copies.Copies  // of named volumes, on and from other nodes; nil if carry is
+	scrub    *scrub.Scrubber // verifies the copies on this node; nil if copies is
+	auctions *p2p.Server     // answers auctioneers
+	links    *links.Links    // connections between tasks of two nodes; nil in virtual time
+	turns    atomic.Uint64   // how often the loop has looked
+	relist   chan struct{}   // containers may have changed
+	recheck  chan struct{}   // a driver may have changed
+	ops      sync.WaitGroup  // goroutines of the loop's actions
 
 	startSlots chan struct{} // one for each start under way
 	waiting    atomic.Int64  // starts that wait for one of these
@@ -84,6 +86,7 @@ func (p *Loop) Open(carried *links.Links) {
 	if p.links = carried; carried != nil {
 		p.openImages()
 		p.openCarry()
+		p.openScrub()
 	}
 	p.openNames()
 	p.openAuctions()
@@ -92,7 +95,7 @@ func (p *Loop) Open(carried *links.Links) {
 // Run does all that, until ctx ends.
 func (p *Loop) Run(ctx context.Context) error {
 	work, ctx := errgroup.WithContext(ctx)
-	for _, f := range []func(context.Context) error{p.loop, p.watchContainers, p.watchSiblings, p.watchClocks, p.watchViews, p.watchdog, p.runNames} {
+	for _, f := range []func(context.Context) error{p.loop, p.watchContainers, p.watchSiblings, p.watchClocks, p.watchViews, p.runScrub, p.watchdog, p.runNames} {
 		work.Go(func() error { return f(ctx) })
 	}
 	return work.Wait()

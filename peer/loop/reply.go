@@ -45,6 +45,8 @@ func (p *Loop) Reply(ctx context.Context, from api.NodeID, q talk.Question) (a t
 		a = p.past(ctx, q)
 	case "copies":
 		a = p.ownCopies(ctx, q)
+	case "copy now":
+		a = p.copyNow(from, q)
 	case "take copies":
 		a = p.takeOwnCopies(ctx, q)
 	case "on":

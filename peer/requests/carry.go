@@ -34,7 +34,7 @@ func (p *Requests) sendTask(ctx context.Context, k core.SlotKey, to api.Node) (s
 		case err != nil:
 			return false, "", err
 		}
-		note = "copies its data to " + to.Name
+		note = core.Also("copies its data to "+to.Name, p.notVerified(ctx, s))
 		if len(there) > 0 {
 			note = to.Name + " has a volume " + strings.Join(there, ", ") + " already: the task uses that as it is"
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -33,6 +34,11 @@ func AsError(err error) *api.Error {
 		return api.Errorf(api.TaskNotFound, "%v", err)
 	}
 	return api.Errorf(api.Internal, "%v", err)
+}
+
+// IsUnknown reports whether err is the answer of a node that does not know the question, since it runs an earlier release.
+func IsUnknown(err error) bool {
+	return api.CodeOf(err) == api.BadRequest && strings.Contains(err.Error(), "does not know the question")
 }
 
 // Tell is Ask for a question whose answer says only whether it has failed.
@@ -91,7 +97,7 @@ func (p *Talk) Ask(ctx context.Context, to api.NodeID, q Question, each func(Ans
 		if err := each(a); err != nil || a.Last {
 			return err
 		}
-		if q.Logs.Follow {
+		if q.lasts() {
 			timeout.Reset(followWait)
 		} else {
 			timeout.Reset(Wait)

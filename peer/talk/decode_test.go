@@ -87,6 +87,7 @@ func FuzzQuestion(f *testing.F) {
 	addJSON(f, talk.Question{Op: "time"}, talk.Question{Op: "bye", Boot: "b1", For: time.Minute},
 		talk.Question{Op: "logs", Job: "web", Life: 7, Slot: 1, Epoch: 2, Logs: api.LogOptions{Tail: -1, Follow: true, Since: later}},
 		talk.Question{Op: "release", Job: "web", Life: 7, Stamp: gossip.Stamp{Major: 7, Minor: 2, Writer: "n.b"}},
+		talk.Question{Op: talk.Verify, Names: []string{"pgdata"}, On: true},
 		talk.Question{Op: "label", Labels: api.LabelChange{"zone": &zone, "disk": nil}},
 		talk.Question{Op: "restore", Restoring: &api.Restoring{Job: "web", File: "aside-1.json"}, Options: api.WriteOptions{Key: "k"}})
 	f.Add([]byte(`{"op":1}`))

@@ -15,6 +15,10 @@ const (
 	Grep = "grep logs"
 )
 
+// Verify asks a node to read its copy of the one volume in Names against the checksums. With On, it has the copy repaired too.
+// That can take hours, in which it keeps saying how far it is.
+const Verify = "verify copy"
+
 // Question is what one node asks another.
 type Question struct {
 	Op   string         `json:"op"`
@@ -59,11 +63,14 @@ type Question struct {
 
 // patience is how long the first answer may take.
 func (q Question) patience() time.Duration {
-	if q.Logs.Follow {
+	if q.lasts() {
 		return followWait
 	}
 	return q.Work + Wait
 }
+
+// lasts reports whether the answers to q go on for so long that the node will be busy at times.
+func (q Question) lasts() bool { return q.Logs.Follow || q.Op == Verify }
 
 // Answer is one frame back.
 type Answer struct {
@@ -88,6 +95,9 @@ type Answer struct {
 	Written  *api.Written  `json:"written,omitempty"`
 
 	Labels map[string]string `json:"labels,omitempty"` // of the node that answers
+
+	Verified *api.Verification `json:"verified,omitempty"`
+	Fault    string            `json:"fault,omitempty"` // why the copy on the node that asks is not up to date
 }
 
 // HeldAuction is an auction of a slot, and the node that has its sheet.

@@ -18,7 +18,7 @@ import (
 const (
 	dataProtocol protocol.ID = "/orch/data/1" // for the work of nodes, and orders
 	readProtocol protocol.ID = "/orch/read/1" // for users
-	logsProtocol protocol.ID = "/orch/logs/1" // for users who read logs, maybe for days
+	logsProtocol protocol.ID = "/orch/logs/1" // for users who read logs, maybe for days, and other answers without a limit of time
 	// ExecProtocol has a stream for each command that a user runs in a task.
 	ExecProtocol protocol.ID = "/orch/exec/1"
 
@@ -28,7 +28,7 @@ const (
 // protocol returns the protocol for q.
 func (q Question) protocol() protocol.ID {
 	switch q.Op {
-	case Logs, Grep:
+	case Logs, Grep, Verify:
 		return logsProtocol
 	case "asides", "auctions", "compose", "containers", "digest", "nodes", "pending", "sheet", "usage":
 		return readProtocol

@@ -1,0 +1,34 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// CopyNow has the copies of a volume brought up to date at the next look, and not at their turn: a node has found its copy
+// damaged. Busy says that an update is under way, and fault why the last one has not reached that node. Kept is false if this node
+// keeps no copies of the volume up to date now.
+func (c *Core) CopyNow(volume string, on api.NodeID, now time.Time) (kept, busy bool, fault string) {
+	if c.carrying[volume] != nil { // a move repairs the copy that it needs, and the next home the others
+		return false, false, ""
+	}
+	for _, t := range c.upkeeps {
+		if !slices.Contains(t.Volumes, volume) {
+			continue
+		}
+		t.due, c.copiesAt = time.Time{}, time.Time{}
+		kept, busy, fault = true, t.flow != nil, t.faults[c.world(now).Node(on).Engine()]
+	}
+	return kept, busy, fault
+}
+
+// HomeOf returns the node that brings the copies of a volume up to date, or "" if tasks use the volume nowhere.
+func (w *World) HomeOf(volume string) api.NodeID {
+	used := usedOf(w.index.volumes[volume])
+	if used == nil || used.Unused {
+		return ""
+	}
+	return w.firstWith(used)
+}
