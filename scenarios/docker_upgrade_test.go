@@ -159,10 +159,12 @@ func TestDockerUpgradeWithCopies(t *testing.T) {
 	upgrade(n1)
 	next(n1) // from the new release to the old one
 	restores(n3)
+	says(t, "the verification", types(6, "volume", "verify", "data").Stdout, "intact", "upgrade orch on n3")
 
-	types(0, "move", "db.0", n3.Name)
+	says(t, "the move", types(0, "move", "db.0", n3.Name).Stderr, "not verified first", "upgrade orch on n3")
 	c.has(n3, "data", version(len(moments)-1))
 	next(n3)
 	upgrade(n3)
 	restores(n2)
+	types(0, "volume", "verify", "data")
 }

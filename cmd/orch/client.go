@@ -26,6 +26,7 @@ const answerLimit = 30 * time.Second
 // A client talks to a node.
 type client interface {
 	api.Service
+	api.VolumeVerifier
 	// View says how the node that answered last sees the cluster.
 	View() (api.View, bool)
 	// Raw returns the body of the answer to a GET request.

@@ -25,6 +25,7 @@ var base = time.Date(2026, 1, 2, 18, 40, 6, 0, time.UTC)
 type fake struct {
 	volumes  []api.VolumeCopy
 	created  []api.VolumeCreation
+	verified []api.Verification
 	secrets  map[string]string // their values
 	services []api.NamedService
 	differs  string // a job that asks for a volume which exists with other options

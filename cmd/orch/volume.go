@@ -29,7 +29,7 @@ that a move or a failover would replace are set aside as a volume of their own, 
 you remove it.`,
 	}
 	return family(cmd, newVolumeListCommand(env), newVolumeInspectCommand(env), newVolumeCreateCommand(env), newVolumeRemoveCommand(env),
-		newVolumeHistoryCommand(env), newVolumeRestoreCommand(env))
+		newVolumeHistoryCommand(env), newVolumeRestoreCommand(env), newVolumeVerifyCommand(env))
 }
 
 func newVolumeListCommand(env *Env) *cobra.Command {

@@ -1,0 +1,73 @@
+package scenarios_test
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/scenarios"
+)
+
+// damage changes the file of a node's copy that has so many bytes, as a failing disk does: its time stays.
+func (c *copied) damage(n *scenarios.Node, size int, change func(*os.File) error) {
+	c.t.Helper()
+	var found []string
+	eventually(c.ctx, c.t, "the copy has the file", engineTime, func(context.Context) error {
+		found = nil
+		err := filepath.Walk(filepath.Dir(c.dir(n, "data")), func(path string, info fs.FileInfo, err error) error {
+			if err == nil && info.Mode().IsRegular() && info.Size() == int64(size) {
+				found = append(found, path)
+			}
+			return err
+		})
+		if err == nil && len(found) == 0 {
+			err = fs.ErrNotExist
+		}
+		return err
+	})
+	for _, path := range found {
+		f, err := os.OpenFile(path, os.O_WRONLY, 0)
+		must(c.t, err)
+		info, err := f.Stat()
+		must(c.t, errors.Join(err, change(f), f.Close()))
+		must(c.t, os.Chtimes(path, time.Time{}, info.ModTime()))
+	}
+}
+
+// TestDockerVerify damages one of two copies, which have their next turn in a day. It is repaired when a person asks for that, and
+// before the task moves there.
+func TestDockerVerify(t *testing.T) {
+	t.Parallel()
+	files := map[string]string{"zeroed": strings.Repeat("a", 300_001), "short": strings.Repeat("b", 200_003), "good": "rows"}
+	c := startCopied(t, 3, scenarios.LabConfig{}, 24*time.Hour, files)
+	n1, n2, n3 := c.Nodes()[0], c.Nodes()[1], c.Nodes()[2]
+	types := typist(c.ctx, t, c.Lab, n3)
+	awaitOutput(c.ctx, t, c.Lab, n1, 2*engineTime, 2, `copy, \d+s old`, "volume", "ls")
+	damage := func() {
+		t.Helper()
+		c.damage(n2, len(files["zeroed"]), func(f *os.File) error {
+			_, err := f.WriteAt(make([]byte, 4096), 8192)
+			return err
+		})
+		c.damage(n2, len(files["short"]), func(f *os.File) error { return f.Truncate(1000) })
+	}
+	types(0, "volume", "verify", "data")
+
+	damage()
+	found := types(0, "volume", "verify", "data")
+	says(t, "the verification", found.Stderr+found.Stdout, "n2: checksums do not match for 2 files", "  short\n", "  zeroed\n", "n2    repaired", "n3    intact")
+	types(3, "volume", "verify", "data", "--node", n1.Name)
+
+	must(t, c.Terminate(c.ctx, n3))
+	says(t, "the verification without a node", typist(c.ctx, t, c.Lab, n1)(6, "volume", "verify", "data").Stdout, "n2    intact", "n3    unverified")
+	bringBack(c.ctx, t, c.Lab, n3)
+
+	damage()
+	types(0, "move", "db.0", n2.Name)
+	c.has(n2, "data", files)
+}
