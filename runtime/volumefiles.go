@@ -3,6 +3,7 @@ package runtime
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/exitae337/orchestergo/api"
 )
@@ -13,10 +14,13 @@ const EngineVolume = "orch-engine"
 // ErrNoVolume is returned for a named volume that the engine does not have.
 var ErrNoVolume = errors.New("no such volume")
 
+// ErrNoDirectory is the kind of ErrNoVolume of a volume that stands for a directory of the node that does not exist.
+var ErrNoDirectory = fmt.Errorf("%w: its directory does not exist", ErrNoVolume)
+
 // VolumeFiles says where an engine has a named volume.
 type VolumeFiles struct {
 	Volume
-	// Dir has the data. If it is called _data, the directory above it belongs to this volume alone, and goes when the volume does.
+	// Dir has the data, and is no symbolic link. If it is called _data, the directory above it belongs to this volume alone, and goes when the volume does.
 	Dir string
 	// Writers are the names of the running containers that may write to the volume, sorted.
 	Writers []string

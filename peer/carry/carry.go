@@ -13,7 +13,9 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip/links"
 	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/peer/carry/aside"
 	"github.com/exitae337/orchestergo/peer/carry/place"
+	"github.com/exitae337/orchestergo/peer/carry/timeline"
 	"github.com/exitae337/orchestergo/peer/carry/tree"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -34,7 +36,8 @@ type Config struct {
 	Prepare func(ctx context.Context, job string) error
 	// Removed reports whether a volume of this node is about to be deleted.
 	Removed func(name string) bool
-	Turns   *place.Turns // shared with others that change volumes
+	Turns   *place.Turns  // shared with others that change volumes
+	Aside   *aside.Keeper // of what a volume had before
 	Log     logrus.FieldLogger
 }
 
@@ -106,10 +109,11 @@ func (c *Carry) Lost(ctx context.Context, names []string) (lost []string, err er
 
 // message is one message to the node that receives a volume. The first one has Volume.
 type message struct {
-	Volume string
-	Life   int64    // for the engine, if it has no such volume yet
-	Dir    string   // of the node, if the volume stands for that
-	Jobs   []string // whose tasks come with it
+	Volume   string
+	Life     int64             // for the engine, if it has no such volume yet
+	Dir      string            // of the node, if the volume stands for that
+	Jobs     []string          // whose tasks come with it
+	Timeline timeline.Timeline // so that the copies of the volume go on following it
 
 	Step tree.Step
 	End  bool // of a round

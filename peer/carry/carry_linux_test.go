@@ -29,7 +29,7 @@ func newPair(t *testing.T) (a, b *node) {
 	t.Helper()
 	open := func(n *carrytest.Node) *node {
 		return &node{carry.Open(carry.Config{
-			Dir: filepath.Join(t.TempDir(), "notes"), Engine: n.Engine, Links: n.Links, Log: testkit.Quiet(), Turns: &place.Turns{},
+			Dir: filepath.Join(t.TempDir(), "notes"), Engine: n.Engine, Links: n.Links, Log: testkit.Quiet(), Turns: &place.Turns{}, Aside: n.Keeper(),
 			Prepare: func(context.Context, string) error { return nil }, Removed: func(string) bool { return false },
 		}), n}
 	}

@@ -9,7 +9,8 @@
 // time, only what is missing is.
 //
 // A node sends a volume only to a node that has none of that name, or an empty one, or one that it had before the volume
-// was carried elsewhere and that nobody has changed since. Other data are somebody's, and stay.
+// was carried elsewhere and that nobody has changed since. What that has is set aside, unless all of it comes again. Other data
+// are somebody's, and stay.
 //
 // # Files
 //

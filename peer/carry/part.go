@@ -3,38 +3,34 @@ package carry
 import (
 	"errors"
 	"os"
-	"path/filepath"
 
 	"github.com/exitae337/orchestergo/peer/carry/place"
 	"github.com/exitae337/orchestergo/peer/carry/tree"
 )
 
-// partDir lies beside the directory of a volume, and has a copy that is not whole, as a [tree.Target] has it.
-const partDir = "orch-part"
-
-// openPart opens the copy that is not whole yet, and begins one with what the volume has.
-func openPart(p *place.Place) (*tree.Target, *os.Root, error) {
-	dir := p.Beside(partDir)
-	_, err := p.Lstat(dir)
-	fresh := isGone(err)
+// openPart opens the copy that is not whole yet, and begins one with what the volume has. Fresh says that it has begun one.
+func openPart(p *place.Place) (t *tree.Target, root *os.Root, fresh bool, err error) {
+	dir := p.Beside(place.PartDir)
+	_, err = p.Lstat(dir)
+	fresh = isGone(err)
 	if fresh {
 		err = p.Mkdir(dir, 0o700)
 	}
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, false, err
 	}
-	root, err := p.OpenRoot(dir)
+	root, err = p.OpenRoot(dir)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, false, err
 	}
-	t, err := tree.OpenTarget(root)
+	t, err = tree.OpenTarget(root)
 	if err == nil && fresh {
 		err = copyTo(t, p)
 	}
 	if err != nil {
-		return nil, nil, errors.Join(err, root.Close())
+		return nil, nil, false, errors.Join(err, root.Close())
 	}
-	return t, root, nil
+	return t, root, fresh, nil
 }
 
 func copyTo(t *tree.Target, p *place.Place) error {
@@ -47,9 +43,19 @@ func copyTo(t *tree.Target, p *place.Place) error {
 	return err
 }
 
-// putPart puts the copy in the place of the volume. Until a task changes it, the node that sent it has the same data, and may
-// send them again.
-func putPart(p *place.Place) error {
-	dir := p.Beside(partDir)
-	return errors.Join(p.Put(filepath.Join(dir, tree.Dir)), p.RemoveAll(dir))
+// losses counts the steps of a transfer that take something away from the tree that it began with.
+type losses struct {
+	count int
+	made  map[string]bool // names that the transfer itself has made
+}
+
+func (l *losses) note(s tree.Step) {
+	switch s.Do {
+	case tree.Make:
+		l.made[s.Name] = true
+	case tree.Remove, tree.Park, tree.Resize, tree.Write:
+		if !l.made[s.Name] {
+			l.count++
+		}
+	}
 }

@@ -6,13 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/peer/carry/erase"
 	"github.com/exitae337/orchestergo/peer/carry/line"
 	"github.com/exitae337/orchestergo/peer/carry/place"
+	"github.com/exitae337/orchestergo/peer/carry/timeline"
 	"github.com/exitae337/orchestergo/peer/carry/tree"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -61,6 +64,8 @@ type receiver struct {
 	place  *place.Place
 	root   *os.Root // of target
 	target *tree.Target
+	losses losses            // of the data that the volume has here
+	past   timeline.Timeline // of the data that come
 }
 
 // open prepares to receive a volume. It returns nil if this node has one of that name with other data.
@@ -89,12 +94,19 @@ func (c *Carry) open(ctx context.Context, m message) (*receiver, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &receiver{Carry: c, name: m.Volume, files: files}
+	r := &receiver{Carry: c, name: m.Volume, files: files, losses: losses{made: map[string]bool{}}, past: m.Timeline}
 	if r.place, err = place.Open(files.Dir); err != nil {
 		return nil, err
 	}
-	if r.target, r.root, err = openPart(r.place); err != nil {
+	fresh := false
+	if err = r.place.Replaceable(); err == nil {
+		r.target, r.root, fresh, err = openPart(r.place)
+	}
+	if err != nil {
 		return nil, errors.Join(err, r.place.Close())
+	}
+	if !fresh { // nobody knows what the earlier transfer has replaced
+		r.losses.count++
 	}
 	return r, nil
 }
@@ -117,6 +129,7 @@ func (r *receiver) follow(in *gob.Decoder, out *gob.Encoder, wait func()) error 
 		}
 		if !m.End {
 			if fault == nil {
+				r.losses.note(m.Step)
 				fault = r.target.Apply(m.Step)
 			}
 			continue
@@ -152,10 +165,34 @@ func (r *receiver) finish() error {
 	err = r.target.Close()
 	r.target = nil
 	if err == nil {
-		err = putPart(r.place)
+		err = r.makeWay(ctx)
 	}
 	if err == nil {
-		r.forget(r.name)
+		err = r.place.Put(filepath.Join(r.place.Beside(place.PartDir), tree.Dir))
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	r.forget(r.name)
+	return errors.Join(timeline.Save(r.place, r.past), r.place.Forget(place.Taken), erase.Tree(erase.Scratch, r.place.Root, r.place.Beside(place.PartDir)))
+}
+
+// makeWay empties the volume. What it has is set aside, unless the transfer has just shown that the other node has all of it.
+func (r *receiver) makeWay(ctx context.Context) error {
+	p := r.place
+	if err := p.Replaceable(); err != nil || p.IsEmpty(p.Data) {
+		return err
+	}
+	same := erase.Same(r.losses.count)
+	if !same.Holds() {
+		return r.cfg.Aside.Move(ctx, r.name, p, p.Data, "what this node had in "+r.name+" before a task brought other data")
+	}
+	spare := p.Beside(place.SpareDir)
+	if err := errors.Join(erase.Tree(erase.Scratch, p.Root, spare), p.Mkdir(spare, 0o755)); err != nil {
+		return err
+	}
+	if err := p.Swap(p, spare); err != nil { // else a crash would leave a part
+		return err
+	}
+	return erase.Tree(same, p.Root, spare)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/links"
 	"github.com/exitae337/orchestergo/peer/carry/line"
 	"github.com/exitae337/orchestergo/peer/carry/place"
+	"github.com/exitae337/orchestergo/peer/carry/timeline"
 	"github.com/exitae337/orchestergo/peer/carry/tree"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -70,7 +71,11 @@ func (s *Sending) begin(ctx context.Context, via *links.Links, to peer.ID, v Vol
 	if s.line, err = line.Open(ctx, via, to, carryProtocol); err != nil {
 		return err
 	}
-	has, err := s.ask(ctx, message{Volume: v.Name, Life: v.Life, Dir: here.Stands(), Jobs: v.Jobs})
+	past, err := timeline.Load(s.place)
+	if err != nil {
+		return err
+	}
+	has, err := s.ask(ctx, message{Volume: v.Name, Life: v.Life, Dir: here.Stands(), Jobs: v.Jobs, Timeline: past})
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/carry/erase"
 	"github.com/exitae337/orchestergo/peer/carry/place"
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
 )
@@ -26,7 +27,7 @@ func (c *Carry) note(name string, made int64) error {
 }
 
 func (c *Carry) forget(name string) {
-	if err := os.Remove(filepath.Join(c.cfg.Dir, name)); err != nil && !isGone(err) {
+	if err := erase.Do(erase.Scratch, name, func() error { return os.Remove(filepath.Join(c.cfg.Dir, name)) }); err != nil && !isGone(err) {
 		c.cfg.Log.WithError(err).WithField("volume", name).Warn("the note about the copy of a volume cannot be removed")
 	}
 }
@@ -70,11 +71,11 @@ func (c *Carry) remove(name string) error {
 		return err
 	}
 	defer p.Close()
-	if err := p.RemoveAll(p.Beside(partDir)); err != nil {
+	if err := erase.Tree(erase.Unfinished, p.Root, p.Beside(place.PartDir)); err != nil {
 		return err
 	}
-	if has, err := p.Has(); err == nil && has == place.None && made != 0 && len(v.Writers) == 0 {
-		if err := c.cfg.Engine.RemoveVolume(ctx, name, made); err != nil {
+	if p.IsEmpty(p.Data) && p.IsEmpty(p.Beside(place.CopyDir)) && made != 0 && len(v.Writers) == 0 {
+		if err := erase.Dir(erase.Unfinished, v.Dir, func() error { return c.cfg.Engine.RemoveVolume(ctx, name, made) }); err != nil {
 			return err
 		}
 	}

@@ -12,16 +12,19 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/sirupsen/logrus"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/links"
 	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/peer/carry/aside"
 	"github.com/exitae337/orchestergo/peer/carry/place"
+	"github.com/exitae337/orchestergo/peer/carry/timeline"
 	"github.com/exitae337/orchestergo/peer/carry/tree"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 const copiesProtocol protocol.ID = "/orch/copies/1" // on a data connection: the volumes of one load
 
-// Config configures Copies. All fields but Freezer are needed.
+// Config configures Copies. Freezer, Known, Notify, Now and Dir may be left out.
 type Config struct {
 	Engine runtime.FilesDriver
 	// Freezer holds containers while the last changes are found. Without it, programs that write meanwhile can make copies
@@ -33,8 +36,15 @@ type Config struct {
 	// Takes reports whether this node is to have a copy of a volume whose home is the other node, and what the engine should
 	// note with a volume that it makes for that.
 	Takes func(volume string, home peer.ID) (life int64, ok bool)
-	Turns *place.Turns // shared with others that change volumes
-	Log   logrus.FieldLogger
+	Turns *place.Turns  // shared with others that change volumes
+	Aside *aside.Keeper // of data that would be replaced
+	// Known says what the cluster knows of a volume.
+	Known func(volume string) Known
+	// Notify tells the cluster of an event about a volume of this node.
+	Notify func(volume string, t api.EventType, text string)
+	Now    func() time.Time // the wall clock; nil is time.Now
+	Dir    string           // for notes on which copies this node has; Copies makes it
+	Log    logrus.FieldLogger
 }
 
 // Copies keeps copies of the volumes of this node on others, and has copies of theirs.
@@ -53,6 +63,7 @@ type Copies struct {
 func Open(cfg Config) *Copies {
 	c := &Copies{cfg: cfg, loads: map[string]*load{}}
 	cfg.Links.Handle(copiesProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(1024, 256), Answer: c.serve})
+	cfg.Links.Handle(compareProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(64, 16), Answer: c.serveComparison})
 	return c
 }
 
@@ -73,9 +84,10 @@ const version = 1
 
 // message is one message to a node that has copies. The first one has Volumes.
 type message struct {
-	Volumes []string // of the load, sorted
-	Dirs    []string // of the node, for volumes that stand for such; "" for others
-	Jobs    []string // whose tasks would start there
+	Volumes   []string            // of the load, sorted
+	Dirs      []string            // of the node, for volumes that stand for such; "" for others
+	Jobs      []string            // whose tasks would start there
+	Timelines []timeline.Timeline // of each volume; nil from the third release
 
 	Volume int // in Volumes, to whose copy Step belongs
 	Step   tree.Step
@@ -94,7 +106,9 @@ type reply struct {
 	Busy bool // this is no answer yet: the node gets images, or reads what it has
 
 	Error   string
-	Refused bool // see ErrRefused
+	Refused bool  // see ErrRefused
+	Newer   bool  // see ErrNewer
+	Clock   int64 // the time there, in ns since 1970; 0 from the third release
 
 	Made  []int64 // what the engine has noted with each volume
 	Free  int64   // bytes on the disk
@@ -108,6 +122,9 @@ type reply struct {
 func (r reply) err() error {
 	if r.Error == "" {
 		return nil
+	}
+	if r.Newer {
+		return ErrNewer
 	}
 	if r.Refused {
 		return fmt.Errorf("%w: %.500s", ErrRefused, r.Error)

@@ -3,6 +3,7 @@ package copies_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,10 +24,14 @@ import (
 type node struct {
 	*copies.Copies
 	*carrytest.Node
-	frozen  int         // how often containers were held
-	holding bool        // containers stand still
-	barred  atomic.Bool // the node is to have no copies
+	frozen  int          // how often containers were held
+	holding bool         // containers stand still
+	tenure  atomic.Int64 // of the home, as far as the node knows
+	ahead   atomic.Int64 // how far its clock is, as a time.Duration
+	barred  atomic.Bool  // the node is to have no copies
 }
+
+func (n *node) now() time.Time { return time.Now().Add(time.Duration(n.ahead.Load())) }
 
 // Freeze is that of runtime.Freezer.
 func (n *node) Freeze(context.Context, []string, time.Duration) (func() (time.Duration, error), error) {
@@ -40,7 +45,8 @@ func newNodes(t *testing.T, n int) (nodes []*node) {
 	for _, one := range carrytest.New(t, n) {
 		n := &node{Node: one}
 		n.Copies = copies.Open(copies.Config{
-			Engine: one.Engine, Freezer: n, Links: one.Links, Log: testkit.Quiet(), Turns: &place.Turns{},
+			Engine: one.Engine, Freezer: n, Links: one.Links, Log: testkit.Quiet(), Turns: &place.Turns{}, Aside: one.Keeper(), Now: n.now,
+			Known:   func(string) copies.Known { return copies.Known{Tenure: fmt.Sprint(n.tenure.Load())} },
 			Prepare: func(context.Context, string) error { return nil }, Takes: func(name string, _ peer.ID) (int64, bool) {
 				return map[string]int64{"db": 7, "log": 8}[name], !n.barred.Load()
 			},
@@ -128,6 +134,15 @@ func (n *node) take(t *testing.T) time.Time {
 	return at
 }
 
+// demote makes copies of the volumes of an earlier home.
+func (n *node) demote(t *testing.T, d copies.Demotion) {
+	t.Helper()
+	d.Volumes = volumes
+	if demoted, err := n.Demote(t.Context(), d); err != nil || !slices.Equal(demoted, volumes) {
+		t.Fatalf("%v have become copies, %v; want %v", demoted, err, volumes)
+	}
+}
+
 func TestCopies(t *testing.T) {
 	nodes := newNodes(t, 3)
 	home, b, c := nodes[0], nodes[1], nodes[2]
@@ -166,25 +181,21 @@ func TestCopies(t *testing.T) {
 		t.Error("volumes that a task has changed count as a copy")
 	}
 
-	kept, err := home.SetAside(t.Context(), "db", "db.old", 9, at)
-	if got := home.read(t, "db.old", "rows"); err != nil || !kept || got != "3" {
-		t.Errorf("the earlier home has kept %t, %q, %v; want what was written last", kept, got, err)
-	}
-	kept, err = home.SetAside(t.Context(), "log", "log.old", 9, at)
-	if err != nil || kept {
-		t.Errorf("a volume that was copied whole was kept: %t, %v", kept, err)
-	}
+	home.demote(t, copies.Demotion{Left: time.Now(), Taken: at})
 	back := b.update(t, home)
+	if got := home.read(t, "db.aside1", "rows") + home.read(t, "log.aside2", "lines"); got != "3none" {
+		t.Errorf("the earlier home has set aside %q; want what was written last, and nothing of the volume that was copied whole", got)
+	}
 	if !home.moment(t).Equal(back.At) {
 		t.Errorf("the earlier home has a copy of %v, want %v", home.moment(t), back.At)
 	}
-	testkit.Must(t, home.Drop(t.Context(), "db"))
+	testkit.Must(t, home.Delete(t.Context(), "db", 1, true))
 	if !home.moment(t).IsZero() {
-		t.Error("there is still a copy after Drop")
+		t.Error("there is still a copy after Delete")
 	}
 }
 
-// Directories of one project lie side by side. The home has to know of each by itself that nothing was written after its copy.
+// Directories of one project lie side by side. Each has a copy and notes of its own.
 func TestNeighbours(t *testing.T) {
 	home, b := newPair(t)
 	home.Flat = true
@@ -193,10 +204,9 @@ func TestNeighbours(t *testing.T) {
 		home.write(t, name, "file", name)
 	}
 	at := home.update(t, b).At
-	for _, name := range volumes {
-		if kept, err := home.SetAside(t.Context(), name, name+".old", 9, at); kept || err != nil {
-			t.Errorf("SetAside(%s) = %t, %v; want that nothing is kept", name, kept, err)
-		}
+	home.demote(t, copies.Demotion{Left: at, Sent: at})
+	if got := home.take(t); !got.Equal(at) || home.read(t, "db", "file")+home.read(t, "log", "file") != "dblog" {
+		t.Errorf("the earlier home has %q and %q of %v, want db and log of %v", home.read(t, "db", "file"), home.read(t, "log", "file"), got, at)
 	}
 }
 
@@ -304,15 +314,15 @@ func TestBusy(t *testing.T) {
 	}
 }
 
-// TestClockSetBack has a home whose clock was ahead. The next copy is the newest all the same.
+// TestClockSetBack has nodes whose clocks were ahead. The next copy is the newest all the same.
 func TestClockSetBack(t *testing.T) {
 	home, b := newPair(t)
 	home.write(t, "db", "rows", "1")
-	home.settle(t, b)
-	ahead := time.Now().Add(time.Hour).Truncate(time.Second)
-	for _, v := range volumes {
-		testkit.Must(t, os.Chtimes(filepath.Join(b.At(v), "../orch-copy/names"), ahead, ahead))
-	}
+	home.ahead.Store(int64(time.Hour))
+	b.ahead.Store(int64(time.Hour))
+	ahead := home.update(t, b).At
+	home.ahead.Store(0)
+	b.ahead.Store(0)
 	home.Break()
 	b.Break()
 	home.write(t, "db", "rows", "2")

@@ -23,7 +23,7 @@ func (l *load) hold(ctx context.Context, u Update, watched watchers) (found [][]
 	if err != nil {
 		return nil, at, 0, fmt.Errorf("the containers that write to %s cannot be held: %w", strings.Join(l.names, ", "), err)
 	}
-	at = l.moment(time.Now())
+	at = l.moment()
 	if u.Last {
 		err = l.lastRound(ctx)
 	} else {

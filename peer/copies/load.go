@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/exitae337/orchestergo/peer/carry/place"
+	"github.com/exitae337/orchestergo/peer/carry/timeline"
 	"github.com/exitae337/orchestergo/peer/carry/tree"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -28,23 +29,25 @@ type load struct {
 	expire *time.Timer // calls cancel; stopped while somebody has the turn
 
 	// Whoever has put something into turn may use all below.
-	volumes []*volume
-	sources []*tree.Source // of the copies that are up to date, one for each volume; nil if there are none
-	to      map[peer.ID]*remote
-	arrived chan struct{} // gets something when a remote is near
-	at      time.Time     // the moment that the copies show
-	last    time.Time     // no copy shows a later one
-	dirty   bool          // something has changed since
-	sent    int64         // bytes, by this update
-	late    late
-	packer  tree.Packer
+	volumes  []*volume
+	sources  []*tree.Source // of the copies that are up to date, one for each volume; nil if there are none
+	to       map[peer.ID]*remote
+	arrived  chan struct{} // gets something when a remote is near
+	at       time.Time     // the moment that the copies show
+	last     time.Time     // no copy shows a later one
+	unbroken bool          // some copy has been connected since that
+	dirty    bool          // something has changed since
+	sent     int64         // bytes, by this update
+	late     late
+	packer   tree.Packer
 }
 
 // volume is the original of a volume.
 type volume struct {
-	place *place.Place
-	data  *os.Root
-	dir   string // of the node, if the volume stands for that
+	place    *place.Place
+	data     *os.Root
+	dir      string // of the node, if the volume stands for that
+	timeline timeline.Timeline
 }
 
 func (v *volume) close() { _, _ = v.data.Close(), v.place.Close() }
@@ -131,9 +134,12 @@ func (l *load) open(ctx context.Context) error {
 			return fmt.Errorf("volume %s: %w", name, err)
 		}
 		if i == len(l.volumes) {
-			v, err := openVolume(files)
+			v, err := l.openVolume(ctx, name, files)
 			if err != nil {
 				return err
+			}
+			if last := v.timeline.Last(); last.After(l.last) {
+				l.last = last
 			}
 			l.volumes = append(l.volumes, v)
 			continue
@@ -149,7 +155,7 @@ func (l *load) open(ctx context.Context) error {
 	return nil
 }
 
-func openVolume(files runtime.VolumeFiles) (*volume, error) {
+func (c *Copies) openVolume(ctx context.Context, name string, files runtime.VolumeFiles) (*volume, error) {
 	p, err := place.Open(files.Dir)
 	if err != nil {
 		return nil, err
@@ -159,10 +165,9 @@ func openVolume(files runtime.VolumeFiles) (*volume, error) {
 		_ = p.Close()
 		return nil, err
 	}
-	v := &volume{p, data, files.Stands()}
-	has, err := p.Has()
-	if err == nil && has != place.None {
-		err = p.RemoveAll(p.Beside(copyDir)) // from the time when this node had a copy, see Take
+	v := &volume{place: p, data: data, dir: files.Stands()}
+	if v.timeline, err = timeline.Load(p); err == nil {
+		err = c.clearCopy(ctx, name, p) // from the time when this node had one
 	}
 	if err != nil {
 		v.close()

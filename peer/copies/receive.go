@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path"
-	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -22,9 +20,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// copyDir lies beside the directory of a volume, and has a copy as package store keeps it. The volume itself is empty then, so
-// that nobody changes a copy by mistake.
-const copyDir = "orch-copy"
+const copyDir = place.CopyDir
 
 // serve keeps copies of the volumes of a load, as the other node says.
 func (c *Copies) serve(ctx context.Context, s *p2p.Stream) error {
@@ -47,19 +43,24 @@ func (c *Copies) serve(ctx context.Context, s *p2p.Stream) error {
 	r, has, err := c.receive(ctx, first, home)
 	answer()
 	if err != nil {
-		return out.Encode(reply{Error: err.Error(), Refused: errors.Is(err, errForeign)})
+		return out.Encode(reply{Error: err.Error(), Refused: errors.Is(err, errForeign), Newer: errors.Is(err, ErrNewer)})
 	}
 	defer closeAll(r)
+	has.Clock = c.now().UnixNano()
 	if err := out.Encode(has); err != nil {
 		return err
 	}
-	return c.follow(r, in, out, func() error {
+	f := &follower{c, first, map[string]string{}}
+	return c.follow(r, in, out, func(m message) error {
 		for _, name := range first.Volumes {
 			if _, err := c.takes(name, home); err != nil {
 				return err
 			}
 		}
-		return nil
+		if err := show(r, m); err != nil {
+			return err
+		}
+		return f.followed(ctx, time.Unix(0, m.At))
 	})
 }
 
@@ -93,8 +94,6 @@ func (c *Copies) takes(name string, home peer.ID) (life int64, err error) {
 	}
 	return life, nil
 }
-
-var errForeign = errors.New("it has data of somebody else")
 
 // turns takes the turns of several volumes.
 func (c *Copies) turns(ctx context.Context, volumes []string) (own context.Context, end func()) {
@@ -139,9 +138,13 @@ func (c *Copies) receive(ctx context.Context, m message, home peer.ID) (all []*s
 		if err != nil {
 			return all, has, err
 		}
+		s.Notify = func(text string) { c.notify(name, api.EventVolumeHistory, "%s", text) }
 		all = append(all, s)
 	}
 	if err := c.settle(all); err != nil {
+		return all, has, err
+	}
+	if err := c.admit(ctx, m, home, all); err != nil {
 		return all, has, err
 	}
 	at, err := store.Shown(all)
@@ -174,96 +177,6 @@ func (r *reply) describe(s *store.Store, home int) error {
 	return err
 }
 
-// volume returns the place of a volume that has no data, and makes the volume if there is none.
-func (c *Copies) volume(ctx context.Context, v api.Volume, home peer.ID) (p *place.Place, made int64, err error) {
-	name := v.Source
-	if !api.ValidVolumeName(name) {
-		return nil, 0, fmt.Errorf("%.80q is not the name of a volume", name)
-	}
-	life, err := c.takes(name, home)
-	if err != nil {
-		return nil, 0, err
-	}
-	files, err := c.cfg.Engine.VolumeFiles(ctx, name)
-	if errors.Is(err, runtime.ErrNoVolume) {
-		if _, err = c.cfg.Engine.MakeVolume(ctx, v, life); err == nil {
-			files, err = c.cfg.Engine.VolumeFiles(ctx, name)
-		}
-	}
-	if err != nil {
-		return nil, 0, err
-	}
-	if len(files.Writers) > 0 {
-		return nil, 0, fmt.Errorf("there, container %s uses volume %s", strings.Join(files.Writers, ", "), name)
-	}
-	if p, err = place.Open(files.Dir); err != nil {
-		return nil, 0, err
-	}
-	has, err := p.Has()
-	if err == nil && has != place.Foreign {
-		err = dropTaken(p)
-	}
-	switch {
-	case err != nil:
-	case has == place.Foreign:
-		err = fmt.Errorf("%w in volume %s", errForeign, name)
-	case files.Made != life && files.Made != 0: // the table has another one, and the engine would not delete this
-		if err = errors.Join(p.Close(), c.cfg.Engine.RemoveVolume(ctx, name, files.Made)); err != nil {
-			return nil, 0, err
-		}
-		return c.volume(ctx, v, home)
-	case has == place.Left:
-		err = empty(p)
-	}
-	if err != nil {
-		_ = p.Close()
-		return nil, 0, err
-	}
-	return p, files.Made, nil
-}
-
-// takenFor is how long nobody may replace a copy after [Copies.Take]. Soon after that, the table says that this node is the home.
-const takenFor = 10 * time.Minute
-
-// dropTaken removes what is left of a copy that was taken, unless that was just now.
-func dropTaken(p *place.Place) error {
-	root, err := p.OpenRoot(p.Beside(copyDir))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	defer root.Close()
-	if !store.Spent(root) {
-		return nil
-	}
-	info, err := root.Stat(".")
-	if err != nil {
-		return err
-	}
-	if time.Since(info.ModTime()) < takenFor {
-		return errors.New("tasks are about to use its copy")
-	}
-	return p.RemoveAll(p.Beside(copyDir))
-}
-
-// empty removes the data of a volume, of which another node has all.
-func empty(p *place.Place) error {
-	dir := p.Beside(copyDir)
-	old := path.Join(dir, "old")
-	if err := p.RemoveAll(dir); err != nil {
-		return err
-	}
-	if err := p.MkdirAll(old, 0o755); err != nil {
-		return err
-	}
-	if err := tree.Swap(p.Root, old, p.Data); err != nil { // else a crash would leave a part
-		return err
-	}
-	return p.RemoveAll(dir)
-}
-
 func openStore(p *place.Place, alive func() error) (*store.Store, error) {
 	dir := p.Beside(copyDir)
 	if err := p.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
@@ -280,8 +193,8 @@ func openStore(p *place.Place, alive func() error) (*store.Store, error) {
 	return s, err
 }
 
-// follow carries out what the home sends, until the stream ends. The copies show a new moment only if may allows that.
-func (c *Copies) follow(all []*store.Store, in *gob.Decoder, out *gob.Encoder, may func() error) error {
+// follow carries out what the home sends, until the stream ends. It calls show with each message that has a moment.
+func (c *Copies) follow(all []*store.Store, in *gob.Decoder, out *gob.Encoder, show func(message) error) error {
 	var fault error // the other node reads it when it has sent all
 	var data []byte // is used again
 	for {
@@ -299,11 +212,9 @@ func (c *Copies) follow(all []*store.Store, in *gob.Decoder, out *gob.Encoder, m
 			}
 			continue
 		case fault == nil:
-			if fault = may(); fault == nil {
-				fault = show(all, m)
-			}
+			fault = show(m)
 		}
-		var r reply
+		r := reply{Clock: c.now().UnixNano()}
 		if fault != nil {
 			r.Error = fault.Error()
 		}

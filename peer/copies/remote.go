@@ -3,6 +3,7 @@ package copies
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/carry/line"
+	"github.com/exitae337/orchestergo/peer/carry/timeline"
 	"github.com/exitae337/orchestergo/peer/carry/tree"
 )
 
@@ -32,6 +34,7 @@ type remote struct {
 	sources []*tree.Source      // nil once it has joined those of the load
 	ids     []*tree.Translation // for each volume, from the IDs of its files to those of the copy
 	version int
+	clock   clock
 	named   bool  // its copies have the names that the sources of the load had at the last moment
 	err     error // why its copies are not kept up to date any more
 }
@@ -43,7 +46,7 @@ func (l *load) begin(to peer.ID, u Update) *remote {
 	r.cancel = cancel
 	first := message{Volumes: l.names, Jobs: u.Jobs, Version: version}
 	for _, v := range l.volumes {
-		first.Dirs = append(first.Dirs, v.dir)
+		first.Dirs, first.Timelines = append(first.Dirs, v.dir), append(first.Timelines, v.timeline)
 	}
 	volumes := l.volumes
 	r.tell("it is asked for a copy")
@@ -97,10 +100,14 @@ func (r *remote) bring(ctx context.Context, cfg Config, to peer.ID, first messag
 		return fmt.Errorf("it has answered for %d volumes of %d", len(has.Has), len(volumes))
 	}
 	r.made, r.shows = has.Made, time.Unix(0, has.At)
+	if has.Version == 0 && has.At > 0 && slices.ContainsFunc(first.Timelines, func(t timeline.Timeline) bool { return !t.Has(r.shows) }) {
+		return fmt.Errorf("%w, and it runs an earlier release, which would replace them: upgrade it", ErrNewer)
+	}
+	empty := !slices.ContainsFunc(has.Has, func(s tree.State) bool { return sizeOf(s) > 0 })
 	for i, v := range volumes {
 		s := tree.NewStoreSource(v.data, has.Has[i])
 		s.Gentle = true
-		s.Progress = r.progress(ctx, first.Volumes[i], has.Free, sizeOf(has.Has[i]) == 0)
+		s.Progress = r.progress(ctx, first.Volumes[i], has.Free, empty)
 		var names map[string]tree.Entry // without them, files are matched by their IDs
 		if r.version = has.Version; r.version > 0 {
 			names = has.Names[i]
@@ -122,7 +129,7 @@ func (r *remote) bring(ctx context.Context, cfg Config, to peer.ID, first messag
 	return nil
 }
 
-// progress returns what is told of each round, and ends it if the disk is too small.
+// progress returns what is told of each round, and ends it if the disk is too small. Empty says that the node has nothing of any volume.
 func (r *remote) progress(ctx context.Context, name string, free int64, empty bool) func(tree.Round) error {
 	return func(now tree.Round) error {
 		if now.Read == 0 && now.Room-now.Had > free {
@@ -177,6 +184,9 @@ func (r *remote) ask(ctx context.Context, m message) (has reply, err error) {
 	}
 	if err != nil {
 		return has, err
+	}
+	if has.Clock != 0 {
+		r.clock = clock{time.Unix(0, has.Clock), time.Now()}
 	}
 	return has, has.err()
 }

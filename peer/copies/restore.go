@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/carry/aside"
+	"github.com/exitae337/orchestergo/peer/carry/erase"
 	"github.com/exitae337/orchestergo/peer/carry/place"
 	"github.com/exitae337/orchestergo/peer/copies/store"
 	"github.com/exitae337/orchestergo/runtime"
@@ -17,26 +19,26 @@ import (
 // Past returns the moments of a volume that [Copies.Restore] can bring back on this node, the oldest first. Without a copy, there
 // are none.
 func (c *Copies) Past(ctx context.Context, volume string) ([]time.Time, error) {
-	root, err := c.root(ctx, volume)
-	if root == nil || err != nil {
-		return nil, err
+	var past []time.Time
+	err := c.inPlace(ctx, volume, func(p *place.Place) error {
+		if is, _, err := conditionOf(p); is != whole {
+			return err
+		}
+		return inRoot(p.Root, p.Beside(copyDir), func(root *os.Root) (err error) {
+			past, err = store.Past(root)
+			return err
+		})
+	})
+	if errors.Is(err, runtime.ErrNoVolume) {
+		return nil, nil
 	}
-	defer root.Close()
-	return store.Past(root)
+	return past, err
 }
 
 // Beside returns a volume with the name as whose data will be on the same disk as those of another volume.
 func (c *Copies) Beside(ctx context.Context, volume, as string) (api.Volume, error) {
 	files, err := c.cfg.Engine.VolumeFiles(ctx, volume)
-	return beside(files, as), err
-}
-
-func beside(files runtime.VolumeFiles, as string) api.Volume {
-	dir := files.Stands()
-	if dir != "" {
-		dir = filepath.Join(filepath.Dir(dir), as)
-	}
-	return api.NamedVolume(as, dir)
+	return aside.Beside(files, as), err
 }
 
 // Restore gives the empty volume as the data that another volume had at a moment, of which this node has a copy. The copy stays
@@ -70,16 +72,16 @@ func (c *Copies) Restore(ctx context.Context, volume, as string, at time.Time) e
 		return fmt.Errorf("volume %s has data already, or is in use", as)
 	}
 	err = fill(ctx, p, source, at)
-	return errors.Join(err, p.RemoveAll(p.Beside(copyDir)))
+	return errors.Join(err, erase.Tree(erase.Scratch, p.Root, p.Beside(copyDir)))
 }
 
 // fill gives an empty volume what the copy of another one had at a moment.
 func fill(ctx context.Context, p, source *place.Place, at time.Time) error {
 	dir := p.Beside(copyDir)
-	if err := errors.Join(p.RemoveAll(dir), p.Mkdir(dir, 0o700)); err != nil {
+	if err := errors.Join(erase.Tree(erase.Scratch, p.Root, dir), p.Mkdir(dir, 0o700)); err != nil {
 		return err
 	}
-	err := between(filepath.Join(source.Name(), source.Beside(copyDir)), filepath.Join(p.Name(), dir), func(above *os.Root, from, to string) error {
+	err := place.Between(filepath.Join(source.Name(), source.Beside(copyDir)), filepath.Join(p.Name(), dir), func(above *os.Root, from, to string) error {
 		return store.Clone(ctx, above, from, to)
 	})
 	if err != nil {
@@ -101,23 +103,4 @@ func fill(ctx context.Context, p, source *place.Place, at time.Time) error {
 		return err
 	}
 	return p.Keep()
-}
-
-// between calls do with two directories as names below a common one, which is that above the volumes of an engine.
-func between(a, b string, do func(above *os.Root, a, b string) error) error {
-	dir := filepath.Dir(filepath.Dir(a))
-	from, err := filepath.Rel(dir, a)
-	if err != nil {
-		return err
-	}
-	to, err := filepath.Rel(dir, b)
-	if err != nil {
-		return err
-	}
-	above, err := os.OpenRoot(dir)
-	if err != nil {
-		return err
-	}
-	defer above.Close()
-	return do(above, from, to)
 }

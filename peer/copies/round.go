@@ -55,8 +55,8 @@ func (l *load) joined() (out []*remote) {
 
 // update brings all copies up to date that are near.
 func (l *load) update(ctx context.Context, u Update) (at time.Time, pause time.Duration, err error) {
-	at = l.moment(time.Now())
-	if why := l.late.why(at, u.MaxPause); why != nil && !u.Last {
+	at = l.moment()
+	if why := l.late.why(time.Now(), u.MaxPause); why != nil && !u.Last {
 		return l.at, 0, why
 	}
 	var watched watchers
@@ -70,7 +70,7 @@ func (l *load) update(ctx context.Context, u Update) (at time.Time, pause time.D
 	}
 	if !l.dirty && !u.Last {
 		l.show(ctx, at, func(*remote) message { return message{} })
-		return l.done(at, false), 0, nil
+		return l.done(at), 0, nil
 	}
 	found, at, pause, err := l.hold(ctx, u, watched)
 	if l.late.note(time.Now(), u.MaxPause, err) {
@@ -87,17 +87,7 @@ func (l *load) update(ctx context.Context, u Update) (at time.Time, pause time.D
 		return l.at, pause, err
 	}
 	l.show(ctx, at, l.namer())
-	return l.done(at, true), pause, nil
-}
-
-// moment returns the time for a copy that is begun now. It is later than that of every copy, also if the clock was set back: the
-// newest copy has to be the one with the latest time.
-func (l *load) moment(now time.Time) time.Time {
-	now = now.UTC().Truncate(time.Millisecond) // as the table has it
-	if now.After(l.last) {
-		return now
-	}
-	return l.last.Add(time.Millisecond)
+	return l.done(at), pause, nil
 }
 
 // approach does what can be done while programs write. It leaves in watched what knows of their changes since.
@@ -159,7 +149,7 @@ func (l *load) join(ctx context.Context) error {
 			l.last = r.shows
 		}
 		if l.dirty = true; len(l.joined()) == 0 {
-			l.sources, r.sources = r.sources, nil
+			l.sources, r.sources, l.unbroken = r.sources, nil, false
 			continue
 		}
 		for i, s := range l.sources {
@@ -196,6 +186,7 @@ func (l *load) namer() func(*remote) message {
 
 // show tells all nodes that their copies are complete, and waits until they are. Names returns the rest of the message for a node.
 func (l *load) show(ctx context.Context, at time.Time, names func(*remote) message) {
+	l.note(at)
 	var asking sync.WaitGroup
 	for _, r := range l.joined() {
 		m := names(r)
@@ -206,13 +197,10 @@ func (l *load) show(ctx context.Context, at time.Time, names func(*remote) messa
 }
 
 // done notes the moment that the copies show, if there is one that does.
-func (l *load) done(at time.Time, changed bool) time.Time {
+func (l *load) done(at time.Time) time.Time {
 	if len(l.joined()) == 0 {
 		return l.at
 	}
-	l.at, l.last, l.dirty = at, at, false
-	if err := l.note(at, changed); err != nil { // then all that the volume has counts as written later
-		l.cfg.Log.WithError(err).WithField("volumes", l.names).Warn("it cannot be noted what the copies of volumes have")
-	}
+	l.at, l.dirty = at, false
 	return l.at
 }

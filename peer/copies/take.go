@@ -4,16 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/carry/place"
+	"github.com/exitae337/orchestergo/peer/carry/timeline"
 	"github.com/exitae337/orchestergo/peer/carry/tree"
 	"github.com/exitae337/orchestergo/peer/copies/store"
-	"github.com/exitae337/orchestergo/runtime"
 )
 
 // Moment returns the moment that the copies of volumes on this node show, or zero if one of them is not whole. The volumes are
@@ -27,10 +29,22 @@ func (c *Copies) Moment(ctx context.Context, volumes []string) (at time.Time, er
 	return store.Moment(roots)
 }
 
-// Take makes the copies of a load plain volumes that tasks can use, and returns the moment that they show. No node can bring
+// Taking says how copies are taken.
+type Taking struct {
+	Planned bool // their home has just verified them and brought them up to date, and its tasks wait
+	Damaged bool // a person wants them, also if files are damaged or missing
+}
+
+// Take makes the copies of a load plain volumes that tasks can use, and returns the moment that they show. Their history ends.
+// No node can bring
 // them up to date any more. If this fails, or the node dies, Moment still returns the moment, and Take can be called again.
 // That is so until a task has changed the data.
-func (c *Copies) Take(ctx context.Context, volumes []string) (at time.Time, err error) {
+func (c *Copies) Take(ctx context.Context, volumes []string) (time.Time, error) {
+	return c.TakeAs(ctx, volumes, Taking{})
+}
+
+// TakeAs is Take for a planned move, or for damaged copies.
+func (c *Copies) TakeAs(ctx context.Context, volumes []string, how Taking) (at time.Time, err error) {
 	volumes = slices.Sorted(slices.Values(volumes))
 	_, end := c.turns(ctx, volumes) // a home that comes back has to wait
 	defer end()
@@ -58,6 +72,9 @@ func (c *Copies) Take(ctx context.Context, volumes []string) (at time.Time, err 
 			return at, err
 		}
 		places = append(places, p)
+		if err := p.Replaceable(); err != nil {
+			return at, err
+		}
 		if has, err := p.Has(); err != nil {
 			return at, err
 		} else if has == place.None && len(files.Writers) > 0 {
@@ -74,7 +91,34 @@ func (c *Copies) Take(ctx context.Context, volumes []string) (at time.Time, err 
 	if err := store.Settle(all); err != nil {
 		return at, err
 	}
-	return at, put(places, all)
+	bad, err := c.damaged(ctx, volumes, !how.Planned)
+	if err != nil {
+		return at, err
+	}
+	if len(bad) > 0 && !how.Damaged {
+		return at, fmt.Errorf("%w: %s", store.ErrDamaged, few(bad))
+	}
+	if len(bad) > 0 {
+		c.notify(strings.Join(volumes, ", "), api.EventVolumeDamaged, "tasks go on with a copy in which files are damaged or missing: %s", few(bad))
+	}
+	for i, p := range places {
+		if is, _, _ := conditionOf(p); is == whole {
+			c.endHistory(volumes[i], p)
+		}
+		if err := editFollowing(p, func(f *following) { f.TakenAt = c.now() }); err != nil {
+			return at, err
+		}
+	}
+	if err := put(places, all); err != nil {
+		return at, err
+	}
+	for i, p := range places {
+		c.noteGone(volumes[i])
+		if err := c.begin(ctx, p, at, !how.Planned); err != nil {
+			return at, err
+		}
+	}
+	return at, nil
 }
 
 // put puts the trees of copies in the places of their volumes.
@@ -106,64 +150,71 @@ func put(places []*place.Place, all []*store.Store) error {
 	return nil
 }
 
-// Drop forgets the copy of a volume, which the engine is about to delete.
-func (c *Copies) Drop(ctx context.Context, volume string) error {
-	_, end := c.cfg.Turns.Take(ctx, volume)
-	defer end()
-	files, err := c.cfg.Engine.VolumeFiles(ctx, volume)
-	if errors.Is(err, runtime.ErrNoVolume) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	p, err := place.Open(files.Dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(p.RemoveAll(p.Beside(copyDir)), p.Close())
+// Damaged lists files of the copies of volumes that are missing, have the wrong size, or are known to differ from their checksums. It
+// reads no data.
+func (c *Copies) Damaged(ctx context.Context, volumes []string) ([]string, error) {
+	return c.damaged(ctx, volumes, false)
 }
 
-// SetAside is for a node that was the home of a volume before another one took over, with the copy of the moment taken. If
-// something was written after that, the data become those of a new volume with the name as, which the engine notes with life,
-// and kept is true. In both cases, the volume can have a copy then. SetAside can be called again after an error.
-func (c *Copies) SetAside(ctx context.Context, volume, as string, life int64, taken time.Time) (kept bool, err error) {
-	_, end := c.cfg.Turns.Take(ctx, volume)
-	defer end()
-	files, err := c.cfg.Engine.VolumeFiles(ctx, volume)
-	if err != nil {
-		return false, err
-	}
-	if len(files.Writers) > 0 {
-		return false, fmt.Errorf("container %s still uses volume %s", strings.Join(files.Writers, ", "), volume)
-	}
-	v, err := openVolume(files)
-	if err != nil {
-		return false, err
-	}
-	defer v.close()
-	has, err := v.place.Has()
-	if err != nil || has == place.Left {
-		return false, err
-	}
-	if has == place.None { // perhaps since an earlier call has got so far
-		aside, err := c.cfg.Engine.VolumeFiles(ctx, as)
-		if errors.Is(err, runtime.ErrNoVolume) {
-			return false, nil
+// Copies of up to so many bytes and names are read whole when they take over. Larger ones would keep the tasks waiting.
+const (
+	quickBytes = 256 << 20
+	quickNames = 20_000
+)
+
+var errLarge = errors.New("the copy is too large to be read now")
+
+// damaged is Damaged. With read, it first reads copies that are small against their checksums.
+func (c *Copies) damaged(ctx context.Context, volumes []string, read bool) (all []string, err error) {
+	roots, err := c.roots(ctx, volumes)
+	defer closeRoots(roots)
+	for _, root := range slices.DeleteFunc(slices.Clone(roots), store.Spent) {
+		if read {
+			_, err := store.Verify(ctx, root, func(_, size int64) error {
+				if size > quickBytes {
+					return errLarge
+				}
+				return nil
+			})
+			if err != nil && !errors.Is(err, errLarge) {
+				return nil, err
+			}
 		}
-		return err == nil && aside.Made == life, err
+		names, err := store.Check(root)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, names...)
 	}
-	if same, err := v.wasSent(taken); err != nil || same {
-		return false, errors.Join(err, v.place.Leave(v.place.Data))
+	return all, err
+}
+
+// begin notes what the new home of a volume has to know of the copy of a moment that it has taken, before any task writes to it.
+func (c *Copies) begin(ctx context.Context, p *place.Place, at time.Time, read bool) error {
+	var f following
+	if _, err := p.Load(place.Following, &f); err != nil {
+		return err
 	}
-	if _, err := c.cfg.Engine.MakeVolume(ctx, beside(files, as), life); err != nil {
-		return false, err
+	if err := timeline.Save(p, f.Timeline.Until(at)); err != nil || !read {
+		return errors.Join(err, p.Forget(place.Taken))
 	}
-	to, err := c.cfg.Engine.VolumeFiles(ctx, as)
+	id, err := p.Identity()
 	if err != nil {
-		return false, err
+		return err
 	}
-	return true, between(files.Dir, to.Dir, func(above *os.Root, from, to string) error { // all at once
-		return errors.Join(tree.Swap(above, from, to), tree.Sync(above))
+	return inRoot(p.Root, p.Data, func(data *os.Root) error {
+		room, names := int64(quickBytes), quickNames
+		files, err := tree.Checksums(ctx, data, func(_ string, size int64) bool {
+			if names--; names < 0 || size > room {
+				return false
+			}
+			room -= size
+			return true
+		})
+		if err != nil {
+			return err
+		}
+		maps.DeleteFunc(files, func(_ string, item tree.Item) bool { return item.Sum == 0 && item.Link == "" })
+		return p.Save(place.Taken, taken{id, files})
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/carry/erase"
 	"github.com/exitae337/orchestergo/peer/carry/place"
 	"github.com/exitae337/orchestergo/peer/copies/store"
 	"github.com/exitae337/orchestergo/runtime"
@@ -31,14 +32,14 @@ func (c *Copies) View(ctx context.Context, name string, volumes []string) (dirs 
 	defer p.Close()
 	c.changing.Lock()
 	defer c.changing.Unlock()
-	if err := p.RemoveAll(path.Join(viewsDir, name)); err != nil {
+	if err := erase.Tree(erase.Scratch, p.Root, path.Join(viewsDir, name)); err != nil {
 		return nil, err
 	}
 	dirs = map[string]string{}
 	for _, volume := range volumes {
 		dir := path.Join(viewsDir, name, volume)
 		if err := c.view(ctx, volume, p, dir); err != nil {
-			return nil, errors.Join(fmt.Errorf("volume %s: %w", volume, err), p.RemoveAll(path.Join(viewsDir, name)))
+			return nil, errors.Join(fmt.Errorf("volume %s: %w", volume, err), erase.Tree(erase.Scratch, p.Root, path.Join(viewsDir, name)))
 		}
 		dirs[volume] = filepath.Join(p.Name(), dir, store.Tree)
 	}
@@ -101,7 +102,7 @@ func (c *Copies) DropViews(ctx context.Context, keep func(name string, made time
 		info, fault := one.Info()
 		if fault == nil && keep(one.Name(), info.ModTime()) {
 			some = true
-		} else if fault := p.RemoveAll(path.Join(viewsDir, one.Name())); fault != nil {
+		} else if fault := erase.Tree(erase.Scratch, p.Root, path.Join(viewsDir, one.Name())); fault != nil {
 			some, err = true, errors.Join(err, fault)
 		}
 	}

@@ -29,7 +29,7 @@ func (c *Core) Accept(from api.NodeID, aw bidding.Award, job gossip.Record, lost
 			continue
 		}
 		st := c.standing(w, k, job)
-		if lost := w.dataLost(c.index.jobs[k.Job], k, lost); lost != nil {
+		if lost := w.dataLost(c.index.jobs[k.Job], k, lost); lost != nil && c.missingDisk(k) == "" { // then the attempt waits, and names the disk
 			st.DataElsewhere = lost
 		}
 		st.LastSeq = c.awards.Note(bidding.SeqKey{Auctioneer: from, Boot: aw.Boot, Job: k.Job, Life: k.Life, Slot: k.Slot}, aw.Seq)

@@ -44,6 +44,24 @@ func (w *World) abandoned(j *JobRecord, a *Assignment) bool {
 	return members <= 2 || w.meddling.Without == MoveWaits
 }
 
+// whyOldHomeWrites says that slot k cannot start with the copy to which a person has moved it, since the lease of the tasks at the
+// earlier home may not be over. It returns nil if the slot need not wait. The record of the slot does not show such tasks if their job
+// was removed and made anew.
+func (w *World) whyOldHomeWrites(home *VolumeCopy, k SlotKey) *Reason {
+	if home == nil || home.Came == nil || home.Came.Agreed > 0 || w.Slots(k) != nil || w.meddling.Without == MoveWaits {
+		return nil
+	}
+	for _, v := range w.Volumes(home.Key.Name) {
+		if !v.Ahead || v.Guard == nil || len(v.Guard.Voters) <= 2 {
+			continue
+		}
+		if n := w.Node(w.firstWith(v)); !n.Up() && n.At(w.Now, time.Duration(v.Guard.For)) != Gone {
+			return because(homeMayWrite, w.NameOf(n.ID), v.Key.Name, time.Duration(v.Guard.For))
+		}
+	}
+	return nil
+}
+
 // whyEarlier says that a task works with a copy of its data, and what is on its earlier node, or nil.
 func (w *World) whyEarlier(j *JobRecord, k SlotKey) *Reason {
 	home := w.cameFrom(j, k)
@@ -51,11 +69,11 @@ func (w *World) whyEarlier(j *JobRecord, k SlotKey) *Reason {
 		return nil
 	}
 	came, from := home.Came, w.NameOf(home.Came.Node)
-	if kept := asideName(home.Key.Name, from, came.At); len(w.Volumes(kept)) > 0 {
+	if kept := w.keptSince(home.Key.Name, came); kept != "" {
 		return because(laterKept, came.Moment.UTC().Format(time.RFC3339), from, kept)
 	}
 	for _, v := range w.Volumes(home.Key.Name) {
-		if v.Ahead && v.Key.Engine == came.Engine {
+		if v.Ahead && v.Key.Engine == came.Engine && came.Seen.After(came.Moment) {
 			return because(laterThere, came.Moment.UTC().Format(time.RFC3339), from, came.Seen.Sub(came.Moment).Round(time.Second))
 		}
 	}
@@ -76,6 +94,9 @@ func (w *World) WhyTakenOver(j *JobRecord, k SlotKey) *Reason {
 func (w *World) whyNotTaken(j *JobRecord, k SlotKey) *Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		home := w.copyOf(name)
+		if home != nil && len(home.Mounts) > 0 {
+			return because(mountsNotCopied, listed(home.Mounts))
+		}
 		if home == nil || home.Guard == nil {
 			continue
 		}

@@ -29,7 +29,8 @@ const (
 // load is what moves at once: slots, and the named volumes that they mount.
 type load struct {
 	Slots   []SlotKey
-	Volumes []string
+	Volumes []string // that exist
+	Unmade  []string // that no task has started with yet, so that there is nothing to copy
 }
 
 // Carry brings the volumes of tasks to another node, and has the tasks follow.
@@ -111,8 +112,28 @@ func (w *World) loadOf(first SlotKey) (l load) {
 		}
 	}
 	slices.SortFunc(l.Slots, SlotKey.compare)
-	slices.Sort(l.Volumes)
+	all := slices.Sorted(slices.Values(l.Volumes))
+	l.Volumes = nil
+	for _, name := range all {
+		if w.isMade(name) {
+			l.Volumes = append(l.Volumes, name)
+		} else {
+			l.Unmade = append(l.Unmade, name)
+		}
+	}
 	return l
+}
+
+// isMade reports whether there are data of a volume that tasks are to go on with.
+func (w *World) isMade(name string) bool {
+	used := w.copyOf(name)
+	if used == nil {
+		return w.homeless(name)
+	}
+	return !used.Empty || slices.ContainsFunc(w.index.mounting(name), func(k SlotKey) bool {
+		a := w.index.slot(k)
+		return a != nil && a.State == api.Running && w.Node(a.Owner()).Engine() == used.Key.Engine
+	})
 }
 
 // mounting lists the slots that a volume binds, also those of stopped jobs.
@@ -207,7 +228,9 @@ func (c *Core) toCarry(w *World) (out []Carry) {
 		if h == nil || len(j.Spec.BindingVolumes(k.Slot)) == 0 || !slices.Contains(w.takers(h), c.cfg.ID) || !w.Wants(j, k.Slot) || !a.State.Live() || w.whyNotCarried(j, k) != nil {
 			continue
 		}
-		out = append(out, Carry{w.loadOf(k), ""})
+		if l := w.loadOf(k); len(l.Volumes) > 0 {
+			out = append(out, Carry{l, ""})
+		}
 	}
 	return out
 }
@@ -237,12 +260,13 @@ type Send struct {
 	From    api.NodeID // which has the volumes
 	To      api.NodeID // "" if they were about to go elsewhere, and are to stay
 	Volumes []string
+	All     []string // these, and the volumes of other tasks that move with the slot
 }
 
 // Sends returns how the volumes of slot k can follow it to a node, or nil if a person has to see to the data.
 func (w *World) Sends(k SlotKey, to api.NodeID) *Send {
 	j := w.index.jobs[k.Job]
-	s := &Send{To: to}
+	s := &Send{To: to, All: w.loadOf(k).Volumes}
 	if j == nil || j.Life() != k.Life || !w.Node(to).carries() || w.whyNotCarried(j, k) != nil {
 		return nil
 	}
@@ -255,7 +279,10 @@ func (w *World) Sends(k SlotKey, to api.NodeID) *Send {
 			s.Volumes = append(s.Volumes, name)
 			continue
 		}
-		if used == nil || used.Unused || used.Key.Engine == w.Node(to).Engine() || s.From != "" && s.From != w.firstWith(used) {
+		if used == nil || used.Unused && len(j.Spec.BindingVolumes(k.Slot)) == 1 || !w.isMade(name) {
+			continue // it must not keep the data of the others from moving
+		}
+		if used.Key.Engine == w.Node(to).Engine() || s.From != "" && s.From != w.firstWith(used) {
 			return nil
 		}
 		s.From, s.Volumes = w.firstWith(used), append(s.Volumes, name)

@@ -49,13 +49,23 @@ func (c *Core) noteCarry(l load, carried, not string, now time.Time) {
 }
 
 // maxCarried bounds what a record says of a copy, in bytes.
-const maxCarried = 300
+const maxCarried = 600
 
 // bring copies volumes to another node, stops the tasks, copies the rest, and gives the volumes to the other node.
 func (f *Flow) bring(a Carry, t *carriage) error {
 	c := f.core
 	if err := c.loadStays(a.load, f.now); err != nil {
 		return err
+	}
+	found := &InspectVolumes{Volumes: a.Volumes}
+	if err := f.do(found); err != nil {
+		return err
+	}
+	if why := c.whyNoSource(a.load, found, f.now); why != nil {
+		return f.fallBack(a, t, why, c.newerCopies(a.load, f.now))
+	}
+	if mounts := listed(found.AllMounts()); len(mounts) > 0 && a.To == "" {
+		return because(mountsStay, mounts, a.Slots[0], "NODE").fault()
 	}
 	to, err := f.taker(a)
 	if err != nil {
@@ -74,7 +84,9 @@ func (f *Flow) bring(a Carry, t *carriage) error {
 	}
 	f.tell = func(_ api.TaskState, detail string) { c.noteCarry(a.load, "to "+name+": "+detail, "", f.now) }
 	f.tell("", "first it gets what the task needs")
-	if err := f.do(e); err != nil {
+	if err := f.do(e); e.Newer {
+		return f.fallBack(a, t, c.world(f.now).whyBehind(a.Slots[0], to), []api.NodeID{to})
+	} else if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	if len(e.There) > 0 && a.To == "" {
@@ -84,16 +96,28 @@ func (f *Flow) bring(a Carry, t *carriage) error {
 	if _, err := f.taker(Carry{a.load, to}); err != nil { // much may have changed since
 		return err
 	}
-	if c.carrying[a.Volumes[0]] != t {
-		return errors.New("it is not wanted any more")
+	return f.handOver(a, t, to, func() error {
+		e.Last = true
+		if err := f.do(e); err != nil && !c.meddling.CarryHalf {
+			return err
+		}
+		return f.give(a, to, func(w *World, used *VolumeCopy, on api.Node) []*VolumeCopy { return c.carriedVolume(w, used, on, e) })
+	})
+}
+
+// carriedVolume returns the records by which tasks use what e has brought to a node.
+func (c *Core) carriedVolume(w *World, used *VolumeCopy, to api.Node, e *CopyVolumes) []*VolumeCopy {
+	made, carried := e.Made[used.Key.Name]
+	if !carried {
+		made = notCarried
 	}
-	t.alone = true
-	if err := f.unguard(a.load); err != nil {
-		return err
+	recs := c.movedVolume(w, used.Key.Name, used, to, made)
+	for _, v := range recs {
+		if v.Key == used.Key && e.Copied { // the two nodes change places
+			v.Ahead, v.Shows = true, e.Moment
+		}
 	}
-	t.settled = true
-	c.noteCarry(a.load, "to "+name+": stops, to go on there", "", f.now)
-	return f.handOver(a, e)
+	return recs
 }
 
 // loadStays returns why a load cannot leave this node, or nil.
@@ -127,19 +151,24 @@ func (f *Flow) taker(a Carry) (api.NodeID, error) {
 	return "", because(noTaker, refusalOf(ask.Result)).fault()
 }
 
-// handOver stops the tasks of a load, and gives its volumes to another node with all that the tasks have written.
-func (f *Flow) handOver(a Carry, e *CopyVolumes) error {
+// handOver stops the tasks of a load, and gives its volumes to another node by calling give while none runs.
+func (f *Flow) handOver(a Carry, t *carriage, to api.NodeID, give func() error) error {
 	c := f.core
+	if c.carrying[a.Volumes[0]] != t {
+		return errors.New("it is not wanted any more")
+	}
+	t.alone = true
+	if err := f.unguard(a.load); err != nil {
+		return err
+	}
+	t.settled = true
+	c.noteCarry(a.load, "to "+c.world(f.now).NameOf(to)+": stops, to go on there", "", f.now)
 	if err := f.hold(a.Slots); err != nil {
 		return err
 	}
 	err := f.stopAll(a.Slots)
 	if err == nil {
-		e.Last = true
-		err = f.do(e)
-	}
-	if err == nil || c.meddling.CarryHalf {
-		err = f.give(a, e)
+		err = give()
 	}
 	_ = f.do(List{}) // the next decision has to know what was done
 	for _, k := range a.Slots {
@@ -185,24 +214,21 @@ func (f *Flow) stopAll(slots []SlotKey) error {
 	return nil
 }
 
-// give records that another node has the volumes of a load, and that the tasks here have ended.
-func (f *Flow) give(a Carry, e *CopyVolumes) error {
+// give records that another node has the volumes of a load, and that the tasks here have ended. Moved returns the records of
+// one volume.
+func (f *Flow) give(a Carry, id api.NodeID, moved func(*World, *VolumeCopy, api.Node) []*VolumeCopy) error {
 	c, w := f.core, f.core.world(f.now)
-	to := api.Node{ID: e.To, Name: w.NameOf(e.To)}
-	if n := w.Node(e.To); (n.Left || !n.Member || n.State == StateLeaving) && !c.meddling.CarryAway { // it may be gone before it hears of the volumes
+	to := api.Node{ID: id, Name: w.NameOf(id)}
+	if n := w.Node(id); (n.Left || !n.Member || n.State == StateLeaving) && !c.meddling.CarryAway { // it may be gone before it hears of the volumes
 		return fmt.Errorf("%s leaves the cluster", to.Name)
 	}
-	var recs []*VolumeCopy
+	recs := c.movedUnmade(w, a.load, to)
 	for _, name := range a.Volumes {
-		made, carried := e.Made[name]
-		if !carried {
-			made = notCarried
-		}
 		used := w.copyOf(name)
 		if used == nil || used.Key.Engine != c.engine {
 			return errors.New("somebody has moved it meanwhile")
 		}
-		recs = append(recs, c.movedVolume(w, name, used, to, made)...)
+		recs = append(recs, moved(w, used, to)...)
 	}
 	_, err := f.storeVolumes(recs...)
 	if slices.ContainsFunc(a.Volumes, func(name string) bool {
@@ -237,7 +263,9 @@ type (
 		Copied  bool // the other node has copies of them all, so that it needs only what has changed since
 		Last    bool // nothing writes to the volumes any more, and afterwards the other node has them whole
 
-		Made  map[string]int64 // the life that each has there
-		There []string         // volumes of these names that the other node had already, and that stay as they are
+		Made   map[string]int64 // the life that each has there
+		There  []string         // volumes of these names that the other node had already, and that stay as they are
+		Moment time.Time        // of the data that the other node has, if Copied and Last
+		Newer  bool             // its copies have data that this node never sent, and were left alone; also after an error
 	}
 )

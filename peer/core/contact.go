@@ -111,7 +111,7 @@ func (c *Core) gossiped(id api.NodeID, m members.Member, now time.Time) *Node {
 		n.known = *known
 	}
 	if id == c.cfg.ID {
-		n.Alive, n.Left, n.State, n.New, n.Reads = true, false, c.state(), now.Sub(c.actsSince) < NewFor, Format
+		n.Alive, n.Left, n.State, n.New, n.Reads, n.Keeps = true, false, c.state(), now.Sub(c.actsSince) < NewFor, Format, true
 		ledger, tasks := c.Ledger()
 		n.Free, n.Tasks = ledger.Free(), tasks
 		n.noteDrivers(now)

@@ -2,7 +2,9 @@ package core
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -47,6 +49,7 @@ type upkeep struct {
 	shows  map[string]time.Time // the moment that its copy shows
 	faults map[string]string    // why that is no later one
 	not    map[string]time.Time // it cannot have a copy, and is not asked again until then
+	newer  map[string]bool      // its copy has data that this node never sent
 }
 
 // wishOf returns what the jobs of a load want of its copies.
@@ -79,7 +82,7 @@ func (c *Core) keepCopies(w *World) (out []Action) {
 	kept := map[string]bool{}
 	for _, name := range c.index.withCopies() {
 		used, slots := usedOf(c.index.volumes[name]), c.index.mounting(name)
-		if kept[name] || used == nil || used.Unused || used.Key.Engine != c.engine || w.firstWith(used) != c.cfg.ID || len(slots) == 0 {
+		if kept[name] || used == nil || used.Unused || w.homeless(name) || !w.isMade(name) || used.Key.Engine != c.engine || w.firstWith(used) != c.cfg.ID || len(slots) == 0 {
 			continue // without a job, the copies stay as they are until somebody removes the volume
 		}
 		l := w.loadOf(slots[0])
@@ -91,7 +94,7 @@ func (c *Core) keepCopies(w *World) (out []Action) {
 		}
 		t := c.upkeeps[l.Volumes[0]]
 		if t == nil || !slices.Equal(t.Volumes, l.Volumes) {
-			t = &upkeep{began: w.Now, shows: map[string]time.Time{}, faults: map[string]string{}, not: map[string]time.Time{}}
+			t = &upkeep{began: w.Now, shows: map[string]time.Time{}, faults: map[string]string{}, not: map[string]time.Time{}, newer: map[string]bool{}}
 			c.upkeeps[l.Volumes[0]] = t
 		}
 		if next := c.wishOf(l); next != t.wish || !w.Now.Before(t.due) {
@@ -145,7 +148,7 @@ func (c *Core) stopCopying(volumes []string) bool {
 }
 
 // copyEngines lists the engines with copies of a load: first those whose nodes could run its tasks, and of these first those
-// with the newest copies. Usable is how many could.
+// with the newest copies and the longest history. Usable is how many could.
 func (c *Core) copyEngines(w *World, t *upkeep) (engines []string, usable int) {
 	for _, name := range t.Volumes {
 		for _, v := range c.index.volumes[name] {
@@ -164,9 +167,17 @@ func (c *Core) copyEngines(w *World, t *upkeep) (engines []string, usable int) {
 		if can[a] != can[b] {
 			return map[bool]int{true: -1, false: 1}[can[a]]
 		}
-		return cmp.Or(t.shows[b].Compare(t.shows[a]), strings.Compare(a, b))
+		return cmp.Or(t.shows[b].Compare(t.shows[a]), cmp.Compare(c.index.since(t.Volumes[0], a), c.index.since(t.Volumes[0], b)), strings.Compare(a, b))
 	})
 	return engines, len(can)
+}
+
+// since returns when an engine made a volume, in Unix ms.
+func (x *index) since(volume, engine string) uint64 {
+	if v := x.volume(VolumeKey{volume, engine}); v != nil {
+		return v.Stamp.Major
+	}
+	return math.MaxUint64
 }
 
 // hasCopy reports whether an engine has a copy of a volume for the case that its home is lost.
@@ -187,6 +198,20 @@ func (c *Core) TakesCopy(volume string, from api.NodeID, now time.Time) (life in
 		return 0, false
 	}
 	return own.Made, true
+}
+
+// OwnRecord returns what the table says of a volume on the engine of this node, or nil. It must not be changed.
+func (c *Core) OwnRecord(volume string) *VolumeCopy {
+	return c.index.volume(VolumeKey{volume, c.engine})
+}
+
+// Tenure names the decision by which the home of a volume became that. It is another one after each move and failover.
+func (c *Core) Tenure(volume string) string {
+	used := usedOf(c.index.volumes[volume])
+	if used == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s/%d/%d", used.Key.Engine, used.Stamp.Major, used.Chosen)
 }
 
 // on returns the node that looks after an engine, or nil if none has it any more.
@@ -228,15 +253,14 @@ func (c *Core) copyOn(name string, on *Node, now time.Time) (v *VolumeCopy, news
 	if used := usedOf(c.index.volumes[name]); used != nil {
 		next.Options = used.Options
 	}
-	next.Copy, next.Unused, next.Empty, next.Chosen = true, true, false, givenUp
+	next.Copy, next.Unused, next.Empty, next.Chosen, next.Ahead, next.Guard = true, true, false, givenUp, false, nil
 	return &next, true
 }
 
-// withoutCopy returns the record by which an engine has no copy any more, so that it deletes the volume. If it has refused the
-// copy, it keeps what tasks have left there.
-func (c *Core) withoutCopy(v *VolumeCopy, refused bool) *VolumeCopy {
-	if !refused || v.Until.IsZero() {
-		return c.removalOf(v)
+// refusedCopy returns the record by which an engine that has refused a first copy has none. It keeps what tasks have left there.
+func (c *Core) refusedCopy(v *VolumeCopy) *VolumeCopy {
+	if v.Until.IsZero() {
+		return c.withdrawalOf(v)
 	}
 	next := *v
 	next.Copy, next.Unused, next.Stamp = false, false, c.nextStamp(v.Stamp)
@@ -246,6 +270,9 @@ func (c *Core) withoutCopy(v *VolumeCopy, refused bool) *VolumeCopy {
 // whyUncopied says what is wrong with the copies of a load, or nil.
 func (c *Core) whyUncopied(w *World, t *upkeep, lacks *Reason) *Reason {
 	engines, usable := c.copyEngines(w, t)
+	if newer := c.newerCopies(t.load, w.Now); len(newer) > 0 {
+		return w.whyBehind(t.Slots[0], newer[0])
+	}
 	if usable < t.count && lacks != nil {
 		return because(fewCopies, usable, t.count, lacks)
 	}
@@ -263,6 +290,9 @@ func (c *Core) whyUncopied(w *World, t *upkeep, lacks *Reason) *Reason {
 			return because(noCopyYet, w.NameOf(n.ID), why)
 		}
 		return because(oldCopyOn, w.NameOf(n.ID), at.UTC().Format(time.RFC3339), why)
+	}
+	if mounts := w.mountsOf(t.load); len(mounts) > 0 {
+		return because(mountsNotCopied, mounts)
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package core
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -42,6 +43,18 @@ func (f *Flow) copy(t *upkeep) *Reason {
 	if err := c.loadStays(t.load, f.now); err != nil {
 		return because(fewCopies, 0, t.count, err)
 	}
+	found := &InspectVolumes{Volumes: t.Volumes}
+	if err := f.do(found); err != nil {
+		return because(fewCopies, 0, t.count, err)
+	}
+	if c.missingDiskOf(t.load) == "" {
+		c.noteHomes(t.load, f.now, func(v *VolumeCopy) {
+			v.Lost, v.Mounts = slices.Contains(found.Lost, v.Key.Name), found.Mounts[v.Key.Name]
+		})
+	}
+	if why := c.whyLost(t.load, found, f.now); why != nil {
+		return why
+	}
 	if len(t.shows) == 0 {
 		if err := f.awaitGuard(t.load); err != nil {
 			return told(err.Error())
@@ -56,23 +69,6 @@ func (f *Flow) copy(t *upkeep) *Reason {
 	return c.whyUncopied(c.world(f.now), t, lacks)
 }
 
-// dropCopies has other nodes delete the copies that are not needed any more. One that is to be replaced stays until there are
-// enough others.
-func (f *Flow) dropCopies(t *upkeep) error {
-	c := f.core
-	w := c.world(f.now)
-	engines, usable := c.copyEngines(w, t)
-	enough := t.count == 0 || usable >= t.count && !t.shows[engines[t.count-1]].IsZero()
-	var recs []*VolumeCopy
-	for i, engine := range engines {
-		if i >= t.count && enough {
-			recs = append(recs, c.dropped(t, engine, false)...)
-		}
-	}
-	_, err := f.storeCopies(t, recs)
-	return err
-}
-
 // storeCopies writes records of copies, if this node is the home of the load still. Much may have changed since its last look: another node
 // may have taken over, and its data must not be removed.
 func (f *Flow) storeCopies(t *upkeep, recs []*VolumeCopy) (greater bool, err error) {
@@ -83,15 +79,16 @@ func (f *Flow) storeCopies(t *upkeep, recs []*VolumeCopy) (greater bool, err err
 }
 
 // dropped returns the records by which an engine has no copies of a load any more.
-func (c *Core) dropped(t *upkeep, engine string, refused bool) (recs []*VolumeCopy) {
+func (c *Core) dropped(t *upkeep, engine string, without func(*VolumeCopy) *VolumeCopy) (recs []*VolumeCopy) {
 	delete(t.shows, engine)
+	delete(t.newer, engine)
 	delete(t.faults, engine)
 	for _, name := range t.Volumes {
 		v := c.index.volume(VolumeKey{name, engine})
 		if v == nil || v.Removed || !v.Copy {
 			continue
 		}
-		recs = append(recs, c.withoutCopy(v, refused))
+		recs = append(recs, without(v))
 	}
 	return recs
 }
@@ -177,8 +174,18 @@ func (c *Core) copyLot(t *upkeep, have []string, room bool, now time.Time) (lot 
 			why = because(carriesNot, w.NameOf(n.ID))
 			return false
 		}
-		return c.canHaveCopy(w, t.load, n) && !now.Before(t.not[n.Engine()]) && !slices.ContainsFunc(t.Volumes, func(name string) bool {
+		if !c.canHaveCopy(w, t.load, n) {
+			return false
+		}
+		if now.Before(t.not[n.Engine()]) {
+			why = because(ofTask, w.NameOf(n.ID), t.faults[n.Engine()])
+			return false
+		}
+		return !slices.ContainsFunc(t.Volumes, func(name string) bool {
 			v := c.index.volume(VolumeKey{name, n.Engine()})
+			if v != nil && !v.Removed && !v.Copy && v.Made != 0 && v.Until.IsZero() {
+				why = because(ownInTheWay, w.NameOf(n.ID), name)
+			}
 			return v != nil && !v.Copy && (v.Ahead || v.Made != 0 && (v.Removed || v.Until.IsZero())) // it is being deleted, or has data of its own
 		})
 	})
@@ -226,12 +233,29 @@ func (f *Flow) updateCopies(t *upkeep) error {
 		} else if t.shows[engine].IsZero() {
 			t.due = f.now.Add(firstPause)
 		}
+		t.newer[engine] = slices.Contains(e.Newer, id) || t.newer[engine] && e.Failed[id] != ""
 		if slices.Contains(e.Refused, id) {
-			t.not[engine], recs = f.now.Add(copyAway), append(recs, c.dropped(t, engine, true)...)
+			t.not[engine], recs = f.now.Add(copyAway), append(recs, c.dropped(t, engine, c.refusedCopy)...)
+			t.faults[engine] = e.Failed[id]
+		} else {
+			recs = append(recs, c.corrected(engine, e.Made[id], e.Failed[id] == "")...)
 		}
 	}
 	_, err := f.storeCopies(t, recs)
 	return err
+}
+
+// corrected returns those records of copies that say something else than is true of an engine. Made has what that has noted
+// with each volume: it may have had one of that name, which is not deleted to make a new one. Current says that its copies are up to date.
+func (c *Core) corrected(engine string, made map[string]int64, current bool) (recs []*VolumeCopy) {
+	for _, name := range slices.Sorted(maps.Keys(made)) {
+		if v := c.index.volume(VolumeKey{name, engine}); c.index.hasCopy(name, engine) && (v.Made != made[name] && made[name] != 0 || v.Damaged && current) {
+			next := *v
+			next.Made, next.Damaged, next.Stamp = cmp.Or(made[name], v.Made), v.Damaged && !current, c.nextStamp(v.Stamp)
+			recs = append(recs, &next)
+		}
+	}
+	return recs
 }
 
 // UpdateCopies has the copies of volumes of this node on others show the present moment.
@@ -242,6 +266,8 @@ type UpdateCopies struct {
 	MaxPause time.Duration // the longest time for which tasks may stand still
 
 	Moment  time.Time
-	Failed  map[api.NodeID]string // why the copies of a node are older
-	Refused []api.NodeID          // nodes without a whole copy that have no room for one, or data of somebody else in such a volume
+	Failed  map[api.NodeID]string           // why the copies of a node are older
+	Refused []api.NodeID                    // nodes without a whole copy that have no room for one, or data of somebody else in such a volume
+	Newer   []api.NodeID                    // nodes whose copies have data that this node never sent, and were left alone
+	Made    map[api.NodeID]map[string]int64 // what their engines have noted with the volumes, by name
 }

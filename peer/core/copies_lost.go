@@ -4,8 +4,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/exitae337/orchestergo/api"
 )
 
 // When the home of a load is away, the nodes with copies note in the table which moment these show. So every node can tell a
@@ -20,11 +18,11 @@ func (a Date) String() string { return "date the copies of " + strings.Join(a.Vo
 func (c *Core) dateCopies(w *World) (out []Action) {
 	for _, name := range c.index.withCopies() {
 		used, slots := usedOf(c.index.volumes[name]), c.index.mounting(name)
-		if used == nil || len(slots) == 0 || !c.index.hasCopy(name, c.engine) || slices.ContainsFunc(w.nodesWith(used), func(id api.NodeID) bool { return w.Node(id).Up() }) {
+		if len(slots) == 0 || !c.index.hasCopy(name, c.engine) || !w.homeless(name) && (used == nil || w.anyOn(used)) {
 			delete(c.dated, name)
 			continue
 		}
-		if l := w.loadOf(slots[0]); l.Volumes[0] == name && !c.dated[name] && c.index.haveCopies(l, c.engine) {
+		if l := w.loadOf(slots[0]); c.index.haveCopies(l, c.engine) && l.Volumes[0] == name && !c.dated[name] {
 			c.dated[name] = true
 			out = append(out, Date{l})
 		}
@@ -47,11 +45,11 @@ func (f *Flow) date(a Date) {
 	var recs []*VolumeCopy
 	for _, name := range a.Volumes {
 		v := c.index.volume(VolumeKey{name, c.engine})
-		if v == nil || v.Removed || !v.Copy || v.Shows.Equal(e.Moment) {
+		if v == nil || v.Removed || !v.Copy || v.Shows.Equal(e.Moment) && v.Damaged == e.Damaged {
 			continue
 		}
 		next := *v
-		next.Shows, next.Stamp = e.Moment.UTC(), c.nextStamp(v.Stamp)
+		next.Shows, next.Damaged, next.Stamp = e.Moment.UTC(), e.Damaged, c.nextStamp(v.Stamp)
 		recs = append(recs, &next)
 	}
 	_, _ = f.storeVolumes(recs...) // if too few disks have them, they are in the table of this node all the same
@@ -65,7 +63,7 @@ func (w *World) OwnCopies() (out [][]string) {
 			continue
 		}
 		names := []string{name}
-		if slots := w.index.mounting(name); len(slots) > 0 {
+		if slots := w.index.mounting(name); len(slots) > 0 && w.isMade(name) {
 			names = w.loadOf(slots[0]).Volumes
 		}
 		for _, name := range names {
@@ -83,24 +81,6 @@ const TakeLimit = 5 * time.Minute
 type FindMoment struct {
 	Volumes []string
 
-	Moment time.Time // zero if one of them is not whole
-}
-
-// CopiesFor returns the volumes that slot k can use from now on, since a node has copies of them and their home is away. It
-// returns none if the node has no copies.
-func (w *World) CopiesFor(k SlotKey, node api.NodeID) ([]string, error) {
-	j := w.index.jobs[k.Job]
-	if j == nil || w.Node(node).Engine() == "" {
-		return nil, nil
-	}
-	l := w.loadOf(k)
-	if !w.index.haveCopies(l, w.Node(node).Engine()) {
-		return nil, nil
-	}
-	for _, name := range l.Volumes {
-		if used := w.copyOf(name); used != nil && w.Node(w.firstWith(used)).Up() {
-			return nil, api.Errorf(api.NotMovable, "%s, and is up: the copy on %s is older", w.hasVolume(used), w.NameOf(node)).WithHint(tryExplainMove, k)
-		}
-	}
-	return l.Volumes, nil
+	Moment  time.Time // zero if one of them is not whole
+	Damaged bool      // files of one are missing, or known to differ from their checksums
 }

@@ -17,13 +17,15 @@ import (
 // copying is a node that runs a task with the volume "data", of which other nodes are to have copies.
 type copying struct {
 	*core.Core
-	t      *testing.T
-	table  *gossip.Table
-	others []members.Member
-	now    time.Time
-	failed map[string]string // by node: why it takes no difference
-	asked  [][]string        // the nodes of each auction
-	zones  map[string]int    // as the last auction has them
+	t       *testing.T
+	table   *gossip.Table
+	others  []members.Member
+	now     time.Time
+	failed  map[string]string   // by node: why it takes no difference
+	asked   [][]string          // the nodes of each auction
+	zones   map[string]int      // as the last auction has them
+	found   core.InspectVolumes // what the node finds of its volume
+	updates int                 // how often it has sent to its copies
 }
 
 // names of the nodes, by id; the first one is the node itself.
@@ -105,7 +107,10 @@ func (c *copying) carryOut(f *core.Flow) {
 			c.take(e.Records...)
 		case core.Pause:
 			c.now = c.now.Add(e.For)
+		case *core.InspectVolumes:
+			e.Lost, e.Mounts = c.found.Lost, c.found.Mounts
 		case *core.UpdateCopies:
+			c.updates++
 			e.Moment, e.Failed = c.now, map[api.NodeID]string{}
 			for _, id := range e.To {
 				if why := c.failed[nodeNames[id]]; why != "" {
@@ -155,7 +160,7 @@ func (c *copying) away(name string) {
 	}
 }
 
-// TestCopyOfLostNodeIsReplaced has a node with a copy that stays away.
+// TestCopyOfLostNodeIsReplaced has a node with a copy that stays away. Its copy has a history that no other has, so it stays listed.
 func TestCopyOfLostNodeIsReplaced(t *testing.T) {
 	c := newCopying(t, 2, "3", nil)
 	c.pass(time.Minute)
@@ -168,8 +173,8 @@ func TestCopyOfLostNodeIsReplaced(t *testing.T) {
 		t.Errorf("after 8 minutes, copies on %q (%s); want n2 n3, and that the first is old", got, why)
 	}
 	c.pass(4 * time.Minute)
-	if got := c.copies(); got != "n3 n4" || c.why() != "" {
-		t.Errorf("after 12 minutes, copies on %q (%s), want n3 n4", got, c.why())
+	if got := c.copies(); got != "n2 n3 n4" || c.why() != "" {
+		t.Errorf("after 12 minutes, copies on %q (%s), want n2 n3 n4", got, c.why())
 	}
 }
 

@@ -131,16 +131,16 @@ type Core struct {
 	copiesAt  time.Time               // when to look for copies again
 	dated     map[string]bool         // the first volumes of loads whose copies here are dated, see Date
 
-	promised map[string]promise            // by volume: what this member has promised to other nodes, see Promise
-	vows     map[string]map[api.NodeID]vow // by volume: what the members have promised to this node
-	trusts   time.Time                     // since when this node knows that; see noteNap
-	askedAt  time.Time                     // when it last asked them
-	asking   bool                          // it does so now
-	leases   map[string]time.Time          // by container: the lease that it is known to have; zero is for ever
-	leasing  bool                          // leases are being given
-	leaseAt  time.Time                     // no more are given before that time
-	takeAt   map[string]time.Time          // by volume: this node does not try to take over before that time
-	asideAt  map[string]time.Time          // the same of what it keeps, see PutAside
+	promised    map[string]promise            // by volume: what this member has promised to other nodes, see Promise
+	vows        map[string]map[api.NodeID]vow // by volume: what the members have promised to this node
+	trusts      time.Time                     // since when this node knows that; see noteNap
+	askedAt     time.Time                     // when it last asked them
+	asking      bool                          // it does so now
+	leases      map[string]time.Time          // by container: the lease that it is known to have; zero is for ever
+	leasing     bool                          // leases are being given
+	leaseAt     time.Time                     // no more are given before that time
+	candidacies map[string]candidacy          // by volume: the tries of this node to take over
+	demoteAt    map[string]time.Time          // by volume: this node does not try to make it a copy before that time
 
 	awards  *bidding.LatestSeq   // the latest ones received
 	callers map[caller]time.Time // when they last called for bids
@@ -160,7 +160,7 @@ func New(cfg Config) *Core {
 	c := &Core{
 		cfg: cfg, homesAt: cfg.Started, around: cfg.Around, log: cfg.Log, notReady: because(starting), index: newIndex(cfg.ID, cfg.Started, cfg.Log),
 		memory: map[SlotKey]*Memory{}, contacts: map[api.NodeID]*contact{}, auctions: map[string]bool{}, preparing: map[string]*preparation{},
-		failures: map[string]*fault{}, discards: map[VolumeKey]*discard{}, carrying: map[string]*carriage{}, promised: map[string]promise{}, vows: map[string]map[api.NodeID]vow{}, trusts: cfg.Started, takeAt: map[string]time.Time{}, asideAt: map[string]time.Time{}, upkeeps: map[string]*upkeep{}, dated: map[string]bool{}, absent: map[string]time.Time{}, awards: bidding.NewLatestSeq(awardedSlots), callers: map[caller]time.Time{},
+		failures: map[string]*fault{}, discards: map[VolumeKey]*discard{}, carrying: map[string]*carriage{}, promised: map[string]promise{}, vows: map[string]map[api.NodeID]vow{}, trusts: cfg.Started, candidacies: map[string]candidacy{}, demoteAt: map[string]time.Time{}, upkeeps: map[string]*upkeep{}, dated: map[string]bool{}, absent: map[string]time.Time{}, awards: bidding.NewLatestSeq(awardedSlots), callers: map[caller]time.Time{},
 		stopAsked: map[string]time.Time{}, faults: map[string]string{}, leases: map[string]time.Time{},
 	}
 	c.owned = c.index.owned
@@ -301,6 +301,7 @@ type Meddling struct {
 	CarryAway    bool // and go to a node that leaves the cluster
 	LeaveEarly   bool // or to one that does not wait for them
 	CopyAnyway   bool // the node takes copies of volumes that it is not to have
+	DropUnnamed  bool // a home removes copies that no person has named
 	ReadAnywhere bool // tasks that read copies run on nodes without them
 
 	Without GuardRule // a rule of guard.go that does not hold

@@ -3,6 +3,7 @@ package core
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -67,6 +68,10 @@ func (w *World) dataHolders(j *JobRecord, k SlotKey) *holders {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		c := w.copyFor(j, k, name)
 		switch {
+		case w.homeless(name):
+			return &holders{has: because(onlyCopies, name)}
+		case w.whyOldHomeWrites(c, k) != nil:
+			return &holders{has: w.whyOldHomeWrites(c, k)}
 		case c == nil:
 		case all == nil:
 			all = &holders{nodes: w.nodesWith(c), has: w.hasVolume(c)}
@@ -115,21 +120,29 @@ func (w *World) whyDataAway(j *JobRecord, k SlotKey) *Reason {
 	switch {
 	case h == nil:
 		return nil
-	case h.guest:
+	case h.guest, h.has.Is(homeMayWrite):
 		return h.has
 	case h.of != SlotKey{}:
 		j, k = w.Job(h.of.Job), h.of
 	}
+	how, way := because(startsWithout, k), w.wayWithCopy(k)
+	if way != nil {
+		way = because(oneAndOther, way, w.wayWithout(j, k))
+	}
+	if h.has.Is(onlyCopies) && way != nil {
+		return because(oneAndOther, h.has, way)
+	}
 	if len(h.nodes) == 0 {
 		return because(dataApart, h.has, k)
 	}
-	how := because(startsWithout, k)
 	if h.fenced {
 		how = because(startsIfSure, k)
+	} else if way != nil {
+		how = way
 	} else if old, hint := w.onlyOld(j, k, w.oldCopies(j, k)); hint != nil {
 		how = because(oneAndOther, old, hint)
 	}
-	if soon := w.whyNotTaken(j, k); soon != nil {
+	if soon := w.whyNotTaken(j, k); soon != nil && !(soon.Is(takesOver) && w.wayWithCopy(k).Is(copyDamaged)) {
 		how = because(oneAndOther, soon, how)
 	}
 	last := w.Node(h.nodes[0])
@@ -160,6 +173,9 @@ func (w *World) whyDataStays(j *JobRecord, a *Assignment) *Reason {
 	why := cmp.Or(w.whyNotCarried(w.jobOf(j, of), of), told(a.NotCarried))
 	if why == nil {
 		return nil // its node copies the data, and it follows them
+	}
+	if strings.Contains(why.String(), adviceToMove) { // which is better advice than to copy the data by hand
+		return because(staysSince, why)
 	}
 	return because(dataStays, h.has, why, of.Job, of)
 }
@@ -240,6 +256,8 @@ func (w *World) onlyHolders(j *JobRecord, slots []int, holders []api.NodeID, all
 	lacks := because(lacksData)
 	if k := j.Slot(slots[0]); w.holders(j, k) == nil && w.Slots(k).runsOn(j) {
 		lacks = because(lacksCopy)
+	} else if w.CopiesOf(k) != nil {
+		lacks = because(notHome)
 	}
 	for _, c := range all {
 		switch {

@@ -29,9 +29,14 @@ type discard struct {
 
 // Discard deletes a removed volume with its data, if the engine still has it.
 type Discard struct {
-	Volume VolumeKey
-	Made   int64 // as in VolumeCopy: the engine may have another volume of that name by now
+	Volume     VolumeKey
+	Made       int64 // as in VolumeCopy: the engine may have another volume of that name by now
+	Unfinished bool  // as in VolumeCopy
 }
+
+func discardOf(v *VolumeCopy) Discard { return Discard{v.Key, v.Made, v.Unfinished} }
+
+func (a Discard) effect() DeleteVolume { return DeleteVolume{a.Volume.Name, a.Made, a.Unfinished} }
 
 func (a Discard) String() string { return "delete volume " + a.Volume.Name }
 
@@ -48,7 +53,7 @@ func (c *Core) discard(now time.Time) (out []Action) {
 		case !v.Removed, deleted, d != nil && d.made == v.Made && now.Before(d.retryAt), c.index.missedBy(v) != nil:
 		default:
 			c.discards[k] = &discard{v.Made, now.Add(discardPause)}
-			out = append(out, Discard{k, v.Made})
+			out = append(out, discardOf(v))
 		}
 	}
 	maps.DeleteFunc(c.discards, func(k VolumeKey, _ *discard) bool { return c.index.copies[k] == nil })
@@ -86,7 +91,7 @@ func (c *Core) takeBack(w *World) {
 	slices.SortFunc(missed, byUse)
 	for _, v := range missed {
 		next := *v
-		next.Removed, next.Stamp = false, c.firstStamp(v.Stamp.Major+1)
+		next.Removed, next.Unfinished, next.Stamp = false, false, c.firstStamp(v.Stamp.Major+1)
 		if len(c.index.volumes[v.Key.Name]) > 0 && !c.othersMount(SlotKey{}, v.Key) {
 			next.Stamp.Major = uint64(c.newVolume(v.Key, w.Now)) // tasks go on with the other copy
 		}
@@ -127,7 +132,7 @@ func (c *Core) Undeleted() (out []Discard) {
 			continue
 		}
 		if d := c.discards[k]; d == nil || d.made != v.Made || !d.retryAt.IsZero() {
-			out = append(out, Discard{k, v.Made})
+			out = append(out, discardOf(v))
 		}
 	}
 	return out
@@ -150,6 +155,13 @@ func (c *Core) removalOf(v *VolumeCopy) *VolumeCopy {
 	return &next
 }
 
+// withdrawalOf is removalOf for a volume that orch has made in vain, and that no person has named.
+func (c *Core) withdrawalOf(v *VolumeCopy) *VolumeCopy {
+	next := c.removalOf(v)
+	next.Unfinished = true
+	return next
+}
+
 // RemoveVolume returns the records that remove a named volume from the node, or from all nodes if
 // that is "". A copy that jobs use stays until they are removed.
 func (c *Core) RemoveVolume(name string, node api.NodeID, now time.Time) ([]gossip.Record, error) {
@@ -160,11 +172,7 @@ func (c *Core) RemoveVolume(name string, node api.NodeID, now time.Time) ([]goss
 	w, by := c.world(now), c.index.jobsWith(name)
 	var out []*VolumeCopy
 	for _, v := range c.index.volumes[name] {
-		goes := node == "" || slices.Contains(w.nodesWith(v), node)
-		if used := w.copyOf(name); v.Copy && used != nil && slices.Contains(w.nodesWith(used), node) {
-			goes = true // nothing keeps it up to date any more
-		}
-		if !goes {
+		if node != "" && !slices.Contains(w.nodesWith(v), node) {
 			continue
 		}
 		if len(by) > 0 && (v.Shared || v == w.copyOf(name) || c.index.onEachNode(name)) {

@@ -110,10 +110,12 @@ type (
 		Made runtime.Volume
 	}
 
-	// DeleteVolume deletes a named volume if it is of that life.
+	// DeleteVolume deletes a named volume with its copy and history, if it is of that life.
 	DeleteVolume struct {
 		Name string
 		Life int64
+		// Unfinished says that no person has named the volume. If it has whole data after all, these are set aside.
+		Unfinished bool
 	}
 
 	// AskCare asks a node whether it takes care of a job, see [Core.TakesCare].

@@ -130,8 +130,8 @@ func (c *Core) Flow(a Action) *Flow {
 		return c.flowOfRenew()
 	case Extend:
 		return c.flowOfExtend(a)
-	case PutAside:
-		return c.flow(func(f *Flow) { f.putAside(a) })
+	case Demote:
+		return c.flowOfDemote(a)
 	case TakeOver:
 		return c.flowOfTakeOver(a)
 	case Discard:

@@ -28,7 +28,7 @@ func (c *Core) keepGuards(w *World) {
 		if home == nil || c.engine == "" || home.Key.Engine != c.engine || w.firstWith(home) != c.cfg.ID {
 			continue
 		}
-		guard, confirmed := c.nextGuard(w, home, slices.Contains(copied, name) && !c.handingOver(name))
+		guard, confirmed := c.nextGuard(w, home, slices.Contains(copied, name) && c.mayFailOver(w, home) && !c.handingOver(name))
 		if guard == home.Guard {
 			continue
 		}
@@ -39,6 +39,13 @@ func (c *Core) keepGuards(w *World) {
 		}
 		c.put(next.record, w.Now)
 	}
+}
+
+// mayFailOver reports whether another node may take a volume over without a person. Copies that no job asks for get old, and none
+// has what is mounted below the volume.
+func (c *Core) mayFailOver(w *World, home *VolumeCopy) bool {
+	slots := c.index.mounting(home.Key.Name)
+	return len(home.Mounts) == 0 && (len(slots) == 0 || c.wishOf(w.loadOf(slots[0])).count > 0)
 }
 
 // nextGuard returns the guard that a volume of this node should have now, which is the present one if nothing changes. Copied says that

@@ -131,8 +131,8 @@ func (f *Flow) makeVolumes(driver string, k SlotKey, needed func() ([]ToMake, er
 }
 
 func (f *Flow) makeVolume(driver string, v ToMake) (runtime.Volume, error) {
-	if v.Discard != 0 {
-		if err := f.do(DeleteVolume{v.Source, v.Discard}); err != nil {
+	if v.Discard.Made != 0 {
+		if err := f.do(v.Discard.effect()); err != nil {
 			return runtime.Volume{}, fmt.Errorf("an earlier one of that name was removed, and is still there: %w", err)
 		}
 	}
@@ -152,7 +152,7 @@ func (f *Flow) makeVolume(driver string, v ToMake) (runtime.Volume, error) {
 
 // discard deletes a removed volume.
 func (f *Flow) discard(a Discard) {
-	if err := f.do(DeleteVolume{a.Volume.Name, a.Made}); err != nil {
+	if err := f.do(a.effect()); err != nil {
 		f.core.log.WithError(err).WithField("volume", a.Volume.Name).Debug("a removed volume cannot be deleted yet, trying again")
 		return
 	}

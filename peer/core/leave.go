@@ -91,7 +91,7 @@ func (c *Core) Depart() *Flow {
 			c.log.WithError(err).Warn("this node has not left cleanly")
 		}
 		for _, a := range c.Undeleted() { // no task has them any more
-			if err := f.do(DeleteVolume{a.Volume.Name, a.Made}); err != nil {
+			if err := f.do(a.effect()); err != nil {
 				c.log.WithError(err).Error(because(volumeLeft, a.Volume.Name).String())
 			}
 		}

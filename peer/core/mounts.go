@@ -31,7 +31,14 @@ func (c *Core) dataOf(k SlotKey) []string {
 	if a == nil || j == nil || j.Life() != k.Life {
 		return nil
 	}
-	return j.specFor(a).Data()
+	spec := j.specFor(a)
+	dirs := spec.Data()
+	for _, v := range spec.NamedVolumes(k.Slot) {
+		if dir := v.Directory(); dir != "" {
+			dirs = append(dirs, dir)
+		}
+	}
+	return dirs
 }
 
 // noteMounted remembers on which file systems the data of a task are: at has the mount point of each directory.
@@ -89,6 +96,22 @@ const noDisk = "waits for the disk of its data: "
 // awaitsDisk reports whether the attempt waits for that.
 func (a *Assignment) awaitsDisk() bool {
 	return (a.State == api.Starting || a.State == api.Accepted) && strings.HasPrefix(a.Reason, noDisk)
+}
+
+// AwaitsDisk reports whether slot k waits on a node for the disk of its data.
+func (w *World) AwaitsDisk(k SlotKey, node api.NodeID) bool {
+	a := w.Slots(k)
+	return a != nil && a.awaitsDisk() && a.Owner() == node
+}
+
+// missingDiskOf returns the mount point on which data of a load were, if nothing is mounted there, or "".
+func (c *Core) missingDiskOf(l load) string {
+	for _, k := range l.Slots {
+		if point := c.missingDisk(k); point != "" {
+			return point
+		}
+	}
+	return ""
 }
 
 // newDisks reports whether this run of the agent has yet to note on which file systems the data of a slot are.

@@ -100,36 +100,45 @@ func (w *World) onlyOld(j *JobRecord, k SlotKey, old []oldCopy) (o oldCopy, hint
 	}
 	o = old[i]
 	instead := because(deletePaths, o.paths, o.on)
-	if free := w.nodeWithout(j, old); free != "" {
-		instead = because(startsFree, k, free)
+	if free := w.nodeWithout(j, k, old); free != "" {
+		instead = because(startsFree, k, w.NameOf(free))
 	} else if o.volume != "" {
 		instead = because(deleteVolume, o.volume, o.on)
 	}
 	return o, because(startsOld, k, o.on, instead)
 }
 
-// nodeWithout returns the name of a node that could run tasks of j and has no old copy, or "".
-func (w *World) nodeWithout(j *JobRecord, old []oldCopy) string {
-	var names []string
+// nodeWithout returns a node that could run slot k of j and has no copy of its data, or "". Of several it is the first by name.
+func (w *World) nodeWithout(j *JobRecord, k SlotKey, old []oldCopy) (first api.NodeID) {
+	copies := w.CopiesOf(k)
 	for id, n := range w.Nodes {
 		if n.Up() && !n.Moving() && !n.Cordoned() && slices.Contains(n.Drivers, j.Spec.Driver) && w.misfit(j, n) == nil &&
-			!slices.ContainsFunc(old, func(o oldCopy) bool { return o.node == id }) {
-			names = append(names, w.NameOf(id))
+			!slices.ContainsFunc(old, func(o oldCopy) bool { return o.node == id }) && (copies == nil || !slices.Contains(copies.Nodes, id)) &&
+			(first == "" || w.NameOf(id) < w.NameOf(first)) {
+			first = id
 		}
 	}
-	if len(names) == 0 {
-		return ""
-	}
-	return slices.Min(names)
+	return first
 }
 
 // Move returns the records that move the data of a slot to the node `to`, or to any node if that is
 // the zero Node. It moves no bytes: the task starts with what the named node has, or else without data. Move
 // returns nothing if nothing changes.
 func (c *Core) Move(k SlotKey, to api.Node, now time.Time) ([]gossip.Record, error) {
+	return c.MoveToCopy(k, to, Taken{}, now)
+}
+
+// Taken says which copies a node has made plain volumes.
+type Taken struct {
+	Moments map[string]time.Time // that they show, by volume
+	Then    api.NodeID           // to which the volumes go on from there, or ""
+}
+
+// MoveToCopy is Move for a node that has put copies in the place of its volumes. Only those count as copies that were taken.
+func (c *Core) MoveToCopy(k SlotKey, to api.Node, taken Taken, now time.Time) ([]gossip.Record, error) {
 	w, j := c.world(now), c.index.jobs[k.Job]
-	if a := w.Slots(k); a != nil && a.awaitsDisk() && a.Owner() == to.ID {
-		return c.moveHere(k, a, to, now)
+	if w.AwaitsDisk(k, to.ID) {
+		return c.moveHere(k, w.Slots(k), to, now)
 	}
 	h, old := w.bound(j, k), w.oldCopies(j, k)
 	if refused := w.notMovable(j, k); refused != nil && len(old) == 0 {
@@ -150,7 +159,7 @@ func (c *Core) Move(k SlotKey, to api.Node, now time.Time) ([]gossip.Record, err
 			return nil, api.Errorf(api.NotMovable, "%s", o).WithHint("%s", hint)
 		}
 	}
-	out, err := c.moveVolumes(w, j, k, to, now)
+	out, err := c.moveVolumes(w, j, k, to, taken, now)
 	if next := c.movedHome(w, j, k, to); next != nil && err == nil {
 		var r gossip.Record
 		r, err = next.record(now)
@@ -182,11 +191,11 @@ func (c *Core) movedHome(w *World, j *JobRecord, k SlotKey, to api.Node) *Home {
 
 // moveVolumes returns the records by which slot k uses the volumes of the node `to` from now on. If
 // that is the zero Node, it gives up all copies.
-func (c *Core) moveVolumes(w *World, j *JobRecord, k SlotKey, to api.Node, now time.Time) ([]gossip.Record, error) {
+func (c *Core) moveVolumes(w *World, j *JobRecord, k SlotKey, to api.Node, taken Taken, now time.Time) ([]gossip.Record, error) {
 	var next []*VolumeCopy
 	names, engine := j.Spec.BindingVolumes(k.Slot), w.Node(to.ID).Engine()
-	if l := w.loadOf(k); engine != "" && c.index.haveCopies(l, engine) { // they show one moment
-		names = l.Volumes
+	if l := w.loadOf(k); len(taken.Moments) > 0 { // they show one moment
+		names = slices.Concat(l.Volumes, l.Unmade)
 	}
 	for _, name := range names {
 		used, copies := w.copyFor(j, k, name), w.Volumes(name)
@@ -196,8 +205,8 @@ func (c *Core) moveVolumes(w *World, j *JobRecord, k SlotKey, to api.Node, now t
 		if to.ID != "" && w.Node(to.ID).Engine() == "" {
 			return nil, api.Errorf(api.NotMovable, "node %s has no container engine that could have volume %s", to.Name, name)
 		}
-		if own := c.index.volume(VolumeKey{name, engine}); c.index.hasCopy(name, engine) && used != nil {
-			next = append(next, c.movedToCopy(w, used, own, to, own.Shows)...)
+		if moment, ok := taken.Moments[name]; ok && c.index.hasCopy(name, engine) {
+			next = append(next, c.movedToCopy(w, used, c.index.volume(VolumeKey{name, engine}), to, moment, taken.Then)...)
 			continue
 		}
 		next = append(next, c.movedVolume(w, name, used, to, notCarried)...)
@@ -216,7 +225,7 @@ func (c *Core) movedVolume(w *World, name string, used *VolumeCopy, to api.Node,
 		left := *v
 		left.Stamp, left.To, left.Came = c.nextStamp(v.Stamp), "", nil // its Guard stays, for an earlier home that gets this record first
 		if v == used {
-			left.Until = w.Now.UTC()
+			left.Until, left.Shows, left.Lost, left.Mounts, left.Asked = w.Now.UTC(), time.Time{}, false, nil, nil
 		}
 		if to.ID == "" {
 			left.Chosen = givenUp
@@ -230,19 +239,35 @@ func (c *Core) movedVolume(w *World, name string, used *VolumeCopy, to api.Node,
 	}
 	chosen := c.chosenCopy(key, to, max(0, copies[0].Chosen)+1, w.Now)
 	if made != notCarried {
-		chosen.Made, chosen.Empty, chosen.Driver, chosen.Options = made, false, "local", used.Options
+		chosen.Made, chosen.Empty, chosen.Driver = made, false, "local"
+	}
+	if made != notCarried && used != nil {
+		chosen.Options, chosen.Asked = used.Options, used.Asked
 	}
 	return append(next, chosen)
 }
 
-// movedToCopy is movedVolume for a copy that its node has made a plain volume, with the data of that moment.
-func (c *Core) movedToCopy(w *World, home, own *VolumeCopy, to api.Node, moment time.Time) []*VolumeCopy {
-	last, now := w.Node(w.nodesWith(home)[0]), w.Now.UTC()
-	next := c.movedVolume(w, own.Key.Name, home, to, own.Made)
-	for _, v := range next {
-		if v.Key == own.Key {
-			v.Came = &Came{Engine: home.Key.Engine, Node: last.ID, Moment: moment, Seen: last.AbsentSince, At: now}
+// movedUnmade returns the records by which those volumes of a load follow the others that a node was chosen for, and has not made.
+func (c *Core) movedUnmade(w *World, l load, to api.Node) (next []*VolumeCopy) {
+	for _, name := range l.Unmade {
+		if used := w.copyOf(name); used != nil {
+			next = append(next, c.movedVolume(w, name, used, to, notCarried)...)
 		}
+	}
+	return next
+}
+
+// movedToCopy is movedVolume for a copy that its node has made a plain volume, with the data of that moment. Home is nil if the
+// volume has none. Unless then is "", the volume goes on to that node.
+func (c *Core) movedToCopy(w *World, home, own *VolumeCopy, to api.Node, moment time.Time, then api.NodeID) []*VolumeCopy {
+	next := c.movedVolume(w, own.Key.Name, home, to, own.Made)
+	chosen := next[len(next)-1]
+	if chosen.To = then; home == nil {
+		return next
+	}
+	last := w.Node(w.nodesWith(home)[0])
+	chosen.Came = &Came{Engine: home.Key.Engine, Node: last.ID, Moment: moment, Seen: last.AbsentSince, At: w.Now.UTC()}
+	for _, v := range next {
 		v.Ahead = v.Key == home.Key
 	}
 	return next
@@ -256,6 +281,6 @@ func (c *Core) chosenCopy(key VolumeKey, on api.Node, chosen int, now time.Time)
 		next.Stamp = c.nextStamp(old.Stamp)
 	}
 	next.Shows, next.Copy, next.Empty, next.Shared, next.Unused, next.Chosen, next.Until, next.To = time.Time{}, false, true, false, false, chosen, time.Time{}, ""
-	next.Guard, next.Came, next.Ahead = nil, nil, false
+	next.Guard, next.Came, next.Ahead, next.Damaged, next.Lost, next.Mounts, next.Asked = nil, nil, false, false, false, nil, nil
 	return &next
 }

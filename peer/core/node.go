@@ -70,7 +70,8 @@ type Node struct {
 	State    string // "" while it is not alive
 	Address  netip.AddrPort
 	Version  string
-	Reads    int // the newest format of a job's record that it reads
+	Reads    int  // the newest format of a job's record that it reads
+	Keeps    bool // it sets data aside rather than replace them
 	Zone     string
 	Drivers  []string
 	Fault    string // drivers that it cannot use, and why
@@ -190,5 +191,6 @@ func (n *Node) readTags(tags map[string]string) {
 		n.Allow = strings.Split(a, ",")
 	}
 	n.Reads, _ = strconv.Atoi(tags[tagReads])
+	n.Keeps = tags[tagKeeps] != ""
 	n.Tasks, _ = strconv.Atoi(tags[tagTasks]) // shown to users, and nothing else
 }

@@ -137,7 +137,13 @@ func (w *World) showAttempt(t *api.Task, j *JobRecord, a *Assignment) {
 	}
 	if t.State.Live() && j.Spec.Copies > 0 {
 		t.NotCopied = a.NotCopied
-		t.Reason = Also(t.Reason, a.NotCopied)
+		t.Reason = Also(t.Reason, a.NotCopied, w.whyUpgrade(a.Key).String())
+	}
+	if !t.State.Live() {
+		t.Reason = Also(t.Reason, w.whyHomeLost(j, a.Key).String())
+	}
+	if a.awaitsDisk() {
+		t.Reason = Also(t.Reason, w.wayWithCopy(a.Key).String())
 	}
 	switch n := w.Node(a.Owner()); {
 	case t.State == api.Running && !n.Up():

@@ -17,9 +17,18 @@ import (
 // starts the tasks there.
 
 const (
-	takePause = 2 * time.Second // before a node tries again
-	takeMost  = time.Hour       // for as long it does not begin again while it tries
+	takePause = 2 * time.Second  // before a node tries again
+	takeMost  = time.Hour        // for as long it does not begin again while it tries
+	takeWait  = 30 * time.Second // for each node with a better copy that does not get on
 )
+
+// candidacy is what a node remembers of its tries to take over a volume.
+type candidacy struct {
+	retryAt time.Time
+	triedAt time.Time
+	waits   time.Time // since when it waits for better copies whose nodes do not get on; zero if it does not
+	best    bool      // it has no such node to wait for, and only the members keep it from taking over
+}
 
 // TakeOver makes this node the home of volumes of which it has copies.
 type TakeOver struct{ load }
@@ -48,7 +57,7 @@ func (c *Core) takeOver(w *World) (out []Action) {
 			for _, name := range l.Volumes {
 				seen[name] = true
 			}
-			if c.canTake(w, l) && !w.Now.Before(c.takeAt[name]) {
+			if c.canTake(w, l) && !w.Now.Before(c.candidacies[name].retryAt) {
 				out = append(out, TakeOver{l})
 			}
 		}
@@ -65,39 +74,50 @@ func (w *World) isAway(home *VolumeCopy) bool {
 
 // canTake reports whether this node has copies of all volumes of a load whose home is away, and whether anybody wants the tasks.
 func (c *Core) canTake(w *World, l load) bool {
-	return !slices.ContainsFunc(l.Volumes, func(name string) bool {
+	return len(l.Volumes) > 0 && !slices.ContainsFunc(l.Volumes, func(name string) bool {
 		return !w.isAway(usedOf(c.index.volumes[name])) || !c.index.hasCopy(name, c.engine)
-	}) &&
+	}) && c.wishOf(l).count > 0 && len(w.mountsOf(l)) == 0 &&
 		slices.ContainsFunc(l.Slots, func(k SlotKey) bool { return c.index.jobs[k.Job].Wants(k.Slot) })
 }
 
 // flowOfTakeOver returns the flow that takes volumes over.
 func (c *Core) flowOfTakeOver(a TakeOver) *Flow {
 	return c.flow(func(f *Flow) {
-		for _, name := range a.Volumes {
-			c.takeAt[name] = f.now.Add(takeMost)
+		t := c.candidacies[a.Volumes[0]]
+		if f.now.Sub(t.triedAt) > takeWait { // that was after another loss
+			t = candidacy{}
 		}
-		err := f.takeOver(a)
-		for _, name := range a.Volumes {
-			c.takeAt[name] = f.now.Add(takePause)
+		note := func(pause time.Duration) {
+			t.triedAt, t.retryAt = f.now, f.now.Add(pause)
+			for _, name := range a.Volumes {
+				c.candidacies[name] = t
+			}
 		}
+		note(takeMost)
+		err := f.isNewest(a, &t)
+		if t.best = err == nil; t.best {
+			note(takeMost)
+			err = f.takeOver(a)
+			t.best = !errors.Is(err, errUnusable)
+		}
+		note(takePause)
 		if err != nil {
 			c.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).Info("does not take over yet")
 		}
 	})
 }
 
+var errUnusable = errors.New("the copies here cannot be used")
+
 func (f *Flow) takeOver(a TakeOver) error {
 	c := f.core
-	if err := f.isNewest(a); err != nil {
-		return err
-	}
 	if _, _, err := f.agree(a); err != nil {
 		return err
 	}
 	take := &TakeCopies{Volumes: a.Volumes}
 	if err := f.do(take); err != nil {
-		return fmt.Errorf("the copies here cannot be used: %w", err)
+		delete(c.dated, a.Volumes[0]) // they may have turned out to be damaged
+		return fmt.Errorf("%w: %w", errUnusable, err)
 	}
 	agreed, of, err := f.agree(a) // that may have taken long
 	if err != nil {
@@ -107,8 +127,9 @@ func (f *Flow) takeOver(a TakeOver) error {
 	return err
 }
 
-// isNewest returns nil if no other node has newer copies of a load, or the same and more room.
-func (f *Flow) isNewest(a TakeOver) error {
+// isNewest returns nil if no other node has newer copies of a load, or the same and more room. A node that is silent, or does not get on
+// with its better copies, is waited for only so long.
+func (f *Flow) isNewest(a TakeOver, t *candidacy) error {
 	c, find, here := f.core, &FindCopies{Volumes: a.Volumes}, &FindMoment{Volumes: a.Volumes}
 	w := c.world(f.now)
 	for _, v := range c.index.volumes[a.Volumes[0]] {
@@ -126,20 +147,37 @@ func (f *Flow) isNewest(a TakeOver) error {
 		return nil
 	}
 	own := Copied{Moment: here.Moment, Room: c.HasRoom(a.Volumes, f.now)}
-	if own.Moment.IsZero() {
+	if own.Moment.IsZero() || here.Damaged {
 		return errors.New("the copies here are not whole")
 	}
 	w = c.world(f.now)
+	var before []*Reason
 	for _, id := range find.At {
 		other, answered := find.Found[id]
 		switch {
 		case !answered && w.Node(id).Up():
-			return because(copySilent, w.NameOf(id)).fault()
-		case answered && other.compare(own) > 0, answered && other.compare(own) == 0 && id < c.cfg.ID:
+			before = append(before, because(copySilent, w.NameOf(id)))
+		case !answered, other.Damaged, cmp.Or(other.compare(own), cmp.Compare(c.cfg.ID, id)) < 0:
+		case other.Taking:
+			t.waits = time.Time{}
 			return because(copyNewer, w.NameOf(id)).fault()
+		default:
+			before = append(before, because(copyNewer, w.NameOf(id)))
 		}
 	}
+	if t.waits.IsZero() || len(before) == 0 {
+		t.waits = f.now
+	}
+	if f.now.Sub(t.waits) < time.Duration(len(before))*takeWait {
+		return before[0].fault()
+	}
 	return nil
+}
+
+// Taking reports whether this node is about to take over volumes, so that one with older copies has to wait.
+func (c *Core) Taking(volumes []string, now time.Time) bool {
+	t := c.candidacies[volumes[0]]
+	return t.best && now.Sub(t.triedAt) < TakeLimit && now.Before(t.retryAt.Add(takeWait/3))
 }
 
 // HasRoom reports whether this node takes tasks, and has room for those that use the volumes.
@@ -203,10 +241,11 @@ func (c *Core) agreeing(g *Guard, promised func(api.NodeID) bool) (got, need int
 
 // takenOver returns the records by which this node is the home of volumes whose data are of that moment.
 func (c *Core) takenOver(a TakeOver, moment time.Time, agreed, of int, now time.Time) (out []*VolumeCopy) {
-	w := c.world(now)
+	w, self := c.world(now), api.Node{ID: c.cfg.ID, Name: c.cfg.Name}
+	out = c.movedUnmade(w, a.load, self)
 	for _, name := range a.Volumes {
 		home, own := usedOf(c.index.volumes[name]), c.index.volume(VolumeKey{name, c.engine})
-		for _, v := range c.movedToCopy(w, home, own, api.Node{ID: c.cfg.ID, Name: c.cfg.Name}, moment) {
+		for _, v := range c.movedToCopy(w, home, own, self, moment, "") {
 			if v.Key == own.Key {
 				v.Guard = &Guard{Voters: home.Guard.Voters, Before: home.Guard.Before, For: home.Guard.For, Taken: true}
 				v.Came.Agreed, v.Came.Of = agreed, of
@@ -219,8 +258,10 @@ func (c *Core) takenOver(a TakeOver, moment time.Time, agreed, of int, now time.
 
 // Copied says how good the copies of a node are.
 type Copied struct {
-	Moment time.Time // that they show, of which only the ms count; zero if one of them is not whole
-	Room   bool      // the node has room for the tasks
+	Moment  time.Time // that they show, of which only the ms count; zero if one of them is not whole
+	Room    bool      // the node has room for the tasks
+	Damaged bool      // files are missing, or known to differ from their checksums
+	Taking  bool      // see [Core.Taking]
 }
 
 func (a Copied) compare(b Copied) int {
@@ -238,9 +279,11 @@ type (
 		Found map[api.NodeID]Copied // without nodes that do not answer
 	}
 
-	// TakeCopies makes the copies of volumes on this node plain volumes. It can be repeated.
+	// TakeCopies makes the copies of volumes plain volumes, unless they are damaged. It can be repeated.
 	TakeCopies struct {
 		Volumes []string
+		On      api.NodeID // "" for this node
+		Damaged bool       // a person wants them even so
 
 		Moment time.Time // that they show
 	}

@@ -55,7 +55,7 @@ func (c *Core) decide(w *World, now time.Time) (do []Action) {
 		c.memoryOf(k).Vacancy = v
 	}
 	w.Memory = c.memory
-	actions := slices.Concat(w.follow(), w.dueRuns(), Plan(w), Reconcile(l), c.discard(now), c.carry(w), c.lookAfterCopies(w), c.renew(w), c.extend(w), c.takeOver(w), c.putAside(w))
+	actions := slices.Concat(w.follow(), w.dueRuns(), Plan(w), Reconcile(l), c.discard(now), c.carry(w), c.lookAfterCopies(w), c.renew(w), c.extend(w), c.takeOver(w), c.demote(w))
 	if c.meddling.Actions != nil {
 		actions = c.meddling.Actions(actions, l)
 	}

@@ -57,13 +57,24 @@ type VolumeCopy struct {
 	// Shows is the moment that a Copy shows, as its node has noted when the home was away; zero if that is not known, or the
 	// copy is not whole.
 	Shows time.Time `json:"shows,omitzero"`
+	// Damaged says that files of a Copy were missing or differed from their checksums at that time.
+	Damaged bool `json:"damaged,omitempty"`
 
 	// To is the node to which a user moves the tasks. This copy is used until its data are there, too.
 	To api.NodeID `json:"to,omitempty"`
 
 	Guard *Guard `json:"guard,omitempty"` // who decides when another node may take over; nil if none may
-	Ahead bool   `json:"ahead,omitempty"` // another node has taken over, and this engine may have later data, see PutAside
+	Ahead bool   `json:"ahead,omitempty"` // the tasks have gone on with a copy, and this volume has yet to become one, see Demote
 	Came  *Came  `json:"came,omitempty"`  // how this copy took over, if it did
+
+	// The home of a volume with copies notes these.
+	Asked  *Asked   `json:"asked,omitempty"`
+	Mounts []string `json:"mounts,omitempty"` // mount points below the volume, whose data no copy has
+	Lost   bool     `json:"lost,omitempty"`   // its engine does not have the volume any more
+
+	Aside *AsideOf `json:"aside,omitempty"` // why orch has made the volume, if it keeps data that would have been replaced
+	// Unfinished says of a removed volume that no person has named it: orch made it, and never put whole data into it.
+	Unfinished bool `json:"unfinished,omitempty"`
 
 	// What the volume was made with. Earlier releases do not write that, and then Driver is "".
 	Driver  string            `json:"driver,omitempty"`
@@ -174,9 +185,9 @@ func (c *Core) SetEngine(id string) { c.engine = id }
 // ToMake is a named volume that a node has to make before it starts a task.
 type ToMake struct {
 	api.Volume
-	Life    int64 // of the copy, in Unix ms; the engine notes it with a new volume
-	Find    bool  // the engine must have the volume, since it had it before or others have it on the network
-	Discard int64 // VolumeCopy.Made of a removed copy that the engine may still have, or 0
+	Life    int64   // of the copy, in Unix ms; the engine notes it with a new volume
+	Find    bool    // the engine must have the volume, since it had it before or others have it on the network
+	Discard Discard // of a removed copy that the engine may still have; its Made is 0 if there is none
 }
 
 // volumesToMake lists the named volumes that the engine may not have yet, and that an attempt of
@@ -214,7 +225,7 @@ func (c *Core) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake, er
 		switch {
 		case own == nil:
 		case own.Removed && c.index.missedBy(own) == nil:
-			m.Discard = own.Made
+			m.Discard = discardOf(own)
 		case own.Removed: // it is about to be taken back
 		default:
 			m.Life = int64(own.Stamp.Major)
@@ -276,7 +287,7 @@ func (c *Core) withdrawVolumes(k SlotKey, made []Made) (out []*VolumeCopy) {
 		if v == nil || v.Removed || m.Made != m.Life || int64(v.Stamp.Major) != m.Life || c.othersMount(k, v.Key) {
 			continue
 		}
-		out = append(out, c.removalOf(v))
+		out = append(out, c.withdrawalOf(v))
 	}
 	return out
 }
@@ -330,7 +341,11 @@ func (w *World) dataLost(j *JobRecord, k SlotKey, lost []string) *api.Refusal {
 	}
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		if slices.Contains(lost, name) {
-			return &api.Refusal{Code: bidding.CodeDataLost, Retry: bidding.RetryNever, Reason: because(volumeLost, name, k, w.NameOf(w.Self)).String()}
+			why := because(volumeLost, name, k, w.NameOf(w.Self))
+			if way := w.wayWithCopy(k); way != nil {
+				why = because(volumeLostCopied, name, way, because(startsEmpty, k, w.NameOf(w.Self)))
+			}
+			return &api.Refusal{Code: bidding.CodeDataLost, Retry: bidding.RetryNever, Reason: why.String()}
 		}
 	}
 	return nil

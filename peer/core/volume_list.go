@@ -45,6 +45,8 @@ func (w *World) showVolume(v *VolumeCopy, jobs []string) api.VolumeCopy {
 	}
 	switch {
 	case v.Copy && n.Up():
+	case v.Aside != nil && len(jobs) == 0 && n.Up():
+		out.Reason = v.Aside.Why
 	case v.Chosen == givenUp && !v.Copy:
 		out.Reason = "given up: tasks start without it"
 	case used != nil && !out.Used && !v.Copy:
@@ -54,6 +56,9 @@ func (w *World) showVolume(v *VolumeCopy, jobs []string) api.VolumeCopy {
 		out.Reason = "its node has left the cluster"
 	default:
 		out.Reason = "its node has been away since " + n.AbsentSince.UTC().Format(time.RFC3339)
+	}
+	if slots := w.index.mounting(v.Key.Name); v == used && v.Lost && out.Reason == "" && len(slots) > 0 {
+		out.Reason = w.hasLost(slots[0], out.NodeName, v.Key.Name).String()
 	}
 	if v == used && out.Reason == "" {
 		out.Reason = w.index.notCopied(v.Key.Name)

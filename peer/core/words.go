@@ -180,7 +180,33 @@ const (
 	fewCopies    Code = "has %d of %d copies of its data: %s"
 	noCopyYet    Code = "has no whole copy of its data on %s yet: %s"
 	oldCopyOn    Code = "has only an old copy of its data on %s, of %s: %s"
+	ownInTheWay  Code = "%s has a volume %s of its own, which no task uses: once you do not need that, orch volume rm %[2]s --node %[1]s makes way for a copy"
 	copyNodeAway Code = "that node has been away since %s"
+)
+
+// Why a home sends nothing to its copies, and what a person can do if it has lost its data or is lost itself.
+const (
+	homeLost     Code = "%s has lost its volume %s, so its copies stay as they are"
+	homeNoDisk   Code = "nothing is mounted at %s on %s, so the copies of its data stay as they are"
+	homeBehind   Code = "the copy on %s has data that %s lacks, as if its disk was replaced or set back, so that copy stays as it is: orch move %s %[1]s goes on with the copy; orch move %[3]s %[2]s goes on as it is. Either way, the other data are set aside"
+	homeMayWrite Code = "%s may still write to its volume %s, since it has not been away for %s"
+	onlyCopies   Code = "only copies of its volume %s are left"
+	copyOfTime   Code = "%s has a copy of its volume %s, of %s; orch move %s %[1]s starts it with that copy"
+	copyThere    Code = "%s has a copy of its volume %s; orch move %s %[1]s starts it with that copy"
+	copyDamaged  Code = "%s has a damaged copy of its volume %s; orch move %s %[1]s starts it with what is left"
+	copyFar      Code = "%s has a copy of its volume %s, and is away: bring that machine back"
+	startsEmpty  Code = "orch move %s %s --without-data starts it with empty volumes"
+
+	mountsNotCopied Code = "no copy has what is mounted at %s, so no other node takes over by itself"
+	mountsStay      Code = "what is mounted at %s would stay behind: orch move %s %s moves the rest"
+	mountsLeftOut   Code = "leaves out what is mounted at %s, which stays on %s"
+
+	copyUnasked Code = "not kept up to date, since no job asks for copies; orch volume rm %s --node %s removes it"
+	copySurplus Code = "one more than --copies %d asks for; orch volume rm %s --node %s removes it"
+	upgradeNode Code = "%s runs an earlier release, which may delete copies and their history: upgrade it"
+	staysSince  Code = "stays, since %s"
+
+	adviceToMove = "orch move "
 )
 
 // Why a task that reads copies of volumes waits, is refused, or has ended.
@@ -254,13 +280,15 @@ const (
 
 // Why a node does not take a task, or does not start it.
 const (
-	lacksData     Code = "does not have its data (orch move starts it there without the data)"
-	lacksCopy     Code = "does not run it already"
-	lacksLender   Code = "does not run the task whose network it uses"
-	volumeLost    Code = "has lost its volume %s: its container engine does not have it any more; orch move %s %s starts the task there with an empty one"
-	diskMissing   Code = noDisk + "nothing is mounted at %s. If the data are in that directory now, orch move %s %s starts it with them"
-	failedTwice   Code = "generation %d failed too, so it waits for another update or orch restart %s"
-	runsTakerAway Code = "its tasks run at most once, and only node %s may begin the next run, which is away; orch node rm forgets a node that is gone for good"
+	lacksData        Code = "does not have its data (orch move starts it there without the data)"
+	notHome          Code = "is not the home of its data"
+	volumeLostCopied Code = "has lost its volume %s; %s; %s"
+	lacksCopy        Code = "does not run it already"
+	lacksLender      Code = "does not run the task whose network it uses"
+	volumeLost       Code = "has lost its volume %s: its container engine does not have it any more; orch move %s %s starts the task there with an empty one"
+	diskMissing      Code = noDisk + "nothing is mounted at %s. If the data are in that directory now, orch move %s %s starts it with them"
+	failedTwice      Code = "generation %d failed too, so it waits for another update or orch restart %s"
+	runsTakerAway    Code = "its tasks run at most once, and only node %s may begin the next run, which is away; orch node rm forgets a node that is gone for good"
 )
 
 // What a node leaves behind.
@@ -271,24 +299,24 @@ const (
 
 // What a user can do about an error.
 const (
-	tryRecover     = "orch recover lists what is set aside, and where"
-	tryConstraint  = "orch update %s --constraint says which nodes may run it"
-	tryJobs        = "orch jobs lists them"
-	tryUpdate      = "orch update %[1]s changes that job; orch rm %[1]s removes it; --name gives this one another name"
-	tryRemoveJob   = "orch rm --volumes JOB removes a job with its volumes"
-	tryNewVolume   = "keep what it has, or give the new volume another name. To make it anew, remove the jobs that use it (orch rm) and then the volume with its data (orch volume rm %s)"
-	tryVolumes     = "orch volume ls lists them"
-	tryCordon      = "orch node cordon keeps new tasks from a node, and orch node drain has its tasks move"
-	tryCopy        = "copy the data to another node first, while the job is stopped; then orch move %s NODE"
-	trySecrets     = "orch secret ls lists them"
-	tryFewSecrets  = "orch secret ls lists them, and orch secret rm removes those that are not needed"
-	tryOtherSecret = "change or remove what uses it first; orch secret create gives it another value"
-	tryTokens      = "orch api-token ls lists them"
-	tryFewTokens   = "orch api-token ls lists them, and orch api-token rm removes those that are not needed"
-	tryOtherToken  = "choose another name, or remove that one first: orch api-token rm %s"
-	tryOtherName   = "choose another name"
-	tryExplainMove = "orch explain %s says why the task does not move with its data"
-	tryRestart     = "orch restart %s runs all tasks of the job anew"
+	tryRecover      = "orch recover lists what is set aside, and where"
+	tryConstraint   = "orch update %s --constraint says which nodes may run it"
+	tryJobs         = "orch jobs lists them"
+	tryUpdate       = "orch update %[1]s changes that job; orch rm %[1]s removes it; --name gives this one another name"
+	tryRemoveJob    = "orch rm --volumes JOB removes a job with its volumes"
+	tryNewVolume    = "keep what it has, or give the new volume another name. To make it anew, remove the jobs that use it (orch rm) and then the volume with its data (orch volume rm %s)"
+	tryVolumes      = "orch volume ls lists them"
+	tryCordon       = "orch node cordon keeps new tasks from a node, and orch node drain has its tasks move"
+	tryCopy         = "copy the data to another node first, while the job is stopped; then orch move %s NODE"
+	trySecrets      = "orch secret ls lists them"
+	tryFewSecrets   = "orch secret ls lists them, and orch secret rm removes those that are not needed"
+	tryOtherSecret  = "change or remove what uses it first; orch secret create gives it another value"
+	tryTokens       = "orch api-token ls lists them"
+	tryFewTokens    = "orch api-token ls lists them, and orch api-token rm removes those that are not needed"
+	tryOtherToken   = "choose another name, or remove that one first: orch api-token rm %s"
+	tryOtherName    = "choose another name"
+	tryPartOfCopies = "bring back the machine that has the data; or orch move %s %s --without-data starts it with those copies that are whole there, and empty volumes for the rest"
+	tryRestart      = "orch restart %s runs all tasks of the job anew"
 )
 
 // String describes an old copy: "n1 has an old copy of its volume data, last used 112 days ago (2026-09-01)".
@@ -308,6 +336,17 @@ func (o oldCopy) String() string {
 		ago = "a moment"
 	}
 	return fmt.Sprintf("%s has an old copy of its %s, last used %s ago (%s)", o.on, what, ago, o.until.UTC().Format(time.DateOnly))
+}
+
+// listed are paths or names in a sentence.
+type listed []string
+
+// String names the first three.
+func (l listed) String() string {
+	if len(l) > 3 {
+		return fmt.Sprintf("%s and %d more", strings.Join(l[:3], ", "), len(l)-3)
+	}
+	return strings.Join(l, ", ")
 }
 
 // A silence is how long there has been no answer.

@@ -65,7 +65,7 @@ func memberEvent(before, after *core.MemberRecord) (e api.Event) {
 		return e
 	}
 	e = api.Event{Type: api.EventNodeChanged, Node: after.ID, NodeName: core.Cut(after.Name, maxName)}
-	e.UID, e.Message = uid(e.Type, after.ID, after.Stamp), core.Cut(e.NodeName+": "+strings.Join(words, ", "), maxMessage)
+	e.UID, e.Message = UID(e.Type, after.ID, after.Stamp), core.Cut(e.NodeName+": "+strings.Join(words, ", "), maxMessage)
 	return e
 }
 
@@ -92,7 +92,7 @@ func (w Teller) volumeEvent(before, after *core.VolumeCopy) (e api.Event) {
 	default:
 		return api.Event{}
 	}
-	e.UID = uid(e.Type, after.Key, after.Stamp)
+	e.UID = UID(e.Type, after.Key, after.Stamp)
 	return e
 }
 
@@ -110,7 +110,7 @@ func secretEvent(before, after *core.Secret) (e api.Event) {
 	default:
 		return e
 	}
-	e.UID = uid(e.Type, after.Name, after.Stamp)
+	e.UID = UID(e.Type, after.Name, after.Stamp)
 	return e
 }
 
@@ -127,6 +127,6 @@ func tokenEvent(before, after *core.TokenRecord) (e api.Event) {
 	default:
 		return e
 	}
-	e.UID = uid(e.Type, after.Name, after.Stamp)
+	e.UID = UID(e.Type, after.Name, after.Stamp)
 	return e
 }

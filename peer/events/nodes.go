@@ -47,7 +47,7 @@ func (n Node) Changed(before *Node, now time.Time) ([]api.Event, Node) {
 	}
 	if joined && n.Status != api.NodeLeft {
 		e := n.event(api.EventNodeJoined, n.Born, "")
-		e.UID = uid(e.Type, n.ID, n.Born.UnixMilli())
+		e.UID = UID(e.Type, n.ID, n.Born.UnixMilli())
 		out = append(out, e)
 	}
 	at := n.Since
@@ -60,11 +60,11 @@ func (n Node) Changed(before *Node, now time.Time) ([]api.Event, Node) {
 	switch was := before != nil && before.Isolated; {
 	case n.Isolated && !was:
 		e := n.event(api.EventNodeIsolated, now, "sees none of the other nodes")
-		e.UID = uid(e.UID, now.UnixNano()) // no other node has this event
+		e.UID = UID(e.UID, now.UnixNano()) // no other node has this event
 		out = append(out, e)
 	case was && !n.Isolated && len(out) == 0 && typeOf[n.Status] != "":
 		e := n.event(typeOf[n.Status], now, "sees other nodes again")
-		e.UID = uid(e.UID, now.UnixNano())
+		e.UID = UID(e.UID, now.UnixNano())
 		out = append(out, e)
 	}
 	return out, n
@@ -73,7 +73,7 @@ func (n Node) Changed(before *Node, now time.Time) ([]api.Event, Node) {
 func dead(s api.NodeStatus) bool { return s == api.NodeFailed || s == api.NodeRestarting }
 
 func (n Node) event(t api.EventType, at time.Time, why string) api.Event {
-	e := api.Event{Type: t, Time: at, UID: uid(t, n.ID, n.Boot, n.Flaps, n.Version), Node: n.ID, NodeName: core.Cut(n.Name, maxName), Token: n.By}
+	e := api.Event{Type: t, Time: at, UID: UID(t, n.ID, n.Boot, n.Flaps, n.Version), Node: n.ID, NodeName: core.Cut(n.Name, maxName), Token: n.By}
 	e.Message = e.NodeName
 	if why != "" {
 		e.Message = core.Cut(e.Message+": "+why, maxMessage)
@@ -114,7 +114,7 @@ func (a Alarm) Event() api.Event { return a.event(a.Kind, a.Since, a.What) }
 func (a Alarm) event(t api.EventType, at time.Time, what string) api.Event {
 	name := core.Cut(a.Name, maxName)
 	return api.Event{
-		Type: t, Time: at, UID: uid(t, a.Kind, a.Node, a.What, at.UnixNano()), Node: a.Node, NodeName: name,
+		Type: t, Time: at, UID: UID(t, a.Kind, a.Node, a.What, at.UnixNano()), Node: a.Node, NodeName: name,
 		Message: core.Cut(fmt.Sprintf("%s: %s", name, what), maxMessage),
 	}
 }

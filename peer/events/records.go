@@ -27,8 +27,8 @@ type Teller struct {
 	Name func(api.NodeID) string
 }
 
-// uid returns the UID of an event, which is the same on all nodes that see the same change.
-func uid(parts ...any) string {
+// UID returns the UID of an event, which is the same on all nodes that see the same change.
+func UID(parts ...any) string {
 	sum := sha256.Sum256([]byte(fmt.Sprint(parts...)))
 	return hex.EncodeToString(sum[:8])
 }
@@ -65,7 +65,7 @@ func Job(before, after *core.JobRecord, at time.Time) []api.Event {
 	if core.Conflicting(before, after) {
 		e := jobEvent(api.EventJobConflict, after, at, fmt.Sprintf("two writes were made beside each other: that of %s counts, that of %s is void",
 			WriterOf(after.Stamp), WriterOf(before.Stamp)))
-		e.UID = uid(e.Type, after.Spec.Name, after.Stamp, before.Stamp)
+		e.UID = UID(e.Type, after.Spec.Name, after.Stamp, before.Stamp)
 		out = append(out, e)
 	}
 	known := before != nil && before.Life() == after.Life()
@@ -91,7 +91,7 @@ func Job(before, after *core.JobRecord, at time.Time) []api.Event {
 
 func jobEvent(t api.EventType, j *core.JobRecord, at time.Time, what string) api.Event {
 	return signed(api.Event{
-		Type: t, Time: at, UID: uid(t, j.Spec.Name, j.Stamp), Message: j.Spec.Name + " " + what,
+		Type: t, Time: at, UID: UID(t, j.Spec.Name, j.Stamp), Message: j.Spec.Name + " " + what,
 		Job: j.Spec.Name, Life: j.Life(), Generation: j.Version(), Token: j.Token(),
 	})
 }
@@ -176,7 +176,7 @@ func (w Teller) Slot(before, after *core.Assignment, lost bool, at time.Time) []
 		}
 		if after.Carried != "" && !fresh && before.Carried != after.Carried {
 			e := w.event(api.EventTaskCopying, after, at, api.CopiesData+after.Carried)
-			e.UID = uid(e.UID, after.Carried)
+			e.UID = UID(e.UID, after.Carried)
 			out = append(out, e)
 		}
 		if fresh || before.Health != after.Health || after.Restarts > restarts {
@@ -199,7 +199,7 @@ func AttemptOf(a *core.Assignment) string {
 func (w Teller) event(t api.EventType, a *core.Assignment, at time.Time, detail string) api.Event {
 	e := api.Event{
 		Type: t, Time: at, Job: a.Key.Job, Life: a.Key.Life, Task: a.Key.String(), Epoch: a.Ran(), Node: a.Owner(), NodeName: w.Name(a.Owner()),
-		UID: uid(t, a.Key, a.Ran(), a.Owner(), a.Restarts),
+		UID: UID(t, a.Key, a.Ran(), a.Owner(), a.Restarts),
 	}
 	e.Message = AttemptOf(a) + " on " + e.NodeName
 	if detail != "" {
@@ -213,7 +213,7 @@ func (w Teller) placed(a *core.Assignment, at time.Time) api.Event {
 		at = a.AcceptedAt
 	}
 	e := w.event(api.EventTaskPlaced, a, at, "")
-	e.UID = uid(e.Type, a.Key, a.Ran(), a.Owner())
+	e.UID = UID(e.Type, a.Key, a.Ran(), a.Owner())
 	e.Message = AttemptOf(a) + " → " + e.NodeName
 	why := a.Won
 	if a.Because != core.FirstPlacement {
@@ -230,7 +230,7 @@ func (w Teller) running(a *core.Assignment, at time.Time) api.Event {
 		at = a.StartedAt
 	}
 	e := w.event(api.EventTaskRunning, a, at, "")
-	e.UID = uid(e.UID, a.ContainerID, a.PID)
+	e.UID = UID(e.UID, a.ContainerID, a.PID)
 	if took := at.Sub(a.AcceptedAt); a.Restarts == 0 && !a.AcceptedAt.IsZero() && took >= 0 {
 		e.Message += "  after " + took.Round(time.Millisecond).String()
 	}
@@ -245,7 +245,7 @@ func (w Teller) health(a *core.Assignment, at time.Time) []api.Event {
 		return nil
 	}
 	e := w.event(t, a, at, a.HealthReport)
-	e.UID = uid(e.UID, a.ContainerID, a.HealthyAt.UnixNano())
+	e.UID = UID(e.UID, a.ContainerID, a.HealthyAt.UnixNano())
 	return []api.Event{e}
 }
 
@@ -302,7 +302,7 @@ func (w Teller) Open(before Open, s OpenSlot, now time.Time) ([]api.Event, Open)
 			return nil, before
 		}
 		e := w.event(is.told, s.Record, now, s.Why)
-		e.UID = uid(e.UID, is.flaps)
+		e.UID = UID(e.UID, is.flaps)
 		return []api.Event{e}, is
 	case s.Record != nil && s.Record.State != api.Stopped, now.Sub(s.Since) < PendingAfter:
 		return nil, before // a failure was told when it happened
@@ -312,7 +312,7 @@ func (w Teller) Open(before Open, s OpenSlot, now time.Time) ([]api.Event, Open)
 		return nil, before
 	}
 	k := s.Key
-	e := api.Event{Type: is.told, Time: s.Since, UID: uid(is.told, k, is.epoch, s.Version), Job: k.Job, Life: k.Life, Task: k.String(), Message: k.String()}
+	e := api.Event{Type: is.told, Time: s.Since, UID: UID(is.told, k, is.epoch, s.Version), Job: k.Job, Life: k.Life, Task: k.String(), Message: k.String()}
 	if s.Why != "" {
 		e.Message = core.Cut(e.Message+": "+s.Why, maxMessage)
 	}
@@ -329,7 +329,7 @@ func (w Teller) Back(before Open, a *core.Assignment, now time.Time) []api.Event
 	attempt.Health = "" // the event is that it runs
 	all := w.Slot(nil, &attempt, false, now)
 	e := all[len(all)-1]
-	e.Time, e.UID = now, uid(e.UID, "back", before.flaps)
+	e.Time, e.UID = now, UID(e.UID, "back", before.flaps)
 	e.Message = AttemptOf(a) + " on " + e.NodeName + ": its node is back"
 	return []api.Event{e}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/carry"
+	"github.com/exitae337/orchestergo/peer/carry/aside"
 	"github.com/exitae337/orchestergo/peer/carry/place"
 	"github.com/exitae337/orchestergo/peer/copies"
 	"github.com/exitae337/orchestergo/peer/core"
@@ -23,12 +24,13 @@ func (p *Loop) openCarry() {
 	if d == nil {
 		return
 	}
-	turns := &place.Turns{}
+	turns, keeper := &place.Turns{}, &aside.Keeper{Engine: d, Name: p.asideName, Record: p.recordAside, Notify: p.announce}
 	p.carry = carry.Open(carry.Config{
-		Dir: filepath.Join(p.Config.Dir.Path, "carried"), Engine: d, Links: p.links, Prepare: p.prepareJob, Removed: p.isRemoved, Turns: turns, Log: p.Log,
+		Dir: filepath.Join(p.Config.Dir.Path, "carried"), Engine: d, Links: p.links, Prepare: p.prepareJob, Removed: p.isRemoved, Turns: turns, Aside: keeper, Log: p.Log,
 	})
 	p.copies = copies.Open(copies.Config{
 		Engine: d, Freezer: state.DriverWith[runtime.Freezer](p.State), Links: p.links, Prepare: p.prepareJob, Takes: p.takesCopy, Turns: turns, Log: p.Log,
+		Aside: keeper, Known: p.knownOf, Notify: p.announce, Now: p.Config.Now, Dir: filepath.Join(p.Config.Dir.Path, "copies"),
 	})
 }
 
@@ -113,7 +115,8 @@ func (p *Loop) askTakers(ctx context.Context, e *core.AskTakers) error {
 }
 
 // ownVolumes answers the question whether this node can take named volumes from another one. It lists those that it has with
-// data of somebody else. With On the question is whether it can send them, and it lists those that it has lost.
+// data of somebody else. With On the question is whether it can send them, and it lists those that it has lost, and in
+// Names the mount points below the others.
 func (p *Loop) ownVolumes(ctx context.Context, q talk.Question) talk.Answer {
 	if p.carry == nil {
 		return talk.Answer{Error: api.Errorf(api.NotMovable, "no driver of node %s has named volumes", p.Config.Name)}
@@ -130,5 +133,10 @@ func (p *Loop) ownVolumes(ctx context.Context, q talk.Question) talk.Answer {
 	for _, name := range names {
 		out = append(out, api.VolumeCopy{Name: name, Node: p.ID, NodeName: p.Config.Name})
 	}
-	return talk.Answer{Volumes: out}
+	a := talk.Answer{Volumes: out}
+	if q.On {
+		found := &core.InspectVolumes{Volumes: q.Names}
+		a.Error, a.Names = talk.AsError(p.inspectVolumes(ctx, found)), found.AllMounts()
+	}
+	return a
 }

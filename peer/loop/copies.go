@@ -32,6 +32,26 @@ func (p *Loop) takesCopy(volume string, home peer.ID) (life int64, ok bool) {
 	return p.Core.TakesCopy(volume, api.NodeID(home.String()), time.Now())
 }
 
+// knownOf is copies.Config.Known.
+func (p *Loop) knownOf(volume string) copies.Known {
+	p.Lock()
+	defer p.Unlock()
+	known := copies.Known{Tenure: p.Core.Tenure(volume)}
+	if own := p.Core.OwnRecord(volume); own != nil {
+		known.Life, known.Left = int64(own.Stamp.Major), own.Until
+	}
+	return known
+}
+
+// inspectVolumes looks at volumes of this node.
+func (p *Loop) inspectVolumes(ctx context.Context, e *core.InspectVolumes) (err error) {
+	if p.copies == nil {
+		return errNoVolumes
+	}
+	e.Lost, e.Mounts, err = p.copies.Inspect(ctx, e.Volumes)
+	return err
+}
+
 // updateCopies has copies on other nodes show the present moment.
 func (w *worker) updateCopies(ctx context.Context, e *core.UpdateCopies) error {
 	if w.copies == nil {
@@ -47,8 +67,13 @@ func (w *worker) updateCopies(ctx context.Context, e *core.UpdateCopies) error {
 	}
 	updated, err := w.copies.Update(ctx, u)
 	e.Moment, e.Failed, e.Refused = updated.At, map[api.NodeID]string{}, nil
+	e.Made, e.Newer = map[api.NodeID]map[string]int64{}, nil
 	for i, id := range e.To {
+		e.Made[id] = updated.Made[u.To[i]]
 		why := cmp.Or(updated.Failed[u.To[i]], err)
+		if errors.Is(why, copies.ErrNewer) {
+			e.Newer = append(e.Newer, id)
+		}
 		if why == nil {
 			continue
 		}
@@ -62,36 +87,29 @@ func (w *worker) updateCopies(ctx context.Context, e *core.UpdateCopies) error {
 // moveCopied brings the copies of volumes on another node up to date. In the end, that node uses them as its own.
 func (w *worker) moveCopied(ctx context.Context, e *core.CopyVolumes, to peer.ID) error {
 	tell := w.progress()
-	u := copies.Update{Volumes: slices.Sorted(maps.Keys(e.Volumes)), Jobs: e.Jobs, To: []peer.ID{to}, MaxPause: movePause, Tell: func(detail string) { tell(api.Running, detail) }}
+	u := copies.Update{Volumes: slices.Sorted(maps.Keys(e.Volumes)), Jobs: e.Jobs, To: []peer.ID{to}, MaxPause: movePause, Last: e.Last, Tell: func(detail string) { tell(api.Running, detail) }}
 	if !e.Last {
 		if err := w.repairCopies(ctx, e.To, u); err != nil {
 			return err
 		}
 	}
 	updated, err := w.copies.Update(ctx, u)
+	e.Newer = errors.Is(updated.Failed[to], copies.ErrNewer)
 	if err = cmp.Or(err, updated.Failed[to]); err != nil || !e.Last {
 		return err
 	}
-	at, err := w.takeAt(ctx, e.To, u)
+	at, err := w.takeAt(ctx, e.To, talk.Question{Names: u.Volumes, On: true})
 	if err == nil && at.Before(updated.At) {
 		err = errors.New("its copy is an older one")
 	}
-	if err != nil {
-		return err
-	}
-	e.Made = updated.Made[to]
-	for name := range e.Volumes { // nothing was written since, so these can become copies
-		if _, err := w.copies.SetAside(ctx, name, name+".aside", time.Now().UnixMilli(), updated.At); err != nil {
-			w.Log.WithError(err).WithField("volume", name).Warn("what a task has left here cannot become a copy")
-		}
-	}
-	return nil
+	e.Made, e.Moment = updated.Made[to], updated.At
+	return err
 }
 
-// takeAt has a node use its copies of volumes as its own, and returns the moment that they show.
-func (w *worker) takeAt(ctx context.Context, node api.NodeID, u copies.Update) (at time.Time, err error) {
-	q := talk.Question{Op: "take copies", Names: u.Volumes, Work: core.TakeLimit}
-	err = w.Ask(ctx, node, q, func(a talk.Answer) error {
+// takeAt has a node use its copies of volumes as its own, see takeOwnCopies, and returns the moment that they show.
+func (p *Loop) takeAt(ctx context.Context, node api.NodeID, q talk.Question) (at time.Time, err error) {
+	q.Op, q.Work = "take copies", core.TakeLimit
+	err = p.Ask(ctx, node, q, func(a talk.Answer) error {
 		for _, v := range a.Volumes {
 			at = *v.Shows
 		}
@@ -100,13 +118,14 @@ func (w *worker) takeAt(ctx context.Context, node api.NodeID, u copies.Update) (
 	return at, err
 }
 
-// takeOwnCopies answers the question whether this node uses its copies of volumes as its own from now on.
+// takeOwnCopies answers the question whether this node uses its copies of volumes as its own from now on. On says that their
+// home hands them over in a planned move.
 func (p *Loop) takeOwnCopies(ctx context.Context, q talk.Question) talk.Answer {
 	if p.copies == nil {
 		return talk.Answer{Error: talk.AsError(errNoVolumes)}
 	}
 	p.endReaders(ctx, q.Names)
-	at, err := p.copies.Take(ctx, q.Names)
+	at, err := p.copies.TakeAs(ctx, q.Names, copies.Taking{Planned: q.On, Damaged: q.Damaged})
 	if err != nil {
 		return talk.Answer{Error: api.Errorf(api.NotMovable, "node %s cannot use its copy of %s: %v", p.Config.Name, strings.Join(q.Names, ", "), err)}
 	}
@@ -124,15 +143,18 @@ func (p *Loop) ownCopies(ctx context.Context, q talk.Question) talk.Answer {
 	}
 	out := []api.VolumeCopy{}
 	for _, names := range loads {
-		at, err := p.copies.Moment(ctx, names)
+		found := &core.FindMoment{Volumes: names}
+		err := p.findMoment(ctx, found)
 		v := api.VolumeCopy{Node: p.ID, NodeName: p.Config.Name, Copy: true}
 		switch {
 		case err != nil:
 			v.Reason = err.Error()
-		case at.IsZero():
+		case found.Damaged:
+			v.Shows, v.Reason = core.TimeOrNil(found.Moment), "damaged: files are missing or differ from their checksums, and are fetched again when its home is there"
+		case found.Moment.IsZero():
 			v.Reason = "not whole yet"
 		default:
-			v.Shows = core.TimeOrNil(at)
+			v.Shows = core.TimeOrNil(found.Moment)
 		}
 		for _, name := range slices.Sorted(slices.Values(names)) {
 			v.Name = name

@@ -100,16 +100,14 @@ func (w *worker) do(ctx context.Context, e core.Effect) error {
 		return w.findCopies(ctx, e)
 	case *core.TakeCopies:
 		return w.takeCopies(ctx, e)
-	case *core.SetAside:
-		return w.setAside(ctx, e)
+	case *core.DemoteVolumes:
+		return w.demote(ctx, e)
+	case *core.InspectVolumes:
+		return w.inspectVolumes(ctx, e)
 	case *core.UpdateCopies:
 		return w.updateCopies(ctx, e)
 	case *core.FindMoment:
-		var err error
-		if w.copies != nil {
-			e.Moment, err = w.copies.Moment(ctx, e.Volumes)
-		}
-		return err
+		return w.findMoment(ctx, e)
 	case *core.AskTakers:
 		return w.askTakers(ctx, e)
 	case *core.AskCare:

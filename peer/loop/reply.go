@@ -49,6 +49,8 @@ func (p *Loop) Reply(ctx context.Context, from api.NodeID, q talk.Question) (a t
 		a = p.copyNow(from, q)
 	case "take copies":
 		a = p.takeOwnCopies(ctx, q)
+	case "event":
+		p.noteEvent(from, q.Event)
 	case "on":
 		a.On = p.takesCare(q.Job, q.Life)
 	default:

@@ -49,9 +49,10 @@ func (p *Loop) doVolume(ctx context.Context, e core.Effect) (err error) {
 	case core.DeleteVolume:
 		asking, cancel := context.WithTimeout(ctx, state.EngineWait) // the engine goes on with a large one
 		defer cancel()
-		if err = d.RemoveVolume(asking, e.Name, e.Life); err != nil && p.copies != nil { // a container that has ended can have it for a day
-			err = errors.Join(err, p.copies.Drop(ctx, e.Name))
+		if p.copies == nil {
+			return d.RemoveVolume(asking, e.Name, e.Life)
 		}
+		err = p.copies.Delete(asking, e.Name, e.Life, !e.Unfinished)
 	}
 	return err
 }

@@ -31,6 +31,7 @@ func (p *Requests) volumes(ctx context.Context, name string) ([]api.VolumeCopy, 
 	unnamed := p.taskVolumes(ctx, name)
 	named, err := p.World().VolumeCopies(name)
 	p.dateCopies(ctx, named)
+	p.World().Remark(named)
 	if name != "" {
 		p.askPast(ctx, name, named)
 	}

@@ -49,8 +49,9 @@ type Config struct {
 	Rekey func(identity.Secret)
 
 	// These are for tests in virtual time. Zero values mean the defaults.
-	Retention  time.Duration // how long removals are kept
-	MaxRecords int           // in the table
+	Retention  time.Duration    // how long removals are kept
+	Now        func() time.Time // the wall clock by which copies of volumes are dated
+	MaxRecords int              // in the table
 	Host       host.Host
 	Transport  memberlist.Transport
 	Dial       presence.DialFunc

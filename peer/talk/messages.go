@@ -49,6 +49,10 @@ type Question struct {
 	// Volume is what the asked node should make. If there are Names, it gets what the copy of that volume had At a moment.
 	Volume *api.Volume `json:"volume,omitempty"`
 	At     time.Time   `json:"at,omitzero"`
+	// Damaged says that the asked node should use its copies of volumes even if they are damaged.
+	Damaged bool `json:"damaged,omitempty"`
+	// Event has happened to a volume of the asking node, and no record shows it.
+	Event *api.Event `json:"event,omitempty"`
 	// Pleas say which volumes the asked node should promise.
 	Pleas []core.Plea `json:"pleas,omitempty"`
 	// Boot is the id of the asking node's run.
@@ -89,6 +93,10 @@ type Answer struct {
 	Names   []string               `json:"names,omitempty"` // of the volumes that the node promises
 	Nodes   []api.Node             `json:"nodes,omitempty"` // as the node that answers sees them
 
+	// These are of core.Copied, see CopiedAnswer.
+	Damaged bool `json:"damaged,omitempty"`
+	Taking  bool `json:"taking,omitempty"`
+
 	Auctions []HeldAuction `json:"auctions,omitempty"`
 	Task     *api.Task     `json:"task,omitempty"`
 	Asides   []api.Aside   `json:"asides,omitempty"`
@@ -98,6 +106,24 @@ type Answer struct {
 
 	Verified *api.Verification `json:"verified,omitempty"`
 	Fault    string            `json:"fault,omitempty"` // why the copy on the node that asks is not up to date
+}
+
+// CopiedAnswer returns the answer to the question how good the copies of volumes on a node are.
+func CopiedAnswer(c core.Copied) Answer {
+	a := Answer{On: c.Room, Damaged: c.Damaged, Taking: c.Taking}
+	if !c.Moment.IsZero() {
+		a.Time = c.Moment.UnixMilli()
+	}
+	return a
+}
+
+// Copied returns what CopiedAnswer was told.
+func (a Answer) Copied() core.Copied {
+	c := core.Copied{Room: a.On, Damaged: a.Damaged, Taking: a.Taking}
+	if a.Time != 0 {
+		c.Moment = time.UnixMilli(a.Time)
+	}
+	return c
 }
 
 // HeldAuction is an auction of a slot, and the node that has its sheet.

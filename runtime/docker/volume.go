@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"time"
@@ -62,6 +63,9 @@ func (d *Driver) MakeVolume(ctx context.Context, v api.Volume, made int64) (out 
 		if out = volumeOf(has); v.Data != "" {
 			out.Shared = v.Anywhere()
 		}
+		if dir, lacks := l.lacksDirectory(ctx, out); err == nil && lacks && d.mayUse(out) {
+			err = os.MkdirAll(dir, 0o755) // Docker does not make it
+		}
 		return err
 	})
 	if err == nil && !d.mayUse(out) {
@@ -82,7 +86,7 @@ func volumeOf(v volume.Volume) runtime.Volume {
 }
 
 // LostVolumes returns those of the names that the engine has no volume of, or one that tasks must
-// not use.
+// not use, or one whose directory has gone.
 func (d *Driver) LostVolumes(ctx context.Context, names []string) (lost []string, err error) {
 	err = d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
 		for _, name := range names {
@@ -90,7 +94,7 @@ func (d *Driver) LostVolumes(ctx context.Context, names []string) (lost []string
 			if err != nil && !cerrdefs.IsNotFound(err) {
 				return err
 			}
-			if err != nil || !d.mayUse(volumeOf(v)) {
+			if _, lacks := l.lacksDirectory(ctx, volumeOf(v)); err != nil || lacks || !d.mayUse(volumeOf(v)) {
 				lost = append(lost, name)
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -36,8 +37,9 @@ func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.Volu
 		}
 		out.Volume, out.Dir = volumeOf(v), v.Mountpoint
 		if dir := out.Stands(); dir != "" {
-			out.Dir = dir
-			if err := os.MkdirAll(dir, 0o755); err != nil { // Docker does not make it
+			if out.Dir, err = filepath.EvalSymlinks(dir); errors.Is(err, fs.ErrNotExist) {
+				return fmt.Errorf("%s: %w", dir, runtime.ErrNoDirectory)
+			} else if err != nil {
 				return err
 			}
 		} else if v.Driver != "local" || len(v.Options) > 0 || filepath.Base(v.Mountpoint) != "_data" {
@@ -68,6 +70,15 @@ func (l *connection) writers(ctx context.Context, name, dir string) (out []conta
 		}
 	}
 	return out, err
+}
+
+// lacksDirectory reports whether a volume stands for a directory that does not exist, as far as this agent can tell.
+func (l *connection) lacksDirectory(ctx context.Context, v runtime.Volume) (dir string, lacks bool) {
+	if dir = (runtime.VolumeFiles{Volume: v}).Stands(); dir == "" {
+		return "", false
+	}
+	_, err := os.Stat(dir)
+	return dir, errors.Is(err, fs.ErrNotExist) && l.sharesVolumes(ctx) == nil
 }
 
 // overlap reports whether one of two directories is the other one, or below it.

@@ -164,6 +164,7 @@ func Bugs() []Bug {
 		meddled("copy-anyway", "a node takes a copy of a volume only if the table says that it is to have one", core.Meddling{CopyAnyway: true}).in("shelved"),
 		Bug{Name: "copies-used", Rule: "no task starts on a copy that is kept for the case that its volume is lost", Written: copiesAsVolumes}.in("shelved"),
 		Bug{Name: "copies-stay", Rule: "copies that no job wants any more are deleted", Written: copiesStay}.in("shelved"),
+		meddled("copies-dropped", "a copy is deleted only if a person asks for that", core.Meddling{DropUnnamed: true}).in("shelved"),
 		Bug{Name: "copied-once", Rule: "copies are brought up to date again and again", Meddle: copiedOnce}.in("shelved"),
 		meddled("unproven", "an old copy goes on until the next one has run for a while", core.Meddling{Local: provenAtOnce, World: forgetTrials}).in("lemon"),
 		meddled("no-way-back", "a job whose new version fails gets the earlier one again", core.Meddling{Actions: neverBack}).in("lemon"),

@@ -41,6 +41,9 @@ func (w *worker) copyVolumes(e *core.CopyVolumes, done func(error)) {
 				}
 				if !ok {
 					v = volume{made: e.Volumes[name], left: true} // empty
+					if life, takes := dst.core.TakesCopy(name, w.id, dst.now()); takes && e.Copied {
+						v.made = life
+					}
 				}
 				if e.Last {
 					v.data, v.copied = from.copied(name), false
@@ -48,7 +51,7 @@ func (w *worker) copyVolumes(e *core.CopyVolumes, done func(error)) {
 				to.volumes[name], made[name] = v, v.made
 			}
 			answer(func() {
-				e.Made, e.There = made, there
+				e.Made, e.There, e.Moment = made, there, w.now()
 				for name := range made {
 					if v := from.volumes[name]; e.Last {
 						v.left = true

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -25,7 +26,7 @@ func shelfSpec(j *api.Job, version int) {
 // updateCopies has copies on other hosts show what the volumes have now.
 func (w *worker) updateCopies(e *core.UpdateCopies, done func(error)) {
 	from, left := &w.host.engine, len(e.To)
-	e.Moment, e.Failed, e.Refused = w.now(), map[api.NodeID]string{}, nil
+	e.Moment, e.Failed, e.Refused, e.Made = w.now(), map[api.NodeID]string{}, nil, map[api.NodeID]map[string]int64{}
 	moment, data := w.sim.now, map[string]int{}
 	for _, name := range e.Volumes {
 		data[name] = from.volumes[name].data
@@ -54,13 +55,18 @@ func (w *worker) updateCopies(e *core.UpdateCopies, done func(error)) {
 					})
 					return
 				}
+				made := map[string]int64{}
 				for i, name := range e.Volumes {
 					v := to.volumes[name]
-					v.made = lives[i] // one that has other data is made anew
+					v.made = cmp.Or(v.made, lives[i])
+					made[name] = v.made
 					v.data, v.copied, v.left, v.moment = data[name], true, false, moment
 					to.volumes[name] = v
 				}
-				answer(over)
+				answer(func() {
+					e.Made[id] = made
+					over()
+				})
 			}, func(err error) {
 				e.Failed[id] = err.Error()
 				over()
@@ -80,16 +86,20 @@ func (s *Sim) uncopied(agents []*agent) string {
 			used = used || !v.left
 		case a.host.engine.inUse(jobShelf):
 			return "" // its engine cannot delete the volume before it removes an old container
-		case s.now-v.moment > 30*time.Second && j != nil && !j.Removed:
+		case s.now-v.moment > 30*time.Second && j != nil && !j.Removed && j.Spec.Copies > 0:
 			return "uncopied: the copy of " + a.host.name + " is old"
 		default:
 			copies++
 		}
 	}
 	known, _ := agents[0].core.World(agents[0].now()).VolumeCopies(jobShelf)
+	agents[0].core.World(agents[0].now()).Remark(known)
+	spare := len(slices.DeleteFunc(slices.Clone(known), func(v api.VolumeCopy) bool { return !strings.Contains(v.Reason, "orch volume rm") }))
 	switch wanted := j != nil && !j.Removed; {
-	case wanted && used && copies != min(j.Spec.Copies, len(agents)-1):
-		return fmt.Sprintf("uncopied: there are %d copies, and the job wants %d", copies, j.Spec.Copies)
+	case spare > 0 && !s.planned("remove") && !s.planned("boot"):
+		return "leftover: a copy that a person does not want any more"
+	case wanted && used && copies-spare != min(j.Spec.Copies, len(agents)-1):
+		return fmt.Sprintf("uncopied: there are %d copies, of which %d are said to be spare, and the job wants %d", copies, spare, j.Spec.Copies)
 	case copies > 0 && len(known) == 0:
 		return "leftover: a copy of a volume that was removed"
 	}
@@ -120,6 +130,10 @@ func (s *Sim) unexplained(agents []*agent) string {
 func shelved(p *Plan, rng *rand.Rand, at time.Duration) {
 	p.noise, p.promises, p.Nodes = noise{lost: []float64{0, 0.02}[rng.IntN(2)]}, promises{sturdy: true, kept: true}, 3+rng.IntN(3)
 	p.addWrite(at, rng.IntN(p.Nodes), "submit", jobShelf, 1)
+	if rng.IntN(4) == 0 {
+		fewerCopies(p, rng, at)
+		return
+	}
 	for at += 12 * time.Second; at < chaosEnds-15*time.Second; at += 12 * time.Second {
 		soon := at + time.Duration(rng.Int64N(int64(5*time.Second)))
 		if rng.IntN(2) == 0 {
@@ -137,6 +151,30 @@ func shelved(p *Plan, rng *rand.Rand, at time.Duration) {
 	if rng.IntN(2) == 0 {
 		p.addWrite(at, rng.IntN(p.Nodes), "remove", jobShelf, 0)
 		p.addWrite(at+3*time.Second, rng.IntN(p.Nodes), "removevolumes", jobShelf, 0)
+	}
+}
+
+// fewerCopies has the shelf get two copies and then want one, without any fault: a person changes the job, or makes it anew.
+func fewerCopies(p *Plan, rng *rand.Rand, at time.Duration) {
+	at = at.Truncate(3 * time.Millisecond) // see shelfSpec
+	p.addWrite(at+3*time.Second+time.Millisecond, rng.IntN(p.Nodes), "put", jobShelf, 1)
+	if rng.IntN(2) == 0 {
+		p.addWrite(at+30*time.Second, rng.IntN(p.Nodes), "put", jobShelf, 1)
+		return
+	}
+	p.addWrite(at+30*time.Second, rng.IntN(p.Nodes), "remove", jobShelf, 0)
+	p.addWrite(at+33*time.Second, rng.IntN(p.Nodes), "submit", jobShelf, 1)
+}
+
+// planned reports whether the plan has such a step.
+func (s *Sim) planned(do string) bool {
+	return slices.ContainsFunc(s.plan.Steps, func(st Step) bool { return st.Do == do })
+}
+
+// checkNamed checks that a person may have asked for the deletion of a copy. With faults, that may have been long ago.
+func (s *Sim) checkNamed(h *host, name string) {
+	if s.planned("remove") && !s.planned("removevolumes") && !s.planned("boot") {
+		s.violate("unnamed", "%s deletes its copy of %s, and nobody has asked for that", h.name, name)
 	}
 }
 

@@ -123,8 +123,11 @@ func (w *worker) do(e core.Effect, done func(error)) {
 		w.lease(e, done)
 	case *core.FindCopies:
 		w.findCopies(e, done)
-	case *core.SetAside:
-		w.setAsideData(e, done)
+	case *core.DemoteVolumes:
+		w.demote(e, done)
+	case *core.InspectVolumes:
+		e.Lost = engine.lostVolumes(slices.Clone(e.Volumes))
+		done(nil)
 	case *core.TakeCopies:
 		w.takeCopies(e, done)
 	case core.DeleteVolume:

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -38,7 +39,7 @@ func (w *worker) askMembers(e *core.AskMembers, done func(error)) {
 func (w *worker) findCopies(e *core.FindCopies, done func(error)) {
 	e.Found = map[api.NodeID]core.Copied{}
 	w.askEach(e.At, func(id api.NodeID, dst *agent, answer func(func())) {
-		found := core.Copied{Moment: dst.host.engine.moment(e.Volumes), Room: dst.core.HasRoom(e.Volumes, dst.now())}
+		found := core.Copied{Moment: dst.host.engine.moment(e.Volumes), Room: dst.core.HasRoom(e.Volumes, dst.now()), Taking: dst.core.Taking(e.Volumes, dst.now())}
 		answer(func() { e.Found[id] = found })
 	}, done)
 }
@@ -145,16 +146,24 @@ func (s *Sim) forgotten() string {
 	return ""
 }
 
-// setAsideData keeps the later data of an earlier home in another volume.
-func (w *worker) setAsideData(e *core.SetAside, done func(error)) {
+// demote makes copies of the volumes of an earlier home. Their later data go to other volumes.
+func (w *worker) demote(e *core.DemoteVolumes, done func(error)) {
 	w.whenUp(func() {
 		volumes := w.host.engine.volumes
-		v, ok := volumes[e.Volume]
-		if ok && !v.left && !w.sim.bug.ForgetLater {
-			e.Kept, volumes[e.As] = true, v
+		for _, name := range e.Volumes {
+			v, ok := volumes[name]
+			if !ok {
+				continue
+			}
+			if !v.left && !v.copied {
+				if !w.sim.bug.ForgetLater {
+					volumes[fmt.Sprint(name, ".", v.data)] = v
+				}
+				v.data = 0
+			}
+			v.copied, v.left, v.moment = true, false, time.Millisecond // no other copy is older
+			volumes[name], e.Demoted = v, append(e.Demoted, name)
 		}
-		v.data, v.left = 0, true
-		volumes[e.Volume] = v
 		done(nil)
 	})
 }

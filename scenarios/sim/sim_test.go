@@ -43,7 +43,7 @@ func TestSameSeedSameRun(t *testing.T) {
 // shown holds seeds for the rules that few runs need. The search for a run that fails without such
 // a rule begins at its seed. If plans are drawn in another way, the search only takes longer.
 var shown = map[string]uint64{
-	"all-coordinate": 2139, "drowsy-when-late": 1346, "hasty-heirs": 3066, "award-gone": 3610, "complete-moved": 1444, "copies-stay": 25715, "copy-anyway": 18162, "dead-serve": 22, "dead-wanted": 204840, "end-at-once": 24434, "freeze-hearsay": 3072, "no-ledger": 23,
+	"all-coordinate": 2139, "drowsy-when-late": 1346, "hasty-heirs": 3066, "award-gone": 3610, "complete-moved": 1444, "copies-stay": 28903, "copy-anyway": 187536, "dead-serve": 22, "dead-wanted": 204840, "end-at-once": 24434, "freeze-hearsay": 3072, "no-ledger": 23,
 	"carried-away": 1148275, "lease-after-start": 78403, "no-leases": 53445,
 	"many-copies": 2963, "no-pause": 43, "no-start-timeout": 8, "silence-moves": 4338, "take-over-anyway": 212, "unwanted-stay": 11, "volumes-emptied": 2805, "wait-for-mute": 2067,
 }

@@ -81,6 +81,9 @@ func (e *engine) deleteVolume(d core.DeleteVolume) error {
 		return errors.New("volume " + d.Name + " is in use")
 	}
 	if e.volumes[d.Name].made == d.Life {
+		if e.volumes[d.Name].copied {
+			e.host.sim.checkNamed(e.host, d.Name)
+		}
 		delete(e.volumes, d.Name)
 	}
 	return nil

@@ -95,13 +95,17 @@ func (s *Sim) move(at *host, st Step) {
 		return
 	}
 	k, to := a.core.Job(st.Job).Slot(0), api.Node{}
-	names := a.core.Job(st.Job).Spec.BindingVolumes(0)
+	names, taken := a.core.Job(st.Job).Spec.BindingVolumes(0), core.Taken{Moments: map[string]time.Time{}}
 	if st.N >= 0 {
 		to = api.Node{ID: s.hosts[st.N].id, Name: s.hosts[st.N].name}
-		copied, _ := a.core.World(a.now()).CopiesFor(k, to.ID)
-		s.useCopies(s.hosts[st.N], copied)
+		if c := a.core.World(a.now()).CopiesOf(k); c != nil && c.Home == "" && slices.Contains(c.Nodes, to.ID) {
+			for _, name := range c.Volumes {
+				taken.Moments[name] = s.hosts[st.N].engine.moment(c.Volumes)
+			}
+			s.useCopies(s.hosts[st.N], c.Volumes)
+		}
 	}
-	recs, err := a.core.Move(k, to, a.now())
+	recs, err := a.core.MoveToCopy(k, to, taken, a.now())
 	if err != nil {
 		i := slices.IndexFunc(s.hosts, func(h *host) bool {
 			return h.agent != nil && len(h.engine.lostVolumes(slices.Clone(names))) == len(names)

@@ -3,6 +3,7 @@ package carrytest
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/links"
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
+	"github.com/exitae337/orchestergo/peer/carry/aside"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -100,6 +102,20 @@ func (e *Engine) LostVolumes(_ context.Context, names []string) (lost []string, 
 		}
 	}
 	return lost, nil
+}
+
+// Keeper returns what sets data aside on the engine. It calls the volumes VOLUME.aside1, VOLUME.aside2 and so on.
+func (e *Engine) Keeper() *aside.Keeper {
+	count := 0
+	return &aside.Keeper{
+		Engine: e,
+		Name: func(volume string) string {
+			count++
+			return fmt.Sprint(volume, ".aside", count)
+		},
+		Record: func(context.Context, api.Volume, int64, string, string) error { return nil },
+		Notify: func(string, api.EventType, string) {},
+	}
 }
 
 // Node is one of several that can talk to each other.

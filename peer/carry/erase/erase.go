@@ -31,13 +31,13 @@ var (
 	Scratch = Reason{"it has no data of its own"}
 )
 
-// Same returns the reason to give up data that exist elsewhere, or the zero Reason if the checksums differ or are missing. Both
-// checksums must just have been read from the disks: a mark or a record is no proof.
-func Same(here, there uint64) Reason {
-	if here == 0 || here != there {
+// Same returns the reason to give up data of which another machine has the same, given how many of their files a comparison has found to
+// differ there. Its checksums must just have been read from both disks: a mark or a record is no proof.
+func Same(differing int) Reason {
+	if differing != 0 {
 		return Reason{}
 	}
-	return Reason{"the same data are elsewhere"}
+	return Reason{"another machine has the same"}
 }
 
 // Holds reports whether the reason allows anything.

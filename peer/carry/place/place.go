@@ -6,17 +6,24 @@ package place
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 
+	"github.com/exitae337/orchestergo/peer/carry/erase"
+	"github.com/exitae337/orchestergo/peer/carry/mounts"
 	"github.com/exitae337/orchestergo/peer/carry/tree"
 )
 
-// leftFile has a [tree.Mark] of the volume in a line, if another node has all of its data.
-const leftFile = "orch-left"
+// The directories beside a volume.
+const (
+	CopyDir  = "orch-copy"  // has a copy, as package store keeps it; the volume is empty then, so that nobody changes a copy by mistake
+	PartDir  = "orch-part"  // has a tree that is to take the place of the volume, and is not whole yet
+	SpareDir = "orch-spare" // has the tree of a volume whose files have become a copy
+)
 
 // Place is the directory above that of a volume.
 type Place struct {
@@ -48,7 +55,7 @@ type Content int
 // The contents.
 const (
 	None    Content = iota
-	Left            // of which another node has got all
+	Left            // that orch has put there or sent away, and nobody has changed since. That is no proof that they exist elsewhere
 	Foreign         // of somebody
 )
 
@@ -69,14 +76,14 @@ func (p *Place) Has() (Content, error) {
 	} else if err != nil {
 		return None, err
 	}
-	left, err := p.ReadFile(p.Beside(leftFile))
+	marks, err := p.ReadFile(p.Beside(string(left)))
 	if errors.Is(err, fs.ErrNotExist) {
 		return Foreign, nil
 	}
 	if err != nil {
 		return None, err
 	}
-	if mark, err := p.mark(p.Data); err != nil || !strings.Contains(string(left), mark) {
+	if mark, err := p.mark(p.Data); err != nil || !strings.Contains(string(marks), mark) {
 		return Foreign, err
 	}
 	return Left, nil
@@ -91,7 +98,7 @@ func (p *Place) mark(dir string) (string, error) {
 	return tree.Mark(root)
 }
 
-// Leave notes that another node has all data of the tree dir, for as long as nobody changes it. If that is so of the volume,
+// Leave notes that the tree dir has come from another node or gone to one, for as long as nobody changes it. If that is so of the volume,
 // this stays noted too, since dir may be about to take its place.
 func (p *Place) Leave(dir string) error {
 	marks, err := p.mark(dir)
@@ -105,33 +112,72 @@ func (p *Place) Leave(dir string) error {
 		}
 		marks += "\n" + before
 	}
-	name := p.Beside(leftFile)
+	name := p.Beside(string(left))
 	if err := p.WriteFile(name+".new", []byte(marks), 0o600); err != nil {
 		return err
 	}
 	return p.Rename(name+".new", name)
 }
 
-// Keep notes that no other node has the data of the volume.
-func (p *Place) Keep() error {
-	if err := p.Remove(p.Beside(leftFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
-}
+// Keep notes that the data of the volume are somebody's own.
+func (p *Place) Keep() error { return p.Forget(left) }
 
-// Put puts the tree whole in the place of the volume, in one step, when all of it is on the disk. The name whole has what the
-// volume had, if that was anything. Until a task changes the data, they count as those of another node.
+// Put puts the tree whole in the place of an empty volume, in one step, when all of it is on the disk. The name whole is an empty
+// directory then. Until a task changes the data, they count as those of another node.
 func (p *Place) Put(whole string) error {
 	if err := errors.Join(p.Leave(whole), tree.Sync(p.Root)); err != nil {
 		return err
 	}
-	err := p.Rename(whole, p.Data) // works if the volume is empty
-	if err != nil {
-		err = tree.Swap(p.Root, whole, p.Data)
+	if !p.IsEmpty(p.Data) {
+		return fmt.Errorf("%s: %w", filepath.Join(p.Name(), p.Data), erase.ErrNoReason)
 	}
+	return p.Swap(p, whole)
+}
+
+// Swap gives the volume the tree dir of a place on the same disk, and that the tree of the volume, in one step.
+func (p *Place) Swap(other *Place, dir string) error {
+	return Between(filepath.Join(other.Name(), dir), filepath.Join(p.Name(), p.Data), func(above *os.Root, a, b string) error {
+		if err := tree.Swap(above, a, b); err != nil {
+			return err
+		}
+		return tree.Sync(p.Root)
+	})
+}
+
+// Between calls do with two absolute paths as names below the nearest directory that has both.
+func Between(a, b string, do func(above *os.Root, a, b string) error) error {
+	dir := filepath.Dir(a)
+	for dir != "/" && !strings.HasPrefix(b, dir+"/") {
+		dir = filepath.Dir(dir)
+	}
+	above, err := os.OpenRoot(dir)
 	if err != nil {
 		return err
 	}
-	return tree.Sync(p.Root)
+	defer above.Close()
+	return do(above, strings.TrimLeft(a[len(dir):], "/"), strings.TrimLeft(b[len(dir):], "/"))
+}
+
+// IsEmpty reports whether a directory is known to have nothing in it, or not to exist.
+func (p *Place) IsEmpty(dir string) bool {
+	f, err := p.Open(dir)
+	if err != nil {
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	defer f.Close()
+	_, err = f.Readdirnames(1)
+	return errors.Is(err, io.EOF)
+}
+
+// Replaceable returns why no other tree can take the place of the volume, and what to do about it, or nil.
+func (p *Place) Replaceable() error {
+	dir := filepath.Join(p.Name(), p.Data)
+	points, err := mounts.In(dir)
+	switch {
+	case err != nil || len(points) == 0:
+		return err
+	case points[0] == ".":
+		return fmt.Errorf("%s is a mount point there: let the volume stand for a directory below it, such as %s", dir, filepath.Join(dir, "data"))
+	}
+	return fmt.Errorf("another file system is mounted at %s there: unmount it first", filepath.Join(dir, points[0]))
 }

@@ -1,0 +1,109 @@
+// Package aside keeps data that would otherwise be replaced: it gives them a volume of their own on the same disk, which the cluster
+// lists and only a person removes.
+package aside
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/carry/place"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// Keeper sets data aside. All fields are needed.
+type Keeper struct {
+	Engine runtime.FilesDriver
+	// Name returns a name that no volume has, for data of that volume.
+	Name func(volume string) string
+	// Record has the cluster list a new volume. Made is what the engine has noted with it.
+	Record func(ctx context.Context, v api.Volume, made int64, of, why string) error
+	// Notify tells the cluster of an event about a volume.
+	Notify func(volume string, t api.EventType, text string)
+}
+
+// Beside returns a volume with the name as whose data will be on the same disk as those of another volume.
+func Beside(files runtime.VolumeFiles, as string) api.Volume {
+	dir := files.Stands()
+	if dir == "" {
+		return api.NamedVolume(as, "")
+	}
+	if target, err := filepath.EvalSymlinks(dir); err == nil {
+		dir = target
+	}
+	return api.NamedVolume(as, filepath.Join(filepath.Dir(dir), as))
+}
+
+// Move sets aside the tree dir in the place p of a volume, and leaves an empty directory there. It copies nothing. Why says which
+// data these are.
+func (k *Keeper) Move(ctx context.Context, volume string, p *place.Place, dir, why string) error {
+	return k.Put(ctx, volume, p, why, func(to *place.Place) error { return to.Swap(p, dir) })
+}
+
+// Put makes an empty volume beside another one, whose place is p, and has fill give it data in one step. The cluster lists it
+// before, so that no data are in a volume that nobody knows if the node dies. After an error, the next call uses the same volume.
+func (k *Keeper) Put(ctx context.Context, volume string, p *place.Place, why string, fill func(to *place.Place) error) error {
+	as, to, err := k.open(ctx, volume, p, why)
+	if err == nil {
+		err = errors.Join(fill(to), to.Close())
+	}
+	if err != nil {
+		return fmt.Errorf("data of volume %s cannot be set aside, and stay as they are: %w", volume, err)
+	}
+	k.Notify(volume, api.EventVolumeSetAside, fmt.Sprintf("the volume %s keeps %s", as, why))
+	return p.Forget(place.Aside)
+}
+
+// open returns an empty volume that the cluster lists.
+func (k *Keeper) open(ctx context.Context, volume string, p *place.Place, why string) (as string, to *place.Place, err error) {
+	files, err := k.Engine.VolumeFiles(ctx, volume)
+	if err != nil {
+		return "", nil, err
+	}
+	if _, err := p.Load(place.Aside, &as); err != nil {
+		return "", nil, err
+	}
+	if to = k.empty(ctx, as); to == nil {
+		as = k.Name(volume)
+		if err := p.Save(place.Aside, as); err != nil {
+			return "", nil, err
+		}
+	}
+	v := Beside(files, as)
+	made, err := k.Engine.MakeVolume(ctx, v, time.Now().UnixMilli())
+	if err == nil && to == nil {
+		if to = k.empty(ctx, as); to == nil {
+			return "", nil, fmt.Errorf("there is a volume %s already", as)
+		}
+	}
+	if err == nil {
+		err = k.Record(ctx, v, made.Made, volume, why)
+	}
+	if err != nil && to != nil {
+		_ = to.Close()
+	}
+	return as, to, err
+}
+
+// empty opens a volume that has no data and is not in use. It returns nil for all others.
+func (k *Keeper) empty(ctx context.Context, name string) *place.Place {
+	if !api.ValidVolumeName(name) {
+		return nil
+	}
+	files, err := k.Engine.VolumeFiles(ctx, name)
+	if err != nil || len(files.Writers) > 0 {
+		return nil
+	}
+	p, err := place.Open(files.Dir)
+	if err != nil {
+		return nil
+	}
+	if has, err := p.Has(); err != nil || has != place.None {
+		_ = p.Close()
+		return nil
+	}
+	return p
+}

@@ -1,0 +1,147 @@
+package copies
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/carry/erase"
+	"github.com/exitae337/orchestergo/peer/carry/place"
+	"github.com/exitae337/orchestergo/peer/carry/timeline"
+	"github.com/exitae337/orchestergo/peer/carry/tree"
+	"github.com/exitae337/orchestergo/peer/copies/store"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// Demotion says of which volumes this node was the home before their tasks went on with a copy.
+type Demotion struct {
+	Volumes []string
+	Left    time.Time // when the tasks left
+	Sent    time.Time // the moment that this node handed over after the tasks had stopped; zero if another node took over
+	Taken   time.Time // the moment of the copy with which that took over; zero if it is not known
+}
+
+// Demote makes copies of volumes where they lie. It copies no data, so they are whole at once, and all show one moment. What they have
+// beyond their new home is set aside before that changes them. Demote returns the volumes without those that are lost, or have to
+// stay as they are since a file system is mounted there. It can be called again after an error.
+func (c *Copies) Demote(ctx context.Context, d Demotion) (demoted []string, err error) {
+	_, end := c.turns(ctx, slices.Sorted(slices.Values(d.Volumes)))
+	defer end()
+	places, at := map[string]*place.Place{}, d.Left
+	for _, name := range d.Volumes {
+		files, err := c.cfg.Engine.VolumeFiles(ctx, name)
+		if errors.Is(err, runtime.ErrNoVolume) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		if len(files.Writers) > 0 {
+			return nil, fmt.Errorf("container %s still uses volume %s", strings.Join(files.Writers, ", "), name)
+		}
+		p, err := place.Open(files.Dir)
+		if err != nil {
+			return nil, err
+		}
+		defer p.Close()
+		if p.Replaceable() != nil {
+			continue
+		}
+		sent, err := timeline.Load(p)
+		if err != nil {
+			return nil, err
+		}
+		if last := sent.Last(); !last.IsZero() && last.Before(d.Taken) && last.Before(at) { // it was set back, and must not pass for newer
+			at = last
+		}
+		places[name], demoted = p, append(demoted, name)
+	}
+	if !d.Sent.IsZero() {
+		at = d.Sent
+	}
+	for _, name := range demoted {
+		if err := c.adopt(ctx, name, places[name], at, !d.Sent.IsZero()); err != nil {
+			return nil, err
+		}
+	}
+	return demoted, nil
+}
+
+// adopt makes the files of a volume its copy, which shows a moment, and leaves the volume empty. Sent says that the data are those
+// that this node has sent for that moment. Data that descend from no moment are no copy: they are set aside.
+func (c *Copies) adopt(ctx context.Context, name string, p *place.Place, at time.Time, sent bool) error {
+	var f following
+	if _, err := p.Load(place.Following, &f); err != nil {
+		return err
+	}
+	if is, _, err := conditionOf(p); err != nil {
+		return err
+	} else if is == whole && p.IsEmpty(p.Data) { // an earlier call has got so far
+		return endAdoption(p, f)
+	}
+	past, err := timeline.Load(p)
+	if err == nil {
+		err = c.clearCopy(ctx, name, p)
+	}
+	switch {
+	case err != nil, len(past) == 0 && p.IsEmpty(p.Data):
+		return err
+	case len(past) == 0:
+		return c.cfg.Aside.Move(ctx, name, p, p.Data, "what this node had in "+name+" before it got a copy of that")
+	}
+	if now := c.now(); !sent && at.After(now) { // the clock of another node was ahead
+		at = now
+	}
+	if at = at.UTC().Truncate(time.Millisecond); at.Before(past.Last()) {
+		at = past.Last()
+	}
+	f = following{Timeline: past.Resume(at), Unproven: !sent, Adopting: true}
+	if err := errors.Join(p.Save(place.Following, f), p.Mkdir(p.Beside(copyDir), 0o700)); err != nil {
+		return err
+	}
+	err = inRoot(p.Root, p.Beside(copyDir), func(root *os.Root) error {
+		return inRoot(p.Root, p.Data, func(data *os.Root) error { return store.Adopt(root, data, at, ctx.Err) })
+	})
+	if err == nil {
+		err = emptyLinked(p)
+	}
+	if err != nil {
+		return err
+	}
+	return endAdoption(p, f)
+}
+
+// emptyLinked moves the tree of a volume to place.SpareDir in one step, if each of its files has another link.
+func emptyLinked(p *place.Place) error {
+	spare := p.Beside(place.SpareDir)
+	if err := errors.Join(erase.Tree(erase.Scratch, p.Root, spare), p.Mkdir(spare, 0o755), tree.Sync(p.Root)); err != nil {
+		return err
+	}
+	err := fs.WalkDir(p.FS(), p.Data, func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.Type().IsRegular() {
+			return nil //nolint:nilerr // package fs refuses names that are no UTF-8
+		}
+		if info, err := entry.Info(); err == nil && tree.Links(info) == 1 {
+			return fmt.Errorf("some program still writes to %s", name)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return p.Swap(p, spare)
+}
+
+// endAdoption removes the tree whose files a copy has taken over, if that is still to be done.
+func endAdoption(p *place.Place, f following) error {
+	if !f.Adopting {
+		return nil
+	}
+	f.Adopting = false
+	return errors.Join(erase.Tree(erase.Scratch, p.Root, p.Beside(place.SpareDir)), p.Forget(place.Timeline, place.Sent, place.Taken), p.Keep(), p.Save(place.Following, f))
+}

@@ -1,0 +1,68 @@
+package copies
+
+import (
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/carry/timeline"
+)
+
+// clockSlack is how far two clocks may differ and still count as agreeing.
+const clockSlack = time.Minute
+
+// clock is what a node with copies has said the time is, and when it said so.
+type clock struct{ said, when time.Time }
+
+// moment returns the time for a copy that is begun now.
+func (l *load) moment() time.Time {
+	var others []time.Time
+	for _, r := range l.to {
+		if r.isNear() && r.err == nil && !r.clock.said.IsZero() {
+			others = append(others, r.clock.said.Add(time.Since(r.clock.when)))
+		}
+	}
+	return nextMoment(l.last, l.now(), others)
+}
+
+// nextMoment returns a time after last, since the newest copy has to be the one with the latest time. It is that of the home's own
+// clock, unless no node with a copy agrees. Then it is the earliest time that some clock tells: a moment in the future would make all
+// later ones wrong until that time has come.
+func nextMoment(last, own time.Time, others []time.Time) time.Time {
+	fits := func(t time.Time) bool { return t.Truncate(time.Millisecond).After(last) }
+	at := own
+	for _, t := range others {
+		if fits(own) && t.Sub(own).Abs() <= clockSlack {
+			at = own
+			break
+		}
+		if fits(t) && (!fits(at) || t.Before(at)) {
+			at = t
+		}
+	}
+	if !fits(at) {
+		return last.Add(time.Millisecond)
+	}
+	return at.UTC().Truncate(time.Millisecond) // as the table has it
+}
+
+// note adds a moment to the timelines of the volumes, before any copy hears of it. If the disk is full, the copies go on all the same.
+func (l *load) note(at time.Time) {
+	for i, v := range l.volumes {
+		if l.unbroken {
+			v.timeline = v.timeline.Until(at)
+		} else {
+			v.timeline = v.timeline.Resume(at)
+		}
+		if err := timeline.Save(v.place, v.timeline); err != nil {
+			l.cfg.Log.WithError(err).WithField("volume", l.names[i]).Warn("it cannot be noted what the copies have: after a restart, a person may have to confirm this node as their home")
+		}
+	}
+	l.unbroken, l.last = true, at
+}
+
+// now returns the time of this node's wall clock.
+func (c *Copies) now() time.Time {
+	if c.cfg.Now != nil {
+		return c.cfg.Now().Round(0)
+	}
+	return time.Now().Round(0)
+}

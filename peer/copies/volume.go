@@ -1,0 +1,312 @@
+package copies
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/carry/erase"
+	"github.com/exitae337/orchestergo/peer/carry/mounts"
+	"github.com/exitae337/orchestergo/peer/carry/place"
+	"github.com/exitae337/orchestergo/peer/copies/store"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// Known is what the cluster knows of a volume of which this node is to have a copy.
+type Known struct {
+	Life   int64     // of the record of the copy
+	Tenure string    // is another one whenever a failover or a person has chosen the home
+	Left   time.Time // when tasks left the volume of this node; zero if it never was the home
+}
+
+func (c *Copies) known(volume string) Known {
+	if c.cfg.Known == nil {
+		return Known{}
+	}
+	return c.cfg.Known(volume)
+}
+
+// inPlace calls do with the place of a volume.
+func (c *Copies) inPlace(ctx context.Context, volume string, do func(*place.Place) error) error {
+	files, err := c.cfg.Engine.VolumeFiles(ctx, volume)
+	if err != nil {
+		return err
+	}
+	p, err := place.Open(files.Dir)
+	if err != nil {
+		return err
+	}
+	defer p.Close()
+	return do(p)
+}
+
+// inRoot calls do with the directory dir below root.
+func inRoot(root *os.Root, dir string, do func(*os.Root) error) error {
+	below, err := root.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer below.Close()
+	return do(below)
+}
+
+// condition says how far the copy beside a volume is.
+type condition int
+
+const (
+	absent     condition = iota
+	unfinished           // it never was whole
+	whole
+	spent // its files have become those of the volume, or have gone
+)
+
+// conditionOf says how far the copy beside a volume is, and which moment it shows or has shown. A copy whose names cannot be read
+// counts as whole.
+func conditionOf(p *place.Place) (is condition, at time.Time, err error) {
+	err = inRoot(p.Root, p.Beside(copyDir), func(root *os.Root) error {
+		var unreadable error
+		switch at, unreadable = store.Moment([]*os.Root{root}); {
+		case at.IsZero() && unreadable == nil:
+			is = unfinished
+		case store.Spent(root):
+			is = spent
+		default:
+			is = whole
+		}
+		return nil
+	})
+	if errors.Is(err, fs.ErrNotExist) {
+		return absent, at, nil
+	}
+	return is, at, err
+}
+
+// volume returns the place of a volume that has no data, so that a copy can be beside it. It makes the volume if there is none.
+func (c *Copies) volume(ctx context.Context, v api.Volume, home peer.ID) (p *place.Place, made int64, err error) {
+	name := v.Source
+	if !api.ValidVolumeName(name) {
+		return nil, 0, fmt.Errorf("%.80q is not the name of a volume", name)
+	}
+	life, err := c.takes(name, home)
+	if err != nil {
+		return nil, 0, err
+	}
+	files, err := c.cfg.Engine.VolumeFiles(ctx, name)
+	if errors.Is(err, runtime.ErrNoDirectory) && c.notedLife(name) != "" { // a new one would fill another disk, and vanish below the mount
+		return nil, 0, fmt.Errorf("%w: mount its disk, or make the directory again", err)
+	}
+	if errors.Is(err, runtime.ErrNoVolume) {
+		if _, err = c.cfg.Engine.MakeVolume(ctx, v, life); err == nil {
+			files, err = c.cfg.Engine.VolumeFiles(ctx, name)
+		}
+	}
+	if err != nil {
+		return nil, 0, err
+	}
+	if len(files.Writers) > 0 {
+		return nil, 0, fmt.Errorf("there, container %s uses volume %s", strings.Join(files.Writers, ", "), name)
+	}
+	if p, err = place.Open(files.Dir); err != nil {
+		return nil, 0, err
+	}
+	if err := c.makeWay(ctx, name, p); err != nil {
+		_ = p.Close()
+		return nil, 0, err
+	}
+	return p, files.Made, nil
+}
+
+// takenFor is how long nobody may change a copy after [Copies.Take]. Soon after that, the table says that this node is the home.
+const takenFor = 10 * time.Minute
+
+// makeWay empties a volume that is to have a copy beside it. Data that orch or its tasks have left there become the copy. With data
+// of somebody else it fails.
+func (c *Copies) makeWay(ctx context.Context, name string, p *place.Place) error {
+	var f following
+	if _, err := p.Load(place.Following, &f); err != nil {
+		return err
+	}
+	is, shown, err := conditionOf(p)
+	if err != nil {
+		return err
+	}
+	refusal := errForeign
+	if is == whole && !f.Adopting {
+		refusal = errHidden
+	}
+	if err := p.Replaceable(); err != nil {
+		return fmt.Errorf("%w: %w", refusal, err)
+	}
+	left := c.known(name).Left
+	if is == spent && left.Before(f.TakenAt) && c.now().Sub(f.TakenAt).Abs() < takenFor {
+		return errors.New("tasks are about to use its copy")
+	}
+	has, err := p.Has()
+	if err != nil {
+		return err
+	}
+	switch {
+	case has == place.None && is == spent:
+		return c.clearCopy(ctx, name, p)
+	case has == place.None:
+		return endAdoption(p, f)
+	case has == place.Left && is == spent && left.Before(f.TakenAt): // it was taken, and the tasks have not come
+		left = shown
+	case has == place.Foreign && !f.Adopting && (left.IsZero() || is == whole):
+		return fmt.Errorf("%w: somebody has put other data into volume %s there", refusal, name)
+	}
+	return c.adopt(ctx, name, p, left, false)
+}
+
+// The errors of a node whose volume cannot have a copy beside it. With errHidden it has a whole one, which has to stay listed.
+var (
+	errForeign = errors.New("its volume has to stay as it is")
+	errHidden  = errors.New("its copy cannot be used")
+)
+
+// clearCopy removes the copy beside a volume, since tasks use the volume or it is about to become another copy. Whole data are set aside.
+func (c *Copies) clearCopy(ctx context.Context, name string, p *place.Place) error {
+	var f following
+	if _, err := p.Load(place.Following, &f); err != nil {
+		return err
+	}
+	is, at, err := conditionOf(p)
+	if err != nil || is == absent {
+		return err
+	}
+	has, err := p.Has()
+	if err != nil {
+		return err
+	}
+	dir, why := p.Beside(copyDir), erase.Thinned // the history of a copy ends when the copy becomes a volume
+	switch {
+	case f.Adopting && has != place.None:
+		why = erase.Scratch // the volume has all these files
+	case is == unfinished:
+		why = erase.Unfinished
+	case is == whole:
+		if err := c.detach(ctx, name, p); err != nil {
+			return err
+		}
+	}
+	if tree := path.Join(dir, store.Whole); !p.IsEmpty(tree) {
+		text := fmt.Sprintf("the copy of %s of %s that this node had, which no task has started with", name, at.Format(time.RFC3339))
+		if err := c.cfg.Aside.Move(ctx, name, p, tree, text); err != nil {
+			return err
+		}
+	}
+	c.noteGone(name)
+	return errors.Join(erase.Tree(why, p.Root, dir), p.Forget(place.Following))
+}
+
+// detach makes the copy beside a volume a plain tree at store.Whole.
+func (c *Copies) detach(ctx context.Context, name string, p *place.Place) error {
+	s, err := openStore(p, ctx.Err)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	if err := c.settle([]*store.Store{s}); err != nil {
+		return err
+	}
+	if err := s.Arrange(); err != nil {
+		return err
+	}
+	c.endHistory(name, p)
+	return s.Detach()
+}
+
+// endHistory tells the cluster that the earlier moments of a copy are about to go, if it has any.
+func (c *Copies) endHistory(name string, p *place.Place) {
+	_ = inRoot(p.Root, p.Beside(copyDir), func(root *os.Root) error { // a history that cannot be listed is none
+		past, err := store.Past(root)
+		if len(past) > 1 {
+			c.notify(name, api.EventVolumeHistory, "its copy becomes a volume, so its %d earlier moments since %s go; other copies keep theirs", len(past)-1, past[0].Format(time.RFC3339))
+		}
+		return err
+	})
+}
+
+// Inspect returns those of the volumes that the engine does not have, and for each of the others the mount points below it.
+func (c *Copies) Inspect(ctx context.Context, volumes []string) (lost []string, below map[string][]string, err error) {
+	below = map[string][]string{}
+	for _, name := range volumes {
+		files, err := c.cfg.Engine.VolumeFiles(ctx, name)
+		if errors.Is(err, runtime.ErrNoVolume) {
+			lost = append(lost, name)
+			continue
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		points, err := mounts.Below(files.Dir)
+		if err != nil {
+			return nil, nil, err
+		}
+		for _, point := range points[:min(len(points), mostMounts)] {
+			below[name] = append(below[name], filepath.Join(files.Dir, point))
+		}
+	}
+	return lost, below, nil
+}
+
+// mostMounts is how many mount points below one volume are named. The table has them.
+const mostMounts = 8
+
+// Delete deletes a volume with its copy and history, if the engine has noted life with it. A directory that the volume stands for
+// stays. Named says that a person has asked for it. If not, only what never was whole is deleted, and the rest is set aside.
+func (c *Copies) Delete(ctx context.Context, volume string, life int64, named bool) error {
+	remove := func() error { return c.cfg.Engine.RemoveVolume(ctx, volume, life) }
+	why := erase.Unfinished
+	if named {
+		why = erase.Named
+	}
+	files, err := c.cfg.Engine.VolumeFiles(ctx, volume)
+	if err != nil || life == 0 || files.Made != life && (files.Made != 0 || !named) { // this node has put nothing there
+		return errors.Join(ctx.Err(), erase.Do(why, volume, remove))
+	}
+	stays := files.Stands() != "" || files.Made == 0 // the engine deletes no directory, and no volume that orch has not made
+	if len(files.Writers) > 0 && !stays {
+		return fmt.Errorf("container %s uses volume %s", strings.Join(files.Writers, ", "), volume)
+	}
+	_, end := c.cfg.Turns.Take(ctx, volume)
+	defer end()
+	p, err := place.Open(files.Dir)
+	if err != nil {
+		return err
+	}
+	defer p.Close()
+	if !named {
+		if err := c.rescue(ctx, volume, p, stays); err != nil {
+			return err
+		}
+	}
+	c.noteGone(volume)
+	if err := p.Clear(why); err != nil { // first, since a container that has ended can keep the volume for a day
+		return err
+	}
+	if stays {
+		return erase.Do(why, volume, remove)
+	}
+	return erase.Dir(why, files.Dir, remove)
+}
+
+// rescue sets aside the whole data of a volume that is about to be deleted. Stays says that its directory is not deleted with it.
+func (c *Copies) rescue(ctx context.Context, volume string, p *place.Place, stays bool) error {
+	if err := c.clearCopy(ctx, volume, p); err != nil || stays || p.IsEmpty(p.Data) {
+		return err
+	}
+	if err := p.Replaceable(); err != nil {
+		return err
+	}
+	return c.cfg.Aside.Move(ctx, volume, p, p.Data, "what somebody had put into the volume "+volume+" of this node, which orch does not need any more")
+}

@@ -1,0 +1,130 @@
+package core
+
+import (
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// A copy has a history that no other machine has. So it goes only if a person removes it, or lowers the number of copies of the job
+// that asked for it. Copies stay if that job is removed and another one asks for fewer, or if there are more than wanted since a
+// node is back whose copy was replaced. Users are told of both.
+
+// Asked says which job asked for the most copies of a volume when its home looked last.
+type Asked struct {
+	Job   string `json:"job"`
+	Life  int64  `json:"life"`
+	Count int    `json:"count"`
+}
+
+// askedOf returns which job of a load asks for the most copies now, or nil if none wants any.
+func (c *Core) askedOf(l load) (most *Asked) {
+	for _, k := range l.Slots {
+		if j := c.index.jobs[k.Job]; j != nil && j.Spec.Copies > 0 && (most == nil || j.Spec.Copies > most.Count) {
+			most = &Asked{k.Job, j.Life(), j.Spec.Copies}
+		}
+	}
+	return most
+}
+
+// lowered reports whether a person has changed the job that asked for the copies of a load, so that fewer are wanted.
+func (c *Core) lowered(t *upkeep) bool {
+	return slices.ContainsFunc(t.Volumes, func(name string) bool {
+		home := usedOf(c.index.volumes[name])
+		if home == nil || home.Asked == nil || home.Asked.Count <= t.count {
+			return false
+		}
+		j := c.index.jobs[home.Asked.Job]
+		return j != nil && !j.Removed && j.Life() == home.Asked.Life && j.Back == nil && j.Spec.Copies < home.Asked.Count
+	})
+}
+
+// dropCopies has other nodes delete the copies that a person does not want any more, once those that stay are up to date.
+func (f *Flow) dropCopies(t *upkeep) error {
+	c := f.core
+	if c.lowered(t) || c.meddling.DropUnnamed {
+		engines, usable := c.copyEngines(c.world(f.now), t)
+		if t.count > 0 && len(engines) > t.count && (usable < t.count || t.shows[engines[t.count-1]].IsZero() || len(c.newerCopies(t.load, f.now)) > 0) {
+			return nil
+		}
+		var recs []*VolumeCopy
+		for _, engine := range engines[min(t.count, len(engines)):] {
+			recs = append(recs, c.dropped(t, engine, c.removalOf)...)
+		}
+		if _, err := f.storeCopies(t, recs); err != nil {
+			return err
+		}
+	}
+	if asked := c.askedOf(t.load); c.wishOf(t.load).count == t.count { // else the next look comes first
+		c.noteHomes(t.load, f.now, func(v *VolumeCopy) { v.Asked = asked })
+	}
+	return nil
+}
+
+// noteHomes changes the records of the volumes of a load, if this node is their home still.
+func (c *Core) noteHomes(l load, now time.Time, change func(*VolumeCopy)) {
+	if !c.holds(c.world(now), l.Volumes) {
+		return
+	}
+	for _, name := range l.Volumes {
+		home := usedOf(c.index.volumes[name])
+		next := *home
+		if change(&next); !reflect.DeepEqual(&next, home) {
+			next.Stamp = c.nextStamp(home.Stamp)
+			c.put(next.record, now)
+		}
+	}
+}
+
+// Remark adds to each entry of a list of volumes what a person may want to do about it.
+func (w *World) Remark(all []api.VolumeCopy) {
+	for i := range all {
+		shown := &all[i]
+		v := w.index.volume(VolumeKey{shown.Name, shown.Engine})
+		if v == nil || v.Removed || !slices.ContainsFunc(w.index.volumes[shown.Name], func(v *VolumeCopy) bool { return v.Copy }) {
+			continue
+		}
+		shown.Reason = Also(shown.Reason, w.whySpare(v, shown.NodeName).String())
+		if n := w.Node(shown.Node); n.Up() && !n.Keeps && (shown.Used || shown.Copy) {
+			shown.Reason = Also(shown.Reason, because(upgradeNode, shown.NodeName).String())
+		}
+	}
+}
+
+// whySpare says that the jobs of a volume ask for fewer copies than there are, if v is one of the youngest, or returns nil.
+func (w *World) whySpare(v *VolumeCopy, on string) *Reason {
+	slots := w.index.mounting(v.Key.Name)
+	if !v.Copy || len(slots) == 0 || w.homeless(v.Key.Name) {
+		return nil
+	}
+	wanted, older := 0, 0
+	for _, k := range w.loadOf(slots[0]).Slots {
+		wanted = max(wanted, w.index.jobs[k.Job].Spec.Copies)
+	}
+	for _, o := range w.index.volumes[v.Key.Name] {
+		if o.Copy && byUse(o, v) < 0 && w.anyOn(o) {
+			older++
+		}
+	}
+	switch {
+	case wanted == 0:
+		return because(copyUnasked, v.Key.Name, on)
+	case older >= wanted:
+		return because(copySurplus, wanted, v.Key.Name, on)
+	}
+	return nil
+}
+
+// whyUpgrade names a node of the third release that is the home of the data of slot k or has a copy of them, or returns nil.
+func (w *World) whyUpgrade(k SlotKey) *Reason {
+	for _, name := range w.loadOf(k).Volumes {
+		for _, v := range w.index.volumes[name] {
+			if n := w.Node(w.firstWith(v)); (v.Copy || v == w.copyOf(name)) && n.Up() && !n.Keeps {
+				return because(upgradeNode, w.NameOf(n.ID))
+			}
+		}
+	}
+	return nil
+}

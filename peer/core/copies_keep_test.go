@@ -1,0 +1,118 @@
+package core_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// change has a person change the job of the node.
+func (c *copying) change(how func(*api.Job)) {
+	c.t.Helper()
+	spec := c.Job("db").Spec
+	how(&spec)
+	r, err := write(c.Core, core.Replace(spec.Spec(), api.WriteOptions{}), c.now)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.take(*r)
+}
+
+// remarks returns what the list of volumes says of the copy on each node.
+func (c *copying) remarks() map[string]string {
+	w := c.World(c.now)
+	all, _ := w.VolumeCopies("data")
+	w.Remark(all)
+	out := map[string]string{}
+	for _, v := range all {
+		out[v.NodeName] = v.Reason
+	}
+	return out
+}
+
+func TestOnlyAPersonLowersCopies(t *testing.T) {
+	c := newCopying(t, 2, "3", nil)
+	c.pass(time.Minute)
+	c.away("n2")
+	c.pass(12 * time.Minute)
+	c.others[1].Status = c.others[0].Status
+	c.pass(5 * time.Minute)
+	if got, remark := c.copies(), c.remarks()["n4"]; got != "n2 n3 n4" || !strings.Contains(remark, "orch volume rm data --node n4") {
+		t.Errorf("after a node is back, copies on %q, and of the youngest it says %q; want all three, and how to remove it", got, remark)
+	}
+	c.change(func(j *api.Job) { j.Copies = 1 })
+	c.pass(time.Minute)
+	if got := c.copies(); got != "n2" {
+		t.Errorf("with --copies 1, copies on %q, want n2, which has the longest history", got)
+	}
+}
+
+func TestNodesOfTheThirdReleaseAreNamed(t *testing.T) {
+	c := newCopying(t, 2, "3", nil)
+	c.others[2].Tags["k"] = "1"
+	c.pass(time.Minute)
+	if got := c.remarks(); !strings.Contains(got["n2"], "n2 runs an earlier release") || got["n1"]+got["n3"] != "" {
+		t.Errorf("the list of volumes says %q, want that only n2 is to be upgraded", got)
+	}
+}
+
+func TestHomeWithoutItsVolumeSendsNothing(t *testing.T) {
+	c := newCopying(t, 1, "3", nil)
+	c.pass(time.Minute)
+	c.found.Lost, c.updates = []string{"data"}, 0
+	c.pass(5 * time.Minute)
+	keeps, loses := strings.Index(c.why(), "orch move db.0 n2 starts it with that copy"), strings.Index(c.why(), "orch move db.0 n1 --without-data")
+	if c.updates != 0 || keeps < 0 || loses < keeps {
+		t.Errorf("%d updates, and it says %q; want none, and both ways out with that of the copy first", c.updates, c.why())
+	}
+}
+
+func TestMountsKeepAFailoverWaiting(t *testing.T) {
+	c := newCopying(t, 1, "3", nil)
+	c.found.Mounts = map[string][]string{"data": {"/srv/data/archive"}}
+	c.pass(time.Minute)
+	if want := "no copy has what is mounted at /srv/data/archive, so no other node takes over by itself"; c.why() != want {
+		t.Errorf("it says %q, want %q", c.why(), want)
+	}
+	if got, want := c.World(c.now).LeftOutOf(c.Job("db").Slot(0)), "leaves out what is mounted at /srv/data/archive, which stays on n1"; got != want {
+		t.Errorf("a move says %q, want %q", got, want)
+	}
+}
+
+func TestPickCopy(t *testing.T) {
+	c := newCopying(t, 2, "3", nil)
+	c.pass(time.Minute)
+	old, fresh := core.Copied{Moment: c.now.Add(-time.Hour)}, core.Copied{Moment: c.now}
+	damaged := core.Copied{Moment: c.now, Damaged: true}
+	for _, tt := range []struct {
+		name     string
+		found    map[string]core.Copied
+		to, want string // want is a node, or a part of the hint
+	}{
+		{"any node gets the newest", map[string]core.Copied{"n2": old, "n3": fresh}, "", "n3"},
+		{"a node without a copy gets the newest", map[string]core.Copied{"n2": fresh, "n3": old}, "n4", "n2"},
+		{"a node with a copy uses its own", map[string]core.Copied{"n2": old, "n3": fresh}, "n2", "n2"},
+		{"a whole copy comes before a damaged one", map[string]core.Copied{"n2": damaged, "n3": old}, "n2", "n3"},
+		{"a silent node may have a whole one", map[string]core.Copied{"n2": damaged}, "n2", "bring n3 back"},
+		{"a damaged copy has to be named", map[string]core.Copied{"n2": damaged, "n3": {}}, "n4", "orch move db.0 n2 starts it with what is left"},
+		{"a damaged copy that is named", map[string]core.Copied{"n2": damaged, "n3": damaged}, "n3", "n3"},
+		{"none is whole", map[string]core.Copied{"n2": {}, "n3": {}}, "n2", "--without-data"},
+	} {
+		w, k, found := c.World(c.now), c.Job("db").Slot(0), map[api.NodeID]core.Copied{}
+		for name, has := range tt.found {
+			found[nodeID(name)] = has
+		}
+		id, err := w.PickCopy(k, w.CopiesOf(k), found, nodeID(tt.to))
+		var refusal *api.Error
+		if errors.As(err, &refusal) && len(tt.want) > 2 && strings.Contains(refusal.Hint, tt.want) {
+			continue
+		}
+		if got := nodeNames[id]; err != nil || got != tt.want {
+			t.Errorf("%s: got %q, %v; want %q", tt.name, got, err, tt.want)
+		}
+	}
+}

@@ -1,0 +1,125 @@
+package core
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// A home that has lost its data is no source for copies or for a move: a volume is gone, its disk is not mounted, or it was set back
+// to an earlier state. It sends nothing then. If a person moves its tasks, it stops them and hands over to a copy.
+
+// InspectVolumes looks at volumes of this node.
+type InspectVolumes struct {
+	Volumes []string
+
+	Lost   []string            // those that the engine does not have
+	Mounts map[string][]string // the mount points below each of the others, sorted; nil for one that has none
+}
+
+// AllMounts lists the mount points below all volumes.
+func (e *InspectVolumes) AllMounts() (all []string) {
+	for _, name := range slices.Sorted(maps.Keys(e.Mounts)) {
+		all = append(all, e.Mounts[name]...)
+	}
+	return all
+}
+
+// whyLost says that this node does not have the data of a load now, and what a person can do, or returns nil.
+func (c *Core) whyLost(l load, found *InspectVolumes, now time.Time) *Reason {
+	w, k := c.world(now), l.Slots[0]
+	self := w.NameOf(w.Self)
+	if point := c.missingDiskOf(l); point != "" {
+		return because(homeNoDisk, point, self)
+	}
+	if len(found.Lost) == 0 {
+		return nil
+	}
+	return w.hasLost(k, self, found.Lost[0])
+}
+
+// hasLost says that a node has lost a volume of slot k, and what a person can do: first what keeps the data.
+func (w *World) hasLost(k SlotKey, node, volume string) *Reason {
+	way := w.wayWithCopy(k)
+	if way == nil {
+		return because(ofTask, node, because(volumeLost, volume, k, node))
+	}
+	return because(oneAndOther, because(homeLost, node, volume), because(oneAndOther, way, because(startsEmpty, k, node)))
+}
+
+// whyHomeLost is hasLost for what the home of slot k has noted. It returns nil if that has all its volumes, or is away.
+func (w *World) whyHomeLost(j *JobRecord, k SlotKey) *Reason {
+	for _, name := range j.Spec.BindingVolumes(k.Slot) {
+		if home := w.copyOf(name); home != nil && home.Lost && w.anyOn(home) {
+			return w.hasLost(k, w.NameOf(w.firstWith(home)), name)
+		}
+	}
+	return nil
+}
+
+// whyNoSource is whyLost, and also says that copies have newer data than this node.
+func (c *Core) whyNoSource(l load, found *InspectVolumes, now time.Time) *Reason {
+	why := c.whyLost(l, found, now)
+	if newer := c.newerCopies(l, now); why == nil && len(newer) > 0 {
+		return c.world(now).whyBehind(l.Slots[0], newer[0])
+	}
+	return why
+}
+
+// whyBehind says that the copy on a node has data of slot k that this node lacks, and what a person can do.
+func (w *World) whyBehind(k SlotKey, newer api.NodeID) *Reason {
+	return because(homeBehind, w.NameOf(newer), w.NameOf(w.Self), k)
+}
+
+// newerCopies lists the nodes whose copies of a load have data that this node never sent, sorted.
+func (c *Core) newerCopies(l load, now time.Time) (out []api.NodeID) {
+	t := c.upkeeps[l.Volumes[0]]
+	if t == nil {
+		return nil
+	}
+	w := c.world(now)
+	for engine, newer := range t.newer {
+		if n := w.on(engine); newer && n != nil && c.index.hasCopy(l.Volumes[0], engine) {
+			out = append(out, n.ID)
+		}
+	}
+	slices.Sort(out)
+	return out
+}
+
+// fallBack has the tasks of a load go on with a copy, since this node is no source for that reason. Unless among is empty, only the
+// copies of these nodes count. A drain waits for a person.
+func (f *Flow) fallBack(a Carry, t *carriage, why *Reason, among []api.NodeID) error {
+	c, k := f.core, a.Slots[0]
+	copies := c.world(f.now).CopiesOf(k)
+	if a.To == "" || copies == nil {
+		return why.fault()
+	}
+	if len(among) > 0 {
+		copies.Nodes = among
+	}
+	find := &FindCopies{Volumes: a.Volumes, At: copies.Nodes}
+	if err := f.do(find); err != nil {
+		return err
+	}
+	via, err := c.world(f.now).PickCopy(k, copies, find.Found, a.To)
+	if err != nil {
+		return err
+	}
+	return f.handOver(a, t, via, func() error {
+		take := &TakeCopies{Volumes: a.Volumes, On: via, Damaged: find.Found[via].Damaged}
+		if err := f.do(take); err != nil {
+			return err
+		}
+		return f.give(a, via, func(w *World, used *VolumeCopy, on api.Node) []*VolumeCopy {
+			own, then := cmp.Or(c.index.volume(VolumeKey{used.Key.Name, w.Node(via).Engine()}), used), a.To
+			if via == a.To {
+				then = ""
+			}
+			return c.movedToCopy(w, used, own, on, take.Moment, then)
+		})
+	})
+}

@@ -1,0 +1,216 @@
+package core
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+)
+
+// If the home of volumes is away and no node takes over, or if it has lost its data, a person decides with `orch move`. The task
+// then goes on with a whole copy, wherever that is, unless the person says in so many words that it is to start without data.
+
+// Copies says who has copies of the volumes that move with a slot.
+type Copies struct {
+	Volumes []string
+	Nodes   []api.NodeID // with a copy of one of them, sorted
+	Home    api.NodeID   // "" if there is none, or it is away
+}
+
+// CopiesOf returns who has copies of the data of slot k, or nil if nobody has.
+func (w *World) CopiesOf(k SlotKey) *Copies {
+	if w.index == nil || w.Volumes == nil {
+		return nil
+	}
+	out := &Copies{Volumes: w.loadOf(k).Volumes}
+	for _, name := range out.Volumes {
+		for _, v := range w.Volumes(name) {
+			if v.Copy {
+				out.Nodes = append(out.Nodes, w.firstWith(v))
+			}
+		}
+		if used := w.copyOf(name); used != nil && !w.homeless(name) && w.anyOn(used) {
+			out.Home = w.firstWith(used)
+		}
+	}
+	if len(out.Nodes) == 0 {
+		return nil
+	}
+	slices.Sort(out.Nodes)
+	out.Nodes = slices.Compact(out.Nodes)
+	return out
+}
+
+// homeless reports whether there are copies of a volume whose home a person has removed. No task starts with it then, neither
+// with an empty one nor with one that tasks had left long ago.
+func (w *World) homeless(name string) bool {
+	used := w.copyOf(name)
+	return w.Volumes != nil && (used == nil || !used.Until.IsZero()) && slices.ContainsFunc(w.Volumes(name), func(v *VolumeCopy) bool { return v.Copy })
+}
+
+// PickCopy returns the node with whose copies slot k goes on if a person moves it to the node `to`, which may be "". Found has the
+// answers of the nodes in c. Whole copies come first, and of these those of `to`, and then the newest. Damaged ones are used only if
+// the person has named their node, and no other can be whole.
+func (w *World) PickCopy(k SlotKey, c *Copies, found map[api.NodeID]Copied, to api.NodeID) (api.NodeID, error) {
+	var best, silent, damaged api.NodeID
+	for _, id := range c.Nodes {
+		has, answered := found[id]
+		switch {
+		case !answered && !w.Node(id).Left:
+			silent = id
+		case has.Moment.IsZero():
+		case has.Damaged && (damaged == "" || w.sameEngine(id, to)):
+			damaged = id
+		case has.Damaged:
+		case w.sameEngine(id, to):
+			return to, nil
+		case best == "" || has.compare(found[best]) > 0:
+			best = id
+		}
+	}
+	names, without := strings.Join(c.Volumes, ", "), w.wayWithout(w.index.jobs[k.Job], k)
+	switch {
+	case best != "":
+		return best, nil
+	case silent != "":
+		return "", api.Errorf(api.NotMovable, "%s has a copy of %s, and does not answer", w.NameOf(silent), names).
+			WithHint("bring %s back, and move the task then; %s", w.NameOf(silent), without)
+	case damaged != "" && w.sameEngine(damaged, to):
+		return to, nil
+	case damaged != "":
+		return "", api.Errorf(api.NotMovable, "no copy of %s is whole", names).
+			WithHint("%s; %s", because(copyDamaged, w.NameOf(damaged), names, k), without)
+	}
+	return "", api.Errorf(api.NotMovable, "no node has a whole copy of %s", names).
+		WithHint(tryPartOfCopies, k, w.NameOf(c.Nodes[0]))
+}
+
+// sameEngine reports whether two nodes have the same volumes.
+func (w *World) sameEngine(a, b api.NodeID) bool {
+	return a == b || w.Node(a).Engine() != "" && w.Node(a).Engine() == w.Node(b).Engine()
+}
+
+// OnEngineOf reports whether one of the nodes has the same volumes as another one.
+func (w *World) OnEngineOf(node api.NodeID, nodes ...api.NodeID) bool {
+	return node != "" && slices.ContainsFunc(nodes, func(id api.NodeID) bool { return w.sameEngine(id, node) })
+}
+
+// NodeWithout returns a node on which slot k would start with empty volumes, or an error that says how to get one.
+func (w *World) NodeWithout(k SlotKey) (api.NodeID, error) {
+	j := w.index.jobs[k.Job]
+	if free := w.nodeWithout(j, k, w.oldCopies(j, k)); free != "" {
+		return free, nil
+	}
+	return "", api.Errorf(api.NotMovable, "each node that could run %s has data of it", k).WithHint("%s; %s", w.wayWithCopy(k), w.wayWithout(j, k))
+}
+
+// wayWithCopy says how a person starts slot k with the best copy of its data, as far as the table tells. It returns nil if there
+// are no copies.
+func (w *World) wayWithCopy(k SlotKey) *Reason {
+	best := w.bestCopy(k)
+	if best == nil {
+		return nil
+	}
+	on, name := w.NameOf(w.firstWith(best)), best.Key.Name
+	switch {
+	case !w.anyOn(best):
+		return because(copyFar, on, name)
+	case best.Damaged:
+		return because(copyDamaged, on, name, k)
+	case best.Shows.IsZero() || w.CopiesOf(k).Home != "": // while its home is up, nobody notes how old it is
+		return because(copyThere, on, name, k)
+	}
+	return because(copyOfTime, on, name, best.Shows.UTC().Format(time.RFC3339), k)
+}
+
+// bestCopy returns the copy of data of slot k that a person should try first, or nil if there is none.
+func (w *World) bestCopy(k SlotKey) (best *VolumeCopy) {
+	c := w.CopiesOf(k)
+	if c == nil {
+		return nil
+	}
+	rank := func(v *VolumeCopy) int {
+		switch n := w.Node(w.firstWith(v)); {
+		case n.Left:
+			return 0
+		case v.Damaged:
+			return 1
+		case !n.Up():
+			return 2
+		}
+		return 3
+	}
+	for _, name := range c.Volumes {
+		for _, v := range w.Volumes(name) {
+			if v.Copy && (best == nil || cmp.Or(rank(v)-rank(best), v.Shows.Compare(best.Shows)) > 0) {
+				best = v
+			}
+		}
+	}
+	return best
+}
+
+// wayWithout says how a person starts slot k of j without its data, of which there are copies.
+func (w *World) wayWithout(j *JobRecord, k SlotKey) *Reason {
+	if free := w.nodeWithout(j, k, w.oldCopies(j, k)); free != "" {
+		return because(startsEmpty, k, w.NameOf(free))
+	}
+	if best := w.bestCopy(k); best != nil {
+		return because(deleteVolume, best.Key.Name, w.NameOf(w.firstWith(best)))
+	}
+	return because(startsWithout, k)
+}
+
+// StayWith returns the records by which a person decides that tasks go on with the volumes that their home has now. Copies that
+// have other data set these aside, and follow the home again.
+func (c *Core) StayWith(volumes []string, now time.Time) ([]gossip.Record, error) {
+	var out []*VolumeCopy
+	for _, name := range volumes {
+		if used := usedOf(c.index.volumes[name]); used != nil {
+			next := *used
+			next.Chosen, next.Stamp = used.Chosen+1, c.nextStamp(used.Stamp)
+			out = append(out, &next)
+		}
+	}
+	return volumeRecords(out, now)
+}
+
+// LostAtHome returns the error for a person who moves slot k to its home, which has lost these volumes.
+func (w *World) LostAtHome(k SlotKey, home api.NodeID, lost []string) error {
+	return api.Errorf(api.NotMovable, "%s has lost its volume %s", w.NameOf(home), strings.Join(lost, ", ")).
+		WithHint("%s; %s", w.wayWithCopy(k), because(startsEmpty, k, w.NameOf(home)))
+}
+
+// LeftOut says which mount points below the volumes of a task stay on a node when the task moves, or returns "".
+func (w *World) LeftOut(mounts []string, on api.NodeID) string {
+	if len(mounts) == 0 {
+		return ""
+	}
+	return because(mountsLeftOut, listed(mounts), w.NameOf(on)).String()
+}
+
+// LeftOutOf is LeftOut for the mount points that the home of slot k has noted.
+func (w *World) LeftOutOf(k SlotKey) string {
+	l := w.loadOf(k)
+	if mounts := w.mountsOf(l); len(mounts) > 0 {
+		for _, name := range l.Volumes {
+			if used := w.copyOf(name); used != nil {
+				return w.LeftOut(mounts, w.firstWith(used))
+			}
+		}
+	}
+	return ""
+}
+
+// mountsOf lists the mount points below the volumes of a load, as their home has noted them.
+func (w *World) mountsOf(l load) (all listed) {
+	for _, name := range l.Volumes {
+		if used := w.copyOf(name); used != nil {
+			all = append(all, used.Mounts...)
+		}
+	}
+	return all
+}

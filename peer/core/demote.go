@@ -1,0 +1,112 @@
+package core
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// When tasks have gone on with a copy of their volumes, the volumes of the earlier home become a copy where they lie. That takes a
+// moment and loses nothing. Before the new home changes that copy, whatever only the copy has is set aside, see volume_aside.go. If no job
+// asks for copies, the volumes stay as they are.
+
+// Demote makes copies of volumes whose home this node was.
+type Demote struct{ Volumes []string }
+
+func (a Demote) String() string { return "make copies of " + strings.Join(a.Volumes, ", ") }
+
+// demote lists the volumes that tasks have left for a copy, together those of one load.
+func (c *Core) demote(w *World) (out []Action) {
+	var due []string
+	for k, v := range c.index.copies {
+		if k.Engine == c.engine && c.awaitsDemotion(k.Name) && w.firstWith(v) == c.cfg.ID && !w.Now.Before(c.demoteAt[k.Name]) {
+			due = append(due, k.Name)
+		}
+	}
+	slices.Sort(due)
+	for _, name := range due {
+		l := load{Volumes: []string{name}}
+		if slots := c.index.mounting(name); len(slots) > 0 && w.isMade(name) {
+			l = w.loadOf(slots[0])
+		}
+		names := slices.DeleteFunc(slices.Clone(l.Volumes), func(name string) bool { return !slices.Contains(due, name) })
+		if names[0] == name && !slices.ContainsFunc(names, c.usesVolume) && c.missingDiskOf(l) == "" {
+			out = append(out, Demote{names})
+		}
+	}
+	return out
+}
+
+// awaitsDemotion reports whether tasks have left a volume of this node for a copy, and it is still as they left it.
+func (c *Core) awaitsDemotion(name string) bool {
+	v, home := c.index.volume(VolumeKey{name, c.engine}), usedOf(c.index.volumes[name])
+	return v != nil && v.Ahead && !v.Removed && home != nil && home.Key != v.Key && home.Until.IsZero()
+}
+
+// usesVolume reports whether a container of this node may still write to a volume.
+func (c *Core) usesVolume(name string) bool {
+	return slices.ContainsFunc(c.containers, func(h Held) bool {
+		j := c.index.jobs[h.Labels.Job]
+		return h.State != runtime.Exited && (j == nil || slices.Contains(j.Spec.BindingVolumes(h.Labels.Slot), name))
+	})
+}
+
+// flowOfDemote returns the flow that makes copies of volumes.
+func (c *Core) flowOfDemote(a Demote) *Flow {
+	return c.flow(func(f *Flow) {
+		wait := func(pause time.Duration) {
+			for _, name := range a.Volumes {
+				c.demoteAt[name] = f.now.Add(pause)
+			}
+		}
+		wait(takeMost)
+		if err := f.demote(a); err != nil {
+			c.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).Warn("what tasks have left here cannot become a copy yet, trying again")
+		}
+		wait(discardPause)
+	})
+}
+
+func (f *Flow) demote(a Demote) error {
+	c, w := f.core, f.core.world(f.now)
+	if slices.ContainsFunc(a.Volumes, func(name string) bool { return !c.awaitsDemotion(name) }) {
+		return errors.New("somebody has moved it meanwhile")
+	}
+	own, home := c.index.volume(VolumeKey{a.Volumes[0], c.engine}), usedOf(c.index.volumes[a.Volumes[0]])
+	e := &DemoteVolumes{Volumes: a.Volumes, Left: own.Until, Sent: own.Shows}
+	if home.Came != nil && home.Came.Engine == c.engine {
+		e.Taken = home.Came.Moment
+	}
+	if slots := c.index.mounting(a.Volumes[0]); len(slots) > 0 && c.wishOf(w.loadOf(slots[0])).count > 0 {
+		if err := f.do(e); err != nil {
+			return err
+		}
+	}
+	var next []*VolumeCopy
+	for _, name := range slices.DeleteFunc(slices.Clone(a.Volumes), func(name string) bool { return !c.awaitsDemotion(name) }) {
+		v, _ := c.copyOn(name, w.Node(c.cfg.ID), f.now)
+		if !slices.Contains(e.Demoted, name) {
+			left := *c.index.volume(v.Key)
+			left.Stamp, v = v.Stamp, &left
+		}
+		if v.Ahead, v.Shows = false, (time.Time{}); v.Copy && v.Made == 0 {
+			v.Made = int64(v.Stamp.Major) // so that the copy can be deleted, though the volume is not orch's
+		}
+		next = append(next, v)
+	}
+	_, _ = f.storeVolumes(next...) // if too few disks have them, they are in the table of this node all the same
+	return nil
+}
+
+// DemoteVolumes makes copies of volumes of this node where they lie. It can be repeated.
+type DemoteVolumes struct {
+	Volumes []string
+	Left    time.Time // when the tasks left them
+	Sent    time.Time // the moment that this node handed over after the tasks had stopped; zero if another node took over
+	Taken   time.Time // the moment of the copy with which that took over; zero if it is not known
+
+	Demoted []string // without those that are lost or have to stay as they are
+}

@@ -1,0 +1,61 @@
+package core
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+)
+
+// Data that would be replaced, and of which nothing proves that they exist elsewhere, are set aside: they get a volume of their own
+// on the node that has them. Only a person removes that.
+
+// AsideOf says of a volume whose data it keeps.
+type AsideOf struct {
+	Volume string `json:"volume"`
+	Why    string `json:"why"` // a sentence for users
+}
+
+// AsideName returns a name that no volume has for data of one that this node sets aside, such as "pgdata.n1-20261222-120410".
+func (c *Core) AsideName(volume string, now time.Time) string {
+	for c.index.volume(VolumeKey{asideName(volume, c.cfg.Name, now), c.engine}) != nil {
+		now = now.Add(time.Second)
+	}
+	return asideName(volume, c.cfg.Name, now)
+}
+
+func asideName(volume, node string, at time.Time) string {
+	const most = 50 // bytes of each of the two names, so that there is room for both
+	return volume[:min(len(volume), most)] + "." + node[:min(len(node), most)] + "-" + at.UTC().Format("20060102-150405")
+}
+
+// NoteAside returns the record of a volume that this node has made for data that it sets aside. Made is what the engine has noted
+// with it.
+func (c *Core) NoteAside(v api.Volume, made int64, of AsideOf, now time.Time) ([]gossip.Record, error) {
+	key := VolumeKey{v.Source, c.engine}
+	next := &VolumeCopy{Node: c.cfg.ID, Name: c.cfg.Name, Driver: "local", Options: v.Options, Made: made, Key: key, Stamp: c.firstStamp(uint64(c.newVolume(key, now)))}
+	if old := c.index.volume(key); old != nil && !old.Removed {
+		*next = *old
+		next.Stamp = c.nextStamp(old.Stamp)
+	}
+	of.Why = Cut(of.Why, maxCarried)
+	next.Aside = &of
+	return volumeRecords([]*VolumeCopy{next}, now)
+}
+
+// keptSince returns the volume in which the earlier home of a volume has set aside its data since another one took over, or "".
+func (w *World) keptSince(volume string, came *Came) string {
+	if name := asideName(volume, w.NameOf(came.Node), came.At); len(w.Volumes(name)) > 0 { // as the third release names it
+		return name
+	}
+	for _, name := range slices.Sorted(maps.Keys(w.index.volumes)) {
+		for _, v := range w.index.volumes[name] {
+			if v.Aside != nil && v.Aside.Volume == volume && v.Key.Engine == came.Engine && int64(v.Stamp.Major) >= came.At.UnixMilli() {
+				return name
+			}
+		}
+	}
+	return ""
+}
