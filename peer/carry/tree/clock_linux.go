@@ -12,6 +12,9 @@ import (
 // wall is watched from the start of the process, so that it is known to be steady when the first tree is copied.
 var wall = watchClock()
 
+// wallTime returns the time since 1970 on the clock that the kernel takes ctimes from. It is a variable for tests.
+var wallTime = func() time.Duration { return readClock(unix.CLOCK_REALTIME) }
+
 // clock knows since when nobody has set the wall clock. Only then does an old ctime prove that a change is long ago. It is safe for
 // concurrent use.
 type clock struct {
@@ -38,7 +41,7 @@ func watchClock() *clock {
 func horizon() int64 {
 	wall.mu.Lock()
 	defer wall.mu.Unlock()
-	now := readClock(unix.CLOCK_REALTIME)
+	now := wallTime()
 	var ticks [8]byte
 	if _, err := unix.Read(wall.timer, ticks[:]); !errors.Is(err, unix.EAGAIN) {
 		wall.steady = uptime()

@@ -3,6 +3,7 @@ package tree_test
 import (
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -58,5 +59,19 @@ func TestCoveredMountHidesNothing(t *testing.T) {
 	treetest.Bind(t, disk, p.at)
 	p.connect()
 	p.round(true)
+	p.equal()
+}
+
+// Each subvolume counts its inodes from the same number.
+func TestSubvolumes(t *testing.T) {
+	disk := treetest.Disk(t, "mkfs.btrfs", "-q")
+	for _, name := range []string{"one", "two", "two/inner"} {
+		testkit.Must(t, exec.CommandContext(t.Context(), "btrfs", "subvolume", "create", filepath.Join(disk, name)).Run())
+		testkit.Write(t, filepath.Join(disk, name, "file"), name)
+	}
+	p, s := newPairAt(t, disk), newStore(t)
+	s.fill(disk)
+	s.equal(disk)
+	p.watched(quietly, func() { writeAt(t, filepath.Join(disk, "two/file"), "new", 0) })
 	p.equal()
 }

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -28,8 +30,10 @@ type pair struct {
 	sent     int64
 }
 
-func newPair(t *testing.T) *pair {
-	p := &pair{T: t, at: t.TempDir(), copy: filepath.Join(t.TempDir(), "copy")}
+func newPair(t *testing.T) *pair { return newPairAt(t, t.TempDir()) }
+
+func newPairAt(t *testing.T, dir string) *pair {
+	p := &pair{T: t, at: dir, copy: filepath.Join(t.TempDir(), "copy")}
 	testkit.Must(t, os.Mkdir(p.copy, 0o700))
 	p.connect()
 	return p
@@ -45,7 +49,7 @@ func (p *pair) connect() {
 	p.Cleanup(func() { _, _ = from.Close(), to.Close() })
 	p.target, err = tree.OpenTarget(to)
 	testkit.Must(p.T, err)
-	has, err := p.target.State()
+	has, err := p.target.SparseState()
 	testkit.Must(p.T, err)
 	p.source = tree.NewSource(from, has)
 }
@@ -184,6 +188,20 @@ func TestMapped(t *testing.T) {
 	}
 }
 
+// meddleDuring changes a tree at random until do returns.
+func meddleDuring(dir string, rng *rand.Rand, do func()) {
+	var meddling sync.WaitGroup
+	var stop atomic.Bool
+	meddling.Go(func() {
+		for !stop.Load() {
+			treetest.Meddle(dir, rng)
+		}
+	})
+	defer meddling.Wait()
+	defer stop.Store(true)
+	do()
+}
+
 // TestBusy changes a tree at random while rounds look at it. After the last round, which has the tree for itself, the
 // copy must be equal.
 func TestBusy(t *testing.T) {
@@ -191,23 +209,11 @@ func TestBusy(t *testing.T) {
 		p := newPair(t)
 		rng := rand.New(rand.NewPCG(seed, 0))
 		for range 3 {
-			stop, stopped := make(chan bool), make(chan bool)
-			go func() {
-				defer close(stopped)
-				for {
-					select {
-					case <-stop:
-						return
-					default:
-						treetest.Meddle(p.at, rng)
-					}
+			meddleDuring(p.at, rng, func() {
+				for range 4 {
+					p.round(false)
 				}
-			}()
-			for range 4 {
-				p.round(false)
-			}
-			close(stop)
-			<-stopped
+			})
 			p.round(true)
 			p.equal()
 			if rng.IntN(2) == 0 {

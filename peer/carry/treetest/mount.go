@@ -22,13 +22,13 @@ func Bind(t testing.TB, from, at string) {
 	t.Cleanup(func() { testkit.Must(t, unix.Unmount(at, unix.MNT_DETACH)) })
 }
 
-// Disk returns the root of a new file system of 128 MiB, which the command mkfs makes in a file. It skips the test if that
+// Disk returns the root of a new file system of 256 MiB, which the command mkfs makes in a file. It skips the test if that
 // cannot be had.
 func Disk(t testing.TB, mkfs ...string) string {
 	t.Helper()
 	image, dir := filepath.Join(t.TempDir(), "image"), t.TempDir()
 	testkit.Write(t, image, "")
-	testkit.Must(t, os.Truncate(image, 128<<20))
+	testkit.Must(t, os.Truncate(image, 256<<20))
 	for _, command := range [][]string{append(mkfs, image), {"mount", "-o", "loop", image, dir}} {
 		if out, err := exec.CommandContext(t.Context(), command[0], command[1:]...).CombinedOutput(); err != nil {
 			t.Skipf("%s: %v: %s", command[0], err, out)

@@ -25,7 +25,7 @@ import (
 // Describe returns a line for each name in a tree but those of sockets, with all that can be seen.
 func Describe(t testing.TB, root string) map[string]string {
 	t.Helper()
-	out, first := map[string]string{}, map[uint64]string{}
+	out, first := map[string]string{}, map[[2]uint64]string{}
 	testkit.Must(t, filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.Type()&fs.ModeSocket != 0 {
 			return err
@@ -46,10 +46,11 @@ func Describe(t testing.TB, root string) map[string]string {
 			if err != nil {
 				return err
 			}
-			if first[st.Ino] == "" {
-				first[st.Ino] = name
+			inode := [2]uint64{st.Dev, st.Ino}
+			if first[inode] == "" {
+				first[inode] = name
 			}
-			line += fmt.Sprintf(" links %d, as %s, %d bytes, sum %x", st.Nlink, first[st.Ino], len(b), crc64.Checksum(b, crc64.MakeTable(crc64.ECMA)))
+			line += fmt.Sprintf(" links %d, as %s, %d bytes, sum %x", st.Nlink, first[inode], len(b), crc64.Checksum(b, crc64.MakeTable(crc64.ECMA)))
 		}
 		if info.IsDir() || info.Mode().IsRegular() {
 			for _, key := range []string{"user.a", "security.capability", "system.posix_acl_access"} {

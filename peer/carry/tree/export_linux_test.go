@@ -1,0 +1,35 @@
+package tree
+
+import (
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// SwapSteps are those of a swap by renames.
+var SwapSteps = swapSteps
+
+// Pass moves both clocks ahead until the test ends. No round may be going on.
+func Pass(t testing.TB, d time.Duration) {
+	ahead(t, &uptime, d)
+	ahead(t, &wallTime, d)
+}
+
+// SetClock sets the wall clock ahead until the test ends, and has its timer say so once.
+func SetClock(t testing.TB, d time.Duration) {
+	timer, err := unix.Eventfd(1, unix.EFD_NONBLOCK|unix.EFD_CLOEXEC)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before := wall
+	wall = &clock{timer: timer, steady: before.steady}
+	t.Cleanup(func() { wall, _ = before, unix.Close(timer) })
+	ahead(t, &wallTime, d)
+}
+
+func ahead(t testing.TB, clock *func() time.Duration, d time.Duration) {
+	before := *clock
+	*clock = func() time.Duration { return before() + d }
+	t.Cleanup(func() { *clock = before })
+}
