@@ -58,6 +58,7 @@ type Store struct {
 	commitNow  chan struct{} // a caller waits for the pending batch
 	hasPending chan struct{} // there is a pending batch
 	unclean    bool          // records have changed since the last scrub; only for Run
+	damaged    int           // see Damaged
 
 	mu      sync.Mutex  // guards the fields below
 	pending *storeBatch // changes that are not being written yet
@@ -170,7 +171,7 @@ func (s *Store) describeError(err error) error {
 	if !errors.Is(err, ErrCorrupt) {
 		err = fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
-	return fmt.Errorf("open table %s: %w; move it away and start again: the table comes back from the other nodes", s.path, err)
+	return fmt.Errorf("open table %s: %w", s.path, err)
 }
 
 // closeFiles closes what is open, even after a panic inside bolt.
@@ -185,6 +186,9 @@ func (s *Store) closeFiles() {
 		_ = s.file.Close()
 	}
 }
+
+// Damaged returns how many records OpenStore could not decode.
+func (s *Store) Damaged() int { return s.damaged }
 
 // Value returns what was stored under name in Batch.Values, or nil.
 func (s *Store) Value(name string) []byte {

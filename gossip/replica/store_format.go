@@ -72,7 +72,7 @@ func (s *Store) load() (recs []gossip.Record, meta gossip.Meta, err error) {
 			r, err := decodeRecord(k, v)
 			if err != nil {
 				s.log.WithFields(map[string]any{"key": string(k), "file": s.path}).WithError(err).
-					Error("a record on disk is damaged: the other nodes will send it again; the damaged copy is kept in the file until the next start")
+					Error("a record on disk is damaged: it is missing until another node sends it; the damaged copy is kept in the file until the next start")
 				bad[string(k)] = slices.Clone(v)
 				return nil
 			}
@@ -82,6 +82,7 @@ func (s *Store) load() (recs []gossip.Record, meta gossip.Meta, err error) {
 		if err != nil {
 			return err
 		}
+		s.damaged = len(bad)
 		return s.loadRest(tx, bad)
 	})
 	return recs, meta, err

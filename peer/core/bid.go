@@ -34,7 +34,7 @@ func (c *Core) Bid(from api.NodeID, call bidding.Call, here Here, now time.Time)
 	}
 	c.called(from, call, now)
 	b := c.bidder(c.world(now), call.Job, call.Life, call.TemplateHash, call.Slots)
-	b.Misfit = cmp.Or(b.Misfit, notWhole(here.Lacks))
+	b.Misfit = cmp.Or(b.Misfit, notWhole(here.Lacks), c.wouldStartEmpty(call, here))
 	b.HasImage, b.HasVolumes, b.NewVolumes = here.Image, here.Volumes, len(c.NewVolumes(call))
 	return bidding.MakeBid(call, b)
 }

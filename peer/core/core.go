@@ -108,6 +108,7 @@ type Core struct {
 	actsSince time.Time // when the node began to act, or went on after it was stopped for a while
 	lookedAt  time.Time // when Wake was last called, by the wall clock
 	late      bool      // that call came late
+	loss      *Loss     // nil unless the table was damaged or lost
 	joined    bool
 	leaving   bool
 	forced    bool            // it leaves without waiting for its tasks to move
@@ -303,6 +304,8 @@ type Meddling struct {
 	CopyAnyway   bool // the node takes copies of volumes that it is not to have
 	DropUnnamed  bool // a home removes copies that no person has named
 	ReadAnywhere bool // tasks that read copies run on nodes without them
+	TrustLost    bool // a node whose table was lost stops the containers of jobs that it does not know
+	AnyTable     bool // and takes the table of any other node for its own
 
 	Without GuardRule // a rule of guard.go that does not hold
 }

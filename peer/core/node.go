@@ -80,6 +80,8 @@ type Node struct {
 	Free     api.Resources
 	Tasks    int
 
+	TableLost bool // its table was damaged or lost, and has not come back
+
 	known contact // what this node is to remember of it, see notice
 }
 
@@ -190,6 +192,7 @@ func (n *Node) readTags(tags map[string]string) {
 	if a := tags[tagAllow]; a != "" {
 		n.Allow = strings.Split(a, ",")
 	}
+	n.TableLost = tags[tagLost] != ""
 	n.Reads, _ = strconv.Atoi(tags[tagReads])
 	n.Keeps = tags[tagKeeps] != ""
 	n.Tasks, _ = strconv.Atoi(tags[tagTasks]) // shown to users, and nothing else

@@ -78,6 +78,8 @@ func (c *Core) whyNotReady(now time.Time) *Reason {
 		return nil
 	case tooFar != nil: // alone it would take nodes for dead that only speak another version
 		return tooFar
+	case len(c.index.members) == 0 && c.loss != nil:
+		return because(tableAwaited, c.loss.Dir)
 	case len(c.index.members) == 0:
 		return because(reachedNobody)
 	case len(c.Alive()) > 0:
@@ -173,10 +175,10 @@ func (c *Core) Started() time.Time { return c.cfg.Started }
 // Joined notes that other nodes can reach this one, which a node on probation waits for.
 func (c *Core) Joined() { c.joined = true }
 
-// Alone reports whether the table names no other member.
+// Alone reports whether the table names no other member. It has to name this node, unless it was lost.
 func (c *Core) Alone() bool {
 	own := c.index.members[c.cfg.ID]
-	if own == nil || own.Removed {
+	if own == nil && c.loss == nil || own != nil && own.Removed {
 		return false
 	}
 	for id, m := range c.index.members {

@@ -63,7 +63,7 @@ func (c *Core) LoadReplaced(job string, b []byte) (needed bool, err error) {
 	}
 	cur := c.index.jobs[job]
 	if cur == nil || cur.Removed {
-		return false, nil
+		return cur == nil && c.loss != nil, nil // the file may be all that is left of the job
 	}
 	var f replacedFile
 	if err := wire.Unmarshal(b, &f); err != nil {

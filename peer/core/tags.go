@@ -26,6 +26,7 @@ const (
 	tagZone     = "z"
 	tagReads    = "r" // the newest format of a job's record that the node reads
 	tagKeeps    = "k" // set by nodes that set data aside rather than replace them; those of the third release do not
+	tagLost     = "l" // "1" while its table is lost
 )
 
 // Limits in bytes, so that all tags fit beside their names and what gossip adds.
@@ -72,7 +73,10 @@ func (c *Core) Tags() map[string]string {
 		tagName: c.cfg.Name, tagVersion: c.cfg.Version, tagState: c.state(),
 		tagDrivers: strings.Join(drivers, ","), tagAllow: strings.Join(c.cfg.Allow, ","), tagCapacity: encodeResources(c.cfg.Capacity),
 		tagFree: encodeResources(ledger.Free()), tagTasks: strconv.Itoa(tasks), tagZone: c.zone(),
-		tagReads: strconv.Itoa(Format), tagKeeps: "1",
+		tagReads: strconv.Itoa(Format), tagKeeps: "1", tagLost: "",
+	}
+	if c.loss != nil {
+		tags[tagLost] = "1"
 	}
 	room := tagRoom
 	for _, v := range tags {

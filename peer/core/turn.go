@@ -133,9 +133,9 @@ func (c *Core) local(w *World) *Local {
 // livesKnown reports whether a life that the table does not have was removed. That is so once this
 // node has been up for bootGrace and has compared tables with every live node and, if it knows any
 // others at all, with at least one. Nodes that only gossip has reached for long do not count: what
-// they know has come from other nodes.
+// they know has come from other nodes. It is not so while the table is lost.
 func (c *Core) livesKnown(w *World) bool {
-	if w.Now.Sub(c.cfg.Started) < bootGrace {
+	if w.Now.Sub(c.cfg.Started) < bootGrace || c.loss != nil && !c.meddling.TrustLost {
 		return false
 	}
 	others, synced := 0, 0

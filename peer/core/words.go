@@ -88,6 +88,18 @@ const (
 	settling      Code = "waiting for other nodes to be seen"
 )
 
+// What a person has to decide about a node whose table is damaged or lost. Some have the data directory as a fact.
+const (
+	tableLost Code = "the table of node %s %s, and no other member has given it back: jobs and secrets may be missing. Its containers and volumes stay as they are. " +
+		"If you have a backup of %s/table.db, stop the agent, put it back, and start the agent. If not, create the secrets and jobs again under their names: " +
+		"they replace their containers, and find their volumes. Then delete %[3]s/table.lost, and the containers of jobs that are still unknown are removed"
+	tableDamaged   Code = "was damaged (the file is kept as %s)"
+	tableMissing   Code = "was missing"
+	otherTableLost Code = "the table of node %s was damaged or lost, and no other member has given it back. Its containers and volumes stay as they are; orch nodes on that machine says how to go on"
+	tableAwaited   Code = "its table was damaged or lost, and it waits for another member to give it back. If all of them are gone for good, stop the agent, delete %s/peers.json, and start it without --join"
+	volumeUnknown  Code = "does not have volume %s, and has lost its table, so it cannot know whether another machine has; if the volume is a new one, orch volume create %[1]s --node %[2]s makes it"
+)
+
 // Why a slot is placed, or moved to another node.
 const (
 	awardDeclined Code = "its last award was declined: %s"

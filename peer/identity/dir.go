@@ -48,6 +48,8 @@ type Dir struct {
 	Key  crypto.PrivKey
 	ID   api.NodeID
 	lock *os.File
+
+	checked bool // see CheckTable
 }
 
 // Open opens a data directory, or makes one with a new key, and locks it until Close.
@@ -165,7 +167,7 @@ func (d *Dir) Forget() error {
 	if err := os.RemoveAll(d.File("tasks")); err != nil {
 		return fmt.Errorf("forget the cluster: %w", err)
 	}
-	for _, name := range []string{"secret", earlierFile, nextFile, Table, formerTable, Asides, Peers, keptFile, Containers, Events, Mounts, Replaced, Services} {
+	for _, name := range append([]string{"secret", earlierFile, nextFile, Table, formerTable, Asides, Peers, keptFile, Containers, Events, Mounts, Replaced, Services, TableLost}, d.DamagedTables()...) {
 		if err := atomicfile.Wipe(d.File(name)); err != nil {
 			return fmt.Errorf("forget the cluster: %w", err)
 		}
@@ -175,12 +177,7 @@ func (d *Dir) Forget() error {
 
 // Blank reports whether no agent has run here since the directory was made, or since Forget.
 func (d *Dir) Blank() bool {
-	for _, name := range []string{Table, Peers} {
-		if _, err := os.Lstat(d.File(name)); !errors.Is(err, fs.ErrNotExist) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc([]string{Table, Peers, TableLost}, d.has)
 }
 
 // Unbound reports whether nothing would be lost with the directory's cluster: it never had another
@@ -189,7 +186,7 @@ func (d *Dir) Unbound(log logrus.FieldLogger) bool {
 	if d.Blank() {
 		return true
 	}
-	if !presence.BookEmpty(d.File(Peers)) {
+	if d.has(TableLost) || !presence.BookEmpty(d.File(Peers)) {
 		return false
 	}
 	store, recs, _, err := replica.OpenStore(d.File(Table), log)

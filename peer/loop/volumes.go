@@ -3,6 +3,7 @@ package loop
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
@@ -82,9 +83,9 @@ func (p *Loop) createVolume(ctx context.Context, q talk.Question) talk.Answer {
 // not. If it does not answer, nothing counts as lost.
 func (p *Loop) lostVolumes(ctx context.Context, job string, slots []int) []string {
 	p.Lock()
-	names, j := p.Core.VolumesHere(job, slots), p.Core.Job(job)
+	names, unrecorded, j := p.Core.VolumesHere(job, slots), p.Core.MayBeElsewhere(job, slots), p.Core.Job(job)
 	p.Unlock()
-	if len(names) == 0 {
+	if names = append(names, unrecorded...); len(names) == 0 {
 		return nil
 	}
 	d, ok := p.Drivers[j.Spec.Driver].(runtime.VolumeDriver)
@@ -119,14 +120,14 @@ func (p *Loop) lacksCopy(ctx context.Context, call bidding.Call) (name string) {
 }
 
 // hasVolumes counts the named volumes of a job that the engine has although the cluster does not
-// know them.
+// know them. After a lost table, copies do not count: the volumes that they were made of are on other nodes.
 func (p *Loop) hasVolumes(ctx context.Context, driver runtime.Driver, call bidding.Call) int {
 	d, ok := driver.(runtime.VolumeDriver)
 	if !ok || len(call.Job.Volumes) == 0 {
 		return 0
 	}
 	p.Lock()
-	names := p.Core.NewVolumes(call)
+	names, tableLost := p.Core.NewVolumes(call), p.Core.Loss() != nil
 	p.Unlock()
 	if len(names) == 0 {
 		return 0
@@ -135,5 +136,14 @@ func (p *Loop) hasVolumes(ctx context.Context, driver runtime.Driver, call biddi
 	if err != nil {
 		return 0
 	}
-	return len(names) - len(lost)
+	return len(slices.DeleteFunc(names, func(name string) bool { return slices.Contains(lost, name) || tableLost && p.isCopy(ctx, name) }))
+}
+
+// isCopy reports whether a named volume of the engine is a whole copy of one on another node.
+func (p *Loop) isCopy(ctx context.Context, name string) bool {
+	if p.copies == nil {
+		return false
+	}
+	at, err := p.copies.Moment(ctx, []string{name})
+	return err == nil && !at.IsZero()
 }

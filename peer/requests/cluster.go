@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -32,6 +33,9 @@ func (p *Requests) Cluster(context.Context) (api.Cluster, error) {
 		c.Alarms = append(c.Alarms, api.Alarm{Code: "isolated", Detail: fmt.Sprintf("node %s knows %d other nodes and sees none of them", p.Config.Name, v.Known-1)})
 	}
 	c.Alarms = append(c.Alarms, p.alarms(w)...)
+	for _, id := range slices.Sorted(maps.Keys(w.Nodes)) {
+		c.Alarms = append(c.Alarms, w.Alarms(w.Nodes[id])...)
+	}
 	return c, nil
 }
 
@@ -138,11 +142,14 @@ func (p *Requests) Unbound() error {
 		}
 		return true
 	})
-	if nodes <= 1 && jobs+removed == 0 {
+	_, lost := p.Config.Dir.Lost()
+	if nodes <= 1 && jobs+removed == 0 && !lost {
 		return nil
 	}
 	had := plural(jobs, "job")
-	if jobs == 0 && removed > 0 {
+	if lost {
+		had += ", but its table was damaged or lost"
+	} else if jobs == 0 && removed > 0 {
 		had += ", but it had some"
 	}
 	return api.Errorf(api.OtherCluster, "this node belongs to cluster %s (%s, %s)", p.Config.Secret.ClusterID(), plural(nodes, "node"), had).

@@ -63,6 +63,9 @@ func (p *State) OpenGossip(ctx context.Context) (err error) {
 // OpenTable reads the table from disk. Other nodes are asked through h.
 func (p *State) OpenTable(h host.Host) (err error) {
 	p.Talk = talk.New(talk.Config{Host: h, Self: p.ID, Name: p.Config.Name, NameOf: p.NameNow, Ctx: p.Ctx, Log: p.Log})
+	if err := p.Config.Dir.CheckTable(p.Log); err != nil {
+		return err
+	}
 	p.Replica, err = replica.New(replica.Config{
 		Host: p.Host, Boot: p.Boot, Path: p.Config.Dir.File(identity.Table), AsideDir: p.Config.Dir.File(identity.Asides),
 		Retention: p.Config.Retention, MaxRecords: p.Config.MaxRecords, Rules: core.Rules(), DiskCounts: p.member.Load, Members: p.tableMembers, Alive: p.AlivePeers, Admits: p.admits, Name: func(id peer.ID) string { return p.Membership.NameOf(id.String()) }, OnChange: p.tableChanged, OnSync: p.Metrics.Synced, OnAside: p.addAsideEvents, Log: p.Log,
@@ -77,6 +80,7 @@ func (p *State) OpenTable(h host.Host) (err error) {
 		return true
 	})
 	p.openClaims()
+	p.Core.SetLoss(p.loss())
 	return nil
 }
 

@@ -168,9 +168,19 @@ func tasksToMove(count int) string {
 	return fmt.Sprintf("; %d tasks to move", count)
 }
 
+// decisions has the kind and the end of each alarm of [core.World.Alarms], by its code.
+var decisions = map[string]events.Alarm{
+	core.AlarmTableLost: {Kind: api.EventAlarmTableLost, Over: "its table does not count as lost any more"},
+}
+
 // addAlarms adds the alarms of this moment. Lock held.
 func (p *State) addAlarms(w *core.World, out map[string]events.Alarm) {
 	for id, n := range w.Nodes {
+		for _, a := range w.Alarms(n) {
+			e := decisions[a.Code]
+			e.Node, e.Name, e.Since, e.What = id, w.NameOf(id), w.Now, a.Detail
+			out[a.Code+"/"+string(id)] = e
+		}
 		for driver, since := range n.Lost {
 			out["driver/"+string(id)+"/"+driver] = events.Alarm{
 				Kind: api.EventAlarmDriver, Node: id, Name: p.NameOf(id), Since: since,

@@ -112,6 +112,9 @@ func Run(ctx context.Context, cfg Config) error {
 		return err
 	}
 	defer func() { _ = a.dir.Close() }() // the process ends with it
+	if err := a.dir.CheckTable(a.Log); err != nil {
+		return err
+	}
 	to, err := a.findCluster(ctx)
 	if err != nil {
 		return err

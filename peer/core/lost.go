@@ -1,0 +1,106 @@
+package core
+
+import (
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+)
+
+// A node stops the containers of jobs that the table does not have, since they must have been removed. That does not follow if
+// the table was damaged or lost. Such a node keeps its containers until it has the table of a member that was there before, or
+// until a person says that it need not. It gossips that meanwhile, so that nodes with empty tables do not reassure each other.
+
+// codeTableLost is the code of the refusal of a job whose volumes may be on another node.
+const codeTableLost = "table_lost"
+
+// A Loss says that the table of this node was damaged or lost.
+type Loss struct {
+	At      time.Time // when that was found out; zero if that is not known
+	Dir     string    // the data directory
+	Damaged string    // the path under which the damaged file is kept, or ""
+}
+
+// SetLoss says that the table is damaged or lost, or with nil that it is not any more.
+func (c *Core) SetLoss(l *Loss) { c.loss = l }
+
+// Loss returns what SetLoss has set.
+func (c *Core) Loss() *Loss { return c.loss }
+
+// TableIsBack reports whether this node has compared its lost table with one that knows what became of its jobs. That is the
+// table of a node that has not lost its own, and that was a member before the loss and before each container of an unknown job.
+func (c *Core) TableIsBack(now time.Time) bool {
+	if c.loss == nil || c.listedAt.IsZero() || len(c.unlisted) > 0 {
+		return false
+	}
+	before := c.cfg.Started.UnixMilli()
+	if !c.loss.At.IsZero() {
+		before = c.loss.At.UnixMilli()
+	}
+	for _, h := range c.containers {
+		if c.unknown(h) {
+			before = min(before, max(h.Labels.Life, h.StartedAt.UnixMilli()))
+		}
+	}
+	for id, n := range c.nodes(now) {
+		witness := !n.TableLost && n.Record != nil && n.Joined <= before
+		if id != c.cfg.ID && n.Alive && !n.Unsynced && (witness || c.meddling.AnyTable) {
+			return true
+		}
+	}
+	return false
+}
+
+// unknown reports whether the table knows nothing of the job of a container.
+func (c *Core) unknown(h Held) bool {
+	j := c.index.jobs[h.Labels.Job]
+	return j == nil || j.Life() < h.Labels.Life
+}
+
+// lossAlarm says that the table of a node is lost and how to go on, or nil.
+func (w *World) lossAlarm(n *Node) *Reason {
+	switch l := w.loss; {
+	case n.ID != w.Self && n.Alive && n.TableLost:
+		return because(otherTableLost, w.NameOf(n.ID))
+	case n.ID != w.Self || l == nil:
+		return nil
+	case l.Damaged != "":
+		return because(tableLost, w.name, because(tableDamaged, l.Damaged), l.Dir)
+	default:
+		return because(tableLost, w.name, because(tableMissing), l.Dir)
+	}
+}
+
+// unsureOfVolumes reports whether another machine may have a volume of which the table has no record.
+func (c *Core) unsureOfVolumes() bool {
+	if c.loss == nil {
+		return false
+	}
+	for id, m := range c.index.members {
+		if id != c.cfg.ID && !m.Removed && m.Engine != c.engine {
+			return true
+		}
+	}
+	return false
+}
+
+// MayBeElsewhere lists the named volumes of slots that this node must not make, since the lost table may have had them on another node.
+func (c *Core) MayBeElsewhere(job string, slots []int) []string {
+	j := c.index.jobs[job]
+	if j == nil || !c.unsureOfVolumes() {
+		return nil
+	}
+	return c.NewVolumes(bidding.Call{Job: j.Spec, Slots: slots})
+}
+
+// wouldStartEmpty returns the refusal of a job of whose unrecorded volumes this node has none, if its table is lost, or nil.
+func (c *Core) wouldStartEmpty(call bidding.Call, here Here) *api.Refusal {
+	if !c.unsureOfVolumes() || here.Volumes > 0 {
+		return nil
+	}
+	names := c.NewVolumes(call)
+	if len(names) == 0 {
+		return nil
+	}
+	return &api.Refusal{Code: codeTableLost, Retry: bidding.RetryAfter, After: api.Duration(5 * time.Second), Reason: because(volumeUnknown, names[0], c.cfg.Name).String()}
+}

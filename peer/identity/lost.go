@@ -1,0 +1,106 @@
+package identity
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/exitae337/orchestergo/gossip/replica"
+	"github.com/exitae337/orchestergo/runtime/atomicfile"
+)
+
+// TableLost is a file that exists from when the table was found damaged or missing, until another member has given it back or
+// a person has deleted the file. Its first line is the time at which that was found.
+const TableLost = "table.lost"
+
+// damagedTable begins the names under which damaged tables are kept. The time follows.
+const damagedTable = Table + ".damaged-"
+
+// CheckTable notes in [TableLost] if the table is missing or damaged, and keeps a damaged file under another name. What can
+// be read of the table stays. Only the first call does something, and no node may be running here then.
+func (d *Dir) CheckTable(log logrus.FieldLogger) error {
+	if d.checked {
+		return nil
+	}
+	if err := d.checkTable(log); err != nil {
+		return err
+	}
+	d.checked = true
+	return nil
+}
+
+func (d *Dir) checkTable(log logrus.FieldLogger) error {
+	path, now := d.File(Table), time.Now().UTC()
+	if info, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
+		if !d.has("secret") || d.has(formerTable) || !d.has(Containers) && !d.has(Peers) {
+			return nil // there has never been one
+		}
+		return d.noteLost(now, log)
+	}
+	kept := d.File(damagedTable + now.Format("20060102-150405.000"))
+	store, _, _, err := replica.OpenStore(path, log)
+	if errors.Is(err, replica.ErrCorrupt) {
+		log.WithError(err).WithField("file", kept).Error("the table cannot be read, and is kept under another name")
+		if err := d.noteLost(now, log); err != nil {
+			return err
+		}
+		return os.Rename(path, kept)
+	}
+	if err != nil {
+		return err
+	}
+	if err := store.Close(); err != nil || store.Damaged() == 0 {
+		return err
+	}
+	if err := d.noteLost(now, log); err != nil {
+		return err
+	}
+	b, err := os.ReadFile(path)
+	if err == nil {
+		err = atomicfile.Save(kept, b)
+	}
+	if err != nil {
+		return fmt.Errorf("keep a copy of the damaged table: %w", err)
+	}
+	return nil
+}
+
+func (d *Dir) has(name string) bool {
+	_, err := os.Lstat(d.File(name))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// noteLost writes TableLost. If it exists, the earlier time stays.
+func (d *Dir) noteLost(now time.Time, log logrus.FieldLogger) error {
+	log.Warn("the table of this node is damaged or missing: its containers and volumes stay, and orch nodes says how to go on")
+	if d.has(TableLost) {
+		return nil
+	}
+	text := now.Format(time.RFC3339Nano) + "\nThe table was found damaged or missing at that time. While this file exists, orch keeps the containers of jobs that it does not know.\n"
+	if err := atomicfile.Save(d.File(TableLost), []byte(text)); err != nil {
+		return fmt.Errorf("note that the table is damaged or missing: %w", err)
+	}
+	return nil
+}
+
+// Lost reports whether [TableLost] exists, and returns the time in it, or zero if that cannot be read.
+func (d *Dir) Lost() (at time.Time, lost bool) {
+	b, err := os.ReadFile(d.File(TableLost))
+	line, _, _ := bytes.Cut(b, []byte("\n"))
+	at, _ = time.Parse(time.RFC3339Nano, string(line))
+	return at, !errors.Is(err, fs.ErrNotExist)
+}
+
+// ForgetLost removes [TableLost].
+func (d *Dir) ForgetLost() error { return atomicfile.Wipe(d.File(TableLost)) }
+
+// DamagedTables returns the names of the files that CheckTable has kept, oldest first.
+func (d *Dir) DamagedTables() []string {
+	names, _ := fs.Glob(os.DirFS(d.Path), damagedTable+"*") // the pattern is valid
+	return names
+}
