@@ -28,6 +28,7 @@ func (n *node) damage(how func([]byte) []byte) []byte {
 	n.c.t.Helper()
 	n.stop()
 	n.c.twice = true
+	n.c.died(n)
 	left := how(n.snapshot())
 	if left == nil {
 		testkit.Must(n.c.t, os.Remove(filepath.Join(n.path, "table.db")))

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,9 @@ import (
 // that it can reach this node. Run must be running. The errors say what to do.
 func (p *Peer) Join(ctx context.Context, addrs []string) error {
 	if err := p.Membership.Join(ctx, addrs); err != nil {
+		return err
+	}
+	if err := cmp.Or(p.IfCloned(), p.IfTwinned()); err != nil {
 		return err
 	}
 	id, err := p.anyConnected(ctx)
@@ -57,6 +61,9 @@ func (p *Peer) anyConnected(ctx context.Context) (peer.ID, error) {
 	late := time.NewTimer(portPatience)
 	defer late.Stop()
 	for {
+		if err := p.IfCloned(); err != nil {
+			return "", err
+		}
 		for _, id := range p.AlivePeers() {
 			if p.Connected(talk.NodeID(id)) {
 				return id, nil

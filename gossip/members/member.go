@@ -35,6 +35,7 @@ type Member struct {
 	Versions   wire.Versions     // protocol versions that the node speaks
 	Tags       map[string]string // published by the node with SetTags; read-only
 	Status     Status
+	Standing   Standing
 	Since      time.Time // when this node saw the current Status first
 }
 

@@ -57,6 +57,11 @@
 // without an error, and is then declared dead again and again. Therefore a member dials a new node
 // back at all its ports ([Membership.CheckReachable]), and the error names the closed one.
 //
+// # Clones
+//
+// Two machines with one key have one ID. A boot therefore gossips its [members.Standing], which its owner decides. One that is
+// kept apart has no connections, and the others do not list it as a member, so it cannot be taken for the node.
+//
 // # Releases
 //
 // Two nodes whose releases have no version of the protocol in common cannot exchange anything. Such
@@ -75,6 +80,7 @@
 //
 //   - membership.go, view.go: the parts put together, and what they say about the nodes
 //   - member.go, tags.go, versions.go: one member, its tags, and nodes with incompatible versions
+//   - clones.go: several living boots of one node
 //   - join.go, names.go, peerbook.go: joining a cluster, and finding it again
 //   - detector_run.go, doubt.go, profile.go: which nodes are dead, and how soon that is known
 //   - connect.go: libp2p connections to all living members

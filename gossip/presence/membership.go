@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/serf/serf"
 	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/gossip/discover"
@@ -79,6 +80,12 @@ type Config struct {
 	// say that another one has left. If HasLeft is nil, Serf is believed.
 	HasLeft func(id string) bool
 
+	// Standing is the first standing of this boot, see SetStanding. The default is members.Original.
+	Standing members.Standing
+
+	// Recorded returns the gossip address that a node has on record, or "". It may be nil.
+	Recorded func(id string) string
+
 	OnChange  func()               // called after any change of Members or Dead; must not block
 	Transport memberlist.Transport // nil for real sockets
 	Dial      DialFunc             // nil for net.Dialer
@@ -98,6 +105,8 @@ type Membership struct {
 	log    logrus.FieldLogger
 	serf   *serf.Serf // set by Open
 	prober *udpProber // set by Open; nil if cfg.Transport is set
+
+	firstTags map[string]string // with which Open has started Serf
 
 	serfChanged chan struct{} // Serf reported a change
 	tagsChanged chan struct{}
@@ -130,6 +139,7 @@ type Membership struct {
 	members      map[string]members.Member // by Serf name
 	version      int                       // increases with every change of members
 	leaving      bool
+	standing     members.Standing
 	incompatible map[string]members.VersionConflict // by the IDs of both nodes
 
 	bookMu sync.Mutex // guards the fields below
@@ -160,6 +170,7 @@ func New(cfg Config) (*Membership, error) {
 		askNow:       make(chan struct{}, 1),
 		exitSlot:     make(chan struct{}, 1),
 		tags:         maps.Clone(cfg.Tags),
+		standing:     cmp.Or(cfg.Standing, members.Original),
 		members:      map[string]members.Member{},
 		incompatible: map[string]members.VersionConflict{},
 		book:         &peerBook{peers: map[string]bookPeer{}},
@@ -170,7 +181,7 @@ func New(cfg Config) (*Membership, error) {
 	m.closeCtx, m.closeCancel = context.WithCancel(context.Background())
 	if cfg.Host != nil {
 		m.watcher = newWatcher(m)
-		m.connector = newConnector(cfg.Host, cfg.Log, m.livingOthers)
+		m.connector = newConnector(cfg.Host, cfg.Log, m.toConnect)
 	}
 	return m, nil
 }
@@ -265,7 +276,10 @@ func (m *Membership) serfConfig(transport memberlist.Transport) *serf.Config {
 	conf := serf.DefaultConfig()
 	conf.MemberlistConfig = list
 	conf.NodeName = serfName(m.cfg.ID, m.cfg.Boot)
-	conf.Tags = padTags(encodeTags(m.tags, m.cfg.Started, m.cfg.PeerPort, m.wire), rand.IntN(maxPadding))
+	m.mu.Lock()
+	m.firstTags = m.ownTags()
+	m.mu.Unlock()
+	conf.Tags = padTags(m.firstTags, rand.IntN(maxPadding))
 	conf.BroadcastTimeout = p.broadcastTimeout()
 	conf.LeavePropagateDelay = p.broadcastTimeout() / 2
 	conf.ReconnectInterval = p.reconnectInterval()
@@ -306,6 +320,9 @@ func (m *Membership) Run(ctx context.Context) error {
 	m.tasks.Go(func() { m.redialLoop(ctx) })
 	m.tasks.Go(func() { m.nameLoop(ctx) })
 	if m.cfg.Host != nil {
+		gate := &network.NotifyBundle{ConnectedF: m.refuseIfApart}
+		m.cfg.Host.Network().Notify(gate)
+		defer m.cfg.Host.Network().StopNotify(gate)
 		m.tasks.Go(func() { m.watcher.run(ctx) })
 		m.tasks.Go(func() { m.connector.run(ctx) })
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
@@ -24,6 +25,7 @@ const (
 	tagPeerPort = ".p"
 	tagPadding  = ".f"
 	tagWire     = ".w"
+	tagStanding = ".s"
 )
 
 // maxPadding is the greatest number of bytes that padTags adds.
@@ -48,6 +50,16 @@ func encodeTags(own map[string]string, started time.Time, peerPort int, wire wir
 	tags[tagStarted] = strconv.FormatInt(started.UnixMilli(), 36)
 	tags[tagPeerPort] = strconv.Itoa(peerPort)
 	tags[tagWire] = wireTag(wire)
+	return tags
+}
+
+// ownTags returns all tags of this boot. One that is kept apart says no peer port: then nodes of earlier releases, which would
+// take it for the node, ignore it. The caller holds m.mu.
+func (m *Membership) ownTags() map[string]string {
+	tags := encodeTags(m.tags, m.cfg.Started, m.cfg.PeerPort, m.wire)
+	if tags[tagStanding] = string(m.standing); m.standing.Apart() {
+		delete(tags, tagPeerPort)
+	}
 	return tags
 }
 
@@ -88,6 +100,7 @@ func checkTags(tags map[string]string) error {
 	}
 	// These are the longest possible values of this package's own tags.
 	full := encodeTags(tags, time.UnixMilli(1<<53), 65535, wire.Versions{Min: 9999, Max: 9999})
+	full[tagStanding] = string(members.Original)
 	if size := tagsSize(full); size > maxTags {
 		return fmt.Errorf("the tags of this node need %d bytes, %d too many: shorten its name, zone or labels", size, size-maxTags)
 	}
@@ -114,7 +127,7 @@ func (m *Membership) SetTags(tags map[string]string) error {
 // little later: a node that was just joining may have missed it, and would otherwise learn of it
 // only in the next exchange of states, after half a minute.
 func (m *Membership) publishTags(ctx context.Context) {
-	published := encodeTags(m.cfg.Tags, m.cfg.Started, m.cfg.PeerPort, m.wire)
+	published := m.firstTags
 	repeat := time.NewTimer(tagsRepeatAfter)
 	defer repeat.Stop()
 	for {
@@ -127,7 +140,7 @@ func (m *Membership) publishTags(ctx context.Context) {
 			again = true
 		}
 		m.mu.Lock()
-		tags, leaving := encodeTags(m.tags, m.cfg.Started, m.cfg.PeerPort, m.wire), m.leaving
+		tags, leaving := m.ownTags(), m.leaving
 		m.mu.Unlock()
 		if leaving || maps.Equal(tags, published) && !again {
 			continue

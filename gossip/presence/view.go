@@ -19,13 +19,20 @@ import (
 const isolatedScore = 3
 
 // Members returns all boots of all nodes that Serf knows, this node included, sorted by ID and
-// start. The caller may change the slice, but not the tags.
+// start. Other boots that are kept apart are left out. The caller may change the slice, but not the tags.
 func (m *Membership) Members() []members.Member {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return slices.SortedFunc(maps.Values(m.members), func(a, b members.Member) int {
+	all := m.counted(m.members)
+	slices.SortFunc(all, func(a, b members.Member) int {
 		return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.Started, b.Started), cmp.Compare(a.Boot, b.Boot))
 	})
+	return all
+}
+
+// counted returns this boot, and the others that are not kept apart.
+func (m *Membership) counted(all map[string]members.Member) []members.Member {
+	return slices.DeleteFunc(slices.Collect(maps.Values(all)), func(mem members.Member) bool { return mem.Standing.Apart() && !m.isThisBoot(mem) })
 }
 
 // Self returns this boot as the other nodes see it.
@@ -87,12 +94,12 @@ func (m *Membership) hearsNobody() bool {
 	return m.prober == nil || time.Since(time.Unix(0, m.prober.heard.Load())) > 3*m.cfg.Profile.memberlist().ProbeInterval
 }
 
-// Knows reports whether gossip has named this boot of a node.
+// Knows reports whether gossip has named this boot of a node, and does not keep it apart.
 func (m *Membership) Knows(id, boot string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	_, ok := m.members[serfName(id, boot)]
-	return ok
+	mem, ok := m.members[serfName(id, boot)]
+	return ok && !mem.Standing.Apart()
 }
 
 // newestBoot returns the boot of id that Newest picks.
@@ -183,7 +190,7 @@ func (m *Membership) copyOfSelf() netip.AddrPort {
 }
 
 func (m *Membership) notify() {
-	others := m.livingOthers()
+	others := m.toConnect()
 	if m.watcher != nil {
 		alive := make(map[string]string, len(others))
 		for id, mem := range others {
@@ -218,7 +225,8 @@ func (m *Membership) refresh() {
 	m.refreshMu.Lock()
 	defer m.refreshMu.Unlock()
 	now, fresh := time.Now(), m.readSerf()
-	m.storeNames(members.Newest(slices.Collect(maps.Values(fresh))))
+	m.markRivals(fresh, now)
+	m.storeNames(members.Newest(m.counted(fresh)))
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	changed := len(fresh) != len(m.members)
@@ -244,7 +252,7 @@ func (m *Membership) refresh() {
 	}
 	m.members = fresh
 	if len(m.incompatible) > 0 {
-		m.forgetCompatible(alive(slices.Collect(maps.Values(fresh))))
+		m.forgetCompatible(alive(m.counted(fresh)))
 	}
 	if changed {
 		m.version++

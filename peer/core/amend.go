@@ -100,7 +100,7 @@ func (c *Core) enroll(now time.Time) (gossip.Record, bool) {
 		}
 	} else {
 		m.Draining, m.DrainBy, m.Cordoned = old.Draining, old.DrainBy, old.Cordoned
-		m.Given, m.Labels = old.Given, c.labels(old.Given)
+		m.Given, m.Labels, m.Address = old.Given, c.labels(old.Given), c.addressToRecord(old.Address)
 		if m.same(old) {
 			return gossip.Record{}, false
 		}

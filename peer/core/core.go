@@ -114,6 +114,9 @@ type Core struct {
 	forced    bool            // it leaves without waiting for its tasks to move
 	clocks    []time.Duration // how far the clocks of other nodes are ahead
 
+	stands standing
+	clones []members.Member // see SetClones
+
 	leftAt        time.Time // of the first turn since it leaves
 	awaitsVolumes bool      // it stays for volumes that other nodes give it
 

@@ -2,13 +2,11 @@ package core
 
 import (
 	"cmp"
-	"net/netip"
 	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/gossip/members"
 )
 
 // durableDisks is how many disks make a write safe, where there are as many members.
@@ -46,6 +44,9 @@ func (c *Core) Begin(now time.Time, stored error) {
 		c.notReady = told(stored.Error())
 		return
 	}
+	if c.stands.is.Apart() { // since Wake
+		return
+	}
 	c.actsSince, c.notReady = now, nil
 	c.log.WithField("after", now.Sub(c.cfg.Started).Round(time.Millisecond)).Info("ready")
 }
@@ -68,7 +69,7 @@ func (c *Core) noteNap(now time.Time) {
 
 // whyNotReady says why this node must not act yet, or nil.
 func (c *Core) whyNotReady(now time.Time) *Reason {
-	if why := cmp.Or(c.twin(), c.outdated(now)); why != nil {
+	if why := cmp.Or(c.whyApart(), c.whyTwinned(), c.outdated(now)); why != nil {
 		return why
 	}
 	switch tooFar := c.tooFar(); {
@@ -86,21 +87,6 @@ func (c *Core) whyNotReady(now time.Time) *Reason {
 		return because(notCompared)
 	case now.Sub(c.cfg.Started) < c.cfg.Settle:
 		return because(settling)
-	}
-	return nil
-}
-
-// twin says that another agent with this node's key is alive, as when a data directory was copied,
-// or nil. An earlier run at this node's own address, or one that this process has ended, does not
-// count: gossip has just not forgotten it yet.
-func (c *Core) twin() *Reason {
-	for _, m := range c.around.Members() {
-		if m.ID != string(c.cfg.ID) || m.Boot == c.cfg.Boot || m.Status != members.Alive || slices.Contains(c.cfg.Ended, m.Boot) {
-			continue
-		}
-		if at := netip.AddrPortFrom(m.Addr, uint16(m.GossipPort)).String(); at != c.around.Address() && m.Started <= c.cfg.Started.UnixMilli() {
-			return because(hasTwin, at)
-		}
 	}
 	return nil
 }
@@ -150,7 +136,7 @@ func notReady(node string, why *Reason) error {
 	return e
 }
 
-// acts reports whether the node is ready. From then on it stays so.
+// acts reports whether the node is ready. From then on it stays so, unless it turns out to be a clone.
 func (c *Core) acts() bool { return c.notReady == nil }
 
 // state returns the state that this node gossips about itself.

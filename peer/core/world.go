@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -31,6 +32,7 @@ type World struct {
 	name      string                      // of this node
 	engine    string                      // the id of its container engine
 	loss      *Loss                       // of its table, or nil
+	clones    []members.Member            // see Core.SetClones
 	index     *index                      // nil in tests of the plan
 	surpluses map[*JobRecord]map[int]bool // what surplus has returned
 	owners    map[int]api.NodeID          // the nodes of the slots of global jobs; nil until indexes is called
@@ -44,7 +46,7 @@ func (c *Core) World(now time.Time) *World { return c.keep(c.world(now)) }
 
 // world is World for a look that is over before the Core changes: it needs no copies of anything.
 func (c *Core) world(now time.Time) *World {
-	w := &World{Self: c.cfg.ID, Now: now, Nodes: c.nodes(now), Unseen: c.unseen(), NotReady: c.notReady, name: c.cfg.Name, engine: c.engine, loss: c.loss}
+	w := &World{Self: c.cfg.ID, Now: now, Nodes: c.nodes(now), Unseen: c.unseen(), NotReady: c.notReady, name: c.cfg.Name, engine: c.engine, loss: c.loss, clones: c.clones}
 	w.read(c, c.index)
 	return w
 }

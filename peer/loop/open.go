@@ -95,7 +95,7 @@ func (p *Loop) Open(carried *links.Links) {
 // Run does all that, until ctx ends.
 func (p *Loop) Run(ctx context.Context) error {
 	work, ctx := errgroup.WithContext(ctx)
-	for _, f := range []func(context.Context) error{p.loop, p.watchContainers, p.watchSiblings, p.watchClocks, p.watchViews, p.runScrub, p.watchdog, p.runNames} {
+	for _, f := range []func(context.Context) error{p.loop, p.watchContainers, p.watchSiblings, p.watchClocks, p.watchViews, p.runScrub, p.watchdog, p.watchTwins, p.runNames} {
 		work.Go(func() error { return f(ctx) })
 	}
 	return work.Wait()

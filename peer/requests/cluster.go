@@ -11,6 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/identity"
@@ -94,12 +95,24 @@ func (p *Requests) JoinCluster(ctx context.Context, j api.Joining) (api.Joined, 
 		return p.Config.Move(ctx, secret, j)
 	}
 	already := p.Ready(ctx) == nil
+	p.checkKey(j.Peers)
 	p.Membership.Call(j.Peers)
 	if err := p.AwaitReady(ctx, j.Within()); err != nil {
 		return api.Joined{}, err
 	}
 	c, err := p.Cluster(ctx)
 	return api.Joined{Already: already, Cluster: c}, err
+}
+
+// checkKey has a node that is the only member of its cluster find out whether it is a clone, before it meets peers that have its
+// secret. They have that from a clone of its data directory, or it from theirs.
+func (p *Requests) checkKey(peers []string) {
+	p.Lock()
+	defer p.Unlock()
+	if is, _ := p.Core.Standing(); is != members.Clone && len(peers) > 0 && p.Core.Alone() {
+		p.Core.Check(peers, time.Now())
+		p.Membership.SetStanding(members.Checking)
+	}
 }
 
 // checkJoining checks a request to join, and returns the secret in its token. No error contains the
@@ -164,7 +177,7 @@ func plural(n int, noun string) string {
 }
 
 // AwaitReady waits until this node is ready. If that takes longer than within, it returns why the
-// node is not ready.
+// node is not ready. A clone fails at once.
 func (p *Requests) AwaitReady(ctx context.Context, within time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
@@ -174,6 +187,9 @@ func (p *Requests) AwaitReady(ctx context.Context, within time.Duration) error {
 		err := p.Ready(ctx)
 		if err == nil {
 			return nil
+		}
+		if cloned := p.IfCloned(); cloned != nil {
+			return cloned
 		}
 		select {
 		case <-ctx.Done():

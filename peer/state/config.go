@@ -33,11 +33,12 @@ type Config struct {
 	OS, Arch      string
 	GPUs          int // that its containers can use
 	Version       api.Version
-	Seeds         []string // gossip addresses to join, tried for ever
-	Fresh         bool     // this is the first node of a new cluster, so it waits for no others
-	Ended         []string // earlier boots of this node that this process has run and ended
-	Probation     bool     // not ready, and no member, before Join has succeeded
-	Stuck         func()   // called when the node hangs, to end the process; may be nil
+	Hardware      identity.Hardware // of this machine; may be zero
+	Seeds         []string          // gossip addresses to join, tried for ever
+	Fresh         bool              // this is the first node of a new cluster, so it waits for no others
+	Ended         []string          // earlier boots of this node that this process has run and ended
+	Probation     bool              // not ready, and no member, before Join has succeeded
+	Stuck         func()            // called when the node hangs, to end the process; may be nil
 	Log           logrus.FieldLogger
 
 	// Move makes this node a member of another cluster, and answers JoinCluster. It stops this node
@@ -47,6 +48,9 @@ type Config struct {
 	// Rekey starts this node again with another secret of its cluster. It returns at once. If it is nil, the
 	// cluster keeps its secret.
 	Rekey func(identity.Secret)
+
+	// Restart starts this node again as it is. It returns at once, and may be nil.
+	Restart func()
 
 	// These are for tests in virtual time. Zero values mean the defaults.
 	Retention  time.Duration    // how long removals are kept

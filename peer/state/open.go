@@ -46,6 +46,7 @@ func (p *State) OpenGossip(ctx context.Context) (err error) {
 		Bind: p.Config.Bind, Advertise: p.Config.Advertise, AdvertisePort: p.Config.AdvertisePort, Port: p.Config.GossipPort, PeerPort: p.Config.PeerPort,
 		Key: p.Config.Secret.GossipKey(), Profile: p.Config.Profile, Tags: p.Core.Tags(),
 		BookPath: p.Config.Dir.File(identity.Peers), Seeds: p.Config.Seeds,
+		Standing: p.firstStanding(), Recorded: p.recorded,
 		Outdated: core.Outdated, HasLeft: p.leftForGood, OnChange: p.Wake, Transport: p.Config.Transport, Dial: p.Config.Dial, Host: p.Host, Log: p.Log,
 	}); err != nil {
 		return fmt.Errorf("open gossip: %w", err)
@@ -122,6 +123,9 @@ func (p *State) AlivePeers() []peer.ID {
 // which gossip keeps out, connect to this node all the same. Before such a node has said its boot, it is known by
 // the protocols that it lacks.
 func (p *State) admits(id peer.ID, boot string) bool {
+	if p.Membership.Apart() {
+		return false
+	}
 	if boot != "" {
 		return p.Membership.Knows(id.String(), boot)
 	}
@@ -161,6 +165,9 @@ func (p *State) Addresses() (gossipAddr, peerAddr string) {
 // the remains of a failed join.
 func (p *State) StoreMembership() error {
 	time.AfterFunc(core.NewFor+time.Millisecond, p.Wake) // from then on it coordinates its jobs
+	if err := p.Config.Dir.SetHardware(p.Config.Hardware); err != nil {
+		p.Log.WithError(err).Warn("a clone of this machine may take its place while its agent restarts")
+	}
 	if p.member.Load() {
 		return nil
 	}

@@ -170,7 +170,8 @@ func tasksToMove(count int) string {
 
 // decisions has the kind and the end of each alarm of [core.World.Alarms], by its code.
 var decisions = map[string]events.Alarm{
-	core.AlarmTableLost: {Kind: api.EventAlarmTableLost, Over: "its table does not count as lost any more"},
+	api.AlarmClone:     {Kind: api.EventAlarmClone, Over: "its clone is not seen any more"},
+	api.AlarmTableLost: {Kind: api.EventAlarmTableLost, Over: "its table does not count as lost any more"},
 }
 
 // addAlarms adds the alarms of this moment. Lock held.

@@ -27,6 +27,7 @@ type lease struct {
 	Container Container     `json:"container"`
 	Until     time.Duration `json:"until"`
 	Boot      string        `json:"boot"`
+	Folder    string        `json:"folder,omitempty"` // in which it was given; a lease in a copy of that folder ends nothing
 }
 
 // Lease has containers killed at a time, unless a later call puts that off. This also holds if the agent dies. Leases do not
@@ -55,7 +56,7 @@ func (w *Warden) writeLeases(all []Container, until time.Time) error {
 		return err
 	}
 	for _, c := range all {
-		b, err := json.Marshal(lease{c, now + time.Until(until), boot})
+		b, err := json.Marshal(lease{c, now + time.Until(until), boot, w.leases})
 		if err != nil {
 			return err
 		}
@@ -138,10 +139,11 @@ func endOver(folder string) {
 		return
 	}
 	eachLease(folder, func(path string, l lease) {
-		if l.Boot == boot && now < l.Until {
+		valid := l.Boot == boot && (l.Folder == "" || l.Folder == folder)
+		if valid && now < l.Until {
 			return
 		}
-		if l.Boot == boot {
+		if valid {
 			if err := l.Container.kill(); err != nil && (!errors.Is(err, errConflict) || now < l.Until+startTime) {
 				return
 			}

@@ -95,6 +95,14 @@ func (a *agent) restartNode(ctx context.Context) error {
 	return a.enter(ctx, membership{secret: old.to.secret, seeds: old.to.seeds})
 }
 
+// restartSoon has the main loop call restartNode. It returns at once.
+func (a *agent) restartSoon() {
+	select {
+	case a.restarts <- struct{}{}:
+	default: // it is about to
+	}
+}
+
 // settleAddress stores the name of the node, and its address once that has proved to
 // work. If others cannot reach the node there, it restarts at a better address.
 func (a *agent) settleAddress(ctx context.Context, now presence.Choice) error {

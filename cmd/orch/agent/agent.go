@@ -78,6 +78,7 @@ type agent struct {
 	ended    []string                     // earlier boots of this node in this process
 	switches chan switchRequest           // to another cluster
 	rekeys   chan identity.Secret         // to another secret of the cluster; has room for one
+	restarts chan struct{}                // of the node as it is; has room for one
 }
 
 // membership says which cluster a node belongs to, and how it gets there.
@@ -100,7 +101,7 @@ func (to membership) limit(ctx context.Context) (context.Context, context.Cancel
 // Run runs the node until ctx ends, it leaves its cluster, or it fails. Its tasks go
 // on when it ends.
 func Run(ctx context.Context, cfg Config) error {
-	a := &agent{Config: cfg, switches: make(chan switchRequest), rekeys: make(chan identity.Secret, 1), freed: newFreed()}
+	a := &agent{Config: cfg, switches: make(chan switchRequest), rekeys: make(chan identity.Secret, 1), restarts: make(chan struct{}, 1), freed: newFreed()}
 	err := a.checkPublishOn()
 	if err != nil {
 		return err

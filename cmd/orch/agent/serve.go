@@ -77,6 +77,10 @@ func (a *agent) wait(ctx context.Context, served chan error) error {
 			if err := a.checkAddress(ctx); err != nil {
 				return err
 			}
+		case <-a.restarts:
+			if err := a.restartNode(ctx); err != nil {
+				return err
+			}
 		case s := <-a.rekeys:
 			if err := a.changeSecret(ctx, s); err != nil {
 				return err

@@ -1,0 +1,127 @@
+package presence
+
+import (
+	"cmp"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/network"
+
+	"github.com/exitae337/orchestergo/gossip/members"
+)
+
+// SetStanding says whether this boot counts as its node. While it is kept apart, it has no libp2p connections: they carry the
+// ID of the node and no boot, so the others could not tell them from those of the original.
+func (m *Membership) SetStanding(s members.Standing) {
+	m.mu.Lock()
+	changed := m.standing != s
+	if changed {
+		m.standing = s
+		m.version++
+	}
+	m.mu.Unlock()
+	if changed {
+		wakeUp(m.tagsChanged)
+		wakeUp(m.serfChanged)
+	}
+}
+
+// Apart reports whether this boot is kept apart.
+func (m *Membership) Apart() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.standing.Apart()
+}
+
+// toConnect returns the members to which this boot keeps connections.
+func (m *Membership) toConnect() map[string]members.Member {
+	if m.Apart() {
+		return nil
+	}
+	return m.livingOthers()
+}
+
+// refuseIfApart closes a new connection while this boot is kept apart.
+func (m *Membership) refuseIfApart(_ network.Network, c network.Conn) {
+	if m.Apart() {
+		go func() { _ = c.Close() }() // libp2p waits for this call before it closes a connection
+	}
+}
+
+// living returns the boots that are alive and that keep accepts, those that are kept apart included, sorted by address.
+func (m *Membership) living(keep func(members.Member) bool) (out []members.Member) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, mem := range m.members {
+		if mem.Status == members.Alive && keep(mem) {
+			out = append(out, mem)
+		}
+	}
+	slices.SortFunc(out, func(a, b members.Member) int {
+		return cmp.Or(a.GossipAddr().Compare(b.GossipAddr()), cmp.Compare(a.Boot, b.Boot))
+	})
+	return out
+}
+
+// Clones returns the living boots that are known to be clones, without this one.
+func (m *Membership) Clones() []members.Member {
+	return m.living(func(mem members.Member) bool {
+		return (mem.Standing == members.Clone || mem.Standing == members.Rival) && !m.isThisBoot(mem)
+	})
+}
+
+func (m *Membership) isThisBoot(mem members.Member) bool {
+	return mem.ID == m.cfg.ID && mem.Boot == m.cfg.Boot
+}
+
+// Twins returns the other boots of this node that seem to be alive at other addresses. It pings them, which takes the time of
+// one probe at most.
+func (m *Membership) Twins() []members.Twin {
+	self := m.Self().GossipAddr()
+	found := m.living(func(mem members.Member) bool {
+		return mem.ID == m.cfg.ID && mem.Standing != members.Clone && mem.GossipAddr() != self
+	})
+	twins := make([]members.Twin, len(found))
+	var pings sync.WaitGroup
+	for i, mem := range found {
+		pings.Go(func() {
+			_, err := m.serf.Memberlist().Ping(serfName(mem.ID, mem.Boot), net.UDPAddrFromAddrPort(mem.GossipAddr()))
+			twins[i] = members.Twin{Member: mem, Answers: err == nil}
+		})
+	}
+	pings.Wait()
+	return twins
+}
+
+// markRivals sets the standing of boots of earlier releases that have long been alive beside a boot of their node at its
+// recorded address. They do not stand back by themselves. A rival stays one, also while the original restarts.
+func (m *Membership) markRivals(fresh map[string]members.Member, now time.Time) {
+	long := 3 * m.cfg.Profile.DetectionTime(len(fresh))
+	old := map[string][]members.Member{}
+	m.mu.Lock()
+	for name, mem := range fresh {
+		was := m.members[name]
+		if was.Standing == members.Rival {
+			mem.Standing = members.Rival
+			fresh[name] = mem
+		} else if mem.Status == members.Alive && was.Status == members.Alive && !mem.Standing.Apart() && now.Sub(was.Since) > long {
+			old[mem.ID] = append(old[mem.ID], mem)
+		}
+	}
+	m.mu.Unlock()
+	for id, boots := range old {
+		if len(boots) < 2 || m.cfg.Recorded == nil {
+			continue
+		}
+		at := m.cfg.Recorded(id)
+		recorded := func(mem members.Member) bool { return mem.GossipAddr().String() == at }
+		for _, mem := range boots {
+			if mem.Standing == members.Unsaid && !recorded(mem) && slices.ContainsFunc(boots, recorded) {
+				mem.Standing = members.Rival
+				fresh[serfName(id, mem.Boot)] = mem
+			}
+		}
+	}
+}
