@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestDockerTakeOver runs a task that writes rows to a volume with copies, and loses its machine, or only the agent there. The task has
@@ -26,6 +29,7 @@ func TestDockerTakeOver(t *testing.T) {
 		mend func(context.Context, *scenarios.Lab, *scenarios.Node) error
 	}{
 		{"the machine dies", killMachine, func(ctx context.Context, lab *scenarios.Lab, n *scenarios.Node) error { return lab.Restart(ctx, n) }},
+		{"its unit is signalled", signalUnit, func(ctx context.Context, lab *scenarios.Lab, n *scenarios.Node) error { return lab.Restart(ctx, n) }},
 		{"its agent hangs", func(_ context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node) { must(t, lab.Pause(n)) }, func(_ context.Context, lab *scenarios.Lab, n *scenarios.Node) error { return lab.Resume(n) }},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -102,6 +106,16 @@ func removeVolumes(t testing.TB, engine *client.Client, prefix string) {
 			must(t, engine.VolumeRemove(ctx, v.Name, true))
 		}
 	}
+}
+
+// signalUnit sends SIGTERM to the warden of a node, as systemctl kill does. The agent is killed, so that the others do not wait
+// for it to restart.
+func signalUnit(ctx context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node) {
+	t.Helper()
+	warden, err := strconv.Atoi(testkit.Read(t, filepath.Join(n.DataDir, "warden", "warden")))
+	must(t, err)
+	must(t, lab.Kill(ctx, n))
+	must(t, syscall.Kill(warden, syscall.SIGTERM))
 }
 
 // killMachine kills the agent of a node and its containers, as the death of a machine does.

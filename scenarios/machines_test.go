@@ -127,14 +127,20 @@ func (m *machine) must(line string, stdin ...string) {
 	}
 }
 
-// agent starts the machine's agent with a command line, and returns when the node is ready.
-func (m *machine) agent(ctx context.Context, line string, stdin ...string) {
+// begin starts the machine's agent with a command line.
+func (m *machine) begin(ctx context.Context, line string, stdin ...string) {
 	m.t.Helper()
 	m.log, m.out = buffer{}, buffer{}
 	m.cmd, m.done = m.shell(context.WithoutCancel(ctx), "echo $$ >/run/agent; exec "+line), make(chan error, 1)
 	m.cmd.Stdin, m.cmd.Stdout, m.cmd.Stderr = strings.NewReader(strings.Join(stdin, "")), &m.out, &m.log
 	must(m.t, m.cmd.Start())
 	go func() { m.done <- m.cmd.Wait() }()
+}
+
+// agent is begin, and returns when the node is ready.
+func (m *machine) agent(ctx context.Context, line string, stdin ...string) {
+	m.t.Helper()
+	m.begin(ctx, line, stdin...)
 	eventually(ctx, m.t, m.name+" is ready", 30*time.Second, func(ctx context.Context) error {
 		select {
 		case err := <-m.done:

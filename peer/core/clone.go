@@ -42,6 +42,7 @@ type standing struct {
 	is    members.Standing
 	moved bool      // it began at another address than the recorded one, and no other member knows the new one yet
 	since time.Time // of the check
+	joins bool      // a person has asked it to join other machines, so it stands back for these
 	calls []string  // where the original may be
 	tied  time.Time // since when an original answers although this agent has its own address on record
 }
@@ -63,6 +64,7 @@ func (c *Core) SetOrigin(o Origin) {
 func (c *Core) Check(peers []string, now time.Time) {
 	s := &c.stands
 	s.since, s.calls, s.Foreign, s.tied = now, slices.Clone(peers), false, time.Time{}
+	s.joins = len(peers) > 0
 	if at := c.recorded(); at != "" && at != s.Address {
 		s.calls, s.moved = append(s.calls, at), true
 	}
@@ -141,11 +143,11 @@ func (c *Core) checked(now time.Time) bool {
 // yieldsTo reports whether this agent is a clone of one that answers.
 func (c *Core) yieldsTo(t members.Member, now time.Time) bool {
 	s := &c.stands
+	if s.is == members.Checking {
+		return !t.Standing.Apart() || s.joins && t.Standing == members.Checking
+	}
 	if t.Standing.Apart() {
 		return false
-	}
-	if s.is == members.Checking {
-		return true
 	}
 	if t.Standing == members.Unsaid { // a clone of an earlier release records its own address
 		return s.moved || c.recorded() == ""
@@ -254,5 +256,5 @@ func (w *World) cloneAlarm(n *Node) *Reason {
 	if len(all) == 0 {
 		return nil
 	}
-	return told(Also(all...))
+	return told(Also(slices.Compact(all)...))
 }

@@ -127,6 +127,7 @@ type Core struct {
 	failures  map[string]*fault       // by job
 	absent    map[string]time.Time    // images that do not exist for this machine, and when that was found out
 	engine    string                  // the id of the container engine, see SetEngine
+	compared  map[api.NodeID]string   // the runs of other nodes with whose engines this one was compared; nil if that is not done
 	homesAt   time.Time               // when this node last looked for homes to be forgotten, or started
 	mounted   map[string]Mounted      // see SetMounted
 	discards  map[VolumeKey]*discard  // removed volumes that the engine has to delete, or has deleted

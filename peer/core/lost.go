@@ -102,5 +102,5 @@ func (c *Core) wouldStartEmpty(call bidding.Call, here Here) *api.Refusal {
 	if len(names) == 0 {
 		return nil
 	}
-	return &api.Refusal{Code: codeTableLost, Retry: bidding.RetryAfter, After: api.Duration(5 * time.Second), Reason: because(volumeUnknown, names[0], c.cfg.Name).String()}
+	return &api.Refusal{Code: codeTableLost, Retry: bidding.RetryAfter, After: api.Duration(5 * time.Second), Reason: because(volumeUnknown, names[0], names[0], c.cfg.Name).String()}
 }

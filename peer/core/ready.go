@@ -69,7 +69,7 @@ func (c *Core) noteNap(now time.Time) {
 
 // whyNotReady says why this node must not act yet, or nil.
 func (c *Core) whyNotReady(now time.Time) *Reason {
-	if why := cmp.Or(c.whyApart(), c.whyTwinned(), c.outdated(now)); why != nil {
+	if why := cmp.Or(c.whyApart(), c.whyTwinned(), c.outdated(now), c.whyUncompared(now)); why != nil {
 		return why
 	}
 	switch tooFar := c.tooFar(); {

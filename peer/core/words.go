@@ -97,13 +97,14 @@ const (
 	tableMissing   Code = "was missing"
 	otherTableLost Code = "the table of node %s was damaged or lost, and no other member has given it back. Its containers and volumes stay as they are; orch nodes on that machine says how to go on"
 	tableAwaited   Code = "its table was damaged or lost, and it waits for another member to give it back. If all of them are gone for good, stop the agent, delete %s/peers.json, and start it without --join"
-	volumeUnknown  Code = "does not have volume %s, and has lost its table, so it cannot know whether another machine has; if the volume is a new one, orch volume create %[1]s --node %[2]s makes it"
+	volumeUnknown  Code = "has lost its table, and does not have volume %s, which another machine may have; if the volume is a new one, orch volume create %s --node %s makes it"
 )
 
 // What is said of two agents with one key.
 const (
 	checksKey      Code = "it checks whether another agent runs with this node's key"
 	awaitsOriginal Code = "it runs on other hardware and at a new address, and waits up to %s to see whether the node still lives at %s"
+	comparesEngine Code = "it checks whether its container engine is that of %s, which has the same id"
 	isClone        Code = "this machine is a clone of node %s: another agent runs with this node's key at %s. Nothing runs here until you decide, and the volumes stay as they are. %s"
 	cloneSteps     Code = "To make it a node of its own, stop its agent, move %s away, start the agent, and run orch join PEER. " +
 		"To have it replace the original, with the data that it has, stop the original for good and delete %[1]s/clone here"

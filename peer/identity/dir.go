@@ -167,7 +167,7 @@ func (d *Dir) Forget() error {
 	if err := os.RemoveAll(d.File("tasks")); err != nil {
 		return fmt.Errorf("forget the cluster: %w", err)
 	}
-	for _, name := range append([]string{"secret", earlierFile, nextFile, Table, formerTable, Asides, Peers, keptFile, Containers, Events, Mounts, Replaced, Services, TableLost, cloneFile}, d.DamagedTables()...) {
+	for _, name := range append([]string{"secret", earlierFile, nextFile, Table, formerTable, Asides, Peers, keptFile, Containers, Events, Mounts, Replaced, Services, TableLost, cloneFile, hardwareFile}, d.DamagedTables()...) {
 		if err := atomicfile.Wipe(d.File(name)); err != nil {
 			return fmt.Errorf("forget the cluster: %w", err)
 		}

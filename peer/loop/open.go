@@ -76,6 +76,9 @@ func New(s *state.State) *Loop {
 			r.UseLogins(p.login)
 		}
 	}
+	if state.DriverWith[runtime.EngineRenamer](s) != nil {
+		s.Core.CompareEngines()
+	}
 	p.loadMounts()
 	return p
 }
@@ -95,7 +98,7 @@ func (p *Loop) Open(carried *links.Links) {
 // Run does all that, until ctx ends.
 func (p *Loop) Run(ctx context.Context) error {
 	work, ctx := errgroup.WithContext(ctx)
-	for _, f := range []func(context.Context) error{p.loop, p.watchContainers, p.watchSiblings, p.watchClocks, p.watchViews, p.runScrub, p.watchdog, p.watchTwins, p.runNames} {
+	for _, f := range []func(context.Context) error{p.loop, p.watchContainers, p.watchSiblings, p.watchClocks, p.watchViews, p.runScrub, p.watchdog, p.watchTwins, p.watchEngine, p.runNames} {
 		work.Go(func() error { return f(ctx) })
 	}
 	return work.Wait()

@@ -51,6 +51,8 @@ func (p *Loop) Reply(ctx context.Context, from api.NodeID, q talk.Question) (a t
 		a = p.takeOwnCopies(ctx, q)
 	case "event":
 		p.noteEvent(from, q.Event)
+	case "engine":
+		a = p.ownEngine(ctx, q)
 	case "on":
 		a.On = p.takesCare(q.Job, q.Life)
 	default:

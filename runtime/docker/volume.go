@@ -27,7 +27,7 @@ const labelEngine = "orch.engine"
 // labelMade is the label of named volumes that orch has made. Its value is runtime.Volume.Made.
 const labelMade = "orch.volume"
 
-var _ runtime.VolumeDriver = (*Driver)(nil)
+var _ runtime.EngineRenamer = (*Driver)(nil)
 
 // EngineID returns the id of the engine, which is a label of runtime.EngineVolume. If there is no
 // such volume, EngineID makes one.
@@ -45,6 +45,22 @@ func (d *Driver) EngineID(ctx context.Context, known string) (string, error) {
 		return err
 	})
 	return id, err
+}
+
+// RenameEngine makes runtime.EngineVolume anew, since the labels of a volume cannot change. It fails if another agent on the
+// engine has made it in between.
+func (d *Driver) RenameEngine(ctx context.Context, id string) error {
+	err := d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
+		return unlessGone(l.VolumeRemove(ctx, runtime.EngineVolume, false))
+	})
+	if err != nil {
+		return err
+	}
+	got, err := d.EngineID(ctx, id)
+	if err == nil && got != id {
+		err = errors.New("another agent has given the engine its id back")
+	}
+	return err
 }
 
 // MakeVolume makes a named volume. If the engine has one of that name that orch has not made, it

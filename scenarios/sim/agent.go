@@ -77,6 +77,7 @@ func newAgent(h *host, boot string) *agent {
 	}
 	a.core.SetEngine(h.engine.id())
 	a.core.SetMounted(h.mounts)
+	a.core.SetLoss(h.loss)
 	a.table.Retention = h.sim.retention
 	a.table.SetMeta(h.disk.copy().meta)
 	recs := make([]gossip.Record, 0, len(h.disk.records))
@@ -200,6 +201,9 @@ func (a *agent) lookSoon() {
 func (a *agent) look() {
 	if a.departs {
 		return
+	}
+	if a.core.TableIsBack(a.now()) {
+		a.host.endLoss()
 	}
 	if a.core.Wake(a.now()) {
 		a.core.Begin(a.now(), nil)

@@ -212,6 +212,8 @@ func Bugs() []Bug {
 		Bug{Name: "slow-death", Rule: "a node whose process has ended is dead at once", SlowDeath: true}.in("shock"),
 		Bug{Name: "unconfirmed", Rule: "a second node has to confirm a death", Unconfirmed: true}.in("wall"),
 		Bug{Name: "act-unsettled", Rule: "a node that is not ready does nothing", Unsettled: true}.in("shock"),
+		meddled("lost-table-trusted", "a node whose table is lost keeps the containers of jobs that it does not know", core.Meddling{TrustLost: true}).in("amnesia"),
+		meddled("any-table", "a lost table comes back only from a node that has had one all along", core.Meddling{AnyTable: true}).in("amnesia"),
 		Bug{Name: "no-reaping", Rule: "after a wipe, the containers of the old node are ended", NoReap: true}.in("heir"),
 		Bug{Name: "reap-below", Rule: "after a wipe, an old container ends if another node has its slot, whatever the epochs are", ReapBelow: true}.in("heir"),
 		Bug{Name: "keep-orphans", Rule: "the records of slots are deleted with the life of their job", KeepOrphans: true}.in("reunion"),

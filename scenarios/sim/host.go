@@ -34,6 +34,9 @@ type host struct {
 	leaving  bool   // its agent was told to leave
 	left     bool   // it has left for good, and is not started again
 
+	loss    *core.Loss // notes that its table is lost; nil if it is not
+	amnesic bool       // all tables are lost, and no person has given up this one
+
 	unmounted bool                    // the disk with the data of tasks is not mounted
 	mounts    map[string]core.Mounted // what its agent remembers of that
 }

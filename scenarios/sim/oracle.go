@@ -249,6 +249,7 @@ func (s *Sim) ended(h *host, c *runtime.Container) {
 			s.completed[slot] = s.now
 		}
 	}
+	s.checkSpared(h, c)
 	s.checkPace(c)
 	s.checkLoyal(c)
 	if s.plan.fed && c.ExitCode == 143 && !s.unwanted[c.ID] {

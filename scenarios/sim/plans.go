@@ -77,6 +77,9 @@ func NewPlan(seed uint64) Plan {
 	if own := rand.New(rand.NewPCG(seed, 5)); own.IntN(512) == 0 {
 		return p.follow(fewest[own.IntN(len(fewest))], rng, at)
 	}
+	if own := rand.New(rand.NewPCG(seed, 20)); own.IntN(512) == 0 {
+		return p.follow(disasters[own.IntN(len(disasters))], rng, at)
+	}
 	if own := rand.New(rand.NewPCG(seed, 4)); own.IntN(64) == 0 {
 		return p.follow(newest[own.IntN(len(newest))], rng, at)
 	}

@@ -38,9 +38,12 @@ var newest = []script{{"everywhere", everywhere}, {"stubborn", stubborn}, {"medl
 // fewest holds scripts that only one seed in 512 follows.
 var fewest = []script{{"abrupt", abrupt}, {"deserter", deserter}, {"overeager", overeager}}
 
+// disasters is like fewest, and has its own seeds.
+var disasters = []script{{"amnesia", amnesia}}
+
 // Scripts returns the names of all scripts.
 func Scripts() (names []string) {
-	for _, s := range slices.Concat(scripts, later, rarest, newest, fewest) {
+	for _, s := range slices.Concat(scripts, later, rarest, newest, fewest, disasters) {
 		names = append(names, s.name)
 	}
 	return append(names, lasting)

@@ -120,6 +120,11 @@ func (s *Sim) doAt(h *host, st Step) {
 		h.upgrade(st.For)
 	case "wipe":
 		h.wipe()
+	case "losetable":
+		h.loseTable()
+	case "giveuptable":
+		h.amnesic = false
+		h.endLoss()
 	case "copy":
 		d := h.disk.copy()
 		h.old = &d

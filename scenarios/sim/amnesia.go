@@ -1,0 +1,44 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// amnesia damages the tables of all nodes, and starts their agents again. No container may end until a person says that the
+// tables will not come back.
+func amnesia(p *Plan, rng *rand.Rand, at time.Duration) {
+	p.noise, p.promises = noise{}, promises{sturdy: true}
+	p.addWrite(at, rng.IntN(p.Nodes), "submit", "web", 1+rng.IntN(p.Nodes))
+	for i := range p.Nodes {
+		p.add(at+5*time.Second, i, "losetable", 0)
+		p.add(at+6*time.Second+time.Duration(rng.Int64N(int64(2*time.Second))), i, "boot", 0)
+		p.add(chaosEnds-time.Second, i, "giveuptable", 0)
+	}
+}
+
+// loseTable ends the agent and empties its table. The node keeps its key and its containers.
+func (h *host) loseTable() {
+	h.kill()
+	h.sim.lostDisk(h, disk{})
+	h.disk, h.old = disk{records: map[string]gossip.Record{}}, nil
+	h.loss, h.amnesic = &core.Loss{At: h.clock()}, true
+}
+
+// endLoss removes the note that the table is lost.
+func (h *host) endLoss() {
+	if h.loss = nil; h.agent != nil {
+		h.agent.core.SetLoss(nil)
+	}
+}
+
+// checkSpared checks that no container ends on a host whose table is lost, when no other host has one to give back.
+func (s *Sim) checkSpared(h *host, c *runtime.Container) {
+	if h.amnesic {
+		s.violate("unspared", "%s has ended %s, although no table knows whether its job was removed", h.name, c.Labels.Task())
+	}
+}
