@@ -78,7 +78,15 @@ func (p *Requests) RemoveVolume(ctx context.Context, name, node string) ([]api.V
 	if removed, err := p.removeTaskVolume(ctx, name, from.ID); len(removed) > 0 || err != nil {
 		return removed, err
 	}
-	recs, err := p.WriteData(ctx, "volume "+name, func(now time.Time) ([]gossip.Record, error) { return p.Core.RemoveVolume(name, from.ID, now) })
+	var recs []gossip.Record // of all tries
+	_, err = p.WriteData(ctx, "volume "+name, func(now time.Time) ([]gossip.Record, error) {
+		next, err := p.Core.RemoveVolume(name, from.ID, now)
+		if len(recs) > 0 && api.CodeOf(err) == api.VolumeNotFound { // the write that got in first says that a node has deleted it
+			return nil, nil
+		}
+		recs = append(recs, next...)
+		return next, err
+	})
 	if err != nil {
 		return nil, err
 	}
