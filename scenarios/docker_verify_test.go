@@ -61,6 +61,7 @@ func TestDockerVerify(t *testing.T) {
 	damage()
 	found := types(0, "volume", "verify", "data")
 	says(t, "the verification", found.Stderr+found.Stdout, "n2: checksums do not match for 2 files", "  short\n", "  zeroed\n", "n2    repaired", "n3    intact")
+	says(t, "the events", typist(c.ctx, t, c.Lab, n2)(0, "events", "--since", "1h").Stdout, "volume.damaged")
 	types(3, "volume", "verify", "data", "--node", n1.Name)
 
 	must(t, c.Terminate(c.ctx, n3))

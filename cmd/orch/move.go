@@ -88,7 +88,7 @@ node where it is.`,
 		},
 	}
 	cmd.Flags().DurationVar(&timeout, "timeout", 10*time.Minute, "stop waiting after that; 0 waits for ever")
-	cmd.Flags().BoolVar(&to.WithoutData, "without-data", false, "if the task's node is lost, start with what NODE has or empty, although there is a copy")
+	cmd.Flags().BoolVar(&to.WithoutData, "without-data", false, "start with what NODE has, or with empty volumes, although there is a copy")
 	cmd.Flags().BoolVarP(&detach, "detach", "d", false, "do not wait until the task runs there")
 	return cmd
 }

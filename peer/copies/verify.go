@@ -30,16 +30,12 @@ func (c *Copies) Verify(ctx context.Context, volume string, progress func(read, 
 		damaged, err = []string{"."}, nil
 	}
 	if len(damaged) > 0 {
-		c.notifyDamage(volume, api.EventVolumeDamaged, "its copy differs from the checksums in %d of its files, such as %.200q: these are fetched again", len(damaged), damaged[0])
+		c.notify(volume, api.EventVolumeDamaged, "its copy differs from the checksums in %d of its files, such as %.200q: these are fetched again", len(damaged), damaged[0])
 	}
 	if lostHistory(root) > lostBefore {
-		c.notifyDamage(volume, api.EventVolumeHistory, "%s", historyDamaged(volume))
+		c.notify(volume, api.EventVolumeHistory, "%s", historyDamaged(volume))
 	}
 	return damaged, err
-}
-
-func (c *Copies) notifyDamage(volume string, t api.EventType, format string, args ...any) {
-	c.cfg.Log.WithField("volume", volume).WithField("event", t).Warnf(format, args...)
 }
 
 // LostHistory returns a sentence if Verify has found damage in the history of the copy of a volume, and otherwise "".
