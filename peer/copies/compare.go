@@ -82,7 +82,7 @@ func manifestOf(a admission) (tree.Manifest, error) {
 		item := tree.Item{Entry: tree.Entry{Mode: e.Mode.Type(), Size: e.Size, Link: e.Link}}
 		switch {
 		case e.Mode.IsRegular():
-			item.Sum = tree.FileSum(e.Size, state.Sums[state.Entries[fmt.Sprint(e.ID)].ID])
+			item.Sum = state.FileSum(fmt.Sprint(e.ID))
 		case e.Mode&fs.ModeSymlink == 0:
 			continue
 		}

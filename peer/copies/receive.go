@@ -147,19 +147,16 @@ func (c *Copies) receive(ctx context.Context, m message, home peer.ID) (all []*s
 	if err := c.admit(ctx, m, home, all); err != nil {
 		return all, has, err
 	}
-	at, err := store.Shown(all)
-	if err != nil {
-		return all, has, err
-	}
-	if !at.IsZero() {
-		has.At = at.UnixNano()
-	}
 	for _, s := range all {
 		if err := has.describe(s, m.Version); err != nil {
 			return all, has, err
 		}
 	}
-	return all, has, nil
+	at, err := store.Shown(all) // only now: a store whose index has turned out to be damaged shows no moment
+	if err == nil && !at.IsZero() {
+		has.At = at.UnixNano()
+	}
+	return all, has, err
 }
 
 // describe adds what a copy has to the reply to the first message, in a form that a home of that version knows.
@@ -212,7 +209,9 @@ func (c *Copies) follow(all []*store.Store, in *gob.Decoder, out *gob.Encoder, s
 			}
 			continue
 		case fault == nil:
+			answer := sayBusy(out) // the history may take long
 			fault = show(m)
+			answer()
 		}
 		r := reply{Clock: c.now().UnixNano()}
 		if fault != nil {

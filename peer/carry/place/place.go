@@ -33,6 +33,9 @@ type Place struct {
 
 // Open opens the place of the volume whose data are in dir. The caller must close it.
 func Open(dir string) (*Place, error) {
+	if err := tree.RecoverSwap(dir); err != nil {
+		return nil, err
+	}
 	root, err := os.OpenRoot(filepath.Dir(dir))
 	if err != nil {
 		return nil, err

@@ -62,7 +62,7 @@ func checksum(ctx context.Context, dir *directory, base string, st status, buf [
 		if err := ctx.Err(); err != nil {
 			return 0, err
 		}
-		at = min(nextData(f, at), st.Size) / block * block // a short last block has a sum also if it is a hole
+		at = min(nextData(f, at), st.Size) / block * block
 		b := buf[:min(piece, st.Size-at)]
 		if _, err := f.ReadAt(b, at); errors.Is(err, io.EOF) {
 			return 0, errMoved
@@ -93,18 +93,21 @@ func FileSum(size int64, blocks []uint64) uint64 {
 	return sum.value()
 }
 
-// fileSum computes a [FileSum]. Whole blocks of zeros do not go into it, so that holes cost nothing.
-type fileSum struct{ hash xxhash.Digest }
+// fileSum computes a [FileSum]. Blocks of zeros do not go into it, so that holes cost nothing.
+type fileSum struct {
+	hash xxhash.Digest
+	size int64
+}
 
 func newFileSum(size int64) *fileSum {
-	var s fileSum
+	s := fileSum{size: size}
 	s.hash.ResetWithSeed(uint64(size))
 	return &s
 }
 
 // add takes the sum of a block. Blocks must come in ascending order.
 func (s *fileSum) add(index int64, sum uint64) {
-	if sum != zeroSum {
+	if short := index == s.size/block; sum != zeroSum && (!short || sum != xxhash.Sum64(zeros[:s.size%block])) {
 		var b [16]byte
 		binary.LittleEndian.PutUint64(b[:], uint64(index))
 		binary.LittleEndian.PutUint64(b[8:], sum)

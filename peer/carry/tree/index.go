@@ -27,9 +27,9 @@ type index struct {
 type node struct {
 	parent *node // nil for the root
 	base   string
-	inode  *inode  // nil once the name has gone
-	next   *node   // another name of the inode
-	below  []*node // of a directory, sorted by base
+	inode  *inode   // nil once the name has gone
+	next   *node    // another name of the inode
+	below  *[]*node // of a directory, sorted by base; nil for other types
 }
 
 // inode is what is known of a file of any type, and of its copy.
@@ -43,7 +43,7 @@ type inode struct {
 	stored   bool  // the store has the file
 	written  bool  // in this round
 
-	size, allocated   int64
+	size              int64
 	modified, changed int64         // mtime and ctime
 	since             time.Duration // when that ctime was first seen, see uptime
 	rare              *rare         // nil if all of it is zero
@@ -52,8 +52,9 @@ type inode struct {
 	sums   sums  // of the copy
 }
 
-// rare has the fields of an Entry that few files need.
+// rare has what few inodes need.
 type rare struct {
+	holes          int64 // bytes of the size that take no room on the disk
 	device         uint64
 	link, extended string
 }
@@ -61,6 +62,16 @@ type rare struct {
 func newIndex() index {
 	files := map[uint64]*inode{}
 	return index{files: files, inodes: map[fs.FileMode]map[uint64]*inode{0: files}}
+}
+
+func newInode(id uint64) *inode { return &inode{id: id, sums: noSums} }
+
+// room returns how many bytes of a file are on the disk.
+func (f *inode) room() int64 {
+	if f.rare == nil {
+		return f.size
+	}
+	return f.size - f.rare.holes
 }
 
 func (f *inode) entry() Entry {
@@ -87,15 +98,23 @@ func (n *node) path() string {
 	return path.Join(n.parent.path(), n.base)
 }
 
+// children returns the names in a directory, sorted.
+func (n *node) children() []*node {
+	if n.below == nil {
+		return nil
+	}
+	return *n.below
+}
+
 // find returns where a base name is in a directory, or would be.
 func (n *node) find(base string) (int, bool) {
-	return slices.BinarySearchFunc(n.below, base, func(n *node, base string) int { return strings.Compare(n.base, base) })
+	return slices.BinarySearchFunc(n.children(), base, func(n *node, base string) int { return strings.Compare(n.base, base) })
 }
 
 // each calls do with n, which has that name, and with all below it.
 func (n *node) each(name string, do func(name string, f *inode)) {
 	do(name, n.inode)
-	for _, child := range n.below {
+	for _, child := range n.children() {
 		child.each(path.Join(name, child.base), do)
 	}
 }
@@ -105,7 +124,7 @@ func (x *index) lookup(name string) *inode {
 	n := x.top
 	for base := range strings.SplitSeq(name, "/") {
 		if i, ok := n.find(base); ok {
-			n = n.below[i]
+			n = n.children()[i]
 		} else if base != "." {
 			return nil
 		}
@@ -120,14 +139,15 @@ func (x *index) touch(n *node) {
 	}
 }
 
-// set gives an inode an Entry.
-func (x *index) set(f *inode, e Entry) {
-	if f.names != nil && f.entry() == e {
-		return
-	}
+// set gives an inode an Entry, and the room that it takes.
+func (x *index) set(f *inode, e Entry, room int64) {
+	same := f.entry() == e
 	f.mode, f.uid, f.gid, f.size, f.modified, f.rare = e.Mode, e.UID, e.GID, e.Size, e.Modified, nil
-	if r := (rare{e.Device, e.Link, e.Extended}); r != (rare{}) {
+	if r := (rare{e.Size - room, e.Device, e.Link, e.Extended}); r != (rare{}) {
 		f.rare = new(r)
+	}
+	if same {
+		return
 	}
 	for n := f.names; n != nil; n = n.next {
 		x.touch(n)
@@ -143,6 +163,9 @@ func (x *index) link(parent *node, base string, f *inode) *node {
 		}
 		x.inodes[f.mode.Type()][f.id] = f
 	}
+	if f.mode.IsDir() {
+		n.below = new([]*node)
+	}
 	x.count++
 	x.touch(n)
 	return n
@@ -153,7 +176,7 @@ func (x *index) unlink(n *node) {
 	if n == nil {
 		return
 	}
-	for _, child := range n.below {
+	for _, child := range n.children() {
 		x.unlink(child)
 	}
 	f := n.inode

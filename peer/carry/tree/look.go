@@ -43,7 +43,7 @@ func (l looker) visit(dir *directory, parent *node, base string, old *node, deep
 	if st.mount && old != nil && old.inode.id == 0 {
 		f = old.inode
 	} else if f == nil {
-		f = &inode{id: st.id}
+		f = newInode(st.id)
 	}
 	if err := l.refresh(dir, base, f, st); err != nil {
 		return old, err
@@ -66,7 +66,6 @@ func (l looker) visit(dir *directory, parent *node, base string, old *node, deep
 
 // refresh has an inode show a status.
 func (l looker) refresh(dir *directory, base string, f *inode, st status) error {
-	f.allocated = min(st.allocated, st.Size)
 	same := f.since != 0 && f.shows(st) // a write sets the ctime when it begins, so a file can grow after that
 	if same && !f.racy {
 		return nil
@@ -76,7 +75,7 @@ func (l looker) refresh(dir *directory, base string, f *inode, st status) error 
 	if err != nil {
 		return err
 	}
-	l.set(f, e)
+	l.set(f, e, min(st.allocated, st.Size))
 	if f.racy = racy; !same {
 		f.changed, f.since, f.trust = st.changed, uptime(), unread
 	}
@@ -89,8 +88,8 @@ func (l looker) list(dir *directory, n *node) error {
 	if err != nil {
 		return err
 	}
-	before, now := n.below, make([]*node, 0, len(names))
-	defer func() { n.below = append(now, before...) }()
+	before, now := *n.below, make([]*node, 0, len(names))
+	defer func() { *n.below = append(now, before...) }()
 	for _, base := range slices.Compact(names) { // one that is renamed meanwhile can come twice
 		var old *node
 		for ; len(before) > 0 && before[0].base < base; before = before[1:] {
@@ -190,9 +189,10 @@ func (l looker) recheck(top *directory, parent *node, names map[string]bool) err
 	defer dir.close()
 	for base, deep := range names {
 		var old *node
+		below := *parent.below
 		i, had := parent.find(base)
 		if had {
-			old = parent.below[i]
+			old = below[i]
 		}
 		now, err := l.visit(dir, parent, base, old, deep)
 		if err != nil && !dir.has(base) {
@@ -201,11 +201,11 @@ func (l looker) recheck(top *directory, parent *node, names map[string]bool) err
 		}
 		switch {
 		case now != nil && had:
-			parent.below[i] = now
+			below[i] = now
 		case now != nil:
-			parent.below = slices.Insert(parent.below, i, now)
+			*parent.below = slices.Insert(below, i, now)
 		case had:
-			parent.below = slices.Delete(parent.below, i, i+1)
+			*parent.below = slices.Delete(below, i, i+1)
 		}
 		if err != nil {
 			return err

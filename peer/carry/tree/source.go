@@ -117,7 +117,7 @@ func (s *Source) stale(in *reader, thorough, blind bool) (stale []*inode) {
 	in.round.Had = s.had
 	for _, f := range s.files {
 		in.round.Size += f.size
-		in.round.Room += f.allocated
+		in.round.Room += f.room()
 		if blind || f.trust == unread || f.trust == unsettled && (thorough || !in.still && f.isQuiet(in.horizon)) {
 			f.trust, stale = unread, append(stale, f)
 		}
@@ -150,7 +150,7 @@ func (s *Source) inherit(f *inode, old Entry) {
 		return
 	}
 	f.copied, f.sums = old.Size, sums
-	s.had += min(old.Size, f.allocated) // not only its data: the zeros that the tree has on its disk are not sent
+	s.had += min(old.Size, f.room()) // not only its data: the zeros that the tree has on its disk are not sent
 }
 
 // Len returns how many names the tree had in the last round.

@@ -29,12 +29,13 @@ func LookSparse(root *os.Root) (State, error) {
 	}
 	out := State{Entries: s.Names(), Sums: make(map[uint64][]uint64, len(s.files)), Sparse: map[uint64]map[int64][]uint64{}}
 	for id, f := range s.files {
-		if chunks := (f.size + chunk - 1) / chunk; chunks <= int64(len(f.sums.rest))+1 {
+		chunks := f.sums.chunks()
+		if f.size <= int64(len(chunks))*chunk {
 			out.Sums[id] = f.sums.dense(f.size)
 			continue
 		}
 		out.Sparse[id] = map[int64][]uint64{}
-		for _, n := range f.sums.chunks() {
+		for _, n := range chunks {
 			out.Sparse[id][n] = f.sums.of(n)
 		}
 	}
@@ -58,8 +59,24 @@ func (s State) Dense() State {
 	return out
 }
 
+// FileSum returns the [FileSum] of the file with that name in Entries, or 0 if there is none.
+func (s State) FileSum(name string) uint64 {
+	e := s.Entries[name]
+	if e.ID == 0 {
+		return 0
+	}
+	sum, blocks := newFileSum(e.Size), s.sumsOf(e)
+	for _, n := range blocks.chunks() {
+		for i, one := range blocks.of(n) {
+			sum.add(n*perChunk+int64(i), one)
+		}
+	}
+	return sum.value()
+}
+
 // sumsOf returns the sums of a file, which share memory with the state.
-func (s State) sumsOf(e Entry) (out sums) {
+func (s State) sumsOf(e Entry) sums {
+	out := noSums
 	if sparse, ok := s.Sparse[e.ID]; ok {
 		for n, listed := range sparse {
 			if n >= 0 && n <= e.Size/chunk {

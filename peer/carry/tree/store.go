@@ -1,14 +1,9 @@
 package tree
 
 import (
-	"encoding/binary"
-	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"strconv"
-
-	"github.com/cespare/xxhash/v2"
 )
 
 // store is what a [Source] knows of a copy that is a store, beside the inodes.
@@ -83,21 +78,6 @@ func (s *Source) fillStore(in *reader, stale []*inode) error {
 	return in.read(stale)
 }
 
-// Digest returns a sum of all that the tree had in the last round. It stays the same on one file system.
-func (s *Source) Digest() uint64 {
-	sum, names := xxhash.New(), s.Names()
-	var b [8]byte
-	for _, name := range slices.Sorted(maps.Keys(names)) {
-		e := names[name]
-		fmt.Fprintf(sum, "%q %+v\n", name, e)
-		for i := range blocksIn(e.Size) {
-			binary.LittleEndian.PutUint64(b[:], s.files[e.ID].sums.at(i))
-			_, _ = sum.Write(b[:])
-		}
-	}
-	return sum.Sum64()
-}
-
 // Join makes s the source of the stores that o had, too. Both have just had a round of the same tree, without an error. Afterwards,
 // o is of no use. The steps that make the stores alike go to own, for those that s had, and to others. Where contents differ, the next
 // round sends them to all.
@@ -112,7 +92,7 @@ func (s *Source) Join(o *Source, own, others func(Step) error) error {
 	for id, f := range s.files {
 		there := o.files[id]
 		if there == nil {
-			there = &inode{}
+			there = newInode(id)
 			if err := others(Step{Do: Make, Name: storeName(id)}); err != nil {
 				return err
 			}

@@ -27,33 +27,62 @@ func blocksIn(size int64) int64 { return (size + block - 1) / block }
 
 // sums has the sums of the blocks of a file, by chunk. Blocks that it does not list have zeros, so that holes take no memory.
 type sums struct {
+	only [1]uint64 // the first block, while no other is listed: a large tree has many small files
+	many *chunked  // nil until then
+}
+
+// chunked has the sums that are listed for each chunk.
+type chunked struct {
 	first []uint64           // most files have no other chunk
 	rest  map[int64][]uint64 // by the number of the chunk
 }
 
+// noSums are those of a file of zeros, or of an empty one.
+var noSums = sums{only: [1]uint64{zeroSum}}
+
 // of returns the sums that are listed for a chunk.
 func (s *sums) of(n int64) []uint64 {
-	if n == 0 {
-		return s.first
-	}
-	return s.rest[n]
-}
-
-func (s *sums) put(n int64, listed []uint64) {
 	switch {
+	case s.many == nil && n == 0:
+		return s.only[:]
+	case s.many == nil:
+		return nil
 	case n == 0:
-		s.first = listed
+		return s.many.first
+	}
+	return s.many.rest[n]
+}
+
+// put replaces the sums that are listed for a chunk.
+func (s *sums) put(n int64, listed []uint64) {
+	if s.many == nil && n == 0 && len(listed) <= 1 {
+		only := noSums.only
+		copy(only[:], listed)
+		s.only = only
+		return
+	}
+	if s.many == nil {
+		s.many = &chunked{first: []uint64{s.only[0]}}
+	}
+	switch m := s.many; {
+	case n == 0:
+		m.first = listed
 	case len(listed) == 0:
-		delete(s.rest, n)
-	case s.rest == nil:
-		s.rest = map[int64][]uint64{n: listed}
+		delete(m.rest, n)
+	case m.rest == nil:
+		m.rest = map[int64][]uint64{n: listed}
 	default:
-		s.rest[n] = listed
+		m.rest[n] = listed
 	}
 }
 
-// chunks returns the numbers of the chunks for which sums may be listed, in no order.
-func (s *sums) chunks() []int64 { return append(slices.Collect(maps.Keys(s.rest)), 0) }
+// chunks returns the numbers of the chunks for which sums may be listed, in ascending order.
+func (s *sums) chunks() []int64 {
+	if s.many == nil {
+		return []int64{0}
+	}
+	return append([]int64{0}, slices.Sorted(maps.Keys(s.many.rest))...)
+}
 
 // list sees to it that all blocks of a chunk are listed, in a file of that size, and returns their sums for the caller to change.
 func (s *sums) list(n, size int64) []uint64 {

@@ -34,7 +34,11 @@ func Swap(root *os.Root, a, b string) error {
 	}
 	swapping.Lock()
 	defer swapping.Unlock()
-	a, b = filepath.Join(root.Name(), a), filepath.Join(root.Name(), b)
+	top, err := filepath.EvalSymlinks(root.Name())
+	if err != nil {
+		return err
+	}
+	a, b = filepath.Join(top, a), filepath.Join(top, b)
 	if err := errors.Join(recoverSwap(a), recoverSwap(b)); err != nil {
 		return err
 	}
@@ -86,9 +90,19 @@ func syncAbove(name string) error {
 }
 
 // RecoverSwap completes or undoes a [Swap] of the directory at this path that a crash has ended, so that both names exist again.
-// It has to be called before a directory that may have been swapped is used, or taken for lost. It deletes no data, and costs one
-// system call if there was no such crash.
+// It has to be called before a directory that may have been swapped is used, or taken for lost. It deletes no data, and costs two
+// system calls if there was no such crash.
 func RecoverSwap(dir string) error {
+	for range 8 { // filepath.EvalSymlinks fails for a link that leads to the missing name
+		to, err := os.Readlink(dir)
+		if err != nil {
+			break
+		}
+		if !filepath.IsAbs(to) {
+			to = filepath.Dir(dir) + "/" + to
+		}
+		dir = filepath.Clean(to)
+	}
 	if _, err := os.Lstat(beside(dir, swapNote)); err != nil {
 		return nil //nolint:nilerr // whoever uses the directory is told why it cannot be looked at
 	}
@@ -105,7 +119,11 @@ func recoverSwap(dir string) error {
 	if err != nil {
 		return err
 	}
-	other := filepath.Join(filepath.Dir(dir), to)
+	above, err := filepath.EvalSymlinks(filepath.Dir(dir)) // the note may lead upwards
+	if err != nil {
+		return err
+	}
+	other := filepath.Join(above, to)
 	if err := errors.Join(placeSpare(dir, other), placeSpare(other, dir)); err != nil {
 		return err
 	}

@@ -1,0 +1,25 @@
+package place
+
+import (
+	"context"
+	"errors"
+
+	"github.com/exitae337/orchestergo/peer/carry/tree"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// Recovering is an engine that does not take the directory of a volume for lost if a crash in [Place.Swap] has left it under
+// another name. That can happen on a file system that cannot exchange two names at once.
+type Recovering struct{ runtime.FilesDriver }
+
+// VolumeFiles is that of runtime.FilesDriver.
+func (r Recovering) VolumeFiles(ctx context.Context, name string) (runtime.VolumeFiles, error) {
+	files, err := r.FilesDriver.VolumeFiles(ctx, name)
+	if !errors.Is(err, runtime.ErrNoDirectory) || files.Stands() == "" {
+		return files, err
+	}
+	if err := tree.RecoverSwap(files.Stands()); err != nil {
+		return files, err
+	}
+	return r.FilesDriver.VolumeFiles(ctx, name)
+}
