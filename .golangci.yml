@@ -30,6 +30,8 @@ linters:
           msg: wait for what you wait for (a channel, a deadline loop), or use testing/synctest
         - pattern: ^time\.(Now|Since|Until|After|AfterFunc|NewTimer|NewTicker)$
           msg: in peer/core the time is an argument
+        - pattern: ^os\.(Root\.)?Remove(All)?$
+          msg: package erase deletes what belongs to volumes, and wants a reason
       analyze-types: true
     godot:
       scope: toplevel
@@ -93,6 +95,12 @@ linters:
         linters: [bodyclose, errcheck, errorlint, forbidigo, misspell, revive]
       - path-except: ^peer/core/
         text: in peer/core the time is an argument
+        linters: [forbidigo]
+      - path-except: ^peer/(carry|copies)/
+        text: package erase deletes
+        linters: [forbidigo]
+      - path: ^peer/carry/(erase|carrytest|treetest)/
+        text: package erase deletes
         linters: [forbidigo]
 formatters:
   enable:

@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/carry"
 	"github.com/exitae337/orchestergo/peer/carry/carrytest"
 	"github.com/exitae337/orchestergo/peer/carry/place"
+	"github.com/exitae337/orchestergo/peer/carry/treetest"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
@@ -55,7 +56,7 @@ func (n *node) write(t *testing.T, name, content string) {
 func (n *node) read(t *testing.T) string {
 	t.Helper()
 	for {
-		out, err := n.readOnce()
+		out, err := n.readOnce("db")
 		if !errors.Is(err, fs.ErrNotExist) { // another copy has just taken its place
 			testkit.Must(t, err)
 			return out
@@ -63,8 +64,8 @@ func (n *node) read(t *testing.T) string {
 	}
 }
 
-func (n *node) readOnce() (string, error) {
-	root, err := os.OpenRoot(n.At("db")) // a container keeps the directory in the same way
+func (n *node) readOnce(volume string) (string, error) {
+	root, err := os.OpenRoot(n.At(volume)) // a container keeps the directory in the same way
 	if err != nil {
 		return "", err
 	}
@@ -142,6 +143,48 @@ func TestOthersData(t *testing.T) {
 	check(true) // nobody can say what is in it
 	if _, err := b.Check(t.Context(), []string{"other"}); !errors.Is(err, rootless) {
 		t.Errorf("a node that cannot read volumes says %v", err)
+	}
+}
+
+// A task that comes back brings other data than it has left, for instance since it has started without them meanwhile.
+func TestWhatWasLeftIsSetAside(t *testing.T) {
+	a, b := newPair(t)
+	a.write(t, "rows", "real")
+	_, err := a.bring(t.Context(), b, func() {})
+	testkit.Must(t, err)
+	b.write(t, "more", "added")
+	_, err = b.bring(t.Context(), a, func() {})
+	testkit.Must(t, err)
+	if lost, _ := a.LostVolumes(t.Context(), []string{"db.aside1"}); len(lost) == 0 {
+		t.Error("a volume was set aside of which everything has come back")
+	}
+	for _, name := range []string{"rows", "more"} {
+		testkit.Must(t, os.Remove(filepath.Join(a.At("db"), name)))
+	}
+	a.write(t, "rows", "new")
+	_, err = a.bring(t.Context(), b, func() {})
+	testkit.Must(t, err)
+	if kept, err := b.readOnce("db.aside1"); kept != "more=added rows=real" || b.read(t) != "rows=new" {
+		t.Errorf("the volume has %q, and %q was set aside (%v); want the new data, and all earlier ones", b.read(t), kept, err)
+	}
+}
+
+func TestNothingCrossesAMount(t *testing.T) {
+	a, b := newPair(t)
+	archive, disk := filepath.Join(a.At("db"), "archive"), t.TempDir()
+	testkit.Must(t, errors.Join(os.Mkdir(archive, 0o755), os.WriteFile(filepath.Join(disk, "old"), []byte("old"), 0o600)))
+	treetest.Bind(t, disk, archive)
+	a.write(t, "rows", "1")
+	_, err := a.bring(t.Context(), b, func() {})
+	testkit.Must(t, err)
+	if _, err := os.Stat(filepath.Join(b.At("db"), "archive/old")); err == nil {
+		t.Error("a file beyond a mount was moved")
+	}
+	if _, err = b.bring(t.Context(), a, func() {}); err == nil || !strings.Contains(err.Error(), archive) {
+		t.Errorf("the way back ends with %v, want an error that names the mount", err)
+	}
+	if got, _ := os.ReadFile(filepath.Join(archive, "old")); string(got) != "old" {
+		t.Errorf("the file beyond the mount has %q", got)
 	}
 }
 

@@ -2,6 +2,7 @@ package carry
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -27,7 +28,11 @@ func (c *Carry) note(name string, made int64) error {
 }
 
 func (c *Carry) forget(name string) {
-	if err := erase.Do(erase.Scratch, name, func() error { return os.Remove(filepath.Join(c.cfg.Dir, name)) }); err != nil && !isGone(err) {
+	notes, err := os.OpenRoot(c.cfg.Dir)
+	if err == nil {
+		err = errors.Join(erase.File(erase.Scratch, notes, name), notes.Close())
+	}
+	if err != nil && !isGone(err) {
 		c.cfg.Log.WithError(err).WithField("volume", name).Warn("the note about the copy of a volume cannot be removed")
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/carry/carrytest"
+	"github.com/exitae337/orchestergo/peer/carry/erase"
 	"github.com/exitae337/orchestergo/peer/carry/place"
 	"github.com/exitae337/orchestergo/peer/copies"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
@@ -189,7 +190,7 @@ func TestCopies(t *testing.T) {
 	if !home.moment(t).Equal(back.At) {
 		t.Errorf("the earlier home has a copy of %v, want %v", home.moment(t), back.At)
 	}
-	testkit.Must(t, home.Delete(t.Context(), "db", 1, true))
+	testkit.Must(t, home.Delete(t.Context(), "db", 1, erase.Named))
 	if !home.moment(t).IsZero() {
 		t.Error("there is still a copy after Delete")
 	}

@@ -263,13 +263,10 @@ func (c *Copies) Inspect(ctx context.Context, volumes []string) (lost []string, 
 const mostMounts = 8
 
 // Delete deletes a volume with its copy and history, if the engine has noted life with it. A directory that the volume stands for
-// stays. Named says that a person has asked for it. If not, only what never was whole is deleted, and the rest is set aside.
-func (c *Copies) Delete(ctx context.Context, volume string, life int64, named bool) error {
+// stays. Unless a person has named it, only what never was whole is deleted, and the rest is set aside.
+func (c *Copies) Delete(ctx context.Context, volume string, life int64, why erase.Reason) error {
 	remove := func() error { return c.cfg.Engine.RemoveVolume(ctx, volume, life) }
-	why := erase.Unfinished
-	if named {
-		why = erase.Named
-	}
+	named := why == erase.Named
 	files, err := c.cfg.Engine.VolumeFiles(ctx, volume)
 	if err != nil || life == 0 || files.Made != life && (files.Made != 0 || !named) { // this node has put nothing there
 		return errors.Join(ctx.Err(), erase.Do(why, volume, remove))

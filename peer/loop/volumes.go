@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/carry/erase"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/peer/talk"
@@ -50,10 +51,14 @@ func (p *Loop) doVolume(ctx context.Context, e core.Effect) (err error) {
 	case core.DeleteVolume:
 		asking, cancel := context.WithTimeout(ctx, state.EngineWait) // the engine goes on with a large one
 		defer cancel()
-		if p.copies == nil {
-			return d.RemoveVolume(asking, e.Name, e.Life)
+		why := erase.Named
+		if e.Unfinished {
+			why = erase.Unfinished
 		}
-		err = p.copies.Delete(asking, e.Name, e.Life, !e.Unfinished)
+		if p.copies == nil { // the driver does not show the files
+			return erase.Do(why, e.Name, func() error { return d.RemoveVolume(asking, e.Name, e.Life) })
+		}
+		err = p.copies.Delete(asking, e.Name, e.Life, why)
 	}
 	return err
 }
