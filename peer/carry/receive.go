@@ -46,9 +46,12 @@ func (c *Carry) serve(ctx context.Context, s *p2p.Stream) error {
 		return out.Encode(reply{Foreign: true})
 	}
 	defer r.close()
-	has, err := r.target.State()
+	has, err := r.target.SparseState()
 	if err != nil {
 		return out.Encode(reply{Error: err.Error()})
+	}
+	if !first.Sparse {
+		has = has.Dense()
 	}
 	if err := out.Encode(reply{Made: r.files.Made, Free: tree.Free(r.place.Root), Has: has}); err != nil {
 		return err

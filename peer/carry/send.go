@@ -75,7 +75,7 @@ func (s *Sending) begin(ctx context.Context, via *links.Links, to peer.ID, v Vol
 	if err != nil {
 		return err
 	}
-	has, err := s.ask(ctx, message{Volume: v.Name, Life: v.Life, Dir: here.Stands(), Jobs: v.Jobs, Timeline: past})
+	has, err := s.ask(ctx, message{Volume: v.Name, Life: v.Life, Dir: here.Stands(), Jobs: v.Jobs, Timeline: past, Sparse: true})
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package warden
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -10,10 +11,10 @@ import (
 	"time"
 )
 
-// errConflict is the answer of an engine about a container that does not run, or that somebody has paused.
+// errConflict is the answer of an engine about a container that does not run, or that somebody has paused or resumed.
 var errConflict = errors.New("its engine answers that it does not run")
 
-// post asks the engine of a container to do something with it. It is no error if the container has ended, or is paused already.
+// post asks the engine of a container to do something with it. It is no error if the container has ended, or is paused or resumed already.
 func (c Container) post(verb string) error {
 	if err := c.ask(verb); !errors.Is(err, errConflict) {
 		return err
@@ -42,6 +43,9 @@ func (c Container) ask(verb string) error {
 		return errConflict
 	case r.StatusCode >= http.StatusBadRequest && r.StatusCode != http.StatusNotFound:
 		text, _ := io.ReadAll(io.LimitReader(r.Body, 500))
+		if bytes.Contains(text, []byte("is not paused")) { // Docker takes that for an error of its own
+			return errConflict
+		}
 		return fmt.Errorf("its engine answers %s: %s", r.Status, text)
 	}
 	return nil
