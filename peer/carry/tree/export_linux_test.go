@@ -7,8 +7,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// SwapSteps are those of a swap by renames.
-var SwapSteps = swapSteps
+// A swap on a file system that cannot exchange names, and its steps.
+var (
+	SwapByRenames = swapByRenames
+	SwapSteps     = swapSteps
+)
 
 // Pass moves both clocks ahead until the test ends. No round may be going on.
 func Pass(t testing.TB, d time.Duration) {

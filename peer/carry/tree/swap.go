@@ -32,6 +32,10 @@ func Swap(root *os.Root, a, b string) error {
 	if !errors.Is(err, syscall.EINVAL) && !errors.Is(err, errors.ErrUnsupported) {
 		return err
 	}
+	return swapByRenames(root, a, b)
+}
+
+func swapByRenames(root *os.Root, a, b string) error {
 	swapping.Lock()
 	defer swapping.Unlock()
 	top, err := filepath.EvalSymlinks(root.Name())
@@ -134,11 +138,11 @@ func recoverSwap(dir string) error {
 // directory there meanwhile.
 func placeSpare(a, b string) error {
 	spare := beside(b, swapSpare)
-	if _, err := os.Lstat(spare); errors.Is(err, fs.ErrNotExist) {
+	if !exists(spare) {
 		return nil
 	}
 	names := []string{b, a}
-	if _, err := os.Lstat(a); err != nil {
+	if exists(b) && !exists(a) {
 		names = []string{a, b}
 	}
 	if renameDir(spare, names[0]) == nil {
@@ -148,6 +152,11 @@ func placeSpare(a, b string) error {
 		return fmt.Errorf("a crash has left the earlier data of %s in %s: move them to where you want them: %w", b, spare, err)
 	}
 	return nil
+}
+
+func exists(name string) bool {
+	_, err := os.Lstat(name)
+	return !errors.Is(err, fs.ErrNotExist)
 }
 
 func dropNote(dir string) error {

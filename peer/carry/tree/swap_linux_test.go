@@ -1,14 +1,31 @@
 package tree_test
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/exitae337/orchestergo/peer/carry/tree"
 	"github.com/exitae337/orchestergo/peer/carry/treetest"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
+
+func TestSwapByRenames(t *testing.T) {
+	top := t.TempDir()
+	for _, dir := range []string{"data", "part/tree"} {
+		testkit.Must(t, os.MkdirAll(filepath.Join(top, dir), 0o755))
+	}
+	testkit.Write(t, filepath.Join(top, "part/tree/file"), "content")
+	want := []string{".", "data", "data/file", "part", "part/tree"}
+	for other, ok := range []bool{true, false} { // a swap that fails leaves all as it was
+		err := tree.SwapByRenames(openRoot(t, top), []string{"part/tree", "part/missing"}[other], "data")
+		if got := slices.Sorted(maps.Keys(treetest.Describe(t, top))); !slices.Equal(got, want) || (err == nil) != ok {
+			t.Errorf("got %q, %v, want %q, and success: %t", got, err, want, ok)
+		}
+	}
+}
 
 // A swap by renames ends after each of its steps. Then either directory is recovered, perhaps after an engine has made the
 // missing one anew.
