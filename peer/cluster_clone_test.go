@@ -94,25 +94,33 @@ func TestClusterClone(t *testing.T) {
 	})
 }
 
-// A clone boots while the agent of its original restarts. It sees that it is on other hardware, and waits for that agent.
+// A clone boots while the agent of its original restarts. It sees that it is on other hardware, and waits for that agent. So does
+// a backup of a release that has not noted the hardware.
 func TestClusterCloneWhileOriginalRestarts(t *testing.T) {
-	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
-		all, original := c.nodes, c.nodes[2]
-		original.onHardware(1)
-		c.restart(original)
-		c.settle(time.Minute, all...)
-		c.run(time.Minute, service("web", 6))
-		clone, begun := c.copyOf(original), c.now()
-		clone.onHardware(2)
-		original.stop()
-		clone.start(false)
-		c.pass(50 * time.Second)
-		c.refused(api.NotReady, "whether the node still lives at "+original.address())(nil, clone.agent.Ready(t.Context()))
-		original.start(false)
-		c.within(20*time.Second, "the original goes on", allOf(ready(all), standsBack(clone, original)))
-		c.pass(time.Minute)
-		c.wantStarts(begun, 0, "since the clone has booted")
-	})
+	for _, noted := range []bool{true, false} {
+		t.Run(fmt.Sprint("hardware noted: ", noted), func(t *testing.T) {
+			inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
+				all, original := c.nodes, c.nodes[2]
+				original.onHardware(1)
+				c.restart(original)
+				c.settle(time.Minute, all...)
+				c.run(time.Minute, service("web", 6))
+				clone, begun := c.copyOf(original), c.now()
+				clone.onHardware(2)
+				if !noted {
+					testkit.Must(t, os.Remove(filepath.Join(clone.path, "hardware")))
+				}
+				original.stop()
+				clone.start(false)
+				c.pass(50 * time.Second)
+				c.refused(api.NotReady, "whether the node still lives at "+original.address())(nil, clone.agent.Ready(t.Context()))
+				original.start(false)
+				c.within(20*time.Second, "the original goes on", allOf(ready(all), standsBack(clone, original)))
+				c.pass(time.Minute)
+				c.wantStarts(begun, 0, "since the clone has booted")
+			})
+		})
+	}
 }
 
 // A backup is tried out in a network of its own, which is later connected. The original goes on, whichever agent is older.

@@ -17,10 +17,15 @@ import (
 
 // damages are things that happen to the file of a table. Each returns what is left of it, or nil.
 var damages = map[string]func([]byte) []byte{
-	"its head is zeroed": func(b []byte) []byte { return append(make([]byte, 2*os.Getpagesize()), b[2*os.Getpagesize():]...) },
+	"it is zeroed":       func(b []byte) []byte { return make([]byte, len(b)) },
 	"it is empty":        func([]byte) []byte { return []byte{} },
 	"it is gone":         func([]byte) []byte { return nil },
 	"jobs have bad bits": func(b []byte) []byte { return bytes.ReplaceAll(b, []byte(`"j/`), []byte(`"J/`)) },
+}
+
+// zeroHead zeroes the pages without which the file cannot be opened.
+func zeroHead(b []byte) []byte {
+	return append(make([]byte, 2*os.Getpagesize()), b[2*os.Getpagesize():]...)
 }
 
 // damage stops the agent of n, and changes its table. It returns what the file has afterwards.
@@ -108,7 +113,7 @@ func TestClusterTableFromBackup(t *testing.T) {
 		backup := n.copyDisk()
 		c.run(time.Minute, service("later", 1))
 		begun := c.now()
-		want := n.damage(damages["its head is zeroed"])
+		want := n.damage(damages["it is zeroed"])
 		n.start(false)
 		kept, err := filepath.Glob(filepath.Join(n.path, "table.db.damaged-*"))
 		if err != nil || len(kept) != 1 || testkit.Read(t, kept[0]) != string(want) {
@@ -130,7 +135,7 @@ func TestClusterTableComesBack(t *testing.T) {
 		hurt, whole := c.nodes[0], c.nodes[1]
 		c.run(time.Minute, service("web", 2))
 		whole.stop()
-		hurt.damage(damages["its head is zeroed"])
+		hurt.damage(zeroHead)
 		hurt.start(false)
 		c.pass(time.Minute)
 		c.refused(api.NotReady, "delete "+hurt.path+"/peers.json")(nil, hurt.agent.Ready(t.Context()))
@@ -149,5 +154,22 @@ func TestClusterTableComesBack(t *testing.T) {
 		whole.start(false)
 		c.within(time.Minute, "the table is back", allOf(ready(c.nodes), alarmed(c.nodes, hurt, "table_lost", "")))
 		c.settle(2*time.Minute, c.nodes...)
+	})
+}
+
+// A lone node whose table cannot be opened takes the records out of it. Its jobs are back, with the containers that they had.
+func TestClusterTableSalvaged(t *testing.T) {
+	inCluster(t, 1, eightCPUs, func(t *testing.T, c *cluster) {
+		n := c.nodes[0]
+		c.run(time.Minute, service("web", 2))
+		c.run(time.Minute, service("gone", 1))
+		c.remove(n, "gone")
+		c.settle(time.Minute, n)
+		begun := c.now()
+		n.damage(zeroHead)
+		n.start(false)
+		c.pass(2 * time.Minute)
+		c.holds("the job is back, and the node says that others may not be", allOf(c.settled, alarmed(c.nodes, n, "table_lost", "may be missing")))
+		c.wantStarts(begun, 0, "since the damage")
 	})
 }

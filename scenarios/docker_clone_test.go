@@ -84,7 +84,7 @@ func (m *machine) hasStarted(ctx context.Context, times int) {
 
 const runningDB = "docker ps --filter label=orch.job=db --format '{{.State}}'"
 
-// TestDockerLoneTableDamaged zeroes the head of the table of a lone machine, and follows the advice.
+// TestDockerLoneTableDamaged zeroes the head of the table of a lone machine, and later all of it. It follows the advice each time.
 func TestDockerLoneTableDamaged(t *testing.T) {
 	t.Parallel()
 	ctx := deadline(t, 3*patience)
@@ -92,15 +92,24 @@ func TestDockerLoneTableDamaged(t *testing.T) {
 	m.agent(ctx, "orch start")
 	m.must(fmt.Sprintf(dbLine, ""))
 	m.must("orch run --name old --pull never tiny:1 sleep")
+	m.must("orch secret create password -", "hunter2")
 	m.stopAgent()
 	m.must("dd if=/dev/zero of=/var/lib/orch/table.db bs=8k count=1 conv=notrunc && cp /var/lib/orch/table.db /var/lib/damaged")
+	m.agent(ctx, "orch start")
+	m.warns(ctx, "orch ps", "Then delete /var/lib/orch/table.lost")
+	m.hasStarted(ctx, 1)
+	m.prints(ctx, "orch secret ls", 1, "password")
+	m.must("rm /var/lib/orch/table.lost && orch check")
+	m.stopAgent()
+
+	m.must("dd if=/dev/zero of=/var/lib/orch/table.db bs=1M count=1 conv=notrunc")
 	for range 2 {
 		m.agent(ctx, "orch start")
 		for _, line := range []string{"orch ps", "orch jobs", "orch nodes", "orch volume ls", "orch check --wait 1s"} {
 			m.warns(ctx, line, "Then delete /var/lib/orch/table.lost")
 		}
 		m.prints(ctx, runningDB, 1, "running")
-		m.must("cmp /var/lib/damaged /var/lib/orch/table.db.damaged-*")
+		m.must("cmp /var/lib/damaged $(ls /var/lib/orch/table.db.damaged-* | head -n 1)")
 		m.stopAgent()
 	}
 	m.agent(ctx, "orch start")

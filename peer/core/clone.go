@@ -33,7 +33,7 @@ type Origin struct {
 	Dir      string // the data directory
 	Clone    bool   // an earlier run has met the original
 	Original string // the address of the original, if Clone is set
-	Foreign  bool   // the node has last acted on other hardware
+	Foreign  bool   // the node has last acted on other hardware, or may have
 }
 
 // standing is how this agent stands to other agents with its key.

@@ -91,8 +91,8 @@ const (
 // What a person has to decide about a node whose table is damaged or lost. Some have the data directory as a fact.
 const (
 	tableLost Code = "the table of node %s %s, and no other member has given it back: jobs and secrets may be missing. Its containers and volumes stay as they are. " +
-		"If you have a backup of %s/table.db, stop the agent, put it back, and start the agent. If not, create the secrets and jobs again under their names: " +
-		"they replace their containers, and find their volumes. Then delete %[3]s/table.lost, and the containers of jobs that are still unknown are removed"
+		"If you have a backup of %s/table.db, stop the agent, put it back, and start the agent. If not, create the secrets and jobs that are missing again under their names: " +
+		"they replace their containers, and find their named volumes. Then delete %[3]s/table.lost, and the containers of jobs that are still unknown are removed"
 	tableDamaged   Code = "was damaged (the file is kept as %s)"
 	tableMissing   Code = "was missing"
 	otherTableLost Code = "the table of node %s was damaged or lost, and no other member has given it back. Its containers and volumes stay as they are; orch nodes on that machine says how to go on"
@@ -103,7 +103,7 @@ const (
 // What is said of two agents with one key.
 const (
 	checksKey      Code = "it checks whether another agent runs with this node's key"
-	awaitsOriginal Code = "it runs on other hardware and at a new address, and waits up to %s to see whether the node still lives at %s"
+	awaitsOriginal Code = "it has a new address, may be on another machine, and waits up to %s to see whether the node still lives at %s"
 	comparesEngine Code = "it checks whether its container engine is that of %s, which has the same id"
 	isClone        Code = "this machine is a clone of node %s: another agent runs with this node's key at %s. Nothing runs here until you decide, and the volumes stay as they are. %s"
 	cloneSteps     Code = "To make it a node of its own, stop its agent, move %s away, start the agent, and run orch join PEER. " +

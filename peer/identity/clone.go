@@ -63,6 +63,9 @@ func ThisHardware() (h Hardware) {
 	return h
 }
 
+// Known reports whether anything is known of the machine.
+func (h Hardware) Known() bool { return h.UUID != "" || len(h.MACs) > 0 }
+
 // Differs reports whether two machines are known to be different ones: their UUIDs differ, or they have no interface in common.
 func (h Hardware) Differs(o Hardware) bool {
 	shared := slices.ContainsFunc(h.MACs, func(mac string) bool { return slices.Contains(o.MACs, mac) })

@@ -6,11 +6,16 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/replica"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
 )
 
@@ -21,8 +26,8 @@ const TableLost = "table.lost"
 // damagedTable begins the names under which damaged tables are kept. The time follows.
 const damagedTable = Table + ".damaged-"
 
-// CheckTable notes in [TableLost] if the table is missing or damaged, and keeps a damaged file under another name. What can
-// be read of the table stays. Only the first call does something, and no node may be running here then.
+// CheckTable notes in [TableLost] if the table is missing or damaged, and keeps a damaged file under another name. Only the
+// first call does something, and no node may be running here then.
 func (d *Dir) CheckTable(log logrus.FieldLogger) error {
 	if d.checked {
 		return nil
@@ -49,7 +54,10 @@ func (d *Dir) checkTable(log logrus.FieldLogger) error {
 		if err := d.noteLost(now, log); err != nil {
 			return err
 		}
-		return os.Rename(path, kept)
+		if err := os.Rename(path, kept); err != nil {
+			return fmt.Errorf("keep the damaged table: %w", err)
+		}
+		return d.salvage(kept, log)
 	}
 	if err != nil {
 		return err
@@ -68,6 +76,24 @@ func (d *Dir) checkTable(log logrus.FieldLogger) error {
 		return fmt.Errorf("keep a copy of the damaged table: %w", err)
 	}
 	return nil
+}
+
+// salvage makes a new table of the whole records in a damaged file, if this node is the only member. One with others gets
+// their table, and must not bring back what they have removed and forgotten.
+func (d *Dir) salvage(damaged string, log logrus.FieldLogger) error {
+	b, err := os.ReadFile(damaged)
+	if err != nil {
+		log.WithError(err).Warn("only a part of the damaged table can be searched for records")
+	}
+	recs := replica.Salvage(b)
+	other := func(r gossip.Record) bool {
+		return strings.HasPrefix(r.Key, core.MemberKey("")) && r.Key != core.MemberKey(d.ID) && !r.Removed
+	}
+	if slices.ContainsFunc(recs, other) || !presence.BookEmpty(d.File(Peers)) {
+		return nil
+	}
+	log.WithField("records", len(recs)).Warn("the whole records of the damaged table are used again")
+	return replica.WriteStore(d.File(Table), recs, log)
 }
 
 func (d *Dir) has(name string) bool {

@@ -3,10 +3,12 @@ package state
 import (
 	"cmp"
 	"net"
+	"net/netip"
 	"strconv"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/peer/core"
 )
 
@@ -15,7 +17,7 @@ func (p *State) firstStanding() members.Standing {
 	cfg := p.Config
 	o := core.Origin{
 		Address: net.JoinHostPort(cfg.Advertise.String(), strconv.Itoa(cmp.Or(cfg.AdvertisePort, cfg.GossipPort))),
-		Dir:     cfg.Dir.Path, Foreign: cfg.Hardware.Differs(cfg.Dir.Hardware()),
+		Dir:     cfg.Dir.Path, Foreign: p.foreign(),
 	}
 	o.Original, o.Clone = cfg.Dir.CloneOf()
 	p.Lock()
@@ -23,6 +25,17 @@ func (p *State) firstStanding() members.Standing {
 	p.Core.SetOrigin(o)
 	is, _ := p.Core.Standing()
 	return is
+}
+
+// foreign reports whether the node may have last acted on another machine. Earlier releases have not noted the hardware: then it
+// is enough that this machine does not have the recorded address.
+func (p *State) foreign() bool {
+	now, before := p.Config.Hardware, p.Config.Dir.Hardware()
+	if before.Known() || !now.Known() {
+		return now.Differs(before)
+	}
+	at, err := netip.ParseAddrPort(p.recorded(string(p.ID)))
+	return err == nil && !at.Addr().IsLoopback() && !presence.OwnAddress(at.Addr())
 }
 
 // recorded returns the address in the member record of a node, or "".
