@@ -12,12 +12,19 @@ import (
 	"github.com/exitae337/orchestergo/peer/carry/erase"
 )
 
-// clonePause is the time between two tries to catch a copy while nothing changes it.
-const clonePause = 50 * time.Millisecond
+const (
+	clonePause = 50 * time.Millisecond // between two tries to catch a copy while nothing changes it
+	// cloneWait is how long Clone waits for a difference that is sure. The node may have died with that, so then the clone gets the
+	// difference and carries it out itself.
+	cloneWait = 2 * time.Second
+	cloneFile = "clone" // says that the files are those of another copy
+)
 
 // Clone makes the copy in the empty directory to equal to the one in the directory from, earlier moments included. Both lie
 // below above, on one disk. They share the data of their files until one of them changes these. Others may bring the copy at
 // from up to date meanwhile. The error is ErrNoView if that is not whole.
+//
+// A clone is for [Store.Rewind], and its history is never thinned.
 func Clone(ctx context.Context, above *os.Root, from, to string) error {
 	root, err := above.OpenRoot(from)
 	if err != nil {
@@ -25,12 +32,14 @@ func Clone(ctx context.Context, above *os.Root, from, to string) error {
 	}
 	defer root.Close()
 	c := cloner{above: above, root: root, from: from, to: to}
-	for {
+	for began := time.Now(); ; {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if same, err := c.try(); same || err != nil {
+		if same, err := c.try(time.Since(began) < cloneWait); err != nil {
 			return err
+		} else if same {
+			return above.WriteFile(path.Join(to, cloneFile), nil, 0o600)
 		}
 		select {
 		case <-ctx.Done():
@@ -42,16 +51,17 @@ func Clone(ctx context.Context, above *os.Root, from, to string) error {
 type cloner struct {
 	above, root *os.Root
 	from, to    string
+	sure        bool // the copy has a difference that is
 }
 
 // try reports whether nothing has changed meanwhile. Files of a copy only change between the time when a moment is sure and the
 // time when the copy shows it. What an earlier try has linked stays if it is still right, so each try is quicker than the first.
-func (c cloner) try() (same bool, err error) {
+func (c cloner) try(patient bool) (same bool, err error) {
 	before, err := outline(c.root)
 	if err != nil {
 		return false, err
 	}
-	if sure, err := exists(c.root, sureFile); err != nil || sure {
+	if c.sure, err = exists(c.root, sureFile); err != nil || c.sure && patient {
 		return false, err
 	}
 	if whole, err := exists(c.root, namesFile); err != nil || !whole {
@@ -65,11 +75,13 @@ func (c cloner) try() (same bool, err error) {
 }
 
 // cloned reports whether a clone has a name of the copy.
-func cloned(name string) bool {
+func (c cloner) cloned(name string) bool {
 	switch name {
 	case namesFile, filesDir, historyDir, legacyDir, damageDir:
 		return true
-	case draftFile, mergedFile:
+	case sureFile, difference, draftFile:
+		return c.sure
+	case mergedFile:
 		return false
 	}
 	return strings.HasPrefix(name, basePrefix) || strings.Contains(name, "/")
@@ -89,14 +101,14 @@ func (c cloner) mirror(dir string) error {
 	for _, name := range names {
 		has[name] = true
 	}
-	entries, err := readDir(c.above, from)
+	entries, err := fs.ReadDir(c.above.FS(), from) // sorted: a file that is being renamed into the history is seen in one place at least
 	if err != nil {
 		return err
 	}
 	for _, e := range entries {
 		name := path.Join(dir, e.Name())
 		switch {
-		case !cloned(name):
+		case !c.cloned(name):
 			continue
 		case e.IsDir():
 			err = c.mirror(name)
@@ -131,13 +143,4 @@ func (c cloner) link(name string, linked bool) error {
 		}
 	}
 	return c.above.Link(from, to)
-}
-
-func readDir(root *os.Root, name string) ([]fs.DirEntry, error) {
-	dir, err := root.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer dir.Close()
-	return dir.ReadDir(-1)
 }

@@ -67,6 +67,11 @@ func (t *tables) open(root *os.Root, name string, meta any) error {
 	if err != nil {
 		return err
 	}
+	return t.add(f, name, meta)
+}
+
+// add is like open for a file that is open. Also after an error, close closes it.
+func (t *tables) add(f *os.File, name string, meta any) error {
 	t.files = append(t.files, f)
 	info, err := f.Stat()
 	if err != nil {

@@ -38,10 +38,11 @@ type index struct {
 
 // head is the meta of the table in a file with names.
 type head struct {
-	At       int64  // in ns since 1970
-	Base     string `json:",omitempty"` // the name of its file
-	Bytes    int64  // in blocks that are not zeros
-	Unsummed bool   `json:",omitempty"` // some files have no checksums yet
+	At         int64  // in ns since 1970
+	Base       string `json:",omitempty"` // the name of its file
+	Bytes      int64  // in blocks that are not zeros
+	Difference int64  `json:",omitempty"` // the size of the file with the steps that lead to this moment
+	Unsummed   bool   `json:",omitempty"` // some files have no checksums yet
 }
 
 // openIndex opens a file with names. The error is fs.ErrNotExist only if there is no such file.

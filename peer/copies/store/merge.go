@@ -2,7 +2,6 @@ package store
 
 import (
 	"errors"
-	"fmt"
 	"path"
 	"strconv"
 
@@ -93,7 +92,6 @@ func (s *Store) markRecords(group []record) error {
 		}
 		if t.close(); errors.Is(err, ErrDamaged) {
 			err = markDamaged(s.root, r.name)
-			s.notify(fmt.Sprintf("A file of the history is damaged, so the moments up to %s cannot be restored any more.", formatMoment(r.at)))
 		}
 		if err != nil {
 			return err

@@ -251,22 +251,26 @@ func (p *patched) apply(step tree.Step) {
 	}
 }
 
-// writeFiles writes the files and checksums that the steps change. It returns by how many bytes the data grow.
-func (p *pending) writeFiles(w *table.Writer) (grown int64, err error) {
+// writeFiles writes the files and checksums that the steps change. It returns by how many bytes the data grow, and how many of
+// the new ones take the place of no others.
+func (p *pending) writeFiles(w *table.Writer) (grown, fresh int64, err error) {
 	for _, id := range slices.Sorted(maps.Keys(p.files)) {
 		f := p.files[id]
 		if err := w.Add(idKey(fileKind, id), file{exists: !f.removed, size: f.size}.encode()); err != nil {
-			return 0, err
+			return 0, 0, err
 		}
 		err := p.eachChunk(id, func(n int64, old, now sums) error {
-			grown += now.bytes() - old.bytes()
+			if grown += now.bytes() - old.bytes(); f.least == 0 { // the old file stays, in the history
+				old = nil
+			}
+			fresh += max(0, now.bytes()-old.bytes())
 			return w.Add(partKey(fileKind, id, n), now.encode())
 		})
 		if err != nil {
-			return 0, err
+			return 0, 0, err
 		}
 	}
-	return grown, nil
+	return grown, fresh, nil
 }
 
 // eachChunk calls do, in order, for the chunks of a file that the steps write to or cut off.

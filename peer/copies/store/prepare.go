@@ -89,12 +89,9 @@ func (s *Store) complete() error {
 
 // writeNext writes the index of the next moment to newFile, and the record that leads back from there.
 func (s *Store) writeNext(at time.Time, change map[string]tree.Entry) error {
-	if err := s.makeRoom(s.size); err != nil { // else it might not be possible to carry out the difference
-		return err
-	}
-	var grown int64
+	var grown, fresh int64
 	changes, err := s.writeChange(func(w *table.Writer) (err error) {
-		if grown, err = s.pending.writeFiles(w); err != nil {
+		if grown, fresh, err = s.pending.writeFiles(w); err != nil {
 			return err
 		}
 		return addNames(w, change)
@@ -105,20 +102,31 @@ func (s *Store) writeNext(at time.Time, change map[string]tree.Entry) error {
 	defer changes.close()
 	next := s.shown.under(changes.Stack)
 	next.At, next.Bytes = at.UnixNano(), next.Bytes+grown
+	if next.Difference, err = sizeOf(s.root, difference); err != nil {
+		return err
+	}
+	// It must be possible to carry out a difference that is sure, also where the file system overwrites nothing in place.
+	fresh = min(fresh, s.size)
 	return s.inOrder(
+		func() error { return s.makeRoom(fresh, s.size) },
 		func() error { return s.withRoom(func() error { return next.save(s.root, newFile) }) },
-		func() error { return s.remember(changes.Stack, next.head) },
+		func() error { return s.remember(changes.Stack, next.head, fresh) },
 	)
 }
 
 // writeChange returns a table of changes to the index. It has no name on the disk, and the caller must close it.
 func (s *Store) writeChange(fill func(*table.Writer) error) (*tables, error) {
 	t := &tables{}
-	err := s.inOrder(
-		func() error { return s.withRoom(func() error { return createTable(s.root, changeFile, nil, fill) }) },
-		func() error { return t.open(s.root, changeFile, nil) },
-		s.remove(erase.Scratch, changeFile),
-	)
+	err := s.withRoom(func() error {
+		f, err := s.root.Create(changeFile)
+		if err != nil {
+			return err
+		}
+		if err = errors.Join(erase.File(erase.Scratch, s.root, changeFile), writeTable(f, nil, fill)); err != nil {
+			return errors.Join(err, f.Close())
+		}
+		return t.add(f, changeFile, nil)
+	})
 	if err != nil {
 		t.close()
 		return nil, err

@@ -109,9 +109,9 @@ func decodeData(b []byte, packer *tree.Packer) ([]byte, error) {
 	return s.Data, nil
 }
 
-// remember writes the draft of the record that leads back from the next moment, whose index has these changes. If the disk has
-// no room for it even without the rest of the history, there is none: what the copy shows matters more.
-func (s *Store) remember(changes table.Stack, next head) error {
+// remember writes the draft of the record that leads back from the next moment, whose index has these changes. If the disk
+// has no room for it and fresh bytes even without the rest of the history, there is none: what the copy shows matters more.
+func (s *Store) remember(changes table.Stack, next head, fresh int64) error {
 	if !s.whole {
 		return nil
 	}
@@ -132,17 +132,14 @@ func (s *Store) remember(changes table.Stack, next head) error {
 		return createTable(s.root, draftFile, &r.meta, func(w *table.Writer) error { return r.write(w, changes) })
 	})
 	if err == nil {
-		if err = s.makeRoom(s.size); err == nil {
+		if err = s.makeRoom(fresh, fresh); err == nil {
 			return s.inOrder(s.sync(historyDir))
 		}
 	}
 	if !isFull(err) {
 		return err
 	}
-	if err := s.inOrder(s.remove(erase.Thinned, draftFile), func() error { return s.makeRoom(s.size) }); err != nil {
-		return err
-	}
-	if err := s.dropAll(); err != nil {
+	if err := s.inOrder(s.remove(erase.Thinned, draftFile), s.dropAll); err != nil {
 		return err
 	}
 	s.notify(fmt.Sprintf("The disk is too full to keep the moment %s.", formatMoment(s.shown.At)))
@@ -281,7 +278,6 @@ func (s *Store) publish() error {
 		err = s.renameFiles(t.Stack, meta)
 	}
 	if errors.Is(err, ErrDamaged) { // the difference is sure, and only the home could make another one
-		s.notify("A new part of the history was damaged, so the moments before it cannot be restored any more.")
 		return s.inOrder(s.remove(erase.Unfinished, draftFile))
 	}
 	if err != nil {

@@ -17,7 +17,9 @@ import (
 // It reads all files against their checksums. The error is ErrDamaged, with the names of the files, if the moment needs data
 // that are damaged.
 func (s *Store) Rewind(to time.Time) error {
-	s.files.loose = true
+	if !s.clone {
+		return errors.New("only a clone can be taken back to an earlier moment")
+	}
 	defer s.release()
 	x, err := s.index()
 	if err != nil {
@@ -39,7 +41,7 @@ func (s *Store) Rewind(to time.Time) error {
 	var t tables
 	defer t.close()
 	if err = s.openRecords(&t, back); err == nil {
-		err = s.rewind(x, t.Stack, to)
+		err = s.rewind(x, back, t.Stack, to)
 	}
 	if errors.Is(err, ErrDamaged) {
 		err = errors.Join(err, s.markRecords(back))
@@ -51,7 +53,7 @@ func (s *Store) Rewind(to time.Time) error {
 }
 
 // rewind undoes records, of which the first leads to the moment.
-func (s *Store) rewind(x *index, records table.Stack, to time.Time) error {
+func (s *Store) rewind(x *index, back []record, records table.Stack, to time.Time) error {
 	then := x.under(records)
 	r := &rewinder{store: s, from: map[uint64]int{}, unsummed: map[uint64]bool{}, buf: make([]byte, chunk)}
 	for i := range records {
@@ -80,7 +82,7 @@ func (s *Store) rewind(x *index, records table.Stack, to time.Time) error {
 	changes, err := s.writeChange(func(w *table.Writer) error {
 		rewound.Bytes = 0
 		err := then.eachFile(func(id uint64, f file) error {
-			f.unsummed = f.unsummed || r.unsummed[id]
+			f.unsummed = f.unsummed || x.Unsummed || r.unsummed[id]
 			return errors.Join(r.check(then, id, f, bad), rewound.addFile(w, then, id, f))
 		})
 		if err != nil {
@@ -93,7 +95,7 @@ func (s *Store) rewind(x *index, records table.Stack, to time.Time) error {
 	}
 	defer changes.close()
 	if len(bad) > 0 {
-		return damaged(then, bad)
+		return errors.Join(damaged(then, bad), r.blame(bad, back, records))
 	}
 	rewound.Stack = changes.Stack
 	return s.replaceNames(rewound, to)
@@ -162,6 +164,24 @@ func (r *rewinder) undo(t table.Stack, rank int) error {
 		}
 		return r.do(resizeStep(id, u.size))
 	})
+}
+
+// blame marks the records whose renamed files have turned out to be damaged.
+func (r *rewinder) blame(bad damage, back []record, records table.Stack) error {
+	for id := range bad {
+		rank, ok := r.from[id]
+		if !ok || slices.ContainsFunc(back, func(r record) bool { return len(r.Gaps[id]) > 0 }) {
+			continue
+		}
+		u, _, err := undoOf(records[rank:rank+1], id)
+		if err == nil && u.renamed && !u.flawed {
+			err = markDamaged(r.store.root, back[rank].name)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // check makes a file the clone's own, and adds it to bad unless it is as an index says.

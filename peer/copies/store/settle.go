@@ -2,11 +2,13 @@ package store
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/carry/erase"
 	"github.com/exitae337/orchestergo/peer/carry/tree"
+	"github.com/exitae337/orchestergo/peer/copies/store/table"
 )
 
 // Settle brings the copies of volumes that belong together to one moment: the next one if all are prepared for it, and else
@@ -70,7 +72,7 @@ func (s *Store) settle() (applied bool, err error) {
 // apply carries out a difference that is sure.
 func (s *Store) apply() error {
 	defer s.release()
-	if err := s.inOrder(s.prepareLegacy, func() error { return s.withRoom(s.publish) }, s.fixSizes); err != nil {
+	if err := s.inOrder(s.prepareLegacy, s.checkDifference, func() error { return s.withRoom(s.publish) }, s.fixSizes); err != nil {
 		return err
 	}
 	err := readSteps(s.root, func(step tree.Step) error {
@@ -87,6 +89,21 @@ func (s *Store) apply() error {
 	return s.inOrder(s.remove(erase.Followed, asideFile), s.noteRepairs)
 }
 
+// checkDifference returns an ErrDamaged if the difference that is sure has lost its end.
+func (s *Store) checkDifference() error {
+	var h head
+	if err := readNote(s.root, sureFile, &h); errors.Is(err, table.ErrNone) { // of a release that does not tell
+		return nil
+	} else if err != nil {
+		return err
+	}
+	size, err := sizeOf(s.root, difference)
+	if err == nil && size < h.Difference && h.Difference > 0 {
+		return fmt.Errorf("%w: its last difference is not whole", ErrDamaged)
+	}
+	return err
+}
+
 // setAside gives up names that cannot be trusted. The copy is then like a first one that was interrupted: a home sends all names,
 // and the blocks that differ. The history stays on the disk until it is too old, but nothing leads to it.
 func (s *Store) setAside() error {
@@ -99,20 +116,16 @@ func (s *Store) setAside() error {
 		s.sync("."),
 		s.remove(erase.Scratch, damageDir),
 	)
-	if err != nil {
-		return err
+	if err == nil {
+		s.whole = false
 	}
-	s.whole = false
-	if all, err := recordsOf(s.root); err == nil && len(all) > 0 {
-		s.notify("The copy's list of names or its last update was damaged, so its earlier moments cannot be restored any more.")
-	}
-	return nil
+	return err
 }
 
 // forget removes what has arrived of the next difference. It removes next first, which says that the difference is whole.
 func (s *Store) forget() error {
 	return s.inOrder(s.files.close, s.endDifference, s.remove(erase.Unfinished, nextFile), s.remove(erase.Unfinished, difference),
-		s.remove(erase.Unfinished, draftFile), s.dropBases)
+		s.remove(erase.Unfinished, draftFile), s.remove(erase.Unfinished, mergedFile), s.dropBases)
 }
 
 // dropBases removes the bases that the names do not need.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -12,8 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/copies/store/table"
 )
 
-// longHole is how many blocks of zeros at the end of a file State leaves out at least.
-const longHole = 1024
+// partBlocks is how many checksums [tree.State.Sparse] lists together. It is a multiple of chunkBlocks.
+const partBlocks = 512
 
 // Names returns the names of the moment that the copy shows, and none if it is not whole. If they cannot be read, the copy ceases
 // to be whole, so that a home can rebuild it.
@@ -47,72 +48,104 @@ func (s *Store) sound() (*index, error) {
 	return s.index()
 }
 
-// State returns what the copy has, for [tree.NewStoreSource]. It must not be called while a difference arrives.
+// State is like SparseState, with all files in Sums.
+func (s *Store) State() (tree.State, error) {
+	state, err := s.SparseState()
+	return state.Dense(), err
+}
+
+// SparseState returns what the copy has, for [tree.NewStoreSource]. It must not be called while a difference arrives.
 //
 // It reads only files that have no checksums yet, and looks at the sizes of the others. Blocks that are known to be damaged or
-// missing have the checksum 0, so that the home sends them again. The checksums of a file may end early: the rest is zeros.
-func (s *Store) State() (tree.State, error) {
-	state := tree.State{Entries: map[string]tree.Entry{".": {Mode: fs.ModeDir}}, Sums: map[uint64][]uint64{}}
+// missing have the checksum 0, so that the home sends them again.
+func (s *Store) SparseState() (tree.State, error) {
+	r := report{State: tree.State{Entries: map[string]tree.Entry{".": {Mode: fs.ModeDir}}, Sums: map[uint64][]uint64{}}}
 	if _, err := s.sound(); err != nil {
-		return state, err
+		return r.State, err
 	}
 	if err := s.begin(); err != nil {
-		return state, err
+		return r.State, err
 	}
 	if !s.whole {
 		for id, f := range s.pending.files {
 			if f.removed {
 				continue
 			}
-			var all []uint64
+			r.begin(f.size)
 			for _, c := range f.chunks {
-				all = appendChunk(all, c.n, c.sums)
+				r.add(c.n, c.sums)
 			}
-			report(state, id, f.size, all, nil)
+			r.end(id, nil)
 		}
-		return state, nil
+		return r.State, nil
 	}
 	bad, err := s.findDamage()
 	if err != nil {
-		return state, err
+		return r.State, err
 	}
-	return state, s.shown.eachFile(func(id uint64, f file) error {
-		var all []uint64
+	err = s.shown.eachFile(func(id uint64, f file) error {
+		r.begin(f.size)
 		err := s.shown.eachChunk(id, 0, func(n int64, s sums) error {
-			all = appendChunk(all, n, s)
+			r.add(n, s)
 			return nil
 		})
-		report(state, id, f.size, all, bad[id])
+		r.end(id, bad[id])
 		return err
 	})
+	return r.State, err
 }
 
-// appendChunk adds the checksums of a chunk to those of the blocks before it.
-func appendChunk(all []uint64, n int64, s sums) []uint64 {
-	return append(pad(all, n*chunkBlocks), s...)
+// report makes a state, one file after the other.
+type report struct {
+	tree.State
+	size  int64              // of the present file
+	parts map[int64][]uint64 // its checksums, as tree.State.Sparse has them
 }
 
-// pad adds blocks of zeros until there are n.
-func pad(all []uint64, n int64) []uint64 {
-	for int64(len(all)) < n {
-		all = append(all, zeroSum)
+func (r *report) begin(size int64) {
+	if r.size = size; r.parts == nil {
+		r.parts = map[int64][]uint64{}
 	}
-	return all
+	clear(r.parts)
 }
 
-// report adds a file to a state.
-func report(state tree.State, id uint64, size int64, all []uint64, bad spans) {
-	if blocksIn(size)-int64(len(all)) < longHole {
-		all = pad(all, blocksIn(size))
+// from returns the checksums from a block to the end of its part, for the caller to change.
+func (r *report) from(b int64) []uint64 {
+	n := b / partBlocks
+	if b >= blocksIn(r.size) {
+		return nil
 	}
-	if last := size / block; last < int64(len(all)) && all[last] == zeroSum {
-		all[last] = xxhash.Sum64(zeros[:size%block])
+	if r.parts[n] == nil {
+		r.parts[n] = slices.Repeat([]uint64{zeroSum}, int(min(partBlocks, blocksIn(r.size)-n*partBlocks)))
 	}
-	for _, span := range bad {
-		all = pad(all, span.To)
-		clear(all[span.From:span.To])
+	return r.parts[n][b%partBlocks:]
+}
+
+func (r *report) add(n int64, s sums) { copy(r.from(n*chunkBlocks), s) }
+
+func (r *report) end(id uint64, bad spans) {
+	if short := r.from(r.size / block); len(short) > 0 && short[0] == zeroSum {
+		short[0] = xxhash.Sum64(zeros[:r.size%block])
 	}
-	state.Entries[formatID(id)], state.Sums[id] = tree.Entry{ID: id, Size: size}, all
+	for _, one := range bad {
+		for b := one.From; b < min(one.To, blocksIn(r.size)); b++ {
+			r.from(b)[0] = unknown
+		}
+	}
+	r.Entries[formatID(id)] = tree.Entry{ID: id, Size: r.size}
+	n := int64(len(r.parts))
+	if n*partBlocks < blocksIn(r.size) {
+		if r.Sparse == nil {
+			r.Sparse = map[uint64]map[int64][]uint64{}
+		}
+		r.Sparse[id], r.parts = r.parts, nil
+		return
+	}
+	all := make([]uint64, 0, blocksIn(r.size))
+	for i := range n {
+		all = append(all, r.parts[i]...)
+	}
+	r.Sums[id] = all
 }
 
 // findDamage returns the blocks that are known to be damaged or are missing, and leaves one note of them. A file that has the

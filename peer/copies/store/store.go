@@ -37,6 +37,7 @@ type Store struct {
 	alive func() error
 	free  func() int64 // bytes on the disk
 
+	clone    bool // see Clone
 	whole    bool // there are names
 	files    files
 	shown    *index        // nil until it is needed
@@ -63,8 +64,12 @@ func Open(root *os.Root, alive func() error) (*Store, error) {
 			return nil, err
 		}
 	}
+	clone, err := exists(root, cloneFile)
+	if err != nil {
+		return nil, err
+	}
 	free := func() int64 { return tree.Free(root) }
-	return &Store{root: root, alive: alive, free: free, files: files{root: root, written: map[uint64]bool{}}}, nil
+	return &Store{root: root, alive: alive, free: free, clone: clone, files: files{root: root, written: map[uint64]bool{}, loose: clone}}, nil
 }
 
 // Close closes the files of the copy, and root. A difference that is not prepared is lost, and gives back its room on the disk.

@@ -31,6 +31,7 @@ type ledger struct {
 	Uptime  time.Duration // of that process, then
 	// Undated is the time on the clock that counts for moments which a release without a ledger has replaced.
 	Undated *time.Duration `json:",omitempty"`
+	Broken  string         `json:",omitempty"` // the newest record that Notify was told to be of no use
 }
 
 // ledger reads the ledger, and puts its clock forward. One that is missing or damaged begins anew, and learns from the records.
@@ -145,31 +146,46 @@ func (s *Store) thinIdle() error {
 
 // thin forgets the earlier moments that are too old, too many, or take too much room. Still says that the volume has not changed.
 func (s *Store) thin(still bool) error {
-	s.thinned = time.Now()
+	if s.thinned = time.Now(); s.clone {
+		return nil
+	}
 	l, err := s.ledger()
 	if err != nil {
-		return err
-	}
-	if _, err := s.shelf(l); err != nil {
-		return err
-	}
-	if still {
-		l.Still()
-	}
-	if err := s.withRoom(func() error { return writeNote(s.root, ledgerFile+tempSuffix, ledgerFile, l) }); err != nil {
 		return err
 	}
 	h, err := s.shelf(l)
 	if err != nil {
 		return err
 	}
+	if still {
+		l.Still()
+	}
+	if n := len(h.broken); n > 0 && h.broken[n-1].name != l.Broken && !l.Expired(h.broken[n-1].Clock) {
+		l.Broken = h.broken[n-1].name
+		s.notify(fmt.Sprintf("A file of the copy was damaged or lost, so the moments up to %s cannot be restored any more.", formatMoment(h.broken[n-1].at)))
+	}
+	if err := s.withRoom(func() error { return writeNote(s.root, ledgerFile+tempSuffix, ledgerFile, l) }); err != nil {
+		return err
+	}
+	if h, err = s.shelf(l); err != nil { // a full disk may have thinned it
+		return err
+	}
 	if err := s.thinByTime(h); err != nil && !isFull(err) { // a merge can wait for room
 		return err
 	}
-	return s.spare("The history has outgrown its room", func(h *shelf) bool {
-		copied, renamed := h.bytes()
-		return h.Fits(copied, renamed, s.free())
-	})
+	return s.spare("The history has outgrown its room", func(h *shelf) bool { return h.fits(s.free()) })
+}
+
+// fits is [retain.Ledger.Fits]. The ledger does not know how large the volume was under an earlier release, which has seen to that
+// limit itself. So what that has left counts only against the free disk.
+func (h *shelf) fits(free int64) bool {
+	copied, renamed := h.bytes()
+	for _, r := range slices.Concat(h.broken, h.usable) {
+		if r.Undated {
+			copied, free = copied-r.size, free-r.size
+		}
+	}
+	return h.Fits(copied, renamed, free)
 }
 
 func (s *Store) thinByTime(h *shelf) error {
@@ -246,7 +262,7 @@ func (s *Store) drop(r record) error {
 // spare gives up earlier moments before their time, until enough says so or none is left. It tells of that, beginning with why.
 func (s *Store) spare(why string, enough func(*shelf) bool) error {
 	l, err := s.ledger()
-	if err != nil {
+	if err != nil || s.clone { // its history takes no room
 		return err
 	}
 	had, has := -1, 0
@@ -307,18 +323,21 @@ func (s *Store) withRoom(do func() error) error {
 	return errors.Join(err, fault)
 }
 
-// makeRoom thins the history until the disk has so many bytes free. It keeps the history if all of it would not be enough.
-func (s *Store) makeRoom(need int64) error {
-	if s.free() >= need {
+// makeRoom thins the history until the disk has need bytes free. It fails and keeps the history if even without that the disk
+// would have less than worst, which is not less than need.
+func (s *Store) makeRoom(need, worst int64) error {
+	if s.free() >= worst {
 		return nil
 	}
+	hopeless := false
 	err := s.spare(diskFull, func(h *shelf) bool {
 		copied, renamed := h.bytes()
 		free := s.free()
-		return free >= need || free+copied+renamed < need
+		hopeless = free+copied+renamed < worst
+		return hopeless || free >= need
 	})
-	if free := s.free(); err == nil && free < need {
-		return fmt.Errorf("the disk has only %d MB free, and the difference may need %d MB: %w", free>>20, need>>20, syscall.ENOSPC)
+	if err == nil && hopeless {
+		return fmt.Errorf("the disk has only %d MB free, and the difference may need %d MB: %w", s.free()>>20, worst>>20, syscall.ENOSPC)
 	}
 	return err
 }

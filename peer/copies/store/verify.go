@@ -31,12 +31,14 @@ func Verify(ctx context.Context, root *os.Root, progress func(read, size int64) 
 	v := &verifier{observer: observer{root: root}, buf: make([]byte, chunk), found: damage{}}
 	defer v.close()
 	v.tell = func(read int64) error {
-		if err := ctx.Err(); err != nil || progress == nil {
-			return err
+		if v.stop = ctx.Err(); v.stop == nil && progress != nil {
+			v.stop = progress(min(read, v.size), v.size)
 		}
-		return progress(min(read, v.size), v.size)
+		return v.stop
 	}
-	if err = v.run(); Spent(root) {
+	if err = v.run(); v.stop != nil {
+		return nil, err
+	} else if Spent(root) {
 		return nil, ErrNoView
 	} else if errors.Is(err, ErrDamaged) {
 		err = errors.Join(err, noteDamage(root, damage{})) // has the Store look at its names
@@ -60,6 +62,7 @@ type verifier struct {
 	found      damage
 	read, size int64 // bytes: of the files that are done, and of all
 	tell       func(read int64) error
+	stop       error // that tell has returned
 }
 
 func (v *verifier) run() error {
@@ -209,6 +212,9 @@ func (v *verifier) record(r record) error {
 			}
 			return v.renamed(id, u, end)
 		})
+	}
+	if v.stop != nil {
+		return v.stop
 	}
 	if !errors.Is(err, ErrDamaged) {
 		return unlessMissing(err) // it was thinned

@@ -17,12 +17,13 @@ const (
 )
 
 const (
-	leastRoom  = 1 << 30          // bytes that the history may take, also if the volume is smaller
-	few        = 8                // of so few moments the oldest goes to save room, and not every other one
-	lull       = 10 * time.Minute // so long a loss may pause, and still be the same one
-	largeShare = 10               // a loss is large from one such part of the volume on
-	step       = 4                // turns whose losses differ by more than this factor have different causes
-	mostLosses = 16               // that have ended, and that go on, each
+	leastRoom   = 1 << 30          // bytes that the history may take, also if the volume is smaller
+	few         = 8                // of so few moments the oldest goes to save room, and not every other one
+	lull        = 10 * time.Minute // so long a loss may pause, and still be the same one
+	largeShare  = 10               // a loss is large from one such part of the volume on
+	shrinkShare = 1000             // a loss may begin when the volume shrinks by one such part, however much is overwritten all the time
+	step        = 4                // turns whose losses differ by more than this factor have different causes
+	mostLosses  = 16               // that have ended, and that go on, each
 )
 
 // Turn is the step of a copy from one moment to the next.
@@ -33,6 +34,9 @@ type Turn struct {
 	After  int64         // and at the next moment
 	Lost   int64         // bytes that were deleted, cut off or overwritten
 }
+
+// gone returns by how many bytes the volume shrank.
+func (t Turn) gone() int64 { return max(0, t.Before-t.After) }
 
 // Ledger is what a copy has to remember for its decisions. The zero Ledger is that of a new copy.
 type Ledger struct {
@@ -51,20 +55,22 @@ type Peak struct {
 // Loss is a turn that lost more data than those before it, and the turns that went on like that.
 type Loss struct {
 	First Turn
-	Clock time.Duration // of its last turn
+	Last  int64         // the moment before its last turn
+	Clock time.Duration // of that turn
 	Most  int64         // bytes that one turn lost
 	Bytes int64         // that all its turns lost
+	Early int64         // that those of its first hour lost
 	Least int64         // the smallest size that the volume had meanwhile
 	Ended bool
 }
 
 // weight says how much the moment before a loss is worth, and is 0 unless the loss is large. What has gone counts more than what
-// was overwritten, since a database overwrites all day.
+// was overwritten, and of that only the first hour, since a database overwrites all day.
 func (l Loss) weight() int64 {
 	if l.Bytes < l.First.Before/largeShare {
 		return 0
 	}
-	return min(l.Bytes, l.First.Before) + 2*(l.First.Before-l.Least)
+	return min(l.Early, l.First.Before) + 2*(l.First.Before-l.Least)
 }
 
 // Note takes note of a turn, unless it has done so before.
@@ -85,22 +91,29 @@ func (l *Ledger) Note(t Turn) {
 	}
 	jump := t.Lost > step*usual || t.Lost >= t.Before/largeShare && t.Lost > 2*before.Lost
 	for i := range l.Losses {
-		l.Losses[i].follow(t, jump)
+		l.Losses[i].follow(before, t, jump)
 	}
-	if t.Lost > 0 && (jump || t.Clock-before.Clock > lull) {
-		l.Losses = append(l.Losses, Loss{First: t, Clock: t.Clock, Most: t.Lost, Bytes: t.Lost, Least: min(t.Before, t.After)})
+	shrinks := t.gone() > t.Before/shrinkShare && t.gone() > step*before.gone()
+	if t.Lost > 0 && (jump || shrinks || t.Clock-before.Clock > lull) {
+		l.Losses = append(l.Losses, Loss{First: t, Last: t.At, Clock: t.Clock, Most: t.Lost, Bytes: t.Lost, Early: t.Lost, Least: min(t.Before, t.After)})
 	}
 	l.prune()
 }
 
-// follow adds a turn to a loss, or ends the loss. A small loss just before a jump is taken for the beginning of that.
-func (l *Loss) follow(t Turn, jump bool) {
+// follow adds a turn to a loss, or ends the loss. A jump ends it, unless the loss may be the beginning of that, or is a deletion
+// that goes on.
+func (l *Loss) follow(before, t Turn, jump bool) {
+	deletion := 2*l.First.gone() > l.First.Lost && t.gone() >= l.First.gone()/step && t.Clock-l.Clock <= lull
+	beginning := t.Clock-l.First.Clock <= lull && l.Last == before.At
 	switch {
 	case l.Ended:
-	case jump && t.Clock-l.First.Clock > lull:
+	case jump && !deletion && !beginning:
 		l.Ended = true
 	case t.Lost >= l.First.Lost/step:
-		l.Clock, l.Most, l.Bytes, l.Least = t.Clock, max(l.Most, t.Lost), l.Bytes+t.Lost, min(l.Least, t.After)
+		l.Last, l.Clock, l.Most, l.Bytes, l.Least = t.At, t.Clock, max(l.Most, t.Lost), l.Bytes+t.Lost, min(l.Least, t.After)
+		if t.Clock-l.First.Clock <= time.Hour {
+			l.Early = l.Bytes
+		}
 	case t.Clock-l.Clock > lull:
 		l.Ended = true
 	}
@@ -128,8 +141,8 @@ func (l *Ledger) prune() {
 	l.Losses = slices.DeleteFunc(l.Losses, func(loss Loss) bool { return l.Expired(loss.First.Clock) || loss.Ended && loss.weight() == 0 })
 	for _, ended := range []bool{false, true} {
 		alike := slices.DeleteFunc(slices.Clone(l.Losses), func(loss Loss) bool { return loss.Ended != ended })
-		if !ended && len(alike) > 0 {
-			alike = alike[:len(alike)-1] // the newest has had no time to grow
+		if !ended { // the newest have had no time to grow
+			alike = slices.DeleteFunc(alike, func(loss Loss) bool { return l.Clock-loss.First.Clock < time.Hour })
 		}
 		slices.SortStableFunc(alike, func(a, b Loss) int { return cmp.Compare(a.weight(), b.weight()) })
 		light := alike[:max(0, len(alike)-mostLosses)]
