@@ -59,7 +59,7 @@ func (m *move) run(ctx context.Context) error {
 	switch {
 	case w.AwaitsDisk(m.slot, m.to.ID), copies == nil && m.withoutData, copies != nil && copies.Home != "" && m.to.ID == "":
 		return m.record(ctx, m.to, core.Taken{})
-	case m.withoutData && (copies.Home == "" || !w.OnEngineOf(m.to.ID, copies.Nodes...)):
+	case m.withoutData && (copies.Home == "" || !w.OnEngineOf(m.to.ID, copies.Nodes...) || m.homeHasLost(ctx, copies)):
 		return m.startWithout(ctx, copies)
 	case copies != nil && copies.Home == "":
 		return m.startWithCopy(ctx, copies)
@@ -75,6 +75,12 @@ func (m *move) run(ctx context.Context) error {
 	}
 	return api.Errorf(api.NotMovable, "the data of %s cannot be copied to %s", m.slot, m.to.Name).
 		WithHint("orch explain %s says why; with --without-data, the task starts there with empty volumes", m.slot)
+}
+
+// homeHasLost reports whether the home of volumes says that it has lost one of them.
+func (m *move) homeHasLost(ctx context.Context, copies *core.Copies) bool {
+	lost, _, err := m.askVolumes(ctx, copies.Home, talk.Question{Names: copies.Volumes, On: true})
+	return err == nil && len(lost) > 0
 }
 
 // record has the task use what a node has.
@@ -147,19 +153,30 @@ func (m *move) startWithout(ctx context.Context, copies *core.Copies) error {
 	return m.record(ctx, on, taken)
 }
 
+// findCopy fails if there are copies of the data of slot k, and it could go on with none of them on the node `to`.
+func (p *Requests) findCopy(ctx context.Context, k core.SlotKey, to api.NodeID) error {
+	copies := p.World().CopiesOf(k)
+	if copies == nil {
+		return nil
+	}
+	found := p.findCopies(ctx, copies.Nodes, copies.Volumes)
+	_, err := p.World().PickCopy(k, copies, found, to)
+	return err
+}
+
 // findCopies asks nodes how good their copies of volumes are. Those that do not answer are left out.
-func (m *move) findCopies(ctx context.Context, nodes []api.NodeID, volumes []string) map[api.NodeID]core.Copied {
-	found, w := map[api.NodeID]core.Copied{}, m.World()
+func (p *Requests) findCopies(ctx context.Context, nodes []api.NodeID, volumes []string) map[api.NodeID]core.Copied {
+	found, w := map[api.NodeID]core.Copied{}, p.World()
 	for _, id := range nodes {
 		if !w.Node(id).Up() {
 			continue
 		}
-		err := m.Ask(ctx, id, talk.Question{Op: "copied", Names: volumes, Work: state.EngineWait}, func(a talk.Answer) error {
+		err := p.Ask(ctx, id, talk.Question{Op: "copied", Names: volumes, Work: state.EngineWait}, func(a talk.Answer) error {
 			found[id] = a.Copied()
 			return nil
 		})
 		if err != nil {
-			m.Log.WithError(err).WithField("node", id).Debug("a node does not say how good its copies are")
+			p.Log.WithError(err).WithField("node", id).Debug("a node does not say how good its copies are")
 			delete(found, id)
 		}
 	}
