@@ -100,7 +100,7 @@ func (c *Copies) adopt(ctx context.Context, name string, p *place.Place, at time
 	if at = at.UTC().Truncate(time.Millisecond); at.Before(past.Last()) {
 		at = past.Last()
 	}
-	f = following{Timeline: past.Resume(at), Unproven: !sent, Adopting: true}
+	f = following{Tenure: c.known(name).Tenure, Timeline: past.Resume(at), Unproven: !sent, Adopting: true}
 	if err := errors.Join(p.Save(place.Following, f), p.Mkdir(p.Beside(copyDir), 0o700)); err != nil {
 		return err
 	}
