@@ -267,6 +267,19 @@ func (c *Core) refusedCopy(v *VolumeCopy) *VolumeCopy {
 	return &next
 }
 
+// whyApart says that the volumes which are copied with those of slot k have different homes, so that none sees to their copies. It
+// returns nil if they have one.
+func (w *World) whyApart(k SlotKey) *Reason {
+	var first *VolumeCopy
+	for _, name := range w.loadOf(k).Volumes {
+		used := w.copyOf(name)
+		if first = cmp.Or(first, used); used != nil && used.Key.Engine != first.Key.Engine {
+			return because(copiedApart, w.hasVolume(first), w.hasVolume(used))
+		}
+	}
+	return nil
+}
+
 // whyUncopied says what is wrong with the copies of a load, or nil.
 func (c *Core) whyUncopied(w *World, t *upkeep, lacks *Reason) *Reason {
 	engines, usable := c.copyEngines(w, t)

@@ -136,8 +136,8 @@ func (w *World) showAttempt(t *api.Task, j *JobRecord, a *Assignment) {
 		t.Reason = Also(t.Reason, w.whyEarlier(j, a.Key).String())
 	}
 	if t.State.Live() && j.Spec.Copies > 0 {
-		t.NotCopied = a.NotCopied
-		t.Reason = Also(t.Reason, a.NotCopied, w.whyUpgrade(a.Key).String())
+		t.NotCopied = cmp.Or(w.whyApart(a.Key).String(), a.NotCopied)
+		t.Reason = Also(t.Reason, t.NotCopied, w.whyUpgrade(a.Key).String())
 	}
 	if !t.State.Live() {
 		t.Reason = Also(t.Reason, w.whyHomeLost(j, a.Key).String())
