@@ -2,8 +2,72 @@ package datatest
 
 import (
 	"maps"
+	"slices"
+	"strings"
 	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
 )
+
+// wantAdvice waits until the messages begin with these commands.
+func (c *cluster) wantAdvice(want ...string) {
+	c.t.Helper()
+	begins := func() bool { got := c.advice(); return len(got) >= len(want) && slices.Equal(got[:len(want)], want) }
+	if !c.within(2*failoverAfter, begins) {
+		c.fail("the advice is %q, want %q first", c.advice(), want)
+	}
+}
+
+// wantKept waits until each of these files is in a volume on m that is listed, and is not the one that the task uses.
+func (c *cluster) wantKept(m *machine, want files) {
+	c.t.Helper()
+	c.await("a listed volume on "+m.name+" has "+want.String(), time.Minute, func() bool {
+		rest := want
+		for _, v := range c.volumes() {
+			if v.NodeName == m.name && !v.Copy && (v.Name != volume || !v.Used) {
+				rest = rest.without(c.filesOn(m, v.Name))
+			}
+		}
+		return len(rest) == 0
+	})
+}
+
+// wantEvent waits for an event of that type which names a machine.
+func (c *cluster) wantEvent(t api.EventType, on *machine) {
+	c.t.Helper()
+	c.await("there is an event "+string(t)+" about "+on.name, time.Minute, func() bool {
+		return slices.ContainsFunc(c.events(t), func(e api.Event) bool { return e.NodeName == on.name })
+	})
+}
+
+// wantCopy ends the test unless the copy on m shows these files.
+func (c *cluster) wantCopy(m *machine, want files) {
+	c.t.Helper()
+	c.check()
+	if got := c.model.seen[place{on: m, name: volume}].latest(); !maps.Equal(got, want) {
+		c.fail("the copy on %s has %v, want %v", m, got, want)
+	}
+}
+
+// wantMoment ends the test unless the copy on m can bring back these files.
+func (c *cluster) wantMoment(m *machine, want files) {
+	c.t.Helper()
+	c.check()
+	got := c.model.seen[place{on: m, name: volume}].moments
+	if !slices.ContainsFunc(got, func(m moment) bool { return maps.Equal(m.files, want) }) {
+		c.fail("the copy on %s has the moments %v, want one with %v", m, got, want)
+	}
+}
+
+// writeAndCopy has the task write, waits until the copies have that, and returns all its files.
+func (c *cluster) writeAndCopy() files {
+	c.t.Helper()
+	c.write()
+	c.awaitCopies()
+	c.check()
+	return c.filesOn(c.writer(), volume)
+}
 
 // wantFiles ends the test unless the task has these files.
 func (c *cluster) wantFiles(want files) {
@@ -39,5 +103,348 @@ func TestLaterWritesOfALostHomeAreSetAside(t *testing.T) {
 		c.check()
 		old.boot()
 		c.await("a volume is set aside", failoverAfter, func() bool { return len(c.asides()) == 1 })
+	})
+}
+
+// A backup job mounts the volume beside one of its own, which does not exist before its first run.
+func TestJobThatHasNotRunStopsNoCopies(t *testing.T) {
+	for name, machines := range map[string]int{"a copy takes over": 3, "a person follows the advice": 2} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, setup{machines: machines, copies: 1}, func(c *cluster) {
+				c.must(c.runBeside("backup", "0 3 * * *"))
+				c.pass(2 * copyEvery)
+				want, old, holder := c.writeAndCopy(), c.home(), c.holders()[0]
+				old.crash()
+				if machines == 2 { // one is no majority
+					c.wantAdvice("move db.0 " + holder.name)
+					c.must(c.follow(c.advice()[0]))
+				}
+				c.wantFiles(want)
+				c.bringBack(old)
+				c.awaitCopies()
+				c.wantFiles(want)
+			})
+		})
+	}
+}
+
+func TestHomeWithoutItsDiskWaits(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 2, onDisk: true}, func(c *cluster) {
+		want, home, holders := c.writeAndCopy(), c.home(), c.holders()
+		home.loseDisk()
+		c.bringBack(home)
+		c.pass(3 * copyEvery)
+		if got := c.task().Reason; c.writer() != nil || !strings.Contains(got, c.mountPoint()) {
+			c.fail("the task runs on %v with the reason %q, want it to wait for %s", c.writers(), got, c.mountPoint())
+		}
+		for _, m := range holders {
+			c.wantCopy(m, want)
+		}
+		home.findDisk()
+		c.bringBack(home)
+		c.wantFiles(want)
+		c.writeAndCopy()
+	})
+}
+
+// spoil damages files of the copy on m.
+func (c *cluster) spoil(m *machine, prefix string, how func(string) string) {
+	c.t.Helper()
+	if !m.damage(prefix, how) {
+		c.fail("%s has no file %s", m, prefix)
+	}
+}
+
+func TestDamagedCopyIsRepairedBeforeAMove(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+		want, to := c.writeAndCopy(), c.holders()[0]
+		c.spoil(to, table, zeroed)
+		c.spoil(to, photos, cutShort)
+		c.must(c.orch("move db.0 %s", to))
+		c.awaitTaskOn(to)
+		c.wantFiles(want)
+	})
+}
+
+func TestOldHomeKeepsWhatADamagedCopyHasSpoilt(t *testing.T) {
+	for name, how := range map[string]func(string) string{"zeroed": zeroed, "cut short": cutShort} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+				good, old, holder := c.writeAndCopy(), c.home(), c.holders()[0]
+				old.crash()
+				c.spoil(holder, table, how)
+				if c.within(3*failoverAfter, c.runs) {
+					c.fail("the task runs on a damaged copy, want it to wait for a person")
+				}
+				c.must(c.orch("move db.0 %s", holder))
+				c.awaitTaskOn(holder)
+				c.bringBack(old)
+				c.wantKept(old, files{table: good[table]})
+				c.wantEvent(api.EventVolumeSetAside, old)
+			})
+		})
+	}
+}
+
+func TestEmptyVolumeDoesNotReplaceOneThatWasOnlyRead(t *testing.T) {
+	inCluster(t, setup{machines: 3}, func(c *cluster) {
+		want, real := c.filesOn(c.home(), volume), c.spare()
+		c.must(c.orch("move db.0 %s", real))
+		c.awaitTaskOn(real)
+		c.check()
+		other := c.spare()
+		real.crash()
+		c.pass(copyEvery)
+		c.must(c.orch("move db.0 %s --without-data", other))
+		c.awaitTaskOn(other)
+		c.bringBack(real)
+		c.must(c.orch("move db.0 %s", real))
+		c.awaitTaskOn(real)
+		if !maps.Equal(c.filesOn(real, volume), want) {
+			c.wantKept(real, want)
+		}
+	})
+}
+
+func TestRemovingTheVolumeOfOneNodeKeepsTheCopies(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 2}, func(c *cluster) {
+		want, old, holders := c.writeAndCopy(), c.home(), c.holders()
+		old.crash()
+		c.pass(copyEvery)
+		c.must(c.orch("rm db"))
+		c.must(c.orch("volume rm data --node %s", old))
+		c.pass(2 * failoverAfter)
+		if got := c.listed(func(api.VolumeCopy) bool { return true }); !slices.Equal(got, holders) {
+			c.fail("the volume is listed on %v, want %v", got, holders)
+		}
+		for _, m := range holders {
+			c.wantCopy(m, want)
+		}
+	})
+}
+
+func TestOldHomeIsACopyAsSoonAsItIsBack(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+		want, old, next := c.writeAndCopy(), c.home(), c.holders()[0]
+		third := c.spare()
+		c.must(c.orch("node drain %s", third)) // it votes, but gets no copy
+		old.crash()
+		c.awaitTaskOn(next)
+		old.boot()
+		c.await("the old home is listed as a copy", time.Minute, func() bool { return slices.Contains(c.holders(), old) })
+		next.crash()
+		c.awaitTaskOn(old)
+		c.wantFiles(want)
+	})
+}
+
+func TestCopiesKeepTheirHistoryWhenTheHomeMoves(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 2}, func(c *cluster) {
+		early, holders := c.writeAndCopy(), c.holders()
+		c.deleteMost()
+		c.writeAndCopy()
+		c.must(c.orch("move db.0 %s", holders[0]))
+		c.awaitTaskOn(holders[0])
+		c.writeAndCopy()
+		c.wantMoment(holders[1], early)
+	})
+}
+
+func TestLostVolumeComesBackFromItsCopy(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+		want, home, holder := c.writeAndCopy(), c.home(), c.holders()[0]
+		c.must(c.orch("stop db"))
+		c.await("the volume can be pruned", time.Minute, home.prune)
+		c.must(c.orch("restart db"))
+		c.wantAdvice("move db.0 "+holder.name, "move db.0 "+home.name+" --without-data")
+		c.must(c.follow(c.advice()[0]))
+		c.wantFiles(want)
+		c.writeAndCopy()
+	})
+}
+
+func TestStartingWithoutDataSetsTheCopyAside(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+		want, home, holder := c.writeAndCopy(), c.home(), c.holders()[0]
+		home.crash()
+		home.prune()
+		c.bringBack(home)
+		c.wantAdvice("move db.0 "+holder.name, "move db.0 "+home.name+" --without-data")
+		c.must(c.follow(c.advice()[1]))
+		c.awaitTaskOn(home)
+		c.writeAndCopy()
+		c.wantKept(holder, want)
+	})
+}
+
+func TestMoveToANodeWithoutACopyFetchesOne(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+		want, to := c.writeAndCopy(), c.spare()
+		c.home().crash()
+		c.pass(copyEvery)
+		c.must(c.orch("move db.0 %s", to))
+		c.awaitTaskOn(to)
+		c.wantFiles(want)
+	})
+}
+
+func TestMoveIsRefusedWhileTheOnlyCopyIsAway(t *testing.T) {
+	inCluster(t, setup{machines: 5, copies: 1}, func(c *cluster) {
+		home, holder, to := c.home(), c.holders()[0], c.spare()
+		home.crash()
+		holder.crash()
+		c.pass(2 * copyEvery)
+		if got := api.CodeOf(c.orch("move db.0 %s", to)); got == "" || got == api.Internal {
+			c.fail("the move ends with the code %q, want a refusal", got)
+		}
+	})
+}
+
+func TestCopiesDoNotFollowAHomeThatWasSetBack(t *testing.T) {
+	for i, keeps := range []string{"the newer data", "the older data"} {
+		t.Run(keeps, func(t *testing.T) {
+			inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+				older, home, holder := c.writeAndCopy(), c.home(), c.holders()[0]
+				home.save()
+				newer := c.writeAndCopy()
+				home.setBack(true)
+				c.bringBack(home)
+				c.wantAdvice("move db.0 "+holder.name, "move db.0 "+home.name)
+				c.pass(3 * copyEvery)
+				c.wantCopy(holder, newer)
+
+				c.must(c.follow(c.advice()[i]))
+				c.awaitTaskOn([]*machine{holder, home}[i])
+				c.wantFiles([]files{newer, older}[i])
+				c.writeAndCopy()
+				if i == 1 {
+					c.wantKept(holder, newer.without(older))
+				}
+			})
+		})
+	}
+}
+
+func TestJumpOfAClockDeletesNoHistory(t *testing.T) {
+	for name, victim := range map[string]func(*cluster) *machine{
+		"home": (*cluster).home, "copy": func(c *cluster) *machine { return c.holders()[0] },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+				early, holder := c.writeAndCopy(), c.holders()[0]
+				c.writeAndCopy()
+				victim(c).jump(month, 15*time.Second)
+				c.writeAndCopy() // waits for a moment that is not in the future
+				c.wantMoment(holder, early)
+			})
+		})
+	}
+}
+
+func TestRunningAgainWithoutCopiesKeepsThem(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+		early, holder := c.writeAndCopy(), c.holders()[0]
+		late := c.writeAndCopy()
+		c.must(c.orch("rm db"))
+		c.pass(copyEvery)
+		c.must(c.run(0))
+		c.wantFiles(late)
+		c.pass(15 * time.Minute)
+		c.wantCopy(holder, late)
+		c.wantMoment(holder, early)
+	})
+}
+
+func TestPrunedCopyIsAnEvent(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+		holder := c.holders()[0]
+		c.await("the copy can be pruned", time.Minute, holder.prune)
+		c.writeAndCopy()
+		c.wantEvent(api.EventVolumeDamaged, holder)
+	})
+}
+
+func TestGoodCopyTakesOverBesideABadOne(t *testing.T) {
+	faults := map[string]func(*cluster, *machine){
+		"damaged": func(c *cluster, m *machine) { c.spoil(m, table, cutShort) },
+		"hanging": func(_ *cluster, m *machine) { m.engine.hangs.Store(true) },
+	}
+	for name, fault := range faults {
+		for i, which := range []string{"first", "second"} {
+			t.Run("the "+which+" is "+name, func(t *testing.T) {
+				inCluster(t, setup{machines: 3, copies: 2}, func(c *cluster) {
+					want, holders := c.writeAndCopy(), c.holders()
+					c.home().crash()
+					fault(c, holders[i])
+					c.await("the good copy takes over", 4*time.Minute, func() bool { return c.writer() == holders[1-i] })
+					holders[i].engine.hangs.Store(false)
+					c.wantFiles(want)
+				})
+			})
+		}
+	}
+}
+
+func TestRemovedDirectoryLeavesNoHiddenCopies(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 2, onDisk: true}, func(c *cluster) {
+		holders := c.holders()
+		c.must(c.orch("rm db --volumes"))
+		for _, m := range holders {
+			c.await("the disk of "+m.name+" has no file that is not listed", time.Minute, func() bool {
+				left, err := read(m.disk())
+				c.must(err)
+				return len(left) == 0 || slices.Contains(c.listed(func(api.VolumeCopy) bool { return true }), m)
+			})
+		}
+	})
+}
+
+func TestMoveSaysThatNoCopyOfALostVolumeIsWhole(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+		home, holder := c.home(), c.holders()[0]
+		home.crash()
+		home.prune()
+		holder.prune()
+		c.bringBack(home)
+		if got := api.CodeOf(c.orch("move db.0 %s", holder)); got != api.NotMovable {
+			c.fail("the move ends with the code %q, want %q", got, api.NotMovable)
+		}
+		c.must(c.follow(c.advice()[0]))
+		c.awaitTask()
+	})
+}
+
+// The old home has become a copy, and its new home is lost before it has sent anything to that.
+func TestOldHomeFollowsALaterDecision(t *testing.T) {
+	inCluster(t, setup{machines: 2, copies: 1}, func(c *cluster) {
+		before, old, next := c.writeAndCopy(), c.home(), c.holders()[0]
+		c.must(c.orch("move db.0 %s", next))
+		for !slices.Contains(c.holders(), old) {
+			c.pass(10 * time.Millisecond)
+		}
+		next.crash()
+		c.check()
+		next.prune()
+		c.bringBack(next)
+		c.must(c.orch("move db.0 %s --without-data", next))
+		c.awaitTaskOn(next)
+		c.writeAndCopy()
+		c.wantKept(old, before)
+	})
+}
+
+func TestTaskSaysThatAVolumeElsewhereStopsItsCopies(t *testing.T) {
+	inCluster(t, setup{machines: 3}, func(c *cluster) {
+		old, next := c.home(), c.spare()
+		c.must(c.runBeside("backup", ""))
+		c.pass(copyEvery)
+		old.crash()
+		c.pass(copyEvery)
+		c.must(c.orch("move db.0 %s", next))
+		c.awaitTaskOn(next)
+		c.must(c.orch("update db --copies 1"))
+		if got, want := c.task().NotCopied, old.name+" has its volume backup-out"; !strings.Contains(got, want) {
+			c.fail("the task says of its copies %q, want %q in that", got, want)
+		}
 	})
 }

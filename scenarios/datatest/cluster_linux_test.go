@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -59,8 +60,9 @@ type cluster struct {
 	secret   identity.Secret
 	machines []*machine
 	model    model
-	restores int      // volumes that were made to read a moment
-	said     []string // the last refusal of a command, until its advice is followed
+	changed  time.Time // when the job was last written
+	restores int       // volumes that were made to read a moment
+	said     []string  // the last refusal of a command, until its advice is followed
 }
 
 // machine has an engine, disks and, while it is up, an agent.
@@ -70,13 +72,20 @@ type machine struct {
 	root   string
 	engine *engine
 
-	agent    *peer.Peer // nil while none runs
-	end      func()     // ends the agent, and waits for that
-	isolated bool
-	diskless bool // it has booted without the disk for the volume
-	drained  bool
-	saved    *snapshot
+	agent     *peer.Peer   // nil while none runs
+	end       func()       // ends the agent, and waits for that
+	absences  []span       // when it was not reachable
+	skew      atomic.Int64 // by how many ns its clock is ahead
+	isolated  bool
+	diskless  bool // it has booted without the disk for the volume
+	removed   bool // a person has removed the volume from it
+	drained   bool
+	saved     *snapshot
+	setBackTo time.Time // when the last snapshot was taken to which it was set back
 }
+
+// span is a time between two others.
+type span struct{ from, to time.Time }
 
 func (m *machine) String() string { return m.name }
 
@@ -163,6 +172,7 @@ func (m *machine) start() {
 		Profile: presence.ProfileLAN, Drivers: []runtime.Driver{m.engine}, Capacity: api.Resources{CPUs: 8000, Memory: 8 << 30},
 		Allow: api.Allowances(), Version: api.Version{Version: "test"}, Fresh: len(c.machines) == 1, Log: c.log().WithField("on", m.name),
 		Host: virtualHost{h, nd}, Transport: gossip, Dial: nd.Dial,
+		Now:   func() time.Time { return time.Now().Add(time.Duration(m.skew.Load())) },
 		Stuck: func() { c.t.Errorf("the loop of %s is stuck", m) },
 	}
 	if first := c.machines[0]; m != first && first.agent != nil {

@@ -25,7 +25,8 @@ type engine struct {
 	root    string                    // the root directory of the machine
 	started func(dir string, ro bool) // is called when a container with the volume of the model has started
 
-	deaf   atomic.Bool  // the agent is being killed, or the engine is broken: no call has an effect
+	deaf   atomic.Bool  // the agent is being killed, so no call has an effect
+	hangs  atomic.Bool  // calls about volumes wait, and then fail
 	frozen atomic.Int32 // calls of Freeze that have not been resumed
 
 	mu      sync.Mutex // guards the fields below
@@ -84,8 +85,11 @@ func (e *engine) VolumeFiles(ctx context.Context, name string) (runtime.VolumeFi
 	}
 	v, ok := e.volume(name)
 	dir := e.dataOf(name, v)
-	if _, err := os.Stat(dir); !ok || errors.Is(err, fs.ErrNotExist) {
+	if !ok {
 		return runtime.VolumeFiles{}, runtime.ErrNoVolume
+	}
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+		return runtime.VolumeFiles{}, runtime.ErrNoDirectory
 	}
 	return runtime.VolumeFiles{Volume: v, Dir: dir, Writers: e.writers(name)}, nil
 }
@@ -231,7 +235,13 @@ func (e *engine) Lease(ctx context.Context, containers []string, until time.Time
 
 // answers returns why a call has no effect, or nil.
 func (e *engine) answers(ctx context.Context) error {
-	if e.deaf.Load() {
+	if e.hangs.Load() {
+		select {
+		case <-ctx.Done():
+		case <-time.After(30 * time.Second):
+		}
+	}
+	if e.deaf.Load() || e.hangs.Load() {
 		return errDeaf
 	}
 	return ctx.Err()

@@ -1,6 +1,7 @@
 package datatest
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -33,6 +34,7 @@ func (m *machine) endAgent() {
 		return
 	}
 	m.c.pass(0)
+	m.goAway()
 	path := filepath.Join(m.dataDir(), identity.Table)
 	before, err := os.ReadFile(path)
 	m.c.must(err)
@@ -47,6 +49,9 @@ func (m *machine) endAgent() {
 // boot brings a machine back that is down or isolated.
 func (m *machine) boot() {
 	m.c.note("%s is back", m)
+	if n := len(m.absences); n > 0 {
+		m.absences[n-1].to = time.Now()
+	}
 	m.isolated = false
 	m.link(true)
 	if m.agent == nil {
@@ -57,8 +62,17 @@ func (m *machine) boot() {
 // isolate cuts the machine off. Its agent and its containers go on.
 func (m *machine) isolate() {
 	m.c.note("%s is cut off", m)
+	m.goAway()
 	m.isolated = true
 	m.link(false)
+}
+
+// goAway notes that the machine is about to be out of reach.
+func (m *machine) goAway() {
+	m.c.model.shake(m)
+	if m.reachable() {
+		m.absences = append(m.absences, span{time.Now(), never})
+	}
 }
 
 // link mends or cuts the links of m with the reachable machines.
@@ -85,32 +99,73 @@ func (c *cluster) powerCut(d time.Duration) {
 	c.await("the nodes are ready", 5*time.Minute, c.allReady)
 }
 
+const month = 30 * 24 * time.Hour
+
+// jump has the clock of the machine be wrong for a while, in which the task writes. Only copies and their moments see that clock.
+func (m *machine) jump(by, lasts time.Duration) {
+	m.c.note("the clock of %s jumps by %s", m, by)
+	m.skew.Store(int64(by))
+	m.c.write()
+	m.c.pass(lasts)
+	m.skew.Store(0)
+	m.c.note("the clock of %s is right again", m)
+}
+
 // snapshot is a machine as it was.
 type snapshot struct {
+	at      time.Time
 	dir     string
 	volumes map[string]runtime.Volume
+	data    fs.FileInfo // of the directory of the volume, or nil
 }
 
 // save takes a snapshot of the machine with all its disks.
 func (m *machine) save() {
 	m.c.pass(0)
 	m.c.note("a snapshot is taken of %s", m)
-	m.saved = &snapshot{m.root + ".snapshot", m.engine.known()}
+	data, _ := os.Stat(m.engine.dirOf(volume)) // there may be none
+	m.saved = &snapshot{time.Now(), m.root + ".snapshot", m.engine.known(), data}
 	m.c.must(copyTree(m.saved.dir, m.root))
 }
 
-// setBack crashes the machine, and gives it the disks of its snapshot. Unlike in a real one, the files get other inodes.
-func (m *machine) setBack() {
+// setBack crashes the machine, and gives it the disks of its snapshot. All files get other inodes, as from a backup. With exact,
+// the directory of the volume keeps its inode if that still exists, as in the snapshot of a virtual machine.
+func (m *machine) setBack(exact bool) {
 	m.crash()
-	m.c.note("%s is set back to its snapshot", m)
+	m.c.note("%s is set back to its snapshot (exact: %t)", m, exact)
+	kept := ""
+	m.c.must(filepath.Walk(m.root, func(path string, info fs.FileInfo, err error) error {
+		if err == nil && exact && m.saved.data != nil && os.SameFile(info, m.saved.data) {
+			kept = m.root + ".kept"
+			return cmp.Or(os.Rename(path, kept), filepath.SkipAll)
+		}
+		return err
+	}))
 	m.c.must(copyTree(m.root, m.saved.dir))
 	m.engine.setKnown(m.saved.volumes)
+	if kept != "" {
+		m.c.must(replaceDir(m.engine.dirOf(volume), kept))
+	}
 	all, err := m.engine.List(m.c.t.Context())
 	m.c.must(err)
 	for _, c := range all {
 		m.engine.Vanish(c.ID)
 	}
-	m.c.model.destroyed(func(p place) bool { return p.on == m })
+	m.setBackTo = m.saved.at
+	m.c.model.wasSetBack(m)
+}
+
+// replaceDir puts the directory by in the place of dir, with the entries of dir in place of its own.
+func replaceDir(dir, by string) error {
+	own, err := os.ReadDir(by)
+	for _, e := range own {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(by, e.Name())))
+	}
+	entries, fault := os.ReadDir(dir)
+	for _, e := range entries {
+		err = errors.Join(err, os.Rename(filepath.Join(dir, e.Name()), filepath.Join(by, e.Name())))
+	}
+	return errors.Join(err, fault, os.Remove(dir), os.Rename(by, dir))
 }
 
 // copyTree replaces the directory to by a copy of from, with its permissions, hard links and times of modification.
@@ -154,6 +209,7 @@ func (m *machine) prune() bool {
 		m.c.must(os.RemoveAll(dir))
 	}
 	m.c.model.destroyed(func(p place) bool { return p.on == m && p.name == volume })
+	m.c.model.shake(m)
 	return true
 }
 
@@ -185,7 +241,7 @@ func (m *machine) damage(prefix string, spoil func(string) string) bool {
 		all, err := read(dir)
 		m.c.must(err)
 		for _, v := range all.versions() {
-			name := m.c.model.pathOf(m, v.content)
+			name := m.c.model.pathOf(v.content)
 			if len(v.content) < pageLen || !strings.HasPrefix(name, prefix) || name == "" {
 				continue
 			}
@@ -197,7 +253,7 @@ func (m *machine) damage(prefix string, spoil func(string) string) bool {
 			if i == 0 {
 				m.c.model.volumeDamaged(m, all, m.c.filesOn(m, volume))
 			} else {
-				m.c.model.copyDamaged(m, bad)
+				m.c.model.copyDamaged(m, version{name, v.content})
 			}
 			return true
 		}

@@ -49,6 +49,7 @@ func (c *cluster) run(copies int) error {
 	if copies > 0 {
 		j.Copies, j.CopyEvery, j.FailoverAfter = copies, api.Duration(copyEvery), api.Duration(failoverAfter)
 	}
+	c.changed = time.Now()
 	_, err := c.service().Submit(c.t.Context(), j, api.WriteOptions{})
 	return c.did(fmt.Sprintf("orch run --name %s --copies %d", job, copies), err)
 }
@@ -100,10 +101,16 @@ func (c *cluster) orch(format string, args ...any) error {
 		_, err = s.Stop(ctx, words[1], o)
 	case verb == "restart":
 		_, err = s.Restart(ctx, words[1], o)
+	case verb == "rm" && slices.Contains(words, "--volumes"):
+		if _, err = s.Remove(ctx, words[1], o); err == nil {
+			err = c.removeVolume(volume, "")
+		}
 	case verb == "rm":
 		_, err = s.Remove(ctx, words[1], o)
 	case verb == "volume" && words[1] == "rm":
 		err = c.removeVolume(words[2], flag("--node"))
+	case verb == "volume" && words[1] == "verify":
+		err = c.verify(words[2], flag("--node"))
 	case verb == "node" && words[1] == "drain":
 		_, err = s.DrainNode(ctx, words[2], api.Draining{})
 		c.named(words[2]).drained = true
@@ -117,15 +124,25 @@ func (c *cluster) orch(format string, args ...any) error {
 	return c.did("orch "+line, err)
 }
 
+// move moves a task. Only copies come with a lease, so a person switches a machine off that may run the task without one.
 func (c *cluster) move(id string, m api.Moving) error {
+	if old := c.writer(); old != nil && !old.reachable() {
+		j, err := c.service().Job(c.t.Context(), job)
+		if err != nil || j.Copies == 0 || c.changed.Add(copyEvery).After(old.absences[len(old.absences)-1].from) {
+			old.crash()
+		}
+	}
 	hasCopies := slices.ContainsFunc(c.volumes(), func(v api.VolumeCopy) bool { return v.Name == volume && v.Copy })
-	undo := c.model.moving(c.named(m.Node), m.WithoutData || !hasCopies)
+	undo := c.model.allow(leave{empty: m.WithoutData || !hasCopies, other: m.WithoutData || !hasCopies && id != task, chosen: c.named(m.Node)})
 	t, err := c.service().MoveTask(c.t.Context(), id, m)
 	if err != nil && api.CodeOf(err) != api.Internal {
 		undo()
 	}
 	if t.Moves != "" {
 		c.note("orch says: %s", t.Moves)
+	}
+	if strings.Contains(t.Moves, "uses that as it is") { // as for data that were copied by hand
+		c.model.allow(leave{other: true})
 	}
 	return err
 }
@@ -143,8 +160,9 @@ func (c *cluster) update(name, copies string) error {
 	if j.Copies > 0 {
 		j.CopyEvery, j.FailoverAfter = api.Duration(copyEvery), api.Duration(failoverAfter)
 	}
+	c.changed = time.Now()
 	if _, err = c.service().Put(c.t.Context(), j, api.WriteOptions{}); err == nil && j.Copies < before {
-		c.model.copiesNamed()
+		c.model.fewer = true
 	}
 	return err
 }
@@ -153,8 +171,24 @@ func (c *cluster) removeVolume(name, node string) error {
 	_, err := c.service().RemoveVolume(c.t.Context(), name, node)
 	if err == nil || api.CodeOf(err) == api.Internal {
 		c.model.removed(name, c.named(node))
+		for _, m := range c.machines {
+			m.removed = m.removed || name == volume && (node == "" || node == m.name)
+		}
 	}
 	return err
+}
+
+// verify has copies read against their checksums. One that is said to be good then must be so.
+func (c *cluster) verify(name, node string) error {
+	return c.service().(api.VolumeVerifier).VerifyVolume(c.t.Context(), name, node, func(v api.Verification) error {
+		if v.State.Final() {
+			c.note("the copy on %s is %s %s", v.NodeName, v.State, v.Reason)
+		}
+		if name == volume && (v.State == api.CopyIntact || v.State == api.CopyRepaired) {
+			c.model.verified(c.named(v.NodeName))
+		}
+		return nil
+	})
 }
 
 // task returns the task as orch ps shows it, or the zero Task if there is none.
@@ -202,15 +236,17 @@ func (c *cluster) asides() []api.VolumeCopy {
 	return slices.DeleteFunc(c.volumes(), func(v api.VolumeCopy) bool { return !strings.HasPrefix(v.Name, volume+".") })
 }
 
-// events returns the messages of the events of a type.
-func (c *cluster) events(t api.EventType) (messages []string) {
-	c.must(c.service().Events(c.t.Context(), api.EventFilter{Since: epoch, Types: []api.EventType{t}}, func(e api.Event) error {
-		if e.Type == t {
-			messages = append(messages, e.Message)
-		}
-		return nil
-	}))
-	return messages
+// events returns the events of a type, as often as there are reachable nodes that know them.
+func (c *cluster) events(t api.EventType) (all []api.Event) {
+	for _, m := range c.those((*machine).reachable) {
+		c.must(m.agent.Events(c.t.Context(), api.EventFilter{Since: epoch, Types: []api.EventType{t}}, func(e api.Event) error {
+			if e.Type == t {
+				all = append(all, e)
+			}
+			return nil
+		}))
+	}
+	return all
 }
 
 // runs reports whether the task runs, and orch says so.
@@ -250,12 +286,16 @@ func (c *cluster) awaitCopies() {
 
 // command matches the commands in messages that change something. Names of machines end with a digit, so prose is not taken for one.
 var command = regexp.MustCompile(`orch (move [\w-]+\.\d+( m\d+| NODE)?( --without-data)?` +
-	`|volume rm [\w.-]*\w( --node m\d+)?|update [\w-]+ --copies \d+|restart [\w-]+|node resume m\d+)`)
+	`|volume (rm|verify) [\w.-]*\w( --node m\d+)?|update [\w-]+ --copies \d+|restart [\w-]+|node resume m\d+)`)
 
 // messages returns what a person reads: the last refusal, and then what orch ps and orch volume ls say.
 func (c *cluster) messages() []string {
-	t := c.task()
-	all := append(slices.Clone(c.said), t.Reason, t.Stays, t.NotCopied)
+	tasks, err := c.service().Tasks(c.t.Context(), api.TaskFilter{})
+	c.must(err)
+	all := slices.Clone(c.said)
+	for _, t := range slices.Backward(tasks) { // that of the model comes first
+		all = append(all, t.Reason, t.Stays, t.NotCopied)
+	}
 	for _, v := range c.volumes() {
 		all = append(all, v.Reason)
 	}
