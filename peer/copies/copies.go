@@ -79,7 +79,7 @@ func (c *Copies) Close() {
 }
 
 // version is what this node says of itself in the first message and in the reply to that. From version 1 on, a node knows
-// reply.Names, message.Changes and [tree.State.Sparse]. The third release says nothing, which is version 0.
+// reply.Names, message.Part, message.Changes and [tree.State.Sparse]. The third release says nothing, which is version 0.
 const version = 1
 
 // message is one message to a node that has copies. The first one has Volumes.
@@ -91,6 +91,7 @@ type message struct {
 
 	Volume int // in Volumes, to whose copy Step belongs
 	Step   tree.Step
+	Part   map[string]tree.Entry // in place of Step: some of the Names that the next moment has for that volume
 
 	// The copies are complete with all steps so far, and show this moment, in ns since 1970. Without Names and Changes, nothing
 	// has changed since the last one.

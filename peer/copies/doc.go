@@ -23,6 +23,7 @@
 //   - round.go: what an update does
 //   - hold.go: the last round, while containers stand still
 //   - watch.go: what spares that round a walk
+//   - names.go: the names of a moment, on the wire
 //   - remote.go: a node that has a copy, as the home sees it
 //   - receive.go: the other end
 //   - take.go: from a copy to volumes that tasks use, and back

@@ -8,9 +8,9 @@ import (
 // SetBusyEvery sets how often a node says that it is still at work. It must not be called while copies are made.
 func SetBusyEvery(d time.Duration) { busyEvery = d }
 
-// WatchAll has volumes of any size watched until the test ends.
-func WatchAll(t *testing.T) {
-	before := watchFrom
-	watchFrom = 0
-	t.Cleanup(func() { watchFrom = before })
+// AllAreLarge has volumes of any size watched, and their names sent in parts, until the test ends.
+func AllAreLarge(t *testing.T) {
+	from, part := watchFrom, partNames
+	watchFrom, partNames = 0, 3
+	t.Cleanup(func() { watchFrom, partNames = from, part })
 }

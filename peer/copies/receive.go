@@ -194,15 +194,20 @@ func openStore(p *place.Place, alive func() error) (*store.Store, error) {
 func (c *Copies) follow(all []*store.Store, in *gob.Decoder, out *gob.Encoder, show func(message) error) error {
 	var fault error // the other node reads it when it has sent all
 	var data []byte // is used again
+	ahead := parts{}
 	for {
 		m := message{Step: tree.Step{Data: data[:0]}}
 		if err := in.Decode(&m); err != nil {
 			return err
 		}
 		data = m.Step.Data
+		named := 0
 		switch {
 		case m.Volume < 0 || m.Volume >= len(all) || m.Names != nil && len(m.Names) != len(all) || m.Changes != nil && len(m.Changes) != len(all):
 			return errors.New("a message names a volume that there is not")
+		case m.Part != nil:
+			ahead.add(m.Volume, m.Part)
+			continue
 		case m.At == 0:
 			if fault == nil {
 				fault = all[m.Volume].Add(m.Step)
@@ -210,7 +215,8 @@ func (c *Copies) follow(all []*store.Store, in *gob.Decoder, out *gob.Encoder, s
 			continue
 		case fault == nil:
 			answer := sayBusy(out) // the history may take long
-			fault = show(m)
+			named = ahead.complete(m.Names)
+			fault, m.Names = show(m), nil
 			answer()
 		}
 		r := reply{Clock: c.now().UnixNano()}
@@ -223,6 +229,7 @@ func (c *Copies) follow(all []*store.Store, in *gob.Decoder, out *gob.Encoder, s
 		if err := c.settle(all); err != nil { // after the answer, since all is on the disk
 			return err
 		}
+		releaseMemory(named)
 	}
 }
 

@@ -168,14 +168,6 @@ func (r *remote) send(volume int) func(tree.Step) error {
 	}
 }
 
-// translate returns the names of each volume with the IDs that the copies have.
-func (r *remote) translate(names []map[string]tree.Entry) (out []map[string]tree.Entry) {
-	for i, ids := range r.ids {
-		out = append(out, ids.Names(names[i]))
-	}
-	return out
-}
-
 func (r *remote) ask(ctx context.Context, m message) (has reply, err error) {
 	err = r.line.Ask(ctx, m, &has)
 	for err == nil && has.Busy {

@@ -3,6 +3,7 @@ package copies
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -86,7 +87,10 @@ func (l *load) update(ctx context.Context, u Update) (at time.Time, pause time.D
 	if err != nil {
 		return l.at, pause, err
 	}
-	l.show(ctx, at, l.namer())
+	fresh := slices.ContainsFunc(l.joined(), func(r *remote) bool { return !r.named })
+	if l.show(ctx, at, l.namer()); fresh {
+		releaseMemory(l.count())
+	}
 	return l.done(at), pause, nil
 }
 
@@ -165,33 +169,18 @@ func (l *load) join(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// namer returns what makes the message with the names of the last round, for each node that is joined. Only one that is new, or
-// of version 0, gets all names.
-func (l *load) namer() func(*remote) message {
-	var all, changes []map[string]tree.Entry
-	for _, s := range l.sources {
-		changes = append(changes, s.Changes())
-	}
-	return func(r *remote) message {
-		if r.named && r.version > 0 {
-			return message{Changes: r.translate(changes)}
-		}
-		for _, s := range l.sources[len(all):] {
-			all = append(all, s.Names())
-		}
-		r.named = true
-		return message{Names: r.translate(all)}
-	}
-}
-
-// show tells all nodes that their copies are complete, and waits until they are. Names returns the rest of the message for a node.
+// show tells all nodes that their copies are complete, and waits until they are. Names returns the rest of the message for a node,
+// and is called for all at once.
 func (l *load) show(ctx context.Context, at time.Time, names func(*remote) message) {
 	l.note(at)
 	var asking sync.WaitGroup
 	for _, r := range l.joined() {
-		m := names(r)
-		m.At = at.UnixNano()
-		asking.Go(func() { _, r.err = r.ask(ctx, m) })
+		asking.Go(func() {
+			m := names(r)
+			if m.At = at.UnixNano(); r.err == nil {
+				_, r.err = r.ask(ctx, m)
+			}
+		})
 	}
 	asking.Wait()
 }

@@ -156,12 +156,17 @@ func (s *Source) inherit(f *inode, old Entry) {
 // Len returns how many names the tree had in the last round.
 func (s *Source) Len() int { return s.count }
 
+// Each calls do with each name that the tree had in the last round.
+func (s *Source) Each(do func(name string, e Entry)) {
+	if s.top != nil {
+		s.top.each(".", func(name string, f *inode) { do(name, f.entry()) })
+	}
+}
+
 // Names returns all names that the tree had in the last round, in a new map.
 func (s *Source) Names() map[string]Entry {
 	names := make(map[string]Entry, s.count)
-	if s.top != nil {
-		s.top.each(".", func(name string, f *inode) { names[name] = f.entry() })
-	}
+	s.Each(func(name string, e Entry) { names[name] = e })
 	return names
 }
 
