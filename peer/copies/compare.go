@@ -73,7 +73,7 @@ func manifestOf(a admission) (tree.Manifest, error) {
 	if err != nil {
 		return nil, err
 	}
-	state, err := a.store.State()
+	state, err := a.store.SparseState()
 	if err != nil {
 		return nil, err
 	}

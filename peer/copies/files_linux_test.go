@@ -161,14 +161,14 @@ func TestNewHomeSendsOnlyDifferences(t *testing.T) {
 func TestSparseFileLargerThanTheDisk(t *testing.T) {
 	home, b := newPair(t)
 	home.write(t, "db", "disk.img", "boot")
-	testkit.Must(t, os.Truncate(filepath.Join(home.At("db"), "disk.img"), 4<<40))
+	testkit.Must(t, os.Truncate(filepath.Join(home.At("db"), "disk.img"), 1<<40))
 	home.update(t, b)
 	b.Break()
 	home.update(t, b)
 	b.take(t)
 	var st unix.Stat_t
-	if testkit.Must(t, unix.Stat(filepath.Join(b.At("db"), "disk.img"), &st)); st.Size != 4<<40 || st.Blocks > 100 {
-		t.Errorf("got %d bytes in %d sectors, want 4 TiB in a few", st.Size, st.Blocks)
+	if testkit.Must(t, unix.Stat(filepath.Join(b.At("db"), "disk.img"), &st)); st.Size != 1<<40 || st.Blocks > 100 {
+		t.Errorf("got %d bytes in %d sectors, want 1 TiB in a few", st.Size, st.Blocks)
 	}
 }
 

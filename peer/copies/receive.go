@@ -161,7 +161,7 @@ func (c *Copies) receive(ctx context.Context, m message, home peer.ID) (all []*s
 
 // describe adds what a copy has to the reply to the first message, in a form that a home of that version knows.
 func (r *reply) describe(s *store.Store, home int) error {
-	state, err := s.State()
+	state, err := s.SparseState()
 	if err != nil {
 		return err
 	}
