@@ -3,12 +3,15 @@ package auctions_test
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/protocol"
@@ -20,6 +23,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/scenarios/memnet"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
@@ -39,13 +43,41 @@ type testNode struct {
 	sending func(context.Context, api.NodeID, bidding.Award) (bidding.Award, *api.Refusal) // as in Config
 }
 
-func newTestNode(t *testing.T, capacity api.Resources) *testNode {
+// cluster is a network in memory.
+type cluster struct {
+	t     *testing.T
+	net   *memnet.Net
+	hosts int
+}
+
+// inCluster runs a test in virtual time, so that no deadline of an auction depends on how busy the machine is.
+func inCluster(t *testing.T, test func(*testing.T, *cluster)) {
 	t.Helper()
-	s := &testNode{host: p2ptest.New(t), held: map[int]uint64{}, heard: bidding.NewLatestSeq(100)}
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(5 * time.Minute) }) // for the goroutines of the closed hosts to end
+		test(t, &cluster{t: t, net: memnet.New(1)})
+	})
+}
+
+// host opens a host until the test ends.
+func (c *cluster) host() host.Host {
+	c.t.Helper()
+	c.hosts++
+	key, _, err := crypto.GenerateEd25519Key(strings.NewReader(fmt.Sprintf("%032d", c.hosts)))
+	testkit.Must(c.t, err)
+	h, err := c.net.Node(fmt.Sprint("n", c.hosts)).Host(key)
+	testkit.Must(c.t, err)
+	c.t.Cleanup(func() { _ = h.Close() })
+	return h
+}
+
+func (c *cluster) node(capacity api.Resources) *testNode {
+	c.t.Helper()
+	s := &testNode{host: c.host(), held: map[int]uint64{}, heard: bidding.NewLatestSeq(100)}
 	s.id = api.NodeID(s.host.ID().String())
 	s.bidder = bidding.Bidder{ID: s.id, Drivers: map[string]string{"process": ""}, MaxStarts: 4, Ledger: bidding.NewLedger(capacity, nil)}
 	s.server = auctions.Serve(s.host, s.handlers(), testkit.Quiet())
-	t.Cleanup(s.server.Close)
+	c.t.Cleanup(s.server.Close)
 	return s
 }
 
@@ -158,118 +190,128 @@ func ignoreAwards(s *testNode, until chan struct{}) {
 }
 
 func TestAuctionOverStreams(t *testing.T) {
-	var all []*testNode
-	for _, capacity := range []int{12, 12, 40, 30, 12} { // the two largest bid best, but do not accept
-		all = append(all, newTestNode(t, api.Resources{CPUs: 10_000, Memory: api.Bytes(capacity) << 20}))
-	}
-	me, refuses, silent := all[0], all[2], all[3]
-	refuses.refuse = &api.Refusal{Code: "no_room", Reason: "taken by another auction just now", Retry: "capacity"}
-	release := make(chan struct{})
-	close(release) // the auctioneer would wait for an answer that is only slow
-	ignoreAwards(silent, release)
-	t.Cleanup(silent.server.Close)
-	connect(t, me, all[1:]...)
+	inCluster(t, func(t *testing.T, c *cluster) {
+		var all []*testNode
+		for _, capacity := range []int{12, 12, 40, 30, 12} { // the two largest bid best, but do not accept
+			all = append(all, c.node(api.Resources{CPUs: 10_000, Memory: api.Bytes(capacity) << 20}))
+		}
+		me, refuses, silent := all[0], all[2], all[3]
+		refuses.refuse = &api.Refusal{Code: "no_room", Reason: "taken by another auction just now", Retry: "capacity"}
+		release := make(chan struct{})
+		close(release) // the auctioneer would wait for an answer that is only slow
+		ignoreAwards(silent, release)
+		t.Cleanup(silent.server.Close)
+		connect(t, me, all[1:]...)
 
-	d := me.auctioneer()
-	l := lotFor(9, false, all...)
-	l.Deadline = bidding.MaxDeadline // its own bid covers all slots, so it would not wait long for the others
-	result, sheet := d.Hold(t.Context(), l)
-	if len(result.Placed) != 9 || len(result.Unplaced) != 0 {
-		t.Fatalf("placed %d, left %+v; want all 9 placed on the three that can", len(result.Placed), result.Unplaced)
-	}
-	above := 0
-	for _, p := range result.Placed {
-		if p.Node == refuses.id || p.Node == silent.id {
-			t.Errorf("slot %d is placed on a node that never accepted it", p.Slot)
+		d := me.auctioneer()
+		l := lotFor(9, false, all...)
+		l.Deadline = bidding.MaxDeadline // its own bid covers all slots, so it would not wait long for the others
+		result, sheet := d.Hold(t.Context(), l)
+		if len(result.Placed) != 9 || len(result.Unplaced) != 0 {
+			t.Fatalf("placed %d, left %+v; want all 9 placed on the three that can", len(result.Placed), result.Unplaced)
 		}
-		if p.Epoch > 5 {
-			above++
+		above := 0
+		for _, p := range result.Placed {
+			if p.Node == refuses.id || p.Node == silent.id {
+				t.Errorf("slot %d is placed on a node that never accepted it", p.Slot)
+			}
+			if p.Epoch > 5 {
+				above++
+			}
 		}
-	}
-	if above == 0 || above != len(result.Unanswered) {
-		t.Errorf("%d slots are placed under a higher epoch and %d awards are unanswered, want the same number, and not 0", above, len(result.Unanswered))
-	}
-	outcomes := map[string]int{}
-	for _, row := range sheet.Awards {
-		outcomes[row.Outcome]++
-	}
-	if outcomes["accepted"] != 9 || outcomes["refused"] == 0 || outcomes["silent"] < above {
-		t.Errorf("outcomes on the sheet: %v", outcomes)
-	}
-	if kept, ok := d.Sheets().Get("a1"); !ok || kept.AuctioneerName != "me" || len(kept.Bids) != 5 {
-		t.Errorf("the sheet kept: %v %+v", ok, kept)
-	}
-	all[1].mu.Lock()
-	defer all[1].mu.Unlock()
-	if want := []api.NodeID{me.id}; !slices.Equal(all[1].calls, want) {
-		t.Errorf("called by %v, want %v: the authenticated peer", all[1].calls, want)
-	}
+		if above == 0 || above != len(result.Unanswered) {
+			t.Errorf("%d slots are placed under a higher epoch and %d awards are unanswered, want the same number, and not 0", above, len(result.Unanswered))
+		}
+		outcomes := map[string]int{}
+		for _, row := range sheet.Awards {
+			outcomes[row.Outcome]++
+		}
+		if outcomes["accepted"] != 9 || outcomes["refused"] == 0 || outcomes["silent"] < above {
+			t.Errorf("outcomes on the sheet: %v", outcomes)
+		}
+		if kept, ok := d.Sheets().Get("a1"); !ok || kept.AuctioneerName != "me" || len(kept.Bids) != 5 {
+			t.Errorf("the sheet kept: %v %+v", ok, kept)
+		}
+		all[1].mu.Lock()
+		defer all[1].mu.Unlock()
+		if want := []api.NodeID{me.id}; !slices.Equal(all[1].calls, want) {
+			t.Errorf("called by %v, want %v: the authenticated peer", all[1].calls, want)
+		}
+	})
 }
 
 // If Sending refuses an award, no node receives it, and the slot is given up.
 func TestAwardsThatMustNotBeSent(t *testing.T) {
-	me, other := newTestNode(t, mem(1)), newTestNode(t, mem(100))
-	me.sending = func(_ context.Context, _ api.NodeID, aw bidding.Award) (bidding.Award, *api.Refusal) {
-		return aw, &api.Refusal{Code: bidding.CodeNotWanted, Retry: bidding.RetryNever, Reason: "gone"}
-	}
-	connect(t, me, other)
-	result, _ := me.auctioneer().Hold(t.Context(), lotFor(1, true, other))
-	if len(result.Placed) != 0 || len(result.Unplaced) != 1 || !result.Unplaced[0].Refused(bidding.CodeNotWanted) || len(result.Unanswered) != 0 {
-		t.Errorf("got %+v, want the slot left, as not wanted", result)
-	}
-	other.mu.Lock()
-	defer other.mu.Unlock()
-	if len(other.held) != 0 {
-		t.Errorf("%v was awarded", other.held)
-	}
+	inCluster(t, func(t *testing.T, c *cluster) {
+		me, other := c.node(mem(1)), c.node(mem(100))
+		me.sending = func(_ context.Context, _ api.NodeID, aw bidding.Award) (bidding.Award, *api.Refusal) {
+			return aw, &api.Refusal{Code: bidding.CodeNotWanted, Retry: bidding.RetryNever, Reason: "gone"}
+		}
+		connect(t, me, other)
+		result, _ := me.auctioneer().Hold(t.Context(), lotFor(1, true, other))
+		if len(result.Placed) != 0 || len(result.Unplaced) != 1 || !result.Unplaced[0].Refused(bidding.CodeNotWanted) || len(result.Unanswered) != 0 {
+			t.Errorf("got %+v, want the slot left, as not wanted", result)
+		}
+		other.mu.Lock()
+		defer other.mu.Unlock()
+		if len(other.held) != 0 {
+			t.Errorf("%v was awarded", other.held)
+		}
+	})
 }
 
 func TestSilentBidderDoesNotHoldUpTheRest(t *testing.T) {
-	me, silent := newTestNode(t, mem(100)), newTestNode(t, mem(100))
-	silent.block = make(chan struct{})
-	connect(t, me, silent)
-	begun := time.Now()
-	result, sheet := me.auctioneer().Hold(t.Context(), lotFor(1, false, me, silent))
-	if len(result.Placed) != 1 || result.Placed[0].Node != me.id {
-		t.Fatalf("got %+v, want the slot placed here", result)
-	}
-	if took := time.Since(begun); took > 5*time.Second {
-		t.Errorf("took %v, want well below the time limit of a stream", took)
-	}
-	if r := sheet.Bids[1].Refusal; r == nil || r.Code != "no_answer" {
-		t.Errorf("the silent one is on the sheet with %+v, want no_answer", r)
-	}
+	inCluster(t, func(t *testing.T, c *cluster) {
+		me, silent := c.node(mem(100)), c.node(mem(100))
+		silent.block = make(chan struct{})
+		connect(t, me, silent)
+		begun := time.Now()
+		result, sheet := me.auctioneer().Hold(t.Context(), lotFor(1, false, me, silent))
+		if len(result.Placed) != 1 || result.Placed[0].Node != me.id {
+			t.Fatalf("got %+v, want the slot placed here", result)
+		}
+		if took := time.Since(begun); took > bidding.MaxDeadline {
+			t.Errorf("took %v, want at most %v, for which bidding is open", took, bidding.MaxDeadline)
+		}
+		if r := sheet.Bids[1].Refusal; r == nil || r.Code != "no_answer" {
+			t.Errorf("the silent one is on the sheet with %+v, want no_answer", r)
+		}
+	})
 }
 
 func TestHoldEndsWithItsContext(t *testing.T) {
-	me, silent := newTestNode(t, mem(1)), newTestNode(t, mem(100))
-	me.bidder.NotAccepting = &api.Refusal{Code: "draining", Reason: "draining"}
-	release := make(chan struct{})
-	ignoreAwards(silent, release)
-	t.Cleanup(silent.server.Close)
-	t.Cleanup(func() { close(release) })
-	connect(t, me, silent)
-	ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
-	defer cancel()
-	result, _ := me.auctioneer().Hold(ctx, lotFor(1, true, me, silent)) // batch: would repeat until the node is dead
-	if len(result.Unplaced) != 1 || !slices.Equal(result.Unanswered, []bidding.SlotEpoch{{Slot: 0, Epoch: 5}}) {
-		t.Errorf("got %+v, want the slot left and epoch 5 unanswered", result)
-	}
+	inCluster(t, func(t *testing.T, c *cluster) {
+		me, silent := c.node(mem(1)), c.node(mem(100))
+		me.bidder.NotAccepting = &api.Refusal{Code: "draining", Reason: "draining"}
+		release := make(chan struct{})
+		ignoreAwards(silent, release)
+		t.Cleanup(silent.server.Close)
+		t.Cleanup(func() { close(release) })
+		connect(t, me, silent)
+		ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
+		defer cancel()
+		result, _ := me.auctioneer().Hold(ctx, lotFor(1, true, me, silent)) // batch: would repeat until the node is dead
+		if len(result.Unplaced) != 1 || !slices.Equal(result.Unanswered, []bidding.SlotEpoch{{Slot: 0, Epoch: 5}}) {
+			t.Errorf("got %+v, want the slot left and epoch 5 unanswered", result)
+		}
+	})
 }
 
 func TestUnreachableNode(t *testing.T) {
-	me := newTestNode(t, mem(100))
-	l := lotFor(1, false, me)
-	l.Candidates = append(l.Candidates, bidding.Candidate{ID: "not-a-peer-id", Name: "bad"}, bidding.Candidate{ID: api.NodeID(p2ptest.New(t).ID().String()), Name: "gone"})
-	result, sheet := me.auctioneer().Hold(t.Context(), l)
-	if len(result.Placed) != 1 || len(sheet.Bids) != 3 {
-		t.Fatalf("got %+v, want the slot placed here", result)
-	}
-	for _, b := range sheet.Bids[1:] {
-		if b.Refusal == nil || b.Refusal.Code != "no_answer" {
-			t.Errorf("%s: %+v, want no_answer", b.NodeName, b.Refusal)
+	inCluster(t, func(t *testing.T, c *cluster) {
+		me := c.node(mem(100))
+		l := lotFor(1, false, me)
+		l.Candidates = append(l.Candidates, bidding.Candidate{ID: "not-a-peer-id", Name: "bad"}, bidding.Candidate{ID: api.NodeID(c.host().ID().String()), Name: "gone"})
+		result, sheet := me.auctioneer().Hold(t.Context(), l)
+		if len(result.Placed) != 1 || len(sheet.Bids) != 3 {
+			t.Fatalf("got %+v, want the slot placed here", result)
 		}
-	}
+		for _, b := range sheet.Bids[1:] {
+			if b.Refusal == nil || b.Refusal.Code != "no_answer" {
+				t.Errorf("%s: %+v, want no_answer", b.NodeName, b.Refusal)
+			}
+		}
+	})
 }
 
 // ask sends raw bytes and returns the answer.
@@ -296,31 +338,33 @@ func frame(s string) []byte {
 }
 
 func TestServerSurvivesBadRequests(t *testing.T) {
-	me, other := newTestNode(t, mem(100)), newTestNode(t, mem(100))
-	connect(t, me, other)
-	bad := [][]byte{frame("{"), frame(`{"wire":1}`), frame(`[]`), {0xff, 0xff, 0xff, 0x7f, 1, 2, 3}, frame(""), {5, 'a'},
-		frame(strings.Repeat(`{"slots":[`, 1000)), frame(`{"slots":[{}` + strings.Repeat(",{}", 1<<17) + `]}`)}
-	for i, raw := range bad {
-		if got, err := ask(t, me, other, auctions.BidProtocol, raw); err == nil {
-			t.Errorf("bad request %d was answered with %.80q, want a reset", i, got)
+	inCluster(t, func(t *testing.T, c *cluster) {
+		me, other := c.node(mem(100)), c.node(mem(100))
+		connect(t, me, other)
+		bad := [][]byte{frame("{"), frame(`{"wire":1}`), frame(`[]`), {0xff, 0xff, 0xff, 0x7f, 1, 2, 3}, frame(""), {5, 'a'},
+			frame(strings.Repeat(`{"slots":[`, 1000)), frame(`{"slots":[{}` + strings.Repeat(",{}", 1<<17) + `]}`)}
+		for i, raw := range bad {
+			if got, err := ask(t, me, other, auctions.BidProtocol, raw); err == nil {
+				t.Errorf("bad request %d was answered with %.80q, want a reset", i, got)
+			}
 		}
-	}
-	got, err := ask(t, me, other, auctions.BidProtocol, frame(`{"wire":99}`))
-	if err != nil || !strings.Contains(string(got), `"code":"wire"`) {
-		t.Errorf("another protocol version: %.200q, %v; want a refusal that says so", got, err)
-	}
+		got, err := ask(t, me, other, auctions.BidProtocol, frame(`{"wire":99}`))
+		if err != nil || !strings.Contains(string(got), `"code":"wire"`) {
+			t.Errorf("another protocol version: %.200q, %v; want a refusal that says so", got, err)
+		}
 
-	other.server.Close()
-	other.server = auctions.Serve(other.host, auctions.Handlers{Bid: func(context.Context, api.NodeID, bidding.Call) bidding.Bid { panic("a bug") }, Award: other.award}, testkit.Quiet())
-	t.Cleanup(other.server.Close)
-	b := encoded(t, lotFor(1, false).Call)
-	if got, err := ask(t, me, other, auctions.BidProtocol, frame(string(b))); err == nil {
-		t.Errorf("a panicking handler answered %q", got)
-	}
-	b = encoded(t, bidding.Award{Wire: wire.MaxVersion, Auction: "a1", Boot: "b1", Seq: 1, Job: []byte("{}"), Slots: []bidding.AwardSlot{{Slot: 3, Epoch: 1}}})
-	if _, err := ask(t, me, other, auctions.AwardProtocol, frame(string(b))); err != nil {
-		t.Errorf("after the panic: %v, want other requests answered", err)
-	}
+		other.server.Close()
+		other.server = auctions.Serve(other.host, auctions.Handlers{Bid: func(context.Context, api.NodeID, bidding.Call) bidding.Bid { panic("a bug") }, Award: other.award}, testkit.Quiet())
+		t.Cleanup(other.server.Close)
+		b := encoded(t, lotFor(1, false).Call)
+		if got, err := ask(t, me, other, auctions.BidProtocol, frame(string(b))); err == nil {
+			t.Errorf("a panicking handler answered %q", got)
+		}
+		b = encoded(t, bidding.Award{Wire: wire.MaxVersion, Auction: "a1", Boot: "b1", Seq: 1, Job: []byte("{}"), Slots: []bidding.AwardSlot{{Slot: 3, Epoch: 1}}})
+		if _, err := ask(t, me, other, auctions.AwardProtocol, frame(string(b))); err != nil {
+			t.Errorf("after the panic: %v, want other requests answered", err)
+		}
+	})
 }
 
 func encoded(t *testing.T, message any) []byte {
@@ -332,74 +376,69 @@ func encoded(t *testing.T, message any) []byte {
 
 // A peer that uses up its share of requests does not block others, and gets its share back.
 func TestRequestLimitOfOnePeer(t *testing.T) {
-	greedy, honest, other := newTestNode(t, mem(100)), newTestNode(t, mem(100)), newTestNode(t, mem(100))
-	connect(t, greedy, other)
-	connect(t, honest, other)
-	b := encoded(t, lotFor(1, false).Call)
-	var held []network.Stream
-	refused := make(chan error, 128)
-	for range cap(refused) { // requests that never come to an end
-		s, err := greedy.host.NewStream(t.Context(), other.host.ID(), auctions.BidProtocol)
-		if err != nil {
-			break // libp2p's own limit
+	inCluster(t, func(t *testing.T, c *cluster) {
+		greedy, honest, other := c.node(mem(100)), c.node(mem(100)), c.node(mem(100))
+		connect(t, greedy, other)
+		connect(t, honest, other)
+		b := encoded(t, lotFor(1, false).Call)
+		var held []network.Stream
+		refused := make(chan error, 128)
+		for range cap(refused) { // requests that never come to an end
+			s, err := greedy.host.NewStream(t.Context(), other.host.ID(), auctions.BidProtocol)
+			if err != nil {
+				break // libp2p's own limit
+			}
+			if _, err := s.Write([]byte{0x80}); err == nil {
+				held = append(held, s)
+				go func() {
+					_, err := s.Read(make([]byte, 1))
+					refused <- err
+				}()
+			}
 		}
-		if _, err := s.Write([]byte{0x80}); err == nil {
-			held = append(held, s)
-			go func() {
-				_, err := s.Read(make([]byte, 1))
-				refused <- err
-			}()
+		if len(held) <= 64 {
+			t.Fatalf("%d streams could be opened, want more than the 64 that are served", len(held))
 		}
-	}
-	if len(held) <= 64 {
-		t.Fatalf("%d streams could be opened, want more than the 64 that are served", len(held))
-	}
-	select {
-	case <-refused:
-	case <-time.After(8 * time.Second): // before the first one times out
-		t.Error("none of them was refused")
-	}
-	if got, err := ask(t, honest, other, auctions.BidProtocol, frame(string(b))); err != nil {
-		t.Errorf("while one holds all of its places, another is answered %.80q, %v", got, err)
-	}
-	for _, s := range held {
-		_ = s.Reset()
-	}
-	deadline := time.After(30 * time.Second)
-	for {
-		if _, err := ask(t, greedy, other, auctions.BidProtocol, frame(string(b))); err == nil {
-			return
+		if synctest.Wait(); len(refused) != len(held)-64 { // no time has passed, so none has timed out
+			t.Errorf("%d of %d were refused, want all but 64", len(refused), len(held))
 		}
-		select {
-		case <-deadline:
-			t.Fatal("its places did not come back")
-		case <-time.After(10 * time.Millisecond):
+		if got, err := ask(t, honest, other, auctions.BidProtocol, frame(string(b))); err != nil {
+			t.Errorf("while one holds all of its places, another is answered %.80q, %v", got, err)
 		}
-	}
+		for _, s := range held {
+			_ = s.Reset()
+		}
+		synctest.Wait()
+		if _, err := ask(t, greedy, other, auctions.BidProtocol, frame(string(b))); err != nil {
+			t.Errorf("its places did not come back: %v", err)
+		}
+	})
 }
 
 func TestCloseWaitsForHandlers(t *testing.T) {
-	me, other := newTestNode(t, mem(100)), newTestNode(t, mem(100))
-	connect(t, me, other)
-	entered, left := make(chan struct{}), make(chan struct{})
-	other.server.Close()
-	server := auctions.Serve(other.host, auctions.Handlers{Bid: func(ctx context.Context, _ api.NodeID, c bidding.Call) bidding.Bid {
-		close(entered)
-		<-ctx.Done() // Close ends the context …
-		close(left)
-		return bidding.Bid{Wire: wire.MaxVersion}
-	}}, testkit.Quiet())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		me.auctioneer().Hold(t.Context(), lotFor(1, false, other))
-	}()
-	<-entered
-	server.Close()
-	select {
-	case <-left: // … and waits
-	default:
-		t.Error("Close returned while a handler was running")
-	}
-	<-done
+	inCluster(t, func(t *testing.T, c *cluster) {
+		me, other := c.node(mem(100)), c.node(mem(100))
+		connect(t, me, other)
+		entered, left := make(chan struct{}), make(chan struct{})
+		other.server.Close()
+		server := auctions.Serve(other.host, auctions.Handlers{Bid: func(ctx context.Context, _ api.NodeID, _ bidding.Call) bidding.Bid {
+			close(entered)
+			<-ctx.Done() // Close ends the context …
+			close(left)
+			return bidding.Bid{Wire: wire.MaxVersion}
+		}}, testkit.Quiet())
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			me.auctioneer().Hold(t.Context(), lotFor(1, false, other))
+		}()
+		<-entered
+		server.Close()
+		select {
+		case <-left: // … and waits
+		default:
+			t.Error("Close returned while a handler was running")
+		}
+		<-done
+	})
 }

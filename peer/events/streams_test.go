@@ -10,15 +10,15 @@ import (
 	"net"
 	"net/http"
 	goruntime "runtime"
-	"slices"
 	"sync"
-	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/peer/events"
+	"github.com/exitae337/orchestergo/scenarios/memnet"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
@@ -34,119 +34,115 @@ func (s eventService) Events(ctx context.Context, f api.EventFilter, each func(a
 
 func (s eventService) Version(context.Context) (api.Version, error) { return api.Version{}, nil }
 
-// Times and sizes for TestAThousandStreams.
+// Sizes for TestAThousandStreams.
 const (
 	streams     = 1000
 	slowStreams = 40                      // ask for all task events, but do not read
 	fastStreams = 10                      // read all task events; all other streams ask for events that never happen
 	perStream   = 128 << 10               // bytes
 	happening   = events.MaxEvents + 6000 // events, more than are kept
-	slowest     = 10 * time.Second        // answer to another request on a busy machine; a slow reader is cut after 30 s
 )
 
 // TestAThousandStreams opens many streams of events, and lets more events happen than are kept.
 // Some clients do not read their streams. These are cut, while the others miss no event. The memory
 // stays bounded, and other requests do not wait.
 func TestAThousandStreams(t *testing.T) {
-	l := events.NewLog("boot", time.Now(), nil)
-	addr := serveSlowly(t, eventService{log: l})
-	var readers sync.WaitGroup
-	before := heap()
-	slow := make([]net.Conn, 0, slowStreams)
-	var read [fastStreams]atomic.Int64
-	all := make([]net.Conn, 0, streams)
-	for i := range streams {
-		filter := "type=alarm"
-		if i < slowStreams+fastStreams {
-			filter = "type=task"
+	synctest.Test(t, func(t *testing.T) {
+		s := serve(t)
+		before := heap()
+		slow, readers := s.openStreams(t)
+		idle := heap()
+		if each := int(idle-before) / streams; idle > before && each > perStream {
+			t.Errorf("an idle stream takes %d bytes of memory, want at most %d", each, perStream)
 		}
-		c, r := openStream(t, addr, filter)
-		all = append(all, c)
-		switch {
-		case i < slowStreams:
-			_ = c.(*net.TCPConn).SetReadBuffer(256 << 10)
-			slow = append(slow, c)
-		case i < slowStreams+fastStreams:
-			readers.Go(func() { countEvents(t, r, &read[i-slowStreams]) })
-		}
-	}
-	idle := heap()
-	if each := int(idle-before) / streams; idle > before && each > perStream {
-		t.Errorf("an idle stream takes %d bytes of memory, want at most %d", each, perStream)
-	}
 
-	stop := make(chan struct{})
-	var took []time.Duration
-	var asking sync.WaitGroup
-	asking.Go(func() {
-		for {
-			select {
-			case <-stop:
-				return
-			case <-time.After(10 * time.Millisecond):
-				took = append(took, askOnce(t, addr))
+		for n := 0; n < happening; n += 500 {
+			fill(s.log, min(500, happening-n), "web")
+			time.Sleep(100 * time.Millisecond) // then each stream has sent all events, or waits for its reader
+			begun := time.Now()
+			if s.ask(t); time.Since(begun) > 0 {
+				t.Fatalf("after %d events another request waited for %v, want an answer at once", n, time.Since(begun))
 			}
+		}
+		readers.Wait()
+		busy := heap()
+		t.Logf("%d streams: %d KiB each while idle, %d KiB with %d events", streams, (idle-before)/streams>>10, (busy-before)/streams>>10, events.MaxEvents)
+		if grown := int64(busy) - int64(idle); grown > 4*events.MaxBytes {
+			t.Errorf("the events take %d bytes of memory, want at most %d", grown, 4*events.MaxBytes)
+		}
+		for _, c := range slow {
+			readToCut(t, c)
 		}
 	})
-	for n := range happening / 100 {
-		fill(l, 100, "web")
-		for i := range read { // wait until no fast reader is more than 3,000 events behind
-			for read[i].Load() < int64(n-30)*100 {
-				<-time.After(time.Millisecond)
-			}
-		}
+}
+
+// BenchmarkRequestBesideStreams measures an event and another request while a thousand streams are open.
+func BenchmarkRequestBesideStreams(b *testing.B) {
+	s := serve(b)
+	for range streams {
+		s.openStream(b, "type=alarm")
 	}
-	readers.Wait()
-	close(stop)
-	asking.Wait()
-	worst := slices.Max(took)
-	busy := heap()
-	t.Logf("%d streams: %d KiB each while idle, %d KiB with %d events; %d other requests, the slowest took %v",
-		streams, (idle-before)/streams>>10, (busy-before)/streams>>10, events.MaxEvents, len(took), worst)
-	if worst > slowest {
-		t.Errorf("another request took %v, want at most %v", worst, slowest)
-	}
-	if grown := int64(busy) - int64(idle); grown > 4*events.MaxBytes {
-		t.Errorf("the events take %d bytes of memory, want at most %d", grown, 4*events.MaxBytes)
-	}
-	for _, c := range slow {
-		readToCut(t, c)
-	}
-	for _, c := range all {
-		c.Close()
+	for b.Loop() {
+		fill(s.log, 1, "web")
+		s.ask(b)
 	}
 }
 
-// serveSlowly serves the API. The first clients get small buffers in the kernel, so that the server
-// soon notices if they do not read.
-func serveSlowly(t *testing.T, svc api.Service) string {
+// server serves the API on a network in memory, where a writer waits for its reader after 256 KiB.
+type server struct {
+	log     *events.Log
+	machine *memnet.Node
+	addr    string
+}
+
+func serve(t testing.TB) *server {
 	t.Helper()
-	l := testkit.Listen(t)
-	srv := rest.NewServer(rest.Config{Service: svc, View: func() api.View { return api.View{Name: "n1"} }, Log: testkit.Quiet()}).HTTP()
-	conns := 0 // one goroutine accepts them
-	srv.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
-		if conns++; conns <= slowStreams {
-			_ = c.(*net.TCPConn).SetWriteBuffer(64 << 10)
-		}
-		return ctx
-	}
+	s := &server{log: events.NewLog("boot", time.Now(), nil), machine: memnet.New(1).Node("n1")}
+	l, err := s.machine.Listen(7070)
+	testkit.Must(t, err)
+	s.addr = l.Addr().String()
+	srv := rest.NewServer(rest.Config{Service: eventService{log: s.log}, View: func() api.View { return api.View{Name: "n1"} }, Log: testkit.Quiet()}).HTTP()
 	served := make(chan error, 1)
 	go func() { served <- srv.Serve(l) }()
 	t.Cleanup(func() {
 		srv.Close()
 		<-served
 	})
-	return l.Addr().String()
+	return s
+}
+
+// get sends a request over a new connection, which stays open until the test ends.
+func (s *server) get(t testing.TB, path, accept string) (net.Conn, *bufio.Reader) {
+	t.Helper()
+	c, err := s.machine.Dial(t.Context(), "tcp", s.addr)
+	testkit.Must(t, err)
+	t.Cleanup(func() { c.Close() })
+	fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: localhost\r\nAccept: %s\r\n\r\n", path, accept)
+	return c, bufio.NewReaderSize(c, 1<<10)
+}
+
+// openStreams opens all streams. It returns the slow ones, and the goroutines that read the fast ones.
+func (s *server) openStreams(t *testing.T) (slow []net.Conn, readers *sync.WaitGroup) {
+	t.Helper()
+	readers = new(sync.WaitGroup)
+	for range slowStreams {
+		c, _ := s.openStream(t, "type=task")
+		slow = append(slow, c)
+	}
+	for range fastStreams {
+		_, r := s.openStream(t, "type=task")
+		readers.Go(func() { countEvents(t, r) })
+	}
+	for range streams - slowStreams - fastStreams {
+		s.openStream(t, "type=alarm")
+	}
+	return slow, readers
 }
 
 // openStream asks for events, and returns after the first mark.
-func openStream(t *testing.T, addr, filter string) (net.Conn, *bufio.Reader) {
+func (s *server) openStream(t testing.TB, filter string) (net.Conn, *bufio.Reader) {
 	t.Helper()
-	c, err := net.Dial("tcp", addr)
-	testkit.Must(t, err)
-	t.Cleanup(func() { c.Close() })
-	fmt.Fprintf(c, "GET /v1/events?%s HTTP/1.1\r\nHost: localhost\r\nAccept: application/x-ndjson\r\n\r\n", filter)
-	r := bufio.NewReaderSize(c, 1<<10)
+	c, r := s.get(t, "/v1/events?"+filter, "application/x-ndjson")
 	for {
 		line, err := r.ReadSlice('\n')
 		testkit.Must(t, err)
@@ -156,36 +152,31 @@ func openStream(t *testing.T, addr, filter string) (net.Conn, *bufio.Reader) {
 	}
 }
 
-// countEvents reads until all events have come. After an error, it lets the test go on without it.
-func countEvents(t *testing.T, r *bufio.Reader, read *atomic.Int64) {
+// ask sends another request over a new connection, and waits for the answer.
+func (s *server) ask(t testing.TB) {
+	t.Helper()
+	c, r := s.get(t, "/v1/version", "application/json")
+	defer c.Close()
+	res, err := http.ReadResponse(r, nil)
+	testkit.Must(t, err)
+	defer res.Body.Close()
+	if err := json.NewDecoder(res.Body).Decode(&api.Version{}); err != nil || res.StatusCode != http.StatusOK {
+		t.Errorf("another request got %s, %v, want the version", res.Status, err)
+	}
+}
+
+// countEvents reads until all events have come.
+func countEvents(t *testing.T, r *bufio.Reader) {
 	for seen := 0; seen < happening; {
 		line, err := r.ReadSlice('\n')
 		if err != nil || bytes.Contains(line, []byte(`"reset"`)) {
 			t.Errorf("a reader that keeps up was cut after %d events: %s, %v", seen, line, err)
-			read.Store(happening)
 			return
 		}
 		if bytes.Contains(line, []byte(`"task.running"`)) {
 			seen++
-			read.Add(1)
 		}
 	}
-}
-
-// askOnce sends another request over a new connection, and returns how long the answer took.
-func askOnce(t *testing.T, addr string) time.Duration {
-	begun := time.Now()
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	res, err := client.Get("http://" + addr + "/v1/version")
-	if err != nil {
-		t.Error(err)
-		return 0
-	}
-	defer res.Body.Close()
-	if err := json.NewDecoder(res.Body).Decode(&api.Version{}); err != nil {
-		t.Error(err)
-	}
-	return time.Since(begun)
 }
 
 // readToCut reads a stream that was not read before, and checks that the server has cut it. The

@@ -37,6 +37,7 @@ var errNoAnswer = errors.New("no answer")
 // waits for the engine, so callers who wait for the lock would miss their deadlines.
 type engine struct {
 	host       string                     // the address in use
+	options    []client.Opt               // of every client; tests dial an engine in memory with them
 	connecting chan struct{}              // a lock of capacity 1, held while connecting
 	conn       atomic.Pointer[connection] // nil while not connected
 }
@@ -74,7 +75,7 @@ func (e *engine) client(more ...client.Opt) (*client.Client, error) {
 	if e.host != "" {
 		opts = append(opts, client.WithHost(e.host))
 	}
-	return client.NewClientWithOpts(append(opts, more...)...)
+	return client.NewClientWithOpts(slices.Concat(opts, e.options, more)...)
 }
 
 // connect returns the connection, and makes it if there is none. If the engine does not

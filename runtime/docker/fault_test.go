@@ -11,12 +11,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/drivertest"
+	"github.com/exitae337/orchestergo/scenarios/memnet"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
@@ -48,80 +50,93 @@ func TestNoEngine(t *testing.T) {
 	}
 }
 
+// inMemory runs a test in virtual time, with a driver whose engine is handler.
+func inMemory(t *testing.T, handler http.HandlerFunc, test func(*testing.T, *docker.Driver)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		machine := memnet.New(1).Node("machine")
+		l, err := machine.Listen(2375)
+		testkit.Must(t, err)
+		server := &http.Server{Handler: handler}
+		go func() { _ = server.Serve(l) }() // until Close
+		defer server.Close()
+		d := newDriver(t, docker.Config{Host: "tcp://" + l.Addr().String(), Cluster: "c", Node: node})
+		d.DialWith(machine.Dial)
+		test(t, d)
+		time.Sleep(time.Minute) // for the calls that go on in the background
+	})
+}
+
 // TestEngineHangs checks that each method returns by the caller's deadline, or by its own
 // if the caller has none.
 func TestEngineHangs(t *testing.T) {
-	t.Parallel()
-	mute := listenUnix(t) // the kernel accepts connections, and nobody answers
-	d := newDriver(t, docker.Config{Host: "unix://" + mute.Addr().String(), Cluster: "c", Node: node})
+	mute := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
 	spec := rig{cluster: "c", image: "x"}.spec("web")
 	always := rig{cluster: "c", image: "x"}.spec("other")
 	always.Pull = "always"
-	calls := map[string]func(ctx context.Context) error{
-		"Check":      d.Check,
-		"List":       func(ctx context.Context) error { _, err := d.List(ctx); return err },
-		"Siblings":   func(ctx context.Context) error { _, err := d.Siblings(ctx); return err },
-		"Start":      func(ctx context.Context) error { _, err := d.Start(ctx, spec, nil); return err },
-		"Start pull": func(ctx context.Context) error { _, err := d.Start(ctx, always, nil); return err },
-		"Stop":       func(ctx context.Context) error { return d.Stop(ctx, fakeID, time.Hour) },
-		"Remove":     func(ctx context.Context) error { return d.Remove(ctx, fakeID) },
-		"Reap":       func(ctx context.Context) error { return d.Reap(ctx, runtime.Container{ID: fakeID}) },
-		"Logs": func(ctx context.Context) error {
-			return d.Logs(ctx, fakeID, api.LogOptions{Follow: true, Tail: -1}, func(api.LogLine) error { return nil })
-		},
-	}
-	for what, call := range calls {
-		t.Run(what, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-			defer cancel()
+	inMemory(t, mute, func(t *testing.T, d *docker.Driver) {
+		calls := map[string]func(ctx context.Context) error{
+			"Check":      d.Check,
+			"List":       func(ctx context.Context) error { _, err := d.List(ctx); return err },
+			"Siblings":   func(ctx context.Context) error { _, err := d.Siblings(ctx); return err },
+			"Start":      func(ctx context.Context) error { _, err := d.Start(ctx, spec, nil); return err },
+			"Start pull": func(ctx context.Context) error { _, err := d.Start(ctx, always, nil); return err },
+			"Stop":       func(ctx context.Context) error { return d.Stop(ctx, fakeID, time.Hour) },
+			"Remove":     func(ctx context.Context) error { return d.Remove(ctx, fakeID) },
+			"Reap":       func(ctx context.Context) error { return d.Reap(ctx, runtime.Container{ID: fakeID}) },
+			"Logs": func(ctx context.Context) error {
+				return d.Logs(ctx, fakeID, api.LogOptions{Follow: true, Tail: -1}, func(api.LogLine) error { return nil })
+			},
+		}
+		const tenth = time.Second / 10
+		for what, call := range calls {
+			ctx, cancel := context.WithTimeout(t.Context(), tenth)
 			begun := time.Now()
-			if err := call(ctx); err == nil {
-				t.Error("no error")
+			if err := call(ctx); err == nil || time.Since(begun) > tenth {
+				t.Errorf("%s took %s and said %v, want an error within %s", what, time.Since(begun), err, tenth)
 			}
-			if took := time.Since(begun); took > 3*time.Second {
-				t.Errorf("it took %s, want a tenth of a second", took)
-			}
-		})
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	watched := make(chan error)
-	go func() { watched <- d.Watch(ctx, func() {}) }()
-	begun := time.Now()
-	if d.HasImage("x") || time.Since(begun) > 3*time.Second {
-		t.Errorf("HasImage took %s", time.Since(begun))
-	}
-	var own sync.WaitGroup
-	for what, call := range map[string]func(context.Context) error{"Check": calls["Check"], "List": calls["List"]} {
-		own.Go(func() {
-			begun := time.Now()
-			err := call(context.Background())
-			if took := time.Since(begun); err == nil || !strings.Contains(err.Error(), "does not answer") || took > soon {
-				t.Errorf("%s without a deadline took %s and said %v, want that it does not answer", what, took, err)
-			}
-		})
-	}
-	own.Wait()
-	cancel()
-	if err := <-watched; err != nil {
-		t.Errorf("Watch: %v", err)
-	}
+			cancel()
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		watched := make(chan error)
+		go func() { watched <- d.Watch(ctx, func() {}) }()
+		begun := time.Now()
+		if has := d.HasImage("x"); has || time.Since(begun) > tenth {
+			t.Errorf("HasImage took %s and is %v, want false within %s", time.Since(begun), has, tenth)
+		}
+		var own sync.WaitGroup
+		for _, what := range []string{"Check", "List"} {
+			own.Go(func() {
+				begun := time.Now()
+				err := calls[what](context.Background())
+				if took := time.Since(begun); !says(err, "does not answer") || took > 10*time.Second {
+					t.Errorf("%s without a deadline took %s and said %v, want within 10s that it does not answer", what, took, err)
+				}
+			})
+		}
+		own.Wait()
+		cancel()
+		if err := <-watched; err != nil {
+			t.Errorf("Watch: %v", err)
+		}
+	})
 }
 
 // TestEngineTakesLongToIntroduceItself uses an engine that answers a ping at once, and
 // takes six seconds to describe itself, as on a busy machine.
 func TestEngineTakesLongToIntroduceItself(t *testing.T) {
-	t.Parallel()
-	host := serveUnix(t, func(w http.ResponseWriter, r *http.Request) {
+	slow := func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Api-Version", "1.41")
 		if strings.HasSuffix(r.URL.Path, "/info") {
-			<-time.After(6 * time.Second)
+			time.Sleep(6 * time.Second)
 			_, _ = io.WriteString(w, `{"ServerVersion":"20.10.24","NCPU":2}`)
 		}
-	})
-	d := newDriver(t, docker.Config{Host: host, Cluster: "c", Node: node})
-	if err := d.Check(t.Context()); err != nil || d.EngineVersion() != "20.10.24" {
-		t.Errorf("Check says %v, and the engine is %q, want 20.10.24", err, d.EngineVersion())
 	}
+	inMemory(t, slow, func(t *testing.T, d *docker.Driver) {
+		if err := d.Check(t.Context()); err != nil || d.EngineVersion() != "20.10.24" {
+			t.Errorf("Check says %v, and the engine is %q, want 20.10.24", err, d.EngineVersion())
+		}
+	})
 }
 
 // proxy forwards connections to the real engine, and can cut them.
