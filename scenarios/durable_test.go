@@ -15,9 +15,23 @@ import (
 	"github.com/exitae337/orchestergo/scenarios"
 )
 
-// durableRounds is the environment variable with the number of rounds of
-// TestAcknowledgedIsKept; without it there are ten.
-const durableRounds = "ORCH_DURABLE_ROUNDS"
+// The environment variables of TestAcknowledgedIsKept.
+const (
+	durableRounds = "ORCH_DURABLE_ROUNDS" // 10 without it
+	durableSeed   = "ORCH_DURABLE_SEED"   // decides on victims, jobs and delays; 1 without it
+)
+
+// envNumber returns the number in an environment variable, or otherwise if that is not set.
+func envNumber(t *testing.T, name string, otherwise int) int {
+	t.Helper()
+	s := os.Getenv(name)
+	if s == "" {
+		return otherwise
+	}
+	n, err := strconv.Atoi(s)
+	must(t, err)
+	return n
+}
 
 // TestAcknowledgedIsKept kills the node that took a write as soon as it has answered, or
 // before that, and sometimes another node with it. The survivors know at once what was
@@ -26,18 +40,15 @@ const durableRounds = "ORCH_DURABLE_ROUNDS"
 // are back. A removed job stays removed. If a request had no answer, all nodes still agree.
 func TestAcknowledgedIsKept(t *testing.T) {
 	t.Parallel()
-	rounds := 10
-	if s := os.Getenv(durableRounds); s != "" {
-		var err error
-		rounds, err = strconv.Atoi(s)
-		must(t, err)
-	}
+	rounds, seed := envNumber(t, durableRounds, 10), uint64(envNumber(t, durableSeed, 1))
+	t.Logf("%s=%d %s=%d", durableRounds, rounds, durableSeed, seed)
 	_, lab := newLab(t, scenarios.LabConfig{})
 	ctx := deadline(t, patience+time.Duration(rounds)*2*time.Second)
 	must(t, lab.Start(ctx, 5))
 	k := &killer{t: t, lab: lab, journal: newJournal(), back: map[*scenarios.Node]chan error{}}
 	began := time.Now()
 	for i := range rounds {
+		k.rand = rand.New(rand.NewPCG(seed, uint64(i))) // how one round ends does not change what the next draws
 		k.round(ctx, i)
 	}
 	took := time.Since(began)
@@ -45,7 +56,7 @@ func TestAcknowledgedIsKept(t *testing.T) {
 	must(t, lab.AwaitReady(ctx))
 
 	order := lab.Nodes()
-	rand.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
+	rand.New(rand.NewPCG(seed, uint64(rounds))).Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	for _, n := range order[:3] {
 		hang(ctx, t, lab, n)
 	}
@@ -70,6 +81,7 @@ func TestAcknowledgedIsKept(t *testing.T) {
 type killer struct {
 	t       *testing.T
 	lab     *scenarios.Lab
+	rand    *rand.Rand
 	journal *journal
 	back    map[*scenarios.Node]chan error // nodes that are starting again; each gets one value
 	kills   int
@@ -82,7 +94,7 @@ func (k *killer) round(ctx context.Context, i int) {
 	asked := all[i%len(all)]
 	victims := []*scenarios.Node{asked}
 	if i%4 == 1 {
-		victims = append(victims, all[(i+1+rand.IntN(len(all)-1))%len(all)])
+		victims = append(victims, all[(i+1+k.rand.IntN(len(all)-1))%len(all)])
 	}
 	k.awaitBack(victims...)
 	if len(k.back)+len(victims) > 2 { // at most two of the three disks may be away
@@ -120,9 +132,9 @@ func (k *killer) what(i int) change {
 	all, settled := k.journal.there()
 	switch {
 	case i%3 == 1 && len(all) > 0:
-		return change{all[rand.IntN(len(all))], removed}
+		return change{all[k.rand.IntN(len(all))], removed}
 	case i%3 == 2 && len(settled) > 0:
-		return change{settled[rand.IntN(len(settled))], fmt.Sprintf("v%d", i)}
+		return change{settled[k.rand.IntN(len(settled))], fmt.Sprintf("v%d", i)}
 	}
 	return change{fmt.Sprintf("job-%d", i), "v1"}
 }
@@ -136,7 +148,7 @@ func (k *killer) writeAndKill(ctx context.Context, i int, what change, victims [
 		w, err = write(ctx, victims[0], what.job, what.version)
 	}()
 	if i%5 == 4 {
-		<-time.After(time.Duration(rand.IntN(4000)) * time.Microsecond)
+		<-time.After(time.Duration(k.rand.IntN(4000)) * time.Microsecond)
 	} else {
 		<-answered
 	}

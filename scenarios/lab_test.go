@@ -49,8 +49,26 @@ func TestClaimBlockWhileProcessesStart(t *testing.T) {
 	}
 }
 
+// claimAdjacent claims n blocks in a row until the test ends, and returns the first port.
+func claimAdjacent(t *testing.T, n int) (first int) {
+	t.Helper()
+	for next := 21000; next != first+10*n; {
+		base, claim, err := scenarios.ClaimBlock(next)
+		must(t, err)
+		t.Cleanup(func() { claim.Close() })
+		if first == 0 || base != next {
+			first = base
+		}
+		next = base + 10
+	}
+	return first
+}
+
+// TestClaimBlock gives up a claim and goes on to use its ports. So that no lab takes them, its blocks lie
+// inside others that stay claimed, four ports after their start.
 func TestClaimBlock(t *testing.T) {
-	base, claim, err := scenarios.ClaimBlock(21000)
+	from := claimAdjacent(t, 3) + 4
+	base, claim, err := scenarios.ClaimBlock(from)
 	must(t, err)
 	next := func(why string) {
 		t.Helper()
@@ -71,7 +89,7 @@ func TestClaimBlock(t *testing.T) {
 			held, err = net.Listen(network, addr)
 		}
 		if err != nil {
-			t.Fatalf("ClaimBlock(21000) = %d, but %s %s is taken: %v", base, network, addr, err)
+			t.Fatalf("ClaimBlock(%d) = %d, but %s %s is taken: %v", from, base, network, addr, err)
 		}
 		next("with " + network + " " + addr + " taken")
 		held.Close()

@@ -3,6 +3,7 @@ package links_test
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"net"
 	"strings"
 	"testing"
@@ -60,8 +61,8 @@ func TestFlow(t *testing.T) {
 // A task that does not listen yet loses datagrams, but not those that come when it does.
 func TestFlowToLateTask(t *testing.T) {
 	a, b := openPair(t)
-	b.openPackets(t, "127.0.0.1:0")
-	at := b.packets.LocalAddr().String()
+	at := fmt.Sprint("127.0.0.1:", testkit.FreePort(t)) // the kernel gives it to nobody else while it is closed
+	b.openPackets(t, at)
 	b.packets.Close()
 	f := a.openFlow(t, b)
 	for range 10 {

@@ -587,6 +587,17 @@ func TestLocal(t *testing.T) {
 		t.Errorf("another project gets %s (%v), want a port of its own", other, err)
 	}
 	n.stop()
+
+	// Any other node on this machine may take the port now, so the file gets one that is reserved for this test.
+	stored, err := os.ReadFile(file)
+	testkit.Must(t, err)
+	entry := func(at netip.AddrPort) string { return fmt.Sprintf(`"port": %d`, at.Port()) }
+	before, after, found := strings.Cut(string(stored), entry(at))
+	if !found {
+		t.Fatalf("the file has %s, want %s in it", stored, entry(at))
+	}
+	at = netip.AddrPortFrom(at.Addr(), uint16(testkit.FreePort(t)))
+	testkit.Write(t, file, before+entry(at)+after)
 	n = start(t, f, file, "")
 	n.Set(table, []string{"shop"})
 	if again, err := n.Local("shop", "db"); err != nil || again != at {
