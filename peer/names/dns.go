@@ -49,7 +49,10 @@ func (n *Names) serveDNS(g *gateway, at place) (io.Closer, error) {
 
 // respond returns the answer to a query that came from an address to a place. It may have to ask others.
 func (n *Names) respond(g *gateway, at place, from netip.Addr, network string, q *dns.Msg) *dns.Msg {
-	name := strings.TrimSuffix(q.Question[0].Name, ".") // the server refuses queries without a question
+	if len(q.Question) != 1 { // the server only checks how many the header announces
+		return reply(q, dns.RcodeFormatError)
+	}
+	name := strings.TrimSuffix(q.Question[0].Name, ".")
 	asker := n.asker(g.ctx, n.plan.Load().places[at].project, from, name)
 	p := n.plan.Load()
 	s := p.find(asker, name)
