@@ -77,7 +77,7 @@ func (i *Images) save(ctx context.Context, q fetchQuestion) (archive io.ReadClos
 		return nil, 0, fmt.Errorf("%.80q is no ID of an image", q.ID)
 	}
 	archive, err = i.cfg.Engine.SaveImage(ctx, q.ID)
-	if err != nil || q.Have == 0 {
+	if err != nil || q.Have <= 0 {
 		return archive, 0, err
 	}
 	sum := sha256.New()
