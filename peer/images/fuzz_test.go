@@ -63,7 +63,7 @@ func withPair(t *testing.T, test func(*testing.T, pair)) {
 			h, err := network.Node(name).Host(key)
 			testkit.Must(t, err)
 			t.Cleanup(func() { _ = h.Close() })
-			l, err := links.Open(links.Config{Host: h, Data: p2p.Config{Transport: network.Node(name).HostTransport}, Log: testkit.Quiet()})
+			l, err := links.Open(links.Config{Host: h, Data: p2p.Config{Transport: network.Node(name).HostTransport}, Log: testkit.NoPanics(t)})
 			testkit.Must(t, err)
 			t.Cleanup(func() { _ = l.Close() })
 			return p2ptest.Linked{Host: h, Links: l}

@@ -18,7 +18,7 @@ import (
 )
 
 // FuzzQuery sends anything to the DNS server of a project, as each of its tasks can. The server
-// answers that query or none, gives the address of a service only for its name, and goes on.
+// answers that query or none, and gives the address of a service only for its name.
 func FuzzQuery(f *testing.F) {
 	const header = 12
 	for _, q := range []*dns.Msg{
@@ -35,14 +35,14 @@ func FuzzQuery(f *testing.F) {
 	}
 	f.Add([]byte{0, 7, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0})               // announces a question, and has none
 	f.Add([]byte{0, 7, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0xc0, header}) // a name that points to itself
+	upstream := serveDNS(f, dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
+		_ = w.WriteMsg(new(dns.Msg).SetRcode(q, dns.RcodeNameError))
+	}))
+	n := start(f, newFleet(f), filepath.Join(f.TempDir(), "addresses.json"), upstream)
+	n.Set([]api.NamedService{service("shop", "db", []int{5432})}, []string{"shop"})
+	server := n.prepare("shop")
+	db := n.address(server, "db")
 	f.Fuzz(func(t *testing.T, query []byte) {
-		upstream := serveDNS(t, dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
-			_ = w.WriteMsg(new(dns.Msg).SetRcode(q, dns.RcodeNameError))
-		}))
-		n := start(t, newFleet(t), filepath.Join(t.TempDir(), "addresses.json"), upstream)
-		n.Set([]api.NamedService{service("shop", "db", []int{5432})}, []string{"shop"})
-		server := n.prepare("shop")
-
 		c, err := n.gateway.Load().connect(t.Context(), "tcp", netip.AddrPortFrom(server, 53))
 		testkit.Must(t, err)
 		defer c.Close()
@@ -51,8 +51,6 @@ func FuzzQuery(f *testing.F) {
 		_, err = c.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(query))), query...))
 		testkit.Must(t, errors.Join(err, c.(*net.TCPConn).CloseWrite()))
 		m, err := (&dns.Conn{Conn: c}).ReadMsg()
-
-		db := n.address(server, "db")
 		if errors.Is(err, io.EOF) {
 			return
 		}

@@ -51,7 +51,7 @@ func resolver(t *testing.T) (address string, slow chan struct{}) {
 }
 
 // serveDNS starts a DNS server, and returns its address.
-func serveDNS(t *testing.T, h dns.Handler) string {
+func serveDNS(t testing.TB, h dns.Handler) string {
 	t.Helper()
 	l := testkit.Listen(t)
 	packets, err := net.ListenPacket("udp", l.Addr().String())

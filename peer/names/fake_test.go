@@ -152,14 +152,14 @@ func (g *gateway) connect(ctx context.Context, network string, to netip.AddrPort
 // fleet has the tasks of a cluster. Each answers a connection with its name, and then with what it was
 // sent.
 type fleet struct {
-	t    *testing.T
+	t    testing.TB
 	mu   sync.Mutex
 	at   map[string]string // by "task:port"
 	away int               // how many times no node answers from now on
 	last netip.AddrPort    // the client that was connected last
 }
 
-func newFleet(t *testing.T) *fleet { return &fleet{t: t, at: map[string]string{}} }
+func newFleet(t testing.TB) *fleet { return &fleet{t: t, at: map[string]string{}} }
 
 func (f *fleet) start(task string, port int) {
 	f.t.Helper()

@@ -30,7 +30,7 @@ import (
 // node runs a Names.
 type node struct {
 	*names.Names
-	t         *testing.T
+	t         testing.TB
 	gateway   atomic.Pointer[gateway]  // the last one that was opened
 	resolvers atomic.Pointer[[]string] // the DNS servers of the machine
 	projects  map[netip.Addr]string    // by their DNS servers
@@ -38,7 +38,7 @@ type node struct {
 }
 
 // start runs a Names with a fake gateway until the test ends or stop is called.
-func start(t *testing.T, f *fleet, file, resolver string) *node {
+func start(t testing.TB, f *fleet, file, resolver string) *node {
 	t.Helper()
 	n := &node{t: t, projects: map[netip.Addr]string{}}
 	n.resolvers.Store(&[]string{resolver})
@@ -56,7 +56,7 @@ func start(t *testing.T, f *fleet, file, resolver string) *node {
 }
 
 // run runs n until the test ends or stop is called.
-func run(t *testing.T, n *names.Names) (stop func()) {
+func run(t testing.TB, n *names.Names) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { n.Run(ctx) })
@@ -69,7 +69,7 @@ func run(t *testing.T, n *names.Names) (stop func()) {
 }
 
 // testLog returns a log that is shown if the test fails.
-func testLog(t *testing.T) *logrus.Logger {
+func testLog(t testing.TB) *logrus.Logger {
 	log := logrus.New()
 	log.SetOutput(t.Output())
 	return log
