@@ -81,18 +81,16 @@ func tend(folder string) {
 		return
 	}
 	defer f.Close()
-	_ = resumeAll(f, readHeld(f))
+	_ = resumeAll(f, readHeld(f), nil)
 }
 
-// resumeAll has containers go on, and notes that in the locked file if all did.
-func resumeAll(f *os.File, all []Container) (err error) {
+// resumeAll has containers go on, and leaves in the locked file those that did not, beside left.
+func resumeAll(f *os.File, all, left []Container) (err error) {
 	for _, c := range all {
 		if fault := c.resume(); fault != nil {
 			err = errors.Join(err, fmt.Errorf("container %.12s cannot be resumed: %w", c.ID, fault))
+			left = append(left, c)
 		}
 	}
-	if err != nil {
-		return err
-	}
-	return writeHeld(f, nil)
+	return errors.Join(err, writeHeld(f, left))
 }

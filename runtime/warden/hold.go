@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -13,6 +14,7 @@ type hold struct {
 	folder string
 	file   *os.File // heldFile, locked; nil while nothing is held
 	all    []Container
+	left   []Container // that an earlier hold has left frozen; the file goes on naming them
 	since  time.Time
 	over   <-chan time.Time // gets something when the time is over
 	ended  time.Duration    // how long it was, if it ended before the agent said so
@@ -23,35 +25,29 @@ func (h *hold) begin(all []Container, longest time.Duration) error {
 	if len(h.all) > 0 {
 		return errors.New("other containers are held already")
 	}
-	f, err := h.note(all)
+	f, left, err := h.note(all)
 	if err != nil {
 		return fmt.Errorf("note which containers are held: %w", err)
 	}
-	*h = hold{folder: h.folder, file: f, all: all, since: time.Now(), over: time.After(longest)}
+	*h = hold{folder: h.folder, file: f, all: all, left: left, since: time.Now(), over: time.After(longest)}
 	if err = h.freeze(longest); err != nil {
 		_ = h.resume()
 	}
 	return err
 }
 
-// note writes to heldFile which containers are about to be frozen, and returns the locked file. It first resumes those that were
-// left frozen, since nothing would name them afterwards.
-func (h *hold) note(all []Container) (*os.File, error) {
-	f, err := lockHeld(h.folder, os.O_CREATE, syscall.LOCK_EX)
-	if err != nil {
-		return nil, err
+// note adds the containers that are about to be frozen to heldFile. It returns the locked file, and the others that it names.
+// These do not keep a hold from beginning, since one may never go on.
+func (h *hold) note(all []Container) (f *os.File, left []Container, err error) {
+	if f, err = lockHeld(h.folder, os.O_CREATE, syscall.LOCK_EX); err != nil {
+		return nil, nil, err
 	}
-	if left := readHeld(f); len(left) > 0 {
-		err = resumeAll(f, left)
-	}
-	if err == nil {
-		err = writeHeld(f, all)
-	}
-	if err != nil {
+	left = slices.DeleteFunc(readHeld(f), func(c Container) bool { return slices.Contains(all, c) })
+	if err := writeHeld(f, slices.Concat(left, all)); err != nil {
 		f.Close()
-		return nil, err
+		return nil, nil, err
 	}
-	return f, nil
+	return f, left, nil
 }
 
 func (h *hold) freeze(longest time.Duration) error {
@@ -101,7 +97,7 @@ func (h *hold) late() {
 // resume ends the hold. If a container does not go on, tend tries again.
 func (h *hold) resume() error {
 	defer h.file.Close()
-	err := resumeAll(h.file, h.all)
+	err := resumeAll(h.file, h.all, h.left)
 	h.file, h.all, h.over = nil, nil, nil
 	return err
 }

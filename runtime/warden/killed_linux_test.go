@@ -2,11 +2,14 @@ package warden_test
 
 import (
 	"fmt"
+	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -150,4 +153,42 @@ func TestBothKilled(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A container that its engine fails to resume keeps no other one from being held, and is tried again. That ends when the engine
+// says, as Docker does with status 500, that it is not paused.
+func TestEngineDoesNotResume(t *testing.T) {
+	g, folder := newGroup(t), t.TempDir()
+	stuck := warden.Container{ID: "stuck", Engine: filepath.Join(t.TempDir(), "engine")}
+	l, err := net.Listen("unix", stuck.Engine)
+	testkit.Must(t, err)
+	defer l.Close()
+	var runs atomic.Bool
+	go func() {
+		_ = http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case !strings.HasSuffix(r.URL.Path, "/unpause"):
+			case runs.Load():
+				http.Error(w, `{"message":"Container stuck is not paused"}`, http.StatusInternalServerError)
+			default:
+				http.Error(w, `{"message":"broken"}`, http.StatusInternalServerError)
+			}
+		}))
+	}()
+	w := warden.New(folder)
+	resume, err := w.Freeze(t.Context(), []warden.Container{stuck}, time.Minute)
+	testkit.Must(t, err)
+	if _, err := resume(); err == nil {
+		t.Fatal("resume: no error, want that of the engine")
+	}
+	resume, err = w.Freeze(t.Context(), []warden.Container{g.Container}, time.Minute)
+	testkit.Must(t, err)
+	_, err = resume()
+	testkit.Must(t, err)
+	cleared := func() bool { return strings.HasPrefix(testkit.Read(t, filepath.Join(folder, "held")), "{}") }
+	if cleared() {
+		t.Error("the container that is still paused was forgotten")
+	}
+	runs.Store(true)
+	testkit.Await(t, "it is forgotten once it runs", cleared)
 }
