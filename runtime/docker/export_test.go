@@ -86,3 +86,6 @@ var ConfigPath = configPath
 
 // WithPingHint returns the report of a failed check, with a hint if the container may not ping.
 var WithPingHint = withPingHint
+
+// ProcessesOf returns the processes of containers.
+var ProcessesOf = processesOf

@@ -1,15 +1,10 @@
 package docker
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -30,7 +25,7 @@ func (d *Driver) Freeze(ctx context.Context, volumes []string, longest time.Dura
 	return frozen.Resume, err
 }
 
-// FreezeProcesses is like Freeze. It finds the processes in the cgroups of the containers.
+// FreezeProcesses is like Freeze, and can name the processes.
 func (d *Driver) FreezeProcesses(ctx context.Context, volumes []string, longest time.Duration) (frozen runtime.Frozen, err error) {
 	before, err := d.writersOf(ctx, volumes)
 	if err != nil {
@@ -64,34 +59,6 @@ func (d *Driver) FreezeProcesses(ctx context.Context, volumes []string, longest 
 		return held, err
 	}
 	return frozen, nil
-}
-
-// processesOf returns the processes in the cgroups of containers, and in the groups below these.
-func processesOf(all []warden.Container) (pids []int, err error) {
-	for _, c := range all {
-		group := cmp.Or(c.V2, c.V1)
-		if group == "" {
-			return nil, fmt.Errorf("the agent does not see the cgroup of container %.12s", c.ID)
-		}
-		err := filepath.WalkDir(group, func(name string, entry fs.DirEntry, err error) error {
-			if err != nil || entry.Name() != "cgroup.procs" {
-				return err
-			}
-			list, err := os.ReadFile(name)
-			for word := range strings.FieldsSeq(string(list)) {
-				pid, _ := strconv.Atoi(word)
-				if pid <= 0 { // it is in another PID namespace
-					return fmt.Errorf("the agent does not see the processes of container %.12s", c.ID)
-				}
-				pids = append(pids, pid)
-			}
-			return err
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	return pids, nil
 }
 
 // writersOf returns the IDs of the running containers that may write to one of the volumes.

@@ -94,6 +94,9 @@ func TestFreezeWriters(t *testing.T) {
 	if got, err := frozen.Processes(); err != nil || !slices.Contains(got, c.PID) {
 		t.Errorf("processes: got %d, %v, want %d among them", got, err, c.PID)
 	}
+	if got, err := docker.ProcessesOf([]warden.Container{{ID: c.ID}}); err != nil || !slices.Contains(got, c.PID) {
+		t.Errorf("processes without the cgroup: got %d, %v, want %d among them", got, err, c.PID)
+	}
 	spec.Labels.Slot = 1
 	other := r.start(t, spec)
 	if _, err := frozen.Resume(); !says(err, "begun to write") {

@@ -1,0 +1,68 @@
+package docker
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/exitae337/orchestergo/runtime/warden"
+)
+
+// processesOf returns all processes of containers that stand still. It fails unless this process sees them.
+func processesOf(all []warden.Container) (pids []int, err error) {
+	for _, c := range all {
+		var own []int
+		if group := cmp.Or(c.V2, c.V1); group != "" {
+			own, err = processesIn(group)
+		} else {
+			own, err = searchProcesses(c.ID)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if len(own) == 0 || slices.Contains(own, 0) { // 0 is one in another PID namespace
+			return nil, fmt.Errorf("the agent does not see the processes of container %.12s", c.ID)
+		}
+		pids = append(pids, own...)
+	}
+	return pids, nil
+}
+
+// processesIn returns the processes in the cgroup with that directory, and in the groups below it.
+func processesIn(group string) (pids []int, err error) {
+	err = filepath.WalkDir(group, func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.Name() != "cgroup.procs" {
+			return err
+		}
+		list, err := os.ReadFile(name)
+		for word := range strings.FieldsSeq(string(list)) {
+			pid, _ := strconv.Atoi(word)
+			pids = append(pids, pid)
+		}
+		return err
+	})
+	return pids, err
+}
+
+// searchProcesses returns the processes whose cgroup is named after a container. It asks each process of the machine, and is for an
+// agent that has no access to the cgroups, or whose engine has other numbers for processes.
+func searchProcesses(id string) (pids []int, err error) {
+	entries, err := os.ReadDir("/proc")
+	for _, entry := range entries {
+		pid, fault := strconv.Atoi(entry.Name())
+		if fault != nil {
+			continue
+		}
+		groups, _ := os.ReadFile("/proc/" + entry.Name() + "/cgroup") // one that has ended was not held
+		if bytes.Contains(groups, []byte(id)) {
+			pids = append(pids, pid)
+		}
+	}
+	return pids, err
+}
