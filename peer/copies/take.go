@@ -121,6 +121,24 @@ func (c *Copies) TakeAs(ctx context.Context, volumes []string, how Taking) (at t
 	return at, nil
 }
 
+// Revive takes the copy beside an empty volume whose home this node is. That is what a home finds when it has been set back to a time
+// when it had a copy. It has older data then, which newer copies do not follow. Revive does nothing to other volumes.
+func (c *Copies) Revive(ctx context.Context, volume string) error {
+	hollow := false
+	_ = c.inPlace(ctx, volume, func(p *place.Place) error { // who needs a volume that cannot be opened says so
+		is, _, err := conditionOf(p)
+		hollow = is == whole && p.IsEmpty(p.Data)
+		return err
+	})
+	if !hollow {
+		return nil
+	}
+	if _, err := c.Take(ctx, []string{volume}); err != nil {
+		return fmt.Errorf("volume %s is empty, as if this node was set back, and the copy beside it cannot be used: %w", volume, err)
+	}
+	return nil
+}
+
 // put puts the trees of copies in the places of their volumes.
 func put(places []*place.Place, all []*store.Store) error {
 	var rest []int // that an earlier call has not put there

@@ -137,6 +137,9 @@ func (p *Loop) ownVolumes(ctx context.Context, q talk.Question) talk.Answer {
 	if q.On {
 		found := &core.InspectVolumes{Volumes: q.Names}
 		a.Error, a.Names = talk.AsError(p.inspectVolumes(ctx, found)), found.AllMounts()
+		for _, name := range slices.DeleteFunc(found.Lost, func(name string) bool { return slices.Contains(names, name) }) {
+			a.Volumes = append(a.Volumes, api.VolumeCopy{Name: name, Node: p.ID, NodeName: p.Config.Name})
+		}
 	}
 	return a
 }

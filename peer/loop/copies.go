@@ -49,7 +49,23 @@ func (p *Loop) inspectVolumes(ctx context.Context, e *core.InspectVolumes) (err 
 		return errNoVolumes
 	}
 	e.Lost, e.Mounts, err = p.copies.Inspect(ctx, e.Volumes)
-	return err
+	for _, name := range e.Volumes {
+		if p.revive(ctx, name) != nil {
+			e.Lost = append(e.Lost, name)
+		}
+	}
+	return cmp.Or(err, ctx.Err())
+}
+
+// revive is [copies.Copies.Revive] for a volume, if this node is its home.
+func (p *Loop) revive(ctx context.Context, volume string) error {
+	p.Lock()
+	own := p.Core.OwnRecord(volume)
+	p.Unlock()
+	if p.copies == nil || own == nil || own.Removed || own.Copy || !own.Until.IsZero() {
+		return nil
+	}
+	return p.copies.Revive(ctx, volume)
 }
 
 // updateCopies has copies on other nodes show the present moment.

@@ -178,6 +178,11 @@ func (w *worker) run(ctx context.Context, e *core.Run) error {
 	defer w.endTurn()
 	d, tell := w.Drivers[e.Driver], w.progress()
 	err := w.fetchImages(ctx, d, e.Job, e.Spec, tell)
+	for _, v := range e.Spec.Access.Volumes {
+		if err == nil && v.Named() {
+			err = w.revive(ctx, v.Source)
+		}
+	}
 	if err == nil {
 		view, over := w.view(e.Spec)
 		e.Spec.View, e.Spec.Lease = view, w.firstLease(e.Spec.Labels)

@@ -448,3 +448,21 @@ func TestTaskSaysThatAVolumeElsewhereStopsItsCopies(t *testing.T) {
 		}
 	})
 }
+
+// The volume beside a copy is empty.
+func TestHomeThatIsSetBackToItsTimeAsACopyDoesNotStartEmpty(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 2}, func(c *cluster) {
+		older, next := c.writeAndCopy(), c.holders()[0]
+		next.save()
+		c.must(c.orch("move db.0 %s", next))
+		c.awaitTaskOn(next)
+		newer := c.writeAndCopy()
+		next.setBack(true)
+		c.bringBack(next)
+		c.wantFiles(older)
+		c.await("there is advice", time.Minute, func() bool { return len(c.advice()) > 0 })
+		c.must(c.follow(c.advice()[0]))
+		c.await("the task has left", time.Minute, func() bool { return c.writer() != next })
+		c.wantFiles(newer)
+	})
+}
