@@ -10,6 +10,7 @@
 //	sure         the same, when the copies of all volumes that belong together are as far
 //	history/     what leads back to earlier moments
 //	damage/      notes of blocks that do not match their checksums
+//	ledger       what thinning has to remember, and how long agents have run with this copy
 //	verified     when the copy was last read against its checksums
 //
 // A difference is carried out once next has become sure. Each step of that can be done again, so a node that has died in
@@ -24,7 +25,7 @@
 //   - index.go, keys.go, sums.go, disk.go, table: names and checksums on the disk
 //   - state.go: what a home is told
 //   - damage.go, observer.go, verify.go: finding damage
-//   - past.go, record.go, merge.go, legacy.go: the history
+//   - past.go, record.go, merge.go, legacy.go, lost.go: the history
 //   - thin.go, retain: which earlier moments go
 //   - clone.go, rewind.go: bringing back an earlier moment
 //   - arrange.go, view.go, export.go, adopt.go: from a copy to a tree, and back

@@ -241,15 +241,23 @@ func (x *index) save(root *os.Root, name string) error {
 
 // few returns what releases without checksums read as the names, see mostMapped.
 func (x *index) few() (any, error) {
-	names := map[string]tree.Entry{}
-	err := x.eachName(func(name string, e tree.Entry) error {
-		if names[name] = e; len(names) > mostMapped {
+	n := 0
+	err := x.Scan([]byte{nameKind}, func(_, _ []byte) error {
+		if n++; n > mostMapped {
 			return table.ErrStop
 		}
 		return nil
 	})
-	if len(names) > mostMapped {
+	if err != nil || n > mostMapped {
 		return "the names are in the table", err
 	}
-	return names, err
+	return x.names()
+}
+
+func (x *index) names() (map[string]tree.Entry, error) {
+	names := map[string]tree.Entry{}
+	return names, x.eachName(func(name string, e tree.Entry) error {
+		names[name] = e
+		return nil
+	})
 }

@@ -116,8 +116,8 @@ func (s *Store) prepareLegacy() error {
 	if bad, err := s.pending.completeFromSteps(s.root); err != nil || len(bad) > 0 {
 		return err // the copy goes on without checksums, and gets them anew
 	}
-	names := map[string]tree.Entry{}
-	if err := sure.eachName(func(name string, e tree.Entry) error { names[name] = e; return nil }); err != nil {
+	names, err := sure.names()
+	if err != nil {
 		return err
 	}
 	change, err := changeTo(x, names)

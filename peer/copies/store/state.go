@@ -23,11 +23,7 @@ func (s *Store) Names() (map[string]tree.Entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	names := map[string]tree.Entry{}
-	return names, x.eachName(func(name string, e tree.Entry) error {
-		names[name] = e
-		return nil
-	})
+	return x.names()
 }
 
 // sound returns the index after reading all of it, and sets it aside if it is damaged.
@@ -57,7 +53,7 @@ func (s *Store) State() (tree.State, error) {
 // SparseState returns what the copy has, for [tree.NewStoreSource]. It must not be called while a difference arrives.
 //
 // It reads only files that have no checksums yet, and looks at the sizes of the others. Blocks that are known to be damaged or
-// missing have the checksum 0, so that the home sends them again.
+// missing have the checksum 0, so that the home sends them again. Files with large holes are in Sparse.
 func (s *Store) SparseState() (tree.State, error) {
 	r := report{State: tree.State{Entries: map[string]tree.Entry{".": {Mode: fs.ModeDir}}, Sums: map[uint64][]uint64{}}}
 	if _, err := s.sound(); err != nil {
