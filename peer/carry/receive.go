@@ -101,6 +101,9 @@ func (c *Carry) open(ctx context.Context, m message) (*receiver, error) {
 	if r.place, err = place.Open(files.Dir); err != nil {
 		return nil, err
 	}
+	if !m.Sparse { // the third release keeps no timeline, and all its copies have followed it
+		r.past = r.past.Until(time.Now())
+	}
 	fresh := false
 	if err = r.place.Replaceable(); err == nil {
 		r.target, r.root, fresh, err = openPart(r.place)

@@ -56,6 +56,8 @@ type Copies struct {
 	closed bool
 	open   sync.WaitGroup // loads with connections
 
+	undeleted sync.Map // volumes of which the cluster was told that they cannot be deleted
+
 	changing sync.RWMutex // held for reading while copies change, and for writing while there are to be views of them
 }
 

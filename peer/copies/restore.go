@@ -68,7 +68,7 @@ func (c *Copies) Restore(ctx context.Context, volume, as string, at time.Time) e
 	if err != nil {
 		return err
 	}
-	if has != place.None || len(to.Writers) > 0 {
+	if has != place.None || !p.IsEmpty(p.Beside(copyDir)) || len(to.Writers) > 0 {
 		return fmt.Errorf("volume %s has data already, or is in use", as)
 	}
 	err = fill(ctx, p, source, at)

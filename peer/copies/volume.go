@@ -294,7 +294,13 @@ func (c *Copies) Delete(ctx context.Context, volume string, life int64, why eras
 	if stays {
 		return erase.Do(why, volume, remove)
 	}
-	return erase.Dir(why, files.Dir, remove)
+	err = erase.Dir(why, files.Dir, remove)
+	if errors.Is(err, erase.ErrMounted) {
+		if _, told := c.undeleted.LoadOrStore(fmt.Sprint(volume, "/", life), true); !told {
+			c.notify(volume, api.EventVolumeRemoved, "it is not deleted yet: %v, and has to be unmounted first", err)
+		}
+	}
+	return err
 }
 
 // rescue sets aside the whole data of a volume that is about to be deleted. Stays says that its directory is not deleted with it.

@@ -71,6 +71,9 @@ func (c *Core) whyNoSource(l load, found *InspectVolumes, now time.Time) *Reason
 
 // whyBehind says that the copy on a node has data of slot k that this node lacks, and what a person can do.
 func (w *World) whyBehind(k SlotKey, newer api.NodeID) *Reason {
+	if n := w.Node(newer); n.Up() && !n.Keeps {
+		return because(newerOnOld, w.NameOf(newer))
+	}
 	return because(homeBehind, w.NameOf(newer), w.NameOf(w.Self), k)
 }
 

@@ -162,6 +162,15 @@ func (c *Core) withdrawalOf(v *VolumeCopy) *VolumeCopy {
 	return next
 }
 
+// WithdrawVolume returns the records that remove a volume which orch has made in vain. Whole data in it are set aside.
+func (c *Core) WithdrawVolume(name string, now time.Time) ([]gossip.Record, error) {
+	var out []*VolumeCopy
+	for _, v := range c.index.volumes[name] {
+		out = append(out, c.withdrawalOf(v))
+	}
+	return volumeRecords(out, now)
+}
+
 // RemoveVolume returns the records that remove a named volume from the node, or from all nodes if
 // that is "". A copy that jobs use stays until they are removed.
 func (c *Core) RemoveVolume(name string, node api.NodeID, now time.Time) ([]gossip.Record, error) {

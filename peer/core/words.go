@@ -218,6 +218,7 @@ const (
 	homeLost     Code = "%s has lost its volume %s, so its copies stay as they are"
 	homeNoDisk   Code = "nothing is mounted at %s on %s, so the copies of its data stay as they are"
 	homeBehind   Code = "the copy on %s has data that %s lacks, as if its disk was replaced or set back, so that copy stays as it is: orch move %s %[1]s goes on with the copy; orch move %[3]s %[2]s goes on as it is. Either way, the other data are set aside"
+	newerOnOld   Code = "the copy on %s has data that its home lacks, and stays as it is until that node is upgraded and can set them aside"
 	homeMayWrite Code = "%s may still write to its volume %s, since it has not been away for %s"
 	onlyCopies   Code = "only copies of its volume %s are left"
 	copyOfTime   Code = "%s has a copy of its volume %s, of %s; orch move %s %[1]s starts it with that copy"

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/talk"
 )
@@ -57,7 +58,8 @@ func (p *Requests) restoreVolume(ctx context.Context, v api.VolumeCreation) ([]a
 	if err := p.Tell(ctx, from, q); err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoWait)
 		defer cancel()
-		if _, undo := p.RemoveVolume(ctx, v.Name, ""); undo != nil && api.CodeOf(undo) != api.VolumeNotFound {
+		_, undo := p.WriteData(ctx, "volume "+v.Name, func(now time.Time) ([]gossip.Record, error) { return p.Core.WithdrawVolume(v.Name, now) })
+		if undo != nil {
 			p.Log.WithError(undo).WithField("volume", v.Name).Warn("a volume that has not got its data stays: orch volume rm removes it")
 		}
 		return nil, err
