@@ -114,6 +114,7 @@ type message struct {
 	Dir      string            // of the node, if the volume stands for that
 	Jobs     []string          // whose tasks come with it
 	Timeline timeline.Timeline // so that the copies of the volume go on following it
+	Outdated bool              // see Volume
 	Sparse   bool              // the sender knows tree.State.Sparse; one of the third release does not
 
 	Step tree.Step

@@ -62,13 +62,14 @@ func (c *Carry) serve(ctx context.Context, s *p2p.Stream) error {
 // receiver is the copy of a volume that is not whole yet.
 type receiver struct {
 	*Carry
-	name   string
-	files  runtime.VolumeFiles
-	place  *place.Place
-	root   *os.Root // of target
-	target *tree.Target
-	losses losses            // of the data that the volume has here
-	past   timeline.Timeline // of the data that come
+	name     string
+	files    runtime.VolumeFiles
+	place    *place.Place
+	root     *os.Root // of target
+	target   *tree.Target
+	outdated bool              // see Volume
+	losses   losses            // of the data that the volume has here
+	past     timeline.Timeline // of the data that come
 }
 
 // open prepares to receive a volume. It returns nil if this node has one of that name with other data.
@@ -82,6 +83,9 @@ func (c *Carry) open(ctx context.Context, m message) (*receiver, error) {
 		return nil, errBeingRemoved
 	}
 	files, err := c.cfg.Engine.VolumeFiles(ctx, m.Volume)
+	if errors.Is(err, runtime.ErrNoDirectory) { // a new one would be on another disk, and vanish below the mount
+		return nil, fmt.Errorf("%w: mount its disk, or make the directory again", err)
+	}
 	if errors.Is(err, runtime.ErrNoVolume) {
 		if _, err = c.cfg.Engine.MakeVolume(ctx, api.NamedVolume(m.Volume, m.Dir), m.Life); err == nil {
 			err = c.note(m.Volume, m.Life)
@@ -89,7 +93,7 @@ func (c *Carry) open(ctx context.Context, m message) (*receiver, error) {
 		if err == nil {
 			files, err = c.cfg.Engine.VolumeFiles(ctx, m.Volume)
 		}
-	} else if foreign, fault := c.isForeign(ctx, m.Volume); foreign || fault != nil {
+	} else if foreign, fault := c.isForeign(ctx, m.Volume); foreign && !m.Outdated || fault != nil {
 		return nil, fault
 	} else if err == nil {
 		err = c.note(m.Volume, 0)
@@ -97,7 +101,7 @@ func (c *Carry) open(ctx context.Context, m message) (*receiver, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &receiver{Carry: c, name: m.Volume, files: files, losses: losses{made: map[string]bool{}}, past: m.Timeline}
+	r := &receiver{Carry: c, name: m.Volume, files: files, losses: losses{made: map[string]bool{}}, past: m.Timeline, outdated: m.Outdated}
 	if r.place, err = place.Open(files.Dir); err != nil {
 		return nil, err
 	}
@@ -165,8 +169,10 @@ func (r *receiver) finish() error {
 	case len(now.Writers) > 0:
 		return fmt.Errorf("there, container %s uses a volume %s", strings.Join(now.Writers, ", "), r.name)
 	}
-	if has, err := r.place.Has(); err != nil || has == place.Foreign {
+	if has, err := r.place.Has(); err != nil || has == place.Foreign && !r.outdated {
 		return errors.Join(err, fmt.Errorf("there, somebody has put data into volume %s meanwhile", r.name))
+	} else if has == place.Foreign { // it may have changed since it was compared
+		r.losses.count++
 	}
 	err = r.target.Close()
 	r.target = nil

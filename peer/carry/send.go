@@ -30,6 +30,8 @@ type Volume struct {
 	Name string
 	Life int64    // for the engine of the other node, if it has no such volume yet
 	Jobs []string // whose tasks come with it
+	// Outdated says that tasks have left the volume of the other node, so that it is set aside whatever it has.
+	Outdated bool
 }
 
 // Sending is a volume on its way to another node. It is not safe for concurrent use.
@@ -75,7 +77,7 @@ func (s *Sending) begin(ctx context.Context, via *links.Links, to peer.ID, v Vol
 	if err != nil {
 		return err
 	}
-	has, err := s.ask(ctx, message{Volume: v.Name, Life: v.Life, Dir: here.Stands(), Jobs: v.Jobs, Timeline: past, Sparse: true})
+	has, err := s.ask(ctx, message{Volume: v.Name, Life: v.Life, Dir: here.Stands(), Jobs: v.Jobs, Timeline: past, Sparse: true, Outdated: v.Outdated})
 	if err != nil {
 		return err
 	}

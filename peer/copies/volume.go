@@ -162,7 +162,7 @@ func (c *Copies) makeWay(ctx context.Context, name string, p *place.Place) error
 	case has == place.Left && is == spent && left.Before(f.TakenAt): // it was taken, and the tasks have not come
 		left = shown
 	case has == place.Foreign && !f.Adopting && (left.IsZero() || is == whole):
-		return fmt.Errorf("%w: somebody has put other data into volume %s there", refusal, name)
+		return fmt.Errorf("%w: %s has other data there, and they have to be moved away first", refusal, filepath.Join(p.Name(), p.Data))
 	}
 	return c.adopt(ctx, name, p, left, false)
 }

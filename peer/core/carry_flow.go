@@ -77,6 +77,7 @@ func (f *Flow) bring(a Carry, t *carriage) error {
 		e.Volumes[volume] = c.newVolume(VolumeKey{volume, on.Engine()}, f.now)
 	}
 	e.Copied = !slices.ContainsFunc(a.Volumes, func(volume string) bool { return !c.index.hasCopy(volume, on.Engine()) })
+	e.Outdated = c.world(f.now).Outdated(a.Slots[0], to)
 	for _, k := range a.Slots {
 		if c.index.jobs[k.Job].Wants(k.Slot) && !slices.Contains(e.Jobs, k.Job) {
 			e.Jobs = append(e.Jobs, k.Job)
@@ -257,11 +258,12 @@ type (
 	// CopyVolumes copies named volumes of this node to another one. A second one for the same volumes sends what has
 	// changed since.
 	CopyVolumes struct {
-		Volumes map[string]int64 // the life of each, if the other node has yet to make it
-		Jobs    []string         // whose tasks come with them: the other node gets what they need
-		To      api.NodeID
-		Copied  bool // the other node has copies of them all, so that it needs only what has changed since
-		Last    bool // nothing writes to the volumes any more, and afterwards the other node has them whole
+		Volumes  map[string]int64 // the life of each, if the other node has yet to make it
+		Jobs     []string         // whose tasks come with them: the other node gets what they need
+		To       api.NodeID
+		Outdated []string // see [World.Outdated]
+		Copied   bool     // the other node has copies of them all, so that it needs only what has changed since
+		Last     bool     // nothing writes to the volumes any more, and afterwards the other node has them whole
 
 		Made   map[string]int64 // the life that each has there
 		There  []string         // volumes of these names that the other node had already, and that stay as they are

@@ -44,6 +44,37 @@ func (w *World) CopiesOf(k SlotKey) *Copies {
 	return out
 }
 
+// Outdated lists the volumes with copies that tasks of slot k have left on a node. A move there sets them aside, also if they have
+// changed since: for a job with copies, nobody brings data by hand.
+func (w *World) Outdated(k SlotKey, node api.NodeID) (names []string) {
+	copies, n := w.CopiesOf(k), w.Node(node)
+	if copies == nil || !n.Keeps {
+		return nil
+	}
+	for _, name := range copies.Volumes {
+		if v := w.index.volume(VolumeKey{name, n.Engine()}); v != nil && !v.Removed && !v.Copy && !v.Until.IsZero() {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// LeftBehind says which volumes of slot k stay on their home, although that is up, if the task moves to a node without its data.
+// It returns "" if there are none.
+func (w *World) LeftBehind(k SlotKey, node api.NodeID) string {
+	j := w.index.jobs[k.Job]
+	if j == nil || node == "" {
+		return ""
+	}
+	var all []string
+	for _, name := range j.Spec.BindingVolumes(k.Slot) {
+		if used := w.copyOf(name); used != nil && w.anyOn(used) && used.Key.Engine != w.Node(node).Engine() {
+			all = append(all, because(staysBehind, name, w.NameOf(w.firstWith(used))).String())
+		}
+	}
+	return Also(all...)
+}
+
 // homeless reports whether there are copies of a volume whose home a person has removed. No task starts with it then, neither
 // with an empty one nor with one that tasks had left long ago.
 func (w *World) homeless(name string) bool {

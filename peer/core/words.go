@@ -229,6 +229,7 @@ const (
 
 	mountsNotCopied Code = "no copy has what is mounted at %s, so no other node takes over by itself"
 	mountsStay      Code = "what is mounted at %s would stay behind: orch move %s %s moves the rest"
+	staysBehind     Code = "does not take the data of its volume %s along, which stay on %s"
 	mountsLeftOut   Code = "leaves out what is mounted at %s, which stays on %s"
 
 	copyUnasked Code = "not kept up to date, since no job asks for copies; orch volume rm %s --node %s removes it"

@@ -20,10 +20,11 @@ import (
 
 // openCarry begins to take named volumes of other nodes, and copies of them, if a driver of this node has such.
 func (p *Loop) openCarry() {
-	d := state.DriverWith[runtime.FilesDriver](p.State)
-	if d == nil {
+	driver := state.DriverWith[runtime.FilesDriver](p.State)
+	if driver == nil {
 		return
 	}
+	d := place.Recovering{FilesDriver: driver}
 	turns, keeper := &place.Turns{}, &aside.Keeper{Engine: d, Name: p.asideName, Record: p.recordAside, Notify: p.announce}
 	p.carry = carry.Open(carry.Config{
 		Dir: filepath.Join(p.Config.Dir.Path, "carried"), Engine: d, Links: p.links, Prepare: p.prepareJob, Removed: p.isRemoved, Turns: turns, Aside: keeper, Log: p.Log,
@@ -86,7 +87,7 @@ func (w *worker) copyVolumes(ctx context.Context, e *core.CopyVolumes) error {
 	for _, name := range slices.Sorted(maps.Keys(e.Volumes)) {
 		s := w.sending[name]
 		if s == nil {
-			if s, err = w.carry.Begin(ctx, to, carry.Volume{Name: name, Life: e.Volumes[name], Jobs: e.Jobs}); err != nil {
+			if s, err = w.carry.Begin(ctx, to, carry.Volume{Name: name, Life: e.Volumes[name], Jobs: e.Jobs, Outdated: slices.Contains(e.Outdated, name)}); err != nil {
 				return err
 			}
 			w.sending[name] = s

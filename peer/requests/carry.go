@@ -2,6 +2,7 @@ package requests
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,6 +32,9 @@ func (p *Requests) sendTask(ctx context.Context, k core.SlotKey, to api.Node, co
 	if s.To != "" {
 		var lost, mounts []string
 		there, _, err := p.askVolumes(ctx, s.To, talk.Question{Names: s.Volumes})
+		if outdated := w.Outdated(k, s.To); w.Node(s.From).Keeps {
+			there = slices.DeleteFunc(there, func(name string) bool { return slices.Contains(outdated, name) })
+		}
 		if err == nil && len(there) < len(s.Volumes) {
 			lost, mounts, err = p.askVolumes(ctx, s.From, talk.Question{Names: s.All, On: true})
 		}

@@ -1,6 +1,7 @@
 package requests
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -69,6 +70,7 @@ func (m *move) run(ctx context.Context) error {
 	case err != nil || s.sent:
 		return err
 	case copies == nil || s.byHand:
+		m.note = cmp.Or(m.note, w.LeftBehind(m.slot, m.to.ID))
 		return m.record(ctx, m.to, core.Taken{})
 	case w.OnEngineOf(m.to.ID, copies.Home):
 		return m.stay(ctx, copies)
