@@ -41,13 +41,16 @@ func (c *Core) lowered(t *upkeep) bool {
 	})
 }
 
-// dropCopies has other nodes delete the copies that a person does not want any more, once those that stay are up to date.
+// dropCopies has other nodes delete the copies that a person does not want any more, once those that stay are up to date and intact.
 func (f *Flow) dropCopies(t *upkeep) error {
 	c := f.core
 	if c.lowered(t) || c.meddling.DropUnnamed {
 		engines, usable := c.copyEngines(c.world(f.now), t)
 		if t.count > 0 && len(engines) > t.count && (usable < t.count || t.shows[engines[t.count-1]].IsZero() || len(c.newerCopies(t.load, f.now)) > 0) {
 			return nil
+		}
+		if t.count > 0 && len(engines) > t.count && !f.intact(t, engines[:t.count]) {
+			return nil // the next update repairs them
 		}
 		var recs []*VolumeCopy
 		for _, engine := range engines[min(t.count, len(engines)):] {
@@ -61,6 +64,21 @@ func (f *Flow) dropCopies(t *upkeep) error {
 		c.noteHomes(t.load, f.now, func(v *VolumeCopy) { v.Asked = asked })
 	}
 	return nil
+}
+
+// intact reports whether the copies of a load on engines match their checksums.
+func (f *Flow) intact(t *upkeep, engines []string) bool {
+	e := VerifyCopies{Volumes: t.Volumes}
+	for _, engine := range engines {
+		e.On = append(e.On, f.core.world(f.now).on(engine).ID)
+	}
+	return f.do(e) == nil
+}
+
+// VerifyCopies has nodes read their copies of volumes against the checksums. It fails if one is damaged.
+type VerifyCopies struct {
+	Volumes []string
+	On      []api.NodeID
 }
 
 // noteHomes changes the records of the volumes of a load, if this node is their home still.

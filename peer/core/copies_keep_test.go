@@ -83,6 +83,21 @@ func TestMountsKeepAFailoverWaiting(t *testing.T) {
 	}
 }
 
+// A service whose directory has moved is deployed again without x-orch-copies, on the machine where it began.
+func TestEmptiedDirectoryIsNotMounted(t *testing.T) {
+	c := newCopying(t, 0, "3", nil)
+	r, _ := c.table.Get("v/data/engineofn1")
+	r.Stamp.Minor, r.Stamp.Writer = 99, "other"
+	r.Value = []byte(`{"node":"` + string(nodeID("n1")) + `","chosen":-1,"copy":true,"driver":"local","options":{"type":"none","o":"bind","device":"/srv/photos"}}`)
+	c.take(r)
+	for source, refused := range map[string]bool{"/srv/photos": true, "/srv/photos/2026": true, "/srv/photos-old": false} {
+		j := &core.JobRecord{Spec: api.Job{Volumes: []api.Volume{{Type: "bind", Source: source, Target: "/data"}}}}
+		if got := c.World(c.now).WhyDirectoryLeft(j); (got != nil) != refused {
+			t.Errorf("%s: got %q, want a refusal: %t", source, got, refused)
+		}
+	}
+}
+
 func TestPickCopy(t *testing.T) {
 	c := newCopying(t, 2, "3", nil)
 	c.pass(time.Minute)

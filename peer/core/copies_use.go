@@ -2,6 +2,7 @@ package core
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -75,6 +76,26 @@ func (w *World) LeftBehind(k SlotKey, node api.NodeID) string {
 	return Also(all...)
 }
 
+// whyDirectoryLeft says that j mounts a directory of this node whose data have moved to another one as a volume, or returns nil. The
+// directory is empty then, or has old data.
+func (w *World) whyDirectoryLeft(j *JobRecord) *Reason {
+	if j == nil || w.index == nil {
+		return nil
+	}
+	for _, path := range j.Spec.Data() {
+		for _, name := range slices.Sorted(maps.Keys(w.index.volumes)) {
+			own := w.index.volume(VolumeKey{name, w.engine})
+			if own == nil || own.Removed || !own.Copy && own.Until.IsZero() {
+				continue
+			}
+			if dir := (api.Volume{Type: "volume", Options: own.Options}).Directory(); dir != "" && strings.HasPrefix(path+"/", dir+"/") {
+				return because(directoryLeft, dir, name)
+			}
+		}
+	}
+	return nil
+}
+
 // homeless reports whether there are copies of a volume whose home a person has removed. No task starts with it then, neither
 // with an empty one nor with one that tasks had left long ago.
 func (w *World) homeless(name string) bool {
@@ -102,18 +123,18 @@ func (w *World) PickCopy(k SlotKey, c *Copies, found map[api.NodeID]Copied, to a
 			best = id
 		}
 	}
-	names, without := strings.Join(c.Volumes, ", "), w.wayWithout(w.index.jobs[k.Job], k)
+	names, without := strings.Join(c.Volumes, ", "), w.wayWithout(w.index.jobs[k.Job], k).String()
 	switch {
 	case best != "":
 		return best, nil
 	case silent != "":
 		return "", api.Errorf(api.NotMovable, "%s has a copy of %s, and does not answer", w.NameOf(silent), names).
-			WithHint("bring %s back, and move the task then; %s", w.NameOf(silent), without)
+			WithHint("%s", Also("bring "+w.NameOf(silent)+" back, and move the task then", without))
 	case damaged != "" && w.sameEngine(damaged, to):
 		return to, nil
 	case damaged != "":
 		return "", api.Errorf(api.NotMovable, "no copy of %s is whole", names).
-			WithHint("%s; %s", because(copyDamaged, w.NameOf(damaged), names, k), without)
+			WithHint("%s", Also(because(copyDamaged, w.NameOf(damaged), names, k).String(), without))
 	}
 	return "", api.Errorf(api.NotMovable, "no node has a whole copy of %s", names).
 		WithHint(tryPartOfCopies, k, w.NameOf(c.Nodes[0]))
@@ -135,7 +156,7 @@ func (w *World) NodeWithout(k SlotKey) (api.NodeID, error) {
 	if free := w.nodeWithout(j, k, w.oldCopies(j, k)); free != "" {
 		return free, nil
 	}
-	return "", api.Errorf(api.NotMovable, "each node that could run %s has data of it", k).WithHint("%s; %s", w.wayWithCopy(k), w.wayWithout(j, k))
+	return "", api.Errorf(api.NotMovable, "each node that could run %s has data of it", k).WithHint("%s", w.wayWithCopy(k))
 }
 
 // wayWithCopy says how a person starts slot k with the best copy of its data, as far as the table tells. It returns nil if there
@@ -184,15 +205,13 @@ func (w *World) bestCopy(k SlotKey) (best *VolumeCopy) {
 	return best
 }
 
-// wayWithout says how a person starts slot k of j without its data, of which there are copies.
+// wayWithout says how a person starts slot k of j without its data, of which there are copies. It returns nil if each
+// node has one: nobody is advised to delete that.
 func (w *World) wayWithout(j *JobRecord, k SlotKey) *Reason {
 	if free := w.nodeWithout(j, k, w.oldCopies(j, k)); free != "" {
 		return because(startsEmpty, k, w.NameOf(free))
 	}
-	if best := w.bestCopy(k); best != nil {
-		return because(deleteVolume, best.Key.Name, w.NameOf(w.firstWith(best)))
-	}
-	return because(startsWithout, k)
+	return nil
 }
 
 // StayWith returns the records by which a person decides that tasks go on with the volumes that their home has now. Copies that

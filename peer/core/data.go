@@ -126,8 +126,8 @@ func (w *World) whyDataAway(j *JobRecord, k SlotKey) *Reason {
 		j, k = w.Job(h.of.Job), h.of
 	}
 	how, way := because(startsWithout, k), w.wayWithCopy(k)
-	if way != nil {
-		way = because(oneAndOther, way, w.wayWithout(j, k))
+	if without := w.wayWithout(j, k); way != nil && without != nil {
+		way = because(oneAndOther, way, without)
 	}
 	if h.has.Is(onlyCopies) && way != nil {
 		return because(oneAndOther, h.has, way)
@@ -290,7 +290,7 @@ func (w *World) otherHolders(j *JobRecord, k SlotKey, nodes []api.NodeID) []api.
 // dataElsewhere returns the refusal of a slot whose data or network other nodes have, or the copies that it reads, or of which
 // this node has only old data. It returns nil if this node may run it.
 func (w *World) dataElsewhere(j *JobRecord, k SlotKey) *api.Refusal {
-	if why := w.lacksCopies(j, k, w.Self); why != nil {
+	if why := cmp.Or(w.lacksCopies(j, k, w.Self), w.whyDirectoryLeft(j)); why != nil {
 		return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryNever, Reason: why.String()}
 	}
 	if w.dataHolders(j, k) == nil {

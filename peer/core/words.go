@@ -312,6 +312,7 @@ const (
 // Why a node does not take a task, or does not start it.
 const (
 	lacksData        Code = "does not have its data (orch move starts it there without the data)"
+	directoryLeft    Code = "does not have the data of %s, which are in the volume %s on another machine: with x-orch-copies: 0 below the service, it finds them there"
 	notHome          Code = "is not the home of its data"
 	volumeLostCopied Code = "has lost its volume %s; %s; %s"
 	lacksCopy        Code = "does not run it already"

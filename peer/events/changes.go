@@ -77,7 +77,7 @@ func (w Teller) volumeEvent(before, after *core.VolumeCopy) (e api.Event) {
 	e = api.Event{Type: api.EventVolumeMoved, Node: after.Node, NodeName: w.Name(after.Node)}
 	on := fmt.Sprintf("volume %s on %s", after.Key.Name, e.NodeName)
 	switch {
-	case after.Removed && !before.Removed && (after.By != "" || !before.Unused): // nodes remove those that no task has used
+	case after.Removed && !before.Removed && (after.By != "" || !before.Unused || before.Copy && !after.Unfinished): // nodes remove those that no task has used
 		e.Type, e.Message = api.EventVolumeRemoved, on+" removed"
 	case after.Removed:
 		return api.Event{}

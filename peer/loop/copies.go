@@ -13,6 +13,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/copies"
+	"github.com/exitae337/orchestergo/peer/copies/store"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/talk"
 )
@@ -98,6 +99,22 @@ func (w *worker) updateCopies(ctx context.Context, e *core.UpdateCopies) error {
 		}
 	}
 	return ctx.Err()
+}
+
+// verifyCopies fails if a copy of the volumes on one of the nodes differs from its checksums.
+func (w *worker) verifyCopies(ctx context.Context, e core.VerifyCopies) error {
+	for _, node := range e.On {
+		for _, volume := range e.Volumes {
+			found, err := w.verifyAt(ctx, node, volume, func(string) {})
+			if err != nil {
+				return err
+			}
+			if found.State == api.CopyDamaged {
+				return store.ErrDamaged
+			}
+		}
+	}
+	return nil
 }
 
 // moveCopied brings the copies of volumes on another node up to date. In the end, that node uses them as its own.

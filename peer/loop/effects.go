@@ -102,6 +102,8 @@ func (w *worker) do(ctx context.Context, e core.Effect) error {
 		return w.takeCopies(ctx, e)
 	case *core.DemoteVolumes:
 		return w.demote(ctx, e)
+	case core.VerifyCopies:
+		return w.verifyCopies(ctx, e)
 	case *core.InspectVolumes:
 		return w.inspectVolumes(ctx, e)
 	case *core.UpdateCopies:

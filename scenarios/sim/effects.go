@@ -125,6 +125,8 @@ func (w *worker) do(e core.Effect, done func(error)) {
 		w.findCopies(e, done)
 	case *core.DemoteVolumes:
 		w.demote(e, done)
+	case core.VerifyCopies:
+		done(nil)
 	case *core.InspectVolumes:
 		e.Lost = engine.lostVolumes(slices.Clone(e.Volumes))
 		done(nil)
