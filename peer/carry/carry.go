@@ -27,7 +27,7 @@ const (
 	tellEvery = 500 * time.Millisecond
 )
 
-// Config configures Carry. All fields are needed.
+// Config configures Carry. All fields but Left are needed.
 type Config struct {
 	Dir    string // for notes about copies that are not whole; Carry makes it
 	Engine runtime.FilesDriver
@@ -36,9 +36,11 @@ type Config struct {
 	Prepare func(ctx context.Context, job string) error
 	// Removed reports whether a volume of this node is about to be deleted.
 	Removed func(name string) bool
-	Turns   *place.Turns  // shared with others that change volumes
-	Aside   *aside.Keeper // of what a volume had before
-	Log     logrus.FieldLogger
+	// Left returns when tasks left a volume of this node, or the zero time. It may be nil.
+	Left  func(name string) time.Time
+	Turns *place.Turns  // shared with others that change volumes
+	Aside *aside.Keeper // of what a volume had before
+	Log   logrus.FieldLogger
 }
 
 // Carry sends volumes to other nodes, and receives theirs. It ends with cfg.Links.
@@ -85,8 +87,21 @@ func (c *Carry) isForeign(ctx context.Context, name string) (bool, error) {
 		return false, err
 	}
 	defer p.Close()
+	return c.hasOthersData(name, p)
+}
+
+// hasOthersData reports whether a volume has data that somebody has put there. Data that tasks have left are not such, also if the
+// machine was set back to a snapshot of them, or something is mounted in them.
+func (c *Carry) hasOthersData(name string, p *place.Place) (bool, error) {
 	has, err := p.Has()
-	return has == place.Foreign, err
+	if err != nil || has != place.Foreign {
+		return false, err
+	}
+	var left time.Time
+	if c.cfg.Left != nil {
+		left = c.cfg.Left(name)
+	}
+	return left.IsZero() || p.Replaceable() == nil && !p.UnchangedSince(left), nil
 }
 
 // Lost returns those of the volumes that the engine should have and does not. It fails if this node cannot read the others.

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,16 +24,25 @@ import (
 type node struct {
 	*carry.Carry
 	*carrytest.Node
+	left atomic.Int64 // when tasks left its volume, in ns since 1970; 0 if they never did
 }
 
 // newPair returns two nodes, the first of which has an empty volume db.
 func newPair(t *testing.T) (a, b *node) {
 	t.Helper()
 	open := func(n *carrytest.Node) *node {
-		return &node{carry.Open(carry.Config{
+		out := &node{Node: n}
+		out.Carry = carry.Open(carry.Config{
 			Dir: filepath.Join(t.TempDir(), "notes"), Engine: n.Engine, Links: n.Links, Log: testkit.Quiet(), Turns: &place.Turns{}, Aside: n.Keeper(),
 			Prepare: func(context.Context, string) error { return nil }, Removed: func(string) bool { return false },
-		}), n}
+			Left: func(string) (at time.Time) {
+				if ns := out.left.Load(); ns != 0 {
+					at = time.Unix(0, ns)
+				}
+				return at
+			},
+		})
+		return out
 	}
 	nodes := carrytest.New(t, 2)
 	a, b = open(nodes[0]), open(nodes[1])
@@ -166,6 +176,24 @@ func TestWhatWasLeftIsSetAside(t *testing.T) {
 	testkit.Must(t, err)
 	if kept, err := b.readOnce("db.aside1"); kept != "more=added rows=real" || b.read(t) != "rows=new" {
 		t.Errorf("the volume has %q, and %q was set aside (%v); want the new data, and all earlier ones", b.read(t), kept, err)
+	}
+}
+
+// A machine that was set back to a snapshot has old data without any mark. Data that somebody has copied there are newer.
+func TestSnapshotOfWhatWasLeftIsNotUsed(t *testing.T) {
+	a, b := newPair(t)
+	a.write(t, "rows", "present")
+	b.make(t)
+	b.write(t, "rows", "snapshot")
+	b.left.Store(time.Now().Add(-time.Hour).UnixNano())
+	if s, err := a.bring(t.Context(), b, func() {}); err != nil || !s.Foreign {
+		t.Errorf("data that were written after the tasks had left were replaced (%v)", err)
+	}
+	b.left.Store(time.Now().Add(time.Hour).UnixNano())
+	_, err := a.bring(t.Context(), b, func() {})
+	testkit.Must(t, err)
+	if kept, _ := b.readOnce("db.aside1"); b.read(t) != "rows=present" || kept != "rows=snapshot" {
+		t.Errorf("the volume has %q, and %q was set aside; want the present data, and the snapshot", b.read(t), kept)
 	}
 }
 

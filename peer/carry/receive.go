@@ -169,10 +169,13 @@ func (r *receiver) finish() error {
 	case len(now.Writers) > 0:
 		return fmt.Errorf("there, container %s uses a volume %s", strings.Join(now.Writers, ", "), r.name)
 	}
-	if has, err := r.place.Has(); err != nil || has == place.Foreign && !r.outdated {
-		return errors.Join(err, fmt.Errorf("there, somebody has put data into volume %s meanwhile", r.name))
-	} else if has == place.Foreign { // it may have changed since it was compared
-		r.losses.count++
+	if has, err := r.place.Has(); err != nil {
+		return err
+	} else if has == place.Foreign {
+		if others, err := r.hasOthersData(r.name, r.place); err != nil || others && !r.outdated {
+			return errors.Join(err, fmt.Errorf("there, somebody has put data into volume %s meanwhile", r.name))
+		}
+		r.losses.count++ // it may have changed since it was compared
 	}
 	err = r.target.Close()
 	r.target = nil

@@ -102,7 +102,7 @@ func (c *Copies) admitOne(ctx context.Context, a admission) error {
 		f.Tenure, f.Refused = tenure, a.shows
 		return errors.Join(ErrNewer, a.place.Save(place.Following, f))
 	}
-	if err := c.setAside(ctx, a, files, lacking); err != nil {
+	if err := c.setAside(ctx, a, files, lacking, f.Unproven); err != nil {
 		return err
 	}
 	f.Cleared = a.shows
@@ -113,8 +113,8 @@ func (c *Copies) admitOne(ctx context.Context, a admission) error {
 const smallVolume = 1 << 30
 
 // setAside copies files of a copy to a volume of their own. Programs need all their files, so it takes the others too, unless these
-// are far larger or the disk is too small.
-func (c *Copies) setAside(ctx context.Context, a admission, files tree.Manifest, lacking []string) error {
+// are far larger or the disk is too small. Left says that the copy is a volume that tasks have left.
+func (c *Copies) setAside(ctx context.Context, a admission, files tree.Manifest, lacking []string, left bool) error {
 	var all, needed int64
 	for _, item := range files {
 		all += item.Size
@@ -122,11 +122,14 @@ func (c *Copies) setAside(ctx context.Context, a admission, files tree.Manifest,
 	for _, name := range lacking {
 		needed += files[name].Size
 	}
-	at := a.shows.Format(time.RFC3339)
-	why := fmt.Sprintf("%s as this node had it at %s, since %s", a.volume, at, differ(lacking))
+	what := a.volume + " as it was at " + a.shows.Format(time.RFC3339)
+	if left {
+		what = a.volume + " as its tasks have left it here"
+	}
+	why := fmt.Sprintf("%s, since its home lacks what that has in %s", what, few(lacking))
 	var only func(string) bool
 	if all > max(smallVolume, 10*needed) || all > tree.Free(a.place.Root)/2 {
-		why = fmt.Sprintf("only those files of %s as this node had it at %s that its home lacks: %s", a.volume, at, few(lacking))
+		why = fmt.Sprintf("of %s, only the files that its home lacks: %s", what, few(lacking))
 		only = func(name string) bool { _, found := slices.BinarySearch(lacking, name); return found }
 	}
 	return c.cfg.Aside.Put(ctx, a.volume, a.place, why, func(to *place.Place) error {
@@ -141,9 +144,6 @@ func (c *Copies) setAside(ctx context.Context, a admission, files tree.Manifest,
 		return errors.Join(err, erase.Tree(erase.Unfinished, to.Root, dir))
 	})
 }
-
-// differ says that a home lacks files.
-func differ(names []string) string { return "its home lacks what this has in " + few(names) }
 
 // few names the first three files.
 func few(names []string) string {

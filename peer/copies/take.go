@@ -168,6 +168,19 @@ func put(places []*place.Place, all []*store.Store) error {
 	return nil
 }
 
+// Hidden returns why the whole copy of one of the volumes can be neither used nor brought up to date, or nil.
+func (c *Copies) Hidden(ctx context.Context, volumes []string) (why error) {
+	for _, name := range volumes {
+		_ = c.inPlace(ctx, name, func(p *place.Place) error { // what cannot be looked at has another reason
+			if is, _, _ := conditionOf(p); is == whole && !p.IsEmpty(p.Data) {
+				why = inTheWay(errHidden, p)
+			}
+			return nil
+		})
+	}
+	return why
+}
+
 // Damaged lists files of the copies of volumes that are missing, have the wrong size, or are known to differ from their checksums. It
 // reads no data.
 func (c *Copies) Damaged(ctx context.Context, volumes []string) ([]string, error) {

@@ -162,9 +162,13 @@ func (c *Copies) makeWay(ctx context.Context, name string, p *place.Place) error
 	case has == place.Left && is == spent && left.Before(f.TakenAt): // it was taken, and the tasks have not come
 		left = shown
 	case has == place.Foreign && !f.Adopting && (left.IsZero() || is == whole):
-		return fmt.Errorf("%w: %s has other data there, and they have to be moved away first", refusal, filepath.Join(p.Name(), p.Data))
+		return inTheWay(refusal, p)
 	}
 	return c.adopt(ctx, name, p, left, false)
+}
+
+func inTheWay(refusal error, p *place.Place) error {
+	return fmt.Errorf("%w: %s has other data there, and they have to be moved away first", refusal, filepath.Join(p.Name(), p.Data))
 }
 
 // The errors of a node whose volume cannot have a copy beside it. With errHidden it has a whole one, which has to stay listed.

@@ -63,7 +63,7 @@ func (w *World) whyNoCopy(j *JobRecord, k SlotKey) *Reason {
 		case len(on) > 0:
 			return because(copiesAway, name, w.NameOf(on[0].ID), on[0].AbsentSince.UTC().Format(time.RFC3339))
 		case copied >= 0:
-			return because(copySoon, name, by[copied], w.index.notCopied(name))
+			return because(copySoon, name, by[copied], w.notCopied(name))
 		case len(by) > 0:
 			return because(noCopies, name, by[0])
 		case len(w.Volumes(name)) > 0:

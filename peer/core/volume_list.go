@@ -61,19 +61,20 @@ func (w *World) showVolume(v *VolumeCopy, jobs []string) api.VolumeCopy {
 		out.Reason = w.hasLost(slots[0], out.NodeName, v.Key.Name).String()
 	}
 	if v == used && out.Reason == "" {
-		out.Reason = w.index.notCopied(v.Key.Name)
+		out.Reason = w.notCopied(v.Key.Name)
 	}
 	return out
 }
 
-// notCopied says what is wrong with the copies of a volume, as the records of the tasks that use it have it, or returns "".
-func (x *index) notCopied(name string) string {
+// notCopied says what is wrong with the copies of a volume, as the records of the tasks that use it on its home have it, or returns "".
+func (w *World) notCopied(name string) string {
+	x, used := w.index, w.copyOf(name)
 	for _, job := range x.jobsWith(name) {
 		if x.jobs[job].Spec.Copies == 0 {
 			continue
 		}
 		for k, a := range x.slots[job] {
-			if a.NotCopied != "" && slices.Contains(x.jobs[job].Spec.BindingVolumes(k.Slot), name) {
+			if a.NotCopied != "" && used != nil && slices.Contains(w.nodesWith(used), a.Owner()) && slices.Contains(x.jobs[job].Spec.BindingVolumes(k.Slot), name) {
 				return a.NotCopied
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/carry"
@@ -28,6 +29,7 @@ func (p *Loop) openCarry() {
 	turns, keeper := &place.Turns{}, &aside.Keeper{Engine: d, Name: p.asideName, Record: p.recordAside, Notify: p.announce}
 	p.carry = carry.Open(carry.Config{
 		Dir: filepath.Join(p.Config.Dir.Path, "carried"), Engine: d, Links: p.links, Prepare: p.prepareJob, Removed: p.isRemoved, Turns: turns, Aside: keeper, Log: p.Log,
+		Left: func(name string) time.Time { return p.knownOf(name).Left },
 	})
 	p.copies = copies.Open(copies.Config{
 		Engine: d, Freezer: state.DriverWith[runtime.Freezer](p.State), Links: p.links, Prepare: p.prepareJob, Takes: p.takesCopy, Turns: turns, Log: p.Log,

@@ -178,6 +178,9 @@ func (p *Loop) ownCopies(ctx context.Context, q talk.Question) talk.Answer {
 	for _, names := range loads {
 		found := &core.FindMoment{Volumes: names}
 		err := p.findMoment(ctx, found)
+		if err == nil && found.Moment.IsZero() {
+			err = p.copies.Hidden(ctx, names)
+		}
 		v := api.VolumeCopy{Node: p.ID, NodeName: p.Config.Name, Copy: true}
 		switch {
 		case err != nil:

@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/exitae337/orchestergo/peer/carry/erase"
 	"github.com/exitae337/orchestergo/peer/carry/mounts"
@@ -170,6 +171,20 @@ func (p *Place) IsEmpty(dir string) bool {
 	defer f.Close()
 	_, err = f.Readdirnames(1)
 	return errors.Is(err, io.EOF)
+}
+
+// UnchangedSince reports whether nothing in the volume was modified after a time, as far as its files say.
+func (p *Place) UnchangedSince(t time.Time) bool {
+	return filepath.WalkDir(filepath.Join(p.Name(), p.Data), func(_ string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		info, err := entry.Info()
+		if err == nil && info.ModTime().After(t) {
+			err = errors.New("it was modified")
+		}
+		return err
+	}) == nil
 }
 
 // Replaceable returns why no other tree can take the place of the volume, and what to do about it, or nil.
