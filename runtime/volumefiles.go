@@ -14,7 +14,7 @@ const EngineVolume = "orch-engine"
 // ErrNoVolume is returned for a named volume that the engine does not have.
 var ErrNoVolume = errors.New("no such volume")
 
-// ErrNoDirectory is the kind of ErrNoVolume of a volume that stands for a directory of the node that does not exist.
+// ErrNoDirectory is the kind of ErrNoVolume of a volume that the engine knows, and whose directory does not exist.
 var ErrNoDirectory = fmt.Errorf("%w: its directory does not exist", ErrNoVolume)
 
 // VolumeFiles says where an engine has a named volume.

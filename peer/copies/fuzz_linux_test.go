@@ -105,9 +105,11 @@ func FuzzComparison(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		stream := slices.Concat(types, b)
 		_, answer := sendToNode(t, compareProtocol, stream)
-		var got compared
-		if answer.Decode(&got) != nil || got.Error != "" {
-			return
+		got := compared{Busy: true}
+		for got.Busy {
+			if got = (compared{}); answer.Decode(&got) != nil || got.Error != "" {
+				return
+			}
 		}
 		var q comparison
 		testkit.Must(t, gob.NewDecoder(bytes.NewReader(stream)).Decode(&q))

@@ -106,11 +106,11 @@ const (
 	awaitsOriginal Code = "it has a new address, may be on another machine, and waits up to %s to see whether the node still lives at %s"
 	comparesEngine Code = "it checks whether its container engine is that of %s, which has the same id"
 	isClone        Code = "this machine is a clone of node %s: another agent runs with this node's key at %s. Nothing runs here until you decide, and the volumes stay as they are. %s"
-	cloneSteps     Code = "To make it a node of its own, stop its agent, move %s away, start the agent, and run orch join PEER. " +
+	cloneSteps     Code = "To make it a node of its own, stop its agent, move %s away, start the agent under another name (ORCH_NAME), and run orch join PEER. " +
 		"To have it replace the original, with the data that it has, stop the original for good and delete %[1]s/clone here"
 	hasClone  Code = "the machine at %s is a clone of node %s, and runs nothing until you decide. %s. To have it replace the original, with the data that it has, stop the original for good and delete the file clone in that directory"
 	hasRival  Code = "the machine at %s is a clone of node %s. It runs an earlier release, which does not stand back: stop its agent and its containers now. %s"
-	cloneAway Code = "To make it a node of its own, stop its agent, move its data directory away, start the agent, and run orch join PEER there"
+	cloneAway Code = "To make it a node of its own, stop its agent, move its data directory away, start the agent under another name (ORCH_NAME), and run orch join PEER there"
 	sameKey   Code = "this machine is a clone: the agent at %s has the same key, so the two cannot be two nodes"
 
 	tryOwnKey = "stop the agent here, move %s away, start the agent, and run orch join again; volumes stay where they are"

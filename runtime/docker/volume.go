@@ -79,7 +79,7 @@ func (d *Driver) MakeVolume(ctx context.Context, v api.Volume, made int64) (out 
 		if out = volumeOf(has); v.Data != "" {
 			out.Shared = v.Anywhere()
 		}
-		if dir, lacks := l.lacksDirectory(ctx, out); err == nil && lacks && d.mayUse(out) {
+		if dir, lacks := l.lacksDirectory(ctx, has); err == nil && lacks && d.mayUse(out) {
 			err = os.MkdirAll(dir, 0o755) // Docker does not make it
 		}
 		return err
@@ -110,7 +110,7 @@ func (d *Driver) LostVolumes(ctx context.Context, names []string) (lost []string
 			if err != nil && !cerrdefs.IsNotFound(err) {
 				return err
 			}
-			if _, lacks := l.lacksDirectory(ctx, volumeOf(v)); err != nil || lacks || !d.mayUse(volumeOf(v)) {
+			if _, lacks := l.lacksDirectory(ctx, v); err != nil || lacks || !d.mayUse(volumeOf(v)) {
 				lost = append(lost, name)
 			}
 		}

@@ -36,10 +36,11 @@ func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.Volu
 			return err
 		}
 		out.Volume, out.Dir = volumeOf(v), v.Mountpoint
+		if dir, lacks := l.lacksDirectory(ctx, v); lacks {
+			return fmt.Errorf("%s: %w", dir, runtime.ErrNoDirectory)
+		}
 		if dir := out.Stands(); dir != "" {
-			if out.Dir, err = filepath.EvalSymlinks(dir); errors.Is(err, fs.ErrNotExist) {
-				return fmt.Errorf("%s: %w", dir, runtime.ErrNoDirectory)
-			} else if err != nil {
+			if out.Dir, err = filepath.EvalSymlinks(dir); err != nil {
 				return err
 			}
 		} else if v.Driver != "local" || len(v.Options) > 0 || filepath.Base(v.Mountpoint) != "_data" {
@@ -72,9 +73,12 @@ func (l *connection) writers(ctx context.Context, name, dir string) (out []conta
 	return out, err
 }
 
-// lacksDirectory reports whether a volume stands for a directory that does not exist, as far as this agent can tell.
-func (l *connection) lacksDirectory(ctx context.Context, v runtime.Volume) (dir string, lacks bool) {
-	if dir = (runtime.VolumeFiles{Volume: v}).Stands(); dir == "" {
+// lacksDirectory reports whether the directory with the data of a volume does not exist, as far as this agent can tell.
+func (l *connection) lacksDirectory(ctx context.Context, v volume.Volume) (dir string, lacks bool) {
+	if dir = (runtime.VolumeFiles{Volume: volumeOf(v)}).Stands(); dir == "" && v.Driver == "local" && len(v.Options) == 0 {
+		dir = v.Mountpoint
+	}
+	if dir == "" {
 		return "", false
 	}
 	_, err := os.Stat(dir)

@@ -1,6 +1,7 @@
 package place
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -15,10 +16,10 @@ type Recovering struct{ runtime.FilesDriver }
 // VolumeFiles is that of runtime.FilesDriver.
 func (r Recovering) VolumeFiles(ctx context.Context, name string) (runtime.VolumeFiles, error) {
 	files, err := r.FilesDriver.VolumeFiles(ctx, name)
-	if !errors.Is(err, runtime.ErrNoDirectory) || files.Stands() == "" {
+	if !errors.Is(err, runtime.ErrNoDirectory) {
 		return files, err
 	}
-	if err := tree.RecoverSwap(files.Stands()); err != nil {
+	if err := tree.RecoverSwap(cmp.Or(files.Stands(), files.Dir)); err != nil {
 		return files, err
 	}
 	return r.FilesDriver.VolumeFiles(ctx, name)
