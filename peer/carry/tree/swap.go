@@ -108,7 +108,7 @@ func RecoverSwap(dir string) error {
 		dir = filepath.Clean(to)
 	}
 	if _, err := os.Lstat(beside(dir, swapNote)); err != nil {
-		return nil //nolint:nilerr // whoever uses the directory is told why it cannot be looked at
+		return nil // whoever uses the directory is told why it cannot be looked at
 	}
 	swapping.Lock()
 	defer swapping.Unlock()

@@ -115,12 +115,29 @@ func (t *Target) write(s Step) (err error) {
 		if err := t.closeFile(); err != nil {
 			return err
 		}
-		if t.file, err = t.root.OpenFile(path.Join(Dir, s.Name), os.O_WRONLY, 0); err != nil {
+		if t.file, err = t.open(path.Join(Dir, s.Name)); err != nil {
 			return err
 		}
 		t.name = s.Name
 	}
 	_, err = t.file.WriteAt(s.Data, s.Offset)
+	return err
+}
+
+// open opens a regular file for writing.
+func (t *Target) open(name string) (*os.File, error) {
+	if err := t.expect(name, 0); err != nil {
+		return nil, err
+	}
+	return t.root.OpenFile(name, os.O_WRONLY, 0)
+}
+
+// expect fails unless a name has the type of mode. To open a pipe in place of a file would block, and a device would be written to.
+func (t *Target) expect(name string, mode fs.FileMode) error {
+	info, err := t.root.Lstat(name)
+	if err == nil && info.Mode().Type() != mode.Type() {
+		err = fmt.Errorf("%.300q is of another type than the step for it says", name)
+	}
 	return err
 }
 
@@ -141,7 +158,7 @@ func (t *Target) make(name string, e Entry) error {
 }
 
 func (t *Target) resize(name string, size int64) error {
-	f, err := t.root.OpenFile(name, os.O_WRONLY, 0)
+	f, err := t.open(name)
 	if err != nil {
 		return err
 	}
@@ -150,6 +167,9 @@ func (t *Target) resize(name string, size int64) error {
 
 // set gives a name its attributes. The order matters: a new owner takes away some permissions and attributes.
 func (t *Target) set(name string, e Entry) error {
+	if err := t.expect(name, e.Mode); err != nil {
+		return err
+	}
 	err := t.root.Lchown(name, int(e.UID), int(e.GID))
 	if err == nil && e.Mode&fs.ModeSymlink == 0 {
 		err = t.root.Chmod(name, e.Mode)

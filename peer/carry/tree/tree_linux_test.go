@@ -259,6 +259,12 @@ func TestBadSteps(t *testing.T) {
 			t.Errorf("%+v was carried out", s)
 		}
 	}
+	testkit.Must(t, p.target.Apply(tree.Step{Do: tree.Make, Name: "pipe", Entry: tree.Entry{Mode: fs.ModeNamedPipe}}))
+	for _, do := range []tree.Do{tree.Write, tree.Resize, tree.Set} {
+		if err := p.target.Apply(tree.Step{Do: do, Name: "pipe"}); err == nil {
+			t.Errorf("step %d for a regular file was carried out on a pipe", do)
+		}
+	}
 	testkit.Must(t, p.target.Apply(tree.Step{Do: tree.Make, Name: "link", Entry: tree.Entry{Mode: fs.ModeSymlink, Link: "../.."}}))
 	if err := p.target.Apply(tree.Step{Do: tree.Make, Name: "link/outside"}); err == nil {
 		t.Error("a file was made through a link that leads out of the tree")
