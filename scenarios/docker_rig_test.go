@@ -45,10 +45,13 @@ func startDocker(t testing.TB, nodes int, cfg scenarios.LabConfig) (context.Cont
 // imageFile is the file in the directory root with the name of the image, if one was made.
 const imageFile = "image"
 
+// tinyBinary builds the program tiny once, and returns its path.
+var tinyBinary = sync.OnceValues(func() (string, error) { return build("tiny", "../runtime/docker/tinyimage/tiny") })
+
 // tinyImage makes an image of the program tiny once, and returns its name.
 var tinyImage = sync.OnceValues(func() (string, error) {
 	dir := os.Getenv(root)
-	path, err := build("tiny", "../runtime/docker/tinyimage/tiny")
+	path, err := tinyBinary()
 	if err != nil {
 		return "", err
 	}
@@ -72,8 +75,9 @@ func tinyTag(t testing.TB) string {
 // tinyProgram returns the path of the program tiny.
 func tinyProgram(t testing.TB) string {
 	t.Helper()
-	tinyTag(t) // builds it
-	return filepath.Join(os.Getenv(root), "tiny")
+	path, err := tinyBinary()
+	must(t, err)
+	return path
 }
 
 // forgetImage removes the image that a run of the tests with the directory dir has made.

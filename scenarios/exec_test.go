@@ -19,12 +19,10 @@ import (
 func TestExecProcess(t *testing.T) {
 	t.Parallel()
 	ctx, lab := startLab(t, 2, scenarios.LabConfig{})
-	tiny, err := build("tiny-exec", "../runtime/docker/tinyimage/tiny")
-	must(t, err)
 	job := sleeper("web", 1)
 	job.Env = map[string]string{"GREETING": "hello"}
 	place(ctx, t, lab, lab.Nodes()[0], job, patience)
-	testExec(ctx, t, lab, "web", tiny)
+	testExec(ctx, t, lab, "web", tinyProgram(t))
 }
 
 // TestExecDocker does the same in containers.

@@ -6,10 +6,13 @@ package dockertest
 import (
 	"context"
 	"crypto/rand"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -50,14 +53,36 @@ func Client(t testing.TB) *client.Client {
 	return cli
 }
 
-// Program builds the program tiny for containers, and returns its path.
-func Program(t testing.TB) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "tiny")
+// program builds tiny for containers, once for all tests. It keeps the bytes rather than a file,
+// which no test could remove.
+var program = sync.OnceValues(func() ([]byte, error) {
+	dir, err := os.MkdirTemp("", "tiny-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	path := filepath.Join(dir, "tiny")
 	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", path, tiny)
 	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux")
 	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build tiny: %v\n%s", err, out)
+		return nil, fmt.Errorf("build tiny: %w\n%s", err, out)
+	}
+	return os.ReadFile(path)
+})
+
+// Program returns the path of the program tiny, built for containers. The file is the test's own.
+func Program(t testing.TB) string {
+	t.Helper()
+	b, err := program()
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "tiny")
+	// A child that is forked meanwhile would hold the file open for writing, and it could not be run.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	if err := os.WriteFile(path, b, 0o755); err != nil {
+		t.Fatal(err)
 	}
 	return path
 }
