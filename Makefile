@@ -11,21 +11,17 @@ COMMIT  := $(or $(shell git rev-parse --short HEAD 2>/dev/null),unknown)
 export CGO_ENABLED = 0
 export GOFLAGS := $(GOFLAGS) -trimpath -gcflags=all=-dwarf=false
 
-# Property tests draw the same values in each run.
-export RAPID_SEED ?= 1
-
 BUILD     = GOGC=400 go build -ldflags '-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)'
 PLATFORMS = linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
-CHECKERS  = ./.ci/arrows ./.ci/binary ./.ci/promises ./.ci/vuln
+CHECKERS  = ./.ci/arrows ./.ci/binary ./.ci/promises ./.ci/suite ./.ci/vuln
 TOOL      = go tool -modfile=.ci/tools/go.mod
 LINT      = $(TOOL) golangci-lint
 
-# The race detector and bubbles of virtual time do not go together yet, and real
-# nodes are other processes: it sees the packages whose tests have neither. The simulator
-# has one goroutine a run.
-RACED = $(shell CGO_ENABLED=1 go list -race -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | grep -v -e testing/synctest -e /cmd/ -e '/scenarios ' -e /scenarios/bare -e /scenarios/sim | cut -d' ' -f1)
+# .ci/suite/groups.go says which tests each target runs. Memory is cheaper than time
+# here: two cores run thousands of nodes.
+SUITE = go build -o .cache/suite ./.ci/suite && GOGC=400 ORCH_BIN=$(CURDIR)/bin/orch .cache/suite
 
-.PHONY: help build test page race fuzz soak client check lint vuln demo demo-stop sim bench docs clean
+.PHONY: help build quick test test-all stress page race fuzz soak client check lint vuln demo demo-stop sim bench docs clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -33,16 +29,26 @@ help: ## this list
 build: ## bin/orch, static
 	$(BUILD) -o bin/orch ./cmd/orch
 
-# What vet says is for make check. Memory is cheaper than time here: two cores run
-# thousands of nodes.
-test: build ## all tests; those in scenarios start real nodes on loopback
-	GOGC=400 ORCH_BIN=$(CURDIR)/bin/orch go test -vet=off -timeout 20m ./... $(CHECKERS)
+quick: ## the tests of cores, codecs and commands
+	@$(SUITE) quick
 
-page: build ## the page in Chromium with 30 real nodes, and with 1,000 lines a second for a minute
-	ORCH_BIN=$(CURDIR)/bin/orch go test -vet=off -count=1 -run 'TestCrowd|TestPage/a_thousand' ./scenarios/e2e -page.full
+test: build ## also virtual clusters, the simulator, and a short run of real nodes on loopback
+	@$(SUITE) test
 
-race: ## the tests of one process once more, under the race detector
-	CGO_ENABLED=1 go test -race -timeout 10m $(RACED)
+test-all: build ## also engines, machines, browser and race detector (AFTER=test leaves out what make test runs)
+	@$(SUITE) -after '$(AFTER)' test-all
+
+BASE  ?= HEAD
+COUNT ?= 5
+
+stress: build ## the tests of the packages that differ from BASE=HEAD, COUNT=5 times on busy cores
+	@$(SUITE) -changed '$(BASE)' -count $(COUNT) -busy test-all
+
+page: build ## of test-all: the page in Chromium with 30 real nodes, and with 1,000 lines a second for a minute
+	@$(SUITE) page
+
+race: ## of test-all: the tests of one process under the race detector
+	@$(SUITE) race
 
 # Every decoder of what comes by wire or from disk has a target beside its tests. An input
 # that breaks one is kept under testdata/fuzz, and from then on every run of the tests has it.

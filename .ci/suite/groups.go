@@ -1,0 +1,134 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// targets are those of the Makefile. Each runs its own groups and those of the targets before it.
+var targets = []string{"quick", "test", "test-all"}
+
+// A group is a set of tests that may share the cores and the engine.
+type group struct {
+	name, target, about string
+
+	owns    func(test) bool // nil is none; a test belongs to the last group that owns it
+	repeats func(test) bool // tests of other groups that it runs again, in another way; nil is none
+
+	race   bool     // under the race detector
+	cached bool     // go test may answer from its cache, since the tests start no node
+	flags  []string // for the tests
+}
+
+// groups are in the order in which they run. The first one owns every test, so a new test is
+// never left out.
+var groups = []group{
+	{
+		name: "units", target: "quick", about: "cores, codecs and commands", cached: true,
+		owns: func(test) bool { return true },
+	},
+	{
+		name: "parts", target: "test", about: "virtual clusters, the simulator, and what uses real files, sockets and processes", cached: true,
+		owns: func(t test) bool { return t.in(slow...) },
+	},
+	{
+		name: "smoke", target: "test", about: "a short run of real nodes, with one container",
+		owns: smoke,
+	},
+	{
+		name: "promises", target: "test-all", about: "what earlier releases offered",
+		owns: func(t test) bool { return t.in(".ci/promises") },
+	},
+	{
+		name: "nodes", target: "test-all", about: "real nodes that run processes",
+		owns: func(t test) bool { return t.in("scenarios", "scenarios/experiment/live") && !smoke(t) },
+	},
+	{
+		name: "engines", target: "test-all", about: "real nodes with Docker engines, and whole machines",
+		owns: func(t test) bool { return t.in("scenarios") && needsEngine(t) && !smoke(t) },
+	},
+	{
+		name: "databases", target: "test-all", about: "copies of real databases",
+		owns: func(t test) bool { return t.is("peer/copies", "TestPrograms") },
+	},
+	{
+		name: "browser", target: "test-all", about: "the page in Chromium",
+		owns: func(t test) bool { return t.in("scenarios/e2e") },
+	},
+	{
+		name: "page", target: "test-all", about: "the page with 30 real nodes, and with 1,000 lines a second for a minute",
+		owns:    func(t test) bool { return t.is("scenarios/e2e", "TestCrowd") },
+		repeats: func(t test) bool { return t.is("scenarios/e2e", "TestPage") },
+		flags:   []string{"-run=TestCrowd|TestPage/a_thousand", "-page.full"},
+	},
+	{
+		name: "driver", target: "test-all", about: "the Docker driver on real engines, under the race detector", race: true,
+		owns: func(t test) bool { return t.in("runtime", "runtime/docker") && needsEngine(t) },
+	},
+	{
+		name: "race", target: "test-all", about: "the tests of one process again, under the race detector", race: true, cached: true,
+		repeats: func(t test) bool { return (t.group == "units" || t.group == "parts") && raceable(t) },
+	},
+}
+
+// slow are the packages that take too long for make quick.
+var slow = []string{
+	"gossip/discover", "gossip/links", "gossip/presence", "gossip/replica",
+	"peer", "peer/carry", "peer/carry/tree", "peer/copies", "peer/copies/store", "peer/images", "peer/names",
+	"runtime", "runtime/docker", "runtime/process", "runtime/warden",
+	"scenarios/datatest", "scenarios/sim",
+}
+
+// smoke reports whether t is among the few tests of real nodes that make test runs.
+func smoke(t test) bool {
+	return t.is("scenarios", "TestAgentsRestart", "TestHostsDie", "TestExecProcess", "TestExecDocker")
+}
+
+func needsEngine(t test) bool { return t.uses["dockertest.Client"] || t.uses["dockertest.NewSecond"] }
+
+// unraced are the packages that the race detector does not see.
+var unraced = []string{
+	"scenarios/sim", // it has one goroutine a run
+
+	// These have not passed under it yet.
+	"api/rest", "gossip/presence", "gossip/replica", "peer", "peer/copies/scrub", "peer/copies/store",
+	"peer/events", "peer/names", "runtime/health", "runtime/process",
+}
+
+// raceable reports whether the race detector should see t. It may crash when timers of a synctest
+// bubble fire on several threads (go.dev/issue/78156); TestNoDataRaces in scenarios has it see
+// whole nodes instead.
+func raceable(t test) bool {
+	virtual := t.uses["synctest.Test"] || t.uses["rapid.SyncTest"]
+	return !virtual && !t.in(unraced...) && !strings.HasPrefix(t.pkg, "cmd/") && !strings.HasPrefix(t.pkg, ".ci/")
+}
+
+// owner returns the name of the group to which t belongs.
+func owner(t test) (name string) {
+	for _, g := range groups {
+		if g.owns != nil && g.owns(t) {
+			name = g.name
+		}
+	}
+	return name
+}
+
+// choose returns the groups of a target without those of the target after, or the group of that name.
+func choose(name, after string) (chosen []group, err error) {
+	if after != "" && !slices.Contains(targets, after) {
+		return nil, fmt.Errorf("there is no target %q, only %s", after, strings.Join(targets, ", "))
+	}
+	var names []string
+	for _, g := range groups {
+		at := slices.Index(targets, g.target)
+		if g.name == name || slices.Index(targets, after) < at && at <= slices.Index(targets, name) {
+			chosen = append(chosen, g)
+		}
+		names = append(names, g.name)
+	}
+	if len(chosen) == 0 {
+		return nil, fmt.Errorf("%q has no tests to run: the targets are %s, and the groups %s", name, strings.Join(targets, ", "), strings.Join(names, ", "))
+	}
+	return chosen, nil
+}

@@ -1,0 +1,126 @@
+// Command suite runs the tests for make quick, make test, make test-all and make stress. It runs
+// them in groups, one after another, and ends with a count of what passed, failed and was
+// skipped. If the variable CI is true, a test that is skipped for an unexpected reason counts as
+// failed. Run it at the root of the module, with the name of a target or of a group.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+)
+
+var (
+	after   = flag.String("after", "", "leave out the groups of this `target`, which has just been run")
+	changed = flag.String("changed", "", "only run packages that differ from this `commit`, and repeat none in another way")
+	count   = flag.Int("count", 1, "run each test so many times")
+	busy    = flag.Bool("busy", false, "keep all cores busy meanwhile")
+	list    = flag.Bool("list", false, "print the group of each test, and run none")
+)
+
+func main() {
+	flag.Parse()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ok, err := run(ctx, flag.Arg(0))
+	stop()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "suite:", err)
+	}
+	if err != nil || !ok {
+		os.Exit(1)
+	}
+}
+
+// run runs the groups of a target, or one group, and reports whether all is well. A failure does
+// not keep later groups from running.
+func run(ctx context.Context, name string) (ok bool, err error) {
+	chosen, err := choose(name, *after)
+	if err != nil {
+		return false, err
+	}
+	tests, err := findTests(*changed)
+	if err != nil {
+		return false, err
+	}
+	if *busy {
+		for range runtime.NumCPU() {
+			go spin(ctx)
+		}
+	}
+	r := newReport(os.Stdout, os.Getenv("CI") == "true")
+	for _, g := range chosen {
+		wanted := func(t test) bool { return t.group == g.name || *changed == "" && g.repeats != nil && g.repeats(t) }
+		if *list {
+			for _, t := range tests {
+				if wanted(t) {
+					fmt.Println(g.name, t.pkg, t.name)
+				}
+			}
+			continue
+		}
+		calls := plan(tests, wanted)
+		if len(calls) == 0 {
+			continue
+		}
+		began := time.Now()
+		fmt.Printf("== %s: %s\n", g.name, g.about)
+		for _, c := range calls {
+			if ctx.Err() == nil {
+				goTest(r, g, c)
+			}
+		}
+		fmt.Printf("== %s took %s\n\n", g.name, time.Since(began).Round(time.Second))
+		if ctx.Err() != nil {
+			r.fail("make "+name, []string{"interrupted"})
+			break
+		}
+	}
+	return *list || r.summarize(), nil
+}
+
+// goTest runs go test once, and adds the results to r. An interrupt reaches go test from the
+// terminal, so that tests can clean up.
+func goTest(r *report, g group, c call) {
+	args := []string{"test", "-json", "-vet=off", fmt.Sprintf("-timeout=%dm", 30**count)} // vet is a part of make check
+	if !g.cached || *count != 1 {
+		args = append(args, fmt.Sprint("-count=", *count))
+	}
+	if len(c.skip) > 0 {
+		args = append(args, "-skip=^("+strings.Join(c.skip, "|")+")$")
+	}
+	env := os.Environ()
+	if g.race {
+		args, env = append(args, "-race"), append(env, "CGO_ENABLED=1")
+	}
+	for _, pkg := range c.packages {
+		args = append(args, "./"+pkg)
+	}
+	cmd := exec.Command("go", slices.Concat(args, g.flags)...)
+	cmd.Env, cmd.Stderr = env, os.Stderr
+	before := len(r.failures)
+	out, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err == nil {
+		err = errors.Join(r.read(out), cmd.Wait())
+	}
+	if err != nil && len(r.failures) == before {
+		r.fail("go test of the group "+g.name, []string{err.Error()})
+	}
+}
+
+// spin keeps a core busy until ctx ends.
+func spin(ctx context.Context) {
+	for ctx.Err() == nil {
+		continue
+	}
+}

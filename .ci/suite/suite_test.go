@@ -1,0 +1,129 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestTestsOf(t *testing.T) {
+	f, err := parser.ParseFile(token.NewFileSet(), "", `package p
+		var rigs = map[string]func(){"docker": open}
+		func open() { dockertest.Client(t); open() }
+		func (c *cluster) run() { synctest.Test(t, nil) }
+		func TestMain(m *testing.M) {}
+		func Testify() {}
+		func TestByVariable(t *testing.T) { _ = rigs }
+		func TestByMethod(t *testing.T) { newCluster().run() }
+		func FuzzPlain(f *testing.F) { run := 1; _ = run }`, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, found := range testsOf("runtime", []*ast.File{f}) {
+		got = append(got, fmt.Sprint(found.name, " ", found.group, " ", raceable(found)))
+	}
+	if want := []string{"FuzzPlain parts true", "TestByMethod parts false", "TestByVariable driver true"}; !slices.Equal(got, want) {
+		t.Errorf("tests = %q, want %q", got, want)
+	}
+}
+
+// TestPlan has two packages with a test of the same name, of which only one is wanted.
+func TestPlan(t *testing.T) {
+	tests := []test{{pkg: "a", name: "X"}, {pkg: "a", name: "Y"}, {pkg: "b", name: "Y"}, {pkg: "c", name: "Z"}, {pkg: "d", name: "X"}}
+	calls := plan(tests, func(t test) bool { return !t.is("a", "Y") && !t.in("d") })
+	if got, want := fmt.Sprint(calls), "[{[a c] [X Z] [Y]} {[b] [Y] []}]"; got != want {
+		t.Errorf("calls = %s, want %s", got, want)
+	}
+}
+
+func TestTargetsLeaveNoGroupOut(t *testing.T) {
+	names := func(target, after string) (all []string) {
+		chosen, err := choose(target, after)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, g := range chosen {
+			all = append(all, g.name)
+		}
+		return all
+	}
+	got, want := append(names("test", ""), names("test-all", "test")...), names("test-all", "")
+	if !slices.Equal(got, want) || len(want) != len(groups) {
+		t.Errorf("make test and the rest run %q, and make test-all runs %q, want all %d groups in both", got, want, len(groups))
+	}
+	if _, err := choose("tset", ""); err == nil {
+		t.Error("a target that does not exist is no error")
+	}
+}
+
+func TestReport(t *testing.T) {
+	// ran returns the events of a test, or those of its package if name is "".
+	ran := func(name, result string, lines ...string) []event {
+		events := []event{{Action: "start", Package: module + "p"}}
+		if name != "" {
+			events = []event{{Action: "run", Package: module + "p", Test: name}}
+			lines = append([]string{"=== RUN   " + name}, lines...)
+		}
+		for _, line := range lines {
+			events = append(events, event{Action: "output", Package: module + "p", Test: name, Output: line + "\n"})
+		}
+		return append(events, event{Action: result, Package: module + "p", Test: name})
+	}
+	skips := slices.Concat(ran("TestA", "pass"), ran("TestB", "skip", "    b_test.go:1: hello", "    b_test.go:2: no browser"),
+		ran("TestC", "skip", "    c_test.go:3: only run by other tests"), ran("", "pass", "ok"))
+	for _, tt := range []struct {
+		name   string
+		strict bool
+		events []event
+		want   string
+	}{
+		{"skips", false, skips, "skipped 1: no browser\n    p TestB\nskipped 1: only run by other tests\n    p TestC\n1 passed, 0 failed, 2 skipped\n"},
+		{"skips in CI", true, skips, "skipped 1: only run by other tests\n    p TestC\nfailed: p TestB\n    skipped: no browser\n" +
+			"    In CI, only the skips in .ci/suite/skips.go are allowed.\n1 passed, 1 failed, 1 skipped\n"},
+		{"failure", false, slices.Concat(ran("TestA", "fail", "    n1 starts", "    a_test.go:1: got 1, want 2"), ran("", "fail", "FAIL")),
+			"failed: p TestA\n    a_test.go:1: got 1, want 2\n0 passed, 1 failed, 0 skipped\n"},
+		{"timeout", false, slices.Concat(ran("TestA", "pause", "panic: test timed out"), ran("", "fail", "FAIL")),
+			"failed: p TestA\n    panic: test timed out\n    The test did not end.\n0 passed, 1 failed, 0 skipped\n"},
+		{"TestMain fails", false, slices.Concat(ran("TestA", "pass"), ran("", "fail", "a lab is left")),
+			"failed: p\n    a lab is left\n1 passed, 1 failed, 0 skipped\n"},
+		{"does not compile", false, []event{{Action: "build-output", ImportPath: "p.test", Output: "undefined: x\n"}, {Action: "fail", Package: "p", FailedBuild: "p.test"}},
+			"failed: p\n    undefined: x\n0 passed, 1 failed, 0 skipped\n"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			var in, out strings.Builder
+			for _, e := range tt.events {
+				if err := json.NewEncoder(&in).Encode(e); err != nil {
+					t.Fatal(err)
+				}
+			}
+			r := newReport(&out, tt.strict)
+			if err := r.read(strings.NewReader(in.String())); err != nil {
+				t.Fatal(err)
+			}
+			out.Reset()
+			if ok := r.summarize(); out.String() != tt.want || ok != strings.Contains(tt.want, " 0 failed") {
+				t.Errorf("summarize = %t, and prints\n%s\nwant\n%s", ok, out.String(), tt.want)
+			}
+		})
+	}
+}
+
+// TestPropertyTestsHaveASeed checks that tests which use rapid import testkit, which sets its seed.
+func TestPropertyTestsHaveASeed(t *testing.T) {
+	t.Chdir("../..")
+	out, err := output("go", "list", "-f", "{{.ImportPath}} {{.TestImports}} {{.XTestImports}}", "./...")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(out)) {
+		if pkg, imports, _ := strings.Cut(line, " "); strings.Contains(imports, "pgregory.net/rapid") && !strings.Contains(imports, "scenarios/testkit") {
+			t.Errorf("the tests of %s draw other values in each run: import scenarios/testkit", pkg)
+		}
+	}
+}
