@@ -196,6 +196,18 @@ func (m message) timeline(i int) timeline.Timeline {
 	return nil
 }
 
+// historyNotifier returns what tells the cluster that earlier moments of a volume go early. A history at its limit loses some with each
+// update, so it says so at most once an hour.
+func (c *Copies) historyNotifier(volume string) func(string) {
+	var told time.Time
+	return func(text string) {
+		if told.IsZero() || time.Since(told) >= time.Hour {
+			told = time.Now()
+			c.notify(volume, api.EventVolumeHistory, "%s", text)
+		}
+	}
+}
+
 // notify tells the cluster of an event about a volume.
 func (c *Copies) notify(volume string, t api.EventType, format string, args ...any) {
 	if c.cfg.Notify != nil {

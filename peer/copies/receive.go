@@ -138,7 +138,7 @@ func (c *Copies) receive(ctx context.Context, m message, home peer.ID) (all []*s
 		if err != nil {
 			return all, has, err
 		}
-		s.Notify = func(text string) { c.notify(name, api.EventVolumeHistory, "%s", text) }
+		s.Notify = c.historyNotifier(name)
 		all = append(all, s)
 	}
 	if err := c.settle(all); err != nil {

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -45,18 +46,19 @@ func (w *World) abandoned(j *JobRecord, a *Assignment) bool {
 }
 
 // whyOldHomeWrites says that slot k cannot start with the copy to which a person has moved it, since the lease of the tasks at the
-// earlier home may not be over. It returns nil if the slot need not wait. The record of the slot does not show such tasks if their job
-// was removed and made anew.
+// earlier home may not be over. It returns nil if the slot need not wait. The slot's own wait for its owner is not enough: its job may
+// have been changed or made anew, or the owner removed from the cluster.
 func (w *World) whyOldHomeWrites(home *VolumeCopy, k SlotKey) *Reason {
-	if home == nil || home.Came == nil || home.Came.Agreed > 0 || w.Slots(k) != nil || w.meddling.Without == MoveWaits {
+	if home == nil || home.Came != nil && home.Came.Agreed > 0 || w.meddling.Without == MoveWaits {
 		return nil
 	}
 	for _, v := range w.Volumes(home.Key.Name) {
 		if !v.Ahead || v.Guard == nil || len(v.Guard.Voters) <= 2 {
 			continue
 		}
-		if n := w.Node(w.firstWith(v)); !n.Up() && n.At(w.Now, time.Duration(v.Guard.For)) != Gone {
-			return because(homeMayWrite, w.NameOf(n.ID), v.Key.Name, time.Duration(v.Guard.For))
+		a, n, lease := w.Slots(k), w.Node(w.firstWith(v)), time.Duration(v.Guard.For)
+		if !n.Up() && w.Now.Before(n.AbsentSince.Add(lease)) && (a == nil || w.Node(a.Owner()).Engine() != home.Key.Engine) {
+			return because(homeMayWrite, w.NameOf(w.firstWith(home)), cmp.Or(v.Name, w.NameOf(n.ID)), lease)
 		}
 	}
 	return nil

@@ -98,6 +98,25 @@ func TestEmptiedDirectoryIsNotMounted(t *testing.T) {
 	}
 }
 
+// The task of a home that is only cut off goes on until its lease is over, whatever becomes of its job and of that member.
+func TestMoveToACopyWaitsForTheLease(t *testing.T) {
+	for away, waits := range map[time.Duration]bool{time.Minute: true, 11 * time.Minute: false} {
+		c := newCopying(t, 0, "3", nil)
+		w, j := c.World(c.now), c.Job("db")
+		*w.Nodes[nodeID("n1")] = core.Node{ID: nodeID("n1"), Left: true, AbsentSince: c.now.Add(-away)}
+		guard := &core.Guard{Voters: []api.NodeID{nodeID("n1"), nodeID("n2"), nodeID("n3")}, For: api.Duration(10 * time.Minute)}
+		w.Volumes = func(string) []*core.VolumeCopy {
+			return []*core.VolumeCopy{
+				{Key: core.VolumeKey{Name: "data", Engine: "engineofn2"}, Chosen: 1, Came: &core.Came{}},
+				{Key: core.VolumeKey{Name: "data", Engine: "engineofn1"}, Node: nodeID("n1"), Name: "n1", Ahead: true, Guard: guard},
+			}
+		}
+		if got := w.WhyWaits(j, j.Slot(0)).String(); strings.Contains(got, "starts on n2 once n1 has been away for 10m0s") != waits {
+			t.Errorf("after %s it says %q, want that it waits: %t", away, got, waits)
+		}
+	}
+}
+
 func TestPickCopy(t *testing.T) {
 	c := newCopying(t, 2, "3", nil)
 	c.pass(time.Minute)

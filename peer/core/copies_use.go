@@ -45,7 +45,7 @@ func (w *World) CopiesOf(k SlotKey) *Copies {
 	return out
 }
 
-// Outdated lists the volumes with copies that tasks of slot k have left on a node. A move there sets them aside, also if they have
+// Outdated lists the volumes with copies that tasks of slot k have left on a node, or that were given up there. A move there sets them aside, also if they have
 // changed since: for a job with copies, nobody brings data by hand.
 func (w *World) Outdated(k SlotKey, node api.NodeID) (names []string) {
 	copies, n := w.CopiesOf(k), w.Node(node)
@@ -53,7 +53,7 @@ func (w *World) Outdated(k SlotKey, node api.NodeID) (names []string) {
 		return nil
 	}
 	for _, name := range copies.Volumes {
-		if v := w.index.volume(VolumeKey{name, n.Engine()}); v != nil && !v.Removed && !v.Copy && !v.Until.IsZero() {
+		if v := w.index.volume(VolumeKey{name, n.Engine()}); v != nil && !v.Removed && !v.Copy && (!v.Until.IsZero() || v.Chosen == givenUp) {
 			names = append(names, name)
 		}
 	}

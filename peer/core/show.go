@@ -148,6 +148,9 @@ func (w *World) showAttempt(t *api.Task, j *JobRecord, a *Assignment) {
 	switch n := w.Node(a.Owner()); {
 	case t.State == api.Running && !n.Up():
 		t.Reason = because(asFarAsKnown, strings.TrimSuffix("node "+t.NodeName+" is away, "+n.Reason, ", ")).String()
+		if h := w.dataAway(j, a.Key); h != nil && h.has.Is(homeMayWrite) {
+			t.Reason = Also(t.Reason, h.has.String())
+		}
 	case t.State == api.Running && t.Unknown != "":
 		t.Reason = because(asFarAsKnown, t.Unknown).String()
 	case t.Unknown != "":

@@ -15,7 +15,8 @@ import (
 // AsideOf says of a volume whose data it keeps.
 type AsideOf struct {
 	Volume string `json:"volume"`
-	Why    string `json:"why"` // a sentence for users
+	Why    string `json:"why"`              // a sentence for users
+	Filled bool   `json:"filled,omitempty"` // the volume has these data; until then they are where they were
 }
 
 // AsideName returns a name that no volume has for data of one that this node sets aside, such as "pgdata.n1-20261222-120410".
@@ -52,7 +53,7 @@ func (w *World) keptSince(volume string, came *Came) string {
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.index.volumes)) {
 		for _, v := range w.index.volumes[name] {
-			if v.Aside != nil && v.Aside.Volume == volume && v.Key.Engine == came.Engine && int64(v.Stamp.Major) >= came.At.UnixMilli() {
+			if v.Aside != nil && v.Aside.Filled && v.Aside.Volume == volume && v.Key.Engine == came.Engine && int64(v.Stamp.Major) >= came.At.UnixMilli() {
 				return name
 			}
 		}

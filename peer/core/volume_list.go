@@ -46,7 +46,9 @@ func (w *World) showVolume(v *VolumeCopy, jobs []string) api.VolumeCopy {
 	switch {
 	case v.Copy && n.Up():
 	case v.Aside != nil && len(jobs) == 0 && n.Up():
-		out.Reason = v.Aside.Why
+		if out.Reason = "set aside: " + v.Aside.Why; !v.Aside.Filled {
+			out.Reason = "is to keep, and may still be empty: " + v.Aside.Why
+		}
 	case v.Chosen == givenUp && !v.Copy:
 		out.Reason = "given up: tasks start without it"
 	case used != nil && !out.Used && !v.Copy:

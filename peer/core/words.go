@@ -219,7 +219,7 @@ const (
 	homeNoDisk   Code = "nothing is mounted at %s on %s, so the copies of its data stay as they are"
 	homeBehind   Code = "the copy on %s has data that %s lacks, as if its disk was replaced or set back, so that copy stays as it is: orch move %s %[1]s goes on with the copy; orch move %[3]s %[2]s goes on as it is. Either way, the other data are set aside"
 	newerOnOld   Code = "the copy on %s has data that its home lacks, and stays as it is until that node is upgraded and can set them aside"
-	homeMayWrite Code = "%s may still write to its volume %s, since it has not been away for %s"
+	homeMayWrite Code = "starts on %s once %s has been away for %s, since that may only be cut off and still write"
 	onlyCopies   Code = "only copies of its volume %s are left"
 	copyOfTime   Code = "%s has a copy of its volume %s, of %s; orch move %s %[1]s starts it with that copy"
 	copyThere    Code = "%s has a copy of its volume %s; orch move %s %[1]s starts it with that copy"
@@ -257,7 +257,7 @@ const (
 	takesOver      Code = "after %s, the node with the newest copy starts it, if most machines agree"
 	tooFewMembers  Code = "%d of %d machines are there, and %d have to agree before a node starts it with a copy by itself"
 	newestTookOver Code = "%s had the newest copy of its data, and %d of %d machines agreed that %s was gone"
-	laterThere     Code = "started from a copy of %s; %s may have up to %s of later writes"
+	laterThere     Code = "started from a copy of %s; %s may have up to %s of later writes, and more if it was only cut off"
 	laterKept      Code = "started from a copy of %s; what %s has written later is in the volume %s"
 )
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/carry/aside"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/events"
 	"github.com/exitae337/orchestergo/peer/talk"
@@ -23,9 +24,9 @@ func (p *Loop) asideName(volume string) string {
 }
 
 // recordAside is aside.Keeper.Record.
-func (p *Loop) recordAside(ctx context.Context, v api.Volume, made int64, of, why string) error {
-	_, err := p.WriteData(ctx, "volume "+v.Source, func(now time.Time) ([]gossip.Record, error) {
-		return p.Core.NoteAside(v, made, core.AsideOf{Volume: of, Why: "set aside: " + why}, now)
+func (p *Loop) recordAside(ctx context.Context, r aside.Record) error {
+	_, err := p.WriteData(ctx, "volume "+r.Volume.Source, func(now time.Time) ([]gossip.Record, error) {
+		return p.Core.NoteAside(r.Volume, r.Made, core.AsideOf{Volume: r.Of, Why: r.Why, Filled: r.Filled}, now)
 	})
 	return err
 }

@@ -19,10 +19,19 @@ type Keeper struct {
 	Engine runtime.FilesDriver
 	// Name returns a name that no volume has, for data of that volume.
 	Name func(volume string) string
-	// Record has the cluster list a new volume. Made is what the engine has noted with it.
-	Record func(ctx context.Context, v api.Volume, made int64, of, why string) error
+	// Record has the cluster list a new volume.
+	Record func(context.Context, Record) error
 	// Notify tells the cluster of an event about a volume.
 	Notify func(volume string, t api.EventType, text string)
+}
+
+// Record is what the cluster lists of a volume with data that were set aside.
+type Record struct {
+	Volume api.Volume
+	Made   int64  // what the engine has noted with it
+	Of     string // the volume whose data it keeps
+	Why    string // which data these are
+	Filled bool   // it has them by now
 }
 
 // Beside returns a volume with the name as whose data will be on the same disk as those of another volume.
@@ -46,46 +55,50 @@ func (k *Keeper) Move(ctx context.Context, volume string, p *place.Place, dir, w
 // Put makes an empty volume beside another one, whose place is p, and has fill give it data in one step. The cluster lists it
 // before, so that no data are in a volume that nobody knows if the node dies. After an error, the next call uses the same volume.
 func (k *Keeper) Put(ctx context.Context, volume string, p *place.Place, why string, fill func(to *place.Place) error) error {
-	as, to, err := k.open(ctx, volume, p, why)
+	r := Record{Of: volume, Why: why}
+	to, err := k.open(ctx, p, &r)
 	if err == nil {
 		err = errors.Join(fill(to), to.Close())
 	}
 	if err != nil {
 		return fmt.Errorf("data of volume %s cannot be set aside, and stay as they are: %w", volume, err)
 	}
-	k.Notify(volume, api.EventVolumeSetAside, fmt.Sprintf("the volume %s keeps %s", as, why))
+	k.Notify(volume, api.EventVolumeSetAside, fmt.Sprintf("the volume %s keeps %s", r.Volume.Source, why))
+	r.Filled = true
+	_ = k.Record(ctx, r) // the volume is listed in any case, and must not be filled a second time
 	return p.Forget(place.Aside)
 }
 
-// open returns an empty volume that the cluster lists.
-func (k *Keeper) open(ctx context.Context, volume string, p *place.Place, why string) (as string, to *place.Place, err error) {
-	files, err := k.Engine.VolumeFiles(ctx, volume)
+// open returns an empty volume that the cluster lists, and completes r.
+func (k *Keeper) open(ctx context.Context, p *place.Place, r *Record) (to *place.Place, err error) {
+	var as string
+	files, err := k.Engine.VolumeFiles(ctx, r.Of)
 	if err != nil {
-		return "", nil, err
+		return nil, err
 	}
 	if _, err := p.Load(place.Aside, &as); err != nil {
-		return "", nil, err
+		return nil, err
 	}
 	if to = k.empty(ctx, as); to == nil {
-		as = k.Name(volume)
+		as = k.Name(r.Of)
 		if err := p.Save(place.Aside, as); err != nil {
-			return "", nil, err
+			return nil, err
 		}
 	}
-	v := Beside(files, as)
-	made, err := k.Engine.MakeVolume(ctx, v, time.Now().UnixMilli())
+	r.Volume = Beside(files, as)
+	made, err := k.Engine.MakeVolume(ctx, r.Volume, time.Now().UnixMilli())
 	if err == nil && to == nil {
 		if to = k.empty(ctx, as); to == nil {
-			return "", nil, fmt.Errorf("there is a volume %s already", as)
+			return nil, fmt.Errorf("there is a volume %s already", as)
 		}
 	}
-	if err == nil {
-		err = k.Record(ctx, v, made.Made, volume, why)
+	if r.Made = made.Made; err == nil {
+		err = k.Record(ctx, *r)
 	}
 	if err != nil && to != nil {
 		_ = to.Close()
 	}
-	return as, to, err
+	return to, err
 }
 
 // empty opens a volume that has no data and is not in use. It returns nil for all others.

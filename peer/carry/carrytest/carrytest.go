@@ -113,7 +113,7 @@ func (e *Engine) Keeper() *aside.Keeper {
 			count++
 			return fmt.Sprint(volume, ".aside", count)
 		},
-		Record: func(context.Context, api.Volume, int64, string, string) error { return nil },
+		Record: func(context.Context, aside.Record) error { return nil },
 		Notify: func(string, api.EventType, string) {},
 	}
 }
