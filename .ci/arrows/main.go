@@ -57,7 +57,7 @@ var arrows = map[string][]string{
 	"peer/carry/erase":              {"peer/carry/mounts"},
 	"peer/carry/line":               {"gossip/links", "gossip/p2p", "gossip/wire"},
 	"peer/carry/mounts":             {},
-	"peer/carry/place":              {"peer/carry/tree", "peer/carry/erase", "peer/carry/mounts"},
+	"peer/carry/place":              {"peer/carry/tree", "peer/carry/erase", "peer/carry/mounts", "runtime"},
 	"peer/carry/timeline":           {"peer/carry/place"},
 	"peer/carry/tree":               {"peer/carry/erase", "peer/carry/mounts", "peer/carry/watch"},
 	"peer/carry/treetest":           {"scenarios/testkit"},
