@@ -70,7 +70,7 @@ func FuzzReceive(f *testing.F) {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		stream := slices.Concat(types, b)
+		stream := testkit.WholeGob(slices.Concat(types, b))
 		for in := gob.NewDecoder(bytes.NewReader(stream)); ; {
 			var m message
 			if in.Decode(&m) != nil {
@@ -103,7 +103,7 @@ func FuzzComparison(f *testing.F) {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		stream := slices.Concat(types, b)
+		stream := testkit.WholeGob(slices.Concat(types, b))
 		_, answer := sendToNode(t, compareProtocol, stream)
 		got := compared{Busy: true}
 		for got.Busy {

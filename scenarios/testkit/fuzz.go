@@ -43,3 +43,13 @@ func Gob[T any](t testing.TB, values ...T) (types, rest []byte) {
 	end := first - (second - first)
 	return b.Bytes()[:end:end], b.Bytes()[second:]
 }
+
+// WholeGob returns the start of a gob stream, up to the first value that announces more than it has. Package gob makes room
+// for all announced entries of a map before it reads one, so such a value could use up the memory of the machine.
+func WholeGob(stream []byte) []byte {
+	r, end := bytes.NewReader(stream), 0
+	for dec := gob.NewDecoder(r); dec.Decode(nil) == nil; {
+		end = len(stream) - r.Len()
+	}
+	return stream[:end]
+}

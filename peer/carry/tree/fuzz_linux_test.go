@@ -87,7 +87,7 @@ func FuzzState(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		for _, store := range []bool{false, true} {
 			var has tree.State
-			if gob.NewDecoder(bytes.NewReader(slices.Concat(types, b))).Decode(&has) != nil {
+			if gob.NewDecoder(bytes.NewReader(testkit.WholeGob(slices.Concat(types, b)))).Decode(&has) != nil {
 				return
 			}
 			source := tree.NewSource(root, has)
