@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -91,61 +90,6 @@ func (s *Sim) carryTo(at *host, st Step) {
 	}
 	for _, r := range recs {
 		a.hold(r, func() {})
-	}
-}
-
-// porter moves tasks with volumes from host to host, as users do and by draining, while agents end, hosts die and links break.
-// The tasks must find all that they have written.
-func porter(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises, p.Nodes = noise{lost: 0.02}, promises{sturdy: true, kept: true}, max(p.Nodes, 3)
-	p.addWrite(at, rng.IntN(p.Nodes), "submit", "vault", 1+rng.IntN(2))
-	if rng.IntN(2) == 0 {
-		p.addWrite(at+time.Second, rng.IntN(p.Nodes), "submit", "annex", 1)
-	}
-	for range 3 {
-		at += 7*time.Second + time.Duration(rng.Int64N(int64(6*time.Second)))
-		to := rng.IntN(p.Nodes)
-		if rng.IntN(3) > 0 {
-			p.addWrite(at, rng.IntN(p.Nodes), "carry", "vault", to)
-		} else {
-			p.addOf(at, "owner", "vault", "drain", 0)
-			for i := range p.Nodes {
-				p.add(at+7*time.Second, i, "resume", 0)
-			}
-		}
-		soon := at + time.Duration(rng.Int64N(int64(7*time.Second)))
-		switch rng.IntN(6) {
-		case 0:
-			p.addOf(soon, "owner", "vault", "kill", 0)
-			for i := range p.Nodes {
-				p.add(soon+2*time.Second, i, "boot", 0)
-			}
-		case 1:
-			p.add(soon, to, "crash", 0)
-			p.add(soon+3*time.Second, to, "boot", 0)
-		case 2:
-			p.add(soon, to, "isolate", 3*time.Second)
-		}
-	}
-}
-
-// courier drains the node that has tasks with volumes. The tasks must leave it.
-func courier(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true, prompt: 40 * time.Second}, max(p.Nodes, 3)
-	p.addWrite(at, rng.IntN(p.Nodes), "submit", "vault", 1+rng.IntN(2))
-	p.addOf(at+8*time.Second, "owner", "vault", "drain", 0)
-}
-
-// deserter has a host leave the cluster while volumes are on their way to it. They must not leave the cluster with it.
-func deserter(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true, kept: true}, 4
-	to := rng.IntN(p.Nodes)
-	p.addWrite(at, rng.IntN(p.Nodes), "submit", "vault", 1)
-	p.addWrite(at+8*time.Second, rng.IntN(p.Nodes), "carry", "vault", to)
-	at += 8*time.Second + time.Duration(rng.Int64N(int64(5*time.Second)))
-	p.add(at, to, "leave", 0)
-	if rng.IntN(2) == 0 { // the last difference comes when the host has nearly left
-		p.addOf(at-200*time.Millisecond, "owner", "vault", "down", 4500*time.Millisecond+time.Duration(rng.Int64N(int64(1500*time.Millisecond))))
 	}
 }
 

@@ -125,35 +125,6 @@ func (s *Sim) unexplained(agents []*agent) string {
 	return ""
 }
 
-// shelved runs a task whose volume has copies, while nodes fail, drain or are cut off, and the job wants more or fewer copies.
-// In the end, the volume may be removed. Then no copy may be left.
-func shelved(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises, p.Nodes = noise{lost: []float64{0, 0.02}[rng.IntN(2)]}, promises{sturdy: true, kept: true}, 3+rng.IntN(3)
-	p.addWrite(at, rng.IntN(p.Nodes), "submit", jobShelf, 1)
-	if rng.IntN(4) == 0 {
-		fewerCopies(p, rng, at)
-		return
-	}
-	for at += 12 * time.Second; at < chaosEnds-15*time.Second; at += 12 * time.Second {
-		soon := at + time.Duration(rng.Int64N(int64(5*time.Second)))
-		if rng.IntN(2) == 0 {
-			p.addOf(soon, "owner", jobShelf, []string{"kill", "crash", "isolate", "drain"}[rng.IntN(4)], 4*time.Second)
-		} else {
-			p.add(soon, rng.IntN(p.Nodes), []string{"kill", "crash", "isolate", "drain"}[rng.IntN(4)], 4*time.Second)
-		}
-		for i := range p.Nodes {
-			p.add(soon+5*time.Second, i, []string{"boot", "resume"}[rng.IntN(2)], 0)
-		}
-		if rng.IntN(2) == 0 {
-			p.addWrite(at+time.Duration(rng.Int64N(int64(10*time.Second))), rng.IntN(p.Nodes), "put", jobShelf, 1)
-		}
-	}
-	if rng.IntN(2) == 0 {
-		p.addWrite(at, rng.IntN(p.Nodes), "remove", jobShelf, 0)
-		p.addWrite(at+3*time.Second, rng.IntN(p.Nodes), "removevolumes", jobShelf, 0)
-	}
-}
-
 // fewerCopies has the shelf get two copies and then want one, without any fault: a person changes the job, or makes it anew.
 func fewerCopies(p *Plan, rng *rand.Rand, at time.Duration) {
 	at = at.Truncate(3 * time.Millisecond) // see shelfSpec

@@ -2,7 +2,7 @@
 //
 // It runs the code with which real nodes decide ([core.Core], [gossip.Table], [members.Detector]
 // and both sides of the auction) from one queue of events, in virtual time and with one source of
-// randomness. The same seed gives the same run, byte for byte.
+// randomness. A run is the name of a [Script] and a seed. The same two give the same run, byte for byte.
 //
 // A real node uses sockets, disks and engines. Here, events take their place. A message can arrive
 // late, twice or never. A record is on disk some milliseconds after it was written, or not at all
@@ -16,7 +16,8 @@
 //
 // The simulator must be able to fail. Each of [Bugs] takes away one rule of the design, and a test
 // checks that some run fails without it. Most mistakes only show after several faults in an order
-// that is seldom drawn at random, so about half of the runs follow a script; see [Scripts].
+// that is seldom drawn at random, so most scripts prescribe such an order. Each is one value in a file
+// script_NAME.go, with the bugs that its runs catch.
 //
 // The simulator does not model the timing of real libraries, disks that lie, several live nodes on
 // one machine, or nodes of different releases.

@@ -1,27 +1,12 @@
 package sim
 
 import (
-	"math/rand/v2"
 	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/runtime"
 )
-
-// outlived changes a job that does not go back by itself while no node can start anything, so that the old copy
-// still serves, and then crashes a host. If the old copy ends with it, its node must say so.
-func outlived(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise = noise{}
-	p.addWrite(at, rng.IntN(p.Nodes), "submit", jobStubborn, 1)
-	for i := range p.Nodes {
-		p.add(at+5*time.Second, i, "fail", time.Minute)
-	}
-	p.addWrite(at+6*time.Second, rng.IntN(p.Nodes), "put", jobStubborn, 1)
-	host := rng.IntN(p.Nodes)
-	p.add(at+12*time.Second, host, "crash", 0)
-	p.add(at+14*time.Second, host, "boot", 0)
-}
 
 // reportTime is how long a node may take to write that an earlier copy has ended.
 const reportTime = 15 * time.Second

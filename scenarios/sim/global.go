@@ -2,10 +2,7 @@ package sim
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
@@ -14,27 +11,6 @@ import (
 
 // jobEach is a global job: it has one task on each node that is not in zone us.
 const jobEach = "each"
-
-// everywhere runs a global job while nodes die, drain, change their zone and join anew. A node that
-// drains must soon be empty, and in the end each node that may run the job has one task.
-func everywhere(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.Nodes = 3 + rng.IntN(3)
-	p.noise, p.promises = noise{}, promises{sturdy: true, prompt: 15 * time.Second}
-	p.addWrite(at, rng.IntN(p.Nodes), "submit", jobEach, 1)
-	words := strings.Fields("drain drain resume crash boot boot kill isolate wipe leave")
-	for at += 4 * time.Second; at < chaosEnds-20*time.Second; at += 4 * time.Second {
-		p.add(at, 1+rng.IntN(p.Nodes-1), words[rng.IntN(len(words))], 6*time.Second)
-		p.add(at+time.Second, rng.IntN(p.Nodes), []string{"zone eu", "zone us"}[rng.IntN(2)], 0)
-		if rng.IntN(3) == 0 {
-			p.addWrite(at+2*time.Second, rng.IntN(p.Nodes), "put", jobEach, 1)
-		}
-	}
-	if rng.IntN(2) == 0 { // the last host stays away
-		for i := range p.Nodes - 1 {
-			p.Core = append(p.Core, i)
-		}
-	}
-}
 
 // withGlobal makes one of the jobs in a random mix a global one, in one of eight plans.
 func (p *Plan) withGlobal() {

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -16,28 +15,8 @@ const (
 	collapsed  = 6 * time.Second
 )
 
-// ailing runs tasks with health checks, and makes a host on which tasks do not work for long. They
-// must soon work on another host.
-func ailing(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises = noise{}, promises{sturdy: true, working: true, prompt: 45 * time.Second}
-	p.addWrite(at, rng.IntN(p.Nodes), "submit", "web", 1+rng.IntN(3))
-	p.addOf(at+5*time.Second, "owner", "web", "ail", time.Minute)
-}
-
 // jobStubborn is a job that stays in a form that fails.
 const jobStubborn = "stubborn"
-
-// stubborn updates a job to a version that crashes, so that the old copies go on, and makes these ill.
-// Each must soon work again.
-func stubborn(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises = noise{}, promises{sturdy: true, working: true, prompt: 20 * time.Second}
-	p.addWrite(at, rng.IntN(p.Nodes), "submit", jobStubborn, 1+rng.IntN(3))
-	p.addWrite(at+6*time.Second, rng.IntN(p.Nodes), "spoil", jobStubborn, 0)
-	for i := range p.Nodes {
-		p.add(at+12*time.Second, i, "sicken", 0)
-	}
-	p.addWrite(chaosEnds-time.Second, rng.IntN(p.Nodes), "put", jobStubborn, 1)
-}
 
 // neverCure keeps a node from stopping an unhealthy copy that serves a slot beside a later attempt.
 func neverCure(actions []core.Action, l *core.Local) []core.Action {

@@ -18,9 +18,6 @@ import (
 // hosts of the core.
 var ills = strings.Fields("silent whole whole oneway oneway reset reset deaf late hang down")
 
-// lasting names the random mixes after which some hosts stay half broken.
-const lasting = "lasting"
-
 // leaveBroken draws how each host outside the core stays broken: cut off, or with links to some of
 // the core, or in one direction only, or with an engine that does not answer.
 func (p *Plan) leaveBroken(rng *rand.Rand) {
@@ -57,7 +54,6 @@ func (p *Plan) leaveBroken(rng *rand.Rand) {
 	if len(p.Rest) == 0 {
 		return
 	}
-	p.Name = lasting
 	for at := chaosEnds + time.Second; at < chaosEnds+20*time.Second; at += time.Duration(rng.Int64N(int64(8 * time.Second))) {
 		st := p.write(rng, at, writes[rng.IntN(len(writes))])
 		if at < chaosEnds+12*time.Second && rng.IntN(3) == 0 { // heal ends all drains after 15 s

@@ -4,9 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -213,112 +211,4 @@ func (a *agent) leaseUntil(id string, at time.Time) {
 			e.exit(id, 137)
 		}
 	})
-}
-
-// succession runs a database with copies, and then loses or cuts off its host, while others fail, leave, join or are slow.
-func succession(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises, p.Nodes = noise{lost: []float64{0, 0.02}[rng.IntN(2)]}, promises{sturdy: true}, 3+rng.IntN(3)
-	copies, menu := 2, strings.Fields("isolate cut oneway kill crash pause mute upgrade lag")
-	if rng.IntN(2) == 0 {
-		copies, menu = 1, append(menu, "leave")
-	}
-	p.addWrite(at, rng.IntN(p.Nodes), "submit", jobLedger, copies)
-	at += 8 * time.Second
-	for range 1 + rng.IntN(2) {
-		away := time.Duration(rng.Int64N(int64(min(40*time.Second, chaosEnds-time.Second-at))))
-		p.addOf(at, "owner", jobLedger, []string{"crash", "kill", "isolate", "pause", "outage", "drain"}[rng.IntN(6)], away)
-		for i := range p.Nodes {
-			p.add(at+away, i, []string{"boot", "resume"}[rng.IntN(2)], 0)
-		}
-		for range rng.IntN(4) {
-			soon, by := at+time.Duration(rng.Int64N(int64(min(25*time.Second, chaosEnds-at)))), rng.IntN(p.Nodes)
-			p.Steps = append(p.Steps, p.fault(rng, soon, menu[rng.IntN(len(menu))]))
-			p.add(soon+time.Duration(rng.Int64N(int64(10*time.Second))), by, "boot", 0)
-		}
-		at += 10*time.Second + time.Duration(rng.Int64N(int64(18*time.Second)))
-	}
-}
-
-// abrupt kills the agent of the ledger for good at a moment when its container might have no lease: the task has just started again, or a
-// third member has just joined, so that others can take over. The engine is slow.
-func abrupt(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true}, 3
-	if rng.IntN(2) == 0 {
-		p.addWrite(at, 0, "submit", jobLedger, 2)
-		p.addWrite(at+10*time.Second, 0, "restart", jobLedger, 0)
-		p.addOf(at+10*time.Second+time.Duration(rng.Int64N(int64(2*time.Second))), "owner", jobLedger, "kill", 0)
-		return
-	}
-	p.add(at, 2, "wipe", 0)
-	p.add(at+6*time.Second, 0, "bury", 0)
-	p.addWrite(at+7*time.Second, 0, "submit", jobLedger, 1)
-	p.addOf(at+16*time.Second, "owner", jobLedger, "slow", 10*time.Second)
-	p.add(at+16*time.Second, 2, "boot", 0)
-	p.addOf(at+18*time.Second+time.Duration(rng.Int64N(int64(5*time.Second))), "owner", jobLedger, "kill", 0)
-}
-
-// overeager cuts off the host of the ledger, and a person moves the task to a copy while it still runs there.
-func overeager(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true}, 3
-	for i := 1; i < p.Nodes; i++ {
-		p.add(at, i, "drain", 0)
-		p.add(at+5*time.Second, i, "resume", 0)
-	}
-	p.addWrite(at+time.Second, 0, "submit", jobLedger, 2)
-	at += 18 * time.Second
-	p.add(at, 0, "isolate", 32*time.Second)
-	p.addWrite(at+6*time.Second+time.Duration(rng.Int64N(int64(8*time.Second))), 1, "move", jobLedger, 1+rng.IntN(2))
-}
-
-// laggard cuts off one host for a while, so that its copy is old if it has one, and then loses the host of the ledger. The newest copy
-// has to take over.
-func laggard(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true}, 4
-	p.addWrite(at, rng.IntN(p.Nodes), "submit", jobLedger, 2)
-	p.add(at+10*time.Second, rng.IntN(p.Nodes), "isolate", 11*time.Second)
-	p.addOf(at+20*time.Second, "owner", jobLedger, "crash", 0)
-}
-
-// misjudged has all others take the host of the ledger for dead, although it works, or divides the cluster into two halves. Or it
-// cuts the host off from one node for long, and then from the other one, which forgets at that moment what it has promised. As long
-// as the host still writes, nobody may take over.
-func misjudged(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true}, 3+rng.IntN(2)
-	for i := 1; i < p.Nodes; i++ {
-		p.add(at, i, "drain", 0)
-		p.add(at+5*time.Second, i, "resume", 0)
-	}
-	p.addWrite(at+time.Second, 0, "submit", jobLedger, 1+rng.IntN(2))
-	at += 12 * time.Second
-	switch {
-	case p.Nodes == 4:
-		p.split(at, 2, 32*time.Second)
-	case rng.IntN(2) == 0:
-		p.add(at, 0, "doubt", 32*time.Second)
-	default:
-		late := at + failover + time.Duration(rng.Int64N(int64(10*time.Second)))
-		p.Steps = append(p.Steps, Step{At: at, Do: "cut", Host: 0, Peer: 1, For: 40 * time.Second}, Step{At: at, Do: "err", Host: 1, Peer: 0, For: 40 * time.Second},
-			Step{At: late, Do: "cut", Host: 0, Peer: 2, For: 12 * time.Second})
-		p.add(late, 2, "kill", 0)
-		p.add(late+300*time.Millisecond, 2, "boot", 0)
-	}
-}
-
-// recruits cuts off the host of the ledger with hosts that are new to the cluster. There are more of them than others, but these take over,
-// and do not know of the new ones.
-func recruits(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true}, 7
-	for i := 1; i <= 3; i++ {
-		p.add(at, i, "wipe", 0)
-	}
-	for i := 4; i < p.Nodes; i++ {
-		p.add(at, i, "drain", 0)
-		p.add(at+5*time.Second, i, "resume", 0)
-	}
-	p.add(at+6*time.Second, 0, "bury", 0)
-	p.addWrite(at+2*time.Second, 0, "submit", jobLedger, 2)
-	p.split(at+14*time.Second, 4, 30*time.Second)
-	for i := 1; i <= 3; i++ {
-		p.add(at+14*time.Second+time.Duration(rng.Int64N(int64(10*time.Second))), i, "boot", 0)
-	}
 }

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -101,44 +100,9 @@ func (h *host) heard() time.Duration {
 	return h.sim.now - detection
 }
 
-// toil submits a job while all machines, some of them, or only the coordinator's are slow. One node
-// must accept each slot, and start it once.
-func toil(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises = noise{}, promises{sturdy: true, steady: true}
-	span := func() time.Duration { return 25*time.Second + time.Duration(rng.Int64N(int64(15*time.Second))) }
-	if rng.IntN(4) == 0 {
-		p.prompt = 12 * time.Second
-		p.addOf(at-time.Second, "coordinator", "web", "load", span())
-		p.Steps[0].N = int((detection - longestTurn).Milliseconds())
-		p.addWrite(at, rng.IntN(p.Nodes), "submit", "web", 1+rng.IntN(p.Nodes))
-		return
-	}
-	slow, most := p.Nodes, longestPause
-	if rng.IntN(2) == 0 { // after longer pauses, nodes that are not slow would take them for dead
-		slow, most = 1+rng.IntN(p.Nodes-1), detection-longestTurn
-	}
-	late := drawLate(rng, most)
-	for _, i := range rng.Perm(p.Nodes)[:slow] {
-		p.Steps = append(p.Steps, Step{At: at - time.Second, Do: "load", Host: i, Peer: -1, N: late, For: span()})
-	}
-	p.addWrite(at, rng.IntN(p.Nodes), "submit", "web", p.Nodes+rng.IntN(3*p.Nodes))
-}
-
 // drawLate draws by how many milliseconds a slow machine delays its agent at most.
 func drawLate(rng *rand.Rand, most time.Duration) int {
 	return 100 + rng.IntN(int(most.Milliseconds())-100)
-}
-
-// strain makes machines slow for a while, in addition to a mix of faults.
-func strain(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.promises = promises{}
-	for i := range p.Nodes {
-		if rng.IntN(2) == 0 {
-			p.Steps = append(p.Steps, p.fault(rng, at+time.Duration(rng.Int64N(int64(20*time.Second))), "load"))
-			p.Steps[len(p.Steps)-1].Host = i
-		}
-	}
-	p.mix(rng, at, slices.Concat(gentles, faults, []string{"load", "load", "load"}))
 }
 
 // pauseWhenLate makes a node that was late leave its jobs to the others for two seconds, as if it

@@ -1,15 +1,10 @@
 package sim
 
 import (
-	"math/rand/v2"
-	"time"
-
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/runtime"
 )
-
-// Scripts about services whose tasks end by themselves, and must not start again.
 
 // jobErrand is a service whose tasks do their work and end. The data of jobRuin is ruined by a version that
 // crashes: after it, no version works.
@@ -17,26 +12,6 @@ const (
 	jobErrand = "errand"
 	jobRuin   = "ruin"
 )
-
-// errand runs tasks that end by themselves, and may restart the machine of one, or destroy it. Each task must do
-// its work once.
-func errand(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises = noise{}, promises{sturdy: true}
-	p.addWrite(at, rng.IntN(p.Nodes), "submit", jobErrand, 1+rng.IntN(3))
-	if do := []string{"", "crash", "wipe"}[rng.IntN(3)]; do != "" {
-		host := rng.IntN(p.Nodes)
-		p.add(at+time.Duration(rng.Int64N(int64(12*time.Second))), host, do, 0)
-		p.add(at+15*time.Second, host, "boot", 0)
-	}
-}
-
-// ruin updates a job to a version that crashes and ruins its data. The job must go back once, and not start its
-// tasks again and again when these fail too.
-func ruin(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises = noise{}, promises{sturdy: true}
-	p.addWrite(at, rng.IntN(p.Nodes), "submit", jobRuin, 1)
-	p.addWrite(at+5*time.Second+time.Duration(rng.Int64N(int64(5*time.Second))), rng.IntN(p.Nodes), "spoil", jobRuin, 0)
-}
 
 // mostRuined is how often the task of jobRuin may start: once to begin with, and four times in each form. A task can
 // also be placed twice.

@@ -2,8 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"math/rand/v2"
-	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
@@ -33,37 +31,6 @@ func placedSpec(j *api.Job) {
 		return
 	}
 	j.Resources.CPUs = 100 // so that room never matters
-}
-
-// borders runs jobs that may not run everywhere, while nodes get other labels, die and drain, and
-// records come late. No node may accept a task that may not run there, and in the end each task runs
-// where it may.
-func borders(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.Nodes = 3 + rng.IntN(2)
-	p.noise, p.promises = noise{}, promises{sturdy: true, placed: true}
-	zones := []string{"zone eu", "zone us"}
-	for i := range p.Nodes {
-		p.add(at, i, zones[i%2], 0)
-	}
-	p.addWrite(at+3*time.Second, rng.IntN(p.Nodes), "submit", jobEven, 6)
-	p.add(at+8*time.Second, 0, "tally", 0)
-	for i, job := range []string{jobLocal, jobSparse, jobThinned} {
-		p.addWrite(at+9*time.Second, 0, "submit", job, 2+min(i, 1))
-	}
-	for at += 13 * time.Second; at < chaosEnds-6*time.Second; at += 5 * time.Second {
-		for i := range p.Nodes {
-			p.add(at, i, "lag", 3*time.Second)
-			if i > 0 { // the first host stays in zone eu
-				p.add(at+100*time.Millisecond, i, zones[rng.IntN(2)], 0)
-			}
-			p.add(at+3500*time.Millisecond, i, []string{"boot", "resume"}[rng.IntN(2)], 0)
-		}
-		job := []string{jobLocal, jobSparse}[rng.IntN(2)]
-		p.addOf(at+200*time.Millisecond, "owner", job, []string{"crash", "drain"}[rng.IntN(2)], 0)
-		p.addWrite(at+time.Second, rng.IntN(p.Nodes), "put", job, 2)
-	}
-	p.add(chaosEnds-time.Second, 0, "boot", 0)
-	p.add(chaosEnds-500*time.Millisecond, 0, "thin", 0)
 }
 
 // label puts a host into a zone.

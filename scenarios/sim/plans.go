@@ -1,24 +1,21 @@
 package sim
 
 import (
+	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"time"
-
-	"github.com/exitae337/orchestergo/gossip"
 )
 
-// Plan is everything that is done in a run, drawn from its seed.
+// Plan is everything that is done in a run, drawn by its script from its seed.
 type Plan struct {
-	Seed  uint64
-	Name  string // of its script; "" for a random mix
-	Nodes int
-	Steps []Step
-	Core  []int  // hosts that are healed at the end, while the rest stays broken; nil means all
-	Rest  []Step // how the rest stays broken; a host without a step is cut off
+	Script Script
+	Seed   uint64
+	Nodes  int
+	Steps  []Step
+	Core   []int  // hosts that are healed at the end, while the rest stays broken; nil means all
+	Rest   []Step // how the rest stays broken; a host without a step is cut off
 
-	gentle    bool
 	noise     noise
 	retention time.Duration
 	forget    time.Duration // after which an absent member does not count; 0 is a week
@@ -55,49 +52,16 @@ var (
 
 const chaosEnds = 60 * time.Second
 
-// NewPlan draws a plan. One in four is gentle: nodes drain and leave, engines are slow, and nothing
-// else happens. Half of the others follow a script.
-func NewPlan(seed uint64) Plan {
-	rng := rand.New(rand.NewPCG(seed, 1))
-	p := Plan{Seed: seed, Nodes: 3 + rng.IntN(7), gentle: rng.IntN(4) == 0, retention: gossip.DefaultRetention}
-	menu := slices.Concat(gentles, faults)
-	if p.gentle {
-		menu, p.once, p.seamless = gentles, true, true
-	} else {
-		p.noise = noise{lost: []float64{0, 0.02, 0.1}[rng.IntN(3)], twice: []float64{0, 0.05}[rng.IntN(2)], late: 0.1, delay: []time.Duration{0, 300 * time.Millisecond, 2 * time.Second}[rng.IntN(3)]}
-		if rng.IntN(3) == 0 {
-			p.retention = 20 * time.Second
-		}
-		if rng.IntN(3) == 0 {
-			p.Core = rng.Perm(p.Nodes)[:2+rng.IntN(p.Nodes-1)]
-			slices.Sort(p.Core)
-		}
+// String names the run, as in "power-cut, seed 7".
+func (p Plan) String() string { return fmt.Sprintf("%s, seed %d", p.Script.Name, p.Seed) }
+
+// Command returns the command that repeats the run, and prints everything that happens in it.
+func (p Plan) Command(bug Bug) string {
+	command := fmt.Sprintf("go run ./scenarios/sim/run --script %s --seed %d --runs 1 --trace", p.Script.Name, p.Seed)
+	if bug.Name != "" {
+		command += " --without " + bug.Name
 	}
-	at := 3*time.Second + time.Duration(p.Nodes)*time.Second
-	if own := rand.New(rand.NewPCG(seed, 5)); own.IntN(512) == 0 {
-		return p.follow(fewest[own.IntN(len(fewest))], rng, at)
-	}
-	if own := rand.New(rand.NewPCG(seed, 20)); own.IntN(512) == 0 {
-		return p.follow(disasters[own.IntN(len(disasters))], rng, at)
-	}
-	if own := rand.New(rand.NewPCG(seed, 4)); own.IntN(64) == 0 {
-		return p.follow(newest[own.IntN(len(newest))], rng, at)
-	}
-	if own := rand.New(rand.NewPCG(seed, 3)); own.IntN(64) == 0 {
-		return p.follow(rarest[own.IntN(len(rarest))], rng, at)
-	}
-	if own := rand.New(rand.NewPCG(seed, 2)); own.IntN(16) == 0 {
-		return p.follow(later[own.IntN(len(later))], rng, at)
-	}
-	if !p.gentle && rng.IntN(2) == 0 {
-		return p.follow(scripts[rng.IntN(len(scripts))], rng, at)
-	}
-	p.mix(rng, at, menu)
-	p.withGlobal()
-	if p.Core != nil {
-		p.leaveBroken(rng)
-	}
-	return p
+	return command
 }
 
 // mix appends random writes, and random faults from menu.
@@ -117,14 +81,6 @@ func (p *Plan) mix(rng *rand.Rand, at time.Duration, menu []string) {
 			p.Steps = append(p.Steps, p.fault(rng, at, menu[rng.IntN(len(menu))]))
 		}
 	}
-}
-
-// follow returns p with the steps of a script.
-func (p Plan) follow(s script, rng *rand.Rand, at time.Duration) Plan {
-	p.Name, p.Core, p.gentle = s.name, nil, false
-	s.write(&p, rng, at)
-	slices.SortStableFunc(p.Steps, func(a, b Step) int { return int(a.At - b.At) })
-	return p
 }
 
 func (p *Plan) write(rng *rand.Rand, at time.Duration, do string) Step {
@@ -155,3 +111,36 @@ func (p *Plan) fault(rng *rand.Rand, at time.Duration, do string) Step {
 
 // other draws a host that is not the given one.
 func (p *Plan) other(rng *rand.Rand, host int) int { return (host + 1 + rng.IntN(p.Nodes-1)) % p.Nodes }
+
+// add appends a step at a host.
+func (p *Plan) add(at time.Duration, host int, do string, d time.Duration) {
+	p.Steps = append(p.Steps, Step{At: at, Do: do, Host: host, Peer: -1, For: d})
+}
+
+// addOf appends a step at the host that has the given part in a job when the step is due, such as
+// "owner" or "coordinator".
+func (p *Plan) addOf(at time.Duration, of, job, do string, d time.Duration) {
+	p.Steps = append(p.Steps, Step{At: at, Do: do, Of: of, Job: job, Peer: -1, N: 1, For: d})
+}
+
+// addWrite appends a write to a job.
+func (p *Plan) addWrite(at time.Duration, host int, do, job string, n int) {
+	p.Steps = append(p.Steps, Step{At: at, Do: do, Host: host, Peer: -1, Job: job, N: n})
+}
+
+// disturb submits a job. Again and again it drains, stops or cuts off the node that runs it, and
+// changes the job or submits it anew. It returns when the next step would be due.
+func (p *Plan) disturb(rng *rand.Rand, at time.Duration, job string) time.Duration {
+	p.noise, p.promises = noise{}, promises{sturdy: true, kept: true}
+	p.addWrite(at, rng.IntN(p.Nodes), "submit", job, 1+rng.IntN(2))
+	for at += 4 * time.Second; at < chaosEnds-10*time.Second; at += 9 * time.Second {
+		p.addOf(at, "owner", job, []string{"drain", "resume", "crash", "kill", "isolate", "upgrade"}[rng.IntN(6)], 4*time.Second)
+		if rng.IntN(3) == 0 {
+			p.addWrite(at+2*time.Second, rng.IntN(p.Nodes), "remove", job, 0)
+			p.addWrite(at+4*time.Second, rng.IntN(p.Nodes), "submit", job, 2)
+		} else {
+			p.addWrite(at+2*time.Second, rng.IntN(p.Nodes), "put", job, 2)
+		}
+	}
+	return at
+}

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"time"
@@ -23,27 +22,6 @@ const jobSite = "site"
 
 // misdirected is the command of tasks that listen on another port.
 var misdirected = []string{"listen", "81"}
-
-// visitors lets all hosts connect to a job while one of its nodes drains, the job changes, or it gets
-// fewer tasks. The tasks may have health checks that take long, and those of the next version may listen on
-// the wrong port. All connections must succeed.
-func visitors(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises = noise{}, promises{sturdy: true}
-	n := 2 + rng.IntN(2)
-	p.addWrite(at, rng.IntN(p.Nodes), "submit", jobSite, n)
-	visit := at + 5*time.Second
-	switch at += 8 * time.Second; rng.IntN(4) {
-	case 0:
-		p.addOf(at, "owner", jobSite, "drain", 0)
-	case 1:
-		p.addWrite(at, rng.IntN(p.Nodes), "put", jobSite, n)
-	case 2:
-		p.addWrite(at, rng.IntN(p.Nodes), "scale", jobSite, 1)
-	case 3:
-		p.addWrite(at, rng.IntN(p.Nodes), "misdirect", jobSite, 0)
-	}
-	p.add(visit, 0, "visit", []time.Duration{0, 15 * time.Second}[rng.IntN(2)])
-}
 
 // visit lets tasks listen from now on, and all hosts connect to them until the chaos ends. If checked is not
 // 0, a task is healthy when it has run for that long.

@@ -1,117 +1,132 @@
 package sim_test
 
 import (
+	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/scenarios/sim"
 )
 
-// TestPromises checks the promises in a few runs. "make sim" does more of them.
-func TestPromises(t *testing.T) {
-	const runs = 40
-	acked, starts := 0, 0
-	for seed := range uint64(runs) {
-		r := sim.Run(sim.NewPlan(seed), sim.Bug{}, nil)
-		if r.Violation != nil {
-			t.Errorf("seed %d: %v (go run ./scenarios/sim/run --runs 1 --seed %d --trace)", seed, r.Violation, seed)
-		}
-		acked, starts = acked+r.Acked, starts+r.Starts
+// mixes returns the scripts that draw their steps at random.
+func mixes() []sim.Script {
+	return slices.DeleteFunc(sim.Scripts(), func(s sim.Script) bool { return !strings.HasPrefix(s.Name, "random-") })
+}
+
+// keeps runs a plan, and checks that it keeps the promises.
+func keeps(t *testing.T, p sim.Plan) sim.Result {
+	t.Helper()
+	r := sim.Run(p, sim.Bug{}, nil)
+	if r.Violation != nil {
+		t.Errorf("%s: %v (%s)", p, r.Violation, p.Command(sim.Bug{}))
 	}
-	if acked < runs || starts < 2*runs {
+	return r
+}
+
+// TestPromises checks the promises in a few random mixes. "make sim" does more of them.
+func TestPromises(t *testing.T) {
+	t.Parallel()
+	runs, acked, starts := 0, 0, 0
+	for _, s := range mixes() {
+		for seed := range uint64(14) {
+			r := keeps(t, s.Plan(seed))
+			runs, acked, starts = runs+1, acked+r.Acked, starts+r.Starts
+		}
+	}
+	if runs < 40 || acked < runs || starts < 2*runs {
 		t.Errorf("%d runs acknowledged only %d writes and started only %d containers", runs, acked, starts)
 	}
 }
 
 func TestSameSeedSameRun(t *testing.T) {
-	for seed := range uint64(8) {
+	t.Parallel()
+	for seed, name := range strings.Fields("random-faults random-faults random-drains random-lasting-faults all-kinds-of-jobs power-cut failover slow-machines") {
+		s, ok := sim.Lookup(name)
+		if !ok {
+			t.Fatalf("there is no script %s", name)
+		}
 		var lines [2][]string
 		for i := range lines {
-			sim.Run(sim.NewPlan(seed), sim.Bug{}, func(line string) { lines[i] = append(lines[i], line) })
+			sim.Run(s.Plan(uint64(seed)), sim.Bug{}, func(line string) { lines[i] = append(lines[i], line) })
 		}
 		for i, line := range lines[0] {
 			if i >= len(lines[1]) || lines[1][i] != line {
-				t.Fatalf("seed %d: line %d, %q, is different in the second run", seed, i, line)
+				t.Fatalf("%s, seed %d: line %d, %q, is different in the second run", name, seed, i, line)
 			}
 		}
 		if len(lines[0]) != len(lines[1]) || len(lines[0]) < 10 {
-			t.Errorf("seed %d: %d lines in the first run, %d in the second", seed, len(lines[0]), len(lines[1]))
+			t.Errorf("%s, seed %d: %d lines in the first run, %d in the second", name, seed, len(lines[0]), len(lines[1]))
 		}
 	}
 }
 
-// shown holds seeds for the rules that few runs need. The search for a run that fails without such
-// a rule begins at its seed. If plans are drawn in another way, the search only takes longer.
-var shown = map[string]uint64{
-	"all-coordinate": 2139, "drowsy-when-late": 1346, "hasty-heirs": 3066, "award-gone": 3610, "complete-moved": 1444, "copies-stay": 28903, "copy-anyway": 187536, "dead-serve": 22, "dead-wanted": 204840, "end-at-once": 24434, "freeze-hearsay": 3072, "no-ledger": 23,
-	"carried-away": 1148275, "lease-after-start": 78403, "no-leases": 53445,
-	"many-copies": 2963, "no-pause": 43, "no-start-timeout": 8, "silence-moves": 4338, "take-over-anyway": 212, "unwanted-stay": 11, "volumes-emptied": 2805, "wait-for-mute": 2067,
-}
-
-// missed returns the first run that breaks a promise because of a bug. If the bug names a script,
-// only the seeds that follow the script are run. The rarest script has one seed in several hundred.
+// missed returns the first run of a bug's script, from its seed on, that breaks a promise because of the bug.
 func missed(t *testing.T, bug sim.Bug) sim.Result {
 	t.Helper()
-	seeds := uint64(2000)
-	if bug.In != "" {
-		seeds *= 100
-	}
-	for seed := shown[bug.Name]; seed < shown[bug.Name]+seeds; seed++ {
-		p := sim.NewPlan(seed)
-		if bug.In != "" && p.Name != bug.In {
-			continue
-		}
-		if r := sim.Run(p, bug, nil); r.Violation != nil {
+	const seeds = 2000
+	for seed := bug.Seed; seed < bug.Seed+seeds; seed++ {
+		if r := sim.Run(bug.Script.Plan(seed), bug, nil); r.Violation != nil {
 			return r
 		}
 	}
-	t.Fatalf("no promise was broken in the runs of %d seeds without the rule that %s", seeds, bug.Rule)
+	t.Fatalf("no promise was broken in %d runs of %s without the rule that %s", seeds, bug.Script.Name, bug.Rule)
 	return sim.Result{}
 }
 
 // TestBugsAreCaught checks that a run fails without each rule of the design, and that the same plan
 // succeeds with the rule.
 func TestBugsAreCaught(t *testing.T) {
+	t.Parallel()
 	for _, bug := range sim.Bugs() {
 		t.Run(bug.Name, func(t *testing.T) {
 			t.Parallel()
 			r := missed(t, bug)
-			t.Logf("seed %d: %v", r.Plan.Seed, r.Violation)
-			if with := sim.Run(r.Plan, sim.Bug{}, nil); with.Violation != nil {
-				t.Errorf("seed %d: %v without the rule, but also %v with it", r.Plan.Seed, r.Violation, with.Violation)
-			}
+			t.Logf("%s, after %d runs in vain: %v", r.Plan, r.Plan.Seed-bug.Seed, r.Violation)
+			keeps(t, r.Plan)
 		})
 	}
 }
 
 // TestShrink checks that Shrink finds fewer steps that break the same promise.
 func TestShrink(t *testing.T) {
+	t.Parallel()
 	bugs := sim.Bugs()
-	bug := bugs[slices.IndexFunc(bugs, func(b sim.Bug) bool { return b.Name == "no-ledger" })]
+	bug := bugs[slices.IndexFunc(bugs, func(b sim.Bug) bool { return b.Name == "break-before-make" })]
 	r := missed(t, bug)
 	small := sim.Shrink(r, bug, 200)
 	if got, was := len(small.Plan.Steps), len(r.Plan.Steps); got >= was || small.Violation.Rule != r.Violation.Rule {
-		t.Errorf("seed %d: %d of %d steps are left, and instead of %v they cause %v", r.Plan.Seed, got, was, r.Violation, small.Violation)
+		t.Errorf("%s: %d of %d steps are left, and instead of %v they cause %v", r.Plan, got, was, r.Violation, small.Violation)
 	}
 }
 
-// TestScripts checks that some seed follows each script, and that its run keeps the promises.
+// TestScripts checks that each script is in the file of its name, and that a run of it keeps the promises.
 func TestScripts(t *testing.T) {
-	for _, name := range sim.Scripts() {
-		t.Run(name, func(t *testing.T) {
+	t.Parallel()
+	for _, s := range sim.Scripts() {
+		t.Run(s.Name, func(t *testing.T) {
 			t.Parallel()
-			left := 1
-			for seed := uint64(5000); left > 0; seed++ {
-				if seed == 15000 {
-					t.Fatal("no seed of 10,000 follows this script")
-				}
-				if p := sim.NewPlan(seed); p.Name == name {
-					left--
-					if r := sim.Run(p, sim.Bug{}, nil); r.Violation != nil {
-						t.Errorf("seed %d: %v", seed, r.Violation)
-					}
-				}
+			if _, err := os.Stat("script_" + strings.ReplaceAll(s.Name, "-", "_") + ".go"); err != nil {
+				t.Error(err)
 			}
+			keeps(t, s.Plan(5000)) // far from the seeds that the bugs have run
 		})
+	}
+}
+
+// TestSweep checks that a sweep has each script, and of each the seeds from the first on, whatever other scripts there are.
+func TestSweep(t *testing.T) {
+	const first = 100
+	for _, scripts := range [][]sim.Script{sim.Scripts(), mixes(), sim.Scripts()[:1]} {
+		plans, runs := sim.Sweep(scripts, 1000, first), map[string]uint64{}
+		for _, p := range plans {
+			if want := p.Script.Plan(first + runs[p.Script.Name]); p.Seed != want.Seed || !slices.Equal(p.Steps, want.Steps) {
+				t.Fatalf("got %s with the steps %v, want %s with %v", p, p.Steps, want, want.Steps)
+			}
+			runs[p.Script.Name]++
+		}
+		if len(plans) != 1000 || len(runs) != len(scripts) {
+			t.Errorf("got %d runs of %d scripts, want 1000 of %d", len(plans), len(runs), len(scripts))
+		}
 	}
 }

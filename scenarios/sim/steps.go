@@ -13,7 +13,7 @@ import (
 // Step is one thing that is done to the cluster.
 type Step struct {
 	At   time.Duration // since the run began
-	Do   string        // what is done; see doAt
+	Do   string        // what is done; see doAt and Script.steps
 	Host int
 	Of   string        // if not "", the step is done to the hosts with this part in Job, as "owner"
 	Peer int           // the other host of a link, or -1
@@ -64,10 +64,6 @@ func (s *Sim) doAt(h *host, st Step) {
 		s.write(h, st.String(), core.Replace(specOf(st.Job, st.N, int(st.At)), api.WriteOptions{}))
 	case "spoil":
 		s.spoil(h, st, spoiled)
-	case "misdirect":
-		s.spoil(h, st, misdirected)
-	case "mend":
-		s.mend(h, st)
 	case "halt", "proceed":
 		s.halt(h, st)
 	case "scale":
@@ -86,10 +82,6 @@ func (s *Sim) doAt(h *host, st Step) {
 		s.removeVolumes(h, st.String())
 	case "secret":
 		s.setSecret(h, st.String(), st.Job, st.N)
-	case "loseengine":
-		h.crash()
-		clear(e.volumes)
-		s.after(s.upTo(5*time.Second), h.boot)
 	case "bury":
 		s.forget()
 	case "forget":
@@ -102,10 +94,6 @@ func (s *Sim) doAt(h *host, st Step) {
 		}
 	case "crash":
 		h.crash()
-	case "late-disk":
-		s.lateDisk(h, st.For)
-	case "snap":
-		e.snap()
 	case "kill":
 		h.kill()
 	case "boot":
@@ -120,11 +108,6 @@ func (s *Sim) doAt(h *host, st Step) {
 		h.upgrade(st.For)
 	case "wipe":
 		h.wipe()
-	case "losetable":
-		h.loseTable()
-	case "giveuptable":
-		h.amnesic = false
-		h.endLoss()
 	case "copy":
 		d := h.disk.copy()
 		h.old = &d
@@ -147,14 +130,8 @@ func (s *Sim) doAt(h *host, st Step) {
 		h.lags = s.now + st.For
 	case "zone eu", "zone us":
 		s.label(h, strings.TrimPrefix(st.Do, "zone "))
-	case "thin":
-		s.thin(h)
-	case "tally":
-		s.tally()
 	case "inventory":
 		s.inventory(st.Job)
-	case "visit":
-		s.visit(st.For)
 	case "stay":
 		s.stay()
 	case "err":
@@ -176,10 +153,6 @@ func (s *Sim) doAt(h *host, st Step) {
 	case "ail":
 		e.ailing = true
 		back(func() { e.ailing = false })
-	case "sicken":
-		for _, c := range e.containers {
-			e.sick[c.ID] = true
-		}
 	case "barren":
 		e.barren = true
 		back(func() { e.barren = false })
@@ -190,12 +163,14 @@ func (s *Sim) doAt(h *host, st Step) {
 		e.down = true
 		s.after(s.between(5*time.Second, 15*time.Second), h.changed) // a check has timed out
 		back(func() { e.down = false; h.changed() })
-	case "ahead":
-		h.skew = ahead
 	case "skew":
 		h.skew = s.between(-2*time.Hour, 2*time.Hour)
 		if s.retention < h.skew.Abs() { // clocks must not differ by more than removals are kept
 			h.skew = 0
+		}
+	default:
+		if own := s.plan.Script.steps[st.Do]; own != nil {
+			own(s, h, st)
 		}
 	}
 }

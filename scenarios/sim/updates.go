@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -52,37 +51,6 @@ func (s *Sim) halt(h *host, st Step) {
 	}
 }
 
-// lemon updates a job to a version whose tasks crash, and may change it once more before they have failed.
-// All the time, each slot must have a copy that runs, and the job must get its earlier version again.
-func lemon(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises = noise{}, promises{sturdy: true, served: true}
-	n, job := 2+rng.IntN(p.Nodes), "web"
-	if rng.IntN(3) == 0 {
-		job, p.served = jobBrief, false
-	}
-	p.addWrite(at, rng.IntN(p.Nodes), "submit", job, n)
-	p.addWrite(at+5*time.Second, rng.IntN(p.Nodes), "spoil", job, 0)
-	if do := []string{"", "scale", "spoil", "halt", "restart"}[rng.IntN(5)]; do != "" {
-		p.addWrite(at+7*time.Second+time.Duration(rng.Int64N(int64(6*time.Second))), rng.IntN(p.Nodes), do, job, n-1)
-	}
-	if rng.IntN(2) == 0 {
-		p.addWrite(at+35*time.Second, rng.IntN(p.Nodes), "put", job, 1+rng.IntN(p.Nodes))
-	}
-}
-
-// rota changes a job whose tasks stop before the next ones start, or drains one of its nodes. Only one task
-// may be missing at a time.
-func rota(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises = noise{}, promises{sturdy: true, paced: true}
-	n := 3 + rng.IntN(p.Nodes)
-	p.addWrite(at, rng.IntN(p.Nodes), "submit", jobBrief, n)
-	if rng.IntN(3) == 0 {
-		p.addOf(at+10*time.Second, "owner", jobBrief, "drain", 0)
-		return
-	}
-	p.addWrite(at+10*time.Second, rng.IntN(p.Nodes), "put", jobBrief, n)
-}
-
 // checkPace checks that no task of a job was stopped while another one is missing.
 func (s *Sim) checkPace(c *runtime.Container) {
 	if !s.plan.paced || c.ExitCode != 143 {
@@ -104,31 +72,6 @@ func forgetAsked(w *core.World) {
 	for _, m := range w.Memory {
 		m.LetGo = core.LetGo{}
 	}
-}
-
-// verdict cuts off a node and updates a job on both sides: on one to a version that crashes and is
-// taken back, and on the other twice, so that both sides have written equally often. What a person
-// has written must win.
-func verdict(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises = noise{}, promises{sturdy: true, ruled: true}
-	alone := rng.IntN(p.Nodes)
-	p.addWrite(at, p.other(rng, alone), "submit", "web", 1)
-	p.add(at+4*time.Second, alone, "isolate", 40*time.Second)
-	p.addWrite(at+6*time.Second, p.other(rng, alone), "spoil", "web", 0)
-	p.addWrite(at+18*time.Second, alone, "put", "web", 1)
-	p.addWrite(at+19*time.Second, alone, "put", "web", 2)
-}
-
-// remnant destroys most of the nodes for good, and then updates a job with data to a version that crashes. All
-// that there is of the job is on the nodes that are left, so it must get its earlier version again.
-func remnant(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises = noise{}, promises{sturdy: true}
-	p.Nodes, p.Core = 5, []int{0, 1}
-	for i := 2; i < p.Nodes; i++ {
-		p.add(at, i, "crash", 0)
-	}
-	p.addWrite(at+12*time.Second, rng.IntN(2), "submit", "data", 1)
-	p.addWrite(at+30*time.Second, rng.IntN(2), "spoil", "data", 0)
 }
 
 // backByMost makes a coordinator that sees fewer than half of the members leave all jobs in a form that fails.
@@ -202,14 +145,6 @@ func forgetStopped(w *core.World) {
 			a.Replaces = ""
 		}
 	})
-}
-
-// recant updates a job to a version whose tasks crash. The copies before it still run, and must go on when the
-// job gets its earlier version again.
-func recant(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises = noise{}, promises{sturdy: true, served: true, loyal: true, working: rng.IntN(2) == 0}
-	p.addWrite(at, rng.IntN(p.Nodes), "submit", "web", 1+rng.IntN(3))
-	p.addWrite(at+15*time.Second, rng.IntN(p.Nodes), "spoil", "web", 0)
 }
 
 // checkLoyal checks that a copy that was stopped does not run in the form that its job wants.

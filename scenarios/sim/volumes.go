@@ -2,7 +2,6 @@ package sim
 
 import (
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -161,37 +160,6 @@ func (s *Sim) lostVolume(name string) bool {
 	return ok && !slices.ContainsFunc(s.hosts, func(h *host) bool { return h.engine.volumes[name].data == data })
 }
 
-// vault runs tasks with named volumes. Again and again it drains, stops or cuts off the node that
-// has them, and changes the job or submits it anew. In the end, an engine may lose its volumes. The
-// tasks must always find their data, and wait if they are lost.
-func vault(p *Plan, rng *rand.Rand, at time.Duration) {
-	at = p.disturb(rng, at, "vault")
-	if rng.IntN(2) == 0 {
-		p.addOf(at, "owner", "vault", "loseengine", 0)
-	}
-}
-
-// twins cuts off a node, or not, and then submits two jobs on two nodes that share a volume which
-// nobody has made yet. In the end, all tasks of both must be where the same copy is.
-func twins(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises = noise{}, promises{sturdy: true}
-	one, later := rng.IntN(p.Nodes), time.Duration(rng.Int64N(int64(100*time.Millisecond)))
-	if rng.IntN(2) == 0 {
-		p.add(at, one, "isolate", 30*time.Second)
-		at += 20 * time.Second
-		later += time.Second // if the first copy were the newer one, its tasks would have to leave their other volumes
-	}
-	p.addWrite(at, one, "submit", "vault", 1+rng.IntN(2))
-	p.addWrite(at+later, p.other(rng, one), "submit", "annex", 1+rng.IntN(3))
-}
-
-// pantry submits a job whose tasks share a volume that nobody has made yet. One node must make it, and no
-// other one may try.
-func pantry(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises = noise{}, promises{sturdy: true, steady: true}
-	p.addWrite(at, rng.IntN(p.Nodes), "submit", "vault", 2+rng.IntN(2))
-}
-
 // volumesMade makes a coordinator believe that volumes are there as soon as a node is to make them.
 func volumesMade(w *core.World) {
 	slotsAs(w, func(a *core.Assignment) {
@@ -228,32 +196,6 @@ func leaveCopies(w *core.World) {
 		}
 		return nil
 	}
-}
-
-// relic stops the only node that takes tasks, which has the volumes of a job, and removes the job,
-// the volumes, a secret and the node. When the removals are forgotten, the node starts again. It must
-// not bring the volumes or the secret back. Meanwhile a job gets another value of its secret.
-func relic(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.retention, p.noise = 10*time.Second, noise{}
-	away := rng.IntN(p.Nodes)
-	by := p.other(rng, away)
-	for i := range p.Nodes {
-		if i != away {
-			p.add(at, i, "drain", 0)
-			p.add(at+7*time.Second, i, "resume", 0)
-		}
-	}
-	p.addWrite(at+time.Second, by, "submit", "vault", 1+rng.IntN(2))
-	p.addWrite(at+time.Second, by, "secret", "old", 1)
-	p.addWrite(at+time.Second, by, "secret", "pin", 1)
-	p.addWrite(at+2*time.Second, by, "submit", "keeper", 1)
-	p.add(at+6*time.Second, away, "crash", 0)
-	p.addWrite(at+8*time.Second, by, "remove", "vault", 0)
-	p.addWrite(at+8*time.Second, by, "secret", "old", 0)
-	p.addWrite(at+8*time.Second, by, "secret", "pin", 2)
-	p.addWrite(at+9*time.Second, by, "removevolumes", "vault", 0)
-	p.Steps = append(p.Steps, Step{At: at + 22*time.Second, Do: "forget", Host: by, Peer: away})
-	p.add(at+36*time.Second, away, "boot", 0)
 }
 
 // hold puts a record that says where data are into the table, and calls done when enough disks have

@@ -23,22 +23,30 @@ const memory = 1 << 30
 
 // order says what to run.
 type order struct {
-	runs, seed uint64
-	bug        sim.Bug
-	trace      bool
-	plan       string
+	runs    int
+	seed    uint64
+	bug     sim.Bug
+	trace   bool
+	scripts []sim.Script
 }
 
 func main() {
 	var o order
-	pflag.Uint64Var(&o.runs, "runs", 1000, "how many simulations to run")
-	pflag.Uint64Var(&o.seed, "seed", 0, "seed of the first simulation; the next ones count up")
+	pflag.IntVar(&o.runs, "runs", 1000, "how many simulations to run")
+	pflag.Uint64Var(&o.seed, "seed", 0, "seed of the first simulation of each script; the next ones count up")
 	pflag.BoolVar(&o.trace, "trace", false, "print everything that happens in each run")
-	pflag.StringVar(&o.plan, "plan", "", "run only the seeds that follow this script: "+strings.Join(sim.Scripts(), ", "))
-	without := pflag.String("without", "", "take away this rule of the design: "+names())
+	script := pflag.String("script", "", "run only this script: "+scriptNames())
+	without := pflag.String("without", "", "take away this rule of the design, and run its script unless another is named: "+ruleNames())
 	pflag.Parse()
+	o.scripts = sim.Scripts()
 	if *without != "" && !o.take(*without) {
-		fmt.Fprintf(os.Stderr, "run: there is no rule %q; the rules are: %s\n", *without, names())
+		fmt.Fprintf(os.Stderr, "run: there is no rule %q; the rules are: %s\n", *without, ruleNames())
+		os.Exit(2)
+	}
+	if s, ok := sim.Lookup(*script); ok {
+		o.scripts = []sim.Script{s}
+	} else if *script != "" {
+		fmt.Fprintf(os.Stderr, "run: there is no script %q; the scripts are: %s\n", *script, scriptNames())
 		os.Exit(2)
 	}
 	debug.SetGCPercent(-1) // most garbage is short-lived, so collect it rarely
@@ -51,7 +59,15 @@ func main() {
 	}
 }
 
-func names() string {
+func scriptNames() string {
+	var out []string
+	for _, s := range sim.Scripts() {
+		out = append(out, s.Name)
+	}
+	return strings.Join(out, ", ")
+}
+
+func ruleNames() string {
 	var out []string
 	for _, b := range sim.Bugs() {
 		out = append(out, b.Name)
@@ -62,29 +78,28 @@ func names() string {
 func (o *order) take(name string) bool {
 	for _, b := range sim.Bugs() {
 		if b.Name == name {
-			o.bug = b
+			o.bug, o.scripts = b, []sim.Script{b.Script}
 			return true
 		}
 	}
 	return false
 }
 
-// sweep runs all seeds, in parallel unless the runs are traced.
+// sweep runs all plans, in parallel unless the runs are traced.
 func (o *order) sweep() []sim.Result {
-	results := make([]sim.Result, o.runs)
+	plans := sim.Sweep(o.scripts, o.runs, o.seed)
+	results := make([]sim.Result, len(plans))
 	workers := runtime.NumCPU()
 	var tell func(string)
 	if o.trace {
 		workers, tell = 1, func(line string) { fmt.Println(line) }
 	}
-	var next atomic.Uint64
+	var next atomic.Int64
 	var group sync.WaitGroup
 	for range workers {
 		group.Go(func() {
-			for i := next.Add(1) - 1; i < o.runs; i = next.Add(1) - 1 {
-				if p := sim.NewPlan(o.seed + i); o.plan == "" || p.Name == o.plan {
-					results[i] = sim.Run(p, o.bug, tell)
-				}
+			for i := next.Add(1) - 1; i < int64(len(plans)); i = next.Add(1) - 1 {
+				results[i] = sim.Run(plans[i], o.bug, tell)
 			}
 		})
 	}
@@ -107,25 +122,21 @@ func (o *order) report(results []sim.Result) bool {
 			broken = append(broken, r)
 		}
 	}
-	fmt.Printf("seeds %d to %d: %d events, %d writes acknowledged, %d auctions, %d starts; settled within %s\n",
-		o.seed, o.seed+o.runs-1, events, acked, auctions, starts, settled.Round(time.Second))
+	fmt.Printf("%d runs from seed %d: %d events, %d writes acknowledged, %d auctions, %d starts; settled within %s\n",
+		len(results), o.seed, events, acked, auctions, starts, settled.Round(time.Second))
 	fmt.Println("steps:", sim.Counts(steps))
 	for _, r := range broken {
-		fmt.Printf("seed %d: %v\n", r.Plan.Seed, r.Violation)
+		fmt.Printf("%s: %v\n", r.Plan, r.Violation)
 	}
 	fmt.Printf("%d violations\n", len(broken))
 	if len(broken) == 0 {
 		return true
 	}
 	r := sim.Shrink(broken[0], o.bug, 200)
-	fmt.Printf("\nthe fewest steps that still fail with seed %d, on %d nodes:\n", r.Plan.Seed, r.Plan.Nodes)
+	fmt.Printf("\nthe fewest steps that still fail in %s, on %d nodes:\n", r.Plan, r.Plan.Nodes)
 	for _, st := range slices.Concat(r.Plan.Steps, r.Plan.Rest) {
 		fmt.Println("  ", st)
 	}
-	again := fmt.Sprintf("go run ./scenarios/sim/run --runs 1 --seed %d --trace", r.Plan.Seed)
-	if o.bug.Name != "" {
-		again += " --without " + o.bug.Name
-	}
-	fmt.Printf("%v\nto see everything that happens: %s\n", r.Violation, again)
+	fmt.Printf("%v\nto see everything that happens: %s\n", r.Violation, r.Plan.Command(o.bug))
 	return false
 }

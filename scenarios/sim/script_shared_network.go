@@ -11,6 +11,47 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
+// This script runs tasks in the networks of others, which are changed, drained away, restarted and killed. In
+// the end each must be in the network that the other one has then.
+var _ = register(Script{
+	Name: "shared-network",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises = noise{}, promises{sturdy: true}
+		guest, tunnels := tethered[1+rng.IntN(2)], 1+rng.IntN(2)
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobTunnel, tunnels)
+		p.addWrite(at+time.Duration(rng.Int64N(int64(3*time.Second))), rng.IntN(p.Nodes), "submit", guest, 1+rng.IntN(3))
+		for at += 8 * time.Second; at < chaosEnds-5*time.Second; at += time.Duration(rng.Int64N(int64(10 * time.Second))) {
+			switch host := rng.IntN(p.Nodes); rng.IntN(6) {
+			case 0:
+				if guest == jobGuest { // data could keep the others from the tasks whose networks they are to use then
+					tunnels = 1 + rng.IntN(2)
+				}
+				p.addWrite(at, host, []string{"put", "restart"}[rng.IntN(2)], jobTunnel, tunnels)
+				p.addWrite(at+time.Duration(rng.Int64N(int64(time.Second))), host, []string{"put", "scale"}[rng.IntN(2)], guest, 1+rng.IntN(3))
+			case 1:
+				p.addOf(at, "owner", jobTunnel, "drain", 0)
+				p.add(at+7*time.Second, host, "resume", 0)
+			case 2:
+				p.addOf(at, "owner", jobTunnel, []string{"crash", "kill"}[rng.IntN(2)], 0)
+				for i := range p.Nodes {
+					p.add(at+time.Second+time.Duration(rng.Int64N(int64(8*time.Second))), i, "boot", 0)
+				}
+			case 3:
+				p.addOf(at, "owner", jobTunnel, "upgrade", 2*time.Second)
+			default:
+				p.addOf(at, "owner", jobTunnel, "snap", 0)
+			}
+		}
+	},
+	steps: map[string]func(*Sim, *host, Step){
+		"snap": func(_ *Sim, h *host, _ Step) { h.engine.snap() },
+	},
+	bugs: []Bug{
+		meddled("left-behind", "a task follows the one whose network it uses to another node", core.Meddling{World: func(w *core.World) { w.Job = nil }}).from(11),
+		meddled("adrift", "a task starts again when the one whose network it uses does", core.Meddling{Local: oneNetwork}),
+	},
+})
+
 // Tasks of jobGuest and jobLodger use the network of jobTunnel. Those of jobLodger also have data on their node.
 const (
 	jobTunnel = "tunnel"
@@ -20,37 +61,6 @@ const (
 
 // tethered are the jobs of this script.
 var tethered = []string{jobTunnel, jobGuest, jobLodger}
-
-// tether runs tasks in the networks of others, which are changed, drained away, restarted and killed. In the end each
-// must be in the network that the other one has then.
-func tether(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises = noise{}, promises{sturdy: true}
-	guest, tunnels := tethered[1+rng.IntN(2)], 1+rng.IntN(2)
-	p.addWrite(at, rng.IntN(p.Nodes), "submit", jobTunnel, tunnels)
-	p.addWrite(at+time.Duration(rng.Int64N(int64(3*time.Second))), rng.IntN(p.Nodes), "submit", guest, 1+rng.IntN(3))
-	for at += 8 * time.Second; at < chaosEnds-5*time.Second; at += time.Duration(rng.Int64N(int64(10 * time.Second))) {
-		switch host := rng.IntN(p.Nodes); rng.IntN(6) {
-		case 0:
-			if guest == jobGuest { // data could keep the others from the tasks whose networks they are to use then
-				tunnels = 1 + rng.IntN(2)
-			}
-			p.addWrite(at, host, []string{"put", "restart"}[rng.IntN(2)], jobTunnel, tunnels)
-			p.addWrite(at+time.Duration(rng.Int64N(int64(time.Second))), host, []string{"put", "scale"}[rng.IntN(2)], guest, 1+rng.IntN(3))
-		case 1:
-			p.addOf(at, "owner", jobTunnel, "drain", 0)
-			p.add(at+7*time.Second, host, "resume", 0)
-		case 2:
-			p.addOf(at, "owner", jobTunnel, []string{"crash", "kill"}[rng.IntN(2)], 0)
-			for i := range p.Nodes {
-				p.add(at+time.Second+time.Duration(rng.Int64N(int64(8*time.Second))), i, "boot", 0)
-			}
-		case 3:
-			p.addOf(at, "owner", jobTunnel, "upgrade", 2*time.Second)
-		default:
-			p.addOf(at, "owner", jobTunnel, "snap", 0)
-		}
-	}
-}
 
 // snap ends the tasks of jobTunnel on a host.
 func (e *engine) snap() {

@@ -8,17 +8,26 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
+// This script restarts hosts that mount a disk late. Tasks with data there must wait for it.
+var _ = register(Script{
+	Name: "late-mount",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises = noise{}, promises{sturdy: true, disks: true}
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", "data", 1+rng.IntN(2))
+		for at += 5 * time.Second; at < chaosEnds-15*time.Second; at += 15 * time.Second {
+			p.addOf(at, "owner", "data", "late-disk", time.Duration(rng.Int64N(int64(12*time.Second))))
+		}
+	},
+	steps: map[string]func(*Sim, *host, Step){
+		"late-disk": func(s *Sim, h *host, st Step) { s.lateDisk(h, st.For) },
+	},
+	bugs: []Bug{
+		meddled("below-mount", "a task waits until the disk with its data is mounted", core.Meddling{Local: mountedAnyway}),
+	},
+})
+
 // mountPoint is where hosts mount the disk that has the data of the job "data".
 const mountPoint = "/srv"
-
-// latedisk restarts hosts that mount a disk late. Tasks with data there must wait for it.
-func latedisk(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises = noise{}, promises{sturdy: true, disks: true}
-	p.addWrite(at, rng.IntN(p.Nodes), "submit", "data", 1+rng.IntN(2))
-	for at += 5 * time.Second; at < chaosEnds-15*time.Second; at += 15 * time.Second {
-		p.addOf(at, "owner", "data", "late-disk", time.Duration(rng.Int64N(int64(12*time.Second))))
-	}
-}
 
 // lateDisk restarts a host, whose disk is mounted only after a while.
 func (s *Sim) lateDisk(h *host, after time.Duration) {

@@ -10,28 +10,38 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
+// This script divides the cluster before the run of a job is due. Both sides must make the same run. A user may
+// change the job on one side meanwhile, and that must count in the end.
+var _ = register(Script{
+	Name: "schedule-in-partition",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true}, max(p.Nodes, 4)
+		for i := range p.Nodes {
+			p.add(0, i, "ahead", 0)
+		}
+		count := 1 + rng.IntN(2)
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobTimed, count)
+		due := firstRun - ahead
+		p.split(due-time.Duration(8+rng.IntN(10))*time.Second, 1+rng.IntN(p.Nodes-1), 28*time.Second)
+		if do := []string{"", "put", "stop", "remove"}[rng.IntN(4)]; do != "" {
+			p.addWrite(due+time.Duration(rng.IntN(16)-8)*time.Second, rng.IntN(p.Nodes), do, jobTimed, count)
+		}
+	},
+	steps: map[string]func(*Sim, *host, Step){
+		"ahead": func(_ *Sim, h *host, _ Step) { h.skew = ahead },
+	},
+	bugs: []Bug{
+		{Name: "run-by-clock", Rule: "a run of a schedule is numbered by the time at which it was due", Written: runByClock},
+		{Name: "run-overrules", Rule: "what a person writes also counts for runs that are made at the same time", Written: followNobody},
+	},
+})
+
 // jobTimed runs once a year, at firstRun of the clocks of the script.
 const (
 	jobTimed = "batchtimed"
 	firstRun = time.Minute
 	ahead    = 20 * time.Second // how much the clocks of the script are ahead, so that the run falls into the chaos
 )
-
-// timetable divides the cluster before the run of a job is due. Both sides must make the same run. A user may change
-// the job on one side meanwhile, and that must count in the end.
-func timetable(p *Plan, rng *rand.Rand, at time.Duration) {
-	p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true}, max(p.Nodes, 4)
-	for i := range p.Nodes {
-		p.add(0, i, "ahead", 0)
-	}
-	count := 1 + rng.IntN(2)
-	p.addWrite(at, rng.IntN(p.Nodes), "submit", jobTimed, count)
-	due := firstRun - ahead
-	p.split(due-time.Duration(8+rng.IntN(10))*time.Second, 1+rng.IntN(p.Nodes-1), 28*time.Second)
-	if do := []string{"", "put", "stop", "remove"}[rng.IntN(4)]; do != "" {
-		p.addWrite(due+time.Duration(rng.IntN(16)-8)*time.Second, rng.IntN(p.Nodes), do, jobTimed, count)
-	}
-}
 
 // checkRun checks that a container belongs to the run that was due.
 func (s *Sim) checkRun(h *host, c *runtime.Container) {

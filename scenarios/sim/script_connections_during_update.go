@@ -1,0 +1,42 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// This script lets all hosts connect to a job while one of its nodes drains, the job changes, or it gets fewer
+// tasks. The tasks may have health checks that take long, and those of the next version may listen on the wrong
+// port. All connections must succeed.
+var _ = register(Script{
+	Name: "connections-during-update",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises = noise{}, promises{sturdy: true}
+		n := 2 + rng.IntN(2)
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobSite, n)
+		visit := at + 5*time.Second
+		switch at += 8 * time.Second; rng.IntN(4) {
+		case 0:
+			p.addOf(at, "owner", jobSite, "drain", 0)
+		case 1:
+			p.addWrite(at, rng.IntN(p.Nodes), "put", jobSite, n)
+		case 2:
+			p.addWrite(at, rng.IntN(p.Nodes), "scale", jobSite, 1)
+		case 3:
+			p.addWrite(at, rng.IntN(p.Nodes), "misdirect", jobSite, 0)
+		}
+		p.add(visit, 0, "visit", []time.Duration{0, 15 * time.Second}[rng.IntN(2)])
+	},
+	steps: map[string]func(*Sim, *host, Step){
+		"visit":     func(s *Sim, _ *host, st Step) { s.visit(st.For) },
+		"misdirect": func(s *Sim, h *host, st Step) { s.spoil(h, st, misdirected) },
+	},
+	bugs: []Bug{
+		meddled("end-at-once", "a task ends only after other nodes have heard that it gets no more connections", core.Meddling{Local: endAtOnce}),
+		meddled("deaf-successor", "an old copy goes on until the next one listens too", core.Meddling{Local: forgetPorts}).from(6),
+		meddled("wrong-port", "an old copy goes on until the next one listens on the ports that their job publishes", core.Meddling{Local: forgetPublished}).from(3),
+		{Name: "only-healthy", Rule: "if no task is healthy, connections go to those that never were", Visited: onlyHealthy, Seed: 4},
+	},
+})

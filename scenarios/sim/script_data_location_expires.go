@@ -1,0 +1,26 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+)
+
+// This script removes a job with data while a node is away that knows where the data are. When the others have
+// forgotten that, the node must not bring it back.
+var _ = register(Script{
+	Name: "data-location-expires",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.promises = promises{once: true, seamless: true}
+		p.noise, p.retention, p.forget, p.Nodes = noise{}, 3*time.Second, 1500*time.Millisecond, min(p.Nodes, 6)
+		away := rng.IntN(p.Nodes)
+		by := p.other(rng, away)
+		p.addWrite(at, by, "submit", "data", 1+rng.IntN(2))
+		p.add(at+3*time.Second, away, "crash", 0)
+		p.addWrite(at+4*time.Second, by, "remove", "data", 0)
+		p.addWrite(chaosEnds-time.Second, by, "inventory", "data", 0)
+	},
+	bugs: []Bug{
+		{Name: "homes-for-ever", Rule: "the record of where a removed job had its data goes after a while", Written: homeStays},
+		{Name: "homes-revived", Rule: "a node that was away does not bring such a record back", ForgetHomes: true, Seed: 22},
+	},
+})

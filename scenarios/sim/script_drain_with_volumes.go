@@ -1,0 +1,21 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// This script drains the node that has tasks with volumes. The tasks must leave it.
+var _ = register(Script{
+	Name: "drain-with-volumes",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true, prompt: 40 * time.Second}, max(p.Nodes, 3)
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", "vault", 1+rng.IntN(2))
+		p.addOf(at+8*time.Second, "owner", "vault", "drain", 0)
+	},
+	bugs: []Bug{
+		meddled("data-stay", "the volumes of a task go along when its node drains", core.Meddling{Actions: leaveData}),
+	},
+})

@@ -1,0 +1,35 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// This script updates a job to a version whose tasks crash, and may change it once more before they have failed.
+// All the time, each slot must have a copy that runs, and the job must get its earlier version again.
+var _ = register(Script{
+	Name: "failed-update",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises = noise{}, promises{sturdy: true, served: true}
+		n, job := 2+rng.IntN(p.Nodes), "web"
+		if rng.IntN(3) == 0 {
+			job, p.served = jobBrief, false
+		}
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", job, n)
+		p.addWrite(at+5*time.Second, rng.IntN(p.Nodes), "spoil", job, 0)
+		if do := []string{"", "scale", "spoil", "halt", "restart"}[rng.IntN(5)]; do != "" {
+			p.addWrite(at+7*time.Second+time.Duration(rng.Int64N(int64(6*time.Second))), rng.IntN(p.Nodes), do, job, n-1)
+		}
+		if rng.IntN(2) == 0 {
+			p.addWrite(at+35*time.Second, rng.IntN(p.Nodes), "put", job, 1+rng.IntN(p.Nodes))
+		}
+	},
+	bugs: []Bug{
+		meddled("unproven", "an old copy goes on until the next one has run for a while", core.Meddling{Local: provenAtOnce, World: forgetTrials}),
+		meddled("no-way-back", "a job whose new version fails gets the earlier one again", core.Meddling{Actions: neverBack}),
+		{Name: "just-before", Rule: "a job goes back to the version that worked last, whatever was changed since", Written: justBefore},
+		meddled("stopped-unproven", "a job also goes back if its tasks stop before the next ones start", core.Meddling{World: forgetStopped}).from(5),
+	},
+})

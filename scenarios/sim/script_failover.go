@@ -1,0 +1,42 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// This script runs a database with copies, and then loses or cuts off its host, while others fail, leave, join
+// or are slow.
+var _ = register(Script{
+	Name: "failover",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises, p.Nodes = noise{lost: []float64{0, 0.02}[rng.IntN(2)]}, promises{sturdy: true}, 3+rng.IntN(3)
+		copies, menu := 2, strings.Fields("isolate cut oneway kill crash pause mute upgrade lag")
+		if rng.IntN(2) == 0 {
+			copies, menu = 1, append(menu, "leave")
+		}
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobLedger, copies)
+		at += 8 * time.Second
+		for range 1 + rng.IntN(2) {
+			away := time.Duration(rng.Int64N(int64(min(40*time.Second, chaosEnds-time.Second-at))))
+			p.addOf(at, "owner", jobLedger, []string{"crash", "kill", "isolate", "pause", "outage", "drain"}[rng.IntN(6)], away)
+			for i := range p.Nodes {
+				p.add(at+away, i, []string{"boot", "resume"}[rng.IntN(2)], 0)
+			}
+			for range rng.IntN(4) {
+				soon, by := at+time.Duration(rng.Int64N(int64(min(25*time.Second, chaosEnds-at)))), rng.IntN(p.Nodes)
+				p.Steps = append(p.Steps, p.fault(rng, soon, menu[rng.IntN(len(menu))]))
+				p.add(soon+time.Duration(rng.Int64N(int64(10*time.Second))), by, "boot", 0)
+			}
+			at += 10*time.Second + time.Duration(rng.Int64N(int64(18*time.Second)))
+		}
+	},
+	bugs: []Bug{
+		meddled("writes-on", string(core.WhileHeld), core.Meddling{Without: core.WhileHeld}).from(44),
+		{Name: "no-leases", Rule: "such a task also ends if its agent cannot stop it", NoLeases: true, Seed: 2},
+		{Name: "later-lost", Rule: "what an earlier home has written last is kept", ForgetLater: true, Seed: 15},
+	},
+})

@@ -1,0 +1,23 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// This script cuts off one host for a while, so that its copy is old if it has one, and then loses the host of
+// the ledger. The newest copy has to take over.
+var _ = register(Script{
+	Name: "failover-to-newest-copy",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true}, 4
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobLedger, 2)
+		p.add(at+10*time.Second, rng.IntN(p.Nodes), "isolate", 11*time.Second)
+		p.addOf(at+20*time.Second, "owner", jobLedger, "crash", 0)
+	},
+	bugs: []Bug{
+		meddled("any-copy", string(core.Newest), core.Meddling{Without: core.Newest}).from(1),
+	},
+})

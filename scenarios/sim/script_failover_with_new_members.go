@@ -1,0 +1,33 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// This script cuts off the host of the ledger with hosts that are new to the cluster. There are more of them
+// than others, but these take over, and do not know of the new ones.
+var _ = register(Script{
+	Name: "failover-with-new-members",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true}, 7
+		for i := 1; i <= 3; i++ {
+			p.add(at, i, "wipe", 0)
+		}
+		for i := 4; i < p.Nodes; i++ {
+			p.add(at, i, "drain", 0)
+			p.add(at+5*time.Second, i, "resume", 0)
+		}
+		p.add(at+6*time.Second, 0, "bury", 0)
+		p.addWrite(at+2*time.Second, 0, "submit", jobLedger, 2)
+		p.split(at+14*time.Second, 4, 30*time.Second)
+		for i := 1; i <= 3; i++ {
+			p.add(at+14*time.Second+time.Duration(rng.Int64N(int64(10*time.Second))), i, "boot", 0)
+		}
+	},
+	bugs: []Bug{
+		meddled("new-voters", string(core.BothVoters), core.Meddling{Without: core.BothVoters}),
+	},
+})

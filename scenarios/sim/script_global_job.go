@@ -1,0 +1,38 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// This script runs a global job while nodes die, drain, change their zone and join anew. A node that drains must
+// soon be empty, and in the end each node that may run the job has one task.
+var _ = register(Script{
+	Name: "global-job",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.Nodes = 3 + rng.IntN(3)
+		p.noise, p.promises = noise{}, promises{sturdy: true, prompt: 15 * time.Second}
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobEach, 1)
+		words := strings.Fields("drain drain resume crash boot boot kill isolate wipe leave")
+		for at += 4 * time.Second; at < chaosEnds-20*time.Second; at += 4 * time.Second {
+			p.add(at, 1+rng.IntN(p.Nodes-1), words[rng.IntN(len(words))], 6*time.Second)
+			p.add(at+time.Second, rng.IntN(p.Nodes), []string{"zone eu", "zone us"}[rng.IntN(2)], 0)
+			if rng.IntN(3) == 0 {
+				p.addWrite(at+2*time.Second, rng.IntN(p.Nodes), "put", jobEach, 1)
+			}
+		}
+		if rng.IntN(2) == 0 { // the last host stays away
+			for i := range p.Nodes - 1 {
+				p.Core = append(p.Core, i)
+			}
+		}
+	},
+	bugs: []Bug{
+		meddled("wanted-anyway", "a node that drains, or does not meet a constraint, gives up its task of a global job", core.Meddling{Local: wantedAnyway}),
+		meddled("dead-wanted", "a global job wants no task on a dead node", core.Meddling{World: deadWanted}).from(1),
+		meddled("no-newcomers", "a node that joins gets a task of each global job", core.Meddling{World: noNewcomers}).from(1),
+	},
+})

@@ -1,0 +1,27 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// This script cuts off the host of the ledger, and a person moves the task to a copy while it still runs there.
+var _ = register(Script{
+	Name: "move-to-copy-while-running",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true}, 3
+		for i := 1; i < p.Nodes; i++ {
+			p.add(at, i, "drain", 0)
+			p.add(at+5*time.Second, i, "resume", 0)
+		}
+		p.addWrite(at+time.Second, 0, "submit", jobLedger, 2)
+		at += 18 * time.Second
+		p.add(at, 0, "isolate", 32*time.Second)
+		p.addWrite(at+6*time.Second+time.Duration(rng.Int64N(int64(8*time.Second))), 1, "move", jobLedger, 1+rng.IntN(2))
+	},
+	bugs: []Bug{
+		meddled("hasty-move", string(core.MoveWaits), core.Meddling{Without: core.MoveWaits}),
+	},
+})

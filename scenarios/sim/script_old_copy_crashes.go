@@ -1,0 +1,29 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// This script changes a job that does not go back by itself while no node can start anything, so that the old
+// copy still serves, and then crashes a host. If the old copy ends with it, its node must say so.
+var _ = register(Script{
+	Name: "old-copy-crashes",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.promises = promises{once: true, seamless: true}
+		p.noise = noise{}
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobStubborn, 1)
+		for i := range p.Nodes {
+			p.add(at+5*time.Second, i, "fail", time.Minute)
+		}
+		p.addWrite(at+6*time.Second, rng.IntN(p.Nodes), "put", jobStubborn, 1)
+		host := rng.IntN(p.Nodes)
+		p.add(at+12*time.Second, host, "crash", 0)
+		p.add(at+14*time.Second, host, "boot", 0)
+	},
+	bugs: []Bug{
+		meddled("serves-ever", "a node says when an earlier copy that served a slot has ended", core.Meddling{Actions: neverEnds}),
+	},
+})

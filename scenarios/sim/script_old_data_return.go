@@ -1,0 +1,40 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// This script moves a task to another node, loses that node, and starts the task without the data, while the
+// first node is away too. When that is back, it is the only one that takes tasks. The task must not find the old
+// data.
+var _ = register(Script{
+	Name: "old-data-return",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true, kept: true}, max(p.Nodes, 4)
+		order := rng.Perm(p.Nodes)
+		first, second, by := order[0], order[1], order[2]
+		for _, i := range order[1:] {
+			p.add(at, i, "drain", 0)
+			p.add(at+4*time.Second, i, "resume", 0)
+		}
+		p.addWrite(at+time.Second, by, "submit", "vault", 1)
+		p.addWrite(at+7*time.Second, by, "move", "vault", second)
+		p.add(at+12*time.Second, second, "crash", 0)
+		if rng.IntN(2) == 0 {
+			p.add(at+12*time.Second, first, "crash", 0)
+			for _, i := range order[2:] {
+				p.add(at+15*time.Second, i, "drain", 0)
+				p.add(at+45*time.Second, i, "resume", 0)
+			}
+			p.add(at+26*time.Second, first, "boot", 0)
+		}
+		p.addWrite(at+22*time.Second, by, "move", "vault", -1)
+	},
+	bugs: []Bug{
+		meddled("old-copy", "a node takes no task of which it has only an old copy of the data", core.Meddling{Standing: func(st *bidding.SlotView) { st.DataElsewhere = nil }}),
+	},
+})

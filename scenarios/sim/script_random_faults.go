@@ -1,0 +1,26 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// This script mixes random writes with random faults of all kinds. Then the whole cluster is healed.
+var _ = register(Script{
+	Name:  "random-faults",
+	share: 32,
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.mix(rng, at, slices.Concat(gentles, faults))
+		p.withGlobal()
+	},
+	bugs: []Bug{
+		meddled("never-break", "an old copy stops when the new one runs", core.Meddling{Actions: neverStopSuperseded}).from(1),
+		meddled("old-spec-served", "a task of an old template is replaced", core.Meddling{World: ignoreTemplate}).from(20),
+		meddled("no-start-timeout", "a task that does not start in time has failed", core.Meddling{World: noStartTimeout, Local: noStartTimeoutLocal}).from(15),
+		meddled("unwanted-stay", "tasks that nobody wants are stopped", core.Meddling{Actions: keepUnwanted}).from(13),
+		{Name: "tag-decides", Rule: "all tasks run the image that the registry had when their job was written", Written: unpinned},
+	},
+})

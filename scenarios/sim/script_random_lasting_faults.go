@@ -1,0 +1,26 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// This script mixes random writes with random faults, and heals only some hosts. The others stay cut off or half broken.
+var _ = register(Script{
+	Name:  "random-lasting-faults",
+	share: 16,
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.Core = rng.Perm(p.Nodes)[:2+rng.IntN(p.Nodes-1)]
+		slices.Sort(p.Core)
+		p.mix(rng, at, slices.Concat(gentles, faults))
+		p.withGlobal()
+		p.leaveBroken(rng)
+	},
+	bugs: []Bug{
+		meddled("dead-serve", "a dead node does not serve the slots that it had", core.Meddling{World: nobodyDies}).from(10),
+		meddled("wait-for-mute", "a coordinator that only gossip reaches does not hold up updates for ever", core.Meddling{World: nobodyMute}).from(23),
+	},
+})

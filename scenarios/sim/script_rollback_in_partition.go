@@ -1,0 +1,25 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+)
+
+// This script cuts off a node and updates a job on both sides: on one to a version that crashes and is taken
+// back, and on the other twice, so that both sides have written equally often. What a person has written must
+// win.
+var _ = register(Script{
+	Name: "rollback-in-partition",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises = noise{}, promises{sturdy: true, ruled: true}
+		alone := rng.IntN(p.Nodes)
+		p.addWrite(at, p.other(rng, alone), "submit", "web", 1)
+		p.add(at+4*time.Second, alone, "isolate", 40*time.Second)
+		p.addWrite(at+6*time.Second, p.other(rng, alone), "spoil", "web", 0)
+		p.addWrite(at+18*time.Second, alone, "put", "web", 1)
+		p.addWrite(at+19*time.Second, alone, "put", "web", 2)
+	},
+	bugs: []Bug{
+		{Name: "machine-rules", Rule: "what a person writes wins over what a coordinator writes at the same time", Written: asPerson, Seed: 3},
+	},
+})

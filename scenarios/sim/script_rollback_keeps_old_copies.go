@@ -1,0 +1,20 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+)
+
+// This script updates a job to a version whose tasks crash. The copies before it still run, and must go on when
+// the job gets its earlier version again.
+var _ = register(Script{
+	Name: "rollback-keeps-old-copies",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises = noise{}, promises{sturdy: true, served: true, loyal: true, working: rng.IntN(2) == 0}
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", "web", 1+rng.IntN(3))
+		p.addWrite(at+15*time.Second, rng.IntN(p.Nodes), "spoil", "web", 0)
+	},
+	bugs: []Bug{
+		{Name: "good-moved", Rule: "after a failed update, a copy that still runs keeps its slot", Written: formForgotten, Seed: 1},
+	},
+})

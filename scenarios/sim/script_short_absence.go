@@ -1,0 +1,33 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// This script stops an agent for ten seconds. Either the agent announces that it will be back, or the job of its
+// tasks asks to wait for the node. No task may move.
+var _ = register(Script{
+	Name: "short-absence",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.sturdy = noise{}, true
+		job, do := []string{"web", "patient", "freeze"}[rng.IntN(3)], "kill"
+		if job == "web" {
+			do = "upgrade"
+		}
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", job, 1+rng.IntN(p.Nodes))
+		p.add(at+6*time.Second, 0, "stay", 0)
+		p.addOf(at+6*time.Second, "owner", job, do, 10*time.Second)
+		for i := range p.Nodes {
+			p.add(at+16*time.Second, i, "boot", 0)
+		}
+	},
+	bugs: []Bug{
+		meddled("freeze-replaced", "with \"freeze\", a slot waits for its owner", core.Meddling{World: noFreeze, Standing: func(st *bidding.SlotView) { st.OwnerUnreachable = false }}).from(1),
+		meddled("no-failover-after", "an absent owner is waited for as long as its job says", core.Meddling{World: noFailoverAfter}).from(2),
+		meddled("no-bye", "a node that says that it will be back is waited for", core.Meddling{World: noGrace}),
+	},
+})

@@ -1,0 +1,27 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// This script changes a job whose tasks stop before the next ones start, or drains one of its nodes. Only one
+// task may be missing at a time.
+var _ = register(Script{
+	Name: "stop-first-update",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises = noise{}, promises{sturdy: true, paced: true}
+		n := 3 + rng.IntN(p.Nodes)
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobBrief, n)
+		if rng.IntN(3) == 0 {
+			p.addOf(at+10*time.Second, "owner", jobBrief, "drain", 0)
+			return
+		}
+		p.addWrite(at+10*time.Second, rng.IntN(p.Nodes), "put", jobBrief, n)
+	},
+	bugs: []Bug{
+		meddled("forget-asked", "a task that a node was asked to stop counts as being replaced", core.Meddling{World: forgetAsked}),
+	},
+})

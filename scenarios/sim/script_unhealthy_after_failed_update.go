@@ -1,0 +1,33 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// This script updates a job to a version that crashes, so that the old copies go on, and makes these ill. Each
+// must soon work again.
+var _ = register(Script{
+	Name: "unhealthy-after-failed-update",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises = noise{}, promises{sturdy: true, working: true, prompt: 20 * time.Second}
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobStubborn, 1+rng.IntN(3))
+		p.addWrite(at+6*time.Second, rng.IntN(p.Nodes), "spoil", jobStubborn, 0)
+		for i := range p.Nodes {
+			p.add(at+12*time.Second, i, "sicken", 0)
+		}
+		p.addWrite(chaosEnds-time.Second, rng.IntN(p.Nodes), "put", jobStubborn, 1)
+	},
+	steps: map[string]func(*Sim, *host, Step){
+		"sicken": func(_ *Sim, h *host, _ Step) {
+			for _, c := range h.engine.containers {
+				h.engine.sick[c.ID] = true
+			}
+		},
+	},
+	bugs: []Bug{
+		meddled("never-cured", "an unhealthy copy that serves a slot since an update has failed is restarted", core.Meddling{Actions: neverCure}),
+	},
+})

@@ -1,0 +1,24 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// This script runs tasks with health checks, and makes a host on which tasks do not work for long. They must
+// soon work on another host.
+var _ = register(Script{
+	Name: "unhealthy-node",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises = noise{}, promises{sturdy: true, working: true, prompt: 45 * time.Second}
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", "web", 1+rng.IntN(3))
+		p.addOf(at+5*time.Second, "owner", "web", "ail", time.Minute)
+	},
+	bugs: []Bug{
+		meddled("unhealthy-early", "a task whose checks fail goes on if it has not been healthy yet", core.Meddling{Local: healthyOnce}),
+		meddled("unhealthy-stay", "a task that is not healthy any more is restarted", core.Meddling{Local: allWork}),
+		meddled("unhealthy-in-place", "a task that is unhealthy after each restart is placed on another node", core.Meddling{Local: forgetRestarts}),
+	},
+})

@@ -1,0 +1,59 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// This script changes a job again and again while nodes only restart their agents. Each task must start where
+// the one before it was, and only after that has ended.
+var _ = register(Script{
+	Name: "unnamed-volumes",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises = noise{}, promises{sturdy: true, kept: true}
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobJar, 1+rng.IntN(2))
+		for at += 5 * time.Second; at < chaosEnds-10*time.Second; at += 11 * time.Second {
+			p.addWrite(at, rng.IntN(p.Nodes), []string{"put", "restart"}[rng.IntN(2)], jobJar, 2)
+			if rng.IntN(2) == 0 {
+				p.addOf(at+time.Second, "owner", jobJar, "upgrade", 2*time.Second)
+			}
+		}
+	},
+	bugs: []Bug{
+		{Name: "unkept", Rule: "a task starts where the one before it has left data in unnamed volumes", Unkept: true},
+		meddled("kept-beside", "a task takes over unnamed volumes only when the one before it has ended", core.Meddling{Local: startsBeside, Standing: besideAnyway}),
+	},
+})
+
+// jobJar is a job whose image has data in a volume without a name.
+const jobJar = "jar"
+
+// kept returns the paths at which a task has unnamed volumes.
+func (s *Sim) kept(spec runtime.Spec) []string {
+	if spec.Labels.Job != jobJar || !spec.Keep || s.bug.Unkept {
+		return nil
+	}
+	return []string{"/jar"}
+}
+
+// startsBeside makes a node start a task beside the one whose unnamed volumes it takes over.
+func startsBeside(l *core.Local) {
+	l.Containers = slices.Clone(l.Containers)
+	for i := range l.Containers {
+		l.Containers[i].Kept = nil
+	}
+	neverStopFirst(l)
+}
+
+// besideAnyway makes a node accept that.
+func besideAnyway(st *bidding.SlotView) {
+	if st.Job.Name == jobJar {
+		st.Job.Update.Order = api.StartFirst
+	}
+}

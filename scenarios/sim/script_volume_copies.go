@@ -1,0 +1,47 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// This script runs a task whose volume has copies, while nodes fail, drain or are cut off, and the job wants
+// more or fewer copies. In the end, the volume may be removed. Then no copy may be left.
+var _ = register(Script{
+	Name: "volume-copies",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises, p.Nodes = noise{lost: []float64{0, 0.02}[rng.IntN(2)]}, promises{sturdy: true, kept: true}, 3+rng.IntN(3)
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobShelf, 1)
+		if rng.IntN(4) == 0 {
+			fewerCopies(p, rng, at)
+			return
+		}
+		for at += 12 * time.Second; at < chaosEnds-15*time.Second; at += 12 * time.Second {
+			soon := at + time.Duration(rng.Int64N(int64(5*time.Second)))
+			if rng.IntN(2) == 0 {
+				p.addOf(soon, "owner", jobShelf, []string{"kill", "crash", "isolate", "drain"}[rng.IntN(4)], 4*time.Second)
+			} else {
+				p.add(soon, rng.IntN(p.Nodes), []string{"kill", "crash", "isolate", "drain"}[rng.IntN(4)], 4*time.Second)
+			}
+			for i := range p.Nodes {
+				p.add(soon+5*time.Second, i, []string{"boot", "resume"}[rng.IntN(2)], 0)
+			}
+			if rng.IntN(2) == 0 {
+				p.addWrite(at+time.Duration(rng.Int64N(int64(10*time.Second))), rng.IntN(p.Nodes), "put", jobShelf, 1)
+			}
+		}
+		if rng.IntN(2) == 0 {
+			p.addWrite(at, rng.IntN(p.Nodes), "remove", jobShelf, 0)
+			p.addWrite(at+3*time.Second, rng.IntN(p.Nodes), "removevolumes", jobShelf, 0)
+		}
+	},
+	bugs: []Bug{
+		meddled("copy-anyway", "a node takes a copy of a volume only if the table says that it is to have one", core.Meddling{CopyAnyway: true}).from(8),
+		{Name: "copies-used", Rule: "no task starts on a copy that is kept for the case that its volume is lost", Written: copiesAsVolumes},
+		{Name: "copies-stay", Rule: "copies that no job wants any more are deleted", Written: copiesStay},
+		meddled("copies-dropped", "a copy is deleted only if a person asks for that", core.Meddling{DropUnnamed: true}).from(7),
+		{Name: "copied-once", Rule: "copies are brought up to date again and again", Meddle: copiedOnce},
+	},
+})

@@ -1,0 +1,28 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// This script cuts off a node, or not, and then submits two jobs on two nodes that share a volume which nobody
+// has made yet. In the end, all tasks of both must be where the same copy is.
+var _ = register(Script{
+	Name: "volume-made-twice",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises = noise{}, promises{sturdy: true}
+		one, later := rng.IntN(p.Nodes), time.Duration(rng.Int64N(int64(100*time.Millisecond)))
+		if rng.IntN(2) == 0 {
+			p.add(at, one, "isolate", 30*time.Second)
+			at += 20 * time.Second
+			later += time.Second // if the first copy were the newer one, its tasks would have to leave their other volumes
+		}
+		p.addWrite(at, one, "submit", "vault", 1+rng.IntN(2))
+		p.addWrite(at+later, p.other(rng, one), "submit", "annex", 1+rng.IntN(3))
+	},
+	bugs: []Bug{
+		meddled("many-copies", "if there are several copies of a named volume, all tasks use the oldest", core.Meddling{World: leaveCopies}).from(4),
+	},
+})
