@@ -38,6 +38,6 @@ var _ = register(Script{
 	},
 	bugs: []Bug{
 		meddled("once-again", "a task that runs at most once does not run again if it may have run", core.Meddling{World: onceAsAny, Standing: func(st *bidding.SlotView) { st.MayHaveRun = false }}).from(1),
-		{Name: "start-unmarked", Rule: "before a task that runs at most once starts, a record on disk says so", StartUnmarked: true},
+		{Name: "start-unmarked", Rule: "before a task that runs at most once starts, a record on disk says so", StartUnmarked: true, Seed: 101},
 	},
 })

@@ -23,7 +23,7 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("carried-away", "no node gets volumes while it leaves the cluster", core.Meddling{CarryAway: true}),
+		meddled("carried-away", "no node gets volumes while it leaves the cluster", core.Meddling{CarryAway: true}).from(307),
 		meddled("left-early", "a node that leaves waits for volumes that are on their way to it", core.Meddling{LeaveEarly: true}).from(21),
 	},
 })
