@@ -1,11 +1,12 @@
 package place
 
 import (
-	"bufio"
+	"bytes"
 	"encoding/gob"
 	"errors"
 	"io/fs"
 	"os"
+	"reflect"
 
 	"github.com/exitae337/orchestergo/peer/carry/erase"
 )
@@ -25,15 +26,15 @@ const (
 
 // Load reads a note into v. A note that is missing or damaged says nothing: then ok is false.
 func (p *Place) Load(n Note, v any) (ok bool, err error) {
-	f, err := p.Open(p.Beside(string(n)))
+	b, err := p.ReadFile(p.Beside(string(n)))
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
 	if err != nil {
 		return false, err
 	}
-	defer f.Close()
-	return gob.NewDecoder(bufio.NewReader(f)).Decode(v) == nil, nil
+	// Package gob makes a map as large as a damaged note says. Discarding the value first checks the counts, and allocates nothing.
+	return gob.NewDecoder(bytes.NewReader(b)).DecodeValue(reflect.Value{}) == nil && gob.NewDecoder(bytes.NewReader(b)).Decode(v) == nil, nil
 }
 
 // Save replaces a note in one step. When it returns, the note is on the disk.

@@ -20,7 +20,7 @@ func try(ctx context.Context, t *testing.T, steps string) ([]results.Event, erro
 	t.Helper()
 	binary := os.Getenv("ORCH_BIN")
 	if binary == "" || testing.Short() {
-		t.Skip("starts real nodes of the program that ORCH_BIN names; make test sets it")
+		t.Skip("starts real nodes of the program that ORCH_BIN names; make test-all sets it")
 	}
 	f, err := experiment.Parse("test", "question: x\nsteps:\n"+steps)
 	testkit.Must(t, err)
