@@ -3,6 +3,7 @@ package testkit
 import (
 	"bytes"
 	"encoding/gob"
+	"reflect"
 	"testing"
 
 	"github.com/sirupsen/logrus"
@@ -48,7 +49,7 @@ func Gob[T any](t testing.TB, values ...T) (types, rest []byte) {
 // for all announced entries of a map before it reads one, so such a value could use up the memory of the machine.
 func WholeGob(stream []byte) []byte {
 	r, end := bytes.NewReader(stream), 0
-	for dec := gob.NewDecoder(r); dec.Decode(nil) == nil; {
+	for dec := gob.NewDecoder(r); dec.DecodeValue(reflect.Value{}) == nil; { // discards the value
 		end = len(stream) - r.Len()
 	}
 	return stream[:end]
