@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -159,6 +160,22 @@ type follower struct {
 	*Copies
 	first   message
 	tenures map[string]string // as noted on this connection, by volume
+	dirs    map[string]string // of the volumes, once the copies have followed
+}
+
+// usable fails if somebody has put data into one of the volumes since the home connected, so that its copy could not take over.
+func (f *follower) usable() error {
+	for _, dir := range f.dirs {
+		p, err := place.Open(dir)
+		if err != nil {
+			return err
+		}
+		defer p.Close()
+		if !p.IsEmpty(p.Data) {
+			return inTheWay(errHidden, p)
+		}
+	}
+	return nil
 }
 
 // followed is called when the copies are prepared to show a moment, and before the home hears of that.
@@ -170,6 +187,7 @@ func (f *follower) followed(ctx context.Context, at time.Time) error {
 			continue
 		}
 		err := f.inPlace(ctx, name, func(p *place.Place) error {
+			f.dirs[name] = filepath.Join(p.Name(), p.Data)
 			return editFollowing(p, func(note *following) {
 				if !noted {
 					*note = following{}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -43,6 +44,44 @@ func TestOfALargeVolumeOnlyWhatDiffersIsSetAside(t *testing.T) {
 	b.update(t, home)
 	if got := home.read(t, "db.aside1", "photo") + " " + home.read(t, "db.aside1", "film"); got != "last none" {
 		t.Errorf("set aside were %q, want the photo and no film", got)
+	}
+}
+
+// A container that is not orch's uses the volume of the old home, during a move and after it.
+func TestWritesAfterAMoveAreSetAside(t *testing.T) {
+	home, b := newPair(t)
+	home.write(t, "db", "rows", "moved")
+	home.write(t, "log", "lines", "moved")
+	home.update(t, b)
+	last := order(b)
+	last.Last = true
+	home.Write("other")
+	if _, err := home.Update(t.Context(), last); err == nil || !strings.Contains(err.Error(), "container other still writes") {
+		t.Errorf("the last round ends with %v, want that it names the container", err)
+	}
+	home.Write()
+	_, err := home.Update(t.Context(), last)
+	testkit.Must(t, err)
+	at, err := b.TakeAs(t.Context(), volumes, copies.Taking{Planned: true})
+	testkit.Must(t, err)
+	b.write(t, "log", "lines", "later")
+	home.write(t, "db", "upload", "late")
+	home.demote(t, copies.Demotion{Left: at, Sent: at})
+	b.update(t, home)
+	if got := home.read(t, "db.aside1", "upload") + " " + home.read(t, "log.aside2", "lines"); got != "late none" {
+		t.Errorf("set aside were %q, want the late file, and nothing of the volume that stayed as it was sent", got)
+	}
+}
+
+func TestCopyBehindOtherDataIsNotCalledCurrent(t *testing.T) {
+	home, b := newPair(t)
+	home.update(t, b)
+	b.write(t, "db", "mine", "by hand")
+	out, _ := home.Update(t.Context(), order(b))
+	for _, why := range []error{out.Failed[b.Host.ID()], b.Hidden(t.Context(), volumes)} {
+		if why == nil || errors.Is(why, copies.ErrRefused) || !strings.Contains(why.Error(), b.At("db")) {
+			t.Errorf("got %v, want an error that names the directory, and keeps the copy listed", why)
+		}
 	}
 }
 

@@ -168,6 +168,11 @@ func (c *Copies) Update(ctx context.Context, u Update) (out Updated, err error) 
 		return out, err
 	}
 	defer end()
+	if u.Last {
+		if err := l.leave(ctx); err != nil {
+			return out, err
+		}
+	}
 	l.sent = 0
 	l.await(ctx, u.Tell)
 	if out.At, out.Pause, err = l.update(ctx, u); l.reconnect(u) { // the only copies were there, and their node has started anew

@@ -26,6 +26,24 @@ type Demotion struct {
 	Taken   time.Time // the moment of the copy with which that took over; zero if it is not known
 }
 
+// leave marks the volumes of a load before their last round, so that Demote can tell whether anything has written to them since. It
+// fails while a container may.
+func (l *load) leave(ctx context.Context) error {
+	for i, v := range l.volumes {
+		files, err := l.cfg.Engine.VolumeFiles(ctx, l.names[i])
+		if err != nil {
+			return err
+		}
+		if len(files.Writers) > 0 {
+			return fmt.Errorf("container %s still writes to volume %s", strings.Join(files.Writers, ", "), l.names[i])
+		}
+		if err := v.place.Leave(v.place.Data); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Demote makes copies of volumes where they lie. It copies no data, so they are whole at once, and all show one moment. What they have
 // beyond their new home is set aside before that changes them. Demote returns the volumes without those that are lost, or have to
 // stay as they are since a file system is mounted there. It can be called again after an error.
@@ -65,7 +83,11 @@ func (c *Copies) Demote(ctx context.Context, d Demotion) (demoted []string, err 
 		at = d.Sent
 	}
 	for _, name := range demoted {
-		if err := c.adopt(ctx, name, places[name], at, !d.Sent.IsZero()); err != nil {
+		has, err := places[name].Has()
+		if err == nil {
+			err = c.adopt(ctx, name, places[name], at, !d.Sent.IsZero() && has != place.Foreign)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}

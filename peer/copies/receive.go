@@ -50,12 +50,15 @@ func (c *Copies) serve(ctx context.Context, s *p2p.Stream) error {
 	if err := out.Encode(has); err != nil {
 		return err
 	}
-	f := &follower{c, first, map[string]string{}}
+	f := &follower{c, first, map[string]string{}, map[string]string{}}
 	return c.follow(r, in, out, func(m message) error {
 		for _, name := range first.Volumes {
 			if _, err := c.takes(name, home); err != nil {
 				return err
 			}
+		}
+		if err := f.usable(); err != nil {
+			return err
 		}
 		if err := show(r, m); err != nil {
 			return err

@@ -185,6 +185,8 @@ func (c *Core) copyLot(t *upkeep, have []string, room bool, now time.Time) (lot 
 			v := c.index.volume(VolumeKey{name, n.Engine()})
 			if v != nil && !v.Removed && !v.Copy && v.Made != 0 && v.Until.IsZero() {
 				why = because(ownInTheWay, w.NameOf(n.ID), name)
+			} else if v != nil && !v.Removed && v.Ahead {
+				why = because(notDemoted, w.NameOf(n.ID), name)
 			}
 			return v != nil && !v.Copy && (v.Ahead || v.Made != 0 && (v.Removed || v.Until.IsZero())) // it is being deleted, or has data of its own
 		})

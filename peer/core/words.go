@@ -208,6 +208,7 @@ const (
 	fewCopies    Code = "has %d of %d copies of its data: %s"
 	noCopyYet    Code = "has no whole copy of its data on %s yet: %s"
 	oldCopyOn    Code = "has only an old copy of its data on %s, of %s: %s"
+	notDemoted   Code = "the volume of %s becomes a copy once its disk is there, and no container uses it (docker ps --filter volume=%s)"
 	ownInTheWay  Code = "%s has a volume %s of its own, which no task uses: once you do not need that, orch volume rm %[2]s --node %[1]s makes way for a copy"
 	copiedApart  Code = "its copies are not kept up to date, since jobs that share a volume are copied together: %s, and %s"
 	copyNodeAway Code = "that node has been away since %s"
