@@ -10,7 +10,11 @@
 //     that by name, or the file was only on a disk that was destroyed.
 //   - A copy keeps its history.
 //   - The task never runs on two machines. It starts only on data that the volume has had, and on an empty volume only if a
-//     person has asked for that.
+//     person has asked for that. While nothing is wrong with its machine, it starts with all that it has left there.
+//
+// Some things are simpler than on real machines. The task writes whole changes between two steps of the agents. A crash loses
+// nothing that was written to a file, and no disk is full. A wrong clock is seen only by the code that dates copies. Disks are
+// directories, so only the engine knows of mounts.
 //
 // TestSeeds draws its steps from a seed, and a run that fails prints them. The order in which goroutines run is not drawn, so a
 // seed may need several runs to fail again:
@@ -27,6 +31,7 @@
 //   - faults: what can happen to a machine and its disks
 //   - files: the contents of a volume, and how the task changes them
 //   - person: commands, and the advice in messages
-//   - model: what has to be true
+//   - model: what the task has written, and what a person or a fault has allowed to go
+//   - check: what has to be true
 //   - seeds, cases: the tests
 package datatest

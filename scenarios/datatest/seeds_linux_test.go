@@ -188,7 +188,7 @@ func (c *cluster) bringBack(m *machine) {
 	c.await("the nodes see each other", 3*time.Minute, c.allReady)
 }
 
-// stepSnapshot takes a snapshot, which the writes after it make an old one.
+// stepSnapshot takes a snapshot, which the writes after it make an old one. Sometimes it is used as soon as the copies have those.
 func (c *cluster) stepSnapshot() bool {
 	m := c.victim()
 	if m.diskless {
@@ -196,6 +196,11 @@ func (c *cluster) stepSnapshot() bool {
 	}
 	m.save()
 	c.write()
+	if c.chance(3) {
+		c.pass(copyEvery + time.Second)
+		c.check()
+		c.stepSetBack()
+	}
 	return true
 }
 
@@ -235,8 +240,19 @@ func (c *cluster) stepPrune() bool {
 	return true
 }
 
+// stepDamage damages a volume or a copy. Often the task is about to need that copy.
 func (c *cluster) stepDamage() bool {
-	return pick(c, c.machines).damage(pick(c, []string{table, photos}), pick(c, []func(string) string{zeroed, cutShort}))
+	m := pick(c, c.machines)
+	if !m.damage(pick(c, []string{table, photos}), pick(c, []func(string) string{zeroed, cutShort})) {
+		return false
+	}
+	switch c.rand.IntN(4) {
+	case 0:
+		c.stepFailover()
+	case 1, 2:
+		_ = c.orch("move %s %s", task, m)
+	}
+	return true
 }
 
 func (c *cluster) stepVerify() bool {
