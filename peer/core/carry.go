@@ -124,6 +124,12 @@ func (w *World) loadOf(first SlotKey) (l load) {
 	return l
 }
 
+// leading returns the slot of a load that advice should name. A job with a schedule has no task between its runs.
+func (x *index) leading(l load) SlotKey {
+	i := slices.IndexFunc(l.Slots, func(k SlotKey) bool { j := x.jobs[k.Job]; return j != nil && j.Spec.Schedule == "" })
+	return l.Slots[max(i, 0)]
+}
+
 // isMade reports whether there are data of a volume that tasks are to go on with.
 func (w *World) isMade(name string) bool {
 	used := w.copyOf(name)

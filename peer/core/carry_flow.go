@@ -65,7 +65,7 @@ func (f *Flow) bring(a Carry, t *carriage) error {
 		return f.fallBack(a, t, why, c.newerCopies(a.load, f.now))
 	}
 	if mounts := listed(found.AllMounts()); len(mounts) > 0 && a.To == "" {
-		return because(mountsStay, mounts, a.Slots[0], "NODE").fault()
+		return because(mountsStay, mounts, c.index.leading(a.load), "NODE").fault()
 	}
 	to, err := f.taker(a)
 	if err != nil {
@@ -86,7 +86,7 @@ func (f *Flow) bring(a Carry, t *carriage) error {
 	f.tell = func(_ api.TaskState, detail string) { c.noteCarry(a.load, "to "+name+": "+detail, "", f.now) }
 	f.tell("", "first it gets what the task needs")
 	if err := f.do(e); e.Newer {
-		return f.fallBack(a, t, c.world(f.now).whyBehind(a.Slots[0], to), []api.NodeID{to})
+		return f.fallBack(a, t, c.world(f.now).whyBehind(c.index.leading(a.load), to), []api.NodeID{to})
 	} else if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}

@@ -284,7 +284,7 @@ func (w *World) whyApart(k SlotKey) *Reason {
 func (c *Core) whyUncopied(w *World, t *upkeep, lacks *Reason) *Reason {
 	engines, usable := c.copyEngines(w, t)
 	if newer := c.newerCopies(t.load, w.Now); len(newer) > 0 {
-		return w.whyBehind(t.Slots[0], newer[0])
+		return w.whyBehind(c.index.leading(t.load), newer[0])
 	}
 	if usable < t.count && lacks != nil {
 		return because(fewCopies, usable, t.count, lacks)

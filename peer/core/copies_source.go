@@ -30,7 +30,7 @@ func (e *InspectVolumes) AllMounts() (all []string) {
 
 // whyLost says that this node does not have the data of a load now, and what a person can do, or returns nil.
 func (c *Core) whyLost(l load, found *InspectVolumes, now time.Time) *Reason {
-	w, k := c.world(now), l.Slots[0]
+	w, k := c.world(now), c.index.leading(l)
 	self := w.NameOf(w.Self)
 	if point := c.missingDiskOf(l); point != "" {
 		return because(homeNoDisk, point, self)
@@ -64,7 +64,7 @@ func (w *World) whyHomeLost(j *JobRecord, k SlotKey) *Reason {
 func (c *Core) whyNoSource(l load, found *InspectVolumes, now time.Time) *Reason {
 	why := c.whyLost(l, found, now)
 	if newer := c.newerCopies(l, now); why == nil && len(newer) > 0 {
-		return c.world(now).whyBehind(l.Slots[0], newer[0])
+		return c.world(now).whyBehind(c.index.leading(l), newer[0])
 	}
 	return why
 }
@@ -96,7 +96,7 @@ func (c *Core) newerCopies(l load, now time.Time) (out []api.NodeID) {
 // fallBack has the tasks of a load go on with a copy, since this node is no source for that reason. Unless among is empty, only the
 // copies of these nodes count. A drain waits for a person.
 func (f *Flow) fallBack(a Carry, t *carriage, why *Reason, among []api.NodeID) error {
-	c, k := f.core, a.Slots[0]
+	c, k := f.core, f.core.index.leading(a.load)
 	copies := c.world(f.now).CopiesOf(k)
 	if a.To == "" || copies == nil {
 		return why.fault()

@@ -466,3 +466,15 @@ func TestHomeThatIsSetBackToItsTimeAsACopyDoesNotStartEmpty(t *testing.T) {
 		c.wantFiles(newer)
 	})
 }
+
+func TestAdviceNamesATaskThatExists(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+		home, holder := c.home(), c.holders()[0]
+		c.must(c.runBeside("backup", "0 3 * * *"))
+		home.save()
+		c.writeAndCopy()
+		home.setBack(true)
+		c.bringBack(home)
+		c.wantAdvice("move db.0 "+holder.name, "move db.0 "+home.name)
+	})
+}
