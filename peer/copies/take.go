@@ -123,7 +123,7 @@ func (c *Copies) TakeAs(ctx context.Context, volumes []string, how Taking) (at t
 
 // Revive takes the copy beside an empty volume whose home this node is. That is what a home finds when it has been set back to a time
 // when it had a copy. It has older data then, which newer copies do not follow. Revive does nothing to other volumes.
-func (c *Copies) Revive(ctx context.Context, volume string) error {
+func (c *Copies) Revive(ctx context.Context, volume string, how Taking) error {
 	hollow := false
 	_ = c.inPlace(ctx, volume, func(p *place.Place) error { // who needs a volume that cannot be opened says so
 		is, _, err := conditionOf(p)
@@ -133,7 +133,7 @@ func (c *Copies) Revive(ctx context.Context, volume string) error {
 	if !hollow {
 		return nil
 	}
-	if _, err := c.Take(ctx, []string{volume}); err != nil {
+	if _, err := c.TakeAs(ctx, []string{volume}, how); err != nil {
 		return fmt.Errorf("volume %s is empty, as if this node was set back, and the copy beside it cannot be used: %w", volume, err)
 	}
 	return nil

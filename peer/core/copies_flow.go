@@ -50,6 +50,7 @@ func (f *Flow) copy(t *upkeep) *Reason {
 	if c.missingDiskOf(t.load) == "" {
 		c.noteHomes(t.load, f.now, func(v *VolumeCopy) {
 			v.Lost, v.Mounts = slices.Contains(found.Lost, v.Key.Name), found.Mounts[v.Key.Name]
+			v.Empty = v.Empty && v.Lost // a task uses it, so a move to this node is no leave to start empty later
 		})
 	}
 	if why := c.whyLost(t.load, found, f.now); why != nil {

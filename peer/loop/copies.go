@@ -66,7 +66,7 @@ func (p *Loop) revive(ctx context.Context, volume string) error {
 	if p.copies == nil || own == nil || own.Removed || own.Copy || !own.Until.IsZero() {
 		return nil
 	}
-	return p.copies.Revive(ctx, volume)
+	return p.copies.Revive(ctx, volume, copies.Taking{Damaged: own.Empty}) // a person has just chosen this node
 }
 
 // updateCopies has copies on other nodes show the present moment.

@@ -47,7 +47,9 @@ func (p *Loop) doVolume(ctx context.Context, e core.Effect) (err error) {
 	case *core.FindVolumes:
 		e.Lost, err = d.LostVolumes(ctx, e.Names)
 	case *core.MakeVolume:
-		e.Made, err = d.MakeVolume(ctx, e.Volume, e.Life)
+		if e.Made, err = d.MakeVolume(ctx, e.Volume, e.Life); err == nil {
+			err = p.revive(ctx, e.Volume.Source)
+		}
 	case core.DeleteVolume:
 		asking, cancel := context.WithTimeout(ctx, state.EngineWait) // the engine goes on with a large one
 		defer cancel()

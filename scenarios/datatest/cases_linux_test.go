@@ -478,3 +478,18 @@ func TestAdviceNamesATaskThatExists(t *testing.T) {
 		c.wantAdvice("move db.0 "+holder.name, "move db.0 "+home.name)
 	})
 }
+
+func TestMoveToItsOwnNodeIsNoLeaveToStartEmptyLater(t *testing.T) {
+	inCluster(t, setup{machines: 3}, func(c *cluster) {
+		home := c.home()
+		c.must(c.orch("move db.0 %s --without-data", home))
+		c.must(c.orch("update db --copies 1"))
+		c.writeAndCopy()
+		home.crash()
+		home.prune()
+		c.bringBack(home)
+		if c.within(failoverAfter, c.runs) {
+			c.fail("the task runs, want it to wait for a person")
+		}
+	})
+}
