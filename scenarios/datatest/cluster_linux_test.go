@@ -183,7 +183,14 @@ func (m *machine) start() {
 	c.must(p.Open(context.Background()))
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
-	m.agent, m.end = p, func() { cancel(); <-done }
+	m.agent, m.end = p, func() {
+		cancel()
+		select {
+		case <-done:
+		case <-time.After(10 * time.Minute):
+			panic("the agent of " + m.name + " does not end") // shows what it waits for
+		}
+	}
 	go func() {
 		defer close(done)
 		if err := errors.Join(p.Run(ctx), dir.Close()); err != nil && ctx.Err() == nil {
@@ -207,6 +214,7 @@ func (c *cluster) log() *logrus.Logger {
 
 // shutDown ends all agents, and lets their timers run out.
 func (c *cluster) shutDown() {
+	c.net.Heal()
 	var ends sync.WaitGroup
 	for _, m := range c.machines {
 		if m.agent != nil {

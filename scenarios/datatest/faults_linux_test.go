@@ -41,7 +41,19 @@ func (m *machine) endAgent() {
 	m.agent = nil
 	m.c.net.Kill(m.name)
 	deaf := m.engine.deaf.Swap(true)
+	// Without encryption, a handshake of libp2p has no time limit, and a host waits for it when it closes. So the ends of
+	// connections have to arrive. A killed node sends nothing else.
+	cut := m.c.those(func(o *machine) bool { return !m.c.net.Reach(m.name, o.name) })
+	stuck := time.AfterFunc(10*time.Second, func() {
+		for _, o := range cut {
+			m.c.net.Mend(m.name, o.name)
+		}
+	})
 	m.end()
+	stuck.Stop()
+	for _, o := range cut {
+		m.c.net.Cut(m.name, o.name)
+	}
 	m.engine.deaf.Store(deaf)
 	m.c.must(os.WriteFile(path, before, 0o600))
 }
