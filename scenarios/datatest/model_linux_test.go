@@ -88,13 +88,18 @@ func (m *model) changed(was, now files) {
 }
 
 func (m *model) replace(was, now files) {
-	for _, v := range was.versions() {
-		delete(m.owed, v)
-	}
+	m.forget(was)
 	for _, v := range now.versions() {
 		m.owed[v] = true
 	}
 	m.past = append(m.past, state{time.Now(), now})
+}
+
+// forget notes that files are no longer owed.
+func (m *model) forget(f files) {
+	for _, v := range f.versions() {
+		delete(m.owed, v)
+	}
 }
 
 // had reports whether the volume has ever had files like f.
@@ -172,6 +177,11 @@ func (m *model) missing(places map[place]holding) (out []version) {
 
 // removed notes that a person has removed a volume by name, from one machine or, if that is nil, from all.
 func (m *model) removed(name string, from *machine) {
+	if name != volume { // the copy from which its files were set aside may still have them, but is about to follow its home
+		m.mu.Lock()
+		m.forget(m.seen[place{on: from, name: name}].plain.without(m.past[len(m.past)-1].files))
+		m.mu.Unlock()
+	}
 	m.destroyed(func(p place) bool { return p.name == name && (from == nil || p.on == from) })
 	if name == volume {
 		m.shake(from)
@@ -194,6 +204,9 @@ func (m *model) volumeDamaged(on *machine, was, now files) {
 		m.replace(was, now)
 	} else {
 		m.past, m.shaken = slices.Insert(m.past, 0, state{files: now}), true
+	}
+	if m.leave.chosen == on || m.last.drained { // the task may be about to start with them
+		m.forget(was.without(now))
 	}
 	m.excuse()
 }
