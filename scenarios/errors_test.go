@@ -1,12 +1,15 @@
 package scenarios_test
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"io/fs"
 	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -103,8 +106,8 @@ func gossipOnly(t *testing.T, tokenFile string, peerPort int) string {
 	return net.JoinHostPort("127.0.0.1", strconv.Itoa(m.GossipPort()))
 }
 
-// TestCorruptStore damages the data file of a node in several ways. The agent refuses to start, and
-// leaves the file as it is.
+// TestCorruptStore damages the data file of a node in several ways. The agent keeps the file, and says
+// that its table is lost. A backup that is put back has the job.
 func TestCorruptStore(t *testing.T) {
 	t.Parallel()
 	ctx, lab := startLab(t, 1, scenarios.LabConfig{})
@@ -123,9 +126,15 @@ func TestCorruptStore(t *testing.T) {
 	for name, content := range damage {
 		t.Run(name, func(t *testing.T) {
 			must(t, os.WriteFile(store, content, 0o600))
-			wants(ctx, t, lab, []string{store}, "start", "--data-dir", n.DataDir, "--ports", strconv.Itoa(n.Base))
-			if now, err := os.ReadFile(store); err != nil || len(now) == 0 {
-				t.Errorf("the damaged store is gone (%v): somebody might have wanted to mend it", err)
+			must(t, lab.Restart(ctx, n))
+			out, err := lab.Orch(ctx, "check", "--api", n.APIAddr())
+			must(t, errors.Join(err, lab.KillHost(ctx, n)))
+			if out.Code == 0 || !strings.Contains(out.Stdout+out.Stderr, "table.lost") {
+				t.Errorf("orch check ends with %d, and says %s%s; want a failure that names table.lost", out.Code, out.Stdout, out.Stderr)
+			}
+			kept, _ := filepath.Glob(store + ".damaged-*")
+			if !slices.ContainsFunc(kept, func(path string) bool { b, _ := os.ReadFile(path); return bytes.Equal(b, content) }) {
+				t.Errorf("the damaged store is none of %q: somebody might have wanted to mend it", kept)
 			}
 		})
 	}

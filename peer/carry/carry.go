@@ -27,7 +27,7 @@ const (
 	tellEvery = 500 * time.Millisecond
 )
 
-// Config configures Carry. All fields but Left are needed.
+// Config configures Carry. All fields but Left and Vacate are needed.
 type Config struct {
 	Dir    string // for notes about copies that are not whole; Carry makes it
 	Engine runtime.FilesDriver
@@ -37,10 +37,12 @@ type Config struct {
 	// Removed reports whether a volume of this node is about to be deleted.
 	Removed func(name string) bool
 	// Left returns when tasks left a volume of this node, or the zero time. It may be nil.
-	Left  func(name string) time.Time
-	Turns *place.Turns  // shared with others that change volumes
-	Aside *aside.Keeper // of what a volume had before
-	Log   logrus.FieldLogger
+	Left func(name string) time.Time
+	// Vacate sets aside the copy that this node has of a volume, which is about to get data. It may be nil.
+	Vacate func(ctx context.Context, name string) error
+	Turns  *place.Turns  // shared with others that change volumes
+	Aside  *aside.Keeper // of what a volume had before
+	Log    logrus.FieldLogger
 }
 
 // Carry sends volumes to other nodes, and receives theirs. It ends with cfg.Links.

@@ -182,6 +182,9 @@ func (r *receiver) finish() error {
 	if err == nil {
 		err = r.makeWay(ctx)
 	}
+	if err == nil && r.cfg.Vacate != nil {
+		err = r.cfg.Vacate(ctx, r.name)
+	}
 	if err == nil {
 		err = r.place.Put(filepath.Join(r.place.Beside(place.PartDir), tree.Dir))
 	}

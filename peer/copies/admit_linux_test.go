@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/exitae337/orchestergo/peer/carry/erase"
 	"github.com/exitae337/orchestergo/peer/copies"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
@@ -40,7 +42,8 @@ func TestOfALargeVolumeOnlyWhatDiffersIsSetAside(t *testing.T) {
 	testkit.Must(t, os.Truncate(filepath.Join(home.At("db"), "film"), 2<<30))
 	home.update(t, b)
 	home.write(t, "db", "photo", "last")
-	home.demote(t, copies.Demotion{Left: time.Now(), Taken: b.take(t)})
+	b.take(t)
+	home.demote(t, copies.Demotion{Left: time.Now()})
 	b.update(t, home)
 	if got := home.read(t, "db.aside1", "photo") + " " + home.read(t, "db.aside1", "film"); got != "last none" {
 		t.Errorf("set aside were %q, want the photo and no film", got)
@@ -82,6 +85,23 @@ func TestCopyBehindOtherDataIsNotCalledCurrent(t *testing.T) {
 		if why == nil || errors.Is(why, copies.ErrRefused) || !strings.Contains(why.Error(), b.At("db")) {
 			t.Errorf("got %v, want an error that names the directory, and keeps the copy listed", why)
 		}
+	}
+}
+
+func TestWholeCopyDoesNotFollowADamagedOne(t *testing.T) {
+	nodes := newNodes(t, 3)
+	home, b, c := nodes[0], nodes[1], nodes[2]
+	home.write(t, "db", "rows", "good")
+	home.settle(t, b, c)
+	files, err := filepath.Glob(filepath.Join(b.At("db"), "../orch-copy/files/*"))
+	testkit.Must(t, errors.Join(err, os.WriteFile(files[0], []byte("bad!"), 0o600)))
+	_, err = b.TakeAs(t.Context(), volumes, copies.Taking{Damaged: true})
+	testkit.Must(t, err)
+	c.tenure.Add(1)
+	testkit.Must(t, b.Host.Connect(t.Context(), peer.AddrInfo{ID: c.Host.ID(), Addrs: c.Host.Addrs()}))
+	b.update(t, c)
+	if got := c.read(t, "db.aside1", "rows"); got != "good" {
+		t.Errorf("the whole copy has set aside %q, want its good file", got)
 	}
 }
 

@@ -182,7 +182,7 @@ func TestCopies(t *testing.T) {
 		t.Error("volumes that a task has changed count as a copy")
 	}
 
-	home.demote(t, copies.Demotion{Left: time.Now(), Taken: at})
+	home.demote(t, copies.Demotion{Left: time.Now()})
 	back := b.update(t, home)
 	if got := home.read(t, "db.aside1", "rows") + home.read(t, "log.aside2", "lines"); got != "3none" {
 		t.Errorf("the earlier home has set aside %q; want what was written last, and nothing of the volume that was copied whole", got)

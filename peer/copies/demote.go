@@ -23,7 +23,6 @@ type Demotion struct {
 	Volumes []string
 	Left    time.Time // when the tasks left
 	Sent    time.Time // the moment that this node handed over after the tasks had stopped; zero if another node took over
-	Taken   time.Time // the moment of the copy with which that took over; zero if it is not known
 }
 
 // leave marks the volumes of a load before their last round, so that Demote can tell whether anything has written to them since. It
@@ -69,13 +68,6 @@ func (c *Copies) Demote(ctx context.Context, d Demotion) (demoted []string, err 
 		defer p.Close()
 		if p.Replaceable() != nil {
 			continue
-		}
-		sent, err := timeline.Load(p)
-		if err != nil {
-			return nil, err
-		}
-		if last := sent.Last(); !last.IsZero() && last.Before(d.Taken) && last.Before(at) { // it was set back, and must not pass for newer
-			at = last
 		}
 		places[name], demoted = p, append(demoted, name)
 	}

@@ -114,7 +114,7 @@ func (c *Copies) TakeAs(ctx context.Context, volumes []string, how Taking) (at t
 	}
 	for i, p := range places {
 		c.noteGone(volumes[i])
-		if err := c.begin(ctx, p, at, !how.Planned); err != nil {
+		if err := c.begin(ctx, p, at, !how.Planned, len(bad) > 0); err != nil {
 			return at, err
 		}
 	}
@@ -122,14 +122,21 @@ func (c *Copies) TakeAs(ctx context.Context, volumes []string, how Taking) (at t
 }
 
 // Revive takes the copy beside an empty volume whose home this node is. That is what a home finds when it has been set back to a time
-// when it had a copy. It has older data then, which newer copies do not follow. Revive does nothing to other volumes.
+// when it had a copy. It has older data then, which newer copies do not follow. A copy beside a volume with data is set aside,
+// since no list would show it any more.
 func (c *Copies) Revive(ctx context.Context, volume string, how Taking) error {
-	hollow := false
+	hollow, hidden := false, false
 	_ = c.inPlace(ctx, volume, func(p *place.Place) error { // who needs a volume that cannot be opened says so
 		is, _, err := conditionOf(p)
-		hollow = is == whole && p.IsEmpty(p.Data)
+		empty := p.IsEmpty(p.Data)
+		hollow, hidden = is == whole && empty, is == whole && !empty
 		return err
 	})
+	if hidden {
+		_, end := c.cfg.Turns.Take(ctx, volume)
+		defer end()
+		return c.Vacate(ctx, volume)
+	}
 	if !hollow {
 		return nil
 	}
@@ -220,13 +227,18 @@ func (c *Copies) damaged(ctx context.Context, volumes []string, read bool) (all 
 	return all, err
 }
 
-// begin notes what the new home of a volume has to know of the copy of a moment that it has taken, before any task writes to it.
-func (c *Copies) begin(ctx context.Context, p *place.Place, at time.Time, read bool) error {
+// begin notes what the new home of a volume has to know of the copy of a moment that it has taken, before any task writes to it. Damaged
+// data descend from no moment, so that each other copy sets aside the files that are better there.
+func (c *Copies) begin(ctx context.Context, p *place.Place, at time.Time, read, damaged bool) error {
 	var f following
 	if _, err := p.Load(place.Following, &f); err != nil {
 		return err
 	}
-	if err := timeline.Save(p, f.Timeline.Until(at)); err != nil || !read {
+	past := f.Timeline.Until(at)
+	if damaged {
+		past = timeline.Timeline(nil).Resume(at.Add(time.Millisecond))
+	}
+	if err := timeline.Save(p, past); err != nil || !read {
 		return errors.Join(err, p.Forget(place.Taken))
 	}
 	id, err := p.Identity()

@@ -23,6 +23,7 @@ import (
 
 // Known is what the cluster knows of a volume of which this node is to have a copy.
 type Known struct {
+	Node   string    // the name of this node
 	Life   int64     // of the record of the copy
 	Tenure string    // is another one whenever a failover or a person has chosen the home
 	Left   time.Time // when tasks left the volume of this node; zero if it never was the home
@@ -100,9 +101,10 @@ func (c *Copies) volume(ctx context.Context, v api.Volume, home peer.ID) (p *pla
 	if err != nil {
 		return nil, 0, err
 	}
+	known := c.known(name)
 	files, err := c.cfg.Engine.VolumeFiles(ctx, name)
-	if errors.Is(err, runtime.ErrNoDirectory) && c.notedLife(name) != "" { // a new one would fill another disk, and vanish below the mount
-		return nil, 0, fmt.Errorf("%w: mount its disk, or make the directory again", err)
+	if errors.Is(err, runtime.ErrNoDirectory) && c.notedLife(name) == fmt.Sprint(known.Life) { // a new one would fill another disk, and vanish below the mount
+		return nil, 0, fmt.Errorf("%w: mount its disk; or orch volume rm %s --node %s gives that copy up", err, name, known.Node)
 	}
 	if errors.Is(err, runtime.ErrNoVolume) {
 		if _, err = c.cfg.Engine.MakeVolume(ctx, v, life); err == nil {
@@ -176,6 +178,11 @@ var (
 	errForeign = errors.New("its volume has to stay as it is")
 	errHidden  = errors.New("its copy cannot be used")
 )
+
+// Vacate sets aside the copy of a volume that is about to get data in another way. The caller must have the turn of the volume.
+func (c *Copies) Vacate(ctx context.Context, volume string) error {
+	return c.inPlace(ctx, volume, func(p *place.Place) error { return c.clearCopy(ctx, volume, p) })
+}
 
 // clearCopy removes the copy beside a volume, since tasks use the volume or it is about to become another copy. Whole data are set aside.
 func (c *Copies) clearCopy(ctx context.Context, name string, p *place.Place) error {

@@ -142,7 +142,8 @@ func (w *World) isMade(name string) bool {
 	})
 }
 
-// mounting lists the slots that a volume binds, also those of stopped jobs.
+// mounting lists the slots that a volume binds, also those of stopped jobs. Slots that cannot run, since their volumes have different
+// homes, are left out unless there are no others: they must not keep the others from being copied and moved.
 func (x *index) mounting(volume string) (out []SlotKey) {
 	for _, name := range x.jobsWith(volume) {
 		j := x.jobs[name]
@@ -152,7 +153,26 @@ func (x *index) mounting(volume string) (out []SlotKey) {
 			}
 		}
 	}
+	if together := slices.DeleteFunc(slices.Clone(out), x.apart); len(together) > 0 {
+		return together
+	}
 	return out
+}
+
+// apart reports whether the volumes of slot k have data at different homes, or one of them has only copies.
+func (x *index) apart(k SlotKey) bool {
+	engine := ""
+	for _, name := range x.jobs[k.Job].Spec.BindingVolumes(k.Slot) {
+		if homeless(x.volumes[name]) {
+			return true
+		}
+		if used := usedOf(x.volumes[name]); used != nil && !used.Empty {
+			if engine = cmp.Or(engine, used.Key.Engine); engine != used.Key.Engine {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // carry says which volumes of this node have to go elsewhere, and calls off what is not wanted any more.

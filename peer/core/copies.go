@@ -20,6 +20,7 @@ import (
 const (
 	copiesPause = 5 * time.Second  // between two looks at which copies are wanted
 	copyAway    = 10 * time.Minute // a node that is away for longer has its copy replaced, and is given none
+	refusedFor  = 2 * time.Minute  // a node that has refused a copy is not asked again
 	firstPause  = 10 * time.Second // between two looks at a copy that is not whole yet
 	copyLate    = time.Minute      // a copy may miss a turn, and that much more, before users are told
 )

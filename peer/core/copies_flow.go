@@ -189,7 +189,7 @@ func (c *Core) copyLot(t *upkeep, have []string, room bool, now time.Time) (lot 
 			} else if v != nil && !v.Removed && v.Ahead {
 				why = because(notDemoted, w.NameOf(n.ID), name)
 			}
-			return v != nil && !v.Copy && (v.Ahead || v.Made != 0 && (v.Removed || v.Until.IsZero())) // it is being deleted, or has data of its own
+			return v != nil && !v.Copy && (v.Ahead && !v.Removed || v.Made != 0 && (v.Removed || v.Until.IsZero())) // it is being deleted, or has data of its own
 		})
 	})
 	if !some {
@@ -238,7 +238,7 @@ func (f *Flow) updateCopies(t *upkeep) error {
 		}
 		t.newer[engine] = slices.Contains(e.Newer, id) || t.newer[engine] && e.Failed[id] != ""
 		if slices.Contains(e.Refused, id) {
-			t.not[engine], recs = f.now.Add(copyAway), append(recs, c.dropped(t, engine, c.refusedCopy)...)
+			t.not[engine], recs = f.now.Add(refusedFor), append(recs, c.dropped(t, engine, c.refusedCopy)...)
 			t.faults[engine] = e.Failed[id]
 		} else {
 			recs = append(recs, c.corrected(engine, e.Made[id], e.Failed[id] == "")...)

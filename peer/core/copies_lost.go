@@ -63,7 +63,7 @@ func (w *World) OwnCopies() (out [][]string) {
 			continue
 		}
 		names := []string{name}
-		if slots := w.index.mounting(name); len(slots) > 0 && w.isMade(name) {
+		if slots := w.index.mounting(name); len(slots) > 0 && w.isMade(name) && !w.index.apart(slots[0]) {
 			names = w.loadOf(slots[0]).Volumes
 		}
 		for _, name := range names {

@@ -99,8 +99,12 @@ func (w *World) whyDirectoryLeft(j *JobRecord) *Reason {
 // homeless reports whether there are copies of a volume whose home a person has removed. No task starts with it then, neither
 // with an empty one nor with one that tasks had left long ago.
 func (w *World) homeless(name string) bool {
-	used := w.copyOf(name)
-	return w.Volumes != nil && (used == nil || !used.Until.IsZero()) && slices.ContainsFunc(w.Volumes(name), func(v *VolumeCopy) bool { return v.Copy })
+	return w.Volumes != nil && homeless(w.Volumes(name))
+}
+
+func homeless(copies []*VolumeCopy) bool {
+	used := usedOf(copies)
+	return (used == nil || !used.Until.IsZero()) && slices.ContainsFunc(copies, func(v *VolumeCopy) bool { return v.Copy })
 }
 
 // PickCopy returns the node with whose copies slot k goes on if a person moves it to the node `to`, which may be "". Found has the

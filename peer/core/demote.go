@@ -29,7 +29,7 @@ func (c *Core) demote(w *World) (out []Action) {
 	slices.Sort(due)
 	for _, name := range due {
 		l := load{Volumes: []string{name}}
-		if slots := c.index.mounting(name); len(slots) > 0 && w.isMade(name) {
+		if slots := c.index.mounting(name); len(slots) > 0 && w.isMade(name) && !c.index.apart(slots[0]) {
 			l = w.loadOf(slots[0])
 		}
 		names := slices.DeleteFunc(slices.Clone(l.Volumes), func(name string) bool { return !slices.Contains(due, name) })
@@ -75,11 +75,8 @@ func (f *Flow) demote(a Demote) error {
 	if slices.ContainsFunc(a.Volumes, func(name string) bool { return !c.awaitsDemotion(name) }) {
 		return errors.New("somebody has moved it meanwhile")
 	}
-	own, home := c.index.volume(VolumeKey{a.Volumes[0], c.engine}), usedOf(c.index.volumes[a.Volumes[0]])
+	own := c.index.volume(VolumeKey{a.Volumes[0], c.engine})
 	e := &DemoteVolumes{Volumes: a.Volumes, Left: own.Until, Sent: own.Shows}
-	if home.Came != nil && home.Came.Engine == c.engine {
-		e.Taken = home.Came.Moment
-	}
 	if slots := c.index.mounting(a.Volumes[0]); len(slots) > 0 && c.wishOf(w.loadOf(slots[0])).count > 0 {
 		if err := f.do(e); err != nil {
 			return err
@@ -106,7 +103,6 @@ type DemoteVolumes struct {
 	Volumes []string
 	Left    time.Time // when the tasks left them
 	Sent    time.Time // the moment that this node handed over after the tasks had stopped; zero if another node took over
-	Taken   time.Time // the moment of the copy with which that took over; zero if it is not known
 
 	Demoted []string // without those that are lost or have to stay as they are
 }

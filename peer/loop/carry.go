@@ -27,13 +27,13 @@ func (p *Loop) openCarry() {
 	}
 	d := place.Recovering{FilesDriver: driver}
 	turns, keeper := &place.Turns{}, &aside.Keeper{Engine: d, Name: p.asideName, Record: p.recordAside, Notify: p.announce}
-	p.carry = carry.Open(carry.Config{
-		Dir: filepath.Join(p.Config.Dir.Path, "carried"), Engine: d, Links: p.links, Prepare: p.prepareJob, Removed: p.isRemoved, Turns: turns, Aside: keeper, Log: p.Log,
-		Left: func(name string) time.Time { return p.knownOf(name).Left },
-	})
 	p.copies = copies.Open(copies.Config{
 		Engine: d, Freezer: state.DriverWith[runtime.Freezer](p.State), Links: p.links, Prepare: p.prepareJob, Takes: p.takesCopy, Turns: turns, Log: p.Log,
 		Aside: keeper, Known: p.knownOf, Notify: p.announce, Now: p.Config.Now, Dir: filepath.Join(p.Config.Dir.Path, "copies"),
+	})
+	p.carry = carry.Open(carry.Config{
+		Dir: filepath.Join(p.Config.Dir.Path, "carried"), Engine: d, Links: p.links, Prepare: p.prepareJob, Removed: p.isRemoved, Turns: turns, Aside: keeper, Log: p.Log,
+		Vacate: p.copies.Vacate, Left: func(name string) time.Time { return p.knownOf(name).Left },
 	})
 }
 

@@ -37,7 +37,7 @@ func (p *Loop) takesCopy(volume string, home peer.ID) (life int64, ok bool) {
 func (p *Loop) knownOf(volume string) copies.Known {
 	p.Lock()
 	defer p.Unlock()
-	known := copies.Known{Tenure: p.Core.Tenure(volume)}
+	known := copies.Known{Node: p.Config.Name, Tenure: p.Core.Tenure(volume)}
 	if own := p.Core.OwnRecord(volume); own != nil {
 		known.Life, known.Left = int64(own.Stamp.Major), own.Until
 	}

@@ -72,6 +72,6 @@ func (p *Loop) demote(ctx context.Context, e *core.DemoteVolumes) (err error) {
 	if p.copies == nil {
 		return errNoVolumes
 	}
-	e.Demoted, err = p.copies.Demote(ctx, copies.Demotion{Volumes: e.Volumes, Left: e.Left, Sent: e.Sent, Taken: e.Taken})
+	e.Demoted, err = p.copies.Demote(ctx, copies.Demotion{Volumes: e.Volumes, Left: e.Left, Sent: e.Sent})
 	return err
 }

@@ -433,7 +433,7 @@ func TestOldHomeFollowsALaterDecision(t *testing.T) {
 	})
 }
 
-func TestTaskSaysThatAVolumeElsewhereStopsItsCopies(t *testing.T) {
+func TestJobWithAVolumeElsewhereStopsNoCopies(t *testing.T) {
 	inCluster(t, setup{machines: 3}, func(c *cluster) {
 		old, next := c.home(), c.spare()
 		c.must(c.runBeside("backup", ""))
@@ -443,9 +443,8 @@ func TestTaskSaysThatAVolumeElsewhereStopsItsCopies(t *testing.T) {
 		c.must(c.orch("move db.0 %s", next))
 		c.awaitTaskOn(next)
 		c.must(c.orch("update db --copies 1"))
-		if got, want := c.task().NotCopied, old.name+" has its volume backup-out"; !strings.Contains(got, want) {
-			c.fail("the task says of its copies %q, want %q in that", got, want)
-		}
+		c.write()
+		c.awaitCopies()
 	})
 }
 

@@ -31,7 +31,7 @@ func (c *cluster) started(on *machine, dir string, readOnly bool) {
 		c.t.Errorf("the task starts on an empty volume on %s, and nobody has asked for that", on)
 	case len(has) > 0 && !m.had(has, equal) && !m.mayBeDamaged(on, has):
 		c.t.Errorf("the task starts on %s with files that the volume has never had", on)
-	case !m.leave.other && !m.shaken && !m.setBack && !maps.Equal(has, m.past[len(m.past)-1].files):
+	case !m.leave.other && !m.shaken && !slices.Contains(m.setBack, on) && !slices.Contains(m.setBack, m.last) && !maps.Equal(has, m.past[len(m.past)-1].files):
 		c.t.Errorf("the task starts on %s with other files than it has left on %s, where nothing went wrong", on, m.last)
 	}
 	if len(has) == 0 {
@@ -43,7 +43,8 @@ func (c *cluster) started(on *machine, dir string, readOnly bool) {
 	}
 	m.replace(nil, has)
 	m.moved = time.Now()
-	m.last, m.shaken, m.setBack, m.leave = on, false, m.setBack && on == m.last, leave{}
+	m.setBack = slices.DeleteFunc(m.setBack, func(left *machine) bool { return left == m.last && left != on })
+	m.last, m.shaken, m.leave = on, false, leave{}
 }
 
 // mayBeDamaged reports whether the task may start with the files of a damaged copy. A failover checks only names and sizes, and a

@@ -2,6 +2,7 @@ package datatest
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"flag"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/transport"
@@ -127,6 +129,7 @@ func disksFor(t *testing.T) string {
 func (c *cluster) add() *machine {
 	name := fmt.Sprint("m", len(c.machines)+1)
 	m := &machine{c: c, name: name, root: filepath.Join(c.dir, name)}
+	c.must(m.saveKey())
 	dir, err := identity.Open(m.dataDir())
 	c.must(err)
 	c.must(errors.Join(dir.SetSecret(c.secret), dir.Close(), os.MkdirAll(m.disk(), 0o755)))
@@ -136,6 +139,22 @@ func (c *cluster) add() *machine {
 	c.net.Node(name) // gives it an address
 	c.machines = append(c.machines, m)
 	return m
+}
+
+// saveKey gives the node a key that depends only on the seed, since ids decide who coordinates and who takes over.
+func (m *machine) saveKey() error {
+	key, _, err := crypto.GenerateEd25519Key(rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, m.c.seed, m.name))))
+	if err != nil {
+		return err
+	}
+	b, err := crypto.MarshalPrivateKey(key)
+	return errors.Join(err, os.MkdirAll(m.dataDir(), 0o700), os.WriteFile(filepath.Join(m.dataDir(), "key"), b, 0o600))
+}
+
+// capacity differs from machine to machine, so that no auction is decided by chance.
+func (m *machine) capacity() api.Resources {
+	size := 1 << ((uint64(slices.Index(m.c.machines, m)) + m.c.seed) % uint64(m.c.setup.machines))
+	return api.Resources{CPUs: api.CPUs(1000 * size), Memory: api.Bytes(size << 30)}
 }
 
 func (m *machine) dataDir() string { return filepath.Join(m.root, "orch") }
@@ -169,7 +188,7 @@ func (m *machine) start() {
 	c.must(err)
 	cfg := peer.Config{
 		Dir: dir, Secret: c.secret, Name: m.name, Advertise: nd.Addr(), GossipPort: memnet.GossipPort, PeerPort: memnet.PeerPort,
-		Profile: presence.ProfileLAN, Drivers: []runtime.Driver{m.engine}, Capacity: api.Resources{CPUs: 8000, Memory: 8 << 30},
+		Profile: presence.ProfileLAN, Drivers: []runtime.Driver{m.engine}, Capacity: m.capacity(),
 		Allow: api.Allowances(), Version: api.Version{Version: "test"}, Fresh: len(c.machines) == 1, Log: c.log().WithField("on", m.name),
 		Host: virtualHost{h, nd}, Transport: gossip, Dial: nd.Dial,
 		Now:   func() time.Time { return time.Now().Add(time.Duration(m.skew.Load())) },

@@ -20,7 +20,7 @@ type model struct {
 
 	last    *machine               // where the task runs, or ran last
 	shaken  bool                   // that machine has been away, or has lost the volume, since the task started there
-	setBack bool                   // that machine was set back since the task came there, so a copy may have better data
+	setBack []*machine             // were set back, or got their disk again, and the task has not left them since: a copy may have better data
 	fewer   bool                   // a person has lowered the number of copies, and more are listed
 	leave   leave                  // for the next start
 	moved   time.Time              // when a person last moved the task, or it started
@@ -147,7 +147,7 @@ func (m *model) wasSetBack(on *machine) {
 	m.destroyed(func(p place) bool { return p.on == on })
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.setBack = m.setBack || on == m.last
+	m.setBack = append(m.setBack, on)
 }
 
 // destroyed notes that places are gone through no fault of orch. The files that were nowhere else are no longer owed.
@@ -251,6 +251,7 @@ func (m *model) plugged(on *machine) {
 	m.destroyed(func(p place) bool { return p.on == on && !p.unplugged && strings.HasPrefix(p.name, volume) })
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.setBack = append(m.setBack, on)
 	for p, h := range maps.Clone(m.seen) {
 		if p.on == on && p.unplugged {
 			delete(m.seen, p)

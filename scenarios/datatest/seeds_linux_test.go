@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -31,7 +32,8 @@ func TestSeeds(t *testing.T) {
 			s := setup{seed: seed, machines: 3 + int(seed%5/3), copies: 1 + int(seed%2), onDisk: seed%3 == 0}
 			inCluster(t, s, func(c *cluster) {
 				c.note("this is %+v", s)
-				for range *stepCount {
+				for i := range uint64(*stepCount) {
+					c.rand = rand.New(rand.NewPCG(seed, 1+i)) // a step that goes another way changes no later draw
 					c.step()
 					c.pass(pick(c, pauses))
 					c.check()
