@@ -43,7 +43,7 @@ func (c *Core) whyLost(l load, found *InspectVolumes, now time.Time) *Reason {
 
 // hasLost says that a node has lost a volume of slot k, and what a person can do: first what keeps the data.
 func (w *World) hasLost(k SlotKey, node, volume string) *Reason {
-	way := w.wayWithCopy(k)
+	way := cmp.Or(w.wayWithCopy(k), w.oldElsewhere(w.index.jobs[k.Job], k, ""))
 	if way == nil {
 		return because(ofTask, node, because(volumeLost, volume, k, node))
 	}

@@ -108,6 +108,16 @@ func (w *World) onlyOld(j *JobRecord, k SlotKey, old []oldCopy) (o oldCopy, hint
 	return o, because(startsOld, k, o.on, instead)
 }
 
+// oldElsewhere says how a person starts slot k of j with the newest old copy that a live node other than its home has, or returns nil.
+func (w *World) oldElsewhere(j *JobRecord, k SlotKey, home api.NodeID) *Reason {
+	for _, o := range w.oldCopies(j, k) {
+		if o.node != home && w.Node(o.node).Up() {
+			return because(onlyOldCopy, o, k, o.on)
+		}
+	}
+	return nil
+}
+
 // nodeWithout returns a node that could run slot k of j and has no copy of its data, or "". Of several it is the first by name.
 func (w *World) nodeWithout(j *JobRecord, k SlotKey, old []oldCopy) (first api.NodeID) {
 	copies := w.CopiesOf(k)

@@ -344,6 +344,8 @@ func (w *World) dataLost(j *JobRecord, k SlotKey, lost []string) *api.Refusal {
 			why := because(volumeLost, name, k, w.NameOf(w.Self))
 			if way := w.wayWithCopy(k); way != nil {
 				why = because(volumeLostCopied, name, way, because(startsEmpty, k, w.NameOf(w.Self)))
+			} else if old := w.oldElsewhere(j, k, w.Self); old != nil {
+				why = because(volumeLostCopied, name, old, because(startsEmpty, k, w.NameOf(w.Self)))
 			}
 			return &api.Refusal{Code: bidding.CodeDataLost, Retry: bidding.RetryNever, Reason: why.String()}
 		}

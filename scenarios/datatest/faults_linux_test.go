@@ -211,7 +211,8 @@ func copyTree(to, from string) error {
 
 // prune deletes the volume or its copy behind the back of orch. It reports false if there is none, or a container uses it.
 func (m *machine) prune() bool {
-	m.c.pass(0)
+	c := m.c
+	c.pass(0)
 	parts := m.parts()
 	if len(parts) == 0 || m.engine.prune(volume) != nil {
 		return false
@@ -221,7 +222,10 @@ func (m *machine) prune() bool {
 		m.c.must(os.RemoveAll(dir))
 	}
 	m.c.model.destroyed(func(p place) bool { return p.on == m && p.name == volume })
-	m.c.model.shake(m)
+	if m == m.c.home() { // also if the task is only on its way there
+		m = nil
+	}
+	c.model.shake(m)
 	return true
 }
 
