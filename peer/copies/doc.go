@@ -25,8 +25,14 @@
 //   - watch.go: what spares that round a walk
 //   - names.go: the names of a moment, on the wire
 //   - remote.go: a node that has a copy, as the home sees it
+//   - moment.go: which time a copy gets, and the timeline of its home
 //   - receive.go: the other end
-//   - take.go: from a copy to volumes that tasks use, and back
+//   - volume.go: the volume beside which a copy lies, and its deletion
+//   - admit.go, compare.go: whether a copy may follow a home, and what it sets aside first
+//   - missing.go: copies that have gone
+//   - verify.go: reading a copy against its checksums; package scrub says when
+//   - take.go, demote.go: from a copy to volumes that tasks use, and back
+//   - restore.go: from an earlier moment to a new volume
 //   - view.go: what tasks read of a copy
 //   - store: the files of a copy
 package copies
