@@ -3,6 +3,7 @@ package requests
 import (
 	"cmp"
 	"context"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -120,7 +121,14 @@ func (m *move) startWithCopy(ctx context.Context, copies *core.Copies) error {
 		return err
 	}
 	if m.follows = m.to.ID != "" && id != m.to.ID; m.follows {
-		taken.Then, m.note = m.to.ID, core.Also(m.note, "copies them to "+m.to.Name)
+		then := "copies them to " + m.to.Name
+		if there, _, _ := m.askVolumes(ctx, m.to.ID, talk.Question{Names: copies.Volumes}); len(there) > 0 { // the home says if it fails
+			then = m.to.Name + " has a volume " + strings.Join(there, ", ") + " already: there, the task uses that as it is"
+		}
+		taken.Then, m.note = m.to.ID, core.Also(m.note, then)
+	}
+	if found[id].Damaged {
+		m.note = core.Also(m.note, "files of that copy are damaged or missing, and orch events names them")
 	}
 	m.note = core.Also(m.note, w.LeftOutOf(m.slot))
 	return m.record(ctx, on, taken)
