@@ -39,6 +39,12 @@ func (m *machine) cloneOf(ctx context.Context, original *machine) {
 	m.Start()
 }
 
+// awaitGateway waits until the agent has made its network. An engine may not start on a snapshot with a network that is half made.
+func (m *machine) awaitGateway(ctx context.Context) {
+	m.t.Helper()
+	m.shows(ctx, "docker ps --format '{{.Names}}'", `orch-`)
+}
+
 // stopAgent ends the agent as systemctl stop does.
 func (m *machine) stopAgent() {
 	m.t.Helper()
@@ -209,6 +215,7 @@ func TestDockerClonesOfTemplate(t *testing.T) {
 	all := machines(t, 3)
 	m1, m2, template := all[0], all[1], all[2]
 	template.agent(ctx, "orch start")
+	template.awaitGateway(ctx)
 	template.stopAgent()
 	for _, m := range []*machine{m1, m2} {
 		m.cloneOf(ctx, template)
@@ -254,6 +261,7 @@ func TestDockerClonesOfThirdRelease(t *testing.T) {
 	all := machines(t, 3)
 	m1, m2, backup := all[0], all[1], all[2]
 	m1.agent(ctx, old)
+	m1.awaitGateway(ctx)
 	m1.stopAgent()
 	m2.cloneOf(ctx, m1)
 	m1.agent(ctx, old)
