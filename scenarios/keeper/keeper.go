@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/exitae337/orchestergo/scenarios"
@@ -355,6 +356,8 @@ func Ask(ctx context.Context, dir string, o Order) ([]Node, error) {
 	switch {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
+	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE): // nobody has read the order: a keeper that is ending still had the socket
+		return nil, ErrNoLab
 	case err != nil:
 		return nil, fmt.Errorf("the lab has ended: %w", err)
 	case a.Error != "":
