@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	cerrdefs "github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
@@ -71,36 +70,6 @@ func TestDockerBehindOurBack(t *testing.T) {
 	nothingLeft(ctx, t, lab, "web", "once")
 	for _, id := range strangers {
 		intact(ctx, t, engine, id)
-	}
-}
-
-// watchWords notes the states and reasons of an attempt as a node tells them. The function that it
-// returns ends that, and returns them.
-func watchWords(ctx context.Context, t testing.TB, n *scenarios.Node, attempt string) func() string {
-	ctx, cancel := context.WithCancel(ctx)
-	done := make(chan struct{})
-	var said []string
-	go func() {
-		defer close(done)
-		tick := time.NewTicker(20 * time.Millisecond)
-		defer tick.Stop()
-		for last := ""; ; {
-			if task, err := n.Service().Task(ctx, attempt); err == nil && task.Reason != last {
-				last = task.Reason
-				said = append(said, fmt.Sprintf("%s: %s", task.State, task.Reason))
-			}
-			select {
-			case <-ctx.Done():
-				return
-			case <-tick.C:
-			}
-		}
-	}()
-	return func() string {
-		cancel()
-		<-done
-		t.Logf("said of %s: %q", attempt, said)
-		return strings.Join(said, "; ")
 	}
 }
 

@@ -3,15 +3,16 @@ package scenarios_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/client"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestDockerEngineRestarted stops the engines of two nodes and starts them again; the
@@ -85,13 +86,10 @@ func TestDockerEngineCannotStart(t *testing.T) {
 	well, hurt := lab.Nodes()[0], lab.Nodes()[1]
 	stranger := sentinel(ctx, t, engine.Client(), nil)
 
-	// Until the gateway runs, the agent writes its image to the disk, and gives that room back when it fails.
-	eventually(ctx, t, "the engine has a gateway", engineTime, func(ctx context.Context) error {
-		running, err := engine.Client().ContainerList(ctx, container.ListOptions{Filters: filters.NewArgs(filters.Arg("label", "orch.network.node"))})
-		if err == nil && len(running) == 0 {
-			err = errors.New("none runs")
-		}
-		return err
+	// The agent starts a gateway, and removes it with its image, since it does not see the processes of this engine. That gives
+	// room back. It says so afterwards, and does not try again.
+	eventually(ctx, t, "the agent has removed its gateway", engineTime, func(context.Context) error {
+		return lines(testkit.Read(t, hurt.LogFile()), 1, "tasks of this node cannot reach services by name")
 	})
 	engine.FillDisk(64 << 10)
 	runsElsewhere(ctx, t, lab, boxes(t, "web", 2), "disk is full", "no space left on device")
@@ -111,10 +109,22 @@ func runsElsewhere(ctx context.Context, t *testing.T, lab *scenarios.Lab, job ap
 	t.Helper()
 	well := lab.Nodes()[0]
 	submit(ctx, t, well, job)
-	said := [2]func() string{watchWords(ctx, t, well, job.Name+".0@1"), watchWords(ctx, t, well, job.Name+".1@1")}
 	settle(ctx, t, lab, job.Name, 2, engineTime)
 	if held := on(ctx, t, well, job.Name); held[well.ID()] != 2 {
 		t.Errorf("%s runs on %v, want both tasks on %s", job.Name, held, well.Name)
 	}
-	says(t, "the first attempts of "+job.Name, said[0]()+said[1](), words...)
+	var said string // by events, since a poll of the tasks may miss the moment between two attempts
+	eventually(ctx, t, "a first attempt of "+job.Name+" has failed", engineTime, func(ctx context.Context) error {
+		err := well.Service().Events(ctx, api.EventFilter{Job: job.Name}, func(e api.Event) error {
+			if e.Type == api.EventTaskFailed && e.Epoch == 1 || strings.Contains(e.Message, "attempt @1 failed") { // the next record may arrive first
+				said += e.Message + "\n"
+			}
+			return nil
+		})
+		if err == nil && said == "" {
+			err = errors.New("no event tells of it")
+		}
+		return err
+	})
+	says(t, "the first attempts of "+job.Name, said, words...)
 }
