@@ -17,6 +17,11 @@ var ErrNoVolume = errors.New("no such volume")
 // ErrNoDirectory is the kind of ErrNoVolume of a volume that the engine knows, and whose directory does not exist.
 var ErrNoDirectory = fmt.Errorf("%w: its directory does not exist", ErrNoVolume)
 
+// HiddenError says why this agent can never see the files of a volume, as with an engine that is rootless or on another machine.
+type HiddenError string
+
+func (e HiddenError) Error() string { return string(e) }
+
 // VolumeFiles says where an engine has a named volume.
 type VolumeFiles struct {
 	Volume
@@ -34,7 +39,8 @@ func (v VolumeFiles) Stands() string {
 // FilesDriver is a VolumeDriver that can say where named volumes are, so that their data can be copied.
 type FilesDriver interface {
 	VolumeDriver
-	// VolumeFiles fails with ErrNoVolume if there is no such volume, and with another error if this agent cannot read
-	// and write the volumes of the engine. That comes first, so it is also how to ask for it.
+	// VolumeFiles fails with ErrNoVolume if there is no such volume, and with a [HiddenError] if this agent cannot read
+	// and write the volumes of the engine. That comes first, so it is also how to ask for it. Other errors may pass. With
+	// ErrNoDirectory, the result has the Volume.
 	VolumeFiles(ctx context.Context, name string) (VolumeFiles, error)
 }

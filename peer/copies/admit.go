@@ -35,6 +35,7 @@ type following struct {
 	Cleared  time.Time         // the moment of which all is set aside that had to be
 	Refused  time.Time         // the moment with which the copy has refused to follow that home
 	Adopting bool              // the volume is becoming this copy, see [Copies.Demote]
+	Adopted  string            // the identity of the directory whose files it takes over then
 	TakenAt  time.Time         // when the copy was put in the place of the volume, by the wall clock
 }
 

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -30,6 +31,22 @@ type node struct {
 	tenure  atomic.Int64 // of the home, as far as the node knows
 	ahead   atomic.Int64 // how far its clock is, as a time.Duration
 	barred  atomic.Bool  // the node is to have no copies
+
+	mu     sync.Mutex // guards the fields below
+	events []string
+}
+
+func (n *node) notify(_ string, _ api.EventType, text string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.events = append(n.events, text)
+}
+
+// told returns the texts of all events.
+func (n *node) told() string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return strings.Join(n.events, "\n")
 }
 
 func (n *node) now() time.Time { return time.Now().Add(time.Duration(n.ahead.Load())) }
@@ -46,7 +63,7 @@ func newNodes(t *testing.T, n int) (nodes []*node) {
 	for _, one := range carrytest.New(t, n) {
 		n := &node{Node: one}
 		n.Copies = copies.Open(copies.Config{
-			Engine: one.Engine, Freezer: n, Links: one.Links, Log: testkit.Quiet(), Turns: &place.Turns{}, Aside: one.Keeper(), Now: n.now,
+			Engine: one.Engine, Freezer: n, Links: one.Links, Log: testkit.Quiet(), Turns: &place.Turns{}, Aside: one.Keeper(), Now: n.now, Notify: n.notify,
 			Known:   func(string) copies.Known { return copies.Known{Tenure: fmt.Sprint(n.tenure.Load())} },
 			Prepare: func(context.Context, string) error { return nil }, Takes: func(name string, _ peer.ID) (int64, bool) {
 				return map[string]int64{"db": 7, "log": 8}[name], !n.barred.Load()

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -96,7 +98,7 @@ func (c *Copies) adopt(ctx context.Context, name string, p *place.Place, at time
 	if is, _, err := conditionOf(p); err != nil {
 		return err
 	} else if is == whole && p.IsEmpty(p.Data) { // an earlier call has got so far
-		return endAdoption(p, f)
+		return c.endAdoption(ctx, name, p, f)
 	}
 	past, err := timeline.Load(p)
 	if err == nil {
@@ -115,6 +117,9 @@ func (c *Copies) adopt(ctx context.Context, name string, p *place.Place, at time
 		at = past.Last()
 	}
 	f = following{Tenure: c.known(name).Tenure, Timeline: past.Resume(at), Unproven: !sent, Adopting: true}
+	if f.Adopted, err = p.Identity(); err != nil {
+		return err
+	}
 	if err := errors.Join(p.Save(place.Following, f), p.Mkdir(p.Beside(copyDir), 0o700)); err != nil {
 		return err
 	}
@@ -122,40 +127,76 @@ func (c *Copies) adopt(ctx context.Context, name string, p *place.Place, at time
 		return inRoot(p.Root, p.Data, func(data *os.Root) error { return store.Adopt(root, data, at, ctx.Err) })
 	})
 	if err == nil {
-		err = emptyLinked(p)
+		err = emptyLinked(ctx, p)
 	}
 	if err != nil {
 		return err
 	}
-	return endAdoption(p, f)
+	return c.endAdoption(ctx, name, p, f)
 }
 
-// emptyLinked moves the tree of a volume to place.SpareDir in one step, if each of its files has another link.
-func emptyLinked(p *place.Place) error {
+// emptyLinked moves the tree of a volume to place.SpareDir in one step, if its copy has all its files.
+func emptyLinked(ctx context.Context, p *place.Place) error {
 	spare := p.Beside(place.SpareDir)
 	if err := errors.Join(erase.Tree(erase.Scratch, p.Root, spare), p.Mkdir(spare, 0o755), tree.Sync(p.Root)); err != nil {
 		return err
 	}
-	err := fs.WalkDir(p.FS(), p.Data, func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.Type().IsRegular() {
-			return nil //nolint:nilerr // package fs refuses names that are no UTF-8
-		}
-		if info, err := entry.Info(); err == nil && tree.Links(info) == 1 {
-			return fmt.Errorf("some program still writes to %s", name)
-		}
-		return nil
-	})
+	late, err := unadopted(ctx, p, p.Data)
 	if err != nil {
 		return err
+	}
+	if len(late) > 0 {
+		return fmt.Errorf("some program still writes to %s in %s", few(late), filepath.Join(p.Name(), p.Data))
 	}
 	return p.Swap(p, spare)
 }
 
-// endAdoption removes the tree whose files a copy has taken over, if that is still to be done.
-func endAdoption(p *place.Place, f following) error {
+// unadopted lists the files in the tree dir that a copy which was just made of it lacks. The copy has links to the files, except to
+// those in subvolumes of btrfs.
+func unadopted(ctx context.Context, p *place.Place, dir string) ([]string, error) {
+	alone := map[string]fs.FileInfo{}
+	_ = fs.WalkDir(p.FS(), dir, func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.Type().IsRegular() {
+			return nil //nolint:nilerr // package fs refuses names that are no UTF-8
+		}
+		if info, err := entry.Info(); err == nil && tree.Links(info) == 1 {
+			alone[strings.TrimPrefix(name, dir+"/")] = info
+		}
+		return nil
+	})
+	if len(alone) == 0 {
+		return nil, nil
+	}
+	s, err := openStore(p, ctx.Err)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	if err := store.Settle([]*store.Store{s}); err != nil { // it has nothing to carry out yet, so views do not mind
+		return nil, err
+	}
+	has, err := s.Names()
+	maps.DeleteFunc(alone, func(name string, info fs.FileInfo) bool {
+		e, ok := has[name]
+		return ok && e.Size == info.Size() && e.Modified == info.ModTime().UnixNano()
+	})
+	return slices.Sorted(maps.Keys(alone)), err
+}
+
+// endAdoption removes the tree whose files a copy has taken over, if that is still to be done. If a program has put a file there at
+// the last moment, the tree is set aside.
+func (c *Copies) endAdoption(ctx context.Context, name string, p *place.Place, f following) error {
 	if !f.Adopting {
 		return nil
 	}
+	spare := p.Beside(place.SpareDir)
+	late, err := unadopted(ctx, p, spare)
+	if err == nil && len(late) > 0 {
+		err = c.cfg.Aside.Move(ctx, name, p, spare, fmt.Sprintf("what this node had in %s, since a program wrote %s while that became a copy", name, few(late)))
+	}
+	if err != nil {
+		return err
+	}
 	f.Adopting = false
-	return errors.Join(erase.Tree(erase.Scratch, p.Root, p.Beside(place.SpareDir)), p.Forget(place.Timeline, place.Sent, place.Taken), p.Keep(), p.Save(place.Following, f))
+	return errors.Join(erase.Tree(erase.Scratch, p.Root, spare), p.Forget(place.Timeline, place.Sent, place.Taken), p.Keep(), p.Save(place.Following, f))
 }

@@ -27,7 +27,8 @@
 //   - remote.go: a node that has a copy, as the home sees it
 //   - moment.go: which time a copy gets, and the timeline of its home
 //   - receive.go: the other end
-//   - volume.go: the volume beside which a copy lies, and its deletion
+//   - volume.go: the volume beside which a copy lies
+//   - delete.go: the deletion of a volume with its copy
 //   - admit.go, compare.go: whether a copy may follow a home, and what it sets aside first
 //   - missing.go: copies that have gone
 //   - verify.go: reading a copy against its checksums; package scrub says when

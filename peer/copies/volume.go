@@ -160,7 +160,7 @@ func (c *Copies) makeWay(ctx context.Context, name string, p *place.Place) error
 	case has == place.None && is == spent:
 		return c.clearCopy(ctx, name, p)
 	case has == place.None:
-		return endAdoption(p, f)
+		return c.endAdoption(ctx, name, p, f)
 	case has == place.Left && is == spent && left.Before(f.TakenAt): // it was taken, and the tasks have not come
 		left = shown
 	case has == place.Foreign && !f.Adopting && (left.IsZero() || is == whole):
@@ -198,10 +198,14 @@ func (c *Copies) clearCopy(ctx context.Context, name string, p *place.Place) err
 	if err != nil {
 		return err
 	}
+	id, err := p.Identity()
+	if err != nil {
+		return err
+	}
 	dir, why := p.Beside(copyDir), erase.Thinned // the history of a copy ends when the copy becomes a volume
 	switch {
-	case f.Adopting && has != place.None:
-		why = erase.Scratch // the volume has all these files
+	case f.Adopting && f.Adopted == id && has != place.None:
+		why = erase.Scratch // the volume is still the tree that has all these files
 	case is == unfinished:
 		why = erase.Unfinished
 	case is == whole:
@@ -272,55 +276,3 @@ func (c *Copies) Inspect(ctx context.Context, volumes []string) (lost []string, 
 
 // mostMounts is how many mount points below one volume are named. The table has them.
 const mostMounts = 8
-
-// Delete deletes a volume with its copy and history, if the engine has noted life with it. A directory that the volume stands for
-// stays. Unless a person has named it, only what never was whole is deleted, and the rest is set aside.
-func (c *Copies) Delete(ctx context.Context, volume string, life int64, why erase.Reason) error {
-	remove := func() error { return c.cfg.Engine.RemoveVolume(ctx, volume, life) }
-	named := why == erase.Named
-	files, err := c.cfg.Engine.VolumeFiles(ctx, volume)
-	if err != nil || life == 0 || files.Made != life && (files.Made != 0 || !named) { // this node has put nothing there
-		return errors.Join(ctx.Err(), erase.Do(why, volume, remove))
-	}
-	stays := files.Stands() != "" || files.Made == 0 // the engine deletes no directory, and no volume that orch has not made
-	if len(files.Writers) > 0 && !stays {
-		return fmt.Errorf("container %s uses volume %s", strings.Join(files.Writers, ", "), volume)
-	}
-	_, end := c.cfg.Turns.Take(ctx, volume)
-	defer end()
-	p, err := place.Open(files.Dir)
-	if err != nil {
-		return err
-	}
-	defer p.Close()
-	if !named {
-		if err := c.rescue(ctx, volume, p, stays); err != nil {
-			return err
-		}
-	}
-	c.noteGone(volume)
-	if err := p.Clear(why); err != nil { // first, since a container that has ended can keep the volume for a day
-		return err
-	}
-	if stays {
-		return erase.Do(why, volume, remove)
-	}
-	err = erase.Dir(why, files.Dir, remove)
-	if errors.Is(err, erase.ErrMounted) {
-		if _, told := c.undeleted.LoadOrStore(fmt.Sprint(volume, "/", life), true); !told {
-			c.notify(volume, api.EventVolumeRemoved, "it is not deleted yet: %v, and has to be unmounted first", err)
-		}
-	}
-	return err
-}
-
-// rescue sets aside the whole data of a volume that is about to be deleted. Stays says that its directory is not deleted with it.
-func (c *Copies) rescue(ctx context.Context, volume string, p *place.Place, stays bool) error {
-	if err := c.clearCopy(ctx, volume, p); err != nil || stays || p.IsEmpty(p.Data) {
-		return err
-	}
-	if err := p.Replaceable(); err != nil {
-		return err
-	}
-	return c.cfg.Aside.Move(ctx, volume, p, p.Data, "what somebody had put into the volume "+volume+" of this node, which orch does not need any more")
-}

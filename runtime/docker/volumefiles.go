@@ -44,7 +44,7 @@ func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.Volu
 				return err
 			}
 		} else if v.Driver != "local" || len(v.Options) > 0 || filepath.Base(v.Mountpoint) != "_data" {
-			return fmt.Errorf("volume %s was made with a driver or options of its own", name)
+			return runtime.HiddenError("volume " + name + " was made with a driver or options of its own")
 		}
 		writers, err := l.writers(ctx, name, out.Stands())
 		for _, c := range writers {
@@ -98,11 +98,11 @@ func (l *connection) sharesVolumes(ctx context.Context) error {
 	case l.shares.Load():
 		return nil
 	case os.Geteuid() != 0:
-		return errors.New("its agent does not run as root")
+		return runtime.HiddenError("its agent does not run as root")
 	case l.rootless:
-		return errors.New("its docker engine is rootless")
+		return runtime.HiddenError("its docker engine is rootless")
 	case l.remaps:
-		return errors.New("its docker engine gives containers other user ids (userns-remap)")
+		return runtime.HiddenError("its docker engine gives containers other user ids (userns-remap)")
 	}
 	probe, err := l.VolumeCreate(ctx, volume.CreateOptions{Name: "orch-probe-" + strings.ToLower(rand.Text())})
 	if err != nil {
@@ -112,8 +112,12 @@ func (l *connection) sharesVolumes(ctx context.Context) error {
 	if err := l.VolumeRemove(ctx, probe.Name, false); err != nil {
 		return err
 	}
+	if errors.Is(missing, fs.ErrNotExist) || errors.Is(missing, fs.ErrPermission) {
+		return runtime.HiddenError("its agent does not see the directory " + filepath.Join(l.root, "volumes") +
+			" of its docker engine, which is on another machine, or the agent is in a container without that directory")
+	}
 	if missing != nil {
-		return fmt.Errorf("its agent does not see the directory %s of its docker engine, which is on another machine, or the agent is in a container without that directory", filepath.Join(l.root, "volumes"))
+		return missing
 	}
 	l.shares.Store(true)
 	return nil

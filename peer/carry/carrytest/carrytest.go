@@ -70,18 +70,24 @@ func (e *Engine) VolumeFiles(_ context.Context, name string) (runtime.VolumeFile
 	case !ok:
 		return runtime.VolumeFiles{}, runtime.ErrNoVolume
 	}
-	return runtime.VolumeFiles{Volume: runtime.Volume{Made: made}, Dir: e.At(name), Writers: e.writers}, nil
+	files := runtime.VolumeFiles{Volume: runtime.Volume{Made: made}, Dir: e.At(name), Writers: e.writers}
+	if e.Flat {
+		files.Options = api.NamedVolume(name, files.Dir).Options
+	}
+	if _, err := os.Stat(files.Dir); os.IsNotExist(err) {
+		return files, runtime.ErrNoDirectory
+	}
+	return files, nil
 }
 
 // MakeVolume is that of runtime.VolumeDriver.
 func (e *Engine) MakeVolume(_ context.Context, v api.Volume, made int64) (runtime.Volume, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if has, ok := e.made[v.Source]; ok {
-		return runtime.Volume{Made: has}, nil
+	if _, ok := e.made[v.Source]; !ok {
+		e.made[v.Source] = made
 	}
-	e.made[v.Source] = made
-	return runtime.Volume{Made: made}, os.MkdirAll(e.At(v.Source), 0o755)
+	return runtime.Volume{Made: e.made[v.Source]}, os.MkdirAll(e.At(v.Source), 0o755)
 }
 
 // RemoveVolume removes a volume, whatever the engine has noted with it.
@@ -89,6 +95,9 @@ func (e *Engine) RemoveVolume(_ context.Context, name string, _ int64) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	delete(e.made, name)
+	if e.Flat {
+		return nil // an engine deletes no directory of the node
+	}
 	return os.RemoveAll(filepath.Dir(e.At(name)))
 }
 

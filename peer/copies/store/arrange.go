@@ -107,5 +107,5 @@ func (s *Store) Detached() bool {
 func Spent(root *os.Root) bool {
 	_, whole := root.Lstat(Whole)
 	_, files := root.Lstat(filesDir)
-	return whole == nil || files != nil
+	return whole == nil || errors.Is(files, fs.ErrNotExist)
 }
