@@ -58,6 +58,7 @@ func (p part) mounts() {
 	p.job.Copies = max(p.job.Copies, p.copies(p.at(), p.Extensions[copiesKey]))
 	p.refuseMountPoints()
 	p.job.Scratch = append(p.job.Scratch, p.extension("x-orch-scratch")...)
+	p.warnOfOwnFiles()
 	if given := p.extension("x-orch-on-partition"); len(given) > 0 {
 		p.job.OnPartition = strings.Join(given, ",")
 	}

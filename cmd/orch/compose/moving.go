@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,14 +38,13 @@ func (m *maker) findMoving() {
 			switch other := m.nested(dir); {
 			case err == nil && !info.IsDir():
 				m.refuse(at, "%s is a file, and keeps the service on this machine. With %s, it has to be in a directory that the service mounts", dir, copiesKey)
+			case other != "" && m.moving[other].Source != "": // that one was refused for it
 			case other != "":
 				m.refuse(at, "%s and %s, which is mounted too, lie in each other. With %s, mount only the outer one", dir, other, copiesKey)
 			case isMountPoint(dir):
 				m.refuse(at, "%s", mountPointText(dir))
-				fallthrough // or the service would also be refused for mounting a directory that does not move
-			default:
-				m.moving[dir] = api.NamedVolume(volumeOf(dir), dir)
 			}
+			m.moving[dir] = api.NamedVolume(volumeOf(dir), dir) // also if it is refused, or the service would be once more for a directory that does not move
 		}
 	}
 }
@@ -73,6 +73,26 @@ func (p part) refuseMountPoints() {
 			p.refuse([]string{"volumes", c.Source, "driver_opts", "device"}, "%s", mountPointText(dir))
 		}
 	}
+}
+
+// warnOfOwnFiles warns if a service with copies has a Compose file among its data. The directory of an earlier home is emptied.
+func (p part) warnOfOwnFiles() {
+	for _, v := range p.job.Volumes {
+		if p.job.Copies == 0 || v.Directory() == "" || !slices.Contains(p.job.BindingVolumes(0), v.Source) {
+			continue
+		}
+		if i := slices.IndexFunc(p.ComposeFiles, func(name string) bool { return liesIn(name, v.Directory()) }); i >= 0 {
+			p.warn(p.at("volumes"), "%s has %s, which moves with the service: then the directory is empty on this machine, and its files are where the task runs. "+
+				"To keep the project here, mount a directory below it, such as ./data", v.Directory(), filepath.Base(p.ComposeFiles[i]))
+		}
+	}
+}
+
+// liesIn reports whether the name of a file is in dir or below it, wherever symbolic links to the directories lead.
+func liesIn(name, dir string) bool {
+	above, err := filepath.EvalSymlinks(filepath.Dir(name))
+	dir, fault := filepath.EvalSymlinks(dir)
+	return err == nil && fault == nil && strings.HasPrefix(above+"/", dir+"/")
 }
 
 // nested returns something else of this machine that is mounted, and that lies in dir or has it, or "". Copies do no harm.

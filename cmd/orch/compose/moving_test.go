@@ -1,11 +1,14 @@
 package compose_test
 
 import (
+	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // A service with x-orch-copies can leave this machine, with the directories that it mounts.
@@ -58,5 +61,43 @@ func TestMovingNames(t *testing.T) {
 	}
 	if len(seen) != 4 || len(plan.Refused()) > 0 {
 		t.Errorf("the volumes are %v, refused: %v", seen, plan.Refused())
+	}
+}
+
+// The advice to use a named volume instead would be wrong, and one error is enough for two directories.
+func TestMovingIsRefusedOnce(t *testing.T) {
+	for volumes, want := range map[string]string{
+		`["./data:/data", "./data/more:/more"]`: "lie in each other",
+		`["./data/more:/more", "./data:/data"]`: "lie in each other",
+		`["./data/app.db:/app.db"]`:             "is a file",
+	} {
+		dir := t.TempDir()
+		put(t, filepath.Join(dir, "data/app.db"), "\x00", 0o644)
+		put(t, filepath.Join(dir, "compose.yaml"), "services:\n  db: {image: db, x-orch-copies: 1, volumes: "+volumes+"}\n", 0o644)
+		if got := compose.Make(read(t, dir, compose.Source{})).Refused(); len(got) != 1 || !strings.Contains(got[0].Text, want) {
+			t.Errorf("%s: refused: %v, want only %q", volumes, got, want)
+		}
+	}
+}
+
+func TestCopiesOfTheProjectDirectoryGetAWarning(t *testing.T) {
+	const named = "\nvolumes:\n  v: {x-orch-copies: 1, driver_opts: {type: none, o: bind, device: DIR}}"
+	for service, warns := range map[string]bool{
+		`x-orch-copies: 1, volumes: [".:/data"]}`:       true,
+		`x-orch-copies: 1, volumes: ["..:/data"]}`:      true,
+		`x-orch-copies: 1, volumes: ["../link:/data"]}`: true,
+		`volumes: ["v:/data"]}` + named:                 true,
+		`x-orch-copies: 1, volumes: ["./data:/data"]}`:  false,
+		`x-orch-copies: 1, volumes: ["../sh:/data"]}`:   false,
+		`x-orch-copies: 0, volumes: [".:/data"]}`:       false, // the old directory stays as it is
+		`volumes: [".:/data"]}`:                         false,
+	} {
+		dir := filepath.Join(t.TempDir(), "shop")
+		put(t, filepath.Join(dir, "compose.yaml"), "services:\n  db: {image: db, "+strings.ReplaceAll(service, "DIR", dir)+"\n", 0o644)
+		testkit.Must(t, os.Symlink(dir, filepath.Join(dir, "../link")))
+		plan := compose.Make(read(t, dir, compose.Source{}))
+		if got := fmt.Sprint(plan.Findings); strings.Contains(got, "is empty on this machine") != warns || len(plan.Refused()) > 0 {
+			t.Errorf("%s: got %s; want no refusal, and a warning: %t", service, got, warns)
+		}
 	}
 }
