@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/carry/erase"
 	"github.com/exitae337/orchestergo/peer/carry/place"
+	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
 )
 
@@ -61,15 +62,20 @@ func (c *Carry) tidy() {
 func (c *Carry) remove(name string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
+	ctx, end := c.cfg.Turns.Take(ctx, name) // a transfer that begins now must not count on files that are about to go
+	defer end()
 	b, err := os.ReadFile(filepath.Join(c.cfg.Dir, name))
 	if err != nil {
 		return err
 	}
 	made, _ := strconv.ParseInt(string(b), 10, 64) // 0 removes nothing
 	v, err := c.cfg.Engine.VolumeFiles(ctx, name)
-	if err != nil {
+	if errors.Is(err, runtime.ErrNoVolume) && !errors.Is(err, runtime.ErrNoDirectory) || errors.As(err, new(runtime.HiddenError)) {
 		c.forget(name)
 		return nil
+	}
+	if err != nil {
+		return err
 	}
 	p, err := place.Open(v.Dir)
 	if err != nil {
