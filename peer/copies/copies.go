@@ -24,7 +24,7 @@ import (
 
 const copiesProtocol protocol.ID = "/orch/copies/1" // on a data connection: the volumes of one load
 
-// Config configures Copies. Freezer, Known, Notify, Now and Dir may be left out.
+// Config configures Copies. Freezer, Known, Fault, Notify, Now and Dir may be left out.
 type Config struct {
 	Engine runtime.FilesDriver
 	// Freezer holds containers while the last changes are found. Without it, programs that write meanwhile can make copies
@@ -40,6 +40,8 @@ type Config struct {
 	Aside *aside.Keeper // of data that would be replaced
 	// Known says what the cluster knows of a volume.
 	Known func(volume string) Known
+	// Fault tells the cluster what this node keeps failing to do with a volume, and with an empty text that all is well.
+	Fault func(volume, text string)
 	// Notify tells the cluster of an event about a volume of this node.
 	Notify func(volume string, t api.EventType, text string)
 	Now    func() time.Time // the wall clock; nil is time.Now
@@ -57,13 +59,14 @@ type Copies struct {
 	open   sync.WaitGroup // loads with connections
 
 	undeleted sync.Map // volumes of which the cluster was told that they cannot be deleted
+	faults    faults
 
 	changing sync.RWMutex // held for reading while copies change, and for writing while there are to be views of them
 }
 
 // Open begins to serve other nodes. The caller must call Close before it closes cfg.Links.
 func Open(cfg Config) *Copies {
-	c := &Copies{cfg: cfg, loads: map[string]*load{}}
+	c := &Copies{cfg: cfg, loads: map[string]*load{}, faults: faults{count: map[string]int{}}}
 	cfg.Links.Handle(copiesProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(1024, 256), Answer: c.serve})
 	cfg.Links.Handle(compareProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(64, 16), Answer: c.serveComparison})
 	return c

@@ -51,6 +51,11 @@ func (l *load) leave(ctx context.Context) error {
 func (c *Copies) Demote(ctx context.Context, d Demotion) (demoted []string, err error) {
 	_, end := c.turns(ctx, slices.Sorted(slices.Values(d.Volumes)))
 	defer end()
+	defer func() {
+		for _, name := range d.Volumes {
+			c.tried(name, "what its tasks have left cannot become a copy", err)
+		}
+	}()
 	places, at := map[string]*place.Place{}, d.Left
 	for _, name := range d.Volumes {
 		files, err := c.cfg.Engine.VolumeFiles(ctx, name)

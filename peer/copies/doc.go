@@ -30,6 +30,7 @@
 //   - volume.go: the volume beside which a copy lies
 //   - delete.go: the deletion of a volume with its copy
 //   - admit.go, compare.go: whether a copy may follow a home, and what it sets aside first
+//   - fault.go: work that keeps failing
 //   - missing.go: copies that have gone
 //   - verify.go: reading a copy against its checksums; package scrub says when
 //   - take.go, demote.go: from a copy to volumes that tasks use, and back

@@ -52,8 +52,10 @@ func (l *load) note(at time.Time) {
 		} else {
 			v.timeline = v.timeline.Resume(at)
 		}
-		if err := timeline.Save(v.place, v.timeline); err != nil {
-			l.cfg.Log.WithError(err).WithField("volume", l.names[i]).Warn("it cannot be noted what the copies have: after a restart, a person may have to confirm this node as their home")
+		const what = "it cannot be noted what the copies have, so after a restart a person may have to confirm this node as their home"
+		err := timeline.Save(v.place, v.timeline)
+		if l.tried(l.names[i], what, err); err != nil {
+			l.cfg.Log.WithError(err).WithField("volume", l.names[i]).Warn(what)
 		}
 	}
 	l.unbroken, l.last = true, at

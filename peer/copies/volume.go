@@ -251,6 +251,16 @@ func (c *Copies) endHistory(name string, p *place.Place) {
 	})
 }
 
+// IsEmpty reports whether a volume is known to have no data.
+func (c *Copies) IsEmpty(ctx context.Context, volume string) (empty bool, err error) {
+	err = c.inPlace(ctx, volume, func(p *place.Place) error {
+		has, err := p.Has()
+		empty = has == place.None
+		return err
+	})
+	return empty && err == nil, err
+}
+
 // Inspect returns those of the volumes that the engine does not have, and for each of the others the mount points below it.
 func (c *Copies) Inspect(ctx context.Context, volumes []string) (lost []string, below map[string][]string, err error) {
 	below = map[string][]string{}

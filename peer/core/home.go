@@ -58,6 +58,20 @@ func (h *Home) holds(spec *api.Job) []string {
 	return slices.DeleteFunc(spec.Data(), func(path string) bool { return !slices.Contains(h.Sources, path) })
 }
 
+// movedAway lists the directories of h that have become volumes of a task, and have come to another node with it. The record has to
+// follow them, since the job may mount them as directories again.
+func (h *Home) movedAway(spec *api.Job, slot int, to api.NodeID) (dirs []string) {
+	if h == nil || h.Node == "" || h.Node == to {
+		return nil
+	}
+	for _, v := range spec.NamedVolumes(slot) {
+		if dir := v.Directory(); slices.Contains(h.Sources, dir) && slices.Contains(spec.BindingVolumes(slot), v.Source) {
+			dirs = append(dirs, dir)
+		}
+	}
+	return dirs
+}
+
 // has names the node and its data.
 func (h *Home) has(spec *api.Job) *Reason {
 	return because(hasData, cmp.Or(h.Name, h.Node.Short()), strings.Join(h.holds(spec), ", "))

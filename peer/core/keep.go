@@ -54,7 +54,7 @@ func (l *Local) dataInUse(k SlotKey) bool {
 // unless h, the record of the home, has them all. It fails if another node has the data.
 func toKeep(j *JobRecord, a *Assignment, h *Home, self api.NodeID) ([]string, error) {
 	spec := j.specFor(a)
-	paths := slices.Concat(spec.Data(), fenced(spec, a.Key.Slot))
+	paths := slices.Concat(spec.Data(), fenced(spec, a.Key.Slot), h.movedAway(spec, a.Key.Slot, self))
 	switch {
 	case len(paths) == 0 || j.global():
 		return nil, nil

@@ -136,7 +136,7 @@ func (w *World) showAttempt(t *api.Task, j *JobRecord, a *Assignment) {
 		t.Reason = Also(t.Reason, w.whyEarlier(j, a.Key).String())
 	}
 	if t.State.Live() && j.Spec.Copies > 0 {
-		t.NotCopied = cmp.Or(w.whyApart(a.Key).String(), a.NotCopied)
+		t.NotCopied = Also(cmp.Or(w.whyApart(a.Key).String(), a.NotCopied), w.whyFaulty(j, a.Key).String())
 		t.Reason = Also(t.Reason, t.NotCopied, w.whyUpgrade(a.Key).String())
 	}
 	if !t.State.Live() {

@@ -72,6 +72,8 @@ type VolumeCopy struct {
 	Mounts []string `json:"mounts,omitempty"` // mount points below the volume, whose data no copy has
 	Lost   bool     `json:"lost,omitempty"`   // its engine does not have the volume any more
 
+	Fault string `json:"fault,omitempty"` // what its node keeps failing to do with it, see NoteFault
+
 	Aside *AsideOf `json:"aside,omitempty"` // why orch has made the volume, if it keeps data that would have been replaced
 	// Unfinished says of a removed volume that no person has named it: orch made it, and never put whole data into it.
 	Unfinished bool `json:"unfinished,omitempty"`

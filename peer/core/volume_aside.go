@@ -46,6 +46,41 @@ func (c *Core) NoteAside(v api.Volume, made int64, of AsideOf, now time.Time) ([
 	return volumeRecords([]*VolumeCopy{next}, now)
 }
 
+// IsAside reports whether an entry of a list of volumes keeps data that were set aside.
+func (w *World) IsAside(shown api.VolumeCopy) bool {
+	v := w.index.volume(VolumeKey{shown.Name, shown.Engine})
+	return v != nil && v.Aside != nil
+}
+
+// OwnAsides lists the volumes in which the engine of this node keeps data that were set aside, by name.
+func (w *World) OwnAsides() (out []*VolumeCopy) {
+	for _, name := range slices.Sorted(maps.Keys(w.index.volumes)) {
+		if v := w.index.volume(VolumeKey{name, w.engine}); v != nil && !v.Removed && v.Aside != nil {
+			out = append(out, v)
+		}
+	}
+	return out
+}
+
+// WhyAside says which data a volume with Aside keeps. Filled says that it is known to have them.
+func (v *VolumeCopy) WhyAside(filled bool) *Reason {
+	if filled {
+		return because(setAside, v.Aside.Why)
+	}
+	return because(toSetAside, v.Aside.Why)
+}
+
+// WhyGone says that the engine of a node lacks a volume with Aside or, with known, only its directory.
+func (v *VolumeCopy) WhyGone(node string, known bool) *Reason {
+	switch dir := (api.Volume{Type: "volume", Options: v.Options}).Directory(); {
+	case known:
+		return because(asideNoDisk, v.Aside.Why)
+	case dir != "":
+		return because(asideInDir, dir, v.Key.Name, node)
+	}
+	return because(asideGone, v.Key.Name, node)
+}
+
 // keptSince returns the volume in which the earlier home of a volume has set aside its data since another one took over, or "".
 func (w *World) keptSince(volume string, came *Came) string {
 	if name := asideName(volume, w.NameOf(came.Node), came.At); len(w.Volumes(name)) > 0 { // as the third release names it

@@ -46,9 +46,9 @@ func (w *World) showVolume(v *VolumeCopy, jobs []string) api.VolumeCopy {
 	switch {
 	case v.Copy && n.Up():
 	case v.Aside != nil && len(jobs) == 0 && n.Up():
-		if out.Reason = "set aside: " + v.Aside.Why; !v.Aside.Filled {
-			out.Reason = "is to keep, and may still be empty: " + v.Aside.Why
-		}
+		out.Reason = v.WhyAside(v.Aside.Filled).String()
+	case n.Up() && !v.Shared && w.index.isScratch(v.Key.Name, jobs):
+		out.Reason = because(onlyScratch).String()
 	case v.Chosen == givenUp && !v.Copy:
 		out.Reason = "given up: tasks start without it"
 	case used != nil && !out.Used && !v.Copy:
@@ -65,7 +65,18 @@ func (w *World) showVolume(v *VolumeCopy, jobs []string) api.VolumeCopy {
 	if v == used && out.Reason == "" {
 		out.Reason = w.notCopied(v.Key.Name)
 	}
+	out.Reason = Also(out.Reason, w.faultOf(v))
 	return out
+}
+
+// isScratch reports whether all jobs that mount a volume, of which there are some, may lose its data.
+func (x *index) isScratch(name string, jobs []string) bool {
+	return len(jobs) > 0 && !slices.ContainsFunc(jobs, func(job string) bool {
+		spec := x.jobs[job].Spec
+		binding := spec.BindingVolumes(0)
+		spec.Volumes = slices.DeleteFunc(slices.Clone(spec.Volumes), func(v api.Volume) bool { return !v.Anywhere() && !slices.Contains(binding, v.For(0).Source) })
+		return x.jobs[job].global() || spec.Mounts(name)
+	})
 }
 
 // notCopied says what is wrong with the copies of a volume, as the records of the tasks that use it on its home have it, or returns "".

@@ -241,6 +241,17 @@ const (
 	adviceToMove = "orch move "
 )
 
+// What the list of volumes says of one that no task is bound to, or that its node has trouble with.
+const (
+	setAside    Code = "set aside: %s"
+	toSetAside  Code = "is to keep, and may still be empty: %s"
+	asideNoDisk Code = "its directory is missing, as if its disk is not mounted; it kept %s"
+	asideInDir  Code = "Docker does not have it any more, but its files may still be in %s; orch volume rm %s --node %s removes this entry"
+	asideGone   Code = "gone: Docker does not have it any more, as after docker volume prune; orch volume rm %s --node %s removes this entry"
+	onlyScratch Code = "scratch: a task that starts on another node does not find these data"
+	volumeFault Code = "volume %s on %s: %s"
+)
+
 // Why a task that reads copies of volumes waits, is refused, or has ended.
 const (
 	noCopyHere     Code = "has no copy of volume %s"

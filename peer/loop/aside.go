@@ -2,6 +2,7 @@ package loop
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/events"
 	"github.com/exitae337/orchestergo/peer/talk"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // This file tells the cluster what becomes of the data on this node.
@@ -29,6 +31,34 @@ func (p *Loop) recordAside(ctx context.Context, r aside.Record) error {
 		return p.Core.NoteAside(r.Volume, r.Made, core.AsideOf{Volume: r.Of, Why: r.Why, Filled: r.Filled}, now)
 	})
 	return err
+}
+
+// ownAsides answers the question which volumes that this node has set aside are not as their records say. It changes no record: an
+// engine that has started without its disk has them again later.
+func (p *Loop) ownAsides(ctx context.Context) (a talk.Answer) {
+	if p.copies == nil {
+		return a
+	}
+	for _, v := range p.World().OwnAsides() {
+		var why *core.Reason
+		switch empty, err := p.copies.IsEmpty(ctx, v.Key.Name); {
+		case errors.Is(err, runtime.ErrNoVolume):
+			why = v.WhyGone(p.Config.Name, errors.Is(err, runtime.ErrNoDirectory))
+		case err == nil && !empty && !v.Aside.Filled:
+			why = v.WhyAside(true)
+		default:
+			continue
+		}
+		a.Volumes = append(a.Volumes, api.VolumeCopy{Name: v.Key.Name, Node: p.ID, Engine: v.Key.Engine, Reason: why.String()})
+	}
+	return a
+}
+
+// noteFault is copies.Config.Fault.
+func (p *Loop) noteFault(volume, text string) {
+	p.Lock()
+	defer p.UnlockAndPut() // which does not wait for the disk, and that may be full
+	p.Core.NoteFault(volume, text, time.Now())
 }
 
 // announce makes an event about a volume of this node on all nodes that answer. It writes no record, since the disk may be full.

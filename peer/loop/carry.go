@@ -29,7 +29,7 @@ func (p *Loop) openCarry() {
 	turns, keeper := &place.Turns{}, &aside.Keeper{Engine: d, Name: p.asideName, Record: p.recordAside, Notify: p.announce}
 	p.copies = copies.Open(copies.Config{
 		Engine: d, Freezer: state.DriverWith[runtime.Freezer](p.State), Links: p.links, Prepare: p.prepareJob, Takes: p.takesCopy, Turns: turns, Log: p.Log,
-		Aside: keeper, Known: p.knownOf, Notify: p.announce, Now: p.Config.Now, Dir: filepath.Join(p.Config.Dir.Path, "copies"),
+		Aside: keeper, Known: p.knownOf, Notify: p.announce, Fault: p.noteFault, Now: p.Config.Now, Dir: filepath.Join(p.Config.Dir.Path, "copies"),
 	})
 	p.carry = carry.Open(carry.Config{
 		Dir: filepath.Join(p.Config.Dir.Path, "carried"), Engine: d, Links: p.links, Prepare: p.prepareJob, Removed: p.isRemoved, Turns: turns, Aside: keeper, Log: p.Log,

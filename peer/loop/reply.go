@@ -45,6 +45,8 @@ func (p *Loop) Reply(ctx context.Context, from api.NodeID, q talk.Question) (a t
 		a = p.past(ctx, q)
 	case "copies":
 		a = p.ownCopies(ctx, q)
+	case "aside":
+		a = p.ownAsides(ctx)
 	case "copy now":
 		a = p.copyNow(from, q)
 	case "take copies":

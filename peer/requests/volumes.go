@@ -31,6 +31,7 @@ func (p *Requests) volumes(ctx context.Context, name string) ([]api.VolumeCopy, 
 	unnamed := p.taskVolumes(ctx, name)
 	named, err := p.World().VolumeCopies(name)
 	p.dateCopies(ctx, named)
+	p.findAsides(ctx, named)
 	p.World().Remark(named)
 	if name != "" {
 		p.askPast(ctx, name, named)
@@ -110,6 +111,18 @@ func (p *Requests) dateCopies(ctx context.Context, all []api.VolumeCopy) {
 			v.Shows, v.Reason = told[at].Shows, core.Also(v.Reason, told[at].Reason)
 		} else if v.Reason == "" {
 			v.Reason = "its node does not say how old the copy is"
+		}
+	}
+}
+
+// findAsides asks the nodes whether they still have the volumes in which they have set data aside.
+func (p *Requests) findAsides(ctx context.Context, all []api.VolumeCopy) {
+	if w := p.World(); !slices.ContainsFunc(all, w.IsAside) {
+		return
+	}
+	for _, told := range listFromAll(ctx, p, talk.Question{Op: "aside"}, func(a talk.Answer) []api.VolumeCopy { return a.Volumes }) {
+		if i := slices.IndexFunc(all, func(v api.VolumeCopy) bool { return v.Name == told.Name && v.Node == told.Node }); i >= 0 && len(all[i].Jobs) == 0 {
+			all[i].Reason = told.Reason
 		}
 	}
 }

@@ -19,7 +19,7 @@ type Keeper struct {
 	Engine runtime.FilesDriver
 	// Name returns a name that no volume has, for data of that volume.
 	Name func(volume string) string
-	// Record has the cluster list a new volume.
+	// Record has the cluster list a new volume. It has a time limit of its own.
 	Record func(context.Context, Record) error
 	// Notify tells the cluster of an event about a volume.
 	Notify func(volume string, t api.EventType, text string)
@@ -63,9 +63,12 @@ func (k *Keeper) Put(ctx context.Context, volume string, p *place.Place, why str
 	if err != nil {
 		return fmt.Errorf("data of volume %s cannot be set aside, and stay as they are: %w", volume, err)
 	}
-	k.Notify(volume, api.EventVolumeSetAside, fmt.Sprintf("the volume %s keeps %s", r.Volume.Source, why))
+	text := fmt.Sprintf("the volume %s keeps %s", r.Volume.Source, why)
 	r.Filled = true
-	_ = k.Record(ctx, r) // the volume is listed in any case, and must not be filled a second time
+	if err := k.Record(context.WithoutCancel(ctx), r); err != nil { // if Put failed now, its caller would fill a second volume
+		text = fmt.Sprintf("%s. It is complete, but its record does not say so: %v", text, err)
+	}
+	k.Notify(volume, api.EventVolumeSetAside, text)
 	return p.Forget(place.Aside)
 }
 

@@ -1,0 +1,47 @@
+package core
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// A node can fail at something about a volume while its tasks and copies go on: it cannot note what the copies have, or cannot make a
+// copy of what tasks have left. It says so in the record of its volume, so that every node can tell users.
+
+// NoteFault notes what this node keeps failing to do with a volume. An empty text says that it has succeeded.
+func (c *Core) NoteFault(volume, text string, now time.Time) {
+	own := c.index.volume(VolumeKey{volume, c.engine})
+	if text = Cut(text, maxCarried); own == nil || own.Removed || own.Fault == text {
+		return
+	}
+	if !c.awaitsDemotion(volume) && !c.holds(c.world(now), []string{volume}) { // other nodes may be writing the record
+		return
+	}
+	next := *own
+	next.Fault, next.Stamp = text, c.nextStamp(own.Stamp)
+	c.put(next.record, now)
+}
+
+// faultOf returns what the node of a volume keeps failing to do with it, as long as it tries, or "".
+func (w *World) faultOf(v *VolumeCopy) string {
+	if v.Fault == "" || !w.Node(w.firstWith(v)).Up() || !v.Ahead && v != w.copyOf(v.Key.Name) {
+		return ""
+	}
+	if !slices.ContainsFunc(w.index.jobsWith(v.Key.Name), func(job string) bool { return w.index.jobs[job].Spec.Copies > 0 }) {
+		return ""
+	}
+	return v.Fault
+}
+
+// whyFaulty returns the first fault that a node has with a volume of slot k of j, or nil.
+func (w *World) whyFaulty(j *JobRecord, k SlotKey) *Reason {
+	for _, name := range j.Spec.BindingVolumes(k.Slot) {
+		for _, v := range w.index.volumes[name] {
+			if fault := w.faultOf(v); fault != "" {
+				return because(volumeFault, name, cmp.Or(v.Name, v.Node.Short()), fault)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,78 @@
+package datatest
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// blockNote keeps m from saving a note beside the volume, as a full disk would, until the returned function is called.
+func (m *machine) blockNote(note string) (unblock func()) {
+	m.c.pass(0)
+	dir := filepath.Join(m.engine.own(volume), note+".new")
+	m.c.must(os.Mkdir(dir, 0o700))
+	return func() { m.c.must(os.Remove(dir)) }
+}
+
+// wantFault waits until orch ps, orch check and the entry of m in orch volume ls all have a text, or until none has it.
+func (c *cluster) wantFault(m *machine, text string, shown bool) {
+	c.t.Helper()
+	c.await("the messages about "+text+" change", 10*copyEvery+time.Minute, func() bool {
+		t, on := c.task(), c.listed(func(v api.VolumeCopy) bool { return strings.Contains(v.Reason, text) })
+		return strings.Contains(t.Reason, text) == shown && strings.Contains(t.NotCopied, text) == shown && slices.Contains(on, m) == shown
+	})
+}
+
+func TestTimelineThatCannotBeSavedIsShown(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+		const text = "cannot be noted what the copies have"
+		unblock := c.home().blockNote("orch-timeline")
+		c.wantFault(c.home(), text, true)
+		c.writeAndCopy()
+		unblock()
+		c.wantFault(c.home(), text, false)
+	})
+}
+
+func TestDemotionThatKeepsFailingIsShown(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+		const text = "cannot become a copy"
+		old, to := c.home(), c.holders()[0]
+		unblock := old.blockNote("orch-follows")
+		c.must(c.orch("move %s %s", task, to))
+		c.awaitTaskOn(to)
+		c.wantFault(old, text, true)
+		unblock()
+		c.wantFault(old, text, false)
+		c.await("the old home has a copy", time.Minute, func() bool { return slices.Contains(c.holders(), old) })
+	})
+}
+
+func TestPrunedVolumeIsNotSaidToKeepData(t *testing.T) {
+	inCluster(t, setup{machines: 3}, func(c *cluster) {
+		old, to := c.home(), c.spare()
+		c.must(c.orch("move %s %s", task, to))
+		c.awaitTaskOn(to)
+		c.deleteMost()
+		c.must(c.orch("move %s %s", task, old))
+		c.awaitTaskOn(old)
+		kept := first(c.asides())
+		if !strings.HasPrefix(kept.Reason, "set aside: ") {
+			c.fail("got %+v, want a volume that was set aside", kept)
+		}
+		c.must(old.engine.prune(kept.Name))
+		c.model.destroyed(func(p place) bool { return p.name == kept.Name })
+		if got := first(c.asides()).Reason; !strings.HasPrefix(got, "gone: ") {
+			c.fail("after the prune, the list says %q, want that the volume is gone", got)
+		}
+		c.must(c.follow(first(c.advice())))
+		if got := c.asides(); len(got) > 0 {
+			c.fail("after the advice, %+v is listed, want nothing", got)
+		}
+	})
+}
