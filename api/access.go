@@ -58,12 +58,14 @@ type Access struct {
 	Volumes        []Volume
 	Devices        []Device
 	CapAdd         []string `json:",omitempty"` // capabilities; privileged tasks have all of them anyway
+	// ByName says that Job.GPUs names a CDI device that is no GPU. The template hash has that among the options.
+	ByName bool `json:"-"`
 }
 
 // Access returns what the tasks of j can use of their node.
 func (j Job) Access() Access {
 	s := j.Spec()
-	return Access{Privileged: s.Privileged, HostNamespaces: s.HostNamespaces, Volumes: s.Volumes, Devices: s.Devices, CapAdd: s.CapAdd}
+	return Access{Privileged: s.Privileged, HostNamespaces: s.HostNamespaces, Volumes: s.Volumes, Devices: s.Devices, CapAdd: s.CapAdd, ByName: s.GPUs.namesOthers()}
 }
 
 // For returns the access of the task with that index, which can have volumes of its own.
@@ -83,7 +85,7 @@ func (a Access) Needs(sockets ...string) []string {
 	if !a.Privileged {
 		needs = capabilityNeeds(a.CapAdd)
 	}
-	if len(a.Devices) > 0 {
+	if len(a.Devices) > 0 || a.ByName {
 		needs = append(needs, AllowDevices)
 	}
 	sockets = append(sockets, "/run/docker.sock", "/run/containerd/containerd.sock", "/run/podman/podman.sock")

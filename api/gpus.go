@@ -70,6 +70,16 @@ func ParseGPUs(s string) (GPUs, error) {
 // IsZero reports whether a task uses no GPU.
 func (g GPUs) IsZero() bool { return g.Count == 0 && len(g.IDs) == 0 }
 
+// namesOthers reports whether g names a device of the Container Device Interface, VENDOR/CLASS=NAME, whose class is not gpu.
+// Such a device can be anything of the node. Drivers join ids with commas, so one id can hide several.
+func (g GPUs) namesOthers() bool {
+	return slices.ContainsFunc(strings.Split(strings.Join(g.IDs, ","), ","), func(id string) bool {
+		kind, _, named := strings.Cut(id, "=")
+		_, class, _ := strings.Cut(kind, "/")
+		return named && class != "gpu"
+	})
+}
+
 // spec returns g in its usual form.
 func (g GPUs) spec() GPUs {
 	if g.IsZero() {

@@ -1,6 +1,7 @@
 package api_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
@@ -40,5 +41,32 @@ func TestNodesWithoutGPUs(t *testing.T) {
 		if want := map[bool]int{true: api.FormatTwo, false: api.FormatThree}[tt.gpus == ""]; j.Format() != want {
 			t.Errorf("a job with --gpus %s has format %d, want %d", tt.gpus, j.Format(), want)
 		}
+	}
+}
+
+func TestOnlyGPUsNeedNoAllowance(t *testing.T) {
+	for gpus, want := range map[string]string{
+		"all": "", "device=GPU-3a": "", "driver=cdi,device=nvidia.com/gpu=all": "",
+		"driver=cdi,device=example.test/disk=one":               api.AllowDevices,
+		"device=example.test/gpu/disk=one":                      api.AllowDevices,
+		`driver=cdi,"device=amd.com/gpu=0,example.test/disk=1"`: api.AllowDevices,
+	} {
+		j := api.NewJob()
+		var err error
+		if j.GPUs, err = api.ParseGPUs(gpus); err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(j.Access().Needs(), ","); got != want {
+			t.Errorf("--gpus %s needs %q, want %q", gpus, got, want)
+		}
+	}
+}
+
+// The hash is the one that the third release has stored for such a job.
+func TestCDIDeviceKeepsItsTemplateHash(t *testing.T) {
+	j := api.NewJob()
+	j.GPUs = api.GPUs{Driver: "cdi", IDs: []string{"example.test/disk=one"}}
+	if got, want := j.TemplateHash(0), "7821c3419590"; got != want {
+		t.Errorf("the template hash is %s, want %s", got, want)
 	}
 }

@@ -223,7 +223,8 @@ func (j Job) validatePolicies(bad *faults) {
 func (j Job) TemplateHash(restartSeq uint64) string {
 	s := j.Spec()
 	var access *Access // nil if the job needs none, so that such jobs keep the hash that they had before there was Access
-	if a := s.Access(); len(a.Needs()) > 0 || len(a.CapAdd) > 0 || len(a.Volumes) > 0 {
+	a := s.Access()
+	if a.ByName = false; len(a.Needs()) > 0 || len(a.CapAdd) > 0 || len(a.Volumes) > 0 {
 		access = &a
 	}
 	b, _ := json.Marshal(struct { // cannot fail, and writes maps in the order of their keys

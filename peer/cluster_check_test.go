@@ -266,7 +266,7 @@ type started struct {
 func (c *cluster) checkStart(h happened, before started) {
 	n, l := h.node, h.Labels
 	slot := fmt.Sprintf("%s %s %d", n.name, l.Task().Slot(), l.Life)
-	if l.Epoch < before.last[slot] {
+	if l.Epoch < before.last[slot] && !c.goesBack {
 		c.t.Errorf("%s started %s after epoch %d", n.name, l.Task(), before.last[slot])
 	}
 	before.last[slot] = l.Epoch

@@ -34,15 +34,16 @@ import (
 // cluster is several complete nodes in one process, in the virtual time of [synctest]. Agents,
 // gossip, streams and disks are real. The network and the container engines are in memory.
 type cluster struct {
-	t      *testing.T
-	net    *memnet.Net
-	secret identity.Secret
-	dir    string // contains the data directories of all nodes
-	engine string // the name of the driver on all nodes
-	nodes  []*node
-	twice  bool            // two nodes may have started the same attempt
-	want   map[string]int  // how many tasks have to run, by job
-	frozen map[string]bool // jobs that are not replaced during a partition
+	t        *testing.T
+	net      *memnet.Net
+	secret   identity.Secret
+	dir      string // contains the data directories of all nodes
+	engine   string // the name of the driver on all nodes
+	nodes    []*node
+	twice    bool            // two nodes may have started the same attempt
+	goesBack bool            // updates get stuck, so that nodes may start the earlier copy of a task again
+	want     map[string]int  // how many tasks have to run, by job
+	frozen   map[string]bool // jobs that are not replaced during a partition
 	sights
 	retention  time.Duration // of removed records, for agents that start from now on; 0 is the default
 	maxRecords int           // how many records their tables hold; 0 is the default

@@ -3,6 +3,7 @@ package rest
 import (
 	"cmp"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
@@ -14,8 +15,9 @@ type rule func(s *Server, r *http.Request, who api.Token) error
 // rights says what the roles read and deploy may do. An admin may do everything. A route that is not in this table is
 // only for admins, and a test fails until it is here.
 //
-// Whoever may read a job does not see the values of its variables, unless the token has the job: see [hidden]. What a
-// request would store, the node checks where it stores it: see Token.MayUse and package peer/core.
+// Whoever may read a job does not see the values of its variables, unless the token has the job: see [hidden]. The rules
+// here need only the request and the job that it names. All that depends on the rest of the cluster, or on the form in which a
+// task really runs, the node asks of package peer/rights.
 var rights = map[string]struct{ read, deploy rule }{
 	"getIndex": {yes, yes}, "getOpenAPI": {yes, yes}, "getHealth": {yes, yes}, "getReady": {yes, yes}, "getMetrics": {yes, yes}, "getVersion": {yes, yes},
 	"createSessionCode": {yes, yes}, "createSession": {yes, yes}, // a browser that gets one may do what the caller may
@@ -24,9 +26,9 @@ var rights = map[string]struct{ read, deploy rule }{
 	"createJob": {no, stored}, "putJob": {no, stored}, "removeJob": {no, ownJobs}, "scaleJob": {no, ownJobs}, "stopJob": {no, ownJobs}, "restartJob": {no, ownJobs},
 
 	"listTasks": {yes, yes}, "getTask": {yes, yes}, "getTaskAuction": {yes, yes}, "explainTask": {yes, yes},
-	"restartTask": {no, ownJobs}, "moveTask": {no, ownJobs},
+	"restartTask": {no, ownJobs}, "moveTask": {no, insideJob},
 	// Programs can write secrets to their logs, so a token for one project does not show those of the others.
-	"getTaskLogs": {yes, ownJobs}, "getJobLogs": {yes, ownJobs}, "getLogs": {yes, ownJobs},
+	"getTaskLogs": {yes, ownJobs}, "getJobLogs": {yes, ownJobs}, "getLogs": {yes, ownLogs},
 	// A command sees all that its task has.
 	"execInTask": {no, insideJob}, "attachTask": {no, insideJob},
 
@@ -75,7 +77,20 @@ func ownJobs(s *Server, r *http.Request, who api.Token) error {
 	return err
 }
 
-// insideJob is like ownJobs for a command, which can do all that its task can.
+// ownLogs is like ownJobs for logs, which can also be those of a whole project.
+func ownLogs(s *Server, r *http.Request, who api.Token) error {
+	q := r.URL.Query()
+	project := q.Get("project")
+	switch {
+	case project == "" || q.Get("name") != "":
+		return ownJobs(s, r, who)
+	case !slices.Contains(who.Projects, project):
+		return api.Errorf(api.Forbidden, "token %s is for %s, and not for project %.80q", who.Name, strings.Join(who.Projects, ", "), project)
+	}
+	return nil
+}
+
+// insideJob is like ownJobs for a command, which can do all that its task can, and for a move, which takes that to another node.
 func insideJob(s *Server, r *http.Request, who api.Token) error {
 	jobs, err := s.ownedJobs(r, who)
 	for _, job := range jobs {
@@ -116,6 +131,9 @@ func ownVolume(s *Server, r *http.Request, who api.Token) error {
 	var jobs []string
 	for _, c := range copies {
 		jobs = append(jobs, c.Jobs...)
+	}
+	if len(jobs) == 0 && len(copies) > 0 && copies[0].Path == "" && slices.ContainsFunc(who.Projects, func(p string) bool { return strings.HasPrefix(pathName(r), p+"-") }) {
+		return nil // it may be an unnamed volume of a Compose file: the node knows which project has used it
 	}
 	return s.own(r, who, "volume "+pathName(r), pathName(r), jobs)
 }

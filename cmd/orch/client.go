@@ -11,6 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/cmd/orch/agent"
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/output"
 	"github.com/exitae337/orchestergo/cmd/orch/progress"
@@ -18,7 +19,7 @@ import (
 )
 
 // defaultAPI is where a node serves its API by default.
-const defaultAPI = "127.0.0.1:7070"
+const defaultAPI = agent.DefaultAPI
 
 // answerLimit is how long a request may take that need not wait for anything.
 const answerLimit = 30 * time.Second

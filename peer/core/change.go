@@ -23,6 +23,8 @@ type Change struct {
 	CanAsk bool
 	// Digest is the answer of the registry, or "" if there is none.
 	Digest string
+	// Found has those of [World.UnknownVolumes] that some engine has.
+	Found []string
 
 	key   UsedKey  // of the request; the zero value if it has none
 	wants *api.Job // the specification that it has; nil if it has none
@@ -254,7 +256,7 @@ func (c *Core) Next(ch Change, now time.Time) (*JobRecord, error) {
 		return nil, c.world(now).Readable(ch.Name)
 	}
 	old := c.index.jobs[ch.Name]
-	if err := c.permitted(ch.By, old, ch.wants); err != nil { // before any error that tells of what others have
+	if err := c.permitted(ch, old, ch.asked(old)); err != nil { // before any error that tells of what others have
 		return nil, err
 	}
 	if old == nil || old.Removed {
@@ -269,7 +271,7 @@ func (c *Core) Next(ch Change, now time.Time) (*JobRecord, error) {
 		return nil, err
 	}
 	if !next.Removed { // it can have more than the request, which may be of an older client
-		if err := c.permitted(ch.By, old, &next.Spec); err != nil {
+		if err := c.permitted(ch, old, &next.Spec); err != nil {
 			return nil, err
 		}
 	}
@@ -296,6 +298,7 @@ func (c *Core) Next(ch Change, now time.Time) (*JobRecord, error) {
 		next.Keys = withKey(next.Keys, ch.key)
 	}
 	next.sign(ch.By)
+	next.confine(ch, old)
 	return next, nil
 }
 

@@ -44,6 +44,7 @@ type Config struct {
 	Drivers   []string
 	Allow     []string   // of [api.Allowances]
 	PublishOn netip.Addr // where ports without an address are published; the zero Addr is all addresses
+	OwnPorts  []int      // on which this agent listens, or commands look for one
 	MaxStarts int        // attempts started at once
 
 	Started   time.Time

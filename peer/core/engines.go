@@ -201,7 +201,7 @@ func (c *Core) SplitEngine(done *Comparison, id string, now time.Time) (s Split,
 
 // spare returns the record of a volume that an engine has, and that no task is to start with unless a person says so.
 func spare(v VolumeCopy, now time.Time) *VolumeCopy {
-	out := &VolumeCopy{Node: v.Node, Name: v.Name, Shared: v.Shared, Made: v.Made, Driver: v.Driver, Options: v.Options, Key: v.Key, Stamp: v.Stamp}
+	out := &VolumeCopy{Node: v.Node, Name: v.Name, Shared: v.Shared, Made: v.Made, Project: v.Project, Driver: v.Driver, Options: v.Options, Key: v.Key, Stamp: v.Stamp}
 	if !v.Shared {
 		out.Chosen, out.Until = givenUp, now
 	}

@@ -113,6 +113,9 @@ func (f *Flow) makeVolumes(driver string, k SlotKey, needed func() ([]ToMake, er
 		if err != nil {
 			return fmt.Errorf("volume %s: %w", v.Source, err)
 		}
+		if err := c.index.mayMount(f.job, Made{v, m}, c.engine); err != nil {
+			return err
+		}
 		made = append(made, Made{v, m})
 	}
 	recs := c.recordVolumes(made)

@@ -285,7 +285,7 @@ func (c *Core) movedToCopy(w *World, home, own *VolumeCopy, to api.Node, moment 
 
 // chosenCopy returns the record by which tasks use the volume of a node from now on. The engine may not have it.
 func (c *Core) chosenCopy(key VolumeKey, on api.Node, chosen int, now time.Time) *VolumeCopy {
-	next := VolumeCopy{Node: on.ID, Name: on.Name, Key: key, Stamp: c.firstStamp(uint64(c.newVolume(key, now)))}
+	next := VolumeCopy{Node: on.ID, Name: on.Name, Project: c.index.projectOfVolume(key.Name), Key: key, Stamp: c.firstStamp(uint64(c.newVolume(key, now)))}
 	if old := c.index.volume(key); old != nil && !old.Removed {
 		next = *old
 		next.Stamp = c.nextStamp(old.Stamp)

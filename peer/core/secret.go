@@ -30,6 +30,8 @@ type Secret struct {
 	// it was set. Tasks may still run with these, and a job goes back to its earlier value if the new one
 	// makes its tasks fail.
 	Values []SealedValue `json:"values"`
+	// Project is that of the jobs that used it last, see [Core.NoteSecrets].
+	Project string `json:"project,omitempty"`
 
 	Name    string       `json:"-"`
 	Stamp   gossip.Stamp `json:"-"` // as with jobs
@@ -133,7 +135,7 @@ func (c *Core) SetSecret(name string, v SealedValue, now time.Time) (*gossip.Rec
 	v.Length = len(v.Sealed)
 	next := &Secret{Name: name, UpdatedAt: now.UTC(), Values: []SealedValue{v}}
 	if old != nil && !old.Removed {
-		next.Stamp = c.nextStamp(old.Stamp)
+		next.Project, next.Stamp = old.Project, c.nextStamp(old.Stamp)
 		return next.with(c.index.inUse(old), now)
 	}
 	if err := c.mayCreate(); err != nil {

@@ -57,6 +57,9 @@ func (f *Flow) launch(spec *runtime.Spec) {
 
 // equip provides all that a task needs before its container can run.
 func (f *Flow) equip(job *api.Job, spec *runtime.Spec) error {
+	if err := f.core.index.mayJoin(f.job); err != nil {
+		return err
+	}
 	if err := f.holdData(job, spec); err != nil {
 		return err
 	}

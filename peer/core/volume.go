@@ -78,6 +78,8 @@ type VolumeCopy struct {
 	// Unfinished says of a removed volume that no person has named it: orch made it, and never put whole data into it.
 	Unfinished bool `json:"unfinished,omitempty"`
 
+	Project string `json:"project,omitempty"` // of the job that used it first, see package rights
+
 	// What the volume was made with. Earlier releases do not write that, and then Driver is "".
 	Driver  string            `json:"driver,omitempty"`
 	Options map[string]string `json:"options,omitempty"`
@@ -187,6 +189,7 @@ func (c *Core) SetEngine(id string) { c.engine = id }
 // ToMake is a named volume that a node has to make before it starts a task.
 type ToMake struct {
 	api.Volume
+	Project string  // of the job
 	Life    int64   // of the copy, in Unix ms; the engine notes it with a new volume
 	Find    bool    // the engine must have the volume, since it had it before or others have it on the network
 	Discard Discard // of a removed copy that the engine may still have; its Made is 0 if there is none
@@ -222,7 +225,7 @@ func (c *Core) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake, er
 				continue
 			}
 		}
-		m := ToMake{Volume: v, Life: c.newVolume(key, now)}
+		m := ToMake{Volume: v, Project: spec.Project(), Life: c.newVolume(key, now)}
 		m.Find = had || !v.Anywhere() && len(copies) > 0 && copies[0].Shared && !spec.StaysOnNode(v.Source)
 		switch {
 		case own == nil:
@@ -260,7 +263,7 @@ func (c *Core) recordVolumes(made []Made) (out []*VolumeCopy) {
 		if v.Driver != "local" && len(v.Options) == 0 {
 			v.Options = m.ToMake.Options // Docker does not know how its plugins made volumes from other machines
 		}
-		v.Stamp = c.firstStamp(uint64(m.Life))
+		v.Project, v.Stamp = cmp.Or(c.index.projectOfVolume(m.Source), m.Project), c.firstStamp(uint64(m.Life))
 		if old := c.index.volume(v.Key); old == nil || old.Removed {
 			v.Unused = m.Made == m.Life // else the engine had it already
 		} else {

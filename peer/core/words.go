@@ -358,7 +358,6 @@ const (
 	tryTokens       = "orch api-token ls lists them"
 	tryFewTokens    = "orch api-token ls lists them, and orch api-token rm removes those that are not needed"
 	tryOtherToken   = "choose another name, or remove that one first: orch api-token rm %s"
-	tryOtherName    = "choose another name"
 	tryPartOfCopies = "bring back the machine that has the data; or orch move %s %s --without-data starts it with those copies that are whole there, and empty volumes for the rest"
 	tryRestart      = "orch restart %s runs all tasks of the job anew"
 )

@@ -64,14 +64,18 @@ func newDirectory(services []api.NamedService) directory {
 // find returns the service that a task means by name, or nil. Only the project and the networks of the
 // task count. These names are tried, in this order:
 //
+//   - "db.shop", from any project, so that no alias can hide it;
 //   - "db", in the project of the task;
 //   - "db", on one of its networks;
-//   - "db.shop", from any project;
 //   - "shop-db", from any project: a job of that name in the project shop, or else its service db;
 //   - "shop-db-1" and "shop_db_1", as Compose names the containers of that service;
 //   - "tasks.db", as Swarm names the tasks of a service.
 func (d directory) find(from Task, name string) *api.NamedService {
 	project, name := projectOf(from.Project), strings.ToLower(name)
+	first, rest, dotted := strings.Cut(name, ".") // names of services have no dot
+	if s := d.names[nameKey{rest, first}]; s != nil {
+		return s
+	}
 	if s := d.names[nameKey{project, name}]; s != nil {
 		return s
 	}
@@ -80,12 +84,11 @@ func (d directory) find(from Task, name string) *api.NamedService {
 			return s
 		}
 	}
-	if name, project, ok := strings.Cut(name, "."); ok { // names of services have no dot
-		s := d.names[nameKey{project, name}]
-		if s == nil && name == "tasks" && inside(project) {
-			return d.find(from, project)
+	if dotted {
+		if first == "tasks" && inside(rest) {
+			return d.find(from, rest)
 		}
-		return s
+		return nil
 	}
 	projects := []string{project}
 	for i, c := range name {

@@ -124,6 +124,18 @@ func TestNamesOnNetworks(t *testing.T) {
 	}
 }
 
+func TestNoAliasHidesAServiceOfAProject(t *testing.T) {
+	services := []api.NamedService{
+		{Job: "shop-web", Project: "shop", Name: "web", Networks: []string{"proxy"}, Aliases: []string{"api.ledger"}},
+		{Job: "ledger-api", Project: "ledger", Name: "api", Networks: []string{"ledger_default"}},
+	}
+	for _, project := range []string{"shop", "ledger", "edge"} {
+		if got := names.Find(services, names.Task{Project: project, Networks: []string{"proxy"}}, "api.ledger"); got != "ledger-api" {
+			t.Errorf("to a task of %s, api.ledger is %q, want ledger-api", project, got)
+		}
+	}
+}
+
 func TestOrder(t *testing.T) {
 	task := func(name string, node api.NodeID, ready bool, ports ...int) api.ServiceTask {
 		return api.ServiceTask{Task: name, Node: node, Ready: ready, Ports: ports}

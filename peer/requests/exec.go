@@ -66,6 +66,11 @@ func (p *Requests) Exec(ctx context.Context, name string, e api.Exec, c api.Exec
 	default:
 		return api.ExecEnd{}, notRunning(t, epoch)
 	}
+	if who := api.CallerOf(ctx); who.Role != api.AdminRole {
+		if err := p.World().MayEnter(who, core.SlotKey{Job: q.Job, Life: q.Life, Slot: q.Slot}, q.Epoch); err != nil {
+			return api.ExecEnd{}, err
+		}
+	}
 	if node != p.ID {
 		return p.execThere(ctx, node, q, c)
 	}

@@ -23,6 +23,8 @@ func (p *Requests) Reply(ctx context.Context, q talk.Question, send func(talk.An
 		return talk.Answer{Error: talk.AsError(p.ownCompose(ctx, func(some []api.ComposeContainer) error { return send(talk.Answer{Compose: some}) }))}
 	case "volumes":
 		return p.ownTaskVolumes(ctx)
+	case "find volumes":
+		return p.findOwnVolumes(ctx, q.Names)
 	case "remove volume":
 		return p.removeOwnTaskVolume(ctx, q.ID)
 	case "nodes":

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/rights"
 )
 
 // Secrets lists the secrets, see api.Service.
@@ -36,6 +37,10 @@ func (p *Requests) SetSecret(ctx context.Context, name string, value []byte) err
 	if err := api.CheckSecret(name, value); err != nil {
 		return err
 	}
+	if err := may(ctx, p.World, (*rights.Cluster).OwnsSecret, name); err != nil {
+		return err
+	}
+	refusal := may(ctx, p.World, (*rights.Cluster).MaySetSecret, name)
 	_, err := p.WriteOne(ctx, "secret "+name, func(now time.Time) (*gossip.Record, error) {
 		sealed := p.Config.Secret.Seal(name, value)
 		for _, old := range p.Core.SealedValues(name) {
@@ -43,7 +48,11 @@ func (p *Requests) SetSecret(ctx context.Context, name string, value []byte) err
 				sealed.Version = old.Version // it may come from an earlier secret of the cluster
 			}
 		}
-		return p.Core.SetSecret(name, sealed, now)
+		r, err := p.Core.SetSecret(name, sealed, now)
+		if r != nil && refusal != nil { // the same value again feeds nobody, and each deploy sends it
+			return nil, refusal
+		}
+		return r, err
 	})
 	return err
 }
@@ -53,6 +62,9 @@ func (p *Requests) RemoveSecret(ctx context.Context, name string) (api.Secret, e
 	was, err := p.Secret(ctx, name)
 	if err != nil {
 		return was, err
+	}
+	if err := may(ctx, p.World, (*rights.Cluster).OwnsSecret, name); err != nil {
+		return api.Secret{}, err
 	}
 	_, err = p.WriteOne(ctx, "secret "+name, func(now time.Time) (*gossip.Record, error) { return p.Core.RemoveSecret(name, now) })
 	return was, err

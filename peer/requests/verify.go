@@ -41,6 +41,9 @@ func (p *Requests) copiesToVerify(ctx context.Context, name, node string) ([]api
 	if !api.ValidVolumeName(name) {
 		return nil, api.Errorf(api.VolumeNotFound, "%.80q is not the name of a volume", name)
 	}
+	if err := may(ctx, p.World, ownsVolume, name); err != nil {
+		return nil, err
+	}
 	all, err := p.World().VolumeCopies(name)
 	if err != nil {
 		return nil, err

@@ -70,6 +70,9 @@ func (p *Requests) RemoveVolume(ctx context.Context, name, node string) ([]api.V
 	if err != nil {
 		return nil, err
 	}
+	if err := may(ctx, p.World, ownsVolume, name); err != nil {
+		return nil, err
+	}
 	var from api.Node
 	if node != "" {
 		if from, err = p.Node(ctx, node); err != nil {

@@ -17,7 +17,7 @@ func (p *Requests) Submit(ctx context.Context, spec api.Job, o api.WriteOptions)
 	if err := spec.Validate(); err != nil {
 		return api.Written{}, err
 	}
-	return p.create(ctx, core.Create(spec.Spec(), o))
+	return p.create(ctx, p.withFound(ctx, core.Create(spec.Spec(), o), spec))
 }
 
 // create writes a job that must not exist yet.
@@ -37,7 +37,7 @@ func (p *Requests) Put(ctx context.Context, spec api.Job, o api.WriteOptions) (a
 	if err := spec.Validate(); err != nil {
 		return api.Written{}, err
 	}
-	return p.Write(ctx, core.Replace(spec.Spec(), o))
+	return p.Write(ctx, p.withFound(ctx, core.Replace(spec.Spec(), o), spec))
 }
 
 // Remove removes a job for good, see api.Service.
@@ -78,6 +78,7 @@ func (p *Requests) Plan(ctx context.Context, spec api.Job, create bool, o api.Wr
 	if create {
 		ch = core.Create(spec.Spec(), o)
 	}
+	ch = p.withFound(ctx, ch, spec)
 	who := api.CallerOf(ctx)
 	ch.By, ch.CanAsk = &who, true
 	dryRun := func() (api.Job, bidding.Lot, error) {

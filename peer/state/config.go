@@ -24,6 +24,7 @@ type Config struct {
 	AdvertisePort int        // gossip port as they reach it; 0 is GossipPort
 	GossipPort    int        // 0 takes a free one
 	PeerPort      int        // 0 takes a free one
+	APIPorts      []int      // on which the API listens, and on which commands look for it; no job gets them
 	Profile       presence.Profile
 	Drivers       []runtime.Driver
 	Allow         []string   // the [api.Allowances] that tasks may use on this node

@@ -100,6 +100,10 @@ func (p *State) written(r gossip.Record, disks, wanted int) (api.Written, error)
 	p.Lock()
 	defer p.Unlock()
 	p.Core.Take(now, []gossip.Record{r}, nil)
+	if len(j.Spec.Secrets) > 0 {
+		p.Core.NoteSecrets(j.Spec, now)
+		p.Wake()
+	}
 	return api.Written{Job: p.Core.ShowJob(j, now), Disks: disks, Wanted: wanted}, nil
 }
 

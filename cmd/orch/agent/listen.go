@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -41,6 +42,20 @@ func ParseAddress(s string) (string, error) {
 		return s, fmt.Errorf("%s is not an address of this machine, and an agent listens on one that is", host)
 	}
 	return addr, nil
+}
+
+// DefaultAPI is where the API listens, and where commands look for it, unless they are told another address.
+const DefaultAPI = "127.0.0.1:7070"
+
+// apiPorts returns the ports to which commands on this machine may send their tokens if the API is at an address.
+func apiPorts(address string) (ports []int) {
+	for _, at := range []string{DefaultAPI, address} {
+		_, text, _ := net.SplitHostPort(at) // a socket has none
+		if port, err := strconv.Atoi(text); err == nil {
+			ports = append(ports, port)
+		}
+	}
+	return ports
 }
 
 // IsLocalOnly reports whether only this machine can reach the API at an address.

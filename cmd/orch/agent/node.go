@@ -131,7 +131,7 @@ func (a *agent) newPeer(ctx context.Context, to membership) (*peer.Peer, error) 
 		GossipPort: a.GossipPort, PeerPort: a.PeerPort, Profile: a.Profile, Drivers: drivers, Allow: a.Allow, PublishOn: a.PublishOn,
 		Capacity: a.Capacity, Labels: a.Labels, OS: goruntime.GOOS, Arch: goruntime.GOARCH, GPUs: a.gpus(limited), Version: a.Version,
 		Seeds: to.seeds, Fresh: to.fresh, Ended: a.ended, Probation: to.timeout > 0, Stuck: a.stuck, Rekey: a.rekey, Log: a.Log,
-		Hardware: identity.ThisHardware(), Restart: a.restartSoon,
+		Hardware: identity.ThisHardware(), Restart: a.restartSoon, APIPorts: apiPorts(a.API),
 		Move: func(asked context.Context, secret identity.Secret, j api.Joining) (api.Joined, error) {
 			return a.switchCluster(ctx, asked, membership{secret: secret, seeds: j.Peers, timeout: j.Within()})
 		},
