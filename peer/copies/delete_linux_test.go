@@ -159,3 +159,27 @@ func TestVolumeWithASubvolumeBecomesACopy(t *testing.T) {
 		t.Errorf("the copy has %q, want 1", got)
 	}
 }
+
+// Without its names a copy cannot become a tree, but its files may be all that is left.
+func TestCopyThatHasLostItsNamesIsSetAside(t *testing.T) {
+	for name, spoil := range map[string]func(string) error{
+		"damaged":  func(names string) error { return os.WriteFile(names, []byte("bad"), 0o600) },
+		"given up": func(names string) error { return os.Rename(names, filepath.Join(filepath.Dir(names), "names.damaged")) },
+		"missing":  os.Remove,
+	} {
+		t.Run(name, func(t *testing.T) {
+			home, b := newPair(t)
+			for _, content := range []string{"first", "copied"} {
+				home.write(t, "db", "rows", content)
+				home.settle(t, b)
+			}
+			home.Close()
+			testkit.Must(t, spoil(filepath.Join(b.At("db"), "..", place.CopyDir, "names")))
+			testkit.Must(t, b.Delete(t.Context(), "db", 7, erase.Unfinished))
+			files, _ := filepath.Glob(filepath.Join(b.At("db.aside1"), "files/*"))
+			if len(files) != 1 || testkit.Read(t, files[0]) != "copied" {
+				t.Errorf("set aside were %q, want the file of the copy", files)
+			}
+		})
+	}
+}

@@ -202,16 +202,23 @@ func (c *Copies) clearCopy(ctx context.Context, name string, p *place.Place) err
 	if err != nil {
 		return err
 	}
+	nameless := false
 	dir, why := p.Beside(copyDir), erase.Thinned // the history of a copy ends when the copy becomes a volume
 	switch {
 	case f.Adopting && f.Adopted == id && has != place.None:
 		why = erase.Scratch // the volume is still the tree that has all these files
 	case is == unfinished:
 		why = erase.Unfinished
+		err = inRoot(p.Root, dir, func(root *os.Root) error { nameless = store.WasWhole(root); return nil })
 	case is == whole:
-		if err := c.detach(ctx, name, p); err != nil {
-			return err
-		}
+		err = c.detach(ctx, name, p)
+		nameless = errors.Is(err, store.ErrDamaged)
+	}
+	if nameless {
+		err = c.cfg.Aside.Move(ctx, name, p, dir, "a copy of "+name+" whose list of names was damaged: its files are in the directory files, under numbers")
+	}
+	if err != nil {
+		return err
 	}
 	if tree := path.Join(dir, store.Whole); !p.IsEmpty(tree) {
 		text := fmt.Sprintf("the copy of %s of %s that this node had, which no task has started with", name, at.Format(time.RFC3339))

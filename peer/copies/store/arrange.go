@@ -109,3 +109,11 @@ func Spent(root *os.Root) bool {
 	_, files := root.Lstat(filesDir)
 	return whole == nil || errors.Is(files, fs.ErrNotExist)
 }
+
+// WasWhole reports whether a copy that shows no moment may have shown one before it lost its names.
+func WasWhole(root *os.Root) bool {
+	return slices.ContainsFunc([]string{asideFile, historyDir}, func(name string) bool {
+		_, err := root.Lstat(name)
+		return !errors.Is(err, fs.ErrNotExist)
+	})
+}
