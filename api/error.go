@@ -27,6 +27,7 @@ const (
 	ImageNotFound   Code = "image_not_found"  // the node that is asked does not have the image
 	VolumeInUse     Code = "volume_in_use"    // a job mounts the volume, so it cannot be removed
 	VolumeDiffers   Code = "volume_differs"   // the job asks for a volume that exists, but with another driver or other options
+	PortTaken       Code = "port_taken"       // the job would take a port of all nodes from a running job, or from orch itself
 	SecretNotFound  Code = "secret_not_found" // there is no secret of that name
 	SecretInUse     Code = "secret_in_use"    // a job uses the secret, so it cannot be removed
 	TokenExists     Code = "token_exists"     // there is a token of that name, and it has not expired

@@ -146,6 +146,17 @@ func CheckIngressIP(s string) error {
 	return errors.New("every node has this port, so leave out the address, or write one that every node has, such as 127.0.0.1")
 }
 
+// HasIngress reports whether j asks for that port on every node.
+func (j Job) HasIngress(port int) bool {
+	return slices.ContainsFunc(j.Ports, func(p Port) bool { return p.Ingress() && p.Published == port })
+}
+
+// PortHeld returns the error that a job cannot have a port of every node, since the job holder has it.
+func PortHeld(job string, port int, holder string) *Error {
+	return Errorf(PortTaken, "job %s cannot have port %d of all nodes: it belongs to %s", job, port, holder).
+		WithHint("choose another port, or free this one first: orch update %s --port-rm %d", holder, port)
+}
+
 // HostPorts returns the ports that belong to the node of each task, and not to every node.
 func (j Job) HostPorts() []Port {
 	return slices.DeleteFunc(slices.Clone(j.Ports), Port.Ingress)

@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
+	"github.com/exitae337/orchestergo/scenarios/memnet"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
@@ -272,4 +274,26 @@ func tooMuch(s runtime.Spec, strong []runtime.Spec) string {
 		}
 	}
 	return ""
+}
+
+// A token takes no port from another project, and nobody takes one of orch itself.
+func TestClusterPortsOfOthers(t *testing.T) {
+	inClusterOf(t, "docker", 1, eightCPUs, func(t *testing.T, c *cluster) {
+		n, o := c.nodes[0], api.WriteOptions{}
+		n.flags = func(cfg *peer.Config) { cfg.APIPorts = []int{7070} }
+		c.restart(n)
+		c.settle(time.Minute, n)
+		with := func(j api.Job, port int, mode string) api.Job {
+			j.Ports = []api.Port{{Target: 80, Published: port, Mode: mode, HostIP: "127.0.0.1"}}
+			return j
+		}
+		web := inProject("shop", "shop-web")
+		c.run(time.Minute, web, with(inProject("ledger", "ledger-api"), 8443, api.PortIngress))
+		c.refused(api.PortTaken, "belongs to ledger-api")(n.agent.Put(deployer(t), with(web, 8443, api.PortIngress), o))
+		for _, port := range []int{7070, memnet.GossipPort, memnet.PeerPort} {
+			c.refused(api.PortTaken, "of orch itself")(n.agent.Put(t.Context(), with(web, port, api.PortIngress), o))
+			c.refused(api.PortTaken, "of orch itself")(n.agent.Put(deployer(t), with(web, port, api.PortIngress), o))
+			c.refused(api.Forbidden, "of orch itself")(n.agent.Put(deployer(t), with(web, port, "host"), o))
+		}
+	})
 }

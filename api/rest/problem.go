@@ -37,6 +37,7 @@ var kinds = map[api.Code]struct {
 	api.VolumeInUse:     {http.StatusConflict, "the volume is in use"},
 	api.SecretNotFound:  {http.StatusNotFound, "no such secret"},
 	api.VolumeDiffers:   {http.StatusConflict, "the volume exists, and is another one"},
+	api.PortTaken:       {http.StatusConflict, "the port is taken"},
 	api.SecretInUse:     {http.StatusConflict, "the secret is in use"},
 	api.TokenExists:     {http.StatusConflict, "the token exists"},
 	api.TokenNotFound:   {http.StatusNotFound, "no such token"},

@@ -72,24 +72,24 @@ var (
 		query: []string{"type", "status", "label", "project", "limit", "after", "wait"},
 		about: "list jobs; filter with label=KEY or label=KEY=VALUE; with limit=N, the header Link has the next page"})
 	createJob = storeRoute(api.Service.Submit, route{id: "createJob", method: "POST", path: pathJobs, query: []string{"dry_run"},
-		fails: []api.Code{api.JobExists, api.VolumeDiffers, api.Stale, api.KeyReused, api.NewerRelease},
+		fails: []api.Code{api.JobExists, api.VolumeDiffers, api.PortTaken, api.Stale, api.KeyReused, api.NewerRelease},
 		about: `create a job: {"name":"web","image":"nginx","replicas":3}`})
 	getJob = jsonRoute((*Server).job, route{id: "getJob", method: "GET", path: pathJob, query: []string{"generation", "wait"},
 		fails: []api.Code{api.JobNotFound, api.NewerRelease}, about: "one job; with generation=N, an earlier version of it"})
 	getJobHistory = nameRoute(api.Service.History, route{id: "getJobHistory", method: "GET", path: "/v1/jobs/{name}/history", fails: jobErrors,
 		about: "the versions of a job that this node knows"})
 	putJob = storeRoute(api.Service.Put, route{id: "putJob", method: "PUT", path: pathJob, query: []string{"dry_run"},
-		fails: []api.Code{api.VolumeDiffers, api.Stale, api.KeyReused, api.NewerRelease},
+		fails: []api.Code{api.VolumeDiffers, api.PortTaken, api.Stale, api.KeyReused, api.NewerRelease},
 		about: "create a job or replace its specification; If-Match and If-None-Match make it conditional"})
 	removeJob = nameWriteRoute(api.Service.Remove, route{id: "removeJob", method: "DELETE", path: pathJob, query: []string{"force"}, fails: jobWriteErrors,
 		about: "remove a job and stop its tasks; force=true kills them at once"})
 	scaleJob = bodyWriteRoute(func(s api.Service, ctx context.Context, name string, in scaling, o api.WriteOptions) (api.Written, error) {
 		return s.Scale(ctx, name, *in.Replicas, o)
 	}, route{id: "scaleJob", method: "POST", path: "/v1/jobs/{name}/scale",
-		fails: append(slices.Clone(jobWriteErrors), api.NotScalable), about: `set the number of replicas: {"replicas":5}`})
+		fails: append(slices.Clone(jobWriteErrors), api.NotScalable, api.PortTaken), about: `set the number of replicas: {"replicas":5}`})
 	stopJob = nameWriteRoute(api.Service.Stop, route{id: "stopJob", method: "POST", path: "/v1/jobs/{name}/stop", fails: jobWriteErrors,
 		about: "stop the tasks of a job, and keep the job"})
-	restartJob = nameWriteRoute(api.Service.Restart, route{id: "restartJob", method: "POST", path: "/v1/jobs/{name}/restart", fails: jobWriteErrors,
+	restartJob = nameWriteRoute(api.Service.Restart, route{id: "restartJob", method: "POST", path: "/v1/jobs/{name}/restart", fails: append(slices.Clone(jobWriteErrors), api.PortTaken),
 		about: "start a stopped job, or replace the tasks of a running one"})
 	listTasksOfJob = jsonRoute((*Server).tasksOfJob, route{id: "listTasksOfJob", method: "GET", path: "/v1/jobs/{name}/tasks",
 		query: []string{"node", "state", "all", "wait"}, fails: []api.Code{api.JobNotFound, api.NewerRelease}, about: "the tasks of one job"})
@@ -196,7 +196,7 @@ var (
 	listAsideOfNode = nameRoute(api.Service.NodeAsides, route{id: "listAsideOfNode", method: "GET", path: "/v1/nodes/{id}/aside", fails: nodeCallErrors,
 		about: "the jobs that a node set aside when it came back after a long absence and the others did not know them"})
 	restoreJob = bodyWriteRoute(api.Service.Restore, route{id: "restoreJob", method: "POST", path: "/v1/nodes/{id}/aside/restore", status: 201,
-		fails: append(slices.Clone(nodeCallErrors), api.JobNotFound, api.JobExists, api.KeyReused), about: `restore a job that a node has set aside: {"job":"web"}`})
+		fails: append(slices.Clone(nodeCallErrors), api.JobNotFound, api.JobExists, api.PortTaken, api.KeyReused), about: `restore a job that a node has set aside: {"job":"web"}`})
 )
 
 // Routes about the cluster.

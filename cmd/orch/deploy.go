@@ -34,6 +34,7 @@ type deployCommand struct {
 	here     api.Node            // the node of this machine, if services may need that
 	needs    []string            // what it has to allow for the services that start there
 	inTheWay map[string][]string // for a new job, the orphans that have to stop before it starts
+	ports    handover
 }
 
 func newDeployCommand(env *Env) *cobra.Command {
@@ -186,7 +187,7 @@ func (d *deployCommand) check(ctx context.Context, c client) error {
 	if name := d.plan.Hidden(); name != "" && len(d.jobs) == 0 { // the name of a project that runs stays
 		d.say("warning: to all containers, %s means a service of this project, and no host of the internet. -p gives the project another name", name)
 	}
-	for _, step := range []func(context.Context, client) error{d.checkPlatforms, d.findLenders, d.bind, d.together, d.look, d.permit, d.checkVolumes} {
+	for _, step := range []func(context.Context, client) error{d.checkPlatforms, d.findLenders, d.bind, d.together, d.look, d.checkPorts, d.permit, d.try} {
 		if err := step(ctx, c); err != nil {
 			return err
 		}
@@ -255,7 +256,7 @@ func (d *deployCommand) show(ctx context.Context, cmd *cobra.Command, c client) 
 	var what []string
 	for _, s := range d.plan.Services {
 		s.KeepReservation(d.jobs[s.Job.Name])
-		planned, err := c.Plan(ctx, s.Job, false, d.options(s.Job))
+		planned, err := d.ports.plan(ctx, c, s.Job, d.options(s.Job))
 		if err != nil {
 			return fmt.Errorf("cannot plan %s: %w", s.Job.Name, err)
 		}

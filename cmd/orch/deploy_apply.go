@@ -178,11 +178,11 @@ func (d *deployCommand) write(ctx context.Context, cmd *cobra.Command, c client,
 	}
 	s.KeepReservation(d.jobs[s.Job.Name])
 	asked := d.env.Now()
-	w, err := c.Put(ctx, s.Job, d.options(s.Job))
+	w, err := d.ports.put(ctx, c, s.Job, d.options(s.Job))
 	if err != nil {
 		return nil, err
 	}
-	s.changed = !exists || w.Job.ETag != before.Job.ETag
+	s.changed = !exists || w.Job.ETag != before.Job.ETag || d.ports.gaveUp(s.Job.Name)
 	if exists && (before.Stopped() || ended(before.Job) && !s.changed && s.Job.Schedule == "") {
 		if w, err = c.Restart(ctx, s.Job.Name, api.WriteOptions{}); err != nil {
 			return nil, err

@@ -24,6 +24,7 @@ type updateCommand struct {
 	spec           jobspec.Flags
 	image          string
 	envRm, labelRm []string
+	portRm         []int
 	command        []string // the new one; nil keeps the old
 	imageEntry     bool     // the entry point is that of the image again
 	pause, resume  bool
@@ -45,7 +46,8 @@ replace all earlier values. Words after -- are the new command.
 
 An empty value, as in --user "" or --tmpfs "", goes back to what the image says or to
 none. --entrypoint "" runs the command alone, as with docker, and --entrypoint-rm goes
-back to the entry point of the image.
+back to the entry point of the image. -p "" and --ingress "" each remove the ports of their
+kind, and --port-rm removes one port.
 
 Tasks are replaced one after the other, or --max-parallel at a time. An old task stops when
 the new one has run for as long as --update-monitor says, and listens on the published
@@ -73,6 +75,7 @@ exit code 4 and overwrites nothing.`,
 	f.StringVar(&u.image, "image", "", "the new `IMAGE`")
 	f.StringArrayVar(&u.envRm, "env-rm", nil, "remove the variable `K`")
 	f.StringArrayVar(&u.labelRm, "label-rm", nil, "remove the label `K`")
+	f.IntSliceVar(&u.portRm, "port-rm", nil, "stop publishing `PORT`, whether -p or --ingress has given it")
 	f.BoolVar(&u.imageEntry, "entrypoint-rm", false, "use the entry point of the image again")
 	f.BoolVar(&u.pause, "pause", false, "replace no more tasks until --resume")
 	f.BoolVar(&u.resume, "resume", false, "go on with an update that was paused")
@@ -119,6 +122,7 @@ func (u *updateCommand) edit(job api.Job) (api.Job, error) {
 	for _, key := range u.labelRm {
 		delete(job.Labels, key)
 	}
+	job.Ports = slices.DeleteFunc(slices.Clone(job.Ports), func(p api.Port) bool { return slices.Contains(u.portRm, p.Published) })
 	if u.changed("image") {
 		job.Image, job.Digest = u.image, "" // the registry is asked again, also if the name is the same
 	}

@@ -281,6 +281,9 @@ func (c *Core) Next(ch Change, now time.Time) (*JobRecord, error) {
 	if old != nil && !old.Removed && old.Unknown != "" && !next.Removed {
 		return nil, c.newerRelease(old, now)
 	}
+	if err := c.takesPort(old, next); err != nil {
+		return nil, err
+	}
 	if err := next.setDue(); err != nil {
 		return nil, err
 	}

@@ -139,7 +139,7 @@ func (a RollBack) Change() Change {
 		}
 		next := c.nextOf(old, now)
 		next.Spec, next.Previous = old.Previous.Spec(), old.AsRead()
-		next.Back = &Back{From: old.Version(), Why: Cut(a.Why, 300)}
+		next.Back = &Back{From: old.Version(), Why: Cut(a.Why, 300) + c.index.leaveTaken(old, next)}
 		next.Stamp.Writer = autoWriter + next.Stamp.Writer
 		return next, nil
 	}

@@ -104,8 +104,8 @@ func whyNobody(j *JobRecord, tasks []api.ServiceTask, first *Reason) *Reason {
 	return because(nobodyAnswers, tasks[0].Task, first)
 }
 
-// ingressOf returns which job has each port of all nodes. If several jobs want one, the oldest that
-// is to run has it.
+// ingressOf returns which job has each port of all nodes. If several jobs have come to want one, as in a
+// partition, the oldest that is to run has it.
 func ingressOf(jobs []*JobRecord) map[int]*JobRecord {
 	out := map[int]*JobRecord{}
 	for _, j := range jobs {

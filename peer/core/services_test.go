@@ -232,13 +232,16 @@ func TestHostNamesAndNetworks(t *testing.T) {
 	}
 }
 
-// The older of two jobs has a port of all nodes, until it is stopped. No node gives the port to a task
+// If a partition has given two jobs the same port of all nodes, the older one has it, until it is stopped. No node gives the port to a task
 // of another job meanwhile.
 func TestOldestJobHasThePortOfAllNodes(t *testing.T) {
 	ingress := func(j *api.Job) { j.Ports = []api.Port{{Target: 8080, Published: 80, Mode: api.PortIngress}} }
 	s := newServices(t)
 	s.job("first", "", ingress)
-	s.job("again", "", ingress)
+	again := *s.job("again", "", nil)
+	ingress(&again.Spec)
+	again.Stamp.Minor++
+	learn(t, s.core, s.table, &again, s.now)
 	s.job("local", "", func(j *api.Job) {
 		j.Ports = []api.Port{{Target: 90, Published: 90, Mode: api.PortIngress, HostIP: "127.0.0.1"}}
 	})

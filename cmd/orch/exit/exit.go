@@ -73,7 +73,7 @@ func refusalCode(code api.Code) int {
 		return Usage
 	case api.JobNotFound, api.TaskNotFound, api.NodeNotFound, api.VolumeNotFound, api.SecretNotFound, api.TokenNotFound, api.ImageNotFound, api.AuctionExpired:
 		return NotFound
-	case api.JobExists, api.TokenExists, api.Stale, api.KeyReused, api.AmbiguousName, api.NodeAlive, api.OtherCluster, api.NotScalable, api.NewerRelease, api.NotRunning, api.NotMovable, api.TableFull, api.SecretInUse, api.VolumeDiffers:
+	case api.JobExists, api.TokenExists, api.Stale, api.KeyReused, api.AmbiguousName, api.NodeAlive, api.OtherCluster, api.NotScalable, api.NewerRelease, api.NotRunning, api.NotMovable, api.TableFull, api.SecretInUse, api.VolumeDiffers, api.PortTaken:
 		return Refused
 	case api.NotReady, api.ClockOff, api.TooMany:
 		return Unreachable

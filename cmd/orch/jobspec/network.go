@@ -53,26 +53,30 @@ func (f *Flags) setNames(job *api.Job) error {
 	return nil
 }
 
-// setPorts sets the ports. Those of -p and --ingress replace all that the job has.
+// setPorts sets the ports. Those of -p and --ingress replace all that the job has. An empty value alone removes
+// the ports of its kind.
 func (f *Flags) setPorts(job *api.Job) error {
-	process := job.Driver == "process"
-	err := parseAll("-p", f.publish, func(s string) (api.Port, error) {
+	process, publish, ingress := job.Driver == "process", filled(f.publish), filled(f.names.ingress)
+	job.Ports = slices.DeleteFunc(slices.Clone(job.Ports), func(p api.Port) bool {
+		return p.Ingress() && len(f.names.ingress) > 0 || !p.Ingress() && len(f.publish) > 0
+	})
+	err := parseAll("-p", publish, func(s string) (api.Port, error) {
 		if strings.Contains(s, "=") {
 			return parseLongPort(s, process)
 		}
 		return parsePort(s, process)
 	}, &job.Ports)
-	if err != nil || len(f.names.ingress) == 0 {
+	if err != nil || len(ingress) == 0 {
 		return err
 	}
 	var ports []api.Port
-	err = parseAll("--ingress", f.names.ingress, func(s string) (api.Port, error) {
+	err = parseAll("--ingress", ingress, func(s string) (api.Port, error) {
 		s, proxy := strings.CutSuffix(s, ",proxy")
 		p, err := parsePort(s, false)
 		p.Mode, p.ProxyProtocol = api.PortIngress, proxy
 		return p, cmp.Or(err, api.CheckIngressIP(p.HostIP))
 	}, &ports)
-	if len(f.publish) > 0 {
+	if len(publish) > 0 {
 		ports = slices.Concat(job.Ports, ports)
 	}
 	job.Ports = ports

@@ -1,0 +1,109 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
+)
+
+// portsFile returns a Compose file with a service for each of NAME or NAME=PORT.
+func portsFile(services ...string) string {
+	text := "services:\n"
+	for _, s := range services {
+		name, port, some := strings.Cut(s, "=")
+		if text += fmt.Sprintf("  %s:\n    image: x\n", name); some {
+			text += fmt.Sprintf("    ports: [\"%s:80\"]\n", port)
+		}
+	}
+	return text
+}
+
+// strictCluster is an obedientCluster that fails the test if two jobs ever have the same port, or a write is stale.
+func strictCluster(t *testing.T) *fake {
+	f := obedientCluster("")
+	put := f.put
+	f.put = func(job api.Job, o api.WriteOptions) api.Written {
+		f.mu.Lock()
+		for _, other := range f.jobs {
+			if other.Name == job.Name && !o.Meets(other.ETag) {
+				t.Errorf("%s is written with %+v, and has the ETag %s", job.Name, o, other.ETag)
+			}
+			for _, p := range job.Ports {
+				if other.Name != job.Name && other.HasIngress(p.Published) && other.Status.State != api.JobStopped {
+					t.Errorf("%s is written with port %d, which %s has", job.Name, p.Published, other.Name)
+				}
+			}
+		}
+		f.mu.Unlock()
+		return put(job, o)
+	}
+	return f
+}
+
+func TestDeployTakesNoPort(t *testing.T) {
+	shop(t, portsFile("wiki"))
+	f := strictCluster(t)
+	deploy(t, f).want(t, exit.Done)
+	testkit.Write(t, "edge.yaml", portsFile("proxy=443"))
+	deploy(t, f, "-p", "edge", "edge.yaml").want(t, exit.Done)
+	testkit.Write(t, "compose.yaml", portsFile("cache", "wiki=443"))
+	for _, args := range [][]string{{}, {"--dry-run"}, {"--prune"}} {
+		deploy(t, f, args...).want(t, exit.Refused, "nothing was changed", "port 443 of all nodes: it belongs to edge-proxy").wantCalls(t, "")
+	}
+	i, err := f.find("edge-proxy")
+	testkit.Must(t, err)
+	f.jobs[i].Status = &api.Status{State: api.JobStopped}
+	deploy(t, f).want(t, exit.Done, "2 of 2 services changed")
+}
+
+func TestDeployPassesAPortOn(t *testing.T) {
+	shop(t, portsFile("a=80", "b=81"))
+	f := strictCluster(t)
+	deploy(t, f).want(t, exit.Done)
+	has := func(name string, port int) {
+		t.Helper()
+		if i, err := f.find(name); err != nil || !f.jobs[i].HasIngress(port) {
+			t.Errorf("%s does not have port %d: %v", name, port, err)
+		}
+	}
+	testkit.Write(t, "compose.yaml", portsFile("a=81", "b=80"))
+	deploy(t, f, "--dry-run").want(t, exit.Done).wantCalls(t, "")
+	deploy(t, f).want(t, exit.Done, "2 of 2 services changed")
+	has("shop-a", 81)
+	has("shop-b", 80)
+
+	testkit.Write(t, "compose.yaml", portsFile("a=80", "b"))
+	deploy(t, f).want(t, exit.Done, "2 of 2 services changed")
+	has("shop-a", 80)
+
+	testkit.Write(t, "compose.yaml", portsFile("b", "c=80"))
+	deploy(t, f).want(t, exit.Refused, "it belongs to shop-a", "--prune passes the port on").wantCalls(t, "")
+	deploy(t, f, "--prune").want(t, exit.Done, "shop-a removed")
+	has("shop-c", 80)
+}
+
+func TestUpdateRemovesPorts(t *testing.T) {
+	for _, tt := range []struct {
+		flags []string
+		want  string
+	}{
+		{[]string{"--ingress", ""}, "81"},
+		{[]string{"-p", ""}, "80 443"},
+		{[]string{"-p", "", "--ingress", ""}, ""},
+		{[]string{"--port-rm", "443"}, "80 81"},
+		{[]string{"--port-rm", "81,80"}, "443"},
+	} {
+		f := exampleCluster()
+		i, err := f.find("web")
+		testkit.Must(t, err)
+		f.jobs[i].Ports = []api.Port{{Target: 80, Published: 80, Mode: api.PortIngress}, {Target: 80, Published: 81}, {Target: 80, Published: 443, Mode: api.PortIngress}}
+		orch(f, append([]string{"update", "-d", "web"}, tt.flags...)...).want(t, exit.Done)
+		if got := strings.Join(texts(f.jobs[i].Ports, api.Port.HostPort), " "); got != tt.want {
+			t.Errorf("%q leaves the ports %q, want %q", tt.flags, got, tt.want)
+		}
+	}
+}

@@ -1,0 +1,55 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// A port of all nodes belongs to the running job that has it, and no write takes it away. Two jobs can still come to have
+// the same one, on both sides of a partition or through a node of an earlier release. Then ingressOf decides.
+
+// takesPort returns a PortTaken error if next, the version after old, gains a port of all nodes that is not free.
+func (c *Core) takesPort(old, next *JobRecord) error {
+	for _, p := range next.Spec.Ports {
+		if !p.Ingress() || next.Removed {
+			continue
+		}
+		if slices.Contains(c.cfg.OwnPorts, p.Published) && next.Back == nil && (old == nil || old.Removed || !old.Spec.HasIngress(p.Published)) {
+			return api.Errorf(api.PortTaken, "job %s cannot have port %d of all nodes: it is one of orch itself", next.Spec.Name, p.Published).WithHint("choose another port")
+		}
+		if holder := c.index.holderOf(p, old, next); holder != nil {
+			return api.PortHeld(next.Spec.Name, p.Published, holder.Spec.Name)
+		}
+	}
+	return nil
+}
+
+// holderOf returns the job from which next, the version after old, would take its port p, or nil.
+func (x *index) holderOf(p api.Port, old, next *JobRecord) *JobRecord {
+	if !p.Ingress() || !next.toRun() || old != nil && old.toRun() && old.Spec.HasIngress(p.Published) {
+		return nil
+	}
+	var others []*JobRecord
+	for _, j := range x.jobs {
+		if j.Spec.HasIngress(p.Published) {
+			others = append(others, j)
+		}
+	}
+	slices.SortFunc(others, byName)
+	return ingressOf(others)[p.Published]
+}
+
+// leaveTaken takes from next, with which a job goes back by itself from old, the ports of all nodes that others have by now.
+// Nobody could be told of a refusal, and the earlier form is of use without them. It returns words for what it has left out.
+func (x *index) leaveTaken(old, next *JobRecord) (said string) {
+	next.Spec.Ports = slices.DeleteFunc(slices.Clone(next.Spec.Ports), func(p api.Port) bool {
+		holder := x.holderOf(p, old, next)
+		if holder != nil {
+			said = fmt.Sprintf("; port %d stays with %s", p.Published, holder.Spec.Name)
+		}
+		return holder != nil
+	})
+	return said
+}

@@ -1,0 +1,67 @@
+package core_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+func withIngress(ports ...int) func(*api.Job) {
+	return func(j *api.Job) {
+		j.Ports = nil
+		for _, port := range ports {
+			j.Ports = append(j.Ports, api.Port{Target: 80, Published: port, Protocol: "tcp", Mode: api.PortIngress})
+		}
+	}
+}
+
+func TestNoWriteTakesAnIngressPort(t *testing.T) {
+	s, o := newServices(t), api.WriteOptions{}
+	wiki := s.job("wiki", "", nil).Spec
+	s.job("stopped", "", withIngress(443))
+	put(t, s.core, s.table, core.StopJob("stopped", o), s.now)
+	s.job("idle", "", withIngress(443))
+	put(t, s.core, s.table, core.Scale("idle", 0, o), s.now)
+	proxy := s.job("proxy", "", withIngress(443)).Spec // neither of the two holds the port
+	as := func(j api.Job, name string, edit func(*api.Job)) api.Job {
+		j.Name = name
+		edit(&j)
+		return j
+	}
+	for what, tt := range map[string]struct {
+		ch      core.Change
+		refused bool
+	}{
+		"an older job gains it":   {core.Replace(as(wiki, "wiki", withIngress(443)), o), true},
+		"a new job has two ports": {core.Create(as(wiki, "new", withIngress(8080, 443)), o), true},
+		"a stopped job starts":    {core.RestartJob("stopped", o), true},
+		"a job gets tasks again":  {core.Scale("idle", 1, o), true},
+		"a stopped job changes":   {core.Replace(as(wiki, "stopped", withIngress(443, 444)), o), false},
+		"the holder changes":      {core.Replace(as(proxy, "proxy", withIngress(80, 443)), o), false},
+		"the holder restarts":     {core.RestartJob("proxy", o), false},
+		"a port of the node":      {core.Create(as(wiki, "new", func(j *api.Job) { j.Ports = []api.Port{{Target: 80, Published: 443}} }), o), false},
+	} {
+		_, err := s.core.Next(tt.ch, s.now)
+		_, _, dry := s.core.DryRun(tt.ch, s.now)
+		for _, err := range []error{err, dry} {
+			if (err != nil) != tt.refused || err != nil && (api.CodeOf(err) != api.PortTaken || !strings.Contains(err.Error(), "port 443 of all nodes: it belongs to proxy")) {
+				t.Errorf("%s: got %v, want a refusal that names proxy: %v", what, err, tt.refused)
+			}
+		}
+	}
+}
+
+func TestRollBackLeavesAPortWithItsHolder(t *testing.T) {
+	s := newServices(t)
+	wiki := s.job("wiki", "", withIngress(80, 443)).Spec
+	wiki.Command, wiki.Ports = []string{"new"}, nil
+	put(t, s.core, s.table, core.Replace(wiki, api.WriteOptions{}), s.now)
+	s.job("proxy", "", withIngress(443))
+	put(t, s.core, s.table, core.RollBack{Job: "wiki", ETag: s.core.Job("wiki").ETag, Why: "it failed"}.Change(), s.now)
+	got := s.core.Job("wiki")
+	if len(got.Spec.Command) > 0 || !got.Spec.HasIngress(80) || got.Spec.HasIngress(443) || got.Back.Why != "it failed; port 443 stays with proxy" {
+		t.Errorf("wiki has gone back to %q with the ports %v, since %q; want its earlier form with only port 80", got.Spec.Command, got.Spec.Ports, got.Back.Why)
+	}
+}
