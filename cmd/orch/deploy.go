@@ -35,6 +35,9 @@ type deployCommand struct {
 	needs    []string            // what it has to allow for the services that start there
 	inTheWay map[string][]string // for a new job, the orphans that have to stop before it starts
 	ports    handover
+
+	whole      []compose.Service // all that the files have, if only some are deployed
+	gatherings []gathering
 }
 
 func newDeployCommand(env *Env) *cobra.Command {
@@ -135,6 +138,7 @@ func (d *deployCommand) read(ctx context.Context, args []string) error {
 	if err == nil {
 		d.plan, d.dir, d.named = compose.Make(project), project.WorkingDir, project.Named
 		if len(d.source.Services) > 0 {
+			d.whole = slices.Clone(d.plan.Services)
 			err = d.plan.Select(d.source.Services)
 		}
 	}
@@ -187,7 +191,7 @@ func (d *deployCommand) check(ctx context.Context, c client) error {
 	if name := d.plan.Hidden(); name != "" && len(d.jobs) == 0 { // the name of a project that runs stays
 		d.say("warning: to all containers, %s means a service of this project, and no host of the internet. -p gives the project another name", name)
 	}
-	for _, step := range []func(context.Context, client) error{d.checkPlatforms, d.findLenders, d.bind, d.together, d.look, d.checkPorts, d.permit, d.try} {
+	for _, step := range []func(context.Context, client) error{d.checkPlatforms, d.findLenders, d.bind, d.together, d.share, d.look, d.checkPorts, d.permit, d.try} {
 		if err := step(ctx, c); err != nil {
 			return err
 		}

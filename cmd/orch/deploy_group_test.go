@@ -1,0 +1,99 @@
+package main
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
+)
+
+const codeAndLogs = `services:
+  app: {image: x, volumes: ["code:/code", "cache:/cache"]}
+  web: {image: x, volumes: ["code:/code", "./logs:/logs"]}
+  worker: {image: x, volumes: ["cache:/cache"]}
+  free: {image: x}
+volumes: {code: {}, cache: {}}
+`
+
+// groupCluster returns a cluster whose first node is this machine, with an engine that has no volumes.
+func groupCluster(t *testing.T, file string) *fake {
+	shop(t, file)
+	testkit.Must(t, os.Mkdir("logs", 0o755))
+	program(t, "docker", "#!/bin/sh\n")
+	f := obedientCluster("")
+	f.nodes[0].Address, f.nodes[0].Allow = "127.0.0.1:7071", []string{api.AllowHostMounts}
+	return f
+}
+
+func wantConstraints(t *testing.T, f *fake, want string, jobs ...string) {
+	t.Helper()
+	for _, name := range jobs {
+		i, err := f.find(name)
+		testkit.Must(t, err)
+		if got := strings.Join(slices.Sorted(slices.Values(f.jobs[i].Constraints)), " "); got != want {
+			t.Errorf("%s has the constraints %q, want %q", name, got, want)
+		}
+	}
+}
+
+func TestDeployKeepsAGroupOnThisMachine(t *testing.T) {
+	f := groupCluster(t, codeAndLogs)
+	here := onNode + string(f.nodes[0].ID)
+	deploy(t, f, "--dry-run").want(t, exit.Done, "app runs only on vps1: a volume ties it to web", "worker runs only on vps1")
+	deploy(t, f, "worker").want(t, exit.Done)
+	wantConstraints(t, f, here, "shop-worker")
+	deploy(t, f).want(t, exit.Done)
+	wantConstraints(t, f, here, "shop-app", "shop-web", "shop-worker")
+	wantConstraints(t, f, "", "shop-free")
+	deploy(t, f).want(t, exit.Done, "shop has not changed")
+}
+
+func TestDeployUsesNoDirectoryOfAnotherMachine(t *testing.T) {
+	f := groupCluster(t, codeAndLogs)
+	f.volumes = []api.VolumeCopy{{Name: "shop_cache", Node: f.nodes[2].ID, NodeName: "home", Used: true}}
+	deploy(t, f).want(t, exit.Usage, "web has to run on vps1", "shop_cache that it needs is on home").wantCalls(t, "")
+}
+
+func TestDeployGivesAGroupTheConstraintsOfAll(t *testing.T) {
+	file := func(second string) string {
+		return `services:
+  a: {image: x, volumes: ["v:/v"], deploy: {placement: {constraints: [node.labels.zone==eu]}}}
+  b: {image: x, volumes: ["v:/v"], deploy: {placement: {constraints: [` + second + `]}}}
+volumes: {v: {}}
+`
+	}
+	f := groupCluster(t, file("node.hostname==home"))
+	deploy(t, f).want(t, exit.Usage, "a, b share a volume, and no machine meets all their constraints").wantCalls(t, "")
+	testkit.Write(t, "compose.yaml", file("node.labels.disk==ssd"))
+	deploy(t, f).want(t, exit.Done)
+	wantConstraints(t, f, "node.labels.disk==ssd node.labels.zone==eu", "shop-a", "shop-b")
+}
+
+// No volume is mounted by all, so two services could make theirs on different machines, and the third would run nowhere.
+func TestDeployMakesTheVolumesOfAGroupOnOneMachine(t *testing.T) {
+	const chain = `services:
+  a: {image: x, volumes: ["one:/one"]}
+  b: {image: x, volumes: ["two:/two"]}
+  c: {image: x, volumes: ["one:/one", "two:/two"]}
+volumes: {one: {}, two: {}}
+`
+	for _, tt := range []struct {
+		have []api.VolumeCopy
+		want string
+	}{
+		{nil, "shop_one 12D3KooWhome, shop_two 12D3KooWhome"},
+		{[]api.VolumeCopy{{Name: "shop_one", Node: "there", Used: true}}, "shop_two there"},
+	} {
+		f := groupCluster(t, chain)
+		f.volumes = tt.have
+		deploy(t, f).want(t, exit.Done)
+		if got := strings.Join(texts(f.created, func(v api.VolumeCreation) string { return v.Name + " " + v.Node }), ", "); got != tt.want {
+			t.Errorf("deploy has made %q, want %q", got, tt.want)
+		}
+		wantConstraints(t, f, "", "shop-a", "shop-b", "shop-c")
+	}
+}
