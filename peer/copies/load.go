@@ -86,7 +86,8 @@ func (c *Copies) take(ctx context.Context, u Update) (l *load, end func(), err e
 	return l, end, nil
 }
 
-// loadOf returns the load with these volumes, and a new one if there is none.
+// loadOf returns the load with these volumes, and a new one if there is none. That ends the other loads with one of the volumes: if
+// they were used again, their timelines would lack the moments of the new one.
 func (c *Copies) loadOf(names []string) (*load, error) {
 	key := strings.Join(names, " ")
 	c.mu.Lock()
@@ -96,6 +97,11 @@ func (c *Copies) loadOf(names []string) (*load, error) {
 	}
 	if l := c.loads[key]; l != nil && l.ctx.Err() == nil {
 		return l, nil
+	}
+	for _, other := range c.loads {
+		if slices.ContainsFunc(other.names, func(name string) bool { return slices.Contains(names, name) }) {
+			other.cancel()
+		}
 	}
 	l := &load{Copies: c, names: names, turn: make(chan struct{}, 1), to: map[peer.ID]*remote{}, arrived: make(chan struct{}, 1)}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
