@@ -9,18 +9,23 @@ import (
 // clockSlack is how far two clocks may differ and still count as agreeing.
 const clockSlack = time.Minute
 
-// clock is what a node with copies has said the time is, and when it said so.
-type clock struct{ said, when time.Time }
+// clock is what a node with copies has said the time is, when it said so, and what this node's wall clock showed then.
+type clock struct{ said, when, own time.Time }
 
 // moment returns the time for a copy that is begun now.
 func (l *load) moment() time.Time {
 	var others []time.Time
+	own := l.now()
 	for _, r := range l.to {
 		if r.isNear() && r.err == nil && !r.clock.said.IsZero() {
-			others = append(others, r.clock.said.Add(time.Since(r.clock.when)))
+			since := time.Since(r.clock.when)
+			others = append(others, r.clock.said.Add(since))
+			if steady := r.clock.own.Add(since); own.Sub(steady) > clockSlack {
+				own = steady // what another node said before this clock jumped does not confirm the jump
+			}
 		}
 	}
-	return nextMoment(l.last, l.now(), others)
+	return nextMoment(l.last, own, others)
 }
 
 // nextMoment returns a time after last, since the newest copy has to be the one with the latest time. It is that of the home's own

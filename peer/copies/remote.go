@@ -26,6 +26,7 @@ type remote struct {
 	near   chan struct{}          // closed when little is missing, or after an error
 	detail atomic.Pointer[string] // how far it is until then
 	cancel context.CancelFunc
+	now    func() time.Time // this node's wall clock
 
 	line    *line.Line
 	packer  tree.Packer
@@ -41,7 +42,7 @@ type remote struct {
 
 // begin connects to a node, and brings its copies close in the background.
 func (l *load) begin(to peer.ID, u Update) *remote {
-	r := &remote{near: make(chan struct{})}
+	r := &remote{now: l.now, near: make(chan struct{})}
 	ctx, cancel := context.WithCancel(l.ctx)
 	r.cancel = cancel
 	first := message{Volumes: l.names, Jobs: u.Jobs, Version: version}
@@ -178,7 +179,7 @@ func (r *remote) ask(ctx context.Context, m message) (has reply, err error) {
 		return has, err
 	}
 	if has.Clock != 0 {
-		r.clock = clock{time.Unix(0, has.Clock), time.Now()}
+		r.clock = clock{time.Unix(0, has.Clock), time.Now(), r.now()}
 	}
 	return has, has.err()
 }
