@@ -45,20 +45,43 @@ func (w *World) abandoned(j *JobRecord, a *Assignment) bool {
 	return members <= 2 || w.meddling.Without == MoveWaits
 }
 
-// whyOldHomeWrites says that slot k cannot start with the copy to which a person has moved it, since the lease of the tasks at the
-// earlier home may not be over. It returns nil if the slot need not wait. The slot's own wait for its owner is not enough: its job may
+// whyOldHomeWrites says that slot k cannot start where a person has moved it, since the lease of the tasks at the earlier home of
+// a volume may not be over. It returns nil if the slot need not wait. The slot's own wait for its owner is not enough: its job may
 // have been changed or made anew, or the owner removed from the cluster.
-func (w *World) whyOldHomeWrites(home *VolumeCopy, k SlotKey) *Reason {
-	if home == nil || home.Came != nil && home.Came.Agreed > 0 || w.meddling.Without == MoveWaits {
+func (w *World) whyOldHomeWrites(volume string, k SlotKey) *Reason {
+	home, a := w.copyOf(volume), w.Slots(k)
+	if w.Volumes == nil || w.meddling.Without == MoveWaits {
 		return nil
 	}
-	for _, v := range w.Volumes(home.Key.Name) {
-		if !v.Ahead || v.Guard == nil || len(v.Guard.Voters) <= 2 {
+	if home != nil && (home.Came != nil && home.Came.Agreed > 0 || a != nil && w.Node(a.Owner()).Engine() == home.Key.Engine) {
+		return nil
+	}
+	for _, v := range w.Volumes(volume) {
+		if v == home || !v.Ahead && v.Until.IsZero() || v.Guard == nil || len(v.Guard.Voters) <= 2 {
 			continue
 		}
-		a, n, lease := w.Slots(k), w.Node(w.firstWith(v)), time.Duration(v.Guard.For)
-		if !n.Up() && w.Now.Before(n.AbsentSince.Add(lease)) && (a == nil || w.Node(a.Owner()).Engine() != home.Key.Engine) {
-			return because(homeMayWrite, w.NameOf(w.firstWith(home)), cmp.Or(v.Name, w.NameOf(n.ID)), lease)
+		n, lease := w.Node(w.firstWith(v)), time.Duration(v.Guard.For)
+		if !n.Up() && w.Now.Before(n.AbsentSince.Add(lease)) && (v.Ahead || w.Now.Before(v.Until.Add(lease))) {
+			on := "another node"
+			if home != nil {
+				on = w.NameOf(w.firstWith(home))
+			}
+			return because(homeMayWrite, on, cmp.Or(v.Name, w.NameOf(n.ID)), lease)
+		}
+	}
+	return nil
+}
+
+// whyUnfenced says that a volume of slot k of j is meant to have copies, and that its home is away without a lease. A person who moves the
+// task then has to see to it that the two do not run at once. It returns nil if there is no such home.
+func (w *World) whyUnfenced(j *JobRecord, k SlotKey) *Reason {
+	for _, name := range j.Spec.BindingVolumes(k.Slot) {
+		home := w.copyOf(name)
+		if home == nil || home.Empty && !w.isMade(name) || home.Guard.fences() || w.anyOn(home) || j.Spec.Copies == 0 && w.CopiesOf(k) == nil {
+			continue
+		}
+		if n := w.Node(w.firstWith(home)); n.Member && !n.Left {
+			return because(unfenced, w.NameOf(n.ID))
 		}
 	}
 	return nil
@@ -94,6 +117,9 @@ func (w *World) WhyTakenOver(j *JobRecord, k SlotKey) *Reason {
 // whyNotTaken says when another node will start slot k of j with a copy of its data, whose home is away, or why none will. It returns nil
 // if there are no copies.
 func (w *World) whyNotTaken(j *JobRecord, k SlotKey) *Reason {
+	if w.CopiesOf(k) == nil {
+		return nil
+	}
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		home := w.copyOf(name)
 		if home != nil && len(home.Mounts) > 0 {
@@ -101,6 +127,9 @@ func (w *World) whyNotTaken(j *JobRecord, k SlotKey) *Reason {
 		}
 		if home == nil || home.Guard == nil {
 			continue
+		}
+		if home.Guard.opening() || len(home.Guard.Voters) == 1 {
+			return because(lostTooSoon)
 		}
 		up, left := 0, 0
 		for _, id := range home.Guard.Voters {

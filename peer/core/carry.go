@@ -53,6 +53,7 @@ type carriage struct {
 	tries   int   // that failed, one after the other
 	retryAt time.Time
 	not     map[api.NodeID]bool // nodes with volumes of their own of these names
+	guards  map[string]*Guard   // that the volumes had before this node alone decided, by name
 }
 
 // carries reports whether a node can send and receive volumes. Those of the second release cannot.
@@ -190,7 +191,7 @@ func (c *Core) carry(w *World) (out []Action) {
 			if c.underWay(a.Volumes) {
 				continue // until it has ended
 			}
-			t = &carriage{load: a.load, to: a.To, not: map[api.NodeID]bool{}}
+			t = &carriage{load: a.load, to: a.To, not: map[api.NodeID]bool{}, guards: map[string]*Guard{}}
 			for _, name := range a.Volumes {
 				c.carrying[name] = t
 			}
@@ -287,6 +288,7 @@ type Send struct {
 	To      api.NodeID // "" if they were about to go elsewhere, and are to stay
 	Volumes []string
 	All     []string // these, and the volumes of other tasks that move with the slot
+	Damaged bool     // see [VolumeCopy.ToDamaged]
 }
 
 // Sends returns how the volumes of slot k can follow it to a node, or nil if a person has to see to the data.
@@ -328,7 +330,7 @@ func (c *Core) SendTo(s *Send, now time.Time) ([]gossip.Record, error) {
 			return nil, volumeNotFound(name)
 		}
 		next := *used
-		next.To, next.Stamp = s.To, c.nextStamp(used.Stamp)
+		next.To, next.ToDamaged, next.Stamp = s.To, s.Damaged, c.nextStamp(used.Stamp)
 		out = append(out, &next)
 	}
 	return volumeRecords(out, now)

@@ -62,7 +62,7 @@ func (f *Flow) bring(a Carry, t *carriage) error {
 		return err
 	}
 	if why := c.whyNoSource(a.load, found, f.now); why != nil {
-		return f.fallBack(a, t, why, c.newerCopies(a.load, f.now))
+		return f.fallBack(a, t, why, c.newerCopies(a.load, f.now), c.unsendable(a.load, found))
 	}
 	if mounts := listed(found.AllMounts()); len(mounts) > 0 && a.To == "" {
 		return because(mountsStay, mounts, c.index.leading(a.load), "NODE").fault()
@@ -71,22 +71,11 @@ func (f *Flow) bring(a Carry, t *carriage) error {
 	if err != nil {
 		return err
 	}
-	on, name := c.world(f.now).Node(to), c.world(f.now).NameOf(to)
-	e := &CopyVolumes{Volumes: map[string]int64{}, To: to}
-	for _, volume := range a.Volumes {
-		e.Volumes[volume] = c.newVolume(VolumeKey{volume, on.Engine()}, f.now)
-	}
-	e.Copied = !slices.ContainsFunc(a.Volumes, func(volume string) bool { return !c.index.hasCopy(volume, on.Engine()) })
-	e.Outdated = c.world(f.now).Outdated(a.Slots[0], to)
-	for _, k := range a.Slots {
-		if c.index.jobs[k.Job].Wants(k.Slot) && !slices.Contains(e.Jobs, k.Job) {
-			e.Jobs = append(e.Jobs, k.Job)
-		}
-	}
+	name, e := c.world(f.now).NameOf(to), c.copyVolumes(a.load, a.Volumes, to, f.now)
 	f.tell = func(_ api.TaskState, detail string) { c.noteCarry(a.load, "to "+name+": "+detail, "", f.now) }
 	f.tell("", "first it gets what the task needs")
 	if err := f.do(e); e.Newer {
-		return f.fallBack(a, t, c.world(f.now).whyBehind(c.index.leading(a.load), to), []api.NodeID{to})
+		return f.fallBack(a, t, c.world(f.now).whyBehind(c.index.leading(a.load), to), []api.NodeID{to}, nil)
 	} else if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -104,6 +93,22 @@ func (f *Flow) bring(a Carry, t *carriage) error {
 		}
 		return f.give(a, to, func(w *World, used *VolumeCopy, on api.Node) []*VolumeCopy { return c.carriedVolume(w, used, on, e) })
 	})
+}
+
+// copyVolumes returns the effect that copies volumes of a load to a node.
+func (c *Core) copyVolumes(l load, volumes []string, to api.NodeID, now time.Time) *CopyVolumes {
+	w := c.world(now)
+	e, engine := &CopyVolumes{Volumes: map[string]int64{}, To: to, Outdated: w.Outdated(l.Slots[0], to)}, w.Node(to).Engine()
+	for _, name := range volumes {
+		e.Volumes[name] = c.newVolume(VolumeKey{name, engine}, now)
+	}
+	e.Copied = !slices.ContainsFunc(volumes, func(name string) bool { return !c.index.hasCopy(name, engine) })
+	for _, k := range l.Slots {
+		if j := c.index.jobs[k.Job]; j != nil && j.Wants(k.Slot) && !slices.Contains(e.Jobs, k.Job) {
+			e.Jobs = append(e.Jobs, k.Job)
+		}
+	}
+	return e
 }
 
 // carriedVolume returns the records by which tasks use what e has brought to a node.
@@ -157,6 +162,11 @@ func (f *Flow) handOver(a Carry, t *carriage, to api.NodeID, give func() error) 
 	c := f.core
 	if c.carrying[a.Volumes[0]] != t {
 		return errors.New("it is not wanted any more")
+	}
+	for _, name := range a.Volumes {
+		if home := usedOf(c.index.volumes[name]); home != nil && home.Guard.fences() {
+			t.guards[name] = home.Guard
+		}
 	}
 	t.alone = true
 	if err := f.unguard(a.load); err != nil {
@@ -216,7 +226,7 @@ func (f *Flow) stopAll(slots []SlotKey) error {
 }
 
 // give records that another node has the volumes of a load, and that the tasks here have ended. Moved returns the records of
-// one volume.
+// one volume, that of the other node last.
 func (f *Flow) give(a Carry, id api.NodeID, moved func(*World, *VolumeCopy, api.Node) []*VolumeCopy) error {
 	c, w := f.core, f.core.world(f.now)
 	to := api.Node{ID: id, Name: w.NameOf(id)}
@@ -230,6 +240,7 @@ func (f *Flow) give(a Carry, id api.NodeID, moved func(*World, *VolumeCopy, api.
 			return errors.New("somebody has moved it meanwhile")
 		}
 		recs = append(recs, moved(w, used, to)...)
+		c.passGuard(recs[len(recs)-1], id)
 	}
 	_, err := f.storeVolumes(recs...)
 	if slices.ContainsFunc(a.Volumes, func(name string) bool {
@@ -244,6 +255,18 @@ func (f *Flow) give(a Carry, id api.NodeID, moved func(*World, *VolumeCopy, api.
 		}
 	}
 	return nil
+}
+
+// passGuard gives the record of a new home the guard that the volume had here. Its tasks then have a lease from their start. A guard
+// that the new home made itself would come some seconds later, and never if it were cut off meanwhile.
+func (c *Core) passGuard(home *VolumeCopy, on api.NodeID) {
+	t := c.carrying[home.Key.Name]
+	if t == nil || home.Empty || c.meddling.Without == MovesAlong {
+		return
+	}
+	if g := t.guards[home.Key.Name]; g != nil && slices.Contains(g.Voters, on) {
+		home.Guard = &Guard{Voters: g.Voters, For: g.For}
+	}
 }
 
 // The effects of moving volumes.

@@ -111,14 +111,21 @@ func (w *World) Remark(all []api.VolumeCopy) {
 	}
 }
 
-// whySpare says that the jobs of a volume ask for fewer copies than there are, if v is one of the youngest, or returns nil.
+// whySpare says that the jobs of a volume ask for fewer copies than there are, if v is one of the youngest. It returns nil otherwise,
+// and while anything is wrong with the home or the copies: then v may have data that no other machine has.
 func (w *World) whySpare(v *VolumeCopy, on string) *Reason {
 	slots := w.index.mounting(v.Key.Name)
 	if !v.Copy || len(slots) == 0 || w.homeless(v.Key.Name) {
 		return nil
 	}
+	if home := w.copyOf(v.Key.Name); home == nil || home.Lost || !w.anyOn(home) {
+		return nil
+	}
 	wanted, older := 0, 0
 	for _, k := range w.loadOf(slots[0]).Slots {
+		if a := w.Slots(k); a != nil && a.NotCopied != "" {
+			return nil
+		}
 		wanted = max(wanted, w.index.jobs[k.Job].Spec.Copies)
 	}
 	for _, o := range w.index.volumes[v.Key.Name] {

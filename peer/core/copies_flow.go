@@ -51,6 +51,9 @@ func (f *Flow) copy(t *upkeep) *Reason {
 		c.noteHomes(t.load, f.now, func(v *VolumeCopy) {
 			v.Lost, v.Mounts = slices.Contains(found.Lost, v.Key.Name), found.Mounts[v.Key.Name]
 			v.Empty = v.Empty && v.Lost // a task uses it, so a move to this node is no leave to start empty later
+			if !v.Lost {                // tasks may have come back to it, since a person has removed the volume for which they had left it
+				v.Until, v.Ahead = time.Time{}, false
+			}
 		})
 	}
 	if why := c.whyLost(t.load, found, f.now); why != nil {

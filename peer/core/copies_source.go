@@ -41,6 +41,14 @@ func (c *Core) whyLost(l load, found *InspectVolumes, now time.Time) *Reason {
 	return w.hasLost(k, self, found.Lost[0])
 }
 
+// unsendable lists the volumes of a load that this node has lost, or that may be on a disk which is not mounted.
+func (c *Core) unsendable(l load, found *InspectVolumes) []string {
+	return slices.DeleteFunc(slices.Clone(l.Volumes), func(name string) bool {
+		home := usedOf(c.index.volumes[name])
+		return !slices.Contains(found.Lost, name) && (home == nil || len(home.Options) == 0 || c.missingDiskOf(l) == "")
+	})
+}
+
 // hasLost says that a node has lost a volume of slot k, and what a person can do: first what keeps the data.
 func (w *World) hasLost(k SlotKey, node, volume string) *Reason {
 	way := cmp.Or(w.wayWithCopy(k), w.oldElsewhere(w.index.jobs[k.Job], k, ""))
@@ -91,38 +99,4 @@ func (c *Core) newerCopies(l load, now time.Time) (out []api.NodeID) {
 	}
 	slices.Sort(out)
 	return out
-}
-
-// fallBack has the tasks of a load go on with a copy, since this node is no source for that reason. Unless among is empty, only the
-// copies of these nodes count. A drain waits for a person.
-func (f *Flow) fallBack(a Carry, t *carriage, why *Reason, among []api.NodeID) error {
-	c, k := f.core, f.core.index.leading(a.load)
-	copies := c.world(f.now).CopiesOf(k)
-	if a.To == "" || copies == nil {
-		return why.fault()
-	}
-	if len(among) > 0 {
-		copies.Nodes = among
-	}
-	find := &FindCopies{Volumes: a.Volumes, At: copies.Nodes}
-	if err := f.do(find); err != nil {
-		return err
-	}
-	via, err := c.world(f.now).PickCopy(k, copies, find.Found, a.To)
-	if err != nil {
-		return err
-	}
-	return f.handOver(a, t, via, func() error {
-		take := &TakeCopies{Volumes: a.Volumes, On: via, Damaged: find.Found[via].Damaged}
-		if err := f.do(take); err != nil {
-			return err
-		}
-		return f.give(a, via, func(w *World, used *VolumeCopy, on api.Node) []*VolumeCopy {
-			own, then := cmp.Or(c.index.volume(VolumeKey{used.Key.Name, w.Node(via).Engine()}), used), a.To
-			if via == a.To {
-				then = ""
-			}
-			return c.movedToCopy(w, used, own, on, take.Moment, then)
-		})
-	})
 }

@@ -70,8 +70,8 @@ func (w *World) dataHolders(j *JobRecord, k SlotKey) *holders {
 		switch {
 		case w.homeless(name):
 			return &holders{has: because(onlyCopies, name)}
-		case w.whyOldHomeWrites(c, k) != nil:
-			return &holders{has: w.whyOldHomeWrites(c, k)}
+		case w.whyOldHomeWrites(name, k) != nil:
+			return &holders{has: w.whyOldHomeWrites(name, k)}
 		case c == nil:
 		case all == nil:
 			all = &holders{nodes: w.nodesWith(c), has: w.hasVolume(c)}
@@ -132,6 +132,10 @@ func (w *World) whyDataAway(j *JobRecord, k SlotKey) *Reason {
 	if h.has.Is(onlyCopies) && way != nil {
 		return because(oneAndOther, h.has, way)
 	}
+	warning := w.whyUnfenced(j, k)
+	if len(h.nodes) == 0 && warning != nil {
+		return because(oneAndOther, because(dataApart, h.has, k), warning)
+	}
 	if len(h.nodes) == 0 {
 		return because(dataApart, h.has, k)
 	}
@@ -141,6 +145,9 @@ func (w *World) whyDataAway(j *JobRecord, k SlotKey) *Reason {
 		how = way
 	} else if old, hint := w.onlyOld(j, k, w.oldCopies(j, k)); hint != nil {
 		how = because(oneAndOther, old, hint)
+	}
+	if warning != nil {
+		how = because(oneAndOther, warning, how)
 	}
 	if soon := w.whyNotTaken(j, k); soon != nil && !(soon.Is(takesOver) && w.wayWithCopy(k).Is(copyDamaged)) {
 		how = because(oneAndOther, soon, how)

@@ -50,6 +50,7 @@ const (
 	WhileHeld    GuardRule = "a task on a volume with copies runs only while its node reaches enough members"
 	LeaseFirst   GuardRule = "such a task gets its lease before it starts"
 	LeaseBefore  GuardRule = "no node can take over before the tasks that run have their leases"
+	MovesAlong   GuardRule = "after a planned move, the new home needs the promises of the same members from the start"
 	MoveWaits    GuardRule = "among three members, a task that a person moves to a copy waits until its home has stopped it"
 )
 

@@ -36,6 +36,9 @@ func (g *Guard) open() bool { return len(g.Voters) > 2 || len(g.Before) > 2 }
 // opening reports whether a takeover becomes possible as soon as the earlier voters no longer count.
 func (g *Guard) opening() bool { return g.open() && g.Before != nil && len(g.Before) <= 2 }
 
+// fences reports whether the tasks of a home end by themselves when it is cut off. G may be nil.
+func (g *Guard) fences() bool { return g != nil && len(g.Voters) > 2 && !g.opening() }
+
 // leaseOf returns until when the containers of a slot may run without this agent, or the zero time if there is no limit.
 func (c *Core) leaseOf(w *World, k SlotKey) (until time.Time) {
 	for _, home := range c.guardsOf(k) {

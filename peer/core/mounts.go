@@ -90,6 +90,20 @@ func (c *Core) missingDisk(k SlotKey) string {
 	return ""
 }
 
+// awaitedDisk is missingDisk, unless a volume of the slot has got another home. Then the disk would not help, and the attempt has to end.
+func (c *Core) awaitedDisk(k SlotKey) string {
+	point := c.missingDisk(k)
+	if point == "" {
+		return ""
+	}
+	for _, name := range c.index.jobs[k.Job].specFor(c.index.slot(k)).BindingVolumes(k.Slot) {
+		if home := usedOf(c.index.volumes[name]); home != nil && c.engine != "" && home.Key.Engine != c.engine {
+			return ""
+		}
+	}
+	return point
+}
+
 // noDisk begins the reason of an attempt that is not started before a disk is mounted.
 const noDisk = "waits for the disk of its data: "
 

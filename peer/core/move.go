@@ -218,6 +218,8 @@ func (c *Core) moveVolumes(w *World, j *JobRecord, k SlotKey, to api.Node, taken
 		if moment, ok := taken.Moments[name]; ok && c.index.hasCopy(name, engine) {
 			next = append(next, c.movedToCopy(w, used, c.index.volume(VolumeKey{name, engine}), to, moment, taken.Then)...)
 			continue
+		} else if ok && used != nil && used.Key.Engine == engine {
+			continue // the move is recorded, and is written again since the new home has changed its record meanwhile
 		}
 		next = append(next, c.movedVolume(w, name, used, to, notCarried)...)
 	}
@@ -233,7 +235,7 @@ func (c *Core) movedVolume(w *World, name string, used *VolumeCopy, to api.Node,
 	key, copies := VolumeKey{name, w.Node(to.ID).Engine()}, w.Volumes(name)
 	for _, v := range copies {
 		left := *v
-		left.Stamp, left.To, left.Came = c.nextStamp(v.Stamp), "", nil // its Guard stays, for an earlier home that gets this record first
+		left.Stamp, left.To, left.ToDamaged, left.Came = c.nextStamp(v.Stamp), "", false, nil // its Guard stays, for an earlier home that gets this record first
 		if v == used {
 			left.Until, left.Shows, left.Lost, left.Mounts, left.Asked = w.Now.UTC(), time.Time{}, false, nil, nil
 		}
@@ -291,6 +293,6 @@ func (c *Core) chosenCopy(key VolumeKey, on api.Node, chosen int, now time.Time)
 		next.Stamp = c.nextStamp(old.Stamp)
 	}
 	next.Shows, next.Copy, next.Empty, next.Shared, next.Unused, next.Chosen, next.Until, next.To = time.Time{}, false, true, false, false, chosen, time.Time{}, ""
-	next.Guard, next.Came, next.Ahead, next.Damaged, next.Lost, next.Mounts, next.Asked = nil, nil, false, false, false, nil, nil
+	next.Guard, next.Came, next.Ahead, next.Damaged, next.Lost, next.Mounts, next.Asked, next.ToDamaged = nil, nil, false, false, false, nil, nil, false
 	return &next
 }

@@ -62,6 +62,8 @@ type VolumeCopy struct {
 
 	// To is the node to which a user moves the tasks. This copy is used until its data are there, too.
 	To api.NodeID `json:"to,omitempty"`
+	// ToDamaged says that the user was told that the copy on that node is damaged, and wants it if there is no other source.
+	ToDamaged bool `json:"to_damaged,omitempty"`
 
 	Guard *Guard `json:"guard,omitempty"` // who decides when another node may take over; nil if none may
 	Ahead bool   `json:"ahead,omitempty"` // the tasks have gone on with a copy, and this volume has yet to become one, see Demote

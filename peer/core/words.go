@@ -225,6 +225,7 @@ const (
 	copyOfTime   Code = "%s has a copy of its volume %s, of %s; orch move %s %[1]s starts it with that copy"
 	copyThere    Code = "%s has a copy of its volume %s; orch move %s %[1]s starts it with that copy"
 	copyDamaged  Code = "%s has a damaged copy of its volume %s; orch move %s %[1]s starts it with what is left"
+	noneWhole    Code = noWholeCopy + "%s; %s"
 	copyFar      Code = "%s has a copy of its volume %s, and is away: bring that machine back"
 	startsEmpty  Code = "orch move %s %s --without-data starts it with empty volumes"
 
@@ -267,6 +268,8 @@ const (
 // What becomes of a task whose node is lost, if other nodes have copies of its data.
 const (
 	takesOver      Code = "after %s, the node with the newest copy starts it, if most machines agree"
+	lostTooSoon    Code = "it was lost while its data changed hands, so no node takes over by itself"
+	unfenced       Code = "first make sure that %s is off: if it is only cut off, the task still runs there"
 	tooFewMembers  Code = "%d of %d machines are there, and %d have to agree before a node starts it with a copy by itself"
 	newestTookOver Code = "%s had the newest copy of its data, and %d of %d machines agreed that %s was gone"
 	laterThere     Code = "started from a copy of %s; %s may have up to %s of later writes, and more if it was only cut off"

@@ -176,26 +176,38 @@ func (p *Loop) ownCopies(ctx context.Context, q talk.Question) talk.Answer {
 	}
 	out := []api.VolumeCopy{}
 	for _, names := range loads {
-		found := &core.FindMoment{Volumes: names}
-		err := p.findMoment(ctx, found)
-		if err == nil && found.Moment.IsZero() {
-			err = p.copies.Hidden(ctx, names)
-		}
-		v := api.VolumeCopy{Node: p.ID, NodeName: p.Config.Name, Copy: true}
-		switch {
-		case err != nil:
-			v.Reason = err.Error()
-		case found.Damaged:
-			v.Shows, v.Reason = core.TimeOrNil(found.Moment), "damaged: files are missing or differ from their checksums, and are fetched again when its home is there"
-		case found.Moment.IsZero():
-			v.Reason = "not whole yet"
-		default:
-			v.Shows = core.TimeOrNil(found.Moment)
-		}
+		v := p.describeCopies(ctx, names)
 		for _, name := range slices.Sorted(slices.Values(names)) {
-			v.Name = name
-			out = append(out, v)
+			one := v
+			if v.Shows == nil && len(names) > 1 { // whole data must not look like a transfer that was never finished
+				if one = p.describeCopies(ctx, []string{name}); one.Shows != nil {
+					one.Reason = core.Also(one.Reason, "does not take over by itself, since the other volumes of its tasks have no copy of that moment here")
+				}
+			}
+			one.Name = name
+			out = append(out, one)
 		}
 	}
 	return talk.Answer{Volumes: out}
+}
+
+// describeCopies says which moment the copies of volumes on this node show together, or why none. The result has no Name.
+func (p *Loop) describeCopies(ctx context.Context, names []string) api.VolumeCopy {
+	found := &core.FindMoment{Volumes: names}
+	err := p.findMoment(ctx, found)
+	if err == nil && found.Moment.IsZero() {
+		err = p.copies.Hidden(ctx, names)
+	}
+	v := api.VolumeCopy{Node: p.ID, NodeName: p.Config.Name, Copy: true}
+	switch {
+	case err != nil:
+		v.Reason = err.Error()
+	case found.Damaged:
+		v.Shows, v.Reason = core.TimeOrNil(found.Moment), "damaged: files are missing or differ from their checksums, and are fetched again when its home is there"
+	case found.Moment.IsZero():
+		v.Reason = "not whole yet"
+	default:
+		v.Shows = core.TimeOrNil(found.Moment)
+	}
+	return v
 }

@@ -49,14 +49,19 @@ func (p *Requests) sendTask(ctx context.Context, k core.SlotKey, to api.Node, co
 			return out, api.Errorf(api.NotMovable, "%s has lost its volume %s, and runs an earlier release", w.NameOf(s.From), lost[0]).
 				WithHint("upgrade %s: then the task goes on with a copy", w.NameOf(s.From))
 		case len(lost) > 0:
-			if err := p.findCopy(ctx, k, to.ID); err != nil { // else the home would try for ever, and nobody would hear of it
+			if s.Damaged, err = p.findCopy(ctx, k, lost, to.ID); err != nil { // else the home would try for ever, and nobody would hear of it
 				return out, err
 			}
 			out.note = "goes on with a copy of its data, since " + w.NameOf(s.From) + " has lost its volume " + strings.Join(lost, ", ")
+		case w.WarnedOfDamage(k, to.ID):
+			s.Damaged, out.note = true, "goes on with the copy on "+to.Name
 		case len(there) > 0:
 			out.note = to.Name + " has a volume " + strings.Join(there, ", ") + " already: the task uses that as it is"
 		default:
 			out.note = core.Also("copies its data to "+to.Name, w.LeftOut(mounts, s.From), p.notVerified(ctx, s))
+		}
+		if s.Damaged {
+			out.note = core.Also(out.note, copyIsDamaged)
 		}
 		if out.byHand = len(there) == len(s.Volumes); out.byHand {
 			return out, nil

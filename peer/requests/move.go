@@ -44,6 +44,9 @@ func (p *Requests) MoveTask(ctx context.Context, id string, m api.Moving) (api.T
 	return t, err
 }
 
+// copyIsDamaged is what a person is told who moves a task to a damaged copy.
+const copyIsDamaged = "files of that copy are damaged or missing, and orch events names them"
+
 // move is the wish of a person that a task with data runs on another node.
 type move struct {
 	*Requests
@@ -128,7 +131,7 @@ func (m *move) startWithCopy(ctx context.Context, copies *core.Copies) error {
 		taken.Then, m.note = m.to.ID, core.Also(m.note, then)
 	}
 	if found[id].Damaged {
-		m.note = core.Also(m.note, "files of that copy are damaged or missing, and orch events names them")
+		m.note = core.Also(m.note, copyIsDamaged)
 	}
 	m.note = core.Also(m.note, w.LeftOutOf(m.slot))
 	return m.record(ctx, on, taken)
@@ -148,6 +151,7 @@ func (m *move) startWithout(ctx context.Context, copies *core.Copies) error {
 	if !w.OnEngineOf(on.ID, copies.Nodes...) {
 		return m.record(ctx, on, taken)
 	}
+	damaged := false
 	for _, name := range copies.Volumes {
 		has, answered := m.findCopies(ctx, []api.NodeID{on.ID}, []string{name})[on.ID]
 		if !answered {
@@ -159,19 +163,25 @@ func (m *move) startWithout(ctx context.Context, copies *core.Copies) error {
 		if err := m.take(ctx, on, []string{name}, true, taken); err != nil {
 			return err
 		}
+		damaged = damaged || has.Damaged
+	}
+	if damaged {
+		m.note = core.Also(m.note, copyIsDamaged)
 	}
 	return m.record(ctx, on, taken)
 }
 
-// findCopy fails if there are copies of the data of slot k, and it could go on with none of them on the node `to`.
-func (p *Requests) findCopy(ctx context.Context, k core.SlotKey, to api.NodeID) error {
+// findCopy fails if there are copies of the data of slot k, and it could go on with none of those of the lost volumes on the node `to`.
+// It reports whether the best of them is damaged.
+func (p *Requests) findCopy(ctx context.Context, k core.SlotKey, lost []string, to api.NodeID) (damaged bool, err error) {
 	copies := p.World().CopiesOf(k)
 	if copies == nil {
-		return nil
+		return false, nil
 	}
-	found := p.findCopies(ctx, copies.Nodes, copies.Volumes)
-	_, err := p.World().PickCopy(k, copies, found, to)
-	return err
+	copies.Volumes = lost
+	found := p.findCopies(ctx, copies.Nodes, lost)
+	id, err := p.World().PickCopy(k, copies, found, to)
+	return found[id].Damaged, err
 }
 
 // findCopies asks nodes how good their copies of volumes are. Those that do not answer are left out.

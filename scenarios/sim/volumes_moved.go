@@ -40,7 +40,11 @@ func (s *Sim) move(at *host, st Step) {
 	names, taken := a.core.Job(st.Job).Spec.BindingVolumes(0), core.Taken{Moments: map[string]time.Time{}}
 	if st.N >= 0 {
 		to = api.Node{ID: s.hosts[st.N].id, Name: s.hosts[st.N].name}
-		if c := a.core.World(a.now()).CopiesOf(k); c != nil && c.Home == "" && slices.Contains(c.Nodes, to.ID) {
+		if c := a.core.World(a.now()).CopiesOf(k); c != nil && slices.Contains(c.Nodes, to.ID) {
+			if c.Home != "" {
+				s.carryTo(at, st)
+				return
+			}
 			for _, name := range c.Volumes {
 				taken.Moments[name] = s.hosts[st.N].engine.moment(c.Volumes)
 			}

@@ -1,0 +1,137 @@
+package core
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// A home that is no source, see copies_source.go, hands its tasks over to a copy when a person moves them. A volume that has joined
+// the load since that copy was last brought up to date has none there, and is sent as in any move.
+
+// noWholeCopy begins why a home does not hand over to a damaged copy.
+const noWholeCopy = "no copy is whole of "
+
+// WarnedOfDamage reports whether the pending move of slot k to a node has failed, and says that the copy there is damaged.
+func (w *World) WarnedOfDamage(k SlotKey, to api.NodeID) bool {
+	return slices.ContainsFunc(w.loadOf(k).Slots, func(k SlotKey) bool {
+		a, j := w.Slots(k), w.index.jobs[k.Job]
+		return a != nil && j != nil && w.movesTo(j, k) == to && strings.HasPrefix(a.NotCarried, noWholeCopy)
+	})
+}
+
+// source is the copy with which the tasks of a load go on.
+type source struct {
+	on      api.NodeID
+	volumes []string // those of the load of which it shows one moment
+	damaged bool
+}
+
+// fallBack has the tasks of a load go on with a copy, since this node is no source for that reason. Unless among is empty, only the
+// copies of these nodes count. Lost are the volumes that this node cannot send. A drain waits for a person.
+func (f *Flow) fallBack(a Carry, t *carriage, why *Reason, among []api.NodeID, lost []string) error {
+	c := f.core
+	copies := c.world(f.now).CopiesOf(c.index.leading(a.load))
+	if a.To == "" || copies == nil {
+		return why.fault()
+	}
+	if len(among) > 0 {
+		copies.Nodes = among
+	}
+	from, err := f.findSource(a, copies, lost)
+	if err != nil {
+		return err
+	}
+	rest := c.copyVolumes(a.load, slices.DeleteFunc(slices.Clone(a.Volumes), func(name string) bool { return slices.Contains(from.volumes, name) }), from.on, f.now)
+	rest.Copied = false
+	send := func() error {
+		if len(rest.Volumes) == 0 {
+			return nil
+		}
+		return f.do(rest)
+	}
+	if err := send(); err != nil {
+		return fmt.Errorf("%s: %w", c.world(f.now).NameOf(from.on), err)
+	}
+	return f.handOver(a, t, from.on, func() error {
+		take := &TakeCopies{Volumes: from.volumes, On: from.on, Damaged: from.damaged}
+		rest.Last = true
+		if err := send(); err != nil {
+			return err
+		}
+		if err := f.do(take); err != nil {
+			return err
+		}
+		return f.give(a, from.on, func(w *World, used *VolumeCopy, on api.Node) []*VolumeCopy {
+			if !slices.Contains(from.volumes, used.Key.Name) {
+				return c.carriedVolume(w, used, on, rest)
+			}
+			own, then := cmp.Or(c.index.volume(VolumeKey{used.Key.Name, w.Node(from.on).Engine()}), used), a.To
+			if from.on == a.To {
+				then = ""
+			}
+			return c.movedToCopy(w, used, own, on, take.Moment, then)
+		})
+	})
+}
+
+// findSource returns the best of the copies that have the lost volumes. It is a damaged one only if the person has been told so.
+func (f *Flow) findSource(a Carry, copies *Copies, lost []string) (source, error) {
+	c, k := f.core, f.core.index.leading(a.load)
+	find := &FindCopies{Volumes: a.Volumes, At: copies.Nodes}
+	if err := f.do(find); err != nil {
+		return source{}, err
+	}
+	id, err := c.world(f.now).PickCopy(k, copies, find.Found, a.To)
+	volumes := a.Volumes
+	if err != nil && len(a.Volumes) > 1 {
+		parts, found, fault := f.findParts(a.Volumes, copies.Nodes, lost)
+		if fault != nil {
+			return source{}, fault
+		}
+		if id, fault = c.world(f.now).PickCopy(k, copies, found, a.To); fault == nil {
+			volumes, find.Found, err = parts[id], found, nil
+		}
+	}
+	if err != nil {
+		return source{}, err
+	}
+	w, damaged := c.world(f.now), find.Found[id].Damaged
+	if damaged && !slices.ContainsFunc(a.Volumes, func(name string) bool { home := w.copyOf(name); return home != nil && home.ToDamaged }) {
+		names := strings.Join(volumes, ", ")
+		return source{}, because(noneWhole, names, because(copyDamaged, w.NameOf(id), names, k)).fault()
+	}
+	return source{id, volumes, damaged}, nil
+}
+
+// findParts asks nodes about each volume alone. For each node, it returns the volumes whose copies show its newest moment, and how
+// good these are. They count as not whole unless the lost ones are among them.
+func (f *Flow) findParts(volumes []string, nodes []api.NodeID, lost []string) (map[api.NodeID][]string, map[api.NodeID]Copied, error) {
+	parts, found := map[api.NodeID][]string{}, map[api.NodeID]Copied{}
+	for _, name := range volumes {
+		find := &FindCopies{Volumes: []string{name}, At: nodes}
+		if err := f.do(find); err != nil {
+			return nil, nil, err
+		}
+		for id, has := range find.Found {
+			switch best, known := found[id]; {
+			case !known || has.Moment.After(best.Moment):
+				parts[id], found[id] = []string{name}, has
+			case has.Moment.Equal(best.Moment):
+				best.Damaged = best.Damaged || has.Damaged
+				parts[id], found[id] = append(parts[id], name), best
+			}
+		}
+	}
+	for id, has := range found {
+		if slices.ContainsFunc(lost, func(name string) bool { return !slices.Contains(parts[id], name) }) {
+			has.Moment = time.Time{}
+			found[id] = has
+		}
+	}
+	return parts, found, nil
+}

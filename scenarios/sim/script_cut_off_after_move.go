@@ -1,0 +1,29 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// This script moves the ledger, and cuts its new host off at about the time when the task starts there. Then a person moves it back.
+var _ = register(Script{
+	Name: "cut-off-after-move",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true}, 3
+		for i := 1; i < p.Nodes; i++ {
+			p.add(at, i, "drain", 0)
+			p.add(at+5*time.Second, i, "resume", 0)
+		}
+		p.addWrite(at+time.Second, 0, "submit", jobLedger, 2)
+		at += 12 * time.Second
+		p.addWrite(at, 0, "carry", jobLedger, 1)
+		at += 4*time.Second + time.Duration(rng.Int64N(int64(6*time.Second)))
+		p.add(at, 1, "isolate", 30*time.Second)
+		p.addWrite(at+10*time.Second, 2, "move", jobLedger, 2)
+	},
+	bugs: []Bug{
+		meddled("guard-stays-behind", string(core.MovesAlong), core.Meddling{Without: core.MovesAlong}).from(6),
+	},
+})
