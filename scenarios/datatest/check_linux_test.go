@@ -51,7 +51,7 @@ func (c *cluster) started(on *machine, dir string, readOnly bool) {
 // person may choose any copy.
 func (m *model) mayBeDamaged(on *machine, has files) bool {
 	return m.had(has, func(got, want string) bool {
-		return got == want || !m.doubted[m.leave.chosen].IsZero() || !m.doubted[on].IsZero() && len(got) == len(want)
+		return got == want || m.leave.damaged || !m.doubted[m.leave.chosen].IsZero() || !m.doubted[on].IsZero() && len(got) == len(want)
 	})
 }
 
@@ -193,17 +193,22 @@ func (c *cluster) restore(on *machine, at time.Time) (files, error) {
 
 // hadAt reports whether f is what the volume had at a moment, which is cut to milliseconds. While no task runs, the model does not
 // know which of its earlier states the volume has. Nor does it for a home that was set back and has become a copy: orch dates that
-// with the last moment that it sent before its snapshot, so that it does not pass for the newest.
+// with the last moment that it sent before its snapshot, so that it does not pass for the newest. And a home that a
+// person has given up is dated with that command, though its task writes until it is stopped.
 func (c *cluster) hadAt(on *machine, f files, at time.Time) bool {
 	m := &c.model
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !c.ranAt(at) || at.Before(on.setBackTo) {
-		return len(f) == 0 || m.had(f, equal)
+	if !c.ranAt(at) || at.Before(on.setBackTo) || slices.ContainsFunc(c.forced, func(s span) bool { return at.After(s.from) && at.Before(s.to) }) {
+		return len(f) == 0 || m.had(f, equal) || m.leave != leave{} && m.mayBeDamaged(nil, f)
+	}
+	early := time.Millisecond
+	if slices.ContainsFunc(c.jumps, func(s span) bool { return at.After(s.from.Add(-maxDelay)) && at.Before(s.to.Add(copyEvery)) }) {
+		early += maxDelay // the time is that which another machine has told
 	}
 	for i, s := range m.past {
 		over := i+1 < len(m.past) && m.past[i+1].since.Before(at)
-		if !over && !s.since.After(at.Add(time.Millisecond)) && maps.Equal(s.files, f) {
+		if !over && !s.since.After(at.Add(early)) && maps.Equal(s.files, f) {
 			return true
 		}
 	}

@@ -44,6 +44,9 @@ const (
 // epoch is when each test begins. The times of files are real, and have to lie before it.
 var epoch = time.Date(2050, 1, 1, 0, 0, 0, 0, time.UTC)
 
+// maxDelay is the longest that a message takes.
+const maxDelay = 20 * time.Millisecond
+
 // setup says with what a test begins.
 type setup struct {
 	machines int
@@ -62,9 +65,10 @@ type cluster struct {
 	secret   identity.Secret
 	machines []*machine
 	model    model
-	changed  time.Time // when the job was last written
-	restores int       // volumes that were made to read a moment
-	said     []string  // the last refusal of a command, until its advice is followed
+	jumps    []span   // when a clock was wrong
+	forced   []span   // when a person moved the task without its data
+	restores int      // volumes that were made to read a moment
+	said     []string // the last refusal of a command, until its advice is followed
 }
 
 // machine has an engine, disks and, while it is up, an agent.
@@ -100,7 +104,7 @@ func inCluster(t *testing.T, s setup, f func(c *cluster)) {
 		time.Sleep(time.Until(epoch))
 		c := &cluster{setup: s, t: t, dir: dir, rand: rand.New(rand.NewPCG(s.seed, 0)), net: memnet.New(int64(s.seed)), secret: identity.NewSecret()}
 		c.model.init()
-		c.net.SetDelay(time.Millisecond, 20*time.Millisecond) // so that faults can come in the middle of things
+		c.net.SetDelay(time.Millisecond, maxDelay) // so that faults can come in the middle of things
 		t.Cleanup(c.shutDown)
 		for range s.machines {
 			c.add().start()

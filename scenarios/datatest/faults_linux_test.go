@@ -116,6 +116,7 @@ const month = 30 * 24 * time.Hour
 // jump has the clock of the machine be wrong for a while, in which the task writes. Only copies and their moments see that clock.
 func (m *machine) jump(by, lasts time.Duration) {
 	m.c.note("the clock of %s jumps by %s", m, by)
+	m.c.jumps = append(m.c.jumps, span{time.Now(), time.Now().Add(lasts)})
 	m.skew.Store(int64(by))
 	m.c.write()
 	m.c.pass(lasts)
@@ -253,6 +254,9 @@ func cutShort(content string) string { return content[:len(content)/2] }
 // first that has, or has had, a path with that prefix. Damage reports false if there is none.
 func (m *machine) damage(prefix string, spoil func(string) string) bool {
 	m.c.pass(0)
+	if _, listed := m.c.model.seen[place{on: m, name: volume}]; m.removed && !listed {
+		return false
+	}
 	for i, dir := range m.parts() {
 		all, err := read(dir)
 		m.c.must(err)

@@ -29,9 +29,10 @@ type model struct {
 
 // leave is what a person has allowed for the next start.
 type leave struct {
-	empty  bool     // it may have no data
-	other  bool     // it may have other data than the task has left on a machine that is not shaken
-	chosen *machine // it may use a damaged copy of that machine
+	empty   bool     // it may have no data
+	other   bool     // it may have other data than the task has left on a machine that is not shaken
+	chosen  *machine // it may use a damaged copy of that machine
+	damaged bool     // the person was told that the data are damaged
 }
 
 // state is what the volume had from a time on.
@@ -127,7 +128,7 @@ func (m *model) allow(l leave) (undo func()) {
 	defer m.mu.Unlock()
 	was := m.leave
 	m.moved = time.Now()
-	m.leave = leave{was.empty || l.empty, was.other || l.other, cmp.Or(l.chosen, was.chosen)}
+	m.leave = leave{was.empty || l.empty, was.other || l.other, cmp.Or(l.chosen, was.chosen), was.damaged || l.damaged}
 	return func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -194,6 +195,9 @@ func (m *model) removed(name string, from *machine) {
 // volumeDamaged notes that files of the volume on a machine have changed by themselves. Where the task uses them, that is to orch
 // as if the task had written them.
 func (m *model) volumeDamaged(on *machine, was, now files) {
+	if on.c.writer() != on { // a move may have sent the good files already
+		m.shake(on)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p := place{on: on, name: volume}

@@ -49,7 +49,6 @@ func (c *cluster) run(copies int) error {
 	if copies > 0 {
 		j.Copies, j.CopyEvery, j.FailoverAfter = copies, api.Duration(copyEvery), api.Duration(failoverAfter)
 	}
-	c.changed = time.Now()
 	_, err := c.service().Submit(c.t.Context(), j, api.WriteOptions{})
 	return c.did(fmt.Sprintf("orch run --name %s --copies %d", job, copies), err)
 }
@@ -124,22 +123,30 @@ func (c *cluster) orch(format string, args ...any) error {
 	return c.did("orch "+line, err)
 }
 
-// move moves a task. Only copies come with a lease, so a person switches a machine off that may run the task without one.
+// move moves a task. Only copies come with a lease, so a person first switches a machine off that runs the task without them, or of
+// which orch says so.
 func (c *cluster) move(id string, m api.Moving) error {
 	if old := c.writer(); old != nil && !old.reachable() {
 		j, err := c.service().Job(c.t.Context(), job)
-		if err != nil || j.Copies == 0 || c.changed.Add(copyEvery).After(old.absences[len(old.absences)-1].from) {
+		if err != nil || j.Copies == 0 || strings.Contains(strings.Join(c.messages(), "\n"), "make sure that "+old.name+" is off") {
 			old.crash()
 		}
 	}
 	hasCopies := slices.ContainsFunc(c.volumes(), func(v api.VolumeCopy) bool { return v.Name == volume && v.Copy })
 	undo := c.model.allow(leave{empty: m.WithoutData || !hasCopies, other: m.WithoutData || !hasCopies && id != task, chosen: c.named(m.Node)})
+	began := time.Now()
 	t, err := c.service().MoveTask(c.t.Context(), id, m)
+	if m.WithoutData {
+		c.forced = append(c.forced, span{began, time.Now()})
+	}
 	if err != nil && api.CodeOf(err) != api.Internal {
 		undo()
 	}
 	if t.Moves != "" {
 		c.note("orch says: %s", t.Moves)
+	}
+	if strings.Contains(t.Moves, "damaged or missing") {
+		c.model.allow(leave{damaged: true})
 	}
 	if strings.Contains(t.Moves, "uses that as it is") { // as for data that were copied by hand
 		c.model.allow(leave{other: true})
@@ -160,16 +167,19 @@ func (c *cluster) update(name, copies string) error {
 	if j.Copies > 0 {
 		j.CopyEvery, j.FailoverAfter = api.Duration(copyEvery), api.Duration(failoverAfter)
 	}
-	c.changed = time.Now()
 	if _, err = c.service().Put(c.t.Context(), j, api.WriteOptions{}); err == nil && j.Copies < before {
 		c.model.fewer = true
 	}
 	return err
 }
 
+// removeVolume removes a volume. If the task still writes to it on a machine that is out of reach, the person switches that off.
 func (c *cluster) removeVolume(name, node string) error {
 	_, err := c.service().RemoveVolume(c.t.Context(), name, node)
 	if err == nil || api.CodeOf(err) == api.Internal {
+		if old := c.writer(); old != nil && !old.reachable() && name == volume && (node == "" || node == old.name) {
+			old.crash()
+		}
 		c.model.removed(name, c.named(node))
 		for _, m := range c.machines {
 			m.removed = m.removed || name == volume && (node == "" || node == m.name)

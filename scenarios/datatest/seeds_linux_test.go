@@ -378,6 +378,7 @@ func (c *cluster) mend() {
 			return
 		}
 		c.check()
+		c.clearDirectories()
 		if lines := c.advice(); len(lines) > 0 {
 			c.checkAdvice(lines[0])
 			_ = c.follow(lines[0])
@@ -386,10 +387,14 @@ func (c *cluster) mend() {
 	c.fail("no fault is left and the advice was followed, but the task does not run with current copies")
 }
 
-// clearDirectories deletes the directories of volumes that a person has removed. Orch leaves those alone, so they are in the way of copies.
+// clearDirectories empties the volumes that a person has removed, if they are in the way of copies. Orch leaves directories alone, and
+// what a snapshot has brought back.
 func (c *cluster) clearDirectories() {
 	for _, m := range c.machines {
 		dir := filepath.Join(m.disk(), volume)
+		if own := m.engine.dirOf(volume); own != "" && strings.Contains(strings.Join(c.messages(), "\n"), own+" has other data there") {
+			dir = own
+		}
 		if left, _ := read(dir); m.removed && len(left) > 0 && len(m.engine.users(volume, false)) == 0 && m != c.home() {
 			c.note("a person empties %s on %s", dir, m)
 			c.must(errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o755)))

@@ -1,0 +1,160 @@
+package datatest
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// The tests in this file have something go wrong while a volume changes its home, or its tasks get another volume.
+
+// wantMessage waits until a message has these words.
+func (c *cluster) wantMessage(words string) {
+	c.t.Helper()
+	c.await("a message says "+words, 2*failoverAfter, func() bool { return strings.Contains(strings.Join(c.messages(), "\n"), words) })
+}
+
+// awaitStartOn returns within some milliseconds after the task has started on m.
+func (c *cluster) awaitStartOn(m *machine) {
+	c.t.Helper()
+	for end := time.Now().Add(time.Minute); c.writer() != m; c.pass(5 * time.Millisecond) {
+		if time.Now().After(end) {
+			c.fail("the task does not start on %s", m)
+		}
+	}
+}
+
+// setBackBehindCopies sets the home back to a time before the last writes that its copies have, and returns the files of the copies.
+func (c *cluster) setBackBehindCopies() files {
+	c.t.Helper()
+	home := c.home()
+	home.save()
+	newer := c.writeAndCopy()
+	home.setBack(true)
+	c.bringBack(home)
+	c.wantMessage("has data that " + home.name + " lacks")
+	return newer
+}
+
+func TestNewHomeIsFencedFromItsFirstWrite(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 2}, func(c *cluster) {
+		to := c.holders()[0]
+		c.must(c.orch("move db.0 %s", to))
+		c.awaitStartOn(to)
+		to.isolate()
+		c.await("another machine has taken over", 4*time.Minute, func() bool { return c.runs() && c.writer() != to })
+	})
+}
+
+func TestAdviceSaysThatAHomeWithoutALeaseMayStillWrite(t *testing.T) {
+	inCluster(t, setup{machines: 2, copies: 1}, func(c *cluster) {
+		home := c.home()
+		home.isolate()
+		c.wantMessage("first make sure that " + home.name + " is off")
+	})
+}
+
+func TestEmptyStartWaitsForTheLeaseOfTheOldHome(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+		old, to := c.home(), c.spare()
+		old.isolate()
+		c.wantMessage(old.name + " has its volume data, and has been away")
+		c.must(c.orch("rm db"))
+		c.must(c.run(1))
+		c.must(c.orch("move db.0 %s --without-data", to))
+		c.awaitTaskOn(to) // the model fails the test if the old task still runs then
+	})
+}
+
+func TestTaskLeavesAHomeWithoutItsDisk(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1, onDisk: true}, func(c *cluster) {
+		want, home, holder := c.writeAndCopy(), c.home(), c.holders()[0]
+		home.loseDisk()
+		c.bringBack(home)
+		c.wantMessage("waits for the disk")
+		c.must(c.orch("move db.0 %s --without-data", holder))
+		c.awaitTaskOn(holder)
+		c.wantFiles(want)
+	})
+}
+
+func TestNewerCopyGoesOnBesideAVolumeThatItLacks(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+		holder := c.holders()[0]
+		want := c.setBackBehindCopies()
+		c.must(c.runBeside("backup", ""))
+		c.pass(3 * copyEvery)
+		if got := c.listed(func(v api.VolumeCopy) bool { return v.Copy && v.Shows != nil }); !slices.Contains(got, holder) {
+			c.fail("whole copies are listed on %v, want one on %s", got, holder)
+		}
+		c.must(c.orch("move db.0 %s", holder))
+		c.awaitTaskOn(holder)
+		c.wantFiles(want)
+	})
+}
+
+func TestNobodyIsAdvisedToRemoveANewerCopy(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 2}, func(c *cluster) {
+		c.must(c.orch("rm db"))
+		c.must(c.run(1))
+		c.awaitTask()
+		c.wantMessage("one more than --copies 1")
+		c.setBackBehindCopies()
+		if got := c.advice(); slices.ContainsFunc(got, func(line string) bool { return strings.HasPrefix(line, "volume rm") }) {
+			c.fail("the advice is %q, want none that removes a copy", got)
+		}
+	})
+}
+
+func TestCopiesGoOnWhenASecondVolumeComesAndGoes(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+		for range 2 {
+			c.must(c.runBeside("backup", ""))
+			c.pass(copyEvery)
+			c.writeAndCopy()
+			c.must(c.orch("rm backup"))
+			c.pass(copyEvery)
+			c.writeAndCopy()
+		}
+	})
+}
+
+func TestPendingMoveIsNoConsentToADamagedCopy(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+		home, holder := c.home(), c.holders()[0]
+		c.setBackBehindCopies()
+		c.spoil(holder, table, cutShort)
+		c.must(c.orch("move db.0 %s", holder))
+		c.wantMessage(holder.name + " has a damaged copy")
+		if got := c.writer(); got != home {
+			c.fail("the task runs on %v, want it on %s until the person knows of the damage", got, home)
+		}
+		c.must(c.orch("move db.0 %s", holder))
+		c.awaitTaskOn(holder)
+	})
+}
+
+func TestOldVolumeInUseAgainGetsCopies(t *testing.T) {
+	inCluster(t, setup{machines: 3}, func(c *cluster) {
+		old, next := c.home(), c.spare()
+		c.must(c.orch("move db.0 %s", next))
+		c.awaitTaskOn(next)
+		c.must(c.orch("rm db"))
+		c.await("the volume can be removed", time.Minute, func() bool { return c.orch("volume rm data --node %s", next) == nil })
+		c.must(c.run(1))
+		c.awaitTaskOn(old)
+		c.writeAndCopy()
+		c.writeAndCopy()
+	})
+}
+
+func TestOneWrongClockAfterAnotherDatesNoCopy(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+		c.holders()[0].jump(2*time.Hour, 15*time.Second)
+		c.home().jump(2*time.Hour, 15*time.Second)
+		c.writeAndCopy() // waits for a moment that is not in the future
+	})
+}
