@@ -101,6 +101,9 @@ func (d *deployCommand) run(cmd *cobra.Command, args []string) error {
 			return err
 		}
 		d.tellCopies()
+		for _, job := range d.plan.Jobs() {
+			warnOfDays(d.env, job.Schedule)
+		}
 		warnOfTwoWriters(ctx, d.env, c, "write x-orch-on-partition: freeze below its service, which is --on-partition freeze of orch update %s", d.plan.Jobs()...)
 		if d.dryRun {
 			return d.show(ctx, cmd, c)

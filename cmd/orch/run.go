@@ -109,6 +109,7 @@ func (r *runCommand) run(cmd *cobra.Command, args []string) error {
 	if job.Driver == "docker" {
 		fmt.Fprint(r.env.Stderr, flagsAfterImage(cmd, args))
 	}
+	warnOfDays(r.env, job.Schedule)
 	if r.dryRun {
 		return r.plan(cmd, job)
 	}

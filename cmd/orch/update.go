@@ -100,6 +100,8 @@ exit code 4 and overwrites nothing.`,
 		if len(u.command) == 0 && !slices.ContainsFunc(changing, f.Changed) {
 			return exit.Usagef("nothing to change is given")
 		}
+		schedule, _ := f.GetString("schedule") // "" unless it is given
+		warnOfDays(env, schedule)
 		return u.run(cmd, args[:1])
 	}
 	return u.register(cmd)

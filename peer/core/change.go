@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -65,7 +66,7 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 			return c.firstVersion(ch, spec, old, now)
 		}
 		spec := o.Replacing(old.Spec, spec)
-		if err := c.changesVolume(&spec, &old.Spec); err != nil {
+		if err := cmp.Or(settleSchedule(&spec, &old.Spec), c.changesVolume(&spec, &old.Spec)); err != nil {
 			return nil, err
 		}
 		if err := c.pin(ch, &spec, &old.Spec); err != nil {
@@ -104,7 +105,7 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 // firstVersion returns the first version of a job that a user wants. Old is the removed job of that
 // name, or nil.
 func (c *Core) firstVersion(ch Change, spec api.Job, old *JobRecord, now time.Time) (*JobRecord, error) {
-	if err := c.changesVolume(&spec, nil); err != nil {
+	if err := cmp.Or(settleSchedule(&spec, nil), c.changesVolume(&spec, nil)); err != nil {
 		return nil, err
 	}
 	if err := c.pin(ch, &spec, nil); err != nil {

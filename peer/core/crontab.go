@@ -2,6 +2,9 @@ package core
 
 import (
 	"fmt"
+	"path"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -33,7 +36,7 @@ func ParseSchedule(job api.Job) (Schedule, error) {
 	fault := func(field, format string, args ...any) (Schedule, error) {
 		return Schedule{}, &api.Error{Code: api.Invalid, Detail: "the job is not valid", Fields: []api.FieldError{{Pointer: "#/" + field, Detail: fmt.Sprintf(format, args...)}}}
 	}
-	text := job.Schedule
+	text := sundayAsZero(job.Schedule)
 	loc, err := time.LoadLocation(job.TimeZone) // "" is UTC
 	if err != nil || job.TimeZone == "Local" {
 		return fault("time_zone", "%.80q is no time zone: write one such as Europe/Berlin", job.TimeZone)
@@ -55,6 +58,52 @@ func ParseSchedule(job api.Job) (Schedule, error) {
 		return fault("schedule", "%.80q never comes: there is no such day", text)
 	}
 	return s, nil
+}
+
+// sundayAsZero returns a schedule in which no day of the week is 7, which crontab(5) has for Sunday besides 0. Package cron
+// does not know that, and so neither do nodes of earlier releases.
+func sundayAsZero(schedule string) string {
+	fields := strings.Fields(schedule)
+	if len(fields) != 5 {
+		return schedule
+	}
+	items := strings.Split(fields[4], ",")
+	for i, item := range items {
+		span, by, stepped := strings.Cut(item, "/")
+		from, isRange := strings.CutSuffix(span, "-7")
+		first, err := strconv.Atoi(from)
+		if err != nil {
+			first = slices.Index([]string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"}, strings.ToLower(from))
+		}
+		step := 1
+		if stepped {
+			step, _ = strconv.Atoi(by) // 0 if it is no number, and then package cron refuses it
+		}
+		if first < 0 || first > 7 || step < 1 || !isRange && first != 7 {
+			continue
+		}
+		var days []string
+		for day := first; day <= 7; day += min(step, 8) {
+			days = append(days, strconv.Itoa(day%7))
+		}
+		items[i] = strings.Join(days, ",")
+	}
+	if days := strings.Join(items, ","); days != fields[4] {
+		return strings.Join(append(fields[:4], days), " ")
+	}
+	return schedule
+}
+
+// settleSchedule gives the schedule of spec, which replaces old or nil, the form that is stored. It refuses the zone of
+// the machine, which differs between nodes, unless the job has that already.
+func settleSchedule(spec, old *api.Job) error {
+	spec.Schedule = sundayAsZero(spec.Schedule)
+	if strings.EqualFold(path.Base(spec.TimeZone), "localtime") && (old == nil || old.TimeZone != spec.TimeZone) {
+		return &api.Error{Code: api.Invalid, Detail: "the job is not valid", Fields: []api.FieldError{
+			{Pointer: "#/time_zone", Detail: "localtime can be another zone on each node: write one such as Europe/Berlin"},
+		}}
+	}
+	return nil
 }
 
 // Next returns the first time of the schedule after t, in UTC.

@@ -40,7 +40,7 @@ func (ch Change) asked(old *JobRecord) *api.Job {
 		return ch.wants
 	}
 	spec := ch.Options.Replacing(old.Spec, *ch.wants)
-	spec.Digest = old.Spec.Digest
+	spec.Digest, spec.Schedule = old.Spec.Digest, sundayAsZero(spec.Schedule)
 	return &spec
 }
 
