@@ -17,9 +17,12 @@ var (
 	shellName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 	maxLabel  = 256
 	maxImage  = 512
-	maxWord   = 32 << 10 // one argument, or the name or value of an environment variable
+	maxWord   = 32 << 10 // one argument, or the name of an environment variable
 	nameRules = "1 to 63 of a-z 0-9 _ -, beginning and ending with a letter or digit"
 )
+
+// maxVariable is how many bytes the name and the value of a variable can have together. Linux takes 128 KiB with = and a NUL byte.
+const maxVariable = 128<<10 - 2
 
 // ValidJobName reports whether s can be the name of a job. It can have no dot, since web.0 is a
 // task, and no character that is special in a path, a label or a shell.
@@ -50,8 +53,8 @@ func checkVariable(driver, name, value string) string {
 		return fmt.Sprintf("the driver process cannot set %.80q: it takes only names of letters, digits and _ that do not begin with a digit", name)
 	case strings.HasPrefix(name, "ORCH_"):
 		return "names that begin with ORCH_ are set by orch"
-	case len(value) > maxWord || strings.ContainsRune(value, 0):
-		return fmt.Sprintf("a value can have at most %d bytes and no NUL byte", maxWord)
+	case len(name)+len(value) > maxVariable || strings.ContainsRune(value, 0):
+		return fmt.Sprintf("a value can have at most %d bytes and no NUL byte", maxVariable-len(name))
 	}
 	return ""
 }
