@@ -185,6 +185,9 @@ func (d *deployCommand) prepare(ctx context.Context, c client) error {
 func setValues(ctx context.Context, c client, values []compose.Value) error {
 	for _, v := range values {
 		if v.File != "" {
+			if info, err := os.Stat(v.File); err == nil && info.Size() > api.MaxSecretSize {
+				return api.Errorf(api.TooLarge, "the value of %s, %s, has %d bytes (at most %d)", v.Name, v.File, info.Size(), api.MaxSecretSize)
+			}
 			content, err := os.ReadFile(v.File)
 			if err != nil {
 				return fmt.Errorf("cannot read the value of %s: %w", v.Name, err)

@@ -2,6 +2,7 @@ package trace
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/csv"
 	"errors"
 	"fmt"
@@ -39,11 +40,17 @@ func ReadTasks(r io.Reader) ([]Task, error) {
 	return tasks, err
 }
 
+// maxFile is how many bytes a file can have: more than a million rows.
+const maxFile = 64 << 20
+
 // read calls add for each row. Errors name the line.
 func read(r io.Reader, add func(string, api.Resources) error) error {
-	text, err := io.ReadAll(r)
+	text, err := io.ReadAll(io.LimitReader(r, maxFile+1))
 	if err != nil {
 		return err
+	}
+	if len(text) > maxFile {
+		return fmt.Errorf("it is larger than the limit of %d MiB", maxFile>>20)
 	}
 	text = bytes.TrimPrefix(text, []byte("\ufeff")) // as spreadsheets write it
 	rows := csv.NewReader(bytes.NewReader(text))
@@ -75,6 +82,9 @@ func read(r io.Reader, add func(string, api.Resources) error) error {
 		case err != nil:
 			return err
 		}
+		if n > 0 && isTotal(cmp.Or(c.name(row), row[0])) && len(bytes.TrimSpace(text[rows.InputOffset():])) == 0 {
+			return nil
+		}
 		amounts, err := c.amounts(row)
 		if err == nil {
 			err = add(c.name(row), amounts)
@@ -83,6 +93,11 @@ func read(r io.Reader, add func(string, api.Resources) error) error {
 			return fmt.Errorf("line %d: %w", line, err)
 		}
 	}
+}
+
+// isTotal reports whether a name is one that spreadsheets give to a last row with sums.
+func isTotal(name string) bool {
+	return slices.Contains([]string{"total", "totals", "grand total", "sum"}, strings.ToLower(strings.Trim(name, " :")))
 }
 
 // columns are the places of what a row says, or -1.
@@ -125,10 +140,11 @@ func (c columns) amounts(row []string) (r api.Resources, err error) {
 	return r, err
 }
 
-// milli reads a whole number that is not negative.
+// milli reads a whole number that is not negative. pandas writes it as 4000.0 if its column has a gap.
 func milli(s string) (api.CPUs, error) {
-	n, err := strconv.ParseUint(strings.TrimSpace(s), 10, 40)
-	if err != nil {
+	whole, fraction, _ := strings.Cut(strings.TrimSpace(s), ".")
+	n, err := strconv.ParseUint(whole, 10, 40)
+	if err != nil || strings.Trim(fraction, "0") != "" || len(fraction) == 3 { // 4.000 may be four thousand
 		return 0, fmt.Errorf("%.80q is not a whole number", s)
 	}
 	return api.CPUs(n), nil

@@ -41,6 +41,8 @@ func TestRead(t *testing.T) {
 		"name,cpus,memory\na,1.5,2GiB\n",
 		"\ufeffname;cpu;memory\r\na;1.5;2GiB\r\n",
 		"sn,cpu_milli,memory_mib,gpu\na,1500,2048,0",
+		"name,cpu_milli,memory_mib\na,1500.0,2048.0\n",
+		"name,cpus,memory\na,1.5,2GiB\nTotal,1.5,2GiB\n\n",
 		"Memory\tCPUs\tName\n2GiB\t1.5\ta\n",
 	} {
 		got, err := trace.ReadNodes(strings.NewReader(text))
@@ -58,5 +60,16 @@ func TestRead(t *testing.T) {
 		if _, err := trace.ReadNodes(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got the error %v, want one with %q", text, err, want)
 		}
+	}
+}
+
+// endless is a file that never ends.
+type endless struct{}
+
+func (endless) Read(b []byte) (int, error) { return len(b), nil }
+
+func TestReadRefusesAHugeFile(t *testing.T) {
+	if _, err := trace.ReadTasks(endless{}); err == nil || !strings.Contains(err.Error(), "larger than the limit") {
+		t.Errorf("got %v, want a refusal", err)
 	}
 }

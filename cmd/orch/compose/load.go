@@ -75,6 +75,9 @@ func Load(ctx context.Context, s Source) (*Project, error) {
 	})
 	p.Named = s.Project != "" || o.Environment[consts.ComposeProjectName] != ""
 	if p.Project, err = o.LoadProject(ctx); err == nil {
+		p.Project, err = readEnvFiles(p.Project)
+	}
+	if err == nil {
 		p.Project, err = p.WithServicesEnabled(s.Services...)
 	}
 	if err == nil {
@@ -110,9 +113,10 @@ func Load(ctx context.Context, s Source) (*Project, error) {
 
 func (s Source) options() (*cli.ProjectOptions, error) {
 	return cli.NewProjectOptions(s.Files,
-		cli.WithEnv(s.Environ), cli.WithEnvFiles(s.EnvFiles...), cli.WithDotEnv, cli.WithConfigFileEnv, cli.WithDefaultConfigPath,
-		cli.WithEnvFiles(s.EnvFiles...), cli.WithDotEnv, // again, since the files may lie in another directory
-		cli.WithDefaultProfiles(s.Profiles...), cli.WithName(s.Project), cli.WithLoadOptions(allowCopies))
+		cli.WithEnv(s.Environ), cli.WithEnvFiles(s.EnvFiles...), withSizes, cli.WithDotEnv, cli.WithConfigFileEnv, cli.WithDefaultConfigPath,
+		cli.WithEnvFiles(s.EnvFiles...), withSizes, cli.WithDotEnv, // again, since the files may lie in another directory
+		cli.WithDefaultProfiles(s.Profiles...), cli.WithName(s.Project), cli.WithLoadOptions(allowCopies),
+		cli.WithoutEnvironmentResolution) // see readEnvFiles
 }
 
 // Name returns the name of the project that the files are, or "" if there are none. Faults in them do not count.

@@ -65,6 +65,11 @@ func (r *Result) Add(dir string, run Run) error {
 
 // Read reads a folder. The error names the file that is missing or wrong.
 func Read(dir string) (*Result, error) {
+	for name, limit := range map[string]int64{aboutFile: 64 << 20, ScenarioFile: 64 << 20, eventsFile: 1 << 30} {
+		if info, err := os.Stat(filepath.Join(dir, name)); err == nil && info.Size() > limit {
+			return nil, fmt.Errorf("%s is larger than the limit of %d MiB", filepath.Join(dir, name), limit>>20)
+		}
+	}
 	r := &Result{}
 	b, err := os.ReadFile(filepath.Join(dir, aboutFile))
 	if errors.Is(err, fs.ErrNotExist) {
