@@ -71,7 +71,7 @@ func run() int {
 // execute runs a command line and returns its exit code.
 func execute(ctx context.Context, env *Env, args []string) int {
 	root := newRoot(env)
-	root.SetArgs(append([]string{}, args...)) // nil would mean os.Args
+	root.SetArgs(joinAPI(append([]string{}, args...))) // nil would mean os.Args
 	cmd, err := root.ExecuteContextC(ctx)
 	return report(ctx, env, cmd, err)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -56,4 +57,14 @@ func newTokenCommand(env *Env) *cobra.Command {
 	cmd.Flags().BoolVar(&ca, "ca", false, "print the certificate instead with which curl and browsers check the nodes (HTTPS); it is not secret")
 	cmd.MarkFlagsMutuallyExclusive("api", "ca")
 	return cmd
+}
+
+// joinAPI returns a command line in which --api ADDRESS before the word rotate of orch token rotate is one word. To orch token
+// itself, --api is a flag without a value, so it would take the address for a command.
+func joinAPI(args []string) []string {
+	i, token, rotate := slices.Index(args, "--api"), slices.Index(args, "token"), slices.Index(args, "rotate")
+	if i < 0 || rotate <= i+1 || rotate < token || token != 0 && (i != 0 || token != 2) {
+		return args
+	}
+	return slices.Replace(args, i, i+2, "--api="+args[i+1])
 }
