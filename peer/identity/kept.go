@@ -24,7 +24,7 @@ const keptFile = "node.json"
 // again unless it is given others.
 type Kept struct {
 	Cluster    string              `json:"cluster"`             // the id of the cluster
-	Name       string              `json:"name,omitempty"`      // "" if nobody gave one
+	Name       string              `json:"name,omitempty"`      // "" if an earlier release took that of the host
 	Advertised presence.Advertised `json:"advertised,omitzero"` // zero if no address is settled
 }
 

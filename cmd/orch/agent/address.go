@@ -33,10 +33,11 @@ type remembered struct {
 }
 
 // recall reads the name and the address that the node had before. A name that is
-// given now replaces the old one.
+// given now replaces the old one. That of the host counts only the first time, since
+// constraints name nodes.
 func (a *agent) recall(cluster string) {
 	a.known.Kept = a.dir.Kept(cluster, a.Hostname, a.Log)
-	a.known.name = cmp.Or(a.Name, a.known.Name)
+	a.known.name = cmp.Or(a.Name, a.known.Name, a.Hostname)
 }
 
 func (a *agent) name() string { return cmp.Or(a.known.name, a.Hostname) }
