@@ -110,6 +110,8 @@ with yours, and changes nothing.
 - **Networks** do not separate services: each can reach all others by full names, such as 'db.shop'.
 - **A service in the network of another one**, as with 'network_mode: service:vpn', runs on the same machine, and starts again whenever that
   one does. If it gets a new container for that, files outside its volumes are lost. If one of them has to stay on a machine, all do.
+- **Services that share a volume** run on one machine, and each has the limits of all: their constraints, what they need to be allowed, and
+  the directories of this machine. 'orch deploy' refuses a new mount of a directory if a volume of these services is on another machine.
 - **Projects** have one name for all machines. If nobody chose it with '-p' or 'name:', it is that of the directory. 'orch deploy' then
   refuses a project of that name which comes from elsewhere, and asks for '-p NAME' or '--take-over'. Two checkouts of one git repository
   are the same place. Without git, the machine and the directory count.
