@@ -44,9 +44,13 @@ func (c *Core) settleData(a *Assignment, now time.Time) {
 	for _, v := range volumes {
 		next := *v
 		next.Unused, next.Stamp = false, c.nextStamp(v.Stamp)
-		if ran {
+		switch {
+		case ran:
 			c.put(next.record, now)
-		} else if !c.othersMount(a.Key, v.Key) {
+		case c.othersMount(a.Key, v.Key):
+		case int64(v.Stamp.Major) < c.cfg.Started.UnixMilli(): // a task may have written to it before an earlier agent could record that
+			c.put(c.withdrawalOf(v).record, now)
+		default: // it has at most what the engine has copied from the image
 			c.put(c.removalOf(v).record, now)
 		}
 	}
