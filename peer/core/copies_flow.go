@@ -34,30 +34,20 @@ func (c *Core) flowOfCopy(a Copy) *Flow {
 // copy brings the copies of a load up to date. It returns what is wrong with them, or nil.
 func (f *Flow) copy(t *upkeep) *Reason {
 	c := f.core
+	stays := c.loadStays(t.load, f.now)
+	if stays == nil { // first, since a person who wants fewer copies does not mean the only data
+		if why := f.inspectHome(t); why != nil {
+			return why
+		}
+	}
 	if err := f.dropCopies(t); err != nil {
 		return told(err.Error())
 	}
 	if t.count == 0 {
 		return nil
 	}
-	if err := c.loadStays(t.load, f.now); err != nil {
-		return because(fewCopies, 0, t.count, err)
-	}
-	found := &InspectVolumes{Volumes: t.Volumes}
-	if err := f.do(found); err != nil {
-		return because(fewCopies, 0, t.count, err)
-	}
-	if c.missingDiskOf(t.load) == "" {
-		c.noteHomes(t.load, f.now, func(v *VolumeCopy) {
-			v.Lost, v.Mounts = slices.Contains(found.Lost, v.Key.Name), found.Mounts[v.Key.Name]
-			v.Empty = v.Empty && v.Lost // a task uses it, so a move to this node is no leave to start empty later
-			if !v.Lost {                // tasks may have come back to it, since a person has removed the volume for which they had left it
-				v.Until, v.Ahead = time.Time{}, false
-			}
-		})
-	}
-	if why := c.whyLost(t.load, found, f.now); why != nil {
-		return why
+	if stays != nil {
+		return because(fewCopies, 0, t.count, stays)
 	}
 	if len(t.shows) == 0 {
 		if err := f.awaitGuard(t.load); err != nil {
@@ -71,6 +61,24 @@ func (f *Flow) copy(t *upkeep) *Reason {
 		}
 	}
 	return c.whyUncopied(c.world(f.now), t, lacks)
+}
+
+// inspectHome notes in the table what this node finds of the volumes of a load. It returns why they are no source for copies, or nil.
+func (f *Flow) inspectHome(t *upkeep) *Reason {
+	c, found := f.core, &InspectVolumes{Volumes: t.Volumes}
+	if err := f.do(found); err != nil {
+		return because(fewCopies, 0, t.count, err)
+	}
+	if c.missingDiskOf(t.load) == "" {
+		c.noteHomes(t.load, f.now, func(v *VolumeCopy) {
+			v.Lost, v.Mounts = slices.Contains(found.Lost, v.Key.Name), found.Mounts[v.Key.Name]
+			v.Empty = v.Empty && v.Lost // a task uses it, so a move to this node is no leave to start empty later
+			if !v.Lost {                // tasks may have come back to it, since a person has removed the volume for which they had left it
+				v.Until, v.Ahead = time.Time{}, false
+			}
+		})
+	}
+	return c.whyLost(t.load, found, f.now)
 }
 
 // storeCopies writes records of copies, if this node is the home of the load still. Much may have changed since its last look: another node

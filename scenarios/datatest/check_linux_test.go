@@ -42,7 +42,7 @@ func (c *cluster) started(on *machine, dir string, readOnly bool) {
 		}
 	}
 	m.replace(nil, has)
-	m.moved = time.Now()
+	m.moved, m.began = time.Now(), time.Now()
 	m.setBack = slices.DeleteFunc(m.setBack, func(left *machine) bool { return left == m.last && left != on })
 	m.last, m.shaken, m.leave = on, false, leave{}
 }

@@ -158,3 +158,17 @@ func TestOneWrongClockAfterAnotherDatesNoCopy(t *testing.T) {
 		c.writeAndCopy() // waits for a moment that is not in the future
 	})
 }
+
+func TestFewerCopiesWaitWhileTheHomeHasLostItsVolume(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+		want, home, holder := c.writeAndCopy(), c.home(), c.holders()[0]
+		home.crash()
+		home.prune()
+		c.bringBack(home)
+		c.must(c.orch("update db --copies 0"))
+		c.pass(3 * copyEvery)
+		c.wantAdvice("move db.0 " + holder.name)
+		c.must(c.follow(c.advice()[0]))
+		c.wantFiles(want)
+	})
+}

@@ -24,6 +24,8 @@ type model struct {
 	fewer   bool                   // a person has lowered the number of copies, and more are listed
 	leave   leave                  // for the next start
 	moved   time.Time              // when a person last moved the task, or it started
+	began   time.Time              // when the task last started
+	unplug  time.Time              // when a machine last lost its disk
 	doubted map[*machine]time.Time // the copy there is damaged up to this moment
 }
 
@@ -242,6 +244,7 @@ func (m *model) verified(on *machine) {
 func (m *model) unplugged(on *machine) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.unplug = time.Now()
 	for p, h := range maps.Clone(m.seen) {
 		if p.on == on && strings.HasPrefix(p.name, volume) {
 			delete(m.seen, p)
@@ -256,6 +259,7 @@ func (m *model) plugged(on *machine) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.setBack = append(m.setBack, on)
+	m.leave.empty = m.leave.empty || m.last == on && m.began.After(m.unplug) // the disk hides what the task has written without it
 	for p, h := range maps.Clone(m.seen) {
 		if p.on == on && p.unplugged {
 			delete(m.seen, p)
