@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"os"
 	"testing"
 	"time"
 
@@ -12,6 +13,14 @@ var (
 	SwapByRenames = swapByRenames
 	SwapSteps     = swapSteps
 )
+
+// RememberTimes makes it as if the last round had found the times that the file of that name has now.
+func (s *Source) RememberTimes(name string, file *os.File) error {
+	st, err := statAt(file, "", false)
+	f := s.lookup(name)
+	f.changed, f.modified = st.changed, st.Modified
+	return err
+}
 
 // Pass moves both clocks ahead until the test ends. No round may be going on.
 func Pass(t testing.TB, d time.Duration) {

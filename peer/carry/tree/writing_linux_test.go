@@ -14,8 +14,29 @@ import (
 )
 
 // A write sets the times of a file when it begins. A round that looks while the write goes on finds the last times, but not
-// the last size.
+// the last size. A test cannot hold a write up, so it makes two, and has the source remember the times of the second.
 func TestWriteUnderWay(t *testing.T) {
+	p := newPair(t)
+	f, err := os.Create(filepath.Join(p.at, "log"))
+	testkit.Must(t, err)
+	defer f.Close()
+	write := func() {
+		_, err := f.Write(bytes.Repeat([]byte("line"), 5000))
+		testkit.Must(t, err)
+		treetest.Age()
+	}
+	write()
+	p.round(false)
+	write()
+	testkit.Must(t, p.source.RememberTimes("log", f))
+	p.round(false)
+	p.equal()
+	p.round(true)
+	p.equal()
+}
+
+// A round looks at a file as soon as a long write to it has begun.
+func TestLongWrite(t *testing.T) {
 	p := newPair(t)
 	name := filepath.Join(p.at, "log")
 	f, err := os.Create(name)
