@@ -20,7 +20,7 @@ var execCommands = map[string]map[string][]string{
 	"process": {
 		"copy": {"cat"},
 		"both": {"sh", "-c", "echo out; echo err >&2; exit 7"},
-		"wait": {"sh", "-c", "echo ready; sleep 1000"},
+		"wait": {"sh", "-c", "echo ready; sleep 1000; exit"}, // a shell that became sleep would have no environment for a moment
 		"hold": {"sh", "-c", "trap '' HUP TERM; echo ready; while :; do sleep 1000; done"},
 	},
 	"docker": {
@@ -45,8 +45,8 @@ func (f *firstLine) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// TestExec runs commands in tasks of both drivers that run programs.
-func TestExec(t *testing.T) {
+// TestExecInTasks runs commands in tasks of both drivers that run programs.
+func TestExecInTasks(t *testing.T) {
 	for name, commands := range execCommands {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

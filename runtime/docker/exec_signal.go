@@ -18,6 +18,8 @@ import (
 const (
 	hangupTime = time.Second     // for a command whose client is gone to end by itself
 	killTime   = 5 * time.Second // for all of its processes to end when they are killed
+
+	processPoll = 20 * time.Millisecond // between looks at the processes of a command
 )
 
 // errNotHere is the error if the agent cannot see the processes of a container.
@@ -42,6 +44,11 @@ func (x *execution) signal(ctx context.Context, name string) error {
 // command has ended.
 func (x *execution) leader(ctx context.Context) (int, error) {
 	state, err := x.inspect(ctx)
+	// Docker 20.10 can pass on the first output of a command before it has noted the number.
+	for end := time.Now().Add(callTime); err == nil && state.Running && state.Pid == 0 && time.Now().Before(end); {
+		<-time.After(processPoll)
+		state, err = x.inspect(ctx)
+	}
 	switch {
 	case errors.Is(err, runtime.ErrNotFound), err == nil && !state.Running:
 		return 0, nil
@@ -66,11 +73,9 @@ func inContainer(pid int, id string) bool {
 // hangUp ends all processes in the session of a command whose client is gone. If it cannot, the error
 // is runtime.ErrLeftRunning.
 func (x *execution) hangUp() error {
-	ctx, cancel := context.WithTimeout(context.Background(), hangupTime+killTime)
-	defer cancel()
-	leader, err := x.leader(ctx)
+	leader, err := x.leader(context.Background()) // each call of the engine has its time limit
 	if err == nil && leader != 0 {
-		err = x.endSession(ctx, leader)
+		err = x.endSession(leader)
 	}
 	if err != nil {
 		return fmt.Errorf("%w in its container: %w", runtime.ErrLeftRunning, err)
@@ -79,31 +84,39 @@ func (x *execution) hangUp() error {
 }
 
 // endSession asks the processes to end, and kills them after hangupTime.
-func (x *execution) endSession(ctx context.Context, leader int) error {
-	began := time.Now()
-	for sent := unix.Signal(0); ; {
-		next := unix.SIGHUP
-		if time.Since(began) > hangupTime {
-			next = unix.SIGKILL
-		}
-		left := x.session(leader)
-		if len(left) == 0 {
-			return nil
-		}
+func (x *execution) endSession(leader int) error {
+	left, err := x.signalSession(leader, unix.SIGHUP, 0)
+	if err == nil && left > 0 {
+		left, err = x.signalSession(leader, 0, hangupTime) // this signal does nothing
+	}
+	if err == nil && left > 0 {
+		left, err = x.signalSession(leader, unix.SIGKILL, killTime)
+	}
+	if err == nil && left > 0 {
+		err = fmt.Errorf("%d processes do not end", left)
+	}
+	return err
+}
+
+// signalSession sends a signal to the processes in the session of leader until there are none, or for that long, and returns
+// how many it found last. The time counts from the first signals to the start of a look, since a look can take long on a
+// busy machine.
+func (x *execution) signalSession(leader int, signal unix.Signal, patience time.Duration) (int, error) {
+	var end time.Time
+	for {
+		looked, left := time.Now(), x.session(leader)
 		for _, pid := range left {
-			if next == unix.SIGHUP && sent == next {
-				break // once is enough
-			}
-			if err := unix.Kill(pid, next); err != nil && !errors.Is(err, unix.ESRCH) {
-				return err
+			if err := unix.Kill(pid, signal); err != nil && !errors.Is(err, unix.ESRCH) {
+				return 0, err
 			}
 		}
-		sent = next
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("%d processes do not end", len(left))
-		case <-time.After(20 * time.Millisecond):
+		if end.IsZero() {
+			end = time.Now().Add(patience)
 		}
+		if len(left) == 0 || patience == 0 || looked.After(end) {
+			return len(left), nil
+		}
+		<-time.After(processPoll)
 	}
 }
 

@@ -24,6 +24,7 @@ import (
 const (
 	hangupTime = time.Second            // for a command whose client is gone to end by itself
 	lastOutput = 250 * time.Millisecond // how long to wait for more output once the command has ended
+	tableTime  = 30 * time.Second       // for one reading of the process table, which takes long on a busy machine
 )
 
 // Exec runs a command as the agent's user, with the environment of the task and in its directory.
@@ -242,26 +243,30 @@ func (x *execution) hangUp(leader process) error {
 	case <-x.ended:
 	case <-patience.C:
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), killWait+hangupTime)
-	defer cancel()
+	var end time.Time // counts from the first kill, so that the time for readings is not held against the processes
 	for {
-		left, err := x.killSession(ctx, leader)
-		if err != nil {
+		looked := time.Now()
+		left, err := x.killSession(leader)
+		switch {
+		case err != nil:
 			return fmt.Errorf("%w: %w", runtime.ErrLeftRunning, err)
-		}
-		if left == 0 {
+		case left == 0:
 			return nil
-		}
-		if !sleep(ctx, 20*time.Millisecond) {
+		case end.IsZero():
+			end = time.Now().Add(killWait + hangupTime)
+		case looked.After(end):
 			return fmt.Errorf("%w: %d processes do not end", runtime.ErrLeftRunning, left)
 		}
+		<-time.After(20 * time.Millisecond)
 	}
 }
 
 // killSession kills the processes in the session of leader, and returns how many there were. Once
 // the leader has ended, its number may belong to a process of somebody else. Then only processes of
 // the attempt count.
-func (x *execution) killSession(ctx context.Context, leader process) (int, error) {
+func (x *execution) killSession(leader process) (int, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), tableTime)
+	defer cancel()
 	all, err := x.d.table.read(ctx)
 	if err != nil {
 		return 0, err
