@@ -2,6 +2,8 @@ package compose_test
 
 import (
 	"encoding/json"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -45,15 +47,33 @@ func TestProjects(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			golden, err := filepath.Abs(filepath.Join("testdata", name, "want.json"))
 			testkit.Must(t, err)
-			p := read(t, filepath.Dir(golden), s)
+			dir := copyProject(t, filepath.Dir(golden))
+			p := read(t, dir, s)
 			b, err := json.MarshalIndent(summary(t, compose.Make(p)), "", "  ")
 			testkit.Must(t, err)
-			got := strings.ReplaceAll(string(b), filepath.Dir(golden), "DIR") + "\n"
+			got := strings.ReplaceAll(string(b), dir, "DIR") + "\n"
 			if got != testkit.Golden(t, golden, got) {
 				t.Errorf("got %s\nwhich %s does not have", got, golden)
 			}
 		})
 	}
+}
+
+// copyProject returns a copy of a project whose files have the mode 0644. In a checkout they have what the umask allows, and a
+// plan has the modes of files.
+func copyProject(t *testing.T, from string) string {
+	t.Helper()
+	temp, err := filepath.EvalSymlinks(t.TempDir())
+	testkit.Must(t, err)
+	dir := filepath.Join(temp, filepath.Base(from))
+	testkit.Must(t, os.CopyFS(dir, os.DirFS(from)))
+	testkit.Must(t, filepath.WalkDir(dir, func(name string, e fs.DirEntry, err error) error {
+		if err != nil || !e.Type().IsRegular() {
+			return err
+		}
+		return os.Chmod(name, 0o644)
+	}))
+	return dir
 }
 
 // summary leaves out of a plan what is as in every job.
