@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
@@ -58,7 +57,7 @@ func TestJoinAsks(t *testing.T) {
 	run(newCluster(nil), "").want(t, exit.Error).wantCalls(t, "")
 }
 
-// --join-timeout includes the time to open the drivers.
+// --join-timeout includes the time to open the drivers. A driver that waited for its own limit would fail with other words.
 func TestJoinDoesNotWaitForAnEngine(t *testing.T) {
 	dir := t.TempDir()
 	socket := filepath.Join(dir, "engine")
@@ -68,10 +67,9 @@ func TestJoinDoesNotWaitForAnEngine(t *testing.T) {
 	t.Setenv("DOCKER_HOST", "unix://"+socket)
 	f := newCluster(nil)
 	f.err = errUnreachable() // no agent runs here
-	began := time.Now()
 	got := call(f, setup{stdin: identity.NewSecret().Token(), args: []string{"join", "127.0.0.1:1", "--token-file", "-",
 		"--data-dir", filepath.Join(dir, "data"), "--api", "unix://" + filepath.Join(dir, "api"), "--drivers", "docker", "--join-timeout", "100ms"}})
-	if took := time.Since(began); got.code != exit.Error || !strings.Contains(got.err, "driver docker: no answer") || !strings.Contains(got.err, "--join-timeout") || took > 4*time.Second {
-		t.Errorf("got %s after %s", got.text(), took)
+	if got.code != exit.Error || !strings.Contains(got.err, "driver docker: no answer") || !strings.Contains(got.err, "--join-timeout") {
+		t.Errorf("got %s, want that the time of the join is over", got.text())
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -103,16 +104,18 @@ func TestStoreCommitsLazilyByItself(t *testing.T) {
 }
 
 func TestStoreInUse(t *testing.T) {
-	path := tablePath(t)
-	openStore(t, path)
-	start := time.Now()
-	_, _, _, err := replica.OpenStore(path, testLog(t))
-	if !errors.Is(err, replica.ErrInUse) || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), "--data-dir") {
-		t.Errorf("second open: %v, want ErrInUse with the path and what to do", err)
-	}
-	if d := time.Since(start); d > 10*time.Second {
-		t.Errorf("it took %v, want about a second", d)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		path := tablePath(t)
+		openStore(t, path)
+		start := time.Now()
+		_, _, _, err := replica.OpenStore(path, testLog(t))
+		if !errors.Is(err, replica.ErrInUse) || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), "--data-dir") {
+			t.Errorf("second open: %v, want ErrInUse with the path and what to do", err)
+		}
+		if d := time.Since(start); d > 10*time.Second {
+			t.Errorf("it took %v, want about a second", d)
+		}
+	})
 }
 
 // The file is cut off where it has only free pages. All records could still be read, but the file

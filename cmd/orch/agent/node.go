@@ -168,7 +168,7 @@ func (a *agent) openDrivers(ctx context.Context, cluster string) error {
 			return err
 		}
 		err = d.Check(ctx)
-		if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		if errors.Is(err, context.DeadlineExceeded) && ctx.Err() != nil {
 			err = errors.New("no answer in the time that the join has: allow more with --join-timeout")
 		}
 		if err != nil {
