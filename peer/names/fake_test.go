@@ -161,6 +161,13 @@ type fleet struct {
 
 func newFleet(t testing.TB) *fleet { return &fleet{t: t, at: map[string]string{}} }
 
+// lastClient returns the client that was connected last.
+func (f *fleet) lastClient() netip.AddrPort {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.last
+}
+
 func (f *fleet) start(task string, port int) {
 	f.t.Helper()
 	l := testkit.Listen(f.t)

@@ -258,7 +258,7 @@ func TestStatsWaitForNothing(t *testing.T) {
 		select {
 		case <-stats:
 			answered <- true
-		case <-time.After(5 * time.Second):
+		case <-time.After(testkit.Soon):
 			answered <- false
 		}
 	}
@@ -413,8 +413,8 @@ func TestIngress(t *testing.T) {
 	testkit.Must(t, err)
 	client := c.LocalAddr().String()
 	talk(c, nil, "hello")
-	if f.last.String() != client {
-		t.Errorf("the task was connected with %s, want the client %s", f.last, client)
+	if got := f.lastClient(); got.String() != client {
+		t.Errorf("the task was connected with %s, want the client %s", got, client)
 	}
 
 	var stop atomic.Bool
@@ -553,8 +553,8 @@ func TestProxyProtocol(t *testing.T) {
 		if got := talk(c, nil, "HELO me"); got != want {
 			t.Errorf("the task has read %q, want %q", got, want)
 		}
-		if f.last.IsValid() {
-			t.Errorf("the task was connected from %s, which it may not trust", f.last)
+		if got := f.lastClient(); got.IsValid() {
+			t.Errorf("the task was connected from %s, which it may not trust", got)
 		}
 	}
 }
