@@ -25,7 +25,7 @@ type Line struct {
 	stream *p2p.Stream
 	out    *bufio.Writer
 	encode *gob.Encoder
-	decode *gob.Decoder
+	decode *Decoder
 }
 
 // Open opens a line. The caller must close it.
@@ -35,7 +35,7 @@ func Open(ctx context.Context, via *links.Links, to peer.ID, as protocol.ID) (*L
 		return nil, err
 	}
 	out := bufio.NewWriterSize(s.Stream, 64<<10)
-	return &Line{stream: s, out: out, encode: gob.NewEncoder(out), decode: gob.NewDecoder(s.Stream)}, nil
+	return &Line{stream: s, out: out, encode: gob.NewEncoder(out), decode: NewDecoder(s.Stream)}, nil
 }
 
 // Close ends the conversation, and what goes on in it. It is safe for concurrent use.
