@@ -21,6 +21,7 @@ func volume(source string) api.Access {
 }
 
 func TestAccessIsForTheNodeToAllow(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	dir := t.TempDir()
 	link := filepath.Join(dir, "link")
@@ -51,6 +52,7 @@ func TestAccessIsForTheNodeToAllow(t *testing.T) {
 }
 
 func TestAccessThatIsAllowed(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	dir := t.TempDir()
 	d := newDriver(t, docker.Config{Cluster: r.cluster, Node: node, Allow: api.Allowances()})

@@ -2,12 +2,14 @@ package docker_test
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
@@ -60,6 +62,7 @@ func TestComposeContainers(t *testing.T) {
 // TestComposeLabels wants other programs to show the tasks of a project together, but not as containers that docker compose
 // would remove.
 func TestComposeLabels(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	spec := r.spec("shop-web", "exit", "0")
 	spec.Project = "shop"
@@ -73,12 +76,18 @@ func TestComposeLabels(t *testing.T) {
 
 // A user waits for the answer, so an engine that hangs must not hold it up.
 func TestComposeContainersOfASlowEngine(t *testing.T) {
-	t.Parallel()
-	f := newFake(t)
-	f.mux.HandleFunc("GET /containers/json", func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
-	began := time.Now()
-	_, err := f.driver(t).ComposeContainers(t.Context())
-	if err == nil || !strings.Contains(err.Error(), "does not answer") || time.Since(began) > 20*time.Second {
-		t.Errorf("got %v after %s", err, time.Since(began))
+	slow := func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Api-Version", "1.41")
+		if strings.HasSuffix(r.URL.Path, "/containers/json") {
+			<-r.Context().Done()
+		}
+		_, _ = io.WriteString(w, `{"NCPU":2}`)
 	}
+	inMemory(t, slow, func(t *testing.T, d *docker.Driver) {
+		testkit.Must(t, d.Check(t.Context()))
+		began := time.Now()
+		if _, err := d.ComposeContainers(t.Context()); !says(err, "does not answer") || time.Since(began) > 3*time.Second {
+			t.Errorf("got %v after %s, want within 3s that it does not answer", err, time.Since(began))
+		}
+	})
 }

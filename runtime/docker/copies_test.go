@@ -35,9 +35,9 @@ func copyImage(t *testing.T, from, to *docker.Driver, name string) {
 	testkit.Must(t, to.NameImage(t.Context(), image, name))
 }
 
-// TestCopies copies an image that came from a registry, by its digest, and one that did not. Both can be
+// TestImagesAreCopied copies an image that came from a registry, by its digest, and one that did not. Both can be
 // used on the other engine, which reaches no registry, and both go when no job needs them.
-func TestCopies(t *testing.T) {
+func TestImagesAreCopied(t *testing.T) {
 	cli := dockertest.Client(t)
 	r := rig{cli: cli, cluster: dockertest.Cluster(t, cli), image: dockertest.Image(t, cli)}
 	registry := newRegistry(t, r)

@@ -38,6 +38,7 @@ func TestNew(t *testing.T) {
 }
 
 func TestLabelsAndConfinement(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	spec := r.spec("web", "env", "ORCH_NODE", "env", "ORCH_TASK", "env", "ORCH_EPOCH", "env", "COLOUR", "env", "ORCH_LIFE", "env", "discovery.type", "sleep")
 	spec.Labels.Slot, spec.Labels.Epoch = 3, 1<<63
@@ -78,6 +79,7 @@ func TestLabelsAndConfinement(t *testing.T) {
 }
 
 func TestLimitsBeyondTheEngine(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	info, err := r.cli.Info(t.Context())
 	testkit.Must(t, err)
@@ -95,6 +97,7 @@ func TestLimitsBeyondTheEngine(t *testing.T) {
 }
 
 func TestOutOfMemory(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	for job, q := range map[string]struct {
 		steps []string
@@ -115,6 +118,7 @@ func TestOutOfMemory(t *testing.T) {
 }
 
 func TestChangesByOthers(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	ctx, changes := t.Context(), drivertest.Watch(t, r)
 	killed, removed, paused := r.start(t, r.spec("killed", "sleep")), r.start(t, r.spec("removed", "sleep")), r.start(t, r.spec("paused", "sleep"))
@@ -149,6 +153,7 @@ func TestChangesByOthers(t *testing.T) {
 }
 
 func TestPortConflict(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	web := r.spec("web", "listen", "80")
 	port := testkit.FreePort(t)
@@ -174,6 +179,7 @@ func TestPortConflict(t *testing.T) {
 }
 
 func TestNoSuchImageOrProgram(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	nope := importImage(t, r.cli, map[string]string{"empty": ""}, `ENTRYPOINT ["/nope"]`)
 	for what, q := range map[string]struct {
@@ -214,6 +220,7 @@ func TestNoSuchImageOrProgram(t *testing.T) {
 }
 
 func TestForeignContainers(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	theirs := r.start(t, r.spec("ours", "sleep")) // for its labels
 	in := r.inspect(t, theirs.ID)
@@ -283,6 +290,7 @@ func TestForeignContainers(t *testing.T) {
 }
 
 func TestHalfStarted(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	spec := r.spec("web", "out", "ready", "sleep")
 	c := r.start(t, spec)

@@ -199,6 +199,7 @@ func (p *proxy) set(cut bool) {
 }
 
 func TestWatchReconnects(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	path, ok := strings.CutPrefix(r.cli.DaemonHost(), "unix://")
 	if !ok {

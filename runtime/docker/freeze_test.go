@@ -26,11 +26,12 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	os.Exit(m.Run())
+	os.Exit(dockertest.Run(m))
 }
 
 // TestWaysToFreeze holds a container in each way that this machine has.
 func TestWaysToFreeze(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	c := r.start(t, r.spec("db", "sleep"))
 	socket, _ := strings.CutPrefix(r.cli.DaemonHost(), "unix://")
@@ -64,6 +65,7 @@ func TestWaysToFreeze(t *testing.T) {
 
 // TestFreezeWriters holds the containers that write to a volume, and notices one that comes meanwhile.
 func TestFreezeWriters(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	d := newDriver(t, docker.Config{Cluster: r.cluster, Node: node, Key: key, Warden: filepath.Join(t.TempDir(), "leases")})
 	v := api.Volume{Type: "volume", Source: r.cluster + "-data", Target: "/data"}
@@ -111,6 +113,7 @@ func TestFreezeWriters(t *testing.T) {
 
 // TestFirstLease starts containers that nobody gives another lease, as if their agent had died at once.
 func TestFirstLease(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	d := newDriver(t, docker.Config{Cluster: r.cluster, Node: node, Key: key, Warden: filepath.Join(t.TempDir(), "leases")})
 	spec := r.spec("db", "sleep")

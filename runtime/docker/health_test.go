@@ -42,6 +42,7 @@ var ready = api.Healthcheck{Test: []string{"CMD", "/tiny", "cat", "/ready"}, Int
 
 // TestHealthByNode has the node make the checks, and the next agent after it.
 func TestHealthByNode(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	port := testkit.FreePort(t)
 	often := api.Duration(50 * time.Millisecond)
@@ -80,6 +81,7 @@ func TestHealthByNode(t *testing.T) {
 
 // A task on an engine whose networks this machine does not see is not called unhealthy.
 func TestHealthOutOfReach(t *testing.T) {
+	t.Parallel()
 	r, _ := secondRig(t, dockertest.SecondConfig{Machine: "m1"})
 	spec := r.spec("web", "serve", "8080")
 	spec.Check = api.Healthcheck{HTTP: ":8080/200", Interval: ready.Interval, Retries: 1}
@@ -89,7 +91,8 @@ func TestHealthOutOfReach(t *testing.T) {
 	}
 }
 
-func TestHealth(t *testing.T) {
+func TestHealthByCommand(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	checked := r.derive(t, `HEALTHCHECK --interval=50ms --retries=1 CMD ["/tiny", "cat", "/other"]`)
 	late := ready

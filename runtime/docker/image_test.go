@@ -54,6 +54,7 @@ func importImage(t *testing.T, cli *client.Client, files map[string]string, chan
 
 // TestVolumesOfTheImage uses an image with a volume. It goes with the container, unless the next one is to have it.
 func TestVolumesOfTheImage(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	withVolume := r.derive(t, "VOLUME /data")
 	spec := r.spec("web", "exit", "0")

@@ -16,6 +16,7 @@ import (
 // TestInterrupted restarts engines whose containers exit with 0 when they are asked to end.
 // One engine is a whole machine, with a default network. The other has no network.
 func TestInterrupted(t *testing.T) {
+	t.Parallel()
 	for name, cfg := range map[string]dockertest.SecondConfig{"machine": {Machine: "m1"}, "no network": {}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

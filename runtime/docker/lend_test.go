@@ -16,6 +16,7 @@ import (
 
 // TestFilesOfAnotherImage mounts a directory and a file of an image that has no program.
 func TestFilesOfAnotherImage(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	t.Cleanup(func() { _ = os.RemoveAll(r.SecretsFolder()) }) // if the engine runs on this machine
 	files := importImage(t, r.cli, map[string]string{"site/index.html": "hello", "site/de/index.html": "hallo", "seed/dump.sql": "create"}, "LABEL "+api.LabelFiles+"=1")

@@ -17,6 +17,7 @@ import (
 
 // TestLogConfig starts containers on an engine whose owner changes the configuration.
 func TestLogConfig(t *testing.T) {
+	t.Parallel()
 	r, engine := secondRig(t, dockertest.SecondConfig{DaemonJSON: `{"log-opts":{"max-size":"100m","max-file":"5"}}`})
 	drivertest.Watch(t, r)
 	if out, err := engine.Inside(t.Context(), "ip", "link", "set", "lo", "up").CombinedOutput(); err != nil { // for syslog

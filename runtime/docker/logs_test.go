@@ -11,6 +11,7 @@ import (
 )
 
 func TestLogs(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	before := time.Now()
 	c := r.run(t, r.spec("web", "out", "one", "err", "two", "long", "40000", "out", "three", "exit", "0"))
@@ -67,6 +68,7 @@ func TestLogs(t *testing.T) {
 
 // TestLogsOfATerminal has a program that writes to a terminal, which has only one stream.
 func TestLogsOfATerminal(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	spec := r.spec("web", "out", "one", "err", "two", "long", "20000", "exit", "0")
 	spec.Options.TTY, spec.Project = true, "shop"

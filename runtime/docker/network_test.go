@@ -28,7 +28,8 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
-// netRig is a rig whose node has a network, with a name server for it.
+// netRig is a rig whose node has a network, with a name server for it. Its tests cannot be parallel: a node
+// removes its networks in other clusters, and all gateways have one image.
 type netRig struct {
 	rig
 	cfg     docker.Config
@@ -39,7 +40,7 @@ type netRig struct {
 func newNetRig(t *testing.T) *netRig {
 	t.Helper()
 	cli, program := dockertest.Client(t), dockertest.Program(t)
-	r := &netRig{rig: rig{cli: cli, image: dockertest.ImageOf(t, cli, program), cluster: dockertest.Cluster(t, cli)}}
+	r := &netRig{rig: rig{cli: cli, image: dockertest.SharedImage(t, cli), cluster: dockertest.Cluster(t, cli)}}
 	folder := filepath.Join(t.TempDir(), strings.Repeat("long", 30), "gateway") // longer than the path of a socket may be
 	r.cfg = docker.Config{Cluster: r.cluster, Node: node, Key: key, Gateway: folder, GatewayProgram: program}
 	r.restart(t)
@@ -340,6 +341,7 @@ const onMachine = "ORCH_TEST_ON_MACHINE"
 // TestNetworkOfAMachine runs itself again on a machine of its own. That machine has a firewall that drops what
 // is not allowed, and a neighbour in the range from which engines take subnets. Its engine restarts.
 func TestNetworkOfAMachine(t *testing.T) {
+	t.Parallel()
 	if os.Getenv(onMachine) != "" {
 		restartEngine(t)
 		return

@@ -13,6 +13,7 @@ import (
 
 // TestOptionsFromInside looks at each option from inside the container.
 func TestOptionsFromInside(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	tests := []struct {
 		what    string
@@ -60,6 +61,7 @@ func TestOptionsFromInside(t *testing.T) {
 
 // TestOptionsOfTheEngine looks at the options that a program in the container cannot see.
 func TestOptionsOfTheEngine(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	spec := r.spec("web", "sleep")
 	spec.Options = api.ContainerOptions{
@@ -86,6 +88,7 @@ func TestOptionsOfTheEngine(t *testing.T) {
 
 // TestOptionsThatTheNodeLacks checks the errors for what only the engine knows.
 func TestOptionsThatTheNodeLacks(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	for what, tt := range map[string]struct {
 		options api.ContainerOptions
@@ -107,6 +110,7 @@ func TestOptionsThatTheNodeLacks(t *testing.T) {
 // TestCapabilities looks at the capabilities of process 1: NET_ADMIN is bit 12, NET_RAW 13 and
 // CHOWN 0.
 func TestCapabilities(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	const usual, netAdmin, netRaw = "00000000a80405fb", "00000000a80415fb", "00000000a80425fb"
 	for _, tt := range []struct {

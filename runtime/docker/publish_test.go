@@ -15,6 +15,7 @@ import (
 // For the engine one port on two addresses is two ports, and 0.0.0.0 includes IPv6
 // addresses. [api.Port.Collides] assumes the same.
 func TestPublishOnAnAddress(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	port := testkit.FreePort(t)
 	start := func(job, ip string) error {

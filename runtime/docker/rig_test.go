@@ -54,7 +54,7 @@ type rig struct {
 func newRig(t testing.TB) rig {
 	t.Helper()
 	cli := dockertest.Client(t)
-	r := rig{cli: cli, image: dockertest.Image(t, cli), cluster: dockertest.Cluster(t, cli)}
+	r := rig{cli: cli, image: dockertest.SharedImage(t, cli), cluster: dockertest.Cluster(t, cli)}
 	r.Driver = newDriver(t, docker.Config{Cluster: r.cluster, Node: node, Key: key})
 	return r
 }

@@ -16,6 +16,7 @@ import (
 // TestSecrets starts tasks with secrets. Only the owner of a file can read it if its mode says so, and
 // nothing else has the values.
 func TestSecrets(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	r.OneCarrier()
 	t.Cleanup(func() { _ = os.RemoveAll(r.SecretsFolder()) }) // if the engine runs on this machine

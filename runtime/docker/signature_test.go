@@ -18,6 +18,7 @@ import (
 // TestCopiedLabels runs containers with the labels of a task. docker run does that with an
 // image that was made from the task's container.
 func TestCopiedLabels(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	spec := r.spec("web", "sleep")
 	spec.Labels.LockFile = "/srv/größe/\xff" // as odd as a path may be

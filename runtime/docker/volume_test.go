@@ -11,6 +11,7 @@ import (
 
 // A volume can be removed although a task that has ended still has it, and not while one runs.
 func TestRemoveVolumeOfEndedTask(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	const made = 7
 	v := api.Volume{Type: "volume", Source: r.cluster + "-data", Target: "/data"}

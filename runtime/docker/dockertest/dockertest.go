@@ -37,7 +37,7 @@ const tiny = "github.com/exitae337/orchestergo/runtime/docker/tinyimage/tiny"
 // engine the test is skipped, or fails if the variable CI is true.
 func Client(t testing.TB) *client.Client {
 	t.Helper()
-	cli, err := client.NewClientWithOpts(client.WithTLSClientConfigFromEnv(), client.WithHostFromEnv(), client.WithAPIVersionNegotiation())
+	cli, err := connect()
 	if err != nil {
 		t.Fatalf("docker client: %v", err)
 	}
@@ -51,6 +51,10 @@ func Client(t testing.TB) *client.Client {
 		t.Skipf("no docker engine: %v", err)
 	}
 	return cli
+}
+
+func connect() (*client.Client, error) {
+	return client.NewClientWithOpts(client.WithTLSClientConfigFromEnv(), client.WithHostFromEnv(), client.WithAPIVersionNegotiation())
 }
 
 // program builds tiny for containers, once for all tests. It keeps the bytes rather than a file,
@@ -90,20 +94,58 @@ func Program(t testing.TB) string {
 // Image imports the program tiny as an image, and returns the image's tag, which no other test has.
 func Image(t testing.TB, cli *client.Client) string {
 	t.Helper()
-	return ImageOf(t, cli, Program(t))
+	tag := importTiny(t, cli)
+	t.Cleanup(func() { RemoveImage(t, cli, tag) })
+	return tag
 }
 
-// ImageOf is like Image for a program that was built before.
-func ImageOf(t testing.TB, cli *client.Client, path string) string {
+func importTiny(t testing.TB, cli *client.Client) string {
 	t.Helper()
-	tag := "orch-test/tiny:" + unique()
+	tag, path := "orch-test/tiny:"+unique(), Program(t)
 	ctx, cancel := context.WithTimeout(t.Context(), wait)
 	defer cancel()
 	if err := tinyimage.Import(ctx, cli.DaemonHost(), tag, path); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { RemoveImage(t, cli, tag) })
 	return tag
+}
+
+// shared is the image of SharedImage.
+var shared struct {
+	sync.Mutex
+	tag string // "" until a test asks for it
+}
+
+// SharedImage is like Image for the engine of [Client], but all tests of a package get the same one.
+// Their TestMain has to call [Run].
+func SharedImage(t testing.TB, cli *client.Client) string {
+	t.Helper()
+	shared.Lock()
+	defer shared.Unlock()
+	if shared.tag == "" {
+		shared.tag = importTiny(t, cli)
+	}
+	return shared.tag
+}
+
+// Run runs the tests, removes the image of [SharedImage], and returns the exit code.
+func Run(m *testing.M) int {
+	code := m.Run()
+	if shared.tag == "" {
+		return code
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), wait)
+	defer cancel()
+	cli, err := connect()
+	if err == nil {
+		defer cli.Close()
+		_, err = cli.ImageRemove(ctx, shared.tag, image.RemoveOptions{Force: true})
+	}
+	if err != nil {
+		fmt.Fprintf(os.Stderr, "remove image %s: %v\n", shared.tag, err)
+		return 1
+	}
+	return code
 }
 
 // RemoveImage removes an image if it exists.
