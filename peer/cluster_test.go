@@ -94,7 +94,7 @@ func inClusterOf(t *testing.T, engine string, count int, room api.Resources, f f
 	if raceEnabled {
 		t.Skip("tests in virtual time do not work with the race detector")
 	}
-	dir := t.TempDir() // is removed after the agents have ended, since they write until then
+	dir := testkit.MemoryDir(t) // is removed after the agents have ended, since they write until then
 	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{t: t, dir: dir, engine: engine, net: memnet.New(1), secret: identity.NewSecret(), want: map[string]int{}, frozen: map[string]bool{}, sights: newSights()}
 		t.Cleanup(c.end)

@@ -169,7 +169,7 @@ func (r *rig) churn(i int) {
 
 // TestVerifyAtEachStep verifies and checks a sound copy at each step of its updates.
 func TestVerifyAtEachStep(t *testing.T) {
-	r := newRig(t)
+	r := memoryRig(t)
 	r.churn(0)
 	r.turn()
 	r.alive = func() error {
@@ -208,7 +208,7 @@ func TestVerifyIsSlow(t *testing.T) {
 }
 
 func TestVerifyMeanwhile(t *testing.T) {
-	r := newRig(t)
+	r := memoryRig(t)
 	r.churn(0)
 	r.turn()
 	done := make(chan struct{})

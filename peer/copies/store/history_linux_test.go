@@ -60,7 +60,7 @@ func TestLargeLoss(t *testing.T) {
 			t.Run(fmt.Sprint(how, " in ", turns), func(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) {
-					r := newRig(t)
+					r := memoryRig(t)
 					r.addPhotos(6 * block)
 					var before time.Time
 					for range 4 {
@@ -283,7 +283,7 @@ func TestDamagedHistory(t *testing.T) {
 }
 
 func damageHistory(t *testing.T, file int, do func(*testing.T, string)) {
-	r := newRig(t)
+	r := memoryRig(t)
 	r.addPhotos(block)
 	r.log()
 	for i := range 4 {

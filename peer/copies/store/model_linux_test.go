@@ -135,10 +135,11 @@ func (m model) survive(sound bool, do func() error) (err error) {
 // TestModel draws steps, deaths, damage, a short disk and time. Each moment that the copy lists comes back as it was, and no
 // moment of the last hour goes without a word.
 func TestModel(t *testing.T) {
+	t.Parallel()
 	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) { model{newRig(t), rand.New(rand.NewPCG(seed, 7))}.run() })
+			synctest.Test(t, func(t *testing.T) { model{memoryRig(t), rand.New(rand.NewPCG(seed, 7))}.run() })
 		})
 	}
 }
@@ -183,6 +184,7 @@ func (m model) run() {
 // TestKilledAtEachStep dies at each step of a turn that repairs a block, renames files into the history, merges records and
 // drops one that is too old.
 func TestKilledAtEachStep(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		base := newRig(t)
 		base.addPhotos(100)
@@ -203,7 +205,7 @@ func TestKilledAtEachStep(t *testing.T) {
 		delete(base.files, photo(5))
 		time.Sleep(3 * time.Hour)
 		for steps, err := 0, errKilled; err != nil; steps++ {
-			dir := filepath.Join(t.TempDir(), "copy")
+			dir := filepath.Join(testkit.MemoryDir(t), "copy")
 			testkit.Must(t, os.CopyFS(dir, base.root.FS()))
 			r := rigIn(t, dir)
 			r.files, r.ids, r.at, r.moments, r.alive = maps.Clone(base.files), base.ids, base.at, base.moments, dieAfter(steps)

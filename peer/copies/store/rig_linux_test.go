@@ -66,6 +66,13 @@ type rig struct {
 
 func newRig(t testing.TB) *rig { return rigIn(t, t.TempDir()) }
 
+// memoryRig is for tests with hundreds of turns, which would mostly wait for the disk.
+func memoryRig(t testing.TB) *rig {
+	dir := filepath.Join(testkit.MemoryDir(t), "copy") // clones are made beside it
+	testkit.Must(t, os.Mkdir(dir, 0o700))
+	return rigIn(t, dir)
+}
+
 func rigIn(t testing.TB, dir string) *rig {
 	r := &rig{TB: t, dir: dir, root: openRoot(t, dir), files: volume{}, ids: map[string]uint64{}, at: time.Unix(1e9, 0).UTC(), moments: map[time.Time]volume{}}
 	t.Cleanup(func() { _ = r.store.Close() })

@@ -139,6 +139,7 @@ func describe(t *testing.T, root string) (out string) {
 // TestKilled changes two volumes at random, and ends each transfer after a random number of steps. Whatever happens, both
 // copies are as the volumes were at one of the moments that were sent: the last one that was whole, or the one after it.
 func TestKilled(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(6) {
 		p, rng := newPair(t), rand.New(rand.NewPCG(seed, 1))
 		states, last, killed, all := map[int64]string{time.Time{}.Unix(): ""}, time.Time{}, 0, 0
@@ -222,6 +223,7 @@ func (p *pair) checkPast(states map[int64]string) (all []time.Time) {
 
 // TestPast changes two volumes for ten days. Their copies remember the moments that they should, as the volumes were then.
 func TestPast(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p, rng := newPair(t), rand.New(rand.NewPCG(1, 2))
 		began, states := time.Now().UTC(), map[int64]string{}

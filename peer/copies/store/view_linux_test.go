@@ -45,6 +45,7 @@ func (v views) check(t *testing.T) {
 // TestViewStandsStill has views of many moments at once. In the end, tasks write to the volumes, since the node has taken over
 // with the copies.
 func TestViewStandsStill(t *testing.T) {
+	t.Parallel()
 	p, rng := newPair(t), rand.New(rand.NewPCG(1, 2))
 	defer p.close()
 	root, err := os.OpenRoot(t.TempDir())
