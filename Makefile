@@ -44,7 +44,7 @@ COUNT ?= 5
 stress: build ## the tests of the packages that differ from BASE=HEAD, COUNT=5 times on busy cores
 	@$(SUITE) -changed '$(BASE)' -count $(COUNT) -busy test-all
 
-page: build ## of test-all: the page in Chromium with 30 real nodes, and with 1,000 lines a second for a minute
+page: build ## of test-all: the page in Chromium, also with 30 real nodes, and with 1,000 lines a second for a minute
 	@$(SUITE) page
 
 race: ## of test-all: the tests of one process under the race detector

@@ -18,6 +18,7 @@ type group struct {
 
 	race   bool     // under the race detector
 	cached bool     // go test may answer from its cache, since the tests start no node
+	wide   bool     // more packages run at once than there are cores, since many of them mostly wait
 	flags  []string // for the tests
 }
 
@@ -25,11 +26,11 @@ type group struct {
 // never left out.
 var groups = []group{
 	{
-		name: "units", target: "quick", about: "cores, codecs and commands", cached: true,
+		name: "units", target: "quick", about: "cores, codecs and commands", cached: true, wide: true,
 		owns: func(test) bool { return true },
 	},
 	{
-		name: "parts", target: "test", about: "virtual clusters, the simulator, and what uses real files, sockets and processes", cached: true,
+		name: "parts", target: "test", about: "virtual clusters, the simulator, and what uses real files, sockets and processes", cached: true, wide: true,
 		owns: func(t test) bool { return t.in(slow...) },
 	},
 	{
@@ -53,31 +54,28 @@ var groups = []group{
 		owns: func(t test) bool { return t.is("peer/copies", "TestPrograms") },
 	},
 	{
-		name: "browser", target: "test-all", about: "the page in Chromium",
-		owns: func(t test) bool { return t.in("scenarios/e2e") },
-	},
-	{
-		name: "page", target: "test-all", about: "the page with 30 real nodes, and with 1,000 lines a second for a minute",
-		owns:    func(t test) bool { return t.is("scenarios/e2e", "TestCrowd") },
-		repeats: func(t test) bool { return t.is("scenarios/e2e", "TestPage") },
-		flags:   []string{"-run=TestCrowd|TestPage/a_thousand", "-page.full"},
+		name: "page", target: "test-all", about: "the page in Chromium, also with 30 real nodes, and with 1,000 lines a second for a minute",
+		owns:  func(t test) bool { return t.in("scenarios/e2e") },
+		flags: []string{"-page.full"},
 	},
 	{
 		name: "driver", target: "test-all", about: "the Docker driver on real engines, under the race detector", race: true,
 		owns: func(t test) bool { return t.in("runtime", "runtime/docker") && needsEngine(t) },
 	},
 	{
-		name: "race", target: "test-all", about: "the tests of one process again, under the race detector", race: true, cached: true,
+		name: "race", target: "test-all", about: "the tests of one process again, under the race detector", race: true, cached: true, wide: true,
 		repeats: func(t test) bool { return (t.group == "units" || t.group == "parts") && raceable(t) },
 	},
 }
 
-// slow are the packages that take too long for make quick.
+// slow are the packages that take too long for make quick, in the order in which they start. The
+// longest come first, so that none runs alone at the end. Those that mostly wait come next, so that
+// they do it while the cores have other work.
 var slow = []string{
-	"gossip/discover", "gossip/links", "gossip/presence", "gossip/replica",
-	"peer", "peer/carry", "peer/carry/tree", "peer/copies", "peer/copies/store", "peer/images", "peer/names",
-	"runtime", "runtime/docker", "runtime/process", "runtime/warden",
-	"scenarios/datatest", "scenarios/sim",
+	"scenarios/datatest", "peer",
+	"runtime/warden", "peer/copies", "runtime/process", "gossip/replica", "gossip/presence", "runtime/docker", "gossip/discover",
+	"peer/copies/store", "scenarios/sim",
+	"peer/carry", "peer/carry/tree", "gossip/links", "peer/names", "peer/images", "runtime",
 }
 
 // smoke reports whether t is among the few tests of real nodes that make test runs.
@@ -87,22 +85,21 @@ func smoke(t test) bool {
 
 func needsEngine(t test) bool { return t.uses["dockertest.Client"] || t.uses["dockertest.NewSecond"] }
 
-// unraced are the packages that the race detector does not see.
-var unraced = []string{
-	"gossip/replica",    // its floods of records run into time limits under the detector
-	"peer/copies/store", // its seeded tests take long even without it
-	"scenarios/sim",     // it has one goroutine a run
-}
+// unraced are packages whose tests take long under the race detector, and share nothing between goroutines.
+var unraced = []string{"gossip", "peer/core", "scenarios/sim"}
 
 // raceable reports whether the race detector should see t. It may crash when timers of a synctest
 // bubble fire on several threads (go.dev/issue/78156); TestNoDataRaces in scenarios has it see
 // whole nodes instead.
 func raceable(t test) bool {
-	if t.is("peer/names", "TestIngress", "TestProxyProtocol") { // they read a field of their fake without its lock
+	switch {
+	case t.is("gossip/replica", "TestAMillionTinyRecords"): // it would run into the time limit of a stream
 		return false
+	case t.is("peer/copies/store", "TestManyNames", "TestKilled", "TestErrorKeepsHistory", "TestViewStandsStill", "TestVerifyAtEachStep"):
+		return false // they take long, and use the store from one goroutine
 	}
 	virtual := t.uses["synctest.Test"] || t.uses["rapid.SyncTest"]
-	return !virtual && !t.in(unraced...) && !strings.HasPrefix(t.pkg, "cmd/") && !strings.HasPrefix(t.pkg, ".ci/")
+	return !virtual && !t.in(unraced...) && !strings.HasPrefix(t.pkg, ".ci/")
 }
 
 // owner returns the name of the group to which t belongs.

@@ -93,14 +93,18 @@ func goTest(r *report, g group, c call) {
 	if !g.cached || *count != 1 {
 		args = append(args, fmt.Sprint("-count=", *count))
 	}
+	if g.wide {
+		args = append(args, fmt.Sprint("-p=", runtime.GOMAXPROCS(0)+2))
+	}
 	if len(c.skip) > 0 {
 		args = append(args, "-skip=^("+strings.Join(c.skip, "|")+")$")
 	}
 	env := os.Environ()
 	if g.race {
 		args, env = append(args, "-race"), append(env, "CGO_ENABLED=1")
+		env = append(env, "GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE")) // else each process waits a second before it ends
 	}
-	for _, pkg := range c.packages {
+	for _, pkg := range inOrder(c.packages) {
 		args = append(args, "./"+pkg)
 	}
 	cmd := exec.Command("go", slices.Concat(args, g.flags)...)

@@ -11,7 +11,8 @@ type call struct {
 
 // plan returns calls that together run each wanted test once, and no other test. The tests of a
 // package must be next to each other. Packages share a call, so that go test builds and runs them
-// side by side, unless a name is wanted in one of them and not in another.
+// side by side, unless a name is wanted in one of them and not in another. That costs time,
+// so give such tests different names.
 func plan(tests []test, wanted func(test) bool) (calls []call) {
 	var packages []call
 	for i, t := range tests {
@@ -37,6 +38,12 @@ func plan(tests []test, wanted func(test) bool) (calls []call) {
 		c.packages, c.run, c.skip = append(c.packages, p.packages...), append(c.run, p.run...), append(c.skip, p.skip...)
 	}
 	return calls
+}
+
+// inOrder returns the packages in the order in which they are to start: first the slow ones.
+func inOrder(packages []string) []string {
+	first := slices.DeleteFunc(slices.Clone(slow), func(p string) bool { return !slices.Contains(packages, p) })
+	return append(first, slices.DeleteFunc(slices.Clone(packages), func(p string) bool { return slices.Contains(slow, p) })...)
 }
 
 func overlap(a, b []string) bool {

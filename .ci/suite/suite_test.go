@@ -42,6 +42,13 @@ func TestPlan(t *testing.T) {
 	}
 }
 
+func TestInOrder(t *testing.T) {
+	got := inOrder([]string{"api", slow[1], "bidding", slow[0]})
+	if want := []string{slow[0], slow[1], "api", "bidding"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestTargetsLeaveNoGroupOut(t *testing.T) {
 	names := func(target, after string) (all []string) {
 		chosen, err := choose(target, after)

@@ -35,8 +35,8 @@ func checkedFake() *fake {
 
 func checkedID(name string) api.NodeID { return api.NodeID("12D3KooW" + name + "xxxxxxxx") }
 
-// TestCheck runs checks of healthy and of broken clusters.
-func TestCheck(t *testing.T) {
+// TestCheckCommand runs checks of healthy and of broken clusters.
+func TestCheckCommand(t *testing.T) {
 	stray := api.Container{ID: "0123456789ab", Driver: "docker", Node: checkedID("n2"), Attempt: "web.0@1", Job: "web", Life: 7, Epoch: 1, State: "running",
 		StopTimeout: api.Duration(10 * time.Second), Resources: api.Resources{CPUs: 100}}
 	for name, c := range map[string]struct {

@@ -18,6 +18,7 @@ func TestCrowd(t *testing.T) {
 	if !*full {
 		t.Skip("starts 30 nodes: make page")
 	}
+	t.Parallel()
 	const nodes, lost, jobs, replicas = 30, 5, 20, 20
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)

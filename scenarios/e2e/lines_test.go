@@ -12,9 +12,13 @@ import (
 // writeLines writes about 1,000 numbered lines a second.
 const writeLines = `i=0; while sleep 0.1; do end=$((i + 110)); while [ $i -lt $end ]; do i=$((i + 1)); echo "line $i"; done; done`
 
-// showLines follows the log of a task that writes much. The page shows the newest lines, none of them is missing, and the
+// TestLines follows the log of a task that writes much. The page shows the newest lines, none of them is missing, and the
 // older ones go.
-func showLines(ctx context.Context, t *testing.T, browser context.Context, n *scenarios.Node) {
+func TestLines(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	t.Cleanup(cancel)
+	browser, n := openBrowser(ctx, t), startLab(ctx, t, 3, scenarios.LabConfig{Profile: "lan"}).Nodes()[0]
 	count := 3000
 	if *full {
 		count = 66_000

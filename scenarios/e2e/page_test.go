@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
-// patience is the time limit of all tests together.
+// patience is the time limit of each test.
 const patience = 5 * time.Minute
 
 // nasty is text that would run as a script if the page took it for HTML.
@@ -51,7 +51,6 @@ func TestPage(t *testing.T) {
 			tab.await(fmt.Sprintf(`!document.querySelector("#node-%s [id^='task-web.']") && document.querySelectorAll("[id^='task-web.'] .chip:not(.bad)").length === 6`, nodes[2].ID()))
 		}
 	})
-	t.Run("a thousand lines a second", func(t *testing.T) { showLines(ctx, t, browser, nodes[0]) })
 	t.Run("nginx with nothing but proxy_pass", func(t *testing.T) { passThrough(ctx, t, browser, lab) })
 	t.Run("a button says what it does, and does it", func(t *testing.T) {
 		tab := openTab(t, browser, url+"?job=web")

@@ -36,9 +36,9 @@ func planOf(t *testing.T, content string) compose.Plan {
 	return compose.Make(read(t, write(t, "compose.yaml", content), compose.Source{}))
 }
 
-// TestProjects compares the plan of each project in testdata with the file want.json beside it.
+// TestPlansOfProjects compares the plan of each project in testdata with the file want.json beside it.
 // UPDATE_GOLDEN=1 writes these files.
-func TestProjects(t *testing.T) {
+func TestPlansOfProjects(t *testing.T) {
 	for name, s := range map[string]compose.Source{
 		"app": {}, "blog": {}, "build": {}, "monitoring": {}, "proxy": {}, "queue": {},
 		"profiles": {Profiles: []string{"tools"}, Environ: []string{"TAG=v2"}},
