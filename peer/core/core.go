@@ -53,6 +53,7 @@ type Config struct {
 	Ended     []string      // the boots of earlier runs that this process has ended
 	Settle    time.Duration // how long to wait for other nodes before acting alone
 	Forget    time.Duration // how long a member can be absent before removals are forgotten without it; 0 is a week
+	Leftover  time.Duration // how long another node has to be dead before its containers on this machine are ended; 0 is a minute
 
 	Around Surroundings
 	Random func() float64 // in [0,1), to spread retries
@@ -163,6 +164,7 @@ type Core struct {
 // New returns the Core of a node that knows nothing yet.
 func New(cfg Config) *Core {
 	cfg.Drivers, cfg.Forget = slices.Sorted(slices.Values(cfg.Drivers)), cmp.Or(cfg.Forget, forgetAfter)
+	cfg.Leftover = cmp.Or(cfg.Leftover, leftoverAfter)
 	c := &Core{
 		cfg: cfg, homesAt: cfg.Started, around: cfg.Around, log: cfg.Log, notReady: because(starting), index: newIndex(cfg.ID, cfg.Started, cfg.Log),
 		memory: map[SlotKey]*Memory{}, contacts: map[api.NodeID]*contact{}, auctions: map[string]bool{}, preparing: map[string]*preparation{},

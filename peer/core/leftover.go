@@ -11,10 +11,11 @@ import (
 // When several agents share a machine and one dies, its containers keep running: their engine, or
 // the kernel, is still there. By then their slots run elsewhere, so another agent on the machine
 // has to end them. It does so only if three things are true: the table does not want the container,
-// gossip has reported its node dead for a minute, and nobody holds the lock that the agent of that
+// gossip has reported its node dead for a while, and nobody holds the lock that the agent of that
 // node holds while it runs. The lock tells a dead agent from one that is only cut off.
 
-// leftoverAfter is how long gossip has to report a node dead before its containers are ended.
+// leftoverAfter is how long gossip has to report a node dead before its containers are ended,
+// unless Config.Leftover says otherwise.
 const leftoverAfter = 60 * time.Second
 
 // Leftover is a container of a dead node on this machine, and what this node knows about it.
@@ -68,7 +69,7 @@ func (c *Core) WhyLeftover(h runtime.Container, now time.Time) *Reason {
 	return o.WhyEnd()
 }
 
-// longDead reports whether gossip has reported a node dead or gone for leftoverAfter.
+// longDead reports whether gossip has reported a node dead or gone for Config.Leftover.
 // Surroundings.Dead, which is faster, does not count. A node that gossip does not name was dead
 // before this one started.
 func (c *Core) longDead(id api.NodeID, now time.Time) bool {
@@ -79,13 +80,13 @@ func (c *Core) longDead(id api.NodeID, now time.Time) bool {
 		}
 		since = m.Since
 	}
-	return now.Sub(since) >= leftoverAfter
+	return now.Sub(since) >= c.cfg.Leftover
 }
 
 // AnyLeftovers reports whether a node may have left containers on this machine. In a healthy
 // cluster none has, and nobody needs to look.
 func (c *Core) AnyLeftovers(now time.Time) bool {
-	if now.Sub(c.cfg.Started) < leftoverAfter {
+	if now.Sub(c.cfg.Started) < c.cfg.Leftover {
 		return false
 	}
 	for id, n := range c.nodes(now) {

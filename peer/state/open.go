@@ -26,15 +26,15 @@ import (
 
 // newCore returns the core of a node that starts now.
 func (p *State) newCore(now time.Time) *core.Core {
-	settle := 10 * time.Second
+	settle, leftover := 10*time.Second, time.Duration(0)
 	if p.Config.Profile == presence.ProfileFast {
-		settle = 3 * time.Second
+		settle, leftover = 3*time.Second, 20*time.Second
 	}
 	return core.New(core.Config{
 		ID: p.ID, Boot: p.Boot, Cluster: p.Config.Secret.ClusterID(), Lock: p.Config.Dir.LockPath(), Name: p.Config.Name, OS: p.Config.OS, Arch: p.Config.Arch, GPUs: p.Config.GPUs,
 		Version: p.Config.Version.Version, Capacity: p.Config.Capacity, Labels: p.Config.Labels, Drivers: slices.Collect(maps.Keys(p.Drivers)), Allow: p.Config.Allow,
 		OwnPorts:  append([]int{p.Config.GossipPort, p.Config.PeerPort}, p.Config.APIPorts...),
-		PublishOn: p.Config.PublishOn, MaxStarts: MaxStarts(), Started: now, Fresh: p.Config.Fresh, Probation: p.Config.Probation, Ended: p.Config.Ended, Settle: settle,
+		PublishOn: p.Config.PublishOn, MaxStarts: MaxStarts(), Started: now, Fresh: p.Config.Fresh, Probation: p.Config.Probation, Ended: p.Config.Ended, Settle: settle, Leftover: leftover,
 		Around: around{p}, Random: rand.Float64, NewID: newBoot, Log: p.Log, IsMounted: p.isMounted(),
 		Changed: p.changed, Failed: func(driver string) { p.Metrics.Failures.WithLabelValues(driver).Inc() }, Retried: p.Revisions.Bump,
 	})
