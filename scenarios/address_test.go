@@ -131,7 +131,7 @@ func allList(t *testing.T, hosts []*host, want ...string) {
 // first one cannot know when it starts that the others will use the VPN. All keep their names and
 // addresses when they start again. One of them gets another address, and keeps its tasks.
 func TestAddressOfAVPN(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	vpn := newNetwork(t)
 	var hosts []*host
 	for i, name := range []string{"h1", "h2", "h3"} {
@@ -167,7 +167,7 @@ func TestAddressOfAVPN(t *testing.T) {
 // TestJoinByIPv6 connects two machines that reach each other only by IPv6, although both have
 // IPv4 addresses too.
 func TestJoinByIPv6(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	net := newNetwork(t)
 	var hosts []*host
 	for i, name := range []string{"v1", "v2"} {

@@ -12,7 +12,7 @@ import (
 // They form a cluster and run sixty tasks. Package peer does this with thirty nodes in virtual
 // time, and BenchmarkForm30 with thirty real ones.
 func TestManyJoinAtOnce(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab := newLab(t, scenarios.LabConfig{Profile: "lan", Env: []string{"ORCH_JOIN_TIMEOUT=40s"}})
 	t.Logf("formed within %s", form(ctx, t, lab, 15))
 	place(ctx, t, lab, lab.Nodes()[7], sleeper("many", 60), 60*time.Second)

@@ -10,7 +10,7 @@ import (
 // node cannot know that the others will come over the second network, and tells an address that they
 // do not reach.
 func TestJoinWithoutAnAddress(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	shared := newNetwork(t)
 	var hosts []*host
 	for i, name := range []string{"d1", "d2", "d3", "d4"} {
@@ -46,7 +46,7 @@ func TestJoinWithoutAnAddress(t *testing.T) {
 // for all of them, and a token. Then all get other addresses while they are off, and another machine
 // joins by the name.
 func TestStartByName(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	shared := newNetwork(t)
 	records := func(h *host, subnet int) {
 		var lines []string

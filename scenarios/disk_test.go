@@ -21,7 +21,7 @@ const ownDisk = 32 << 20
 // read-only. Each time the agent ends and says why, and so does one that is started on such
 // a disk. The other nodes run everything. On a sound disk the node takes part again.
 func TestDiskFails(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	needNetwork(t)
 	if _, err := exec.LookPath("mkfs.ext4"); err != nil {
 		t.Skip(err)

@@ -17,7 +17,7 @@ import (
 // nothing. Tasks with such mounts run only on the first. What no node allows runs nowhere, and the
 // error says why.
 func TestDockerWhatNodesAllow(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab := startDocker(t, 2, scenarios.LabConfig{Flags: func(node string) []string {
 		if node == "n1" {
 			return []string{"--allow", "host-mounts"}

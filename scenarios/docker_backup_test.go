@@ -18,7 +18,7 @@ import (
 // TestDockerBackup reads a copy of a volume to which another task writes all the time. It waits for a copy, runs where that is, and finds
 // the same after the copy was brought up to date and the agent was killed. Then nothing is left of what it has read.
 func TestDockerBackup(t *testing.T) {
-	t.Parallel()
+	idle := parallelLong(t)
 	engines := map[string]*dockertest.Second{"n1": secondEngine(t, dockertest.SecondConfig{}), "n2": secondEngine(t, dockertest.SecondConfig{})}
 	ctx, lab := startDocker(t, 2, scenarios.LabConfig{Engines: map[string]string{"n1": engines["n1"].Host(), "n2": engines["n2"].Host()}})
 	db := boxes(t, "db", 1, "rows", "/data/rows")
@@ -48,6 +48,7 @@ func TestDockerBackup(t *testing.T) {
 	if got := len(views()); got != 1 {
 		t.Errorf("%d views, want that of the task that runs", got)
 	}
+	idle()
 	becomes(2*engineTime, api.Failed, "code 2")
 	out, err := lab.Orch(ctx, "logs", "--raw", "-n", "all", "backup.0", "--api", home.APIAddr())
 	must(t, err)

@@ -20,7 +20,7 @@ import (
 // attempt; one that is paused stays, and every node says that it is paused. All other
 // containers are left alone, those that are not of orch too.
 func TestDockerBehindOurBack(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab := startDocker(t, 2, scenarios.LabConfig{})
 	engine, asked := lab.Engine(), lab.Nodes()[0]
 	strangers := []string{

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
 // dbLine runs a task that adds a line to a file in the volume data at each start, and prints how many the file has.
@@ -39,17 +38,11 @@ func (m *machine) cloneOf(ctx context.Context, original *machine) {
 	m.Start()
 }
 
-// awaitGateway waits until the agent has made its network. An engine may not start on a snapshot with a network that is half made.
-func (m *machine) awaitGateway(ctx context.Context) {
-	m.t.Helper()
-	m.shows(ctx, "docker ps --format '{{.Names}}'", `orch-`)
-}
-
 // stopAgent ends the agent as systemctl stop does.
 func (m *machine) stopAgent() {
 	m.t.Helper()
 	m.must("kill -TERM $(cat /run/agent)")
-	m.ends(30 * time.Second)
+	m.ends(engineTime)
 }
 
 // join has the running agent of m join the cluster of peer, and returns what the command says.
@@ -92,7 +85,7 @@ const runningDB = "docker ps --filter label=orch.job=db --format '{{.State}}'"
 
 // TestDockerLoneTableDamaged zeroes the head of the table of a lone machine, and later all of it. It follows the advice each time.
 func TestDockerLoneTableDamaged(t *testing.T) {
-	t.Parallel()
+	idle := parallelLong(t)
 	ctx := deadline(t, 3*patience)
 	m := machines(t, 1)[0]
 	m.agent(ctx, "orch start")
@@ -123,6 +116,7 @@ func TestDockerLoneTableDamaged(t *testing.T) {
 	m.hasStarted(ctx, 2)
 	m.prints(ctx, "docker ps --filter label=orch.job=old", 1, "orch-old")
 	m.must("rm /var/lib/orch/table.lost")
+	idle()
 	eventually(ctx, t, "the container of the unknown job goes", 2*engineTime, func(ctx context.Context) error {
 		return lines(m.types(ctx, "docker ps -a --filter label=orch.job=old").stdout, 0, "orch-old")
 	})
@@ -131,7 +125,7 @@ func TestDockerLoneTableDamaged(t *testing.T) {
 
 // TestDockerAllTablesDamaged damages the tables of two machines. The job that is created again finds its volume, and not the copy.
 func TestDockerAllTablesDamaged(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx := deadline(t, 3*patience)
 	all := machines(t, 2)
 	m1, m2 := all[0], all[1]
@@ -161,7 +155,7 @@ func TestDockerAllTablesDamaged(t *testing.T) {
 // TestDockerCloneOfMember boots a clone of a machine with a database, whose engine starts that again. The clone is then made a
 // node of its own, as the advice says.
 func TestDockerCloneOfMember(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx := deadline(t, 3*patience)
 	all := machines(t, 3)
 	m1, original, clone := all[0], all[1], all[2]
@@ -210,12 +204,11 @@ func TestDockerCloneOfMember(t *testing.T) {
 
 // TestDockerClonesOfTemplate makes two machines of a template on which orch has run, with and then without its data directory.
 func TestDockerClonesOfTemplate(t *testing.T) {
-	t.Parallel()
+	idle := parallelLong(t)
 	ctx := deadline(t, 3*patience)
 	all := machines(t, 3)
 	m1, m2, template := all[0], all[1], all[2]
 	template.agent(ctx, "orch start")
-	template.awaitGateway(ctx)
 	template.stopAgent()
 	for _, m := range []*machine{m1, m2} {
 		m.cloneOf(ctx, template)
@@ -228,6 +221,7 @@ func TestDockerClonesOfTemplate(t *testing.T) {
 	m2.stopAgent()
 	m2.must("mv /var/lib/orch /var/lib/orch.cloned")
 	m2.agent(ctx, "orch start")
+	idle()
 	eventually(ctx, t, "m1 has waited for the template", 2*engineTime, func(ctx context.Context) error {
 		return lines(m1.types(ctx, "orch nodes").stdout, 1, "ready")
 	})
@@ -255,13 +249,12 @@ func TestDockerClonesOfTemplate(t *testing.T) {
 // volume on each. After the upgrade each keeps its volume. A backup boots beside its original twice: with this release before
 // the upgrade, and with the third one after it.
 func TestDockerClonesOfThirdRelease(t *testing.T) {
-	t.Parallel()
+	parallelLong(t)
 	old := buildRelease(t, thirdRelease) + " start"
 	ctx := deadline(t, 3*patience)
 	all := machines(t, 3)
 	m1, m2, backup := all[0], all[1], all[2]
 	m1.agent(ctx, old)
-	m1.awaitGateway(ctx)
 	m1.stopAgent()
 	m2.cloneOf(ctx, m1)
 	m1.agent(ctx, old)

@@ -14,7 +14,7 @@ import (
 // earlier node gets the copy. Then the node with the volume is lost, and the task has to go on with the copy when a person says so.
 // It counts its starts in a file of the volume.
 func TestDockerCopies(t *testing.T) {
-	t.Parallel()
+	parallelLong(t)
 	ctx, lab, _ := startWithSecond(t, 2)
 	db, name := counter(t, lab)
 	db.Copies, db.CopyEvery, db.FailoverAfter = 1, api.Duration(10*time.Second), api.Duration(time.Minute)
@@ -67,7 +67,7 @@ func TestDockerCopies(t *testing.T) {
 // TestDockerCarry runs a database with a named volume, and counts its starts in a file there. The count has to go on when the
 // task moves to another node, back, and away from a node that drains.
 func TestDockerCarry(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab, _ := startWithSecond(t, 2)
 	types := typist(ctx, t, lab, lab.Nodes()[0])
 	db, name := counter(t, lab)

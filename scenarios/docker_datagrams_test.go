@@ -22,7 +22,7 @@ const datagramsFile = `services:
 // TestDockerDatagrams has containers send datagrams to services by name, from their machine and from another one whose
 // firewall lets none of them in. A DNS client takes only answers that come from the address that it has asked.
 func TestDockerDatagrams(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx := deadline(t, 3*patience)
 	a, b := twoMachines(ctx, t)
 	if s := a.types(ctx, "orch deploy -p shop -f -", datagramsFile); s.code != 0 || strings.Contains(s.stderr, "ignored") {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -31,7 +33,7 @@ const buildAndMount = `services:
 // TestDockerDeploy runs a Compose file on two engines. One of them has never had the image that is built,
 // nor the files that are mounted.
 func TestDockerDeploy(t *testing.T) {
-	t.Parallel()
+	parallelLong(t)
 	second := bareEngine(t, dockertest.SecondConfig{})
 	ctx, lab := startDocker(t, 2, scenarios.LabConfig{
 		Engines: map[string]string{"n2": second.Host()},
@@ -51,14 +53,15 @@ func TestDockerDeploy(t *testing.T) {
 	made, err := lab.Nodes()[0].Service().Job(ctx, job)
 	must(t, err)
 	t.Cleanup(func() { removeImages(context.WithoutCancel(ctx), lab, made.Images()) })
+	forgetSecrets(ctx, t, lab)
 	if got := imagesOf(ctx, t, lab, job); len(got) != 2 {
 		t.Errorf("it runs on the nodes %v, want both", got)
 	}
 	for _, task := range []string{job + ".0", job + ".1"} {
-		says(t, task, types(0, "logs", task).Stdout, "hello from "+filepath.Base(dir), "port=80")
+		awaitLog(ctx, t, types, task, "hello from "+filepath.Base(dir), "port=80")
 	}
 	says(t, "the same again", types(0, "deploy", "-f", filepath.Join(dir, "compose.yaml")).Stderr, "has not changed")
-	mountsLive(t, types, dir, made.Image)
+	mountsLive(ctx, t, types, dir, made.Image)
 	deploysOneWriter(ctx, t, types, dir, made.Image, second.Client())
 	deploysWhatEnds(ctx, t, lab, types, dir, made.Image)
 	types(0, "rm", "-p", filepath.Base(dir), "--volumes")
@@ -67,6 +70,20 @@ func TestDockerDeploy(t *testing.T) {
 	if err != nil || len(secrets) > 0 {
 		t.Errorf("the cluster still keeps %+v (%v)", secrets, err)
 	}
+}
+
+// awaitLog waits until the log of a job or task has all the words, and returns it. A task counts as running before it has
+// written anything.
+func awaitLog(ctx context.Context, t *testing.T, types func(int, ...string) scenarios.Output, name string, words ...string) (log string) {
+	t.Helper()
+	eventually(ctx, t, fmt.Sprintf("the log of %s says %q", name, words), engineTime, func(context.Context) error {
+		log = types(0, "logs", name).Stdout
+		if slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(log, w) }) {
+			return fmt.Errorf("it is %q", log)
+		}
+		return nil
+	})
+	return log
 }
 
 // deploysOneWriter deploys a service with data while docker compose runs it on the other engine, and then gives
@@ -93,7 +110,7 @@ func deploysOneWriter(ctx context.Context, t *testing.T, types func(int, ...stri
 	service("database")
 	says(t, "under another name", types(2, "deploy", "-p", project, file).Stderr, "--prune")
 	types(0, "deploy", "-p", project, file, "--prune")
-	says(t, "the data", types(0, "logs", project+"-database").Stdout, "run 2")
+	awaitLog(ctx, t, types, project+"-database", "run 2")
 	types(0, "rm", "-p", project, "--volumes")
 }
 
@@ -123,6 +140,7 @@ func deploysWhatEnds(ctx context.Context, t *testing.T, lab *scenarios.Lab, type
 	project, file := filepath.Base(dir)+"-ends", filepath.Join(dir, "ends.yaml")
 	must(t, os.WriteFile(file, []byte(strings.ReplaceAll(whatEnds, "IMAGE", image)), 0o644))
 	says(t, "a check without its program", types(0, "deploy", "-p", project, file).Stderr, "the image has no curl")
+	awaitTask(ctx, t, lab.Nodes()[0], project+"-asks.0", engineTime, func(now api.Task) bool { return now.State.Final() }) // deploy returns once it runs
 	says(t, "who asks the server", types(0, "logs", project+"-asks").Stdout, "hello")
 	for service, want := range map[string]api.TaskState{"late": api.Running, "opens": api.Complete, "server": api.Running, "asks": api.Complete} {
 		tasks, err := lab.Nodes()[0].Service().Tasks(ctx, api.TaskFilter{Job: project + "-" + service})
@@ -138,6 +156,22 @@ func deploysWhatEnds(ctx context.Context, t *testing.T, lab *scenarios.Lab, type
 		}
 		return nil
 	}))
+}
+
+// forgetSecrets removes, after the test, the folders in memory through which the lab's containers have got files. Nodes keep them
+// until their machine stops.
+func forgetSecrets(ctx context.Context, t *testing.T, lab *scenarios.Lab) {
+	t.Helper()
+	list, err := lab.Containers(ctx)
+	must(t, err)
+	folders := regexp.MustCompile(`^/dev/shm/orch-[0-9a-f]+/`)
+	for _, c := range list {
+		for _, m := range inspect(ctx, t, c.Engine, c.ID).Mounts {
+			if folder := folders.FindString(m.Source); folder != "" {
+				t.Cleanup(func() { must(t, os.RemoveAll(folder)) })
+			}
+		}
+	}
 }
 
 // removeImages removes images and what they were built from, from the machine's engine.
@@ -169,7 +203,7 @@ volumes: {d: }
 `
 
 // mountsLive deploys a service that stays on its machine, changes the files that it mounts, and restarts it.
-func mountsLive(t *testing.T, types func(int, ...string) scenarios.Output, dir, image string) {
+func mountsLive(ctx context.Context, t *testing.T, types func(int, ...string) scenarios.Output, dir, image string) {
 	t.Helper()
 	project, file := filepath.Base(dir)+"-live", filepath.Join(dir, "live.yaml")
 	write := func(port string) { // as editors do: the file is a new one
@@ -182,12 +216,12 @@ func mountsLive(t *testing.T, types func(int, ...string) scenarios.Output, dir, 
 	write("81")
 	testkit.Write(t, file, strings.ReplaceAll(asForDocker, "IMAGE", image))
 	says(t, "deploy", types(0, "deploy", "-p", project, file).Stderr, "site runs only on n1", "Traefik does not see these labels")
-	says(t, "before the change", types(0, "logs", project+"-site").Stdout, "port=81", "key of 81")
-	if got := types(0, "logs", project+"-alone").Stdout; !strings.Contains(got, "done") || strings.Contains(got, "eth0") {
+	awaitLog(ctx, t, types, project+"-site", "port=81", "key of 81")
+	if got := awaitLog(ctx, t, types, project+"-alone", "done"); strings.Contains(got, "eth0") {
 		t.Errorf("a service without a network has the routes %s", got)
 	}
 	write("82")
 	types(0, "restart", project+"-site")
-	says(t, "after the change", types(0, "logs", project+"-site").Stdout, "port=82", "key of 82")
+	awaitLog(ctx, t, types, project+"-site", "port=82", "key of 82")
 	types(0, "rm", "-p", project, "--volumes")
 }

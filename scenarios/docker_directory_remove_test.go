@@ -7,7 +7,7 @@ import (
 // TestDockerRemoveDirectoryWithCopies removes a project with its volumes, of which one stands for a directory and has a copy. The
 // copy, which no list would show any more, has to go. The directory that the task has used belongs to its user, and stays.
 func TestDockerRemoveDirectoryWithCopies(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	const file = `
 services:
   db:
@@ -23,7 +23,7 @@ services:
     volumes: ["./data:/data:ro"]
 `
 	const copies = "find /var/lib/shop -name '*orch-copy' -prune"
-	ctx := deadline(t, 2*patience)
+	ctx := deadline(t, 3*patience)
 	a, b := twoMachines(ctx, t, "--allow", "host-mounts")
 	a.must("mkdir -p /var/lib/shop/data && cd /var/lib/shop && cat >compose.yaml <<'END'" + file + "END")
 

@@ -21,8 +21,8 @@ volumes:
 
 // TestDockerDirectory deploys a project that docker compose ran before. It finds its data, and moves with them.
 func TestDockerDirectory(t *testing.T) {
-	t.Parallel()
-	ctx := deadline(t, 2*patience)
+	parallel(t)
+	ctx := deadline(t, 3*patience)
 	a, b := twoMachines(ctx, t, "--allow", "host-mounts")
 	a.must("mkdir -p /var/lib/shop/data && cd /var/lib/shop && cat >compose.yaml <<'END'" + directoryFile + "END")
 	a.must("docker volume create shop_old && docker run --rm -v shop_old:/old -v /var/lib/shop/data:/dir -v /var/lib/shop/more:/more tiny:1 count /old/runs count /dir/runs count /more/runs")

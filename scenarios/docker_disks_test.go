@@ -32,7 +32,7 @@ func (m *machine) shows(ctx context.Context, line, pattern string) {
 // TestDockerDisks has the directory of a service behind a symbolic link, on a disk of its own. The disk is missing for a while. Later,
 // another file system is mounted in the directory, and the service moves.
 func TestDockerDisks(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx := deadline(t, 3*patience)
 	a, b := twoMachines(ctx, t, "--allow", "host-mounts")
 	a.must("cd /var/lib && mkdir -p disk platter/real archive shop && ln -s real platter/photos && mount --bind platter disk")

@@ -17,7 +17,7 @@ import (
 // engine's own events no task is ever without a running container. Nothing runs on the node
 // that has drained, and nothing is left of the one that has left.
 func TestDockerDrainAndLeave(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	const replicas = 6
 	ctx, lab := startDocker(t, 3, scenarios.LabConfig{})
 	w := watchSlots(ctx, t, lab)

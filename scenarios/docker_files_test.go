@@ -15,7 +15,7 @@ import (
 // volume, and one that is in no volume at all. Both have to be there after a crash, after orch restart and after a
 // restart of the engine, with the host name and the log, as with Docker. The first is there after an update too.
 func TestDockerFiles(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab, second := startWithSecond(t, 1)
 	asked, engine := lab.Nodes()[0], second.Client()
 	types := typist(ctx, t, lab, asked)

@@ -14,7 +14,7 @@ import (
 // TestDockerGuest has a task use the network of another one, as behind a VPN. It waits for that, starts again when that
 // does, and follows it to another node.
 func TestDockerGuest(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab := startDocker(t, 2, scenarios.LabConfig{})
 	engine, n := lab.Engine(), lab.Nodes()[0]
 	guest := ownNetwork(boxes(t, "web", 1, "get", "127.0.0.1:9000", "sleep")) // get fails in any other network

@@ -18,7 +18,7 @@ import (
 // were not restarted. Then the host dies, and its containers are replaced. Then all hosts
 // lose power: each task runs again, once.
 func TestDockerHostsFail(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab := startDocker(t, 3, scenarios.LabConfig{})
 	place(ctx, t, lab, lab.Nodes()[0], ownNetwork(boxes(t, "web", 4)), engineTime)
 	victim := fullest(ctx, t, lab, "web")
@@ -51,10 +51,10 @@ func TestDockerHostsFail(t *testing.T) {
 }
 
 // TestDockerDeadSiblingIsReaped kills an agent for good and leaves its containers. Its tasks
-// soon run elsewhere. After a minute another agent on the same engine removes what the dead
-// one left, including exited containers of a job that was removed since, and nothing else.
+// soon run elsewhere. After 20 s, which the profile fast has in place of a minute, another agent on the same
+// engine removes what the dead one left, including exited containers of a job that was removed since, and nothing else.
 func TestDockerDeadSiblingIsReaped(t *testing.T) {
-	t.Parallel()
+	idle := parallelLong(t)
 	ctx, lab := startDocker(t, 3, scenarios.LabConfig{})
 	done := boxes(t, "done", 3, "exit", "0")
 	done.Type = api.BatchJob
@@ -66,8 +66,8 @@ func TestDockerDeadSiblingIsReaped(t *testing.T) {
 
 	victim := fullest(ctx, t, lab, "web")
 	left := heldBy(ctx, t, lab, victim)
-	must(t, lab.Kill(ctx, victim))
 	died := time.Now()
+	must(t, lab.Kill(ctx, victim))
 	asked := lab.Alive()[0]
 	remove(ctx, t, asked, "done")
 	eventually(ctx, t, "all tasks run on survivors", engineTime, func(ctx context.Context) error {
@@ -76,12 +76,13 @@ func TestDockerDeadSiblingIsReaped(t *testing.T) {
 		}
 		return nil
 	})
-	if got := heldBy(ctx, t, lab, victim); got != left && time.Since(died) < 50*time.Second {
+	if got := heldBy(ctx, t, lab, victim); got != left && time.Since(died) < 17*time.Second {
 		t.Errorf("right after its death %d containers of the dead run, want all %d: it may only be cut off", got, left)
 	}
+	idle()
 	settle(ctx, t, lab, "web", 4, 2*engineTime) // each once, so those of the dead are gone
-	if took := time.Since(died); took < 55*time.Second {
-		t.Errorf("the containers of the dead were ended after %s, want a minute of patience", took)
+	if took := time.Since(died); took < 19*time.Second {
+		t.Errorf("the containers of the dead were ended after %s, want 20 s of patience", took)
 	}
 	eventually(ctx, t, "no container is left of the removed job", engineTime, func(ctx context.Context) error {
 		list, err := lab.Containers(ctx)

@@ -21,7 +21,7 @@ import (
 // with 0 because its engine stops has not done its work, and runs again. Then an engine hangs
 // for a while: its socket accepts, and nobody answers.
 func TestDockerEngineRestarted(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	plain, live := secondEngine(t, dockertest.SecondConfig{}), secondEngine(t, dockertest.SecondConfig{LiveRestore: true})
 	ctx, lab := startDocker(t, 3, scenarios.LabConfig{Engines: map[string]string{"n2": plain.Host(), "n3": live.Host()}})
 	well, stopped, lived := lab.Nodes()[0], lab.Nodes()[1], lab.Nodes()[2]
@@ -80,16 +80,15 @@ func TestDockerEngineRestarted(t *testing.T) {
 // TestDockerEngineCannotStart has an engine whose disk fills up. The tasks run on the other node in the
 // end, and the reason is told.
 func TestDockerEngineCannotStart(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	engine := secondEngine(t, dockertest.SecondConfig{Disk: 256 << 20})
 	ctx, lab := startDocker(t, 2, scenarios.LabConfig{Engines: map[string]string{"n2": engine.Host()}})
 	well, hurt := lab.Nodes()[0], lab.Nodes()[1]
 	stranger := sentinel(ctx, t, engine.Client(), nil)
 
-	// The agent starts a gateway, and removes it with its image, since it does not see the processes of this engine. That gives
-	// room back. It says so afterwards, and does not try again.
-	eventually(ctx, t, "the agent has removed its gateway", engineTime, func(context.Context) error {
-		return lines(testkit.Read(t, hurt.LogFile()), 1, "tasks of this node cannot reach services by name")
+	// What the agent makes for a gateway, and removes again, would give the disk room.
+	eventually(ctx, t, "the agent has given up its gateway", engineTime, func(context.Context) error {
+		return lines(testkit.Read(t, hurt.LogFile()), 1, noGateway)
 	})
 	engine.FillDisk(64 << 10)
 	runsElsewhere(ctx, t, lab, boxes(t, "web", 2), "disk is full", "no space left on device")

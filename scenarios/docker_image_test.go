@@ -42,7 +42,7 @@ func imagesOf(ctx context.Context, t testing.TB, lab *scenarios.Lab, job string)
 // TestDockerImagePush builds an image on one node, pushes it to the other, and runs it on both. Then it
 // does the same with a new build of the same name.
 func TestDockerImagePush(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	second := bareEngine(t, dockertest.SecondConfig{})
 	ctx, lab := startDocker(t, 2, scenarios.LabConfig{Engines: map[string]string{"n2": second.Host()}})
 	types := typist(ctx, t, lab, lab.Nodes()[0])
@@ -74,7 +74,7 @@ func TestDockerImagePush(t *testing.T) {
 // TestDockerImageFailover kills the node that runs a task. The only node that takes it has never had the
 // image, and the registry is gone.
 func TestDockerImageFailover(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	second := bareEngine(t, dockertest.SecondConfig{})
 	ctx, lab := startDocker(t, 3, scenarios.LabConfig{Engines: map[string]string{"n3": second.Host()}})
 	asked := lab.Nodes()[0]

@@ -15,7 +15,7 @@ import (
 // another one whose directory has a similar name, and of none. Close and Demolish remove those
 // of their lab and no other.
 func TestLabRemovesItsOwnContainers(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	engine := dockertest.Client(t)
 	ctx := deadline(t, 2*time.Minute)
 	lock := func(dir string) map[string]string {

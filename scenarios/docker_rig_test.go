@@ -16,13 +16,17 @@ import (
 
 	cerrdefs "github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/image"
+	dockernetwork "github.com/docker/docker/api/types/network"
+	"github.com/docker/docker/api/types/volume"
 	"github.com/docker/docker/client"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/runtime/docker/tinyimage"
 	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // engineTime is the time limit for what an engine does. It is no promise to users: most tests
@@ -39,8 +43,32 @@ func startDocker(t testing.TB, nodes int, cfg scenarios.LabConfig) (context.Cont
 	if cfg.Flags == nil { // boxes uses the network of the host
 		cfg.Flags = func(string) []string { return []string{"--allow", api.AllowHostNamespaces} }
 	}
-	return startLab(t, nodes, cfg)
+	ctx, lab := startLab(t, nodes, cfg)
+	for _, n := range lab.Nodes() {
+		awaitGateway(ctx, t, lab, n)
+	}
+	return ctx, lab
 }
+
+// awaitGateway waits until a node has a gateway on the machine's engine, or says that it gets none. A busy engine may need
+// longer for that than a task waits, and a lab that ends meanwhile would leave what the engine still makes.
+func awaitGateway(ctx context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node) {
+	t.Helper()
+	own := filters.NewArgs(filters.Arg("label", "orch.network.node="+string(n.ID())))
+	eventually(ctx, t, n.Name+" has a gateway", 2*engineTime, func(ctx context.Context) error {
+		if log := testkit.Read(t, n.LogFile()); strings.Contains(log, noGateway) || strings.Contains(log, "tasks cannot be opened") {
+			return nil
+		}
+		running, err := lab.Engine().ContainerList(ctx, container.ListOptions{Filters: own})
+		if err == nil && len(running) == 0 {
+			err = errors.New("none runs")
+		}
+		return err
+	})
+}
+
+// noGateway is what an agent logs when it has given up its gateway for good.
+const noGateway = "tasks of this node cannot reach services by name"
 
 // imageFile is the file in the directory root with the name of the image, if one was made.
 const imageFile = "image"
@@ -100,6 +128,25 @@ func forgetImage(dir string) error {
 		return fmt.Errorf("remove image %s: %w", tag, err)
 	}
 	return nil
+}
+
+// forgetVolumes removes the volumes of the machine's engine whose names begin with that of a lab's directory, as those of
+// tests do. Among them are those that nodes have set aside.
+func forgetVolumes(dir string) error {
+	engine, err := scenarios.OpenEngine()
+	if err != nil {
+		return err
+	}
+	defer engine.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), engineTime)
+	defer cancel()
+	list, err := engine.VolumeList(ctx, volume.ListOptions{})
+	for _, v := range list.Volumes {
+		if strings.HasPrefix(v.Name, strings.ToLower(filepath.Base(dir))+"-") {
+			err = errors.Join(err, engine.VolumeRemove(ctx, v.Name, true))
+		}
+	}
+	return err
 }
 
 // boxes returns a job of containers that run the program tiny with these steps; without steps they
@@ -171,11 +218,18 @@ func eventually(ctx context.Context, t testing.TB, what string, within time.Dura
 }
 
 // bareEngine starts a docker engine that the test may break. It has no image and reaches no registry, since it has no network.
+//
+// Its only range of addresses is taken, so agents make no gateway there. They would import their program and start it, only
+// to remove it again, since they do not see the processes of this engine.
 func bareEngine(t testing.TB, cfg dockertest.SecondConfig) *dockertest.Second {
 	t.Helper()
 	notShort(t)
 	dockertest.Client(t) // the other nodes use the machine's engine
-	return dockertest.NewSecond(t, cfg)
+	cfg.DaemonJSON = `{"default-address-pools": [{"base": "192.0.2.0/24", "size": 24}]}`
+	s := dockertest.NewSecond(t, cfg)
+	_, err := s.Client().NetworkCreate(t.Context(), "all-addresses", dockernetwork.CreateOptions{})
+	must(t, err)
+	return s
 }
 
 // secondEngine is bareEngine with the image of tiny.
@@ -217,7 +271,7 @@ func on(ctx context.Context, t testing.TB, asked *scenarios.Node, job string) ma
 func awaitUsable(ctx context.Context, t testing.TB, asked, n *scenarios.Node, usable bool, words string) {
 	t.Helper()
 	what := fmt.Sprintf("%s knows whether %s runs containers: %t", asked.Name, n.Name, usable)
-	eventually(ctx, t, what, 45*time.Second, func(ctx context.Context) error {
+	eventually(ctx, t, what, engineTime, func(ctx context.Context) error {
 		seen, err := asked.Service().Node(ctx, string(n.ID()))
 		if err != nil {
 			return err

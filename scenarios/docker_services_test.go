@@ -19,7 +19,7 @@ const pair = `services:
 // client. A port that all machines have answers every request while its only task is updated and moved, also
 // if the new version listens on another port. After orch leave, the machine is as it was.
 func TestDockerServices(t *testing.T) {
-	t.Parallel()
+	parallelLong(t)
 	ctx := deadline(t, 3*patience)
 	a, b := twoMachines(ctx, t)
 	tiny := tinyProgram(t)
@@ -42,6 +42,7 @@ func TestDockerServices(t *testing.T) {
 
 	a.must("orch deploy -p pair -f -", pair)
 	a.prints(ctx, "orch ps -p pair", 2, "(healthy)")
+	a.must("orch rm -p pair") // its checks would keep the engines busy
 
 	a.must("orch run --name mail --ingress 25:25 --constraint node.hostname==a -m 32m tiny:1 greet 25")
 	a.must("iptables -A INPUT -p tcp --dport 25 -j ACCEPT")
@@ -55,9 +56,9 @@ func TestDockerServices(t *testing.T) {
 
 	// Somebody asks a, which has no task of web at first, all the time.
 	visits := a.shell(context.WithoutCancel(ctx), `asked=0 failed=0
-		while ! read -t 0.01 end; do asked=$((asked+1)); `+tiny+` get 127.0.0.1:8080 | grep -q hello || failed=$((failed+1)); done
+		while ! read -t 0.01 end; do asked=$((asked+1)); read -t 10 answer </dev/tcp/127.0.0.1/8080 && [ "$answer" = hello ] || failed=$((failed+1)); done
 		echo "$asked asked, $failed failed"`)
-	visits.Args[len(visits.Args)-3] = "bash" // for read -t
+	visits.Args[len(visits.Args)-3] = "bash" // for read -t and /dev/tcp
 	stop, err := visits.StdinPipe()
 	must(t, err)
 	var said strings.Builder

@@ -14,7 +14,7 @@ import (
 // its tasks are, and commands that wait for them end with the reason. What was asked for is done when the engine
 // answers.
 func TestDockerDoesNotAnswer(t *testing.T) {
-	t.Parallel()
+	idle := parallelLong(t)
 	ctx, lab, second := startWithSecond(t, 2)
 	well, hurt := lab.Nodes()[0], lab.Nodes()[1]
 	types := typist(ctx, t, lab, well)
@@ -25,6 +25,7 @@ func TestDockerDoesNotAnswer(t *testing.T) {
 		place(ctx, t, lab, well, j, engineTime)
 	}
 	second.Freeze()
+	idle()
 	why := "Docker on " + hurt.Name + " has not answered for"
 	awaitOutput(ctx, t, lab, well, time.Minute, 3, why, "ps")
 	says(t, "ps", types(0, "ps").Stdout, "unknown (was running)")

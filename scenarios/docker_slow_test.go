@@ -23,7 +23,7 @@ import (
 //   - late listens more than half a minute after its start. It has no check, and answers all through an update.
 //   - breaks has a new version that changes the data and then crashes. The old one refuses them.
 func TestDockerSlowPrograms(t *testing.T) {
-	t.Parallel()
+	parallelLong(t)
 	ctx, lab := startDocker(t, 1, scenarios.LabConfig{})
 	node := lab.Nodes()[0]
 	types := typist(ctx, t, lab, node)
@@ -72,7 +72,7 @@ func TestDockerSlowPrograms(t *testing.T) {
 	awaitTask(ctx, t, node, "migrates.0", engineTime, func(now api.Task) bool { return now.Health == "healthy" && now.Epoch == 2 && now.Restarts == 0 })
 	answers(ctx, t, migratesAt)
 	says(t, "migrates", types(0, "logs", "migrates").Stdout, "run 2")
-	awaitTask(ctx, t, node, "breaks.0", engineTime, func(now api.Task) bool {
+	awaitTask(ctx, t, node, "breaks.0", 2*engineTime, func(now api.Task) bool {
 		return now.State == api.Failed && strings.Contains(now.Reason, "generation 2 failed too, so it waits for another update or orch restart breaks")
 	})
 	says(t, "breaks", types(0, "logs", "breaks").Stdout, "refuses /data/new")

@@ -10,41 +10,34 @@ import (
 	"testing"
 	"time"
 
-	"github.com/docker/docker/api/types/volume"
-	"github.com/docker/docker/client"
-
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/scenarios"
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
-// TestDockerTakeOver runs a task that writes rows to a volume with copies, and loses its machine, or only the agent there. The task has
-// to come back by itself, with all rows up to the moment that orch ps names, and after the earlier one has ended. When the machine is
-// back, it keeps the later rows in a volume of its own.
-func TestDockerTakeOver(t *testing.T) {
-	for _, tt := range []struct {
-		name string
-		lose func(context.Context, testing.TB, *scenarios.Lab, *scenarios.Node)
-		mend func(context.Context, *scenarios.Lab, *scenarios.Node) error
-	}{
-		{"the machine dies", killMachine, func(ctx context.Context, lab *scenarios.Lab, n *scenarios.Node) error { return lab.Restart(ctx, n) }},
-		{"its unit is signalled", signalUnit, func(ctx context.Context, lab *scenarios.Lab, n *scenarios.Node) error { return lab.Restart(ctx, n) }},
-		{"its agent hangs", func(_ context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node) { must(t, lab.Pause(n)) }, func(_ context.Context, lab *scenarios.Lab, n *scenarios.Node) error { return lab.Resume(n) }},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-			takesOver(t, tt.lose, tt.mend)
-		})
-	}
+func TestDockerTakeOverMachineDies(t *testing.T) { takesOver(t, killMachine, restartAgent) }
+
+func TestDockerTakeOverUnitIsSignalled(t *testing.T) { takesOver(t, signalUnit, restartAgent) }
+
+func TestDockerTakeOverAgentHangs(t *testing.T) {
+	takesOver(t,
+		func(_ context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node) { must(t, lab.Pause(n)) },
+		func(_ context.Context, lab *scenarios.Lab, n *scenarios.Node) error { return lab.Resume(n) })
 }
 
+func restartAgent(ctx context.Context, lab *scenarios.Lab, n *scenarios.Node) error {
+	return lab.Restart(ctx, n)
+}
+
+// takesOver runs a task that writes rows to a volume with copies, and loses its machine, or only the agent there. The task has
+// to come back by itself, with all rows up to the moment that orch ps names, and after the earlier one has ended. When the machine is
+// back, it keeps the later rows in a volume of its own.
 func takesOver(t *testing.T, lose func(context.Context, testing.TB, *scenarios.Lab, *scenarios.Node), mend func(context.Context, *scenarios.Lab, *scenarios.Node) error) {
+	parallelQuiet(t) // a busy engine does not start the task in time
 	two, three := secondEngine(t, dockertest.SecondConfig{}), secondEngine(t, dockertest.SecondConfig{})
-	engine, data := dockertest.Client(t), ""
-	t.Cleanup(func() { removeVolumes(t, engine, data) }) // when the lab has ended
 	ctx, lab := startDocker(t, 3, scenarios.LabConfig{Engines: map[string]string{"n2": two.Host(), "n3": three.Host()}})
-	data = strings.ToLower(filepath.Base(lab.Dir())) + "-data" // other tests use the first engine too
+	data := strings.ToLower(filepath.Base(lab.Dir())) + "-data" // other tests use the first engine too
 	db := boxes(t, "db", 1, "rows", "/data/rows")
 	db.Volumes = []api.Volume{{Type: "volume", Source: data, Target: "/data"}}
 	db.Copies, db.CopyEvery, db.FailoverAfter = 2, api.Duration(10*time.Second), api.Duration(time.Minute)
@@ -93,19 +86,6 @@ func copyMoment(task api.Task) (moment time.Time, ok bool) {
 	text, _, _ := strings.Cut(rest, ";")
 	moment, err := time.Parse(time.RFC3339, text)
 	return moment, err == nil
-}
-
-// removeVolumes removes the volumes of an engine whose names begin so.
-func removeVolumes(t testing.TB, engine *client.Client, prefix string) {
-	t.Helper()
-	ctx := context.Background()
-	list, err := engine.VolumeList(ctx, volume.ListOptions{})
-	must(t, err)
-	for _, v := range list.Volumes {
-		if prefix != "" && strings.HasPrefix(v.Name, prefix) {
-			must(t, engine.VolumeRemove(ctx, v.Name, true))
-		}
-	}
 }
 
 // signalUnit sends SIGTERM to the warden of a node, as systemctl kill does. The agent is killed, so that the others do not wait

@@ -114,7 +114,7 @@ func (c *copied) awaitCopies() time.Time {
 // TestDockerUpgradeWithCopies upgrades nodes of the third release one by one, while they have copies with a history. Copies go on
 // between both releases in both directions, a task moves between them, and each earlier moment can still be restored.
 func TestDockerUpgradeWithCopies(t *testing.T) {
-	t.Parallel()
+	idle := parallelLong(t)
 	release := buildRelease(t, thirdRelease)
 	var upgraded sync.Map
 	version := func(n int) map[string]string { // one file stays, one changes, and one comes and goes
@@ -128,6 +128,7 @@ func TestDockerUpgradeWithCopies(t *testing.T) {
 	}}, 10*time.Second, version(0))
 	n1, n2, n3 := c.Nodes()[0], c.Nodes()[1], c.Nodes()[2]
 	types := typist(c.ctx, t, c.Lab, n2)
+	idle()
 	moments := []time.Time{c.awaitCopies()} // of each version
 	next := func(home *scenarios.Node) {
 		t.Helper()

@@ -42,7 +42,7 @@ func (c *copied) damage(n *scenarios.Node, size int, change func(*os.File) error
 // TestDockerVerify damages one of two copies, which have their next turn in a day. It is repaired when a person asks for that, and
 // before the task moves there.
 func TestDockerVerify(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	files := map[string]string{"zeroed": strings.Repeat("a", 300_001), "short": strings.Repeat("b", 200_003), "good": "rows"}
 	c := startCopied(t, 3, scenarios.LabConfig{}, 24*time.Hour, files)
 	n1, n2, n3 := c.Nodes()[0], c.Nodes()[1], c.Nodes()[2]

@@ -22,7 +22,7 @@ import (
 // count has to go on after an update and the death of its node. When the volume is lost,
 // the task waits until a user starts it without the data.
 func TestDockerVolumes(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab, second := startWithSecond(t, 2)
 	asked := lab.Nodes()[0]
 	types := typist(ctx, t, lab, asked)
@@ -75,7 +75,7 @@ func awaitNoVolume(ctx context.Context, t testing.TB, engine *client.Client, nam
 // TestDockerVolumeOfFailedStart submits a job with a volume while another program has its port on the only node
 // that takes tasks. The volume, which is still empty, must not keep the task there.
 func TestDockerVolumeOfFailedStart(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab, _ := startWithSecond(t, 2)
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
@@ -97,7 +97,7 @@ func TestDockerVolumeOfFailedStart(t *testing.T) {
 // TestDockerForeignVolumes has a volume that somebody made with docker. Tasks get it only where the
 // owner of the node allows that.
 func TestDockerForeignVolumes(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab, second := startWithSecond(t, 1)
 	_, err := second.Client().VolumeCreate(ctx, volume.CreateOptions{Name: "private"})
 	must(t, err)
@@ -111,7 +111,6 @@ func TestDockerForeignVolumes(t *testing.T) {
 func counter(t *testing.T, lab *scenarios.Lab) (db api.Job, name string) {
 	t.Helper()
 	name = strings.ToLower(filepath.Base(lab.Dir())) + "-data" // other tests use the first engine too
-	t.Cleanup(func() { _ = lab.Engine().VolumeRemove(context.Background(), name, true) })
 	db = boxes(t, "db", 1, "count", "/data/runs", "sleep")
 	db.Volumes = []api.Volume{{Type: "volume", Source: name, Target: "/data"}}
 	return db, name

@@ -39,7 +39,7 @@ func envNumber(t *testing.T, name string, otherwise int) int {
 // power: the write is on as many disks as the answer said, and every node knows it once all
 // are back. A removed job stays removed. If a request had no answer, all nodes still agree.
 func TestAcknowledgedIsKept(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	rounds, seed := envNumber(t, durableRounds, 10), uint64(envNumber(t, durableSeed, 1))
 	t.Logf("%s=%d %s=%d", durableRounds, rounds, durableSeed, seed)
 	_, lab := newLab(t, scenarios.LabConfig{})

@@ -23,7 +23,7 @@ import (
 
 // TestStartErrors starts agents that cannot work. Each must end with an error that says why.
 func TestStartErrors(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab := startLab(t, 1, scenarios.LabConfig{})
 	first := lab.Nodes()[0]
 	token, err := lab.TokenFile(ctx)
@@ -109,7 +109,7 @@ func gossipOnly(t *testing.T, tokenFile string, peerPort int) string {
 // TestCorruptStore damages the data file of a node in several ways. The agent keeps the file, and says
 // that its table is lost. A backup that is put back has the job.
 func TestCorruptStore(t *testing.T) {
-	t.Parallel()
+	idle := parallelLong(t)
 	ctx, lab := startLab(t, 1, scenarios.LabConfig{})
 	n := lab.Nodes()[0]
 	submit(ctx, t, n, sleeper("web", 1))
@@ -123,6 +123,7 @@ func TestCorruptStore(t *testing.T) {
 		"zeroed":    make([]byte, len(whole)),
 		"scrambled": scramble(whole),
 	}
+	idle() // orch check looks for a quarter of a minute each time
 	for name, content := range damage {
 		t.Run(name, func(t *testing.T) {
 			must(t, os.WriteFile(store, content, 0o600))

@@ -17,7 +17,7 @@ import (
 
 // TestExecProcess runs commands in plain processes, from another node than the one that has them.
 func TestExecProcess(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab := startLab(t, 2, scenarios.LabConfig{})
 	job := sleeper("web", 1)
 	job.Env = map[string]string{"GREETING": "hello"}
@@ -27,7 +27,7 @@ func TestExecProcess(t *testing.T) {
 
 // TestExecDocker does the same in containers.
 func TestExecDocker(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab := startDocker(t, 2, scenarios.LabConfig{})
 	job := boxes(t, "web", 1)
 	job.Env = map[string]string{"GREETING": "hello"}

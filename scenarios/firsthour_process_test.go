@@ -48,7 +48,7 @@ func says(t *testing.T, what, text string, words ...string) {
 // exit codes: of a repeated join, of deployments, of a drain, and of a cluster that has lost most
 // of its nodes.
 func TestFirstHourOfAnOperator(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab := startLab(t, 5, scenarios.LabConfig{Resources: api.Resources{CPUs: 2000, Memory: 1 << 30}})
 	first, second := lab.Nodes()[0], lab.Nodes()[1]
 	types := typist(ctx, t, lab, first)
@@ -104,7 +104,7 @@ func TestFirstHourOfAnOperator(t *testing.T) {
 // submitted with plain HTTP, its logs are followed while a host dies, and the reasons and events
 // are read as lines of JSON.
 func TestFirstHourOfAStudent(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab := startLab(t, 3, scenarios.LabConfig{})
 	first := lab.Nodes()[0]
 	types := typist(ctx, t, lab, first)

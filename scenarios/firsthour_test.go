@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
@@ -52,7 +51,7 @@ func comparable(text string) string {
 // TestFirstHourWithDocker is the first hour of a person who knows Docker and has three machines:
 // two with public addresses, and one at home that the others reach through a VPN.
 func TestFirstHourWithDocker(t *testing.T) {
-	t.Parallel()
+	parallelLong(t)
 	ctx := deadline(t, 3*patience) // three new engines share the machine
 	net := newNetwork(t)
 	vps1 := net.machine("vps1", "203.0.113.7/24", "100.64.0.3/24")
@@ -126,7 +125,7 @@ func TestFirstHourWithDocker(t *testing.T) {
 	typed(vps1, "orch rm web", 0)
 	kept(vps1, "orch ps", 0)
 	typed(home, "orch leave", 0)
-	if code := home.ends(30 * time.Second); code != 0 {
+	if code := home.ends(engineTime); code != 0 {
 		t.Errorf("the agent of home ended with %d after orch leave, want 0", code)
 	}
 	kept(home, "docker ps --quiet --filter label=orch.cluster", 0)

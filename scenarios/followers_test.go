@@ -28,7 +28,7 @@ const (
 // nothing. The node's memory is bounded, a reader that reads gets everything, and other requests
 // are answered.
 func TestManyFollowers(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab := startLab(t, 1, scenarios.LabConfig{Env: []string{"GOGC=100"}}) // as users have it; make test is more generous
 	n := lab.Nodes()[0]
 	loud, calm := sleeper("loud", 1), sleeper("calm", 1)

@@ -19,7 +19,7 @@ import (
 // other four at once. The last host runs the whole job. It finds the others dead by their
 // refused connections: Serf alone would take seconds, and no node is left to confirm it.
 func TestHostsDie(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab := startLab(t, 5, scenarios.LabConfig{Profile: "lan"})
 	nodes := lab.Nodes()
 	submit(ctx, t, nodes[0], sleeper("web", 6))
@@ -56,7 +56,7 @@ func TestHostsDie(t *testing.T) {
 // TestPausedNode stops an agent with SIGSTOP. After a second nothing has moved. After longer
 // its tasks run elsewhere, and once it goes on, it stops its own copies.
 func TestPausedNode(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab := startLab(t, 3, scenarios.LabConfig{Profile: "lan"}) // which takes about 6 s to find a node dead
 	place(ctx, t, lab, lab.Nodes()[0], sleeper("web", 6), 20*time.Second)
 	victim, before := fullest(ctx, t, lab, "web"), copiesOf(t, lab, "web")

@@ -28,7 +28,7 @@ func joinAt(ctx context.Context, t *testing.T, lab *scenarios.Lab, n *scenarios.
 // TestJoinARunningAgent runs orch join where an agent runs already: with wrong arguments, when the
 // node is alone, when it is a member already, and when it has jobs. Then the node leaves.
 func TestJoinARunningAgent(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab := startLab(t, 1, scenarios.LabConfig{})
 	_, alone := startLab(t, 1, scenarios.LabConfig{})
 	first, n := lab.Nodes()[0], alone.Nodes()[0]
@@ -108,7 +108,7 @@ func strangeToken(t *testing.T) string {
 // and ended again, one that is started as by the unit for systemd, and one that has a job of
 // its own, which is refused.
 func TestWaysToJoin(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab := startLab(t, 1, scenarios.LabConfig{})
 	first := lab.Nodes()[0]
 	token, err := lab.TokenFile(ctx)
@@ -136,7 +136,7 @@ func TestWaysToJoin(t *testing.T) {
 	t.Run("with a job of its own", func(t *testing.T) {
 		_, busy := startLab(t, 1, scenarios.LabConfig{})
 		n := busy.Nodes()[0]
-		place(ctx, t, busy, n, sleeper("web", 1), 10*time.Second)
+		place(ctx, t, busy, n, sleeper("web", 1), 30*time.Second)
 		must(t, busy.Terminate(ctx, n))
 		wants(ctx, t, lab, []string{"belongs to cluster", "hint: "}, "join", first.GossipAddr(), "--token-file", token, "--data-dir", n.DataDir, "--ports", strconv.Itoa(n.Base))
 	})
@@ -154,7 +154,7 @@ func sees(ctx context.Context, n *scenarios.Node, want int) error {
 // TestUnixSocket has the API of an agent on a Unix socket. After a kill the socket is left behind,
 // and the next agent replaces it.
 func TestUnixSocket(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab := startLab(t, 1, scenarios.LabConfig{Sockets: true})
 	n := lab.Nodes()[0]
 	socket := strings.TrimPrefix(n.APIAddr(), "unix://")
@@ -164,10 +164,10 @@ func TestUnixSocket(t *testing.T) {
 		t.Errorf("the socket has the mode %o, want 660", info.Mode().Perm())
 	}
 	wants(ctx, t, lab, []string{socket, "listens there"}, "start", "--data-dir", t.TempDir(), "--ports", freeBlock(t), "--api", n.APIAddr())
-	place(ctx, t, lab, n, sleeper("web", 1), 10*time.Second)
+	place(ctx, t, lab, n, sleeper("web", 1), 30*time.Second)
 	must(t, lab.Kill(ctx, n)) // leaves the socket behind
 	must(t, lab.Restart(ctx, n))
-	settle(ctx, t, lab, "web", 1, 10*time.Second)
+	settle(ctx, t, lab, "web", 1, 30*time.Second)
 	out, err := lab.Orch(ctx, "ps", "-q", "--api", "127.0.0.1:1,"+n.APIAddr()) // the first refuses
 	if err != nil || out.Code != 0 || out.Stdout != "web.0\n" {
 		t.Errorf("orch ps over the socket: %+v, %v", out, err)

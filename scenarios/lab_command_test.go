@@ -19,7 +19,7 @@ import (
 // TestLabCommand makes a cluster with orch lab, breaks and heals it, and kills the process that keeps it. Nothing
 // of the lab may outlive that.
 func TestLabCommand(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	if testing.Short() || os.Geteuid() != 0 {
 		t.Skip("starts real nodes in networks of their own, which needs root")
 	}

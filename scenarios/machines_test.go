@@ -137,11 +137,12 @@ func (m *machine) begin(ctx context.Context, line string, stdin ...string) {
 	go func() { m.done <- m.cmd.Wait() }()
 }
 
-// agent is begin, and returns when the node is ready.
+// agent is begin, and returns when the node is ready and has its gateway. A busy engine may need longer for that than a task
+// waits, and an engine may not start on a snapshot with a network that is half made.
 func (m *machine) agent(ctx context.Context, line string, stdin ...string) {
 	m.t.Helper()
 	m.begin(ctx, line, stdin...)
-	eventually(ctx, m.t, m.name+" is ready", 30*time.Second, func(ctx context.Context) error {
+	eventually(ctx, m.t, m.name+" is ready", engineTime, func(ctx context.Context) error {
 		select {
 		case err := <-m.done:
 			m.done <- err
@@ -154,6 +155,7 @@ func (m *machine) agent(ctx context.Context, line string, stdin ...string) {
 		}
 		return nil
 	})
+	m.shows(ctx, "docker ps --filter label=orch.network.node --format '{{.Names}}'", `orch-`)
 }
 
 // ends waits for the agent's end and returns its exit code.
@@ -175,7 +177,7 @@ func (m *machine) ends(within time.Duration) int {
 func (m *machine) shutdown() int {
 	m.t.Helper()
 	m.must("kill -TERM $(cat /run/agent)")
-	code := m.ends(30 * time.Second)
+	code := m.ends(engineTime)
 	m.Stop()
 	return code
 }
@@ -188,7 +190,7 @@ func (m *machine) off() {
 	m.types(context.Background(), "kill -KILL $(cat /run/agent)") // it may have ended
 	select {
 	case <-m.done:
-	case <-time.After(10 * time.Second):
+	case <-time.After(engineTime):
 		m.t.Errorf("the agent of %s does not end", m.name)
 	}
 	if m.t.Failed() {
@@ -199,7 +201,7 @@ func (m *machine) off() {
 // eventually repeats a command line until ok accepts its result.
 func (m *machine) eventually(ctx context.Context, line string, ok func(said) error) {
 	m.t.Helper()
-	eventually(ctx, m.t, m.name+"$ "+line, 30*time.Second, func(ctx context.Context) error { return ok(m.types(ctx, line)) })
+	eventually(ctx, m.t, m.name+"$ "+line, engineTime, func(ctx context.Context) error { return ok(m.types(ctx, line)) })
 }
 
 // prints repeats a command line until exactly want lines of its output contain the text.

@@ -29,10 +29,13 @@ const root = "SCENARIOS_ROOT"
 // TestMain runs the tests in a child process and cleans up after it: a test that panics does not
 // run its own clean-up, and would leave its nodes running.
 func TestMain(m *testing.M) {
-	if os.Getenv(root) != "" {
-		os.Exit(m.Run())
+	var code int
+	var err error
+	if os.Getenv(root) == "" {
+		code, err = supervise()
+	} else if err = limitTurns(); err == nil {
+		code = m.Run()
 	}
-	code, err := supervise()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "run the scenarios:", err)
 		code = 1
@@ -72,6 +75,9 @@ func supervise() (code int, err error) {
 		cancel()
 		fmt.Fprintf(os.Stderr, "a test left %s up: %d processes and containers ended\n", lab, killed)
 		err = errors.Join(err, sweepErr)
+		if _, noImage := os.Stat(filepath.Join(dir, imageFile)); noImage == nil { // tests have used the engine
+			err = errors.Join(err, forgetVolumes(lab))
+		}
 	}
 	err = errors.Join(err, forgetImage(dir))
 	if len(labs) > 0 || child.ProcessState.ExitCode() < 0 {
@@ -143,6 +149,9 @@ func newLab(t testing.TB, cfg scenarios.LabConfig) (context.Context, *scenarios.
 		}
 		if err := lab.Close(); err != nil {
 			t.Errorf("close the lab: %v", err)
+		}
+		if cfg.Driver == "docker" {
+			must(t, forgetVolumes(lab.Dir()))
 		}
 	})
 	if cfg.Driver == "docker" { // tests share the engine, and each wait has a limit of its own

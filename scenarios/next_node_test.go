@@ -10,8 +10,9 @@ import (
 // TestOnlyOneNodeWorks has a program that ends at once on all nodes but one. Commands that wait for it end well,
 // since it runs there in the end. A program that works nowhere makes them fail.
 func TestOnlyOneNodeWorks(t *testing.T) {
-	t.Parallel()
+	idle := parallelLong(t)
 	ctx, lab := startLab(t, 3, scenarios.LabConfig{})
+	idle()
 	types := typist(ctx, t, lab, lab.Nodes()[0])
 	program := []string{"--driver", "process", "--restart", "on-failure:1", "--", "sh", "-c"}
 	works := fmt.Sprintf(`[ "$ORCH_NODE" = %s ] || exit 3; exec sleep 1d`, lab.Nodes()[2].ID())

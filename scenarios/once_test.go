@@ -19,7 +19,7 @@ import (
 // forbid restarts. When all agents are back, each job is complete or failed, and no task has run
 // twice.
 func TestTasksRunAtMostOnce(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	const rounds = 4
 	ctx, lab := startLab(t, 3, scenarios.LabConfig{})
 	rng := rand.New(rand.NewPCG(1, 1))

@@ -18,7 +18,7 @@ import (
 // all tasks, except those that are frozen, and takes requests. Once the network is mended, each
 // task runs once, and the frozen ones have never moved.
 func TestPartition(t *testing.T) {
-	t.Parallel()
+	parallelLong(t)
 	needNetwork(t)
 	ctx, lab := startLab(t, 5, scenarios.LabConfig{Network: true})
 	left, right := lab.Nodes()[:2], lab.Nodes()[2:]

@@ -13,9 +13,10 @@ import (
 )
 
 // TestNoDataRaces has agents that are built with the race detector place, scale and remove a job,
-// and replace the tasks of a host that dies and comes back. It is not parallel, since such agents
-// are slow.
+// and replace the tasks of a host that dies and comes back. Such agents are slow, so they get the
+// timing of a network.
 func TestNoDataRaces(t *testing.T) {
+	parallelLong(t)
 	notShort(t)
 	if _, err := exec.LookPath("gcc"); err != nil {
 		t.Skipf("the race detector needs a C compiler: %v", err)

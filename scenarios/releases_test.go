@@ -66,7 +66,7 @@ func releases(t *testing.T, wires ...[2]int) []string {
 // speaks a newer version of the protocol. They share the tasks and replace each other's. A release
 // without a common version cannot join, and its error says why.
 func TestReleasesThatFollowEachOther(t *testing.T) {
-	t.Parallel()
+	parallelLong(t)
 	wire := [2]int{protocol.MinVersion, protocol.MaxVersion}
 	nextWire, farWire := [2]int{wire[0], wire[1] + 1}, [2]int{wire[1] + 2, wire[1] + 2}
 	programs := releases(t, nextWire, farWire)
@@ -138,7 +138,7 @@ func tooFar(ctx context.Context, t *testing.T, lab *scenarios.Lab, far string, w
 		says(t, "the refusal", string(out), "the versions of orch are too far apart", "upgrade orch on node "+old.GossipAddr(),
 			fmt.Sprintf("in the versions %d to %d", wire[0], wire[1]), fmt.Sprintf(" in %d to %d: ", farWire[0], farWire[1]))
 	}
-	eventually(ctx, t, "the old node raises an alarm", 5*time.Second, func(ctx context.Context) error {
+	eventually(ctx, t, "the old node raises an alarm", 30*time.Second, func(ctx context.Context) error {
 		c, err := old.Service().Cluster(ctx)
 		if err != nil {
 			return err

@@ -24,7 +24,7 @@ import (
 // TestRequests sends bad and random requests to a node, and checks every answer against the node's
 // own OpenAPI document.
 func TestRequests(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab := startLab(t, 1, scenarios.LabConfig{})
 	n := lab.Nodes()[0]
 	a := &asker{node: n}

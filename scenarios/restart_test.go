@@ -17,7 +17,7 @@ import (
 // says that it sees no other, and that its table may be old. Once all are back, the removed job
 // stays removed, and each task of the other one runs once.
 func TestAgentsRestart(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab := startLab(t, 3, scenarios.LabConfig{})
 	for name, replicas := range map[string]int{"web": 6, "gone": 3} {
 		job := sleeper(name, replicas)

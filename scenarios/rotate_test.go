@@ -16,7 +16,7 @@ import (
 // TestAStolenMachine puts a machine out of its cluster. Tasks elsewhere go on, a member that was away gets in again with
 // the new token, and the stolen machine does not, whatever it tries.
 func TestAStolenMachine(t *testing.T) {
-	t.Parallel()
+	parallel(t)
 	ctx, lab := startLab(t, 4, scenarios.LabConfig{})
 	first, away, stolen := lab.Nodes()[0], lab.Nodes()[2], lab.Nodes()[3]
 	types := func(code int, args ...string) scenarios.Output {

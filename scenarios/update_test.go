@@ -11,8 +11,9 @@ import (
 // TestUpdateThatCrashes updates a service to a version that ends after two seconds. All old copies
 // have to go on, and the job goes back by itself.
 func TestUpdateThatCrashes(t *testing.T) {
-	t.Parallel()
+	idle := parallelLong(t)
 	ctx, lab := startLab(t, 3, scenarios.LabConfig{})
+	idle()
 	asked := lab.Nodes()[0]
 	types := typist(ctx, t, lab, asked)
 	types(0, "run", "--name", "web", "-n", "3", "--driver", "process", "--", "sleep", "1d")

@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -25,28 +27,53 @@ const (
 	thirdRelease  = "585abb0" // the first with format 3, and with copies of volumes
 )
 
-// buildRelease builds the program of a release from the history of this repository. The test is
-// skipped if the checkout does not have that history.
+// errNoHistory means that a checkout does not have the commit of a release.
+var errNoHistory = errors.New("the history of this checkout does not reach back to release")
+
+// releasePrograms build each release once, and return the path of its program.
+var releasePrograms = map[string]func() (string, error){
+	firstRelease:  sync.OnceValues(func() (string, error) { return compileRelease(firstRelease) }),
+	secondRelease: sync.OnceValues(func() (string, error) { return compileRelease(secondRelease) }),
+	thirdRelease:  sync.OnceValues(func() (string, error) { return compileRelease(thirdRelease) }),
+}
+
+// buildRelease returns the program of a release. The test is skipped if the checkout does not have its commit.
 func buildRelease(t *testing.T, commit string) string {
 	t.Helper()
 	notShort(t)
-	source := t.TempDir()
+	program, err := releasePrograms[commit]()
+	if errors.Is(err, errNoHistory) {
+		t.Skip(err)
+	}
+	must(t, err)
+	return program
+}
+
+// compileRelease builds the program of a release from the history of this repository.
+func compileRelease(commit string) (string, error) {
 	archive := exec.Command("git", "archive", "--format=tar", commit)
 	archive.Dir = ".."
 	tree, err := archive.Output()
 	if err != nil {
-		t.Skipf("the history of this checkout does not reach back to release %s: %v", commit, err)
+		return "", fmt.Errorf("%w %s: %w", errNoHistory, commit, err)
 	}
+	source, err := os.MkdirTemp("", "release-")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(source)
 	unpack := exec.Command("tar", "-x", "-C", source)
 	unpack.Stdin = bytes.NewReader(tree)
-	must(t, unpack.Run())
-	program := filepath.Join(t.TempDir(), "orch-"+commit)
+	if err := unpack.Run(); err != nil {
+		return "", fmt.Errorf("unpack release %s: %w", commit, err)
+	}
+	program := filepath.Join(os.Getenv(root), "orch-"+commit)
 	compile := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", program, "./cmd/orch")
 	compile.Dir, compile.Env = source, append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := compile.CombinedOutput(); err != nil {
-		t.Fatalf("build release %s: %v\n%s", commit, err, out)
+		return "", fmt.Errorf("build release %s: %w\n%s", commit, err, out)
 	}
-	return program
+	return program, nil
 }
 
 // specifications returns the jobs of a node by name, without their status.
@@ -68,7 +95,7 @@ func specifications(ctx context.Context, t *testing.T, n *scenarios.Node) map[st
 // all that was stored, its tasks are the same processes, and an old client still works. An old node
 // that joins then is left out.
 func TestFirstRelease(t *testing.T) {
-	t.Parallel()
+	parallelLong(t)
 	first := buildRelease(t, firstRelease)
 	var upgraded atomic.Bool
 	ctx, lab := startLab(t, 3, scenarios.LabConfig{BinaryOf: func(string) string {
@@ -195,10 +222,10 @@ func olderClient(ctx context.Context, t *testing.T, first string, n *scenarios.N
 // All that its nodes have stored is there afterwards, the tasks are the same processes, and nodes of
 // both releases share the work meanwhile.
 func TestUpgrade(t *testing.T) {
-	t.Parallel()
+	t.Parallel() // its subtests take turns
 	for release, format := range map[string]int{secondRelease: api.FormatTwo, thirdRelease: api.FormatThree} {
 		t.Run(release, func(t *testing.T) {
-			t.Parallel()
+			parallelLong(t)
 			upgradeFrom(t, release, format)
 		})
 	}

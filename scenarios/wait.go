@@ -16,6 +16,9 @@ const (
 	pollLate  = 400 * time.Millisecond
 )
 
+// pollRare is the longest pause of [Eventually] once it has waited for long.
+const pollRare = time.Second
+
 // Eventually calls ok until it returns nil. The pauses grow with the time that it has waited,
 // so that it returns at most a twentieth of that time late. If ctx ends first, the error says
 // what was waited for, with the last error of ok or, if ctx has a cause of its own, with that.
@@ -27,7 +30,7 @@ func Eventually(ctx context.Context, what string, ok func() error) error {
 		if err == nil {
 			return nil
 		}
-		if Pause(ctx, between(looked, min(pollLate, time.Since(began)/20))) != nil {
+		if Pause(ctx, between(looked, min(pollRare, time.Since(began)/20))) != nil {
 			if cause := context.Cause(ctx); !errors.Is(cause, ctx.Err()) {
 				return fmt.Errorf("%s: %w", what, cause)
 			}

@@ -1,0 +1,93 @@
+package scenarios_test
+
+import (
+	"flag"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+)
+
+// A queue lets a limited number of tests run at a time. Package testing does that too, but in no
+// fixed order, and it counts tests that only wait.
+type queue struct {
+	mu      sync.Mutex // guards what follows
+	free    int        // how many more tests may run
+	waiting []turn     // by rank, and within a rank as they came
+}
+
+// A turn is the place of a test in a queue.
+type turn struct {
+	rank  int
+	begun chan struct{} // closed when the test may run
+}
+
+// The ranks of tests, in the order in which they start.
+const (
+	rankQuiet = iota
+	rankLong
+	rankUsual
+)
+
+// turns is the queue of the parallel tests.
+var turns queue
+
+// limitTurns has turns keep the limit of -test.parallel, in place of package testing.
+func limitTurns() error {
+	flag.Parse()
+	limit := flag.Lookup("test.parallel").Value
+	var err error
+	if turns.free, err = strconv.Atoi(limit.String()); err != nil {
+		return err
+	}
+	return limit.Set("1000")
+}
+
+// parallel is t.Parallel for the tests of this package. It returns when it is the test's turn.
+func parallel(t *testing.T) {
+	t.Helper()
+	turns.await(t, rankUsual)
+}
+
+// parallelLong is parallel for a long test, which starts before the others. The test may call idle
+// when it has little left to do but wait: then another one starts.
+func parallelLong(t *testing.T) (idle func()) {
+	t.Helper()
+	return turns.await(t, rankLong)
+}
+
+// parallelQuiet is parallel for a test that mostly waits, but needs a machine that is not too busy.
+// Such tests start first and together, so few others run beside them.
+func parallelQuiet(t *testing.T) {
+	t.Helper()
+	turns.await(t, rankQuiet)
+}
+
+// await returns when it is the turn of t. The turn ends with the test, or when end is called.
+func (q *queue) await(t *testing.T, rank int) (end func()) {
+	t.Helper()
+	own := turn{rank, make(chan struct{})}
+	q.mu.Lock()
+	q.waiting = append(q.waiting, own)
+	slices.SortStableFunc(q.waiting, func(a, b turn) int { return a.rank - b.rank })
+	q.mu.Unlock()
+	t.Parallel() // returns when all tests are in the queue
+	began := time.Now()
+	q.admit(0)
+	<-own.begun
+	t.Logf("has waited %s for its turn", time.Since(began).Round(time.Second))
+	end = sync.OnceFunc(func() { q.admit(1) })
+	t.Cleanup(end)
+	return end
+}
+
+// admit notes that so many turns have ended, and starts the tests for which there is room.
+func (q *queue) admit(ended int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for q.free += ended; q.free > 0 && len(q.waiting) > 0; q.free-- {
+		close(q.waiting[0].begun)
+		q.waiting = q.waiting[1:]
+	}
+}
