@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/gob"
 	"io"
+	"reflect"
 )
 
 // keptBuffer is the most bytes that a Decoder keeps for the next value.
@@ -27,7 +28,7 @@ func NewDecoder(r io.Reader) *Decoder {
 
 // Decode reads the next value into what v points to. The Decoder is of no use after an error.
 func (d *Decoder) Decode(v any) error {
-	if err := d.check.Decode(nil); err != nil {
+	if err := d.check.DecodeValue(reflect.Value{}); err != nil {
 		return err
 	}
 	err := d.decode.Decode(v)
