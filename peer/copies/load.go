@@ -22,11 +22,12 @@ const keptOpen = 3 * time.Hour
 // load is what this node knows of the volumes of a load, of which others have copies.
 type load struct {
 	*Copies
-	names  []string // of the volumes, sorted
-	turn   chan struct{}
-	ctx    context.Context // ends when the load is given up
-	cancel context.CancelFunc
-	expire *time.Timer // calls cancel; stopped while somebody has the turn
+	names   []string // of the volumes, sorted
+	tenures string   // of this node as their home
+	turn    chan struct{}
+	ctx     context.Context // ends when the load is given up
+	cancel  context.CancelFunc
+	expire  *time.Timer // calls cancel; stopped while somebody has the turn
 
 	// Whoever has put something into turn may use all below.
 	volumes  []*volume
@@ -86,16 +87,19 @@ func (c *Copies) take(ctx context.Context, u Update) (l *load, end func(), err e
 	return l, end, nil
 }
 
-// loadOf returns the load with these volumes, and a new one if there is none. That ends the other loads with one of the volumes: if
-// they were used again, their timelines would lack the moments of the new one.
+// loadOf returns the load with these volumes, and a new one if there is none or they have had another home since. That ends the other
+// loads with one of the volumes. If such a load were used again, its timeline would lack moments, or claim those of another home.
 func (c *Copies) loadOf(names []string) (*load, error) {
-	key := strings.Join(names, " ")
+	key, tenures := strings.Join(names, " "), ""
+	for _, name := range names {
+		tenures += c.known(name).Tenure + " "
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
 		return nil, errClosed
 	}
-	if l := c.loads[key]; l != nil && l.ctx.Err() == nil {
+	if l := c.loads[key]; l != nil && l.ctx.Err() == nil && l.tenures == tenures {
 		return l, nil
 	}
 	for _, other := range c.loads {
@@ -103,7 +107,7 @@ func (c *Copies) loadOf(names []string) (*load, error) {
 			other.cancel()
 		}
 	}
-	l := &load{Copies: c, names: names, turn: make(chan struct{}, 1), to: map[peer.ID]*remote{}, arrived: make(chan struct{}, 1)}
+	l := &load{Copies: c, names: names, tenures: tenures, turn: make(chan struct{}, 1), to: map[peer.ID]*remote{}, arrived: make(chan struct{}, 1)}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	l.expire = time.AfterFunc(keptOpen, l.cancel)
 	c.open.Add(1)

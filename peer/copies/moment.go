@@ -20,7 +20,7 @@ func (l *load) moment() time.Time {
 		if r.isNear() && r.err == nil && !r.clock.said.IsZero() {
 			since := time.Since(r.clock.when)
 			others = append(others, r.clock.said.Add(since))
-			if steady := r.clock.own.Add(since); own.Sub(steady) > clockSlack {
+			if steady := r.clock.own.Add(since); own.Sub(steady).Abs() > clockSlack {
 				own = steady // what another node said before this clock jumped does not confirm the jump
 			}
 		}
