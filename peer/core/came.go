@@ -61,12 +61,15 @@ func (w *World) whyOldHomeWrites(volume string, k SlotKey) *Reason {
 			continue
 		}
 		n, lease := w.Node(w.firstWith(v)), time.Duration(v.Guard.For)
-		if !n.Up() && w.Now.Before(n.AbsentSince.Add(lease)) && (v.Ahead || w.Now.Before(v.Until.Add(lease))) {
-			on := "another node"
-			if home != nil {
-				on = w.NameOf(w.firstWith(home))
-			}
+		on, recent := "another node", w.Now.Before(v.Until.Add(lease))
+		if home != nil {
+			on = w.NameOf(w.firstWith(home))
+		}
+		switch {
+		case !n.Up() && w.Now.Before(n.AbsentSince.Add(lease)) && (v.Ahead || recent):
 			return because(homeMayWrite, on, cmp.Or(v.Name, w.NameOf(n.ID)), lease)
+		case n.Up() && n.Keeps && recent && (a == nil || a.Owner() != n.ID): // it drops the guard then, see dropLeftGuards
+			return because(homeStops, on, w.NameOf(n.ID))
 		}
 	}
 	return nil

@@ -57,8 +57,8 @@ func (f *Flow) bring(a Carry, t *carriage) error {
 	if err := c.loadStays(a.load, f.now); err != nil {
 		return err
 	}
-	found := &InspectVolumes{Volumes: a.Volumes}
-	if err := f.do(found); err != nil {
+	found, err := f.inspectHome(a.load)
+	if err != nil {
 		return err
 	}
 	if why := c.whyNoSource(a.load, found, f.now); why != nil {

@@ -36,7 +36,11 @@ func (f *Flow) copy(t *upkeep) *Reason {
 	c := f.core
 	stays := c.loadStays(t.load, f.now)
 	if stays == nil { // first, since a person who wants fewer copies does not mean the only data
-		if why := f.inspectHome(t); why != nil {
+		found, err := f.inspectHome(t.load)
+		if err != nil {
+			return because(fewCopies, 0, t.count, err)
+		}
+		if why := c.whyLost(t.load, found, f.now); why != nil {
 			return why
 		}
 	}
@@ -61,24 +65,6 @@ func (f *Flow) copy(t *upkeep) *Reason {
 		}
 	}
 	return c.whyUncopied(c.world(f.now), t, lacks)
-}
-
-// inspectHome notes in the table what this node finds of the volumes of a load. It returns why they are no source for copies, or nil.
-func (f *Flow) inspectHome(t *upkeep) *Reason {
-	c, found := f.core, &InspectVolumes{Volumes: t.Volumes}
-	if err := f.do(found); err != nil {
-		return because(fewCopies, 0, t.count, err)
-	}
-	if c.missingDiskOf(t.load) == "" {
-		c.noteHomes(t.load, f.now, func(v *VolumeCopy) {
-			v.Lost, v.Mounts = slices.Contains(found.Lost, v.Key.Name), found.Mounts[v.Key.Name]
-			v.Empty = v.Empty && v.Lost // a task uses it, so a move to this node is no leave to start empty later
-			if !v.Lost {                // tasks may have come back to it, since a person has removed the volume for which they had left it
-				v.Until, v.Ahead = time.Time{}, false
-			}
-		})
-	}
-	return c.whyLost(t.load, found, f.now)
 }
 
 // storeCopies writes records of copies, if this node is the home of the load still. Much may have changed since its last look: another node

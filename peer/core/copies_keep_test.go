@@ -150,3 +150,18 @@ func TestPickCopy(t *testing.T) {
 		}
 	}
 }
+
+func TestMoveThatIsWrittenAgainIsOneMove(t *testing.T) {
+	c := newCopying(t, 1, "3", nil)
+	c.pass(time.Minute)
+	c.away("n1")
+	k, to := c.Job("db").Slot(0), api.Node{ID: nodeID("n2"), Name: "n2"}
+	taken := core.Taken{Moments: map[string]time.Time{"data": c.now}, Written: map[string]int{}}
+	for _, want := range []int{2, 0} {
+		recs, err := c.MoveToCopy(k, to, taken, c.now)
+		if err != nil || len(recs) != want {
+			t.Fatalf("got %d records, %v; want %d", len(recs), err, want)
+		}
+		c.take(recs...)
+	}
+}

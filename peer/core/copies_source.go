@@ -28,6 +28,22 @@ func (e *InspectVolumes) AllMounts() (all []string) {
 	return all
 }
 
+// inspectHome looks at the volumes of a load, and notes in the table what other nodes have to know of them.
+func (f *Flow) inspectHome(l load) (*InspectVolumes, error) {
+	c, found := f.core, &InspectVolumes{Volumes: l.Volumes}
+	if err := f.do(found); err != nil || c.missingDiskOf(l) != "" {
+		return found, err
+	}
+	c.noteHomes(l, f.now, func(v *VolumeCopy) {
+		v.Lost, v.Mounts = slices.Contains(found.Lost, v.Key.Name), found.Mounts[v.Key.Name]
+		v.Empty = v.Empty && v.Lost // a task uses it, so a move to this node is no leave to start empty later
+		if !v.Lost {                // tasks may have come back to it, since a person has removed the volume for which they had left it
+			v.Until, v.Ahead = time.Time{}, false
+		}
+	})
+	return found, nil
+}
+
 // whyLost says that this node does not have the data of a load now, and what a person can do, or returns nil.
 func (c *Core) whyLost(l load, found *InspectVolumes, now time.Time) *Reason {
 	w, k := c.world(now), c.index.leading(l)

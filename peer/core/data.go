@@ -120,7 +120,7 @@ func (w *World) whyDataAway(j *JobRecord, k SlotKey) *Reason {
 	switch {
 	case h == nil:
 		return nil
-	case h.guest, h.has.Is(homeMayWrite):
+	case h.guest, h.has.Is(homeMayWrite), h.has.Is(homeStops):
 		return h.has
 	case h.of != SlotKey{}:
 		j, k = w.Job(h.of.Job), h.of

@@ -17,6 +17,7 @@ const graceShare = 8 // tasks go on for this share of a promise until an agent t
 
 // keepGuards keeps the guards of this node's volumes as they should be.
 func (c *Core) keepGuards(w *World) {
+	c.dropLeftGuards(w)
 	copied := c.index.withCopies()
 	names := slices.Clone(copied)
 	for _, home := range c.guarded() {
@@ -37,6 +38,29 @@ func (c *Core) keepGuards(w *World) {
 		if confirmed {
 			next.Chosen++ // it wins over that of another node that wanted to take over at the same time
 		}
+		c.put(next.record, w.Now)
+	}
+}
+
+// dropLeftGuards takes the guards from volumes of this node that tasks have left, once no container writes to them. That tells the
+// new home that it need not wait for their leases.
+func (c *Core) dropLeftGuards(w *World) {
+	if c.listedAt.IsZero() || len(c.unlisted) > 0 {
+		return
+	}
+	var names []string
+	for k, v := range c.index.copies {
+		if k.Engine == c.engine && v.Guard != nil && !v.Removed && !v.Until.IsZero() && v != usedOf(c.index.volumes[k.Name]) && w.firstWith(v) == c.cfg.ID {
+			names = append(names, k.Name)
+		}
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		if c.usesVolume(name) || slices.ContainsFunc(c.index.mounting(name), c.worksOn) {
+			continue
+		}
+		next := *c.OwnRecord(name)
+		next.Guard, next.Stamp = nil, c.nextStamp(next.Stamp)
 		c.put(next.record, w.Now)
 	}
 }

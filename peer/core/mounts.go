@@ -128,6 +128,20 @@ func (c *Core) missingDiskOf(l load) string {
 	return ""
 }
 
+// whyNoDisk says that this node has had a volume of j on a disk that is not mounted, or returns nil. Data that it took now would lie
+// below the mount point, and vanish when the disk is back.
+func (c *Core) whyNoDisk(j *JobRecord) *Reason {
+	for i := range j.Spec.Replicas {
+		for _, v := range j.Spec.NamedVolumes(i) {
+			k, own := j.Slot(i), c.OwnRecord(v.Source)
+			if dir := v.Directory(); dir != "" && own != nil && !own.Removed && !own.Copy && c.missing(k, dir) {
+				return because(diskAway, c.mounted[k.Home().Record()].At[dir], v.Source, c.cfg.Name)
+			}
+		}
+	}
+	return nil
+}
+
 // newDisks reports whether this run of the agent has yet to note on which file systems the data of a slot are.
 func (c *Core) newDisks(k SlotKey) bool {
 	return c.cfg.IsMounted != nil && (c.memory[k] == nil || !c.memory[k].mounted) && len(c.dataOf(k)) > 0

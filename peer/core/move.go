@@ -142,6 +142,10 @@ func (c *Core) Move(k SlotKey, to api.Node, now time.Time) ([]gossip.Record, err
 type Taken struct {
 	Moments map[string]time.Time // that they show, by volume
 	Then    api.NodeID           // to which the volumes go on from there, or ""
+
+	// Written is filled by MoveToCopy unless it is nil. A write is repeated if the new home has changed its record meanwhile. With the
+	// same map, that does not count as a second move, which would be leave to start with an empty volume.
+	Written map[string]int
 }
 
 // MoveToCopy is Move for a node that has put copies in the place of its volumes. Only those count as copies that were taken.
@@ -215,13 +219,17 @@ func (c *Core) moveVolumes(w *World, j *JobRecord, k SlotKey, to api.Node, taken
 		if to.ID != "" && w.Node(to.ID).Engine() == "" {
 			return nil, api.Errorf(api.NotMovable, "node %s has no container engine that could have volume %s", to.Name, name)
 		}
+		if chosen, again := taken.Written[name]; again && used != nil && used.Key.Engine == engine && used.Chosen >= chosen {
+			continue
+		}
 		if moment, ok := taken.Moments[name]; ok && c.index.hasCopy(name, engine) {
 			next = append(next, c.movedToCopy(w, used, c.index.volume(VolumeKey{name, engine}), to, moment, taken.Then)...)
-			continue
-		} else if ok && used != nil && used.Key.Engine == engine {
-			continue // the move is recorded, and is written again since the new home has changed its record meanwhile
+		} else {
+			next = append(next, c.movedVolume(w, name, used, to, notCarried)...)
 		}
-		next = append(next, c.movedVolume(w, name, used, to, notCarried)...)
+		if to.ID != "" && taken.Written != nil {
+			taken.Written[name] = next[len(next)-1].Chosen
+		}
 	}
 	return volumeRecords(next, now)
 }

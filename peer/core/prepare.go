@@ -81,7 +81,13 @@ func (c *Core) PrepareJob(job string, done func(error)) *Flow {
 	if j == nil || j.Removed || !c.hasDriver(j.Spec.Driver) {
 		return nil
 	}
-	return c.flow(func(f *Flow) { done(f.fetchFor(j)) })
+	return c.flow(func(f *Flow) {
+		if why := c.whyNoDisk(j); why != nil {
+			done(why.fault())
+			return
+		}
+		done(f.fetchFor(j))
+	})
 }
 
 // fetchFor gets what the tasks of a job need.

@@ -199,6 +199,7 @@ const (
 	carriedOwn   Code = "%s has a volume %s of its own"
 	carriedAway  Code = "%s is away, or cannot have volumes"
 	carriedAlone Code = "there is no other node that could have it"
+	diskAway     Code = "nothing is mounted at %s: mount that disk; or orch volume rm %s --node %s gives up what it has"
 	noTaker      Code = "no other node takes it: %s"
 	notSent      Code = "does not move to %s yet: %s. orch move %s %s keeps it where it is"
 )
@@ -221,6 +222,7 @@ const (
 	homeBehind   Code = "the copy on %s has data that %s lacks, as if its disk was replaced or set back, so that copy stays as it is: orch move %s %[1]s goes on with the copy; orch move %[3]s %[2]s goes on as it is. Either way, the other data are set aside"
 	newerOnOld   Code = "the copy on %s has data that its home lacks, and stays as it is until that node is upgraded and can set them aside"
 	homeMayWrite Code = "starts on %s once %s has been away for %s, since that may only be cut off and still write"
+	homeStops    Code = "starts on %s once %s has stopped what writes there"
 	onlyCopies   Code = "only copies of its volume %s are left"
 	copyOfTime   Code = "%s has a copy of its volume %s, of %s; orch move %s %[1]s starts it with that copy"
 	copyThere    Code = "%s has a copy of its volume %s; orch move %s %[1]s starts it with that copy"

@@ -55,6 +55,8 @@ func (p *Requests) sendTask(ctx context.Context, k core.SlotKey, to api.Node, co
 			out.note = "goes on with a copy of its data, since " + w.NameOf(s.From) + " has lost its volume " + strings.Join(lost, ", ")
 		case w.WarnedOfDamage(k, to.ID):
 			s.Damaged, out.note = true, "goes on with the copy on "+to.Name
+		case copied && w.AwaitsDisk(k, s.From):
+			out.note = "goes on with a copy of its data, since their disk is not mounted on " + w.NameOf(s.From)
 		case len(there) > 0:
 			out.note = to.Name + " has a volume " + strings.Join(there, ", ") + " already: the task uses that as it is"
 		default:

@@ -91,6 +91,7 @@ func (m *move) homeHasLost(ctx context.Context, copies *core.Copies) bool {
 
 // record has the task use what a node has.
 func (m *move) record(ctx context.Context, on api.Node, taken core.Taken) error {
+	taken.Written = map[string]int{}
 	_, err := m.WriteData(ctx, "the home of "+m.slot.String(), func(now time.Time) ([]gossip.Record, error) {
 		return m.Core.MoveToCopy(m.slot, on, taken, now)
 	})

@@ -106,10 +106,18 @@ func (c *cluster) look() (now map[place]holding, faults []string) {
 		}
 	}
 	c.pass(0)
-	if lost := c.model.missing(now); len(lost) > 0 {
+	if lost := c.model.missing(now); len(lost) > 0 && !slices.ContainsFunc(all, c.becameCopyUnseen) {
 		faults = append(faults, fmt.Sprintf("no listed volume or copy has %v", lost))
 	}
 	return now, faults
+}
+
+// becameCopyUnseen reports whether a machine has gone away after it made a copy of its old volume, and before it could say so. Nobody
+// can read that copy until it is back.
+func (c *cluster) becameCopyUnseen(v api.VolumeCopy) bool {
+	m := c.named(v.NodeName)
+	return !m.reachable() && !v.Used && !v.Copy && len(c.filesOn(m, volume)) == 0 &&
+		slices.ContainsFunc(m.parts(), func(dir string) bool { return strings.HasSuffix(dir, "orch-copy") })
 }
 
 // noteDropped tells the model of copies that have gone since a person has asked for fewer.
@@ -121,6 +129,11 @@ func (c *cluster) noteDropped(listed []api.VolumeCopy) {
 	c.model.destroyed(func(p place) bool {
 		return p.name == volume && !slices.ContainsFunc(listed, func(v api.VolumeCopy) bool { return v.NodeName == p.on.name })
 	})
+	for _, v := range listed { // a move may have brought the volume to the machine since
+		if p := (place{on: c.named(v.NodeName), name: volume}); !v.Copy {
+			c.model.seen[p] = holding{plain: c.model.seen[p].plain}
+		}
+	}
 	j, err := c.service().Job(c.t.Context(), job)
 	c.model.fewer = err != nil || len(copies) > j.Copies
 }
@@ -200,7 +213,7 @@ func (c *cluster) hadAt(on *machine, f files, at time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !c.ranAt(at) || at.Before(on.setBackTo) || slices.ContainsFunc(c.forced, func(s span) bool { return at.After(s.from) && at.Before(s.to) }) {
-		return len(f) == 0 || m.had(f, equal) || m.leave != leave{} && m.mayBeDamaged(nil, f)
+		return len(f) == 0 || m.had(f, equal) || m.tookDamaged && m.had(f, func(string, string) bool { return true })
 	}
 	early := time.Millisecond
 	if slices.ContainsFunc(c.jumps, func(s span) bool { return at.After(s.from.Add(-maxDelay)) && at.Before(s.to.Add(copyEvery)) }) {
@@ -210,6 +223,11 @@ func (c *cluster) hadAt(on *machine, f files, at time.Time) bool {
 		over := i+1 < len(m.past) && m.past[i+1].since.Before(at)
 		if !over && !s.since.After(at.Add(early)) && maps.Equal(s.files, f) {
 			return true
+		}
+		if maps.Equal(s.files, f) && slices.ContainsFunc(on.behind, func(b span) bool {
+			return at.Before(b.to) && s.since.Before(b.to) && !(i+1 < len(m.past) && m.past[i+1].since.Before(b.from))
+		}) {
+			return true // an earlier home whose clock is behind dates its data with the last moment that it has sent
 		}
 	}
 	return false

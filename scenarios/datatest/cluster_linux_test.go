@@ -82,6 +82,7 @@ type machine struct {
 	end       func()       // ends the agent, and waits for that
 	absences  []span       // when it was not reachable
 	skew      atomic.Int64 // by how many ns its clock is ahead
+	behind    []span       // when its clock was behind
 	isolated  bool
 	diskless  bool // it has booted without the disk for the volume
 	removed   bool // a person has removed the volume from it

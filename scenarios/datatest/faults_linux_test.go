@@ -117,6 +117,9 @@ const month = 30 * 24 * time.Hour
 func (m *machine) jump(by, lasts time.Duration) {
 	m.c.note("the clock of %s jumps by %s", m, by)
 	m.c.jumps = append(m.c.jumps, span{time.Now(), time.Now().Add(lasts)})
+	if by < 0 {
+		m.behind = append(m.behind, m.c.jumps[len(m.c.jumps)-1])
+	}
 	m.skew.Store(int64(by))
 	m.c.write()
 	m.c.pass(lasts)

@@ -61,7 +61,7 @@ func TestEmptyStartWaitsForTheLeaseOfTheOldHome(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
 		old, to := c.home(), c.spare()
 		old.isolate()
-		c.wantMessage(old.name + " has its volume data, and has been away")
+		c.pass(2 * copyEvery)
 		c.must(c.orch("rm db"))
 		c.must(c.run(1))
 		c.must(c.orch("move db.0 %s --without-data", to))
@@ -170,5 +170,49 @@ func TestFewerCopiesWaitWhileTheHomeHasLostItsVolume(t *testing.T) {
 		c.wantAdvice("move db.0 " + holder.name)
 		c.must(c.follow(c.advice()[0]))
 		c.wantFiles(want)
+	})
+}
+
+func TestNewHomeWaitsUntilTheOldOneHasStoppedItsTask(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+		old, holder := c.home(), c.holders()[0]
+		old.kill()
+		c.pass(2 * copyEvery)
+		c.must(c.orch("rm db"))
+		c.must(c.run(1))
+		c.must(c.orch("move db.0 %s", holder))
+		old.boot()
+		c.awaitTaskOn(holder) // the model fails the test if the old task still runs then
+	})
+}
+
+func TestCopiesSetAsideWhatAnEarlierHomeNeverHad(t *testing.T) {
+	inCluster(t, setup{machines: 4, copies: 1}, func(c *cluster) {
+		first, holder, next := c.home(), c.holders()[0], c.spare()
+		c.must(c.orch("move db.0 %s", next))
+		c.awaitTaskOn(next)
+		want := c.writeAndCopy()
+		next.crash()
+		next.prune()
+		c.bringBack(next)
+		c.must(c.orch("move db.0 %s --without-data", first))
+		c.awaitTaskOn(first)
+		c.wantKept(holder, want)
+	})
+}
+
+func TestNoMoveEndsOnAMachineWithoutItsDisk(t *testing.T) {
+	inCluster(t, setup{machines: 3, onDisk: true}, func(c *cluster) {
+		first, next := c.home(), c.spare()
+		c.must(c.orch("move db.0 %s", next))
+		c.awaitTaskOn(next)
+		first.prune()
+		first.loseDisk()
+		c.bringBack(first)
+		_ = c.orch("move db.0 %s", first) // it may be refused at once
+		c.wantMessage("nothing is mounted at " + c.mountPoint())
+		if got := c.home(); got != next || !c.runs() {
+			c.fail("the home is %v, want the task to run on %s", got, next)
+		}
 	})
 }

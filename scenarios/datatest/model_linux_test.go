@@ -18,15 +18,16 @@ type model struct {
 	owed map[version]bool  // files that must be somewhere
 	seen map[place]holding // what was last read where
 
-	last    *machine               // where the task runs, or ran last
-	shaken  bool                   // that machine has been away, or has lost the volume, since the task started there
-	setBack []*machine             // were set back, or got their disk again, and the task has not left them since: a copy may have better data
-	fewer   bool                   // a person has lowered the number of copies, and more are listed
-	leave   leave                  // for the next start
-	moved   time.Time              // when a person last moved the task, or it started
-	began   time.Time              // when the task last started
-	unplug  time.Time              // when a machine last lost its disk
-	doubted map[*machine]time.Time // the copy there is damaged up to this moment
+	last        *machine               // where the task runs, or ran last
+	shaken      bool                   // that machine has been away, or has lost the volume, since the task started there
+	setBack     []*machine             // were set back, or got their disk again, and the task has not left them since: a copy may have better data
+	fewer       bool                   // a person has lowered the number of copies, and more are listed
+	leave       leave                  // for the next start
+	moved       time.Time              // when a person last moved the task, or it started
+	began       time.Time              // when the task last started
+	unplug      time.Time              // when a machine last lost its disk
+	tookDamaged bool                   // a person has moved the task to a damaged copy, whose files are then copied until it starts
+	doubted     map[*machine]time.Time // the copy there is damaged up to this moment
 }
 
 // leave is what a person has allowed for the next start.
@@ -130,6 +131,7 @@ func (m *model) allow(l leave) (undo func()) {
 	defer m.mu.Unlock()
 	was := m.leave
 	m.moved = time.Now()
+	m.tookDamaged = m.tookDamaged || l.damaged || !m.doubted[l.chosen].IsZero()
 	m.leave = leave{was.empty || l.empty, was.other || l.other, cmp.Or(l.chosen, was.chosen), was.damaged || l.damaged}
 	return func() {
 		m.mu.Lock()

@@ -344,7 +344,8 @@ func (c *cluster) checkAdvice(line string) {
 		m := c.named(v.NodeName)
 		return v.Copy && v.Shows != nil && m.reachable() && !m.drained && c.model.doubted[m].IsZero() && c.model.seen[place{on: m, name: volume}].latest() != nil
 	})
-	if len(whole) > 0 && len(c.said) == 0 && strings.Contains(line, "--without-data") {
+	away := strings.Contains(strings.Join(c.messages(), "\n"), "bring that machine back") // is no command, and comes first
+	if len(whole) > 0 && len(c.said) == 0 && !away && strings.Contains(line, "--without-data") {
 		c.fail("the first advice is orch %s, although %v has a whole copy", line, whole)
 	}
 }
