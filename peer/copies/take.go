@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/carry/timeline"
 	"github.com/exitae337/orchestergo/peer/carry/tree"
 	"github.com/exitae337/orchestergo/peer/copies/store"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // Moment returns the moment that the copies of volumes on this node show, or zero if one of them is not whole. The volumes are
@@ -36,9 +37,8 @@ type Taking struct {
 }
 
 // Take makes the copies of a load plain volumes that tasks can use, and returns the moment that they show. Their history ends.
-// No node can bring
-// them up to date any more. If this fails, or the node dies, Moment still returns the moment, and Take can be called again.
-// That is so until a task has changed the data.
+// No node can bring them up to date any more. If this fails, or the node dies, Moment still returns the moment, and Take can be called
+// again. That is so until a task has changed the data.
 func (c *Copies) Take(ctx context.Context, volumes []string) (time.Time, error) {
 	return c.TakeAs(ctx, volumes, Taking{})
 }
@@ -175,15 +175,18 @@ func put(places []*place.Place, all []*store.Store) error {
 	return nil
 }
 
-// Hidden returns why the whole copy of one of the volumes can be neither used nor brought up to date, or nil.
+// Hidden returns why the copy of one of the volumes can be neither used nor brought up to date, or nil.
 func (c *Copies) Hidden(ctx context.Context, volumes []string) (why error) {
 	for _, name := range volumes {
-		_ = c.inPlace(ctx, name, func(p *place.Place) error { // what cannot be looked at has another reason
+		err := c.inPlace(ctx, name, func(p *place.Place) error {
 			if is, _, _ := conditionOf(p); is == whole && !p.IsEmpty(p.Data) {
 				why = inTheWay(errHidden, p)
 			}
 			return nil
 		})
+		if errors.Is(err, runtime.ErrNoDirectory) { // what else cannot be looked at has another reason
+			why = fmt.Errorf("the directory of %s does not exist there: mount its disk", name)
+		}
 	}
 	return why
 }

@@ -175,7 +175,7 @@ func inTheWay(refusal error, p *place.Place) error {
 
 // The errors of a node whose volume cannot have a copy beside it. With errHidden it has a whole one, which has to stay listed.
 var (
-	errForeign = errors.New("its volume has to stay as it is")
+	errForeign = errors.New("orch does not touch its volume")
 	errHidden  = errors.New("its copy cannot be used")
 )
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -71,7 +72,11 @@ func (w *World) hasLost(k SlotKey, node, volume string) *Reason {
 	if way == nil {
 		return because(ofTask, node, because(volumeLost, volume, k, node))
 	}
-	return because(oneAndOther, because(homeLost, node, volume), because(oneAndOther, way, because(startsEmpty, k, node)))
+	lost := because(homeLost, node, volume)
+	if others := slices.DeleteFunc(w.loadOf(k).Volumes, func(name string) bool { return name == volume }); len(others) > 0 && w.CopiesOf(k) != nil {
+		lost = because(oneAndOther, lost, because(othersInDoubt, strings.Join(others, ", ")))
+	}
+	return because(oneAndOther, lost, because(oneAndOther, way, because(startsEmpty, k, node)))
 }
 
 // whyHomeLost is hasLost for what the home of slot k has noted. It returns nil if that has all its volumes, or is away.

@@ -217,19 +217,20 @@ const (
 
 // Why a home sends nothing to its copies, and what a person can do if it has lost its data or is lost itself.
 const (
-	homeLost     Code = "%s has lost its volume %s, so its copies stay as they are"
-	homeNoDisk   Code = "nothing is mounted at %s on %s, so the copies of its data stay as they are"
-	homeBehind   Code = "the copy on %s has data that %s lacks, as if its disk was replaced or set back, so that copy stays as it is: orch move %s %[1]s goes on with the copy; orch move %[3]s %[2]s goes on as it is. Either way, the other data are set aside"
-	newerOnOld   Code = "the copy on %s has data that its home lacks, and stays as it is until that node is upgraded and can set them aside"
-	homeMayWrite Code = "starts on %s once %s has been away for %s, since that may only be cut off and still write"
-	homeStops    Code = "starts on %s once %s has stopped what writes there"
-	onlyCopies   Code = "only copies of its volume %s are left"
-	copyOfTime   Code = "%s has a copy of its volume %s, of %s; orch move %s %[1]s starts it with that copy"
-	copyThere    Code = "%s has a copy of its volume %s; orch move %s %[1]s starts it with that copy"
-	copyDamaged  Code = "%s has a damaged copy of its volume %s; orch move %s %[1]s starts it with what is left"
-	noneWhole    Code = noWholeCopy + "%s; %s"
-	copyFar      Code = "%s has a copy of its volume %s, and is away: bring that machine back"
-	startsEmpty  Code = "orch move %s %s --without-data starts it with empty volumes"
+	homeLost      Code = "%s has lost its volume %s, so its copies stay as they are"
+	othersInDoubt Code = "its other volumes (%s) are not copied meanwhile, and are old if that machine was set back"
+	homeNoDisk    Code = "nothing is mounted at %s on %s, so the copies of its data stay as they are"
+	homeBehind    Code = "the copy on %s has data that %s lacks, as if its disk was replaced or set back, so that copy stays as it is: orch move %s %[1]s goes on with the copy; orch move %[3]s %[2]s goes on as it is. Either way, the other data are set aside"
+	newerOnOld    Code = "the copy on %s has data that its home lacks, and stays as it is until that node is upgraded and can set them aside"
+	homeMayWrite  Code = "starts on %s once %s has been away for %s, since that may only be cut off and still write"
+	homeStops     Code = "starts on %s once %s has stopped what writes there"
+	onlyCopies    Code = "only copies of its volume %s are left"
+	copyOfTime    Code = "%s has a copy of its volume %s, of %s; orch move %s %[1]s starts it with that copy"
+	copyThere     Code = "%s has a copy of its volume %s; orch move %s %[1]s starts it with that copy"
+	copyDamaged   Code = "%s has a damaged copy of its volume %s; orch move %s %[1]s starts it with what is left"
+	noneWhole     Code = noWholeCopy + "%s; %s"
+	copyFar       Code = "%s has a copy of its volume %s, and is away: bring that machine back"
+	startsEmpty   Code = "orch move %s %s --without-data starts it with empty volumes"
 
 	mountsNotCopied Code = "no copy has what is mounted at %s, so no other node takes over by itself"
 	mountsStay      Code = "what is mounted at %s would stay behind: orch move %s %s moves the rest"
@@ -363,7 +364,7 @@ const (
 	tryTokens       = "orch api-token ls lists them"
 	tryFewTokens    = "orch api-token ls lists them, and orch api-token rm removes those that are not needed"
 	tryOtherToken   = "choose another name, or remove that one first: orch api-token rm %s"
-	tryPartOfCopies = "bring back the machine that has the data; or orch move %s %s --without-data starts it with those copies that are whole there, and empty volumes for the rest"
+	tryPartOfCopies = "orch volume ls says what is wrong with each copy. Mend that, or bring back the machine that has the data; or orch move %s %s --without-data starts it with those copies that are whole there, and empty volumes for the rest"
 	tryRestart      = "orch restart %s runs all tasks of the job anew"
 )
 

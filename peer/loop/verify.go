@@ -43,6 +43,9 @@ func (p *Loop) Verify(ctx context.Context, q talk.Question, send func(talk.Answe
 	}
 	found, err := p.scrub.Verify(ctx, q.Names[0], q.On, func(v api.Verification) error { return send(talk.Answer{Verified: &v}) })
 	if errors.Is(err, copies.ErrNoCopy) {
+		if why := p.copies.Hidden(ctx, q.Names); why != nil {
+			return talk.Answer{Error: api.Errorf(api.VolumeNotFound, "node %s: %v", p.Config.Name, why)}
+		}
 		return talk.Answer{Error: api.Errorf(api.VolumeNotFound, "node %s has no whole copy yet", p.Config.Name)}
 	}
 	found.Reason = core.Also(found.Reason, p.copies.LostHistory(ctx, q.Names[0]))

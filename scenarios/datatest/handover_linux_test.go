@@ -216,3 +216,25 @@ func TestNoMoveEndsOnAMachineWithoutItsDisk(t *testing.T) {
 		}
 	})
 }
+
+func TestCopyWithoutItsDiskSaysSo(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1, onDisk: true}, func(c *cluster) {
+		holder := c.holders()[0]
+		holder.loseDisk()
+		c.bringBack(holder)
+		c.wantMessage("the directory of data does not exist there: mount its disk")
+	})
+}
+
+func TestLostVolumePutsTheOthersInDoubt(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+		home := c.home()
+		home.save()
+		c.must(c.runBeside("backup", ""))
+		c.pass(copyEvery)
+		c.writeAndCopy()
+		home.setBack(true)
+		c.bringBack(home)
+		c.wantMessage("its other volumes (data) are not copied meanwhile, and are old if that machine was set back")
+	})
+}
