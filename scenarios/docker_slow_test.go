@@ -47,6 +47,7 @@ func TestDockerSlowPrograms(t *testing.T) {
 	late, lateAt := server("late")
 	breaks, breaksAt := server("breaks", "without", "/data/new")
 	breaks.Volumes = data(breaks)
+	breaks.Update.Monitor = new(api.Duration(engineTime)) // a busy engine may tell of the crash more than a second later
 	for _, job := range []api.Job{migrates, rare, late, breaks} {
 		submit(ctx, t, node, job)
 	}
@@ -72,7 +73,7 @@ func TestDockerSlowPrograms(t *testing.T) {
 	awaitTask(ctx, t, node, "migrates.0", engineTime, func(now api.Task) bool { return now.Health == "healthy" && now.Epoch == 2 && now.Restarts == 0 })
 	answers(ctx, t, migratesAt)
 	says(t, "migrates", types(0, "logs", "migrates").Stdout, "run 2")
-	awaitTask(ctx, t, node, "breaks.0", 2*engineTime, func(now api.Task) bool {
+	awaitTask(ctx, t, node, "breaks.0", engineTime, func(now api.Task) bool {
 		return now.State == api.Failed && strings.Contains(now.Reason, "generation 2 failed too, so it waits for another update or orch restart breaks")
 	})
 	says(t, "breaks", types(0, "logs", "breaks").Stdout, "refuses /data/new")
