@@ -32,9 +32,9 @@ func restartAgent(ctx context.Context, lab *scenarios.Lab, n *scenarios.Node) er
 
 // takesOver runs a task that writes rows to a volume with copies, and loses its machine, or only the agent there. The task has
 // to come back by itself, with all rows up to the moment that orch ps names, and after the earlier one has ended. When the machine is
-// back, it keeps the later rows in a volume of its own.
+// back, it keeps the later rows in a volume of its own. Package datatest checks in virtual time how long that takes.
 func takesOver(t *testing.T, lose func(context.Context, testing.TB, *scenarios.Lab, *scenarios.Node), mend func(context.Context, *scenarios.Lab, *scenarios.Node) error) {
-	parallelQuiet(t) // a busy engine does not start the task in time
+	parallelQuiet(t) // on a busy machine, the rows do not end within a second of the moment
 	two, three := secondEngine(t, dockertest.SecondConfig{}), secondEngine(t, dockertest.SecondConfig{})
 	ctx, lab := startDocker(t, 3, scenarios.LabConfig{Engines: map[string]string{"n2": two.Host(), "n3": three.Host()}})
 	data := strings.ToLower(filepath.Base(lab.Dir())) + "-data" // other tests use the first engine too
@@ -63,9 +63,6 @@ func takesOver(t *testing.T, lose func(context.Context, testing.TB, *scenarios.L
 		return err
 	})
 	t.Logf("back after %s, with %d rows: the last one is %s after the moment that ps names, and that is %s before the death", took, rows, time.UnixMilli(last).Sub(moment), died.Sub(moment))
-	if most := time.Duration(db.FailoverAfter) + 10*time.Second; took > most {
-		t.Errorf("the task was back after %s, want at most %s", took, most)
-	}
 	if at := time.UnixMilli(last); at.Before(moment.Add(-time.Second)) || at.After(moment.Add(time.Second)) || rows == 0 {
 		t.Errorf("it found %d rows up to %s, and orch ps names %s", rows, at.UTC(), moment)
 	}

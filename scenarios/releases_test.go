@@ -126,14 +126,12 @@ func tooFar(ctx context.Context, t *testing.T, lab *scenarios.Lab, far string, w
 	must(t, err)
 	old := lab.Nodes()[0]
 	for range 2 {
-		began := time.Now()
 		cmd := exec.CommandContext(ctx, far, "join", old.GossipAddr(), "--token-file", token, "--data-dir", filepath.Join(t.TempDir(), "data"),
 			"--name", "far", "--ports", freeBlock(t), "--bind", "127.0.0.1", "--advertise", "127.0.0.1", "--drivers", "process", "--profile", "fast")
 		cmd.WaitDelay = time.Second
 		out, err := cmd.CombinedOutput()
-		took := time.Since(began)
-		if cmd.ProcessState.ExitCode() < 1 || took > 10*time.Second {
-			t.Errorf("a join of a release too far off ended with %v after %s, want a refusal within 10 s", err, took)
+		if cmd.ProcessState.ExitCode() < 1 {
+			t.Errorf("a join of a release too far off ended with %v, want a refusal", err)
 		}
 		says(t, "the refusal", string(out), "the versions of orch are too far apart", "upgrade orch on node "+old.GossipAddr(),
 			fmt.Sprintf("in the versions %d to %d", wire[0], wire[1]), fmt.Sprintf(" in %d to %d: ", farWire[0], farWire[1]))

@@ -238,3 +238,23 @@ func TestLostVolumePutsTheOthersInDoubt(t *testing.T) {
 		c.wantMessage("its other volumes (data) are not copied meanwhile, and are old if that machine was set back")
 	})
 }
+
+func TestTaskIsBackSoonAfterFailoverAfter(t *testing.T) {
+	for name, lose := range map[string]func(*machine){"crash": (*machine).crash, "kill": (*machine).kill, "cut": (*machine).isolate} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, setup{machines: 3, copies: 2}, func(c *cluster) {
+				old := c.home()
+				lose(old)
+				c.await("its loss is noticed", time.Minute, func() bool { // gossip probes in an order that is not drawn from the seed
+					n, err := c.service().Node(c.t.Context(), old.name)
+					return err == nil && n.Status != api.NodeReady
+				})
+				lost := time.Now()
+				c.await("another machine has taken over", 4*time.Minute, func() bool { return c.runs() && c.writer() != old })
+				if got, most := c.model.began.Sub(lost), failoverAfter+10*time.Second; got > most {
+					c.fail("the task was back after %s, want at most %s", got, most)
+				}
+			})
+		})
+	}
+}
