@@ -19,7 +19,7 @@ LINT      = $(TOOL) golangci-lint
 
 # .ci/suite/groups.go says which tests each target runs. Memory is cheaper than time
 # here: two cores run thousands of nodes.
-SUITE = go build -o .cache/suite ./.ci/suite && GOGC=400 ORCH_BIN=$(CURDIR)/bin/orch .cache/suite
+SUITE = go build -o .cache/suite ./.ci/suite && GOGC=400 ORCH_BIN='$(CURDIR)/bin/orch' exec .cache/suite
 
 .PHONY: help build quick test test-all stress page race fuzz soak client check lint vuln demo demo-stop sim bench docs clean
 
@@ -72,15 +72,15 @@ SEED    ?= 0
 SOAKED   = $(CURDIR)/bin/orch$(if $(filter-out 0,$(RACE)),-race)
 
 soak: build ## break nodes for MINUTES=30 in FAULTS=300 ways, and look (NODES=7 JOBS=40 ROUNDS=6 SEED= RACE=1 LOGS=dir)
-	$(if $(filter-out 0,$(RACE)),CGO_ENABLED=1 go build -race -o $(SOAKED) ./cmd/orch)
-	ORCH_BIN=$(SOAKED) go test ./scenarios -count=1 -v -run '^TestSoak$$' -timeout 6h -args -soak.over $(MINUTES)m \
+	$(if $(filter-out 0,$(RACE)),CGO_ENABLED=1 go build -race -o '$(SOAKED)' ./cmd/orch)
+	ORCH_BIN='$(SOAKED)' go test ./scenarios -count=1 -v -run '^TestSoak$$' -timeout 6h -args -soak.over $(MINUTES)m \
 		-soak.faults $(FAULTS) -soak.nodes $(NODES) -soak.jobs $(JOBS) -soak.rounds $(ROUNDS) -soak.seed $(SEED) -soak.quiet 1m \
 		$(if $(filter-out 0,$(RACE)),-soak.raced) $(if $(LOGS),-soak.logs $(abspath $(LOGS)))
 
 client: build ## a Go client made of the OpenAPI document, in use against a real node
 	mkdir -p .ci/client/orch
 	$(TOOL) oapi-codegen -config .ci/client/config.yaml api/rest/openapi.json
-	cd .ci/client && go mod tidy -diff && go vet ./... && ORCH_BIN=$(CURDIR)/bin/orch go test -count=1 ./...
+	cd .ci/client && go mod tidy -diff && go vet ./... && ORCH_BIN='$(CURDIR)/bin/orch' go test -count=1 ./...
 
 check: build lint ## what must hold of the source: format, vet, lint, imports, modules, platforms
 	go run ./.ci/arrows
@@ -115,7 +115,7 @@ sim: ## simulate clusters in chaos, RUNS=1000 from SEED=0: the same seed, the sa
 	go run ./scenarios/sim/run --runs $(RUNS) --seed $(SEED)
 
 bench: build ## measure: repair, a cluster of thirty, jobs beside a plain program, a busy machine, idle cost, and the cores
-	ORCH_BIN=$(CURDIR)/bin/orch go test -run '^$$' -bench . -timeout 60m ./...
+	ORCH_BIN='$(CURDIR)/bin/orch' go test -run '^$$' -bench . -timeout 60m ./...
 
 docs: ## .github/commands.md, from the help of the commands
 	UPDATE_GOLDEN=1 go test -count=1 -run '^TestDocs$$' ./cmd/orch

@@ -15,6 +15,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -28,7 +29,7 @@ var (
 
 func main() {
 	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	ok, err := run(ctx, flag.Arg(0))
 	stop()
 	if err != nil {
@@ -42,6 +43,9 @@ func main() {
 // run runs the groups of a target, or one group, and reports whether all is well. A failure does
 // not keep later groups from running.
 func run(ctx context.Context, name string) (ok bool, err error) {
+	if *count < 1 {
+		return false, fmt.Errorf("the count is %d: it has to be 1 or more", *count)
+	}
 	chosen, err := choose(name, *after)
 	if err != nil {
 		return false, err
@@ -70,25 +74,29 @@ func run(ctx context.Context, name string) (ok bool, err error) {
 		if len(calls) == 0 {
 			continue
 		}
-		began := time.Now()
+		began, failed := time.Now(), len(r.failures)
 		fmt.Printf("== %s: %s\n", g.name, g.about)
 		for _, c := range calls {
 			if ctx.Err() == nil {
-				goTest(r, g, c)
+				goTest(ctx, r, g, c)
 			}
 		}
+		if ctx.Err() == nil && len(r.failures) == failed { // after a panic, it is no news that tests have not run
+			r.expect(slices.DeleteFunc(slices.Clone(tests), func(t test) bool { return !wanted(t) }))
+		}
+		clear(r.ended)
 		fmt.Printf("== %s took %s\n\n", g.name, time.Since(began).Round(time.Second))
 		if ctx.Err() != nil {
-			r.fail("make "+name, []string{"interrupted"})
+			r.fail("the group "+g.name, []string{"interrupted"})
 			break
 		}
 	}
 	return *list || r.summarize(), nil
 }
 
-// goTest runs go test once, and adds the results to r. An interrupt reaches go test from the
-// terminal, so that tests can clean up.
-func goTest(r *report, g group, c call) {
+// goTest runs go test once, and adds the results to r. When ctx ends, go test and all its
+// tests are interrupted, so that they can clean up.
+func goTest(ctx context.Context, r *report, g group, c call) {
 	args := []string{"test", "-json", "-vet=off", fmt.Sprintf("-timeout=%dm", 30**count)} // vet is a part of make check
 	if !g.cached || *count != 1 {
 		args = append(args, fmt.Sprint("-count=", *count))
@@ -107,7 +115,9 @@ func goTest(r *report, g group, c call) {
 	for _, pkg := range inOrder(c.packages) {
 		args = append(args, "./"+pkg)
 	}
-	cmd := exec.Command("go", slices.Concat(args, g.flags)...)
+	cmd := exec.CommandContext(ctx, "go", slices.Concat(args, g.flags)...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
 	cmd.Env, cmd.Stderr = env, os.Stderr
 	before := len(r.failures)
 	out, err := cmd.StdoutPipe()
@@ -117,7 +127,7 @@ func goTest(r *report, g group, c call) {
 	if err == nil {
 		err = errors.Join(r.read(out), cmd.Wait())
 	}
-	if err != nil && len(r.failures) == before {
+	if err != nil && ctx.Err() == nil && len(r.failures) == before {
 		r.fail("go test of the group "+g.name, []string{err.Error()})
 	}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ type report struct {
 
 	output   map[id][]string // the lines of the tests and packages that have not ended
 	broken   map[string]bool // the packages that are running and have a failed test
+	ended    map[id]bool     // the tests of this group that have a result
 	passed   int
 	failures []failure
 	skips    map[string][]string // the names of the skipped tests, by reason
@@ -41,7 +43,7 @@ type event struct {
 }
 
 func newReport(out io.Writer, strict bool) *report {
-	return &report{out: out, strict: strict, output: map[id][]string{}, broken: map[string]bool{}, skips: map[string][]string{}}
+	return &report{out: out, strict: strict, output: map[id][]string{}, broken: map[string]bool{}, ended: map[id]bool{}, skips: map[string][]string{}}
 }
 
 // read adds the output of go test -json.
@@ -96,6 +98,7 @@ var place = regexp.MustCompile(`^\s+\S+\.go:\d+: `)
 func (r *report) endTest(of id, action string) {
 	lines := r.output[of]
 	delete(r.output, of)
+	r.ended[of] = true
 	switch action {
 	case "pass":
 		r.passed++
@@ -106,7 +109,7 @@ func (r *report) endTest(of id, action string) {
 		reason := "no reason given"
 		for _, line := range lines { // the reason is the last message
 			if place.MatchString(line) {
-				reason = place.ReplaceAllString(line, "")
+				reason = cmp.Or(place.ReplaceAllString(line, ""), reason)
 			}
 		}
 		if r.strict && !expectedSkip(of.String(), reason) {
@@ -139,6 +142,22 @@ func (r *report) endPackage(of id, e event) {
 	}
 	delete(r.output, of)
 	delete(r.broken, of.pkg)
+}
+
+// expect counts a failure for each package in which one of the tests has no result. Examples need none.
+func (r *report) expect(tests []test) {
+	missing := map[string][]string{}
+	for _, t := range tests {
+		if !r.ended[id{t.pkg, t.name}] && !strings.HasPrefix(t.name, "Example") {
+			missing[t.pkg] = append(missing[t.pkg], t.name)
+		}
+	}
+	for _, pkg := range slices.Sorted(maps.Keys(missing)) {
+		r.fail(pkg, []string{
+			"did not run: " + strings.Join(missing[pkg], ", "),
+			"TestMain must call m.Run, and GOFLAGS must have no -run or -skip. To leave a test out, call t.Skip with a reason.",
+		})
+	}
 }
 
 // fail counts a failure, and prints all its lines.

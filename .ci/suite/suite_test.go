@@ -6,6 +6,8 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"io/fs"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -124,6 +126,12 @@ func TestReport(t *testing.T) {
 // TestPropertyTestsHaveASeed checks that tests which use rapid import testkit, which sets its seed.
 func TestPropertyTestsHaveASeed(t *testing.T) {
 	t.Chdir("../..")
+	// The cache of go test knows only the directories that this process reads, and not those that go list does.
+	for _, dir := range []string{"api", "bidding", "cmd", "gossip", "peer", "runtime", "scenarios"} {
+		if err := filepath.WalkDir(dir, func(_ string, _ fs.DirEntry, err error) error { return err }); err != nil {
+			t.Fatal(err)
+		}
+	}
 	out, err := output("go", "list", "-f", "{{.ImportPath}} {{.TestImports}} {{.XTestImports}}", "./...")
 	if err != nil {
 		t.Fatal(err)
@@ -132,5 +140,15 @@ func TestPropertyTestsHaveASeed(t *testing.T) {
 		if pkg, imports, _ := strings.Cut(line, " "); strings.Contains(imports, "pgregory.net/rapid") && !strings.Contains(imports, "scenarios/testkit") {
 			t.Errorf("the tests of %s draw other values in each run: import scenarios/testkit", pkg)
 		}
+	}
+}
+
+func TestTestWithoutAResultFails(t *testing.T) {
+	var out strings.Builder
+	r := newReport(&out, false)
+	r.add(event{Action: "pass", Package: module + "a", Test: "TestRan"})
+	r.expect([]test{{pkg: "a", name: "TestRan"}, {pkg: "a", name: "Example"}, {pkg: "b", name: "TestLeftOut"}})
+	if ok := r.summarize(); ok || !strings.Contains(out.String(), "did not run: TestLeftOut\n") || len(r.failures) != 1 {
+		t.Errorf("the report is good: %t, and says\n%s\nwant one failure, that TestLeftOut did not run", ok, &out)
 	}
 }

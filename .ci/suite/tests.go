@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -80,6 +81,9 @@ func findTests(commit string) ([]test, error) {
 
 // onlyChanged returns the tests of the packages that have a file that differs from a commit.
 func onlyChanged(tests []test, commit string) ([]test, error) {
+	if exec.Command("git", "rev-parse", "--git-dir").Run() != nil {
+		return nil, errors.New("this is no git checkout, so nothing says which packages have changed")
+	}
 	differ, err := output("git", "diff", "--name-only", commit, "--")
 	if err != nil {
 		return nil, err

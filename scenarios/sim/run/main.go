@@ -38,6 +38,10 @@ func main() {
 	script := pflag.String("script", "", "run only this script: "+scriptNames())
 	without := pflag.String("without", "", "take away this rule of the design, and run its script unless another is named: "+ruleNames())
 	pflag.Parse()
+	if pflag.NArg() > 0 || o.runs < 1 {
+		fmt.Fprintln(os.Stderr, "run: there are no arguments, and --runs is 1 or more; --script NAME chooses a script")
+		os.Exit(2)
+	}
 	o.scripts = sim.Scripts()
 	if *without != "" && !o.take(*without) {
 		fmt.Fprintf(os.Stderr, "run: there is no rule %q; the rules are: %s\n", *without, ruleNames())
