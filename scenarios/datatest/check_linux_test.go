@@ -101,7 +101,7 @@ func (c *cluster) look() (now map[place]holding, faults []string) {
 	for p, h := range c.model.seen {
 		if p.unplugged {
 			now[p] = h
-		} else if gone := forgotten(h, now[p], c.model.doubted[p.on]); len(gone) > 0 && !c.wasTaken(p.on, h, all) {
+		} else if gone := forgotten(h, now[p], slices.MaxFunc([]time.Time{c.model.doubted[p.on], c.model.remade}, time.Time.Compare)); len(gone) > 0 && !c.wasTaken(p.on, h, all) {
 			faults = append(faults, fmt.Sprintf("the copy on %s no longer has the moments %v", p.on, gone))
 		}
 	}
@@ -142,7 +142,7 @@ func (c *cluster) noteDropped(listed []api.VolumeCopy) {
 const recent = time.Hour
 
 // forgotten lists the moments that a copy has given up too early. A later moment with the same files stands for an earlier one.
-// Moments up to doubted may have been damaged.
+// Moments up to doubted may have been damaged, or a person has named their copy.
 func forgotten(was, now holding, doubted time.Time) (gone []string) {
 	for _, old := range was.moments {
 		if old.at.After(doubted) && time.Since(old.at) < recent && !slices.ContainsFunc(now.moments, func(m moment) bool { return maps.Equal(m.files, old.files) }) {

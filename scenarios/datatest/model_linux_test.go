@@ -22,6 +22,7 @@ type model struct {
 	shaken      bool                   // that machine has been away, or has lost the volume, since the task started there
 	setBack     []*machine             // were set back, or got their disk again, and the task has not left them since: a copy may have better data
 	fewer       bool                   // a person has lowered the number of copies, and more are listed
+	remade      time.Time              // when a person raised the number again meanwhile
 	leave       leave                  // for the next start
 	moved       time.Time              // when a person last moved the task, or it started
 	began       time.Time              // when the task last started

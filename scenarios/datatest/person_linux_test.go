@@ -169,6 +169,8 @@ func (c *cluster) update(name, copies string) error {
 	}
 	if _, err = c.service().Put(c.t.Context(), j, api.WriteOptions{}); err == nil && j.Copies < before {
 		c.model.fewer = true
+	} else if err == nil && j.Copies > before && c.model.fewer { // a copy may be dropped and made anew before the next look
+		c.model.remade = time.Now()
 	}
 	return err
 }
