@@ -44,7 +44,7 @@ func (c *cluster) started(on *machine, dir string, readOnly bool) {
 	m.replace(nil, has)
 	m.moved, m.began = time.Now(), time.Now()
 	m.setBack = slices.DeleteFunc(m.setBack, func(left *machine) bool { return left == m.last && left != on })
-	m.last, m.shaken, m.leave = on, false, leave{}
+	m.last, m.shaken, m.leave = on, false, leave{damaged: m.leave.damaged && on == m.last} // the move is still pending then
 }
 
 // mayBeDamaged reports whether the task may start with the files of a damaged copy. A failover checks only names and sizes, and a

@@ -133,6 +133,7 @@ type snapshot struct {
 	dir     string
 	volumes map[string]runtime.Volume
 	data    fs.FileInfo // of the directory of the volume, or nil
+	empty   bool        // a person had just asked for an empty volume
 }
 
 // save takes a snapshot of the machine with all its disks.
@@ -140,7 +141,7 @@ func (m *machine) save() {
 	m.c.pass(0)
 	m.c.note("a snapshot is taken of %s", m)
 	data, _ := os.Stat(m.engine.dirOf(volume)) // there may be none
-	m.saved = &snapshot{time.Now(), m.root + ".snapshot", m.engine.known(), data}
+	m.saved = &snapshot{time.Now(), m.root + ".snapshot", m.engine.known(), data, m.c.model.leave.empty}
 	m.c.must(copyTree(m.saved.dir, m.root))
 }
 
@@ -169,6 +170,9 @@ func (m *machine) setBack(exact bool) {
 	}
 	m.setBackTo = m.saved.at
 	m.c.model.wasSetBack(m)
+	if m.saved.empty && m == m.c.model.last {
+		m.c.model.allow(leave{empty: true})
+	}
 }
 
 // replaceDir puts the directory by in the place of dir, with the entries of dir in place of its own.
