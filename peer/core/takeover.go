@@ -242,7 +242,11 @@ func (c *Core) agreeing(g *Guard, promised func(api.NodeID) bool) (got, need int
 // takenOver returns the records by which this node is the home of volumes whose data are of that moment.
 func (c *Core) takenOver(a TakeOver, moment time.Time, agreed, of int, now time.Time) (out []*VolumeCopy) {
 	w, self := c.world(now), api.Node{ID: c.cfg.ID, Name: c.cfg.Name}
-	out = c.movedUnmade(w, a.load, self)
+	unmade := slices.DeleteFunc(slices.Clone(a.Unmade), func(name string) bool { // a task may be starting with it where a person has chosen
+		home := w.copyOf(name)
+		return home != nil && w.anyOn(home)
+	})
+	out = c.movedUnmade(w, load{Unmade: unmade}, self)
 	for _, name := range a.Volumes {
 		home, own := usedOf(c.index.volumes[name]), c.index.volume(VolumeKey{name, c.engine})
 		for _, v := range c.movedToCopy(w, home, own, self, moment, "") {
