@@ -93,7 +93,7 @@ var unraced = []string{"gossip", "peer/core", "scenarios/sim"}
 // whole nodes instead.
 func raceable(t test) bool {
 	switch {
-	case t.is("gossip/replica", "TestAMillionTinyRecords"): // it would run into the time limit of a stream
+	case t.is("gossip/replica", "TestAMillionTinyRecords", "TestSlowOwnerHoldsPushesBack"): // they would run into the time limit of a stream
 		return false
 	case t.is("peer/copies/store", "TestManyNames", "TestKilled", "TestErrorKeepsHistory", "TestViewStandsStill", "TestVerifyAtEachStep"):
 		return false // they take long, and use the store from one goroutine

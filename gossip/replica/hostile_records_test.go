@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -119,6 +120,8 @@ func TestSlowOwnerHoldsPushesBack(t *testing.T) {
 	a := newAttack(t, func(c *replica.Config) {
 		c.OnChange = func([]gossip.Record, []string) { <-heard }
 	})
+	hear := sync.OnceFunc(func() { close(heard) })
+	defer hear() // else the node would not end after a failure
 	base := used()
 	const streams, each, size = 16, 20, 300 << 10
 	for i := range streams {
@@ -142,6 +145,6 @@ func TestSlowOwnerHoldsPushesBack(t *testing.T) {
 	if n := a.node.Len(); n > most {
 		t.Errorf("%d records of %d KiB were merged before OnChange returned, want at most %d", n, size>>10, most)
 	}
-	close(heard)
+	hear()
 	a.unhurt(usage{base.goroutines, base.heap + 3*streams*each*size}) // the honest peer has the records too
 }

@@ -117,33 +117,26 @@ func TestStreamLimitOfOnePeer(t *testing.T) {
 	a := newAttack(t, nil)
 	base := used()
 	for id, each := range map[protocol.ID]int{replica.SyncProtocol: 2, replica.PushProtocol: 16} {
+		// The streams are handled concurrently, so the node may refuse any of them. It answers none
+		// of the others.
 		var held []network.Stream
-		for range each {
-			s := a.stream(id)
-			if _, err := s.Write([]byte{0x80}); err != nil { // the beginning of a frame
-				t.Fatal(err)
+		testkit.Await(t, "one stream too many to be refused", func() bool {
+			for _, s := range held {
+				_ = s.Reset()
 			}
-			held = append(held, s)
-		}
-		// The streams are handled concurrently, so the node may refuse any of them. Open more until
-		// it has refused one while the others are held.
-		testkit.Await(t, "one more to be refused", func() bool {
-			s := a.stream(id)
-			defer s.Reset()
-			if _, err := s.Write([]byte{0x80}); err != nil {
-				return false
+			held = nil
+			said := make(chan string, each+1)
+			for range each + 1 {
+				s := a.stream(id)
+				held = append(held, s)
+				testkit.Must(t, s.SetReadDeadline(time.Now().Add(testkit.Soon)))
+				_, _ = s.Write([]byte{0x80}) // the beginning of a frame; if this fails, so does the read
+				go func() {
+					b, _ := s.NextBytes()
+					said <- string(b)
+				}()
 			}
-			said := make(chan string, 1)
-			go func() {
-				b, _ := s.NextBytes()
-				said <- string(b)
-			}()
-			select {
-			case b := <-said:
-				return strings.Contains(b, fmt.Sprintf("busy: %d streams at once with one peer", each))
-			case <-time.After(time.Second):
-				return false
-			}
+			return strings.Contains(<-said, fmt.Sprintf("busy: %d streams at once with one peer", each))
 		})
 		a.unhurt(usage{1 << 20, base.heap})
 		for _, s := range held {
