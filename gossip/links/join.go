@@ -20,6 +20,15 @@ type Conn interface {
 // bytes it has copied to b and to a. When one end stops to write, the other end sees that, and can
 // still answer. When one end is reset, or ctx ends, both are reset.
 func Join(ctx context.Context, a, b Conn) (toB, toA int64) {
+	toB, toA, _ = join(ctx, a, b)
+	return toB, toA
+}
+
+// errReset says that a connection has not ended in order.
+var errReset = errors.New("the connection was reset")
+
+// join is Join, and returns errReset if it has reset the ends. That of a stream may still be under way.
+func join(ctx context.Context, a, b Conn) (toB, toA int64, err error) {
 	var aborted atomic.Bool
 	abort := func() {
 		if !aborted.Swap(true) {
@@ -32,10 +41,11 @@ func Join(ctx context.Context, a, b Conn) (toB, toA int64) {
 	back.Go(func() { toA = forward(a, b, abort) })
 	toB = forward(b, a, abort)
 	back.Wait()
-	if !aborted.Load() { // closing a connection that is being reset could look like an orderly end
-		_, _ = a.Close(), b.Close()
+	if aborted.Load() { // closing a connection that is being reset could look like an orderly end
+		return toB, toA, errReset
 	}
-	return toB, toA
+	_, _ = a.Close(), b.Close()
+	return toB, toA, nil
 }
 
 // forward copies one direction.

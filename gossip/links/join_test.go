@@ -97,7 +97,7 @@ func TestReset(t *testing.T) {
 		task.SetLinger(0)
 		task.Close()
 		if _, err := client.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
-			t.Errorf("the client got %v, want a reset", err)
+			t.Fatalf("the client got %v, want a reset", err)
 		}
 		<-joined
 	})

@@ -23,8 +23,8 @@ func (l *Links) serveConnection(ctx context.Context, s *p2p.Stream) error {
 			reset(to)
 			return err
 		}
-		Join(ctx, to, s.Stream)
-		return nil
+		_, _, err := join(ctx, to, s.Stream)
+		return err // without one, the server would close the stream, which may overtake its reset
 	})
 }
 
