@@ -41,6 +41,11 @@ func (c *cluster) started(on *machine, dir string, readOnly bool) {
 			c.t.Error(err)
 		}
 	}
+	for _, s := range m.spoilt { // only copies have checksums, so this is to orch as if the task had written the damage
+		if maps.Equal(s[1], has) {
+			m.forget(s[0].without(has))
+		}
+	}
 	m.replace(nil, has)
 	m.moved, m.began = time.Now(), time.Now()
 	m.setBack = slices.DeleteFunc(m.setBack, func(left *machine) bool { return left == m.last && left != on })

@@ -14,9 +14,10 @@ type model struct {
 	mu     sync.Mutex // held by agents that start the task, and by the test unless it knows that all agents wait
 	writes int
 
-	past []state           // what the volume has had, the oldest first
-	owed map[version]bool  // files that must be somewhere
-	seen map[place]holding // what was last read where
+	past   []state           // what the volume has had, the oldest first
+	spoilt [][2]files        // old volumes before and after their damage
+	owed   map[version]bool  // files that must be somewhere
+	seen   map[place]holding // what was last read where
 
 	last        *machine               // where the task runs, or ran last
 	shaken      bool                   // that machine has been away, or has lost the volume, since the task started there
@@ -213,6 +214,7 @@ func (m *model) volumeDamaged(on *machine, was, now files) {
 		m.replace(was, now)
 	} else {
 		m.past, m.shaken = slices.Insert(m.past, 0, state{files: now}), true
+		m.spoilt = append(m.spoilt, [2]files{was, now})
 	}
 	if m.leave.chosen == on || m.last.drained { // the task may be about to start with them
 		m.forget(was.without(now))
