@@ -54,7 +54,13 @@ func (f *Flow) dropCopies(t *upkeep) error {
 		}
 		var recs []*VolumeCopy
 		for _, engine := range engines[min(t.count, len(engines)):] {
-			recs = append(recs, c.dropped(t, engine, c.removalOf)...)
+			followed := !t.shows[engine].IsZero()
+			recs = append(recs, c.dropped(t, engine, func(v *VolumeCopy) *VolumeCopy {
+				if !followed && !v.Until.IsZero() { // an earlier home, whose later writes are not set aside yet
+					return c.withdrawalOf(v)
+				}
+				return c.removalOf(v)
+			})...)
 		}
 		if _, err := f.storeCopies(t, recs); err != nil {
 			return err

@@ -258,3 +258,21 @@ func TestTaskIsBackSoonAfterFailoverAfter(t *testing.T) {
 		})
 	}
 }
+
+func TestFewerCopiesKeepTheLaterWritesOfAnEarlierHome(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1, onDisk: true}, func(c *cluster) {
+		old, next := c.home(), c.holders()[0]
+		c.write()
+		later := c.filesOn(old, volume)
+		old.crash()
+		c.awaitTaskOn(next)
+		next.loseDisk() // so it sends nothing when the other one is back
+		c.bringBack(next)
+		c.bringBack(old)
+		c.await("the earlier home is a copy", time.Minute, func() bool { return slices.Contains(c.holders(), old) })
+		c.must(c.orch("update db --copies 0"))
+		next.findDisk()
+		c.bringBack(next)
+		c.wantKept(old, later)
+	})
+}

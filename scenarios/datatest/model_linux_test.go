@@ -229,7 +229,9 @@ func (m *model) copyDamaged(on *machine, good version) {
 	defer m.mu.Unlock()
 	if m.leave.chosen == on || m.last.drained {
 		m.shaken, m.leave.chosen = true, on
-		delete(m.owed, good)
+		maps.DeleteFunc(m.owed, func(v version, _ bool) bool { // a later version is sent as its difference from the good one
+			return v == good || v.path == good.path && m.past[len(m.past)-1].files[v.path] == v.content
+		})
 	}
 	p := place{on: on, name: volume}
 	m.seen[p], m.doubted[on] = holding{plain: m.seen[p].plain}, never
