@@ -56,7 +56,7 @@ func (f *Flow) dropCopies(t *upkeep) error {
 		for _, engine := range engines[min(t.count, len(engines)):] {
 			followed := !t.shows[engine].IsZero()
 			recs = append(recs, c.dropped(t, engine, func(v *VolumeCopy) *VolumeCopy {
-				if !followed && !v.Until.IsZero() { // an earlier home, whose later writes are not set aside yet
+				if v.Later && !followed { // those writes are not set aside yet
 					return c.withdrawalOf(v)
 				}
 				return c.removalOf(v)

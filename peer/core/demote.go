@@ -92,6 +92,7 @@ func (f *Flow) demote(a Demote) error {
 		if v.Ahead, v.Shows = false, (time.Time{}); v.Copy && v.Made == 0 {
 			v.Made = int64(v.Stamp.Major) // so that the copy can be deleted, though the volume is not orch's
 		}
+		v.Later = v.Copy && e.Sent.IsZero()
 		next = append(next, v)
 	}
 	_, _ = f.storeVolumes(next...) // if too few disks have them, they are in the table of this node all the same

@@ -302,5 +302,6 @@ func (c *Core) chosenCopy(key VolumeKey, on api.Node, chosen int, now time.Time)
 	}
 	next.Shows, next.Copy, next.Empty, next.Shared, next.Unused, next.Chosen, next.Until, next.To = time.Time{}, false, true, false, false, chosen, time.Time{}, ""
 	next.Guard, next.Came, next.Ahead, next.Damaged, next.Lost, next.Mounts, next.Asked, next.ToDamaged = nil, nil, false, false, false, nil, nil, false
+	next.Later = false
 	return &next
 }
