@@ -27,7 +27,7 @@ func Join(ctx context.Context, a, b Conn) (toB, toA int64) {
 // errReset says that a connection has not ended in order.
 var errReset = errors.New("the connection was reset")
 
-// join is Join, and returns errReset if it has reset the ends. That of a stream may still be under way.
+// join is Join, and returns errReset if it has reset a and b. A stream is reset in the background, so the caller must not close it then.
 func join(ctx context.Context, a, b Conn) (toB, toA int64, err error) {
 	var aborted atomic.Bool
 	abort := func() {

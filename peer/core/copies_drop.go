@@ -56,7 +56,7 @@ func (f *Flow) dropCopies(t *upkeep) error {
 		for _, engine := range engines[min(t.count, len(engines)):] {
 			followed := !t.shows[engine].IsZero()
 			recs = append(recs, c.dropped(t, engine, func(v *VolumeCopy) *VolumeCopy {
-				if v.Later && !followed { // those writes are not set aside yet
+				if v.Later && !followed { // the later writes of an old home are set aside only when its copy first follows
 					return c.withdrawalOf(v)
 				}
 				return c.removalOf(v)

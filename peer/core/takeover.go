@@ -242,7 +242,8 @@ func (c *Core) agreeing(g *Guard, promised func(api.NodeID) bool) (got, need int
 // takenOver returns the records by which this node is the home of volumes whose data are of that moment.
 func (c *Core) takenOver(a TakeOver, moment time.Time, agreed, of int, now time.Time) (out []*VolumeCopy) {
 	w, self := c.world(now), api.Node{ID: c.cfg.ID, Name: c.cfg.Name}
-	unmade := slices.DeleteFunc(slices.Clone(a.Unmade), func(name string) bool { // a task may be starting with it where a person has chosen
+	// A volume that no task has used yet follows the others, unless its home is alive: a task may be starting with it there.
+	unmade := slices.DeleteFunc(slices.Clone(a.Unmade), func(name string) bool {
 		home := w.copyOf(name)
 		return home != nil && w.anyOn(home)
 	})

@@ -67,7 +67,7 @@ type VolumeCopy struct {
 
 	Guard *Guard `json:"guard,omitempty"` // who decides when another node may take over; nil if none may
 	Ahead bool   `json:"ahead,omitempty"` // the tasks have gone on with a copy, and this volume has yet to become one, see Demote
-	Later bool   `json:"later,omitempty"` // this Copy was a home that did not hand over, and may have had later writes than its new home
+	Later bool   `json:"later,omitempty"` // this Copy was the home until a failover, and may have writes that the new home lacks
 	Came  *Came  `json:"came,omitempty"`  // how this copy took over, if it did
 
 	// The home of a volume with copies notes these.
