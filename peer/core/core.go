@@ -115,6 +115,8 @@ type Core struct {
 	leaving   bool
 	forced    bool            // it leaves without waiting for its tasks to move
 	clocks    []time.Duration // how far the clocks of other nodes are ahead
+	clocksAt  time.Time       // when they were compared, by the wall clock
+	unsureAt  time.Time       // since when this node waits for such a comparison; zero if it does not
 
 	stands standing
 	clones []members.Member // see SetClones
@@ -313,6 +315,7 @@ type Meddling struct {
 	ReadAnywhere bool // tasks that read copies run on nodes without them
 	TrustLost    bool // a node whose table was lost stops the containers of jobs that it does not know
 	AnyTable     bool // and takes the table of any other node for its own
+	RetakeAny    bool // a node takes a slot again although its task should not stay there
 
 	Without GuardRule // a rule of guard.go that does not hold
 }
