@@ -106,11 +106,14 @@ func (d *deployCommand) run(cmd *cobra.Command, args []string) error {
 		}
 		warnOfTwoWriters(ctx, d.env, c, "write x-orch-on-partition: freeze below its service, which is --on-partition freeze of orch update %s", d.plan.Jobs()...)
 		if d.dryRun {
+			d.keepCompleted()
 			return d.show(ctx, cmd, c)
 		}
 		if err := d.prepare(ctx, c); err != nil {
 			return err
 		}
+		d.makeVolumes(ctx, c)
+		d.keepCompleted()
 		if err := d.apply(ctx, cmd, c); err != nil {
 			return err
 		}
@@ -194,7 +197,7 @@ func (d *deployCommand) check(ctx context.Context, c client) error {
 	if name := d.plan.Hidden(); name != "" && len(d.jobs) == 0 { // the name of a project that runs stays
 		d.say("warning: to all containers, %s means a service of this project, and no host of the internet. -p gives the project another name", name)
 	}
-	for _, step := range []func(context.Context, client) error{d.checkPlatforms, d.findLenders, d.bind, d.together, d.share, d.look, d.checkPorts, d.permit, d.try} {
+	for _, step := range []func(context.Context, client) error{d.checkPlatforms, d.findLenders, d.bind, d.together, d.watch, d.share, d.look, d.checkPorts, d.permit, d.try} {
 		if err := step(ctx, c); err != nil {
 			return err
 		}

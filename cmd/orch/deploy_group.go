@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/output"
 )
 
 // Services that share a volume run on one machine, and the first of them to start decides on which. The cluster knows nothing
@@ -18,7 +19,7 @@ import (
 // A group has the services that must run on one machine, since volumes or a network join them.
 type group []*compose.Service
 
-// groupsOf returns the groups that have a volume, also those of one service. Global services are in none.
+// groupsOf returns all groups, also those of one service. Global services are in none.
 func groupsOf(services []*compose.Service) (all []group) {
 	network := func(s *compose.Service) string { return cmp.Or(s.Job.NetworkOf(), s.Job.Name) }
 	for _, s := range services {
@@ -37,7 +38,7 @@ func groupsOf(services []*compose.Service) (all []group) {
 		})
 		all = append(all, append(joined, s))
 	}
-	return slices.DeleteFunc(all, func(g group) bool { return len(g.volumes()) == 0 })
+	return all
 }
 
 // binds reports whether the volume of that name holds the first task of s to a machine.
@@ -61,8 +62,8 @@ func (g group) String() string {
 	return strings.Join(slices.Sorted(slices.Values(texts(g, func(s *compose.Service) string { return s.Name }))), ", ")
 }
 
-// share gives each service the limits of all in its group. Those that are not deployed this time count too.
-func (d *deployCommand) share(ctx context.Context, c client) error {
+// groups returns the groups of which some service is deployed. They also have the services that are not deployed this time.
+func (d *deployCommand) groups() []group {
 	var services []*compose.Service
 	for i := range d.plan.Services {
 		services = append(services, &d.plan.Services[i])
@@ -76,9 +77,24 @@ func (d *deployCommand) share(ctx context.Context, c client) error {
 		}
 		services = append(services, &s)
 	}
-	groups := slices.DeleteFunc(groupsOf(services), func(g group) bool {
-		return len(g) == 1 && g[0].Here() == "" || !slices.ContainsFunc(g, func(s *compose.Service) bool { return d.plan.Has(s.Job.Name) })
+	return slices.DeleteFunc(groupsOf(services), func(g group) bool {
+		return !slices.ContainsFunc(g, func(s *compose.Service) bool { return d.plan.Has(s.Job.Name) })
 	})
+}
+
+// copies returns those of the cluster's volumes that hold g to a machine.
+func (g group) copies(volumes output.List[api.VolumeCopy]) (have []api.VolumeCopy) {
+	for _, item := range volumes.Items {
+		if v := item.Value; v.Used && !v.Shared && slices.ContainsFunc(g, func(s *compose.Service) bool { return binds(s, v.Name) }) {
+			have = append(have, v)
+		}
+	}
+	return have
+}
+
+// share gives each service the limits of all in its group.
+func (d *deployCommand) share(ctx context.Context, c client) error {
+	groups := slices.DeleteFunc(d.groups(), func(g group) bool { return len(g.volumes()) == 0 || len(g) == 1 && g[0].Here() == "" })
 	if len(groups) == 0 {
 		return nil
 	}
@@ -93,12 +109,7 @@ func (d *deployCommand) share(ctx context.Context, c client) error {
 		return fmt.Errorf("cannot find out which volumes the cluster has: %w", err)
 	}
 	for _, g := range groups {
-		var have []api.VolumeCopy
-		for _, item := range volumes.Items {
-			if v := item.Value; v.Used && !v.Shared && slices.ContainsFunc(g, func(s *compose.Service) bool { return binds(s, v.Name) }) {
-				have = append(have, v)
-			}
-		}
+		have := g.copies(volumes)
 		if apart, err := d.apart(g, have, nodes); err != nil {
 			return err
 		} else if apart || len(g) == 1 {
@@ -115,9 +126,7 @@ func (d *deployCommand) share(ctx context.Context, c client) error {
 // apart reports whether a service of g mounts something of this machine while a volume of g is on another one. A task goes to
 // its volume, and would use the directories that it finds there. So apart fails, unless the service has done so before.
 func (d *deployCommand) apart(g group, have []api.VolumeCopy, nodes []api.Node) (found bool, err error) {
-	at := slices.IndexFunc(have, func(v api.VolumeCopy) bool {
-		return v.Node != d.here.ID && !slices.ContainsFunc(nodes, func(n api.Node) bool { return n.ID == v.Node && sameMachine(n, d.here) })
-	})
+	at := d.firstElsewhere(have, nodes)
 	for _, s := range g {
 		if at < 0 || s.Here() == "" {
 			continue
@@ -137,6 +146,13 @@ func (d *deployCommand) apart(g group, have []api.VolumeCopy, nodes []api.Node) 
 		d.say("warning: %s, so it uses the directories of %s. To change that, %s", text, v.NodeName, hint)
 	}
 	return found, nil
+}
+
+// firstElsewhere returns the index of the first volume that is on another machine than this one, or -1.
+func (d *deployCommand) firstElsewhere(have []api.VolumeCopy, nodes []api.Node) int {
+	return slices.IndexFunc(have, func(v api.VolumeCopy) bool {
+		return v.Node != d.here.ID && !slices.ContainsFunc(nodes, func(n api.Node) bool { return n.ID == v.Node && sameMachine(n, d.here) })
+	})
 }
 
 // sameMachine reports whether two nodes have the same address, as agents do that share an engine.
@@ -179,99 +195,25 @@ func (d *deployCommand) limit(g group, hasData bool, nodes []api.Node) error {
 	return nil
 }
 
-// A gathering has the volumes of a group that are to be made on one machine before any service starts.
-type gathering struct {
-	group   group
-	node    api.NodeID
-	volumes []api.Volume
-}
-
-// gather chooses the machine for the new volumes of g, where constraints cannot say it: beside those that the group has, or
-// where all of its services are allowed.
-func (d *deployCommand) gather(ctx context.Context, c client, g group, have []api.VolumeCopy, nodes []api.Node) {
-	to := gathering{group: g}
-	exists := map[string]bool{}
-	for _, v := range have {
-		to.node, exists[v.Name] = cmp.Or(to.node, v.Node), true
-	}
-	for _, s := range g {
-		for _, v := range s.Adopts {
-			to.node, exists[v.Source] = cmp.Or(to.node, d.here.ID), true
+// keepCompleted leaves a batch job that is complete as it is, if only the constraints differ that deploy has added to those
+// of the file. Any change would run it again.
+func (d *deployCommand) keepCompleted() {
+	for i := range d.plan.Services {
+		s := &d.plan.Services[i]
+		old := d.jobs[s.Job.Name]
+		if old.Type != api.BatchJob || old.Schedule != "" || old.Status == nil || old.Status.State != api.JobComplete ||
+			slices.ContainsFunc(s.Constraints, func(text string) bool { return !slices.Contains(old.Constraints, text) }) {
+			continue
 		}
-	}
-	all := g.volumes()
-	to.volumes = slices.DeleteFunc(slices.Clone(all), func(v api.Volume) bool { return exists[v.Source] })
-	pinned := slices.ContainsFunc(g[0].Job.Constraints, func(text string) bool { return strings.HasPrefix(text, onNode) })
-	if len(to.volumes) == 0 || pinned || slices.ContainsFunc(all, func(v api.Volume) bool { return v.For(0).Source != v.Source }) {
-		return // nothing is left to choose, or each task has a place of its own
-	}
-	var unfit []string
-	for _, n := range nodes {
-		if slices.ContainsFunc(g, func(s *compose.Service) bool {
-			return api.Lacks(s.Job.Access().Needs(), n.Allow) != "" || api.Job{ContainerOptions: s.Job.ContainerOptions}.Misfit(n.Traits()) != ""
-		}) {
-			unfit = append(unfit, "node.id!="+string(n.ID))
+		kept := *s
+		kept.Job.Constraints = old.Constraints
+		kept.KeepReservation(old)
+		old.Secrets = slices.Clone(old.Secrets)
+		for k := range old.Secrets {
+			old.Secrets[k].Version = "" // the cluster sets it
 		}
-	}
-	// If all mount one volume that decides the machine, they follow it by themselves.
-	follow := slices.ContainsFunc(all, func(v api.Volume) bool {
-		return (exists[v.Source] || to.node == "" && len(unfit) == 0) && !slices.ContainsFunc(g, func(s *compose.Service) bool { return !binds(s, v.Source) })
-	})
-	if to.node == "" && (!follow || d.dryRun) {
-		to.node = d.choose(ctx, c, g, unfit)
-	}
-	switch {
-	case to.node == "":
-	case d.dryRun: // the cluster will only know the volumes later
-		to.pin(func(s *compose.Service) bool { _, runs := d.jobs[s.Job.Name]; return !runs })
-	case !follow:
-		d.gatherings = append(d.gatherings, to)
-	}
-}
-
-// choose returns the machine that would take one task with the reservations of all services of g, or "" if none would.
-func (d *deployCommand) choose(ctx context.Context, c client, g group, unfit []string) api.NodeID {
-	i := slices.IndexFunc(g, func(s *compose.Service) bool { return d.plan.Has(s.Job.Name) && s.Job.NetworkOf() == "" })
-	if i < 0 {
-		return ""
-	}
-	job := g[i].Job
-	job.Replicas, job.Ports, job.Resources, job.Limits, job.Constraints = 1, nil, api.Resources{}, api.Resources{}, slices.Concat(job.Constraints, unfit)
-	for _, s := range g {
-		job.Resources = job.Resources.Add(s.Job.Resources)
-	}
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
-	defer cancel()
-	planned, err := c.Plan(ctx, job, false, d.options(job))
-	if err != nil {
-		return "" // what is wrong is said when the job is written
-	}
-	for _, slot := range planned.Plan.Slots {
-		if slot.Node != "" {
-			return slot.Node
-		}
-	}
-	return ""
-}
-
-// pin holds some services of the group to the machine.
-func (to gathering) pin(which func(*compose.Service) bool) {
-	for _, s := range to.group {
-		if at := onNode + string(to.node); which(s) && !slices.Contains(s.Job.Constraints, at) {
-			s.Job.Constraints = append(slices.Clip(s.Job.Constraints), at)
-		}
-	}
-}
-
-// makeVolumes makes the volumes that gather has noted. If the cluster does not do that, since the token may not or the machine
-// is away, constraints hold the services there until the next deploy.
-func (d *deployCommand) makeVolumes(ctx context.Context, c client) {
-	for _, to := range d.gatherings {
-		for _, v := range to.volumes {
-			if _, err := c.CreateVolume(ctx, api.VolumeCreation{Name: v.Source, Node: string(to.node), Driver: v.Driver, Options: v.Options}); err != nil {
-				to.pin(func(*compose.Service) bool { return true })
-				break
-			}
+		if len(old.Differs(kept.Job)) == 0 {
+			*s = kept
 		}
 	}
 }

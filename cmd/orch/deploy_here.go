@@ -138,7 +138,6 @@ func (d *deployCommand) prepare(ctx context.Context, c client) error {
 	if err := d.adopt(ctx, c); err != nil {
 		return err
 	}
-	d.makeVolumes(ctx, c)
 	built := map[string]string{} // the images, by their names in the file
 	for i := range d.plan.Services {
 		s := &d.plan.Services[i]

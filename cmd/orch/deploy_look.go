@@ -70,15 +70,7 @@ func followLinks(volumes []api.Volume) []api.Volume {
 
 // onOtherNode reports whether the two jobs are bound to different nodes, so that a directory is not the same for both.
 func onOtherNode(a, b api.Job) bool {
-	node := func(j api.Job) string {
-		for _, text := range j.Constraints {
-			if id, ok := strings.CutPrefix(text, onNode); ok {
-				return id
-			}
-		}
-		return ""
-	}
-	return node(a) != "" && node(b) != "" && node(a) != node(b)
+	return pinOf(a) != "" && pinOf(b) != "" && pinOf(a) != pinOf(b)
 }
 
 // lookAtCompose asks each node that could run one of the services what docker compose has there. It warns of

@@ -450,7 +450,7 @@ volumes: {files: {}}
 			f.jobs = c.known
 			f.nodes = []api.Node{
 				{ID: "other", Name: "n2", Status: api.NodeReady, Address: "192.0.2.7:7071", Allow: socket},
-				{ID: "self", Name: "n1", Self: true, Status: api.NodeReady, Address: "192.0.2.8:7071", Allow: c.allow},
+				{ID: "self", Name: "n1", Self: true, Status: api.NodeReady, Address: "192.0.2.8:7071", Drivers: []string{"docker"}, Allow: c.allow},
 			}
 			if c.files != "" {
 				f.volumes = []api.VolumeCopy{{Name: "shop_files", Node: api.NodeID(c.files), Used: true}}
@@ -464,6 +464,9 @@ volumes: {files: {}}
 					want := ""
 					if job.Name != "shop-db" && c.on != "" {
 						want = "node.id==" + c.on
+					}
+					if job.Name == "shop-proxy" && c.on == "" { // it mounts the socket
+						want = "node.id==self"
 					}
 					if got := strings.Join(job.Constraints, " "); got != want {
 						t.Errorf("%s has the constraints %q, want %q", job.Name, got, want)

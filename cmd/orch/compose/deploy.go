@@ -81,7 +81,7 @@ func (p part) placement() {
 			p.warn(p.at("deploy", "placement", "constraints", fmt.Sprint(i)), "ignored: orch has no managers, so that each machine can run it")
 			continue
 		}
-		p.job.Constraints = append(p.job.Constraints, text)
+		p.job.Constraints, p.made.Constraints = append(p.job.Constraints, text), append(p.made.Constraints, text)
 	}
 	p.job.MaxPerNode = int(min(place.MaxReplicas, api.MaxReplicas))
 	for i, one := range place.Preferences {

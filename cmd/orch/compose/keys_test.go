@@ -102,7 +102,7 @@ with yours, and changes nothing.
 - **Directories** such as './data:/data' keep the service on the machine where you run 'orch deploy'. With 'x-orch-copies: 0'
   below the service, it can move with them. They have the same path on each machine then.
 - **Files**, and directories of the project that are mounted read-only, are copied to all machines. After a change, run 'orch deploy'
-  again. A service that stays on this machine anyway mounts them as they are.
+  again. A service that another directory keeps on this machine mounts them as they are.
 - **A service without 'restart'** starts again after a failure. If its program ends without an error, it has ended, and runs again at the
   next 'orch deploy'.
 - **Health checks**: a service that was healthy and is not any more is restarted. A check whose program the image does not have counts as none.
@@ -112,16 +112,21 @@ with yours, and changes nothing.
   one does. If it gets a new container for that, files outside its volumes are lost. If one of them has to stay on a machine, all do.
 - **Services that share a volume** run on one machine, and each has the limits of all: their constraints, what they need to be allowed, and
   the directories of this machine. 'orch deploy' refuses a new mount of a directory if a volume of these services is on another machine.
+  It makes a new volume that they share before any of them starts. If the token may not make volumes, one service starts first.
 - **Projects** have one name for all machines. If nobody chose it with '-p' or 'name:', it is that of the directory. 'orch deploy' then
   refuses a project of that name which comes from elsewhere, and asks for '-p NAME' or '--take-over'. Two checkouts of one git repository
   are the same place. Without git, the machine and the directory count.
 - **Programs** cannot gain rights, as 'sudo' does.
+- **A service that watches a machine**, since it mounts the socket of the engine, '/var/lib/docker', '/proc', '/sys' or '/', runs on the machine
+  where you first deploy it, and so do services that share a volume or a network with it. A constraint chooses another machine, and
+  'mode: global' all. If its volume is on another machine, it runs there. With 'x-orch-copies', it starts here and can move. A service that runs
+  already stays as it is.
 - **Tools that ask the Docker engine**, such as Portainer, show the containers of the project 'shop' as 'shop-orch', and only those of their own
   machine.
 - **A proxy that finds services by their labels**, such as Traefik, sees only the containers of its own machine. So 'orch deploy' runs it and
   those services of its file on one machine. For a service of another project, write 'node.hostname==NAME' below 'deploy.placement.constraints'.
 - **GPUs**: a service runs only on a machine that has as many as it asks for. Several services can use the same one. 'orch nodes -o wide'
-  shows how many a machine has. If that is wrong, start its agent with 'orch start --gpus 1'.
+  shows how many a machine has. If that is wrong, start its agent with 'orch start --gpus 1'. 'devices: [nvidia.com/gpu=all]' gives GPUs too.
 
 ## What a machine has to allow
 

@@ -49,6 +49,9 @@ type Service struct {
 	Finds    []string           // the services whose containers it looks for on its own machine, as a proxy does
 	Platform string             // of the machines that can run it, as the file has it; "" means all
 
+	Constraints []string // those of its job that the file has below deploy.placement
+	Watches     []string // what it mounts that every machine has, and that shows this machine or its engine, such as /proc
+
 	inputs  []string      // arguments of docker build, see [part.inputs]
 	earlier api.Resources // what earlier releases reserved for a task
 }
@@ -64,8 +67,9 @@ func (s Service) Here() string {
 // Condition says what a service waits for. Its values are those of Compose.
 type Condition struct{ Service, Condition string }
 
-// The conditions that the health checks of a service pass, and that it has ended well.
+// The conditions that a service runs, that its health checks pass, and that it has ended well.
 const (
+	Started = types.ServiceConditionStarted
 	Healthy = types.ServiceConditionHealthy
 	Ended   = types.ServiceConditionCompletedSuccessfully
 )

@@ -127,6 +127,9 @@ func (p part) bind(at []string, c types.ServiceVolumeConfig) {
 // something of this machine alone.
 func (p part) here(source string) bool {
 	if elsewhere(source) {
+		if ShowsMachine(source) {
+			p.made.Watches = append(p.made.Watches, source)
+		}
 		return false
 	}
 	if p.job.Type != api.GlobalJob {
@@ -137,7 +140,19 @@ func (p part) here(source string) bool {
 
 // elsewhere reports whether other machines have the file or directory too.
 func elsewhere(source string) bool {
-	return source == "/" || slices.ContainsFunc(everywhere, func(dir string) bool { return source == dir || strings.HasPrefix(source, dir+"/") })
+	return source == "/" || inOneOf(source, everywhere...)
+}
+
+// ShowsMachine reports whether programs mount a path to watch or control the machine or its container engine.
+func ShowsMachine(source string) bool {
+	mount := api.Job{Volumes: []api.Volume{{Type: "bind", Source: source}}}
+	return inOneOf(source, "/proc", "/sys", "/var/lib/docker") || slices.Contains(mount.Access().Needs(), api.AllowEngineSocket) || // which / needs too
+		slices.Contains([]string{"docker.sock", "podman.sock"}, path.Base(source)) // of an engine that runs without root
+}
+
+// inOneOf reports whether source is one of the directories, or lies below one.
+func inOneOf(source string, dirs ...string) bool {
+	return slices.ContainsFunc(dirs, func(dir string) bool { return source == dir || strings.HasPrefix(source, dir+"/") })
 }
 
 func tmpfs(c types.ServiceVolumeConfig) string {

@@ -1,0 +1,141 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/scenarios/testkit"
+)
+
+// A racingCluster starts each job after a random time, and on a random node unless it knows of a volume that the job mounts. As
+// in a real one, the other nodes learn of a new volume only a while after a node has begun to make it.
+type racingCluster struct {
+	*fake
+	noVolumes bool // CreateVolume is refused, as for a token with the role deploy
+
+	lock   sync.Mutex // guards what follows
+	rng    *rand.Rand
+	known  map[string]api.NodeID   // by volume
+	copies map[string][]api.NodeID // by volume
+}
+
+func (r *racingCluster) draw(n int) int {
+	r.lock.Lock()
+	defer r.lock.Unlock()
+	return r.rng.IntN(n)
+}
+
+// makeOn makes volumes on a node, and returns when the cluster knows that.
+func (r *racingCluster) makeOn(node api.NodeID, volumes ...string) {
+	time.Sleep(time.Duration(r.draw(300)) * time.Millisecond)
+	r.lock.Lock()
+	defer r.lock.Unlock()
+	for _, name := range volumes {
+		if !slices.Contains(r.copies[name], node) {
+			r.copies[name] = append(r.copies[name], node)
+		}
+		if r.known[name] == "" {
+			r.known[name] = node
+		}
+	}
+}
+
+func (r *racingCluster) CreateVolume(_ context.Context, v api.VolumeCreation) ([]api.VolumeCopy, error) {
+	if r.noVolumes {
+		return nil, api.Errorf(api.Forbidden, "token ci has the role deploy")
+	}
+	r.makeOn(api.NodeID(v.Node), v.Name)
+	return nil, nil
+}
+
+func (r *racingCluster) Put(ctx context.Context, job api.Job, o api.WriteOptions) (api.Written, error) {
+	time.Sleep(time.Duration(r.draw(300)) * time.Millisecond)
+	node := r.nodes[r.draw(len(r.nodes))].ID
+	r.lock.Lock()
+	for _, name := range job.BindingVolumes(0) {
+		if r.known[name] != "" {
+			node = r.known[name]
+		}
+	}
+	r.lock.Unlock()
+	if pinOf(job) != "" {
+		node = pinOf(job)
+	}
+	r.makeOn(node, job.BindingVolumes(0)...)
+	return r.fake.Put(ctx, job, o)
+}
+
+// deployTo runs orch deploy against any client, in virtual time.
+func deployTo(t *testing.T, c client, args ...string) result {
+	t.Helper()
+	var out bytes.Buffer
+	var code int
+	synctest.Test(t, func(t *testing.T) {
+		env := newEnv(nil)
+		env.Stderr, env.Now = &out, time.Now
+		env.connect = func([]string, string) (client, error) { return c, nil }
+		code = execute(t.Context(), env, append([]string{"deploy"}, args...))
+	})
+	return result{line: "deploy " + strings.Join(args, " "), code: code, err: out.String()}
+}
+
+// TestDeployMakesEachVolumeOnce draws projects whose steps and services share new volumes, and the order in which they start.
+func TestDeployMakesEachVolumeOnce(t *testing.T) {
+	nodes := groupCluster(t, "").nodes
+	for seed := range uint64(60) {
+		rng := rand.New(rand.NewPCG(seed, 0))
+		file := "volumes: {v0: {}, v1: {}, v2: {}}\nservices:\n"
+		volumes := 1 + rng.IntN(3)
+		for i := range 2 + rng.IntN(4) {
+			var mounts []string
+			for _, v := range rng.Perm(volumes)[:1+rng.IntN(volumes)] {
+				mounts = append(mounts, fmt.Sprintf(`"v%d:/v%d"`, v, v))
+			}
+			kind := []string{"restart: always", `restart: "no"`, "restart: on-failure"}[rng.IntN(3)]
+			file += fmt.Sprintf("  s%d: {image: x, %s, volumes: [%s]}\n", i, kind, strings.Join(mounts, ", "))
+		}
+		testkit.Write(t, "compose.yaml", file)
+		r := &racingCluster{fake: obedientCluster(""), noVolumes: seed%2 == 1, rng: rng, known: map[string]api.NodeID{}, copies: map[string][]api.NodeID{}}
+		r.nodes = nodes
+		if got := deployTo(t, r); got.code != exit.Done {
+			t.Fatalf("seed %d: got %s\n%s", seed, got.text(), file)
+		}
+		for name, on := range r.copies {
+			if len(on) != 1 {
+				t.Fatalf("seed %d: %s was made on %v, want on one node\n%s", seed, name, on, file)
+			}
+		}
+		for _, job := range r.jobs {
+			if (!r.noVolumes || volumes == 1) && len(job.Constraints) > 0 {
+				t.Fatalf("seed %d: %s has the constraints %q, want none\n%s", seed, job.Name, job.Constraints, file)
+			}
+		}
+	}
+}
+
+// A step that is complete would run again if it got the constraint of a service that joins its group.
+func TestDeployRunsACompletedStepOnce(t *testing.T) {
+	const step = "volumes: {v: {}}\nservices:\n  migrate: {image: x, deploy: {mode: replicated-job}, volumes: [\"v:/v\"]}\n"
+	const web = "  web: {image: x, volumes: [\"v:/v\", \"./logs:/logs\"]}\n"
+	f := groupCluster(t, step)
+	deploy(t, f).want(t, exit.Done)
+	f.jobs[0].Status.State = api.JobComplete
+	testkit.Write(t, "compose.yaml", step+web)
+	deploy(t, f).want(t, exit.Done)
+	if got := f.jobs[0].Generation; got != 1 {
+		t.Errorf("the step has generation %d, want 1", got)
+	}
+	testkit.Write(t, "compose.yaml", strings.Replace(step, "image: x", "image: y", 1)+web)
+	deploy(t, f).want(t, exit.Done)
+	wantConstraints(t, f, onNode+string(f.nodes[0].ID), "shop-migrate", "shop-web")
+}
