@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -62,9 +63,22 @@ func newTokenCommand(env *Env) *cobra.Command {
 // joinAPI returns a command line in which --api ADDRESS before the word rotate of orch token rotate is one word. To orch token
 // itself, --api is a flag without a value, so it would take the address for a command.
 func joinAPI(args []string) []string {
-	i, token, rotate := slices.Index(args, "--api"), slices.Index(args, "token"), slices.Index(args, "rotate")
-	if i < 0 || rotate <= i+1 || rotate < token || token != 0 && (i != 0 || token != 2) {
+	var words []string // the commands
+	joined := make([]string, 0, len(args))
+	for i := 0; i < len(args); i++ {
+		word := args[i]
+		switch {
+		case len(words) == 2:
+		case (word == "--api" || word == "--color" || word == "--data-dir") && i+1 < len(args):
+			i++
+			word += "=" + args[i]
+		case !strings.HasPrefix(word, "-"):
+			words = append(words, word)
+		}
+		joined = append(joined, word)
+	}
+	if !slices.Equal(words, []string{"token", "rotate"}) {
 		return args
 	}
-	return slices.Replace(args, i, i+2, "--api="+args[i+1])
+	return joined
 }

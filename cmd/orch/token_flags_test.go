@@ -1,21 +1,38 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/spf13/cobra"
 )
 
-func TestAPIFlagBeforeTokenRotate(t *testing.T) {
-	for _, line := range []string{"--api n1:7070 token rotate --yes", "token --api n1:7070 rotate --yes", "token rotate --api n1:7070 --yes"} {
-		cmd, rest, err := newRoot(&Env{Getenv: func(string) string { return "" }}).Find(joinAPI(strings.Fields(line)))
-		if err == nil {
-			err = cmd.ParseFlags(rest)
+// The flags that all commands have can stand before, between and after the words of any command.
+func TestFlagsOfAllCommandsInAnyPlace(t *testing.T) {
+	env := &Env{Getenv: func(string) string { return "" }}
+	var try func(want *cobra.Command)
+	try = func(want *cobra.Command) {
+		for _, below := range want.Commands() {
+			try(below)
 		}
-		if err != nil {
-			t.Fatalf("%s: %v", line, err)
+		if want.HasSubCommands() || want.DisableFlagParsing {
+			return
 		}
-		if at, _ := cmd.Flags().GetString("api"); cmd.Name() != "rotate" || at != "n1:7070" || cmd.Flags().NArg() > 0 {
-			t.Errorf("%s: got the command %s for %q with %q, want rotate for n1:7070", line, cmd.Name(), at, cmd.Flags().Args())
+		words := strings.Fields(want.CommandPath())[1:]
+		for i := range len(words) + 1 {
+			for _, flags := range []string{"--api n1:7070 --color never", "--color never --api n1:7070"} {
+				line := slices.Concat(words[:i], strings.Fields(flags), words[i:])
+				cmd, rest, err := newRoot(env).Find(joinAPI(slices.Clone(line)))
+				if err == nil {
+					err = cmd.ParseFlags(rest)
+				}
+				at, _ := cmd.Flags().GetString("api")
+				if err != nil || cmd.CommandPath() != want.CommandPath() || at != "n1:7070" || cmd.Flags().NArg() > 0 {
+					t.Errorf("%s: got %s for %q with %q (%v), want %s for n1:7070", line, cmd.CommandPath(), at, cmd.Flags().Args(), err, want.CommandPath())
+				}
+			}
 		}
 	}
+	try(newRoot(env))
 }
