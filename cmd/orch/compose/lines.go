@@ -19,6 +19,9 @@ type file struct {
 }
 
 func readFile(name string) (file, error) {
+	if err := checkSizes(name); err != nil {
+		return file{}, err
+	}
 	b, err := os.ReadFile(name)
 	if err != nil {
 		return file{}, err

@@ -63,6 +63,13 @@ func Load(ctx context.Context, s Source) (*Project, error) {
 			return nil, fmt.Errorf("there is no file %s", name)
 		}
 	}
+	if slices.Contains(o.ConfigPaths, "-") {
+		restore, err := limitStdin()
+		if err != nil {
+			return nil, err
+		}
+		defer restore()
+	}
 	o.WithListeners(func(event string, about map[string]any) {
 		paths, _ := about["path"].(types.StringList)
 		dir, _ := about["workingdir"].(string)
@@ -116,7 +123,7 @@ func (s Source) options() (*cli.ProjectOptions, error) {
 		cli.WithEnv(s.Environ), cli.WithEnvFiles(s.EnvFiles...), withSizes, cli.WithDotEnv, cli.WithConfigFileEnv, cli.WithDefaultConfigPath,
 		cli.WithEnvFiles(s.EnvFiles...), withSizes, cli.WithDotEnv, // again, since the files may lie in another directory
 		cli.WithDefaultProfiles(s.Profiles...), cli.WithName(s.Project), cli.WithLoadOptions(allowCopies),
-		cli.WithoutEnvironmentResolution) // see readEnvFiles
+		withSizesOfOthers, cli.WithoutEnvironmentResolution, cli.WithoutLabelsResolution) // see readEnvFiles
 }
 
 // Name returns the name of the project that the files are, or "" if there are none. Faults in them do not count.

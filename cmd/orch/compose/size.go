@@ -1,11 +1,15 @@
 package compose
 
 import (
+	"context"
 	"fmt"
+	"io"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/compose-spec/compose-go/v2/cli"
+	"github.com/compose-spec/compose-go/v2/loader"
 	"github.com/compose-spec/compose-go/v2/types"
 )
 
@@ -13,11 +17,15 @@ import (
 // times their size.
 const maxFile = 16 << 20
 
+func tooLarge(name string) error {
+	return fmt.Errorf("%s is larger than the limit of %d MiB", name, maxFile>>20)
+}
+
 // checkSizes fails if one of the files is too large. What else is wrong with them, compose-go says.
 func checkSizes(names ...string) error {
 	for _, name := range names {
 		if info, err := os.Stat(name); err == nil && info.Size() > maxFile {
-			return fmt.Errorf("%s is larger than the limit of %d MiB", shorten(name), maxFile>>20)
+			return tooLarge(shorten(name))
 		}
 	}
 	return nil
@@ -28,14 +36,82 @@ func withSizes(o *cli.ProjectOptions) error {
 	return checkSizes(slices.Concat(o.ConfigPaths, o.EnvFiles)...)
 }
 
-// readEnvFiles returns p with the variables that its services have from env_file.
-func readEnvFiles(p *types.Project) (*types.Project, error) {
-	for _, s := range p.AllServices() {
-		for _, f := range s.EnvFiles {
-			if err := checkSizes(f.Path); err != nil {
-				return nil, err
-			}
+// withSizesOfOthers is an option of compose-go that checks the files which include and extends name.
+func withSizesOfOthers(o *cli.ProjectOptions) error {
+	dir, _ := o.GetWorkingDir() // if that fails, so does the loading
+	guard := &sizeGuard{dirs: []string{dir}}
+	return cli.WithLoadOptions(func(l *loader.Options) { l.ResourceLoaders = append(l.ResourceLoaders, guard) })(o)
+}
+
+// sizeGuard is a [loader.ResourceLoader] that accepts only files which are too large, and fails to load them. compose-go
+// does not tell it to which directory a path is relative, so it tries those of all files so far.
+type sizeGuard struct {
+	dirs []string
+}
+
+// Accept reports whether path names a file that is too large.
+func (g *sizeGuard) Accept(path string) bool {
+	_, err := g.Load(context.Background(), path)
+	return err != nil
+}
+
+// Load fails if path names a file that is too large, and else returns path.
+func (g *sizeGuard) Load(_ context.Context, path string) (string, error) {
+	for _, dir := range g.dirs {
+		name := path
+		if !filepath.IsAbs(name) {
+			name = filepath.Join(dir, name)
+		}
+		if err := checkSizes(name); err != nil {
+			return "", err
+		}
+		if info, err := os.Stat(name); err == nil && !info.IsDir() && !slices.Contains(g.dirs, filepath.Dir(name)) {
+			g.dirs = append(g.dirs, filepath.Dir(name))
 		}
 	}
-	return p.WithServicesEnvironmentResolved(false)
+	return path, nil
+}
+
+// Dir returns the directory of path.
+func (g *sizeGuard) Dir(path string) string { return filepath.Dir(path) }
+
+// limitStdin reads the standard input, and fails if that is too long. Until restore is called, os.Stdin yields the same
+// bytes again, since compose-go takes the file "-" from nowhere else.
+func limitStdin() (restore func(), err error) {
+	content, err := io.ReadAll(io.LimitReader(os.Stdin, maxFile+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(content) > maxFile {
+		return nil, tooLarge("the standard input")
+	}
+	r, w, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	go func() {
+		_, _ = w.Write(content) // fails only if nobody reads any more
+		_ = w.Close()
+	}()
+	stdin := os.Stdin
+	os.Stdin = r
+	return func() { os.Stdin = stdin; _ = r.Close() }, nil
+}
+
+// readEnvFiles returns p with the variables and labels that its services have from env_file and label_file.
+func readEnvFiles(p *types.Project) (*types.Project, error) {
+	for _, s := range p.AllServices() {
+		names := slices.Clone(s.LabelFiles)
+		for _, f := range s.EnvFiles {
+			names = append(names, f.Path)
+		}
+		if err := checkSizes(names...); err != nil {
+			return nil, err
+		}
+	}
+	p, err := p.WithServicesEnvironmentResolved(false)
+	if err != nil {
+		return nil, err
+	}
+	return p.WithServicesLabelsResolved(false)
 }
