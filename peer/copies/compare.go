@@ -97,7 +97,7 @@ func (c *Copies) serveComparison(ctx context.Context, s *p2p.Stream) error {
 		return errors.New("volumes are only compared for a node that asks on a data connection")
 	}
 	var q comparison
-	if err := gob.NewDecoder(s.Stream).Decode(&q); err != nil {
+	if err := line.NewDecoder(s.Stream).Decode(&q); err != nil {
 		return err
 	}
 	out := gob.NewEncoder(s.Stream)

@@ -28,7 +28,7 @@ func (c *Copies) serve(ctx context.Context, s *p2p.Stream) error {
 	if !ok {
 		return errors.New("volumes are only taken from a node that sends them on a data connection")
 	}
-	in, out := gob.NewDecoder(s.Stream), gob.NewEncoder(s.Stream)
+	in, out := line.NewDecoder(s.Stream), gob.NewEncoder(s.Stream)
 	var first message
 	if err := in.Decode(&first); err != nil {
 		return err
@@ -194,7 +194,7 @@ func openStore(p *place.Place, alive func() error) (*store.Store, error) {
 }
 
 // follow carries out what the home sends, until the stream ends. It calls show with each message that has a moment.
-func (c *Copies) follow(all []*store.Store, in *gob.Decoder, out *gob.Encoder, show func(message) error) error {
+func (c *Copies) follow(all []*store.Store, in *line.Decoder, out *gob.Encoder, show func(message) error) error {
 	var fault error // the other node reads it when it has sent all
 	var data []byte // is used again
 	ahead := parts{}
