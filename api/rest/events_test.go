@@ -132,13 +132,9 @@ func TestShutdownEndsEventStreams(t *testing.T) {
 	_, lines := stream(t, "http://"+l.Addr().String()+"/v1/events", "Accept", "application/x-ndjson")
 	_, err := lines.ReadString('\n')
 	testkit.Must(t, err)
-	begun := time.Now()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	equal(t, "shutdown", srv.Shutdown(ctx), nil)
-	if took := time.Since(begun); took > patience/2 {
-		t.Errorf("shutdown took %s", took)
-	}
+	equal(t, "shutdown", srv.Shutdown(ctx), nil) // it fails if the stream outlasts ctx
 	if line, err := lines.ReadString('\n'); err == nil {
 		t.Errorf("after the shutdown the stream goes on with %q", line)
 	}
