@@ -33,7 +33,7 @@ var arrows = map[string][]string{
 	"cmd/orch/check":                {"api", "cmd/orch/output"},
 	"cmd/orch/compose":              {"api", "peer/carry/mounts"},
 	"cmd/orch/exit":                 {"api", "api/rest", "gossip/presence", "cmd/orch/output"},
-	"cmd/orch/jobspec":              {"api", "api/rest", "cmd/orch/exit", "cmd/orch/text"},
+	"cmd/orch/jobspec":              {"api", "api/rest", "cmd/orch/compose", "cmd/orch/exit", "cmd/orch/text"},
 	"cmd/orch/output":               {},
 	"cmd/orch/progress":             {"api", "api/rest", "cmd/orch/exit", "cmd/orch/output"},
 	"cmd/orch/sheet":                {"api", "cmd/orch/output"},

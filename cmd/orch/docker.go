@@ -1,11 +1,13 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/exitae337/orchestergo/cmd/orch/jobspec"
 	"github.com/exitae337/orchestergo/cmd/orch/output"
 )
 
@@ -18,17 +20,20 @@ const (
 // and docker service.
 var dockerFlags = map[string]string{
 	"i": noTerminal, "interactive": noTerminal, "t": noTerminal, "tty": noTerminal,
-	"rm":                 "leave it out: orch removes the containers of its tasks itself. orch rm JOB removes a job",
-	"mount":              "-v SOURCE:TARGET[:ro] mounts a file or directory of the task's node",
-	"limit-memory":       "-m sets the limit and the reservation; --reserve-memory lowers the reservation",
-	"limit-cpu":          "--cpus sets the limit and the reservation; --reserve-cpu lowers the reservation",
-	"memory-reservation": "--reserve-memory sets the reservation, and -m the limit",
-	"P":                  "-p HOST:TARGET publishes a port; orch does not choose one",
-	"publish-all":        "-p HOST:TARGET publishes a port; orch does not choose one",
-	"stop-grace-period":  "--stop-timeout says how long a task may take to stop",
-	"env-add":            "-e K=V adds a variable",
-	"label-add":          "-l K=V adds a label",
-	"constraint-add":     allConstraints, "constraint-rm": allConstraints,
+	"rm":                "leave it out: orch removes the containers of its tasks itself. orch rm JOB removes a job",
+	"link":              "leave it out: jobs reach each other by their names, and --network-alias gives a job another one",
+	"volumes-from":      "-v NAME:PATH mounts a volume of another job, and --like JOB runs a command with all its mounts",
+	"volume-driver":     "--mount source=NAME,target=PATH,volume-driver=DRIVER names the driver of a volume",
+	"label-file":        "--container-label K=V labels the containers, and -l K=V the job",
+	"runtime":           "containers have the default runtime of their machine's engine; in place of nvidia, write --gpus all",
+	"limit-memory":      "-m sets the limit and the reservation; --reserve-memory lowers the reservation",
+	"limit-cpu":         "--cpus sets the limit and the reservation; --reserve-cpu lowers the reservation",
+	"P":                 "-p HOST:TARGET publishes a port; orch does not choose one",
+	"publish-all":       "-p HOST:TARGET publishes a port; orch does not choose one",
+	"stop-grace-period": "--stop-timeout says how long a task may take to stop",
+	"env-add":           "-e K=V adds a variable",
+	"label-add":         "-l K=V adds a label",
+	"constraint-add":    allConstraints, "constraint-rm": allConstraints,
 	"placement-pref-add":    "--spread-over LABEL spreads the tasks over the values of a node label",
 	"replicas-max-per-node": "--max-per-node N sets the most tasks that a node may have",
 }
@@ -61,6 +66,13 @@ var composeFlags = map[string]string{
 	"remove-orphans": "--prune removes the services that the file does not have any more",
 	"scale":          "write scale or deploy.replicas into the file",
 	"wait":           "leave it out: orch deploy waits unless -d is given",
+}
+
+// warnOfFlags says which flags of docker have been ignored.
+func warnOfFlags(env *Env, spec *jobspec.Flags) {
+	for _, line := range spec.Warnings() {
+		fmt.Fprintf(env.Stderr, "warning: %s\n", output.Clean(line))
+	}
 }
 
 // flagsAfterImage returns a warning if flags of orch run follow the image, where they are

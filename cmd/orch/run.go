@@ -38,7 +38,8 @@ func newRunCommand(env *Env) *cobra.Command {
 		Short:      "Create a job and wait until it runs",
 		Long: `Create a job and wait until it runs.
 
-As with docker, flags go before IMAGE, and the words after it are the command. A service
+As with docker, flags go before IMAGE, and the words after it are the command. Flags of
+docker run that orch has no use for, such as --dns, are ignored with a warning. A service
 counts as running once all its tasks have run for as long as --stable says. For a batch
 job, run waits until it is complete.
 
@@ -96,6 +97,7 @@ func (r *runCommand) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
+	warnOfFlags(r.env, &r.spec)
 	if job.Name == "" {
 		job.Name = jobspec.DefaultName(job, randomLetters(4))
 	}

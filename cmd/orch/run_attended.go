@@ -45,10 +45,10 @@ func (r *runCommand) asLike(cmd *cobra.Command, words []string) (api.Job, error)
 		job.Command = words
 	}
 	mounts := job.Volumes
-	if err := r.spec.Change(&job); err != nil || !cmd.Flags().Changed("volume") {
+	if err := r.spec.Change(&job); err != nil || !cmd.Flags().Changed("volume") && !cmd.Flags().Changed("mount") {
 		return job, err
 	}
-	for _, v := range mounts { // -v adds to them, as with docker compose run
+	for _, v := range mounts { // -v and --mount add to them, as with docker compose run
 		if !slices.ContainsFunc(job.Volumes, func(own api.Volume) bool { return own.Target == v.Target }) {
 			job.Volumes = append(job.Volumes, v)
 		}

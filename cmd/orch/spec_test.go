@@ -85,6 +85,27 @@ func TestRunMakesTheJobThatTheFlagsAskFor(t *testing.T) {
 					CapDrop: []string{"ALL"}, PidsLimit: 99, NetworkMode: "none", NewPrivileges: true, GPUs: api.GPUs{IDs: []string{"1"}},
 				}
 			})},
+		"what a Compose file can say": {strings.Fields("--shm-size 256m --sysctl net.core.somaxconn=1024 --stop-signal SIGINT --group-add audio --log-opt max-size=5m --platform linux/aarch64 " +
+			"--network-alias www --memory-reservation 32m --container-label a=b --restart unless-stopped --ipc private --device nvidia.com/gpu=0 --device /dev/fuse -p 127.0.0.1:80-81:90-91/udp nginx"), "",
+			docker(func(j *api.Job) {
+				j.ContainerOptions = api.ContainerOptions{
+					ShmSize: 256 << 20, Sysctls: map[string]string{"net.core.somaxconn": "1024"}, StopSignal: "SIGINT", GroupAdd: []string{"audio"}, Aliases: []string{"www"},
+					Logging: api.Logging{Driver: "json-file", Options: map[string]string{"max-size": "5m"}}, ContainerLabels: map[string]string{"a": "b"},
+					GPUs: api.GPUs{Driver: "cdi", IDs: []string{"nvidia.com/gpu=0"}},
+				}
+				j.Constraints, j.Resources.Memory = []string{"node.platform.os==linux", "node.platform.arch==arm64"}, 32<<20
+				j.Devices = []api.Device{{Source: "/dev/fuse", Target: "/dev/fuse", Permissions: "rwm"}}
+				j.Ports = []api.Port{{Published: 80, Target: 90, HostIP: "127.0.0.1", Protocol: "udp"}, {Published: 81, Target: 91, HostIP: "127.0.0.1", Protocol: "udp"}}
+			})},
+		"--mount": {strings.Fields(`-v /a:/a:ro,z --mount src=pg,dst=/data/ --mount type=bind,source=/etc,target=/host,readonly --mount type=tmpfs,target=/run,tmpfs-size=1m --tmpfs /tmp ` +
+			`--mount type=tmpfs,dst=/x --mount source=nfs,target=/nfs,ro=false,volume-driver=local,volume-opt=type=nfs,"volume-opt=o=addr=nas,rw" nginx`), "",
+			docker(func(j *api.Job) {
+				j.Volumes = []api.Volume{
+					{Type: "bind", Source: "/a", Target: "/a", ReadOnly: true}, {Type: "volume", Source: "pg", Target: "/data"}, {Type: "bind", Source: "/etc", Target: "/host", ReadOnly: true},
+					{Type: "volume", Source: "nfs", Target: "/nfs", Driver: "local", Options: map[string]string{"type": "nfs", "o": "addr=nas,rw"}},
+				}
+				j.Tmpfs = []string{"/tmp", "/run:size=1048576", "/x"}
+			})},
 		"a health check": {[]string{"--health-cmd", "curl -f localhost", "--health-interval", "5s", "--health-timeout=2s", "--health-retries=9", "--health-start-period=1m", "nginx"}, "",
 			docker(func(j *api.Job) {
 				j.Healthcheck = api.Healthcheck{
@@ -116,6 +137,33 @@ func TestRunMakesTheJobThatTheFlagsAskFor(t *testing.T) {
 		if string(sent) != string(want) {
 			t.Errorf("%s: sent\n%s\nwant\n%s", name, sent, want)
 		}
+	}
+}
+
+// A flag of docker run that orch has no use for is ignored or refused as its key in a Compose file is.
+func TestRunSaysWhatItIgnores(t *testing.T) {
+	for flags, want := range map[string]string{
+		"--dns 10.0.0.1 --dns 10.0.0.2":       "warning: --dns: ignored: tasks use the DNS servers of their machine\n",
+		"--oom-kill-disable":                  "warning: --oom-kill-disable: ignored: a task that uses more",
+		"--log-driver gelf --log-opt a=b":     "warning: --log-driver gelf: ignored: the engine of each machine decides",
+		"--security-opt seccomp=unconfined":   "warning: --security-opt seccomp=unconfined: ignored: the task keeps the usual confinement",
+		"-v /a:/a:Z":                          "warning: -v with Z: ignored: orch changes no SELinux labels",
+		"--mount src=ab,dst=/a,volume-nocopy": "warning: --mount with volume-nocopy: ignored: a new volume begins with",
+	} {
+		orch(newCluster(nil), strings.Fields("run -d "+flags+" nginx")...).want(t, 0, want)
+	}
+	for flags, want := range map[string]string{
+		"--cgroupns host":                       "--cgroupns: not supported: the engine of each machine decides that",
+		"--mount src=a,dst=/a,volume-subpath=b": "volume-subpath: not supported: mount the whole volume",
+		"--mount dst=/a":                        "source=NAME is missing",
+		"--mount src=a,dst=/a,tmpfs-size=1m":    "the type volume has no tmpfs options",
+		"--mount type=bind,src=a,dst=/a":        "write an absolute path",
+		"--mount type=image,src=a,dst=/a":       "there are volume, bind and tmpfs",
+		"--mount src=a,dst=/a,size=1":           `"size" is none of`,
+		"--device example.test/disk=one":        "name a GPU",
+		"-p 80-82:80-81":                        "is not a port",
+	} {
+		orch(newCluster(nil), strings.Fields("run -d "+flags+" nginx")...).want(t, exit.Usage, want)
 	}
 }
 

@@ -100,6 +100,7 @@ exit code 4 and overwrites nothing.`,
 		if len(u.command) == 0 && !slices.ContainsFunc(changing, f.Changed) {
 			return exit.Usagef("nothing to change is given")
 		}
+		warnOfFlags(env, &u.spec)
 		schedule, _ := f.GetString("schedule") // "" unless it is given
 		warnOfDays(env, schedule)
 		return u.run(cmd, args[:1])

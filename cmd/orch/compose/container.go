@@ -38,15 +38,9 @@ func (p part) container() {
 	}
 	o.Sysctls = p.Sysctls
 	if l := p.Logging; l != nil {
-		switch {
-		case l.Driver == "" && len(l.Options) > 0:
-			o.Logging = api.Logging{Driver: "json-file", Options: l.Options} // as Docker has it by default
-		case l.Driver == "none":
-			o.Logging = api.Logging{Driver: l.Driver}
-		case slices.Contains([]string{"", "json-file", "local"}, l.Driver):
-			o.Logging = api.Logging{Driver: l.Driver, Options: l.Options}
-		default:
-			p.warn(p.at("logging", "driver"), "ignored: the engine of each machine decides where logs go, unless that is json-file, local or none")
+		var ok bool
+		if o.Logging, ok = Logging(l.Driver, l.Options); !ok {
+			p.warn(p.at("logging", "driver"), IgnoredLogDriver)
 		}
 	}
 }
@@ -61,14 +55,11 @@ func limits(l *types.UlimitsConfig) (soft, hard int64) {
 // confinement says what the containers can use of their machine.
 func (p part) confinement() {
 	p.job.Privileged = p.Privileged
-	for _, d := range p.Devices {
-		p.job.Devices = append(p.job.Devices, api.Device{Source: d.Source, Target: d.Target, Permissions: d.Permissions})
-	}
 	for i, option := range p.SecurityOpt {
 		if gain, known := api.ParseSecurityOpt(option); known {
 			p.job.NewPrivileges = gain
 		} else {
-			p.warn(p.at("security_opt", fmt.Sprint(i)), "ignored: the task keeps the usual confinement, which may deny it something. With privileged: true it has none")
+			p.warn(p.at("security_opt", fmt.Sprint(i)), IgnoredSecurityOpt+". With privileged: true it has none")
 		}
 	}
 	for i, from := range p.VolumesFrom {

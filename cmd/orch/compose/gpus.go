@@ -10,8 +10,16 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// gpus says which GPUs the tasks use. Files ask for them in three ways, and some in two of them at once.
+// gpus says which GPUs and other devices the tasks use. Files ask for GPUs in four ways, and some in two of them at once.
 func (p part) gpus() {
+	var devices []api.Device
+	for _, d := range p.Devices {
+		devices = append(devices, api.Device{Source: d.Source, Target: d.Target, Permissions: d.Permissions})
+	}
+	var err error
+	if p.job.Devices, p.job.GPUs, err = SplitDevices(devices); err != nil {
+		p.refuse(p.at("devices"), "%s", err)
+	}
 	if p.Deploy != nil && p.Deploy.Resources.Reservations != nil {
 		p.useGPUs(p.Deploy.Resources.Reservations.Devices, "deploy", "resources", "reservations", "devices")
 	}

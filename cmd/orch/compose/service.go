@@ -182,21 +182,10 @@ func (p part) program() {
 	p.platform()
 }
 
-// architectures has what Docker also calls an architecture, with its usual name.
-var architectures = map[string]string{"x86_64": "amd64", "x86-64": "amd64", "aarch64": "arm64", "armhf": "arm", "armel": "arm", "i386": "386"}
-
-// platform has the service run only on machines of a kind, such as linux/arm/v7, linux or arm64.
+// platform has the service run only on machines of a kind.
 func (p part) platform() {
 	p.made.Platform = p.Platform
-	for i, name := range strings.Split(strings.ToLower(p.Platform), "/") {
-		switch {
-		case name == "" || i > 1: // a variant, such as v7, is for the engine
-		case i == 0 && (strings.Contains(p.Platform, "/") || slices.Contains([]string{"linux", "windows", "darwin", "freebsd"}, name)):
-			p.job.Constraints = append(p.job.Constraints, "node.platform.os=="+name)
-		default:
-			p.job.Constraints = append(p.job.Constraints, "node.platform.arch=="+cmp.Or(architectures[name], name))
-		}
-	}
+	p.job.Constraints = append(p.job.Constraints, Platform(p.Platform)...)
 }
 
 func (p part) healthcheck() {

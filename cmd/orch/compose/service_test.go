@@ -39,6 +39,7 @@ func TestServices(t *testing.T) {
 		"a user of unset variables":      {`user: "${USER_ID}:${GROUP_ID}"`, `{"user":":"}`},
 		"all addresses of IPv4 and IPv6": {`ports: ["0.0.0.0:80:80", "[::]:80:80"]`, `{"ports":[{"mode":"ingress","protocol":"tcp","published":80,"target":80}]}`},
 		"no restarts":                    {`restart: "no"`, `{"restart":{"attempts":3,"policy":"no"}}`},
+		"a GPU among the devices":        {"devices: [nvidia.com/gpu=all]", `{"gpus":{"driver":"cdi","ids":["nvidia.com/gpu=all"]}}`},
 		"all GPUs":                       {"gpus: all", `{"gpus":{"count":-1}}`},
 		"two GPUs for video":             {"gpus: [{driver: nvidia, count: 2, capabilities: [video]}]", `{"gpus":{"capabilities":["video"],"count":2,"driver":"nvidia"}}`},
 		"a reserved GPU":                 {"deploy: {resources: {reservations: {devices: [{driver: nvidia, count: 1, capabilities: [gpu]}]}}}", `{"gpus":{"count":1,"driver":"nvidia"}}`},

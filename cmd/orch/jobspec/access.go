@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
 )
 
@@ -30,15 +31,20 @@ func parseAll[T any](flag string, words []string, parse func(string) (T, error),
 	return nil
 }
 
-func (f *Flags) setMounts(job *api.Job) error {
-	if f.set.Changed("scratch") {
-		job.Scratch = filled(f.scratch)
-	}
-	return parseAll("-v", f.volumes, parseVolume, &job.Volumes)
-}
-
+// setDevices sets the devices. GPUs among them replace those of the job.
 func (f *Flags) setDevices(job *api.Job) error {
-	return parseAll("--device", f.devices, parseDevice, &job.Devices)
+	var devices []api.Device
+	if err := parseAll("--device", f.devices, parseDevice, &devices); err != nil || len(devices) == 0 {
+		return err
+	}
+	paths, gpus, err := compose.SplitDevices(devices)
+	if err != nil {
+		return exit.Usagef("--device %s", err)
+	}
+	if job.Devices = paths; !gpus.IsZero() {
+		job.GPUs = gpus
+	}
+	return nil
 }
 
 func (f *Flags) setNamespaces(job *api.Job) error {
@@ -61,7 +67,7 @@ func (f *Flags) setNamespaces(job *api.Job) error {
 	}
 	for _, space := range []struct{ name, value string }{{"network", network}, {"pid", f.pid}, {"ipc", f.ipc}} {
 		switch {
-		case space.value == "":
+		case space.value == "", space.name == "ipc" && (space.value == "private" || space.value == "shareable"):
 		case space.value == "none" && space.name == "network":
 			job.NetworkMode = "none"
 		case space.value == "host":
@@ -76,36 +82,6 @@ func (f *Flags) setNamespaces(job *api.Job) error {
 var networkName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
 
 func notNetwork(name string) bool { return !networkName.MatchString(name) }
-
-// parseVolume reads SOURCE:TARGET[:ro|rw]. A source without a slash is the name of a
-// volume, or of one whose copy is meant.
-func parseVolume(s string) (api.Volume, error) {
-	parts := strings.Split(s, ":")
-	v := api.Volume{Type: "bind", Source: parts[0]}
-	if len(parts) < 2 || len(parts) > 3 || parts[0] == "" || parts[1] == "" {
-		return v, errors.New("write SOURCE:TARGET or SOURCE:TARGET:ro")
-	}
-	if !strings.Contains(v.Source, "/") && !strings.HasPrefix(v.Source, ".") {
-		v.Type = "volume"
-	} else if !path.IsAbs(v.Source) {
-		return v, errors.New("the source is on the task's node, not here: write an absolute path, as /srv/data")
-	} else {
-		v.Source = path.Clean(v.Source)
-	}
-	v.Target = path.Clean(parts[1])
-	if len(parts) == 3 {
-		if parts[2] != "ro" && parts[2] != "rw" {
-			return v, fmt.Errorf("%q is none of ro, rw", parts[2])
-		}
-		v.ReadOnly = parts[2] == "ro"
-	}
-	if name, copied := strings.CutSuffix(v.Source, api.CopyMark); copied && v.Type == "volume" {
-		if v.Type, v.Source = "copy", name; !v.ReadOnly {
-			return v, fmt.Errorf("tasks can only read a copy: write %s:%s:ro", parts[0], parts[1])
-		}
-	}
-	return v, nil
-}
 
 // parseDevice reads SOURCE[:TARGET][:PERMISSIONS], as docker does.
 func parseDevice(s string) (api.Device, error) {
@@ -161,6 +137,32 @@ func parsePort(s string, process bool) (api.Port, error) {
 	p.Published, err = portNumber(host)
 	return p, err
 }
+
+// expandRanges returns the values of -p or --ingress with one value for each port of a range, such as 8000-8002:80-82.
+// What is no such range stays as it is.
+func expandRanges(words []string) (ports []string) {
+	for _, word := range words {
+		m := portRange.FindStringSubmatch(word)
+		if m == nil {
+			ports = append(ports, word)
+			continue
+		}
+		var n [4]int
+		for i := range n {
+			n[i], _ = strconv.Atoi(m[i+2]) // five digits at most
+		}
+		if n[1] < n[0] || n[1]-n[0] != n[3]-n[2] {
+			ports = append(ports, word)
+			continue
+		}
+		for i := range n[1] - n[0] + 1 {
+			ports = append(ports, fmt.Sprintf("%s%d:%d%s", m[1], n[0]+i, n[2]+i, m[6]))
+		}
+	}
+	return ports
+}
+
+var portRange = regexp.MustCompile(`^(.*:)?(\d{1,5})-(\d{1,5}):(\d{1,5})-(\d{1,5})([/,].*)?$`)
 
 // splitAddress cuts the address off HOST:TARGET. An IPv6 address may be in brackets
 // or, as with docker, without.

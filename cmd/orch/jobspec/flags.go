@@ -32,7 +32,7 @@ type Flags struct {
 	rolling                                  rolling
 	schedule, timeZone                       string
 	pack, privileged                         bool
-	volumes, scratch, devices                []string
+	volumes, mounts, scratch, devices        []string
 	network, pid, ipc                        string
 	container                                containerFlags
 	placement                                placement
@@ -41,6 +41,7 @@ type Flags struct {
 	names                                    names
 	copies                                   copyFlags
 	fromFiles                                map[string]string // the variables of envFiles, once read
+	warnings                                 []string          // see Warnings
 }
 
 // Register adds the flags of orch run.
@@ -83,13 +84,21 @@ func (f *Flags) RegisterChanges(set *pflag.FlagSet) {
 	f.secrets.register(set)
 	set.BoolVar(&f.privileged, "privileged", false, "run privileged containers (nodes must allow this: orch start --allow privileged)")
 	set.StringArrayVarP(&f.volumes, "volume", "v", nil, "mount `SOURCE:TARGET[:ro]`: a named volume, NAME@copy:TARGET:ro for a copy of one (see --copies), or a file or directory of the task's node (nodes must allow that: orch start --allow host-mounts); the task stays on the node with its data")
+	set.StringArrayVar(&f.mounts, "mount", nil, "mount `type=TYPE,source=SOURCE,target=TARGET[,readonly]`: a volume, bind or tmpfs; also with volume-driver, volume-opt, tmpfs-size and tmpfs-mode")
 	set.StringArrayVar(&f.scratch, "scratch", nil, "the mount at `TARGET` holds only data that may be lost, so the task need not stay on its node")
 	f.copies.register(set)
-	set.StringArrayVar(&f.devices, "device", nil, "give the tasks `DEVICE[:TARGET[:rwm]]` of their node (nodes must allow this: orch start --allow devices)")
+	set.StringArrayVar(&f.devices, "device", nil, "give the tasks `DEVICE[:TARGET[:rwm]]` of their node (nodes must allow this: orch start --allow devices), or a GPU, as nvidia.com/gpu=all")
 	set.StringVar(&f.network, "network", "", "find services of other projects on these networks by short names: `NAME,...`; or host: use the node's network (nodes must allow this: orch start --allow host-namespaces); or none: have no network; or container:JOB: use the network of the task of that job with the same number, and run on its node")
 	set.StringVar(&f.pid, "pid", "", "host: see the node's processes (as --network host)")
 	set.StringVar(&f.ipc, "ipc", "", "host: use the node's shared memory (as --network host)")
+	registerUnsupported(set)
+	set.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+		return pflag.NormalizedName(cmp.Or(synonyms[name], name))
+	})
 }
+
+// synonyms has the names that docker has for flags of orch.
+var synonyms = map[string]string{"memory-reservation": "reserve-memory", "net": "network", "net-alias": "network-alias"}
 
 // Job returns the job that the command line describes. Words are those after the
 // flags. What no flag sets is as in the file of -f, or has its default.
@@ -158,7 +167,7 @@ func (f *Flags) Change(job *api.Job) error {
 		"pack":       func() { job.Pack = f.pack },
 		"privileged": func() { job.Privileged = f.privileged },
 	})
-	for _, set := range []func(*api.Job) error{f.setResources, f.setVariables, f.setLabels, f.setRestart, f.setPorts, f.setMounts, f.setCopies, f.setDevices, f.setNamespaces, f.setContainer, f.setPlacement, f.setHealth, f.setRolling, f.setNames, f.setSecrets} {
+	for _, set := range []func(*api.Job) error{f.checkUnsupported, f.setResources, f.setVariables, f.setLabels, f.setRestart, f.setPorts, f.setMounts, f.setCopies, f.setNamespaces, f.setContainer, f.setDevices, f.setPlacement, f.setHealth, f.setRolling, f.setNames, f.setSecrets} {
 		if err := set(job); err != nil {
 			return err
 		}
@@ -206,8 +215,9 @@ func (f *Flags) setRestart(job *api.Job) error {
 	if !f.set.Changed("restart") {
 		return nil
 	}
-	if f.restart == "unless-stopped" {
-		return exit.Usagef("--restart unless-stopped: write always, since a job that was stopped with orch stop stays stopped")
+	if f.restart == "unless-stopped" { // a job that was stopped stays so with any policy
+		job.Restart.Policy = "always"
+		return nil
 	}
 	policy, attempts, counted := strings.Cut(f.restart, ":")
 	job.Restart.Policy = policy

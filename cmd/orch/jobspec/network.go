@@ -17,12 +17,14 @@ type names struct {
 	project        string
 	needs, ingress []string
 	expose         []string
+	aliases        []string
 }
 
 func (n *names) register(set *pflag.FlagSet) {
 	set.StringVar(&n.project, "project", "", "`PROJECT` of the job: its jobs reach each other by short names, as db for shop-db (default: default)")
 	set.StringArrayVar(&n.needs, "needs", nil, "for driver process: give the tasks the variables DB_HOST and DB_PORT for the `SERVICE` db")
 	set.StringArrayVar(&n.expose, "expose", nil, "let other services reach `PORT/udp` of the tasks, as 8125/udp; they reach all TCP ports without this")
+	set.StringArrayVar(&n.aliases, "network-alias", nil, "another `NAME` by which services of the project, or on the same --network, reach the job")
 	set.StringArrayVar(&n.ingress, "ingress", nil, "publish a tcp port on every node: `PORT:TARGET`; it leads to a healthy task, wherever that runs. With PORT:TARGET,proxy, the task learns its clients by the PROXY protocol")
 }
 
@@ -30,6 +32,9 @@ func (n *names) register(set *pflag.FlagSet) {
 func (f *Flags) setNames(job *api.Job) error {
 	if f.set.Changed("needs") {
 		job.Needs = filled(f.names.needs)
+	}
+	if f.set.Changed("network-alias") {
+		job.Aliases = filled(f.names.aliases)
 	}
 	if f.set.Changed("expose") {
 		if err := job.Expose(filled(f.names.expose)); err != nil {
@@ -56,7 +61,7 @@ func (f *Flags) setNames(job *api.Job) error {
 // setPorts sets the ports. Those of -p and --ingress replace all that the job has. An empty value alone removes
 // the ports of its kind.
 func (f *Flags) setPorts(job *api.Job) error {
-	process, publish, ingress := job.Driver == "process", filled(f.publish), filled(f.names.ingress)
+	process, publish, ingress := job.Driver == "process", expandRanges(filled(f.publish)), expandRanges(filled(f.names.ingress))
 	job.Ports = slices.DeleteFunc(slices.Clone(job.Ports), func(p api.Port) bool {
 		return p.Ingress() && len(f.names.ingress) > 0 || !p.Ingress() && len(f.publish) > 0
 	})

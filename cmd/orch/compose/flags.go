@@ -1,0 +1,80 @@
+package compose
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// This file has what the keys of a service have in common with the flags of orch run, so that both do and say the same.
+
+// What orch says of values that it ignores.
+const (
+	IgnoredLogDriver   = "ignored: the engine of each machine decides where logs go, unless that is json-file, local or none"
+	IgnoredSecurityOpt = "ignored: the task keeps the usual confinement, which may deny it something"
+)
+
+// Unsupported returns what orch says of a key of a service that it does not honour, such as "dns" or "volumes.bind.selinux",
+// and whether it refuses the service for that. The text is "" for other keys.
+func Unsupported(path string) (text string, refuse bool) {
+	switch k, _ := lookUp("services." + path); k.support {
+	case ignored:
+		return "ignored: " + k.note, false
+	case refused:
+		return "not supported: " + k.note, true
+	}
+	return "", false
+}
+
+// Logging returns how a task's logs are kept with that driver and its options. Ok is false for a driver that orch ignores.
+func Logging(driver string, options map[string]string) (l api.Logging, ok bool) {
+	switch {
+	case driver == "" && len(options) > 0:
+		return api.Logging{Driver: "json-file", Options: options}, true // as Docker has it by default
+	case driver == "none":
+		return api.Logging{Driver: driver}, true
+	case slices.Contains([]string{"", "json-file", "local"}, driver):
+		return api.Logging{Driver: driver, Options: options}, true
+	}
+	return api.Logging{}, false
+}
+
+// architectures has what Docker also calls an architecture, with its usual name.
+var architectures = map[string]string{"x86_64": "amd64", "x86-64": "amd64", "aarch64": "arm64", "armhf": "arm", "armel": "arm", "i386": "386"}
+
+// Platform returns the constraints for machines of a kind, such as linux/arm/v7, linux or arm64.
+func Platform(platform string) (constraints []string) {
+	for i, name := range strings.Split(strings.ToLower(platform), "/") {
+		switch {
+		case name == "" || i > 1: // a variant, such as v7, is for the engine
+		case i == 0 && (strings.Contains(platform, "/") || slices.Contains([]string{"linux", "windows", "darwin", "freebsd"}, name)):
+			constraints = append(constraints, "node.platform.os=="+name)
+		default:
+			constraints = append(constraints, "node.platform.arch=="+cmp.Or(architectures[name], name))
+		}
+	}
+	return constraints
+}
+
+// cdiName matches the name of a device in the Container Device Interface: VENDOR/CLASS=NAME.
+var cdiName = regexp.MustCompile(`^[A-Za-z][\w.-]*/([A-Za-z][\w.-]*)=[\w.-]+$`)
+
+// SplitDevices separates the devices that are GPUs, such as nvidia.com/gpu=all, from those that have a path. It fails for
+// other classes of the Container Device Interface, since no node says whether it has them.
+func SplitDevices(all []api.Device) (paths []api.Device, gpus api.GPUs, err error) {
+	for _, d := range all {
+		switch m := cdiName.FindStringSubmatch(d.Source); {
+		case m == nil:
+			paths = append(paths, d)
+		case m[1] == "gpu":
+			gpus.Driver, gpus.IDs = "cdi", append(gpus.IDs, d.Source)
+		default:
+			return nil, api.GPUs{}, fmt.Errorf("%s is not supported: name a GPU, as nvidia.com/gpu=all, or the path of a device, as /dev/fuse", d.Source)
+		}
+	}
+	return paths, gpus, nil
+}
