@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
@@ -156,5 +157,55 @@ func TestClusterScheduleParted(t *testing.T) {
 			jobIs(c.nodes, "edited", func(j api.Job) bool { return j.Env["LEVEL"] == "debug" }),
 			jobIs(c.nodes, "service", func(j api.Job) bool { return j.Type == api.ServiceJob && j.Status.Running == 1 }),
 		))
+	})
+}
+
+// A node whose clock a majority finds wrong begins no runs, and another node does. One of two nodes begins them.
+func TestClusterScheduleWithAWrongClock(t *testing.T) {
+	for count, ownRuns := range map[int]bool{2: true, 3: false} {
+		t.Run(fmt.Sprint(count, " nodes"), func(t *testing.T) {
+			inCluster(t, count, eightCPUs, func(t *testing.T, c *cluster) {
+				c.script(fake.Behaviour{Ends: true, RunFor: time.Second})
+				c.submit(c.nodes[0], nightly("report", "*/10 * * * *"))
+				wrong := c.coordinator(c.nodes[0], "report")
+				want := func(what, minute string, byWrong bool) {
+					t.Helper()
+					begun := c.now()
+					c.pass(10 * time.Minute)
+					wrong.agent.Lock()
+					defer wrong.agent.Unlock()
+					by := c.byID(core.WriterID(wrong.agent.Core.Job("report").Stamp))
+					if got := c.minutes(begun); !slices.Equal(got, []string{minute}) || (by == wrong) != byWrong {
+						t.Errorf("%s: tasks started at %q, want %s; %s began the run, and %s is the coordinator", what, got, minute, by.name, wrong.name)
+					}
+				}
+				c.pass(time.Minute)
+				c.clocks.Store(wrong.id, 10*time.Hour)
+				want("while the clock is wrong", "00:10", ownRuns)
+				c.clocks.Delete(wrong.id)
+				want("when it is right again", "00:20", true)
+			})
+		})
+	}
+}
+
+// A job whose last run was made by a clock that was a year ahead runs at its next time, and so does a new job of its name.
+func TestClusterScheduleAfterARunInTheFuture(t *testing.T) {
+	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
+		c.script(fake.Behaviour{Ends: true, RunFor: time.Second})
+		spec := nightly("report", "*/10 * * * *")
+		job := c.submit(c.nodes[0], spec)
+		c.did(c.nodes[0].agent.Write(t.Context(), core.BeginRun{Job: "report", ETag: job.ETag, Due: job.Status.NextRun.AddDate(1, 0, 0)}.Change()))
+		c.pass(time.Minute)
+		begun := c.now()
+		c.pass(20 * time.Minute)
+		c.remove(c.nodes[1], "report")
+		if next := c.submit(c.nodes[1], spec).Status.NextRun; next == nil || next.Format(time.DateTime) != "2000-01-01 00:30:00" {
+			t.Errorf("a new job of that name runs next at %v", next)
+		}
+		c.pass(20 * time.Minute)
+		if got, want := c.minutes(begun), []string{"00:10", "00:20", "00:30", "00:40"}; !slices.Equal(got, want) {
+			t.Errorf("tasks started at %q, want %q", got, want)
+		}
 	})
 }

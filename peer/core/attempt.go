@@ -80,7 +80,7 @@ func (l *Local) final(k SlotKey, a *Assignment, h *Held) []Action {
 		return nil
 	case h.State != runtime.Exited:
 		return []Action{Stop{Held: *h, Grace: l.grace(h), Why: because(attemptEnded, a.State)}}
-	case l.Jobs[k.Job].Removed, l.Now.Sub(h.FinishedAt) > logsKept:
+	case l.Jobs[k.Job].Removed, l.logsExpired(h):
 		return []Action{Remove{Held: *h}}
 	}
 	return nil

@@ -84,7 +84,7 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 		// A batch job never changes. Its tasks may have run to their end, so another
 		// specification begins a new life.
 		if keeps := old.keepsRun(&spec); keeps && (spec.Schedule != old.Spec.Schedule || spec.TimeZone != old.Spec.TimeZone) {
-			if next.Timer.Set = now.UTC(); spec.Schedule == "" {
+			if next.Timer.Set, next.Timer.Last = now.UTC(), (time.Time{}); spec.Schedule == "" {
 				next.Timer = Timer{}
 			}
 		} else if !keeps && (spec.Type == api.BatchJob || old.Spec.Type == api.BatchJob) {
@@ -220,6 +220,9 @@ func RestartJob(name string, o api.WriteOptions) Change {
 	again := ch.next
 	ch.next = func(c *Core, ch Change, old *JobRecord, now time.Time) (*JobRecord, error) {
 		if old != nil && !old.Removed && (old.atMostOnce() || old.Spec.Schedule != "") {
+			if err := c.mayCreate(); err != nil {
+				return nil, err
+			}
 			return c.runAgain(ch, old, now, now) // a task that may have run does not run again in this life
 		}
 		next, err := again(c, ch, old, now)
@@ -285,7 +288,7 @@ func (c *Core) Next(ch Change, now time.Time) (*JobRecord, error) {
 	if err := c.takesPort(old, next); err != nil {
 		return nil, err
 	}
-	if err := next.setDue(); err != nil {
+	if err := c.settleTimer(next, now); err != nil {
 		return nil, err
 	}
 	next.Without = c.removedBefore(old, next)
@@ -346,6 +349,11 @@ func (c *Core) newLife(spec api.Job, old *JobRecord, now time.Time) (*JobRecord,
 	if err := c.mayCreate(); err != nil {
 		return nil, err
 	}
+	return c.lifeAfter(spec, old, now), nil
+}
+
+// lifeAfter is newLife, whatever other nodes make of the clock of this one.
+func (c *Core) lifeAfter(spec api.Job, old *JobRecord, now time.Time) *JobRecord {
 	j := &JobRecord{Spec: spec, Timer: Timer{Waits: spec.Schedule != ""}, UpdatedAt: now.UTC(), Stamp: c.firstStamp(uint64(now.UnixMilli()))}
 	if spec.Once() {
 		j.Taker = c.taker(0)
@@ -354,7 +362,7 @@ func (c *Core) newLife(spec api.Job, old *JobRecord, now time.Time) (*JobRecord,
 		j.Stamp.Major = max(j.Stamp.Major, old.Stamp.Major+1)
 		j.Keys = old.Keys
 	}
-	return j, nil
+	return j
 }
 
 // nextOf returns the version after old, to be changed further.

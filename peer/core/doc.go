@@ -62,11 +62,12 @@
 //     days would take the containers of a removed job for those of the new one.
 //   - A job with a schedule begins a new life with each run, whose number is the time at which the run was due.
 //     A write of a user to the life before is repeated, if the run was made without knowing of it: see [Timer].
+//     A life cannot go back, so after a run by a clock that was ahead, the timer has the time of the last run.
 //   - A removal wins over every other write to the same life, also over one made at the same time
 //     on the other side of a partition. To get the job back, create it again.
 //   - No clock orders two records, and no record is refused for its time. A node with a wrong clock
 //     would otherwise overwrite the others, or be ignored. Only lives come from clocks, so a node
-//     whose clock is far off does not create jobs.
+//     whose clock is far off does not create jobs, and leaves scheduled runs to others: see [ClockState].
 //   - The writer is one run of an agent, not a node. A node that starts on an old copy of its disk
 //     would otherwise give two different records the same stamp.
 //   - While an attempt lasts, only the owner writes the record of its slot. If a node dies, nobody

@@ -20,7 +20,7 @@ const (
 // forgetHomes notes for jobs that this node would coordinate since when they are removed, and removes their homes
 // when it is time.
 func (c *Core) forgetHomes(w *World) {
-	if w.Now.Sub(c.homesAt) < c.cfg.Forget/homeLooks || !c.livesKnown(w) {
+	if w.Now.Sub(c.homesAt) < c.cfg.Forget/homeLooks || !c.livesKnown(w) || !c.trustsDates(w) {
 		return
 	}
 	c.homesAt = w.Now

@@ -49,6 +49,7 @@ type Local struct {
 	Unwanted     map[string]bool                   // global jobs that want no task on this node
 	DrainExpired bool                              // the deadline of its drain has passed: the tasks it still has are stopped
 	Overfull     bool                              // more is promised than the node has
+	ClockInDoubt bool                              // its clock may be wrong, so no logs are deleted for their age
 	HeadStart    time.Duration                     // how long before a task ends other nodes hear that it gets no more connections
 	Changed      func(SlotKey) time.Time
 }
@@ -271,5 +272,10 @@ func (l *Local) useless(k SlotKey, h *Held) bool {
 	case j.Removed:
 		return true
 	}
-	return l.Now.Sub(h.FinishedAt) > logsKept
+	return l.logsExpired(h)
+}
+
+// logsExpired reports whether the logs of an exited container have been kept for long enough.
+func (l *Local) logsExpired(h *Held) bool {
+	return !l.ClockInDoubt && l.Now.Sub(h.FinishedAt) > logsKept
 }

@@ -15,6 +15,7 @@ type Memory struct {
 
 	keepAt time.Time // no Keep before this time, since the last one may have failed
 	again  Again     // starts of an earlier copy on this node
+	due    dueFor    // of the first slot of a job with a schedule
 	work   *work     // on the slot's containers; nil if there is none
 
 	mounted bool // this run of the agent has noted on which file systems the data are

@@ -2,7 +2,6 @@ package core
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -216,17 +215,4 @@ func (c *Core) Members(heard map[string]int64, now time.Time) []gossip.Member {
 		out = append(out, p)
 	}
 	return out
-}
-
-// SetClocks notes how far the clocks of other nodes are ahead of this one.
-func (c *Core) SetClocks(ahead []time.Duration) { c.clocks = ahead }
-
-// ClockOff returns how far this node's clock is off the median of all, its own included. If the
-// clocks fall into two halves that differ, nobody knows which half is right, and each is off from
-// the other.
-func (c *Core) ClockOff() time.Duration {
-	all := append([]time.Duration{0}, c.clocks...)
-	slices.Sort(all)
-	low, high := all[(len(all)-1)/2], all[len(all)/2]
-	return max(low, -low, high, -high)
 }

@@ -92,7 +92,7 @@ func (x *index) awaitsRuns(job string, now time.Time) bool {
 	if j == nil || j.Removed || !j.atMostOnce() && j.Spec.Schedule == "" {
 		return false
 	}
-	return (r == nil || int64(r.Stamp.Major) < j.Life()) && now.Sub(j.UpdatedAt) < runsLate
+	return (r == nil || int64(r.Stamp.Major) < j.Life()) && now.Sub(j.UpdatedAt).Abs() < runsLate
 }
 
 // isRun reports whether that life of a job was an earlier run of it, or may still turn out to be one.

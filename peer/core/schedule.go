@@ -17,6 +17,17 @@ import (
 // A new life wins over each write to the one before it, also over one that a user made at the same moment or on the
 // other side of a partition. So each run says which write of a user it follows, and a node that knows a later one
 // repeats that on top of the run.
+//
+// A clock that is ahead makes a life with a number in the future, and the next lives cannot go back. They count on by one,
+// and [Timer.Last] says when they ran. A node begins no runs while a majority finds its clock wrong: the next rank does.
+
+// standInAfter is how long each rank leaves a run that is due to the ranks before it. The ranks from standInRanks on wait equally long.
+const (
+	standInAfter = 10 * time.Second
+	standInRanks = 4
+)
+
+const runsClockWrong Code = "its tasks run at most once, and only node %s may begin the next run, whose clock is wrong: set that clock right"
 
 // Timer is what the record of a job with a schedule has beside its specification. Other jobs have the zero value.
 type Timer struct {
@@ -24,6 +35,11 @@ type Timer struct {
 	Set     time.Time    `json:"set,omitzero"`     // when the schedule was changed, if this life had begun by then
 	Skipped time.Time    `json:"skipped,omitzero"` // the last run that was left out, since this one still went on
 	Follows gossip.Stamp `json:"follows,omitzero"` // the last version that a user wrote, if a coordinator wrote this one
+
+	// Last is when the last run was due, or when the time of that was found to be in the future. The next run follows this time.
+	// It is zero if the life, Set and Skipped lead to the same next run, as they do unless a clock was wrong. Earlier releases
+	// do not know the field, and do not change a job that has it.
+	Last time.Time `json:"last,omitzero"`
 }
 
 // BeginRun begins the run of a job that is due.
@@ -42,23 +58,67 @@ func (a BeginRun) String() string {
 	return fmt.Sprintf("on schedule: %s %s of %s", verb, a.Job, a.Due.Format(time.RFC3339))
 }
 
-// dueRuns lists the runs that are due of jobs that this node coordinates. Of several that were missed, the last is made.
-func (w *World) dueRuns() (out []Action) {
+// ResetTimer makes the next run of a job the first one after a time. It begins none.
+type ResetTimer struct {
+	Job  string
+	ETag string // of the version whose timer is wrong
+	From time.Time
+}
+
+func (a ResetTimer) String() string {
+	return fmt.Sprintf("on schedule: run %s next after %s", a.Job, a.From.Format(time.RFC3339))
+}
+
+// dueFor says since when a node has seen that one version of a job is due.
+type dueFor struct {
+	etag  string
+	since time.Time
+}
+
+// dueRuns lists what this node has to do about schedules. Of several runs that were missed, the last is made.
+func (c *Core) dueRuns(w *World) (out []Action) {
 	for _, j := range w.Jobs {
-		if !w.isDue(j) || w.Auctions[j.Spec.Name] {
+		if !w.isDue(j) || w.Auctions[j.Spec.Name] || !w.Clock.usable() {
 			continue
 		}
 		goes, known := w.goesOn(j)
-		if ranks := w.ranks(j); known && len(ranks) > 0 && ranks[0] == w.Self {
-			out = append(out, BeginRun{j.Spec.Name, j.ETag, j.schedule.Last(j.due, w.Now), goes})
+		if !known || !c.beginsRuns(w, j) {
+			continue
+		}
+		if inFuture(j.lastRun(), w.Now) {
+			out = append(out, ResetTimer{j.Spec.Name, j.ETag, w.Now.UTC()})
+		} else if due := j.schedule.Last(j.due, w.Now); j.hasMade(due, w.Now) {
+			out = append(out, ResetTimer{j.Spec.Name, j.ETag, due})
+		} else {
+			out = append(out, BeginRun{j.Spec.Name, j.ETag, due, goes})
 		}
 	}
 	return out
 }
 
-// isDue reports whether the next run of j should have begun.
+// beginsRuns reports whether it is up to this node to act on j, which is due. The coordinator does so at once. It may have a wrong
+// clock, so the next ranks follow after a while. They need a majority for their own clocks, or two nodes would undo each other's timers.
+func (c *Core) beginsRuns(w *World, j *JobRecord) bool {
+	rank := slices.Index(w.ranks(j), w.Self)
+	if rank <= 0 || w.Clock != ClockRight {
+		return rank == 0
+	}
+	m := c.memoryOf(j.Slot(0))
+	if m.due.etag != j.ETag || m.due.since.Before(c.actsSince) {
+		m.due = dueFor{j.ETag, w.Now}
+	}
+	return w.Now.Sub(m.due.since) >= time.Duration(min(rank, standInRanks))*standInAfter+c.ClockOff()
+}
+
+// isDue reports whether the next run of j should have begun, or its last run is in the future and does not count.
 func (w *World) isDue(j *JobRecord) bool {
-	return !j.due.IsZero() && !j.Stopped && !w.Now.Before(j.due)
+	return !j.due.IsZero() && !j.Stopped && (!w.Now.Before(j.due) || inFuture(j.lastRun(), w.Now))
+}
+
+// hasMade reports whether a run that seems to have been missed was made, before a clock that was behind reset the timer.
+func (j *JobRecord) hasMade(due, now time.Time) bool {
+	life, missed := time.UnixMilli(j.Life()), due.After(j.due) || now.Sub(due) > clockSpread
+	return missed && !life.Before(due) && !life.After(now)
 }
 
 // goesOn reports whether a task of j has not ended, and whether that is known. A node that has just started may not have
@@ -87,42 +147,83 @@ func (j *JobRecord) setDue() (err error) {
 	if j.schedule, err = ParseSchedule(j.Spec); err != nil {
 		return err
 	}
-	since := time.UnixMilli(j.Life())
-	for _, t := range []time.Time{j.Timer.Set, j.Timer.Skipped} {
-		if t.After(since) {
-			since = t
-		}
+	j.due = j.schedule.Next(j.lastRun())
+	return nil
+}
+
+// lastRun returns the time that the next run follows.
+func (j *JobRecord) lastRun() time.Time {
+	if !j.Timer.Last.IsZero() {
+		return j.Timer.Last
 	}
-	j.due = j.schedule.Next(since)
+	return slices.MaxFunc([]time.Time{time.UnixMilli(j.Life()), j.Timer.Set, j.Timer.Skipped}, time.Time.Compare)
+}
+
+// RunAt returns the time for which the present run of a job with a schedule was due, in the version that begins it.
+func (j *JobRecord) RunAt() time.Time { return j.lastRun().UTC() }
+
+// settleTimer completes the timer of a version that is about to be written. If a user writes it, a last run in the future stops
+// counting at once, unless only another node may begin runs: that one may not know Timer.Last.
+func (c *Core) settleTimer(j *JobRecord, now time.Time) error {
+	if err := j.setDue(); err != nil || j.due.IsZero() {
+		return err
+	}
+	byUser := j.Timer.Follows == (gossip.Stamp{})
+	if byUser && inFuture(j.lastRun(), now) && c.mayCreate() == nil && (j.Taker == nil || j.Taker.Node == c.cfg.ID) {
+		j.Timer.Last = now.UTC()
+		j.due = j.schedule.Next(now)
+	}
+	without := *j
+	if without.Timer.Last = (time.Time{}); j.schedule.Next(without.lastRun()).Equal(j.due) && !inFuture(without.lastRun(), now) {
+		j.Timer = without.Timer
+	}
 	return nil
 }
 
 // Change implements Rewrite.
 func (a BeginRun) Change() Change {
-	ch := newChange("run", a.Job, api.WriteOptions{}, nil)
-	ch.next = func(c *Core, ch Change, old *JobRecord, now time.Time) (next *JobRecord, err error) {
-		if old == nil || old.Removed || old.ETag != a.ETag {
+	return onSchedule(a.Job, a.ETag, a.Due, func(c *Core, ch Change, old *JobRecord, now time.Time) (*JobRecord, error) {
+		if !a.Skip {
+			return c.runAgain(ch, old, a.Due, now)
+		}
+		next := c.nextOf(old, now)
+		next.Timer.Skipped = a.Due
+		return next, nil
+	})
+}
+
+// Change implements Rewrite.
+func (a ResetTimer) Change() Change {
+	return onSchedule(a.Job, a.ETag, a.From, func(c *Core, _ Change, old *JobRecord, now time.Time) (*JobRecord, error) {
+		next := c.nextOf(old, now)
+		if inFuture(next.Timer.Skipped, now) {
+			next.Timer.Skipped = time.Time{}
+		}
+		return next, nil
+	})
+}
+
+// onSchedule returns a change that a node makes to the version of a job with that ETag. The next run follows the time last.
+func onSchedule(job, etag string, last time.Time, edit func(*Core, Change, *JobRecord, time.Time) (*JobRecord, error)) Change {
+	ch := newChange("run", job, api.WriteOptions{}, nil)
+	ch.next = func(c *Core, ch Change, old *JobRecord, now time.Time) (*JobRecord, error) {
+		if old == nil || old.Removed || old.ETag != etag {
 			return nil, nil // somebody has changed the job since
 		}
-		if a.Skip {
-			next = c.nextOf(old, now)
-			next.Timer.Skipped = a.Due
-		} else if next, err = c.runAgain(ch, old, a.Due, now); err != nil {
+		next, err := edit(c, ch, old, now)
+		if err != nil {
 			return nil, err
 		}
-		next.Timer.Follows = old.written()
+		next.Timer.Last, next.Timer.Follows = last, old.written()
 		next.Stamp.Writer = autoWriter + next.Stamp.Writer
 		return next, nil
 	}
 	return ch
 }
 
-// runAgain returns a new life of old that runs its tasks once more. At is the number of the run.
+// runAgain returns a new life of old that runs its tasks once more. At is the number of the run, unless old has a higher one.
 func (c *Core) runAgain(ch Change, old *JobRecord, at, now time.Time) (*JobRecord, error) {
-	next, err := c.newLife(old.Spec, old, now)
-	if err != nil {
-		return nil, err
-	}
+	next := c.lifeAfter(old.Spec, old, now)
 	if old.Spec.Schedule != "" {
 		next.Stamp.Major, next.Stamp.Minor = max(uint64(at.UnixMilli()), old.Stamp.Major+1), old.Version()+1
 		next.Spec.Secrets = present(old.Spec.Secrets, c.index.secret)
@@ -164,6 +265,9 @@ func (c *Core) repeatWrites(now time.Time) {
 		next := *lost
 		next.Stamp = gossip.Stamp{Major: run.Stamp.Major, Mid: lost.Stamp.Mid, Minor: max(run.Version(), lost.Version()) + 1, Writer: autoWriter + c.writer()}
 		next.Timer.Follows = lost.written()
+		if next.Timer.Last = run.Timer.Last; !run.Timer.Last.IsZero() && lost.Timer.Set.After(run.Timer.Last) {
+			next.Timer.Last = lost.Timer.Set
+		}
 		if !lost.Removed && !run.keepsRun(&lost.Spec) {
 			next.Stamp.Major++ // it is another job, which must not take over the tasks of the run
 		} else if next.Timer.Waits = lost.Timer.Waits && run.Timer.Waits; run.Taker != nil {
@@ -180,7 +284,11 @@ func (w *World) showRuns(j *JobRecord, s *api.Status) {
 		return
 	}
 	s.NextRun, s.SkippedRun = TimeOrNil(j.due), TimeOrNil(j.Timer.Skipped)
-	if w.isDue(j) && j.Taker != nil && !w.Node(j.Taker.Node).takes(j) {
+	switch {
+	case j.Taker == nil:
+	case w.isDue(j) && !w.Node(j.Taker.Node).takes(j):
 		s.Reason = because(runsTakerAway, w.NameOf(j.Taker.Node)).String()
+	case j.Taker.Node == w.Self && w.Clock == ClockWrong:
+		s.Reason = because(runsClockWrong, w.NameOf(w.Self)).String()
 	}
 }

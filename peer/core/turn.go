@@ -23,6 +23,7 @@ func (c *Core) Turn(now time.Time) (*World, []Action) {
 	c.repeatWrites(now)
 	w := c.world(now)
 	c.notice(w.Nodes)
+	c.noteClock(w)
 	c.lastNodes = w.Nodes
 	c.takeBack(w)
 	c.forgetHomes(w)
@@ -55,7 +56,7 @@ func (c *Core) decide(w *World, now time.Time) (do []Action) {
 		c.memoryOf(k).Vacancy = v
 	}
 	w.Memory = c.memory
-	actions := slices.Concat(w.follow(), w.dueRuns(), Plan(w), Reconcile(l), c.discard(now), c.carry(w), c.lookAfterCopies(w), c.renew(w), c.extend(w), c.takeOver(w), c.demote(w))
+	actions := slices.Concat(w.follow(), c.dueRuns(w), Plan(w), Reconcile(l), c.discard(now), c.carry(w), c.lookAfterCopies(w), c.renew(w), c.extend(w), c.takeOver(w), c.demote(w))
 	if c.meddling.Actions != nil {
 		actions = c.meddling.Actions(actions, l)
 	}
@@ -101,6 +102,7 @@ func (c *Core) local(w *World) *Local {
 		EarlierRun:   func(job string, life int64) bool { return c.index.isRun(job, life, w.Now) },
 		Unwanted:     c.unwantedHere(w),
 		DrainExpired: c.drainExpired(w.Now),
+		ClockInDoubt: !c.trustsDates(w),
 		HeadStart:    headStart,
 		ListAge:      w.Now.Sub(c.listedAt),
 		Overfull:     !ledger.Used().Fits(ledger.Capacity()),

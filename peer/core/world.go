@@ -28,6 +28,7 @@ type World struct {
 	Memory   map[SlotKey]*Memory        // what the node remembers of slots, of those where that is something
 	Auctions map[string]bool            // jobs of which this node auctions slots at the moment
 	NotReady *Reason                    // why this node does not act; nil if it does
+	Clock    ClockState                 // of this node
 
 	name      string                      // of this node
 	engine    string                      // the id of its container engine
@@ -47,6 +48,7 @@ func (c *Core) World(now time.Time) *World { return c.keep(c.world(now)) }
 // world is World for a look that is over before the Core changes: it needs no copies of anything.
 func (c *Core) world(now time.Time) *World {
 	w := &World{Self: c.cfg.ID, Now: now, Nodes: c.nodes(now), Unseen: c.unseen(), NotReady: c.notReady, name: c.cfg.Name, engine: c.engine, loss: c.loss, clones: c.clones}
+	w.Clock = c.clockState(w.Nodes, now)
 	w.read(c, c.index)
 	return w
 }

@@ -70,7 +70,7 @@ func Job(before, after *core.JobRecord, at time.Time) []api.Event {
 	}
 	known := before != nil && before.Life() == after.Life()
 	if !after.Removed && after.Timer.Follows != (gossip.Stamp{}) && !known {
-		return append(out, jobEvent(api.EventJobUpdated, after, at, "begins its run of "+time.UnixMilli(after.Life()).UTC().Format(time.RFC3339)))
+		return append(out, jobEvent(api.EventJobUpdated, after, at, "begins its run of "+after.RunAt().Format(time.RFC3339)))
 	}
 	switch {
 	case after.Removed:
@@ -116,8 +116,11 @@ func whatChanged(before, after *core.JobRecord) string {
 	if after.Back != nil {
 		return fmt.Sprintf("goes back, since generation %d failed: %s", after.Back.From, after.Back.Why)
 	}
-	if skipped := after.Timer.Skipped; !skipped.Equal(before.Timer.Skipped) {
+	if skipped := after.Timer.Skipped; !skipped.IsZero() && !skipped.Equal(before.Timer.Skipped) {
 		return fmt.Sprintf("skips its run of %s, since the one before still goes on", skipped.UTC().Format(time.RFC3339))
+	}
+	if after.Timer.Follows != (gossip.Stamp{}) && !after.Timer.Last.Equal(before.Timer.Last) {
+		return "goes on with its schedule, which a wrong clock had upset"
 	}
 	var words []string
 	if before.Stopped && !after.Stopped {

@@ -6,29 +6,30 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/talk"
 )
 
 const (
-	clockEvery = time.Minute     // between two comparisons with other nodes' clocks
-	clockSoon  = 2 * time.Second // the same until a node has answered, and while this clock is off
+	clockPause = 2 * time.Second // between two looks at whether clocks have to be compared
 	clockPeers = 5               // nodes that are asked
 )
 
-// watchClocks compares this node's clock with those of a few others every so often.
+// watchClocks compares this node's clock with those of a few others whenever the core wants that.
 func (p *Loop) watchClocks(ctx context.Context) error {
-	for next := clockSoon; pause(ctx, next); {
-		peers := p.Core.Alive()
-		ahead := p.compareClocks(ctx, peers)
+	for pause(ctx, clockPause) {
 		p.Lock()
-		if len(ahead) > 0 || len(peers) == 0 { // nodes that do not answer say nothing new
-			p.Core.SetClocks(ahead)
-		}
-		if next = clockEvery; len(ahead) == 0 || p.Core.ClockOff() > core.ClockLimit {
-			next = clockSoon
-		}
+		began := time.Now()
+		due := p.Core.ClocksDue(began)
 		p.Unlock()
+		if !due {
+			continue
+		}
+		peers := p.Core.Alive()
+		if ahead := p.compareClocks(ctx, peers); len(ahead) > 0 || len(peers) == 0 { // nodes that do not answer say nothing new
+			p.Lock()
+			p.Core.SetClocks(ahead, began)
+			p.Unlock()
+		}
 	}
 	return nil
 }

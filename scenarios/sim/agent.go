@@ -205,6 +205,9 @@ func (a *agent) look() {
 	if a.core.TableIsBack(a.now()) {
 		a.host.endLoss()
 	}
+	if a.sim.plan.timed {
+		a.compareClocks()
+	}
 	if a.core.Wake(a.now()) {
 		a.core.Begin(a.now(), nil)
 	}

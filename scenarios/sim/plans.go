@@ -40,6 +40,7 @@ type promises struct {
 	steady   bool          // one node accepts each slot, and starts it once
 	disks    bool          // a task with data starts only if their disk is mounted
 	working  bool          // tasks have health checks, and only those that work serve their slots
+	timed    bool          // nodes compare their clocks
 	prompt   time.Duration // within which slots are served and drains end; 0 for no limit
 }
 

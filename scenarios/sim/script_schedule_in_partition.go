@@ -15,7 +15,7 @@ import (
 var _ = register(Script{
 	Name: "schedule-in-partition",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true}, max(p.Nodes, 4)
+		p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true, timed: true}, max(p.Nodes, 4)
 		for i := range p.Nodes {
 			p.add(0, i, "ahead", 0)
 		}
@@ -43,9 +43,9 @@ const (
 	ahead    = 20 * time.Second // how much the clocks of the script are ahead, so that the run falls into the chaos
 )
 
-// checkRun checks that a container belongs to the run that was due.
+// checkRun checks that a container belongs to the run that was due. One of two nodes may go by a wrong clock.
 func (s *Sim) checkRun(h *host, c *runtime.Container) {
-	if c.Labels.Job == jobTimed && c.Labels.Life != epoch.Add(firstRun).UnixMilli() {
+	if c.Labels.Job == jobTimed && s.plan.Nodes > 2 && c.Labels.Life != epoch.Add(firstRun).UnixMilli() {
 		s.violate("rerun", "%s starts %s for the run %s, which was never due", h.name, c.Labels.Task(), time.UnixMilli(c.Labels.Life).UTC())
 	}
 }

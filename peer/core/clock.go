@@ -1,0 +1,113 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// A node compares its clock with those of a few others. What it does because a date has come cannot be undone: it begins a
+// scheduled run, forgets where the data of a removed job are, or deletes old logs. So it does that only if the comparison allows it.
+
+const (
+	clocksEvery    = time.Minute      // between two comparisons, while the clock is right
+	clocksValid    = 3 * clocksEvery  // how long a comparison counts
+	clocksPatience = 30 * time.Second // how long a node waits for other nodes to tell their time
+
+	// clockSpread is how far two clocks can differ that are both within ClockLimit.
+	clockSpread = 2 * ClockLimit
+)
+
+// ClockState says what the other nodes make of the clock of this one.
+type ClockState int
+
+// The states of a clock.
+const (
+	ClockUnconfirmed ClockState = iota // no majority says either: the node is alone, the clocks fall into halves, or nobody answers
+	ClockRight                         // a majority agrees with it
+	ClockWrong                         // a majority does not
+	ClockUnchecked                     // the node has just started, or its clock was set, and it is about to ask
+)
+
+// usable reports whether a node may act because of what its clock says.
+func (s ClockState) usable() bool { return s == ClockRight || s == ClockUnconfirmed }
+
+// SetClocks notes how far the clocks of other nodes were ahead of this one when it showed the time at.
+func (c *Core) SetClocks(ahead []time.Duration, at time.Time) {
+	c.clocks, c.clocksAt = ahead, at.Round(0)
+}
+
+// ClocksDue reports whether this node should compare its clock with others now.
+func (c *Core) ClocksDue(now time.Time) bool {
+	return len(c.clocks) == 0 || c.ClockOff() > ClockLimit || !c.comparedWithin(clocksEvery, now)
+}
+
+// comparedWithin reports whether the last comparison is less than d ago. It goes by the wall clock, so that it reports false
+// once that has been set.
+func (c *Core) comparedWithin(d time.Duration, now time.Time) bool {
+	age := now.Round(0).Sub(c.clocksAt)
+	return age >= 0 && age < d
+}
+
+// ClockOff returns how far this node's clock is off the median of all, its own included. If the
+// clocks fall into two halves that differ, nobody knows which half is right, and each is off from
+// the other.
+func (c *Core) ClockOff() time.Duration {
+	all := append([]time.Duration{0}, c.clocks...)
+	slices.Sort(all)
+	low, high := all[(len(all)-1)/2], all[len(all)/2]
+	return max(low.Abs(), high.Abs())
+}
+
+// comparedClock returns what the last comparison says of this node's clock.
+func (c *Core) comparedClock(nodes map[api.NodeID]*Node, now time.Time) ClockState {
+	others, differ := 0, 0
+	for id, n := range nodes {
+		if id != c.cfg.ID && n.Alive {
+			others++
+		}
+	}
+	for _, ahead := range c.clocks {
+		if ahead.Abs() > ClockLimit {
+			differ++
+		}
+	}
+	valid := len(c.clocks) > 0 && c.comparedWithin(clocksValid, now)
+	switch {
+	case valid && c.ClockOff() <= ClockLimit:
+		return ClockRight
+	case others < 2:
+		return ClockUnconfirmed
+	case !valid || len(c.clocks) < 2:
+		return ClockUnchecked
+	case 2*differ > len(c.clocks)+1:
+		return ClockWrong
+	}
+	return ClockUnconfirmed
+}
+
+// clockState is comparedClock for a node that does not wait for ever for an answer.
+func (c *Core) clockState(nodes map[api.NodeID]*Node, now time.Time) ClockState {
+	s := c.comparedClock(nodes, now)
+	if s == ClockUnchecked && !c.unsureAt.IsZero() && now.Sub(c.unsureAt) >= clocksPatience {
+		return ClockUnconfirmed
+	}
+	return s
+}
+
+// noteClock notes since when this node waits for a comparison.
+func (c *Core) noteClock(w *World) {
+	if c.comparedClock(w.Nodes, w.Now) != ClockUnchecked {
+		c.unsureAt = time.Time{}
+	} else if c.unsureAt.IsZero() {
+		c.unsureAt = w.Now
+	}
+}
+
+// trustsDates reports whether this node may delete something because it is old. That can wait, so one other clock that
+// differs is enough to put it off.
+func (c *Core) trustsDates(w *World) bool { return w.Clock.usable() && c.ClockOff() <= ClockLimit }
+
+// inFuture reports whether t is so far after now that one of the two comes from a wrong clock.
+func inFuture(t, now time.Time) bool { return t.Sub(now) > clockSpread }

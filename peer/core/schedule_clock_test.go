@@ -1,0 +1,248 @@
+package core_test
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+const year = 365 * 24 * time.Hour
+
+// timed is node a with a job that has a schedule.
+type timed struct {
+	*safe
+	spec api.Job
+}
+
+// newTimed returns node a among so many others. It has that rank for its job.
+func newTimed(t *testing.T, schedule string, others, rank int) timed {
+	s := timed{safe: &safe{t: t, now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}, spec: api.NewJob()}
+	var all []members.Member
+	s.Core, s.table, _ = aCore(t, s.now, &all)
+	for _, id := range []string{"a", "b", "c", "d"}[:1+others] {
+		all = append(all, members.Member{ID: id, Boot: "b1", Status: members.Alive, Tags: s.Tags()})
+	}
+	s.spec.Name, s.spec.Driver, s.spec.Type, s.spec.Schedule = "r", "fake", api.BatchJob, schedule
+	for slices.Index(core.Ranks(s.spec.Name, api.FormatThree, s.World(s.now).Nodes), "a") != rank {
+		s.spec.Name += "r"
+	}
+	create(t, s.Core, s.table, s.spec, s.now)
+	return s
+}
+
+// want sets the clock forward or back, and checks which runs the node begins then.
+func (s timed) want(what string, by time.Duration, want ...string) {
+	s.t.Helper()
+	s.now = s.now.Add(by)
+	var got []string
+	for range 2 { // a timer may have to be reset first
+		for _, a := range turn(s.Core, s.now) {
+			if r, ok := a.(core.Rewrite); ok {
+				put(s.t, s.Core, s.table, r.Change(), s.now)
+			}
+			if run, ok := a.(core.BeginRun); ok {
+				got = append(got, run.Due.Format("15:04"))
+			}
+		}
+	}
+	if !slices.Equal(got, want) {
+		s.t.Errorf("%s: the runs of %q begin, want %q", what, got, want)
+	}
+}
+
+// wantNext checks when users are told that the job runs next.
+func (s timed) wantNext(what string, after time.Duration) {
+	s.t.Helper()
+	if got, want := s.ShowJob(s.Job(s.spec.Name), s.now).Status.NextRun, s.now.Add(after); got == nil || !got.Equal(want) {
+		s.t.Errorf("%s: the next run is at %v, want %v", what, got, want)
+	}
+}
+
+// hasLast reports whether the record of the job has the field that earlier releases do not know.
+func (s timed) hasLast() bool {
+	r, _ := s.table.Get(core.JobKey(s.spec.Name))
+	return bytes.Contains(r.Value, []byte(`"last"`))
+}
+
+// The run that a wrong clock makes has the record that the third release writes, so this also is the upgrade from that.
+func TestRunsGoOnAfterAClockWasAhead(t *testing.T) {
+	for _, ahead := range []time.Duration{10 * time.Hour, year, 50 * year} {
+		s := newTimed(t, "*/10 * * * *", 0, 0)
+		s.want("by a right clock", 10*time.Minute, "00:10")
+		s.want("by the wrong clock", ahead, s.now.Add(ahead).Format("15:04"))
+		if s.hasLast() {
+			t.Error("a run whose life is its time has the field last")
+		}
+		s.want("when the clock is set right", time.Minute-ahead)
+		s.wantNext("then", 9*time.Minute)
+		s.want("at the next time", 9*time.Minute, "00:20")
+		s.want("in between", 5*time.Minute)
+		s.want("at the time after that", 5*time.Minute, "00:30")
+		s.want("when the time of the wrong run has passed", ahead, s.now.Add(ahead).Format("15:04"))
+		if j := s.Job(s.spec.Name); s.hasLast() || j.Life() != s.now.UnixMilli() {
+			t.Errorf("the job has the life %d and the timer %+v, want its time as its life again", j.Life(), j.Timer)
+		}
+	}
+}
+
+func TestRunThatWasMadeEarlyIsMadeAtItsTime(t *testing.T) {
+	s := newTimed(t, "0 3 * * *", 0, 0)
+	s.want("by the wrong clock", 10*time.Hour, "03:00")
+	s.want("when the clock is set right", -10*time.Hour)
+	s.want("a minute before", 179*time.Minute)
+	s.want("at its time", time.Minute, "03:00")
+	s.want("after that", time.Hour)
+}
+
+func TestClockThatWasBehindRepeatsNoRun(t *testing.T) {
+	for _, behind := range []time.Duration{10 * time.Hour, 50 * year} {
+		s := newTimed(t, "0 3 * * *", 0, 0)
+		s.want("by a right clock", 10*time.Hour, "03:00")
+		s.want("by the wrong clock", -behind)
+		s.want("when the clock is set right", behind)
+		if s.wantNext("then", 17*time.Hour); s.hasLast() {
+			t.Error("the job keeps the field last")
+		}
+		s.want("on the next day", 17*time.Hour, "03:00")
+	}
+}
+
+// Whichever time of a job is in the future, the job runs again after whatever a user does, and without that.
+func TestTimesInTheFutureDoNotCount(t *testing.T) {
+	var none api.WriteOptions
+	changed := func(s timed, schedule string) core.Change {
+		spec := s.spec
+		spec.Schedule = schedule
+		return core.Replace(spec, none)
+	}
+	wrongs := map[string]func(timed) []core.Change{
+		"a run": func(s timed) []core.Change {
+			return []core.Change{core.BeginRun{Job: s.spec.Name, ETag: s.Job(s.spec.Name).ETag, Due: s.now}.Change()}
+		},
+		"a skipped run": func(s timed) []core.Change {
+			return []core.Change{core.BeginRun{Job: s.spec.Name, ETag: s.Job(s.spec.Name).ETag, Due: s.now, Skip: true}.Change()}
+		},
+		"a change": func(s timed) []core.Change { return []core.Change{changed(s, "0-59/10 * * * *")} },
+		"a new job": func(s timed) []core.Change {
+			return []core.Change{core.RemoveJob(s.spec.Name, none), core.Create(s.spec, none)}
+		},
+	}
+	mends := map[string]func(timed) []core.Change{
+		"nothing":   func(timed) []core.Change { return nil },
+		"a restart": func(s timed) []core.Change { return []core.Change{core.RestartJob(s.spec.Name, none)} },
+		"a change":  func(s timed) []core.Change { return []core.Change{changed(s, "0,10,20 * * * *")} },
+		"a new job": wrongs["a new job"],
+	}
+	for wrong, wrongly := range wrongs {
+		for mend, mending := range mends {
+			t.Run(wrong+", then "+mend, func(t *testing.T) {
+				s := newTimed(t, "*/10 * * * *", 0, 0)
+				for _, ch := range wrongly(timed{&safe{Core: s.Core, now: s.now.Add(year)}, s.spec}) {
+					put(t, s.Core, s.table, ch, s.now.Add(year))
+				}
+				for _, ch := range mending(s) {
+					put(t, s.Core, s.table, ch, s.now)
+				}
+				if mend != "nothing" {
+					s.wantNext("at once", 10*time.Minute)
+				}
+				s.want("at once", 0)
+				s.want("at the next time", 10*time.Minute, "00:10")
+				s.want("at the time after that", 10*time.Minute, "00:20")
+			})
+		}
+	}
+}
+
+func TestWhoseClockBeginsRuns(t *testing.T) {
+	const h = time.Hour
+	for _, tt := range []struct {
+		name         string
+		others, rank int
+		ahead        []time.Duration // the clocks that have answered
+		after        time.Duration   // when the node begins the run; -1 is never
+	}{
+		{"alone", 0, 0, nil, 0},
+		{"one of two", 1, 0, []time.Duration{-h}, 0},
+		{"the other one of two", 1, 1, []time.Duration{h}, -1},
+		{"a majority agrees", 2, 0, []time.Duration{0, h}, 0},
+		{"ahead of a majority", 2, 0, []time.Duration{-h, -h}, -1},
+		{"behind a majority", 2, 0, []time.Duration{year, year}, -1},
+		{"two halves", 3, 0, []time.Duration{0, h, h}, 0},
+		{"nobody answers", 2, 0, nil, 30 * time.Second},
+		{"one of two others answers", 2, 0, []time.Duration{h}, 30 * time.Second},
+		{"the second rank", 2, 1, []time.Duration{0, -h}, 10 * time.Second},
+		{"the third rank", 2, 2, []time.Duration{0, -h}, 20 * time.Second},
+		{"the second rank, a little ahead", 2, 1, []time.Duration{-20 * time.Second, -h}, 30 * time.Second},
+		{"the second rank, ahead of a majority", 2, 1, []time.Duration{-h, -h}, -1},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			s := newTimed(t, "0 3 * * *", tt.others, tt.rank)
+			s.now = s.now.Add(3 * time.Hour)
+			s.SetClocks(tt.ahead, s.now)
+			for at := time.Duration(0); at < 2*time.Minute; at += time.Second {
+				if at == tt.after {
+					s.want("after "+at.String(), min(at, time.Second), "03:00")
+				} else {
+					s.want("after "+at.String(), min(at, time.Second))
+				}
+			}
+		})
+	}
+}
+
+func TestClockThatJumpsIsComparedFirst(t *testing.T) {
+	s := newTimed(t, "0 3 * * *", 2, 0)
+	s.SetClocks([]time.Duration{0, 0}, s.now)
+	s.want("before", time.Second)
+	if s.ClocksDue(s.now) || !s.ClocksDue(s.now.Add(10*time.Hour)) || !s.ClocksDue(s.now.Add(-time.Hour)) {
+		t.Error("clocks are to be compared just after they were, or not after a jump")
+	}
+	s.want("after the jump", 10*time.Hour)
+	s.SetClocks([]time.Duration{0, 0}, s.now)
+	s.want("when the others have that time too", time.Second, "03:00")
+}
+
+func TestWrongClockForgetsNoHome(t *testing.T) {
+	s := newTimed(t, "0 3 * * *", 0, 0)
+	home, err := s.Keep(s.Job("web").Slot(0), 1, []string{"/srv"}, nil, s.now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.take(&home)
+	put(t, s.Core, s.table, core.RemoveJob("web", api.WriteOptions{}), s.now)
+	goneAfter := func(d, others time.Duration) bool {
+		s.now = s.now.Add(d)
+		s.SetClocks([]time.Duration{others}, s.now)
+		turn(s.Core, s.now)
+		s.Take(s.now, s.table.Load(s.now, s.Outbox()...).Changed, nil)
+		r, _ := s.table.Get(home.Key)
+		return r.Removed
+	}
+	if goneAfter(time.Hour, 0) || goneAfter(year, -year) {
+		t.Error("the home of a job that was removed an hour ago is gone")
+	}
+	if !goneAfter(time.Hour, 0) {
+		t.Error("the home is still there after a year by all clocks")
+	}
+}
+
+func TestWrongClockDeletesNoLogs(t *testing.T) {
+	w := newLocalWorld()
+	w.record(2, me, api.Failed)
+	w.held("c1", 1, runtime.Exited)
+	w.held("c2", 2, runtime.Exited)
+	w.Now = w.Now.Add(year)
+	for doubt, want := range map[bool]int{true: 0, false: 2} {
+		w.ClockInDoubt = doubt
+		if got := core.Reconcile(&w.Local); len(got) != want {
+			t.Errorf("with ClockInDoubt = %v the node does %v, want %d removals", doubt, got, want)
+		}
+	}
+}

@@ -1,0 +1,95 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// This script starts the coordinator of a job with a schedule with a wrong clock, before the run is due. Among three nodes or
+// more, no run may begin early. One of two nodes does begin one, and its clock is then set right. Either way, the run that is
+// due has to be made in time.
+var _ = register(Script{
+	Name: "wrong-clock",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		const year = 366*24 + 10 // hours
+		p.noise, p.promises, p.retention = noise{}, promises{sturdy: true, timed: true}, 24*time.Hour
+		misset := Step{At: at + 2*time.Second, Do: "misset", Of: "coordinator", Job: jobTimed, Peer: -1, N: year, For: 12 * time.Second}
+		if rng.IntN(3) == 0 {
+			p.Nodes = 2
+		} else if misset.N = []int{10, -10, year, -year}[rng.IntN(4)]; rng.IntN(2) == 0 {
+			misset.For = chaosEnds - misset.At - time.Second
+		}
+		for i := range p.Nodes {
+			p.add(0, i, "ahead", 0)
+		}
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobTimed, 1)
+		p.Steps = append(p.Steps, misset)
+		p.add(firstRun-ahead-time.Second, 0, "not yet", 0)
+		p.add(firstRun-ahead+15*time.Second, 0, "by now", 0)
+	},
+	steps: map[string]func(*Sim, *host, Step){
+		"ahead": func(_ *Sim, h *host, _ Step) {
+			if h.skew = ahead; h.agent != nil {
+				h.agent.skew = ahead
+			}
+		},
+		"misset": func(s *Sim, h *host, st Step) { // by N hours
+			h.bootWith(ahead + time.Duration(st.N)*time.Hour)
+			s.after(st.For, func() { h.bootWith(ahead) })
+		},
+		"not yet": func(s *Sim, _ *host, _ Step) {
+			if j := s.latest(jobTimed); j != nil && !j.Timer.Waits && s.plan.Nodes > 2 {
+				s.violate("early", "the run of %s has begun before it was due", jobTimed)
+			}
+		},
+		"by now": func(s *Sim, _ *host, _ Step) {
+			if j := s.latest(jobTimed); j != nil && !j.RunAt().Equal(epoch.Add(firstRun)) {
+				s.violate("unrun", "the run of %s is overdue, and its timer counts from %s", jobTimed, j.RunAt())
+			}
+		},
+	},
+	bugs: []Bug{
+		meddled("own-clock", "a node begins no run while a majority finds its clock wrong", core.Meddling{World: overlookClock(core.ClockWrong)}),
+		meddled("no-stand-in", "the next rank begins a run that the coordinator does not", core.Meddling{World: overlookClock(core.ClockRight)}),
+		meddled("future-counts", "a last run in the future does not count", core.Meddling{Actions: noReset}),
+	},
+})
+
+// bootWith starts the agent again, with a clock that is off by skew.
+func (h *host) bootWith(skew time.Duration) {
+	h.kill()
+	h.skew = skew
+	h.boot()
+}
+
+// compareClocks tells the core how far the clocks of the nodes that answer are ahead, if it wants to know.
+func (a *agent) compareClocks() {
+	if !a.core.ClocksDue(a.now()) {
+		return
+	}
+	var others []time.Duration
+	for _, id := range a.core.Alive() {
+		if o := a.sim.byID[api.NodeID(id)]; o != nil && o.awake() && a.sim.talks(a.host, o) {
+			others = append(others, o.agent.skew-a.skew)
+		}
+	}
+	a.core.SetClocks(others, a.now())
+}
+
+// overlookClock makes a node overlook that its clock is in that state.
+func overlookClock(overlooked core.ClockState) func(*core.World) {
+	return func(w *core.World) {
+		if w.Clock == overlooked {
+			w.Clock = core.ClockUnconfirmed
+		}
+	}
+}
+
+// noReset makes a node leave every timer as it is.
+func noReset(actions []core.Action, _ *core.Local) []core.Action {
+	return slices.DeleteFunc(actions, func(a core.Action) bool { _, is := a.(core.ResetTimer); return is })
+}
