@@ -76,8 +76,11 @@ func (n *Names) taskAt(project string, from netip.Addr, name string) (t Task, su
 // depends reports whether the answer for a name can be another one for a task of the project that is not
 // known yet: the task may be on a network where a service has the name, or may be the service itself.
 func (d directory) depends(project, name string, node api.NodeID, known tasks) bool {
-	if d.names[nameKey{project, strings.ToLower(name)}] == nil && len(d.shared[strings.ToLower(name)]) > 0 {
-		return true
+	name = strings.ToLower(name)
+	for _, name := range []string{name, strings.TrimPrefix(name, "tasks.")} {
+		if d.names[nameKey{project, name}] == nil && len(d.shared[name]) > 0 {
+			return true
+		}
 	}
 	s := d.find(Task{Project: project}, name)
 	return s != nil && slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Node == node && !known.has(t.Task) })

@@ -20,6 +20,8 @@ type book struct {
 	Services map[string]*entry `json:"services"` // by job
 	Projects map[string]*entry `json:"projects"` // their DNS servers
 	Locals   map[string]*entry `json:"locals"`   // by project and service, such as "shop/db": ports for programs on the node itself
+	// Tasks are by job and index, such as "shop-db.0". The files of earlier releases lack them.
+	Tasks map[string]*entry `json:"tasks"`
 }
 
 // entry is what one owner has. Owners of all kinds share the addresses.
@@ -39,7 +41,7 @@ func needOf(owner string) nameKey {
 }
 
 func newBook() *book {
-	return &book{map[string]*entry{}, map[string]*entry{}, map[string]*entry{}}
+	return &book{map[string]*entry{}, map[string]*entry{}, map[string]*entry{}, map[string]*entry{}}
 }
 
 // check fails if b cannot have been written by this package.
@@ -48,7 +50,7 @@ func (b *book) check() error {
 		return errors.New("a part is missing")
 	}
 	owners := map[netip.Addr]string{}
-	for _, entries := range []map[string]*entry{b.Services, b.Projects, b.Locals} {
+	for _, entries := range []map[string]*entry{b.Services, b.Projects, b.Locals, b.Tasks} {
 		for owner, e := range entries {
 			if e == nil {
 				return fmt.Errorf("%.80q has no entry", owner)
@@ -115,9 +117,10 @@ func touch(entries map[string]*entry, owner string, now time.Time) *entry {
 	return e
 }
 
-// assign gives an address to each service and project that has none and is in use. It prefers those
+// assign gives an address to each project, service and task that has none and is in use. It prefers those
 // that nobody has had, and then takes the ones that were unused for the longest time, but at least for
-// an hour. It returns how many owners got none, and whether b changed.
+// an hour. Tasks get half of all addresses at most, so that a large service leaves some for the others.
+// It returns how many owners got none, and whether b changed.
 //
 // The first address of all is the gateway's own, and the last may be the broadcast address.
 func (b *book) assign(all netip.Prefix, now time.Time) (without int, changed bool) {
@@ -129,7 +132,13 @@ func (b *book) assign(all netip.Prefix, now time.Time) (without int, changed boo
 	var idle []holder
 	var wanting []*entry
 	taken := map[netip.Addr]bool{}
-	for _, entries := range []map[string]*entry{b.Projects, b.Services} {
+	forTasks := 1 << (all.Addr().BitLen() - all.Bits()) / 2 // how many more they may get
+	for _, e := range b.Tasks {
+		if all.Contains(e.Address) && e.inUse(now) {
+			forTasks--
+		}
+	}
+	for _, entries := range []map[string]*entry{b.Projects, b.Services, b.Tasks} {
 		for _, owner := range slices.Sorted(maps.Keys(entries)) {
 			e := entries[owner]
 			known := all.Contains(e.Address) // not if the network was made again with other addresses
@@ -139,7 +148,14 @@ func (b *book) assign(all netip.Prefix, now time.Time) (without int, changed boo
 			case known:
 				taken[e.Address] = true
 				idle = append(idle, holder{entries, owner, e})
+			case e.inUse(now) && e == b.Tasks[owner] && forTasks <= 0:
+				changed = changed || e.Address.IsValid()
+				e.Address = netip.Addr{}
+				without++
 			case e.inUse(now):
+				if e == b.Tasks[owner] {
+					forTasks--
+				}
 				wanting = append(wanting, e)
 			default:
 				delete(entries, owner)

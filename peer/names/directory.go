@@ -69,8 +69,31 @@ func newDirectory(services []api.NamedService) directory {
 //   - "db", on one of its networks;
 //   - "shop-db", from any project: a job of that name in the project shop, or else its service db;
 //   - "shop-db-1" and "shop_db_1", as Compose names the containers of that service;
-//   - "tasks.db", as Swarm names the tasks of a service.
+//   - "tasks.db", as Swarm names the tasks of a service; also "tasks.db.shop", and "tasks." with any other name that has no dot.
 func (d directory) find(from Task, name string) *api.NamedService {
+	s, _ := d.lookUp(from, name)
+	return s
+}
+
+// lookUp is find, and also reports whether the name stands for each task of the service.
+func (d directory) lookUp(from Task, name string) (s *api.NamedService, each bool) {
+	if s := d.named(from, name); s != nil {
+		return s, false
+	}
+	rest, is := strings.CutPrefix(strings.ToLower(name), "tasks.")
+	if !is {
+		return nil, false
+	}
+	if service, project, dotted := strings.Cut(rest, "."); dotted { // the alias example.org must not hide tasks.example.org
+		s = d.names[nameKey{project, service}]
+	} else {
+		s = d.named(from, rest)
+	}
+	return s, s != nil
+}
+
+// named is find for the names of a whole service.
+func (d directory) named(from Task, name string) *api.NamedService {
 	project, name := projectOf(from.Project), strings.ToLower(name)
 	first, rest, dotted := strings.Cut(name, ".") // names of services have no dot
 	if s := d.names[nameKey{rest, first}]; s != nil {
@@ -85,9 +108,6 @@ func (d directory) find(from Task, name string) *api.NamedService {
 		}
 	}
 	if dotted {
-		if first == "tasks" && inside(rest) {
-			return d.find(from, rest)
-		}
 		return nil
 	}
 	projects := []string{project}

@@ -55,7 +55,7 @@ func (n *Names) respond(g *gateway, at place, from netip.Addr, network string, q
 	name := strings.TrimSuffix(q.Question[0].Name, ".")
 	asker := n.asker(g.ctx, n.plan.Load().places[at].project, from, name)
 	p := n.plan.Load()
-	s := p.find(asker, name)
+	s, each := p.lookUp(asker, name)
 	if s == nil && !inside(name) {
 		ctx, end := n.queries.Begin(g.ctx, from.String())
 		defer end()
@@ -64,19 +64,37 @@ func (n *Names) respond(g *gateway, at place, from netip.Addr, network string, q
 		}
 		m := n.forward(ctx, g, q, network)
 		if m.Rcode != dns.RcodeSuccess {
-			s = p.hosts.find(asker, name)
+			s, each = p.hosts.lookUp(asker, name)
 		}
 		if s == nil {
 			return m
 		}
 	}
-	if s != nil && !p.addresses[s.Job].IsValid() {
-		p = n.give(s.Job)
+	var m *dns.Msg
+	switch {
+	case each:
+		m = n.answerTasks(p, s, asker, q)
+	case s != nil && !p.addresses[s.Job].IsValid():
+		m = n.give(s.Job).answer(s, asker, q)
+	default:
+		m = p.answer(s, asker, q)
 	}
-	m := p.answer(s, asker, q)
 	if len(m.Answer) > 0 {
 		n.keep()
 	}
+	return fit(m, q, network)
+}
+
+// fit cuts m down to what the client takes that has sent q over that network. A client whose answer is cut off over UDP asks
+// again over TCP.
+func fit(m, q *dns.Msg, network string) *dns.Msg {
+	size := uint16(dns.MinMsgSize)
+	if network != "udp" {
+		size = dns.MaxMsgSize
+	} else if o := q.IsEdns0(); o != nil {
+		size = max(size, o.UDPSize())
+	}
+	m.Truncate(int(size))
 	return m
 }
 
@@ -164,9 +182,14 @@ func (p *plan) answer(s *api.NamedService, asker Task, q *dns.Msg) *dns.Msg {
 	case !address.IsValid(): // all are in use
 		m.Rcode = dns.RcodeServerFailure
 	case ask.Qtype == dns.TypeA && ask.Qclass == dns.ClassINET:
-		m.Answer = []dns.RR{&dns.A{Hdr: dns.RR_Header{Name: ask.Name, Rrtype: dns.TypeA, Class: dns.ClassINET, Ttl: answerTTL}, A: address.AsSlice()}}
+		m.Answer = []dns.RR{record(ask, address, answerTTL)}
 	}
 	return m
+}
+
+// record returns the record that answers a question with an address of IPv4, which is good for ttl seconds.
+func record(ask dns.Question, address netip.Addr, ttl uint32) dns.RR {
+	return &dns.A{Hdr: dns.RR_Header{Name: ask.Name, Rrtype: dns.TypeA, Class: dns.ClassINET, Ttl: ttl}, A: address.AsSlice()}
 }
 
 // reply returns an answer to q without records.

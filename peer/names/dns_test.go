@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -22,16 +23,17 @@ import (
 )
 
 // resolver starts the server that others names are asked from. It answers queries for slow.test only
-// when the result is closed.
-func resolver(t *testing.T) (address string, slow chan struct{}) {
+// when slow is closed, and counts those that have come.
+func resolver(t *testing.T) (address string, slow chan struct{}, held *atomic.Int32) {
 	t.Helper()
-	slow = make(chan struct{})
+	slow, held = make(chan struct{}), new(atomic.Int32)
 	h := dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
 		m := new(dns.Msg).SetReply(q)
 		ask := q.Question[0]
 		header := dns.RR_Header{Name: ask.Name, Rrtype: ask.Qtype, Class: dns.ClassINET, Ttl: 5}
 		switch name := strings.ToLower(ask.Name); {
 		case name == "slow.test.":
+			held.Add(1)
 			<-slow
 		case name == "big.test.":
 			for range 20 {
@@ -47,7 +49,7 @@ func resolver(t *testing.T) (address string, slow chan struct{}) {
 		}
 		_ = w.WriteMsg(m)
 	})
-	return serveDNS(t, h), slow
+	return serveDNS(t, h), slow, held
 }
 
 // serveDNS starts a DNS server, and returns its address.
@@ -72,6 +74,14 @@ func serveDNS(t testing.TB, h dns.Handler) string {
 
 // ask sends one query.
 func (n *node) ask(network string, server netip.Addr, name string, kind uint16, size int) (*dns.Msg, error) {
+	return n.askWithin(20*time.Second, network, server, name, kind, size)
+}
+
+// never is a time that no test lasts.
+const never = 24 * time.Hour
+
+// askWithin is ask, and gives up after that time.
+func (n *node) askWithin(limit time.Duration, network string, server netip.Addr, name string, kind uint16, size int) (*dns.Msg, error) {
 	c, err := n.gateway.Load().connect(n.t.Context(), network, netip.AddrPortFrom(server, 53))
 	if err != nil {
 		return nil, err
@@ -81,14 +91,15 @@ func (n *node) ask(network string, server netip.Addr, name string, kind uint16, 
 	if size > 0 {
 		q.SetEdns0(uint16(size), false)
 	}
-	client := &dns.Client{Timeout: 20 * time.Second}
+	client := &dns.Client{Timeout: limit}
 	m, _, err := client.ExchangeWithConnContext(context.Background(), q, &dns.Conn{Conn: c, UDPSize: dns.MaxMsgSize})
 	return m, err
 }
 
 func TestDNS(t *testing.T) {
-	upstream, slow := resolver(t)
+	upstream, slow, held := resolver(t)
 	n := start(t, newFleet(t), filepath.Join(t.TempDir(), "addresses.json"), upstream)
+	n.WaitForServers(never)
 	mail, www := service("shop", "mail", nil), service("shop", "www", nil)
 	mail.Hostname, www.Hostname = "Mail.lan", "www.example.test"
 	n.Set([]api.NamedService{service("shop", "db", nil), mail, www}, nil)
@@ -105,7 +116,7 @@ func TestDNS(t *testing.T) {
 		{"udp", "db.", dns.TypeA, 0, known},
 		{"udp", "DB.Shop.", dns.TypeA, 1232, known + " edns"},
 		{"tcp", "shop_db_1.", dns.TypeA, 0, known},
-		{"udp", "tasks.db.", dns.TypeA, 0, known},
+		{"udp", "tasks.db.", dns.TypeA, 0, "NXDOMAIN"},      // it has none
 		{"udp", "tasks.example.", dns.TypeA, 0, "NXDOMAIN"}, // of which the resolver says otherwise
 		{"udp", "mail.LAN.", dns.TypeA, 0, "NOERROR " + post.String()},
 		{"udp", "mail.lan.", dns.TypeAAAA, 0, "NOERROR"},
@@ -145,21 +156,22 @@ func TestDNS(t *testing.T) {
 	}
 
 	var waiting sync.WaitGroup
+	defer waiting.Wait()
+	defer close(slow)
 	for range 50 {
 		waiting.Go(func() {
-			if m, err := n.ask("udp", shop, "slow.test.", dns.TypeA, 0); err != nil || m.Rcode != dns.RcodeSuccess {
+			if m, err := n.askWithin(never, "udp", shop, "slow.test.", dns.TypeA, 0); err != nil || m.Rcode != dns.RcodeSuccess {
 				t.Errorf("a slow query: %v, %v", m, err)
 			}
 		})
 	}
+	testkit.Await(t, "all slow queries at the server", func() bool { return held.Load() == 50 })
 	for i := range 200 { // the slow ones hold up nobody
 		name := fmt.Sprintf("h%d.example.test.", i)
 		if m, err := n.ask("udp", shop, name, dns.TypeA, 0); err != nil || len(m.Answer) != 1 || m.Answer[0].Header().Name != name {
 			t.Fatalf("%s: %v, %v", name, m, err)
 		}
 	}
-	close(slow)
-	waiting.Wait()
 }
 
 // TestNewServerOfTheMachine changes the DNS servers of the machine while tasks ask.
@@ -287,7 +299,7 @@ func TestOwnName(t *testing.T) {
 
 // TestGreedyTask has a task ask for names that nobody answers, and keep its connections open.
 func TestGreedyTask(t *testing.T) {
-	upstream, slow := resolver(t)
+	upstream, slow, _ := resolver(t)
 	n := start(t, newFleet(t), filepath.Join(t.TempDir(), "addresses.json"), upstream)
 	n.LimitDNS(4)
 	n.Set(nil, nil)

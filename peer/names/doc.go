@@ -28,12 +28,18 @@
 // The only task of a service gets its own address for the names of the service, so that its program can
 // listen there.
 //
+// The names tasks.db and tasks.db.shop have one address for each ready task, which leads to just that task. If no task is
+// ready, they have one for each task that has a node. A task of the service finds its own address there.
+//
 // # Addresses
 //
 // The address of a service and that of a project's DNS server stay the same for good. An address is
 // used again only when there is no fresh one, and not before its owner was gone for an hour. If there
 // are more services and projects than addresses (a /21 has 2046), new ones get none, which the log
 // says. Queries for such a service fail, and so does Prepare for such a project.
+//
+// The address of a task stays the same as well, also when the task is replaced or moves. Tasks get half of the addresses at
+// most, and those without one are left out of the answers.
 //
 // # Ports
 //

@@ -18,6 +18,9 @@ var AskAll = askAll
 // LimitDNS sets how many queries wait, and how many connections of DNS clients are open, at once.
 func (n *Names) LimitDNS(most int) { n.queries, n.clients = share.New(most), share.New(most) }
 
+// WaitForServers sets for how long a query waits for DNS servers outside the cluster.
+func (n *Names) WaitForServers(d time.Duration) { n.forwardTime = d }
+
 // LimitConnections sets how many connections to services the node carries at once.
 func (n *Names) LimitConnections(most int) { n.carrying = share.New(most) }
 

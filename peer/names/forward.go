@@ -26,7 +26,7 @@ var engineDNS = netip.MustParseAddrPort("127.0.0.11:53")
 // for their host names, such as www.example.org, and it never hears of new servers of the machine. It is
 // asked only for the names of containers by their addresses, and if the machine has no server.
 func (n *Names) forward(ctx context.Context, g *gateway, q *dns.Msg, network string) *dns.Msg {
-	ctx, cancel := context.WithTimeout(ctx, forwardTime)
+	ctx, cancel := context.WithTimeout(ctx, n.forwardTime)
 	defer cancel()
 	servers := n.cfg.Resolvers()
 	dial := func(server string) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, network, server) }
@@ -43,7 +43,7 @@ func (n *Names) forward(ctx context.Context, g *gateway, q *dns.Msg, network str
 		defer context.AfterFunc(ctx, func() { c.Close() })()
 		ask := q.Copy() // which changes while it is sent
 		ask.Id = dns.Id()
-		client := dns.Client{Timeout: forwardTime}
+		client := dns.Client{Timeout: n.forwardTime}
 		m, _, err := client.ExchangeWithConnContext(ctx, ask, &dns.Conn{Conn: c, UDPSize: dns.MaxMsgSize})
 		if err != nil {
 			return nil
@@ -54,14 +54,7 @@ func (n *Names) forward(ctx context.Context, g *gateway, q *dns.Msg, network str
 		return reply(q, dns.RcodeServerFailure)
 	}
 	m.Id = q.Id
-	if network == "udp" {
-		size := uint16(dns.MinMsgSize)
-		if o := q.IsEdns0(); o != nil {
-			size = max(size, o.UDPSize())
-		}
-		m.Truncate(int(size)) // a client whose answer is cut off asks again over TCP
-	}
-	return m
+	return fit(m, q, network)
 }
 
 // askAll asks the servers one after the other, and returns the first answer that says whether the name exists.

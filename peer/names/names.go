@@ -81,6 +81,8 @@ type Names struct {
 	unsaved  atomic.Bool             // whether the book has changed since it was stored; see keep
 	closed   atomic.Pointer[closed]  // what the last call of listen could not open; never nil
 
+	forwardTime time.Duration // for how long a query waits for servers outside the cluster
+
 	mu      sync.Mutex
 	book    *book
 	reason  error // why there is no gateway
@@ -103,6 +105,7 @@ func Open(cfg Config) *Names {
 	n.traffic.services, n.carrying = map[string]*Stats{}, share.New(MostConnections())
 	n.flows, n.sockets = share.NewRolling(mostFlows(files())), make(chan struct{}, 16)
 	n.queries, n.clients = share.New(mostQueries(files())), share.New(mostQueries(files()))
+	n.forwardTime = forwardTime
 	n.ctx, n.stop = context.WithCancel(context.Background())
 	n.SetTasks(nil)
 	n.closed.Store(&closed{})
@@ -125,6 +128,9 @@ func Open(cfg Config) *Names {
 	if err != nil {
 		cfg.Log.WithError(err).WithField("file", cfg.File).Warn("the addresses of services cannot be read, and new ones are handed out: restart the tasks of this node if they do not find services")
 		return n
+	}
+	if kept.Tasks == nil {
+		kept.Tasks = n.book.Tasks
 	}
 	n.book = kept
 	return n
@@ -274,16 +280,22 @@ func (n *Names) apply() {
 	now := time.Now()
 	changed := n.book.markLocals(t.projects, now)
 	if g := n.gateway.Load(); g != nil {
-		jobs := make(map[string]bool, len(t.services))
+		jobs, slots := make(map[string]bool, len(t.services)), map[string]bool{}
 		for _, s := range t.services {
 			jobs[s.Job] = n.book.Services[s.Job] != nil // see give
+			for _, task := range s.Tasks {
+				if slot := slotOf(task.Task); n.book.Tasks[slot] != nil {
+					slots[slot] = true
+				}
+			}
 		}
+		changed = mark(n.book.Tasks, slots, now) || changed
 		changed = mark(n.book.Services, jobs, now) || changed
 		changed = mark(n.book.Projects, t.projects, now) || changed
 		without, assigned := n.book.assign(g.Addresses(), now)
 		changed = changed || assigned
 		if without > n.without {
-			n.cfg.Log.WithField("without", without).Error("some services have no address, since all are in use: tasks of this node cannot reach them")
+			n.cfg.Log.WithField("without", without).Error("some services or their tasks have no address, since all are in use: tasks of this node cannot reach them")
 		}
 		n.without = without
 	}

@@ -39,6 +39,7 @@ var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 type target struct {
 	project string  // its DNS server
 	job     string  // a service
+	slot    string  // with job: the only task of it that is meant, such as "db.0"
 	need    nameKey // a service as programs on the node name it
 	port    int     // of the service; 0 is the lowest that it has
 	proxy   bool    // whether the service wants the PROXY protocol there
@@ -49,6 +50,7 @@ type plan struct {
 	directory
 	hosts     directory             // the names that count only where no DNS server outside the cluster knows them
 	addresses map[string]netip.Addr // by job
+	tasks     map[string]netip.Addr // of the tasks that were asked for, such as "db.0"; not valid if all are in use
 	places    map[place]target
 }
 
@@ -56,7 +58,7 @@ type plan struct {
 // tasks listens, so that clients of other ports are refused, as they would be by the task. Ports of
 // all nodes, and those for programs on the node, are open whether or not somebody serves them.
 func newPlan(services []api.NamedService, b *book, publishOn netip.Addr, now time.Time) *plan {
-	p := &plan{newDirectory(services), newDirectory(hostsOf(services)), map[string]netip.Addr{}, map[place]target{}}
+	p := &plan{newDirectory(services), newDirectory(hostsOf(services)), map[string]netip.Addr{}, map[string]netip.Addr{}, map[place]target{}}
 	for project, e := range b.Projects {
 		if e.Address.IsValid() && e.inUse(now) {
 			p.places[dnsAt(e.Address)] = target{project: project}
@@ -77,6 +79,7 @@ func newPlan(services []api.NamedService, b *book, publishOn netip.Addr, now tim
 				p.places[place{datagrams, netip.AddrPortFrom(e.Address, uint16(port))}] = target{job: s.Job, port: port}
 			}
 		}
+		p.addTasks(s, b)
 		for _, port := range s.Ingress {
 			on := publishOn
 			if ip, err := netip.ParseAddr(port.HostIP); err == nil {
@@ -108,6 +111,8 @@ func (p *plan) service(t target) (*api.NamedService, int, error) {
 		return nil, 0, fmt.Errorf("no service has the name %s in the project %s", t.need.name, t.need.project)
 	case s == nil:
 		return nil, 0, fmt.Errorf("the job %s was removed", t.job)
+	case t.slot != "":
+		return only(s, t.slot), t.port, nil
 	case t.port == 0 && len(s.Ports) > 0:
 		return s, s.Ports[0], nil
 	}
