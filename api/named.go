@@ -39,6 +39,37 @@ type NamedService struct {
 	// services have a name there, it means the one that was created first. A stopped job is on none.
 	Networks  []string  `json:"networks,omitempty"`
 	CreatedAt time.Time `json:"created_at,omitzero"`
+	// ClosedPorts are the ports of Ingress that a node cannot open, by port and node. Nodes that do not answer are left out.
+	ClosedPorts []ClosedPort `json:"closed_ports,omitempty"`
+}
+
+// ClosedPort is an ingress port that one node cannot open, so that clients do not reach the service there.
+type ClosedPort struct {
+	Port     int    `json:"port"`
+	Node     NodeID `json:"node"`
+	NodeName string `json:"node_name"`
+	Reason   string `json:"reason"` // why, and what to do
+}
+
+// ClosedPortsText says in a sentence for each port and reason on which nodes the ports of s are closed.
+func (s NamedService) ClosedPortsText() (sentences []string) {
+	for i, c := range s.ClosedPorts {
+		alike := func(o ClosedPort) bool { return o.Port == c.Port && o.Reason == c.Reason }
+		if slices.ContainsFunc(s.ClosedPorts[:i], alike) {
+			continue
+		}
+		var nodes []string
+		for _, o := range s.ClosedPorts[i:] {
+			if alike(o) {
+				nodes = append(nodes, o.NodeName)
+			}
+		}
+		if len(nodes) > 6 {
+			nodes = append(nodes[:5], fmt.Sprintf("%d more", len(nodes)-5))
+		}
+		sentences = append(sentences, fmt.Sprintf("port %d of %s does not lead to %s: %s", c.Port, strings.Join(nodes, ", "), s.Job, c.Reason))
+	}
+	return sentences
 }
 
 // ServiceTask is a task of a NamedService.

@@ -129,6 +129,7 @@ func (ch *jobChange) run(cmd *cobra.Command, names []string) error {
 			if ch.verb == "remove" { // there is nothing left to ask for
 				return output.One(w.Job)
 			}
+			warnOfPorts(ctx, ch.env, c, w.Job)
 			return changedJob(ctx, c, w.Job, ch.Format)
 		}
 		return changeAll(ctx, ch.verb, names, out, write, finish)

@@ -55,8 +55,7 @@ func readServices(ctx context.Context, c client, names []string, keep func(api.N
 	return all, nil
 }
 
-// warnOfPorts warns if the node that is asked could not open ports that each node has for these jobs. Without an
-// answer there is no warning.
+// warnOfPorts warns of the ingress ports of these jobs that a node cannot open. Without an answer there is no warning.
 func warnOfPorts(ctx context.Context, env *Env, c client, jobs ...api.Job) {
 	if !slices.ContainsFunc(jobs, func(j api.Job) bool {
 		return slices.ContainsFunc(j.Ports, func(p api.Port) bool { return p.Mode == api.PortIngress })
@@ -67,8 +66,18 @@ func warnOfPorts(ctx context.Context, env *Env, c client, jobs ...api.Job) {
 	defer cancel()
 	all, _ := c.Services(ctx)
 	for _, s := range all {
+		if !slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Name == s.Job }) {
+			continue
+		}
+		for _, text := range s.ClosedPortsText() {
+			fmt.Fprintf(env.Stderr, "warning: %s\n", output.Clean(text))
+		}
+		// Nodes of earlier releases name their own closed ports in the reason. It also has the ports and names that other jobs
+		// have, and refused connections, about which nothing is to be done now.
+		parts := strings.Split(s.Reason, "; ")
+		s.Reason = strings.Join(slices.DeleteFunc(parts, func(part string) bool { return strings.Contains(part, " refused a connection at ") }), "; ")
 		answers := slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Ready }) // else the reason is that nobody does
-		if answers && s.Reason != "" && slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Name == s.Job }) {
+		if answers && len(s.ClosedPorts) == 0 && s.Reason != "" {
 			fmt.Fprintf(env.Stderr, "warning: %s runs, but %s\n", s.Job, output.Clean(s.Reason))
 		}
 	}

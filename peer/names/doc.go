@@ -13,6 +13,7 @@
 //	c, err := n.Dial(ctx, client, at)  // to a container of this node, for Config.Dial and other nodes
 //	c, err := n.DialPacket(ctx, at)    // the same for datagrams, and Config.DialFlow
 //	n.Stats()                          // by job, for metrics and explanations
+//	n.Closed(ports)                    // the ingress ports that cannot be opened here, for users
 //
 // # Names
 //

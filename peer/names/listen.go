@@ -56,11 +56,7 @@ func (n *Names) open(p place) (io.Closer, error) {
 		}
 		return l, err
 	}
-	host := ""
-	if p.at.Addr().IsValid() {
-		host = p.at.Addr().String()
-	}
-	l, err := net.Listen("tcp", net.JoinHostPort(host, fmt.Sprint(p.at.Port())))
+	l, err := listenOnNode(p.at)
 	if err == nil {
 		n.serve(n.ctx, p, l)
 	}
@@ -100,11 +96,16 @@ func explain(p place, err error) string {
 	if !p.onNode() {
 		what = fmt.Sprintf("%s in the network of this node's tasks", p.at)
 	}
+	return what + " cannot be opened: " + whyClosed(err)
+}
+
+// whyClosed puts the error of opening a port into words.
+func whyClosed(err error) string {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return what + " cannot be opened: another program uses it"
+		return "another program uses it"
 	case errors.Is(err, syscall.EACCES):
-		return what + " cannot be opened: the agent may not open ports below 1024 unless it runs as root or has the capability CAP_NET_BIND_SERVICE"
+		return "the agent may not open ports below 1024 unless it runs as root or has the capability CAP_NET_BIND_SERVICE"
 	}
-	return fmt.Sprintf("%s cannot be opened: %s", what, err)
+	return err.Error()
 }

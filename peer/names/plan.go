@@ -81,11 +81,7 @@ func newPlan(services []api.NamedService, b *book, publishOn netip.Addr, now tim
 		}
 		p.addTasks(s, b)
 		for _, port := range s.Ingress {
-			on := publishOn
-			if ip, err := netip.ParseAddr(port.HostIP); err == nil {
-				on = ip
-			}
-			p.places[place{ingress, netip.AddrPortFrom(on, uint16(port.Published))}] = target{job: s.Job, port: port.Target, proxy: port.ProxyProtocol}
+			p.places[ingressAt(port, publishOn)] = target{job: s.Job, port: port.Target, proxy: port.ProxyProtocol}
 		}
 	}
 	return p

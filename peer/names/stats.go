@@ -19,20 +19,24 @@ type Stats struct {
 	RefusedAt      time.Time
 	Answers        bool     // since then, a connection to the same port has reached a task
 	Faults         []string // ports that cannot be opened on this node, and why
+	InnerFaults    []string // those of them that are no ingress ports
 
 	refused target // of the last refusal
 }
 
 // closed has the faults of places that are not open, by what Stats calls them. It never changes.
-type closed map[string][]string
+type closed map[string]struct{ all, inner []string }
 
 // noteClosed tells Stats which places of p are not open. The caller holds mu.
 func (n *Names) noteClosed(p *plan) {
 	all := closed{}
 	for at, fault := range n.faults {
 		name := p.nameOf(p.places[at])
-		all[name] = append(all[name], fault)
-		slices.Sort(all[name])
+		faults := all[name]
+		if faults.all = append(faults.all, fault); at.kind != ingress {
+			faults.inner = append(faults.inner, fault)
+		}
+		all[name] = faults
 	}
 	n.closed.Store(&all)
 }
@@ -45,7 +49,7 @@ func (n *Names) Stats() map[string]Stats {
 	out := n.traffic.all()
 	for name, faults := range *n.closed.Load() {
 		s := out[name]
-		s.Faults = slices.Clone(faults)
+		s.Faults, s.InnerFaults = slices.Sorted(slices.Values(faults.all)), slices.Sorted(slices.Values(faults.inner))
 		out[name] = s
 	}
 	return out

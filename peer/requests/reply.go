@@ -17,6 +17,8 @@ func (p *Requests) Reply(ctx context.Context, q talk.Question, send func(talk.An
 		return talk.Answer{Error: talk.AsError(p.serveSecret(q))}
 	case "digest":
 		return talk.Answer{Digest: p.ownDigest()}
+	case talk.ClosedPorts:
+		return talk.Answer{Closed: p.ownClosedPorts(q.Names)}
 	case "containers":
 		return talk.Answer{Error: talk.AsError(p.ownContainers(ctx, func(some []api.Container) error { return send(talk.Answer{Held: some}) }))}
 	case "compose":

@@ -19,6 +19,9 @@ const (
 // That can take hours, in which it keeps saying how far it is.
 const Verify = "verify copy"
 
+// ClosedPorts asks a node which of the ingress ports in Names it cannot open. They are written as ":80" or "127.0.0.1:80".
+const ClosedPorts = "closed ports"
+
 // Question is what one node asks another.
 type Question struct {
 	Op   string         `json:"op"`
@@ -103,6 +106,8 @@ type Answer struct {
 	Written  *api.Written  `json:"written,omitempty"`
 
 	Labels map[string]string `json:"labels,omitempty"` // of the node that answers
+
+	Closed []api.ClosedPort `json:"closed,omitempty"`
 
 	Verified *api.Verification `json:"verified,omitempty"`
 	Fault    string            `json:"fault,omitempty"` // why the copy on the node that asks is not up to date

@@ -30,7 +30,7 @@ func (q Question) protocol() protocol.ID {
 	switch q.Op {
 	case Logs, Grep, Verify:
 		return logsProtocol
-	case "asides", "auctions", "compose", "containers", "digest", "nodes", "pending", "sheet", "usage":
+	case "asides", "auctions", "compose", "containers", "digest", "nodes", "pending", "sheet", "usage", ClosedPorts:
 		return readProtocol
 	}
 	return dataProtocol

@@ -18,7 +18,7 @@ const (
 	Violation = "violation"  // must not be so
 	Unsettled = "unsettled"  // should not stay so, and may be about to change
 	Silent    = "silent"     // a node does not report, so what it runs is unknown
-	NotServed = "not_served" // a wanted task does not run, and the cluster knows why
+	NotServed = "not_served" // a wanted task does not run, or a node cannot open an ingress port, and the cluster knows why
 	Unhealthy = "unhealthy"  // a task runs, and its health checks fail or cannot be made
 	Uncopied  = "uncopied"   // the data of a task have fewer copies than its job wants, or older ones
 	Bound     = "bound"      // a task cannot move when its node fails, since its data is there
