@@ -33,7 +33,8 @@
 //   - Processes cannot gain privileges by set-user-ID programs (no-new-privileges), unless the job allows it.
 //   - There are at most 16,384 processes, or as many as the job says, so that a fork bomb does not bring down the machine.
 //   - The capability NET_RAW is dropped. With it a container can forge packets on the network that
-//     it shares with others. Since Docker 20.10 ping works without it.
+//     it shares with others. Since Docker 20.10, a ping that uses datagram sockets works without it. That of
+//     busybox does not, and that of Debian 12 does not start, since its file asks for the capability.
 //   - Privileged containers, further capabilities, the host's namespaces, devices, host directories
 //     and the engine's own socket are refused, unless the owner of the node allows them.
 //
@@ -72,6 +73,9 @@
 // with a subnet that the engine finds free. Half of that is for containers. The other half belongs to one more
 // container, the gateway, which opens sockets there for the agent; see package gateway. It runs a copy of
 // this program, and the engine starts it again whenever it ends. It has labels of its own, so it is no task.
+//
+// The network has IPv6 if the engine's default network has it, with unique local addresses that the machine translates.
+// Services have addresses of IPv4 only.
 //
 // Tasks ask the gateway directly, through a resolv.conf of orch. The engine's own DNS server would answer with
 // the hostnames of other containers first.

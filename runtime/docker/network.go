@@ -37,7 +37,10 @@ const (
 
 // bridgeOptions are the options that a network has in common with the engine's default one, where the
 // engine's configuration sets them.
-var bridgeOptions = []string{"com.docker.network.driver.mtu", "com.docker.network.bridge.host_binding_ipv4", "com.docker.network.bridge.enable_ip_masquerade"}
+var bridgeOptions = []string{"com.docker.network.driver.mtu", "com.docker.network.bridge.host_binding_ipv4", masqueradeOption}
+
+// masqueradeOption is "false" if the machine is not to translate the addresses of a network.
+const masqueradeOption = "com.docker.network.bridge.enable_ip_masquerade"
 
 var _ runtime.NetworkDriver = (*Driver)(nil)
 
@@ -90,10 +93,15 @@ func (d *Driver) openNetwork(ctx context.Context) (runtime.Gateway, error) {
 	if err := d.removeEarlier(ctx); err != nil {
 		d.cfg.Log.WithError(err).Warn("a network that this node had in another cluster is left behind")
 	}
-	subnet, err := d.makeNetwork(ctx)
+	n, err := d.makeNetwork(ctx, d.followIPv6(ctx))
 	if err != nil {
 		return nil, err
 	}
+	subnet, err := subnetOf(n)
+	if err != nil {
+		return nil, err
+	}
+	d.masquerade(ctx, n)
 	_, addresses := halves(subnet)
 	g, err := d.openGateway(ctx, addresses)
 	if err != nil {
@@ -124,31 +132,39 @@ func halves(subnet netip.Prefix) (lower, upper netip.Prefix) {
 	return lower, netip.PrefixFrom(netip.AddrFrom4(b), bits+1)
 }
 
-// makeNetwork returns the subnet of the network, and makes it if there is none.
-func (d *Driver) makeNetwork(ctx context.Context) (subnet netip.Prefix, err error) {
+// makeNetwork returns the network, and makes it if there is none. If subnet is valid, that is tried first for a new one.
+func (d *Driver) makeNetwork(ctx context.Context, subnet netip.Prefix) (n network.Inspect, err error) {
 	name := networkName(d.cfg.Cluster, d.cfg.Node)
-	err = d.engine.do(ctx, launchTime, func(ctx context.Context, l *connection) error {
+	err = d.engine.do(ctx, launchTime, func(ctx context.Context, l *connection) (err error) {
 		for try := 1; ; try++ {
-			n, err := l.NetworkInspect(ctx, name, network.InspectOptions{})
+			n, err = l.NetworkInspect(ctx, name, network.InspectOptions{})
 			switch {
 			case err == nil && !d.networkOf(d.cfg.Node, n.Labels):
 				return fmt.Errorf("the network name %s is taken by one that is not of orch; remove it", name)
-			case err == nil:
-				subnet, err = subnetOf(n)
-				return err
 			case !cerrdefs.IsNotFound(err):
 				return err
 			}
-			free, err := l.freeSubnet(ctx, name+"-probe", d.networkLabels())
+			if try > 1 || !subnet.IsValid() {
+				if subnet, err = l.freeSubnet(ctx, name+"-probe", d.networkLabels()); err != nil {
+					return err
+				}
+			}
+			usual, err := l.defaultNetwork(ctx)
 			if err != nil {
 				return err
 			}
-			if err := l.createNetwork(ctx, name, free, d.networkLabels()); err != nil && try == networkTry {
+			err = l.createNetwork(ctx, name, subnet, usual, d.networkLabels())
+			if err != nil && try == networkTry && usual.EnableIPv6 { // services need no IPv6
+				d.cfg.Log.WithError(err).Warn("the network of the tasks cannot be made with IPv6: making it without")
+				usual.EnableIPv6 = false
+				err = l.createNetwork(ctx, name, subnet, usual, d.networkLabels())
+			}
+			if err != nil && try == networkTry {
 				return err
 			}
 		}
 	})
-	return subnet, err
+	return n, err
 }
 
 // freeSubnet has the engine choose a subnet, and returns its beginning. The engine chooses one that no route of
@@ -182,19 +198,30 @@ func subnetOf(n network.Inspect) (netip.Prefix, error) {
 	return netip.Prefix{}, fmt.Errorf("the network %s has no addresses of IPv4", n.Name)
 }
 
-// createNetwork creates a network whose containers get addresses of the lower half of the subnet.
-func (l *connection) createNetwork(ctx context.Context, name string, subnet netip.Prefix, labels map[string]string) error {
+// defaultNetwork returns the network that docker run uses, or the zero value if the engine has none.
+func (l *connection) defaultNetwork(ctx context.Context) (network.Inspect, error) {
 	usual, err := l.NetworkInspect(ctx, network.NetworkBridge, network.InspectOptions{})
-	if err != nil && !cerrdefs.IsNotFound(err) { // an engine may have no default network
-		return err
+	if cerrdefs.IsNotFound(err) {
+		return network.Inspect{}, nil
 	}
+	return usual, err
+}
+
+// createNetwork creates a network whose containers get addresses of the lower half of the subnet. It has the bridgeOptions
+// of the network usual, and IPv6 if that has it.
+func (l *connection) createNetwork(ctx context.Context, name string, subnet netip.Prefix, usual network.Inspect, labels map[string]string) error {
 	options := maps.Clone(usual.Options)
 	maps.DeleteFunc(options, func(name, _ string) bool { return !slices.Contains(bridgeOptions, name) })
 	lower, _ := halves(subnet)
-	_, err = l.NetworkCreate(ctx, name, network.CreateOptions{
+	o := network.CreateOptions{
 		Driver: "bridge", Labels: labels, Options: options,
 		IPAM: &network.IPAM{Config: []network.IPAMConfig{{Subnet: subnet.String(), IPRange: lower.String(), Gateway: subnet.Addr().Next().String()}}},
-	})
+	}
+	if usual.EnableIPv6 {
+		own := subnet6(name)
+		o.EnableIPv6, o.IPAM.Config = &usual.EnableIPv6, append(o.IPAM.Config, network.IPAMConfig{Subnet: own.String(), Gateway: own.Addr().Next().String()})
+	}
+	_, err := l.NetworkCreate(ctx, name, o)
 	return err
 }
 
@@ -242,7 +269,10 @@ func (d *Driver) removeNetwork(ctx context.Context, node api.NodeID) error {
 		return err
 	}
 	err = d.engine.do(ctx, removeTime, func(ctx context.Context, l *connection) error { return l.NetworkRemove(ctx, n.ID) })
-	return unlessGone(err)
+	if err = unlessGone(err); err == nil {
+		unmasquerade(ctx, n)
+	}
+	return err
 }
 
 // removeEarlier removes the networks that this node had in other clusters, with their gateways. A node that joins
@@ -258,6 +288,9 @@ func (d *Driver) removeEarlier(ctx context.Context) error {
 			gone := l.ContainerRemove(ctx, gatewayName(n.Name), container.RemoveOptions{Force: true})
 			if gone == nil || cerrdefs.IsNotFound(gone) {
 				gone = l.NetworkRemove(ctx, n.ID)
+			}
+			if gone == nil {
+				unmasquerade(ctx, n)
 			}
 			err = errors.Join(err, gone)
 		}

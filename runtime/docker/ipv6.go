@@ -1,0 +1,92 @@
+package docker
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"net/netip"
+	"os/exec"
+	"slices"
+	"strings"
+
+	"github.com/docker/docker/api/types/network"
+)
+
+// The network of the tasks has IPv6 if the engine's default network has it. It cannot have a part of that network's prefix,
+// since the engine lets no networks overlap. So it has unique local addresses, which the machine translates to its own.
+
+// subnet6 returns the unique local addresses of the network with that name. They look random, as RFC 4193 asks.
+func subnet6(name string) netip.Prefix {
+	sum := sha256.Sum256([]byte(name))
+	return netip.PrefixFrom(netip.AddrFrom16([16]byte{0xfd, sum[0], sum[1], sum[2], sum[3], sum[4]}), 64)
+}
+
+// hasSubnet6 reports whether a network has the addresses of subnet6.
+func hasSubnet6(n network.Inspect) bool {
+	return slices.ContainsFunc(n.IPAM.Config, func(c network.IPAMConfig) bool {
+		p, err := netip.ParsePrefix(c.Subnet)
+		return err == nil && p == subnet6(n.Name)
+	})
+}
+
+// differsInIPv6 reports whether IPv6 was turned on or off for the engine's default network, usual, since n was made.
+func differsInIPv6(n, usual network.Inspect) bool {
+	if usual.EnableIPv6 {
+		return !n.EnableIPv6
+	}
+	return hasSubnet6(n) // other addresses are from the engine's defaults for new networks, and would come back
+}
+
+// followIPv6 removes the network and its gateway if it differs from the default network in IPv6, since an engine cannot
+// change that. It returns the subnet that the next network is to have then. A network that tasks use stays as it is.
+func (d *Driver) followIPv6(ctx context.Context) (subnet netip.Prefix) {
+	var n, usual network.Inspect
+	err := d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) (err error) {
+		if usual, err = l.defaultNetwork(ctx); err == nil {
+			n, err = l.NetworkInspect(ctx, networkName(d.cfg.Cluster, d.cfg.Node), network.InspectOptions{})
+		}
+		return err
+	})
+	if err != nil || !d.networkOf(d.cfg.Node, n.Labels) || !differsInIPv6(n, usual) {
+		return netip.Prefix{} // makeNetwork meets the same error, or makes the network
+	}
+	if err := d.removeNetwork(ctx, d.cfg.Node); err != nil {
+		d.cfg.Log.WithError(err).Warn("the network of the tasks does not follow the setting ipv6 of the docker engine yet: " +
+			"restart the engine, which restarts the tasks; with live-restore, drain this node and restart its agent")
+		return netip.Prefix{}
+	}
+	subnet, _ = subnetOf(n) // without one, the engine chooses
+	return subnet
+}
+
+// masquerade has the machine translate the IPv6 addresses of the tasks. Engines before Docker 27 do that only with the
+// setting ip6tables. Without it they rely on a route or a rule for the prefix of the default network, which does not
+// cover this one. The rule is the same as the engine's, and is not added twice.
+func (d *Driver) masquerade(ctx context.Context, n network.Inspect) {
+	if !hasSubnet6(n) || n.Options[masqueradeOption] == "false" || masqueradeRule(ctx, "-C", n) == nil {
+		return
+	}
+	if err := masqueradeRule(ctx, "-A", n); err != nil {
+		d.cfg.Log.WithError(err).Warn(`tasks reach other machines over IPv6 only if the docker engine translates their addresses: ` +
+			`before Docker 27, set "ip6tables" and "experimental" to true in daemon.json`)
+	}
+}
+
+// unmasquerade removes the rule of a network that is gone.
+func unmasquerade(ctx context.Context, n network.Inspect) {
+	if hasSubnet6(n) {
+		_ = masqueradeRule(ctx, "-D", n) // it fails if the rule was the engine's, which has removed it
+	}
+}
+
+// masqueradeRule checks (-C), adds (-A) or deletes (-D) the rule that translates the IPv6 addresses of a network.
+func masqueradeRule(ctx context.Context, verb string, n network.Inspect) error {
+	ctx, cancel := context.WithTimeout(ctx, callTime)
+	defer cancel()
+	args := []string{"--wait", "-t", "nat", verb, "POSTROUTING", "-s", subnet6(n.Name).String(), "!", "-o", fmt.Sprintf("br-%.12s", n.ID), "-j", "MASQUERADE"}
+	if out, err := exec.CommandContext(ctx, "ip6tables", args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("ip6tables %s: %w: %s", strings.Join(args, " "), err, bytes.TrimSpace(out))
+	}
+	return nil
+}
