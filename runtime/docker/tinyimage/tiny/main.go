@@ -22,9 +22,13 @@
 //	listen PORT  answer each TCP connection with a line, until it is ended; PORT can have a host, such as db:5432
 //	names HOST   answer each DNS query for an address of IPv4 with HOST, which is one, at its port 53
 //	greet PORT   answer each TCP connection with the address of its client, until it is ended
+//	who PORT     answer each TCP connection with the name of its task, until it is ended
 //	repeat PORT  answer each TCP connection with the first line that it sends, until it is ended
 //	serve PORT   answer HTTP requests with the status in their path, such as /503, until it is ended
 //	lookup NAME  write the addresses that the name has to standard output
+//	ping HOST    send an echo request as programs without capabilities do, and write whether it is answered
+//	rawping HOST  the same with a raw socket, as busybox does
+//	each ADDRESS  do get at each address of the host
 //	hear PORT    write the size of each datagram that comes to standard output, until it is ended
 //	tell ADDRESS send three datagrams: a short one, one as large as a packet, and the largest that there is
 //	query ADDRESS  ask a DNS server there for an address, and write it to standard output
@@ -172,6 +176,19 @@ func do(step, word string) error {
 		all, err := net.LookupHost(word)
 		fmt.Println(word, strings.Join(all, " "))
 		return err
+	case "ping":
+		return ping(word, unix.SOCK_DGRAM)
+	case "rawping":
+		return ping(word, unix.SOCK_RAW)
+	case "each":
+		host, port, _ := strings.Cut(word, ":")
+		all, err := net.LookupHost(host)
+		for _, address := range all {
+			err = errors.Join(err, do("get", net.JoinHostPort(address, port)))
+		}
+		return err
+	case "who":
+		return listen(word, func(net.Conn) string { return os.Getenv("ORCH_TASK") })
 	case "hear":
 		return hear(word)
 	case "tell":
