@@ -45,7 +45,8 @@ until all is well, or for as long as --wait. It lists findings of these kinds:
   unsettled   wrong, but it changed between the looks, is still under way, or may rightly
               take longer than the wait
   silent      a node does not say what it has, so nobody knows
-  not_served  a wanted task does not run, and the cluster says why
+  not_served  a wanted task does not run, or a node cannot open an ingress port, and the
+              cluster says why
   unhealthy   a task runs, and its health checks fail or cannot run
   uncopied    the data of a task have fewer copies than its job wants, or older ones
   bound       not wrong: a task cannot move, since its node has its data
@@ -120,6 +121,11 @@ func takeSnapshot(ctx context.Context, c client) (check.Snapshot, error) {
 	}
 	if s.Tasks, err = c.Tasks(ctx, api.TaskFilter{All: true}); err != nil {
 		return s, err
+	}
+	if slices.ContainsFunc(s.Jobs, func(j api.Job) bool { return slices.ContainsFunc(j.Ports, api.Port.Ingress) }) {
+		if s.Services, err = c.Services(ctx); err != nil {
+			return s, err
+		}
 	}
 	var mu sync.Mutex // guards s.Reports
 	var g errgroup.Group

@@ -133,9 +133,9 @@ func (r *runCommand) run(cmd *cobra.Command, args []string) error {
 			if err := j.UntilReached(ctx, old); err != nil {
 				return err
 			}
-			warnOfPorts(ctx, r.env, c, job)
 			tellOfData(ctx, r.env, c, "orch run -v NAME:%s keeps it where the data is", job)
 		}
+		warnOfPorts(ctx, r.env, c, job)
 		l, err := changedJob(ctx, c, job, r.format.Format)
 		if err != nil {
 			return err

@@ -17,6 +17,8 @@ type Snapshot struct {
 	Jobs    []api.Job
 	Tasks   []api.Task            // from the table, with those that are no longer wanted
 	Reports map[api.NodeID]Report // of the nodes that are alive
+
+	Services []api.NamedService
 }
 
 // A Report is what a node says about itself.
@@ -75,6 +77,7 @@ func Compare(s Snapshot) []Finding {
 	}
 	c.checkTables()
 	c.checkViews()
+	c.checkPorts()
 	for _, j := range s.Jobs {
 		c.checkJob(j)
 	}
