@@ -103,7 +103,7 @@ func (i *Issuer) Certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, erro
 	now := time.Now()
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if c := i.made[name]; c != nil && now.Before(c.Leaf.NotAfter.Add(-renewAt)) {
+	if c := i.made[name]; c != nil && now.After(c.Leaf.NotBefore) && now.Before(c.Leaf.NotAfter.Add(-renewAt)) { // the clock may have been set back
 		return c, nil
 	}
 	c, err := i.issue(name, now)
