@@ -85,7 +85,7 @@ type Task struct {
 	Serving      *Copy      `json:"serving,omitempty"`       // an earlier attempt that keeps running until this one runs
 	Health       string     `json:"health,omitempty"`        // of a running task with health checks: "starting", "healthy" or "unhealthy"
 	HealthReport string     `json:"health_report,omitempty"` // why it is unhealthy, or why its node cannot check that
-	Unknown      string     `json:"unknown,omitempty"`       // why it is not known whether it still is in this state, as when Docker on its node does not answer
+	Unknown      string     `json:"unknown,omitempty"`       // why it is not known whether it still is in this state, as when its node is away, or Docker there does not answer
 	Moves        string     `json:"moves,omitempty"`         // in the answer to a request to move it: what becomes of its data
 	NotCopied    string     `json:"not_copied,omitempty"`    // why its volumes have fewer copies on other nodes than its job wants, or older ones
 	Over         bool       `json:"over,omitempty"`          // of a service: it has ended, and starts again only when its job is changed or restarted

@@ -63,3 +63,41 @@ func TestUnknownTasksAreShown(t *testing.T) {
 		}
 	}
 }
+
+// TestUnknownIsNotRunning wants no command to end well while nobody knows whether a task still runs. It waits, and
+// ends well if the task turns out to run.
+func TestUnknownIsNotRunning(t *testing.T) {
+	const away = "node n1 is away, not seen since this node started"
+	for _, c := range []struct{ unknown, reason, says string }{
+		{away, "still runs as far as is known: " + away, away},
+		{"", "still runs as far as is known: " + away, away}, // as nodes of earlier releases say it
+		{"Docker on n1 has not answered for 40 s", "", "Docker on n1 has not answered"},
+	} {
+		for _, line := range []string{"deploy", "run --name web nginx", "scale web=1", "update web --label a=b", "restart web", "rollback web 3"} {
+			for _, comesBack := range []bool{false, true} {
+				shop(t, "services:\n  web: {image: nginx}\n")
+				f := withJobs(nil, "web")
+				if strings.HasPrefix(line, "run ") {
+					f = newCluster(nil)
+				} else if line == "deploy" {
+					f = obedientCluster("")
+				}
+				f.tasks = func(look int) ([]api.Task, error) {
+					one := task(0, api.Running, "n1")
+					if one.Job = f.jobs[0].Name; look > 1 {
+						one.TemplateHash = "new"
+					}
+					if !comesBack || look < 100 {
+						one.Unknown, one.Reason = c.unknown, c.reason
+					}
+					return []api.Task{one}, nil
+				}
+				if got := waited(t, f, line); comesBack {
+					got.want(t, exit.Done).wantTook(t, 14*time.Second, time.Minute)
+				} else if got.want(t, exit.Waiting, "0/1 running: 1 unknown", c.says); strings.Contains(got.err, "1/1 running") {
+					t.Errorf("%s: got %s, want no task to count as running", line, got.text())
+				}
+			}
+		}
+	}
+}

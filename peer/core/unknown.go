@@ -1,9 +1,12 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/exitae337/orchestergo/api"
 )
 
 // An engine can stop or hang while the agent of its node lives. Its containers may go on, as with Docker's
@@ -11,12 +14,30 @@ import (
 // users are told that nobody knows more. After [DriverGrace], tasks start elsewhere. Those with data do not: a
 // second writer would be worse than a pause.
 
-// whyUnknown says that the engine which has an attempt does not answer, or returns nil. Then nobody knows how
-// the attempt stands.
+// whyUnknown says why nobody knows how an attempt stands, or returns nil: its engine does not answer, or its node
+// does not keep its record up to date.
 func (w *World) whyUnknown(j *JobRecord, a *Assignment) *Reason {
 	if a == nil || a.State.Final() || a.State == awarded {
 		return nil
 	}
+	return cmp.Or(w.whyEngineSilent(j, a), w.whyOwnerSilent(j, a))
+}
+
+// whyOwnerSilent says that the node of a wanted task is away, but does not count as dead yet, or that it is back and
+// has yet to look at its containers. Its machine may have been switched off since it wrote the record.
+func (w *World) whyOwnerSilent(j *JobRecord, a *Assignment) *Reason {
+	switch n := w.Node(a.Owner()); {
+	case n.Alive && n.State != StateStarting, !w.Wants(j, a.Key.Slot), w.TaskState(j, a.Key) == api.Lost:
+		return nil
+	case n.Alive:
+		return told("node " + w.NameOf(n.ID) + " is starting")
+	default:
+		return told(strings.TrimSuffix("node "+w.NameOf(n.ID)+" is away, "+n.Reason, ", "))
+	}
+}
+
+// whyEngineSilent says that the engine which has an attempt does not answer, or returns nil.
+func (w *World) whyEngineSilent(j *JobRecord, a *Assignment) *Reason {
 	n := w.Node(a.Owner())
 	if len(n.Lost) == 0 {
 		return nil

@@ -88,7 +88,7 @@ func (c *comparison) checkTask(j api.Job, t api.Task) {
 	switch {
 	case t.State == api.Complete:
 		return
-	case t.Unknown != "" && t.Serving == nil:
+	case t.Unknown != "" && t.Serving == nil && !c.isNamed(t.Node):
 		f.Kind, f.Found = Silent, "unknown: "+t.Unknown
 	case t.State == api.Running:
 		c.checkRunning(t)
@@ -111,6 +111,13 @@ func (c *comparison) checkTask(j api.Job, t api.Task) {
 		f.Found = withReason(string(t.State), t.Reason)
 	}
 	c.add(t.Node, f)
+}
+
+// isNamed reports whether checkAnswer names a node as away or as starting. That stands for all of its tasks.
+func (c *comparison) isNamed(id api.NodeID) bool {
+	return slices.ContainsFunc(c.Nodes, func(n api.Node) bool {
+		return n.ID == id && (!IsAlive(n) || n.Status == api.NodeStarting && len(n.Unusable) == 0)
+	})
 }
 
 // checkRunning checks that the node that is recorded for t has its container, and it runs.

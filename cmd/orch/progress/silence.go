@@ -24,6 +24,22 @@ func engineAway(ctx context.Context, c api.Service, driver string) (bool, error)
 	return slices.ContainsFunc(nodes, func(n api.Node) bool { return n.Status == api.NodeReady && slices.Contains(n.Unusable, driver) }), err
 }
 
+// asFarAsKnown begins the Reason of a running task whose node is away. Nodes of earlier releases say it only there,
+// and not in Task.Unknown.
+const asFarAsKnown = "still runs as far as is known: "
+
+// withUnknown returns t with Unknown set if its Reason says that nobody knows whether it runs.
+func withUnknown(t api.Task) api.Task {
+	if why, ok := strings.CutPrefix(t.Reason, asFarAsKnown); ok && t.Unknown == "" {
+		t.Unknown = why
+	}
+	return t
+}
+
+// awaitsNode reports whether nobody knows how t stands because of its node, and not of the engine there. That ends by
+// itself: the node comes back, or the task is lost and starts elsewhere.
+func awaitsNode(t api.Task) bool { return strings.HasPrefix(t.Unknown, "node ") }
+
 // A silence is what a wait remembers of engines that do not answer.
 type silence struct {
 	since time.Time // zero if all answer, or something still happens
@@ -38,7 +54,7 @@ func (s *silence) lasts(now time.Time, tasks []api.Task) bool {
 	why, patience := "", elsewhereWait
 	for _, t := range tasks {
 		fmt.Fprintln(&seen, t.Attempt, t.State, t.Unknown == "")
-		if t.Unknown == "" {
+		if t.Unknown == "" || awaitsNode(t) {
 			continue
 		}
 		why = cmp.Or(why, t.Unknown)

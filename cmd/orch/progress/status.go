@@ -31,7 +31,7 @@ func StatusOf(ctx context.Context, c api.Service, name string) (Status, error) {
 	all, err := c.Tasks(ctx, api.TaskFilter{Job: name, All: true})
 	for _, t := range all {
 		if t.Desired != "stopped" {
-			s.Tasks = append(s.Tasks, t)
+			s.Tasks = append(s.Tasks, withUnknown(t))
 		} else if t.MayRun() {
 			s.Leaving = append(s.Leaving, t)
 		}
@@ -148,12 +148,12 @@ func (s Status) oldServe() bool {
 // completes reports whether the tasks have to end.
 func (s Status) completes() bool { return s.Job.Type == api.BatchJob || s.Ended }
 
-// isDone reports whether t is in the state that its job wants.
+// isDone reports whether t is known to be in the state that its job wants.
 func (s Status) isDone(t api.Task) bool {
 	if t.State == api.Complete {
 		return true
 	}
-	return !s.completes() && t.State == api.Running && !t.Unproven && !s.unhealthy(t)
+	return !s.completes() && t.State == api.Running && t.Unknown == "" && !t.Unproven && !s.unhealthy(t)
 }
 
 // unhealthy reports whether t is yet to pass health checks that matter. An image can have checks of which
@@ -178,9 +178,11 @@ func (s Status) attempts() string {
 // summary counts the tasks: "2/3 running: 1 pending".
 func (s Status) summary() string {
 	var open []string
-	done, replace, sick, fresh, by := 0, 0, 0, 0, map[api.TaskState]int{}
+	done, replace, sick, fresh, unknown, by := 0, 0, 0, 0, 0, map[api.TaskState]int{}
 	for _, t := range s.Tasks {
 		switch {
+		case t.Unknown != "":
+			unknown++
 		case t.State == api.Running && s.unhealthy(t):
 			sick++
 		case t.State == api.Running && t.Unproven:
@@ -198,6 +200,9 @@ func (s Status) summary() string {
 		if by[state] > 0 {
 			open = append(open, fmt.Sprintf("%d %s", by[state], state))
 		}
+	}
+	if unknown > 0 {
+		open = append(open, fmt.Sprintf("%d unknown", unknown))
 	}
 	if fresh > 0 {
 		open = append(open, fmt.Sprintf("%d new, watched for %s", fresh, output.Span(s.Job.Monitor())))

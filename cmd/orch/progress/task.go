@@ -18,6 +18,7 @@ func (w *Waiter) UntilRestarted(ctx context.Context, restarted api.Task) error {
 	var quiet silence
 	err := w.Poll(ctx, func(ctx context.Context) (bool, error) {
 		t, err := w.Service.Task(ctx, id)
+		t = withUnknown(t)
 		if t.State == api.Running && t.Restarts < restarted.Restarts && strings.HasPrefix(t.Reason, api.NotRestarted) {
 			refused = t.Reason
 		}
@@ -52,7 +53,7 @@ func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
 	said := map[string]bool{}
 	err := w.Poll(ctx, func(ctx context.Context) (bool, error) {
 		t, err := w.Service.Task(ctx, moved.ID)
-		if err == nil {
+		if t = withUnknown(t); err == nil {
 			last = t
 		}
 		for _, line := range append(copied([]api.Task{t}, said), whyTheyStay([]api.Task{t}, said)...) {
