@@ -28,7 +28,7 @@ type Generation struct {
 	Generation uint64    `json:"generation"`
 	ETag       string    `json:"etag"`
 	ID         string    `json:"id"`     // the id of the job; if the job was removed and created again, it has changed
-	State      string    `json:"state"`  // "current", "replaced", or "void" if another write was made at the same time and this one has no effect
+	State      string    `json:"state"`  // "current", "replaced", "failed" if the job went back from it by itself, or "void" if another write was made at the same time and this one has no effect
 	Writer     NodeID    `json:"writer"` // the node that took the request; empty if that is no longer known
 	WriterName string    `json:"writer_name"`
 	Token      string    `json:"token,omitempty"` // the name of the token with which the request came, if it has one
@@ -36,6 +36,6 @@ type Generation struct {
 	Image      string    `json:"image"`
 	Digest     string    `json:"digest,omitempty"` // which image of that name; empty if each node decides
 	Replicas   int       `json:"replicas"`
-	Reason     string    `json:"reason,omitempty"` // why the job went back to an earlier form by itself
+	Reason     string    `json:"reason,omitempty"` // why it failed, or why the job went back to this form by itself
 	Changed    []string  `json:"changed"`          // the fields that differ from the next older version in this list
 }

@@ -334,3 +334,48 @@ func TestClusterLogsOfACrashingTask(t *testing.T) {
 		c.did(c.nodes[0].agent.Remove(t.Context(), "web", api.WriteOptions{}))
 	})
 }
+
+// After a job has gone back, its logs still have what the version that failed wrote, and its history says which one that
+// was. A node that has started since knows both too. A search finds the lines also after the next change.
+func TestClusterRemembersAFailedVersion(t *testing.T) {
+	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
+		c.play(func(s runtime.Spec) fake.Behaviour {
+			if s.Labels.Epoch == 2 {
+				return fake.Behaviour{Ends: true, RunFor: time.Second, ExitCode: 1, Output: []string{"panic"}}
+			}
+			return fake.Behaviour{Output: []string{"fine"}}
+		})
+		web := service("web", 1)
+		c.run(10*time.Second, web)
+		web.Env = map[string]string{"X": "crash"}
+		c.did(c.nodes[0].agent.Put(t.Context(), web, api.WriteOptions{}))
+		c.within(time.Minute, "the job has gone back", jobIs(c.nodes, "web", func(j api.Job) bool { return j.RolledBack != nil }))
+		c.pass(time.Minute)
+		wantLines := func(n *node, o api.LogOptions, want ...string) {
+			t.Helper()
+			if got, faults, err := c.logs(n, o, "web"); !slices.Equal(slices.Compact(got), want) || len(faults) > 0 || err != nil {
+				t.Errorf("%s, search for %q: got %q, %q, %v; want %q", n.name, o.Grep, got, faults, err, want)
+			}
+		}
+		c.nodes[2].stop()
+		c.nodes[2].start(false)
+		c.settle(time.Minute, c.nodes...)
+		for _, n := range c.nodes {
+			wantLines(n, api.LogOptions{Tail: 100}, "fine", "panic")
+			wantLines(n, api.LogOptions{Tail: 100, Grep: "pan"}, "panic")
+			all, err := n.agent.History(t.Context(), "web")
+			var states []string
+			for _, g := range all {
+				states = append(states, g.State)
+			}
+			if want := []string{"current", "failed", "replaced"}; !slices.Equal(states, want) || err != nil {
+				t.Errorf("%s has the history %q, %v; want %q", n.name, states, err, want)
+			}
+		}
+		web.Env["X"] = "mended"
+		c.did(c.nodes[0].agent.Put(t.Context(), web, api.WriteOptions{}))
+		c.pass(time.Minute)
+		wantLines(c.nodes[0], api.LogOptions{Tail: 100}, "fine")
+		wantLines(c.nodes[0], api.LogOptions{Tail: 100, Grep: "pan"}, "panic")
+	})
+}

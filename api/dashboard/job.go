@@ -20,7 +20,7 @@ type jobView struct {
 
 // CanRollBack reports whether the node that answers knows an earlier version.
 func (j jobView) CanRollBack() bool {
-	return slices.ContainsFunc(j.Versions, func(g api.Generation) bool { return g.State == "replaced" })
+	return slices.ContainsFunc(j.Versions, func(g api.Generation) bool { return g.State == "replaced" || g.State == "failed" })
 }
 
 func (p *Page) job(ctx context.Context, q url.Values) (view, error) {

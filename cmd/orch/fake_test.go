@@ -275,7 +275,7 @@ func (f *fake) Restart(_ context.Context, name string, _ api.WriteOptions) (api.
 
 // Tasks filters the tasks of the test.
 func (f *fake) Tasks(_ context.Context, filter api.TaskFilter) ([]api.Task, error) {
-	if f.err != nil {
+	if f.err != nil || f.tasks == nil {
 		return nil, f.err
 	}
 	f.mu.Lock()
@@ -385,6 +385,9 @@ func (f *fake) MoveTask(ctx context.Context, id string, m api.Moving) (api.Task,
 }
 
 func (f *fake) Logs(ctx context.Context, names []string, o api.LogOptions, each func(api.LogLine) error) error {
+	if f.logs == nil {
+		return nil
+	}
 	return f.logs(ctx, names, o, each)
 }
 

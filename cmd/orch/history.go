@@ -26,6 +26,9 @@ it came, if that has a name (orch api-token).
 
 If only the digest has changed, the job runs another image of the same name.
 
+A generation has the state failed if the job went back from it by itself, and -o wide
+says why. orch logs still has what its tasks wrote.
+
 A generation with the state void was overwritten by another one, written at the same
 time, as can happen on the two sides of a network partition.`,
 		Example: `  orch history web

@@ -61,7 +61,7 @@ func rollBack(ctx context.Context, c client, name, which string) (api.Written, e
 			return api.Written{}, err
 		}
 		for _, g := range all {
-			if g.State == "replaced" {
+			if g.State == "replaced" || g.State == "failed" {
 				which = strconv.FormatUint(g.Generation, 10)
 				break
 			}

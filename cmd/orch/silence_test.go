@@ -75,23 +75,16 @@ func TestUnknownIsNotRunning(t *testing.T) {
 	} {
 		for _, line := range []string{"deploy", "run --name web nginx", "scale web=1", "update web --label a=b", "restart web", "rollback web 3"} {
 			for _, comesBack := range []bool{false, true} {
-				shop(t, "services:\n  web: {image: nginx}\n")
-				f := withJobs(nil, "web")
-				if strings.HasPrefix(line, "run ") {
-					f = newCluster(nil)
-				} else if line == "deploy" {
-					f = obedientCluster("")
-				}
-				f.tasks = func(look int) ([]api.Task, error) {
-					one := task(0, api.Running, "n1")
-					if one.Job = f.jobs[0].Name; look > 1 {
-						one.TemplateHash = "new"
+				f := clusterFor(t, line, func(_ *fake, look int) api.Task {
+					one := attemptAt(2, api.Running)
+					if look == 1 {
+						one = task(0, api.Running, "n1")
 					}
 					if !comesBack || look < 100 {
 						one.Unknown, one.Reason = c.unknown, c.reason
 					}
-					return []api.Task{one}, nil
-				}
+					return one
+				})
 				if got := waited(t, f, line); comesBack {
 					got.want(t, exit.Done).wantTook(t, 14*time.Second, time.Minute)
 				} else if got.want(t, exit.Waiting, "0/1 running: 1 unknown", c.says); strings.Contains(got.err, "1/1 running") {

@@ -67,6 +67,9 @@ func waitForJobs(ctx context.Context, env *Env, c client, names []string, goal a
 			}
 			late, failed = true, failed || job.Over()
 			fmt.Fprintf(env.Stderr, "%s is not %s: %s\n", name, goal, output.Clean(state))
+			if goal != api.GoalGone && !errors.Is(ctx.Err(), context.Canceled) {
+				newWaiter(env, c, 0).PrintFailure(context.WithoutCancel(ctx), name) // the time of ctx may be up
+			}
 		}
 	}
 	switch {

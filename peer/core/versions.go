@@ -156,11 +156,13 @@ func (w *World) History(j *JobRecord) []api.Generation {
 			Generation: spec.Generation, ETag: spec.ETag, ID: spec.ID, Time: spec.UpdatedAt, Image: spec.Image, Digest: spec.Digest, Replicas: spec.Replicas,
 			State: "replaced", Changed: []string{},
 		}
-		switch {
+		switch back := backFrom(all[:i], v); {
 		case v.JobRecord == j:
 			g.State = "current"
 		case v.void:
 			g.State = "void"
+		case back != nil:
+			g.State, g.Reason = "failed", back.Why
 		}
 		g.Writer = WriterID(v.Stamp)
 		g.WriterName, g.Token = w.NameOf(g.Writer), v.Token()
@@ -173,6 +175,16 @@ func (w *World) History(j *JobRecord) []api.Generation {
 		out = append(out, g)
 	}
 	return out
+}
+
+// backFrom returns why the job went back from v, if one of the newer versions says so, or nil.
+func backFrom(newer []version, v version) *Back {
+	for _, n := range newer {
+		if n.Back != nil && n.Back.From == v.Version() && n.Life() == v.Life() {
+			return n.Back
+		}
+	}
+	return nil
 }
 
 // changed names what differs between two versions.

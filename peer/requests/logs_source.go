@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -48,7 +49,7 @@ func (r *logReader) look(strict bool) ([]logTask, error) {
 		}
 	}
 	r.more = false
-	var out []logTask
+	var out, failed []logTask
 	for _, id := range r.names {
 		j, keys, err := namedSlots(w, id)
 		if err != nil && strict {
@@ -78,13 +79,54 @@ func (r *logReader) look(strict bool) ([]logTask, error) {
 				}
 			}
 			for _, t := range all {
-				if !slices.ContainsFunc(out, func(o logTask) bool { return o.id == t.id && o.life == t.life }) {
+				if !slices.ContainsFunc(out, t.same) {
 					out = append(out, t)
 				}
 			}
+			if strict && id.Epoch == 0 { // whoever follows the logs has read the attempts that fail later
+				failed = append(failed, p.failedLogs(w, j, k, r.options)...)
+			}
+		}
+	}
+	for _, t := range failed {
+		if len(out) < maxSources && !slices.ContainsFunc(out, t.same) {
+			out = append(out, t)
 		}
 	}
 	return out, nil
+}
+
+// same reports whether t and o are the same attempt.
+func (t logTask) same(o logTask) bool { return o.id == t.id && o.life == t.life }
+
+// failedLogs returns the failed attempts at a slot that are read besides the last attempt. A search has all that this
+// node remembers. Otherwise it is only the latest, and only if the job has gone back to its earlier form: then what
+// runs does not show what went wrong. Lock held.
+func (p *Requests) failedLogs(w *core.World, j *core.JobRecord, k core.SlotKey, o api.LogOptions) (out []logTask) {
+	a := w.Slots(k)
+	if a == nil || o.Tail == 0 || o.Grep == "" && j.Back == nil {
+		return nil
+	}
+	var epochs []uint64
+	for _, earlier := range p.EarlierAttempts(k) {
+		if earlier.Ended == string(api.Failed) {
+			epochs = append(epochs, earlier.Epoch)
+		}
+	}
+	if o.Grep == "" {
+		epochs = epochs[max(0, len(epochs)-1):]
+	}
+	// This node may have started since, or have heard of the next attempt before it heard of the failure.
+	if j.Back != nil && strings.HasPrefix(j.Back.Why, k.String()+": ") && a.Hash == j.Hash && a.Ran() > 1 {
+		epochs = append(epochs, a.Ran()-1)
+	}
+	for _, epoch := range epochs {
+		if t, err := p.logTask(w, j, k, epoch); err == nil && t.run != "" {
+			t.spare = true
+			out = append(out, t)
+		}
+	}
+	return out
 }
 
 // jobsOf returns the jobs of a project, by name.

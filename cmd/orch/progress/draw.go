@@ -111,13 +111,14 @@ func (j *Job) clear() {
 	}
 }
 
-// end says how a wait ended that did not get what it waited for: the summary, the
-// reasons, and what happens next.
+// end says how a wait ended that did not get what it waited for: the summary, the reasons, the last lines of a
+// task that failed, and what happens next. It writes once, so that the lines of other jobs do not come in between.
 func (j *Job) end(s Status, next string, args ...any) {
 	j.clear()
-	fmt.Fprintln(j.Stderr, j.headline(s))
+	var b strings.Builder
+	fmt.Fprintln(&b, j.headline(s))
 	for _, why := range s.reasons() {
-		j.say("  %s", why)
+		fmt.Fprintln(&b, " ", output.Clean(why))
 	}
-	j.say(next, args...)
+	fmt.Fprintln(j.Stderr, b.String()+j.lastLines+output.Clean(fmt.Sprintf(next, args...)))
 }

@@ -34,6 +34,8 @@ type Job struct {
 	placement string            // which nodes got the tasks
 	states    map[string]string // of each task, as last printed
 	total     string            // the summary, as last printed
+	failures  failures
+	lastLines string // of a task that failed, see Waiter.output
 }
 
 // Stored says that a change was accepted after took. It warns if too few nodes have
@@ -58,6 +60,12 @@ func (j *Job) Stored(w api.Written, took time.Duration) {
 func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 	s, outcome, err := j.follow(ctx, old)
 	name := j.Name
+	switch {
+	case outcome == WentBack:
+		j.lastLines = j.output(ctx, j.failures.wentBack(s))
+	case err == nil || errors.Is(err, ErrTimeout):
+		j.lastLines = j.output(ctx, j.failures.open(s))
+	}
 	switch {
 	case ctx.Err() != nil:
 		j.clear()
@@ -117,6 +125,7 @@ func (j *Job) follow(ctx context.Context, old map[string]bool) (s Status, outcom
 	var since time.Time // when all tasks were first seen running, without a restart
 	var ran time.Time   // the same, however healthy they are
 	var quiet silence
+	j.failures = failures{}
 	err = j.Poll(ctx, func(ctx context.Context) (bool, error) {
 		now, err := StatusOf(ctx, j.Service, j.Name)
 		if err != nil {
@@ -138,6 +147,7 @@ func (j *Job) follow(ctx context.Context, old map[string]bool) (s Status, outcom
 			outcome = WentBack
 		}
 		j.update(ctx, s)
+		j.failures.note(s)
 		tried.note(s.Tasks)
 		twice := outcome == last
 		last = outcome

@@ -14,11 +14,13 @@ import (
 // UntilRestarted waits until a task runs again. Restarted is the task as the request
 // to restart it returned it.
 func (w *Waiter) UntilRestarted(ctx context.Context, restarted api.Task) error {
-	id, refused := restarted.ID, ""
+	id, refused, failed := restarted.ID, "", ""
 	var quiet silence
 	err := w.Poll(ctx, func(ctx context.Context) (bool, error) {
 		t, err := w.Service.Task(ctx, id)
-		t = withUnknown(t)
+		if t = withUnknown(t); hasFailed(t) {
+			failed = t.Attempt
+		}
 		if t.State == api.Running && t.Restarts < restarted.Restarts && strings.HasPrefix(t.Reason, api.NotRestarted) {
 			refused = t.Reason
 		}
@@ -36,6 +38,7 @@ func (w *Waiter) UntilRestarted(ctx context.Context, restarted api.Task) error {
 		w.say("%s was left as it is: %s", id, refused)
 		return exit.Status(exit.Failed)
 	case errors.Is(err, ErrTimeout):
+		fmt.Fprint(w.Stderr, w.output(ctx, failed))
 		w.say("%s does not run yet after %s; this goes on without being watched. orch explain %s", id, w.Timeout, id)
 		return exit.Status(exit.Waiting)
 	case err != nil:
@@ -48,6 +51,7 @@ func (w *Waiter) UntilRestarted(ctx context.Context, restarted api.Task) error {
 // request to move it returned it. The wait ends early if the move does not get on.
 func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
 	var last api.Task
+	failed := "" // the last attempt that was seen to fail
 	var quiet silence
 	stuck := stall{earlier: moved.Stays}
 	said := map[string]bool{}
@@ -55,6 +59,9 @@ func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
 		t, err := w.Service.Task(ctx, moved.ID)
 		if t = withUnknown(t); err == nil {
 			last = t
+		}
+		if hasFailed(t) {
+			failed = t.Attempt
 		}
 		for _, line := range append(copied([]api.Task{t}, said), whyTheyStay([]api.Task{t}, said)...) {
 			w.log("%s", line)
@@ -68,6 +75,7 @@ func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
 	switch {
 	case err == nil && stuck.why != "":
 		w.say("%s %s", moved.ID, stuck.why)
+		fmt.Fprint(w.Stderr, w.output(ctx, failed))
 		w.say("orch goes on trying without being watched. orch explain %s", moved.ID)
 		return exit.Status(exit.Waiting)
 	case err == nil && quiet.why != "":
@@ -75,6 +83,7 @@ func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
 		return exit.Status(exit.Waiting)
 	case errors.Is(err, ErrTimeout):
 		w.say("%s does not run there yet after %s: %s", moved.ID, w.Timeout, cmp.Or(last.Stays, last.Reason))
+		fmt.Fprint(w.Stderr, w.output(ctx, failed))
 		return exit.Status(exit.Waiting)
 	case err != nil:
 		return fmt.Errorf("cannot watch %s, which is being moved: %w", moved.ID, err)
