@@ -163,7 +163,7 @@ func awaitedAs(all map[string]*deployed, name, condition string) bool {
 	return false
 }
 
-// write stores the job, and starts it if it was stopped or has ended for good. It returns the templates
+// write stores the job, and starts it if it was stopped, has ended for good or has failed. It returns the templates
 // of the tasks that have to be replaced.
 func (d *deployCommand) write(ctx context.Context, cmd *cobra.Command, c client, s *deployed, j *progress.Job) (old map[string]bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, answerLimit)
@@ -174,7 +174,7 @@ func (d *deployCommand) write(ctx context.Context, cmd *cobra.Command, c client,
 		if before, err = progress.StatusOf(ctx, c, s.Job.Name); err != nil {
 			return nil, err
 		}
-		j.Before = before.Job.Generation
+		j.After(before)
 	}
 	s.KeepReservation(d.jobs[s.Job.Name])
 	asked := d.env.Now()
@@ -183,7 +183,13 @@ func (d *deployCommand) write(ctx context.Context, cmd *cobra.Command, c client,
 		return nil, err
 	}
 	s.changed = !exists || w.Job.ETag != before.Job.ETag || d.ports.gaveUp(s.Job.Name)
-	if exists && (before.Stopped() || ended(before.Job) && !s.changed && s.Job.Schedule == "") {
+	j.Retried = exists && w.Job.Template == before.Job.Template && before.ShouldRetry()
+	if j.Retried && w.Job.Type == api.BatchJob { // only a stopped one can be started, and what is complete stays so
+		if _, err = c.Stop(ctx, s.Job.Name, api.WriteOptions{}); err != nil {
+			return nil, err
+		}
+	}
+	if exists && (before.Stopped() || j.Retried || ended(before.Job) && !s.changed && s.Job.Schedule == "") {
 		if w, err = c.Restart(ctx, s.Job.Name, api.WriteOptions{}); err != nil {
 			return nil, err
 		}

@@ -98,3 +98,44 @@ func TestNoLinesFromANodeThatHangs(t *testing.T) {
 	}
 	waited(t, f, line).want(t, exit.Failed, "exited with code 1").wantTook(t, 0, 10*time.Second)
 }
+
+// TestDeployTriesAgain has a task that failed before deploy was called, and whose next attempt works. Deploy restarts the
+// job unless that would interrupt another task, and in any case it does not take the old failure for the result.
+func TestDeployTriesAgain(t *testing.T) {
+	failed, pausing := because(attemptAt(1, api.Failed), "the old error"), because(attemptAt(1, api.Starting), "the old error")
+	pausing.FinishedAt = new(base)
+	refused, runs := because(task(0, api.Pending, ""), "the old error"), task(1, api.Running, "n2")
+	for name, c := range map[string]struct {
+		file   string
+		before []api.Task
+		calls  string
+	}{
+		"it has failed":          {"services: {web: {image: x}}", []api.Task{failed}, "restart shop-web"},
+		"it pauses":              {"services: {web: {image: x}}", []api.Task{pausing}, "restart shop-web"},
+		"no node took it":        {"services: {web: {image: x}}", []api.Task{refused}, "restart shop-web"},
+		"one of two":             {"services: {web: {image: x, scale: 2}}", []api.Task{failed, runs}, "restart shop-web"},
+		"the other has to serve": {"services: {web: {image: x, deploy: {replicas: 2, update_config: {order: stop-first}}}}", []api.Task{failed, runs}, ""},
+		"a batch job":            {"services: {web: {image: x, restart: on-failure, deploy: {mode: replicated-job}}}", []api.Task{failed}, "stop shop-web, restart shop-web"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			shop(t, c.file)
+			f := obedientCluster("")
+			deploy(t, f, "--detach").want(t, exit.Done)
+			job := f.jobs[0]
+			f.looks = 0
+			f.tasks = func(look int) (all []api.Task, _ error) {
+				for _, one := range c.before {
+					if one.Job, one.TemplateHash = job.Name, job.Template; look > 15 {
+						one.Attempt, one.State, one.Reason = one.ID+"@2", api.Running, ""
+						if job.Type == api.BatchJob {
+							one.State = api.Complete
+						}
+					}
+					all = append(all, one)
+				}
+				return all, nil
+			}
+			deploy(t, f).want(t, exit.Done).wantCalls(t, c.calls)
+		})
+	}
+}

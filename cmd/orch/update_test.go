@@ -225,6 +225,9 @@ func TestAdviceAfterAFailedUpdate(t *testing.T) {
 			}
 			bad, waits := because(task(0, api.Failed, "n1"), "no such image"), task(1, api.Running, "n1")
 			bad.TemplateHash, waits.TemplateHash = f.jobs[0].TemplateHash(0), old.TemplateHash(0)
+			if look == 1 { // before the update
+				bad.State = api.Running
+			}
 			return []api.Task{bad, waits}, nil
 		}
 		got := waited(t, f, "update web --image ngnix")

@@ -102,7 +102,7 @@ func (w *World) tally(j *JobRecord, r *rank) tally {
 				failed = append(failed, a)
 			}
 			v := w.vacancy(k)
-			if v == nil || w.Now.Before(w.due(a, v)) || w.whyNoSecret(j) != nil || w.whyNoCopy(j, k) != nil || w.dataAway(j, k) != nil {
+			if v == nil || w.Now.Before(w.due(j, a, v)) || w.whyNoSecret(j) != nil || w.whyNoCopy(j, k) != nil || w.dataAway(j, k) != nil {
 				continue
 			}
 			if higher := r.higher(); len(higher) == 0 || w.takesOver(v, higher) || a != nil && a.State.Live() && w.standsIn(higher) {
@@ -185,17 +185,24 @@ func (w *World) moves(higher []api.NodeID) bool {
 
 // due returns when an unserved slot may be auctioned. The pause grows with the attempts that failed
 // in a row, and with the auctions that found no taker.
-func (w *World) due(a *Assignment, v *Vacancy) time.Time {
+func (w *World) due(j *JobRecord, a *Assignment, v *Vacancy) time.Time {
 	at := v.RetryAt
 	if v.HeardAt.After(at) {
 		at = v.HeardAt
 	}
-	if a != nil && a.State == api.Failed && a.Failures > 0 {
+	if a != nil && a.State == api.Failed && a.Failures > 0 && !w.changedSince(j, a) {
 		if t := w.Changed(a.Key).Add(bidding.Backoff(a.Failures, 0.5)); t.After(at) {
 			at = t
 		}
 	}
 	return at
+}
+
+// changedSince reports whether j was written after the attempt a ended. Whoever did that may have removed the cause of
+// a failure, and should not have to wait for minutes to learn whether that helped. A write in the future does not
+// count, or a wrong clock would end all pauses.
+func (w *World) changedSince(j *JobRecord, a *Assignment) bool {
+	return a.Hash != j.Hash || j.UpdatedAt.After(w.Changed(a.Key)) && !j.UpdatedAt.After(w.Now)
 }
 
 // whyMove says why a slot that runs as wanted should run on another node, or nil. A slot with data

@@ -27,10 +27,10 @@ func pauses(t api.Task) bool { return t.State == api.Starting && t.FinishedAt !=
 // failures has the last attempt at each task that was seen to fail during a wait, by the id of the task.
 type failures map[string]string
 
-// note is called at each look. It leaves out the tasks that are to be replaced anyway.
+// note is called at each look. It leaves out what had failed before the change.
 func (f failures) note(s Status) {
 	for _, t := range s.Tasks {
-		if hasFailed(t) && !s.isOld(t) {
+		if hasFailed(t) && !s.isOld(t) && !s.failedBefore[t.Attempt] {
 			f[t.ID] = t.Attempt
 		}
 	}

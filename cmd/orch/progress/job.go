@@ -28,14 +28,16 @@ type Job struct {
 	Short         bool          // draw one line, for a terminal with many jobs
 	Screen        *Screen       // where to draw; nil is a screen of its own
 	Before        uint64        // the generation that the job had before the change; 0 if there was none
+	Retried       bool          // the job was only restarted since it had failed, so there is no form to go back to
 
-	written   uint64            // the generation of the change
-	stored    string            // on how many nodes the change is
-	placement string            // which nodes got the tasks
-	states    map[string]string // of each task, as last printed
-	total     string            // the summary, as last printed
-	failures  failures
-	lastLines string // of a task that failed, see Waiter.output
+	written      uint64            // the generation of the change
+	stored       string            // on how many nodes the change is
+	placement    string            // which nodes got the tasks
+	states       map[string]string // of each task, as last printed
+	total        string            // the summary, as last printed
+	failures     failures
+	failedBefore map[string]bool // see After
+	lastLines    string          // of a task that failed, see Waiter.output
 }
 
 // Stored says that a change was accepted after took. It warns if too few nodes have
@@ -91,9 +93,9 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 			j.end(s, "It does not start again by itself. orch logs %s · orch restart %s · orch rm %s", name, name, name)
 		} else if s.Job.Once() {
 			j.end(s, "Its tasks run at most once. orch logs %s · orch restart %s runs all of them again · orch rm %s", name, name, name)
-		} else if len(old) > 0 && !s.oldServe() {
+		} else if len(old) > 0 && !j.Retried && !s.oldServe() {
 			j.end(s, "No old task runs any more, and the new ones are tried again. orch logs %s · orch explain %s · orch rollback %s %d", name, name, name, j.Before)
-		} else if len(old) > 0 {
+		} else if len(old) > 0 && !j.Retried {
 			j.end(s, "The old tasks go on, and the new ones are tried again. orch logs %s · orch explain %s · orch rollback %s %d", name, name, name, j.Before)
 		} else {
 			j.end(s, "The job is kept and tried again. orch logs %s · orch explain %s · orch rm %s", name, name, name)
@@ -125,13 +127,16 @@ func (j *Job) follow(ctx context.Context, old map[string]bool) (s Status, outcom
 	var since time.Time // when all tasks were first seen running, without a restart
 	var ran time.Time   // the same, however healthy they are
 	var quiet silence
+	begun := j.Now()
 	j.failures = failures{}
 	err = j.Poll(ctx, func(ctx context.Context) (bool, error) {
 		now, err := StatusOf(ctx, j.Service, j.Name)
 		if err != nil {
 			return false, err
 		}
-		now.Old = old
+		if now.Old, now.retried = old, j.Retried; j.Now().Sub(begun) < staleWait {
+			now.failedBefore = j.failedBefore
+		}
 		if now.Outcome() != Reached {
 			ran = time.Time{}
 		} else if ran.IsZero() {
@@ -148,7 +153,7 @@ func (j *Job) follow(ctx context.Context, old map[string]bool) (s Status, outcom
 		}
 		j.update(ctx, s)
 		j.failures.note(s)
-		tried.note(s.Tasks)
+		tried.note(s)
 		twice := outcome == last
 		last = outcome
 		switch outcome {
@@ -166,7 +171,7 @@ func (j *Job) follow(ctx context.Context, old map[string]bool) (s Status, outcom
 			if !twice {
 				failed = j.Now()
 			}
-			if !twice || j.WaitForRoom {
+			if !twice || j.WaitForRoom || j.Retried && j.Now().Sub(begun) < askWait {
 				return false, nil
 			}
 			away, err := engineAway(ctx, j.Service, s.Job.Driver)
@@ -188,7 +193,7 @@ func (j *Job) follow(ctx context.Context, old map[string]bool) (s Status, outcom
 
 // mayGoBack reports whether the job goes back to its earlier form by itself if its new tasks go on failing.
 func (s Status) mayGoBack() bool {
-	return len(s.Old) > 0 && s.Job.Type != api.BatchJob && s.Job.RolledBack == nil && s.Job.Update.FailureAction != api.FailurePause
+	return len(s.Old) > 0 && !s.retried && s.Job.Type != api.BatchJob && s.Job.RolledBack == nil && s.Job.Update.FailureAction != api.FailurePause
 }
 
 // UntilGone waits until no task runs of the job as it was before. Tasks of a new job

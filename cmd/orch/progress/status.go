@@ -19,6 +19,9 @@ type Status struct {
 	Old     map[string]bool // template hashes of tasks that are to be replaced
 	Healthy bool            // tasks are as asked only when their health checks pass
 	Ended   bool            // tasks are as asked only when they have ended well
+
+	failedBefore map[string]bool // attempts whose failure does not count, see Job.After
+	retried      bool            // see Job.Retried
 }
 
 // StatusOf asks for a job and its tasks.
@@ -88,7 +91,7 @@ func (s Status) Outcome() Outcome {
 				stays++
 			}
 		case s.Job.Fails(t), t.State == api.Pending && t.Failures > 0:
-			if s.Old[t.TemplateHash] {
+			if s.Old[t.TemplateHash] || s.failedBefore[t.Attempt] {
 				busy++ // it is about to be replaced
 			} else {
 				bad++
