@@ -28,7 +28,7 @@ type deployed struct {
 	stopped []string // orphans that had its data
 }
 
-// maxPictures is how many services fit on a terminal. For more there are lines about what changes.
+// maxPictures is how many services fit on a terminal. For more, the line of each is printed when it runs.
 const maxPictures = 20
 
 // apply writes the jobs that differ, each when the services that it depends on are ready, and waits for
@@ -115,6 +115,7 @@ func (d *deployCommand) start(ctx context.Context, cmd *cobra.Command, c client,
 		return fmt.Errorf("cannot deploy %s: %w", s.Job.Name, err)
 	}
 	if s.Job.Schedule != "" || d.detach && !awaitedAs(all, s.Name, "") {
+		j.NotWatched()
 		return nil
 	}
 	err = j.UntilReached(ctx, old)
@@ -224,7 +225,7 @@ func (d *deployCommand) remove(ctx context.Context, c client, names []string) er
 			continue
 		}
 		if err == nil {
-			j := &progress.Job{Waiter: newWaiter(d.env, c, time.Duration(d.timeout)), Name: name}
+			j := &progress.Job{Waiter: newWaiter(d.env, c, time.Duration(d.timeout)), Name: name, Short: true}
 			err = j.UntilGone(ctx, before)
 		}
 		if err != nil && !errors.As(err, new(exit.Status)) {

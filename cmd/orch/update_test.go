@@ -59,7 +59,7 @@ func TestUpdate(t *testing.T) {
 		if diff := want.Differs(f.jobs[0]); len(diff) > 0 {
 			t.Errorf("%s: %v is not as asked: %+v", line, diff, f.jobs[0])
 		}
-		for _, part := range []string{"0/2 running: 2 to be replaced\n", "1/2 running: 1 to be replaced\n"} {
+		for _, part := range []string{"2/2 running, 0 up to date: 2 to be replaced\n", "2/2 running, 1 up to date: 1 to be replaced\n"} {
 			if strings.Contains(got.err, part) != tt.rolls {
 				t.Errorf("%s: is told %q, want %q there: %v", line, got.err, part, tt.rolls)
 			}
@@ -79,7 +79,7 @@ func TestUpdateWatchesNewTasks(t *testing.T) {
 		all[1].Unproven = look > 6 && look < 9
 		return all, err
 	}
-	waited(t, f, "update web --image nginx:2 --update-monitor 5s").want(t, exit.Done, "1/2 running: 1 new, watched for 5s\n")
+	waited(t, f, "update web --image nginx:2 --update-monitor 5s").want(t, exit.Done, "2/2 running, 1 up to date: 1 new, watched for 5s\n")
 }
 
 // TestUpdateOfContainerOptions changes each option of a job that has them all, and then removes it.

@@ -1,10 +1,12 @@
 package progress
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/output"
@@ -15,10 +17,37 @@ const (
 	perLine  = 3  // of them on a line of a terminal
 )
 
-// print prints a line with its time, unless there is a picture instead.
+// How long a job that has only one line says nothing while it is waited for, where lines cannot be drawn over.
+const (
+	quietFor   = time.Minute
+	quietAmiss = 5 * time.Second // until its first line, if a task has failed or nobody knows how it stands
+)
+
+// print prints a line with its time, unless there is a picture instead, or the job has only one line.
 func (j *Job) print(format string, args ...any) {
-	if !j.Redraw {
+	if !j.Redraw && !j.Short {
 		j.log(format, args...)
+	}
+}
+
+// NotWatched shows the line of a Short job for which nobody waits.
+func (j *Job) NotWatched() {
+	if line := j.Name + "  " + cmp.Or(j.stored, "unchanged"); j.Redraw {
+		j.draw([]string{line})
+	} else {
+		j.log("%s", line)
+	}
+}
+
+// remind prints the line of a Short job before the wait is over, if that takes long.
+func (j *Job) remind(s Status) {
+	quiet := quietFor
+	if !j.reminded && slices.ContainsFunc(s.Tasks, func(t api.Task) bool { return hasFailed(t) || t.Unknown != "" || t.State == api.Lost }) {
+		quiet = quietAmiss
+	}
+	if now := j.Now(); since(&j.quietSince, now) >= quiet {
+		j.quietSince, j.reminded = now, true
+		j.log("%s", j.renderShort(s)[0])
 	}
 }
 
@@ -31,6 +60,10 @@ func (j *Job) update(ctx context.Context, s Status) {
 			lines = j.renderShort(s)
 		}
 		j.draw(lines)
+		return
+	}
+	if j.Short {
+		j.remind(s)
 		return
 	}
 	if j.states == nil {

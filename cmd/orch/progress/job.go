@@ -15,7 +15,7 @@ import (
 )
 
 // A Job follows one job. On a terminal it draws a picture of the tasks again and
-// again in the same place. Elsewhere it prints a line for each change.
+// again in the same place. Elsewhere it prints a line for each change or, if it is Short, one at the end.
 type Job struct {
 	*Waiter
 	Name          string
@@ -25,7 +25,7 @@ type Job struct {
 	Healthy       bool          // wait until the health checks of all tasks pass
 	Ended         bool          // wait until all tasks have ended well
 	Runs          func()        // called once when all tasks have run for Stable, however healthy; may be nil
-	Short         bool          // draw one line, for a terminal with many jobs
+	Short         bool          // show one line, as one of many jobs
 	Screen        *Screen       // where to draw; nil is a screen of its own
 	Before        uint64        // the generation that the job had before the change; 0 if there was none
 	Retried       bool          // the job was only restarted since it had failed, so there is no form to go back to
@@ -38,6 +38,9 @@ type Job struct {
 	failures     failures
 	failedBefore map[string]bool // see After
 	lastLines    string          // of a task that failed, see Waiter.output
+
+	quietSince time.Time // when the wait began, or remind last printed
+	reminded   bool      // remind has printed
 }
 
 // Stored says that a change was accepted after took. It warns if too few nodes have
@@ -110,6 +113,9 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 	case Stopped:
 		j.clear()
 		return api.Errorf(api.Stale, "%s was stopped by somebody meanwhile", name).WithHint("orch restart %s starts it again", name)
+	}
+	if j.Short && !j.Redraw {
+		j.log("%s", j.headline(s))
 	}
 	if i := slices.IndexFunc(s.Tasks, unchecked); i >= 0 {
 		j.say("warning: %s: %s", s.Tasks[i].ID, s.Tasks[i].HealthReport)

@@ -178,7 +178,17 @@ func (s Status) attempts() string {
 	return b.String()
 }
 
-// summary counts the tasks: "2/3 running: 1 pending".
+// serving counts the tasks that are as asked, or would be in another form, or for which an earlier copy runs.
+func (s Status) serving() (count int) {
+	for _, t := range s.Tasks {
+		if s.isDone(t) || t.Serving != nil || t.State == api.Running && t.Unknown == "" && !s.unhealthy(t) {
+			count++
+		}
+	}
+	return count
+}
+
+// summary counts the tasks: "2/3 running: 1 pending" or, during an update, "3/3 running, 1 up to date: 2 to be replaced".
 func (s Status) summary() string {
 	var open []string
 	done, replace, sick, fresh, unknown, by := 0, 0, 0, 0, 0, map[api.TaskState]int{}
@@ -229,7 +239,11 @@ func (s Status) summary() string {
 	if s.completes() || done > 0 && !slices.ContainsFunc(s.Tasks, func(t api.Task) bool { return t.State != api.Complete }) {
 		word = api.Complete
 	}
-	text := fmt.Sprintf("%d/%d %s", done, max(s.wanted(), len(s.Tasks)), word)
+	total := max(s.wanted(), len(s.Tasks))
+	text := fmt.Sprintf("%d/%d %s", done, total, word)
+	if serving := s.serving(); word == api.Running && serving > done {
+		text = fmt.Sprintf("%d/%d running, %d up to date", serving, total, done)
+	}
 	if len(open) > 0 {
 		text += ": " + strings.Join(open, ", ")
 	}
