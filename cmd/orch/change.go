@@ -107,7 +107,7 @@ func (ch *jobChange) run(cmd *cobra.Command, names []string) error {
 			if w.before, err = progress.StatusOf(ctx, c, name); err != nil {
 				return w, err
 			}
-			w.job.Before = w.before.Job.Generation
+			w.job.After(w.before)
 			asked := ch.env.Now()
 			if w.Written, err = ch.write(ctx, c, name); err == nil {
 				w.job.Timeout = patience(cmd, w.job.Timeout, w.Job)

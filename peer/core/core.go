@@ -203,7 +203,11 @@ func (c *Core) note(r gossip.Record, now time.Time) {
 		if is.Removed {
 			delete(c.preparing, is.Spec.Name)
 		}
-		if is.Hash != was.Hash || !is.Spec.SamePlacement(was.Spec) { // a node may take the slots now, although none took them before
+		written := is.Version() != was.Version()
+		if written { // whoever changed the job may have removed the cause of its failures
+			delete(c.failures, is.Spec.Name)
+		}
+		if written || is.Hash != was.Hash || !is.Spec.SamePlacement(was.Spec) { // a node may take the slots now, although none took them before
 			for i := range c.slotsOf(was) {
 				if c.memory[is.Slot(i)] != nil {
 					m := c.memoryOf(is.Slot(i))
