@@ -1,0 +1,80 @@
+package scenarios_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestDockerIPv6Only has two machines with no address of IPv4, and a server outside. The engine of a translates addresses
+// of IPv6 itself. That of b does not, and gets IPv6 only when it has tasks already. The test uses the same machines for the
+// addresses of single tasks, for ping, and for an ingress port that is taken.
+func TestDockerIPv6Only(t *testing.T) {
+	parallelLong(t)
+	ctx := deadline(t, 5*patience)
+	lan := newNetwork(t)
+	a, b := lan.machine("a", "2001:db8::7/64 nodad"), lan.machine("b", "2001:db8::8/64 nodad")
+	tiny := tinyProgram(t)
+	a.Stop()
+	a.Configure(`{"ipv6": true, "fixed-cidr-v6": "fd00:7::/64", "experimental": true, "ip6tables": true}`)
+	a.Start()
+	for _, m := range []*machine{a, b} {
+		m.must("ip route del default && ip -6 route add default via 2001:db8::1")
+		haveImage(t, m.Host(), "tiny:1")
+	}
+	a.agent(ctx, "orch start --allow net-raw")
+	b.agent(ctx, "orch join 2001:db8::7 --token-file -", a.types(ctx, "orch token").stdout)
+
+	takenPort(ctx, t, a, b, tiny)
+
+	// web has a task on each machine now.
+	for _, task := range []string{"web.0", "web.1"} {
+		a.eventually(ctx, "orch exec "+task+" -- /tiny each tasks.web:80", func(s said) error { return lines(s.stdout, 2, "web.") })
+		got := strings.Fields(a.types(ctx, "orch exec "+task+" -- /tiny each tasks.web:80").stdout)
+		if slices.Sort(got); !slices.Equal(got, []string{"web.0", "web.1"}) {
+			t.Errorf("%s reaches %q at the addresses of tasks.web, want each task once", task, got)
+		}
+	}
+
+	in := func(steps string) string { return "docker exec $(docker ps -q --filter name=web) /tiny " + steps }
+	a.prints(ctx, in("ping web rawping web"), 2, "web answers")
+	b.prints(ctx, in("ping web"), 1, "web answers")
+	says(t, "a raw socket on a machine without net-raw", b.types(ctx, in("rawping web")).stderr, "operation not permitted")
+
+	// Each machine is outside for the tasks of the other one, and has no route to them.
+	for _, m := range []*machine{a, b} {
+		must(t, m.shell(context.WithoutCancel(ctx), "exec "+tiny+" greet 9000").Start()) // it ends with the machine
+	}
+	a.prints(ctx, in("get [2001:db8::8]:9000"), 1, "[2001:db8::7]:")
+	a.prints(ctx, "ip6tables -t nat -S POSTROUTING", 1, "-o br-")
+	b.Stop()
+	b.Configure(`{"ipv6": true, "fixed-cidr-v6": "2001:db8:8::/64"}`)
+	b.Start()
+	b.prints(ctx, in("get [2001:db8::7]:9000"), 1, "[2001:db8::8]:")
+	b.prints(ctx, in("each tasks.web:80"), 2, "web.")
+
+	a.must("orch rm web")
+	b.must("orch leave")
+	b.ends(patience)
+	b.prints(ctx, "ip6tables -t nat -S POSTROUTING", 0, "MASQUERADE")
+}
+
+// takenPort deploys the service web with a port that a plain container has on b, and gives it one that a program has on a.
+func takenPort(ctx context.Context, t *testing.T, a, b *machine, tiny string) {
+	t.Helper()
+	b.must("docker run -d --name plain -p 8080:80 tiny:1 listen 80")
+	s := a.types(ctx, "orch run --name web --replicas 2 --max-per-node 1 --ingress 8080:80 -m 32m tiny:1 who 80")
+	says(t, "orch run", s.stderr, "warning: port 8080 of b does not lead to web: another program or a container has it")
+
+	must(t, a.shell(context.WithoutCancel(ctx), "exec "+tiny+" listen 127.0.0.1:8081").Start()) // it ends with the machine
+	a.prints(ctx, tiny+" get 127.0.0.1:8081", 1, "hello")
+	s = b.types(ctx, "orch update -d web --ingress 8080:80 --ingress 8081:80")
+	says(t, "orch update", s.stderr, "port 8080 of b does not lead to web", "port 8081 of a does not lead to web")
+	a.prints(ctx, "orch check", 2, "does not lead to web")
+
+	b.must("docker rm -f plain")
+	a.must("orch update web --port-rm 8081")
+	a.prints(ctx, "orch check; orch services", 0, "does not lead to web")
+	b.prints(ctx, tiny+" get [::1]:8080", 1, "web.")
+}
