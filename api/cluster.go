@@ -71,8 +71,9 @@ type Alarm struct {
 	// another node is too old or too new to work with this one), "other_secret" (the cluster has got
 	// another secret, which this node does not have), "clone" (a second agent runs with the key of a
 	// node, as on a cloned machine), "table_lost" (the table of a node was damaged or lost, and no
-	// other member has given it back), or "unreadable" (a newer version has written a job that this
-	// node cannot read, so the node leaves the job and its tasks alone).
+	// other member has given it back), "disk_full" (a node takes no new tasks until its disk has room),
+	// or "unreadable" (a newer version has written a job that this node cannot read,
+	// so the node leaves the job and its tasks alone).
 	Code   string `json:"code"`
 	Detail string `json:"detail"` // for people
 }
@@ -81,6 +82,7 @@ type Alarm struct {
 const (
 	AlarmClone     = "clone"
 	AlarmTableLost = "table_lost"
+	AlarmDiskFull  = "disk_full"
 )
 
 // Joining is what a node needs to join a cluster.

@@ -51,6 +51,7 @@ const (
 	EventAlarmService   EventType = "alarm.service"    // a node cannot carry connections to a service
 	EventAlarmClone     EventType = "alarm.clone"      // a second machine has the key of a node, or the id of its container engine
 	EventAlarmTableLost EventType = "alarm.table_lost" // the table of a node was damaged or lost
+	EventAlarmDiskFull  EventType = "alarm.disk_full"  // the disk of a node is full, so it takes no new tasks
 	EventAlarmCleared   EventType = "alarm.cleared"    // the problem of an earlier alarm is gone
 )
 
@@ -84,7 +85,7 @@ func EventTypes() []EventType {
 		EventTaskPending, EventTaskPlaced, EventTaskPulling, EventTaskCopying, EventTaskRunning, EventTaskHealthy, EventTaskUnhealthy, EventTaskExited, EventTaskFailed, EventTaskStopped, EventTaskSuperseded, EventTaskLost, EventTaskComplete,
 		EventNodeJoined, EventNodeReady, EventNodeDraining, EventNodeDrained, EventNodeRestarting, EventNodeFailed, EventNodeLeft, EventNodeIsolated, EventNodeChanged,
 		EventVolumeMoved, EventVolumeRemoved, EventVolumeSetAside, EventVolumeHistory, EventVolumeDamaged, EventSecretSet, EventSecretRemoved, EventTokenCreated, EventTokenRemoved,
-		EventAlarmDriver, EventAlarmClock, EventAlarmSetAside, EventAlarmTable, EventAlarmService, EventAlarmClone, EventAlarmTableLost, EventAlarmCleared,
+		EventAlarmDriver, EventAlarmClock, EventAlarmSetAside, EventAlarmTable, EventAlarmService, EventAlarmClone, EventAlarmTableLost, EventAlarmDiskFull, EventAlarmCleared,
 	}
 }
 

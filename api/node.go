@@ -47,7 +47,8 @@ type Node struct {
 	Unusable   []string          `json:"unusable,omitempty"` // drivers that do not work any more; Reason says why
 	Allow      []string          `json:"allow"`              // the values of --allow that it was started with, such as "privileged"
 	Capacity   Resources         `json:"capacity"`
-	Free       Resources         `json:"free"` // up to date only if the node itself answers; others know what it last told them
+	Free       Resources         `json:"free"`           // up to date only if the node itself answers; others know what it last told them
+	Disk       *Disk             `json:"disk,omitempty"` // missing if the node is not alive, or runs an older orch
 	Tasks      int               `json:"tasks"`
 	GPUs       int               `json:"gpus,omitempty"` // that containers can use; several can use the same one
 	Arch       string            `json:"arch"`
@@ -56,7 +57,14 @@ type Node struct {
 	Reachable  bool              `json:"reachable"`        // the node that answers has a connection to it
 	Restarting Duration          `json:"restarting_left"`  // how much longer the others wait for it to restart
 	Reason     string            `json:"reason"`           // why it has failed, is not ready or cannot use a driver
-	Alarms     []Alarm           `json:"alarms,omitempty"` // what a person has to decide about this node: "clone" or "table_lost", with the steps
+	Alarms     []Alarm           `json:"alarms,omitempty"` // what a person has to decide about this node: "clone", "table_lost" or "disk_full", with the steps
+}
+
+// Disk is the file system with the data directory of a node, as the node last told the others.
+type Disk struct {
+	Size Bytes `json:"size"`
+	Free Bytes `json:"free"` // rounded down, by up to 3% or 1MiB
+	Full bool  `json:"full"` // it has too little room or too few inodes, so the node takes no new tasks
 }
 
 // Draining says how long a node that drains waits for other nodes to take its tasks.

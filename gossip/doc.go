@@ -50,7 +50,8 @@
 // after writing to it. It does not count if the node has a newer version, for then the write has no
 // effect: the caller gets that version instead. Nor does it count while the node might start the
 // next time without this data file (see DiskCounts in its Config). If too few disks are reached in time,
-// nothing is undone: the records go on spreading.
+// nothing is undone: the records go on spreading. A node whose disk is full keeps its changes in memory
+// until there is room, and goes on syncing.
 //
 // # Removals
 //

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/requests"
 	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/peer/talk"
+	"github.com/exitae337/orchestergo/runtime/disk"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -88,7 +89,7 @@ func (p *Peer) Run(ctx context.Context) error {
 	defer p.close()
 	table := newLayer(ctx, p.Replica.Run, func(ctx context.Context) error { return p.Journal.Run(ctx, p.EventLog) })
 	members := newLayer(ctx, p.Membership.Run)
-	work := newLayer(ctx, p.loop.Run, p.TidyAsides, p.WatchSecret, p.SealAgain, p.WatchLoss)
+	work := newLayer(ctx, p.loop.Run, p.TidyAsides, p.WatchSecret, p.SealAgain, p.WatchLoss, p.WatchDisk)
 	asked, left := false, false
 	select {
 	case <-ctx.Done():
@@ -111,7 +112,11 @@ func (p *Peer) Run(ctx context.Context) error {
 		err = errors.Join(err, ErrLeft)
 	}
 	p.loop.StopAuctions()
-	err = errors.Join(err, members.end())
+	if fault := members.end(); disk.IsFull(fault) {
+		p.Log.WithError(fault).Warn("the next agent may not know the latest addresses of the other nodes")
+	} else {
+		err = errors.Join(err, fault)
+	}
 	p.Talk.Close()
 	return errors.Join(err, table.end())
 }

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 )
@@ -75,7 +76,6 @@ func mountsBelow(dir string) ([]mounted, error) {
 // FillDisk fills a node's disk and leaves that many bytes free.
 func (l *Lab) FillDisk(n *Node, leave int64) error {
 	l.logf("%s: fill the disk", n.Name)
-	n.mayEnd()
 	if err := n.fill(leave); err != nil {
 		return fmt.Errorf("fill the disk of %s: %w", n.Name, err)
 	}
@@ -105,6 +105,23 @@ func (n *Node) fill(leave int64) error {
 	return errors.Join(f.Truncate(max(0, size-leave)), f.Sync())
 }
 
+// FillInodes uses up the inodes of a node's disk with empty files.
+func (l *Lab) FillInodes(n *Node) error {
+	l.logf("%s: use up the inodes", n.Name)
+	if n.lab.cfg.Disk == 0 {
+		return errOwnDisk
+	}
+	dir := filepath.Join(n.dir, diskDir, fillFile)
+	err := os.Mkdir(dir, 0o700)
+	for i := 0; err == nil; i++ {
+		err = os.WriteFile(filepath.Join(dir, strconv.Itoa(i)), nil, 0o600)
+	}
+	if !errors.Is(err, syscall.ENOSPC) {
+		return fmt.Errorf("use up the inodes of %s: %w", n.Name, err)
+	}
+	return nil
+}
+
 // mayEnd notes that the agent may end from now on, because of what the lab does to it.
 func (n *Node) mayEnd() {
 	if a := n.last(); a != nil {
@@ -114,10 +131,10 @@ func (n *Node) mayEnd() {
 
 var errOwnDisk = errors.New("it has no disk of its own")
 
-// FreeDisk undoes FillDisk.
+// FreeDisk undoes FillDisk or FillInodes.
 func (l *Lab) FreeDisk(n *Node) error {
 	l.logf("%s: free the disk", n.Name)
-	return os.Remove(filepath.Join(n.dir, diskDir, fillFile))
+	return os.RemoveAll(filepath.Join(n.dir, diskDir, fillFile))
 }
 
 // FailDisk makes a node's disk read-only, as the kernel does after an error. Files that are

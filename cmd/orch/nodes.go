@@ -82,6 +82,7 @@ func nodePrinter(env *Env, wholeIDs bool) output.Printer[api.Node] {
 			}},
 			{Key: "memory", Cell: func(n api.Node) string { return inBytes(n.Capacity.Memory) }},
 			{Key: "memory_free", Cell: func(n api.Node) string { return free(n, inBytes(n.Free.Memory)) }},
+			{Head: "DISK FREE", Cell: func(n api.Node) string { return diskFree(n, roundedDown) }},
 			{Head: "TASKS", Key: "tasks", Cell: func(n api.Node) string { return strconv.Itoa(n.Tasks) }},
 			{Head: "DRIVERS", Key: "drivers", Cell: func(n api.Node) string { return cmp.Or(strings.Join(n.Drivers, ","), "-") }},
 			{Head: "ADDRESS", Key: "address", Cell: func(n api.Node) string { return n.Address }},
@@ -98,8 +99,25 @@ func nodePrinter(env *Env, wholeIDs bool) output.Printer[api.Node] {
 			{Head: "REASON", Key: "reason", Wide: true, Cell: func(n api.Node) string { return n.Reason }},
 			{Key: "cordoned", Cell: func(n api.Node) string { return strconv.FormatBool(n.Cordoned) }},
 			{Key: "gpus", Cell: func(n api.Node) string { return strconv.Itoa(n.GPUs) }},
+			{Key: "disk_free", Cell: func(n api.Node) string { return diskFree(n, inBytes) }},
 		},
 	}
+}
+
+// diskFree is the free room on the disk of a node as format writes it, or "-" if that is not known.
+func diskFree(n api.Node, format func(api.Bytes) string) string {
+	if n.Disk == nil {
+		return "-"
+	}
+	return format(n.Disk.Free)
+}
+
+// roundedDown writes b in whole GiB if it has at least ten of them.
+func roundedDown(b api.Bytes) string {
+	if b >= 10<<30 {
+		b = b >> 30 << 30
+	}
+	return b.String()
 }
 
 // nodeStatus is the status, with how long or how many tasks it still takes, and what does not work.
@@ -112,6 +130,8 @@ func nodeStatus(node api.Node) string {
 		return string(node.Status) + " (has a clone)"
 	case has(api.AlarmTableLost):
 		return string(node.Status) + " (table lost)"
+	case has(api.AlarmDiskFull):
+		return string(node.Status) + " (disk full)"
 	case node.Status == api.NodeRestarting && node.Restarting > 0:
 		return fmt.Sprintf("restarting (%s left)", output.Span(time.Duration(node.Restarting)))
 	case node.Status == api.NodeDraining:

@@ -34,8 +34,15 @@ func EncodePush(boot string, durable bool, recs ...gossip.Record) []byte {
 	return b
 }
 
-// LimitSize limits the size of the file to n bytes.
-func (s *Store) LimitSize(n int) { s.db.MaxSize = n }
+// LimitSize limits the size of the file to n bytes, or with 0 not at all. The store may be running.
+func (s *Store) LimitSize(n int) {
+	tx, err := s.db.Begin(true)
+	if err != nil {
+		panic(err)
+	}
+	s.db.MaxSize = n
+	_ = tx.Rollback()
+}
 
 // LimitDisk limits the size of the replica's file to n bytes.
 func (r *Replica) LimitDisk(n int) { r.store.LimitSize(n) }

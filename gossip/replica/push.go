@@ -49,7 +49,7 @@ const (
 var (
 	errNotSynced      = errors.New("no sync has completed on this connection yet")
 	errBusy           = errors.New("the peer is busy")
-	errDiskNotCounted = errors.New("this node is not a member yet, so its disk does not count")
+	errDiskNotCounted = errors.New("the disk of this node does not count: it is full, or the node is not a member yet")
 )
 
 // Ack says on how many disks a write is.
@@ -63,7 +63,7 @@ type Ack struct {
 // Replicate writes records like Put, and waits until they are on the given number of disks, this
 // node's included. It returns earlier if ctx ends, if no live peer is left to try, or if a peer has
 // newer versions. Then Ack says how far it got, and the records go on spreading. The errors are
-// those of Put.
+// those of Put. With ErrDiskFull the Ack is valid too, and counts the disks of the other nodes.
 func (r *Replica) Replicate(ctx context.Context, disks int, recs ...gossip.Record) (Ack, error) {
 	wait, err := r.write(recs)
 	if err != nil {
@@ -111,10 +111,13 @@ func (r *Replica) awaitDisks(ctx context.Context, disks int, recs []gossip.Recor
 		}
 	}
 	slow := time.After(slowDisks)
-	if err := wait(ctx); err != nil {
-		return Ack{}, err
+	ack, own := Ack{Disks: 1}, wait(ctx)
+	if errors.Is(own, ErrDiskFull) {
+		ack.Disks = 0
+		ask(1)
+	} else if own != nil {
+		return Ack{}, own
 	}
-	ack := Ack{Disks: 1}
 	for ack.Disks < disks && pending > 0 && len(ack.Greater) == 0 {
 		select {
 		case res := <-results:
@@ -126,10 +129,10 @@ func (r *Replica) awaitDisks(ctx context.Context, disks int, recs []gossip.Recor
 		case <-slow:
 			ask(r.cfg.PushToAllUpTo)
 		case <-ctx.Done():
-			return ack, nil
+			return ack, own
 		}
 	}
-	return ack, nil
+	return ack, own
 }
 
 // pushResult is the answer of one peer to a push that waits for its disk.

@@ -47,9 +47,12 @@ type Config struct {
 	// Name returns what the log calls a peer. It is called with a lock held, and must not call the
 	// Replica. Default: its ID.
 	Name func(peer.ID) string
-	// DiskCounts reports whether this node will use the same data file after a restart. Until then its
-	// disk does not count as one that makes a write safe. Default: it will.
+	// DiskCounts reports whether other nodes may count this node's disk as one that makes a write safe.
+	// They must not unless it will use the same data file after a restart. Default: they may.
 	DiskCounts func() bool
+	// Reserve is how many bytes the data file keeps allocated beyond those that it uses, so that it can
+	// grow when the disk is full. Default: none.
+	Reserve int64
 	// OnChange is called with every change, in order, and without a lock held. The dropped keys
 	// were deleted before the changed records were merged. It must not block, and may call the
 	// Replica.
@@ -131,6 +134,7 @@ func New(cfg Config) (*Replica, error) {
 	if err != nil {
 		return nil, err
 	}
+	store.reserve = cfg.Reserve
 	r := &Replica{
 		cfg: cfg, self: cfg.Host.ID(), store: store, log: cfg.Log, pushes: p2p.NewClient(cfg.Host, PushProtocol, frameLimits),
 		table:          gossip.NewTable(cfg.Rules),
@@ -178,7 +182,8 @@ func (c *Config) defaults() {
 func (r *Replica) Close() error { return r.store.Close() }
 
 // Run serves the protocols and keeps the table equal to those of the other nodes until ctx ends.
-// Then it writes everything to disk and closes the file. It returns early if the disk fails.
+// Then it writes everything to disk and closes the file. It returns early if the disk fails, but
+// not if it is full.
 func (r *Replica) Run(ctx context.Context) error {
 	defer r.store.Close()
 	g, ctx := errgroup.WithContext(ctx)

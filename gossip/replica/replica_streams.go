@@ -36,7 +36,7 @@ func (r *Replica) handleFrame(ctx context.Context, frame []byte, v any, merge fu
 		return err
 	}
 	if r.store.Backlog() > maxBacklog {
-		if err := r.store.Flush(ctx); err != nil {
+		if err := unlessFull(r.store.Flush(ctx)); err != nil { // what waits for room is no more than the table
 			return err
 		}
 	}

@@ -53,6 +53,9 @@ func (r *Replica) EverSynced() bool {
 
 // SyncNow syncs with id. When it returns nil, each side has on disk what the other had when the
 // sync began. Only one sync with a peer is begun at a time; other calls wait.
+//
+// A node whose disk is full syncs all the same, since it has to hear of removals. If it restarts
+// before it could write them, its file has the Meta of before too, so it knows what it may have missed.
 func (r *Replica) SyncNow(ctx context.Context, id peer.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
@@ -87,7 +90,7 @@ func (r *Replica) syncWith(ctx context.Context, id peer.ID) (err error) {
 		return errStranger
 	}
 	c := r.newSyncRun(s)
-	if err := r.store.Flush(ctx); err != nil {
+	if err := unlessFull(r.store.Flush(ctx)); err != nil {
 		return err
 	}
 	args := r.syncArgs(id)
@@ -156,7 +159,7 @@ func (c *syncRun) run(ctx context.Context, session *gossip.Session) error {
 			c.merged = append(c.merged, out.Merged.Changed...)
 		}
 		if out.Durable {
-			if err := c.r.store.Flush(ctx); err != nil {
+			if err := unlessFull(c.r.store.Flush(ctx)); err != nil {
 				return err
 			}
 		}

@@ -253,19 +253,6 @@ func TestSilentPeerDelaysNobody(t *testing.T) {
 	}
 }
 
-func TestFullDiskEndsRun(t *testing.T) {
-	n := newNode(t, nil)
-	n.LimitDisk(1 << 16)
-	big := jobRecord("big", 1, 1, "n")
-	big.Value = make([]byte, gossip.MaxValue)
-	if err := n.Put(t.Context(), big); err == nil {
-		t.Error("put on a full disk succeeds")
-	}
-	if err := n.stop(); err == nil {
-		t.Error("Run ends without an error")
-	}
-}
-
 // Changes are reported in order, and a callback may write.
 func TestOnChangeInOrder(t *testing.T) {
 	var n *testNode

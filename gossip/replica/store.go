@@ -59,12 +59,15 @@ type Store struct {
 	hasPending chan struct{} // there is a pending batch
 	unclean    bool          // records have changed since the last scrub; only for Run
 	damaged    int           // see Damaged
+	reserve    int64         // bytes to keep allocated beyond those in use; set before Run
+	allocated  int64         // bytes of the file that are known to be allocated; only for Run
 
 	mu      sync.Mutex  // guards the fields below
 	pending *storeBatch // changes that are not being written yet
 	writing *storeBatch // changes that are being written
 	values  map[string][]byte
 	failed  error // error of the disk that ended Run, or ErrClosed
+	full    error // wraps ErrDiskFull if the last write has found no room
 }
 
 // Batch is a set of changes. Delete is applied before Put.
@@ -259,6 +262,9 @@ func (s *Store) wait(ctx context.Context, b *storeBatch) error {
 		return b.err
 	default:
 	}
+	if err := s.Full(); err != nil {
+		return err
+	}
 	signal(s.commitNow)
 	select {
 	case <-b.done:
@@ -278,7 +284,9 @@ func signal(c chan struct{}) {
 // Run writes what is queued until ctx ends, and then writes the rest. Soon after records have changed,
 // it also overwrites what the file does not need any more. It ends early if the disk fails; then all
 // waiting and later calls get that error, since a node that cannot write must not promise anything.
+// A full disk does not end it: calls get ErrDiskFull until there is room.
 func (s *Store) Run(ctx context.Context) error {
+	s.fillReserve()
 	scrub := time.After(scrubDelay) // an agent that was killed may not have done it
 	for {
 		select {
@@ -289,6 +297,10 @@ func (s *Store) Run(ctx context.Context) error {
 			continue
 		case <-ctx.Done():
 			err := s.commitPending()
+			if errors.Is(err, ErrDiskFull) {
+				s.log.WithError(err).Error("the last changes of the table are lost, unless other nodes have them")
+				return nil
+			}
 			if err == nil && (scrub != nil || s.unclean) {
 				s.tryScrub()
 			}
@@ -301,9 +313,14 @@ func (s *Store) Run(ctx context.Context) error {
 		case <-ctx.Done():
 		}
 		lazy.Stop()
-		if err := s.commitPending(); err != nil {
+		if err := s.commitPending(); errors.Is(err, ErrDiskFull) {
+			scrub = nil // it has to write too
+			sleep(ctx, retryFull)
+			continue
+		} else if err != nil {
 			return err
 		}
+		s.fillReserve()
 		if scrub == nil && s.unclean {
 			scrub = time.After(scrubDelay)
 		}
@@ -319,7 +336,9 @@ func (s *Store) commitPending() error {
 		return nil
 	}
 	if err == nil {
-		if err = s.recoverDamage(func() error { return s.write(b) }); err != nil {
+		if err = s.recoverDamage(func() error { return s.write(b) }); noRoom(err) {
+			err = fmt.Errorf("write table %s: %w", s.path, ErrDiskFull)
+		} else if err != nil {
 			err = fmt.Errorf("write table %s: %w", s.path, err)
 		}
 	}
@@ -327,15 +346,22 @@ func (s *Store) commitPending() error {
 	defer s.mu.Unlock()
 	s.writing, s.unclean = nil, s.unclean || len(b.records) > 0
 	b.finish(err)
-	if err != nil && s.failed == nil {
+	switch {
+	case s.failed != nil:
+	case errors.Is(err, ErrDiskFull):
+		s.putOff(b, err)
+	case err != nil:
 		s.fail(err)
+	case s.full != nil:
+		s.full, s.unclean = nil, true
+		s.log.Info("all changes of the table are on disk again")
 	}
 	return err
 }
 
 // fail makes err the result of all waiting and later calls. The caller holds s.mu.
 func (s *Store) fail(err error) {
-	s.failed = err
+	s.failed, s.full = err, nil
 	if s.pending != nil {
 		s.pending.finish(err)
 		s.pending = nil

@@ -51,10 +51,11 @@ func decodeRecord(key, b []byte) (gossip.Record, error) {
 	return r, r.Check()
 }
 
-// load reads the whole file. It creates the buckets of a new one.
+// load reads the whole file. It creates the buckets of a new one. One that has them can be read on a full disk too.
 func (s *Store) load() (recs []gossip.Record, meta gossip.Meta, err error) {
-	bad := make(map[string][]byte)
+	bad, used := make(map[string][]byte), false
 	err = s.db.Update(func(tx *bolt.Tx) error {
+		used = tx.Bucket(bucketQuarantine) != nil
 		for _, b := range [][]byte{bucketMeta, bucketRecords, bucketValues, bucketQuarantine} {
 			if _, err := tx.CreateBucketIfNotExists(b); err != nil {
 				return err
@@ -85,6 +86,9 @@ func (s *Store) load() (recs []gossip.Record, meta gossip.Meta, err error) {
 		s.damaged = len(bad)
 		return s.loadRest(tx, bad)
 	})
+	if used && noRoom(err) { // all was read before the commit, which only tidies up
+		err = nil
+	}
 	return recs, meta, err
 }
 

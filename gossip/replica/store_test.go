@@ -221,28 +221,6 @@ func TestStoreQuarantinesWhatItCannotRead(t *testing.T) {
 	}
 }
 
-func TestStoreDiskFull(t *testing.T) {
-	path := tablePath(t)
-	s, _, _ := openStore(t, path)
-	s.LimitSize(1 << 16)
-	stop := run(t, s.Run)
-	big := jobRecord("big", 1, 1, "n")
-	big.Value = make([]byte, gossip.MaxValue)
-	err := s.Commit(replica.Batch{Put: []gossip.Record{big}})(t.Context())
-	if err == nil || !strings.Contains(err.Error(), path) {
-		t.Errorf("commit to a full disk: %v, want an error with the path", err)
-	}
-	if err := s.Commit(replica.Batch{Put: []gossip.Record{jobRecord("a", 1, 1, "n")}})(t.Context()); err == nil {
-		t.Error("a later commit succeeds")
-	}
-	if err := s.Flush(t.Context()); err == nil {
-		t.Error("a later flush succeeds")
-	}
-	if err := stop(); err == nil || !strings.Contains(err.Error(), path) {
-		t.Errorf("run: %v, want an error with the path", err)
-	}
-}
-
 func TestAsideFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "aside")
 	if got, err := replica.ListAside(dir); err != nil || len(got) != 0 {

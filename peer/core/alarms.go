@@ -10,5 +10,8 @@ func (w *World) Alarms(n *Node) (out []api.Alarm) {
 	if why := w.lossAlarm(n); why != nil {
 		out = append(out, api.Alarm{Code: api.AlarmTableLost, Detail: why.String()})
 	}
+	if why := w.diskAlarm(n); why != nil {
+		out = append(out, api.Alarm{Code: api.AlarmDiskFull, Detail: why.String()})
+	}
 	return out
 }

@@ -101,6 +101,8 @@ func (c *Core) closed(only bool) *api.Refusal {
 	switch m, state := c.index.members[c.cfg.ID], c.state(); {
 	case !c.acts():
 		return &api.Refusal{Code: codeNotReady, Retry: bidding.RetryAfter, After: api.Duration(time.Second), Reason: c.notReady.String()}
+	case c.DiskFull():
+		return c.refuseIfFull()
 	case only:
 		return nil
 	case state == StateDraining || state == StateLeaving:

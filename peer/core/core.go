@@ -111,6 +111,8 @@ type Core struct {
 	lookedAt  time.Time // when Wake was last called, by the wall clock
 	late      bool      // that call came late
 	loss      *Loss     // nil unless the table was damaged or lost
+	disk      Disk      // see SetDisk
+	shortage  shortage  // of the disk
 	joined    bool
 	leaving   bool
 	forced    bool            // it leaves without waiting for its tasks to move

@@ -82,6 +82,9 @@ type Node struct {
 
 	TableLost bool // its table was damaged or lost, and has not come back
 
+	DiskFree, DiskSize api.Bytes // of the disk with its data directory; both are 0 if it does not say
+	shortage           shortage  // of that disk
+
 	known contact // what this node is to remember of it, see notice
 }
 
@@ -193,6 +196,7 @@ func (n *Node) readTags(tags map[string]string) {
 		n.Allow = strings.Split(a, ",")
 	}
 	n.TableLost = tags[tagLost] != ""
+	n.DiskFree, n.DiskSize, n.shortage = decodeDisk(tags[tagDisk])
 	n.Reads, _ = strconv.Atoi(tags[tagReads])
 	n.Keeps = tags[tagKeeps] != ""
 	n.Tasks, _ = strconv.Atoi(tags[tagTasks]) // shown to users, and nothing else

@@ -24,9 +24,10 @@ const (
 	tagFree     = "f"
 	tagTasks    = "t"
 	tagZone     = "z"
-	tagReads    = "r" // the newest format of a job's record that the node reads
-	tagKeeps    = "k" // set by nodes that set data aside rather than replace them; those of the third release do not
-	tagLost     = "l" // "1" while its table is lost
+	tagReads    = "r"  // the newest format of a job's record that the node reads
+	tagKeeps    = "k"  // set by nodes that set data aside rather than replace them; those of the third release do not
+	tagLost     = "l"  // "1" while its table is lost
+	tagDisk     = "df" // see encodeDisk
 )
 
 // Limits in bytes, so that all tags fit beside their names and what gossip adds.
@@ -73,7 +74,7 @@ func (c *Core) Tags() map[string]string {
 		tagName: c.cfg.Name, tagVersion: c.cfg.Version, tagState: c.state(),
 		tagDrivers: strings.Join(drivers, ","), tagAllow: strings.Join(c.cfg.Allow, ","), tagCapacity: encodeResources(c.cfg.Capacity),
 		tagFree: encodeResources(ledger.Free()), tagTasks: strconv.Itoa(tasks), tagZone: c.zone(),
-		tagReads: strconv.Itoa(Format), tagKeeps: "1", tagLost: "",
+		tagReads: strconv.Itoa(Format), tagKeeps: "1", tagLost: "", tagDisk: encodeDisk(c.disk, c.shortage),
 	}
 	if c.loss != nil {
 		tags[tagLost] = "1"
@@ -87,12 +88,15 @@ func (c *Core) Tags() map[string]string {
 }
 
 // Urgent reports whether new tags are worth gossiping at once: the free resources have changed by a
-// twentieth of the capacity, or anything else has, apart from the number of tasks.
+// twentieth of the capacity, or anything else has, apart from the number of tasks and the free bytes of the disk.
 func (c *Core) Urgent(old, tags map[string]string) bool {
 	for k, v := range tags {
-		if k != tagFree && k != tagTasks && old[k] != v {
+		if k != tagFree && k != tagTasks && k != tagDisk && old[k] != v {
 			return true
 		}
+	}
+	if shortageIn(old[tagDisk]) != shortageIn(tags[tagDisk]) {
+		return true
 	}
 	if (old[tagTasks] == "0") != (tags[tagTasks] == "0") {
 		return true // somebody may be waiting for a drain to end

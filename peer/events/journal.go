@@ -18,6 +18,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/disk"
 )
 
 // Limits of the events on disk.
@@ -78,8 +79,12 @@ func (j *Journal) list() (all []journalFile, err error) {
 	return all, err
 }
 
+// retryFull is the pause before the next try to write to a full disk.
+const retryFull = 2 * time.Second
+
 // Run writes the events of l to disk until ctx ends, and then those that are left. Nothing waits for it.
-// If it cannot write, it says so, and goes on with the next events.
+// If it cannot write, it says so, and goes on with the next events. If the disk is full, it tries the same ones again for as long
+// as l has them.
 func (j *Journal) Run(ctx context.Context, l *Log) error {
 	defer func() { _ = j.close() }()
 	for at := uint64(0); ; {
@@ -90,7 +95,14 @@ func (j *Journal) Run(ctx context.Context, l *Log) error {
 			continue
 		}
 		if len(some) > 0 {
-			j.report(j.write(some))
+			err := j.write(some)
+			if j.report(err); disk.IsFull(err) && !ending {
+				select {
+				case <-ctx.Done():
+				case <-time.After(retryFull):
+				}
+				continue
+			}
 		}
 		var pause <-chan time.Time
 		switch at = upto; {
@@ -128,8 +140,12 @@ func (j *Journal) write(some []api.Event) (err error) {
 	if err := j.makeRoom(int64(len(b))); err != nil {
 		return err
 	}
+	last := &j.files[len(j.files)-1]
 	n, err := j.file.Write(b)
-	j.files[len(j.files)-1].size += int64(n)
+	if disk.IsFull(err) && j.file.Truncate(last.size) == nil { // otherwise the next try would repeat some events
+		n = 0
+	}
+	last.size += int64(n)
 	if err = errors.Join(err, j.file.Sync()); err != nil {
 		return errors.Join(err, j.close())
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/talk"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // progressPause is the pause between two reports to a flow about how far an effect is.
@@ -178,6 +179,9 @@ func (w *worker) progress() func(api.TaskState, string) {
 
 func (w *worker) run(ctx context.Context, e *core.Run) error {
 	defer w.endTurn()
+	if err := w.dataRecorded(e.Spec); err != nil {
+		return err
+	}
 	d, tell := w.Drivers[e.Driver], w.progress()
 	err := w.fetchImages(ctx, d, e.Job, e.Spec, tell)
 	for _, v := range e.Spec.Access.Volumes {
@@ -195,6 +199,21 @@ func (w *worker) run(ctx context.Context, e *core.Run) error {
 		w.Metrics.Starts.WithLabelValues(e.Driver).Inc()
 	}
 	return err
+}
+
+// dataRecorded returns an error if a full disk lacks a record that says where the data of a task are. The task must not write
+// to them then, since this node could forget that it has them.
+func (w *worker) dataRecorded(spec runtime.Spec) error {
+	full := w.Replica.DiskFull()
+	if full == nil || w.Replica.Unwritten(core.HomeKey{Job: spec.Labels.Job, Slot: spec.Labels.Slot}.Record()) {
+		return full
+	}
+	for _, v := range spec.Access.Volumes {
+		if v.Named() && w.Replica.Unwritten(core.VolumePrefix+v.Source+"/") {
+			return full
+		}
+	}
+	return nil
 }
 
 func (w *worker) end(ctx context.Context, e core.End) error {

@@ -2,6 +2,7 @@ package loop
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -50,12 +51,18 @@ func (p *Loop) askEach(ctx context.Context, ids []api.NodeID, q talk.Question, t
 }
 
 // promise answers the question whether this node promises volumes to another one. The answer is sent when the records by which it
-// was decided are on disk, so that this node still has them if it restarts.
+// was decided are on disk, so that this node still has them if it restarts. If the disk is full, only volumes whose records it has
+// are promised.
 func (p *Loop) promise(ctx context.Context, from api.NodeID, pleas []core.Plea) talk.Answer {
 	p.Lock()
 	names := p.Core.Promise(from, pleas, time.Now())
 	p.Unlock()
-	return talk.Answer{Names: names, Error: talk.AsError(p.Replica.Flush(ctx))}
+	err := p.Replica.Flush(ctx)
+	if err != nil && p.Replica.DiskFull() != nil {
+		unwritten := func(name string) bool { return p.Replica.Unwritten(core.VolumePrefix + name + "/") }
+		names, err = slices.DeleteFunc(names, unwritten), nil
+	}
+	return talk.Answer{Names: names, Error: talk.AsError(err)}
 }
 
 // lease gives containers a lease: they end at its time, even if this agent is dead by then.

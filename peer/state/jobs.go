@@ -2,11 +2,13 @@ package state
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
 )
 
@@ -43,7 +45,7 @@ func (p *State) Write(ctx context.Context, ch core.Change) (w api.Written, err e
 		}
 		wanted := p.Disks()
 		ack, stale, err := p.store(ctx, wanted, recs)
-		if err != nil {
+		if err != nil && !errors.Is(err, replica.ErrDiskFull) { // a job that fills all disks has to be removable; the answer counts the disks
 			return api.Written{}, fmt.Errorf("store job %s: %w", ch.Name, err)
 		}
 		if len(ack.Greater) == 0 {
@@ -81,7 +83,7 @@ func (p *State) confirm(ctx context.Context, name string) (api.Written, error) {
 	ctx, cancel := context.WithTimeout(ctx, WriteWait)
 	defer cancel()
 	ack, err := p.Replica.CountDisks(ctx, wanted, core.JobKey(name))
-	if err != nil {
+	if err != nil && !errors.Is(err, replica.ErrDiskFull) {
 		return api.Written{}, fmt.Errorf("store job %s: %w", name, err)
 	}
 	r, _ := p.Replica.Get(core.JobKey(name))

@@ -70,11 +70,12 @@ func (p *State) OpenTable(h host.Host) (err error) {
 	}
 	p.Replica, err = replica.New(replica.Config{
 		Host: p.Host, Boot: p.Boot, Path: p.Config.Dir.File(identity.Table), AsideDir: p.Config.Dir.File(identity.Asides),
-		Retention: p.Config.Retention, MaxRecords: p.Config.MaxRecords, Rules: core.Rules(), DiskCounts: p.member.Load, Members: p.tableMembers, Alive: p.AlivePeers, Admits: p.admits, Name: func(id peer.ID) string { return p.Membership.NameOf(id.String()) }, OnChange: p.tableChanged, OnSync: p.Metrics.Synced, OnAside: p.addAsideEvents, Log: p.Log,
+		Retention: p.Config.Retention, MaxRecords: p.Config.MaxRecords, Rules: core.Rules(), DiskCounts: p.diskCounts, Reserve: p.reserve(), Members: p.tableMembers, Alive: p.AlivePeers, Admits: p.admits, Name: func(id peer.ID) string { return p.Membership.NameOf(id.String()) }, OnChange: p.tableChanged, OnSync: p.Metrics.Synced, OnAside: p.addAsideEvents, Log: p.Log,
 	})
 	if err != nil {
 		return err
 	}
+	p.lookAtDisk()
 	p.Lock()
 	defer p.Unlock()
 	p.Replica.Range("", func(r gossip.Record) bool {

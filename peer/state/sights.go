@@ -172,6 +172,7 @@ func tasksToMove(count int) string {
 var decisions = map[string]events.Alarm{
 	api.AlarmClone:     {Kind: api.EventAlarmClone, Over: "its clone is not seen any more"},
 	api.AlarmTableLost: {Kind: api.EventAlarmTableLost, Over: "its table does not count as lost any more"},
+	api.AlarmDiskFull:  {Kind: api.EventAlarmDiskFull, Over: "its disk has room again, or the node has gone"},
 }
 
 // addAlarms adds the alarms of this moment. Lock held.

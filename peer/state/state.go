@@ -54,6 +54,7 @@ type State struct {
 	End        context.CancelFunc // begins to stop the node
 
 	member atomic.Bool // the secret is stored, so the next agent here is a member too
+	full   atomic.Bool // the disk counts as full, see [core.Core.DiskFull]
 
 	guard     // guards all below
 	Core      *core.Core

@@ -103,8 +103,8 @@ func (d *Driver) load(id string) (attempt, error) {
 	if readJSON(filepath.Join(a.dir, healthFile), &how) == nil {
 		a.check = &how
 	}
-	var end ending
-	if readJSON(filepath.Join(a.dir, endFile), &end) == nil {
+	end, known := d.unstoredEnding(id)
+	if known || readJSON(filepath.Join(a.dir, endFile), &end) == nil {
 		end.Interrupted = end.Interrupted && !d.hasSeenRunning(id)
 		a.end = &end
 	}

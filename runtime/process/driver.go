@@ -2,7 +2,7 @@ package process
 
 import (
 	"context"
-	"errors"
+	"crypto/rand"
 	"fmt"
 	"io"
 	"os"
@@ -16,6 +16,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/disk"
 	"github.com/exitae337/orchestergo/runtime/health"
 )
 
@@ -43,6 +44,7 @@ type Driver struct {
 	locked     map[string]bool          // attempts that are being started or removed
 	live       map[string]*liveAttempt  // by ID
 	sawRunning map[string]bool          // the exited attempts that this driver has seen running, by ID
+	unstored   map[string]ending        // the endings that could not be written, as on a full disk, by ID
 	cache      map[string]cachedAttempt // by ID; replaced, never changed
 
 	checks   *health.Checks
@@ -88,7 +90,7 @@ func New(cfg Config) (*Driver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("process driver: %w", err)
 	}
-	d := &Driver{cfg: cfg, table: table{scan: processes}, locked: map[string]bool{}, live: map[string]*liveAttempt{}, sawRunning: map[string]bool{}, checks: health.New()}
+	d := &Driver{cfg: cfg, table: table{scan: processes}, locked: map[string]bool{}, live: map[string]*liveAttempt{}, sawRunning: map[string]bool{}, unstored: map[string]ending{}, checks: health.New()}
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
 		if strings.HasPrefix(e.Name(), tempPrefix) || unwritten(path) {
@@ -233,18 +235,21 @@ func (d *Driver) Remove(ctx context.Context, id string) error {
 }
 
 // discard removes an exited attempt. The rename makes it disappear at once. If its files
-// cannot be deleted, the next agent tries again.
+// cannot be deleted, the next agent tries again. It makes nothing new, so that it works on a
+// full disk.
 func (d *Driver) discard(a attempt) error {
-	trash, err := os.MkdirTemp(d.cfg.Dir, tempPrefix+"gone-")
+	trash := filepath.Join(d.cfg.Dir, tempPrefix+"gone-"+rand.Text()[:10])
+	err := os.Rename(a.dir, trash)
+	if disk.IsFull(err) { // not even the new name has room
+		err = os.RemoveAll(a.dir)
+	}
 	if err != nil {
 		return err
-	}
-	if err := os.Rename(a.dir, filepath.Join(trash, "attempt")); err != nil {
-		return errors.Join(err, os.Remove(trash))
 	}
 	d.mu.Lock()
 	d.forget(a.id, d.live[a.id])
 	delete(d.sawRunning, a.id)
+	delete(d.unstored, a.id)
 	d.mu.Unlock()
 	if err := os.RemoveAll(trash); err != nil {
 		d.cfg.Log.WithError(err).WithField("task", a.labels.Task().String()).Warn("some files of a removed task remain until the agent starts again")
@@ -284,6 +289,14 @@ func (d *Driver) hasSeenRunning(id string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.sawRunning[id]
+}
+
+// unstoredEnding returns how an attempt has ended, if that could not be written.
+func (d *Driver) unstoredEnding(id string) (ending, bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	end, ok := d.unstored[id]
+	return end, ok
 }
 
 func (d *Driver) isChild(id string) bool {

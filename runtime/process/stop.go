@@ -138,7 +138,10 @@ func (d *Driver) storeEnding(a attempt, live *liveAttempt, observed *ending) end
 	end := a.readEnding(observed)
 	end.Interrupted = !stopped && a.interrupted(watched)
 	if err := writeJSON(filepath.Join(a.dir, endFile), end); err != nil {
-		d.cfg.Log.WithError(err).WithField("task", a.labels.Task().String()).Error("cannot store how a task ended")
+		d.cfg.Log.WithError(err).WithField("task", a.labels.Task().String()).Warn("cannot store how a task ended: the next agent may not know its exit code")
+		d.mu.Lock()
+		d.unstored[a.id] = end
+		d.mu.Unlock()
 	}
 	end.Interrupted = end.Interrupted && !watched // what was stored is for later agents
 	return end

@@ -3,6 +3,7 @@ package warden
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
+	"github.com/exitae337/orchestergo/runtime/disk"
 )
 
 // lastFile is in the folder with the leases, and has the number of the process that was started last.
@@ -60,11 +62,29 @@ func (w *Warden) writeLeases(all []Container, until time.Time) error {
 		if err != nil {
 			return err
 		}
-		if err := atomicfile.Replace(filepath.Join(w.leases, c.ID), b); err != nil {
+		if err := writeSmall(filepath.Join(w.leases, c.ID), b); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// writeSmall replaces a small file. On a full disk it overwrites the file instead, which needs neither a block nor an inode, and fills
+// the rest with spaces. A reader may then get a mix of both contents for a moment.
+func writeSmall(path string, b []byte) error {
+	err := atomicfile.Replace(path, b)
+	if !disk.IsFull(err) {
+		return err
+	}
+	f, missing := os.OpenFile(path, os.O_WRONLY, 0)
+	if missing != nil {
+		return err
+	}
+	info, err := f.Stat()
+	if err == nil {
+		_, err = f.Write(fmt.Appendf(b, "%*s", max(0, int(info.Size())-len(b)), ""))
+	}
+	return errors.Join(err, f.Close())
 }
 
 // lock locks the folder with the leases until the result is closed. The agent shares the lock while it writes leases, and the
@@ -143,6 +163,9 @@ func endOver(folder string) {
 		if valid && now < l.Until {
 			return
 		}
+		if again, ok := readLease(path); !ok || again != l { // it was read while it was overwritten
+			return
+		}
 		if valid {
 			if err := l.Container.kill(); err != nil && (!errors.Is(err, errConflict) || now < l.Until+startTime) {
 				return
@@ -170,10 +193,10 @@ func beLast(folder string) error {
 	if err := os.MkdirAll(folder, 0o700); err != nil {
 		return err
 	}
-	return atomicfile.Replace(filepath.Join(folder, lastFile), []byte(strconv.Itoa(os.Getpid())))
+	return writeSmall(filepath.Join(folder, lastFile), []byte(strconv.Itoa(os.Getpid())))
 }
 
 func isLast(folder string) bool {
 	b, err := os.ReadFile(filepath.Join(folder, lastFile))
-	return err == nil && string(b) == strconv.Itoa(os.Getpid())
+	return err == nil && strings.TrimSpace(string(b)) == strconv.Itoa(os.Getpid())
 }

@@ -67,7 +67,11 @@ func Compare(s Snapshot) []Finding {
 	for _, n := range s.Nodes {
 		c.checkAnswer(n)
 		for _, a := range n.Alarms {
-			c.add(n.ID, Finding{Kind: Violation, Rule: a.Code, Found: a.Detail, Expected: "that a person decides"})
+			f := Finding{Kind: Violation, Rule: a.Code, Found: a.Detail, Expected: "that a person decides"}
+			if a.Code == api.AlarmDiskFull {
+				f.Expected = "room on the disk"
+			}
+			c.add(n.ID, f)
 		}
 	}
 	for _, t := range s.Tasks {
