@@ -72,6 +72,7 @@ type Alarm struct {
 	// another secret, which this node does not have), "clone" (a second agent runs with the key of a
 	// node, as on a cloned machine), "table_lost" (the table of a node was damaged or lost, and no
 	// other member has given it back), "disk_full" (a node takes no new tasks until its disk has room),
+	// "docker_snap" (a node has Docker from snap, in which tasks do not start),
 	// or "unreadable" (a newer version has written a job that this node cannot read,
 	// so the node leaves the job and its tasks alone).
 	Code   string `json:"code"`
@@ -83,6 +84,7 @@ const (
 	AlarmClone     = "clone"
 	AlarmTableLost = "table_lost"
 	AlarmDiskFull  = "disk_full"
+	AlarmSnap      = "docker_snap"
 )
 
 // Joining is what a node needs to join a cluster.

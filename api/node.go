@@ -57,7 +57,7 @@ type Node struct {
 	Reachable  bool              `json:"reachable"`        // the node that answers has a connection to it
 	Restarting Duration          `json:"restarting_left"`  // how much longer the others wait for it to restart
 	Reason     string            `json:"reason"`           // why it has failed, is not ready or cannot use a driver
-	Alarms     []Alarm           `json:"alarms,omitempty"` // what a person has to decide about this node: "clone", "table_lost" or "disk_full", with the steps
+	Alarms     []Alarm           `json:"alarms,omitempty"` // what a person has to decide about this node: "clone", "table_lost", "disk_full" or "docker_snap", with the steps
 }
 
 // Disk is the file system with the data directory of a node, as the node last told the others.

@@ -68,7 +68,7 @@ func warnOfAlarms(ctx context.Context, env *Env, c client) {
 	defer cancel()
 	cluster, _ := c.Cluster(ctx)
 	for _, a := range cluster.Alarms {
-		if a.Code == api.AlarmClone || a.Code == api.AlarmTableLost || a.Code == api.AlarmDiskFull {
+		if slices.Contains([]string{api.AlarmClone, api.AlarmTableLost, api.AlarmDiskFull, api.AlarmSnap}, a.Code) {
 			fmt.Fprintf(env.Stderr, "warning: %s\n", output.Clean(a.Detail))
 		}
 	}

@@ -132,6 +132,8 @@ func nodeStatus(node api.Node) string {
 		return string(node.Status) + " (table lost)"
 	case has(api.AlarmDiskFull):
 		return string(node.Status) + " (disk full)"
+	case has(api.AlarmSnap):
+		return string(node.Status) + " (Docker from snap)"
 	case node.Status == api.NodeRestarting && node.Restarting > 0:
 		return fmt.Sprintf("restarting (%s left)", output.Span(time.Duration(node.Restarting)))
 	case node.Status == api.NodeDraining:

@@ -45,6 +45,7 @@ type Config struct {
 	Allow     []string   // of [api.Allowances]
 	PublishOn netip.Addr // where ports without an address are published; the zero Addr is all addresses
 	OwnPorts  []int      // on which this agent listens, or commands look for one
+	Snap      bool       // its container engine was installed from snap
 	MaxStarts int        // attempts started at once
 
 	Started   time.Time

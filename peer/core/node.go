@@ -81,6 +81,7 @@ type Node struct {
 	Tasks    int
 
 	TableLost bool // its table was damaged or lost, and has not come back
+	Snap      bool // its container engine was installed from snap
 
 	DiskFree, DiskSize api.Bytes // of the disk with its data directory; both are 0 if it does not say
 	shortage           shortage  // of that disk
@@ -197,6 +198,7 @@ func (n *Node) readTags(tags map[string]string) {
 	}
 	n.TableLost = tags[tagLost] != ""
 	n.DiskFree, n.DiskSize, n.shortage = decodeDisk(tags[tagDisk])
+	n.Snap = tags[tagSnap] != ""
 	n.Reads, _ = strconv.Atoi(tags[tagReads])
 	n.Keeps = tags[tagKeeps] != ""
 	n.Tasks, _ = strconv.Atoi(tags[tagTasks]) // shown to users, and nothing else

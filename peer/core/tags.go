@@ -28,6 +28,7 @@ const (
 	tagKeeps    = "k"  // set by nodes that set data aside rather than replace them; those of the third release do not
 	tagLost     = "l"  // "1" while its table is lost
 	tagDisk     = "df" // see encodeDisk
+	tagSnap     = "sn" // "1" if its container engine was installed from snap
 )
 
 // Limits in bytes, so that all tags fit beside their names and what gossip adds.
@@ -78,6 +79,9 @@ func (c *Core) Tags() map[string]string {
 	}
 	if c.loss != nil {
 		tags[tagLost] = "1"
+	}
+	if c.cfg.Snap {
+		tags[tagSnap] = "1"
 	}
 	room := tagRoom
 	for _, v := range tags {

@@ -20,6 +20,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/talk"
+	"github.com/exitae337/orchestergo/runtime"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 )
@@ -30,11 +31,16 @@ func (p *State) newCore(now time.Time) *core.Core {
 	if p.Config.Profile == presence.ProfileFast {
 		settle, leftover = 3*time.Second, 20*time.Second
 	}
+	engine := DriverWith[runtime.SnapDriver](p)
+	snap := engine != nil && engine.FromSnap()
+	if snap {
+		p.Log.Warn(core.SnapWarning(p.Config.Name))
+	}
 	return core.New(core.Config{
 		ID: p.ID, Boot: p.Boot, Cluster: p.Config.Secret.ClusterID(), Lock: p.Config.Dir.LockPath(), Name: p.Config.Name, OS: p.Config.OS, Arch: p.Config.Arch, GPUs: p.Config.GPUs,
 		Version: p.Config.Version.Version, Capacity: p.Config.Capacity, Labels: p.Config.Labels, Drivers: slices.Collect(maps.Keys(p.Drivers)), Allow: p.Config.Allow,
 		OwnPorts:  append([]int{p.Config.GossipPort, p.Config.PeerPort}, p.Config.APIPorts...),
-		PublishOn: p.Config.PublishOn, MaxStarts: MaxStarts(), Started: now, Fresh: p.Config.Fresh, Probation: p.Config.Probation, Ended: p.Config.Ended, Settle: settle, Leftover: leftover,
+		PublishOn: p.Config.PublishOn, Snap: snap, MaxStarts: MaxStarts(), Started: now, Fresh: p.Config.Fresh, Probation: p.Config.Probation, Ended: p.Config.Ended, Settle: settle, Leftover: leftover,
 		Around: around{p}, Random: rand.Float64, NewID: newBoot, Log: p.Log, IsMounted: p.isMounted(),
 		Changed: p.changed, Failed: func(driver string) { p.Metrics.Failures.WithLabelValues(driver).Inc() }, Retried: p.Revisions.Bump,
 	})

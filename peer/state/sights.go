@@ -173,6 +173,7 @@ var decisions = map[string]events.Alarm{
 	api.AlarmClone:     {Kind: api.EventAlarmClone, Over: "its clone is not seen any more"},
 	api.AlarmTableLost: {Kind: api.EventAlarmTableLost, Over: "its table does not count as lost any more"},
 	api.AlarmDiskFull:  {Kind: api.EventAlarmDiskFull, Over: "its disk has room again, or the node has gone"},
+	api.AlarmSnap:      {Kind: api.EventAlarmDriver, Over: "its Docker is not from snap any more, or the node has gone"},
 }
 
 // addAlarms adds the alarms of this moment. Lock held.

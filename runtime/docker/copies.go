@@ -9,7 +9,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"syscall"
 
 	cerrdefs "github.com/containerd/errdefs"
 	"github.com/distribution/reference"
@@ -123,16 +122,6 @@ func readLoad(body io.Reader) (id string, err error) {
 			id = strings.TrimSpace(loaded)
 		}
 	}
-}
-
-// disk returns how many bytes the engine's disk has free, and in all. Both are 0 if the engine may be
-// on another machine.
-func (d *Driver) disk(l *connection) (free, total uint64) {
-	var fs syscall.Statfs_t
-	if d.socket() == "" || syscall.Statfs(l.root, &fs) != nil {
-		return 0, 0
-	}
-	return fs.Bavail * uint64(fs.Bsize), fs.Blocks * uint64(fs.Bsize)
 }
 
 // NameImage implements runtime.ImageDriver.

@@ -51,6 +51,8 @@ type connection struct {
 	machine  string         // the processor, as uname names it, such as x86_64
 	id       string         // of the engine; it changes when it loses its data
 	root     string         // the directory of its data, on its machine
+	images   imageStore     // where its images are
+	snap     bool           // it was installed from snap
 	rootless bool           // its networks are not those of its machine
 	hostname string         // of its machine
 	origins  *client.Client // speaks originAPI; nil if the engine does not
@@ -131,7 +133,7 @@ func (e *engine) dial(ctx context.Context) (*connection, error) {
 	own, err := os.Hostname()
 	l := &connection{Client: cli, api: ping.APIVersion, cpus: info.NCPU, version: info.ServerVersion, machine: info.Architecture, id: info.ID, root: info.DockerRootDir,
 		rootless: slices.Contains(info.SecurityOptions, "name=rootless"), hostname: info.Name, here: err == nil && own == info.Name,
-		remaps: slices.Contains(info.SecurityOptions, "name=userns")}
+		remaps: slices.Contains(info.SecurityOptions, "name=userns"), images: imageStoreOf(info), snap: isSnap(info)}
 	if versions.GreaterThanOrEqualTo(ping.APIVersion, originAPI) {
 		if l.origins, err = e.client(client.WithVersion(originAPI)); err != nil {
 			return nil, err
