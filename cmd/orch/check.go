@@ -36,7 +36,8 @@ compare the answers and list what is wrong. In a healthy cluster
 
   - all nodes have the same table, and agree on which nodes are alive;
   - each wanted task runs once, on the node and with the specification of its record;
-  - nothing else runs, and no node has more tasks than fit.
+  - nothing else runs, and no node has more tasks than fit;
+  - no disk is full, and the image of each job is on a node or in a registry.
 
 A cluster changes while it is being asked. So if something seems wrong, check looks again
 until all is well, or for as long as --wait. It lists findings of these kinds:
@@ -126,6 +127,11 @@ func takeSnapshot(ctx context.Context, c client) (check.Snapshot, error) {
 		if s.Services, err = c.Services(ctx); err != nil {
 			return s, err
 		}
+	}
+	if checker, ok := c.(api.ImageChecker); ok {
+		limited, cancel := context.WithTimeout(ctx, answerLimit/2)
+		s.Missing, _ = checker.MissingImages(limited) // an older node cannot say, nor can one without an engine
+		cancel()
 	}
 	var mu sync.Mutex // guards s.Reports
 	var g errgroup.Group

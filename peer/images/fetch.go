@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/disk"
 )
 
 const (
@@ -70,8 +71,14 @@ func (i *Images) fetchImage(ctx context.Context, job string, spec runtime.Spec, 
 		}
 		found = i.Find(ctx, spec.Image, more)
 	}
-	if len(found) == 0 {
+	switch name, _, pinned := strings.Cut(spec.Image, "@"); {
+	case len(found) > 0:
+	case unpulled == nil, disk.IsFull(unpulled):
 		return unpulled // with pull "never", Start says what is wrong
+	case pinned: // it was there when the job was written, so what the registry says of a pushed image would mislead
+		return fmt.Errorf("no node has image %s any more, and no registry gives it: if it was pushed, %s (%w)", name, Advice(job, spec.Image), unpulled)
+	default:
+		return fmt.Errorf("%w; no node has it either: %s", unpulled, Advice(job, spec.Image))
 	}
 	i.cfg.Log.WithField("image", spec.Image).WithField("from", i.cfg.NameOf(found[0].Node)).Info("copying an image from another node")
 	err := i.Copy(ctx, spec.Image, found, func(detail string) { progress(api.Pulling, detail) })

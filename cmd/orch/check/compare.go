@@ -19,6 +19,7 @@ type Snapshot struct {
 	Reports map[api.NodeID]Report // of the nodes that are alive
 
 	Services []api.NamedService
+	Missing  []api.MissingImage // empty if the node that was asked cannot say
 }
 
 // A Report is what a node says about itself.
@@ -82,6 +83,7 @@ func Compare(s Snapshot) []Finding {
 	c.checkTables()
 	c.checkViews()
 	c.checkPorts()
+	c.checkImages()
 	for _, j := range s.Jobs {
 		c.checkJob(j)
 	}

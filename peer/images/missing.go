@@ -1,0 +1,68 @@
+package images
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// registryWait is how long Missing waits for a registry.
+const registryWait = 5 * time.Second
+
+// errMayHave ends the search for an image that a node has, or does not say that it lacks.
+var errMayHave = errors.New("a node may have the image")
+
+// Missing reports whether this node and all others say that they lack an image, and no registry gives it either. Others has the
+// processor of each node. With pull "never", no registry is asked.
+func (i *Images) Missing(ctx context.Context, name, pull string, others map[peer.ID]string) bool {
+	if _, err := i.cfg.Engine.FindImage(ctx, name); !errors.Is(err, runtime.ErrNoImage) || !i.allLack(ctx, name, others) {
+		return false
+	}
+	registry, ok := i.cfg.Engine.(runtime.RegistryDriver)
+	if !ok || pull == "never" || strings.HasPrefix(name, api.FilesImage) {
+		return true
+	}
+	asking, cancel := context.WithTimeout(ctx, registryWait)
+	defer cancel()
+	_, err := registry.Digest(asking, name)
+	return err != nil && ctx.Err() == nil
+}
+
+// allLack reports whether all of the nodes answer that they lack an image for their processor.
+func (i *Images) allLack(ctx context.Context, name string, nodes map[peer.ID]string) bool {
+	ctx, cancel := context.WithTimeout(ctx, 2*findWait)
+	defer cancel()
+	asking, ctx := errgroup.WithContext(ctx)
+	asking.SetLimit(imageAsks)
+	for node, arch := range nodes {
+		asking.Go(func() error {
+			var a findAnswer
+			if i.cfg.Links.Ask(ctx, node, frameLimits, findProtocol, findQuestion{name, arch}, &a) != nil || a.Image != nil {
+				return errMayHave
+			}
+			return nil
+		})
+	}
+	return asking.Wait() == nil
+}
+
+// Advice says how a job gets back an image that no node has and no registry gives. A job with a digest takes no image that was
+// built anew, so it has to be updated too.
+func Advice(job, image string) string {
+	name, _, pinned := strings.Cut(image, "@")
+	switch {
+	case strings.HasPrefix(image, api.FilesImage):
+		return "run orch deploy again"
+	case pinned:
+		return fmt.Sprintf("push it again with orch image push %[1]s; if it was built anew, orch update %[2]s --image %[1]s or orch deploy has to follow", name, job)
+	}
+	return fmt.Sprintf("if it is your own, build it and push it with orch image push %s", name)
+}
