@@ -94,6 +94,7 @@ var examples = map[string]any{
 	"Version":            oneVersion(),
 	"Event":              oneEvent(),
 	"NamedService":       oneService(),
+	"MissingImage":       oneMissingImage(),
 	"Verification":       verified()[1],
 	"VolumeCopy":         oneVolume(),
 	"Secret":             oneSecret(),

@@ -37,7 +37,8 @@ var rights = map[string]struct{ read, deploy rule }{
 	"verifyVolume": {no, ownVolume}, // it keeps disks busy, and names files
 	"listSecrets":  {yes, yes}, "getSecret": {yes, yes}, "setSecret": {no, ownSecret}, "removeSecret": {no, ownSecret},
 	"listTokens": {no, no}, "createToken": {no, no}, "removeToken": {no, no},
-	"pushImage": {no, no}, // another image under a name that jobs of other projects use
+	"listMissingImages": {yes, yes},
+	"pushImage":         {no, no}, // another image under a name that jobs of other projects use
 
 	"listNodes": {yes, yes}, "getNode": {yes, yes}, "listUsage": {yes, yes}, "listContainersOfNode": {yes, yes}, "listComposeOfNode": {yes, yes},
 	"getDigestOfNode": {yes, yes}, "listNodesSeenByNode": {yes, yes}, "listAsideOfNode": {yes, yes}, "restoreJob": {no, no},

@@ -233,7 +233,7 @@ func routes() []route {
 
 		listSecrets.route, getSecret.route, setSecret.route, removeSecret.route,
 		listTokens.route, createToken.route, removeToken.route,
-		pushImage,
+		pushImage, listMissingImages.route,
 
 		listNodes.route, getNode.route, forgetNode.route, drainNode.route, cordonNode.route, resumeNode.route, labelNode.route,
 		listUsage.route, listContainersOfNode.route, listComposeOfNode.route, getDigestOfNode.route, listNodesSeenByNode.route, listAsideOfNode.route, restoreJob.route,

@@ -29,7 +29,7 @@ func (p *Requests) Nodes(context.Context) ([]api.Node, error) {
 // showNode returns a node as users see it.
 func (p *Requests) showNode(w *core.World, n *core.Node) api.Node {
 	out := w.ShowNode(n)
-	out.Alarms = w.Alarms(n)
+	out.Alarms, out.Disk = w.Alarms(n), n.ShowDisk()
 	if out.Self {
 		out.Reachable = true
 		if w.NotReady != nil {
