@@ -52,8 +52,15 @@ func NewIssuer(seed []byte, cluster string) (*Issuer, error) {
 	if err != nil {
 		return nil, err
 	}
+	public, err := key.PublicKey.Bytes()
+	if err != nil {
+		return nil, fmt.Errorf("make the root certificate: %w", err)
+	}
+	// The name stays when the cluster gets another key, and browsers refuse a second certificate with the same name and serial
+	// number. Clients find the root by its name and key, so one with the serial number 1, of an earlier release, works too.
+	serial := sha256.Sum256(public)
 	root := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "orch cluster " + cluster},
+		SerialNumber: new(big.Int).SetBytes(serial[:16]), Subject: pkix.Name{CommonName: "orch cluster " + cluster},
 		NotBefore: time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC), NotAfter: time.Date(2120, 1, 1, 0, 0, 0, 0, time.UTC),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
 	}
