@@ -22,10 +22,10 @@ func writeJSON(w http.ResponseWriter, status int, v any) error {
 }
 
 // writeBody answers with v as JSON. It encodes v before it sends anything, so that an error can
-// still be sent. It hides the values of variables from those who may not see them.
+// still be sent. It hides the values of variables, and hashes of them, from those who may not see them.
 func writeBody(w http.ResponseWriter, media string, status int, v any) error {
 	if a, ok := w.(*answer); ok && a.who.Role != api.AdminRole {
-		v = hidden(a.who, v)
+		v = hidden(a.who, a.keyer.answer(v))
 	}
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
@@ -56,6 +56,7 @@ type answer struct {
 	status int    // 0 until it is sent
 	route  string // the path of the route; empty if there is no such path
 	who    api.Token
+	keyer  keyer
 }
 
 func (a *answer) WriteHeader(status int) {

@@ -33,12 +33,12 @@ func (s *Server) ready(w http.ResponseWriter, r *http.Request) error {
 func (s *Server) job(w http.ResponseWriter, r *http.Request) (job api.Job, err error) {
 	name := r.PathValue("name")
 	if which := r.URL.Query().Get("generation"); which != "" {
-		job, err = s.cfg.Service.Generation(r.Context(), name, which)
+		job, err = s.generation(r, which)
 	} else {
 		job, err = s.cfg.Service.Job(r.Context(), name)
 	}
 	if err == nil {
-		setETag(w.Header(), job)
+		setETag(w, job)
 	}
 	return job, err
 }
@@ -59,7 +59,7 @@ func (s *Server) store(w http.ResponseWriter, r *http.Request, do func(api.Servi
 		if err != nil {
 			return err
 		}
-		setETag(w.Header(), planned)
+		setETag(w, planned)
 		return writeJSON(w, http.StatusOK, planned)
 	}
 	wr, err := do(s.cfg.Service, r.Context(), job, o)

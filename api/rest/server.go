@@ -3,6 +3,7 @@ package rest
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
@@ -44,8 +45,9 @@ type Config struct {
 	Tokens func(value string) (api.Token, bool)
 	// TLS says that clients can use https:// with the same address. Those that send a token without it get a warning.
 	TLS bool
-	// SessionKey seals the sessions of browsers. All nodes of a cluster have the same, which nobody else
-	// knows. If it is empty, there are no sessions.
+	// SessionKey seals the sessions of browsers, and keys the hashes of jobs for those who are not admins. All nodes of a
+	// cluster have the same, which nobody else knows. If it is empty, there are no sessions, and each Server has a key of its
+	// own for the hashes.
 	SessionKey string
 	Key        []byte   // a secret of this node; clients can make the node prove that it has it. May be nil
 	Hosts      []string // names and addresses in the header Host that the server answers to, besides loopback; ports are ignored
@@ -70,6 +72,7 @@ type Server struct {
 	mux        *http.ServeMux
 	page       *dashboard.Page
 	codes      codes
+	hashKey    string          // see keyer
 	open       atomic.Int64    // how many streams are open
 	warned     atomic.Int64    // when the log last had a warning about plain HTTP, in Unix seconds
 	streams    context.Context // ends when the server shuts down, and with it all streams and waits
@@ -80,6 +83,7 @@ type Server struct {
 func NewServer(cfg Config) *Server {
 	s := &Server{cfg: cfg, hosts: map[string]bool{}, routes: routes(), mux: http.NewServeMux()}
 	s.cfg.MaxStreams = cmp.Or(cfg.MaxStreams, maxStreams)
+	s.hashKey = cmp.Or(cfg.SessionKey, rand.Text())
 	s.streams, s.endStreams = context.WithCancel(context.Background())
 	s.page = dashboard.New(cfg.Service, s.revision())
 	for _, h := range cfg.Hosts {
@@ -144,7 +148,7 @@ func (s *Server) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 		s.refuse(w, r, err)
 		return
 	}
-	w.who = who.Token
+	w.who, w.keyer = who.Token, keyer{who.Token, s.hashKey}
 	s.warnPlain(w, r, who)
 	if who.Name != "" {
 		entry = entry.WithField("token", who.Name)

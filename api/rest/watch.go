@@ -75,7 +75,7 @@ func (s *Server) sameAs(r *http.Request, known []string, revision string) (tag s
 	if err != nil {
 		return "", false, err
 	}
-	tag = quoted(job.ETag)
+	tag = quoted(s.keyerOf(r).etag(job))
 	return tag, same || slices.Contains(known, tag), nil
 }
 

@@ -56,10 +56,13 @@ func quoted(list string) string {
 	return `"` + list + `"`
 }
 
-// setETag sets the header ETag to that of job.
-func setETag(h http.Header, job api.Job) {
+// setETag sets the header ETag to that of job, as the client sees it.
+func setETag(w http.ResponseWriter, job api.Job) {
+	if a, ok := w.(*answer); ok {
+		job.ETag = a.keyer.etag(job)
+	}
 	if job.ETag != "" {
-		h.Set("ETag", `"`+job.ETag+`"`)
+		w.Header().Set("ETag", `"`+job.ETag+`"`)
 	}
 }
 
@@ -68,7 +71,7 @@ func setETag(h http.Header, job api.Job) {
 func writeWritten(w http.ResponseWriter, wr api.Written) error {
 	h, status := w.Header(), http.StatusOK
 	h.Set(headerDurable, fmt.Sprintf("%d/%d", wr.Disks, wr.Wanted))
-	setETag(h, wr.Job)
+	setETag(w, wr.Job)
 	if wr.Existed {
 		h.Set(headerExisted, "true")
 	}

@@ -1,0 +1,151 @@
+package rest
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// The hash of a template and the ETag of a job are made of the values of its variables, and of little else that a reader
+// does not know. With them, a weak password could be guessed offline. So answers have keyed hashes in their place, which are
+// as good to compare, and are the same on all nodes.
+
+// A keyer replaces the hashes in answers to the holder of a token. Admins get them as they are stored.
+type keyer struct {
+	who api.Token
+	key string
+}
+
+// keyerOf returns the keyer for whoever sent r.
+func (s *Server) keyerOf(r *http.Request) keyer { return keyer{api.CallerOf(r.Context()), s.hashKey} }
+
+// hash returns the keyed form of a hash of a job, with as many digits. The name of the job is part of it, so that nobody can
+// try passwords in a job of their own.
+func (k keyer) hash(job, stored string) string {
+	if k.who.Role == api.AdminRole {
+		return stored
+	}
+	mac := hmac.New(sha256.New, []byte(k.key))
+	fmt.Fprintf(mac, "orch hash\n%s\n%s", job, stored)
+	sum := hex.EncodeToString(mac.Sum(nil))
+	return sum[:min(len(stored), len(sum))]
+}
+
+// etag returns the ETag of j. Whoever may change j gets the stored one, since writes have it as their condition.
+func (k keyer) etag(j api.Job) string {
+	if k.who.Has(j) {
+		return j.ETag
+	}
+	generation, sum, ok := strings.Cut(j.ETag, "-")
+	if !ok {
+		return k.hash(j.Name, j.ETag)
+	}
+	return generation + "-" + k.hash(j.Name, sum)
+}
+
+func (k keyer) job(j api.Job) api.Job {
+	j.Template, j.ETag = k.hash(j.Name, j.Template), k.etag(j)
+	return j
+}
+
+func (k keyer) jobOrNil(j *api.Job) *api.Job {
+	if j == nil {
+		return nil
+	}
+	return new(k.job(*j))
+}
+
+func (k keyer) task(t api.Task) api.Task {
+	t.TemplateHash = k.hash(t.Job, t.TemplateHash)
+	if t.Serving != nil {
+		t.Serving = new(*t.Serving)
+		t.Serving.TemplateHash = k.hash(t.Job, t.Serving.TemplateHash)
+	}
+	return t
+}
+
+// answer returns v with keyed hashes. It shares nothing that it changes with v.
+func (k keyer) answer(v any) any {
+	switch v := v.(type) {
+	case api.Job:
+		return k.job(v)
+	case []api.Job:
+		return each(v, k.job)
+	case api.Task:
+		return k.task(v)
+	case []api.Task:
+		return each(v, k.task)
+	case waited:
+		v.Job = k.jobOrNil(v.Job)
+		return v
+	case problem:
+		if v.Current != nil && v.Current.ETag != "" {
+			v.Detail = strings.ReplaceAll(v.Detail, v.Current.ETag, k.etag(*v.Current))
+		}
+		v.Current = k.jobOrNil(v.Current)
+		return v
+	case api.Explanation:
+		v.Job = k.job(v.Job)
+		v.Tasks = each(v.Tasks, func(s api.TaskStory) api.TaskStory {
+			s.Task = k.task(s.Task)
+			return s
+		})
+		return v
+	case []api.Aside:
+		return each(v, func(a api.Aside) api.Aside {
+			a.Spec = k.jobOrNil(a.Spec)
+			return a
+		})
+	case []api.Container:
+		return each(v, func(c api.Container) api.Container {
+			c.Hash = k.hash(c.Job, c.Hash)
+			return c
+		})
+	}
+	return v
+}
+
+// history answers with the versions of a job, whose ETags are keyed as that of the job is.
+func (s *Server) history(_ http.ResponseWriter, r *http.Request) ([]api.Generation, error) {
+	all, err := s.cfg.Service.History(r.Context(), pathName(r))
+	k := s.keyerOf(r)
+	if err != nil || k.who.Role == api.AdminRole {
+		return all, err
+	}
+	job, err := s.cfg.Service.Job(r.Context(), pathName(r))
+	if err != nil {
+		return nil, err
+	}
+	return each(all, func(g api.Generation) api.Generation {
+		job.ETag = g.ETag
+		g.ETag = k.etag(job)
+		return g
+	}), nil
+}
+
+// generation returns the version of the job in the path that has that number, or that ETag as the caller sees it.
+func (s *Server) generation(r *http.Request, which string) (api.Job, error) {
+	ctx, name, k := r.Context(), pathName(r), s.keyerOf(r)
+	if k.who.Role == api.AdminRole || !strings.Contains(which, "-") {
+		return s.cfg.Service.Generation(ctx, name, which)
+	}
+	job, err := s.cfg.Service.Job(ctx, name)
+	if err != nil {
+		return job, err
+	}
+	all, err := s.cfg.Service.History(ctx, name)
+	if err != nil {
+		return api.Job{}, err
+	}
+	for _, g := range all {
+		if job.ETag = g.ETag; k.etag(job) == which {
+			return s.cfg.Service.Generation(ctx, name, g.ETag)
+		}
+	}
+	return api.Job{}, api.Errorf(api.JobNotFound, "this node knows no version of job %s with the ETag %.40q", name, which).WithHint("orch history %s lists them", name)
+}
