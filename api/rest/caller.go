@@ -46,7 +46,7 @@ func (s *Server) callerOf(r *http.Request) caller {
 			return of
 		}
 	}
-	if s.cfg.Token == "" {
+	if s.cfg.Token == "" || s.cfg.TrustSockets && overUnix(r) {
 		return caller{Token: admin}
 	}
 	return caller{}

@@ -40,6 +40,8 @@ type Config struct {
 	// changes.
 	Revision func(ctx context.Context, job, known string) string
 	Token    string // that of admins. All paths except /healthz need it, or one of Tokens, unless it is empty
+	// TrustSockets says that requests over a Unix socket need no token, since the mode of the socket decides who can send them.
+	TrustSockets bool
 	// Tokens returns the token that has this value and works now. The server calls it for each request with such a token,
 	// and once a second while one is answered, so it must not block. If it is nil, there are none.
 	Tokens func(value string) (api.Token, bool)

@@ -112,22 +112,25 @@ func listen(address string) (net.Listener, error) {
 	return l, nil
 }
 
-// listenUnix opens a socket for its owner and group. It replaces a socket that a dead
+// listenUnix opens a socket for its owner and group.
+func listenUnix(path string) (net.Listener, error) { return listenWithMode(path, socketMode) }
+
+// listenWithMode opens a socket with that mode. It replaces a socket that a dead
 // agent left, and nothing else.
-func listenUnix(path string) (net.Listener, error) {
+func listenWithMode(path string, mode fs.FileMode) (net.Listener, error) {
 	if err := checkSocketDir(filepath.Dir(path)); err != nil {
 		return nil, err
 	}
 	if err := removeDeadSocket(path); err != nil {
 		return nil, err
 	}
-	old := syscall.Umask(0o777 &^ socketMode) // or anybody could connect before Chmod
+	old := syscall.Umask(0o777 &^ int(mode)) // or anybody could connect before Chmod
 	l, err := net.Listen("unix", path)
 	syscall.Umask(old)
 	if err != nil {
 		return nil, err
 	}
-	if err := os.Chmod(path, socketMode); err != nil {
+	if err := os.Chmod(path, mode); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
 	return l, nil

@@ -25,8 +25,13 @@ func (a *agent) serve(ctx context.Context, to membership, l net.Listener) error 
 	defer stop()
 	a.front = rest.NewFront(a.Log)
 	server := a.front.HTTP()
-	served := make(chan error, 1)
+	served := make(chan error, 2)
 	go func() { served <- limitConns(l, maxConns).serve(server) }()
+	localServer := a.front.HTTP() // its own, so that other machines cannot use up its connections
+	if local := a.listenLocal(); local != nil {
+		defer func() { _ = local.Close() }() // it removes the socket, also if the server has not begun
+		go func() { served <- localServer.Serve(local) }()
+	}
 
 	err := a.enter(ctx, to)
 	if err == nil {
@@ -37,7 +42,7 @@ func (a *agent) serve(ctx context.Context, to membership, l net.Listener) error 
 	stop()
 	shutdown, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	_ = server.Shutdown(shutdown) // requests that take longer are cut off
+	_ = errors.Join(server.Shutdown(shutdown), localServer.Shutdown(shutdown)) // requests that take longer are cut off
 	if a.node != nil {
 		if ended := a.node.end(); err == nil {
 			err = ended
@@ -94,7 +99,7 @@ func (a *agent) wait(ctx context.Context, served chan error) error {
 }
 
 // serverConfig configures the API of a node. If other machines can reach it, clients
-// need the token.
+// need the token, except on the socket in the data directory.
 func (a *agent) serverConfig(n *node) rest.Config {
 	cfg := rest.Config{Service: n.Peer, View: n.View, Revision: n.Revision, Tokens: n.TokenOf, Log: a.Log}
 	var err error
@@ -114,7 +119,7 @@ func (a *agent) serverConfig(n *node) rest.Config {
 	cfg.TLS = issuer != nil
 	if !IsLocalOnly(a.API) {
 		host, _, _ := net.SplitHostPort(a.API)
-		cfg.Token = n.to.secret.APIToken()
+		cfg.Token, cfg.TrustSockets = n.to.secret.APIToken(), true
 		name, _ := os.Hostname()
 		gossipAddr, _ := n.Addresses()
 		advertised, _, _ := net.SplitHostPort(gossipAddr)

@@ -1,0 +1,99 @@
+package agent
+
+import (
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// An agent whose API is not on loopback also serves it on a socket in its data directory, so that commands on its machine
+// need neither an address nor a token. Only the user of the agent and root can connect, who can read the token there anyway.
+const (
+	localSocket     = "orch-api.sock"
+	localSocketMode = 0o600
+)
+
+// listenLocal opens the socket in the data directory. It returns nil if the API needs none, or if it cannot be opened:
+// the node is of use without it.
+func (a *agent) listenLocal() net.Listener {
+	path := a.dir.File(localSocket)
+	if a.API == unixScheme+path {
+		return nil
+	}
+	if IsLocalOnly(a.API) && !strings.HasPrefix(a.API, unixScheme) {
+		_ = removeDeadSocket(path) // commands ignore one that stays
+		return nil
+	}
+	l, err := listenWithMode(path, localSocketMode)
+	if err != nil {
+		a.Log.WithError(err).WithField("file", path).Warn("the socket for commands on this machine cannot be opened: give them ORCH_API and ORCH_TOKEN, or choose another --data-dir")
+		return nil
+	}
+	return l
+}
+
+// LocalAPI returns the address of the socket on which the agent of a data directory serves this user, or "" if there is none.
+func LocalAPI(dataDir string) string {
+	path, err := filepath.Abs(filepath.Join(dataDir, localSocket))
+	if err != nil || !isTrusted(path) {
+		return ""
+	}
+	c, err := net.DialTimeout("unix", path, time.Second)
+	if err != nil {
+		return ""
+	}
+	_ = c.Close() // nothing was sent
+	return unixScheme + path
+}
+
+// FindLocalAPI is LocalAPI for a data directory that is not known. It returns "" unless exactly one agent of this user has
+// such a socket, and if root or this user has a program at DefaultAPI, which commands then ask.
+func FindLocalAPI() (address string) {
+	for _, dir := range socketDirs() {
+		switch found := LocalAPI(dir); {
+		case found == "" || found == address:
+		case address != "":
+			return ""
+		default:
+			address = found
+		}
+	}
+	if address == "" || defaultIsTaken() {
+		return ""
+	}
+	return address
+}
+
+// isTrusted reports whether path is a socket of root or of this user, which nobody else can have put there or can replace.
+func isTrusted(path string) bool {
+	info, err := os.Lstat(path)
+	if err != nil || info.Mode()&os.ModeSocket == 0 || !isOwnFile(info) {
+		return false
+	}
+	dir, err := filepath.EvalSymlinks(filepath.Dir(path))
+	return err == nil && isGuarded(dir) && (dir == filepath.Dir(path) || isGuarded(filepath.Dir(path)))
+}
+
+// isGuarded reports whether dir and all above it belong to root or to this user, and others cannot replace what is in them.
+func isGuarded(dir string) bool {
+	for ; ; dir = filepath.Dir(dir) {
+		info, err := os.Lstat(dir)
+		if err != nil || !isOwnFile(info) || info.IsDir() && info.Mode().Perm()&0o002 != 0 && info.Mode()&os.ModeSticky == 0 {
+			return false
+		}
+		if dir == filepath.Dir(dir) {
+			return true
+		}
+	}
+}
+
+func isOwnFile(info os.FileInfo) bool {
+	st, ok := info.Sys().(*syscall.Stat_t)
+	return ok && isOwnUser(int(st.Uid))
+}
+
+// isOwnUser reports whether uid is that of root or of this user.
+func isOwnUser(uid int) bool { return uid == 0 || uid == os.Geteuid() }
