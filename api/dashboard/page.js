@@ -238,16 +238,15 @@ function works() {
 
 // ---- Sessions
 
-/** Changes the code behind # into a session, and takes it out of the address. A session of yesterday is renewed. */
+/** Changes the code behind # into a session, and takes it out of the address. */
 async function signIn() {
   const code = location.hash.slice(1), fresh = code.startsWith('orch-code-');
   if (fresh) history.replaceState(null, '', location.pathname + location.search);
-  const left = session.now ? Date.parse(session.now.expires_at) - Date.now() : 0;
-  if (left < 0) session.now = null;
-  if (!fresh && (left <= 0 || left > 12 * 3600e3)) return;
-  const answer = await ask('v1/session', { method: 'POST', headers: fresh ? { Authorization: 'Bearer ' + code } : {} });
+  if (session.now && Date.parse(session.now.expires_at) < Date.now()) session.now = null;
+  if (!fresh) return;
+  const answer = await ask('v1/session', { method: 'POST', headers: { Authorization: 'Bearer ' + code } });
   if (answer.ok) session.now = await answer.json();
-  else if (fresh) say('The code in this address has been used, or is too old. Run orch ui again.');
+  else say('The code in this address has been used, or is too old. Run orch ui again.');
 }
 
 function signedOut() {

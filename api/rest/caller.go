@@ -19,6 +19,16 @@ type caller struct {
 	api.Token
 	known bool   // the request has a token, a session or a code
 	value string // of the token, if it is one of Config.Tokens
+	// until is when the session ends with which the request came, or that which has made its code. It is zero without one.
+	until time.Time
+}
+
+// limit returns t, or the end of the caller's session if that is earlier.
+func (c caller) limit(t time.Time) time.Time {
+	if !c.until.IsZero() && c.until.Before(t) {
+		return c.until
+	}
+	return t
 }
 
 var admin = api.Token{Role: api.AdminRole}
@@ -30,14 +40,15 @@ func (s *Server) callerOf(r *http.Request) caller {
 	if s.cfg.Token != "" && sameToken(value, s.cfg.Token) {
 		return caller{Token: admin, known: true}
 	}
-	if inner, ok := openSession(s.cfg.SessionKey, value, time.Now()); ok {
+	inner, until, ok := openSession(s.cfg.SessionKey, value, time.Now())
+	if ok {
 		if value = inner; value == "" {
-			return caller{Token: admin, known: true}
+			return caller{Token: admin, known: true, until: until}
 		}
 	}
 	if s.cfg.Tokens != nil && strings.HasPrefix(value, api.TokenPrefix) {
 		if t, ok := s.cfg.Tokens(value); ok {
-			return caller{t, true, value}
+			return caller{t, true, value, until}
 		}
 		return caller{}
 	}
@@ -60,12 +71,12 @@ func sameToken(a, b string) bool {
 
 type callerKey struct{}
 
-// whileValid returns a context for the calls of who. It ends soon after the token of who is removed or has expired. The
-// caller must call end.
+// whileValid returns a context for the calls of who. It ends soon after the token of who is removed or has expired, or
+// the session has ended. The caller must call end.
 func (s *Server) whileValid(r *http.Request, who caller) (valid context.Context, end context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(context.WithValue(api.WithCaller(r.Context(), who.Token), callerKey{}, who))
 	end = func() { cancel(nil) }
-	if who.value == "" {
+	if who.value == "" && who.until.IsZero() {
 		return ctx, end
 	}
 	go func() {
@@ -75,12 +86,26 @@ func (s *Server) whileValid(r *http.Request, who caller) (valid context.Context,
 			select {
 			case <-ctx.Done():
 				return
-			case <-tick.C:
-				if _, ok := s.cfg.Tokens(who.value); !ok {
-					cancel(api.Errorf(api.Unauthorized, "token %s was removed, or has expired", who.Name))
+			case now := <-tick.C:
+				if err := s.stillValid(who, now); err != nil {
+					cancel(err)
 				}
 			}
 		}
 	}()
 	return ctx, end
+}
+
+// stillValid returns an Unauthorized error if the session or the token of who does not work any more.
+func (s *Server) stillValid(who caller, now time.Time) error {
+	if !who.until.IsZero() && !now.Before(who.until) {
+		return api.Errorf(api.Unauthorized, "the session has ended").WithHint("orch ui begins a new one")
+	}
+	if who.value == "" {
+		return nil
+	}
+	if _, ok := s.cfg.Tokens(who.value); !ok {
+		return api.Errorf(api.Unauthorized, "token %s was removed, or has expired", who.Name)
+	}
+	return nil
 }

@@ -42,7 +42,7 @@ type code struct {
 
 // add makes a code. If there are too many, it forgets the earlier ones.
 func (c *codes) add(of caller, now time.Time) api.Session {
-	made := api.Session{Token: codePrefix + rand.Text(), ExpiresAt: now.Add(codeAge).UTC().Truncate(time.Second)}
+	made := api.Session{Token: codePrefix + rand.Text(), ExpiresAt: of.limit(now.Add(codeAge)).UTC().Truncate(time.Second)}
 	of.known = true
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -71,23 +71,26 @@ func newSession(key, value string, until time.Time) api.Session {
 	return api.Session{Token: sessionPrefix + seconds + "-" + base64.RawURLEncoding.EncodeToString(sealed), ExpiresAt: time.Unix(until.Unix(), 0).UTC()}
 }
 
-// openSession returns the value that newSession has sealed with key, if the session has not ended.
-func openSession(key, token string, now time.Time) (value string, ok bool) {
+// openSession returns the value that newSession has sealed with key, and when the session ends, if it has not ended.
+func openSession(key, token string, now time.Time) (value string, end time.Time, ok bool) {
 	text, ok := strings.CutPrefix(token, sessionPrefix)
 	if !ok || key == "" {
-		return "", false
+		return "", end, false
 	}
 	seconds, rest, _ := strings.Cut(text, "-")
 	until, err := strconv.ParseInt(seconds, 36, 64)
 	if err != nil || now.Unix() >= until {
-		return "", false
+		return "", end, false
 	}
 	sealed, err := base64.RawURLEncoding.DecodeString(rest)
 	if err != nil {
-		return "", false
+		return "", end, false
 	}
 	opened, err := sessionBox(key).Open(nil, nil, sealed, []byte(seconds))
-	return string(opened), err == nil
+	if err != nil {
+		return "", end, false
+	}
+	return string(opened), time.Unix(until, 0), true
 }
 
 func sessionBox(key string) cipher.AEAD {
@@ -111,7 +114,8 @@ func bearer(r *http.Request) string {
 	return strings.TrimSpace(token)
 }
 
-// signIn makes a session, which can do what the caller can. No other request can have a code.
+// signIn makes a session, which can do what the caller can, and ends no later than the caller's own. No other request can
+// have a code.
 func (s *Server) signIn(w http.ResponseWriter, r *http.Request) (api.Session, error) {
 	if err := readNoBody(w, r); err != nil {
 		return api.Session{}, err
@@ -120,7 +124,7 @@ func (s *Server) signIn(w http.ResponseWriter, r *http.Request) (api.Session, er
 		return api.Session{}, api.Errorf(api.NotSupported, "this node has no sessions")
 	}
 	who, _ := r.Context().Value(callerKey{}).(caller)
-	return newSession(s.cfg.SessionKey, who.value, time.Now().Add(sessionAge)), nil
+	return newSession(s.cfg.SessionKey, who.value, who.limit(time.Now().Add(sessionAge))), nil
 }
 
 // signInCode makes a code for a browser.
@@ -138,7 +142,7 @@ func (c *Client) SignInCode(ctx context.Context) (api.Session, error) {
 	return createCode.call(ctx, c, request{})
 }
 
-// SignIn returns a session, which is good for a day and on every node.
+// SignIn returns a session, which is good on every node, for a day or until the session of this client ends.
 func (c *Client) SignIn(ctx context.Context) (api.Session, error) {
 	return createSession.call(ctx, c, request{})
 }
