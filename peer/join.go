@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 
+	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/peer/talk"
 	"github.com/libp2p/go-libp2p/core/peer"
 )
@@ -28,15 +30,73 @@ func (p *Peer) Join(ctx context.Context, addrs []string) error {
 	if err := p.Membership.CheckReachable(ctx, id); err != nil {
 		return err
 	}
+	p.endProbation()
+	return nil
+}
+
+const (
+	// admissionRefusals is how many members in a row, or how often the only one, must fail to reach a node before it gives up.
+	// One probe may be lost on a busy machine.
+	admissionRefusals = 2
+	admissionEvery    = 50 * time.Millisecond // between looks for a member to ask
+)
+
+// AwaitAdmission waits until another node is connected, has it dial this one, and then ends the probation. If members do not
+// reach all ports, it returns the address of one, and an error that wraps presence.ErrUnreachable. Any other error is that
+// of ctx.
+func (p *Peer) AwaitAdmission(ctx context.Context) (member netip.Addr, err error) {
+	tick := time.NewTicker(admissionEvery)
+	defer tick.Stop()
+	for tries, refusals := 0, 0; ; {
+		if helpers := p.helpers(); len(helpers) > 0 {
+			id := helpers[tries%len(helpers)]
+			tries++
+			member, err = p.Membership.AddrOf(id.String()), p.Membership.CheckReachable(ctx, id)
+			switch {
+			case err == nil:
+				p.endProbation()
+				return member, nil
+			case ctx.Err() != nil:
+			case !errors.Is(err, presence.ErrUnreachable):
+				p.Log.WithError(err).Debug("no member has dialled this node back yet")
+			default:
+				if refusals++; refusals == admissionRefusals {
+					return member, err
+				}
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return netip.Addr{}, ctx.Err()
+		case <-tick.C:
+		}
+	}
+}
+
+// helpers returns the connected nodes that can be asked to dial this one. Those that are starting count only if all are: they
+// may be behind the same NAT.
+func (p *Peer) helpers() []peer.ID {
+	ids := p.AlivePeers()
+	if len(ids) == 0 {
+		return nil
+	}
+	w := p.World()
+	starting := func(id peer.ID) bool { return !w.Node(talk.NodeID(id)).Coordinates() }
+	if ready := slices.DeleteFunc(slices.Clone(ids), starting); len(ready) > 0 {
+		ids = ready
+	}
+	return slices.DeleteFunc(ids, func(id peer.ID) bool { return !p.Connected(talk.NodeID(id)) })
+}
+
+func (p *Peer) endProbation() {
 	p.Lock()
 	p.Core.Joined()
 	p.Unlock()
 	p.Wake()
-	return nil
 }
 
 // DialledBack asks a live member to dial this node at its advertised address, and returns the
-// address of that member. The error wraps cluster.ErrUnreachable only if the member says that it
+// address of that member. The error wraps presence.ErrUnreachable only if the member says that it
 // cannot reach all ports.
 func (p *Peer) DialledBack(ctx context.Context) (member netip.Addr, err error) {
 	for _, id := range p.AlivePeers() {

@@ -30,6 +30,7 @@ type remembered struct {
 	at            presence.Choice // the address that other nodes are told
 	next          netip.Addr      // a different address, seen by the last check; invalid for none
 	worked        int             // checks at which other nodes were alive, while the address is not settled
+	corrected     bool            // the node has tried another address on probation
 }
 
 // recall reads the name and the address that the node had before. A name that is
@@ -107,21 +108,22 @@ func (a *agent) restartSoon() {
 // settleAddress stores the name of the node, and its address once that has proved to
 // work. If others cannot reach the node there, it restarts at a better address.
 func (a *agent) settleAddress(ctx context.Context, now presence.Choice) error {
-	kept := identity.Kept{Cluster: a.node.to.secret.ClusterID(), Name: a.known.name, Advertised: a.known.Advertised}
-	if now.Advertised == kept.Advertised || !a.isSettled(now) {
-		a.store(kept)
-		return nil
+	at := a.known.Advertised
+	if now.Advertised != at && a.isSettled(now) {
+		if better, found := a.findBetterAddress(ctx, now); found {
+			return a.moveTo(ctx, better)
+		}
+		at = now.Advertised
 	}
-	kept.Advertised = now.Advertised
-	better, found := a.findBetterAddress(ctx, now)
-	if found {
-		kept.Advertised = better.Advertised
-	}
-	a.store(kept)
-	if !found {
-		return nil
-	}
-	a.Log.WithFields(logrus.Fields{"from": now.Addr, "to": better.Addr, "why": better.Note}).
+	a.store(a.toKeep(at))
+	return nil
+}
+
+// moveTo restarts the node at an address where the others may reach it, since they do not
+// at its present one.
+func (a *agent) moveTo(ctx context.Context, better presence.Choice) error {
+	a.store(a.toKeep(better.Advertised))
+	a.Log.WithFields(logrus.Fields{"from": a.known.at.Addr, "to": better.Addr, "why": better.Note}).
 		Warn("the other nodes do not reach this one at its address: it starts again at another one, and its tasks go on")
 	return a.restartNode(ctx)
 }
@@ -134,7 +136,7 @@ func (a *agent) isSettled(now presence.Choice) bool {
 		return false
 	case a.wasReached():
 		return true
-	case a.node.View().Alive > 1:
+	case a.node.View().Alive > 1 && !a.node.probation:
 		a.known.worked++
 	}
 	return a.known.worked >= checksToSettle
@@ -142,7 +144,11 @@ func (a *agent) isSettled(now presence.Choice) bool {
 
 // wasReached reports whether nobody need ask if others reach the node: a user chose
 // the address, or a member dialled it when the node joined.
-func (a *agent) wasReached() bool { return a.Advertise != "" || a.Bind != "" || a.node.to.timeout > 0 }
+func (a *agent) wasReached() bool {
+	return a.addressIsGiven() || a.node.to.timeout > 0 || a.node.admitted.Load()
+}
+
+func (a *agent) addressIsGiven() bool { return a.Advertise != "" || a.Bind != "" }
 
 // findBetterAddress asks a member to dial this node. If that fails, the better address
 // is the one from which this machine reaches the member. The first node of a cluster
@@ -155,9 +161,23 @@ func (a *agent) findBetterAddress(ctx context.Context, now presence.Choice) (bet
 	if !errors.Is(err, presence.ErrUnreachable) || !member.IsValid() {
 		return better, false
 	}
-	better, err = presence.ChooseAdvertise(ctx, presence.AdvertiseConfig{Peer: member.String()})
-	better.Peer = now.Peer
-	return better, err == nil && ctx.Err() == nil && better.Addr != now.Addr
+	if better, found = addressTowards(ctx, member.String(), now); !found {
+		a.Log.WithError(err).Error("a member does not reach this node, and will take it for dead again and again")
+	}
+	return better, found
+}
+
+// addressTowards returns the address from which this machine reaches a member, if that is
+// another one than now.
+func addressTowards(ctx context.Context, member string, now presence.Choice) (other presence.Choice, found bool) {
+	other, err := presence.ChooseAdvertise(ctx, presence.AdvertiseConfig{Peer: member})
+	other.Peer = now.Peer
+	return other, err == nil && ctx.Err() == nil && other.Addr != now.Addr
+}
+
+// toKeep returns what the node has to remember if that is its address.
+func (a *agent) toKeep(at presence.Advertised) identity.Kept {
+	return identity.Kept{Cluster: a.node.to.secret.ClusterID(), Name: a.known.name, Advertised: at}
 }
 
 // store keeps k in the data directory, if it is new.

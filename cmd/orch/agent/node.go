@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	goruntime "runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -29,6 +30,10 @@ type node struct {
 	stop context.CancelFunc
 	done chan struct{} // closed when the node has ended
 	err  error         // why it ended; valid once done is closed
+
+	probation bool         // it is no member until admit has ended
+	admitted  atomic.Bool  // admit has ended its probation
+	refused   chan refusal // from admit; has room for one
 }
 
 // end stops the node and returns how it ended.
@@ -43,7 +48,11 @@ func (n *node) end() error {
 func (a *agent) enter(ctx context.Context, to membership) error {
 	a.node = nil
 	to.began = time.Now()
-	p, err := a.newPeer(ctx, to)
+	probation, err := a.awaitsAdmission(to)
+	if err != nil {
+		return err
+	}
+	p, err := a.newPeer(ctx, to, probation || to.timeout > 0)
 	if err != nil {
 		return err
 	}
@@ -51,10 +60,13 @@ func (a *agent) enter(ctx context.Context, to membership) error {
 		return err
 	}
 	run, stop := context.WithCancel(ctx)
-	n := &node{Peer: p, to: to, stop: stop, done: make(chan struct{})}
+	n := &node{Peer: p, to: to, stop: stop, done: make(chan struct{}), probation: probation, refused: make(chan refusal, 1)}
 	var tidying sync.WaitGroup
 	tidying.Go(func() { a.tidyImages(run, p) })
 	tidying.Go(func() { a.beFound(run, p) })
+	if probation {
+		tidying.Go(func() { n.admit(run) })
+	}
 	go func() {
 		n.err = p.Run(run)
 		stop()
@@ -101,7 +113,7 @@ func (a *agent) withdraw(ctx context.Context, n *node) {
 	}
 }
 
-func (a *agent) newPeer(ctx context.Context, to membership) (*peer.Peer, error) {
+func (a *agent) newPeer(ctx context.Context, to membership, probation bool) (*peer.Peer, error) {
 	var err error
 	if a.Capacity.CPUs == 0 || a.Capacity.Memory == 0 {
 		machine, err := machineResources()
@@ -130,7 +142,7 @@ func (a *agent) newPeer(ctx context.Context, to membership) (*peer.Peer, error) 
 		Dir: a.dir, Secret: to.secret, Name: a.name(), Bind: a.Bind, Advertise: a.known.at.Addr, AdvertisePort: a.known.at.Port,
 		GossipPort: a.GossipPort, PeerPort: a.PeerPort, Profile: a.Profile, Drivers: drivers, Allow: a.Allow, PublishOn: a.PublishOn,
 		Capacity: a.Capacity, Labels: a.Labels, OS: goruntime.GOOS, Arch: goruntime.GOARCH, GPUs: a.gpus(limited), Version: a.Version,
-		Seeds: to.seeds, Fresh: to.fresh, Ended: a.ended, Probation: to.timeout > 0, Stuck: a.stuck, Rekey: a.rekey, Log: a.Log,
+		Seeds: to.seeds, Fresh: to.fresh, Ended: a.ended, Probation: probation, Stuck: a.stuck, Rekey: a.rekey, Log: a.Log,
 		Hardware: identity.ThisHardware(), Restart: a.restartSoon, APIPorts: apiPorts(a.API),
 		Move: func(asked context.Context, secret identity.Secret, j api.Joining) (api.Joined, error) {
 			return a.switchCluster(ctx, asked, membership{secret: secret, seeds: j.Peers, timeout: j.Within()})

@@ -82,6 +82,10 @@ func (a *agent) wait(ctx context.Context, served chan error) error {
 			if err := a.checkAddress(ctx); err != nil {
 				return err
 			}
+		case r := <-a.node.refused:
+			if err := a.handleRefusal(ctx, r); err != nil {
+				return err
+			}
 		case <-a.restarts:
 			if err := a.restartNode(ctx); err != nil {
 				return err
