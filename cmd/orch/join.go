@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -28,9 +29,12 @@ A, AAAA and SRV records of NAME give.
 Without a PEER, this command looks for the cluster of the token on the local network. It
 finds the nodes that run with --discover.
 
-If an agent runs here, at --api, this command asks it to join, and returns when it is a
-member. An agent that is alone and has never had a job leaves its own cluster for that;
-any other has to leave first (orch leave).
+If an agent runs here, this command asks it to join, and returns when it is a member. An
+agent that is alone and has never had a job leaves its own cluster for that; any other has
+to leave first (orch leave).
+
+A member needs no token to find its own cluster again, as after all machines have got new
+addresses.
 
 If no agent runs here, this command becomes the agent and runs in the foreground, like
 orch start. If it cannot join in time, or the others cannot reach it, it says why and
@@ -51,7 +55,7 @@ be the agent of --data-dir.`,
 				return exit.Usagef("--join-timeout must be above 0, and at most %s", api.MaxJoinTimeout)
 			}
 			f.Seeds = args
-			running, err := findAgent(cmd.Context(), env, &f)
+			running, err := findAgent(cmd.Context(), env, &f, socketToJoin(cmd, env, &f))
 			if errors.Is(err, rest.ErrUnreachable) {
 				running, err = nil, nil
 			}
@@ -84,16 +88,7 @@ func askToJoin(cmd *cobra.Command, env *Env, f *agentFlags, running client) erro
 			fmt.Fprintf(env.Stderr, "warning: --%s has no effect, since an agent runs here already: start that one with it (orch start --%s ...)\n", flag, flag)
 		}
 	}
-	token, err := f.Token(cmd.Context())
-	if err != nil {
-		return err
-	}
-	if _, err := identity.ParseToken(token); err != nil {
-		return api.Errorf(api.Invalid, "%v", err)
-	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), f.JoinTimeout+answerLimit)
-	defer cancel()
-	joined, err := running.JoinCluster(ctx, api.Joining{Token: token, Peers: f.Seeds, Timeout: api.Duration(f.JoinTimeout)})
+	joined, err := sendJoin(cmd.Context(), env, f, running)
 	if err != nil {
 		return err
 	}
@@ -105,9 +100,73 @@ func askToJoin(cmd *cobra.Command, env *Env, f *agentFlags, running client) erro
 	return err
 }
 
-// findAgent returns a client of the agent that runs here. It first asks without a token,
-// since another program may listen there.
-func findAgent(ctx context.Context, env *Env, f *agentFlags) (client, error) {
+// sendJoin has the agent join the peers. If nobody gave a join token, a member tries the secret that it has. Only if that is
+// the wrong one is the user asked.
+func sendJoin(ctx context.Context, env *Env, f *agentFlags, running client) (api.Joined, error) {
+	send := func(token string) (api.Joined, error) {
+		ctx, cancel := context.WithTimeout(ctx, f.JoinTimeout+answerLimit)
+		defer cancel()
+		return running.JoinCluster(ctx, api.Joining{Token: token, Peers: f.Seeds, Timeout: api.Duration(f.JoinTimeout)})
+	}
+	if !hasJoinToken(ctx, env, f) && knowsOthers(ctx, running) {
+		joined, err := send("")
+		switch code := api.CodeOf(err); {
+		case code == api.Invalid: // agents of earlier releases want the token
+		case code == api.WrongToken && env.IsTerminal(env.Stdin) && !hasTokenVariable(env):
+			fmt.Fprintln(env.Stderr, output.Clean(err.Error()))
+		default:
+			return joined, err
+		}
+	}
+	token, err := f.Token(ctx)
+	if err != nil {
+		return api.Joined{}, err
+	}
+	if _, err := identity.ParseToken(token); err != nil {
+		return api.Joined{}, api.Errorf(api.Invalid, "%v", err)
+	}
+	return send(token)
+}
+
+// hasJoinToken reports whether a flag or the environment gives a token that is meant for joining. That of the environment may
+// be one for the API.
+func hasJoinToken(ctx context.Context, env *Env, f *agentFlags) bool {
+	if f.TokenGiven || env.Getenv("ORCH_TOKEN_FILE") == "-" { // standard input has it only once
+		return true
+	}
+	if !hasTokenVariable(env) {
+		return false
+	}
+	token, err := f.Token(ctx)
+	return err != nil || strings.Contains(strings.ToLower(token), "orch-join-")
+}
+
+// knowsOthers reports whether the agent is a member of a cluster with other nodes, alive or not.
+func knowsOthers(ctx context.Context, running client) bool {
+	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	defer cancel()
+	c, err := running.Cluster(ctx)
+	return err == nil && c.Nodes.Known > 1
+}
+
+// socketToJoin returns the address of the socket of the agent that the command is for. It is "" if the agent has none, or if
+// the user has said where its API is.
+func socketToJoin(cmd *cobra.Command, env *Env, f *agentFlags) string {
+	switch {
+	case cmd.Flags().Changed("api") || env.Getenv("ORCH_API") != "" || f.ports != 0:
+		return ""
+	case f.OwnDataDir:
+		return agentSocket(env, f.DataDir)
+	}
+	return agentSocket(env, "")
+}
+
+// findAgent returns a client of the agent that runs here: on its socket, unless that is "". At
+// the address of the API it first asks without a token, since another program may listen there.
+func findAgent(ctx context.Context, env *Env, f *agentFlags, socket string) (client, error) {
+	if socket != "" {
+		return env.newClient([]string{socket}, "")
+	}
 	ctx, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
 	c, err := localClient(env, f, "")

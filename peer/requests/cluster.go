@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -85,6 +86,9 @@ func (p *Requests) JoinCluster(ctx context.Context, j api.Joining) (api.Joined, 
 	if err != nil {
 		return api.Joined{}, err
 	}
+	if j.Token == "" {
+		return p.rejoin(ctx, j)
+	}
 	if secret != p.Config.Secret {
 		if err := p.Unbound(); err != nil && secret.ClusterID() != p.Config.Secret.ClusterID() {
 			return api.Joined{}, err
@@ -104,6 +108,32 @@ func (p *Requests) JoinCluster(ctx context.Context, j api.Joining) (api.Joined, 
 	return api.Joined{Already: already, Cluster: c}, err
 }
 
+// rejoin has a member meet its own cluster at other addresses than those it knows.
+func (p *Requests) rejoin(ctx context.Context, j api.Joining) (api.Joined, error) {
+	if p.View().Known <= 1 {
+		e := api.Errorf(api.Invalid, "node %s knows no other member, so it needs a token to join", p.Config.Name)
+		e.Fields = []api.FieldError{{Pointer: "#/token", Detail: "is needed"}}
+		return api.Joined{}, e
+	}
+	if err := p.IfCloned(); err != nil {
+		return api.Joined{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, j.Within())
+	defer cancel()
+	switch err := p.Membership.Join(ctx, j.Peers); {
+	case errors.Is(err, presence.ErrWrongToken):
+		return api.Joined{}, api.Errorf(api.WrongToken, "the nodes at %s do not have the secret of node %s", strings.Join(j.Peers, ", "), p.Config.Name).
+			WithHint("give the token that orch token prints there, with --token-file")
+	case err != nil:
+		return api.Joined{}, api.Errorf(api.JoinFailed, "%v", err)
+	}
+	if err := p.AwaitReady(ctx, j.Within()); err != nil {
+		return api.Joined{}, err
+	}
+	c, err := p.Cluster(ctx)
+	return api.Joined{Already: true, Cluster: c}, err
+}
+
 // checkKey has a node that is the only member of its cluster find out whether it is a clone, before it meets peers that have its
 // secret. They have that from a clone of its data directory, or it from theirs.
 func (p *Requests) checkKey(peers []string) {
@@ -115,15 +145,15 @@ func (p *Requests) checkKey(peers []string) {
 	}
 }
 
-// checkJoining checks a request to join, and returns the secret in its token. No error contains the
-// token.
+// checkJoining checks a request to join, and returns the secret in its token, if it has one. No error
+// contains the token.
 func checkJoining(j api.Joining) (identity.Secret, error) {
 	if err := j.Validate(); err != nil {
 		return identity.Secret{}, err
 	}
 	e := api.Errorf(api.Invalid, "the request to join is not valid")
 	secret, err := identity.ParseToken(j.Token)
-	if err != nil {
+	if err != nil && j.Token != "" {
 		e.Fields = append(e.Fields, api.FieldError{Pointer: "#/token", Detail: err.Error()})
 	}
 	for i, addr := range j.Peers {
