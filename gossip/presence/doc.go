@@ -37,8 +37,10 @@
 // A node joins through the address of any member. After that it remembers the addresses of all
 // members in its peer book, and calls those that are not alive for as long as they are in it. So a
 // cluster also comes together again after a power cut, or when a network was divided for days.
-// Nodes that have left are deleted from the book. Serf has a similar file, but empties it when a
-// node stops in an orderly way.
+// Serf has a similar file, but empties it when a node stops in an orderly way.
+//
+// Nodes that have left or were removed ([Membership.Remove]) are deleted from the book, and are
+// not called any more, not even as seeds.
 //
 // A node can also be given a DNS name instead of an address. It then asks the DNS again and again, and
 // calls all nodes that the name stands for. So all machines can have the same settings, and start in
@@ -82,6 +84,7 @@
 //   - member.go, tags.go, versions.go: one member, its tags, and nodes with incompatible versions
 //   - clones.go: several living boots of one node
 //   - join.go, names.go, peerbook.go: joining a cluster, and finding it again
+//   - forget.go: nodes that are not called any more
 //   - detector_run.go, doubt.go, profile.go: which nodes are dead, and how soon that is known
 //   - connect.go: libp2p connections to all living members
 //   - dialback.go, udpprobe.go, ports.go: whether the ports of a node can be reached

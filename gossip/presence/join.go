@@ -28,7 +28,7 @@ var (
 	ErrWrongToken = errors.New("wrong token")
 	// ErrUnreachable: nothing answers at that address, or it is not a node of orch.
 	ErrUnreachable = errors.New("cannot reach")
-	errOnlyMembers = errors.New("only living members are there")
+	errOnlyMembers = errors.New("only living members or removed nodes are there")
 )
 
 const (
@@ -272,6 +272,11 @@ func (m *Membership) redialLoop(ctx context.Context) {
 		for _, mem := range living {
 			known[mem.GossipAddr()] = true
 		}
+		m.bookMu.Lock()
+		for _, addr := range m.book.removedAddresses() {
+			known[addr] = true
+		}
+		m.bookMu.Unlock()
 		missing := m.addressesToCall(living, known)
 		m.mu.Lock()
 		if m.leaving {
@@ -286,7 +291,7 @@ func (m *Membership) redialLoop(ctx context.Context) {
 		if len(try) > 0 {
 			m.strangers.Store(errors.Is(err, ErrWrongToken))
 		}
-		if err != nil && len(m.livingOthers()) == 0 && time.Since(logged) >= time.Minute && ctx.Err() == nil {
+		if err != nil && !errors.Is(err, errOnlyMembers) && len(m.livingOthers()) == 0 && time.Since(logged) >= time.Minute && ctx.Err() == nil {
 			logged = time.Now()
 			m.log.WithError(err).WithField("known", len(missing)).
 				Warn("no known node answers: this node is alone, and goes on calling them. Check that orch runs there, and that the network lets its ports through, " +
@@ -299,13 +304,17 @@ func (m *Membership) redialLoop(ctx context.Context) {
 	}
 }
 
-// Call adds addresses to the seeds and calls them now. The book remembers the nodes that answer.
+// Call adds addresses to the seeds and calls them now, also those of removed nodes. The book remembers the nodes that answer.
 func (m *Membership) Call(addrs []string) {
 	m.bookMu.Lock()
 	seeds := slices.Clone(m.seeds)
 	for _, addr := range addrs {
 		if !slices.Contains(seeds, addr) {
 			seeds = append(seeds, addr)
+		}
+		target, _ := gossipTarget(addr)
+		if ap, err := netip.ParseAddrPort(target); err == nil {
+			m.book.reuse(ap)
 		}
 	}
 	m.seeds = seeds[max(0, len(seeds)-maxSeeds):]
@@ -332,15 +341,4 @@ func (m *Membership) saveBook() {
 	if err := m.book.save(); err != nil {
 		m.log.WithError(err).Error("the peer book was not saved")
 	}
-}
-
-// Forget removes a node from the book, so that it is not called any more.
-func (m *Membership) Forget(id string) {
-	m.bookMu.Lock()
-	defer m.bookMu.Unlock()
-	if _, ok := m.book.peers[id]; !ok {
-		return
-	}
-	delete(m.book.peers, id)
-	m.saveBook()
 }

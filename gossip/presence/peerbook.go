@@ -20,8 +20,9 @@ import (
 const (
 	maxBookPeers = 4096
 	maxBookBytes = 1 << 20
-	maxEarlier   = 8  // earlier addresses of each node
-	maxJoined    = 16 // addresses through which this node has joined
+	maxEarlier   = 8   // earlier addresses of each node
+	maxJoined    = 16  // addresses through which this node has joined
+	maxRemoved   = 256 // addresses of nodes that have left or were removed
 )
 
 // bookPeer holds the addresses of a node.
@@ -49,14 +50,18 @@ type peerBook struct {
 	path   string
 	peers  map[string]bookPeer
 	joined []string // host:port through which this node has joined, latest first
+	// removed has the addresses of nodes that have left or were removed, latest first. They are not called although they
+	// are seeds. A new node at one of them calls by itself.
+	removed []netip.AddrPort
 }
 
-// bookFile is the book on disk. The first release does not know Joined and Earlier, and omits them
-// when it writes the file.
+// bookFile is the book on disk. Earlier releases omit the fields that they do not know when they
+// write the file.
 type bookFile struct {
 	Version int                 `json:"version"`
 	Peers   map[string]bookPeer `json:"peers"`
 	Joined  []string            `json:"joined,omitempty"`
+	Removed []netip.AddrPort    `json:"removed,omitempty"`
 }
 
 // BookEmpty reports whether the peer book at path contains no node. It returns false if the book
@@ -96,7 +101,7 @@ func openBook(path string) (book *peerBook, aside string, err error) {
 		}
 	}
 	if f, ok := parseBook(raw); ok {
-		book.peers, book.joined = f.Peers, f.Joined
+		book.peers, book.joined, book.removed = f.Peers, f.Joined, f.Removed
 		return book, "", nil
 	}
 	aside = path + ".corrupt"
@@ -119,7 +124,7 @@ func parseBook(raw []byte) (f bookFile, ok bool) {
 	if f.Peers == nil {
 		f.Peers = map[string]bookPeer{}
 	}
-	f.Joined = f.Joined[:min(len(f.Joined), maxJoined)]
+	f.Joined, f.Removed = f.Joined[:min(len(f.Joined), maxJoined)], f.Removed[:min(len(f.Removed), maxRemoved)]
 	return f, true
 }
 
@@ -132,13 +137,42 @@ func (b *peerBook) update(all map[string]members.Member, self string, now time.T
 		case id == self:
 		case m.Status == members.Alive:
 			b.peers[id] = have.movedTo(m.GossipAddr(), now)
-			changed = changed || !ok || have.Addr != m.GossipAddr()
-		case m.Status == members.Left && ok:
-			delete(b.peers, id)
-			changed = true
+			changed = b.reuse(m.GossipAddr()) || changed || !ok || have.Addr != m.GossipAddr()
+		case m.Status == members.Left:
+			changed = b.remove(id) || changed
 		}
 	}
 	return b.trim() || changed
+}
+
+// remove deletes a node, and notes its addresses as those of a removed node. It reports whether the node was in the book.
+func (b *peerBook) remove(id string) bool {
+	p, ok := b.peers[id]
+	if !ok {
+		return false
+	}
+	delete(b.peers, id)
+	own := append([]netip.AddrPort{p.Addr}, p.Earlier...)
+	others := slices.DeleteFunc(b.removed, func(a netip.AddrPort) bool { return slices.Contains(own, a) })
+	b.removed = append(own, others...)
+	b.removed = b.removed[:min(len(b.removed), maxRemoved)]
+	return true
+}
+
+// reuse notes that a node is at addr again, and reports whether that was the address of a removed one.
+func (b *peerBook) reuse(addr netip.AddrPort) bool {
+	before := len(b.removed)
+	b.removed = slices.DeleteFunc(b.removed, func(a netip.AddrPort) bool { return a == addr })
+	return len(b.removed) != before
+}
+
+// removedAddresses returns the addresses of removed nodes, without those at which another node in the book may be.
+func (b *peerBook) removedAddresses() []netip.AddrPort {
+	out := slices.Clone(b.removed)
+	for _, p := range b.peers {
+		out = slices.DeleteFunc(out, func(a netip.AddrPort) bool { return a == p.Addr || slices.Contains(p.Earlier, a) })
+	}
+	return out
 }
 
 // trim deletes the nodes that were not seen for the longest time if there are too many.
@@ -169,7 +203,7 @@ func (b *peerBook) join(addrs []string) (changed bool) {
 // omits the oldest of the earlier addresses.
 func (b *peerBook) encode() ([]byte, error) {
 	for keep := maxEarlier; ; keep /= 2 {
-		f := bookFile{Version: 1, Peers: make(map[string]bookPeer, len(b.peers)), Joined: b.joined}
+		f := bookFile{Version: 1, Peers: make(map[string]bookPeer, len(b.peers)), Joined: b.joined, Removed: b.removed}
 		for id, p := range b.peers {
 			p.Earlier = p.Earlier[:min(len(p.Earlier), keep)]
 			f.Peers[id] = p

@@ -273,7 +273,7 @@ func (m *Membership) isSelf(addr netip.AddrPort) bool {
 // addressesToCall returns the addresses at which nodes may be found that are not alive. First come
 // the latest addresses of such nodes in the book, the seeds, and what the DNS says of them; then the earlier addresses of these
 // nodes. A node that is alone also calls the addresses by which it once joined the cluster. Addresses
-// of living members, which are in known, are left out.
+// in known, which are those of living members and of removed nodes, are left out.
 func (m *Membership) addressesToCall(living map[string]members.Member, known map[netip.AddrPort]bool) []string {
 	var last, earlier []string
 	alone := len(m.livingOthers()) == 0

@@ -1,0 +1,59 @@
+package presence
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/exitae337/orchestergo/gossip/members"
+)
+
+// Absent returns the IDs of the nodes that are called because they are not alive: those in the book, and those that Serf has
+// declared failed.
+func (m *Membership) Absent() []string {
+	all, absent := m.Members(), map[string]bool{}
+	m.bookMu.Lock()
+	for id := range m.book.peers {
+		absent[id] = true
+	}
+	m.bookMu.Unlock()
+	for _, mem := range all {
+		if mem.Status == members.Failed {
+			absent[mem.ID] = true
+		}
+	}
+	for id := range alive(all) {
+		delete(absent, id)
+	}
+	return slices.Sorted(maps.Keys(absent))
+}
+
+// Forget deletes a node from the book. Its addresses are still called if they are seeds.
+func (m *Membership) Forget(id string) {
+	m.bookMu.Lock()
+	defer m.bookMu.Unlock()
+	if _, ok := m.book.peers[id]; !ok {
+		return
+	}
+	delete(m.book.peers, id)
+	m.saveBook()
+}
+
+// Remove ends all calls to an absent node that is no member any more, also if its address is a seed, and also after a restart.
+// The node can still come back by calling a member. Remove does not wait for the network.
+func (m *Membership) Remove(id string) {
+	m.bookMu.Lock()
+	if m.book.remove(id) {
+		m.saveBook()
+	}
+	m.bookMu.Unlock()
+	for _, mem := range m.Members() {
+		if mem.ID != id || mem.Status != members.Failed {
+			continue
+		}
+		m.tasks.Go(func() { // Serf calls failed boots by itself, and waits here until it has told the others
+			if err := m.serf.RemoveFailedNode(serfName(mem.ID, mem.Boot)); err != nil {
+				m.log.WithError(err).WithField("node", m.NameOf(id)).Debug("not all nodes were told to stop calling a removed node")
+			}
+		})
+	}
+}
