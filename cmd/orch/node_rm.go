@@ -8,8 +8,10 @@ func newNodeRemoveCommand(env *Env) *cobra.Command {
 		Use:   "rm NODE...",
 		Short: "Forget dead nodes",
 		Long: `Forget dead nodes. Until then, a small cluster reports each change as stored on too few
-nodes, since it counts the dead ones. Nodes are named by their names, their short ids or any
-unique beginning of their ids.`,
+nodes, since it counts the dead ones, and all nodes keep calling them.
+
+Nodes are named by their names, their short ids or any unique beginning of their ids. If a
+machine was installed anew under its old name, the name stands for the dead node.`,
 		Example: `  orch node rm vps2
   orch node rm Jk29`,
 	})

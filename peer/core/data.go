@@ -110,14 +110,16 @@ func (w *World) dataAway(j *JobRecord, k SlotKey) *holders {
 	return nil
 }
 
-// whyDataAway says that a slot waits for a secret, for a copy that it reads, or for the node that has its data, and how to start it
-// elsewhere. It returns nil if the slot does not wait for that.
+// whyDataAway says that a slot waits for a secret, for a copy that it reads, or for the node that has its data or on which it
+// was deployed, and how to start it elsewhere. It returns nil if the slot does not wait for that.
 func (w *World) whyDataAway(j *JobRecord, k SlotKey) *Reason {
 	if why := cmp.Or(w.whyNoSecret(j), w.whyNoCopy(j, k)); why != nil {
 		return why
 	}
 	h := w.dataAway(j, k)
 	switch {
+	case h == nil && w.holders(j, k) == nil:
+		return w.whyDeployedElsewhere(j)
 	case h == nil:
 		return nil
 	case h.guest, h.has.Is(homeMayWrite), h.has.Is(homeStops):
@@ -145,6 +147,9 @@ func (w *World) whyDataAway(j *JobRecord, k SlotKey) *Reason {
 		how = way
 	} else if old, hint := w.onlyOld(j, k, w.oldCopies(j, k)); hint != nil {
 		how = because(oneAndOther, old, hint)
+	}
+	if !h.fenced && way == nil && !j.global() {
+		how = because(oneAndOther, w.wayPutBack(j, k, h.nodes[0]), how)
 	}
 	if warning != nil {
 		how = because(oneAndOther, warning, how)

@@ -161,6 +161,12 @@ const (
 	startsWithout Code = "orch move %s starts it on another node, without the data"
 	startsIfSure  Code = "once you are sure that it does not, orch move %s starts it on another node"
 
+	startsRestored    Code = "if you put the data back on another node, orch move %s NODE starts it with them"
+	startsOnSuccessor Code = "another node is called %s now: once the data are back there, orch move %s %[1]s starts it with them"
+	deployThere       Code = "%s, and then run orch deploy there"
+	heldToEarlier     Code = "it runs only on the %s on which it was deployed, and another node is called %[1]s now: once its files are back there, run orch deploy there"
+	heldToLeft        Code = "it runs only on the node on which it was deployed, which has left the cluster: run orch deploy on a node that has its files"
+
 	onlyOldCopy  Code = "%s; orch move %s %s starts it with that"
 	startsOld    Code = "orch move %s %s starts it with that copy; %s"
 	startsFree   Code = "orch move %s %s starts it without"

@@ -42,8 +42,21 @@ func (p *Requests) showNode(w *core.World, n *core.Node) api.Node {
 }
 
 // Node returns one node, see api.Service. An exact name or id wins over the beginning of another
-// node's id, and a member over a node that has left or was removed.
+// node's id, a member over a node that has left or was removed, and a live node over a dead one, as
+// after a machine was installed anew.
 func (p *Requests) Node(_ context.Context, id string) (api.Node, error) {
+	return p.findNode(id, func(n *core.Node) bool { return n.Alive })
+}
+
+// onlyNode is like Node, but fails if a live and a dead member have the name. It is for requests that
+// can mean either, and do harm to the wrong one.
+func (p *Requests) onlyNode(id string) (api.Node, error) {
+	return p.findNode(id, func(*core.Node) bool { return true })
+}
+
+// findNode returns the node that id names. If several members have that very name, only those count
+// that are meant, unless none is.
+func (p *Requests) findNode(id string, meant func(*core.Node) bool) (api.Node, error) {
 	w := p.World()
 	var exact, begins []*core.Node
 	for _, n := range w.Nodes {
@@ -54,11 +67,9 @@ func (p *Requests) Node(_ context.Context, id string) (api.Node, error) {
 			begins = append(begins, n)
 		}
 	}
-	if len(exact) == 0 {
-		exact = begins
-	}
-	if here := slices.DeleteFunc(slices.Clone(exact), func(n *core.Node) bool { return n.Left }); len(here) > 0 {
-		exact = here
+	isMember := func(n *core.Node) bool { return !n.Left }
+	if exact = prefer(prefer(exact, isMember), meant); len(exact) == 0 {
+		exact = prefer(begins, isMember)
 	}
 	switch len(exact) {
 	case 0:
@@ -75,9 +86,17 @@ func (p *Requests) Node(_ context.Context, id string) (api.Node, error) {
 		WithHint("name it by one of these short ids")
 }
 
+// prefer returns those of nodes that are wanted, or all if none is.
+func prefer(nodes []*core.Node, wanted func(*core.Node) bool) []*core.Node {
+	if some := slices.DeleteFunc(slices.Clone(nodes), func(n *core.Node) bool { return !wanted(n) }); len(some) > 0 {
+		return some
+	}
+	return nodes
+}
+
 // RemoveNode forgets a dead node, see api.Service.
 func (p *Requests) RemoveNode(ctx context.Context, id string) (api.Node, error) {
-	n, err := p.Node(ctx, id)
+	n, err := p.findNode(id, func(n *core.Node) bool { return !n.Alive })
 	if err != nil {
 		return n, err
 	}

@@ -65,7 +65,7 @@ func (p *Requests) Rotate(ctx context.Context, r api.Rotation) (api.Rotated, err
 func (p *Requests) whoStays(ctx context.Context, r api.Rotation) (out api.Rotated, err error) {
 	out = api.Rotated{Stay: []api.NodeID{}, Away: []api.NodeID{}, Out: []api.NodeID{}}
 	for _, name := range r.Without {
-		n, err := p.Node(ctx, name)
+		n, err := p.onlyNode(name)
 		if err != nil {
 			return out, err
 		}

@@ -75,7 +75,7 @@ func (p *Requests) RemoveVolume(ctx context.Context, name, node string) ([]api.V
 	}
 	var from api.Node
 	if node != "" {
-		if from, err = p.Node(ctx, node); err != nil {
+		if from, err = p.onlyNode(node); err != nil {
 			return nil, err
 		}
 	}

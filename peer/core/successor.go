@@ -1,0 +1,78 @@
+package core
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// A machine that is installed anew has another key, so it is another node, also if it has the old name and the old data. Only a
+// person knows whether the data are back. So tasks wait for the earlier node, and their reasons say how to go on with the new one.
+
+// successor returns the name of a node that is away if exactly one live node has that name too, or "".
+func (w *World) successor(name string) string {
+	count := 0
+	for _, n := range w.Nodes {
+		if n.Up() && n.Name == name {
+			count++
+		}
+	}
+	if count != 1 {
+		return ""
+	}
+	return name
+}
+
+// holderName returns the name of the node that has the data of slot k of j. The records of the data know it even after that
+// node was removed.
+func (w *World) holderName(j *JobRecord, k SlotKey, id api.NodeID) string {
+	if h := w.home(j, k); h != nil && h.Node == id && h.Name != "" {
+		return h.Name
+	}
+	for _, name := range j.Spec.BindingVolumes(k.Slot) {
+		if c := w.copyFor(j, k, name); c != nil && c.Node == id && c.Name != "" {
+			return c.Name
+		}
+	}
+	return w.NameOf(id)
+}
+
+// wayPutBack says how a person starts slot k of j, whose holder is away, with data that were put back from a backup or a disk.
+func (w *World) wayPutBack(j *JobRecord, k SlotKey, holder api.NodeID) *Reason {
+	way := because(startsRestored, k)
+	if name := w.successor(w.holderName(j, k, holder)); name != "" {
+		way = because(startsOnSuccessor, name, k)
+	}
+	if deployedOn(j) == holder {
+		way = because(deployThere, way)
+	}
+	return way
+}
+
+// deployedOn returns the node to which a constraint holds a service of a Compose project, or "".
+func deployedOn(j *JobRecord) api.NodeID {
+	const prefix = "node.id=="
+	i := slices.IndexFunc(j.Spec.Constraints, func(c string) bool { return strings.HasPrefix(c, prefix) })
+	if i < 0 || j.Spec.Project() == "" {
+		return ""
+	}
+	return api.NodeID(strings.TrimPrefix(j.Spec.Constraints[i], prefix))
+}
+
+// whyDeployedElsewhere says that a service is held to a node that has left or has a successor, or returns nil.
+func (w *World) whyDeployedElsewhere(j *JobRecord) *Reason {
+	id := deployedOn(j)
+	if id == "" {
+		return nil
+	}
+	switch n := w.Node(id); {
+	case n.Up():
+		return nil
+	case w.successor(w.NameOf(id)) != "":
+		return because(heldToEarlier, w.NameOf(id))
+	case n.Left || w.index != nil && w.index.forgotten[id]:
+		return because(heldToLeft)
+	}
+	return nil
+}
