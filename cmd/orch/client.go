@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -44,9 +43,12 @@ func (env *Env) newClient(endpoints []string, token string) (client, error) {
 
 // dial makes a client for --api or ORCH_API. It sends nothing yet.
 func dial(env *Env, cmd *cobra.Command) (client, error) {
-	list, from := cmp.Or(env.Getenv("ORCH_API"), defaultAPI), "ORCH_API"
+	list, from := env.Getenv("ORCH_API"), "ORCH_API"
 	if given, _ := cmd.Flags().GetString("api"); given != "" {
 		list, from = given, "--api"
+	}
+	if list == "" {
+		list = nearestAPI(env, cmd)
 	}
 	var endpoints []string
 	for one := range strings.SplitSeq(list, ",") {
