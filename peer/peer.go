@@ -89,7 +89,7 @@ func (p *Peer) Run(ctx context.Context) error {
 	defer p.close()
 	table := newLayer(ctx, p.Replica.Run, func(ctx context.Context) error { return p.Journal.Run(ctx, p.EventLog) })
 	members := newLayer(ctx, p.Membership.Run)
-	work := newLayer(ctx, p.loop.Run, p.TidyAsides, p.WatchSecret, p.SealAgain, p.WatchLoss, p.WatchDisk)
+	work := newLayer(ctx, p.loop.Run, p.TidyAsides, p.WatchSecret, p.SealAgain, p.WatchLoss, p.forgetRemoved, p.WatchDisk)
 	asked, left := false, false
 	select {
 	case <-ctx.Done():
