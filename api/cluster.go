@@ -89,9 +89,9 @@ const (
 
 // Joining is what a node needs to join a cluster.
 type Joining struct {
-	Token   string   `json:"token"`   // the join token of the cluster
-	Peers   []string `json:"peers"`   // addresses of members, HOST or HOST:PORT, with the port for gossip
-	Timeout Duration `json:"timeout"` // how long to try, at most 5m; 10s if it is 0
+	Token   string   `json:"token,omitempty"` // the join token of the cluster; a member needs none to find its own cluster again
+	Peers   []string `json:"peers"`           // addresses of members, HOST or HOST:PORT, with the port for gossip
+	Timeout Duration `json:"timeout"`         // how long to try, at most 5m; 10s if it is 0
 }
 
 // Limits of a Joining. JoinTimeout is the default of its Timeout.
@@ -105,9 +105,6 @@ const (
 // token can be read.
 func (j Joining) Validate() error {
 	var bad faults
-	if j.Token == "" {
-		bad.add("token", "is needed")
-	}
 	if len(j.Peers) == 0 || len(j.Peers) > MaxJoinPeers {
 		bad.add("peers", "1 to %d addresses are needed", MaxJoinPeers)
 	}

@@ -130,7 +130,7 @@ func TestBadRequests(t *testing.T) {
 		{"a label that is no text", []string{"PATCH", "/v1/nodes/n1/labels", `{"a":"b","c/d":5}`}, 400, api.BadRequest, "#/c~1d"},
 		{"a label twice", []string{"PATCH", "/v1/nodes/n1/labels", `{"a":"b","a":null}`}, 400, api.BadRequest, "is given twice"},
 
-		{"join with nothing", join(`{}`), 422, api.Invalid, "#/token is needed; #/peers 1 to 16"},
+		{"join with nothing", join(`{}`), 422, api.Invalid, "#/peers 1 to 16"},
 		{"join no peer", join(`{"token":"x","peers":[]}`), 422, api.Invalid, "#/peers 1 to 16"},
 		{"join too many", join(`{"token":"x","peers":[` + strings.Repeat(`"a",`, 16) + `"a"]}`), 422, api.Invalid, "#/peers"},
 		{"join for ever", join(`{"token":"x","peers":["a"],"timeout":"1h"}`), 422, api.Invalid, "#/timeout must be from 0 to 5m0s"},

@@ -62,7 +62,7 @@ var (
 	createCode = jsonRoute((*Server).signInCode, route{id: "createSessionCode", method: "POST", path: "/v1/session/code",
 		about: "make a code that works once, with which a browser gets a session: open / with it behind #"})
 	createSession = jsonRoute((*Server).signIn, route{id: "createSession", method: "POST", path: "/v1/session", fails: []api.Code{api.NotSupported},
-		about: "make a session, whose token is good for a day on every node; the request can have a code in place of a token"})
+		about: "make a session, whose token is good on every node for a day, or until the session ends that asks; the request can have a code in place of a token"})
 	getVersion = readRoute(api.Service.Version, route{id: "getVersion", method: "GET", path: "/v1/version", about: "the version of orch on this node"})
 )
 
@@ -76,7 +76,7 @@ var (
 		about: `create a job: {"name":"web","image":"nginx","replicas":3}`})
 	getJob = jsonRoute((*Server).job, route{id: "getJob", method: "GET", path: pathJob, query: []string{"generation", "wait"},
 		fails: []api.Code{api.JobNotFound, api.NewerRelease}, about: "one job; with generation=N, an earlier version of it"})
-	getJobHistory = nameRoute(api.Service.History, route{id: "getJobHistory", method: "GET", path: "/v1/jobs/{name}/history", fails: jobErrors,
+	getJobHistory = jsonRoute((*Server).history, route{id: "getJobHistory", method: "GET", path: "/v1/jobs/{name}/history", fails: jobErrors,
 		about: "the versions of a job that this node knows"})
 	putJob = storeRoute(api.Service.Put, route{id: "putJob", method: "PUT", path: pathJob, query: []string{"dry_run"},
 		fails: []api.Code{api.VolumeDiffers, api.PortTaken, api.Stale, api.KeyReused, api.NewerRelease},
@@ -205,7 +205,7 @@ var (
 	// The token is in the body and not in the query, which proxies write to their logs.
 	joinCluster = validRoute(api.Service.JoinCluster, route{id: "joinCluster", method: "POST", path: "/v1/cluster/join",
 		fails: []api.Code{api.OtherCluster, api.JoinFailed, api.WrongToken, api.NotReady, api.NotSupported},
-		about: `make this node join a cluster: {"token":"orch-join-1-…","peers":["HOST"]}`})
+		about: `make this node join a cluster: {"token":"orch-join-1-…","peers":["HOST"]}; without the token, a member looks for its own cluster there`})
 	rotateSecret = validRoute(api.Service.Rotate, route{id: "rotateSecret", method: "POST", path: "/v1/cluster/rotate", status: 202,
 		fails: append(slices.Clone(nodeWriteErrors), api.NotSupported, api.Stale, api.Invalid, api.TokenNotFound),
 		about: `give the cluster another secret, and put out the nodes that do not get it: {"without":["n3"]}`})
