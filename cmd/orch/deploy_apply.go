@@ -109,7 +109,7 @@ func (d *deployCommand) start(ctx context.Context, cmd *cobra.Command, c client,
 		}
 		s.stopped = append(s.stopped, orphan)
 	}
-	j := &progress.Job{Waiter: w, Name: s.Job.Name, Stable: time.Second, Short: true, Screen: screen, Healthy: awaitedAs(all, s.Name, compose.Healthy), Ended: awaitedAs(all, s.Name, compose.Ended), Runs: func() { close(s.runs) }}
+	j := &progress.Job{Waiter: w, Name: s.Job.Name, Stable: time.Second, AfterFailure: s.Job.Monitor(), Short: true, Screen: screen, Healthy: awaitedAs(all, s.Name, compose.Healthy), Ended: awaitedAs(all, s.Name, compose.Ended), Runs: func() { close(s.runs) }}
 	old, err := d.write(ctx, cmd, c, s, j)
 	if err != nil {
 		return fmt.Errorf("cannot deploy %s: %w", s.Job.Name, err)

@@ -139,3 +139,15 @@ func TestDeployTriesAgain(t *testing.T) {
 		})
 	}
 }
+
+// TestDeployWatchesWhatHasFailed has a task that runs for three seconds after each crash. That is no success.
+func TestDeployWatchesWhatHasFailed(t *testing.T) {
+	waited(t, clusterFor(t, "deploy", func(_ *fake, look int) api.Task {
+		if look > 60 {
+			return attemptAt(2, api.Failed)
+		}
+		one := because(attemptAt(2, api.Running), "restarted in place: exited with code 1")
+		one.Restarts = 1 + look/20
+		return one
+	}), "deploy").want(t, exit.Failed, "panic of web.0@2")
+}

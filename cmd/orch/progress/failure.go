@@ -24,6 +24,12 @@ func hasFailed(t api.Task) bool {
 // pauses reports whether the program of t has ended, and its node starts it again after a pause.
 func pauses(t api.Task) bool { return t.State == api.Starting && t.FinishedAt != nil }
 
+// failedLately reports whether t has failed, or runs again after a failure. A task gives that as its reason until it has
+// run well for a while.
+func failedLately(t api.Task) bool {
+	return hasFailed(t) || t.State == api.Running && t.Restarts+t.Failures > 0 && t.Reason != ""
+}
+
 // failures has the last attempt at each task that was seen to fail during a wait, by the id of the task.
 type failures map[string]string
 

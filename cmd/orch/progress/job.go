@@ -20,6 +20,7 @@ type Job struct {
 	*Waiter
 	Name          string
 	Stable        time.Duration // how long all tasks must run before that counts
+	AfterFailure  time.Duration // the same once a task has failed lately, if that is longer
 	WaitForRoom   bool          // go on waiting when no node takes a task
 	ShowPlacement bool          // say which nodes got the tasks
 	Healthy       bool          // wait until the health checks of all tasks pass
@@ -133,7 +134,7 @@ func (j *Job) follow(ctx context.Context, old map[string]bool) (s Status, outcom
 	var since time.Time // when all tasks were first seen running, without a restart
 	var ran time.Time   // the same, however healthy they are
 	var quiet silence
-	begun := j.Now()
+	begun, stable := j.Now(), j.Stable
 	j.failures = failures{}
 	err = j.Poll(ctx, func(ctx context.Context) (bool, error) {
 		now, err := StatusOf(ctx, j.Service, j.Name)
@@ -143,12 +144,15 @@ func (j *Job) follow(ctx context.Context, old map[string]bool) (s Status, outcom
 		if now.Old, now.retried = old, j.Retried; j.Now().Sub(begun) < staleWait {
 			now.failedBefore = j.failedBefore
 		}
+		if j.Retried || slices.ContainsFunc(now.Tasks, failedLately) {
+			stable = max(j.Stable, j.AfterFailure)
+		}
 		if now.Outcome() != Reached {
 			ran = time.Time{}
 		} else if ran.IsZero() {
 			ran = j.Now()
 		}
-		if j.Runs != nil && !ran.IsZero() && j.Now().Sub(ran) >= j.Stable {
+		if j.Runs != nil && !ran.IsZero() && j.Now().Sub(ran) >= stable {
 			j.Runs()
 			j.Runs = nil
 		}
@@ -186,7 +190,7 @@ func (j *Job) follow(ctx context.Context, old map[string]bool) (s Status, outcom
 			if a := s.attempts(); !twice || a != attempts {
 				since, attempts = j.Now(), a
 			}
-			return s.completes() || j.Now().Sub(since) >= j.Stable, nil
+			return s.completes() || j.Now().Sub(since) >= stable, nil
 		}
 		if quiet.lasts(j.Now(), s.open()) {
 			outcome = Silent
