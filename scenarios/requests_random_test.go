@@ -230,7 +230,7 @@ func (m maker) header() []string {
 
 // body returns a body that op takes, or a damaged one.
 func (m maker) body(op *contract.Operation) string {
-	if op.RequestBody == nil {
+	if op.RequestBody == nil || op.RequestBody.Value.Content["application/json"] == nil {
 		if m.chance(15) {
 			return pick(m.Rand, []string{"{}", "[]", " ", `{"a":1}`})
 		}

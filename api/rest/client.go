@@ -123,7 +123,8 @@ type request struct {
 	path    string // includes the query
 	name    string // replaces the wildcard in the path of the route
 	query   url.Values
-	body    any // sent as JSON, unless nil
+	body    any       // sent as JSON, unless nil
+	archive io.Reader // sent as it is in place of body, unless nil; it can be read only once
 	accept  string
 	opts    api.WriteOptions // for a write to a job; if it has a key, the request can be sent again
 	upgrade http.Header      // asks for a WebSocket; nil for none
@@ -202,11 +203,16 @@ func (e *endpoint) newRequest(ctx context.Context, q request, token string) (*ht
 		}
 		body = bytes.NewReader(b)
 	}
+	if q.archive != nil {
+		body = io.NopCloser(q.archive) // the next endpoint needs it if this one cannot be reached
+	}
 	req, err := http.NewRequestWithContext(ctx, q.method, e.base+q.path, body)
 	if err != nil {
 		return nil, err
 	}
-	if body != nil {
+	if q.archive != nil {
+		req.Header.Set("Content-Type", mediaTar)
+	} else if body != nil {
 		req.Header.Set("Content-Type", mediaJSON)
 		req.Header.Set(headerFormat, strconv.Itoa(api.FormatThree))
 	}

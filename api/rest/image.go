@@ -2,15 +2,25 @@ package rest
 
 import (
 	"context"
+	"errors"
+	"io"
+	"mime"
 	"net/http"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 )
+
+// mediaTar is the media type of an archive in a request.
+const mediaTar = "application/x-tar"
 
 // pushImage streams how far the nodes are, as JSON lines.
 func (s *Server) pushImage(w http.ResponseWriter, r *http.Request) error {
 	push, err := readValid[api.ImagePush](s, w, r)
 	if err != nil {
+		return err
+	}
+	if err := mayHandOut(api.CallerOf(r.Context()), push.Image); err != nil {
 		return err
 	}
 	return writeProgress(s, w, r, func(ctx context.Context, each func(api.ImageCopy) error) error {
@@ -21,4 +31,64 @@ func (s *Server) pushImage(w http.ResponseWriter, r *http.Request) error {
 // PushImage implements api.Service.
 func (c *Client) PushImage(ctx context.Context, p api.ImagePush, each func(api.ImageCopy) error) error {
 	return readProgress(ctx, c, pushImage, request{body: p}, each)
+}
+
+// mayHandOut returns a Forbidden error unless who may give nodes an image of that name. Jobs of other projects may use the name,
+// so that is for admins, unless the name is a hash of the content.
+func mayHandOut(who api.Token, image string) error {
+	if who.Role == api.AdminRole || api.IsFilesImage(image) {
+		return nil
+	}
+	return who.Refuse("handing out images, which all projects share")
+}
+
+// loadImage takes an image from the body, and answers with its name.
+func (s *Server) loadImage(w http.ResponseWriter, r *http.Request) (api.ImageLoad, error) {
+	load := api.ImageLoad{Image: r.URL.Query().Get("image"), ID: r.URL.Query().Get("image_id")}
+	if err := mayHandOut(api.CallerOf(r.Context()), load.Image); err != nil {
+		return load, err
+	}
+	if media, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); media != mediaTar { // see checkMedia
+		w.Header().Set("Accept", mediaTar)
+		return load, api.Errorf(api.WrongMedia, "the Content-Type of the body is %.80q, not %s", media, mediaTar)
+	}
+	if err := load.Validate(); err != nil {
+		return load, err
+	}
+	loader, ok := s.cfg.Service.(api.ImageLoader)
+	if !ok {
+		return load, api.Errorf(api.NotSupported, "this server takes no images")
+	}
+	rc := http.NewResponseController(w)
+	ctx, end, err := s.beginStream(r, rc)
+	if err != nil {
+		return load, err
+	}
+	defer end()
+	return load, loader.LoadImage(ctx, load, longBody{ctx, r.Body, rc})
+}
+
+// A longBody is a body that may take any time, as long as data keep coming and ctx has not ended.
+type longBody struct {
+	ctx  context.Context
+	body io.Reader
+	rc   *http.ResponseController
+}
+
+func (b longBody) Read(p []byte) (n int, err error) {
+	if err = b.ctx.Err(); err == nil {
+		_ = b.rc.SetReadDeadline(time.Now().Add(bodyTimeout)) // a recorder in tests has none
+		n, err = b.body.Read(p)
+		_ = b.rc.SetReadDeadline(time.Time{})
+	}
+	if err != nil && !errors.Is(err, io.EOF) {
+		err = api.Errorf(api.BadRequest, "the body did not arrive whole: %s", err)
+	}
+	return n, err
+}
+
+// LoadImage implements api.ImageLoader.
+func (c *Client) LoadImage(ctx context.Context, load api.ImageLoad, archive io.Reader) error {
+	_, err := loadImage.call(ctx, c, request{query: parameters("image", load.Image, "image_id", load.ID), archive: archive})
+	return err
 }

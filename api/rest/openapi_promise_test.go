@@ -124,7 +124,7 @@ func TestExamples(t *testing.T) {
 func TestExampleRequests(t *testing.T) {
 	doc := document(t)
 	for _, op := range doc.Operations() {
-		if op.RequestBody == nil {
+		if op.RequestBody == nil || op.RequestBody.Value.Content["application/json"] == nil {
 			continue
 		}
 		f := newFake()

@@ -45,6 +45,9 @@ var parameters = map[string]struct {
 	"wait":    {object{"type": "string"}, "how long to wait until the answer differs from the one in If-None-Match, such as 30s; at most 5m"},
 	"until":   {object{"type": "string"}, "in the same form as since; a followed stream ends then"},
 
+	"image":    {object{"type": "string"}, "the name that the image gets. If it begins with orch-files:, the body has the files that orch deploy has named so, and the role deploy may send it"},
+	"image_id": {object{"type": "string"}, "the ID of the image in the archive, sha256:…; none for files"},
+
 	"n":          {object{"type": "integer", "minimum": 0}, "0 for the latest auction, 1 for the one before it, and so on"},
 	"timestamps": {object{"type": "boolean"}, "write the time in RFC 3339 before each line of text"},
 
@@ -72,6 +75,7 @@ var examples = map[string]any{
 	"ExecSpec":           object{"command": []string{"ls", "-l", "/data"}},
 	"ExecEntry":          api.ExecEntry{End: &api.ExecEnd{ExitCode: 0}},
 	"ImagePushSpec":      object{"image": "app:1", "nodes": []string{"n2"}},
+	"ImageLoad":          api.ImageLoad{Image: "app:1", ID: "sha256:" + strings.Repeat("9f", 32)},
 	"ImageCopy":          api.ImageCopy{Node: nodeB, NodeName: "n2", Progress: "40% of 104MiB from n1"},
 	"Joined":             api.Joined{Cluster: oneCluster()},
 	"JoiningSpec":        api.Joining{Token: "orch-join-1-…", Peers: []string{"203.0.113.7"}, Timeout: api.Duration(9 * time.Second)},
@@ -204,6 +208,9 @@ func operation(t *testing.T, s schemas, rt rest.Route) object {
 	if rt.In != nil {
 		o["requestBody"] = object{"required": !rt.Optional, "content": object{"application/json": object{"schema": s.of(reflect.TypeOf(rt.In), true)}}}
 		codes = append(codes, api.BadRequest, api.UnknownField, api.NotSupported, api.Invalid, api.WrongMedia, api.TooLarge)
+	} else if rt.Archive {
+		o["requestBody"] = object{"required": true, "content": object{"application/x-tar": object{"schema": object{"type": "string", "format": "binary"}}}}
+		codes = append(codes, api.BadRequest, api.NotSupported, api.Invalid, api.WrongMedia, api.TooLarge)
 	} else if rt.Method != http.MethodGet {
 		codes = append(codes, api.BadRequest, api.NotSupported, api.TooLarge)
 	}

@@ -38,7 +38,7 @@ var rights = map[string]struct{ read, deploy rule }{
 	"listSecrets":  {yes, yes}, "getSecret": {yes, yes}, "setSecret": {no, ownSecret}, "removeSecret": {no, ownSecret},
 	"listTokens": {no, no}, "createToken": {no, no}, "removeToken": {no, no},
 	"listMissingImages": {yes, yes},
-	"pushImage":         {no, no}, // another image under a name that jobs of other projects use
+	"pushImage":         {no, yes}, "loadImage": {no, yes}, // only of files, see [mayHandOut]
 
 	"listNodes": {yes, yes}, "getNode": {yes, yes}, "listUsage": {yes, yes}, "listContainersOfNode": {yes, yes}, "listComposeOfNode": {yes, yes},
 	"getDigestOfNode": {yes, yes}, "listNodesSeenByNode": {yes, yes}, "listAsideOfNode": {yes, yes}, "restoreJob": {no, no},

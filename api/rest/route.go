@@ -19,6 +19,7 @@ type route struct {
 	query    []string   // the parameters that the query can have; others are refused
 	in       any        // a value of the type of the JSON body; nil if there is no body
 	optional bool       // the body can be left out
+	archive  bool       // the body is a tar archive of any size
 	out      any        // a value of the type of the JSON answer; nil if the answer is text
 	media    []string   // the media types that the answer can have; the first is the default, and nil means JSON
 	status   int        // of a successful answer; 0 means 200. A write to a job answers 201 only if it has created the job

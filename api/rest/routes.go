@@ -166,6 +166,9 @@ var (
 	pushImage = route{id: "pushImage", method: "POST", path: "/v1/images/push", in: api.ImagePush{}, media: linesOnly, out: api.ImageCopy{}, handle: (*Server).pushImage,
 		fails: append(slices.Clone(nodeErrors), api.ImageNotFound, api.NotReady, api.TooMany),
 		about: `hand an image of this node to others: {"image":"app:1","nodes":["n2"]}; without nodes, to all. The answer says how far each is`}
+	loadImage = jsonRoute((*Server).loadImage, route{id: "loadImage", method: "POST", path: "/v1/images/load", query: []string{"image", "image_id"}, archive: true,
+		fails: []api.Code{api.NotReady, api.TooMany},
+		about: "give this node an image, which it removes once no job needs it; the body is what docker save writes for image_id, as application/x-tar"})
 )
 
 // Routes about nodes.
@@ -233,7 +236,7 @@ func routes() []route {
 
 		listSecrets.route, getSecret.route, setSecret.route, removeSecret.route,
 		listTokens.route, createToken.route, removeToken.route,
-		pushImage, listMissingImages.route,
+		pushImage, loadImage.route, listMissingImages.route,
 
 		listNodes.route, getNode.route, forgetNode.route, drainNode.route, cordonNode.route, resumeNode.route, labelNode.route,
 		listUsage.route, listContainersOfNode.route, listComposeOfNode.route, getDigestOfNode.route, listNodesSeenByNode.route, listAsideOfNode.route, restoreJob.route,

@@ -8,6 +8,7 @@ type Route struct {
 	Query, Media            []string
 	In                      any        // a value of the type of the body; nil if there is no body
 	Optional                bool       // the body can be left out
+	Archive                 bool       // the body is a tar archive
 	Out                     any        // a value of the type of the answer; nil if the answer is text
 	Status                  int        // of a successful answer; 0 means 200
 	Write                   bool       // the answer has Orch-Durable, and the status 202 if the write is not safe yet
@@ -18,7 +19,7 @@ type Route struct {
 func Routes() []Route {
 	var list []Route
 	for _, rt := range routes() {
-		list = append(list, Route{rt.id, rt.method, rt.path, rt.about, rt.query, rt.mediaTypes(), rt.in, rt.optional, rt.out, rt.status, rt.write, rt.fails})
+		list = append(list, Route{rt.id, rt.method, rt.path, rt.about, rt.query, rt.mediaTypes(), rt.in, rt.optional, rt.archive, rt.out, rt.status, rt.write, rt.fails})
 	}
 	return list
 }

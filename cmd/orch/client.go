@@ -27,6 +27,7 @@ const answerLimit = 30 * time.Second
 type client interface {
 	api.Service
 	api.VolumeVerifier
+	api.ImageLoader
 	// View says how the node that answered last sees the cluster.
 	View() (api.View, bool)
 	// Raw returns the body of the answer to a GET request.

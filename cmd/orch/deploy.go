@@ -32,6 +32,7 @@ type deployCommand struct {
 	named    bool                // somebody has chosen its name
 	jobs     map[string]api.Job  // the jobs of the project that there are, by name
 	here     api.Node            // the node of this machine, if services may need that
+	remote   bool                // this machine is no node, and here is the one that answers
 	needs    []string            // what it has to allow for the services that start there
 	inTheWay map[string][]string // for a new job, the orphans that have to stop before it starts
 	ports    handover
@@ -55,7 +56,8 @@ file, other commands know it as web, too: orch logs web. Services reach each oth
 wherever they run, and their ports are open on every machine. Images that are built here are handed
 to the other machines, and so are files that services mount, and directories that they mount
 read-only. A service that mounts anything else of this machine runs only here, and the machine has
-to allow it (orch start --allow host-mounts). For all of this, this machine has to be a node.
+to allow it (orch start --allow host-mounts). For that, this machine has to be a node. If it is
+none, as a laptop or CI, sending the images that it builds needs the token of an admin.
 
 Deploying again changes only what differs, and starts what was stopped. What orch cannot do as
 the file says is printed with its line. If the project would not work, nothing is changed.
@@ -197,7 +199,7 @@ func (d *deployCommand) check(ctx context.Context, c client) error {
 	if name := d.plan.Hidden(); name != "" && len(d.jobs) == 0 { // the name of a project that runs stays
 		d.say("warning: to all containers, %s means a service of this project, and no host of the internet. -p gives the project another name", name)
 	}
-	for _, step := range []func(context.Context, client) error{d.checkPlatforms, d.findLenders, d.bind, d.together, d.watch, d.share, d.look, d.checkPorts, d.permit, d.try} {
+	for _, step := range []func(context.Context, client) error{d.checkPlatforms, d.findLenders, d.bind, d.maySend, d.together, d.watch, d.share, d.look, d.checkPorts, d.permit, d.try} {
 		if err := step(ctx, c); err != nil {
 			return err
 		}

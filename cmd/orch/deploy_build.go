@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -11,8 +12,8 @@ import (
 )
 
 // image returns the image of a service that has one built. If nothing has changed since that was built for the job that
-// runs, and this machine still has it, it stays: a new build can differ, and would replace the tasks.
-func (d *deployCommand) image(ctx context.Context, s *compose.Service) (string, error) {
+// runs, and this machine or the cluster still has it, it stays: a new build can differ, and would replace the tasks.
+func (d *deployCommand) image(ctx context.Context, s *compose.Service, inCluster bool) (string, error) {
 	hash, err := s.BuildHash()
 	if err != nil { // the build does not need all files, or says what is wrong
 		return d.build(ctx, *s)
@@ -22,6 +23,9 @@ func (d *deployCommand) image(ctx context.Context, s *compose.Service) (string, 
 		s.Job.Labels[api.LabelBuild] = hash
 	}
 	if hash != "" && old.Labels[api.LabelBuild] == hash && !d.rebuild && !d.pull {
+		if inCluster {
+			return old.Image, nil
+		}
 		if known, err := d.docker(ctx, nil, "images", "--quiet", old.Image); err == nil && known != "" {
 			return old.Image, nil
 		}
@@ -34,6 +38,9 @@ func (d *deployCommand) image(ctx context.Context, s *compose.Service) (string, 
 func (d *deployCommand) build(ctx context.Context, s compose.Service) (string, error) {
 	d.say("building the image of %s", s.Name)
 	args, env := s.BuildArgs()
+	if d.remote { // a laptop often has another processor than the nodes
+		args = slices.Insert(args, 2, "--platform", cmp.Or(s.Platform, "linux/"+d.here.Arch))
+	}
 	said, err := d.dockerWith(ctx, env, strings.NewReader(s.Build.DockerfileInline), args...)
 	if err == nil && said == "" { // a builder in a container keeps the image, unless it is told to hand it over
 		said, err = d.dockerWith(ctx, env, strings.NewReader(s.Build.DockerfileInline), slices.Insert(args, 1, "--load")...)

@@ -29,13 +29,13 @@ func (d *deployCommand) bind(ctx context.Context, c client) (err error) {
 	if d.here, err = c.Node(ctx, "self"); err != nil {
 		return fmt.Errorf("cannot find out which node this machine is: %w", err)
 	}
-	local := isLocal(d.here)
-	if err := d.findVolumes(ctx, c, local && slices.Contains(d.here.Drivers, "docker")); err != nil {
+	d.remote = !isLocal(d.here)
+	if err := d.findVolumes(ctx, c, !d.remote && slices.Contains(d.here.Drivers, "docker")); err != nil {
 		return err
 	}
 	for i := range d.plan.Services {
 		s := &d.plan.Services[i]
-		if !local {
+		if d.remote {
 			if err := notHere(s, d.here); err != nil {
 				return err
 			}
@@ -98,19 +98,13 @@ func (d *deployCommand) checkPlatforms(ctx context.Context, c client) error {
 
 // notHere returns the error for a service that needs something of this machine when another one answers.
 func notHere(s *compose.Service, node api.Node) error {
-	const hint = "run orch deploy on a node, or use named volumes"
 	switch why := s.Here(); {
-	case s.Build != nil:
-		return api.Errorf(api.Invalid, "the image of %s is built here. But the node that answers, %s, is another machine, and would not find it", s.Name, node.Name).
-			WithHint("run orch deploy on a node, or build the image before and push it to a registry")
-	case len(s.Trees) > 0:
-		return api.Errorf(api.Invalid, "%s mounts %s, which is handed out from here. But the node that answers, %s, is another machine, and would not find it", s.Name, s.Trees[0].Source, node.Name).
-			WithHint(hint)
 	case len(s.Adopts) > 0:
 		return api.Errorf(api.Invalid, "%s has to start on this machine, which has %s of its volume %s. But the node that answers, %s, is another machine", s.Name, s.Adopts[0].Directory(), s.Adopts[0].Source, node.Name).
 			WithHint("run orch deploy on a node")
 	case why != "":
-		return api.Errorf(api.Invalid, "%s has to run on this machine, since %s. But the node that answers, %s, is another machine", s.Name, why, node.Name).WithHint(hint)
+		return api.Errorf(api.Invalid, "%s has to run on this machine, since %s. But the node that answers, %s, is another machine", s.Name, why, node.Name).
+			WithHint("run orch deploy on a node, or use named volumes. A directory of the project that all services mount with :ro is sent from here")
 	}
 	return nil
 }
@@ -138,6 +132,7 @@ func (d *deployCommand) prepare(ctx context.Context, c client) error {
 	if err := d.adopt(ctx, c); err != nil {
 		return err
 	}
+	inCluster := d.clusterHasBuilds(ctx, c)
 	built := map[string]string{} // the images, by their names in the file
 	for i := range d.plan.Services {
 		s := &d.plan.Services[i]
@@ -151,20 +146,21 @@ func (d *deployCommand) prepare(ctx context.Context, c client) error {
 			d.say("%s did not exist: made an empty directory", dir)
 		}
 		for _, t := range s.Trees {
-			if err := d.importTree(ctx, t); err != nil {
+			if err := d.handTree(ctx, c, t, s.Name); err != nil {
 				return fmt.Errorf("cannot hand out %s: %w", t.Source, err)
 			}
-			d.push(ctx, c, t.Image, "what "+s.Name+" mounts")
 		}
 		if s.Build == nil {
 			continue
 		}
-		image, err := d.image(ctx, s)
+		image, err := d.image(ctx, s, inCluster)
 		if err != nil {
 			return fmt.Errorf("cannot build the image of %s: %w", s.Name, err)
 		}
 		built[s.Job.Image], s.Job.Image = image, image
-		d.push(ctx, c, image, "the image of "+s.Name)
+		if err := d.handImage(ctx, c, image, s.Name); err != nil {
+			return fmt.Errorf("cannot hand out the image of %s: %w", s.Name, err)
+		}
 	}
 	for i := range d.plan.Services { // one service is built, and others run the same image
 		if job := &d.plan.Services[i].Job; built[job.Image] != "" {
@@ -200,13 +196,6 @@ func setValues(ctx context.Context, c client, values []compose.Value) error {
 	return nil
 }
 
-// push hands an image of this machine to all others.
-func (d *deployCommand) push(ctx context.Context, c client, image, what string) {
-	if err := pushImage(ctx, d.env, c, api.ImagePush{Image: image, Temporary: true}, what); err != nil {
-		d.say("not all machines have %s yet: the others copy it when they need it", what)
-	}
-}
-
 // docker runs the docker command, and returns what it prints.
 func (d *deployCommand) docker(ctx context.Context, stdin io.Reader, args ...string) (string, error) {
 	return d.dockerWith(ctx, nil, stdin, args...)
@@ -214,17 +203,23 @@ func (d *deployCommand) docker(ctx context.Context, stdin io.Reader, args ...str
 
 // dockerWith is like docker, with more variables in the environment of the command.
 func (d *deployCommand) dockerWith(ctx context.Context, env []string, stdin io.Reader, args ...string) (string, error) {
+	var out strings.Builder
+	err := d.runDocker(ctx, env, stdin, &out, args...)
+	return strings.TrimSpace(out.String()), err
+}
+
+// runDocker is like dockerWith, and writes what the command prints to stdout.
+func (d *deployCommand) runDocker(ctx context.Context, env []string, stdin io.Reader, stdout io.Writer, args ...string) error {
 	name, err := exec.LookPath("docker")
 	if err != nil {
-		return "", errors.New("there is no docker command on this machine: install it, or run orch deploy on another node")
+		return errors.New("there is no docker command on this machine: install it, or run orch deploy on one that has it")
 	}
 	cmd := exec.CommandContext(ctx, name, args...)
-	var out strings.Builder
-	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.Env = stdin, &out, d.env.Stderr, slices.Concat(d.env.Environ(), env)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.Env = stdin, stdout, d.env.Stderr, slices.Concat(d.env.Environ(), env)
 	if err := cmd.Run(); err != nil {
-		return "", fmt.Errorf("docker %s: %w", args[0], err)
+		return fmt.Errorf("docker %s: %w", args[0], err)
 	}
-	return strings.TrimSpace(out.String()), nil
+	return nil
 }
 
 // importTree makes an image of what a service mounts, unless there is one of the same content.

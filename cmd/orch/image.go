@@ -73,7 +73,7 @@ func pushImage(ctx context.Context, env *Env, c client, push api.ImagePush, what
 	case failed > 0:
 		fmt.Fprintf(env.Stderr, "%d of %s did not get %s: push it again, and only what is missing is sent\n", failed, output.Count(done+failed, "node"), push.Image)
 		return exit.Status(exit.Failed)
-	case done == 0:
+	case done == 0 && !push.Temporary:
 		fmt.Fprintf(env.Stderr, "there is no other node that runs containers\n")
 	}
 	return nil

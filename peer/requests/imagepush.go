@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"sync"
 
@@ -63,6 +64,22 @@ func (p *Requests) PushImage(ctx context.Context, push api.ImagePush, each func(
 		})
 	}
 	return work.Wait()
+}
+
+var _ api.ImageLoader = (*Requests)(nil) // the server of the API looks for it
+
+// LoadImage gives the engine of this node an image of a client, see api.ImageLoader.
+func (p *Requests) LoadImage(ctx context.Context, load api.ImageLoad, archive io.Reader) error {
+	if err := load.Validate(); err != nil {
+		return err
+	}
+	if err := p.Ready(ctx); err != nil {
+		return err
+	}
+	if state.DriverWith[runtime.ImageDriver](p.State) == nil || p.images == nil {
+		return api.Errorf(api.NotSupported, "node %s runs no containers", p.Config.Name).WithHint("ask a node that does")
+	}
+	return p.images.Load(ctx, load, archive)
 }
 
 // nodesToPushTo returns the other nodes of those names, or all that are alive and can run containers.

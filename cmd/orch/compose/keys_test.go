@@ -146,6 +146,10 @@ runs it, write 'ORCH_ALLOW=host-mounts,devices' into '/etc/orch/env' in place of
 
 With each of these except 'net-raw', a container can become root on the machine.
 
+Containers do not get the capability 'NET_RAW' that Docker gives them. Every service answers 'ping', but the 'ping' of the image 'busybox' needs
+that capability, and so does that of Debian 12. They say "permission denied" or "Operation not permitted", and a loop such as 'until ping -c1 db'
+never ends. Give such a service 'cap_add: [NET_RAW]', so that it runs only on machines with '--allow net-raw'. The 'ping' of Alpine works without it.
+
 ## What does not work
 
 'orch deploy' refuses a file, and names the line, if it has
@@ -153,6 +157,20 @@ With each of these except 'net-raw', a container can become root on the machine.
 - AI models,
 - hooks ('post_start', 'pre_stop') or timed jobs,
 - Windows containers.
+
+## Deploy from a laptop or CI
+
+The machine that runs 'orch deploy' need not be a node. Start a node with '--api 10.0.0.5:7070', and run
+'ORCH_API=https://10.0.0.5:7070 ORCH_TOKEN=… orch deploy'.
+
+| the file has | what happens | the token |
+|---|---|---|
+| files, and directories of the project with ':ro' | They are sent to the cluster. That needs no Docker. | 'deploy' or 'admin' |
+| 'build' | Docker builds the image on this machine, for the processor of the node that answers or for 'platform', and it is sent. Nothing is built if the cluster has all images, made of the same files. | 'admin', since all projects share the names of images |
+| another directory, such as './data:/data' | It is refused: run 'orch deploy' on the node that is to have the data. | |
+| the socket of the engine, '/proc', '/sys' or '/' | The service runs on the node that answers, if that allows it. | 'admin', or 'deploy' with '--allow' |
+
+With a 'deploy' token, push images to a registry, name them as 'image', and run 'orch deploy --no-build'.
 
 ## Move a project from docker compose
 

@@ -38,7 +38,8 @@ func newTree(m mounted) (Tree, error) {
 func (t Tree) Archive(w io.Writer) error { return t.write(w, true) }
 
 // write writes the archive. Only if it is exact, it has the times of the files, and the owners of those
-// that everybody can read. They do not make another image of the same content.
+// that everybody can read. They do not make another image of the same content. A node that
+// is sent the archive computes the name in the same way.
 func (t Tree) write(w io.Writer, exact bool) error {
 	return archive(w, t.Source, exact, func(rel string, _ fs.FileInfo) (string, bool, error) {
 		return path.Join(t.Target, rel)[1:], true, nil
