@@ -160,12 +160,11 @@ func (d *deployCommand) read(ctx context.Context, args []string) error {
 	for _, text := range project.Warnings {
 		d.say("warning: %s", text)
 	}
-	for _, f := range d.plan.Findings {
-		if f.Refused {
-			d.say("error: %s", f)
-		} else {
-			d.say("warning: %s", f)
-		}
+	for _, f := range d.plan.Warnings(enforcesSELinux()) {
+		d.say("warning: %s", f)
+	}
+	for _, f := range d.plan.Refused() {
+		d.say("error: %s", f)
 	}
 	if bad := len(d.plan.Refused()); bad > 0 {
 		return &exit.UsageError{Text: fmt.Sprintf("%s cannot be deployed: %s", d.plan.Project, output.Count(bad, "error")), Hint: "nothing was changed"}
@@ -174,6 +173,12 @@ func (d *deployCommand) read(ctx context.Context, args []string) error {
 		return &exit.UsageError{Text: d.plan.Project + " has no services to run", Hint: "--profile adds those of a profile"}
 	}
 	return nil
+}
+
+// enforcesSELinux reports whether SELinux can deny containers of this machine what they mount.
+func enforcesSELinux() bool {
+	mode, err := os.ReadFile("/sys/fs/selinux/enforce")
+	return err == nil && strings.TrimSpace(string(mode)) == "1"
 }
 
 // isFile reports whether an argument is meant as a Compose file, and not as a service.
@@ -197,7 +202,7 @@ func (d *deployCommand) check(ctx context.Context, c client) error {
 		return err
 	}
 	if name := d.plan.Hidden(); name != "" && len(d.jobs) == 0 { // the name of a project that runs stays
-		d.say("warning: to all containers, %s means a service of this project, and no host of the internet. -p gives the project another name", name)
+		d.say("warning: give the project another name with -p. With this one, no container could reach hosts of the internet such as %s, which means a service", name)
 	}
 	for _, step := range []func(context.Context, client) error{d.checkPlatforms, d.findLenders, d.bind, d.maySend, d.together, d.watch, d.share, d.look, d.checkPorts, d.permit, d.try} {
 		if err := step(ctx, c); err != nil {

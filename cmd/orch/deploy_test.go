@@ -133,8 +133,8 @@ func TestDeployNeedsEachOther(t *testing.T) {
 func TestDeployOfADomain(t *testing.T) {
 	shop(t, shopFile)
 	f := obedientCluster("")
-	for i, args := range [][]string{{"-p", "dev"}, {"-p", "dev"}, {"-p", "my-shop"}} {
-		if got := deploy(t, f, args...); got.code != 0 || strings.Contains(got.err, "db.dev means a service of this project") != (i == 0) {
+	for i, args := range [][]string{{"-p", "io"}, {"-p", "io"}, {"-p", "my-shop"}} {
+		if got := deploy(t, f, args...); got.code != 0 || strings.Contains(got.err, "no container could reach hosts of the internet such as db.io") != (i == 0) {
 			t.Errorf("deploy %d with %q: got %s", i+1, args, got.text())
 		}
 	}

@@ -240,9 +240,25 @@ func removeValues(ctx context.Context, c client, job api.Job) error {
 	return nil
 }
 
+// movable returns the jobs whose tasks start on another node when theirs fails. Jobs that share a network stay together.
+func movable(jobs []api.Job) []api.Job {
+	stays := func(j api.Job) bool {
+		return j.Type == api.GlobalJob || len(j.Data()) > 0 || j.Copies == 0 && len(j.BindingVolumes(0)) > 0 ||
+			slices.ContainsFunc(j.Constraints, func(text string) bool {
+				key, _, _ := strings.Cut(text, "==")
+				return slices.Contains([]string{"node.id", "node.hostname"}, strings.ToLower(strings.TrimSpace(key)))
+			})
+	}
+	network := func(j api.Job) string { return cmp.Or(j.NetworkOf(), j.Name) }
+	return slices.DeleteFunc(slices.Clone(jobs), func(j api.Job) bool {
+		return slices.ContainsFunc(jobs, func(o api.Job) bool { return network(o) == network(j) && stays(o) })
+	})
+}
+
 // tellOfData says where the images of new jobs keep data without a volume of the job, and what to write: advice has a place
 // for the path. Without an answer it says nothing.
 func tellOfData(ctx context.Context, env *Env, c client, advice string, jobs ...api.Job) {
+	jobs = movable(jobs)
 	if !slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Image != "" && j.Type != api.BatchJob }) {
 		return
 	}

@@ -295,7 +295,7 @@ var keys = []key{
 	{"networks.attachable", needless, ""},
 	{"networks.labels", needless, ""},
 	{"networks.enable_ipv4", needless, ""},
-	{"networks.internal", ignored, "its services can reach the Internet"},
+	{"networks.internal", ignored, "its services can reach the Internet: if they must not, forbid that in the firewall of the machines"},
 	{"networks.driver_opts", ignored, "orch has one network for all"},
 	{"networks.enable_ipv6", ignored, "tasks have IPv4 addresses"},
 	{"networks.ipam", ignored, "a task gets its address from its machine: use the name of the service"},

@@ -116,6 +116,7 @@ with yours, and changes nothing.
 - **Projects** have one name for all machines. If nobody chose it with '-p' or 'name:', it is that of the directory. 'orch deploy' then
   refuses a project of that name which comes from elsewhere, and asks for '-p NAME' or '--take-over'. Two checkouts of one git repository
   are the same place. Without git, the machine and the directory count.
+- **Full names** of services come before those of the internet: with a service 'go' in a project 'dev', no container reaches 'go.dev'.
 - **Programs** cannot gain rights, as 'sudo' does.
 - **A service that watches a machine**, since it mounts the socket of the engine, '/var/lib/docker', '/proc', '/sys' or '/', runs on the machine
   where you first deploy it, and so do services that share a volume or a network with it. A constraint chooses another machine, and
@@ -193,7 +194,7 @@ Two databases on the same files destroy them. So 'orch deploy' refuses a new ser
 
 - **yes**: it does what it says.
 - **no effect**: leaving it out changes nothing.
-- **ignored**: the project runs without it, and 'orch deploy' says so.
+- **ignored**: the project runs without it, and 'orch deploy' says so, unless that asks nothing of you, as SELinux labels do on a machine without it.
 - **refused**: the project would not work without it, so 'orch deploy' changes nothing and names the line.
 
 A test writes this page from the program.

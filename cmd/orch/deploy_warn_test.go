@@ -1,0 +1,37 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/exit"
+)
+
+func TestDeployOfASoundProjectWarnsOfNothing(t *testing.T) {
+	f := groupCluster(t, "services:\n  web: {image: x, volumes: [\"./logs:/logs:z\"]}\n")
+	for _, project := range []string{"blog", "shop", "app", "cloud", "dev", "media", "wiki"} {
+		if got := deploy(t, f, "-p", project).want(t, exit.Done); strings.Contains(got.err, "warning") && !enforcesSELinux() {
+			t.Errorf("%s: got %s, want no warning", project, got.text())
+		}
+	}
+}
+
+func TestDeployTellsOfDataThatCanBeLeftBehind(t *testing.T) {
+	for keys, want := range map[string]bool{
+		``:                                true,
+		`, volumes: ["v:/v"]`:             false,
+		`, volumes: ["./logs:/logs"]`:     false,
+		`, deploy: {mode: global}`:        false,
+		`, network_mode: "service:fixed"`: false,
+		`, deploy: {placement: {constraints: ["node.hostname == home"]}}`: false,
+		`, deploy: {placement: {constraints: ["node.hostname != home"]}}`: true,
+		`, volumes: ["v:/v"], x-orch-copies: 1`:                           true,
+	} {
+		f := groupCluster(t, "volumes: {v: {}, w: {}}\nservices:\n  fixed: {image: x, volumes: [\"w:/w\"]}\n  db: {image: x"+keys+"}\n")
+		f.volumes = []api.VolumeCopy{{Name: "unnamed", Jobs: []string{"shop-db"}, Path: "/data"}}
+		if got := deploy(t, f, "--detach").want(t, exit.Done); strings.Contains(got.err, "would start on another node without it") != want {
+			t.Errorf("with %q: got %s, want the advice: %t", keys, got.text(), want)
+		}
+	}
+}
