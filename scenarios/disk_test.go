@@ -20,13 +20,19 @@ import (
 // ownDisk is the size of a node's disk in these tests.
 const ownDisk = 32 << 20
 
-// diskLab starts nodes that have small disks of their own.
-func diskLab(t *testing.T, nodes int) (context.Context, *scenarios.Lab) {
+// needDisks skips a test unless nodes can have disks of their own.
+func needDisks(t *testing.T) {
 	t.Helper()
 	needNetwork(t)
 	if _, err := exec.LookPath("mkfs.ext4"); err != nil {
 		t.Skip(err)
 	}
+}
+
+// diskLab starts nodes that have small disks of their own.
+func diskLab(t *testing.T, nodes int) (context.Context, *scenarios.Lab) {
+	t.Helper()
+	needDisks(t)
 	return startLab(t, nodes, scenarios.LabConfig{Disk: ownDisk})
 }
 

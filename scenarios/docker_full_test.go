@@ -1,0 +1,56 @@
+package scenarios_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/scenarios"
+)
+
+// TestDockerDiskIsFull has a container with a volume and an ingress port on a node whose table cannot be written. The port goes on
+// leading to it, also after a restart of the agent. Nobody advises a move, and the container can be removed.
+func TestDockerDiskIsFull(t *testing.T) {
+	parallel(t)
+	needDisks(t)
+	ctx, lab := startDocker(t, 1, scenarios.LabConfig{Disk: ownDisk})
+	n := lab.Nodes()[0]
+	types := typist(ctx, t, lab, n)
+	_, volume := counter(t, lab)
+	address := fmt.Sprintf("127.0.0.1:%d", n.Base+5) // among the ports that the lab keeps for the node
+	types(0, "run", "--name", "db", "--pull", "never", "-v", volume+":/data", "--ingress", address+":25", tinyTag(t), "greet", "25")
+	answers := func() {
+		t.Helper()
+		eventually(ctx, t, "db answers at "+address, engineTime, func(ctx context.Context) error {
+			conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+			if err != nil {
+				return err
+			}
+			defer conn.Close()
+			_ = conn.SetReadDeadline(time.Now().Add(5 * time.Second))
+			_, err = io.ReadFull(conn, make([]byte, 1))
+			return err
+		})
+	}
+	answers()
+	before := tasksOf(ctx, t, n, "db")[0]
+
+	must(t, lab.FillDisk(n, 0))
+	outgrow(ctx, t, n, n)
+	answers()
+	must(t, lab.Terminate(ctx, n))
+	bringBack(ctx, t, lab, n)
+	allSay(ctx, t, lab, n, "is full")
+	answers()
+	if now := tasksOf(ctx, t, n, "db")[0]; now.ContainerID != before.ContainerID || now.Restarts != 0 || strings.Contains(now.Reason, "orch move") {
+		t.Errorf("db is %s in %.12s after %d restarts (%s), want that it still runs in %.12s", now.State, now.ContainerID, now.Restarts, now.Reason, before.ContainerID)
+	}
+	types(0, "rm", "db")
+	hasNone(ctx, t, n, "db")
+	must(t, lab.FreeDisk(n))
+	allSay(ctx, t, lab, n, "")
+}
