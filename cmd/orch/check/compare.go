@@ -85,7 +85,9 @@ func Compare(s Snapshot) []Finding {
 	c.checkPorts()
 	c.checkImages()
 	for _, j := range s.Jobs {
-		c.checkJob(j)
+		if j.Status == nil || j.Status.State != api.JobScheduled { // before its first run it has no tasks
+			c.checkJob(j)
+		}
 	}
 	for id, r := range s.Reports {
 		for _, h := range r.Containers {

@@ -19,3 +19,10 @@ func TestMissingImage(t *testing.T) {
 		}
 	}
 }
+
+func TestJobBeforeItsFirstRun(t *testing.T) {
+	job := api.Job{Name: "backup", Type: api.BatchJob, Replicas: 1, Schedule: "0 3 * * *", Status: &api.Status{State: api.JobScheduled}}
+	if found := check.Compare(check.Snapshot{Jobs: []api.Job{job}}); len(found) > 0 {
+		t.Errorf("got %+v, want no finding", found)
+	}
+}
