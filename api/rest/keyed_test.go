@@ -44,7 +44,9 @@ func (h hashed) Tasks(ctx context.Context, _ api.TaskFilter) ([]api.Task, error)
 
 func (h hashed) Explain(ctx context.Context, _ string) (api.Explanation, error) {
 	t, err := h.Task(ctx, "")
-	return api.Explanation{Job: h.stored["shop-web"], Tasks: []api.TaskStory{{Task: t}}, Refusals: []api.RefusalGroup{}}, err
+	e := oneExplanation()
+	e.Job, e.Tasks[0].Task = h.stored["shop-web"], t
+	return e, err
 }
 
 func (hashed) NodeContainers(context.Context, string) ([]api.Container, error) {

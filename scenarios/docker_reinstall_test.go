@@ -1,0 +1,49 @@
+package scenarios_test
+
+import (
+	"strings"
+	"testing"
+)
+
+// reinstallFile has a service that counts its runs in a directory, and one that counts them in a named volume.
+const reinstallFile = `
+services:
+  db:
+    image: tiny:1
+    command: [count, /data/runs, sleep]
+    stop_grace_period: 1s
+    volumes: ["./data:/data"]
+  queue:
+    image: tiny:1
+    command: [count, /data/runs, sleep]
+    stop_grace_period: 1s
+    volumes: ["queue:/data"]
+    deploy: {placement: {constraints: [node.hostname==b]}}
+volumes:
+  queue:
+`
+
+// TestDockerInstalledAnew installs a machine anew under its old name, puts its data back, and does what orch ps says.
+func TestDockerInstalledAnew(t *testing.T) {
+	parallel(t)
+	ctx := deadline(t, 4*patience)
+	a, b := twoMachines(ctx, t, "--allow", "host-mounts")
+	const volume = "$(docker volume inspect -f '{{.Mountpoint}}' shop_queue)"
+	b.must("mkdir -p /var/lib/shop && cd /var/lib/shop && cat >compose.yaml <<'END'" + reinstallFile + "END")
+	b.must("cd /var/lib/shop && orch deploy")
+	b.prints(ctx, "cat /var/lib/shop/data/runs "+volume+"/runs", 2, "")
+	b.must("cp -a " + volume + " /var/lib/shop/backup")
+	address := strings.Fields(a.types(ctx, "orch node inspect a --format '{{.Address}}'").stdout)[0]
+
+	b.off()
+	b.must("docker rm -f $(docker ps -aq) && docker network prune -f && docker volume rm $(docker volume ls -q) && rm -rf /var/lib/orch")
+	b.must("docker volume create shop_queue && cp -a /var/lib/shop/backup/. " + volume)
+	b.agent(ctx, "orch join "+address+" --allow host-mounts --token-file -", a.types(ctx, "orch token").stdout)
+
+	a.prints(ctx, "orch ps --no-trunc", 1, "orch move shop-db.0 b starts it with them, and then run orch deploy there")
+	a.prints(ctx, "orch ps --no-trunc", 1, "orch move shop-queue.0 b starts it with them")
+	a.must("orch move shop-db.0 b && orch node rm b && orch move shop-queue.0 b")
+	b.must("cd /var/lib/shop && orch deploy")
+	b.prints(ctx, "cat /var/lib/shop/data/runs "+volume+"/runs", 4, "")
+	a.eventually(ctx, "orch check", func(s said) error { return lines(s.stdout+s.stderr, 0, "shop") })
+}
