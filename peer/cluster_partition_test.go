@@ -31,6 +31,64 @@ func TestClusterPartition(t *testing.T) {
 	})
 }
 
+// One machine of three loses its link, and each side replaces the tasks of the other. Afterwards the tasks that ran all along are
+// the ones that stay, on both sides, also if that happens again. A task that then crashes starts again as any other.
+func TestClusterTasksThatRanAllAlongStay(t *testing.T) {
+	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
+		worker := service("worker", 3)
+		worker.Update.Order = api.StopFirst
+		c.run(time.Minute, service("web", 3), worker)
+		containers := func() (ids []string) {
+			for _, n := range c.nodes {
+				for _, h := range n.containers() {
+					ids = append(ids, n.name+" "+h.ID)
+				}
+			}
+			slices.Sort(ids)
+			return ids
+		}
+		want := containers()
+		for _, away := range []*node{c.nodes[2], c.nodes[0], c.nodes[2]} {
+			c.split([]*node{away})
+			c.settle(time.Minute, away)
+			c.settle(time.Minute, c.rest(away)...)
+			c.pass(10 * time.Second)
+			healed := c.now()
+			c.heal()
+			t.Logf("settled after %v", c.settle(time.Minute, c.nodes...))
+			c.pass(10 * time.Second)
+			c.wantStarts(healed, 0, "after the partition")
+			if got := containers(); !slices.Equal(got, want) {
+				t.Fatalf("after %s was cut off, these run: %q, want %q", away.name, got, want)
+			}
+		}
+		owner, crashed := c.ownerOf("web.0"), c.now()
+		owner.engine.Kill(owner.containers()[0].ID, 1)
+		c.pass(time.Minute)
+		c.settle(time.Minute, c.nodes...)
+		c.wantStarts(crashed, 1, "after a task has crashed")
+	})
+}
+
+// A person moves a task with data away from a node that is cut off. When that node is back, its copy stops.
+func TestClusterMoveOutlastsPartition(t *testing.T) {
+	inClusterOf(t, "docker", 4, eightCPUs, func(t *testing.T, c *cluster) {
+		c.run(time.Minute, database(1))
+		away := c.ownerOf("pg.0")
+		to := c.rest(away)[0]
+		c.split([]*node{away})
+		c.pass(30 * time.Second)
+		c.did(to.agent.MoveTask(t.Context(), "pg.0", api.Moving{Node: to.name}))
+		c.settle(time.Minute, c.rest(away)...)
+		healed := c.now()
+		c.heal()
+		c.settle(time.Minute, c.nodes...)
+		if c.wantStarts(healed, 0, "after the partition"); runs("pg", to) != 1 {
+			t.Errorf("the task runs on %s, want %s", c.ownerOf("pg.0").name, to.name)
+		}
+	})
+}
+
 // A job that one side of a partition removes is gone from both sides afterwards, even if the other
 // side changed it meanwhile.
 func TestClusterRemoveDuringPartition(t *testing.T) {

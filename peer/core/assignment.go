@@ -44,7 +44,7 @@ type Assignment struct {
 	// node, to find them there, as long as that node lives and takes tasks.
 	Kept string `json:"kept,omitempty"`
 	// Since is the epoch of the first attempt since which all have been on the same node. What attempts before that have
-	// left there is out of date.
+	// left there is out of date. Of two attempts that meet after a partition, that with the lower one stays.
 	Since uint64 `json:"since,omitempty"`
 	// Again is the container of an earlier attempt, if this one runs in that. The labels of a container cannot change.
 	Again string `json:"again,omitempty"`

@@ -91,6 +91,9 @@
 //     accepted. Otherwise nothing would serve the slot while an image is pulled, or if the new
 //     version of a job crashes. Where there must never be two copies, the old one stops first: but
 //     not before the new image has been fetched.
+//   - When a partition heals, a node whose healthy task was replaced meanwhile takes the slot again, with a
+//     higher epoch, and the replacement stops. Otherwise a machine that loses its link for a moment would
+//     come back with all tasks of the cluster. That never undoes a failover, a move or a complete run.
 //   - If the tasks of a new version fail, the coordinator gives the job the version again that worked
 //     last, see [RollBack]. If a user changes the job at the same moment, the user's change wins.
 //   - A task that is not healthy any more ends like one that has crashed. Its record says why before it

@@ -20,6 +20,7 @@ type index struct {
 	unread    map[string]unread                  // jobs whose latest record cannot be read
 	slots     map[string]map[SlotKey]*Assignment // by job name, of all lives that the table keeps
 	mine      map[SlotKey]*Assignment            // the slots that involve this node; a World must not read it
+	displaced map[SlotKey]*Assignment            // see Local.Displaced; nor this
 	homes     map[HomeKey]*Home
 	copies    map[VolumeKey]*VolumeCopy // of named volumes, also removed ones
 	volumes   map[string][]*VolumeCopy  // those that are not removed, by name; the one that tasks use comes first. The lists never change
@@ -58,6 +59,7 @@ func newIndex(self api.NodeID, started time.Time, log logrus.FieldLogger) *index
 		unread:    map[string]unread{},
 		slots:     map[string]map[SlotKey]*Assignment{},
 		mine:      map[SlotKey]*Assignment{},
+		displaced: map[SlotKey]*Assignment{},
 		homes:     map[HomeKey]*Home{},
 		copies:    map[VolumeKey]*VolumeCopy{},
 		volumes:   map[string][]*VolumeCopy{},
@@ -225,6 +227,7 @@ func (x *index) applySlot(a *Assignment) (news bool) {
 	if old != nil && old.Stamp.Compare(a.Stamp) >= 0 {
 		return false
 	}
+	x.noteDisplaced(old, a)
 	if x.slotsOf(a.Key.Job)[a.Key] = a; a.involves(x.self) || old != nil && old.involves(x.self) {
 		x.promises++
 		delete(x.mine, a.Key)

@@ -32,6 +32,7 @@ type Local struct {
 	Jobs         map[string]*JobRecord
 	Unread       func(job string) (life int64, ok bool) // whether the latest record of the job cannot be read; may be nil
 	Slots        map[SlotKey]*Assignment                // the records that are about this node or its containers
+	Displaced    map[SlotKey]*Assignment                // records of its running tasks that have just lost to those of other nodes, see retake
 	Homes        func(HomeKey) *Home                    // as in World; may be nil
 	Volumes      func(string) []*VolumeCopy             // as in World; may be nil
 	MissingDisk  func(SlotKey) string                   // the mount point of data of the slot, if nothing is mounted there, or ""; may be nil

@@ -13,10 +13,11 @@ type Memory struct {
 	// without having the record that the answer spoke of. The next award needs a higher epoch.
 	Unanswered uint64
 
-	keepAt time.Time // no Keep before this time, since the last one may have failed
-	again  Again     // starts of an earlier copy on this node
-	due    dueFor    // of the first slot of a job with a schedule
-	work   *work     // on the slot's containers; nil if there is none
+	keepAt  time.Time // no Keep before this time, since the last one may have failed
+	again   Again     // starts of an earlier copy on this node
+	retakes retakes   // of the slot by this node
+	due     dueFor    // of the first slot of a job with a schedule
+	work    *work     // on the slot's containers; nil if there is none
 
 	mounted bool // this run of the agent has noted on which file systems the data are
 }

@@ -47,6 +47,7 @@ func (c *Core) Begin(now time.Time, stored error) {
 		return
 	}
 	c.actsSince, c.notReady = now, nil
+	clear(c.index.displaced) // no agent has looked after these tasks, and their replacements have served
 	c.log.WithField("after", now.Sub(c.cfg.Started).Round(time.Millisecond)).Info("ready")
 }
 

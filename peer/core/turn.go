@@ -50,6 +50,7 @@ func (c *Core) decide(w *World, now time.Time) (do []Action) {
 	if c.meddling.Local != nil {
 		c.meddling.Local(l)
 	}
+	c.retake(w, l)
 	c.orders.look(w.Nodes)
 	w.orders = &c.orders
 	for k, v := range Observe(w, c.cfg.Random) {
@@ -95,7 +96,7 @@ func (c *Core) local(w *World) *Local {
 	nodes := w.Nodes
 	ledger, _ := c.Ledger()
 	l := &Local{
-		Self: c.cfg.ID, Name: c.cfg.Name, MissingDisk: c.awaitedDisk, MayWrite: func(k SlotKey, runs bool) bool { return c.mayWrite(w, k, runs) }, NewDisks: c.newDisks, Boot: c.cfg.Boot, Started: c.cfg.Started, Now: w.Now, Jobs: c.index.jobs, Slots: maps.Clone(c.index.mine), Homes: c.index.home, Volumes: c.index.copiesOf,
+		Self: c.cfg.ID, Name: c.cfg.Name, MissingDisk: c.awaitedDisk, MayWrite: func(k SlotKey, runs bool) bool { return c.mayWrite(w, k, runs) }, NewDisks: c.newDisks, Boot: c.cfg.Boot, Started: c.cfg.Started, Now: w.Now, Jobs: c.index.jobs, Slots: maps.Clone(c.index.mine), Displaced: c.index.displaced, Homes: c.index.home, Volumes: c.index.copiesOf,
 		Containers: c.containers, Unlisted: c.unlisted, Busy: map[SlotKey]bool{}, Again: map[SlotKey]Again{}, StopAsked: map[string]time.Time{}, Changed: c.index.changedAt,
 		Trusted:      func(id api.NodeID) bool { n := nodes[id]; return n != nil && n.trusted(w.Now) },
 		LivesKnown:   c.livesKnown(w),

@@ -42,6 +42,7 @@ type oracle struct {
 	accepts     map[*host][]gossip.Record        // the awards that a node has said it accepts
 	failures    map[core.SlotKey][]time.Duration // when starts of a slot failed
 	stays       map[string]api.NodeID            // where slots are that have no reason to move
+	keeps       map[string]bool                  // containers that have no reason to stop
 	overdue     map[string]time.Duration         // since when something is wrong that may not last
 	knows       map[string]map[*host]bool        // the hosts that have heard of an attempt
 	newest      map[string]gossip.Stamp          // the last attempt at a slot of the job "freeze"
@@ -63,7 +64,7 @@ type oracle struct {
 
 func newOracle() oracle {
 	return oracle{worked: map[string]bool{}, broke: map[string]time.Duration{}, ran: map[string]string{}, aside: map[string][]gossip.Stamp{}, counted: map[string]map[api.NodeID]bool{}, last: map[string]uint64{}, completed: map[string]time.Duration{}, removed: map[api.NodeID]bool{},
-		given: map[string]api.NodeID{}, accepts: map[*host][]gossip.Record{}, failures: map[core.SlotKey][]time.Duration{}, overdue: map[string]time.Duration{}, knows: map[string]map[*host]bool{}, newest: map[string]gossip.Stamp{}, unwanted: map[string]bool{},
+		given: map[string]api.NodeID{}, accepts: map[*host][]gossip.Record{}, failures: map[core.SlotKey][]time.Duration{}, overdue: map[string]time.Duration{}, knows: map[string]map[*host]bool{}, newest: map[string]gossip.Stamp{}, unwanted: map[string]bool{}, keeps: map[string]bool{},
 		homes: map[string]api.NodeID{}, mounts: map[string][]string{}, contents: map[string]int{}, later: map[int]*host{}, abandoned: map[string]abandoned{}, pinned: map[string][]string{}, takes: map[string]string{}, commands: map[string][]string{}, wrote: map[string]gossip.Stamp{}, ackedBy: map[string]string{}}
 }
 
@@ -250,6 +251,7 @@ func (s *Sim) ended(h *host, c *runtime.Container) {
 		}
 	}
 	s.checkSpared(h, c)
+	s.checkKept(h, c)
 	s.checkPace(c)
 	s.checkLoyal(c)
 	if s.plan.fed && c.ExitCode == 143 && !s.unwanted[c.ID] {

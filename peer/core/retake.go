@@ -1,0 +1,131 @@
+package core
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// In a partition each side replaces the tasks of the other. The replacements have higher epochs, so their records win when the
+// partition heals. But the task that ran all along should stay. So a node whose record has lost takes the slot again: it writes the
+// record of a new attempt that runs in the container that it has. To all other nodes, also those of earlier releases, that is an
+// attempt like any other, and the replacement stops for it. The node decides that alone, and waits for nobody.
+//
+// Of two attempts, the older one is on the node that has had the slot since the lower epoch, see [Assignment.Since]. The new record
+// keeps that epoch, so the node with the replacement does not take the slot in turn.
+
+// Others may take a node for dead although its records reach them, and replace its tasks again and again. So a node takes a slot only
+// retakesInARow times, unless retakePause has passed since the last time, or the other node has been away.
+const (
+	retakesInARow = 3
+	retakePause   = time.Minute
+)
+
+const ranAllAlong Code = "it ran all along, so its replacement on %s stops"
+
+// retakes says how often in a row a node has taken a slot again, and when it did so last.
+type retakes struct {
+	count int
+	at    time.Time
+}
+
+// noteDisplaced remembers the record of a task that runs on this node, if next takes its place. It does not if next names that task as
+// the earlier copy: then the slot is moved on purpose.
+func (x *index) noteDisplaced(old, next *Assignment) {
+	switch {
+	case next.involves(x.self):
+		delete(x.displaced, next.Key)
+	case old != nil && old.Owner() == x.self && old.good():
+		x.displaced[next.Key] = old
+	}
+}
+
+// heldSince returns the epoch since which the owner has had the slot.
+func (a *Assignment) heldSince() uint64 { return cmp.Or(a.Since, a.Ran()) }
+
+// retake decides once about each record in l.Displaced, and takes the slots again whose tasks are to stay. L then has the new records.
+func (c *Core) retake(w *World, l *Local) {
+	guest := func(k SlotKey) int { // a guest stays only if its lender does, so that comes first
+		if j := l.Jobs[k.Job]; j != nil && j.Spec.NetworkOf() != "" {
+			return 1
+		}
+		return 0
+	}
+	for _, k := range slices.SortedFunc(maps.Keys(l.Displaced), func(a, b SlotKey) int {
+		return cmp.Or(guest(a)-guest(b), cmp.Compare(a.Record(), b.Record()))
+	}) {
+		if l.Busy[k] {
+			continue // and nothing is stopped meanwhile
+		}
+		mine, other := l.Displaced[k], l.Slots[k]
+		delete(c.index.displaced, k)
+		if other == nil || !l.outlasts(mine, other) || !c.meddling.RetakeAny && !w.mayRetake(l.Jobs[k.Job], mine) {
+			continue
+		}
+		m := c.memoryOf(k)
+		if l.Now.Sub(m.retakes.at) >= retakePause || w.Node(other.Owner()).Since.After(m.retakes.at) {
+			m.retakes.count = 0
+		}
+		if m.retakes.count >= retakesInARow {
+			continue
+		}
+		m.retakes = retakes{m.retakes.count + 1, l.Now}
+		a := *mine
+		a.Stamp = gossip.Stamp{Major: other.Epoch() + 1, Mid: string(c.cfg.ID), Minor: 1, Writer: c.writer()}
+		a.Since, a.Again, a.AcceptedAt, a.Restarts, a.StopFirst = mine.heldSince(), mine.ContainerID, l.Now, 0, false
+		a.Because, a.Reason, a.Won = because(ranAllAlong, w.NameOf(other.Owner())).String(), "", ""
+		c.put(a.Record, l.Now)
+		l.Slots[k], w.surpluses = c.index.slot(k), nil
+	}
+}
+
+// outlasts reports whether mine, a record of this node, is of an older attempt than other, which has taken its place, and whether its
+// task still is healthy and in the wanted form. Nothing outlasts a task that has run to its end.
+func (l *Local) outlasts(mine, other *Assignment) bool {
+	k := mine.Key
+	if !l.wanted(k) || other.Unread || other.Over || other.Epoch() >= bidding.MaxEpoch-1 || mine.heldSince() >= other.heldSince() {
+		return false
+	}
+	j := l.Jobs[k.Job]
+	outdated := mine.Hash != j.Hash || j.specOf(other.Hash) == nil // the job may have changed on the other side
+	if outdated || l.Unlisted[j.Spec.Driver] {
+		return false
+	}
+	_, asked := l.StopAsked[mine.ContainerID]
+	return !asked && slices.ContainsFunc(l.Containers, func(h Held) bool {
+		return h.ID == mine.ContainerID && h.State == runtime.Running && h.Reason != runtime.Paused && h.Health != runtime.Unhealthy
+	})
+}
+
+// mayRetake reports whether the plan would leave the attempt mine where it is. A slot that is frozen, runs at most once or has data on
+// its node is not replaced merely because that node is out of reach: a person or a failover has moved it, and it stays moved. The
+// records that say so may come later than that of the slot, so they are not asked.
+func (w *World) mayRetake(j *JobRecord, mine *Assignment) bool {
+	k := mine.Key
+	if j.atMostOnce() || j.Spec.Frozen() || !w.index.canRead(k.Job) || !w.sharesAllData(j, k) || w.bound(j, k) != nil {
+		return false
+	}
+	then := *w
+	then.surpluses, then.Slots = nil, func(of SlotKey) *Assignment {
+		if of == k {
+			return mine
+		}
+		return w.Slots(of)
+	}
+	return then.whyMove(j, mine) == nil && then.whyCutOff(j, mine) == nil
+}
+
+// sharesAllData reports whether all data of slot k, if it has any, are known to be on the network.
+func (w *World) sharesAllData(j *JobRecord, k SlotKey) bool {
+	home := w.Homes(k.Home())
+	return !slices.ContainsFunc(j.Spec.Data(), func(path string) bool { return home == nil || !slices.Contains(home.Shared, path) }) &&
+		!slices.ContainsFunc(j.Spec.BindingVolumes(k.Slot), func(name string) bool {
+			copies := w.Volumes(name)
+			return len(copies) == 0 || slices.ContainsFunc(copies, func(v *VolumeCopy) bool { return !v.Shared })
+		})
+}

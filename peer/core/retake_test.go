@@ -1,0 +1,168 @@
+package core_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// healing is a node whose task app.0@2 has been replaced on the other side of a partition. Tests change it before the two meet.
+type healing struct {
+	*safe
+	spec        api.Job
+	held        core.Held
+	mine, other core.Assignment
+	before      func() // is called when the node has its own record
+}
+
+func newHealing(t *testing.T) *healing {
+	here, there := nodeID("n1"), nodeID("n2")
+	h := &healing{safe: &safe{t: t, now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}, spec: api.NewJob(), before: func() {}}
+	var all []members.Member
+	h.Core, h.table, _ = coreOf(t, here, h.now, &all)
+	tags := h.Tags()
+	tags["synced"] = "yes"
+	all = []members.Member{{ID: string(here), Boot: "b1", Status: members.Alive, Tags: tags}, {ID: string(there), Boot: "b2", Status: members.Alive, Tags: tags}}
+	h.spec.Name, h.spec.Driver = "app", "fake"
+	h.held = core.Held{Driver: "fake", Container: runtime.Container{ID: "c2", State: runtime.Running, PID: 5, StartedAt: h.now}}
+	h.mine = core.Assignment{State: api.Running, ContainerID: "c2", PID: 5, StartedAt: h.now, Since: 2, Stamp: gossip.Stamp{Major: 2, Mid: string(here), Minor: 3, Writer: "w"}}
+	h.other = core.Assignment{State: api.Running, ContainerID: "c3", Since: 3, Stamp: gossip.Stamp{Major: 3, Mid: string(there), Minor: 3, Writer: "w"}}
+	return h
+}
+
+// heal lets the node hear of the replacement, and reports whether it takes the slot again.
+func (h *healing) heal() bool {
+	h.t.Helper()
+	put(h.t, h.Core, h.table, core.Replace(h.spec, api.WriteOptions{}), h.now)
+	j := h.Job("app")
+	for _, a := range []*core.Assignment{&h.mine, &h.other} {
+		if a.Key = j.Slot(0); a.Hash == "" {
+			a.Hash = j.Hash
+		}
+	}
+	h.held.Labels = runtime.Labels{Job: "app", Life: j.Life(), Epoch: 2, Node: h.mine.Owner(), Boot: "b1", TemplateHash: h.mine.Hash}
+	h.SetContainers([]core.Held{h.held}, nil, h.now)
+	learn(h.t, h.Core, h.table, &h.mine, h.now)
+	h.before()
+	return h.displace()
+}
+
+// displace tells the node of h.other, and reports whether it takes the slot again. Then it must leave its task alone.
+func (h *healing) displace() bool {
+	h.t.Helper()
+	learn(h.t, h.Core, h.table, &h.other, h.now)
+	var actions []core.Action
+	for range 2 {
+		h.now = h.now.Add(2 * time.Second)
+		actions = append(actions, turn(h.Core, h.now)...)
+		h.Take(h.now, h.table.Load(h.now, h.Outbox()...).Changed, nil)
+	}
+	a := h.Slot(h.mine.Key)
+	if a.Owner() != h.mine.Owner() {
+		return false
+	}
+	if a.Epoch() != h.other.Epoch()+1 || a.State != api.Running || a.ContainerID != "c2" || a.Since != h.mine.Since {
+		h.t.Errorf("the new record is %+v, want the next epoch, with the container and Since as before", a)
+	}
+	for _, action := range actions {
+		switch action.(type) {
+		case core.Start, core.Stop:
+			h.t.Errorf("the node takes the slot again, and does this: %v", action)
+		}
+	}
+	return true
+}
+
+func TestOlderAttemptStays(t *testing.T) {
+	amend := func(h *healing, change core.Amendment) {
+		h.before = func() {
+			m, _, err := h.Amend(change, h.now)
+			if err != nil {
+				h.t.Fatal(err)
+			}
+			learn(h.t, h.Core, h.table, m, h.now)
+		}
+	}
+	for _, tt := range []struct {
+		name   string
+		change func(*healing)
+		want   bool
+	}{
+		{"a service", func(*healing) {}, true},
+		{"the replacement does not run yet", func(h *healing) { h.other.State = api.Starting }, true},
+		{"the replacement has failed", func(h *healing) { h.other.State = api.Failed }, true},
+		{"a batch task", func(h *healing) { h.spec.Type, h.spec.Restart.Policy = api.BatchJob, "on-failure" }, true},
+		{"a job that stops first", func(h *healing) { h.spec.Update.Order = api.StopFirst }, true},
+		{"the replacement is in the form before", func(h *healing) {
+			create(h.t, h.Core, h.table, h.spec, h.now)
+			h.other.Hash, h.spec.Command = h.Job("app").Hash, []string{"new"}
+		}, true},
+		{"a cordoned node", func(h *healing) { amend(h, core.Cordon()) }, true},
+		{"a directory on the network", func(h *healing) {
+			h.spec.Volumes = []api.Volume{{Type: "bind", Source: "/srv", Target: "/data"}}
+			h.before = func() {
+				r, _ := h.Keep(h.mine.Key, 2, nil, []string{"/srv"}, h.now)
+				h.take(&r)
+			}
+		}, true},
+
+		{"the other attempt is older", func(h *healing) { h.other.Since = 1 }, false},
+		{"both are as old", func(h *healing) { h.other.Since = 2 }, false},
+		{"a planned move", func(h *healing) { h.other.Earlier = &core.Earlier{Epoch: 2, Node: h.mine.Owner(), ContainerID: "c2"} }, false},
+		{"a node that drains", func(h *healing) { amend(h, core.Drain(api.Draining{})) }, false},
+		{"a constraint that the node does not meet", func(h *healing) { h.spec.Constraints = []string{"node.labels.zone==eu"} }, false},
+		{"an earlier form", func(h *healing) { h.mine.Hash = "earlier" }, false},
+		{"an update that the node has yet to hear of", func(h *healing) { h.other.Hash = "later" }, false},
+		{"a stopped job", func(h *healing) {
+			h.before = func() { put(h.t, h.Core, h.table, core.StopJob("app", api.WriteOptions{}), h.now) }
+		}, false},
+		{"not healthy yet", func(h *healing) { h.mine.Health = runtime.HealthStarting }, false},
+		{"not healthy any more", func(h *healing) { h.mine.Health, h.held.Health = runtime.Healthy, runtime.Unhealthy }, false},
+		{"paused", func(h *healing) { h.held.Reason = runtime.Paused }, false},
+		{"ended", func(h *healing) { h.held.State = runtime.Exited }, false},
+		{"a complete run", func(h *healing) {
+			h.spec.Type, h.spec.Restart.Policy = api.BatchJob, "on-failure"
+			h.other.State, h.other.RanEpoch, h.other.Stamp.Major = api.Complete, 3, bidding.MaxEpoch
+		}, false},
+		{"a service that has ended by itself", func(h *healing) { h.other.State, h.other.Over = api.Stopped, true }, false},
+		{"a frozen job", func(h *healing) { h.spec.OnPartition = "freeze" }, false},
+		{"a directory, before the record of the move", func(h *healing) {
+			h.spec.Volumes = []api.Volume{{Type: "bind", Source: "/srv", Target: "/data"}}
+			h.before = func() {
+				r, _ := h.Keep(h.mine.Key, 2, []string{"/srv"}, nil, h.now)
+				h.take(&r)
+			}
+		}, false},
+		{"a volume, before the record of the failover", func(h *healing) {
+			h.spec.Volumes = []api.Volume{{Type: "volume", Source: "pg", Target: "/data"}}
+		}, false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			h := newHealing(t)
+			tt.change(h)
+			if got := h.heal(); got != tt.want {
+				t.Errorf("the node takes the slot again: got %v, want %v", got, tt.want)
+			}
+		})
+	}
+}
+
+// A node whose task is replaced again and again, although it sees no partition, gives up.
+func TestRetakesEnd(t *testing.T) {
+	for pause, want := range map[time.Duration]int{10 * time.Second: 3, 2 * time.Minute: 10} {
+		h, got := newHealing(t), 0
+		for again := h.heal(); again && got < 10; again = h.displace() {
+			got++
+			h.now, h.other.Stamp.Major = h.now.Add(pause), h.other.Epoch()+2
+		}
+		if got != want {
+			t.Errorf("replaced every %v, the node takes the slot again %d times, want %d", pause, got, want)
+		}
+	}
+}

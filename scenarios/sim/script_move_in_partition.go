@@ -1,0 +1,31 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// This script cuts off the node of a task with data, and a person moves the task to another node. The first copy runs on. When the
+// partition heals, the task must stay where the person has put it.
+var _ = register(Script{
+	Name: "move-in-partition",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true}, max(p.Nodes, 4)
+		order, job := rng.Perm(p.Nodes), []string{"vault", "data"}[rng.IntN(2)]
+		first, second, by := order[0], order[1], order[2]
+		for _, i := range order[1:] {
+			p.add(at, i, "drain", 0)
+			p.add(at+4*time.Second, i, "resume", 0)
+		}
+		p.addWrite(at+time.Second, by, "submit", job, 1)
+		p.add(at+8*time.Second, first, "isolate", 25*time.Second)
+		p.addWrite(at+16*time.Second, by, "move", job, second)
+		p.add(at+30*time.Second, second, "keep", 0)
+	},
+	steps: map[string]func(*Sim, *host, Step){"keep": keepTasks},
+	bugs: []Bug{
+		meddled("move-undone", "a node does not take a slot again that a person or a failover has moved", core.Meddling{RetakeAny: true}),
+	},
+})

@@ -1,0 +1,61 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// This script divides the cluster into two or three parts, for long enough that each replaces the tasks of the others. When it
+// heals, the tasks that ran all along must stay.
+var _ = register(Script{
+	Name: "partition-heals",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises = noise{}, promises{sturdy: true}
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", []string{"web", jobSite, jobBrief, "batchlong"}[rng.IntN(4)], 1+rng.IntN(4))
+		for i := range p.Nodes {
+			p.add(at+8*time.Second, i, "keep", 0)
+		}
+		for range 1 + rng.IntN(2) {
+			p.split(at+9*time.Second, 1+rng.IntN(p.Nodes-1), time.Duration(10+rng.IntN(20))*time.Second)
+		}
+	},
+	steps: map[string]func(*Sim, *host, Step){"keep": keepTasks},
+	bugs: []Bug{
+		meddled("newer-stays", "when a partition heals, the task that ran all along stays", core.Meddling{Local: func(l *core.Local) { l.Displaced = nil }}),
+		{Name: "retake-as-new", Rule: "a node that takes a slot again says since when it has had it", Written: retakeAsNew},
+	},
+})
+
+// keepTasks promises that no node stops the tasks that run on h now.
+func keepTasks(s *Sim, h *host, _ Step) {
+	for _, c := range h.engine.containers {
+		if c.State == runtime.Running {
+			s.keeps[c.ID] = true
+		}
+	}
+}
+
+// checkKept checks that a container which has ended was not stopped against that promise. A batch task is not needed any more
+// once another copy has done its work.
+func (s *Sim) checkKept(h *host, c *runtime.Container) {
+	if _, done := s.completed[slotOf(c.Labels)]; s.keeps[c.ID] && h.engine.ending[c.ID] && !done {
+		s.violate("displaced", "%s has stopped %s, which was to stay", h.name, c.Labels.Task())
+	}
+}
+
+// retakeAsNew makes an attempt that runs in an earlier container look as new as its epoch.
+func retakeAsNew(r, _ gossip.Record) gossip.Record {
+	a, err := core.DecodeAssignment(r)
+	if err != nil || a.Again == "" {
+		return r
+	}
+	a.Since = a.Epoch()
+	if changed, err := a.Record(time.UnixMilli(r.Time)); err == nil {
+		return changed
+	}
+	return r
+}
