@@ -5,22 +5,27 @@ import (
 	"time"
 )
 
-// This script runs a job on two nodes, separates them, and crashes the second one's host. When that is back, its
-// old records say that it runs tasks which it has lost. The first node must not stop its own copies because of
-// them.
+// This script crashes the host that runs a job, and separates the two nodes that can replace its tasks. So both do, and neither
+// has the older copies. Then it crashes the second one's host. When that is back, its old records say that it runs tasks which
+// it has lost. The first node must not stop its own copies because of them.
 var _ = register(Script{
 	Name: "return-with-old-records",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise, p.promises = noise{}, promises{sturdy: true, seamless: true}
-		for i := 2; i < p.Nodes; i++ {
-			p.add(at, i, "drain", 0)
+		for i := range p.Nodes {
+			if i != 2 {
+				p.add(at, i, "drain", 0)
+			}
 		}
 		p.addWrite(at+time.Second, rng.IntN(p.Nodes), "submit", "web", 2+rng.IntN(2))
+		p.add(at+4*time.Second, 0, "resume", 0)
+		p.add(at+4*time.Second, 1, "resume", 0)
 		p.add(at+5*time.Second, 0, "isolate", 20*time.Second)
+		p.add(at+5*time.Second, 2, "crash", 0)
 		p.add(at+15*time.Second, 1, "crash", 0)
 		p.add(at+23*time.Second+time.Duration(rng.Int64N(int64(4*time.Second))), 1, "boot", 0)
 	},
 	bugs: []Bug{
-		{Name: "trust-newcomer", Rule: "a node that is just back may have lost the tasks that its records name", Meddle: trustNewcomers, Seed: 2},
+		{Name: "trust-newcomer", Rule: "a node that is just back may have lost the tasks that its records name", Meddle: trustNewcomers},
 	},
 })
