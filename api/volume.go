@@ -46,6 +46,7 @@ type VolumeCreation struct {
 	Node    string            `json:"node,omitempty"`    // id, short id or name; empty for the node that answers
 	Driver  string            `json:"driver,omitempty"`  // empty for that of Docker
 	Options map[string]string `json:"options,omitempty"` // for the driver
+	Project string            `json:"project,omitempty"` // whose tokens may use it; empty leaves that to its name
 
 	// From is a volume with copies (Job.Copies). The new one gets the data of a copy, on the node that has it: as they were At
 	// the latest moment that is not after this, or the last one if At is null. See VolumeCopy.Past.
@@ -66,7 +67,12 @@ func (c VolumeCreation) Validate() error {
 	} else {
 		c.Volume().validateNamed(&bad, "")
 	}
+	if c.Project != "" && !ValidProjectName(c.Project) {
+		bad.add("project", "%.80q is not the name of a project", c.Project)
+	}
 	switch {
+	case c.From != "" && c.Project != "":
+		bad.add("project", "a volume that is made from a copy notes no project")
 	case c.From == "" && c.At != nil:
 		bad.add("at", "is the moment of another volume, which from has to name")
 	case c.From != "" && !ValidVolumeName(c.From):

@@ -134,7 +134,7 @@ func (d *deployCommand) makeVolumes(ctx context.Context, c client) {
 		made := to.node != ""
 		for _, v := range to.volumes {
 			if made {
-				_, err := c.CreateVolume(ctx, api.VolumeCreation{Name: v.Source, Node: string(to.node), Driver: v.Driver, Options: v.Options})
+				_, err := c.CreateVolume(ctx, api.VolumeCreation{Name: v.Source, Node: string(to.node), Driver: v.Driver, Options: v.Options, Project: d.plan.Project})
 				made = err == nil
 			}
 		}

@@ -4,13 +4,13 @@ import "github.com/exitae337/orchestergo/api"
 
 // CreateVolume returns a flow by which this node makes a named volume before a task needs it, or takes one that its engine
 // has already. From then on, tasks that mount it run here. If another node has one of that name, the flow fails with an
-// ElsewhereError. It calls done when it ends.
-func (c *Core) CreateVolume(driver string, v api.Volume, done func(error)) *Flow {
-	return c.flow(func(f *Flow) { done(f.createVolume(driver, v)) })
+// ElsewhereError. The volume notes the project, unless that is "". The flow calls done when it ends.
+func (c *Core) CreateVolume(driver string, v api.Volume, project string, done func(error)) *Flow {
+	return c.flow(func(f *Flow) { done(f.createVolume(driver, v, project)) })
 }
 
-func (f *Flow) createVolume(driver string, v api.Volume) error {
-	spec := &api.Job{Volumes: []api.Volume{v}, Replicas: 1}
+func (f *Flow) createVolume(driver string, v api.Volume, project string) error {
+	spec := &api.Job{Volumes: []api.Volume{v}, Replicas: 1, Labels: map[string]string{api.LabelProject: project}}
 	err := f.makeVolumes(driver, SlotKey{}, func() ([]ToMake, error) { return f.core.volumesFor(spec, 0, f.now) })
 	if err != nil {
 		return err

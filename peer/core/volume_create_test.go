@@ -13,7 +13,7 @@ import (
 // create carries out the flow that creates the volume "data" on the node.
 func (v *vault) create(t *testing.T) (err error) {
 	t.Helper()
-	f := v.CreateVolume("fake", v.job0().Volumes[0], func(fault error) { err = fault })
+	f := v.CreateVolume("fake", v.job0().Volumes[0], "", func(fault error) { err = fault })
 	for e := f.Resume(nil, v.now); e != nil; e = f.Resume(nil, v.now) {
 		switch e := e.(type) {
 		case *core.MakeVolume:

@@ -72,7 +72,7 @@ func (p *Loop) createVolume(ctx context.Context, q talk.Question) talk.Answer {
 	}
 	var err error
 	p.Lock()
-	run := p.carryOut(p.Core.CreateVolume("docker", *q.Volume, func(fault error) { err = fault }))
+	run := p.carryOut(p.Core.CreateVolume("docker", *q.Volume, q.Project, func(fault error) { err = fault }))
 	p.Unlock()
 	run(ctx)
 	switch {

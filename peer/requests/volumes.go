@@ -58,7 +58,7 @@ func (p *Requests) CreateVolume(ctx context.Context, v api.VolumeCreation) ([]ap
 		return nil, err
 	}
 	volume := v.Volume()
-	if err := p.Tell(ctx, on.ID, talk.Question{Op: "create volume", Volume: &volume, Work: state.EngineWait}); err != nil {
+	if err := p.Tell(ctx, on.ID, talk.Question{Op: "create volume", Volume: &volume, Project: v.Project, Work: state.EngineWait}); err != nil {
 		return nil, err
 	}
 	return p.Volume(ctx, v.Name)

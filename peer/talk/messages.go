@@ -52,6 +52,8 @@ type Question struct {
 	// Volume is what the asked node should make. If there are Names, it gets what the copy of that volume had At a moment.
 	Volume *api.Volume `json:"volume,omitempty"`
 	At     time.Time   `json:"at,omitzero"`
+	// Project is the one that a new Volume notes.
+	Project string `json:"project,omitempty"`
 	// Damaged says that the asked node should use its copies of volumes even if they are damaged.
 	Damaged bool `json:"damaged,omitempty"`
 	// Event has happened to a volume of the asking node, and no record shows it.
