@@ -154,6 +154,8 @@ func TestClusterVolumesAndSecretsNoteTheirProject(t *testing.T) {
 		refused(n.agent.Submit(ci, inProject("shop", "shop-web", "shop_eu_db_data"), o))
 		refused(nil, n.agent.SetSecret(ci, "shop_eu_db_key", []byte("x")))
 		refused(n.agent.RemoveVolume(ci, "shop_eu_db_data", ""))
+		c.did(n.agent.CreateVolume(t.Context(), api.VolumeCreation{Name: "shop_us_data", Node: string(c.nodes[0].id), Project: "shop_us"})) // as deploy does for services that share it
+		c.refused(api.Forbidden, "belongs to project shop_us")(n.agent.RemoveVolume(ci, "shop_us_data", ""))
 		c.did(n.agent.RemoveVolume(t.Context(), "shop_eu_db_data", "")) // now only the secret knows of the project
 		refused(n.agent.RemoveSecret(ci, "shop_eu_db_key"))
 		c.did(n.agent.RemoveVolume(ci, "shop_db_data", ""))
@@ -293,7 +295,10 @@ func TestClusterPortsOfOthers(t *testing.T) {
 		for _, port := range []int{7070, memnet.GossipPort, memnet.PeerPort} {
 			c.refused(api.PortTaken, "of orch itself")(n.agent.Put(t.Context(), with(web, port, api.PortIngress), o))
 			c.refused(api.PortTaken, "of orch itself")(n.agent.Put(deployer(t), with(web, port, api.PortIngress), o))
-			c.refused(api.Forbidden, "of orch itself")(n.agent.Put(deployer(t), with(web, port, "host"), o))
+			c.refused(api.PortTaken, "of orch itself")(n.agent.Put(t.Context(), with(web, port, "host"), o))
+			outside := with(web, port, "host")
+			outside.Ports[0].HostIP = "192.0.2.1"
+			c.refused(api.Forbidden, "of orch itself")(n.agent.Put(deployer(t), outside, o))
 		}
 	})
 }

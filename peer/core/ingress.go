@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
@@ -10,10 +11,17 @@ import (
 // A port of all nodes belongs to the running job that has it, and no write takes it away. Two jobs can still come to have
 // the same one, on both sides of a partition or through a node of an earlier release. Then ingressOf decides.
 
-// takesPort returns a PortTaken error if next, the version after old, gains a port of all nodes that is not free.
+// takesPort returns a PortTaken error if next, the version after old, gains a port of all nodes that is not free, or
+// one of orch itself.
 func (c *Core) takesPort(old, next *JobRecord) error {
 	for _, p := range next.Spec.Ports {
-		if !p.Ingress() || next.Removed {
+		if next.Removed {
+			break
+		}
+		if !p.Ingress() {
+			if c.hidesOwnPort(p) && next.Back == nil && (old == nil || old.Removed || !slices.Contains(old.Spec.Ports, p)) {
+				return api.Errorf(api.PortTaken, "job %s cannot have port %d: it is one of orch itself", next.Spec.Name, p.Published).WithHint("choose another port")
+			}
 			continue
 		}
 		if slices.Contains(c.cfg.OwnPorts, p.Published) && next.Back == nil && (old == nil || old.Removed || !old.Spec.HasIngress(p.Published)) {
@@ -24,6 +32,13 @@ func (c *Core) takesPort(old, next *JobRecord) error {
 		}
 	}
 	return nil
+}
+
+// hidesOwnPort reports whether a task with the host port p would listen where an agent does, or where commands look for one.
+// On one address of the network, the port may well be free.
+func (c *Core) hidesOwnPort(p api.Port) bool {
+	ip, err := netip.ParseAddr(p.HostIP)
+	return p.Protocol != "udp" && slices.Contains(c.cfg.OwnPorts, p.Published) && (err != nil || ip.IsUnspecified() || ip.Unmap().IsLoopback())
 }
 
 // holderOf returns the job from which next, the version after old, would take its port p, or nil.
