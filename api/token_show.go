@@ -54,7 +54,7 @@ func (t Token) MayHave(j Job) error {
 		where = "belongs to project " + p
 	}
 	return Errorf(Forbidden, "job %s %s, and token %s is for %s", j.Name, where, t.Name, strings.Join(t.Projects, ", ")).
-		WithHint("the label %s says to which project a job belongs; orch deploy sets it", LabelProject)
+		WithHint("the label %s says to which project a job belongs; orch deploy sets it, and so does orch run --project", LabelProject)
 }
 
 // Refuse returns the error that the role of t does not allow something.

@@ -42,7 +42,9 @@ func (d *deployCommand) checkPorts(ctx context.Context, c client) error {
 			}
 			refusal := func(holder string) error {
 				e := api.PortHeld(job.Name, p.Published, holder)
-				if slices.Contains(d.orphans(), holder) {
+				if d.plan.Has(holder) {
+					e = e.WithHint("the file gives the port to both: choose another one for one of them")
+				} else if slices.Contains(d.orphans(), holder) {
 					e = e.WithHint("the file does not have %s any more: --prune passes the port on, and removes it", holder)
 				}
 				return fmt.Errorf("cannot deploy %s, and nothing was changed: %w", d.plan.Project, e)

@@ -105,5 +105,6 @@ func TestUpdateRemovesPorts(t *testing.T) {
 		if got := strings.Join(texts(f.jobs[i].Ports, api.Port.HostPort), " "); got != tt.want {
 			t.Errorf("%q leaves the ports %q, want %q", tt.flags, got, tt.want)
 		}
+		orch(f, "update", "-d", "web", "--port-rm", "8080").want(t, exit.Usage, "--port-rm 8080: write a port that the job has on the nodes")
 	}
 }

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -24,7 +26,7 @@ type updateCommand struct {
 	spec           jobspec.Flags
 	image          string
 	envRm, labelRm []string
-	portRm         []int
+	portRm         []string
 	command        []string // the new one; nil keeps the old
 	imageEntry     bool     // the entry point is that of the image again
 	pause, resume  bool
@@ -75,7 +77,7 @@ exit code 4 and overwrites nothing.`,
 	f.StringVar(&u.image, "image", "", "the new `IMAGE`")
 	f.StringArrayVar(&u.envRm, "env-rm", nil, "remove the variable `K`")
 	f.StringArrayVar(&u.labelRm, "label-rm", nil, "remove the label `K`")
-	f.IntSliceVar(&u.portRm, "port-rm", nil, "stop publishing `PORT`, whether -p or --ingress has given it")
+	f.StringSliceVar(&u.portRm, "port-rm", nil, "stop publishing `PORT` of the nodes, whether -p or --ingress has given it")
 	f.BoolVar(&u.imageEntry, "entrypoint-rm", false, "use the entry point of the image again")
 	f.BoolVar(&u.pause, "pause", false, "replace no more tasks until --resume")
 	f.BoolVar(&u.resume, "resume", false, "go on with an update that was paused")
@@ -125,7 +127,7 @@ func (u *updateCommand) edit(job api.Job) (api.Job, error) {
 	for _, key := range u.labelRm {
 		delete(job.Labels, key)
 	}
-	job.Ports = slices.DeleteFunc(slices.Clone(job.Ports), func(p api.Port) bool { return slices.Contains(u.portRm, p.Published) })
+	job.Ports = slices.DeleteFunc(slices.Clone(job.Ports), func(p api.Port) bool { return slices.Contains(u.portRm, strconv.Itoa(p.Published)) })
 	if u.changed("image") {
 		job.Image, job.Digest = u.image, "" // the registry is asked again, also if the name is the same
 	}
@@ -145,6 +147,12 @@ func (u *updateCommand) put(ctx context.Context, c client, name string) (api.Wri
 	old, err := c.Job(ctx, name)
 	if err != nil {
 		return api.Written{}, err
+	}
+	published := texts(old.Ports, func(p api.Port) string { return strconv.Itoa(p.Published) })
+	for _, port := range u.portRm {
+		if !slices.Contains(published, port) {
+			return api.Written{}, exit.Usagef("--port-rm %.40s: write a port that the job has on the nodes (%s)", port, cmp.Or(strings.Join(published, ", "), "it has none"))
+		}
 	}
 	job, err := u.edit(old)
 	if err != nil {

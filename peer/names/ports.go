@@ -54,7 +54,7 @@ func (n *Names) Closed(ports []api.Port) map[int]string {
 		case err == nil:
 			_ = l.Close() // nobody has used it
 		case errors.Is(err, syscall.EADDRINUSE):
-			out[port.Published] = fmt.Sprintf("another program or a container has it. Stop that (ss -ltnp 'sport = %d' or docker ps shows it there), "+
+			out[port.Published] = fmt.Sprintf("another program or a container has it. Stop that (ss -ltnp 'sport = %d' or docker ps shows it there, also for a job with -p), "+
 				"and the port opens by itself; or give the service another port", port.Published)
 		default:
 			out[port.Published] = whyClosed(err)

@@ -3,11 +3,23 @@ package check
 import (
 	"fmt"
 	"strconv"
+
+	"github.com/exitae337/orchestergo/api"
 )
 
-// checkPorts lists the ingress ports that a node cannot open.
+// checkPorts lists the ingress ports that a node cannot open, and those that two jobs ask for.
 func (c *comparison) checkPorts() {
 	for _, s := range c.Services {
+		for _, j := range c.Jobs {
+			for _, p := range s.Ingress {
+				if j.Name != s.Job && j.HasIngress(p.Published) && j.Replicas > 0 && j.Status != nil && j.Status.State != api.JobStopped {
+					c.found = append(c.found, Finding{
+						Kind: NotServed, Rule: "port", Job: j.Name, Subject: strconv.Itoa(p.Published), Expected: "an open port",
+						Found: fmt.Sprintf("port %d leads to %s, which is older, and not to %s: orch update JOB --port-rm %[1]d takes it from one of them", p.Published, s.Job, j.Name),
+					})
+				}
+			}
+		}
 		for _, p := range s.ClosedPorts {
 			c.add(p.Node, Finding{
 				Kind: NotServed, Rule: "port", Job: s.Job, Subject: strconv.Itoa(p.Port),
