@@ -82,7 +82,10 @@ func read(r io.Reader, add func(string, api.Resources) error) error {
 		case err != nil:
 			return err
 		}
-		if n > 0 && isTotal(cmp.Or(c.name(row), row[0])) && len(bytes.TrimSpace(text[rows.InputOffset():])) == 0 {
+		if n > 0 && strings.TrimSpace(strings.Join(row, "")) == "" { // spreadsheets save rows that were emptied
+			continue
+		}
+		if n > 0 && isTotal(cmp.Or(c.name(row), row[0])) && len(bytes.Trim(text[rows.InputOffset():], " \r\n\t,;")) == 0 {
 			return nil
 		}
 		amounts, err := c.amounts(row)
@@ -140,8 +143,12 @@ func (c columns) amounts(row []string) (r api.Resources, err error) {
 	return r, err
 }
 
-// milli reads a whole number that is not negative. pandas writes it as 4000.0 if its column has a gap.
+// milli reads a whole number that is not negative. pandas writes it as 4000.0 if its column has a gap, and a spreadsheet
+// as 4E+03 if it is formatted so.
 func milli(s string) (api.CPUs, error) {
+	if f, err := strconv.ParseFloat(strings.TrimSpace(s), 64); err == nil && strings.ContainsAny(s, "eE") {
+		s = strconv.FormatFloat(f, 'f', -1, 64)
+	}
 	whole, fraction, _ := strings.Cut(strings.TrimSpace(s), ".")
 	n, err := strconv.ParseUint(whole, 10, 40)
 	if err != nil || strings.Trim(fraction, "0") != "" || len(fraction) == 3 { // 4.000 may be four thousand

@@ -43,6 +43,7 @@ func TestRead(t *testing.T) {
 		"sn,cpu_milli,memory_mib,gpu\na,1500,2048,0",
 		"name,cpu_milli,memory_mib\na,1500.0,2048.0\n",
 		"name,cpus,memory\na,1.5,2GiB\nTotal,1.5,2GiB\n\n",
+		"name,cpu_milli,memory_mib\na,1.5E+03,2048\n,,\nTotal,1500,2048\n,,\n",
 		"Memory\tCPUs\tName\n2GiB\t1.5\ta\n",
 	} {
 		got, err := trace.ReadNodes(strings.NewReader(text))
