@@ -41,15 +41,6 @@ const (
 // codeDiskFull is the code of the refusal of a node whose disk is full.
 const codeDiskFull = "disk_full"
 
-const (
-	diskFull Code = "the disk of node %s is full (%s). Its tasks go on, but it takes no new ones and counts for no write. " +
-		"Make room on the disk with its data directory, as with orch rm of a job that fills it; the node then recovers by itself"
-	diskHasBytes   Code = "%s of %s free"
-	diskNoInodes   Code = "no inodes left"
-	diskUnwritten  Code = "changes of its table are only in memory"
-	diskFullRefuse Code = "has a full disk"
-)
-
 // lacks returns what a disk lacks that lacked before what was says.
 func (d Disk) lacks(was shortage) shortage {
 	times := int64(1)

@@ -312,6 +312,16 @@ const (
 	notBack      Code = "the job does not go back by itself, since only %d of %d members are alive: orch rollback %s, or orch node rm for each that is gone for good"
 )
 
+// Why a node with a full disk takes no tasks.
+const (
+	diskFull Code = "the disk of node %s is full (%s). Its tasks go on, but it takes no new ones and counts for no write. " +
+		"Make room on the disk with its data directory, as with orch rm of a job that fills it; the node then recovers by itself"
+	diskHasBytes   Code = "%s of %s free"
+	diskNoInodes   Code = "no inodes left"
+	diskUnwritten  Code = "changes of its table are only in memory"
+	diskFullRefuse Code = "has a full disk"
+)
+
 // Why a service, or a task of it, gets no connections.
 const (
 	nameTaken     Code = "the name %s belongs to the job of that name"
