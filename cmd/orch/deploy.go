@@ -59,8 +59,9 @@ read-only. A service that mounts anything else of this machine runs only here, a
 to allow it (orch start --allow host-mounts). For that, this machine has to be a node. If it is
 none, as a laptop or CI, sending the images that it builds needs the token of an admin.
 
-Deploying again changes only what differs, and starts what was stopped. What orch cannot do as
-the file says is printed with its line. If the project would not work, nothing is changed.
+Deploying again changes only what differs, starts what was stopped, and tries again what has
+failed. What orch cannot do as the file says is printed with its line. If the project would not
+work, nothing is changed.
 
 A new service must not write to data that something else still changes: a service that the file
 does not have any more, or docker compose. So deploy refuses it, and says how to end the other one.
