@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/connmgr"
 	"github.com/libp2p/go-libp2p/core/crypto"
@@ -35,6 +36,9 @@ type Config struct {
 	Limits    network.ResourceManager // limits for all connections together; closed with the host; nil for none
 	Conns     connmgr.ConnManager     // closes connections if there are too many; closed with the host; nil for none
 	UserAgent string                  // name of the program, as told to other hosts
+
+	// DialTimeout is how long a dial may take, with its handshake. Default: libp2p's 5 s for private addresses, and 15 s for others.
+	DialTimeout time.Duration
 
 	// Transport replaces TCP and its encryption by Noise in tests: connections are not encrypted
 	// then. Default: nil.
@@ -81,8 +85,11 @@ func (cfg *Config) newHost() (*basichost.BasicHost, error) {
 	bus := eventbus.NewBus()
 	// By default, libp2p stops to dial a whole family of addresses after a number of failures. Here
 	// these counters are off, since hosts that are down prove nothing about the others.
-	s, err := swarm.NewSwarm(id, book, bus, swarm.WithResourceManager(cfg.Limits),
-		swarm.WithUDPBlackHoleSuccessCounter(nil), swarm.WithIPv6BlackHoleSuccessCounter(nil))
+	options := []swarm.Option{swarm.WithResourceManager(cfg.Limits), swarm.WithUDPBlackHoleSuccessCounter(nil), swarm.WithIPv6BlackHoleSuccessCounter(nil)}
+	if cfg.DialTimeout > 0 {
+		options = append(options, swarm.WithDialTimeout(cfg.DialTimeout), swarm.WithDialTimeoutLocal(cfg.DialTimeout))
+	}
+	s, err := swarm.NewSwarm(id, book, bus, options...)
 	if err != nil {
 		return nil, errors.Join(err, book.Close())
 	}

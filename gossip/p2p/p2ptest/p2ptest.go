@@ -6,6 +6,7 @@ import (
 	"context"
 	"net"
 	"testing"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
@@ -26,10 +27,10 @@ func Open(t testing.TB, cfg p2p.Config) host.Host {
 	return h
 }
 
-// New opens a host on loopback until the test ends.
+// New opens a host on loopback until the test ends. Its dials wait a minute, since a handshake is slow on cores that tests keep busy.
 func New(t testing.TB) host.Host {
 	t.Helper()
-	return Open(t, p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0"})
+	return Open(t, p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0", DialTimeout: time.Minute})
 }
 
 // Connect has from dial to.
