@@ -315,7 +315,7 @@ const (
 // Why a node with a full disk takes no tasks.
 const (
 	diskFull Code = "the disk of node %s is full (%s). Its tasks go on, but it takes no new ones and counts for no write. " +
-		"Make room on the disk with its data directory, as with orch rm of a job that fills it; the node then recovers by itself"
+		"Make room on the disk with its data directory, as with orch rm of a job that fills it and orch volume rm of what that has left; the node then recovers by itself"
 	diskHasBytes   Code = "%s of %s free"
 	diskNoInodes   Code = "no inodes left"
 	diskUnwritten  Code = "changes of its table are only in memory"
@@ -345,7 +345,7 @@ const (
 
 // Why a node does not take a task, or does not start it.
 const (
-	lacksData        Code = "does not have its data (orch move starts it there without the data)"
+	lacksData        Code = "does not have its data (see orch move --help)"
 	directoryLeft    Code = "does not have the data of %s, which are in the volume %s on another machine: with x-orch-copies: 0 below the service, it finds them there"
 	notHome          Code = "is not the home of its data"
 	volumeLostCopied Code = "has lost its volume %s; %s; %s"

@@ -10,12 +10,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	cerrdefs "github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/volume"
+	"golang.org/x/sys/unix"
 
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -105,6 +107,10 @@ func (l *connection) sharesVolumes(ctx context.Context) error {
 		return runtime.HiddenError("its docker engine gives containers other user ids (userns-remap)")
 	}
 	probe, err := l.VolumeCreate(ctx, volume.CreateOptions{Name: "orch-probe-" + strings.ToLower(rand.Text())})
+	if err != nil && strings.Contains(err.Error(), diskFull) && l.seesOneVolume(ctx) { // volumes have to be removed or moved just then
+		l.shares.Store(true)
+		return nil
+	}
 	if err != nil {
 		return err
 	}
@@ -121,4 +127,17 @@ func (l *connection) sharesVolumes(ctx context.Context) error {
 	}
 	l.shares.Store(true)
 	return nil
+}
+
+// seesOneVolume reports whether this agent sees a volume that the engine has already. Another engine may have one of the same
+// name, so the time has to fit too. Docker takes that from the directory with the data or, in later releases, the one above it.
+func (l *connection) seesOneVolume(ctx context.Context) bool {
+	all, err := l.VolumeList(ctx, volume.ListOptions{Filters: filters.NewArgs(filters.Arg("driver", "local"))})
+	return err == nil && slices.ContainsFunc(all.Volumes, func(v *volume.Volume) bool {
+		created, err := time.Parse(time.RFC3339, v.CreatedAt)
+		return err == nil && slices.ContainsFunc([]string{v.Mountpoint, filepath.Dir(v.Mountpoint)}, func(dir string) bool {
+			var stat unix.Stat_t
+			return unix.Stat(dir, &stat) == nil && time.Unix(stat.Ctim.Unix()).Truncate(time.Second).Equal(created)
+		})
+	})
 }
