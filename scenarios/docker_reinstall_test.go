@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// reinstallFile has a service that counts its runs in a directory, and one that counts them in a named volume.
+// reinstallFile has a service that counts its runs in a directory, and two that count them in named volumes.
 const reinstallFile = `
 services:
   db:
@@ -19,8 +19,15 @@ services:
     stop_grace_period: 1s
     volumes: ["queue:/data"]
     deploy: {placement: {constraints: [node.hostname==b]}}
+  cache:
+    image: tiny:1
+    command: [count, /data/runs, sleep]
+    stop_grace_period: 1s
+    volumes: ["cache:/data"]
+    deploy: {placement: {constraints: [node.hostname==b]}}
 volumes:
   queue:
+  cache:
 `
 
 // TestDockerInstalledAnew installs a machine anew under its old name, puts its data back, and does what orch ps says.
@@ -42,7 +49,12 @@ func TestDockerInstalledAnew(t *testing.T) {
 
 	a.prints(ctx, "orch ps --no-trunc", 1, "orch move shop-db.0 b starts it with them, and then run orch deploy there")
 	a.prints(ctx, "orch ps --no-trunc", 1, "orch move shop-queue.0 b starts it with them")
-	a.must("orch move shop-db.0 b && orch node rm b && orch move shop-queue.0 b")
+	a.must("orch move shop-db.0 b && orch node rm b")
+	for name, warnings := range map[string]int{"queue": 0, "cache": 1} { // nobody has put the cache back
+		if s := a.types(ctx, "orch move shop-"+name+".0 b"); s.code != 0 || strings.Count(s.stderr, "b had no volume shop_"+name) != warnings {
+			t.Errorf("the move of %s: got exit code %d and %q, want 0 and %d warnings of a new volume", name, s.code, s.stderr, warnings)
+		}
+	}
 	b.must("cd /var/lib/shop && orch deploy")
 	b.prints(ctx, "cat /var/lib/shop/data/runs "+volume+"/runs", 4, "")
 	a.eventually(ctx, "orch check", func(s said) error { return lines(s.stdout+s.stderr, 0, "shop") })

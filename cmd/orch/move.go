@@ -3,11 +3,13 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/check"
 	"github.com/exitae337/orchestergo/cmd/orch/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/output"
 )
@@ -70,6 +72,7 @@ node where it is.`,
 			return with(env, cmd, func(ctx context.Context, c client) error {
 				limited, cancel := context.WithTimeout(ctx, moveLimit)
 				defer cancel()
+				before := volumesOf(limited, c, args[0])
 				t, err := c.MoveTask(limited, args[0], to)
 				if err != nil {
 					return fmt.Errorf("cannot move %s: %w", output.Shorten(args[0], 80), err)
@@ -81,6 +84,7 @@ node where it is.`,
 					if err := newWaiter(env, c, timeout).UntilMoved(ctx, t); err != nil {
 						return err
 					}
+					warnOfNewVolumes(ctx, env, c, t, before)
 				}
 				_, err = fmt.Fprintln(env.Stdout, t.ID)
 				return err
@@ -91,4 +95,36 @@ node where it is.`,
 	cmd.Flags().BoolVar(&to.WithoutData, "without-data", false, "start with what NODE has, or with empty volumes, although there is a copy")
 	cmd.Flags().BoolVarP(&detach, "detach", "d", false, "do not wait until the task runs there")
 	return cmd
+}
+
+// volumesOf returns the named volumes of a task's job, with their copies. It serves only for a warning, so it returns none if
+// the node does not answer.
+func volumesOf(ctx context.Context, c client, task string) (of []api.VolumeCopy) {
+	id, _ := api.ParseTaskID(task) // the command has checked it
+	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	defer cancel()
+	all, _ := c.Volumes(ctx)
+	return slices.DeleteFunc(all, func(v api.VolumeCopy) bool { return !slices.Contains(v.Jobs, id.Job) })
+}
+
+// warnOfNewVolumes names the volumes with which a task has started empty, since its node was lost and the new one did not have
+// them. Before has the volumes as they were before the move.
+func warnOfNewVolumes(ctx context.Context, env *Env, c client, t api.Task, before []api.VolumeCopy) {
+	for _, old := range before {
+		if !old.Used || old.Shared || slices.ContainsFunc(before, func(v api.VolumeCopy) bool { return v.Name == old.Name && v.Engine != old.Engine }) {
+			continue
+		}
+		limited, cancel := context.WithTimeout(ctx, answerLimit)
+		home, err := c.Node(limited, string(old.Node))
+		cancel()
+		if err == nil && check.IsAlive(home) || err != nil && api.CodeOf(err) != api.NodeNotFound {
+			continue
+		}
+		for _, v := range volumesOf(ctx, c, t.ID) {
+			if v.Name == old.Name && v.Used && v.Engine != old.Engine && !v.Adopted {
+				fmt.Fprintf(env.Stderr, "warning: %s had no volume %s, so %s has started with a new one. If you have the data: orch stop %s, put them into that volume, and orch restart %[4]s\n",
+					output.Clean(v.NodeName), v.Name, t.ID, t.Job)
+			}
+		}
+	}
 }
