@@ -19,12 +19,7 @@ import (
 // maySend fails if images have to be sent, and the token is not that of an admin.
 func (d *deployCommand) maySend(ctx context.Context, c client) error {
 	i := slices.IndexFunc(d.plan.Services, func(s compose.Service) bool { return s.Build != nil })
-	if i < 0 || !d.remote {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
-	defer cancel()
-	if _, err := c.Tokens(ctx); api.CodeOf(err) != api.Forbidden { // only admins may list them
+	if i < 0 || !d.remote || !notAdmin(ctx, c) {
 		return nil
 	}
 	return api.Errorf(api.Forbidden, "%s cannot be deployed, and nothing was changed: the image of %s is built on this machine, and sending it to %s needs the token of an admin", d.plan.Project, d.plan.Services[i].Name, d.here.Name).

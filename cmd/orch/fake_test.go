@@ -23,14 +23,15 @@ var base = time.Date(2026, 1, 2, 18, 40, 6, 0, time.UTC)
 // A fake is a cluster whose answers a test sets. Calls without an answer panic, since the
 // embedded Service is nil.
 type fake struct {
-	volumes  []api.VolumeCopy
-	created  []api.VolumeCreation
-	verified []api.Verification
-	secrets  map[string]string // their values
-	services []api.NamedService
-	differs  string // a job that asks for a volume which exists with other options
-	moves    string // what MoveTask says of the data
-	unmoved  bool   // MoveTask leaves the tasks as they are
+	volumes   []api.VolumeCopy
+	created   []api.VolumeCreation
+	verified  []api.Verification
+	secrets   map[string]string // their values
+	services  []api.NamedService
+	differs   string // a job that asks for a volume which exists with other options
+	forbidden string // a job that the token, which is not that of an admin then, may not change
+	moves     string // what MoveTask says of the data
+	unmoved   bool   // MoveTask leaves the tasks as they are
 	api.Service
 	view   api.View
 	seen   bool // the view is known
@@ -154,6 +155,8 @@ func (f *fake) Plan(_ context.Context, job api.Job, create bool, o api.WriteOpti
 		return job, api.Errorf(api.Stale, "it is not there")
 	} else if job.Name == f.differs {
 		return job, api.Errorf(api.VolumeDiffers, "volume shop_data exists, and cannot be changed").WithHint("keep what it has")
+	} else if job.Name == f.forbidden {
+		return job, api.Errorf(api.Forbidden, "the token cannot change job %s", job.Name)
 	}
 	job.Status = waiting(job)
 	job.Plan = &api.Plan{Action: "create", Slots: []api.PlanSlot{
@@ -493,7 +496,12 @@ func (f *fake) Cluster(context.Context) (api.Cluster, error) {
 }
 
 // Tokens lists f.tokens.
-func (f *fake) Tokens(context.Context) ([]api.Token, error) { return f.tokens, f.err }
+func (f *fake) Tokens(context.Context) ([]api.Token, error) {
+	if f.forbidden != "" {
+		return nil, api.Errorf(api.Forbidden, "token ci has the role deploy")
+	}
+	return f.tokens, f.err
+}
 
 // Rotate puts nodes out by their names.
 func (f *fake) Rotate(_ context.Context, r api.Rotation) (api.Rotated, error) {
