@@ -136,7 +136,7 @@ func (p *Loop) onDisks(ctx context.Context, keys ...string) *api.Refusal {
 	}
 	return &api.Refusal{
 		Code: bidding.CodeTooFewDisks, Retry: bidding.RetryAfter, After: api.Duration(time.Second),
-		Reason: fmt.Sprintf("it runs at most once, so %d nodes have to note its award, and %d did; orch node rm forgets a node that is gone for good", wanted, ack.Disks),
+		Reason: fmt.Sprintf("it runs at most once, so %d nodes have to note its award, and %d did; orch exec runs a command in a task that runs already, and orch node rm forgets a node that is gone for good", wanted, ack.Disks),
 	}
 }
 
