@@ -64,6 +64,9 @@ func (f *Flow) bring(a Carry, t *carriage) error {
 	if why := c.whyNoSource(a.load, found, f.now); why != nil {
 		return f.fallBack(a, t, why, c.newerCopies(a.load, f.now), c.unsendable(a.load, found))
 	}
+	if c.DiskFull() { // Docker then lists a container that it has stopped as running, and cannot start it again
+		return because(diskHoldsTask, c.cfg.Name).fault()
+	}
 	if mounts := listed(found.AllMounts()); len(mounts) > 0 && a.To == "" {
 		return because(mountsStay, mounts, c.index.leading(a.load), "NODE").fault()
 	}

@@ -319,6 +319,7 @@ const (
 	diskHasBytes   Code = "%s of %s free"
 	diskNoInodes   Code = "no inodes left"
 	diskUnwritten  Code = "changes of its table are only in memory"
+	diskHoldsTask  Code = "the disk of %s is full, so its tasks could not start again if the move failed: make a little room there first"
 	diskFullRefuse Code = "has a full disk"
 )
 

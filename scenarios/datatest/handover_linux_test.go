@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // The tests in this file have something go wrong while a volume changes its home, or its tasks get another volume.
@@ -214,6 +215,25 @@ func TestNoMoveEndsOnAMachineWithoutItsDisk(t *testing.T) {
 		if got := c.home(); got != next || !c.runs() {
 			c.fail("the home is %v, want the task to run on %s", got, next)
 		}
+	})
+}
+
+func TestNoMoveStopsATaskOnAFullDisk(t *testing.T) {
+	inCluster(t, setup{machines: 3}, func(c *cluster) {
+		home, next := c.home(), c.spare()
+		setFree := func(free int64) {
+			home.agent.Lock()
+			defer home.agent.Unlock()
+			home.agent.Core.SetDisk(core.Disk{Free: free, Size: 10 << 30})
+		}
+		setFree(0)
+		c.must(c.orch("move db.0 %s", next))
+		c.wantMessage("make a little room there first")
+		if c.writer() != home {
+			c.fail("the task runs on %v, want %s", c.writer(), home)
+		}
+		setFree(1 << 30)
+		c.awaitTaskOn(next)
 	})
 }
 
