@@ -82,6 +82,19 @@ func TestUpdateWatchesNewTasks(t *testing.T) {
 	waited(t, f, "update web --image nginx:2 --update-monitor 5s").want(t, exit.Done, "2/2 running, 1 up to date: 1 new, watched for 5s\n")
 }
 
+func TestUpdateSaysThatANewTaskIsUnhealthy(t *testing.T) {
+	f, _ := rollingWeb()
+	replaced := f.tasks
+	f.tasks = func(look int) ([]api.Task, error) {
+		all, err := replaced(look)
+		if look > 6 && look < 9 {
+			all[1].Unproven, all[1].Health, all[1].HealthReport = true, "unhealthy", "exit code 1"
+		}
+		return all, err
+	}
+	waited(t, f, "update web --image nginx:2").want(t, exit.Done, "1 new and unhealthy (exit code 1)\n")
+}
+
 // TestUpdateOfContainerOptions changes each option of a job that has them all, and then removes it.
 func TestUpdateOfContainerOptions(t *testing.T) {
 	all := api.ContainerOptions{

@@ -208,6 +208,7 @@ func TestCompare(t *testing.T) {
 			[]string{"violation|copies|calc.0@1|n1|runs, and the task is complete"}},
 		"of an attempt that was superseded": {func(s *cluster) { s.hold(at(s.Tasks[0], "n2"), 1) },
 			[]string{"violation|copies|web.0@1|n2|runs beside web.0@2 on n1"}},
+		"of an attempt whose successor is still watched": {func(s *cluster) { s.Tasks[0].Unproven = true; s.hold(at(s.Tasks[0], "n2"), 1) }, nil},
 		"of an attempt that is still to be superseded": {func(s *cluster) {
 			s.Tasks[0].State = api.Starting
 			s.change("n1", func(a *check.Report) { a.Containers = nil })

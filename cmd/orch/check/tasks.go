@@ -180,7 +180,7 @@ func (c *comparison) checkContainer(node api.NodeID, h api.Container) {
 }
 
 // checkCopy checks that a wanted task t has one container. During an update the old container
-// may run until the new one does, unless the job allows only one at a time.
+// may run until the new one counts as good, unless the job allows only one at a time.
 func (c *comparison) checkCopy(node api.NodeID, h api.Container, j api.Job, t api.Task) {
 	f := Finding{Kind: Violation, Rule: "copies", Job: h.Job, Task: h.Attempt, Subject: h.ID, MayLast: time.Duration(h.StopTimeout) + stopMargin}
 	on := " on " + c.name(t.Node)
@@ -199,6 +199,8 @@ func (c *comparison) checkCopy(node api.NodeID, h api.Container, j api.Job, t ap
 		return // the node has just come back
 	case h.Epoch == t.Epoch && (t.Node == "" || t.Node == h.Node):
 		f.Found, f.Expected = "runs, and its attempt has ended ("+string(t.State)+")", "nothing of it"
+	case t.State == api.Running && t.Unproven && !j.StopFirst():
+		return // it serves until the new form has proven itself
 	case t.State == api.Running && IsAlive(c.nodes[t.Node]):
 		f.Found, f.Expected = "runs beside "+t.Attempt+on, "only "+t.Attempt
 	case j.StopFirst() && t.State.Live():

@@ -190,12 +190,14 @@ func (s Status) serving() (count int) {
 
 // summary counts the tasks: "2/3 running: 1 pending" or, during an update, "3/3 running, 1 up to date: 2 to be replaced".
 func (s Status) summary() string {
-	var open []string
+	var open, failing []string
 	done, replace, sick, fresh, unknown, by := 0, 0, 0, 0, 0, map[api.TaskState]int{}
 	for _, t := range s.Tasks {
 		switch {
 		case t.Unknown != "":
 			unknown++
+		case t.State == api.Running && t.Unproven && t.Health == "unhealthy":
+			failing = append(failing, output.Clean(t.HealthReport))
 		case t.State == api.Running && s.unhealthy(t):
 			sick++
 		case t.State == api.Running && t.Unproven:
@@ -219,6 +221,9 @@ func (s Status) summary() string {
 	}
 	if fresh > 0 {
 		open = append(open, fmt.Sprintf("%d new, watched for %s", fresh, output.Span(s.Job.Monitor())))
+	}
+	if len(failing) > 0 {
+		open = append(open, fmt.Sprintf("%d new and unhealthy (%s)", len(failing), output.Shorten(failing[0], 100)))
 	}
 	if sick > 0 {
 		open = append(open, fmt.Sprintf("%d not healthy yet", sick))
