@@ -64,5 +64,5 @@ func Advice(job, image string) string {
 	case pinned:
 		return fmt.Sprintf("push it again with orch image push %[1]s; if it was built anew, orch update %[2]s --image %[1]s or orch deploy has to follow", name, job)
 	}
-	return fmt.Sprintf("if it is your own, build it and push it with orch image push %s", name)
+	return fmt.Sprintf("if it is your own, build it and push it with orch image push %s, or run orch deploy if that builds it", name)
 }

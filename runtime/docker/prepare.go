@@ -41,5 +41,5 @@ func (d *Driver) Prepare(ctx context.Context, spec runtime.Spec, progress func(a
 }
 
 func errPullNever(image string) error {
-	return fmt.Errorf("image %s is not on this node, and the job says never to pull it", image)
+	return fmt.Errorf("image %s is not on this node, and the job says never to pull it: orch image push hands it out, and orch deploy builds it again", image)
 }
