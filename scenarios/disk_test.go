@@ -209,16 +209,22 @@ func large(name string, replicas int) api.Job {
 func outgrow(ctx context.Context, t *testing.T, through *scenarios.Node, full ...*scenarios.Node) {
 	t.Helper()
 	count := 0
+	grow := func() {
+		count++
+		_, err := through.Service().Submit(ctx, large(fmt.Sprintf("large-%d", count), 0), api.WriteOptions{})
+		must(t, err)
+	}
 	for _, n := range full {
 		eventually(ctx, t, "the table of "+n.Name+" outgrows its reserve", time.Minute, func(ctx context.Context) error {
 			if diskAlarm(ctx, n, n, "only in memory") == nil {
 				return nil
 			}
-			count++
-			_, err := through.Service().Submit(ctx, large(fmt.Sprintf("large-%d", count), 0), api.WriteOptions{})
-			must(t, err)
+			grow()
 			return errors.New("it has room")
 		})
+	}
+	for range 16 { // as much as the whole reserve, since the first write that failed may yet fit into pages that became free
+		grow()
 	}
 }
 
