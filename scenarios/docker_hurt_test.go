@@ -26,8 +26,9 @@ func TestDockerEngineRestarted(t *testing.T) {
 	ctx, lab := startDocker(t, 3, scenarios.LabConfig{Engines: map[string]string{"n2": plain.Host(), "n3": live.Host()}})
 	well, stopped, lived := lab.Nodes()[0], lab.Nodes()[1], lab.Nodes()[2]
 	work := boxes(t, "work", 3, "obey", "0", "out", "ready", "sleep")
-	work.Type = api.BatchJob
-	jobs := map[string]int{submit(ctx, t, well, boxes(t, "web", 3)).Name: 3, submit(ctx, t, well, work).Name: 3}
+	web := boxes(t, "web", 3)
+	work.Type, work.MaxPerNode, web.MaxPerNode = api.BatchJob, 1, 1 // a busy engine may not say in time that it has the image, and would get none
+	jobs := map[string]int{submit(ctx, t, well, web).Name: 3, submit(ctx, t, well, work).Name: 3}
 	for job, replicas := range jobs {
 		settle(ctx, t, lab, job, replicas, engineTime)
 		if held := on(ctx, t, well, job); held[stopped.ID()] == 0 || held[lived.ID()] == 0 {
