@@ -57,5 +57,8 @@ func TestDockerInstalledAnew(t *testing.T) {
 	}
 	b.must("cd /var/lib/shop && orch deploy")
 	b.prints(ctx, "cat /var/lib/shop/data/runs "+volume+"/runs", 4, "")
+	a.must(`orch volume rm shop_queue --node $(orch volume ls --no-trunc | sed -n 's/^shop_queue .*this one is of \([A-Za-z0-9]*\),.*/\1/p')`)
+	a.prints(ctx, "orch volume ls", 1, "shop_queue")
+	b.prints(ctx, "cat "+volume+"/runs", 2, "")
 	a.eventually(ctx, "orch check", func(s said) error { return lines(s.stdout+s.stderr, 0, "shop") })
 }

@@ -53,6 +53,9 @@ func (w *World) showVolume(v *VolumeCopy, jobs []string) api.VolumeCopy {
 		out.Reason = "given up: tasks start without it"
 	case used != nil && !out.Used && !v.Copy:
 		out.Reason = fmt.Sprintf("tasks use the copy on %s", cmp.Or(used.Name, used.Node.Short()))
+		if used.Name == out.NodeName {
+			out.Reason += fmt.Sprintf("; this one is of %s, another node of that name", out.Node.Short())
+		}
 	case v.Shared || n.Up():
 	case n.Left || !n.Member:
 		out.Reason = "its node has left the cluster"

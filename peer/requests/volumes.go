@@ -75,7 +75,11 @@ func (p *Requests) RemoveVolume(ctx context.Context, name, node string) ([]api.V
 	}
 	var from api.Node
 	if node != "" {
-		if from, err = p.onlyNode(node); err != nil {
+		from, err = p.onlyNode(node)
+		gone := slices.IndexFunc(all, func(c api.VolumeCopy) bool { return node == string(c.Node) || node == c.Node.Short() })
+		if api.CodeOf(err) == api.NodeNotFound && gone >= 0 { // the list of volumes outlasts that of the members
+			from.ID = all[gone].Node
+		} else if err != nil {
 			return nil, err
 		}
 	}
