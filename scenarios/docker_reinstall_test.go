@@ -60,5 +60,5 @@ func TestDockerInstalledAnew(t *testing.T) {
 	a.must(`orch volume rm shop_queue --node $(orch volume ls --no-trunc | sed -n 's/^shop_queue .*this one is of \([A-Za-z0-9]*\),.*/\1/p')`)
 	a.prints(ctx, "orch volume ls", 1, "shop_queue")
 	b.prints(ctx, "cat "+volume+"/runs", 2, "")
-	a.eventually(ctx, "orch check", func(s said) error { return lines(s.stdout+s.stderr, 0, "shop") })
+	a.eventually(ctx, "orch check --wait 0", func(s said) error { return lines(s.stderr, 1, "no violation, 3 bound") })
 }
