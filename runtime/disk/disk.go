@@ -20,7 +20,8 @@ func RoomAt(path string) (Room, error) {
 	if err := syscall.Statfs(path, &s); err != nil {
 		return Room{}, &fs.PathError{Op: "statfs", Path: path, Err: err}
 	}
-	return Room{Free: int64(s.Bavail) * int64(s.Bsize), Size: int64(s.Blocks) * int64(s.Bsize), FreeInodes: int64(s.Ffree), Inodes: int64(s.Files)}, nil
+	block := int64(s.Bsize) //nolint:unconvert // its type depends on the system
+	return Room{Free: int64(s.Bavail) * block, Size: int64(s.Blocks) * block, FreeInodes: int64(s.Ffree), Inodes: int64(s.Files)}, nil
 }
 
 // IsFull reports whether err says that a file system has no room or no inode left, or that a quota is used up. It also knows
