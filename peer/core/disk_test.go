@@ -39,3 +39,14 @@ func TestDiskTag(t *testing.T) {
 		}
 	}
 }
+
+func FuzzDiskTag(f *testing.F) {
+	for _, tag := range []string{"", "12/100/b", "-1/9223372036854775807/", "1/2"} {
+		f.Add(tag)
+	}
+	f.Fuzz(func(t *testing.T, tag string) {
+		if free, size, _ := decodeDisk(tag); free < 0 || size < 0 {
+			t.Errorf("%q: got %d of %d bytes free, want no negative number", tag, free, size)
+		}
+	})
+}

@@ -47,3 +47,32 @@ func TestPackFiles(t *testing.T) {
 		}
 	}
 }
+
+// smallBuffer takes 1 MiB at most, since a few bytes of an archive can stand for a large sparse file.
+type smallBuffer struct{ written bytes.Buffer }
+
+func (b *smallBuffer) Write(p []byte) (int, error) {
+	if b.written.Len()+len(p) > 1<<20 {
+		return 0, bytes.ErrTooLarge
+	}
+	return b.written.Write(p)
+}
+
+// FuzzCopyFiles sends a node anything as an archive of files. What it passes on to the engine has the name that it has checked.
+func FuzzCopyFiles(f *testing.F) {
+	var seed bytes.Buffer
+	w := tar.NewWriter(&seed)
+	testkit.Must(f, errors.Join(w.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: "html/", Mode: 0o750, Uid: 7}),
+		w.WriteHeader(&tar.Header{Typeflag: tar.TypeSymlink, Name: "html/link", Linkname: "a"}), w.Close()))
+	f.Add(seed.Bytes())
+	f.Fuzz(func(t *testing.T, archive []byte) {
+		var copied smallBuffer
+		want, err := copyFiles(&copied, bytes.NewReader(archive))
+		if err != nil {
+			return
+		}
+		if got, err := copyFiles(new(smallBuffer), &copied.written); got != want || err != nil {
+			t.Errorf("the copy is %s, %v; want %s", got, err, want)
+		}
+	})
+}
