@@ -10,11 +10,11 @@ import (
 	"os"
 	"slices"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/disk"
 )
 
 const (
@@ -225,7 +225,6 @@ func progress(have, size int64) string {
 
 // freeDisk returns how many bytes the disk with a folder has free.
 func freeDisk(dir string) (int64, error) {
-	var disk syscall.Statfs_t
-	err := syscall.Statfs(dir, &disk)
-	return int64(disk.Bavail * uint64(disk.Bsize)), err
+	room, err := disk.RoomAt(dir)
+	return room.Free, err
 }

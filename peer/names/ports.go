@@ -54,8 +54,8 @@ func (n *Names) Closed(ports []api.Port) map[int]string {
 		case err == nil:
 			_ = l.Close() // nobody has used it
 		case errors.Is(err, syscall.EADDRINUSE):
-			out[port.Published] = fmt.Sprintf("another program or a container has it. Stop that (ss -ltnp 'sport = %d' or docker ps shows it there, also for a job with -p), "+
-				"and the port opens by itself; or give the service another port", port.Published)
+			out[port.Published] = fmt.Sprintf("another program or a container has it, perhaps a job with -p. On that machine, ss -ltnp 'sport = %d' or docker ps shows which. "+
+				"Stop that, and the port opens by itself; or give the service another port", port.Published)
 		default:
 			out[port.Published] = whyClosed(err)
 		}

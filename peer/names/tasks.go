@@ -12,7 +12,9 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// tasksTTL is for how many seconds a client may keep the answer for a name such as tasks.db. It is short, since tasks come
+// The name tasks.SERVICE has one address for each task of the service, as in Swarm.
+
+// tasksTTL is the number of seconds for which a client may keep the answer for such a name. It is short, since tasks come
 // and go.
 const tasksTTL = 5
 
