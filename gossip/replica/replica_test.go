@@ -320,9 +320,10 @@ func FuzzPushFrame(f *testing.F) {
 // any longer.
 func TestDeliveredChangesAreFreed(t *testing.T) {
 	const many, size = 100, 200 << 10
-	hear := make(chan struct{})
+	hear, delivering := make(chan struct{}), make(chan struct{})
+	begin := sync.OnceFunc(func() { close(delivering) })
 	n := newNode(t, func(c *replica.Config) {
-		c.OnChange = func([]gossip.Record, []string) { <-hear }
+		c.OnChange = func([]gossip.Record, []string) { begin(); <-hear }
 	})
 	base := used()
 	job := jobRecord("web", 7, 1, "n")
@@ -333,7 +334,7 @@ func TestDeliveredChangesAreFreed(t *testing.T) {
 	}
 	first := make(chan error, 1)
 	go func() { first <- put(1) }() // delivers all later changes too
-	testkit.Await(t, "the first to be told", func() bool { _, ok := n.Get(job.Key); return ok })
+	<-delivering                    // before that, this goroutine could become the one that delivers, and would wait for itself
 	for v := uint64(2); v <= many; v++ {
 		testkit.Must(t, put(v))
 	}
