@@ -117,7 +117,7 @@ sim: ## simulate clusters in chaos, RUNS=1000 from SEED=0: the same seed, the sa
 bench: build ## measure: repair, a cluster of thirty, jobs beside a plain program, a busy machine, idle cost, and the cores
 	ORCH_BIN='$(CURDIR)/bin/orch' go test -run '^$$' -bench . -timeout 60m ./...
 
-docs: ## .github/commands.md, from the help of the commands
+docs: ## .github/docs/commands.md, from the help of the commands
 	UPDATE_GOLDEN=1 go test -count=1 -run '^TestDocs$$' ./cmd/orch
 
 clean: ## remove what was built

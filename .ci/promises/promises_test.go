@@ -73,10 +73,9 @@ func words(page []byte) map[string]bool {
 }
 
 func TestCommandsStay(t *testing.T) {
-	const page = ".github/commands.md"
-	now := words(read(t, page))
+	now := words(read(t, ".github/docs/commands.md"))
 	eachRelease(t, func(t *testing.T, file func(string) []byte) {
-		then := words(file(page))
+		then := words(file(".github/commands.md")) // where all releases so far have it
 		if len(then) < 100 {
 			t.Fatalf("found %d commands and flags in the page of the release, want some hundred", len(then))
 		}

@@ -11,7 +11,7 @@ import (
 )
 
 // docsFile has the help of all commands on one page, for people who have not installed orch.
-const docsFile = "../../.github/commands.md"
+const docsFile = "../../.github/docs/commands.md"
 
 // TestDocs checks that docsFile is up to date; make docs writes it.
 func TestDocs(t *testing.T) {

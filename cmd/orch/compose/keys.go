@@ -103,7 +103,7 @@ var keys = []key{
 	{"services.tmpfs", honoured, ""},
 	{"services.x-orch-copies", honoured, "on how many other machines copies of its volumes are kept, up to a minute old, in case its machine is lost. With this key, also if that is 0, the service can move with the directories that it mounts"},
 	{"services.x-orch-on-partition", honoured, "`freeze`: while the machine of a task is out of reach, no other one starts the task. For a database on a volume of the network, since two on the same files destroy them"},
-	{"services.x-orch-proxy-protocol", honoured, "ports of the container whose clients it learns by the PROXY protocol, such as `[25]`. See [services](services.md#the-address-of-the-client)"},
+	{"services.x-orch-proxy-protocol", honoured, "ports of the container whose clients it learns by the PROXY protocol, such as `[25]`. See [networking](networking.md#the-address-of-the-client)"},
 	{"services.x-orch-scratch", honoured, "paths in the container whose data may be lost, such as caches. They do not keep the service on one machine"},
 	{"services.x-orch-schedule", honoured, "when the service runs, as in a crontab: `0 3 * * *`. It is not started otherwise. `orch run --help` says more"},
 	{"services.x-orch-time-zone", honoured, "the time zone of the schedule, such as `Europe/Berlin`. Without it, that is UTC"},
