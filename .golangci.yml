@@ -96,10 +96,10 @@ linters:
       - path-except: ^peer/core/
         text: in peer/core the time is an argument
         linters: [forbidigo]
-      - path-except: ^peer/(carry|copies)/
+      - path-except: ^peer/volume/
         text: package erase deletes
         linters: [forbidigo]
-      - path: ^peer/carry/(erase|carrytest|treetest)/
+      - path: ^peer/volume/(erase|volumetest|internal/dirtest)/
         text: package erase deletes
         linters: [forbidigo]
 formatters:

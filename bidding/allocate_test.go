@@ -9,8 +9,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // greedy does what Allocate does, but looks at all offers for every slot. tie orders nodes

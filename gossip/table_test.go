@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/gossip/gossiptest"
+	"github.com/exitae337/orchestergo/gossip/internal/gossiptest"
 )
 
 var (

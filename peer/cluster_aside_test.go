@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // asides asks n for the jobs that keeper has set aside.

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // cutOff cuts off the first n nodes, and waits until both sides run all that is wanted.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // All copies of a task run the image that the registry had when the job was written, also when they

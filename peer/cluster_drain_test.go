@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/fake"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // A drain moves all tasks off a node. Each task runs elsewhere before its old copy stops, so the

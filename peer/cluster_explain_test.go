@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // Explain says why a task moved: which node failed, and on which nodes the task ran before. It can

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing/synctest"
 
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // These functions change the network, and note that for the checks.

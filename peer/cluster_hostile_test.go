@@ -16,9 +16,9 @@ import (
 	"github.com/libp2p/go-msgio"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/scenarios/memnet"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // stream opens a stream for questions from n to another node, on which the test can write anything.

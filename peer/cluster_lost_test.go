@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // damages are things that happen to the file of a table. Each returns what is left of it, or nil.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // Twenty jobs are submitted to all nodes at once, but there is room for only twelve. Exactly twelve

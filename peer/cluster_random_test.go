@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // scheduleRoom is the capacity of each node. It is so small that not all jobs fit when many nodes

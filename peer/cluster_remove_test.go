@@ -13,9 +13,9 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer"
 	"github.com/exitae337/orchestergo/peer/identity"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // A countingTransport notes each address that Serf dials.

@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
 	"github.com/exitae337/orchestergo/scenarios/memnet"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 var bindOptions = map[string]string{"type": "none", "o": "bind", "device": "/etc"}

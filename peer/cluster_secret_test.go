@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // A task gets the value of its secret wherever it runs, and is replaced when the value changes. No node

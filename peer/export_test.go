@@ -5,7 +5,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/talk"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
 // The functions in this file give tests outside the package access to what a node knows.
@@ -23,8 +23,8 @@ var OpenLimits = openLimits
 
 // ForgetSearch makes p refuse to search logs, as nodes of the second release do.
 func (p *Peer) ForgetSearch() {
-	p.Talk.Serve(func(ctx context.Context, from api.NodeID, q talk.Question, send func(talk.Answer) error) talk.Answer {
-		if q.Op == talk.Grep {
+	p.Talk.Serve(func(ctx context.Context, from api.NodeID, q rpc.Question, send func(rpc.Answer) error) rpc.Answer {
+		if q.Op == rpc.Grep {
 			q.Op = "unknown"
 		}
 		return p.reply(ctx, from, q, send)

@@ -16,11 +16,11 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/net/connmgr"
 	"github.com/libp2p/go-libp2p/x/rate"
 
-	"github.com/exitae337/orchestergo/gossip/links"
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/presence"
-	"github.com/exitae337/orchestergo/peer/names"
-	"github.com/exitae337/orchestergo/peer/talk"
+	"github.com/exitae337/orchestergo/gossip/tunnel"
+	"github.com/exitae337/orchestergo/peer/internal/mesh"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
 // openHost opens the node's libp2p host. It uses only TCP, which shows within milliseconds that a
@@ -76,8 +76,8 @@ func openLimits() (network.ResourceManager, error) {
 	limits.SystemBaseLimit.Streams, limits.SystemBaseLimit.StreamsInbound, limits.SystemBaseLimit.StreamsOutbound = 16384, 8192, 8192
 	limits.TransientBaseLimit.Conns, limits.TransientBaseLimit.ConnsInbound, limits.TransientBaseLimit.ConnsOutbound = 2048, 1024, 1024
 	limits.TransientBaseLimit.FD = 2048
-	links.AddLimits(&limits)
-	talk.AddLimits(&limits)
+	tunnel.AddLimits(&limits)
+	rpc.AddLimits(&limits)
 	one := func(bits int) []rcmgr.ConnLimitPerSubnet {
 		return []rcmgr.ConnLimitPerSubnet{{PrefixLength: bits, ConnCount: connsPerAddress}}
 	}
@@ -115,7 +115,7 @@ type virtualHost interface {
 }
 
 // openLinks opens the node's second host, which carries the connections between tasks.
-func (p *Peer) openLinks() (_ *links.Links, err error) {
+func (p *Peer) openLinks() (_ *tunnel.Links, err error) {
 	data := p2p.Config{UserAgent: "orch/" + p.Config.Version.Version}
 	if h, ok := p.Config.Host.(virtualHost); ok {
 		data.Transport = h.HostTransport
@@ -125,5 +125,5 @@ func (p *Peer) openLinks() (_ *links.Links, err error) {
 			return nil, err
 		}
 	}
-	return links.Open(links.Config{Host: p.Host, Data: data, Accept: p.loop.Accept, MostAccepted: names.MostConnections(), Log: p.Log})
+	return tunnel.Open(tunnel.Config{Host: p.Host, Data: data, Accept: p.loop.Accept, MostAccepted: mesh.MostConnections(), Log: p.Log})
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	ma "github.com/multiformats/go-multiaddr"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/peer/talk"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
 // Hundreds of nodes behind one address can connect at once, and again after their connections were
@@ -75,7 +75,7 @@ func TestReadersLeaveStreamsToNodes(t *testing.T) {
 		}
 	}
 	var conns []network.ConnManagementScope
-	for range talk.LogsOfAll / talk.LogsOfOne {
+	for range rpc.LogsOfAll / rpc.LogsOfOne {
 		conn, err := limits.OpenConnection(network.DirInbound, true, ma.StringCast("/ip4/10.1.2.3/tcp/7072"))
 		testkit.Must(t, err)
 		testkit.Must(t, conn.SetPeer(libp2ppeer.ID(fmt.Sprint("n", len(conns)))))
@@ -84,8 +84,8 @@ func TestReadersLeaveStreamsToNodes(t *testing.T) {
 	both := []network.Direction{network.DirInbound, network.DirOutbound}
 	for _, conn := range conns {
 		for _, dir := range both {
-			open(conn, dir, "/orch/logs/1", talk.LogsOfOne)
-			open(conn, dir, "/orch/read/1", talk.AsksOfOne)
+			open(conn, dir, "/orch/logs/1", rpc.LogsOfOne)
+			open(conn, dir, "/orch/read/1", rpc.AsksOfOne)
 		}
 	}
 	for _, conn := range conns {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip/presence"
-	"github.com/exitae337/orchestergo/peer/talk"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
@@ -81,11 +81,11 @@ func (p *Peer) helpers() []peer.ID {
 		return nil
 	}
 	w := p.World()
-	starting := func(id peer.ID) bool { return !w.Node(talk.NodeID(id)).Coordinates() }
+	starting := func(id peer.ID) bool { return !w.Node(rpc.NodeID(id)).Coordinates() }
 	if ready := slices.DeleteFunc(slices.Clone(ids), starting); len(ready) > 0 {
 		ids = ready
 	}
-	return slices.DeleteFunc(ids, func(id peer.ID) bool { return !p.Connected(talk.NodeID(id)) })
+	return slices.DeleteFunc(ids, func(id peer.ID) bool { return !p.Connected(rpc.NodeID(id)) })
 }
 
 func (p *Peer) endProbation() {
@@ -100,7 +100,7 @@ func (p *Peer) endProbation() {
 // cannot reach all ports.
 func (p *Peer) DialledBack(ctx context.Context) (member netip.Addr, err error) {
 	for _, id := range p.AlivePeers() {
-		if p.Connected(talk.NodeID(id)) {
+		if p.Connected(rpc.NodeID(id)) {
 			return p.Membership.AddrOf(id.String()), p.Membership.CheckReachable(ctx, id)
 		}
 	}
@@ -125,7 +125,7 @@ func (p *Peer) anyConnected(ctx context.Context) (peer.ID, error) {
 			return "", err
 		}
 		for _, id := range p.AlivePeers() {
-			if p.Connected(talk.NodeID(id)) {
+			if p.Connected(rpc.NodeID(id)) {
 				return id, nil
 			}
 		}

@@ -5,11 +5,11 @@ import (
 	"errors"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip/links"
-	"github.com/exitae337/orchestergo/peer/loop"
-	"github.com/exitae337/orchestergo/peer/requests"
-	"github.com/exitae337/orchestergo/peer/state"
-	"github.com/exitae337/orchestergo/peer/talk"
+	"github.com/exitae337/orchestergo/gossip/tunnel"
+	"github.com/exitae337/orchestergo/peer/internal/loop"
+	"github.com/exitae337/orchestergo/peer/internal/requests"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime/disk"
 	"golang.org/x/sync/errgroup"
 )
@@ -55,7 +55,7 @@ func (p *Peer) Open(ctx context.Context) (err error) {
 	if err = p.OpenGossip(ctx); err != nil {
 		return err
 	}
-	var carried *links.Links // nodes in virtual time carry no connections, unless their host says how
+	var carried *tunnel.Links // nodes in virtual time carry no connections, unless their host says how
 	if _, virtual := p.Config.Host.(virtualHost); virtual || p.Config.Host == nil {
 		if carried, err = p.openLinks(); err != nil {
 			return err
@@ -68,8 +68,8 @@ func (p *Peer) Open(ctx context.Context) (err error) {
 }
 
 // reply answers a question of another node, or of this one.
-func (p *Peer) reply(ctx context.Context, from api.NodeID, q talk.Question, send func(talk.Answer) error) talk.Answer {
-	if q.Op == talk.Verify {
+func (p *Peer) reply(ctx context.Context, from api.NodeID, q rpc.Question, send func(rpc.Answer) error) rpc.Answer {
+	if q.Op == rpc.Verify {
 		return p.loop.Verify(ctx, q, send)
 	}
 	if a, known := p.loop.Reply(ctx, from, q); known {

@@ -5,20 +5,20 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // BenchmarkHeal kills ten hosts one after the other. It reports the median times until a death was
 // noticed and until the job was repaired.
 func BenchmarkHeal(b *testing.B) {
-	ctx, lab := startLab(b, 5, scenarios.LabConfig{})
+	ctx, lab := startLab(b, 5, lab.Config{})
 	submit(ctx, b, lab.Nodes()[0], sleeper("web", 6))
 	measureRepairs(ctx, b, lab, 20*time.Second)
 }
 
 // measureRepairs kills ten hosts in each loop, always the one with most of the six tasks of web,
 // and reports the median times.
-func measureRepairs(ctx context.Context, b *testing.B, lab *scenarios.Lab, patience time.Duration) {
+func measureRepairs(ctx context.Context, b *testing.B, lab *lab.Lab, patience time.Duration) {
 	b.Helper()
 	settle(ctx, b, lab, "web", 6, patience)
 	var noticed, healed []time.Duration
@@ -36,7 +36,7 @@ func measureRepairs(ctx context.Context, b *testing.B, lab *scenarios.Lab, patie
 }
 
 // healOnce kills a host and waits until the other ones run six tasks of web, each once.
-func healOnce(ctx context.Context, b testing.TB, lab *scenarios.Lab, victim *scenarios.Node) scenarios.Repair {
+func healOnce(ctx context.Context, b testing.TB, lab *lab.Lab, victim *lab.Node) lab.Repair {
 	b.Helper()
 	within, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
@@ -53,7 +53,7 @@ func healOnce(ctx context.Context, b testing.TB, lab *scenarios.Lab, victim *sce
 func BenchmarkForm30(b *testing.B) {
 	var formed, placed []time.Duration
 	for b.Loop() {
-		ctx, lab := newLab(b, scenarios.LabConfig{Profile: "lan"})
+		ctx, lab := newLab(b, lab.Config{Profile: "lan"})
 		formed = append(formed, form(ctx, b, lab, 30))
 		began := time.Now()
 		submit(ctx, b, lab.Nodes()[17], sleeper("many", 300))

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestBusyMachine is a small BenchmarkThousand without the figures.
@@ -63,7 +63,7 @@ func BenchmarkDockerTwoHundred(b *testing.B) {
 	const count = 200
 	var all busyRuns
 	for b.Loop() {
-		_, lab := startDocker(b, 5, scenarios.LabConfig{Resources: api.Resources{CPUs: 1000 * api.Core, Memory: 1000 << 30}})
+		_, lab := startDocker(b, 5, lab.Config{Resources: api.Resources{CPUs: 1000 * api.Core, Memory: 1000 << 30}})
 		ctx := deadline(b, 10*time.Minute)
 		release := occupyCores(b)
 		run := placeBusily(ctx, b, lab, boxes(b, "hundreds", count))
@@ -86,7 +86,7 @@ func BenchmarkDockerTwoHundred(b *testing.B) {
 type busyRun struct{ took, used time.Duration }
 
 // placeBusily submits the job to the first node and waits until all tasks run.
-func placeBusily(ctx context.Context, b testing.TB, lab *scenarios.Lab, job api.Job) busyRun {
+func placeBusily(ctx context.Context, b testing.TB, lab *lab.Lab, job api.Job) busyRun {
 	b.Helper()
 	job.Resources.CPUs, job.Resources.Memory = 10, 1<<20
 	of := watchLoad(ctx, b, lab, job.Name)
@@ -119,7 +119,7 @@ func (all *busyRuns) report(b *testing.B) {
 	b.ReportMetric(median(all.share), "agents-%cpu")
 }
 
-func pidsOf(lab *scenarios.Lab) (pids []int) {
+func pidsOf(lab *lab.Lab) (pids []int) {
 	for _, n := range lab.Alive() {
 		pids = append(pids, n.PID())
 	}
@@ -150,11 +150,11 @@ type load struct {
 	stop func()
 	mu   sync.Mutex // guards what follows
 	seen map[string]map[api.EventType]int
-	lab  *scenarios.Lab
+	lab  *lab.Lab
 }
 
 // watchLoad follows the events of all nodes, about themselves and about a job, until check is called.
-func watchLoad(ctx context.Context, t testing.TB, lab *scenarios.Lab, job string) *load {
+func watchLoad(ctx context.Context, t testing.TB, lab *lab.Lab, job string) *load {
 	t.Helper()
 	ctx, cancel := context.WithCancel(ctx)
 	l := &load{seen: map[string]map[api.EventType]int{}, lab: lab}
@@ -207,7 +207,7 @@ func (l *load) check(t testing.TB, tasks int) {
 
 // wrapperOf returns the script in which the process driver runs commands. It is in the arguments
 // of every task's first process.
-func wrapperOf(t testing.TB, lab *scenarios.Lab) string {
+func wrapperOf(t testing.TB, lab *lab.Lab) string {
 	t.Helper()
 	procs, err := lab.Procs()
 	must(t, err)

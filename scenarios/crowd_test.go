@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestManyJoinAtOnce has fourteen machines join a node at once, which keeps every core busy.
@@ -13,13 +13,13 @@ import (
 // time, and BenchmarkForm30 with thirty real ones.
 func TestManyJoinAtOnce(t *testing.T) {
 	parallel(t)
-	ctx, lab := newLab(t, scenarios.LabConfig{Profile: "lan", Env: []string{"ORCH_JOIN_TIMEOUT=40s"}})
+	ctx, lab := newLab(t, lab.Config{Profile: "lan", Env: []string{"ORCH_JOIN_TIMEOUT=40s"}})
 	t.Logf("formed within %s", form(ctx, t, lab, 15))
 	place(ctx, t, lab, lab.Nodes()[7], sleeper("many", 60), 60*time.Second)
 }
 
 // form starts nodes at once, and returns how long it took until each was connected to all others.
-func form(ctx context.Context, t testing.TB, lab *scenarios.Lab, nodes int) time.Duration {
+func form(ctx context.Context, t testing.TB, lab *lab.Lab, nodes int) time.Duration {
 	t.Helper()
 	began := time.Now()
 	must(t, lab.Start(ctx, nodes))

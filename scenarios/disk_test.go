@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // ownDisk is the size of a node's disk in these tests.
@@ -30,10 +30,10 @@ func needDisks(t *testing.T) {
 }
 
 // diskLab starts nodes that have small disks of their own.
-func diskLab(t *testing.T, nodes int) (context.Context, *scenarios.Lab) {
+func diskLab(t *testing.T, nodes int) (context.Context, *lab.Lab) {
 	t.Helper()
 	needDisks(t)
-	return startLab(t, nodes, scenarios.LabConfig{Disk: ownDisk})
+	return startLab(t, nodes, lab.Config{Disk: ownDisk})
 }
 
 // TestDiskFails has the kernel make the disk of a node read-only. The agent ends and says why, and
@@ -191,7 +191,7 @@ func TestNoInodesLeft(t *testing.T) {
 }
 
 // onlyOn returns a job that runs only on that node.
-func onlyOn(n *scenarios.Node, j api.Job) api.Job {
+func onlyOn(n *lab.Node, j api.Job) api.Job {
 	j.Constraints = []string{"node.name==" + n.Name}
 	return j
 }
@@ -206,7 +206,7 @@ func large(name string, replicas int) api.Job {
 }
 
 // outgrow submits large jobs through a node until the tables of the full nodes have used up their reserves.
-func outgrow(ctx context.Context, t *testing.T, through *scenarios.Node, full ...*scenarios.Node) {
+func outgrow(ctx context.Context, t *testing.T, through *lab.Node, full ...*lab.Node) {
 	t.Helper()
 	count := 0
 	grow := func() {
@@ -229,7 +229,7 @@ func outgrow(ctx context.Context, t *testing.T, through *scenarios.Node, full ..
 }
 
 // allSay waits until all nodes have an alarm with these words about the disk of a node, or none if words is "".
-func allSay(ctx context.Context, t *testing.T, lab *scenarios.Lab, about *scenarios.Node, words string) {
+func allSay(ctx context.Context, t *testing.T, lab *lab.Lab, about *lab.Node, words string) {
 	t.Helper()
 	for _, n := range lab.Nodes() {
 		eventually(ctx, t, fmt.Sprintf("%s says %q of the disk of %s", n.Name, words, about.Name), 30*time.Second, func(ctx context.Context) error {
@@ -239,7 +239,7 @@ func allSay(ctx context.Context, t *testing.T, lab *scenarios.Lab, about *scenar
 }
 
 // diskAlarm returns an error unless the asked node sees another one as ready, with the alarm that allSay describes.
-func diskAlarm(ctx context.Context, asked, about *scenarios.Node, words string) error {
+func diskAlarm(ctx context.Context, asked, about *lab.Node, words string) error {
 	node, err := asked.Service().Node(ctx, about.Name)
 	if err != nil {
 		return err
@@ -252,7 +252,7 @@ func diskAlarm(ctx context.Context, asked, about *scenarios.Node, words string) 
 }
 
 // hasNone waits until a node has removed all processes of a job, with their files.
-func hasNone(ctx context.Context, t *testing.T, n *scenarios.Node, job string) {
+func hasNone(ctx context.Context, t *testing.T, n *lab.Node, job string) {
 	t.Helper()
 	eventually(ctx, t, n.Name+" removes "+job, 30*time.Second, func(ctx context.Context) error {
 		all, err := n.Service().NodeContainers(ctx, n.Name)
@@ -265,7 +265,7 @@ func hasNone(ctx context.Context, t *testing.T, n *scenarios.Node, job string) {
 
 // writeUntilEnd submits large jobs to another node until the victim's agent has ended, and
 // returns the names of those that were acknowledged.
-func writeUntilEnd(ctx context.Context, t *testing.T, name string, victim, other *scenarios.Node) (jobs []string) {
+func writeUntilEnd(ctx context.Context, t *testing.T, name string, victim, other *lab.Node) (jobs []string) {
 	t.Helper()
 	eventually(ctx, t, "the agent of "+victim.Name+" ends", 30*time.Second, func(ctx context.Context) error {
 		if !victim.Running() {

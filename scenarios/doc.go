@@ -7,15 +7,5 @@
 // needs what only a real system has: signals, processes, disks, network stacks, docker
 // engines, or another release of the program.
 //
-// A [Lab] is a cluster on the loopback interface. Each node has a directory and three ports;
-// tasks run as processes or as containers. [Lab.KillHost] kills an agent together with its
-// tasks, which to other nodes is the death of a host. On request each node has a network of
-// its own, whose links can be cut ([Lab.Cut]), or a disk of its own, which can fill up or
-// fail ([Lab.FillDisk], [Lab.FailDisk]).
-//
-// Invariants: a lab knows nothing of what a node is made of. [Lab.CheckJob] compares what the
-// API says with the process table and the docker engines. A lab signals only what it can tell
-// to be its own: agents whose command line names a data directory in the lab, processes whose
-// environment names an attempt in it, and containers whose label names a lock file in it.
-// [Lab.Close] leaves nothing of the lab behind, or returns an error.
+// Package lab, below this one, starts the clusters.
 package scenarios

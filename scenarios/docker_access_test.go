@@ -9,8 +9,8 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestDockerWhatNodesAllow has one node that allows mounts of its files, and one that allows
@@ -18,7 +18,7 @@ import (
 // error says why.
 func TestDockerWhatNodesAllow(t *testing.T) {
 	parallel(t)
-	ctx, lab := startDocker(t, 2, scenarios.LabConfig{Flags: func(node string) []string {
+	ctx, lab := startDocker(t, 2, lab.Config{Flags: func(node string) []string {
 		if node == "n1" {
 			return []string{"--allow", "host-mounts"}
 		}

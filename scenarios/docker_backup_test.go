@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestDockerBackup reads a copy of a volume to which another task writes all the time. It waits for a copy, runs where that is, and finds
@@ -20,7 +20,7 @@ import (
 func TestDockerBackup(t *testing.T) {
 	idle := parallelLong(t)
 	engines := map[string]*dockertest.Second{"n1": secondEngine(t, dockertest.SecondConfig{}), "n2": secondEngine(t, dockertest.SecondConfig{})}
-	ctx, lab := startDocker(t, 2, scenarios.LabConfig{Engines: map[string]string{"n1": engines["n1"].Host(), "n2": engines["n2"].Host()}})
+	ctx, lab := startDocker(t, 2, lab.Config{Engines: map[string]string{"n1": engines["n1"].Host(), "n2": engines["n2"].Host()}})
 	db := boxes(t, "db", 1, "rows", "/data/rows")
 	db.Volumes = []api.Volume{{Type: "volume", Source: "pgdata", Target: "/data"}}
 	place(ctx, t, lab, lab.Nodes()[0], db, engineTime)

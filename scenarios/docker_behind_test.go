@@ -12,7 +12,7 @@ import (
 	"github.com/docker/docker/client"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestDockerBehindOurBack does to containers what operators do. One that is killed is
@@ -21,7 +21,7 @@ import (
 // containers are left alone, those that are not of orch too.
 func TestDockerBehindOurBack(t *testing.T) {
 	parallel(t)
-	ctx, lab := startDocker(t, 2, scenarios.LabConfig{})
+	ctx, lab := startDocker(t, 2, lab.Config{})
 	engine, asked := lab.Engine(), lab.Nodes()[0]
 	strangers := []string{
 		sentinel(ctx, t, engine, nil),

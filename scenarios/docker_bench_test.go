@@ -11,12 +11,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // BenchmarkDockerHeal is BenchmarkHeal with containers.
 func BenchmarkDockerHeal(b *testing.B) {
-	ctx, lab := startDocker(b, 5, scenarios.LabConfig{})
+	ctx, lab := startDocker(b, 5, lab.Config{})
 	submit(ctx, b, lab.Nodes()[0], ownNetwork(boxes(b, "web", 6)))
 	measureRepairs(ctx, b, lab, engineTime)
 }
@@ -27,7 +27,7 @@ func BenchmarkDockerHeal(b *testing.B) {
 // have nine tries in turn, the client with different parallelism, and the best try counts.
 func BenchmarkDockerForty(b *testing.B) {
 	const count = 40
-	_, lab := startDocker(b, 1, scenarios.LabConfig{})
+	_, lab := startDocker(b, 1, lab.Config{})
 	ctx := deadline(b, 10*time.Minute)
 	job := ownNetwork(boxes(b, "forty", count))
 	job.Resources = api.Resources{CPUs: 10, Memory: 16 << 20}
@@ -47,7 +47,7 @@ func BenchmarkDockerForty(b *testing.B) {
 
 // throughOrch submits the job and waits until it runs. It returns how long that took, and one of
 // the containers. Then it removes the job.
-func throughOrch(ctx context.Context, b *testing.B, lab *scenarios.Lab, job api.Job) (time.Duration, container.InspectResponse) {
+func throughOrch(ctx context.Context, b *testing.B, lab *lab.Lab, job api.Job) (time.Duration, container.InspectResponse) {
 	b.Helper()
 	n := lab.Nodes()[0]
 	began := time.Now()
@@ -69,7 +69,7 @@ func throughOrch(ctx context.Context, b *testing.B, lab *scenarios.Lab, job api.
 
 // plainly creates and starts containers like pattern without orch, width at a time, and returns
 // how long that took. Then it removes them.
-func plainly(ctx context.Context, b testing.TB, lab *scenarios.Lab, pattern container.InspectResponse, count, width int) time.Duration {
+func plainly(ctx context.Context, b testing.TB, lab *lab.Lab, pattern container.InspectResponse, count, width int) time.Duration {
 	b.Helper()
 	labels := map[string]string{}
 	for name, value := range pattern.Config.Labels {

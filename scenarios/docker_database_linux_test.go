@@ -18,9 +18,9 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/carry/carrytest"
+	"github.com/exitae337/orchestergo/peer/volume/volumetest"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // oneGB has Postgres work on 1 GB with pgbench, and write a row of its own 50 times a second.
@@ -30,7 +30,7 @@ var oneGB = map[string]string{"SCALE": "65", "REST": "0.5"}
 // none of the data; otherwise it has what the task left there. No acknowledged row may be missing. Down is the time from the last
 // row on the one machine to the first on the other.
 func BenchmarkDataMove(b *testing.B) {
-	ctx, db := startDatabase(b, 2, carrytest.Postgres, func(j *api.Job) { j.Env = oneGB })
+	ctx, db := startDatabase(b, 2, volumetest.Postgres, func(j *api.Job) { j.Env = oneGB })
 	var down []time.Duration
 	for b.Loop() {
 		before, to := db.attempt(ctx, 0), db.other()
@@ -55,16 +55,16 @@ func BenchmarkDataMove(b *testing.B) {
 // BenchmarkDataAge keeps a copy of a Postgres of 1 GB under load, for a minute each time. It reports how old the copy is at most in
 // 99 % of the time, and the share of a core that each agent takes beyond what it took without the copy.
 func BenchmarkDataAge(b *testing.B) {
-	ctx, db := startDatabase(b, 2, carrytest.Postgres, func(j *api.Job) { j.Env = oneGB })
+	ctx, db := startDatabase(b, 2, volumetest.Postgres, func(j *api.Job) { j.Env = oneGB })
 	db.attempt(ctx, 0)
 	shares := db.cpuShares()
-	must(b, scenarios.Pause(ctx, 30*time.Second))
+	must(b, lab.Pause(ctx, 30*time.Second))
 	idle := shares()
 	if out, err := db.lab.Orch(ctx, "update", "db", "--copies", "1", "--api", db.home.APIAddr()); err != nil || out.Code != 0 {
 		b.Fatalf("orch update: %+v, %v", out, err)
 	}
 	db.awaitCopies(ctx, 1, time.Now())
-	must(b, scenarios.Pause(ctx, 30*time.Second)) // so that each minute has one whole update
+	must(b, lab.Pause(ctx, 30*time.Second)) // so that each minute has one whole update
 	shares = db.cpuShares()
 	var ages []time.Duration
 	for b.Loop() {
@@ -73,7 +73,7 @@ func BenchmarkDataAge(b *testing.B) {
 			if err != nil || len(moments) != 1 {
 				b.Fatalf("the copies show %v: %v", moments, err)
 			}
-			must(b, scenarios.Pause(ctx, 5*time.Second))
+			must(b, lab.Pause(ctx, 5*time.Second))
 			ages = append(ages, time.Since(moments[0])) // at most, until now
 		}
 	}
@@ -87,7 +87,7 @@ func BenchmarkDataAge(b *testing.B) {
 
 // cpuShares returns a function that says how much of a core the agents of the home and of the other node have taken since, in percent.
 func (db *database) cpuShares() func() [2]float64 {
-	used := func(n *scenarios.Node) time.Duration { return usage(db.b, []int{n.PID()}).CPU }
+	used := func(n *lab.Node) time.Duration { return usage(db.b, []int{n.PID()}).CPU }
 	began, home, other := time.Now(), used(db.home), used(db.other())
 	return func() [2]float64 {
 		whole := time.Since(began).Seconds() / 100
@@ -100,7 +100,7 @@ func (db *database) cpuShares() func() [2]float64 {
 // reports how long after --failover-after the task runs at the latest, and how long until the program has recovered and writes.
 func BenchmarkDataLoss(b *testing.B) {
 	const every, after = 10 * time.Second, time.Minute
-	run := func(name string, p carrytest.Program, env map[string]string) {
+	run := func(name string, p volumetest.Program, env map[string]string) {
 		b.Run(name, func(b *testing.B) {
 			ctx, db := startDatabase(b, 3, p, func(j *api.Job) {
 				j.Env, j.Copies, j.CopyEvery, j.FailoverAfter = env, 2, api.Duration(every), api.Duration(after)
@@ -115,10 +115,10 @@ func BenchmarkDataLoss(b *testing.B) {
 			b.ReportMetric(slices.Max(wrote).Seconds(), "writes-max-s")
 		})
 	}
-	for _, p := range carrytest.Programs {
+	for _, p := range volumetest.Programs {
 		run(p.Name, p, map[string]string{"REST": "0.3"})
 	}
-	run("1GB", carrytest.Postgres, oneGB)
+	run("1GB", volumetest.Postgres, oneGB)
 }
 
 // lose kills the machine of the task a while after its copies have got new rows. It returns how long it took until the task ran
@@ -129,7 +129,7 @@ func (db *database) lose(ctx context.Context, wait time.Duration) (runs, writes 
 	home := db.home
 	db.awaitCopies(ctx, 2, db.rows(ctx, before).safe[0])
 	db.removeUnused(ctx)
-	must(b, scenarios.Pause(ctx, wait))
+	must(b, lab.Pause(ctx, wait))
 	died := time.Now()
 	must(b, db.lab.KillHost(ctx, home))
 	after := db.attempt(ctx, before.Epoch)
@@ -152,13 +152,13 @@ func (db *database) lose(ctx context.Context, wait time.Duration) (runs, writes 
 // database is a lab with the job db, whose nodes each have an engine.
 type database struct {
 	b       *testing.B
-	lab     *scenarios.Lab
+	lab     *lab.Lab
 	engines map[string]*client.Client // by the name of the node
-	home    *scenarios.Node           // of the last attempt that was waited for
+	home    *lab.Node                 // of the last attempt that was waited for
 }
 
 // startDatabase starts nodes, and a job with the program and a named volume. The context has no time limit.
-func startDatabase(b *testing.B, nodes int, p carrytest.Program, set func(*api.Job)) (context.Context, *database) {
+func startDatabase(b *testing.B, nodes int, p volumetest.Program, set func(*api.Job)) (context.Context, *database) {
 	p.Need(b)
 	ctx, db, hosts := b.Context(), &database{b: b, engines: map[string]*client.Client{}}, map[string]string{}
 	for i := range nodes {
@@ -171,7 +171,7 @@ func startDatabase(b *testing.B, nodes int, p carrytest.Program, set func(*api.J
 		_, err = io.Copy(io.Discard, loaded.Body)
 		must(b, errors.Join(err, loaded.Body.Close(), image.Close()))
 	}
-	_, db.lab = startDocker(b, nodes, scenarios.LabConfig{Engines: hosts, Profile: "lan"})
+	_, db.lab = startDocker(b, nodes, lab.Config{Engines: hosts, Profile: "lan"})
 	j := api.NewJob()
 	j.Name, j.Driver, j.Image, j.Pull, j.Entrypoint, j.HostNamespaces = "db", "docker", p.Image, "never", p.Command, []string{"network"}
 	j.Volumes = []api.Volume{{Type: "volume", Source: "data", Target: "/data"}}
@@ -181,14 +181,14 @@ func startDatabase(b *testing.B, nodes int, p carrytest.Program, set func(*api.J
 }
 
 // other returns a live node that does not have the task.
-func (db *database) other() *scenarios.Node {
-	return slices.DeleteFunc(db.lab.Alive(), func(n *scenarios.Node) bool { return n == db.home })[0]
+func (db *database) other() *lab.Node {
+	return slices.DeleteFunc(db.lab.Alive(), func(n *lab.Node) bool { return n == db.home })[0]
 }
 
 // await is eventually with a look each second, which leaves the machine to what is measured.
 func (db *database) await(ctx context.Context, what string, ok func() error) {
 	db.b.Helper()
-	for until := time.Now().Add(5 * time.Minute); ; must(db.b, scenarios.Pause(ctx, time.Second)) {
+	for until := time.Now().Add(5 * time.Minute); ; must(db.b, lab.Pause(ctx, time.Second)) {
 		err := ok()
 		if err == nil {
 			return

@@ -17,9 +17,9 @@ import (
 	"github.com/docker/docker/client"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 const buildAndMount = `services:
@@ -35,7 +35,7 @@ const buildAndMount = `services:
 func TestDockerDeploy(t *testing.T) {
 	parallelLong(t)
 	second := bareEngine(t, dockertest.SecondConfig{})
-	ctx, lab := startDocker(t, 2, scenarios.LabConfig{
+	ctx, lab := startDocker(t, 2, lab.Config{
 		Engines: map[string]string{"n2": second.Host()},
 		Flags:   func(string) []string { return []string{"--allow", api.AllowHostMounts} },
 	})
@@ -74,7 +74,7 @@ func TestDockerDeploy(t *testing.T) {
 
 // awaitLog waits until the log of a job or task has all the words, and returns it. A task counts as running before it has
 // written anything.
-func awaitLog(ctx context.Context, t *testing.T, types func(int, ...string) scenarios.Output, name string, words ...string) (log string) {
+func awaitLog(ctx context.Context, t *testing.T, types func(int, ...string) lab.Output, name string, words ...string) (log string) {
 	t.Helper()
 	eventually(ctx, t, fmt.Sprintf("the log of %s says %q", name, words), engineTime, func(context.Context) error {
 		log = types(0, "logs", name).Stdout
@@ -88,7 +88,7 @@ func awaitLog(ctx context.Context, t *testing.T, types func(int, ...string) scen
 
 // deploysOneWriter deploys a service with data while docker compose runs it on the other engine, and then gives
 // it another name.
-func deploysOneWriter(ctx context.Context, t *testing.T, types func(int, ...string) scenarios.Output, dir, image string, other *client.Client) {
+func deploysOneWriter(ctx context.Context, t *testing.T, types func(int, ...string) lab.Output, dir, image string, other *client.Client) {
 	t.Helper()
 	project := filepath.Base(dir) + "-data"
 	file := filepath.Join(dir, "data.yaml")
@@ -135,23 +135,23 @@ volumes: {shared: {}}
 `
 
 // deploysWhatEnds deploys services that end, and one that needs time to be healthy. Nothing restarts any of them.
-func deploysWhatEnds(ctx context.Context, t *testing.T, lab *scenarios.Lab, types func(int, ...string) scenarios.Output, dir, image string) {
+func deploysWhatEnds(ctx context.Context, t *testing.T, l *lab.Lab, types func(int, ...string) lab.Output, dir, image string) {
 	t.Helper()
 	project, file := filepath.Base(dir)+"-ends", filepath.Join(dir, "ends.yaml")
 	must(t, os.WriteFile(file, []byte(strings.ReplaceAll(whatEnds, "IMAGE", image)), 0o644))
 	says(t, "a check without its program", types(0, "deploy", "-p", project, file).Stderr, "the image has no curl")
-	awaitTask(ctx, t, lab.Nodes()[0], project+"-asks.0", engineTime, func(now api.Task) bool { return now.State.Final() }) // deploy returns once it runs
+	awaitTask(ctx, t, l.Nodes()[0], project+"-asks.0", engineTime, func(now api.Task) bool { return now.State.Final() }) // deploy returns once it runs
 	says(t, "who asks the server", types(0, "logs", project+"-asks").Stdout, "hello")
 	for service, want := range map[string]api.TaskState{"late": api.Running, "opens": api.Complete, "server": api.Running, "asks": api.Complete} {
-		tasks, err := lab.Nodes()[0].Service().Tasks(ctx, api.TaskFilter{Job: project + "-" + service})
+		tasks, err := l.Nodes()[0].Service().Tasks(ctx, api.TaskFilter{Job: project + "-" + service})
 		must(t, err)
 		if len(tasks) != 1 || tasks[0].State != want || tasks[0].Restarts > 0 || tasks[0].Epoch != 1 {
 			t.Errorf("%s: got %+v, want that its first attempt is %s", service, tasks, want)
 		}
 	}
 	types(0, "rm", "-p", project, "--volumes")
-	must(t, scenarios.Eventually(ctx, "the volume is gone", func() error { // the nodes delete it after that
-		if _, err := lab.Engine().VolumeInspect(ctx, project+"_shared"); !cerrdefs.IsNotFound(err) {
+	must(t, lab.Eventually(ctx, "the volume is gone", func() error { // the nodes delete it after that
+		if _, err := l.Engine().VolumeInspect(ctx, project+"_shared"); !cerrdefs.IsNotFound(err) {
 			return fmt.Errorf("the engine still has it (%w)", err)
 		}
 		return nil
@@ -160,7 +160,7 @@ func deploysWhatEnds(ctx context.Context, t *testing.T, lab *scenarios.Lab, type
 
 // forgetSecrets removes, after the test, the folders in memory through which the lab's containers have got files. Nodes keep them
 // until their machine stops.
-func forgetSecrets(ctx context.Context, t *testing.T, lab *scenarios.Lab) {
+func forgetSecrets(ctx context.Context, t *testing.T, lab *lab.Lab) {
 	t.Helper()
 	list, err := lab.Containers(ctx)
 	must(t, err)
@@ -175,7 +175,7 @@ func forgetSecrets(ctx context.Context, t *testing.T, lab *scenarios.Lab) {
 }
 
 // removeImages removes images and what they were built from, from the machine's engine.
-func removeImages(ctx context.Context, lab *scenarios.Lab, names []string) {
+func removeImages(ctx context.Context, lab *lab.Lab, names []string) {
 	for _, name := range names {
 		if in, err := lab.Engine().ImageInspect(ctx, name); err == nil {
 			_, _ = lab.Engine().ImageRemove(ctx, in.ID, image.RemoveOptions{Force: true, PruneChildren: true})
@@ -203,7 +203,7 @@ volumes: {d: }
 `
 
 // mountsLive deploys a service that stays on its machine, changes the files that it mounts, and restarts it.
-func mountsLive(ctx context.Context, t *testing.T, types func(int, ...string) scenarios.Output, dir, image string) {
+func mountsLive(ctx context.Context, t *testing.T, types func(int, ...string) lab.Output, dir, image string) {
 	t.Helper()
 	project, file := filepath.Base(dir)+"-live", filepath.Join(dir, "live.yaml")
 	write := func(port string) { // as editors do: the file is a new one

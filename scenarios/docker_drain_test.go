@@ -10,7 +10,7 @@ import (
 	"github.com/docker/docker/api/types/events"
 	"github.com/docker/docker/api/types/filters"
 
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestDockerDrainAndLeave drains a node, and has another one leave and join again. By the
@@ -19,7 +19,7 @@ import (
 func TestDockerDrainAndLeave(t *testing.T) {
 	parallel(t)
 	const replicas = 6
-	ctx, lab := startDocker(t, 3, scenarios.LabConfig{})
+	ctx, lab := startDocker(t, 3, lab.Config{})
 	w := watchSlots(ctx, t, lab)
 	asked := lab.Nodes()[0]
 	job := boxes(t, "web", replicas)
@@ -55,7 +55,7 @@ func TestDockerDrainAndLeave(t *testing.T) {
 }
 
 // leave has a node leave the cluster. Its agent must end, and none of its containers may be left.
-func leave(ctx context.Context, t *testing.T, lab *scenarios.Lab, n *scenarios.Node) {
+func leave(ctx context.Context, t *testing.T, lab *lab.Lab, n *lab.Node) {
 	t.Helper()
 	typist(ctx, t, lab, n)(0, "leave")
 	eventually(ctx, t, "the agent of "+n.Name+" ends", engineTime, func(context.Context) error {
@@ -79,7 +79,7 @@ type slotWatch struct {
 }
 
 // watchSlots follows the events of the lab's containers until end is called.
-func watchSlots(ctx context.Context, t testing.TB, lab *scenarios.Lab) *slotWatch {
+func watchSlots(ctx context.Context, t testing.TB, lab *lab.Lab) *slotWatch {
 	t.Helper()
 	ctx, stop := context.WithCancel(ctx)
 	w := &slotWatch{stop: stop, done: make(chan struct{}), copies: map[string]map[string]bool{}}

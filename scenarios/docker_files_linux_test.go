@@ -16,12 +16,12 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/carry/carrytest"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/volume/volumetest"
 )
 
 // library makes FILES files of 4 KB, and then keeps changing one. On its standard error it prints for how many ns it was held up.
-var library = carrytest.Program{Name: "library", Image: "python:3-alpine", Command: []string{"python3", "-uc", `
+var library = volumetest.Program{Name: "library", Image: "python:3-alpine", Command: []string{"python3", "-uc", `
 import os, sys, time
 def write(n):
     with open('/data/%d/IMG_%08d.jpg' % (n // 200, n), 'wb') as f:

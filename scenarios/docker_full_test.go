@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestDockerDiskIsFull has a container with a volume and an ingress port on a node whose table cannot be written. The port goes on
@@ -17,7 +17,7 @@ import (
 func TestDockerDiskIsFull(t *testing.T) {
 	parallel(t)
 	needDisks(t)
-	ctx, lab := startDocker(t, 1, scenarios.LabConfig{Disk: ownDisk})
+	ctx, lab := startDocker(t, 1, lab.Config{Disk: ownDisk})
 	n := lab.Nodes()[0]
 	types := typist(ctx, t, lab, n)
 	_, volume := counter(t, lab)

@@ -8,14 +8,14 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestDockerGuest has a task use the network of another one, as behind a VPN. It waits for that, starts again when that
 // does, and follows it to another node.
 func TestDockerGuest(t *testing.T) {
 	parallel(t)
-	ctx, lab := startDocker(t, 2, scenarios.LabConfig{})
+	ctx, lab := startDocker(t, 2, lab.Config{})
 	engine, n := lab.Engine(), lab.Nodes()[0]
 	guest := ownNetwork(boxes(t, "web", 1, "get", "127.0.0.1:9000", "sleep")) // get fails in any other network
 	guest.NetworkMode = "job:vpn"

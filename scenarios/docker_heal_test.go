@@ -11,7 +11,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestDockerHostsFail ends an agent and starts it again: its containers are the same, and
@@ -19,35 +19,35 @@ import (
 // lose power: each task runs again, once.
 func TestDockerHostsFail(t *testing.T) {
 	parallel(t)
-	ctx, lab := startDocker(t, 3, scenarios.LabConfig{})
-	place(ctx, t, lab, lab.Nodes()[0], ownNetwork(boxes(t, "web", 4)), engineTime)
-	victim := fullest(ctx, t, lab, "web")
-	before := births(ctx, t, lab)
+	ctx, l := startDocker(t, 3, lab.Config{})
+	place(ctx, t, l, l.Nodes()[0], ownNetwork(boxes(t, "web", 4)), engineTime)
+	victim := fullest(ctx, t, l, "web")
+	before := births(ctx, t, l)
 	same := func() error {
-		if now := births(ctx, t, lab); !maps.Equal(now, before) {
+		if now := births(ctx, t, l); !maps.Equal(now, before) {
 			return fmt.Errorf("the containers became %v, want %v", now, before)
 		}
 		return nil
 	}
-	must(t, lab.Terminate(ctx, victim))
-	must(t, scenarios.Throughout(ctx, time.Second, same))
-	bringBack(ctx, t, lab, victim)
-	settle(ctx, t, lab, "web", 4, engineTime)
-	must(t, scenarios.Throughout(ctx, time.Second, same))
+	must(t, l.Terminate(ctx, victim))
+	must(t, lab.Throughout(ctx, time.Second, same))
+	bringBack(ctx, t, l, victim)
+	settle(ctx, t, l, "web", 4, engineTime)
+	must(t, lab.Throughout(ctx, time.Second, same))
 
-	must(t, lab.KillHost(ctx, victim))
-	settle(ctx, t, lab, "web", 4, engineTime)
+	must(t, l.KillHost(ctx, victim))
+	settle(ctx, t, l, "web", 4, engineTime)
 
-	must(t, lab.PowerCut(ctx))
-	list, err := lab.Containers(ctx)
+	must(t, l.PowerCut(ctx))
+	list, err := l.Containers(ctx)
 	must(t, err)
 	for _, c := range list {
 		if c.State != container.StateExited {
 			t.Errorf("after the power cut, the container of %s is %s", c.Task, c.State)
 		}
 	}
-	bringBack(ctx, t, lab, lab.Nodes()...)
-	settle(ctx, t, lab, "web", 4, engineTime)
+	bringBack(ctx, t, l, l.Nodes()...)
+	settle(ctx, t, l, "web", 4, engineTime)
 }
 
 // TestDockerDeadSiblingIsReaped kills an agent for good and leaves its containers. Its tasks
@@ -55,7 +55,7 @@ func TestDockerHostsFail(t *testing.T) {
 // engine removes what the dead one left, including exited containers of a job that was removed since, and nothing else.
 func TestDockerDeadSiblingIsReaped(t *testing.T) {
 	idle := parallelLong(t)
-	ctx, lab := startDocker(t, 3, scenarios.LabConfig{})
+	ctx, lab := startDocker(t, 3, lab.Config{})
 	done := boxes(t, "done", 3, "exit", "0")
 	done.Type = api.BatchJob
 	submit(ctx, t, lab.Nodes()[0], done)

@@ -10,9 +10,9 @@ import (
 	"github.com/docker/docker/client"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestDockerEngineRestarted stops the engines of two nodes and starts them again; the
@@ -23,42 +23,42 @@ import (
 func TestDockerEngineRestarted(t *testing.T) {
 	parallel(t)
 	plain, live := secondEngine(t, dockertest.SecondConfig{}), secondEngine(t, dockertest.SecondConfig{LiveRestore: true})
-	ctx, lab := startDocker(t, 3, scenarios.LabConfig{Engines: map[string]string{"n2": plain.Host(), "n3": live.Host()}})
-	well, stopped, lived := lab.Nodes()[0], lab.Nodes()[1], lab.Nodes()[2]
+	ctx, l := startDocker(t, 3, lab.Config{Engines: map[string]string{"n2": plain.Host(), "n3": live.Host()}})
+	well, stopped, lived := l.Nodes()[0], l.Nodes()[1], l.Nodes()[2]
 	work := boxes(t, "work", 3, "obey", "0", "out", "ready", "sleep")
 	web := boxes(t, "web", 3)
 	work.Type, work.MaxPerNode, web.MaxPerNode = api.BatchJob, 1, 1 // a busy engine may not say in time that it has the image, and would get none
 	jobs := map[string]int{submit(ctx, t, well, web).Name: 3, submit(ctx, t, well, work).Name: 3}
 	for job, replicas := range jobs {
-		settle(ctx, t, lab, job, replicas, engineTime)
+		settle(ctx, t, l, job, replicas, engineTime)
 		if held := on(ctx, t, well, job); held[stopped.ID()] == 0 || held[lived.ID()] == 0 {
 			t.Fatalf("%s runs on %v, want some on each node", job, held)
 		}
 	}
-	awaitOutput(ctx, t, lab, well, engineTime, 3, "ready", "logs", "work") // then they handle signals
+	awaitOutput(ctx, t, l, well, engineTime, 3, "ready", "logs", "work") // then they handle signals
 	strangers := map[*client.Client]string{}
-	for _, engine := range []*client.Client{lab.Engine(), plain.Client(), live.Client()} {
+	for _, engine := range []*client.Client{l.Engine(), plain.Client(), live.Client()} {
 		strangers[engine] = sentinel(ctx, t, engine, nil)
 	}
 	always := container.UpdateConfig{RestartPolicy: container.RestartPolicy{Name: container.RestartPolicyAlways}}
 	_, err := plain.Client().ContainerUpdate(ctx, strangers[plain.Client()], always) // its engine starts it again
 	must(t, err)
-	before := births(ctx, t, lab)
+	before := births(ctx, t, l)
 
 	plain.Stop()
 	live.Stop()
-	for _, n := range []*scenarios.Node{stopped, lived} {
+	for _, n := range []*lab.Node{stopped, lived} {
 		awaitUsable(ctx, t, well, n, false, "there is no docker engine at unix://")
 	}
 	plain.Start()
 	live.Start()
-	for _, n := range []*scenarios.Node{stopped, lived} {
+	for _, n := range []*lab.Node{stopped, lived} {
 		awaitUsable(ctx, t, well, n, true, "")
 	}
 	for job, replicas := range jobs {
-		settle(ctx, t, lab, job, replicas, engineTime)
+		settle(ctx, t, l, job, replicas, engineTime)
 	}
-	after := births(ctx, t, lab)
+	after := births(ctx, t, l)
 	for what, born := range before {
 		if what.node != stopped.ID() && after[what] != born {
 			t.Errorf("%+v was started at %s and now at %q, want it left alone", what, born, after[what])
@@ -70,12 +70,12 @@ func TestDockerEngineRestarted(t *testing.T) {
 	plain.Thaw()
 	awaitUsable(ctx, t, well, stopped, true, "")
 	for job, replicas := range jobs {
-		settle(ctx, t, lab, job, replicas, engineTime)
+		settle(ctx, t, l, job, replicas, engineTime)
 	}
 	for engine, id := range strangers {
 		intact(ctx, t, engine, id)
 	}
-	nothingLeft(ctx, t, lab, "web", "work")
+	nothingLeft(ctx, t, l, "web", "work")
 }
 
 // TestDockerEngineCannotStart has an engine whose disk fills up. The tasks run on the other node in the
@@ -83,7 +83,7 @@ func TestDockerEngineRestarted(t *testing.T) {
 func TestDockerEngineCannotStart(t *testing.T) {
 	parallel(t)
 	engine := secondEngine(t, dockertest.SecondConfig{Disk: 256 << 20})
-	ctx, lab := startDocker(t, 2, scenarios.LabConfig{Engines: map[string]string{"n2": engine.Host()}})
+	ctx, lab := startDocker(t, 2, lab.Config{Engines: map[string]string{"n2": engine.Host()}})
 	well, hurt := lab.Nodes()[0], lab.Nodes()[1]
 	stranger := sentinel(ctx, t, engine.Client(), nil)
 
@@ -105,7 +105,7 @@ func TestDockerEngineCannotStart(t *testing.T) {
 
 // runsElsewhere submits a job of two tasks that the second node cannot start. Both come to
 // run on the first, and the words are said of the attempts that failed.
-func runsElsewhere(ctx context.Context, t *testing.T, lab *scenarios.Lab, job api.Job, words ...string) {
+func runsElsewhere(ctx context.Context, t *testing.T, lab *lab.Lab, job api.Job, words ...string) {
 	t.Helper()
 	well := lab.Nodes()[0]
 	submit(ctx, t, well, job)

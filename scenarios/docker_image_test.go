@@ -12,7 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // newBuild makes an image on the machine's engine, and gives it the tag. It returns its ID.
@@ -26,7 +26,7 @@ func newBuild(ctx context.Context, t testing.TB, engine *client.Client, tag stri
 }
 
 // imagesOf returns the IDs of the images that the running tasks of a job have, by node.
-func imagesOf(ctx context.Context, t testing.TB, lab *scenarios.Lab, job string) map[api.NodeID]string {
+func imagesOf(ctx context.Context, t testing.TB, lab *lab.Lab, job string) map[api.NodeID]string {
 	t.Helper()
 	list, err := lab.Containers(ctx)
 	must(t, err)
@@ -44,7 +44,7 @@ func imagesOf(ctx context.Context, t testing.TB, lab *scenarios.Lab, job string)
 func TestDockerImagePush(t *testing.T) {
 	parallel(t)
 	second := bareEngine(t, dockertest.SecondConfig{})
-	ctx, lab := startDocker(t, 2, scenarios.LabConfig{Engines: map[string]string{"n2": second.Host()}})
+	ctx, lab := startDocker(t, 2, lab.Config{Engines: map[string]string{"n2": second.Host()}})
 	types := typist(ctx, t, lab, lab.Nodes()[0])
 	tag := strings.ToLower(filepath.Base(lab.Dir())) + "/app"
 	types(3, "image", "push", tag)
@@ -76,7 +76,7 @@ func TestDockerImagePush(t *testing.T) {
 func TestDockerImageFailover(t *testing.T) {
 	parallel(t)
 	second := bareEngine(t, dockertest.SecondConfig{})
-	ctx, lab := startDocker(t, 3, scenarios.LabConfig{Engines: map[string]string{"n3": second.Host()}})
+	ctx, lab := startDocker(t, 3, lab.Config{Engines: map[string]string{"n3": second.Host()}})
 	asked := lab.Nodes()[0]
 	types := typist(ctx, t, lab, asked)
 	tag := fmt.Sprintf("127.0.0.1:1/%s/app:1", strings.ToLower(filepath.Base(lab.Dir()))) // nobody listens on port 1

@@ -8,7 +8,7 @@ import (
 	cerrdefs "github.com/containerd/errdefs"
 
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestLabRemovesItsOwnContainers has containers that look like those of tasks: of a lab, of
@@ -23,17 +23,17 @@ func TestLabRemovesItsOwnContainers(t *testing.T) {
 	}
 	dir := filepath.Join(t.TempDir(), "lab")
 	strangers := []string{sentinel(ctx, t, engine, lock(dir+"-other")), sentinel(ctx, t, engine, nil)}
-	for name, end := range map[string]func(*scenarios.Lab) error{
-		"closed": (*scenarios.Lab).Close,
-		"demolished": func(lab *scenarios.Lab) error {
-			killed, err := scenarios.Demolish(ctx, lab.Dir())
+	for name, end := range map[string]func(*lab.Lab) error{
+		"closed": (*lab.Lab).Close,
+		"demolished": func(l *lab.Lab) error {
+			killed, err := lab.Demolish(ctx, l.Dir())
 			if err == nil && killed != 1 {
 				t.Errorf("Demolish = %d, want 1", killed)
 			}
 			return err
 		},
 	} {
-		lab, err := scenarios.NewLab(scenarios.LabConfig{Binary: "/bin/sh", Driver: "docker", Dir: dir})
+		lab, err := lab.NewLab(lab.Config{Binary: "/bin/sh", Driver: "docker", Dir: dir})
 		must(t, err)
 		own := sentinel(ctx, t, engine, lock(lab.Dir()))
 		list, err := lab.Containers(ctx)

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // stepsAndPages has two steps and a service that share a new volume, without depends_on.

@@ -23,10 +23,10 @@ import (
 	"github.com/docker/docker/client"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/runtime/docker/tinyimage"
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // engineTime is the time limit for what an engine does. It is no promise to users: most tests
@@ -35,7 +35,7 @@ const engineTime = time.Minute
 
 // startDocker is startLab with nodes that run containers. Without a docker engine the test is
 // skipped; in CI it fails.
-func startDocker(t testing.TB, nodes int, cfg scenarios.LabConfig) (context.Context, *scenarios.Lab) {
+func startDocker(t testing.TB, nodes int, cfg lab.Config) (context.Context, *lab.Lab) {
 	t.Helper()
 	notShort(t)
 	dockertest.Client(t)
@@ -52,7 +52,7 @@ func startDocker(t testing.TB, nodes int, cfg scenarios.LabConfig) (context.Cont
 
 // awaitGateway waits until a node has a gateway on the machine's engine, or says that it gets none. A busy engine may need
 // longer for that than a task waits, and a lab that ends meanwhile would leave what the engine still makes.
-func awaitGateway(ctx context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node) {
+func awaitGateway(ctx context.Context, t testing.TB, lab *lab.Lab, n *lab.Node) {
 	t.Helper()
 	own := filters.NewArgs(filters.Arg("label", "orch.network.node="+string(n.ID())))
 	eventually(ctx, t, n.Name+" has a gateway", 2*engineTime, func(ctx context.Context) error {
@@ -117,7 +117,7 @@ func forgetImage(dir string) error {
 	if err != nil {
 		return err
 	}
-	engine, err := scenarios.OpenEngine()
+	engine, err := lab.OpenEngine()
 	if err != nil {
 		return err
 	}
@@ -133,7 +133,7 @@ func forgetImage(dir string) error {
 // forgetVolumes removes the volumes of the machine's engine whose names begin with that of a lab's directory, as those of
 // tests do. Among them are those that nodes have set aside.
 func forgetVolumes(dir string) error {
-	engine, err := scenarios.OpenEngine()
+	engine, err := lab.OpenEngine()
 	if err != nil {
 		return err
 	}
@@ -188,7 +188,7 @@ type containerOf struct {
 }
 
 // births are the times at which the running containers of a lab were started.
-func births(ctx context.Context, t testing.TB, lab *scenarios.Lab) map[containerOf]string {
+func births(ctx context.Context, t testing.TB, lab *lab.Lab) map[containerOf]string {
 	t.Helper()
 	list, err := lab.Containers(ctx)
 	must(t, err)
@@ -202,7 +202,7 @@ func births(ctx context.Context, t testing.TB, lab *scenarios.Lab) map[container
 }
 
 // taskAt returns a task as a node sees it.
-func taskAt(ctx context.Context, t testing.TB, n *scenarios.Node, id string) api.Task {
+func taskAt(ctx context.Context, t testing.TB, n *lab.Node, id string) api.Task {
 	t.Helper()
 	task, err := n.Service().Task(ctx, id)
 	if err != nil {
@@ -214,7 +214,7 @@ func taskAt(ctx context.Context, t testing.TB, n *scenarios.Node, id string) api
 // eventually waits until ok returns nil, and ends the test if it does not within that time.
 func eventually(ctx context.Context, t testing.TB, what string, within time.Duration, ok func(context.Context) error) {
 	t.Helper()
-	must(t, scenarios.Within(ctx, within, what, ok))
+	must(t, lab.Within(ctx, within, what, ok))
 }
 
 // bareEngine starts a docker engine that the test may break. It has no image and reaches no registry, since it has no network.
@@ -241,10 +241,10 @@ func secondEngine(t testing.TB, cfg dockertest.SecondConfig) *dockertest.Second 
 }
 
 // startWithSecond starts nodes, the last of which has a second engine.
-func startWithSecond(t testing.TB, nodes int) (context.Context, *scenarios.Lab, *dockertest.Second) {
+func startWithSecond(t testing.TB, nodes int) (context.Context, *lab.Lab, *dockertest.Second) {
 	t.Helper()
 	second := secondEngine(t, dockertest.SecondConfig{})
-	ctx, lab := startDocker(t, nodes, scenarios.LabConfig{Engines: map[string]string{fmt.Sprint("n", nodes): second.Host()}})
+	ctx, lab := startDocker(t, nodes, lab.Config{Engines: map[string]string{fmt.Sprint("n", nodes): second.Host()}})
 	return ctx, lab, second
 }
 
@@ -255,7 +255,7 @@ func haveImage(t testing.TB, host, tag string) {
 }
 
 // on returns how many tasks of a job run on each node, as asked lists them.
-func on(ctx context.Context, t testing.TB, asked *scenarios.Node, job string) map[api.NodeID]int {
+func on(ctx context.Context, t testing.TB, asked *lab.Node, job string) map[api.NodeID]int {
 	t.Helper()
 	held := map[api.NodeID]int{}
 	for _, task := range tasksOf(ctx, t, asked, job) {
@@ -268,7 +268,7 @@ func on(ctx context.Context, t testing.TB, asked *scenarios.Node, job string) ma
 
 // awaitUsable waits until asked sees that a node can run containers or, if usable is false, that
 // it cannot, for a reason with these words.
-func awaitUsable(ctx context.Context, t testing.TB, asked, n *scenarios.Node, usable bool, words string) {
+func awaitUsable(ctx context.Context, t testing.TB, asked, n *lab.Node, usable bool, words string) {
 	t.Helper()
 	what := fmt.Sprintf("%s knows whether %s runs containers: %t", asked.Name, n.Name, usable)
 	eventually(ctx, t, what, engineTime, func(ctx context.Context) error {
@@ -284,7 +284,7 @@ func awaitUsable(ctx context.Context, t testing.TB, asked, n *scenarios.Node, us
 }
 
 // nothingLeft removes jobs and waits until the engines have no container of the lab.
-func nothingLeft(ctx context.Context, t testing.TB, lab *scenarios.Lab, jobs ...string) {
+func nothingLeft(ctx context.Context, t testing.TB, lab *lab.Lab, jobs ...string) {
 	t.Helper()
 	for _, job := range jobs {
 		remove(ctx, t, lab.Alive()[0], job)
@@ -293,7 +293,7 @@ func nothingLeft(ctx context.Context, t testing.TB, lab *scenarios.Lab, jobs ...
 }
 
 // noneLeft waits until the engines have no container of the lab.
-func noneLeft(ctx context.Context, t testing.TB, lab *scenarios.Lab) {
+func noneLeft(ctx context.Context, t testing.TB, lab *lab.Lab) {
 	t.Helper()
 	eventually(ctx, t, "no container is left", 3*time.Minute, func(ctx context.Context) error {
 		list, err := lab.Containers(ctx)
@@ -305,7 +305,7 @@ func noneLeft(ctx context.Context, t testing.TB, lab *scenarios.Lab) {
 }
 
 // awaitOutput repeats a command of orch at a node until its output matches a pattern so many times.
-func awaitOutput(ctx context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node, within time.Duration, times int, pattern string, args ...string) {
+func awaitOutput(ctx context.Context, t testing.TB, lab *lab.Lab, n *lab.Node, within time.Duration, times int, pattern string, args ...string) {
 	t.Helper()
 	matches := regexp.MustCompile(pattern)
 	eventually(ctx, t, fmt.Sprintf("orch %s says %q %d times", args[0], pattern, times), within, func(ctx context.Context) error {
@@ -318,7 +318,7 @@ func awaitOutput(ctx context.Context, t testing.TB, lab *scenarios.Lab, n *scena
 }
 
 // awaitTask waits until a task is as ok wants it.
-func awaitTask(ctx context.Context, t *testing.T, n *scenarios.Node, id string, within time.Duration, ok func(api.Task) bool) (now api.Task) {
+func awaitTask(ctx context.Context, t *testing.T, n *lab.Node, id string, within time.Duration, ok func(api.Task) bool) (now api.Task) {
 	t.Helper()
 	eventually(ctx, t, id+" gets there", within, func(ctx context.Context) (err error) {
 		if now, err = n.Service().Task(ctx, id); err == nil && !ok(now) {
@@ -330,15 +330,15 @@ func awaitTask(ctx context.Context, t *testing.T, n *scenarios.Node, id string, 
 }
 
 // containersOf returns the containers of a node, also those that have ended.
-func containersOf(ctx context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node) []scenarios.Container {
+func containersOf(ctx context.Context, t testing.TB, l *lab.Lab, n *lab.Node) []lab.Container {
 	t.Helper()
-	list, err := lab.Containers(ctx)
+	list, err := l.Containers(ctx)
 	must(t, err)
-	return slices.DeleteFunc(list, func(c scenarios.Container) bool { return c.Node != n.ID() })
+	return slices.DeleteFunc(list, func(c lab.Container) bool { return c.Node != n.ID() })
 }
 
 // heldBy counts the running containers of a node.
-func heldBy(ctx context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node) int {
+func heldBy(ctx context.Context, t testing.TB, l *lab.Lab, n *lab.Node) int {
 	t.Helper()
-	return len(slices.DeleteFunc(containersOf(ctx, t, lab, n), func(c scenarios.Container) bool { return !c.Runs() }))
+	return len(slices.DeleteFunc(containersOf(ctx, t, l, n), func(c lab.Container) bool { return !c.Runs() }))
 }

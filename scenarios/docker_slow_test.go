@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestDockerSlowPrograms has programs that need time, beside each other, and one that ruins its data:
@@ -24,7 +24,7 @@ import (
 //   - breaks has a new version that changes the data and then crashes. The old one refuses them.
 func TestDockerSlowPrograms(t *testing.T) {
 	parallelLong(t)
-	ctx, lab := startDocker(t, 1, scenarios.LabConfig{})
+	ctx, lab := startDocker(t, 1, lab.Config{})
 	node := lab.Nodes()[0]
 	types := typist(ctx, t, lab, node)
 	port := node.Base + 3 // the next ones are free too
@@ -94,7 +94,7 @@ func visit(ctx context.Context, address string) error {
 		if err := ask(context.WithoutCancel(ctx), address); err != nil {
 			return fmt.Errorf("after %d answers: %w", asked, err)
 		}
-		goesOn = scenarios.Pause(ctx, 20*time.Millisecond) == nil
+		goesOn = lab.Pause(ctx, 20*time.Millisecond) == nil
 	}
 	return nil
 }

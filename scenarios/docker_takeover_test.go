@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 func TestDockerTakeOverMachineDies(t *testing.T) { takesOver(t, killMachine, restartAgent) }
@@ -22,21 +22,21 @@ func TestDockerTakeOverUnitIsSignalled(t *testing.T) { takesOver(t, signalUnit, 
 
 func TestDockerTakeOverAgentHangs(t *testing.T) {
 	takesOver(t,
-		func(_ context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node) { must(t, lab.Pause(n)) },
-		func(_ context.Context, lab *scenarios.Lab, n *scenarios.Node) error { return lab.Resume(n) })
+		func(_ context.Context, t testing.TB, lab *lab.Lab, n *lab.Node) { must(t, lab.Pause(n)) },
+		func(_ context.Context, lab *lab.Lab, n *lab.Node) error { return lab.Resume(n) })
 }
 
-func restartAgent(ctx context.Context, lab *scenarios.Lab, n *scenarios.Node) error {
+func restartAgent(ctx context.Context, lab *lab.Lab, n *lab.Node) error {
 	return lab.Restart(ctx, n)
 }
 
 // takesOver runs a task that writes rows to a volume with copies, and loses its machine, or only the agent there. The task has
 // to come back by itself, with all rows up to the moment that orch ps names, and after the earlier one has ended. When the machine is
 // back, it keeps the later rows in a volume of its own. Package datatest checks in virtual time how long that takes.
-func takesOver(t *testing.T, lose func(context.Context, testing.TB, *scenarios.Lab, *scenarios.Node), mend func(context.Context, *scenarios.Lab, *scenarios.Node) error) {
+func takesOver(t *testing.T, lose func(context.Context, testing.TB, *lab.Lab, *lab.Node), mend func(context.Context, *lab.Lab, *lab.Node) error) {
 	parallelQuiet(t) // on a busy machine, the rows do not end within a second of the moment
 	two, three := secondEngine(t, dockertest.SecondConfig{}), secondEngine(t, dockertest.SecondConfig{})
-	ctx, lab := startDocker(t, 3, scenarios.LabConfig{Engines: map[string]string{"n2": two.Host(), "n3": three.Host()}})
+	ctx, lab := startDocker(t, 3, lab.Config{Engines: map[string]string{"n2": two.Host(), "n3": three.Host()}})
 	data := strings.ToLower(filepath.Base(lab.Dir())) + "-data" // other tests use the first engine too
 	db := boxes(t, "db", 1, "rows", "/data/rows")
 	db.Volumes = []api.Volume{{Type: "volume", Source: data, Target: "/data"}}
@@ -87,7 +87,7 @@ func copyMoment(task api.Task) (moment time.Time, ok bool) {
 
 // signalUnit sends SIGTERM to the warden of a node, as systemctl kill does. The agent is killed, so that the others do not wait
 // for it to restart.
-func signalUnit(ctx context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node) {
+func signalUnit(ctx context.Context, t testing.TB, lab *lab.Lab, n *lab.Node) {
 	t.Helper()
 	warden, err := strconv.Atoi(testkit.Read(t, filepath.Join(n.DataDir, "warden", "warden")))
 	must(t, err)
@@ -96,7 +96,7 @@ func signalUnit(ctx context.Context, t testing.TB, lab *scenarios.Lab, n *scenar
 }
 
 // killMachine kills the agent of a node and its containers, as the death of a machine does.
-func killMachine(ctx context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node) {
+func killMachine(ctx context.Context, t testing.TB, lab *lab.Lab, n *lab.Node) {
 	t.Helper()
 	must(t, lab.Kill(ctx, n))
 	for _, c := range containersOf(ctx, t, lab, n) {

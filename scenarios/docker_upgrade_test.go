@@ -12,22 +12,22 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // A copied is a lab in which each node has an engine of its own. The task db.0 has the volume data, and all other nodes have
 // copies. The test writes in place of the task.
 type copied struct {
-	*scenarios.Lab
+	*lab.Lab
 	t       *testing.T
 	ctx     context.Context
 	engines map[string]*dockertest.Second // by the name of the node
 }
 
 // startCopied starts the lab, and the task on its first node, with these files.
-func startCopied(t *testing.T, nodes int, cfg scenarios.LabConfig, every time.Duration, files map[string]string) *copied {
+func startCopied(t *testing.T, nodes int, cfg lab.Config, every time.Duration, files map[string]string) *copied {
 	t.Helper()
 	c := &copied{t: t, engines: map[string]*dockertest.Second{}}
 	cfg.Engines = map[string]string{}
@@ -49,7 +49,7 @@ func startCopied(t *testing.T, nodes int, cfg scenarios.LabConfig, every time.Du
 }
 
 // dir returns where a node has the files of a volume.
-func (c *copied) dir(n *scenarios.Node, volume string) string {
+func (c *copied) dir(n *lab.Node, volume string) string {
 	c.t.Helper()
 	v, err := c.engines[n.Name].Client().VolumeInspect(c.ctx, volume)
 	must(c.t, err)
@@ -57,7 +57,7 @@ func (c *copied) dir(n *scenarios.Node, volume string) string {
 }
 
 // files returns the contents of the files of a volume, by name.
-func (c *copied) files(n *scenarios.Node, volume string) map[string]string {
+func (c *copied) files(n *lab.Node, volume string) map[string]string {
 	c.t.Helper()
 	dir, out := c.dir(n, volume), map[string]string{}
 	all, err := os.ReadDir(dir)
@@ -69,7 +69,7 @@ func (c *copied) files(n *scenarios.Node, volume string) map[string]string {
 }
 
 // write gives the volume these files and no others. It leaves alone those that are so already.
-func (c *copied) write(home *scenarios.Node, files map[string]string) {
+func (c *copied) write(home *lab.Node, files map[string]string) {
 	c.t.Helper()
 	dir, before := c.dir(home, "data"), c.files(home, "data")
 	for name, content := range files {
@@ -84,7 +84,7 @@ func (c *copied) write(home *scenarios.Node, files map[string]string) {
 }
 
 // has checks the files of a volume.
-func (c *copied) has(n *scenarios.Node, volume string, want map[string]string) {
+func (c *copied) has(n *lab.Node, volume string, want map[string]string) {
 	c.t.Helper()
 	if got := c.files(n, volume); !maps.Equal(got, want) {
 		c.t.Errorf("volume %s on %s has %.30q, want %.30q", volume, n.Name, got, want)
@@ -120,7 +120,7 @@ func TestDockerUpgradeWithCopies(t *testing.T) {
 	version := func(n int) map[string]string { // one file stays, one changes, and one comes and goes
 		return map[string]string{"large": strings.Repeat("stays ", 1<<19), "changes": fmt.Sprint("version ", n), fmt.Sprint("only-", n): "is deleted"}
 	}
-	c := startCopied(t, 3, scenarios.LabConfig{BinaryOf: func(node string) string {
+	c := startCopied(t, 3, lab.Config{BinaryOf: func(node string) string {
 		if _, is := upgraded.Load(node); is {
 			return ""
 		}
@@ -130,18 +130,18 @@ func TestDockerUpgradeWithCopies(t *testing.T) {
 	types := typist(c.ctx, t, c.Lab, n2)
 	idle()
 	moments := []time.Time{c.awaitCopies()} // of each version
-	next := func(home *scenarios.Node) {
+	next := func(home *lab.Node) {
 		t.Helper()
 		c.write(home, version(len(moments)))
 		moments = append(moments, c.awaitCopies())
 	}
-	upgrade := func(n *scenarios.Node) {
+	upgrade := func(n *lab.Node) {
 		t.Helper()
 		must(t, c.Terminate(c.ctx, n))
 		upgraded.Store(n.Name, true)
 		bringBack(c.ctx, t, c.Lab, n)
 	}
-	restores := func(n *scenarios.Node) {
+	restores := func(n *lab.Node) {
 		t.Helper()
 		for i, at := range moments {
 			name := fmt.Sprintf("%s-%d-of-%d", n.Name, i, len(moments))

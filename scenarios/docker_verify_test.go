@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // damage changes the file of a node's copy that has so many bytes, as a failing disk does: its time stays.
-func (c *copied) damage(n *scenarios.Node, size int, change func(*os.File) error) {
+func (c *copied) damage(n *lab.Node, size int, change func(*os.File) error) {
 	c.t.Helper()
 	var found []string
 	eventually(c.ctx, c.t, "the copy has the file", engineTime, func(context.Context) error {
@@ -44,7 +44,7 @@ func (c *copied) damage(n *scenarios.Node, size int, change func(*os.File) error
 func TestDockerVerify(t *testing.T) {
 	parallel(t)
 	files := map[string]string{"zeroed": strings.Repeat("a", 300_001), "short": strings.Repeat("b", 200_003), "good": "rows"}
-	c := startCopied(t, 3, scenarios.LabConfig{}, 24*time.Hour, files)
+	c := startCopied(t, 3, lab.Config{}, 24*time.Hour, files)
 	n1, n2, n3 := c.Nodes()[0], c.Nodes()[1], c.Nodes()[2]
 	types := typist(c.ctx, t, c.Lab, n3)
 	awaitOutput(c.ctx, t, c.Lab, n1, 2*engineTime, 2, `copy, \d+s old`, "volume", "ls")

@@ -15,7 +15,7 @@ import (
 	"github.com/docker/docker/client"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestDockerVolumes runs a database with a named volume, and counts its starts in a file there. The
@@ -108,7 +108,7 @@ func TestDockerForeignVolumes(t *testing.T) {
 }
 
 // counter returns the job db, which counts its starts in a volume, and the name of that volume.
-func counter(t *testing.T, lab *scenarios.Lab) (db api.Job, name string) {
+func counter(t *testing.T, lab *lab.Lab) (db api.Job, name string) {
 	t.Helper()
 	name = strings.ToLower(filepath.Base(lab.Dir())) + "-data" // other tests use the first engine too
 	db = boxes(t, "db", 1, "count", "/data/runs", "sleep")
@@ -117,14 +117,14 @@ func counter(t *testing.T, lab *scenarios.Lab) (db api.Job, name string) {
 }
 
 // runsFor waits until the task db.0 runs, and has been started so often with its data.
-func runsFor(ctx context.Context, t *testing.T, lab *scenarios.Lab, times int) {
+func runsFor(ctx context.Context, t *testing.T, lab *lab.Lab, times int) {
 	t.Helper()
 	settle(ctx, t, lab, "db", 1, engineTime)
 	awaitOutput(ctx, t, lab, lab.Nodes()[0], engineTime, 1, fmt.Sprintf(`run %d\n$`, times), "logs", "--tail", "1", "db.0")
 }
 
 // nodeOf returns the node that has a task.
-func nodeOf(ctx context.Context, t *testing.T, lab *scenarios.Lab, task string) *scenarios.Node {
+func nodeOf(ctx context.Context, t *testing.T, lab *lab.Lab, task string) *lab.Node {
 	t.Helper()
 	at := taskAt(ctx, t, lab.Alive()[0], task)
 	n := lab.NodeByID(at.Node)
@@ -135,7 +135,7 @@ func nodeOf(ctx context.Context, t *testing.T, lab *scenarios.Lab, task string) 
 }
 
 // isOn checks that a node has a task.
-func isOn(ctx context.Context, t *testing.T, lab *scenarios.Lab, task string, want *scenarios.Node) {
+func isOn(ctx context.Context, t *testing.T, lab *lab.Lab, task string, want *lab.Node) {
 	t.Helper()
 	if got := nodeOf(ctx, t, lab, task); got != want {
 		t.Errorf("%s is on %s, want %s", task, got.Name, want.Name)
@@ -143,7 +143,7 @@ func isOn(ctx context.Context, t *testing.T, lab *scenarios.Lab, task string, wa
 }
 
 // waitsFor waits until a node says these words of the task db.0.
-func waitsFor(ctx context.Context, t *testing.T, n *scenarios.Node, words string) {
+func waitsFor(ctx context.Context, t *testing.T, n *lab.Node, words string) {
 	t.Helper()
 	awaitTask(ctx, t, n, "db.0", engineTime, func(now api.Task) bool { return strings.Contains(now.Reason, words) })
 }

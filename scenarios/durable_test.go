@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // The environment variables of TestAcknowledgedIsKept.
@@ -42,35 +42,35 @@ func TestAcknowledgedIsKept(t *testing.T) {
 	parallel(t)
 	rounds, seed := envNumber(t, durableRounds, 10), uint64(envNumber(t, durableSeed, 1))
 	t.Logf("%s=%d %s=%d", durableRounds, rounds, durableSeed, seed)
-	_, lab := newLab(t, scenarios.LabConfig{})
+	_, l := newLab(t, lab.Config{})
 	ctx := deadline(t, patience+time.Duration(rounds)*2*time.Second)
-	must(t, lab.Start(ctx, 5))
-	k := &killer{t: t, lab: lab, journal: newJournal(), back: map[*scenarios.Node]chan error{}}
+	must(t, l.Start(ctx, 5))
+	k := &killer{t: t, lab: l, journal: newJournal(), back: map[*lab.Node]chan error{}}
 	began := time.Now()
 	for i := range rounds {
 		k.rand = rand.New(rand.NewPCG(seed, uint64(i))) // how one round ends does not change what the next draws
 		k.round(ctx, i)
 	}
 	took := time.Since(began)
-	k.awaitBack(lab.Nodes()...)
-	must(t, lab.AwaitReady(ctx))
+	k.awaitBack(l.Nodes()...)
+	must(t, l.AwaitReady(ctx))
 
-	order := lab.Nodes()
+	order := l.Nodes()
 	rand.New(rand.NewPCG(seed, uint64(rounds))).Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	for _, n := range order[:3] {
-		hang(ctx, t, lab, n)
+		hang(ctx, t, l, n)
 	}
 	w, err := write(ctx, order[3], "last", "v")
-	must(t, lab.PowerCut(ctx))
+	must(t, l.PowerCut(ctx))
 	must(t, err)
-	if got := len(holders(t, lab, "last", "v")); w.Disks != 2 || w.Wanted != 3 || got < w.Disks {
+	if got := len(holders(t, l, "last", "v")); w.Disks != 2 || w.Wanted != 3 || got < w.Disks {
 		t.Errorf("with two nodes left, the answer says %d of %d disks and %d have the write; want 2 of 3, and that they do", w.Disks, w.Wanted, got)
 	}
 	k.journal.note("last", "v", w, nil)
-	must(t, bootAll(ctx, lab, order))
-	must(t, lab.AwaitReady(ctx))
-	eventually(ctx, t, "after the power cut all know what was acknowledged", 30*time.Second, func(ctx context.Context) error { return k.journal.agreed(ctx, lab) })
-	must(t, scenarios.Throughout(ctx, 2*time.Second, func() error { return k.journal.agreed(ctx, lab) }))
+	must(t, bootAll(ctx, l, order))
+	must(t, l.AwaitReady(ctx))
+	eventually(ctx, t, "after the power cut all know what was acknowledged", 30*time.Second, func(ctx context.Context) error { return k.journal.agreed(ctx, l) })
+	must(t, lab.Throughout(ctx, 2*time.Second, func() error { return k.journal.agreed(ctx, l) }))
 	t.Logf("%d rounds in %s, %d kills: %s", rounds, took.Round(time.Millisecond), k.kills, k.journal)
 	if kept := k.journal.disks[3]; kept < rounds/2 {
 		t.Errorf("only %d of %d writes were acknowledged on three disks: the test shows little", kept, rounds)
@@ -80,10 +80,10 @@ func TestAcknowledgedIsKept(t *testing.T) {
 // A killer makes writes and kills the nodes that take them.
 type killer struct {
 	t       *testing.T
-	lab     *scenarios.Lab
+	lab     *lab.Lab
 	rand    *rand.Rand
 	journal *journal
-	back    map[*scenarios.Node]chan error // nodes that are starting again; each gets one value
+	back    map[*lab.Node]chan error // nodes that are starting again; each gets one value
 	kills   int
 }
 
@@ -92,7 +92,7 @@ func (k *killer) round(ctx context.Context, i int) {
 	k.t.Helper()
 	all := k.lab.Nodes()
 	asked := all[i%len(all)]
-	victims := []*scenarios.Node{asked}
+	victims := []*lab.Node{asked}
 	if i%4 == 1 {
 		victims = append(victims, all[(i+1+k.rand.IntN(len(all)-1))%len(all)])
 	}
@@ -141,7 +141,7 @@ func (k *killer) what(i int) change {
 
 // writeAndKill sends the write to the first victim, and kills all victims as soon as it has
 // answered. In every fifth round it kills them a few milliseconds after the request.
-func (k *killer) writeAndKill(ctx context.Context, i int, what change, victims []*scenarios.Node) (w api.Written, err error) {
+func (k *killer) writeAndKill(ctx context.Context, i int, what change, victims []*lab.Node) (w api.Written, err error) {
 	answered := make(chan struct{})
 	go func() {
 		defer close(answered)
@@ -163,7 +163,7 @@ func (k *killer) writeAndKill(ctx context.Context, i int, what change, victims [
 }
 
 // awaitBack waits until the given nodes are ready, if they are starting again.
-func (k *killer) awaitBack(nodes ...*scenarios.Node) {
+func (k *killer) awaitBack(nodes ...*lab.Node) {
 	k.t.Helper()
 	for _, n := range nodes {
 		if done := k.back[n]; done != nil {

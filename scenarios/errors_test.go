@@ -15,40 +15,40 @@ import (
 	"testing"
 	"time"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/peer/identity"
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestStartErrors starts agents that cannot work. Each must end with an error that says why.
 func TestStartErrors(t *testing.T) {
 	parallel(t)
-	ctx, lab := startLab(t, 1, scenarios.LabConfig{})
-	first := lab.Nodes()[0]
-	token, err := lab.TokenFile(ctx)
+	ctx, l := startLab(t, 1, lab.Config{})
+	first := l.Nodes()[0]
+	token, err := l.TokenFile(ctx)
 	must(t, err)
-	_, other := startLab(t, 1, scenarios.LabConfig{})
+	_, other := startLab(t, 1, lab.Config{})
 	otherToken, err := other.TokenFile(ctx)
 	must(t, err)
 
 	t.Run("wrong token", func(t *testing.T) {
 		base := freeBlock(t)
-		wants(ctx, t, lab, []string{"wrong token", "hint: orch token"}, "join", first.GossipAddr(), "--token-file", otherToken, "--data-dir", t.TempDir(), "--ports", base)
+		wants(ctx, t, l, []string{"wrong token", "hint: orch token"}, "join", first.GossipAddr(), "--token-file", otherToken, "--data-dir", t.TempDir(), "--ports", base)
 	})
 	t.Run("no token at all", func(t *testing.T) {
 		empty := filepath.Join(t.TempDir(), "token")
 		must(t, os.WriteFile(empty, nil, 0o600))
-		wants(ctx, t, lab, []string{"token"}, "join", first.GossipAddr(), "--token-file", empty, "--data-dir", t.TempDir(), "--ports", freeBlock(t))
+		wants(ctx, t, l, []string{"token"}, "join", first.GossipAddr(), "--token-file", empty, "--data-dir", t.TempDir(), "--ports", freeBlock(t))
 	})
 	t.Run("unreachable peer", func(t *testing.T) {
 		const closed = "127.0.0.1:1"
-		wants(ctx, t, lab, []string{closed}, "join", closed, "--token-file", token, "--data-dir", t.TempDir(), "--ports", freeBlock(t))
+		wants(ctx, t, l, []string{closed}, "join", closed, "--token-file", token, "--data-dir", t.TempDir(), "--ports", freeBlock(t))
 	})
 	t.Run("peer port closed", func(t *testing.T) {
 		const closed = "127.0.0.1:1"
 		at := gossipOnly(t, token, 1)
-		wants(ctx, t, lab, []string{closed, "peer port"}, "join", at, "--token-file", token, "--data-dir", t.TempDir(), "--ports", freeBlock(t))
+		wants(ctx, t, l, []string{closed, "peer port"}, "join", at, "--token-file", token, "--data-dir", t.TempDir(), "--ports", freeBlock(t))
 	})
 	for offset, flag := range []string{"--api", "--gossip-port", "--peer-port"} {
 		t.Run("port of "+flag+" in use", func(t *testing.T) {
@@ -56,26 +56,26 @@ func TestStartErrors(t *testing.T) {
 			n, err := strconv.Atoi(base)
 			must(t, err)
 			port := strconv.Itoa(n + offset)
-			l, err := net.Listen("tcp", "127.0.0.1:"+port)
+			listener, err := net.Listen("tcp", "127.0.0.1:"+port)
 			must(t, err)
-			defer l.Close()
-			wants(ctx, t, lab, []string{port, "in use", flag}, "start", "--data-dir", t.TempDir(), "--ports", base)
+			defer listener.Close()
+			wants(ctx, t, l, []string{port, "in use", flag}, "start", "--data-dir", t.TempDir(), "--ports", base)
 		})
 	}
 	t.Run("join after a start that came to nothing", func(t *testing.T) {
 		const closed = "127.0.0.1:1"
 		dir, base := t.TempDir(), freeBlock(t)
-		l, err := net.Listen("tcp", "127.0.0.1:"+base)
+		listener, err := net.Listen("tcp", "127.0.0.1:"+base)
 		must(t, err)
-		wants(ctx, t, lab, []string{"in use"}, "start", "--data-dir", dir, "--ports", base)
-		must(t, l.Close())
-		wants(ctx, t, lab, []string{closed}, "join", closed, "--token-file", token, "--data-dir", dir, "--ports", base)
+		wants(ctx, t, l, []string{"in use"}, "start", "--data-dir", dir, "--ports", base)
+		must(t, listener.Close())
+		wants(ctx, t, l, []string{closed}, "join", closed, "--token-file", token, "--data-dir", dir, "--ports", base)
 	})
 	t.Run("data directory in use", func(t *testing.T) {
-		wants(ctx, t, lab, []string{first.DataDir, "in use"}, "start", "--data-dir", first.DataDir, "--ports", freeBlock(t))
+		wants(ctx, t, l, []string{first.DataDir, "in use"}, "start", "--data-dir", first.DataDir, "--ports", freeBlock(t))
 	})
 	t.Run("unknown driver", func(t *testing.T) {
-		wants(ctx, t, lab, []string{"warp"}, "start", "--data-dir", t.TempDir(), "--ports", freeBlock(t), "--drivers", "warp")
+		wants(ctx, t, l, []string{"warp"}, "start", "--data-dir", t.TempDir(), "--ports", freeBlock(t), "--drivers", "warp")
 	})
 }
 
@@ -110,7 +110,7 @@ func gossipOnly(t *testing.T, tokenFile string, peerPort int) string {
 // that its table is lost. A backup that is put back has the job.
 func TestCorruptStore(t *testing.T) {
 	idle := parallelLong(t)
-	ctx, lab := startLab(t, 1, scenarios.LabConfig{})
+	ctx, lab := startLab(t, 1, lab.Config{})
 	n := lab.Nodes()[0]
 	submit(ctx, t, n, sleeper("web", 1))
 	must(t, lab.KillHost(ctx, n))
@@ -146,7 +146,7 @@ func TestCorruptStore(t *testing.T) {
 
 // wants runs orch, which must fail within ten seconds with these words in its error. It adds
 // flags that keep the agent on the loopback interface.
-func wants(ctx context.Context, t *testing.T, lab *scenarios.Lab, words []string, args ...string) {
+func wants(ctx context.Context, t *testing.T, lab *lab.Lab, words []string, args ...string) {
 	t.Helper()
 	args = append(args, "--bind", "127.0.0.1", "--advertise", "127.0.0.1", "--profile", "fast")
 	if !strings.Contains(strings.Join(args, " "), "--drivers") {
@@ -200,7 +200,7 @@ func scramble(whole []byte) []byte {
 
 func freeBlock(t *testing.T) string {
 	t.Helper()
-	base, claim, err := scenarios.ClaimBlock(30000 + os.Getpid()%100*10)
+	base, claim, err := lab.ClaimBlock(30000 + os.Getpid()%100*10)
 	must(t, err)
 	t.Cleanup(func() { claim.Close() })
 	return strconv.Itoa(base)

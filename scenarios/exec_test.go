@@ -12,13 +12,13 @@ import (
 
 	"github.com/creack/pty"
 
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestExecProcess runs commands in plain processes, from another node than the one that has them.
 func TestExecProcess(t *testing.T) {
 	parallel(t)
-	ctx, lab := startLab(t, 2, scenarios.LabConfig{})
+	ctx, lab := startLab(t, 2, lab.Config{})
 	job := sleeper("web", 1)
 	job.Env = map[string]string{"GREETING": "hello"}
 	place(ctx, t, lab, lab.Nodes()[0], job, patience)
@@ -28,7 +28,7 @@ func TestExecProcess(t *testing.T) {
 // TestExecDocker does the same in containers.
 func TestExecDocker(t *testing.T) {
 	parallel(t)
-	ctx, lab := startDocker(t, 2, scenarios.LabConfig{})
+	ctx, lab := startDocker(t, 2, lab.Config{})
 	job := boxes(t, "web", 1)
 	job.Env = map[string]string{"GREETING": "hello"}
 	place(ctx, t, lab, lab.Nodes()[0], job, engineTime)
@@ -41,7 +41,7 @@ func TestExecDocker(t *testing.T) {
 }
 
 // testExec runs the program tiny in the only task of a job.
-func testExec(ctx context.Context, t *testing.T, lab *scenarios.Lab, name, tiny string) {
+func testExec(ctx context.Context, t *testing.T, lab *lab.Lab, name, tiny string) {
 	t.Helper()
 	from := lab.Nodes()[0]
 	if tasksOf(ctx, t, from, name)[0].Node == from.ID() {

@@ -16,15 +16,15 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // typist returns a function that runs commands of orch against a node. Each must end with the
 // given exit code.
-func typist(ctx context.Context, t *testing.T, lab *scenarios.Lab, n *scenarios.Node) func(code int, args ...string) scenarios.Output {
-	return func(code int, args ...string) scenarios.Output {
+func typist(ctx context.Context, t *testing.T, l *lab.Lab, n *lab.Node) func(code int, args ...string) lab.Output {
+	return func(code int, args ...string) lab.Output {
 		t.Helper()
-		out, err := lab.Orch(ctx, append(args[:1:1], append([]string{"--api", n.APIAddr()}, args[1:]...)...)...)
+		out, err := l.Orch(ctx, append(args[:1:1], append([]string{"--api", n.APIAddr()}, args[1:]...)...)...)
 		must(t, err)
 		t.Logf("$ orch %s\n%s%s[%d] %s", strings.Join(args, " "), out.Stdout, out.Stderr, out.Code, out.Took.Round(time.Millisecond))
 		if out.Code != code {
@@ -49,7 +49,7 @@ func says(t *testing.T, what, text string, words ...string) {
 // of its nodes.
 func TestFirstHourOfAnOperator(t *testing.T) {
 	parallel(t)
-	ctx, lab := startLab(t, 5, scenarios.LabConfig{Resources: api.Resources{CPUs: 2000, Memory: 1 << 30}})
+	ctx, lab := startLab(t, 5, lab.Config{Resources: api.Resources{CPUs: 2000, Memory: 1 << 30}})
 	first, second := lab.Nodes()[0], lab.Nodes()[1]
 	types := typist(ctx, t, lab, first)
 	token, err := lab.TokenFile(ctx)
@@ -105,7 +105,7 @@ func TestFirstHourOfAnOperator(t *testing.T) {
 // are read as lines of JSON.
 func TestFirstHourOfAStudent(t *testing.T) {
 	parallel(t)
-	ctx, lab := startLab(t, 3, scenarios.LabConfig{})
+	ctx, lab := startLab(t, 3, lab.Config{})
 	first := lab.Nodes()[0]
 	types := typist(ctx, t, lab, first)
 
@@ -211,7 +211,7 @@ func objects(t *testing.T, text string) []map[string]any {
 }
 
 // fetch returns the body of a path of a node's API. The status must be 200.
-func fetch(ctx context.Context, t *testing.T, n *scenarios.Node, path string) string {
+func fetch(ctx context.Context, t *testing.T, n *lab.Node, path string) string {
 	t.Helper()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.APIAddr()+path, nil)
 	must(t, err)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // A transcript has commands and their output, without what differs between runs.

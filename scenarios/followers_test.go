@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // The load of TestManyFollowers, and what it may cost.
@@ -28,7 +28,7 @@ const (
 // are answered while the others still read nothing.
 func TestManyFollowers(t *testing.T) {
 	parallel(t)
-	ctx, lab := startLab(t, 1, scenarios.LabConfig{Env: []string{"GOGC=100"}}) // as users have it; make test is more generous
+	ctx, lab := startLab(t, 1, lab.Config{Env: []string{"GOGC=100"}}) // as users have it; make test is more generous
 	n := lab.Nodes()[0]
 	loud, calm := sleeper("loud", 1), sleeper("calm", 1)
 	loud.Command = []string{"sh", "-c", fmt.Sprintf("yes $(printf %%0400d 0) | head -c %d; echo; echo the end; exec sleep 100000", loudBytes)}
@@ -83,7 +83,7 @@ func TestManyFollowers(t *testing.T) {
 }
 
 // follow requests the whole log of a task, and follows it.
-func follow(ctx context.Context, t *testing.T, n *scenarios.Node, task string) net.Conn {
+func follow(ctx context.Context, t *testing.T, n *lab.Node, task string) net.Conn {
 	t.Helper()
 	var d net.Dialer
 	c, err := d.DialContext(ctx, "tcp", n.APIAddr())

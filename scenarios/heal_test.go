@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestHostsDie kills a host as soon as it has acknowledged a job, and later three of the
@@ -20,7 +20,7 @@ import (
 // refused connections: Serf alone would take seconds, and no node is left to confirm it.
 func TestHostsDie(t *testing.T) {
 	parallel(t)
-	ctx, lab := startLab(t, 5, scenarios.LabConfig{Profile: "lan"})
+	ctx, lab := startLab(t, 5, lab.Config{Profile: "lan"})
 	nodes := lab.Nodes()
 	submit(ctx, t, nodes[0], sleeper("web", 6))
 	must(t, lab.KillHost(ctx, nodes[0]))
@@ -57,30 +57,30 @@ func TestHostsDie(t *testing.T) {
 // its tasks run elsewhere, and once it goes on, it stops its own copies.
 func TestPausedNode(t *testing.T) {
 	parallel(t)
-	ctx, lab := startLab(t, 3, scenarios.LabConfig{Profile: "lan"}) // which takes about 6 s to find a node dead
-	place(ctx, t, lab, lab.Nodes()[0], sleeper("web", 6), 20*time.Second)
-	victim, before := fullest(ctx, t, lab, "web"), copiesOf(t, lab, "web")
+	ctx, l := startLab(t, 3, lab.Config{Profile: "lan"}) // which takes about 6 s to find a node dead
+	place(ctx, t, l, l.Nodes()[0], sleeper("web", 6), 20*time.Second)
+	victim, before := fullest(ctx, t, l, "web"), copiesOf(t, l, "web")
 	for range 2 {
-		must(t, lab.Pause(victim))
-		must(t, scenarios.Throughout(ctx, time.Second, func() error { return unmoved(t, lab, "web", before) }))
-		must(t, lab.Resume(victim))
-		must(t, scenarios.Throughout(ctx, time.Second, func() error { return unmoved(t, lab, "web", before) }))
+		must(t, l.Pause(victim))
+		must(t, lab.Throughout(ctx, time.Second, func() error { return unmoved(t, l, "web", before) }))
+		must(t, l.Resume(victim))
+		must(t, lab.Throughout(ctx, time.Second, func() error { return unmoved(t, l, "web", before) }))
 	}
-	must(t, lab.Pause(victim))
-	serves(ctx, t, lab, "web", 6, others(lab, victim))
-	must(t, lab.Resume(victim))
-	settle(ctx, t, lab, "web", 6, 40*time.Second)
+	must(t, l.Pause(victim))
+	serves(ctx, t, l, "web", 6, others(l, victim))
+	must(t, l.Resume(victim))
+	settle(ctx, t, l, "web", 6, 40*time.Second)
 }
 
 // fullest is the living node with most tasks of a job.
-func fullest(ctx context.Context, t testing.TB, lab *scenarios.Lab, job string) *scenarios.Node {
+func fullest(ctx context.Context, t testing.TB, l *lab.Lab, job string) *lab.Node {
 	t.Helper()
-	alive := lab.Alive()
+	alive := l.Alive()
 	held := map[api.NodeID]int{}
 	for _, task := range tasksOf(ctx, t, alive[0], job) {
 		held[task.Node]++
 	}
-	return slices.MaxFunc(alive, func(a, b *scenarios.Node) int { return held[a.ID()] - held[b.ID()] })
+	return slices.MaxFunc(alive, func(a, b *lab.Node) int { return held[a.ID()] - held[b.ID()] })
 }
 
 // median is the middle value, or the lower of the two in the middle.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // How idle nodes are measured, and what they may use.
@@ -26,18 +26,18 @@ const (
 // BenchmarkIdle30 compares thirty idle nodes with thirty processes that run Serf and libp2p and
 // nothing else (command bare), on the same machine in the same half minute.
 func BenchmarkIdle30(b *testing.B) {
-	_, lab := newLab(b, scenarios.LabConfig{Profile: "lan"})
+	_, l := newLab(b, lab.Config{Profile: "lan"})
 	ctx := deadline(b, 5*time.Minute) // sixty processes start first
 	bare := startBare(ctx, b)
-	must(b, lab.Start(ctx, idleNodes))
+	must(b, l.Start(ctx, idleNodes))
 	var orch []int
-	for _, n := range lab.Nodes() {
+	for _, n := range l.Nodes() {
 		orch = append(orch, n.PID())
 	}
-	must(b, scenarios.Throughout(ctx, idleAfter, func() error { return nil })) // a node that has just connected is not idle yet
+	must(b, lab.Throughout(ctx, idleAfter, func() error { return nil })) // a node that has just connected is not idle yet
 	for b.Loop() {
 		orchBefore, bareBefore := usage(b, orch), usage(b, bare)
-		must(b, scenarios.Throughout(ctx, idleWindow, func() error { return nil }))
+		must(b, lab.Throughout(ctx, idleWindow, func() error { return nil }))
 		orchAfter, bareAfter := usage(b, orch), usage(b, bare)
 
 		ours, theirs := orchAfter.CPU-orchBefore.CPU, bareAfter.CPU-bareBefore.CPU
@@ -58,10 +58,10 @@ func BenchmarkIdle30(b *testing.B) {
 }
 
 // usage adds up the usage of processes.
-func usage(b testing.TB, pids []int) (sum scenarios.Usage) {
+func usage(b testing.TB, pids []int) (sum lab.Usage) {
 	b.Helper()
 	for _, pid := range pids {
-		u, err := scenarios.UsageOf(pid)
+		u, err := lab.UsageOf(pid)
 		must(b, err)
 		sum.CPU += u.CPU
 		sum.Resident += u.Resident
@@ -78,7 +78,7 @@ func startBare(ctx context.Context, b *testing.B) (pids []int) {
 	seed := ""
 	next := 20000 + os.Getpid()%500*10
 	for i := range idleNodes {
-		base, claim, err := scenarios.ClaimBlock(next)
+		base, claim, err := lab.ClaimBlock(next)
 		must(b, err)
 		b.Cleanup(func() { claim.Close() })
 		next = base + 10
@@ -94,10 +94,10 @@ func startBare(ctx context.Context, b *testing.B) (pids []int) {
 		pids = append(pids, cmd.Process.Pid)
 		if i == 0 {
 			seed = "127.0.0.1:" + strconv.Itoa(base+1)
-			must(b, scenarios.Eventually(ctx, "the first bare node listens", func() error { return dialable(ctx, seed) }))
+			must(b, lab.Eventually(ctx, "the first bare node listens", func() error { return dialable(ctx, seed) }))
 		}
 	}
-	must(b, scenarios.Eventually(ctx, "the bare nodes are connected", func() error {
+	must(b, lab.Eventually(ctx, "the bare nodes are connected", func() error {
 		made, err := os.ReadDir(dir)
 		if err == nil && len(made) != idleNodes {
 			err = fmt.Errorf("%d of %d are", len(made), idleNodes)

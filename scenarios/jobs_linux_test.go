@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // BenchmarkJob submits jobs of one process to five nodes, one after the other. It reports the median times until
@@ -68,7 +68,7 @@ func BenchmarkEightClients(b *testing.B) {
 }
 
 // awaitActing runs a few jobs. The nodes of a new cluster place nothing for two seconds, which is not what is to be measured.
-func awaitActing(ctx context.Context, b *testing.B, lab *scenarios.Lab) {
+func awaitActing(ctx context.Context, b *testing.B, lab *lab.Lab) {
 	b.Helper()
 	for i, n := range lab.Nodes() {
 		_, _, err := runOne(ctx, n, fmt.Sprint("first-", i))
@@ -77,12 +77,12 @@ func awaitActing(ctx context.Context, b *testing.B, lab *scenarios.Lab) {
 }
 
 // roomy configures a lab whose nodes have room for thousands of tasks.
-func roomy() scenarios.LabConfig {
-	return scenarios.LabConfig{Resources: api.Resources{CPUs: 1000 * api.Core, Memory: 1000 << 30}}
+func roomy() lab.Config {
+	return lab.Config{Resources: api.Resources{CPUs: 1000 * api.Core, Memory: 1000 << 30}}
 }
 
 // runOne submits a job of one process, and returns how long it took until it was acknowledged, and until it ran.
-func runOne(ctx context.Context, n *scenarios.Node, name string) (acked, ran time.Duration, err error) {
+func runOne(ctx context.Context, n *lab.Node, name string) (acked, ran time.Duration, err error) {
 	job := sleeper(name, 1)
 	job.Resources.CPUs, job.Resources.Memory = 10, 1<<20
 	began := time.Now()

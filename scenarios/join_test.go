@@ -12,13 +12,13 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer/identity"
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // joinAt runs orch join on the machine of a node.
-func joinAt(ctx context.Context, t *testing.T, lab *scenarios.Lab, n *scenarios.Node, at, token string) scenarios.Output {
+func joinAt(ctx context.Context, t *testing.T, lab *lab.Lab, n *lab.Node, at, token string) lab.Output {
 	t.Helper()
 	out, err := lab.Orch(ctx, "join", at, "--token-file", token, "--data-dir", n.DataDir, "--ports", strconv.Itoa(n.Base))
 	must(t, err)
@@ -29,17 +29,17 @@ func joinAt(ctx context.Context, t *testing.T, lab *scenarios.Lab, n *scenarios.
 // node is alone, when it is a member already, and when it has jobs. Then the node leaves.
 func TestJoinARunningAgent(t *testing.T) {
 	parallel(t)
-	ctx, lab := startLab(t, 1, scenarios.LabConfig{})
-	_, alone := startLab(t, 1, scenarios.LabConfig{})
-	first, n := lab.Nodes()[0], alone.Nodes()[0]
-	token, err := lab.TokenFile(ctx)
+	ctx, l := startLab(t, 1, lab.Config{})
+	_, alone := startLab(t, 1, lab.Config{})
+	first, n := l.Nodes()[0], alone.Nodes()[0]
+	token, err := l.TokenFile(ctx)
 	must(t, err)
 	foreign, err := alone.TokenFile(ctx)
 	must(t, err)
 	home, err := n.Service().Cluster(ctx)
 	must(t, err)
 
-	out := joinAt(ctx, t, lab, n, "127.0.0.1:1", token) // nobody is there
+	out := joinAt(ctx, t, l, n, "127.0.0.1:1", token) // nobody is there
 	if out.Code != 1 || !strings.Contains(out.Stderr, "cannot reach 127.0.0.1:1") || out.Took > 10*time.Second {
 		t.Errorf("an unreachable peer: %+v", out)
 	}
@@ -48,44 +48,44 @@ func TestJoinARunningAgent(t *testing.T) {
 		t.Errorf("after a failed join it is in %+v, %v, want %s", back, err, home.ID)
 	}
 
-	out = joinAt(ctx, t, lab, n, first.GossipAddr(), strangeToken(t))
+	out = joinAt(ctx, t, l, n, first.GossipAddr(), strangeToken(t))
 	if out.Code != 8 || !strings.Contains(out.Stderr, "wrong token") {
 		t.Errorf("the token of neither: %+v", out)
 	}
 	must(t, n.AwaitReady(ctx))
 
-	out = joinAt(ctx, t, lab, n, first.GossipAddr(), token)
+	out = joinAt(ctx, t, l, n, first.GossipAddr(), token)
 	if out.Code != 0 || !strings.HasPrefix(out.Stdout, "joined cluster ") || !strings.Contains(out.Stdout, "(2 nodes)") {
 		t.Fatalf("alone, without a job: %+v", out)
 	}
 	t.Logf("joined in %s", out.Took.Round(time.Millisecond))
 	for range 2 {
-		if out = joinAt(ctx, t, lab, n, first.GossipAddr(), token); out.Code != 0 || out.Stdout != "already a member (2 nodes)\n" || out.Stderr != "" {
+		if out = joinAt(ctx, t, l, n, first.GossipAddr(), token); out.Code != 0 || out.Stdout != "already a member (2 nodes)\n" || out.Stderr != "" {
 			t.Errorf("a member already: %+v", out)
 		}
 	}
-	out, err = lab.Orch(ctx, "join", first.GossipAddr(), "--token-file", token, "--data-dir", n.DataDir, "--ports", strconv.Itoa(n.Base), "--name", "other")
+	out, err = l.Orch(ctx, "join", first.GossipAddr(), "--token-file", token, "--data-dir", n.DataDir, "--ports", strconv.Itoa(n.Base), "--name", "other")
 	if err != nil || out.Code != 0 || !strings.Contains(out.Stderr, "--name has no effect, since an agent runs here already") {
 		t.Errorf("a name for the agent that runs: %+v, %v", out, err)
 	}
-	for _, at := range []*scenarios.Node{first, n} {
-		must(t, scenarios.Eventually(ctx, "two nodes at "+at.Name, func() error { return sees(ctx, at, 2) }))
+	for _, at := range []*lab.Node{first, n} {
+		must(t, lab.Eventually(ctx, "two nodes at "+at.Name, func() error { return sees(ctx, at, 2) }))
 	}
 	submit(ctx, t, n, sleeper("web", 2))
-	if out = joinAt(ctx, t, lab, n, "127.0.0.1:1", foreign); out.Code != 4 ||
+	if out = joinAt(ctx, t, l, n, "127.0.0.1:1", foreign); out.Code != 4 ||
 		!strings.Contains(out.Stderr, "(2 nodes, 1 job)") || !strings.Contains(out.Stderr, "hint: orch leave first") {
 		t.Errorf("with peers and a job: %+v", out)
 	}
 
 	must(t, alone.Kill(ctx, n)) // its disk must have the new cluster
 	must(t, alone.Restart(ctx, n))
-	must(t, scenarios.Eventually(ctx, "it is back", func() error { return sees(ctx, n, 2) }))
-	_, err = lab.Orch(ctx, "rm", "web", "--api", first.APIAddr())
+	must(t, lab.Eventually(ctx, "it is back", func() error { return sees(ctx, n, 2) }))
+	_, err = l.Orch(ctx, "rm", "web", "--api", first.APIAddr())
 	must(t, err)
-	if out, err = lab.Orch(ctx, "leave", "--api", n.APIAddr()); err != nil || out.Code != 0 {
+	if out, err = l.Orch(ctx, "leave", "--api", n.APIAddr()); err != nil || out.Code != 0 {
 		t.Fatalf("leave: %+v, %v", out, err)
 	}
-	must(t, scenarios.Eventually(ctx, "the agent ends", func() error {
+	must(t, lab.Eventually(ctx, "the agent ends", func() error {
 		if n.Running() {
 			return errors.New("it runs")
 		}
@@ -109,22 +109,22 @@ func strangeToken(t *testing.T) string {
 // its own, which is refused.
 func TestWaysToJoin(t *testing.T) {
 	parallel(t)
-	ctx, lab := startLab(t, 1, scenarios.LabConfig{})
-	first := lab.Nodes()[0]
-	token, err := lab.TokenFile(ctx)
+	ctx, l := startLab(t, 1, lab.Config{})
+	first := l.Nodes()[0]
+	token, err := l.TokenFile(ctx)
 	must(t, err)
 	cluster, err := first.Service().Cluster(ctx)
 	must(t, err)
 
 	t.Run("after trying it out", func(t *testing.T) {
-		_, alone := startLab(t, 1, scenarios.LabConfig{})
+		_, alone := startLab(t, 1, lab.Config{})
 		n := alone.Nodes()[0]
 		must(t, alone.Terminate(ctx, n))
 		must(t, n.Join(ctx, first, token))
-		must(t, scenarios.Eventually(ctx, "two nodes", func() error { return sees(ctx, n, 2) }))
+		must(t, lab.Eventually(ctx, "two nodes", func() error { return sees(ctx, n, 2) }))
 	})
 	t.Run("by the environment", func(t *testing.T) {
-		_, other := newLab(t, scenarios.LabConfig{Env: []string{"ORCH_JOIN=" + first.GossipAddr(), "ORCH_TOKEN_FILE=" + token}})
+		_, other := newLab(t, lab.Config{Env: []string{"ORCH_JOIN=" + first.GossipAddr(), "ORCH_TOKEN_FILE=" + token}})
 		n, err := other.AddNode(ctx, api.Resources{CPUs: 1000, Memory: 1 << 30})
 		must(t, err)
 		must(t, other.Kill(ctx, n)) // it is a member from the moment in which it was ready
@@ -134,16 +134,16 @@ func TestWaysToJoin(t *testing.T) {
 		}
 	})
 	t.Run("with a job of its own", func(t *testing.T) {
-		_, busy := startLab(t, 1, scenarios.LabConfig{})
+		_, busy := startLab(t, 1, lab.Config{})
 		n := busy.Nodes()[0]
 		place(ctx, t, busy, n, sleeper("web", 1), 30*time.Second)
 		must(t, busy.Terminate(ctx, n))
-		wants(ctx, t, lab, []string{"belongs to cluster", "hint: "}, "join", first.GossipAddr(), "--token-file", token, "--data-dir", n.DataDir, "--ports", strconv.Itoa(n.Base))
+		wants(ctx, t, l, []string{"belongs to cluster", "hint: "}, "join", first.GossipAddr(), "--token-file", token, "--data-dir", n.DataDir, "--ports", strconv.Itoa(n.Base))
 	})
 }
 
 // sees returns an error unless a node sees want nodes alive.
-func sees(ctx context.Context, n *scenarios.Node, want int) error {
+func sees(ctx context.Context, n *lab.Node, want int) error {
 	c, err := n.Service().Cluster(ctx)
 	if err == nil && c.Nodes.Alive != want {
 		err = fmt.Errorf("%s sees %d nodes alive, want %d", n.Name, c.Nodes.Alive, want)
@@ -155,7 +155,7 @@ func sees(ctx context.Context, n *scenarios.Node, want int) error {
 // and the next agent replaces it.
 func TestUnixSocket(t *testing.T) {
 	parallel(t)
-	ctx, lab := startLab(t, 1, scenarios.LabConfig{Sockets: true})
+	ctx, lab := startLab(t, 1, lab.Config{Sockets: true})
 	n := lab.Nodes()[0]
 	socket := strings.TrimPrefix(n.APIAddr(), "unix://")
 	info, err := os.Stat(socket)

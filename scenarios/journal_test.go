@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/replica"
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // removed is the version of a job that does not exist.
@@ -70,7 +70,7 @@ func (j *journal) there() (all, settled []string) {
 }
 
 // heldBy returns the ETags of the jobs on n, or an error if one has a version that it may not have.
-func (j *journal) heldBy(ctx context.Context, n *scenarios.Node) (tags map[string]string, err error) {
+func (j *journal) heldBy(ctx context.Context, n *lab.Node) (tags map[string]string, err error) {
 	jobs, err := n.Service().Jobs(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("ask %s: %w", n.Name, err)
@@ -93,7 +93,7 @@ func (j *journal) heldBy(ctx context.Context, n *scenarios.Node) (tags map[strin
 
 // agreed returns an error unless all living nodes have the same jobs, in versions that they may
 // have.
-func (j *journal) agreed(ctx context.Context, lab *scenarios.Lab) error {
+func (j *journal) agreed(ctx context.Context, lab *lab.Lab) error {
 	var first map[string]string
 	for _, n := range lab.Alive() {
 		tags, err := j.heldBy(ctx, n)
@@ -115,7 +115,7 @@ func (j *journal) String() string {
 }
 
 // write creates, changes or removes a job without tasks through n, so that it has that version as a label.
-func write(ctx context.Context, n *scenarios.Node, name, version string) (api.Written, error) {
+func write(ctx context.Context, n *lab.Node, name, version string) (api.Written, error) {
 	if version == removed {
 		return n.Service().Remove(ctx, name, api.WriteOptions{})
 	}
@@ -126,7 +126,7 @@ func write(ctx context.Context, n *scenarios.Node, name, version string) (api.Wr
 
 // onDisk returns the version of a job in the data file of a node, or "none" if the file has no
 // record of it. The node's agent must have ended.
-func onDisk(t *testing.T, n *scenarios.Node, job string) string {
+func onDisk(t *testing.T, n *lab.Node, job string) string {
 	t.Helper()
 	if n.Running() {
 		t.Fatalf("%s runs: its disk cannot be looked at", n.Name)
@@ -149,13 +149,13 @@ func onDisk(t *testing.T, n *scenarios.Node, job string) string {
 }
 
 // holders returns the nodes that have this version of a job on disk. No agent may run.
-func holders(t *testing.T, lab *scenarios.Lab, job, version string) []*scenarios.Node {
+func holders(t *testing.T, l *lab.Lab, job, version string) []*lab.Node {
 	t.Helper()
-	return slices.DeleteFunc(lab.Nodes(), func(n *scenarios.Node) bool { return onDisk(t, n, job) != version })
+	return slices.DeleteFunc(l.Nodes(), func(n *lab.Node) bool { return onDisk(t, n, job) != version })
 }
 
 // bootAll starts nodes one after the other, 50 ms apart, and returns when all are ready.
-func bootAll(ctx context.Context, lab *scenarios.Lab, order []*scenarios.Node) error {
+func bootAll(ctx context.Context, lab *lab.Lab, order []*lab.Node) error {
 	var starts sync.WaitGroup
 	errs := make([]error, len(order))
 	for i, n := range order {
@@ -168,13 +168,13 @@ func bootAll(ctx context.Context, lab *scenarios.Lab, order []*scenarios.Node) e
 
 // hang pauses an agent, and returns when all its threads have stopped: on a busy machine that
 // takes a moment.
-func hang(ctx context.Context, t *testing.T, lab *scenarios.Lab, n *scenarios.Node) {
+func hang(ctx context.Context, t *testing.T, l *lab.Lab, n *lab.Node) {
 	t.Helper()
 	if runtime.GOOS != "linux" {
 		t.Skip("this system does not show when a process has stopped")
 	}
-	must(t, lab.Pause(n))
-	must(t, scenarios.Eventually(ctx, n.Name+" hangs", func() error {
+	must(t, l.Pause(n))
+	must(t, lab.Eventually(ctx, n.Name+" hangs", func() error {
 		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", n.PID()))
 		for _, thread := range threads {
 			stat, readErr := os.ReadFile(thread)

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/keeper"
+	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/lab/daemon"
 )
 
 // TestLabCommand makes a cluster with orch lab, breaks and heals it, and kills the process that keeps it. Nothing
@@ -82,18 +82,18 @@ func TestLabCommand(t *testing.T) {
 	if len(all) < 3+6 {
 		t.Fatalf("the lab has %d processes, want three agents and six tasks at least", len(all))
 	}
-	first := inside(keeper.InitCommand)
+	first := inside(daemon.InitCommand)
 	if len(first) != 1 {
 		t.Fatalf("the first processes of the namespace are %v, want one", first)
 	}
 	must(t, syscall.Kill(first[0], syscall.SIGKILL))
-	must(t, scenarios.Eventually(ctx, "nothing of the lab runs", func() error {
+	must(t, lab.Eventually(ctx, "nothing of the lab runs", func() error {
 		if left := inside(""); len(left) > 0 {
 			return fmt.Errorf("processes %v are left", left)
 		}
 		return nil
 	}))
-	if _, err := keeper.Ask(ctx, dir, keeper.Order{Do: "list"}); !errors.Is(err, keeper.ErrNoLab) {
-		t.Errorf("the lab says %v, want %v", err, keeper.ErrNoLab)
+	if _, err := daemon.Ask(ctx, dir, daemon.Order{Do: "list"}); !errors.Is(err, daemon.ErrNoLab) {
+		t.Errorf("the lab says %v, want %v", err, daemon.ErrNoLab)
 	}
 }

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestClaimBlockWhileProcessesStart listens on the ports of a block right after it was claimed,
@@ -38,7 +38,7 @@ func TestClaimBlockWhileProcessesStart(t *testing.T) {
 		})
 	}
 	for range 40 {
-		base, claim, err := scenarios.ClaimBlock(22000)
+		base, claim, err := lab.ClaimBlock(22000)
 		must(t, err)
 		for port := base; port < base+3; port++ {
 			l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
@@ -53,7 +53,7 @@ func TestClaimBlockWhileProcessesStart(t *testing.T) {
 func claimAdjacent(t *testing.T, n int) (first int) {
 	t.Helper()
 	for next := 21000; next != first+10*n; {
-		base, claim, err := scenarios.ClaimBlock(next)
+		base, claim, err := lab.ClaimBlock(next)
 		must(t, err)
 		t.Cleanup(func() { claim.Close() })
 		if first == 0 || base != next {
@@ -68,11 +68,11 @@ func claimAdjacent(t *testing.T, n int) (first int) {
 // inside others that stay claimed, four ports after their start.
 func TestClaimBlock(t *testing.T) {
 	from := claimAdjacent(t, 3) + 4
-	base, claim, err := scenarios.ClaimBlock(from)
+	base, claim, err := lab.ClaimBlock(from)
 	must(t, err)
 	next := func(why string) {
 		t.Helper()
-		got, other, err := scenarios.ClaimBlock(base)
+		got, other, err := lab.ClaimBlock(base)
 		if err != nil || got <= base || (got-base)%10 != 0 {
 			t.Fatalf("%s, ClaimBlock(%d) = %d, %v, want a later block", why, base, got, err)
 		}
@@ -94,7 +94,7 @@ func TestClaimBlock(t *testing.T) {
 		next("with " + network + " " + addr + " taken")
 		held.Close()
 	}
-	if got, _, err := scenarios.ClaimBlock(60000); err == nil {
+	if got, _, err := lab.ClaimBlock(60000); err == nil {
 		t.Errorf("ClaimBlock(60000) = %d, want an error: those are handed out by the system", got)
 	}
 }
@@ -102,16 +102,16 @@ func TestClaimBlock(t *testing.T) {
 func TestLabTakesNoDirectoryWithThingsInIt(t *testing.T) {
 	dir := t.TempDir()
 	testkit.Write(t, filepath.Join(dir, "thesis.tex"), "")
-	if _, err := scenarios.NewLab(scenarios.LabConfig{Binary: "/bin/sh", Dir: dir}); err == nil {
+	if _, err := lab.NewLab(lab.Config{Binary: "/bin/sh", Dir: dir}); err == nil {
 		t.Error("NewLab in a directory that is not empty = nil error: Close would remove what is there")
 	}
-	if _, err := scenarios.Demolish(t.Context(), dir); err == nil {
+	if _, err := lab.Demolish(t.Context(), dir); err == nil {
 		t.Error("Demolish of a directory that is no lab = nil error, and it is gone")
 	}
 	if _, err := os.Stat(filepath.Join(dir, "thesis.tex")); err != nil {
 		t.Errorf("what was in the directory: %v", err)
 	}
-	if _, err := scenarios.NewLab(scenarios.LabConfig{Binary: filepath.Join(dir, "orch")}); err == nil || !strings.Contains(err.Error(), "make build") {
+	if _, err := lab.NewLab(lab.Config{Binary: filepath.Join(dir, "orch")}); err == nil || !strings.Contains(err.Error(), "make build") {
 		t.Errorf("NewLab without a binary = %v, want what to do", err)
 	}
 }
@@ -120,7 +120,7 @@ func TestLabSaysWhyANodeDoesNotStart(t *testing.T) {
 	fake := filepath.Join(t.TempDir(), "orch")
 	must(t, os.WriteFile(fake, []byte("#!/bin/sh\necho \"error: $1 wants $ORCH_API a rest\" >&2\nexit 3\n"), 0o700))
 	t.Setenv("ORCH_API", "something that a user of the tests has set, not")
-	lab, err := scenarios.NewLab(scenarios.LabConfig{Binary: fake, Dir: filepath.Join(t.TempDir(), "lab")})
+	lab, err := lab.NewLab(lab.Config{Binary: fake, Dir: filepath.Join(t.TempDir(), "lab")})
 	must(t, err)
 	err = lab.Start(deadline(t, 20*time.Second), 2)
 	if err == nil || !strings.Contains(err.Error(), "exit status 3") || !strings.Contains(err.Error(), "error: start wants  a rest") {
@@ -144,23 +144,23 @@ func TestLabEndsWhatIsItsOwn(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("this system does not show the environment of /bin/sh")
 	}
-	lab, err := scenarios.NewLab(scenarios.LabConfig{Binary: "/bin/sh", Dir: filepath.Join(t.TempDir(), "lab")})
+	l, err := lab.NewLab(lab.Config{Binary: "/bin/sh", Dir: filepath.Join(t.TempDir(), "lab")})
 	must(t, err)
-	own := lookAlike(t, filepath.Join(lab.Dir(), "n1/data/tasks/web.1.0.1"))
-	twin := lookAlike(t, filepath.Join(lab.Dir(), "n2/data/tasks/web.1.0.1"))
-	foreign := lookAlike(t, lab.Dir()+"-other/n1/data/tasks/web.1.0.1")
+	own := lookAlike(t, filepath.Join(l.Dir(), "n1/data/tasks/web.1.0.1"))
+	twin := lookAlike(t, filepath.Join(l.Dir(), "n2/data/tasks/web.1.0.1"))
+	foreign := lookAlike(t, l.Dir()+"-other/n1/data/tasks/web.1.0.1")
 
-	err = scenarios.Eventually(deadline(t, 10*time.Second), "all processes are seen", func() error {
-		procs, err := lab.Procs()
+	err = lab.Eventually(deadline(t, 10*time.Second), "all processes are seen", func() error {
+		procs, err := l.Procs()
 		if err == nil && len(procs) != 4 { // each shell and its child
 			err = errors.New("there are " + strconv.Itoa(len(procs)))
 		}
 		return err
 	})
 	must(t, err)
-	procs, err := lab.Procs()
+	procs, err := l.Procs()
 	must(t, err)
-	if got, err := lab.Copies(t.Context()); err != nil || len(got) != 2 || got[0].Task != "web.0" || got[1].Task != "web.0" {
+	if got, err := l.Copies(t.Context()); err != nil || len(got) != 2 || got[0].Task != "web.0" || got[1].Task != "web.0" {
 		t.Errorf("Copies = %v, %v, want one of web.0 of each node", got, err)
 	}
 	for _, p := range procs {
@@ -168,11 +168,11 @@ func TestLabEndsWhatIsItsOwn(t *testing.T) {
 			t.Errorf("Procs has %+v, want node id, epoch 7 and the group %d or %d", p, own.pid, twin.pid)
 		}
 	}
-	if err := lab.Close(); err != nil {
+	if err := l.Close(); err != nil {
 		t.Fatalf("Close = %v", err)
 	}
-	wasEnded(t, lab, foreign, own, twin)
-	if procs, err := lab.Procs(); err != nil || len(procs) != 0 {
+	wasEnded(t, l, foreign, own, twin)
+	if procs, err := l.Procs(); err != nil || len(procs) != 0 {
 		t.Errorf("after Close, Procs = %v, %v, want none", procs, err)
 	}
 }
@@ -180,19 +180,19 @@ func TestLabEndsWhatIsItsOwn(t *testing.T) {
 // TestDemolish ends a process that looks like an agent of the lab, and not one that only reads
 // from it.
 func TestDemolish(t *testing.T) {
-	lab, err := scenarios.NewLab(scenarios.LabConfig{Binary: "/bin/sh", Dir: filepath.Join(t.TempDir(), "lab")})
+	l, err := lab.NewLab(lab.Config{Binary: "/bin/sh", Dir: filepath.Join(t.TempDir(), "lab")})
 	must(t, err)
-	agent := start(t, exec.Command(os.Args[0], "-test.run=^TestHelperWaits$", "--", "--data-dir", filepath.Join(lab.Dir(), "n1/data")))
-	reader := start(t, exec.Command(os.Args[0], "-test.run=^TestHelperWaits$", "--", "--read", filepath.Join(lab.Dir(), "n1/data")))
-	killed, err := scenarios.Demolish(deadline(t, 20*time.Second), lab.Dir())
+	agent := start(t, exec.Command(os.Args[0], "-test.run=^TestHelperWaits$", "--", "--data-dir", filepath.Join(l.Dir(), "n1/data")))
+	reader := start(t, exec.Command(os.Args[0], "-test.run=^TestHelperWaits$", "--", "--read", filepath.Join(l.Dir(), "n1/data")))
+	killed, err := lab.Demolish(deadline(t, 20*time.Second), l.Dir())
 	if err != nil || killed != 1 {
 		t.Fatalf("Demolish = %d, %v, want that 1 is killed", killed, err)
 	}
-	wasEnded(t, lab, reader, agent)
+	wasEnded(t, l, reader, agent)
 }
 
 // wasEnded checks that the directory of a lab and its own processes are gone, and that a foreign one still runs.
-func wasEnded(t *testing.T, lab *scenarios.Lab, foreign child, own ...child) {
+func wasEnded(t *testing.T, lab *lab.Lab, foreign child, own ...child) {
 	t.Helper()
 	for _, c := range own {
 		select {

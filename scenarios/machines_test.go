@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // A machine is like a new rented server: it has a name, addresses and a docker engine of its own,
@@ -36,14 +36,14 @@ type machine struct {
 // A network connects machines and hosts.
 type network struct {
 	t testing.TB
-	*scenarios.Switch
+	*lab.Switch
 }
 
 // newNetwork makes a network that ends with the test.
 func newNetwork(t testing.TB) *network {
 	t.Helper()
 	needNetwork(t)
-	sw, err := scenarios.NewSwitch()
+	sw, err := lab.NewSwitch()
 	must(t, err)
 	t.Cleanup(func() { must(t, sw.Close()) })
 	return &network{t, sw}

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // patience is the time limit of a test. Those with docker engines have three times as much.
@@ -69,14 +69,14 @@ func supervise() (code int, err error) {
 	}()
 	_ = child.Wait() // ProcessState has the exit code
 	labs, err := filepath.Glob(filepath.Join(dir, "orch-lab-*"))
-	for _, lab := range labs {
+	for _, l := range labs {
 		ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
-		killed, sweepErr := scenarios.Demolish(ctx, lab)
+		killed, sweepErr := lab.Demolish(ctx, l)
 		cancel()
-		fmt.Fprintf(os.Stderr, "a test left %s up: %d processes and containers ended\n", lab, killed)
+		fmt.Fprintf(os.Stderr, "a test left %s up: %d processes and containers ended\n", l, killed)
 		err = errors.Join(err, sweepErr)
 		if _, noImage := os.Stat(filepath.Join(dir, imageFile)); noImage == nil { // tests have used the engine
-			err = errors.Join(err, forgetVolumes(lab))
+			err = errors.Join(err, forgetVolumes(l))
 		}
 	}
 	err = errors.Join(err, forgetImage(dir))
@@ -129,7 +129,7 @@ func notShort(t testing.TB) {
 
 // newLab makes an empty lab and a context with the test's time limit. The lab is closed after
 // the test. If the test fails, the last lines of the nodes' logs are shown.
-func newLab(t testing.TB, cfg scenarios.LabConfig) (context.Context, *scenarios.Lab) {
+func newLab(t testing.TB, cfg lab.Config) (context.Context, *lab.Lab) {
 	t.Helper()
 	notShort(t)
 	binary, err := orchBinary()
@@ -139,7 +139,7 @@ func newLab(t testing.TB, cfg scenarios.LabConfig) (context.Context, *scenarios.
 	if cfg.FirstPort == 0 {
 		cfg.FirstPort = 10000 + 1000*int(regions.Add(1)%22)
 	}
-	lab, err := scenarios.NewLab(cfg)
+	lab, err := lab.NewLab(cfg)
 	must(t, err)
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -161,7 +161,7 @@ func newLab(t testing.TB, cfg scenarios.LabConfig) (context.Context, *scenarios.
 }
 
 // startLab is newLab with that many nodes, which are ready.
-func startLab(t testing.TB, nodes int, cfg scenarios.LabConfig) (context.Context, *scenarios.Lab) {
+func startLab(t testing.TB, nodes int, cfg lab.Config) (context.Context, *lab.Lab) {
 	t.Helper()
 	ctx, lab := newLab(t, cfg)
 	must(t, lab.Start(ctx, nodes))
@@ -177,7 +177,7 @@ func sleeper(name string, replicas int) api.Job {
 }
 
 // submit submits a job to a node. It must be on all disks that it takes.
-func submit(ctx context.Context, t testing.TB, n *scenarios.Node, j api.Job) api.Job {
+func submit(ctx context.Context, t testing.TB, n *lab.Node, j api.Job) api.Job {
 	t.Helper()
 	w, err := n.Service().Submit(ctx, j, api.WriteOptions{})
 	if err != nil {
@@ -190,40 +190,40 @@ func submit(ctx context.Context, t testing.TB, n *scenarios.Node, j api.Job) api
 }
 
 // settle waits until want tasks of a job run, each once, and all nodes agree on that
-// ([scenarios.Lab.CheckJob]).
-func settle(ctx context.Context, t testing.TB, lab *scenarios.Lab, job string, want int, within time.Duration) {
+// ([lab.Lab.CheckJob]).
+func settle(ctx context.Context, t testing.TB, lab *lab.Lab, job string, want int, within time.Duration) {
 	t.Helper()
 	eventually(ctx, t, fmt.Sprintf("%s runs %d times", job, want), within, func(ctx context.Context) error { return lab.CheckJob(ctx, job, want) })
 }
 
 // place submits a job to a node and waits until all its replicas run.
-func place(ctx context.Context, t testing.TB, lab *scenarios.Lab, n *scenarios.Node, j api.Job, within time.Duration) {
+func place(ctx context.Context, t testing.TB, lab *lab.Lab, n *lab.Node, j api.Job, within time.Duration) {
 	t.Helper()
 	submit(ctx, t, n, j)
 	settle(ctx, t, lab, j.Name, j.Replicas, within)
 }
 
 // remove removes a job through a node.
-func remove(ctx context.Context, t testing.TB, n *scenarios.Node, job string) {
+func remove(ctx context.Context, t testing.TB, n *lab.Node, job string) {
 	t.Helper()
 	_, err := n.Service().Remove(ctx, job, api.WriteOptions{})
 	must(t, err)
 }
 
 // bringBack starts the agents of nodes again, and waits until all nodes see each other.
-func bringBack(ctx context.Context, t testing.TB, lab *scenarios.Lab, nodes ...*scenarios.Node) {
+func bringBack(ctx context.Context, t testing.TB, lab *lab.Lab, nodes ...*lab.Node) {
 	t.Helper()
 	must(t, lab.Restart(ctx, nodes...))
 	must(t, lab.AwaitReady(ctx))
 }
 
 // others returns all nodes of the lab but one.
-func others(lab *scenarios.Lab, but *scenarios.Node) []*scenarios.Node {
-	return slices.DeleteFunc(lab.Nodes(), func(n *scenarios.Node) bool { return n == but })
+func others(l *lab.Lab, but *lab.Node) []*lab.Node {
+	return slices.DeleteFunc(l.Nodes(), func(n *lab.Node) bool { return n == but })
 }
 
 // tasksOf returns the tasks of a job as a node lists them.
-func tasksOf(ctx context.Context, t testing.TB, n *scenarios.Node, job string) []api.Task {
+func tasksOf(ctx context.Context, t testing.TB, n *lab.Node, job string) []api.Task {
 	t.Helper()
 	tasks, err := n.Service().Tasks(ctx, api.TaskFilter{Job: job})
 	if err != nil {

@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestOnlyOneNodeWorks has a program that ends at once on all nodes but one. Commands that wait for it end well,
 // since it runs there in the end. A program that works nowhere makes them fail.
 func TestOnlyOneNodeWorks(t *testing.T) {
 	idle := parallelLong(t)
-	ctx, lab := startLab(t, 3, scenarios.LabConfig{})
+	ctx, lab := startLab(t, 3, lab.Config{})
 	idle()
 	types := typist(ctx, t, lab, lab.Nodes()[0])
 	program := []string{"--driver", "process", "--restart", "on-failure:1", "--", "sh", "-c"}

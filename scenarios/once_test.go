@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestTasksRunAtMostOnce kills agents while tasks are awarded, accepted and started whose jobs
@@ -21,9 +21,9 @@ import (
 func TestTasksRunAtMostOnce(t *testing.T) {
 	parallel(t)
 	const rounds = 4
-	ctx, lab := startLab(t, 3, scenarios.LabConfig{})
+	ctx, l := startLab(t, 3, lab.Config{})
 	rng := rand.New(rand.NewPCG(1, 1))
-	diary := filepath.Join(lab.Dir(), "diary")
+	diary := filepath.Join(l.Dir(), "diary")
 	once := func() error {
 		b, err := os.ReadFile(diary)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -42,15 +42,15 @@ func TestTasksRunAtMostOnce(t *testing.T) {
 		job := sleeper(fmt.Sprintf("import%d", i), 3)
 		job.Type, job.Restart.Policy = api.BatchJob, "no"
 		job.Command = []string{"/bin/sh", "-c", "echo $ORCH_TASK >>" + diary + "; exit " + fmt.Sprint(i%2)}
-		submit(ctx, t, lab.Nodes()[i%3], job)
-		must(t, scenarios.Throughout(ctx, time.Duration(rng.Int64N(int64(150*time.Millisecond))), once))
-		victim := lab.Nodes()[rng.IntN(3)]
-		must(t, lab.Kill(ctx, victim))
-		bringBack(ctx, t, lab, victim)
+		submit(ctx, t, l.Nodes()[i%3], job)
+		must(t, lab.Throughout(ctx, time.Duration(rng.Int64N(int64(150*time.Millisecond))), once))
+		victim := l.Nodes()[rng.IntN(3)]
+		must(t, l.Kill(ctx, victim))
+		bringBack(ctx, t, l, victim)
 	}
-	for _, n := range lab.Nodes() {
+	for _, n := range l.Nodes() {
 		for i := range rounds {
-			must(t, scenarios.Eventually(ctx, "the job has ended", func() error {
+			must(t, lab.Eventually(ctx, "the job has ended", func() error {
 				j, err := n.Service().Job(ctx, fmt.Sprintf("import%d", i))
 				if err == nil && j.Status.State != api.JobComplete && j.Status.State != api.JobFailed {
 					err = fmt.Errorf("on %s %s is %+v", n.Name, j.Name, *j.Status)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestPartition cuts a single link, which moves nothing, and then splits five nodes into two
@@ -20,30 +20,30 @@ import (
 func TestPartition(t *testing.T) {
 	parallelLong(t)
 	needNetwork(t)
-	ctx, lab := startLab(t, 5, scenarios.LabConfig{Network: true})
-	left, right := lab.Nodes()[:2], lab.Nodes()[2:]
+	ctx, l := startLab(t, 5, lab.Config{Network: true})
+	left, right := l.Nodes()[:2], l.Nodes()[2:]
 	frozen := sleeper("cold", 5)
 	frozen.OnPartition = "freeze"
 	submit(ctx, t, left[0], frozen)
 	submit(ctx, t, right[0], sleeper("web", 6))
-	settle(ctx, t, lab, "cold", 5, 20*time.Second)
-	settle(ctx, t, lab, "web", 6, 20*time.Second)
-	cold, web := copiesOf(t, lab, "cold"), copiesOf(t, lab, "web")
+	settle(ctx, t, l, "cold", 5, 20*time.Second)
+	settle(ctx, t, l, "web", 6, 20*time.Second)
+	cold, web := copiesOf(t, l, "cold"), copiesOf(t, l, "web")
 
-	must(t, lab.Cut(ctx, &scenarios.Cut{From: left[:1], To: left[1:], BothWays: true, Loss: scenarios.Silence}))
-	must(t, scenarios.Throughout(ctx, 5*time.Second, func() error { return unmoved(t, lab, "web", web) }))
-	must(t, lab.Mend(ctx))
-	must(t, lab.AwaitReady(ctx))
+	must(t, l.Cut(ctx, &lab.Cut{From: left[:1], To: left[1:], BothWays: true, Loss: lab.Silence}))
+	must(t, lab.Throughout(ctx, 5*time.Second, func() error { return unmoved(t, l, "web", web) }))
+	must(t, l.Mend(ctx))
+	must(t, l.AwaitReady(ctx))
 
-	for _, loss := range []scenarios.Loss{scenarios.Silence, scenarios.Refusal} {
+	for _, loss := range []lab.Loss{lab.Silence, lab.Refusal} {
 		t.Run(string(loss), func(t *testing.T) {
 			few, many, old := "few-"+string(loss), "many-"+string(loss), "old-"+string(loss)
-			place(ctx, t, lab, right[0], sleeper(old, 3), 20*time.Second)
-			must(t, lab.Cut(ctx, &scenarios.Cut{From: left, To: right, BothWays: true, Loss: loss}))
-			for _, side := range [][]*scenarios.Node{left, right} {
-				serves(ctx, t, lab, "web", 6, side)
+			place(ctx, t, l, right[0], sleeper(old, 3), 20*time.Second)
+			must(t, l.Cut(ctx, &lab.Cut{From: left, To: right, BothWays: true, Loss: loss}))
+			for _, side := range [][]*lab.Node{left, right} {
+				serves(ctx, t, l, "web", 6, side)
 			}
-			for job, at := range map[string]*scenarios.Node{few: left[0], many: right[0]} {
+			for job, at := range map[string]*lab.Node{few: left[0], many: right[0]} {
 				w, err := at.Service().Submit(ctx, sleeper(job, 2), api.WriteOptions{})
 				if err != nil || w.Disks > 3 || w.Durable() != (job == many) {
 					t.Errorf("submit %s: on %d of %d disks, %v", job, w.Disks, w.Wanted, err)
@@ -52,35 +52,35 @@ func TestPartition(t *testing.T) {
 			if _, err := left[1].Service().Remove(ctx, old, api.WriteOptions{}); err != nil {
 				t.Errorf("remove a job in the minority: %v", err)
 			}
-			must(t, scenarios.Throughout(ctx, 2*time.Second, func() error { return unmoved(t, lab, "cold", cold) }))
+			must(t, lab.Throughout(ctx, 2*time.Second, func() error { return unmoved(t, l, "cold", cold) }))
 
-			must(t, lab.Mend(ctx))
+			must(t, l.Mend(ctx))
 			for job, replicas := range map[string]int{"cold": 5, "web": 6, few: 2, many: 2} {
-				settle(ctx, t, lab, job, replicas, 40*time.Second)
+				settle(ctx, t, l, job, replicas, 40*time.Second)
 			}
-			eventually(ctx, t, "the job that one side removed is gone", 20*time.Second, func(ctx context.Context) error { return lab.CheckGone(ctx, old) })
-			must(t, lab.AwaitReady(ctx))
-			must(t, unmoved(t, lab, "cold", cold))
-			lasts(ctx, t, lab, "web", 6)
+			eventually(ctx, t, "the job that one side removed is gone", 20*time.Second, func(ctx context.Context) error { return l.CheckGone(ctx, old) })
+			must(t, l.AwaitReady(ctx))
+			must(t, unmoved(t, l, "cold", cold))
+			lasts(ctx, t, l, "web", 6)
 		})
 	}
 }
 
 // lasts waits until a job is as it should be for three seconds. Right after the network is mended
 // a node may still find another one dead that it could not hear before.
-func lasts(ctx context.Context, t *testing.T, lab *scenarios.Lab, job string, want int) {
+func lasts(ctx context.Context, t *testing.T, l *lab.Lab, job string, want int) {
 	t.Helper()
 	eventually(ctx, t, job+" stays as it should be", 40*time.Second, func(ctx context.Context) error {
-		return scenarios.Throughout(ctx, 3*time.Second, func() error { return lab.CheckJob(ctx, job, want) })
+		return lab.Throughout(ctx, 3*time.Second, func() error { return l.CheckJob(ctx, job, want) })
 	})
 }
 
 // serves waits until want tasks of a job run on the nodes of one side. Each of these nodes must
 // say so, and the process table must show the tasks.
-func serves(ctx context.Context, t *testing.T, lab *scenarios.Lab, job string, want int, side []*scenarios.Node) {
+func serves(ctx context.Context, t *testing.T, l *lab.Lab, job string, want int, side []*lab.Node) {
 	t.Helper()
 	eventually(ctx, t, fmt.Sprintf("%s and %d others run all of %s", side[0].Name, len(side)-1, job), 30*time.Second, func(ctx context.Context) error {
-		procs, err := lab.Procs()
+		procs, err := l.Procs()
 		if err != nil {
 			return err
 		}
@@ -91,13 +91,13 @@ func serves(ctx context.Context, t *testing.T, lab *scenarios.Lab, job string, w
 			}
 			here := 0
 			for _, task := range tasks {
-				runs := slices.ContainsFunc(procs, func(p scenarios.Proc) bool { return p.Node == task.Node && filepath.Base(p.Dir) == task.ContainerID })
-				if owner := lab.NodeByID(task.Node); slices.Contains(side, owner) && runs {
+				runs := slices.ContainsFunc(procs, func(p lab.Proc) bool { return p.Node == task.Node && filepath.Base(p.Dir) == task.ContainerID })
+				if owner := l.NodeByID(task.Node); slices.Contains(side, owner) && runs {
 					here++
 				}
 			}
 			if here != want {
-				return fmt.Errorf("%s sees %d of %d there: %s", n.Name, here, want, scenarios.Brief(tasks))
+				return fmt.Errorf("%s sees %d of %d there: %s", n.Name, here, want, lab.Brief(tasks))
 			}
 		}
 		return nil
@@ -106,7 +106,7 @@ func serves(ctx context.Context, t *testing.T, lab *scenarios.Lab, job string, w
 
 // copiesOf returns the running copies of a job, from the process table: the task of each by the
 // directory of the copy.
-func copiesOf(t *testing.T, lab *scenarios.Lab, job string) map[string]string {
+func copiesOf(t *testing.T, lab *lab.Lab, job string) map[string]string {
 	t.Helper()
 	procs, err := lab.Procs()
 	must(t, err)
@@ -120,7 +120,7 @@ func copiesOf(t *testing.T, lab *scenarios.Lab, job string) map[string]string {
 }
 
 // unmoved returns an error if a job has other copies than before.
-func unmoved(t *testing.T, lab *scenarios.Lab, job string, before map[string]string) error {
+func unmoved(t *testing.T, lab *lab.Lab, job string, before map[string]string) error {
 	t.Helper()
 	if now := copiesOf(t, lab, job); !maps.Equal(now, before) {
 		return fmt.Errorf("the copies of %s became %v, want %v", job, now, before)

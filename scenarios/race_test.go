@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestNoDataRaces has agents that are built with the race detector place, scale and remove a job,
@@ -28,7 +28,7 @@ func TestNoDataRaces(t *testing.T) {
 		t.Fatalf("build orch with the race detector: %v\n%s", err, out)
 	}
 
-	_, lab := newLab(t, scenarios.LabConfig{Profile: "lan", BinaryOf: func(string) string { return raced }})
+	_, lab := newLab(t, lab.Config{Profile: "lan", BinaryOf: func(string) string { return raced }})
 	ctx := deadline(t, 3*patience)
 	t.Cleanup(func() { // before the lab removes the logs
 		for _, n := range lab.Nodes() {

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	protocol "github.com/exitae337/orchestergo/gossip/wire"
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // anyRelease replaces version.go in gossip/wire. The program takes the versions of the protocol from
@@ -77,9 +77,9 @@ func TestReleasesThatFollowEachOther(t *testing.T) {
 		}
 		return ""
 	}
-	ctx, lab := startLab(t, 3, scenarios.LabConfig{BinaryOf: binaryOf})
-	old, newer := lab.Nodes()[0], lab.Nodes()[2]
-	for node, want := range map[*scenarios.Node][2]int{old: wire, newer: nextWire} {
+	ctx, l := startLab(t, 3, lab.Config{BinaryOf: binaryOf})
+	old, newer := l.Nodes()[0], l.Nodes()[2]
+	for node, want := range map[*lab.Node][2]int{old: wire, newer: nextWire} {
 		if v, err := node.Service().Version(ctx); err != nil || v.Wire != want {
 			t.Fatalf("%s speaks %v, %v, want %v", node.Name, v.Wire, err, want)
 		}
@@ -88,7 +88,7 @@ func TestReleasesThatFollowEachOther(t *testing.T) {
 	by := map[bool]bool{} // whether a job was auctioned by the newer node, and whether one was by an older one
 	for i := 0; len(by) < 2 && i < 40; i++ {
 		j := submit(ctx, t, old, sleeper(fmt.Sprintf("web%d", i), 3))
-		settle(ctx, t, lab, j.Name, 3, 30*time.Second)
+		settle(ctx, t, l, j.Name, 3, 30*time.Second)
 		jobs = append(jobs, j.Name)
 		j, err := old.Service().Job(ctx, j.Name)
 		must(t, err)
@@ -106,21 +106,21 @@ func TestReleasesThatFollowEachOther(t *testing.T) {
 	if len(by) < 2 {
 		t.Fatalf("of %d jobs none is auctioned by a newer and by an older node", len(jobs))
 	}
-	for _, victim := range []*scenarios.Node{newer, old} {
-		must(t, lab.KillHost(ctx, victim))
+	for _, victim := range []*lab.Node{newer, old} {
+		must(t, l.KillHost(ctx, victim))
 		for _, job := range jobs {
-			settle(ctx, t, lab, job, 3, 40*time.Second)
+			settle(ctx, t, l, job, 3, 40*time.Second)
 		}
-		bringBack(ctx, t, lab, victim)
+		bringBack(ctx, t, l, victim)
 	}
 	for _, job := range jobs {
-		settle(ctx, t, lab, job, 3, 40*time.Second)
+		settle(ctx, t, l, job, 3, 40*time.Second)
 	}
-	tooFar(ctx, t, lab, far, wire, farWire)
+	tooFar(ctx, t, l, far, wire, farWire)
 }
 
 // tooFar has a node of a release without a common version try to join, twice.
-func tooFar(ctx context.Context, t *testing.T, lab *scenarios.Lab, far string, wire, farWire [2]int) {
+func tooFar(ctx context.Context, t *testing.T, lab *lab.Lab, far string, wire, farWire [2]int) {
 	t.Helper()
 	token, err := lab.TokenFile(ctx)
 	must(t, err)

@@ -17,15 +17,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/scenarios"
 	"github.com/exitae337/orchestergo/scenarios/contract"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestRequests sends bad and random requests to a node, and checks every answer against the node's
 // own OpenAPI document.
 func TestRequests(t *testing.T) {
 	parallel(t)
-	ctx, lab := startLab(t, 1, scenarios.LabConfig{})
+	ctx, lab := startLab(t, 1, lab.Config{})
 	n := lab.Nodes()[0]
 	a := &asker{node: n}
 	res, body, err := a.ask(wire("GET", "/openapi.json", ""), 10*time.Second)
@@ -46,7 +46,7 @@ func TestRequests(t *testing.T) {
 // An asker sends raw requests over one connection, and makes a new one when that has ended. It is
 // for one goroutine.
 type asker struct {
-	node *scenarios.Node
+	node *lab.Node
 	doc  *contract.Document
 	conn net.Conn
 	in   *bufio.Reader

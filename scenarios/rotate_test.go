@@ -9,61 +9,61 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestAStolenMachine puts a machine out of its cluster. Tasks elsewhere go on, a member that was away gets in again with
 // the new token, and the stolen machine does not, whatever it tries.
 func TestAStolenMachine(t *testing.T) {
 	parallel(t)
-	ctx, lab := startLab(t, 4, scenarios.LabConfig{})
-	first, away, stolen := lab.Nodes()[0], lab.Nodes()[2], lab.Nodes()[3]
-	types := func(code int, args ...string) scenarios.Output {
+	ctx, l := startLab(t, 4, lab.Config{})
+	first, away, stolen := l.Nodes()[0], l.Nodes()[2], l.Nodes()[3]
+	types := func(code int, args ...string) lab.Output {
 		t.Helper()
-		out, err := lab.Orch(ctx, args...)
+		out, err := l.Orch(ctx, args...)
 		if must(t, err); out.Code != code {
 			t.Errorf("orch %v: %+v, want exit code %d", args, out, code)
 		}
 		return out
 	}
-	old, err := lab.TokenFile(ctx)
+	old, err := l.TokenFile(ctx)
 	must(t, err)
 	job := sleeper("web", 4)
 	job.FailoverAfter = api.Duration(time.Second)
-	place(ctx, t, lab, first, job, 30*time.Second)
+	place(ctx, t, l, first, job, 30*time.Second)
 	here := func(task api.Task) bool { return task.Node == first.ID() }
 	tasks := tasksOf(ctx, t, first, "web")
 	before := tasks[slices.IndexFunc(tasks, here)]
-	must(t, lab.Kill(ctx, away))
-	must(t, scenarios.Eventually(ctx, "three are alive", func() error { return sees(ctx, first, 3) }))
+	must(t, l.Kill(ctx, away))
+	must(t, lab.Eventually(ctx, "three are alive", func() error { return sees(ctx, first, 3) }))
 
 	says(t, "without an answer", types(2, "token", "rotate", "--without", stolen.Name, "--api", first.APIAddr()).Stderr, "--yes")
 	out := types(0, "token", "rotate", "--without", stolen.Name, "--yes", "--api", first.APIAddr())
 	says(t, "it", out.Stderr, "Members with the new secret: 2", away.Name+" is away", "orch join")
-	must(t, scenarios.Eventually(ctx, "the stolen node is alone", func() error { return sees(ctx, stolen, 1) }))
+	must(t, lab.Eventually(ctx, "the stolen node is alone", func() error { return sees(ctx, stolen, 1) }))
 	says(t, "the old token", types(8, "join", first.GossipAddr(), "--token-file", old, "--data-dir", t.TempDir(), "--ports", strconv.Itoa(away.Base), "--drivers", "process").Stderr, "wrong token")
 
 	// The member that was away meets the stolen machine, and learns what that wants. It must not tell the others.
-	must(t, lab.Restart(ctx, away))
+	must(t, l.Restart(ctx, away))
 	if _, err := stolen.Service().CreateToken(ctx, api.TokenRequest{Name: "evil", Role: api.AdminRole}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := stolen.Service().Submit(ctx, sleeper("evil", 1), api.WriteOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	must(t, scenarios.Eventually(ctx, "the member that was away knows the job of the stolen machine", func() error {
+	must(t, lab.Eventually(ctx, "the member that was away knows the job of the stolen machine", func() error {
 		_, err := away.Service().Job(ctx, "evil")
 		return err
 	}))
 	next := filepath.Join(t.TempDir(), "token")
 	token := types(0, "token", "--data-dir", first.DataDir).Stdout
 	testkit.Write(t, next, token)
-	if out := joinAt(ctx, t, lab, away, first.GossipAddr(), next); out.Code != 0 {
+	if out := joinAt(ctx, t, l, away, first.GossipAddr(), next); out.Code != 0 {
 		t.Errorf("the member that was away: %+v", out)
 	}
-	must(t, scenarios.Eventually(ctx, "three are in the cluster", func() error { return sees(ctx, first, 3) }))
-	must(t, scenarios.Eventually(ctx, "four tasks run, none of them on the stolen node", func() error {
+	must(t, lab.Eventually(ctx, "three are in the cluster", func() error { return sees(ctx, first, 3) }))
+	must(t, lab.Eventually(ctx, "four tasks run, none of them on the stolen node", func() error {
 		running := 0
 		for _, task := range tasksOf(ctx, t, first, "web") {
 			if task.State == api.Running && task.Node != stolen.ID() {

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/soak"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/scenarios/internal/soak"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // The flags of TestSoak, which make soak sets. Without -soak.over the test is skipped.
@@ -36,7 +36,7 @@ func TestSoak(t *testing.T) {
 	if *soakOver == 0 {
 		t.Skip("it takes as long as it is told to: make soak")
 	}
-	cfg := scenarios.LabConfig{Resources: api.Resources{CPUs: 2400, Memory: 1536 << 20}}
+	cfg := lab.Config{Resources: api.Resources{CPUs: 2400, Memory: 1536 << 20}}
 	links, disks := true, true
 	if os.Geteuid() != 0 && os.Getenv("CI") != "true" { // the other faults need no root
 		links, disks = false, false
@@ -76,7 +76,7 @@ func TestSoak(t *testing.T) {
 }
 
 // keepLogs copies the logs of agents, if there is a directory for them.
-func keepLogs(t *testing.T, lab *scenarios.Lab, dir string) {
+func keepLogs(t *testing.T, lab *lab.Lab, dir string) {
 	if dir == "" {
 		return
 	}

@@ -5,14 +5,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // TestUpdateThatCrashes updates a service to a version that ends after two seconds. All old copies
 // have to go on, and the job goes back by itself.
 func TestUpdateThatCrashes(t *testing.T) {
 	idle := parallelLong(t)
-	ctx, lab := startLab(t, 3, scenarios.LabConfig{})
+	ctx, lab := startLab(t, 3, lab.Config{})
 	idle()
 	asked := lab.Nodes()[0]
 	types := typist(ctx, t, lab, asked)

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // The commits of the releases. Every later build works with their data, and with nodes of the second and third one.
@@ -77,7 +77,7 @@ func compileRelease(commit string) (string, error) {
 }
 
 // specifications returns the jobs of a node by name, without their status.
-func specifications(ctx context.Context, t *testing.T, n *scenarios.Node) map[string]string {
+func specifications(ctx context.Context, t *testing.T, n *lab.Node) map[string]string {
 	t.Helper()
 	jobs, err := n.Service().Jobs(ctx)
 	must(t, err)
@@ -98,7 +98,7 @@ func TestFirstRelease(t *testing.T) {
 	parallelLong(t)
 	first := buildRelease(t, firstRelease)
 	var upgraded atomic.Bool
-	ctx, lab := startLab(t, 3, scenarios.LabConfig{BinaryOf: func(string) string {
+	ctx, lab := startLab(t, 3, lab.Config{BinaryOf: func(string) string {
 		if upgraded.Load() {
 			return ""
 		}
@@ -159,7 +159,7 @@ func TestFirstRelease(t *testing.T) {
 }
 
 // restartsSoon starts the agent of a node, and reports whether it is ready within five seconds.
-func restartsSoon(ctx context.Context, lab *scenarios.Lab, n *scenarios.Node) bool {
+func restartsSoon(ctx context.Context, lab *lab.Lab, n *lab.Node) bool {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	return lab.Restart(ctx, n) == nil
@@ -167,20 +167,20 @@ func restartsSoon(ctx context.Context, lab *scenarios.Lab, n *scenarios.Node) bo
 
 // startOld starts three nodes of an earlier release. The function that it returns upgrades a node, in
 // their order, and checks that the node has these jobs then.
-func startOld(t *testing.T, release string) (context.Context, *scenarios.Lab, func(*scenarios.Node, map[string]string)) {
+func startOld(t *testing.T, release string) (context.Context, *lab.Lab, func(*lab.Node, map[string]string)) {
 	t.Helper()
 	var upgraded atomic.Int32 // how many nodes are, from n1 on
-	ctx, lab := startLab(t, 3, scenarios.LabConfig{BinaryOf: func(node string) string {
+	ctx, l := startLab(t, 3, lab.Config{BinaryOf: func(node string) string {
 		if node <= fmt.Sprintf("n%d", upgraded.Load()) {
 			return ""
 		}
 		return release
 	}})
-	return ctx, lab, func(n *scenarios.Node, jobs map[string]string) {
+	return ctx, l, func(n *lab.Node, jobs map[string]string) {
 		t.Helper()
-		must(t, lab.Terminate(ctx, n))
+		must(t, l.Terminate(ctx, n))
 		upgraded.Add(1)
-		bringBack(ctx, t, lab, n)
+		bringBack(ctx, t, l, n)
 		if got := specifications(ctx, t, n); !maps.Equal(got, jobs) {
 			t.Errorf("after its upgrade %s has the jobs %v, want %v", n.Name, got, jobs)
 		}
@@ -188,7 +188,7 @@ func startOld(t *testing.T, release string) (context.Context, *scenarios.Lab, fu
 }
 
 // jobIs returns a function that fails unless a node sees a job in that state.
-func jobIs(n *scenarios.Node, job string, state api.JobState) func(context.Context) error {
+func jobIs(n *lab.Node, job string, state api.JobState) func(context.Context) error {
 	return func(ctx context.Context) error {
 		j, err := n.Service().Job(ctx, job)
 		if err == nil && j.Status.State != state {
@@ -200,7 +200,7 @@ func jobIs(n *scenarios.Node, job string, state api.JobState) func(context.Conte
 
 // olderClient has the command line of the first release update a job with a field that this
 // release does not know. The job keeps the field. It stays pending, and is removed again.
-func olderClient(ctx context.Context, t *testing.T, first string, n *scenarios.Node) {
+func olderClient(ctx context.Context, t *testing.T, first string, n *lab.Node) {
 	t.Helper()
 	db := api.NewJob()
 	db.Name, db.Image, db.Ports = "db", "redis", []api.Port{{Target: 6379, Published: 6379, HostIP: "127.0.0.1"}}
@@ -290,7 +290,7 @@ func upgradeFrom(t *testing.T, release string, format int) {
 
 // onlyUpgraded submits a job with something that nodes of the second release do not know. They leave it
 // alone, whoever is asked.
-func onlyUpgraded(ctx context.Context, t *testing.T, lab *scenarios.Lab, upgraded *scenarios.Node) {
+func onlyUpgraded(ctx context.Context, t *testing.T, lab *lab.Lab, upgraded *lab.Node) {
 	t.Helper()
 	rests := sleeper("rests", 6)
 	rests.Restart.Policy = "no" // the second release would start its tasks again

@@ -8,19 +8,19 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 func TestEventually(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	cause := errors.New("the kettle is cold")
-	err := scenarios.Eventually(ctx, "tea", func() error { return cause })
+	err := lab.Eventually(ctx, "tea", func() error { return cause })
 	if !errors.Is(err, cause) || !strings.HasPrefix(err.Error(), "tea: not within") {
 		t.Errorf("Eventually of what never holds = %v, want tea and the cause", err)
 	}
 	looks := 0
-	err = scenarios.Eventually(t.Context(), "tea", func() error {
+	err = lab.Eventually(t.Context(), "tea", func() error {
 		if looks++; looks < 3 {
 			return cause
 		}
@@ -37,7 +37,7 @@ func TestEventuallyIsInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const look, late = 1500 * time.Millisecond, 400 * time.Millisecond
 		began, looks := time.Now(), 0
-		must(t, scenarios.Eventually(t.Context(), "tea", func() error {
+		must(t, lab.Eventually(t.Context(), "tea", func() error {
 			if looks++; looks > 1 {
 				return nil
 			}
@@ -53,7 +53,7 @@ func TestEventuallyIsInTime(t *testing.T) {
 func TestThroughout(t *testing.T) {
 	cause := errors.New("it boiled over")
 	looks := 0
-	err := scenarios.Throughout(t.Context(), time.Minute, func() error {
+	err := lab.Throughout(t.Context(), time.Minute, func() error {
 		if looks++; looks == 3 {
 			return cause
 		}
@@ -62,7 +62,7 @@ func TestThroughout(t *testing.T) {
 	if !errors.Is(err, cause) || looks != 3 {
 		t.Errorf("Throughout = %v after %d looks, want the cause after 3", err, looks)
 	}
-	if err := scenarios.Throughout(t.Context(), 30*time.Millisecond, func() error { return nil }); err != nil {
+	if err := lab.Throughout(t.Context(), 30*time.Millisecond, func() error { return nil }); err != nil {
 		t.Errorf("Throughout of what holds = %v, want nil", err)
 	}
 }
@@ -73,7 +73,7 @@ func TestThroughoutIsInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const d, look = 2 * time.Second, 1500 * time.Millisecond
 		began := time.Now()
-		must(t, scenarios.Throughout(t.Context(), d, func() error { time.Sleep(look); return nil }))
+		must(t, lab.Throughout(t.Context(), d, func() error { time.Sleep(look); return nil }))
 		if got := time.Since(began); got < d || got > d+look {
 			t.Errorf("it looked for %s, want %s and one look more at most", got, d)
 		}

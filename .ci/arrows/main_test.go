@@ -19,7 +19,7 @@ func TestCheck(t *testing.T) {
 		"driver in peer":            {pkg: "peer", imp: []string{"runtime/process"}, want: "peer must not import runtime/process"},
 		"rest in peer":              {pkg: "peer", imp: []string{"api/rest"}, want: "peer must not import api/rest"},
 		"nouns in gossip":           {pkg: "gossip", imp: []string{"api"}, want: "gossip must not import api"},
-		"peer in scenarios":         {pkg: "scenarios", imp: []string{"peer"}, want: "scenarios must not import peer"},
+		"peer in scenarios":         {pkg: "scenarios/lab", imp: []string{"peer"}, want: "scenarios/lab must not import peer"},
 		"ours in memnet":            {pkg: "scenarios/memnet", imp: []string{"gossip"}, want: "scenarios/memnet must not import gossip"},
 		"a command":                 {pkg: "scenarios/sim/run", imp: []string{"cmd/orch"}, want: "imports the command cmd/orch"},
 		"a command in a test":       {pkg: "scenarios", test: []string{"cmd/orch"}, want: "a test of scenarios imports the command cmd/orch"},

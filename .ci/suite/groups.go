@@ -51,7 +51,7 @@ var groups = []group{
 	},
 	{
 		name: "databases", target: "test-all", about: "copies of real databases",
-		owns: func(t test) bool { return t.is("peer/copies", "TestPrograms") },
+		owns: func(t test) bool { return t.is("peer/volume/replicate", "TestPrograms") },
 	},
 	{
 		name: "page", target: "test-all", about: "the page in Chromium, also with 30 real nodes, and with 1,000 lines a second for a minute",
@@ -73,9 +73,9 @@ var groups = []group{
 // they do it while the cores have other work.
 var slow = []string{
 	"scenarios/datatest", "peer",
-	"runtime/warden", "peer/copies", "runtime/process", "gossip/replica", "gossip/presence", "runtime/docker", "gossip/discover",
-	"peer/copies/store", "scenarios/sim",
-	"peer/carry", "peer/carry/tree", "gossip/links", "peer/names", "peer/images", "runtime",
+	"runtime/fence", "peer/volume/replicate", "runtime/process", "gossip/replica", "gossip/presence", "runtime/docker", "gossip/discover",
+	"peer/volume/snapshot", "scenarios/sim",
+	"peer/volume/migrate", "peer/volume/internal/dirsync", "gossip/tunnel", "peer/internal/mesh", "peer/internal/images", "runtime",
 }
 
 // smoke reports whether t is among the few tests of real nodes that make test runs.
@@ -95,7 +95,7 @@ func raceable(t test) bool {
 	switch {
 	case t.is("gossip/replica", "TestAMillionTinyRecords", "TestSlowOwnerHoldsPushesBack"): // they would run into the time limit of a stream
 		return false
-	case t.is("peer/copies/store", "TestManyNames", "TestKilled", "TestErrorKeepsHistory", "TestViewStandsStill", "TestVerifyAtEachStep"):
+	case t.is("peer/volume/snapshot", "TestManyNames", "TestKilled", "TestErrorKeepsHistory", "TestViewStandsStill", "TestVerifyAtEachStep"):
 		return false // they take long, and use the store from one goroutine
 	}
 	virtual := t.uses["synctest.Test"] || t.uses["rapid.SyncTest"]

@@ -17,7 +17,7 @@ var expectedSkips = []string{
 	`^scenarios TestSoak: .* make soak$`,
 
 	// CI makes an image only of Postgres.
-	`^peer/copies TestPrograms/(mariadb|redis|sqlite-wal|sqlite-rollback|mmap): this machine has no image `,
+	`^peer/volume/replicate TestPrograms/(mariadb|redis|sqlite-wal|sqlite-rollback|mmap): this machine has no image `,
 
 	// The test has to give up a port for a moment.
 	`^api/rest \S+: the port was taken meanwhile`,

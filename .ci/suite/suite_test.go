@@ -137,8 +137,8 @@ func TestPropertyTestsHaveASeed(t *testing.T) {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(string(out)) {
-		if pkg, imports, _ := strings.Cut(line, " "); strings.Contains(imports, "pgregory.net/rapid") && !strings.Contains(imports, "scenarios/testkit") {
-			t.Errorf("the tests of %s draw other values in each run: import scenarios/testkit", pkg)
+		if pkg, imports, _ := strings.Cut(line, " "); strings.Contains(imports, "pgregory.net/rapid") && !strings.Contains(imports, "api/testkit") {
+			t.Errorf("the tests of %s draw other values in each run: import api/testkit", pkg)
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api/certs"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 func issuer(t *testing.T, seed byte) *certs.Issuer {

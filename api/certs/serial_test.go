@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api/certs"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 func rootOf(t *testing.T, i *certs.Issuer) *x509.Certificate {

@@ -20,7 +20,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 const nodeA, nodeB = api.NodeID("12D3KooWAAAAaaaa0001"), api.NodeID("12D3KooWBBBBbbbb0002")

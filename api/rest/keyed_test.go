@@ -9,7 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // The hashes that a hashed service has stored.

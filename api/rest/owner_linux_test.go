@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api/rest"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // heads is the header of the tables. The columns after the uid are those of Linux 6.18. The inode

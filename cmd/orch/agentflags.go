@@ -16,10 +16,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/agent"
-	"github.com/exitae337/orchestergo/cmd/orch/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/output"
-	"github.com/exitae337/orchestergo/cmd/orch/token"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/agent"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/token"
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/presence"
 )

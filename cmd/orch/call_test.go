@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api/rest"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // TestMain sets the usual umask, since orch deploy treats a directory differently if others cannot read it.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
 // checkedFake is a cluster in which all is well: three nodes, a service of three tasks,

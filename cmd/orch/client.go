@@ -10,11 +10,11 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
-	"github.com/exitae337/orchestergo/cmd/orch/agent"
-	"github.com/exitae337/orchestergo/cmd/orch/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/output"
-	"github.com/exitae337/orchestergo/cmd/orch/progress"
-	"github.com/exitae337/orchestergo/cmd/orch/token"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/agent"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/token"
 )
 
 // defaultAPI is where a node serves its API by default.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/exitae337/orchestergo/cmd/orch/agent"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/agent"
 )
 
 // nearestAPI returns the addresses that cmd asks if neither --api nor ORCH_API names any.

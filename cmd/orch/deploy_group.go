@@ -10,7 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
-	"github.com/exitae337/orchestergo/cmd/orch/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // Services that share a volume run on one machine, and the first of them to start decides on which. The cluster knows nothing

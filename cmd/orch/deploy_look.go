@@ -14,9 +14,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/check"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
-	"github.com/exitae337/orchestergo/cmd/orch/progress"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/check"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
 // lookLimit is how long all nodes together may take to say what docker compose has there.

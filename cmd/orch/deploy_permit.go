@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/check"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/check"
 )
 
 // restartLimit is how long the agent of this machine may take to answer again.

@@ -4,8 +4,8 @@ import (
 	"os"
 	"testing"
 
-	"github.com/exitae337/orchestergo/cmd/orch/exit"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
 func TestDeployRefusesHugeFiles(t *testing.T) {

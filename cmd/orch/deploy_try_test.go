@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
 // If a volume is another one, the services before it must not change either.

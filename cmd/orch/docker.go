@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/exitae337/orchestergo/cmd/orch/jobspec"
-	"github.com/exitae337/orchestergo/cmd/orch/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 	"golang.org/x/term"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/jobspec"
-	"github.com/exitae337/orchestergo/cmd/orch/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 type execCommand struct {

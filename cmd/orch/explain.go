@@ -11,10 +11,10 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
-	"github.com/exitae337/orchestergo/cmd/orch/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/output"
-	"github.com/exitae337/orchestergo/cmd/orch/progress"
-	"github.com/exitae337/orchestergo/cmd/orch/sheet"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/auction"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
 type explainCommand struct {
@@ -147,7 +147,7 @@ func (e *explainCommand) explainTask(ctx context.Context, c client, id string) e
 	last, err := c.Auction(ctx, id, 0)
 	switch code := api.CodeOf(err); {
 	case err == nil:
-		lines = append(lines, sheet.Lines(last, t.Task.Index)...)
+		lines = append(lines, auction.Lines(last, t.Task.Index)...)
 	case code == api.AuctionExpired:
 		lines = append(lines, err.Error())
 	default:
@@ -163,7 +163,7 @@ func (e *explainCommand) explainTask(ctx context.Context, c client, id string) e
 		if s.ID == last.ID {
 			return nil
 		}
-		return e.printLines(append([]string{""}, sheet.Lines(s, t.Task.Index)...))
+		return e.printLines(append([]string{""}, auction.Lines(s, t.Task.Index)...))
 	})
 }
 
@@ -274,7 +274,7 @@ func (e *explainCommand) explainJob(ctx context.Context, c client, name string) 
 	}
 	ids := texts(story.Tasks, func(t api.TaskStory) string { return t.Task.ID })
 	return eachAuction(ctx, c, ids, false, func(s api.Sheet) error {
-		return e.printLines(append([]string{""}, sheet.Lines(s, -1)...))
+		return e.printLines(append([]string{""}, auction.Lines(s, -1)...))
 	})
 }
 
@@ -331,7 +331,7 @@ func (e *explainCommand) printRefusals(s api.Explanation) error {
 	for _, g := range s.Refusals {
 		answer, why := "not asked", g.Reason
 		if g.Asked {
-			answer, why = "refused", why+sheet.Retry(api.Refusal{Retry: g.Retry, After: g.After})
+			answer, why = "refused", why+auction.Retry(api.Refusal{Retry: g.Retry, After: g.After})
 		}
 		t.Add(s.Job.Name+"."+progress.Indexes(g.Slots), answer, strings.Join(g.Nodes, ", "), why)
 	}

@@ -12,10 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/exitae337/orchestergo/cmd/orch/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/output"
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/keeper"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/lab/daemon"
 )
 
 const (
@@ -52,7 +52,7 @@ func labDir() (string, error) {
 }
 
 // order has the lab do something, and says how its nodes stand then.
-func order(env *Env, cmd *cobra.Command, o keeper.Order) error {
+func order(env *Env, cmd *cobra.Command, o daemon.Order) error {
 	nodes, err := askLab(cmd.Context(), o)
 	if err != nil {
 		return err
@@ -60,13 +60,13 @@ func order(env *Env, cmd *cobra.Command, o keeper.Order) error {
 	return labPrinter.PrintAll(env.Stdout, output.Options{Format: "table"}, nodes)
 }
 
-func askLab(ctx context.Context, o keeper.Order) ([]keeper.Node, error) {
+func askLab(ctx context.Context, o daemon.Order) ([]daemon.Node, error) {
 	dir, err := labDir()
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := keeper.Ask(ctx, dir, o)
-	if errors.Is(err, keeper.ErrNoLab) {
+	nodes, err := daemon.Ask(ctx, dir, o)
+	if errors.Is(err, daemon.ErrNoLab) {
 		return nil, &exit.UsageError{Text: err.Error(), Hint: "orch lab up makes one; root has a lab of its own: sudo orch lab ls"}
 	}
 	return nodes, err
@@ -98,12 +98,12 @@ of their node.`,
 			if err := startKeeper(cmd.Context(), dir, driver); err != nil {
 				return err
 			}
-			nodes, err := keeper.Ask(cmd.Context(), dir, keeper.Order{Do: "add", Count: count})
+			nodes, err := daemon.Ask(cmd.Context(), dir, daemon.Order{Do: "add", Count: count})
 			if err != nil {
-				_, _ = keeper.Ask(context.WithoutCancel(cmd.Context()), dir, keeper.Order{Do: "down"}) // what matters is why it did not come up
+				_, _ = daemon.Ask(context.WithoutCancel(cmd.Context()), dir, daemon.Order{Do: "down"}) // what matters is why it did not come up
 				return fmt.Errorf("the lab did not come up: %w", err)
 			}
-			apis := texts(nodes, func(n keeper.Node) string { return n.API })
+			apis := texts(nodes, func(n daemon.Node) string { return n.API })
 			fmt.Fprintf(env.Stderr, "a cluster of %d is up; orch lab down ends it\n", len(nodes))
 			fmt.Fprintf(env.Stdout, "export ORCH_API=%s\n", strings.Join(apis, ","))
 			return nil
@@ -117,7 +117,7 @@ of their node.`,
 
 // startKeeper starts the process that keeps the lab in dir, and returns when it takes orders.
 func startKeeper(ctx context.Context, dir, driver string) error {
-	if _, err := keeper.Ask(ctx, dir, keeper.Order{Do: "list"}); !errors.Is(err, keeper.ErrNoLab) {
+	if _, err := daemon.Ask(ctx, dir, daemon.Order{Do: "list"}); !errors.Is(err, daemon.ErrNoLab) {
 		return &exit.UsageError{Text: "a lab is up already", Hint: "orch lab ls shows it, and orch lab down ends it"}
 	}
 	if err := removeLab(ctx, dir); err != nil {
@@ -131,7 +131,7 @@ func startKeeper(ctx context.Context, dir, driver string) error {
 		return err
 	}
 	defer log.Close() // the keeper has its own
-	cmd, err := keeper.Command(false, "lab", "keep", dir, driver)
+	cmd, err := daemon.Command(false, "lab", "keep", dir, driver)
 	if err != nil {
 		return err
 	}
@@ -154,8 +154,8 @@ func startKeeper(ctx context.Context, dir, driver string) error {
 		case <-ctx.Done():
 		}
 	}()
-	return scenarios.Eventually(ctx, "the lab takes orders", func() error {
-		_, err := keeper.Ask(ctx, dir, keeper.Order{Do: "list"})
+	return lab.Eventually(ctx, "the lab takes orders", func() error {
+		_, err := daemon.Ask(ctx, dir, daemon.Order{Do: "list"})
 		return err
 	})
 }
@@ -163,7 +163,7 @@ func startKeeper(ctx context.Context, dir, driver string) error {
 // removeLab removes what is left of a lab whose keeper was killed.
 func removeLab(ctx context.Context, dir string) error {
 	if nodes := filepath.Join(dir, "nodes"); exists(nodes) {
-		if _, err := scenarios.Demolish(ctx, nodes); err != nil {
+		if _, err := lab.Demolish(ctx, nodes); err != nil {
 			return fmt.Errorf("remove an earlier lab: %w", err)
 		}
 	}
@@ -187,7 +187,7 @@ func newLabKeepCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return keeper.Keep(cmd.Context(), keeper.Config{Binary: self, Dir: args[0], Driver: args[1], Port: labPort})
+			return daemon.Keep(cmd.Context(), daemon.Config{Binary: self, Dir: args[0], Driver: args[1], Port: labPort})
 		},
 	}
 }
@@ -195,13 +195,13 @@ func newLabKeepCommand() *cobra.Command {
 // newEnclosedCommand is the first process of a process namespace.
 func newEnclosedCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:                keeper.InitCommand + " PROGRAM [ARG...]",
+		Use:                daemon.InitCommand + " PROGRAM [ARG...]",
 		Short:              "Run a program as the first process of a namespace",
 		Hidden:             true,
 		DisableFlagParsing: true, // the words are for the program
 		Args:               cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, words []string) error {
-			code, err := keeper.Init(words[0], words[1:]...)
+			code, err := daemon.Init(words[0], words[1:]...)
 			if err == nil && code != 0 {
 				err = exit.Status(code)
 			}
@@ -210,13 +210,13 @@ func newEnclosedCommand() *cobra.Command {
 	}
 }
 
-var labPrinter = output.Printer[keeper.Node]{
-	Name: func(n keeper.Node) string { return n.Name },
-	Columns: []output.Column[keeper.Node]{
-		{Head: "NODE", Key: "name", Cell: func(n keeper.Node) string { return n.Name }},
-		{Head: "STATE", Key: "state", Cell: func(n keeper.Node) string { return n.State }},
-		{Head: "API", Key: "api", Cell: func(n keeper.Node) string { return n.API }},
-		{Head: "LINK", Key: "fault", Cell: func(n keeper.Node) string { return n.Fault }},
+var labPrinter = output.Printer[daemon.Node]{
+	Name: func(n daemon.Node) string { return n.Name },
+	Columns: []output.Column[daemon.Node]{
+		{Head: "NODE", Key: "name", Cell: func(n daemon.Node) string { return n.Name }},
+		{Head: "STATE", Key: "state", Cell: func(n daemon.Node) string { return n.State }},
+		{Head: "API", Key: "api", Cell: func(n daemon.Node) string { return n.API }},
+		{Head: "LINK", Key: "fault", Cell: func(n daemon.Node) string { return n.Fault }},
 	},
 }
 
@@ -229,14 +229,14 @@ func newLabListCommand(env *Env) *cobra.Command {
 		Example: "  orch lab ls -o json",
 		Args:    noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			nodes, err := askLab(cmd.Context(), keeper.Order{Do: "list"})
+			nodes, err := askLab(cmd.Context(), daemon.Order{Do: "list"})
 			if err != nil {
 				return err
 			}
 			return labPrinter.PrintAll(env.Stdout, f.Options, nodes)
 		},
 	}
-	return withFormat[keeper.Node](env, cmd, f, "table")
+	return withFormat[daemon.Node](env, cmd, f, "table")
 }
 
 // newLabFaultCommand makes a command that does something to nodes.
@@ -247,7 +247,7 @@ func newLabFaultCommand(env *Env, do, short string) *cobra.Command {
 		Example: "  orch lab " + do + " n3\n  orch lab heal      # undoes it",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return order(env, cmd, keeper.Order{Do: do, Nodes: args})
+			return order(env, cmd, daemon.Order{Do: do, Nodes: args})
 		},
 	}
 }
@@ -263,7 +263,7 @@ func newLabCutCommand(env *Env) *cobra.Command {
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			from, to, both := strings.Cut(args[0], "/")
-			o := keeper.Order{Do: "cut", Nodes: strings.Split(from, ","), OneWay: oneWay}
+			o := daemon.Order{Do: "cut", Nodes: strings.Split(from, ","), OneWay: oneWay}
 			if both {
 				o.Others = strings.Split(to, ",")
 			}
@@ -286,7 +286,7 @@ func newLabSlowCommand(env *Env) *cobra.Command {
 			if err != nil || by < 0 || by > time.Minute {
 				return exit.Usagef("%.80q is not a time of at most a minute, such as 200ms", args[last])
 			}
-			return order(env, cmd, keeper.Order{Do: "slow", Nodes: args[:last], Delay: by})
+			return order(env, cmd, daemon.Order{Do: "slow", Nodes: args[:last], Delay: by})
 		},
 	}
 }
@@ -297,7 +297,7 @@ func newLabHealCommand(env *Env) *cobra.Command {
 		Short:   "Mend all links, and start all nodes that were killed or frozen",
 		Example: "  orch lab heal",
 		Args:    noArguments,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return order(env, cmd, keeper.Order{Do: "heal"}) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return order(env, cmd, daemon.Order{Do: "heal"}) },
 	}
 }
 
@@ -312,13 +312,13 @@ func newLabDownCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if _, err := askLab(cmd.Context(), keeper.Order{Do: "down"}); err != nil {
+			if _, err := askLab(cmd.Context(), daemon.Order{Do: "down"}); err != nil {
 				if !exists(dir) {
 					return err
 				}
 				return removeLab(cmd.Context(), dir) // its keeper was killed
 			}
-			return scenarios.Eventually(cmd.Context(), "the lab has ended", func() error {
+			return lab.Eventually(cmd.Context(), "the lab has ended", func() error {
 				if exists(dir) {
 					return errors.New("it is still there: see " + dir)
 				}

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
 func newLoginCommand(env *Env) *cobra.Command {

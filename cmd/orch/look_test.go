@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
 // exampleCluster is the cluster of the golden files. It has four nodes, of which one is dead

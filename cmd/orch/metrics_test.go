@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/cmd/orch/exit"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
 // startAgent runs a node in this process until the test ends, and returns the address of

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // warnOfTwoWriters warns of jobs whose only task writes to a volume on the network. If the task's node is out of

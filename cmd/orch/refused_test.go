@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/exitae337/orchestergo/cmd/orch/exit"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
 // TestRefusals wants the right exit code, error and hint when a node refuses a request or

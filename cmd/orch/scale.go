@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/output"
-	"github.com/exitae337/orchestergo/cmd/orch/progress"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
 // A size is how many tasks a job is to have, or how many more than now.

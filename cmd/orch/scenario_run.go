@@ -15,12 +15,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/exitae337/orchestergo/cmd/orch/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 	"github.com/exitae337/orchestergo/scenarios/experiment/live"
 	"github.com/exitae337/orchestergo/scenarios/experiment/results"
-	"github.com/exitae337/orchestergo/scenarios/keeper"
+	"github.com/exitae337/orchestergo/scenarios/lab/daemon"
 )
 
 // quickRuns is how many runs --quick makes: the fewest that give an interval with 95% confidence.
@@ -69,7 +69,7 @@ The exit code is 6 if something is not as the scenario expects.`,
 
 // enclose runs the same command in a process namespace, so that nothing is left if this process is killed.
 func (s *scenarioRun) enclose(ctx context.Context) error {
-	cmd, err := keeper.Command(true, append(os.Args[1:], "--enclosed")...)
+	cmd, err := daemon.Command(true, append(os.Args[1:], "--enclosed")...)
 	if err != nil {
 		return err
 	}

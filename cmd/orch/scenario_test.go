@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 func TestScenarioCommands(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
 // serving returns a cluster with three services, of which one has no task that answers.

@@ -3,8 +3,8 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/exitae337/orchestergo/cmd/orch/agent"
-	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/agent"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
 func newStartCommand(env *Env) *cobra.Command {

@@ -7,9 +7,9 @@ import (
 	"unicode/utf16"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/peer/identity"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // powerShell encodes s as PowerShell writes it to a file.

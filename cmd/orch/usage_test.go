@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/exitae337/orchestergo/cmd/orch/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
 // TestBadCommandLines wants a usage error before a node is asked for anything: the fake

@@ -3,18 +3,18 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/exitae337/orchestergo/runtime/warden"
+	"github.com/exitae337/orchestergo/runtime/fence"
 )
 
 // newWardenCommand is the process that holds containers for the agent, and resumes them if the agent dies.
 func newWardenCommand(env *Env) *cobra.Command {
 	return &cobra.Command{
-		Use:    warden.Command + " FOLDER",
+		Use:    fence.Command + " FOLDER",
 		Short:  "Hold containers for the agent, and end those that nobody looks after",
 		Hidden: true,
 		Args:   cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return warden.Serve(cmd.Context(), env.Stdin, env.Stdout, args[0])
+			return fence.Serve(cmd.Context(), env.Stdin, env.Stdout, args[0])
 		},
 	}
 }

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/discover"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // inNetwork runs the calling test again in a network namespace of its own, after a line of shell

@@ -10,8 +10,8 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/discover"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // startDNS starts a DNS server on loopback with the given records, and returns a resolver that asks it.

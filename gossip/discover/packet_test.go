@@ -10,8 +10,8 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/discover"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 var (

@@ -1,3 +1,3 @@
 package members_test
 
-import _ "github.com/exitae337/orchestergo/scenarios/testkit" // gives property tests their seed
+import _ "github.com/exitae337/orchestergo/api/testkit" // gives property tests their seed

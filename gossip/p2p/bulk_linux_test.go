@@ -13,9 +13,9 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"golang.org/x/sys/unix"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // sentLast counts the sockets of this process that have the priority of bulk.

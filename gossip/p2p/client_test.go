@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/p2p"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestClient asks a server that ends each stream after some answers, as servers do after some time.

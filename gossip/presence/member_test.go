@@ -7,10 +7,10 @@ import (
 
 	"github.com/hashicorp/serf/serf"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/wire"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // FuzzMemberTags reads members of Serf with any name, address and tags. What is accepted must stay

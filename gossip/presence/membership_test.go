@@ -13,10 +13,10 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/wire"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestMembersJoinSpreadTagsAndFail(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/presence"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // A nameServer is a DNS server on loopback. Its name nodes.test has SRV records with ports of this

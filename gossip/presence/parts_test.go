@@ -16,10 +16,10 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/presence"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestProfiles(t *testing.T) {

@@ -4,9 +4,9 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/presence"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // FuzzPeerBook decodes any peer book. What is accepted must survive writing and reading it again.

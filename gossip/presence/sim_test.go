@@ -12,10 +12,10 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/crypto"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/scenarios/memnet"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // startSim starts the named node on a simulated network, in virtual time. Its key, and so its ID, is

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/presence"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // startProber runs a prober on loopback until the end of the test, and returns its address. Nobody

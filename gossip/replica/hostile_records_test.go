@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/replica"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // Malformed records are refused, and do not affect the others. Unknown fields are ignored.

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // smallFile is a size of the data file at which it has no room for bigRecord.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/rights"
+	"github.com/exitae337/orchestergo/peer/internal/rights"
 )
 
 // What a job borrows can turn out to be more than it was when a token stored the job: a node that was away has a volume of

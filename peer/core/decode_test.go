@@ -9,9 +9,9 @@ import (
 	p2ppeer "github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // Records and messages may come from nodes of any release, and from anybody who has the secret of

@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // When an agent dies, another one on the same machine ends its containers: a running one if the

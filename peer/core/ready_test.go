@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // besideOld is what surrounds a node that has compared tables with others, and sees a live node of the first

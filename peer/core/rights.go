@@ -9,7 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/rights"
+	"github.com/exitae337/orchestergo/peer/internal/rights"
 )
 
 // Package rights decides what a token may do. This file describes the table to it.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // An award brings the new run of a job without the record of its earlier runs. The node keeps their containers, and

@@ -4,8 +4,8 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer/identity"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestHardwareDiffers(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer/identity"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // A container's labels can name any file as the lock of its agent. Only a regular file is opened,

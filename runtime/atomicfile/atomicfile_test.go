@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestSave(t *testing.T) {

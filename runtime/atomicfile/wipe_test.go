@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // onDisk writes a file, and returns what is on the disk where its content was.

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/drivertest"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/runtime/internal/drivertest"
 )
 
 // TestStartAgain stops a task, and starts it again after its port was taken and its network was made anew. It is

@@ -11,21 +11,21 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/onbehalf"
+	"github.com/exitae337/orchestergo/runtime/internal/snat"
 )
 
 // networkGateway is a gateway that lets tasks see the addresses of their clients.
 type networkGateway struct {
 	runtime.Gateway
-	listens *listens         // hears of refused connections
-	clients *onbehalf.Dialer // nil if this machine cannot do that
-	tell    func(error)      // says that tasks see the gateway in place of their clients
+	listens *listens     // hears of refused connections
+	clients *snat.Dialer // nil if this machine cannot do that
+	tell    func(error)  // says that tasks see the gateway in place of their clients
 }
 
 // newNetworkGateway returns g with the addresses of clients, if this machine can do that.
 func (d *Driver) newNetworkGateway(ctx context.Context, g runtime.Gateway, subnet netip.Prefix) runtime.Gateway {
 	var once sync.Once
-	n := &networkGateway{Gateway: g, listens: d.listens, clients: onbehalf.New(subnet, subnet.Addr().Next()), tell: func(why error) {
+	n := &networkGateway{Gateway: g, listens: d.listens, clients: snat.New(subnet, subnet.Addr().Next()), tell: func(why error) {
 		once.Do(func() {
 			d.cfg.Log.WithError(why).Warn("servers in containers of this node do not see the addresses of their clients, but that of the gateway")
 		})
@@ -60,7 +60,7 @@ func (n *networkGateway) dial(ctx context.Context, client, to netip.AddrPort) (n
 		return n.Gateway.Dial(ctx, client, to)
 	}
 	c, err := n.clients.Dial(ctx, client, to)
-	if errors.Is(err, onbehalf.ErrUnchanged) { // somebody has removed the rules of the engine, and may bring them back
+	if errors.Is(err, snat.ErrUnchanged) { // somebody has removed the rules of the engine, and may bring them back
 		n.tell(err)
 		return n.Gateway.Dial(ctx, client, to)
 	}

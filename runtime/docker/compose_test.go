@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // A container of docker compose counts if it runs, or if the engine starts it again.

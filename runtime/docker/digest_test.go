@@ -9,10 +9,10 @@ import (
 
 	"github.com/docker/docker/api/types/container"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestDigest has a tag that moves from one image to another.

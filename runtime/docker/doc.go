@@ -80,7 +80,7 @@
 // Tasks ask the gateway directly, through a resolv.conf of orch. The engine's own DNS server would answer with
 // the hostnames of other containers first.
 //
-// Tasks see the addresses of clients from outside, which connect to a port of the node; see package onbehalf.
+// Tasks see the addresses of clients from outside, which connect to a port of the node; see package snat.
 //
 // While a task runs, Watch looks on which ports it listens, in /proc/PID/net. That takes no special rights.
 // The engine must run on this machine and not be rootless.

@@ -15,8 +15,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/health"
-	"github.com/exitae337/orchestergo/runtime/warden"
+	"github.com/exitae337/orchestergo/runtime/fence"
+	"github.com/exitae337/orchestergo/runtime/internal/health"
 )
 
 // Config is what a Driver needs.
@@ -38,7 +38,7 @@ type Config struct {
 	Gateway string
 	// GatewayProgram is the path of a program that does what orch gateway does. "" means this program.
 	GatewayProgram string
-	// Warden is the path of a folder for package warden, which makes it.
+	// Warden is the path of a folder for package fence, which makes it.
 	Warden string
 	Log    logrus.FieldLogger // nil means no log
 }
@@ -49,7 +49,7 @@ type Config struct {
 type Driver struct {
 	cfg    Config
 	engine *engine
-	warden *warden.Warden
+	warden *fence.Warden
 	images images
 	pulled pulledImages
 	checks *health.Checks // those that the node makes itself
@@ -94,7 +94,7 @@ func New(cfg Config) (*Driver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("docker driver: %w", err)
 	}
-	d.engine, d.pulled.path, d.warden = e, cfg.Pulled, warden.New(cfg.Warden)
+	d.engine, d.pulled.path, d.warden = e, cfg.Pulled, fence.New(cfg.Warden)
 	if cfg.Warden != "" {
 		if err := d.warden.Recover(); err != nil {
 			d.cfg.Log.WithError(err).Warn("the process that ends containers without the agent could not be started")

@@ -12,7 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/health"
+	"github.com/exitae337/orchestergo/runtime/internal/health"
 )
 
 // An engine makes its first check of a container when the interval has passed, which is five minutes for some images.

@@ -23,10 +23,10 @@ import (
 	"github.com/docker/docker/api/types/registry"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
-	"github.com/exitae337/orchestergo/runtime/drivertest"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/runtime/internal/drivertest"
 )
 
 // fakeID is the ID of the fake engine's container.

@@ -15,11 +15,11 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
-	"github.com/exitae337/orchestergo/runtime/drivertest"
+	"github.com/exitae337/orchestergo/runtime/internal/drivertest"
 	"github.com/exitae337/orchestergo/scenarios/memnet"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestNoEngine(t *testing.T) {

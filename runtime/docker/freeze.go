@@ -11,7 +11,7 @@ import (
 	cerrdefs "github.com/containerd/errdefs"
 
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/warden"
+	"github.com/exitae337/orchestergo/runtime/fence"
 )
 
 var (
@@ -85,7 +85,7 @@ func (d *Driver) writersOf(ctx context.Context, volumes []string) (ids []string,
 }
 
 // held says how to get hold of those containers that run, also of paused ones if paused is true.
-func (d *Driver) held(ctx context.Context, ids []string, paused bool) (out []warden.Container, err error) {
+func (d *Driver) held(ctx context.Context, ids []string, paused bool) (out []fence.Container, err error) {
 	err = d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
 		for _, id := range ids {
 			c, err := l.ContainerInspect(ctx, id)
@@ -99,7 +99,7 @@ func (d *Driver) held(ctx context.Context, ids []string, paused bool) (out []war
 				return fmt.Errorf("the engine does not say how container %.12s stands", id)
 			}
 			if c.State.Running && (paused || !c.State.Paused) {
-				out = append(out, warden.Find(c.ID, c.State.Pid, d.socket()))
+				out = append(out, fence.Find(c.ID, c.State.Pid, d.socket()))
 			}
 		}
 		return nil
@@ -131,7 +131,7 @@ func (d *Driver) giveFirstLease(p plan, id string) error {
 	case until.IsZero():
 		return d.warden.Release([]string{id}) // it may have had one before it exited
 	}
-	return d.warden.Lease([]warden.Container{{ID: id, Engine: d.socket()}}, until)
+	return d.warden.Lease([]fence.Container{{ID: id, Engine: d.socket()}}, until)
 }
 
 // socket returns the Unix socket of the engine, or "" if that is on another machine.

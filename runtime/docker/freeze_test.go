@@ -11,17 +11,17 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/runtime/warden"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/runtime/fence"
 )
 
 // TestMain lets the test binary be the process that holds containers.
 func TestMain(m *testing.M) {
-	if len(os.Args) == 3 && os.Args[1] == warden.Command {
-		if err := warden.Serve(context.Background(), os.Stdin, os.Stdout, os.Args[2]); err != nil {
+	if len(os.Args) == 3 && os.Args[1] == fence.Command {
+		if err := fence.Serve(context.Background(), os.Stdin, os.Stdout, os.Args[2]); err != nil {
 			panic(err)
 		}
 		return
@@ -35,18 +35,18 @@ func TestWaysToFreeze(t *testing.T) {
 	r := newRig(t)
 	c := r.start(t, r.spec("db", "sleep"))
 	socket, _ := strings.CutPrefix(r.cli.DaemonHost(), "unix://")
-	found := warden.Find(c.ID, c.PID, socket)
+	found := fence.Find(c.ID, c.PID, socket)
 	if found.V1 == "" && found.V2 == "" {
 		t.Errorf("no cgroup of container %s was found", c.ID)
 	}
-	w := warden.New(filepath.Join(t.TempDir(), "leases"))
-	for name, way := range map[string]warden.Container{
+	w := fence.New(filepath.Join(t.TempDir(), "leases"))
+	for name, way := range map[string]fence.Container{
 		"v1": {ID: c.ID, V1: found.V1}, "v2": {ID: c.ID, V2: found.V2}, "engine": {ID: c.ID, Engine: found.Engine},
 	} {
 		if way.V1+way.V2+way.Engine == "" {
 			continue // a machine can have one version of cgroups, or both
 		}
-		resume, err := w.Freeze(t.Context(), []warden.Container{way}, time.Minute)
+		resume, err := w.Freeze(t.Context(), []fence.Container{way}, time.Minute)
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
@@ -96,7 +96,7 @@ func TestFreezeWriters(t *testing.T) {
 	if got, err := frozen.Processes(); err != nil || !slices.Contains(got, c.PID) {
 		t.Errorf("processes: got %d, %v, want %d among them", got, err, c.PID)
 	}
-	if got, err := docker.ProcessesOf([]warden.Container{{ID: c.ID}}); err != nil || !slices.Contains(got, c.PID) {
+	if got, err := docker.ProcessesOf([]fence.Container{{ID: c.ID}}); err != nil || !slices.Contains(got, c.PID) {
 		t.Errorf("processes without the cgroup: got %d, %v, want %d among them", got, err, c.PID)
 	}
 	spec.Labels.Slot = 1

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/drivertest"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/runtime/internal/drivertest"
 )
 
 // TestGuest runs a task in the network of another one, which starts again and is then replaced.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/health"
+	"github.com/exitae337/orchestergo/runtime/internal/health"
 )
 
 // check adds h to the plan. The engine makes the checks that are commands. Those of the node are in a

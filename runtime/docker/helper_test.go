@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // helperScript is a credential helper. What it does depends on the registry that it reads.

@@ -18,10 +18,10 @@ import (
 	"github.com/docker/docker/client"
 	logtest "github.com/sirupsen/logrus/hooks/test"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // archive returns a tar archive of files.

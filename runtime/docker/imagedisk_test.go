@@ -7,8 +7,8 @@ import (
 
 	"github.com/docker/docker/api/types/system"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestImageDir(t *testing.T) {

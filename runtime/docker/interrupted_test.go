@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/runtime/drivertest"
+	"github.com/exitae337/orchestergo/runtime/internal/drivertest"
 )
 
 // TestInterrupted restarts engines whose containers exit with 0 when they are asked to end.

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // FuzzLabels reads labels with any content, since anybody can set them.

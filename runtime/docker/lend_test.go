@@ -11,7 +11,7 @@ import (
 	"github.com/docker/docker/api/types/filters"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // TestFilesOfAnotherImage mounts a directory and a file of an image that has no program.

@@ -21,11 +21,11 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/miekg/dns"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/runtime/drivertest"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/runtime/internal/drivertest"
 )
 
 // netRig is a rig whose node has a network, with a name server for it. Its tests cannot be parallel: a node

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // Prepare pulls an image only if it is missing, or if the job says to pull it always.

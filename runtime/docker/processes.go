@@ -11,11 +11,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/exitae337/orchestergo/runtime/warden"
+	"github.com/exitae337/orchestergo/runtime/fence"
 )
 
 // processesOf returns all processes of containers that stand still. It fails unless this process sees them.
-func processesOf(all []warden.Container) (pids []int, err error) {
+func processesOf(all []fence.Container) (pids []int, err error) {
 	for _, c := range all {
 		var own []int
 		if group := cmp.Or(c.V2, c.V1); group != "" {

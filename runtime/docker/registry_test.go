@@ -12,8 +12,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // Media types of what a registry serves.

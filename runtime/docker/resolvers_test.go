@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestResolvers(t *testing.T) {

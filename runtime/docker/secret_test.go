@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestSecrets starts tasks with secrets. Only the owner of a file can read it if its mode says so, and

@@ -16,10 +16,10 @@ import (
 	"github.com/docker/docker/api/types/image"
 	logtest "github.com/sirupsen/logrus/hooks/test"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // imagesOf returns the images from a registry, with their tags by ID. One whose tag has moved has

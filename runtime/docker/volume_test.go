@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/runtime/drivertest"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/runtime/internal/drivertest"
 )
 
 // A volume can be removed although a task that has ended still has it, and not while one runs.

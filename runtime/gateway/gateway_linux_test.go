@@ -16,9 +16,9 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/gateway"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // addresses are those of the gateway. Every machine has them on its loopback device.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/health"
+	"github.com/exitae337/orchestergo/runtime/internal/health"
 )
 
 // check is how to find out whether a task works, as its directory has it for later agents.

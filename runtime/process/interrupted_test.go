@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/drivertest"
+	"github.com/exitae337/orchestergo/runtime/internal/drivertest"
 	"github.com/exitae337/orchestergo/runtime/process"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // obliging is a task that exits with 0 when it is asked to end, though its work is not

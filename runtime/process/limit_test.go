@@ -16,9 +16,9 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/runtime/drivertest"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/runtime/internal/drivertest"
 	"github.com/exitae337/orchestergo/runtime/process"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // The limits of these tests, in bytes.

@@ -11,9 +11,9 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/runtime/drivertest"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/runtime/internal/drivertest"
 	"github.com/exitae337/orchestergo/runtime/process"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // exited returns an attempt that has exited, for tests that write its logs themselves.

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // TestTasksAreNotProtected runs an agent that the kernel should not kill when memory runs

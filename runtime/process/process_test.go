@@ -17,10 +17,10 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/drivertest"
+	"github.com/exitae337/orchestergo/runtime/internal/drivertest"
 	"github.com/exitae337/orchestergo/runtime/process"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 const (

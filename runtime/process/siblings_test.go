@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/process"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // ownCluster returns the name of a cluster that no other test uses.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/scenarios/contract"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 const text = `{"openapi": "3.0.3", "info": {"title": "things", "version": "1"},

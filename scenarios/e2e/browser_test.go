@@ -14,8 +14,8 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // need returns the path of a program. Without it the test is skipped, except in CI.
@@ -107,7 +107,7 @@ func (b tab) await(expression string) {
 }
 
 // startLab starts a cluster.
-func startLab(ctx context.Context, t *testing.T, nodes int, cfg scenarios.LabConfig) *scenarios.Lab {
+func startLab(ctx context.Context, t *testing.T, nodes int, cfg lab.Config) *lab.Lab {
 	t.Helper()
 	binary := os.Getenv("ORCH_BIN")
 	if binary == "" {
@@ -119,7 +119,7 @@ func startLab(ctx context.Context, t *testing.T, nodes int, cfg scenarios.LabCon
 		}
 	}
 	cfg.Binary, cfg.Log = binary, t.Output()
-	lab, err := scenarios.NewLab(cfg)
+	lab, err := lab.NewLab(cfg)
 	testkit.Must(t, err)
 	t.Cleanup(func() {
 		if err := lab.Close(); err != nil {
@@ -131,7 +131,7 @@ func startLab(ctx context.Context, t *testing.T, nodes int, cfg scenarios.LabCon
 }
 
 // submit runs processes. A label and a variable of the job have nasty in them.
-func submit(ctx context.Context, t *testing.T, n *scenarios.Node, name string, command []string, replicas int) {
+func submit(ctx context.Context, t *testing.T, n *lab.Node, name string, command []string, replicas int) {
 	t.Helper()
 	job := api.NewJob()
 	job.Name, job.Driver, job.Command, job.Replicas = name, "process", command, replicas

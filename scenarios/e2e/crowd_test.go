@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // full is for a machine that does nothing else, see make page.
@@ -22,7 +22,7 @@ func TestCrowd(t *testing.T) {
 	const nodes, lost, jobs, replicas = 30, 5, 20, 20
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
-	browser, lab := openBrowser(ctx, t), startLab(ctx, t, nodes, scenarios.LabConfig{Profile: "lan"})
+	browser, lab := openBrowser(ctx, t), startLab(ctx, t, nodes, lab.Config{Profile: "lan"})
 	first := lab.Nodes()[0]
 	for i := range jobs {
 		submit(ctx, t, first, fmt.Sprintf("job%02d", i), []string{"sleep", "1000"}, replicas)

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // writeLines writes about 1,000 numbered lines a second.
@@ -18,7 +18,7 @@ func TestLines(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
-	browser, n := openBrowser(ctx, t), startLab(ctx, t, 3, scenarios.LabConfig{Profile: "lan"}).Nodes()[0]
+	browser, n := openBrowser(ctx, t), startLab(ctx, t, 3, lab.Config{Profile: "lan"}).Nodes()[0]
 	count := 3000
 	if *full {
 		count = 66_000

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // patience is the time limit of each test.
@@ -21,7 +21,7 @@ func TestPage(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
 	browser := openBrowser(ctx, t)
-	lab := startLab(ctx, t, 3, scenarios.LabConfig{})
+	lab := startLab(ctx, t, 3, lab.Config{})
 	nodes := lab.Nodes()
 	submit(ctx, t, nodes[0], "web", []string{"sh", "-c", `echo "$TEXT"; exec sleep 1000`}, 6)
 	submit(ctx, t, nodes[0], "broken", []string{"/nosuch/" + nasty}, 1)

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/exitae337/orchestergo/scenarios"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // nginxConf passes everything on to a node, and sets nothing else that a node could notice.
@@ -35,7 +35,7 @@ func startNginx(ctx context.Context, t *testing.T, to string) string {
 		_ = nginx.Process.Kill()
 		_ = nginx.Wait()
 	})
-	testkit.Must(t, scenarios.Eventually(ctx, "nginx answers", func() error {
+	testkit.Must(t, lab.Eventually(ctx, "nginx answers", func() error {
 		c, err := net.Dial("tcp", at)
 		if err == nil {
 			err = c.Close()
@@ -46,7 +46,7 @@ func startNginx(ctx context.Context, t *testing.T, to string) string {
 }
 
 // passThrough signs in at a proxy, which changes the header Host. Logs arrive while they are written, and buttons work.
-func passThrough(ctx context.Context, t *testing.T, browser context.Context, lab *scenarios.Lab) {
+func passThrough(ctx context.Context, t *testing.T, browser context.Context, lab *lab.Lab) {
 	node := lab.Nodes()[0].APIAddr()
 	at := "http://" + startNginx(ctx, t, node)
 	out, err := lab.Orch(ctx, "ui", "--print", "--url", at, "--api", node)

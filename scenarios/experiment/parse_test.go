@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/scenarios/experiment"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 const start = "question: x\nsteps:\n  - run: {name: web}\n"

@@ -8,8 +8,8 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"go.yaml.in/yaml/v4"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/scenarios/experiment"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // The schema takes the experiments that come with orch, and refuses what Parse refuses.

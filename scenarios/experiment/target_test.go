@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/scenarios/experiment"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestPick(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // shop makes a directory with files to mount, and returns the plan for a service that mounts some.

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"unicode/utf16"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestMain sets the usual umask, since orch deploy treats a directory differently if others cannot read it.

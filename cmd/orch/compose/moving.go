@@ -14,7 +14,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/carry/mounts"
+	"github.com/exitae337/orchestergo/peer/volume/mounts"
 )
 
 // copiesKey has the number of copies of what a service or a volume keeps.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // A mount point cannot be renamed, so no copy could take its place. Here a link leads to one that every Linux has, since a test

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // A service with x-orch-copies can leave this machine, with the directories that it mounts.

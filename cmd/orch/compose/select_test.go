@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // TestSelect wants a service with what it needs, as in a plan for all of them. The faults of the others do not count.

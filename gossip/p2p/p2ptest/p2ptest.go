@@ -13,9 +13,9 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	rcmgr "github.com/libp2p/go-libp2p/p2p/host/resource-manager"
 
-	"github.com/exitae337/orchestergo/gossip/links"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/p2p"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
+	"github.com/exitae337/orchestergo/gossip/tunnel"
 )
 
 // Open opens a host until the test ends.
@@ -42,7 +42,7 @@ func Connect(t testing.TB, from, to host.Host) {
 // Linked is a host that carries data for others.
 type Linked struct {
 	Host  host.Host
-	Links *links.Links
+	Links *tunnel.Links
 }
 
 // NewLinked opens n hosts of one network until the test ends, and connects the first with all others.
@@ -51,9 +51,9 @@ func NewLinked(t testing.TB, n int) (all []Linked) {
 	secret := bytes.Repeat([]byte{7}, 32)
 	for range n {
 		h := Open(t, p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0", Network: secret, Limits: Limits(t)})
-		l, err := links.Open(links.Config{
+		l, err := tunnel.Open(tunnel.Config{
 			Host: h, Data: p2p.Config{Network: secret, Limits: Limits(t)}, Log: testkit.Quiet(),
-			Accept: func(context.Context, peer.ID, string, string, uint16) (net.Conn, error) { return nil, links.NoTask },
+			Accept: func(context.Context, peer.ID, string, string, uint16) (net.Conn, error) { return nil, tunnel.NoTask },
 		})
 		testkit.Must(t, err)
 		t.Cleanup(func() { _ = l.Close() })
@@ -68,7 +68,7 @@ func NewLinked(t testing.TB, n int) (all []Linked) {
 func Limits(t testing.TB) network.ResourceManager {
 	t.Helper()
 	l := rcmgr.DefaultLimits
-	links.AddLimits(&l)
+	tunnel.AddLimits(&l)
 	rm, err := rcmgr.NewResourceManager(rcmgr.NewFixedLimiter(l.Scale(256<<20, 4096)), rcmgr.WithMetricsDisabled())
 	testkit.Must(t, err)
 	return rm

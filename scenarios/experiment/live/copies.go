@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/exitae337/orchestergo/scenarios"
 	"github.com/exitae337/orchestergo/scenarios/experiment/results"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // countEvery is the least pause between two counts of copies, and so the precision of what they tell.
@@ -28,7 +28,7 @@ func (x *run) watchCopies(ctx context.Context) {
 	for ctx.Err() == nil {
 		looked := time.Now()
 		_, _ = x.second(ctx) // the process table is there the next time
-		_ = scenarios.Pause(ctx, max(countEvery, 4*time.Since(looked)))
+		_ = lab.Pause(ctx, max(countEvery, 4*time.Since(looked)))
 	}
 }
 

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 	"github.com/exitae337/orchestergo/scenarios/experiment/results"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // change does a step that changes a job.
@@ -64,7 +64,7 @@ const askLimit = 30 * time.Second
 // ask sends a request to the first node that is up. Request can be called several times.
 func (x *run) ask(ctx context.Context, request func(api.Service) error) error {
 	var refused error
-	err := scenarios.Within(ctx, askLimit, "a node takes the request", func(context.Context) error {
+	err := lab.Within(ctx, askLimit, "a node takes the request", func(context.Context) error {
 		for _, n := range x.cluster().Nodes {
 			if !n.Up() {
 				continue

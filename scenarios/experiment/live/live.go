@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 	"github.com/exitae337/orchestergo/scenarios/experiment/results"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // startLimit is how long a cluster may take to start, and each step that has no limit of its own.
@@ -48,7 +48,7 @@ func (e *StepError) Unwrap() error { return e.Err }
 
 // A run is one cluster, from its start to its end.
 type run struct {
-	lab  *scenarios.Lab
+	lab  *lab.Lab
 	rand *rand.Rand
 
 	mu     sync.Mutex // guards what follows
@@ -65,37 +65,37 @@ type run struct {
 // an error. Nothing of the cluster is left, unless the error says so. The random source draws the nodes of
 // steps such as "any two".
 func Run(ctx context.Context, cfg Config, c experiment.Case, r *rand.Rand) (events []results.Event, err error) {
-	lab, err := scenarios.NewLab(scenarios.LabConfig{Binary: cfg.Binary, Driver: cfg.Driver, Network: cfg.Network, Profile: c.Profile, Log: cfg.Log})
+	l, err := lab.NewLab(lab.Config{Binary: cfg.Binary, Driver: cfg.Driver, Network: cfg.Network, Profile: c.Profile, Log: cfg.Log})
 	if err != nil {
 		return nil, err
 	}
-	x := &run{lab: lab, rand: r, known: map[string]bool{}, jobs: map[string]api.Job{}, doubt: make(chan struct{})}
-	defer func() { err = errors.Join(err, lab.Close()) }()
+	x := &run{lab: l, rand: r, known: map[string]bool{}, jobs: map[string]api.Job{}, doubt: make(chan struct{})}
+	defer func() { err = errors.Join(err, l.Close()) }()
 	starting, cancel := context.WithTimeout(ctx, startLimit)
 	defer cancel()
-	if err := lab.Start(starting, c.Nodes); err != nil {
+	if err := l.Start(starting, c.Nodes); err != nil {
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
 		return nil, fmt.Errorf("start %d nodes: %w", c.Nodes, err)
 	}
 	x.began = time.Now()
-	x.note(results.Event{What: results.LabReady, Nodes: scenarios.Names(lab.Nodes())})
+	x.note(results.Event{What: results.LabReady, Nodes: lab.Names(l.Nodes())})
 	listening, stop := context.WithCancel(ctx)
 	var listeners sync.WaitGroup
-	listen := func(nodes []*scenarios.Node) {
+	listen := func(nodes []*lab.Node) {
 		for _, n := range nodes {
 			listeners.Go(func() { x.listen(listening, n) })
 		}
 	}
-	listen(lab.Nodes())
+	listen(l.Nodes())
 	listeners.Go(func() { x.watchCopies(listening) })
 	for _, s := range c.Steps {
-		before := len(lab.Nodes())
+		before := len(l.Nodes())
 		if err = x.step(ctx, s); err != nil {
 			break
 		}
-		listen(lab.Nodes()[before:])
+		listen(l.Nodes()[before:])
 	}
 	if err == nil {
 		err = x.check(ctx)
@@ -118,7 +118,7 @@ func (x *run) check(ctx context.Context) error {
 		if !c.Settled(job) {
 			continue // the experiment did not wait for that
 		}
-		err := scenarios.Within(ctx, checkLimit, "the nodes agree", func(ctx context.Context) error { return x.lab.CheckJob(ctx, job, c.Wanted(job)) })
+		err := lab.Within(ctx, checkLimit, "the nodes agree", func(ctx context.Context) error { return x.lab.CheckJob(ctx, job, c.Wanted(job)) })
 		if err != nil && ctx.Err() == nil {
 			return &Unfinished{"at the end: " + err.Error()}
 		}
@@ -127,7 +127,7 @@ func (x *run) check(ctx context.Context) error {
 		if c.Wanted(job) > 0 {
 			continue
 		}
-		err := scenarios.Within(ctx, checkLimit, job+" is gone", func(ctx context.Context) error { return x.lab.CheckGone(ctx, job) })
+		err := lab.Within(ctx, checkLimit, job+" is gone", func(ctx context.Context) error { return x.lab.CheckGone(ctx, job) })
 		if err != nil && ctx.Err() == nil {
 			return &Unfinished{"at the end: " + err.Error()}
 		}
@@ -156,7 +156,7 @@ func (x *run) cluster() *results.Cluster {
 const listenAgain = 50 * time.Millisecond
 
 // listen records what a node reports until ctx ends. A node that starts again is listened to again.
-func (x *run) listen(ctx context.Context, n *scenarios.Node) {
+func (x *run) listen(ctx context.Context, n *lab.Node) {
 	for ctx.Err() == nil {
 		if n.Running() {
 			_ = n.Service().Events(ctx, api.EventFilter{Follow: true, Since: x.began}, func(e api.Event) error { // the node may have been killed
@@ -164,7 +164,7 @@ func (x *run) listen(ctx context.Context, n *scenarios.Node) {
 				return nil
 			})
 		}
-		_ = scenarios.Pause(ctx, listenAgain) // the loop ends with ctx
+		_ = lab.Pause(ctx, listenAgain) // the loop ends with ctx
 	}
 }
 

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 	"github.com/exitae337/orchestergo/scenarios/experiment/live"
 	"github.com/exitae337/orchestergo/scenarios/experiment/results"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // try runs the steps of an experiment once, with three nodes.

@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios"
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 	"github.com/exitae337/orchestergo/scenarios/experiment/results"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // step does one step. Its error is an [Unfinished], a [StepError] or that of ctx.
@@ -34,7 +34,7 @@ func (x *run) do(ctx context.Context, s experiment.Step) error {
 		return x.change(ctx, s)
 	case "wait":
 		if s.For > 0 {
-			return scenarios.Pause(ctx, s.For)
+			return lab.Pause(ctx, s.For)
 		}
 		return x.wait(ctx, s)
 	case "heal":
@@ -84,15 +84,15 @@ func (x *run) hurt(ctx context.Context, s experiment.Step, names []string) error
 	case "freeze":
 		x.doubtful()
 		x.note(results.Event{What: results.LabFreeze, Nodes: names})
-		return each(nodes, func(n *scenarios.Node) error { return x.lab.FreezeHost(ctx, n) })
+		return each(nodes, func(n *lab.Node) error { return x.lab.FreezeHost(ctx, n) })
 	case "restart":
 		return x.restart(ctx, nodes)
 	case "slow":
 		x.note(results.Event{What: results.LabSlow, Nodes: names, Text: s.For.String()})
-		return each(nodes, func(n *scenarios.Node) error { return x.lab.Slow(ctx, n, s.For) })
+		return each(nodes, func(n *lab.Node) error { return x.lab.Slow(ctx, n, s.For) })
 	}
 	x.note(results.Event{What: results.LabDrain, Nodes: names})
-	return each(nodes, func(n *scenarios.Node) error {
+	return each(nodes, func(n *lab.Node) error {
 		return x.ask(ctx, func(c api.Service) error {
 			_, err := c.DrainNode(ctx, string(n.ID()), api.Draining{})
 			return err
@@ -101,13 +101,13 @@ func (x *run) hurt(ctx context.Context, s experiment.Step, names []string) error
 }
 
 // restart ends the agents that run, and starts all of them again.
-func (x *run) restart(ctx context.Context, nodes []*scenarios.Node) error {
+func (x *run) restart(ctx context.Context, nodes []*lab.Node) error {
 	ctx, cancel := context.WithTimeout(ctx, startLimit)
 	defer cancel()
-	alive := slices.DeleteFunc(slices.Clone(nodes), func(n *scenarios.Node) bool { return !n.Running() })
+	alive := slices.DeleteFunc(slices.Clone(nodes), func(n *lab.Node) bool { return !n.Running() })
 	if len(alive) > 0 {
-		x.note(results.Event{What: results.LabRestart, Nodes: scenarios.Names(alive)})
-		if err := each(alive, func(n *scenarios.Node) error { return x.lab.Terminate(ctx, n) }); err != nil {
+		x.note(results.Event{What: results.LabRestart, Nodes: lab.Names(alive)})
+		if err := each(alive, func(n *lab.Node) error { return x.lab.Terminate(ctx, n) }); err != nil {
 			return err
 		}
 	}
@@ -117,7 +117,7 @@ func (x *run) restart(ctx context.Context, nodes []*scenarios.Node) error {
 	if err := x.lab.Restart(ctx, nodes...); err != nil {
 		return err
 	}
-	x.note(results.Event{What: results.LabStarted, Nodes: scenarios.Names(nodes)})
+	x.note(results.Event{What: results.LabStarted, Nodes: lab.Names(nodes)})
 	return nil
 }
 
@@ -132,7 +132,7 @@ func (x *run) cut(ctx context.Context, from, to []string, oneWay bool) error {
 		e.Text = "one way"
 	}
 	x.note(e)
-	return x.lab.Cut(ctx, &scenarios.Cut{From: x.nodes(from), To: x.nodes(to), BothWays: !oneWay, Loss: scenarios.Silence})
+	return x.lab.Cut(ctx, &lab.Cut{From: x.nodes(from), To: x.nodes(to), BothWays: !oneWay, Loss: lab.Silence})
 }
 
 // heal ends freezes, slow networks and cuts.
@@ -146,13 +146,13 @@ func (x *run) heal(ctx context.Context) error {
 	}
 	if len(frozen) > 0 {
 		x.note(results.Event{What: results.LabThaw, Nodes: frozen})
-		if err := each(x.nodes(frozen), func(n *scenarios.Node) error { return x.lab.ThawHost(ctx, n) }); err != nil {
+		if err := each(x.nodes(frozen), func(n *lab.Node) error { return x.lab.ThawHost(ctx, n) }); err != nil {
 			return err
 		}
 	}
 	if slow := x.slow(); len(slow) > 0 {
 		x.note(results.Event{What: results.LabFast, Nodes: slow})
-		if err := each(x.nodes(slow), func(n *scenarios.Node) error { return x.lab.Slow(ctx, n, 0) }); err != nil {
+		if err := each(x.nodes(slow), func(n *lab.Node) error { return x.lab.Slow(ctx, n, 0) }); err != nil {
 			return err
 		}
 	}
@@ -193,7 +193,7 @@ func (x *run) join(ctx context.Context, count int) error {
 
 // wait waits for the state of a job that a step names.
 func (x *run) wait(ctx context.Context, s experiment.Step) error {
-	err := scenarios.Within(ctx, s.Within, s.Job+" is "+s.Is, func(limited context.Context) error {
+	err := lab.Within(ctx, s.Within, s.Job+" is "+s.Is, func(limited context.Context) error {
 		c := x.cluster()
 		switch {
 		case s.Is == "gone" && c.Wanted(s.Job) > 0:
@@ -261,12 +261,12 @@ func (x *run) view(ctx context.Context) experiment.View {
 	return v
 }
 
-func (x *run) nodes(names []string) []*scenarios.Node {
-	return slices.DeleteFunc(x.lab.Nodes(), func(n *scenarios.Node) bool { return !slices.Contains(names, n.Name) })
+func (x *run) nodes(names []string) []*lab.Node {
+	return slices.DeleteFunc(x.lab.Nodes(), func(n *lab.Node) bool { return !slices.Contains(names, n.Name) })
 }
 
 // each calls do for all nodes at once.
-func each(nodes []*scenarios.Node, do func(*scenarios.Node) error) error {
+func each(nodes []*lab.Node, do func(*lab.Node) error) error {
 	var g errgroup.Group
 	for _, n := range nodes {
 		g.Go(func() error { return do(n) })

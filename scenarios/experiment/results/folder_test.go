@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 	"github.com/exitae337/orchestergo/scenarios/experiment/results"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 // sample is a result with a run for each of the times that a repair took.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/scenarios/experiment/results"
-	"github.com/exitae337/orchestergo/scenarios/testkit"
 )
 
 func TestReadRefusesAHugeFile(t *testing.T) {

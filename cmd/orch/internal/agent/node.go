@@ -1,0 +1,208 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	goruntime "runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/peer"
+	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker"
+	"github.com/exitae337/orchestergo/runtime/process"
+)
+
+// A node is a member of one cluster. To change its address or its cluster, the agent
+// stops it and starts another one.
+type node struct {
+	*peer.Peer
+	to   membership
+	stop context.CancelFunc
+	done chan struct{} // closed when the node has ended
+	err  error         // why it ended; valid once done is closed
+
+	probation bool         // it is no member until admit has ended
+	admitted  atomic.Bool  // admit has ended its probation
+	refused   chan refusal // from admit; has room for one
+}
+
+// end stops the node and returns how it ended.
+func (n *node) end() error {
+	n.stop()
+	<-n.done
+	return n.err
+}
+
+// enter starts a node in a cluster, serves its API, and joins if there is a timeout
+// for that. If it fails, the agent has no node.
+func (a *agent) enter(ctx context.Context, to membership) error {
+	a.node = nil
+	to.began = time.Now()
+	probation, err := a.awaitsAdmission(to)
+	if err != nil {
+		return err
+	}
+	p, err := a.newPeer(ctx, to, probation || to.timeout > 0)
+	if err != nil {
+		return err
+	}
+	if err := p.Open(ctx); err != nil {
+		return err
+	}
+	run, stop := context.WithCancel(ctx)
+	n := &node{Peer: p, to: to, stop: stop, done: make(chan struct{}), probation: probation, refused: make(chan refusal, 1)}
+	var tidying sync.WaitGroup
+	tidying.Go(func() { a.tidyImages(run, p) })
+	tidying.Go(func() { a.beFound(run, p) })
+	if probation {
+		tidying.Go(func() { n.admit(run) })
+	}
+	go func() {
+		n.err = p.Run(run)
+		stop()
+		tidying.Wait()
+		close(n.done)
+	}()
+	a.front.Set(rest.NewServer(a.serverConfig(n)))
+	if err := a.join(ctx, n); err != nil {
+		a.front.Set(nil)
+		if ended := n.end(); ended != nil {
+			a.Log.WithError(ended).Warn("the node did not stop well after a failed join")
+		}
+		return err
+	}
+	a.node = n
+	return nil
+}
+
+// join makes a node a member in the time it has. If that fails, it tells the others
+// that the node will not be back.
+func (a *agent) join(ctx context.Context, n *node) error {
+	if n.to.timeout == 0 {
+		return nil
+	}
+	limited, cancel := n.to.limit(ctx)
+	defer cancel()
+	err := n.Join(limited, n.to.seeds)
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return ctx.Err()
+	}
+	a.withdraw(ctx, n)
+	return err
+}
+
+// withdraw tells the other nodes that n will not be back.
+func (a *agent) withdraw(ctx context.Context, n *node) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Second)
+	defer cancel()
+	if err := n.Withdraw(ctx); err != nil {
+		a.Log.WithError(err).Debug("leaving after a failed join")
+	}
+}
+
+func (a *agent) newPeer(ctx context.Context, to membership, probation bool) (*peer.Peer, error) {
+	var err error
+	if a.Capacity.CPUs == 0 || a.Capacity.Memory == 0 {
+		machine, err := machineResources()
+		if err != nil {
+			return nil, fmt.Errorf("find out what this machine has: %w (give --cpus and --memory)", err)
+		}
+		a.Capacity.CPUs = cmp.Or(a.Capacity.CPUs, machine.CPUs)
+		a.Capacity.Memory = cmp.Or(a.Capacity.Memory, machine.Memory)
+	}
+	if a.known.Cluster != to.secret.ClusterID() {
+		a.known.Kept = identity.Kept{} // from another cluster
+	}
+	if a.known.at, err = a.chooseAddress(ctx, to); err != nil {
+		return nil, err
+	}
+	limited, cancel := to.limit(ctx)
+	defer cancel()
+	if err := a.openDrivers(limited, to.secret.ClusterID()); err != nil {
+		return nil, err
+	}
+	var drivers []runtime.Driver
+	for _, name := range a.Drivers {
+		drivers = append(drivers, a.drivers[name])
+	}
+	return peer.New(peer.Config{
+		Dir: a.dir, Secret: to.secret, Name: a.name(), Bind: a.Bind, Advertise: a.known.at.Addr, AdvertisePort: a.known.at.Port,
+		GossipPort: a.GossipPort, PeerPort: a.PeerPort, Profile: a.Profile, Drivers: drivers, Allow: a.Allow, PublishOn: a.PublishOn,
+		Capacity: a.Capacity, Labels: a.Labels, OS: goruntime.GOOS, Arch: goruntime.GOARCH, GPUs: a.gpus(limited), Version: a.Version,
+		Seeds: to.seeds, Fresh: to.fresh, Ended: a.ended, Probation: probation, Stuck: a.stuck, Rekey: a.rekey, Log: a.Log,
+		Hardware: identity.ThisHardware(), Restart: a.restartSoon, APIPorts: apiPorts(a.API),
+		Move: func(asked context.Context, secret identity.Secret, j api.Joining) (api.Joined, error) {
+			return a.switchCluster(ctx, asked, membership{secret: secret, seeds: j.Peers, timeout: j.Within()})
+		},
+	})
+}
+
+// gpus returns how many GPUs containers of this machine can use.
+func (a *agent) gpus(ctx context.Context) int {
+	engine, ok := a.drivers["docker"].(*docker.Driver)
+	switch {
+	case a.GPUs != nil:
+		return *a.GPUs
+	case !ok:
+		return 0
+	}
+	n, err := engine.GPUs(ctx)
+	if err != nil {
+		a.Log.WithError(err).Warn("the engine does not say which GPUs it has: orch start --gpus tells")
+	}
+	return n
+}
+
+// openDrivers opens the drivers of the command line. A driver that does not work is
+// an error. Within a cluster they stay open, since they know the tasks that they
+// started.
+func (a *agent) openDrivers(ctx context.Context, cluster string) error {
+	if a.openedBy == cluster {
+		return nil
+	}
+	a.drivers, a.openedBy = map[string]runtime.Driver{}, ""
+	for _, name := range a.Drivers {
+		d, err := a.newDriver(name, cluster)
+		if err != nil {
+			return err
+		}
+		err = d.Check(ctx)
+		if errors.Is(err, context.DeadlineExceeded) && ctx.Err() != nil {
+			err = errors.New("no answer in the time that the join has: allow more with --join-timeout")
+		}
+		if err != nil {
+			return fmt.Errorf("driver %s: %w (or choose another with --drivers: docker, process)", name, err)
+		}
+		a.drivers[name] = d
+	}
+	a.openedBy = cluster
+	return nil
+}
+
+func (a *agent) newDriver(name, cluster string) (runtime.Driver, error) {
+	if name == "process" {
+		return process.New(process.Config{Dir: filepath.Join(a.dir.Path, "tasks"), Cluster: cluster, Node: a.dir.ID, Nice: a.nice, Log: a.Log})
+	}
+	return docker.New(docker.Config{Cluster: cluster, Node: a.dir.ID, Key: a.dir.Key, Allow: a.Allow, Pulled: filepath.Join(a.dir.Path, "images.json"), Gateway: filepath.Join(a.dir.Path, "gateway"), Warden: filepath.Join(a.dir.Path, "warden"), Log: a.Log})
+}
+
+// stuck ends this process when the node has stopped to look after its tasks, though
+// it still answers gossip. The log shows what every goroutine waits for.
+func (a *agent) stuck() {
+	all := make([]byte, 1<<20)
+	a.Log.WithField("goroutines", string(all[:goruntime.Stack(all, true)])).Error("this node does not look at its tasks any more: ending, so that the others take over")
+	os.Exit(exit.Error)
+}

@@ -1,0 +1,223 @@
+package check
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// lifeOf tells the job apart from earlier ones with the same name.
+func lifeOf(j api.Job) int64 { return j.CreatedAt.UnixMilli() }
+
+func slotOf(h api.Container) slot { return slot{h.Job, h.Life, h.Index} }
+
+// wants reports whether task i of j should run, or be complete. Of a global job, the table says that of
+// each task.
+func (c *comparison) wants(j api.Job, i int) bool {
+	if j.Type == api.GlobalJob {
+		t, known := c.slots[slot{j.Name, lifeOf(j), i}]
+		return !known || t.Desired != "stopped"
+	}
+	return i < j.Replicas && !stopped(j)
+}
+
+func stopped(j api.Job) bool { return j.Status != nil && j.Status.State == api.JobStopped }
+
+// checkJob checks that every task of j that should run does, or the cluster says why not.
+func (c *comparison) checkJob(j api.Job) {
+	if j.Type == api.GlobalJob {
+		c.checkGlobal(j)
+		return
+	}
+	for i := range j.Replicas {
+		if !c.wants(j, i) {
+			return
+		}
+		if t, ok := c.slots[slot{j.Name, lifeOf(j), i}]; ok {
+			c.checkTask(j, t)
+			continue
+		}
+		id := api.TaskID{Job: j.Name, Index: i}
+		c.add("", Finding{Kind: Violation, Rule: "task", Job: j.Name, Task: id.String(), Found: "no task", Expected: "a task, since the job wants " + output.Count(j.Replicas, "replica")})
+	}
+}
+
+// checkGlobal checks that a global job has a task on each node that may run it, and none elsewhere.
+func (c *comparison) checkGlobal(j api.Job) {
+	for _, n := range c.Nodes {
+		id := api.TaskID{Job: j.Name, Index: api.NodeIndex(n.ID)}
+		t, known := c.slots[slot{j.Name, lifeOf(j), id.Index}]
+		f := Finding{Kind: Violation, Rule: "task", Job: j.Name, Task: id.String()}
+		may := n.Status == api.NodeReady && !n.Cordoned && slices.Contains(n.Drivers, j.Driver) &&
+			j.Misfit(n.Traits()) == ""
+		switch {
+		case !known && may && !stopped(j):
+			f.Found, f.Expected = "no task", "a task, since the node may run the job"
+			c.add(n.ID, f)
+		case known && t.Desired != "stopped":
+			c.checkTask(j, t)
+		}
+		if known && t.Node != "" && t.Node != n.ID {
+			f.Found, f.Expected = "runs on "+c.name(t.Node), "to run only on its own node"
+			c.add(n.ID, f)
+		}
+	}
+}
+
+// checkTask checks that a wanted task is complete, or runs as its job now specifies. A task on
+// a node that does not report is not checked, since checkAnswer names the node.
+func (c *comparison) checkTask(j api.Job, t api.Task) {
+	f := Finding{Kind: NotServed, Rule: "served", Job: t.Job, Task: t.ID, Expected: t.Desired}
+	if s := t.Serving; s != nil { // the copy before this attempt still runs, which is fine
+		next := t
+		t.State, t.Attempt, t.Node, t.TemplateHash, t.ContainerID = api.Running, s.Attempt, s.Node, s.TemplateHash, s.ContainerID
+		if id, err := api.ParseTaskID(s.Attempt); err == nil {
+			t.Epoch = id.Epoch
+		}
+		if next.State == api.Failed { // the update failed, and the old copy stays
+			c.checkRunning(t)
+			f.Found = withReason(string(next.State), next.Reason)
+			c.add(next.Node, f)
+			return
+		}
+	}
+	switch {
+	case t.State == api.Complete:
+		return
+	case t.Unknown != "" && t.Serving == nil && !c.isNamed(t.Node):
+		f.Kind, f.Found = Silent, "unknown: "+t.Unknown
+	case t.State == api.Running:
+		c.checkRunning(t)
+		if t.HealthReport != "" || t.Health == "unhealthy" {
+			c.add(t.Node, Finding{Kind: Unhealthy, Rule: "health", Job: t.Job, Task: t.ID, Found: withReason(cmp.Or(t.Health, "not checked"), t.HealthReport), Expected: "healthy"})
+		}
+		if t.NotCopied != "" {
+			c.add(t.Node, Finding{Kind: Uncopied, Rule: "copied", Job: t.Job, Task: t.ID, Found: t.NotCopied, Expected: fmt.Sprintf("copies: %d, brought up to date each %s", j.Copies, j.CopyEvery)})
+		}
+		if t.TemplateHash != j.Template {
+			c.add(t.Node, Finding{
+				Kind: Unsettled, Rule: "template", Job: t.Job, Task: t.ID,
+				Found: "made of an earlier specification (" + t.TemplateHash + ")", Expected: "to be replaced by one of generation " + fmt.Sprint(j.Generation) + " (" + j.Template + ")",
+			})
+		}
+		return
+	case t.State == api.Pending && t.Reason == "":
+		f.Kind, f.Found, f.Expected, f.MayLast = Violation, "pending, and nobody says why", t.Desired+", or a reason", explainLimit
+	default:
+		f.Found = withReason(string(t.State), t.Reason)
+	}
+	c.add(t.Node, f)
+}
+
+// isNamed reports whether checkAnswer names a node as away or as starting. That stands for all of its tasks.
+func (c *comparison) isNamed(id api.NodeID) bool {
+	return slices.ContainsFunc(c.Nodes, func(n api.Node) bool {
+		return n.ID == id && (!IsAlive(n) || n.Status == api.NodeStarting && len(n.Unusable) == 0)
+	})
+}
+
+// checkRunning checks that the node that is recorded for t has its container, and it runs.
+func (c *comparison) checkRunning(t api.Task) {
+	r := c.Reports[t.Node]
+	if !r.Listed {
+		return
+	}
+	f := Finding{Kind: Violation, Job: t.Job, Task: t.Attempt}
+	for _, h := range r.Containers {
+		if !belongs(h, t) {
+			continue
+		}
+		if h.State != "running" {
+			f.Rule, f.Found, f.Expected = "engine", "container "+h.ID+" is "+h.State, "running"
+			c.add(t.Node, f)
+		}
+		if h.Hash != t.TemplateHash {
+			f.Rule, f.Found, f.Expected = "template", "container "+h.ID+" is made of "+h.Hash, "of "+t.TemplateHash+", as its record says"
+			c.add(t.Node, f)
+		}
+		return
+	}
+	f.Rule, f.Found, f.Expected = "engine", "recorded as running, and no engine of its node has it", "a container that runs"
+	c.add(t.Node, f)
+}
+
+// belongs reports whether h is the container of the record t. It may be of an earlier
+// attempt, if the node kept that container because nothing about it had to change.
+func belongs(h api.Container, t api.Task) bool {
+	live := t.State.Live() || t.State == api.Stopping
+	return live && slotOf(h) == slot{t.Job, t.Life, t.Index} && h.Node == t.Node && (h.Epoch == t.Epoch || h.ID == t.ContainerID && h.ID != "")
+}
+
+// checkContainer checks that a container that has not exited belongs to a wanted task. One that
+// must stop may take its stop timeout.
+func (c *comparison) checkContainer(node api.NodeID, h api.Container) {
+	stop := time.Duration(h.StopTimeout) + stopMargin
+	add := func(rule, found, expected string, mayLast time.Duration) {
+		c.add(node, Finding{Kind: Violation, Rule: rule, Job: h.Job, Task: h.Attempt, Found: found, Expected: expected, Subject: h.ID, MayLast: mayLast})
+	}
+	j, here := c.jobs[h.Job]
+	t, known := c.slots[slotOf(h)]
+	switch {
+	case h.Node != node:
+		add("node", "container "+h.ID+" is labelled as one of "+c.name(h.Node), "containers of its own", 0)
+	case here && h.Life > lifeOf(j):
+		add("unwanted", "runs, of a later job of that name than the table has", "nothing of it", bootGrace+stop)
+	case !here && !known:
+		add("unwanted", "runs, and no job has that name", "nothing of it", bootGrace+stop)
+	case !here || h.Life < lifeOf(j):
+		add("unwanted", "runs, and its job was removed", "nothing of it", stop)
+	case !c.wants(j, h.Index):
+		add("unwanted", "runs, and the job does not want it", "nothing of it", stop)
+	case !known:
+		add("unwanted", "runs, and nobody has a record of it", "a record", bootGrace)
+	default:
+		c.checkCopy(node, h, j, t)
+	}
+}
+
+// checkCopy checks that a wanted task t has one container. During an update the old container
+// may run until the new one counts as good, unless the job allows only one at a time.
+func (c *comparison) checkCopy(node api.NodeID, h api.Container, j api.Job, t api.Task) {
+	f := Finding{Kind: Violation, Rule: "copies", Job: h.Job, Task: h.Attempt, Subject: h.ID, MayLast: time.Duration(h.StopTimeout) + stopMargin}
+	on := " on " + c.name(t.Node)
+	switch {
+	case belongs(h, t):
+		if c.hasTwin(h) {
+			f.Found, f.Expected, f.MayLast = "another container of the same attempt runs", "one", 0
+			c.add(node, f)
+		}
+		return
+	case t.State == api.Complete:
+		f.Found, f.Expected = "runs, and the task is complete", "nothing of it"
+	case h.Epoch > t.Epoch:
+		f.Rule, f.Found, f.Expected, f.MayLast = "epoch", "runs", t.Attempt+" to be the last attempt, as the table says", 0
+	case t.State == api.Lost && t.Node == h.Node:
+		return // the node has just come back
+	case h.Epoch == t.Epoch && (t.Node == "" || t.Node == h.Node):
+		f.Found, f.Expected = "runs, and its attempt has ended ("+string(t.State)+")", "nothing of it"
+	case t.State == api.Running && t.Unproven && !j.StopFirst():
+		return // it serves until the new form has proven itself
+	case t.State == api.Running && IsAlive(c.nodes[t.Node]):
+		f.Found, f.Expected = "runs beside "+t.Attempt+on, "only "+t.Attempt
+	case j.StopFirst() && t.State.Live():
+		f.Found, f.Expected = "runs while "+t.Attempt+on+" is "+string(t.State), "to end first"
+	default:
+		return // it serves until the next one runs
+	}
+	c.add(node, f)
+}
+
+// hasTwin reports whether the node of h has another container of the same attempt.
+// Only the first of the two has a twin, so that there is one finding.
+func (c *comparison) hasTwin(h api.Container) bool {
+	for _, o := range c.Reports[h.Node].Containers {
+		if o.ID != h.ID && o.Attempt == h.Attempt && o.Life == h.Life && (h.ID < o.ID || h.ID == o.ID && h.Driver < o.Driver) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,140 @@
+// Package exit maps errors to the exit codes of orch, and to hints for its users.
+package exit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/gossip/presence"
+)
+
+// The exit codes. Scripts rely on them.
+const (
+	Done        = 0
+	Error       = 1
+	Usage       = 2
+	NotFound    = 3
+	Refused     = 4
+	Waiting     = 5
+	Failed      = 6
+	Unreachable = 7
+	Forbidden   = 8
+	NoExec      = 125 // orch exec failed; the other codes are those of the command
+	Interrupted = 130
+)
+
+// A UsageError is a command line that is wrong.
+type UsageError struct {
+	Text string
+	Hint string // "" is for the help of the command
+}
+
+func (e *UsageError) Error() string { return e.Text }
+
+// Usagef returns a UsageError.
+func Usagef(format string, args ...any) *UsageError {
+	return &UsageError{Text: fmt.Sprintf(format, args...)}
+}
+
+// A Status is an exit code as an error, when the user has already been told why.
+type Status int
+
+func (s Status) Error() string { return fmt.Sprintf("exit code %d", int(s)) }
+
+// Code is the exit code for err.
+func Code(err error) int {
+	var status Status
+	var usage *UsageError
+	var refusal *api.Error
+	switch {
+	case err == nil:
+		return Done
+	case errors.As(err, &usage):
+		return Usage
+	case errors.As(err, &status):
+		return int(status)
+	case errors.As(err, &refusal):
+		return refusalCode(refusal.Code)
+	case errors.Is(err, presence.ErrWrongToken):
+		return Forbidden
+	case errors.Is(err, rest.ErrUnreachable), errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, rest.ErrOutcomeUnknown):
+		return Unreachable
+	}
+	return Error
+}
+
+func refusalCode(code api.Code) int {
+	switch code {
+	case api.BadRequest, api.UnknownField, api.BadQuery, api.Invalid, api.NotSupported, api.TooLarge:
+		return Usage
+	case api.JobNotFound, api.TaskNotFound, api.NodeNotFound, api.VolumeNotFound, api.SecretNotFound, api.TokenNotFound, api.ImageNotFound, api.AuctionExpired:
+		return NotFound
+	case api.JobExists, api.TokenExists, api.Stale, api.KeyReused, api.AmbiguousName, api.NodeAlive, api.OtherCluster, api.NotScalable, api.NewerRelease, api.NotRunning, api.NotMovable, api.TableFull, api.SecretInUse, api.VolumeDiffers, api.PortTaken:
+		return Refused
+	case api.NotReady, api.ClockOff, api.TooMany:
+		return Unreachable
+	case api.Unauthorized, api.Forbidden, api.WrongHost, api.WrongToken:
+		return Forbidden
+	}
+	return Error
+}
+
+// Problem is err as an error of the API, for commands that print JSON.
+func Problem(err error) *api.Error {
+	var refusal *api.Error
+	if errors.As(err, &refusal) {
+		return refusal
+	}
+	e := &api.Error{Code: api.Internal, Detail: err.Error(), Hint: Hint(err)}
+	switch Code(err) {
+	case Usage:
+		e.Code = api.BadRequest
+	case Unreachable:
+		e.Code = api.NodeUnreachable
+	}
+	return e
+}
+
+// Hint says what the user can do about err, or "".
+func Hint(err error) string {
+	var usage *UsageError
+	var e *api.Error
+	switch {
+	case errors.As(err, &usage):
+		return usage.Hint
+	case errors.Is(err, presence.ErrWrongToken):
+		return "orch token, on a member of that cluster, prints the right one"
+	case errors.Is(err, rest.ErrUnreachable):
+		return "is a node running there? orch start runs one here; --api or ORCH_API names another"
+	case errors.Is(err, rest.ErrOutcomeUnknown):
+		return "orch jobs shows whether it happened"
+	case errors.Is(err, context.DeadlineExceeded):
+		return "the node does not answer in time; --api or ORCH_API names another"
+	case !errors.As(err, &e):
+		return ""
+	case e.Code == api.Unauthorized && !errors.Is(err, rest.ErrWithheld): // the node's own hint speaks of HTTP
+		return "put the token of the API into ORCH_TOKEN, or the name of a file with it into ORCH_TOKEN_FILE (orch token --api, on a node, prints it)"
+	case e.Hint != "":
+		return e.Hint
+	}
+	switch e.Code {
+	case api.JobNotFound:
+		return "orch jobs lists the jobs"
+	case api.TaskNotFound:
+		return "orch ps --all lists the tasks"
+	case api.NodeNotFound, api.AmbiguousName:
+		return "orch nodes lists the nodes with their ids"
+	case api.NodeAlive:
+		return "orch node drain empties it; orch leave, on that machine, takes it out"
+	case api.NotReady, api.ClockOff, api.TooMany:
+		if e.RetryAfter > 0 {
+			return "try again in " + output.Span(e.RetryAfter)
+		}
+		return "try again, or name another node with --api or ORCH_API"
+	}
+	return ""
+}

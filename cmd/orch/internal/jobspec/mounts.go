@@ -1,0 +1,199 @@
+package jobspec
+
+import (
+	"cmp"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/docker/go-units"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+)
+
+// setMounts sets the mounts. Those of -v and --mount together replace the volumes of the job, and those of --tmpfs and
+// --mount type=tmpfs its tmpfs.
+func (f *Flags) setMounts(job *api.Job) error {
+	if f.set.Changed("scratch") {
+		job.Scratch = filled(f.scratch)
+	}
+	var volumes []api.Volume
+	if err := parseAll("-v", f.volumes, f.parseVolume, &volumes); err != nil {
+		return err
+	}
+	tmpfs := filled(f.container.Tmpfs)
+	for _, word := range f.mounts {
+		m, err := f.parseMount(word)
+		switch {
+		case err != nil:
+			return exit.Usagef("--mount %q: %s", word, err)
+		case m.Type == "tmpfs":
+			tmpfs = append(tmpfs, m.Target+":"+strings.Join(m.tmpfsOptions, ","))
+		default:
+			volumes = append(volumes, m.Volume)
+		}
+	}
+	if len(volumes) > 0 {
+		job.Volumes = volumes
+	}
+	if len(tmpfs) > 0 || f.set.Changed("tmpfs") {
+		job.Tmpfs = tmpfs
+	}
+	return nil
+}
+
+// parseVolume reads SOURCE:TARGET[:OPTION,...]. A source without a slash is the name of a volume, or of one whose copy is
+// meant.
+func (f *Flags) parseVolume(s string) (api.Volume, error) {
+	parts := strings.Split(s, ":")
+	if len(parts) == 1 && path.IsAbs(s) {
+		return api.Volume{}, fmt.Errorf("write SOURCE:TARGET. For a volume whose data may be lost, write -v NAME:%[1]s --scratch %[1]s", s)
+	}
+	if len(parts) < 2 || len(parts) > 3 || parts[0] == "" || parts[1] == "" {
+		return api.Volume{}, errors.New("write SOURCE:TARGET or SOURCE:TARGET:ro")
+	}
+	v := api.Volume{Type: "bind", Source: parts[0], Target: parts[1]}
+	if !strings.Contains(v.Source, "/") && !strings.HasPrefix(v.Source, ".") {
+		v.Type = "volume"
+	}
+	var options []string
+	if len(parts) == 3 {
+		options = strings.Split(parts[2], ",")
+	}
+	for _, option := range options {
+		switch key, known := volumeOptions[option]; {
+		case !known:
+			return v, fmt.Errorf("%q is none of ro, rw", option)
+		case key != "":
+			if err := f.likeKey("-v with "+option, key); err != nil {
+				return v, err
+			}
+		}
+	}
+	v.ReadOnly = slices.Contains(options, "ro")
+	if v.ReadOnly && slices.Contains(options, "rw") {
+		return v, errors.New("write ro or rw, not both")
+	}
+	return finishVolume(v)
+}
+
+// volumeOptions has the options of -v. Those that orch ignores have the key of a Compose file that means the same.
+var volumeOptions = map[string]string{
+	"ro": "", "rw": "", "cached": "", "delegated": "", "consistent": "", "private": "", "rprivate": "",
+	"z": "volumes.bind.selinux", "Z": "volumes.bind.selinux", "nocopy": "volumes.volume.nocopy",
+	"shared": "volumes.bind.propagation", "rshared": "volumes.bind.propagation", "slave": "volumes.bind.propagation", "rslave": "volumes.bind.propagation",
+}
+
+// finishVolume cleans the paths of v, and gives it the type copy if its name asks for that.
+func finishVolume(v api.Volume) (api.Volume, error) {
+	v.Target = path.Clean(v.Target)
+	if v.Type == "bind" {
+		if !path.IsAbs(v.Source) {
+			return v, errors.New("the source is on the task's node, not here: write an absolute path, as /srv/data")
+		}
+		v.Source = path.Clean(v.Source)
+	} else if name, copied := strings.CutSuffix(v.Source, api.CopyMark); copied {
+		if !v.ReadOnly {
+			return v, fmt.Errorf("tasks can only read a copy: write %s:%s:ro", v.Source, v.Target)
+		}
+		v.Type, v.Source = "copy", name
+	}
+	return v, nil
+}
+
+// mount is a value of --mount.
+type mount struct {
+	api.Volume
+	tmpfsOptions []string
+}
+
+// mountKeys has the keys of --mount that orch ignores or refuses, each with the key of a Compose file that means the same.
+var mountKeys = map[string]string{
+	"bind-propagation": "volumes.bind.propagation", "bind-recursive": "volumes.bind.recursive", "bind-nonrecursive": "volumes.bind.recursive",
+	"volume-label": "volumes.volume.labels", "volume-nocopy": "volumes.volume.nocopy", "volume-subpath": "volumes.volume.subpath",
+}
+
+// parseMount reads KEY=VALUE,... as docker run does: a field with a comma stands in double quotes.
+func (f *Flags) parseMount(s string) (mount, error) {
+	m := mount{Volume: api.Volume{Type: "volume"}}
+	fields, err := csv.NewReader(strings.NewReader(s)).Read()
+	if err != nil {
+		return m, errors.New("write type=volume,source=NAME,target=PATH, and a field that has a comma in double quotes")
+	}
+	var kinds []string // the types for which the keys are
+	for _, field := range fields {
+		key, value, _ := strings.Cut(field, "=")
+		key = strings.ToLower(key)
+		if kind, _, ok := strings.Cut(key, "-"); ok {
+			kinds = append(kinds, kind)
+		}
+		if like, ok := mountKeys[key]; ok {
+			err = f.likeKey("--mount with "+key, like)
+		} else {
+			err = m.set(key, value)
+		}
+		if err != nil {
+			return m, err
+		}
+	}
+	other := slices.IndexFunc(kinds, func(kind string) bool { return kind != m.Type })
+	switch {
+	case !slices.Contains([]string{"volume", "bind", "tmpfs"}, m.Type):
+		return m, fmt.Errorf("the type %s is not supported: there are volume, bind and tmpfs", m.Type)
+	case other >= 0:
+		return m, fmt.Errorf("the type %s has no %s options", m.Type, kinds[other])
+	case m.Target == "":
+		return m, errors.New("target=PATH is missing")
+	case m.Type == "tmpfs" && m.Source != "":
+		return m, errors.New("a tmpfs has no source")
+	case m.Type == "tmpfs" && m.ReadOnly:
+		m.tmpfsOptions = append(m.tmpfsOptions, "ro")
+	case m.Type == "volume" && m.Source == "":
+		return m, fmt.Errorf("source=NAME is missing. For a volume whose data may be lost, also write --scratch %s", m.Target)
+	case m.Type == "bind" && m.Source == "":
+		return m, errors.New("source=PATH is missing")
+	}
+	m.Volume, err = finishVolume(m.Volume)
+	return m, err
+}
+
+// set takes one field of --mount.
+func (m *mount) set(key, value string) (err error) {
+	switch key {
+	case "type":
+		m.Type = strings.ToLower(value)
+	case "source", "src":
+		m.Source = value
+	case "target", "destination", "dst":
+		m.Target = value
+	case "readonly", "ro":
+		if m.ReadOnly, err = strconv.ParseBool(cmp.Or(value, "true")); err != nil {
+			return fmt.Errorf("%s is true or false", key)
+		}
+	case "volume-driver":
+		m.Driver = value
+	case "volume-opt":
+		if m.Options == nil {
+			m.Options = map[string]string{}
+		}
+		name, value, _ := strings.Cut(value, "=")
+		m.Options[name] = value
+	case "tmpfs-size":
+		size, err := units.RAMInBytes(value)
+		if err != nil {
+			return fmt.Errorf("tmpfs-size: %q is not a size, such as 64m", value)
+		}
+		m.tmpfsOptions = append(m.tmpfsOptions, fmt.Sprint("size=", size))
+	case "tmpfs-mode":
+		m.tmpfsOptions = append(m.tmpfsOptions, "mode="+value)
+	case "consistency": // only Docker Desktop knows it
+	default:
+		return fmt.Errorf("%q is none of type, source, target, readonly, volume-driver, volume-opt, tmpfs-size, tmpfs-mode", key)
+	}
+	return nil
+}

@@ -1,0 +1,79 @@
+package jobspec
+
+import (
+	"path"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+)
+
+// secretFlags are the values of --secret.
+type secretFlags []string
+
+func (s *secretFlags) register(set *pflag.FlagSet) {
+	set.StringArrayVar((*[]string)(s), "secret", nil, "give the tasks a file with the value of a secret: `NAME[:PATH]`, at /run/secrets/NAME if there is no path; or source=NAME,target=PATH,uid=N,gid=N,mode=0400")
+}
+
+// setSecrets sets what the flags say. An empty one removes all secrets of the job.
+func (f *Flags) setSecrets(job *api.Job) error {
+	if !f.set.Changed("secret") {
+		return nil
+	}
+	job.Secrets = nil
+	for _, word := range filled(f.secrets) {
+		file, err := parseSecret(word)
+		if err != nil {
+			return err
+		}
+		job.Secrets = append(job.Secrets, file)
+	}
+	return nil
+}
+
+// parseSecret reads a value of --secret, in the short form or in that of docker service create.
+func parseSecret(word string) (file api.SecretFile, err error) {
+	if !strings.Contains(word, "=") {
+		file.Secret, file.Path, _ = strings.Cut(word, ":")
+		file.Path = inSecrets(file.Path)
+		return file, nil
+	}
+	for _, part := range strings.Split(word, ",") {
+		key, value, _ := strings.Cut(part, "=")
+		var fault error
+		switch key {
+		case "source", "src":
+			file.Secret = value
+		case "target":
+			file.Path = inSecrets(value)
+		case "uid":
+			file.UID, fault = strconv.Atoi(value)
+		case "gid":
+			file.GID, fault = strconv.Atoi(value)
+		case "mode":
+			var mode int64
+			mode, fault = strconv.ParseInt(value, 8, 32)
+			file.Mode = int(mode)
+		default:
+			return file, exit.Usagef("--secret %.80q: %.40q is none of source, target, uid, gid, mode", word, key)
+		}
+		if fault != nil {
+			return file, exit.Usagef("--secret %.80q: %s is a number (mode is octal, as 0400)", word, key)
+		}
+	}
+	if file.Secret == "" {
+		return file, exit.Usagef("--secret %.80q: source=NAME is missing", word)
+	}
+	return file, nil
+}
+
+// inSecrets returns where a file is. A name alone means a file in /run/secrets, as with Docker.
+func inSecrets(target string) string {
+	if target == "" || path.IsAbs(target) {
+		return target
+	}
+	return "/run/secrets/" + target
+}

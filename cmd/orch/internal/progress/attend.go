@@ -1,0 +1,48 @@
+package progress
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+)
+
+// UntilAttended waits until the container of an attended job waits for its client. If it does not come to that, it says
+// why and returns the exit code as an error.
+func (j *Job) UntilAttended(ctx context.Context) error {
+	var s Status
+	stuck := false // a task looks like that for a moment between two attempts
+	runs := false
+	err := j.Poll(ctx, func(ctx context.Context) (done bool, err error) {
+		if s, err = StatusOf(ctx, j.Service, j.Name); err != nil {
+			return false, err
+		}
+		if runs = len(s.Tasks) == 1 && s.Tasks[0].State == api.Running; runs {
+			return true, nil
+		}
+		if j.Redraw { // elsewhere, the lines would stand among the output of the program
+			j.update(ctx, s)
+		}
+		outcome := s.Outcome()
+		twice := stuck
+		stuck = outcome == Blocked || outcome == Failed || outcome == Stopped
+		return stuck && twice, nil
+	})
+	j.clear()
+	s.Name = j.Name
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case errors.Is(err, ErrTimeout):
+		j.end(s, "Not started after %s. The job is removed", j.Timeout)
+		return exit.Status(exit.NoExec)
+	case err != nil:
+		return fmt.Errorf("cannot watch %s: %w", j.Name, err)
+	case !runs:
+		j.end(s, "The job is removed")
+		return exit.Status(exit.NoExec)
+	}
+	return nil
+}

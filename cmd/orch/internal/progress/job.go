@@ -1,0 +1,272 @@
+package progress
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// A Job follows one job. On a terminal it draws a picture of the tasks again and
+// again in the same place. Elsewhere it prints a line for each change or, if it is Short, one at the end.
+type Job struct {
+	*Waiter
+	Name          string
+	Stable        time.Duration // how long all tasks must run before that counts
+	AfterFailure  time.Duration // the same once a task has failed lately, if that is longer
+	WaitForRoom   bool          // go on waiting when no node takes a task
+	ShowPlacement bool          // say which nodes got the tasks
+	Healthy       bool          // wait until the health checks of all tasks pass
+	Ended         bool          // wait until all tasks have ended well
+	Runs          func()        // called once when all tasks have run for Stable, however healthy; may be nil
+	Short         bool          // show one line, as one of many jobs
+	Screen        *Screen       // where to draw; nil is a screen of its own
+	Before        uint64        // the generation that the job had before the change; 0 if there was none
+	Retried       bool          // the job was only restarted since it had failed, so there is no form to go back to
+
+	written      uint64            // the generation of the change
+	stored       string            // on how many nodes the change is
+	placement    string            // which nodes got the tasks
+	states       map[string]string // of each task, as last printed
+	total        string            // the summary, as last printed
+	failures     failures
+	failedBefore map[string]bool // see After
+	lastLines    string          // of a task that failed, see Waiter.output
+
+	quietSince time.Time // when the wait began, or remind last printed
+	reminded   bool      // remind has printed
+}
+
+// Stored says that a change was accepted after took. It warns if too few nodes have
+// it on disk to be safe.
+func (j *Job) Stored(w api.Written, took time.Duration) {
+	j.written = w.Job.Generation
+	j.stored = "stored on " + output.Count(w.Disks, "node")
+	if ms := took.Milliseconds(); ms > 0 {
+		j.print("%s %s (%d ms)", j.Name, j.stored, ms)
+	} else {
+		j.print("%s %s", j.Name, j.stored)
+	}
+	if !w.Durable() {
+		j.say("warning: %s is stored on %d of %s so far: if these are lost before it has spread, so is the change",
+			j.Name, w.Disks, output.Count(w.Wanted, "node"))
+	}
+}
+
+// UntilReached waits until the tasks are as the job asks. If they do not get there,
+// it says why and returns the exit code as an error. Tasks with a template in old
+// have to be replaced.
+func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
+	s, outcome, err := j.follow(ctx, old)
+	name := j.Name
+	switch {
+	case outcome == WentBack:
+		j.lastLines = j.output(ctx, j.failures.wentBack(s))
+	case err == nil || errors.Is(err, ErrTimeout):
+		j.lastLines = j.output(ctx, j.failures.open(s))
+	}
+	switch {
+	case ctx.Err() != nil:
+		j.clear()
+		j.say("%s goes on without being watched. orch ps %s · orch rm %s", name, name, name)
+		return ctx.Err()
+	case errors.Is(err, ErrTimeout):
+		j.end(s, "Not as asked after %s; the job goes on without being watched. orch ps %s · orch explain %s", j.Timeout, name, name)
+		return exit.Status(exit.Waiting)
+	case err != nil:
+		j.clear()
+		return fmt.Errorf("cannot watch %s, which was accepted: %w", name, err)
+	}
+	switch outcome {
+	case Blocked:
+		if slices.ContainsFunc(s.Tasks, func(t api.Task) bool { return t.Stays != "" }) {
+			j.end(s, "What runs stays until a node fits. orch explain %s · orch update %s", name, name)
+		} else {
+			j.end(s, "The job is kept and starts when a node fits. orch explain %s · orch rm %s", name, name)
+		}
+		return exit.Status(exit.Waiting)
+	case Failed:
+		if s.Job.Type != api.BatchJob && s.Job.Over() {
+			j.end(s, "It does not start again by itself. orch logs %s · orch restart %s · orch rm %s", name, name, name)
+		} else if s.Job.Once() {
+			j.end(s, "Its tasks run at most once. orch logs %s · orch restart %s runs all of them again · orch rm %s", name, name, name)
+		} else if len(old) > 0 && !j.Retried && !s.oldServe() {
+			j.end(s, "No old task runs any more, and the new ones are tried again. orch logs %s · orch explain %s · orch rollback %s %d", name, name, name, j.Before)
+		} else if len(old) > 0 && !j.Retried {
+			j.end(s, "The old tasks go on, and the new ones are tried again. orch logs %s · orch explain %s · orch rollback %s %d", name, name, name, j.Before)
+		} else {
+			j.end(s, "The job is kept and tried again. orch logs %s · orch explain %s · orch rm %s", name, name, name)
+		}
+		return exit.Status(exit.Failed)
+	case WentBack:
+		j.end(s, "The job went back to its earlier form, since %s. orch logs %s · orch history %s", s.Job.RolledBack.Reason, name, name)
+		return exit.Status(exit.Failed)
+	case Silent:
+		j.end(s, "This goes on by itself when the engine answers. orch nodes · orch explain %s", name)
+		return exit.Status(exit.Waiting)
+	case Stopped:
+		j.clear()
+		return api.Errorf(api.Stale, "%s was stopped by somebody meanwhile", name).WithHint("orch restart %s starts it again", name)
+	}
+	if j.Short && !j.Redraw {
+		j.log("%s", j.headline(s))
+	}
+	if i := slices.IndexFunc(s.Tasks, unchecked); i >= 0 {
+		j.say("warning: %s: %s", s.Tasks[i].ID, s.Tasks[i].HealthReport)
+	}
+	return nil
+}
+
+// follow polls until the outcome is final. Blocked and Failed must be seen twice in a
+// row, since a task looks like that for a moment between two attempts.
+func (j *Job) follow(ctx context.Context, old map[string]bool) (s Status, outcome Outcome, err error) {
+	var last Outcome
+	var attempts string
+	var failed time.Time // when the change was first seen to have failed, or the job to be blocked
+	var tried trial
+	var since time.Time // when all tasks were first seen running, without a restart
+	var ran time.Time   // the same, however healthy they are
+	var quiet silence
+	begun, stable := j.Now(), j.Stable
+	j.failures = failures{}
+	err = j.Poll(ctx, func(ctx context.Context) (bool, error) {
+		now, err := StatusOf(ctx, j.Service, j.Name)
+		if err != nil {
+			return false, err
+		}
+		if now.Old, now.retried = old, j.Retried; j.Now().Sub(begun) < staleWait {
+			now.failedBefore = j.failedBefore
+		}
+		if j.Retried || slices.ContainsFunc(now.Tasks, failedLately) {
+			stable = max(j.Stable, j.AfterFailure)
+		}
+		if now.Outcome() != Reached {
+			ran = time.Time{}
+		} else if ran.IsZero() {
+			ran = j.Now()
+		}
+		if j.Runs != nil && !ran.IsZero() && j.Now().Sub(ran) >= stable {
+			j.Runs()
+			j.Runs = nil
+		}
+		now.Healthy, now.Ended = j.Healthy, j.Ended
+		s, outcome = now, now.Outcome()
+		if back := s.Job.RolledBack; back != nil && j.written != 0 && back.From >= j.written {
+			outcome = WentBack
+		}
+		j.update(ctx, s)
+		j.failures.note(s)
+		tried.note(s)
+		twice := outcome == last
+		last = outcome
+		switch outcome {
+		case Stopped, WentBack:
+			return true, nil
+		case Failed:
+			if !twice {
+				failed = j.Now()
+			}
+			if err := tried.ask(ctx, j.Service, s.Job); err != nil {
+				return false, err
+			}
+			return twice && (tried.over(s) || j.Now().Sub(failed) >= retryWait), nil
+		case Blocked:
+			if !twice {
+				failed = j.Now()
+			}
+			if !twice || j.WaitForRoom || j.Retried && j.Now().Sub(begun) < askWait {
+				return false, nil
+			}
+			away, err := engineAway(ctx, j.Service, s.Job.Driver)
+			return !away || j.Now().Sub(failed) >= engineWait, err
+		case Reached:
+			if a := s.attempts(); !twice || a != attempts {
+				since, attempts = j.Now(), a
+			}
+			return s.completes() || j.Now().Sub(since) >= stable, nil
+		}
+		if quiet.lasts(j.Now(), s.open()) {
+			outcome = Silent
+		}
+		return outcome == Silent, nil
+	})
+	s.Name = j.Name
+	return s, outcome, err
+}
+
+// mayGoBack reports whether the job goes back to its earlier form by itself if its new tasks go on failing.
+func (s Status) mayGoBack() bool {
+	return len(s.Old) > 0 && !s.retried && s.Job.Type != api.BatchJob && s.Job.RolledBack == nil && s.Job.Update.FailureAction != api.FailurePause
+}
+
+// UntilGone waits until no task runs of the job as it was before. Tasks of a new job
+// with the same name do not count.
+func (j *Job) UntilGone(ctx context.Context, before Status) error {
+	var life int64 // 0 is any
+	for _, t := range slices.Concat(before.Tasks, before.Leaving) {
+		life = max(life, t.Life)
+		if t.State == api.Lost {
+			j.say("warning: %s was on %s, which is not alive: it is stopped should the node come back", t.ID, t.NodeName)
+		}
+	}
+	s := Status{Name: j.Name}
+	var quiet silence
+	err := j.Poll(ctx, func(ctx context.Context) (bool, error) {
+		left, err := j.Service.Tasks(ctx, api.TaskFilter{Job: j.Name, All: true})
+		if err != nil && api.CodeOf(err) != api.JobNotFound {
+			return false, err
+		}
+		s.Leaving = slices.DeleteFunc(left, func(t api.Task) bool { return !t.MayRun() || life != 0 && t.Life > life })
+		j.update(ctx, s)
+		return len(s.Leaving) == 0 || quiet.lasts(j.Now(), s.Leaving), nil
+	})
+	switch {
+	case err == nil && len(s.Leaving) > 0:
+		j.end(s, "They stop when the engine answers. orch nodes · orch ps --all %s", j.Name)
+		return exit.Status(exit.Waiting)
+	case ctx.Err() != nil:
+		j.clear()
+		j.say("the tasks of %s go on stopping without being watched. orch ps --all %s", j.Name, j.Name)
+		return ctx.Err()
+	case errors.Is(err, ErrTimeout):
+		j.end(s, "Not all stopped after %s; this goes on without being watched. orch ps --all %s", j.Timeout, j.Name)
+		return exit.Status(exit.Waiting)
+	case err != nil:
+		j.clear()
+		return fmt.Errorf("cannot watch %s, of which the change was accepted: %w", j.Name, err)
+	}
+	return nil
+}
+
+// notePlacement says which nodes got the tasks, once all have one. If a single
+// auction placed them all, it says how long that took.
+func (j *Job) notePlacement(ctx context.Context, s Status) {
+	if !j.ShowPlacement || j.placement != "" || len(s.Tasks) == 0 || len(s.Tasks) < s.wanted() {
+		return
+	}
+	by := map[string]int{}
+	for _, t := range s.Tasks {
+		if t.NodeName == "" || s.isOld(t) {
+			return
+		}
+		by[t.NodeName]++
+	}
+	var parts []string
+	for _, node := range slices.Sorted(maps.Keys(by)) {
+		parts = append(parts, fmt.Sprintf("%s %d", node, by[node]))
+	}
+	j.placement = "placed: " + strings.Join(parts, ", ")
+	if sheet, err := j.Service.Auction(ctx, s.Tasks[0].ID, 0); err == nil && len(sheet.Slots) == len(s.Tasks) {
+		j.placement = fmt.Sprintf("placed in %s ms: %s", output.Number(sheet.TotalMS), strings.Join(parts, ", "))
+	}
+	if len(parts) <= maxShown {
+		j.print("%s %s", j.Name, j.placement)
+	}
+}

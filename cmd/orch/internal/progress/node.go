@@ -1,0 +1,187 @@
+package progress
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// UntilDrained waits until a node has no tasks left, and prints which tasks cannot
+// move and why. It also ends when the node no longer drains. Without force, tasks
+// that stay with their data end the wait with exit code 5.
+func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) error {
+	var left []api.Task
+	var status api.NodeStatus
+	draining := false // has been seen; the node that is asked may hear of it late
+	ended, said := false, map[string]bool{}
+	var quiet silence
+	err := w.Poll(ctx, func(ctx context.Context) (bool, error) {
+		n, err := w.Service.Node(ctx, string(node.ID))
+		if err != nil {
+			return false, err
+		}
+		status, draining = n.Status, draining || n.Status == api.NodeDraining
+		if ended = drainEnded(status, draining); ended {
+			return true, nil
+		}
+		now, err := w.tasksOn(ctx, node)
+		if err != nil {
+			return false, err
+		}
+		if len(now) != len(left) {
+			w.log("%s draining: %s left", node.Name, output.Count(len(now), "task"))
+		}
+		left = now
+		for _, line := range append(copied(left, said), whyTheyStay(left, said)...) {
+			w.log("%s", line)
+		}
+		return !force && allStay(left, node) || quiet.lasts(w.Now(), held(n, left)), nil
+	})
+	switch {
+	case err == nil && ended:
+		return w.drainResult(node, status)
+	case err == nil && quiet.why != "":
+		w.sayLeft(ctx, node, left, quiet.why+". It goes on draining when the engine answers")
+		return exit.Status(exit.Waiting)
+	case err == nil:
+		w.say("%s keeps %s with the data, and takes nothing else; --force stops what is left", node.Name, taskIDs(left))
+		return exit.Status(exit.Waiting)
+	case !errors.Is(err, ErrTimeout):
+		return err
+	}
+	w.sayLeft(ctx, node, left, "it goes on draining. orch explain says why a task does not move; --force stops it")
+	return exit.Status(exit.Waiting)
+}
+
+// held returns the tasks that are left on a node. If other nodes have them all, and the node cannot say whether
+// its containers have ended, it returns one that stands for these.
+func held(n api.Node, left []api.Task) []api.Task {
+	if len(left) == 0 && len(n.Unusable) > 0 {
+		return []api.Task{{State: api.Stopping, Unknown: n.Reason}}
+	}
+	return left
+}
+
+// drainEnded reports whether a node with this status gives up no more tasks. A node
+// that is ready has been resumed, if it was seen draining before.
+func drainEnded(s api.NodeStatus, draining bool) bool {
+	return s == api.NodeDrained || s == api.NodeFailed || s == api.NodeLeft || s == api.NodeReady && draining
+}
+
+func (w *Waiter) drainResult(node api.Node, s api.NodeStatus) error {
+	switch s {
+	case api.NodeFailed:
+		w.say("%s has failed before it was empty. Should it come back, it goes on draining", node.Name)
+		return exit.Status(exit.Failed)
+	case api.NodeLeft:
+		w.say("%s has left the cluster, and has no tasks any more", node.Name)
+	case api.NodeReady:
+		return api.Errorf(api.Stale, "%s was resumed by somebody meanwhile", node.Name).WithHint("orch node drain %s drains it again", node.Name)
+	}
+	return nil
+}
+
+// UntilLeft waits until the agent that is asked has left its cluster and ended.
+// Without force, tasks that stay with their data end the wait with exit code 5.
+func (w *Waiter) UntilLeft(ctx context.Context, node api.Node, force bool) error {
+	var left []api.Task
+	var quiet silence
+	gone := false
+	err := w.Poll(ctx, func(ctx context.Context) (bool, error) {
+		now, err := w.tasksOn(ctx, node)
+		if err == nil {
+			left = now
+			if n, err := w.Service.Node(ctx, string(node.ID)); err == nil { // else the agent may be ending
+				node = n
+			}
+		}
+		gone = errors.Is(err, rest.ErrUnreachable)
+		return gone || err == nil && !force && (allStay(left, node) || quiet.lasts(w.Now(), held(node, left))), nil
+	})
+	if gone || err != nil && !errors.Is(err, ErrTimeout) {
+		return err
+	}
+	next := "it goes on leaving. --force does not wait; orch node resume self stays"
+	if quiet.why != "" {
+		next = quiet.why + ", and " + next
+	}
+	w.sayLeft(ctx, node, left, next)
+	return exit.Status(exit.Waiting)
+}
+
+// sayLeft prints the tasks that are left on a node, and why. If other nodes have them all
+// by now, it prints those whose old copies still run on the node.
+func (w *Waiter) sayLeft(ctx context.Context, node api.Node, left []api.Task, next string) {
+	if len(left) == 0 {
+		limited, cancel := context.WithTimeout(ctx, pollLimit)
+		defer cancel()
+		left, _ = w.Service.Tasks(limited, api.TaskFilter{}) // without an answer, only the names are missing
+		left = slices.DeleteFunc(left, func(t api.Task) bool { return t.Serving == nil || t.Serving.Node != node.ID })
+	}
+	still := "is not empty yet"
+	if len(left) > 0 {
+		still = "still has " + taskIDs(left)
+	}
+	w.say("%s %s; %s", node.Name, still, next)
+	for _, line := range whyTheyStay(left, map[string]bool{}) {
+		w.say("  %s", line)
+	}
+}
+
+// tasksOn returns the tasks that may run on a node.
+func (w *Waiter) tasksOn(ctx context.Context, node api.Node) ([]api.Task, error) {
+	tasks, err := w.Service.Tasks(ctx, api.TaskFilter{Node: string(node.ID)})
+	return slices.DeleteFunc(tasks, func(t api.Task) bool { return !t.MayRun() }), err
+}
+
+// allStay reports whether all tasks that are left on a node stay with their data.
+func allStay(left []api.Task, node api.Node) bool {
+	return len(left) > 0 && !slices.ContainsFunc(left, func(t api.Task) bool { return t.Home != node.ID || t.Stays == "" })
+}
+
+// copied returns a line for each task whose data are being copied to another node. It leaves out the lines in said, and adds the
+// others to it.
+func copied(tasks []api.Task, said map[string]bool) (lines []string) {
+	for _, t := range tasks {
+		if line := t.ID + " " + t.Reason; strings.HasPrefix(t.Reason, api.CopiesData) && !said[line] {
+			said[line] = true
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
+// whyTheyStay returns a line for each reason for which tasks stay. It leaves out the
+// tasks in said, and adds the others to it.
+func whyTheyStay(tasks []api.Task, said map[string]bool) []string {
+	var lines []string
+	for i, t := range tasks {
+		if t.Stays == "" || said[t.ID] {
+			continue
+		}
+		same := slices.DeleteFunc(slices.Clone(tasks[i:]), func(o api.Task) bool { return o.Stays != t.Stays || said[o.ID] })
+		for _, o := range same {
+			said[o.ID] = true
+		}
+		lines = append(lines, taskIDs(same)+" "+t.Stays)
+	}
+	return lines
+}
+
+func taskIDs(tasks []api.Task) string {
+	var ids []string
+	for _, t := range tasks {
+		ids = append(ids, t.ID)
+	}
+	if more := len(ids) - maxShown; more > 0 {
+		ids = append(ids[:maxShown], fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(ids, ", ")
+}

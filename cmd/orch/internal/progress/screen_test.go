@@ -1,0 +1,29 @@
+package progress_test
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
+)
+
+// TestScreen draws two pictures, and writes a line above them.
+func TestScreen(t *testing.T) {
+	var out bytes.Buffer
+	s := progress.NewScreen(&out, "a", "b")
+	s.Show("b", []string{"b 1"})
+	s.Show("a", []string{"a 1", "a 2"})
+	s.Show("a", []string{"a 1", "a 2"}) // draws nothing
+	fmt.Fprintln(s, "a line")
+	s.Show("b", nil)
+	s.Show("a", nil)
+	want := "\x1b[?7lb 1\x1b[?7h\n" +
+		"\x1b[1F\x1b[J\x1b[?7la 1\na 2\nb 1\x1b[?7h\n" +
+		"\x1b[3F\x1b[Ja line\n\x1b[?7la 1\na 2\nb 1\x1b[?7h\n" +
+		"\x1b[3F\x1b[J\x1b[?7la 1\na 2\x1b[?7h\n" +
+		"\x1b[2F\x1b[J"
+	if out.String() != want {
+		t.Errorf("got %q\nwant %q", out.String(), want)
+	}
+}

@@ -1,0 +1,328 @@
+package progress
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// A Status is what is known of a job at one moment.
+type Status struct {
+	Name    string
+	Job     api.Job
+	Tasks   []api.Task      // the wanted ones
+	Leaving []api.Task      // no longer wanted, and may still run
+	Old     map[string]bool // template hashes of tasks that are to be replaced
+	Healthy bool            // tasks are as asked only when their health checks pass
+	Ended   bool            // tasks are as asked only when they have ended well
+
+	failedBefore map[string]bool // attempts whose failure does not count, see Job.After
+	retried      bool            // see Job.Retried
+}
+
+// StatusOf asks for a job and its tasks.
+func StatusOf(ctx context.Context, c api.Service, name string) (Status, error) {
+	s := Status{Name: name}
+	var err error
+	if s.Job, err = c.Job(ctx, name); err != nil {
+		return s, err
+	}
+	all, err := c.Tasks(ctx, api.TaskFilter{Job: name, All: true})
+	for _, t := range all {
+		if t.Desired != "stopped" {
+			s.Tasks = append(s.Tasks, withUnknown(t))
+		} else if t.MayRun() {
+			s.Leaving = append(s.Leaving, t)
+		}
+	}
+	return s, err
+}
+
+// Stopped reports whether the job is kept, but should not run.
+func (s Status) Stopped() bool { return s.Job.Status != nil && s.Job.Status.State == api.JobStopped }
+
+// Templates returns the template hashes of the tasks, which a restart or an update
+// replaces. A stopped job has none.
+func (s Status) Templates() map[string]bool {
+	hashes := map[string]bool{}
+	for _, t := range s.Tasks {
+		if t.State != api.Pending && !s.Stopped() {
+			hashes[t.TemplateHash] = true
+		}
+	}
+	return hashes
+}
+
+// An Outcome is what a Status means to somebody who waits for the job.
+type Outcome int
+
+// The outcomes.
+const (
+	Changing Outcome = iota // something is under way
+	Reached                 // everything is as asked
+	Blocked                 // nothing is under way, and no node takes the open tasks
+	Failed                  // nothing is under way, and a task failed
+	Stopped                 // somebody has stopped the job
+	WentBack                // the change failed, and the job has its earlier form again
+	Silent                  // nothing happens, since a container engine does not answer
+)
+
+// Outcome judges the status of a job that should run, or that should be complete if
+// it is a batch job. After a restart or an update, tasks with a template in s.Old
+// do not count as running: they are yet to be replaced.
+func (s Status) Outcome() Outcome {
+	if s.Stopped() {
+		return Stopped
+	}
+	refused, bad, waiting, stays := 0, 0, 0, 0
+	templates := map[string]bool{}
+	busy := s.wanted() - len(s.Tasks) + len(s.Leaving)
+	for _, t := range s.Tasks {
+		templates[t.TemplateHash] = true
+		switch {
+		case s.isDone(t) && !s.isOld(t):
+		case s.isDone(t):
+			waiting++ // for its turn, which does not come while others fail
+			if t.Stays != "" {
+				stays++
+			}
+		case s.Job.Fails(t), t.State == api.Pending && t.Failures > 0:
+			if s.Old[t.TemplateHash] || s.failedBefore[t.Attempt] {
+				busy++ // it is about to be replaced
+			} else {
+				bad++
+			}
+		case t.State == api.Pending && t.Reason != "" && !strings.HasPrefix(t.Reason, api.AwaitsNetwork):
+			refused++
+		default:
+			busy++
+		}
+	}
+	switch {
+	case busy > 0:
+		return Changing
+	case s.nowhere():
+		return Blocked
+	case bad > 0:
+		return Failed
+	case waiting > stays:
+		return Changing
+	case stays > 0, refused > 0:
+		return Blocked
+	case s.Job.Type != api.BatchJob && len(s.Old) > 0 && len(templates) > 1:
+		return Changing // there were two restarts, and the first is not over
+	}
+	return Reached
+}
+
+// wanted returns how many tasks the job should have. A global job has those that are listed: one for
+// each node that may run it.
+func (s Status) wanted() int {
+	if s.Job.Type == api.GlobalJob {
+		return len(s.Tasks)
+	}
+	return s.Job.Replicas
+}
+
+// nowhere reports whether no node may run a global job.
+func (s Status) nowhere() bool { return s.Job.Type == api.GlobalJob && len(s.Tasks) == 0 }
+
+// isOld reports whether another task is to take the place of t.
+func (s Status) isOld(t api.Task) bool {
+	return s.Job.Type != api.BatchJob && s.Old[t.TemplateHash]
+}
+
+// open lists the tasks that are not as asked yet.
+func (s Status) open() []api.Task {
+	return slices.DeleteFunc(slices.Concat(s.Tasks, s.Leaving), func(t api.Task) bool { return t.Desired != "stopped" && s.isDone(t) && !s.isOld(t) })
+}
+
+// oldServe reports whether a task still runs that is to be replaced.
+func (s Status) oldServe() bool {
+	return slices.ContainsFunc(s.Tasks, func(t api.Task) bool {
+		return t.State == api.Running && s.Old[t.TemplateHash] || t.Serving != nil && s.Old[t.Serving.TemplateHash]
+	})
+}
+
+// completes reports whether the tasks have to end.
+func (s Status) completes() bool { return s.Job.Type == api.BatchJob || s.Ended }
+
+// isDone reports whether t is known to be in the state that its job wants.
+func (s Status) isDone(t api.Task) bool {
+	if t.State == api.Complete {
+		return true
+	}
+	return !s.completes() && t.State == api.Running && t.Unknown == "" && !t.Unproven && !s.unhealthy(t)
+}
+
+// unhealthy reports whether t is yet to pass health checks that matter. An image can have checks of which
+// the job does not know. Checks that cannot be made do not count.
+func (s Status) unhealthy(t api.Task) bool {
+	checked := !s.Job.Healthcheck.IsZero() && !s.Job.Healthcheck.Disable && !unchecked(t)
+	return s.Healthy && t.Health != "healthy" && (checked || t.Health != "")
+}
+
+// unchecked reports whether the health checks of t cannot be made.
+func unchecked(t api.Task) bool { return t.Health == "" && t.HealthReport != "" }
+
+// attempts changes when a task is replaced or restarted.
+func (s Status) attempts() string {
+	var b strings.Builder
+	for _, t := range s.Tasks {
+		fmt.Fprintf(&b, "%s %d ", t.Attempt, t.Restarts)
+	}
+	return b.String()
+}
+
+// serving counts the tasks that are as asked, or would be in another form, or for which an earlier copy runs.
+func (s Status) serving() (count int) {
+	for _, t := range s.Tasks {
+		if s.isDone(t) || t.Serving != nil || t.State == api.Running && t.Unknown == "" && !s.unhealthy(t) {
+			count++
+		}
+	}
+	return count
+}
+
+// summary counts the tasks: "2/3 running: 1 pending" or, during an update, "3/3 running, 1 up to date: 2 to be replaced".
+func (s Status) summary() string {
+	var open, failing []string
+	done, replace, sick, fresh, unknown, by := 0, 0, 0, 0, 0, map[api.TaskState]int{}
+	for _, t := range s.Tasks {
+		switch {
+		case t.Unknown != "":
+			unknown++
+		case t.State == api.Running && t.Unproven && t.Health == "unhealthy":
+			failing = append(failing, output.Clean(t.HealthReport))
+		case t.State == api.Running && s.unhealthy(t):
+			sick++
+		case t.State == api.Running && t.Unproven:
+			fresh++
+		case !s.isDone(t):
+			by[t.State]++
+		case s.isOld(t):
+			replace++
+		default:
+			done++
+		}
+	}
+	for _, state := range []api.TaskState{api.Pending, api.Accepted, api.Pulling, api.Starting, api.Running,
+		api.Complete, api.Stopping, api.Stopped, api.Failed, api.Lost} {
+		if by[state] > 0 {
+			open = append(open, fmt.Sprintf("%d %s", by[state], state))
+		}
+	}
+	if unknown > 0 {
+		open = append(open, fmt.Sprintf("%d unknown", unknown))
+	}
+	if fresh > 0 {
+		open = append(open, fmt.Sprintf("%d new, watched for %s", fresh, output.Span(s.Job.Monitor())))
+	}
+	if len(failing) > 0 {
+		open = append(open, fmt.Sprintf("%d new and unhealthy (%s)", len(failing), output.Shorten(failing[0], 100)))
+	}
+	if sick > 0 {
+		open = append(open, fmt.Sprintf("%d not healthy yet", sick))
+	}
+	if replace > 0 {
+		open = append(open, fmt.Sprintf("%d to be replaced", replace))
+	}
+	if len(s.Leaving) > 0 {
+		open = append(open, fmt.Sprintf("%d to stop", len(s.Leaving)))
+	}
+	if s.nowhere() && !s.Stopped() {
+		return "no node may run it"
+	}
+	if len(s.Tasks) == 0 && s.wanted() == 0 {
+		return append(open, "none left")[0]
+	}
+	word := api.Running
+	if s.completes() || done > 0 && !slices.ContainsFunc(s.Tasks, func(t api.Task) bool { return t.State != api.Complete }) {
+		word = api.Complete
+	}
+	total := max(s.wanted(), len(s.Tasks))
+	text := fmt.Sprintf("%d/%d %s", done, total, word)
+	if serving := s.serving(); word == api.Running && serving > done {
+		text = fmt.Sprintf("%d/%d running, %d up to date", serving, total, done)
+	}
+	if len(open) > 0 {
+		text += ": " + strings.Join(open, ", ")
+	}
+	return text
+}
+
+// maxReasons is how many different reasons are printed.
+const maxReasons = 10
+
+// reasons says why tasks are not as asked, with one line for all that have the same
+// reason.
+func (s Status) reasons() []string {
+	open := slices.DeleteFunc(slices.Clone(s.Tasks), func(t api.Task) bool { return s.isDone(t) && t.Stays == "" && !replacedLater(t) })
+	tasks, order := map[string][]int{}, []string{}
+	for _, t := range append(open, s.Leaving...) {
+		why := t.Reason
+		switch {
+		case t.Stays != "":
+			why = t.Stays
+		case t.State != api.Pending:
+			why = taskText(t)
+		case t.Failures > 0:
+			why = strings.TrimSuffix("failed, and waits to be tried again: "+why, ": ")
+		case why == "":
+			why = "pending"
+		}
+		if tasks[why] == nil {
+			order = append(order, why)
+		}
+		tasks[why] = append(tasks[why], t.Index)
+	}
+	var lines []string
+	if s.nowhere() && s.Job.Status != nil && s.Job.Status.Reason != "" {
+		lines = append(lines, s.Name+": "+s.Job.Status.Reason)
+	}
+	for i, why := range order {
+		if i == maxReasons {
+			return append(lines, fmt.Sprintf("… and %d more reasons", len(order)-i))
+		}
+		lines = append(lines, fmt.Sprintf("%s.%s %s", s.Name, Indexes(tasks[why]), why))
+	}
+	return lines
+}
+
+// Indexes writes the indexes of tasks of one job as in their ids: "0-2,5", or the short ids of nodes. It
+// sorts them.
+func Indexes(tasks []int) string {
+	text := output.Ranges(tasks)
+	if !slices.ContainsFunc(tasks, func(i int) bool { return i >= api.MaxReplicas }) {
+		return text
+	}
+	var names []string
+	for _, i := range tasks {
+		names = append(names, api.IndexName(i))
+	}
+	return strings.Join(slices.Compact(names), ",")
+}
+
+// taskText is the state of a task and its node: "pulling on home: 41% of 68MiB".
+func taskText(t api.Task) string {
+	s := string(t.State)
+	if t.NodeName != "" {
+		s += " on " + t.NodeName
+	}
+	switch {
+	case t.Unknown != "":
+		s += ", as far as is known: " + t.Unknown
+	case t.Stays != "":
+		s += ": " + t.Stays
+	case t.Reason != "" && t.State != api.Running, replacedLater(t):
+		s += ": " + t.Reason
+	}
+	return s
+}
+
+// replacedLater reports whether t is replaced as soon as its next copy can start.
+func replacedLater(t api.Task) bool { return strings.HasPrefix(t.Reason, api.NotYetReplaced) }

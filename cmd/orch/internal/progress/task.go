@@ -1,0 +1,92 @@
+package progress
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+)
+
+// UntilRestarted waits until a task runs again. Restarted is the task as the request
+// to restart it returned it.
+func (w *Waiter) UntilRestarted(ctx context.Context, restarted api.Task) error {
+	id, refused, failed := restarted.ID, "", ""
+	var quiet silence
+	err := w.Poll(ctx, func(ctx context.Context) (bool, error) {
+		t, err := w.Service.Task(ctx, id)
+		if t = withUnknown(t); hasFailed(t) {
+			failed = t.Attempt
+		}
+		if t.State == api.Running && t.Restarts < restarted.Restarts && strings.HasPrefix(t.Reason, api.NotRestarted) {
+			refused = t.Reason
+		}
+		if t.State == api.Running && t.Unknown == "" && (t.Epoch > restarted.Epoch || t.Restarts >= restarted.Restarts) {
+			quiet = silence{}
+			return true, err
+		}
+		return refused != "" || quiet.lasts(w.Now(), []api.Task{t}), err
+	})
+	switch {
+	case err == nil && refused == "" && quiet.why != "":
+		w.say("%s is not restarted yet: %s. This goes on when the engine answers. orch explain %s", id, quiet.why, id)
+		return exit.Status(exit.Waiting)
+	case refused != "":
+		w.say("%s was left as it is: %s", id, refused)
+		return exit.Status(exit.Failed)
+	case errors.Is(err, ErrTimeout):
+		fmt.Fprint(w.Stderr, w.output(ctx, failed))
+		w.say("%s does not run yet after %s; this goes on without being watched. orch explain %s", id, w.Timeout, id)
+		return exit.Status(exit.Waiting)
+	case err != nil:
+		return fmt.Errorf("cannot watch %s, which is being restarted: %w", id, err)
+	}
+	return nil
+}
+
+// UntilMoved waits until a task runs on its new node. Moved is the task as the
+// request to move it returned it. The wait ends early if the move does not get on.
+func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
+	var last api.Task
+	failed := "" // the last attempt that was seen to fail
+	var quiet silence
+	stuck := stall{earlier: moved.Stays}
+	said := map[string]bool{}
+	err := w.Poll(ctx, func(ctx context.Context) (bool, error) {
+		t, err := w.Service.Task(ctx, moved.ID)
+		if t = withUnknown(t); err == nil {
+			last = t
+		}
+		if hasFailed(t) {
+			failed = t.Attempt
+		}
+		for _, line := range append(copied([]api.Task{t}, said), whyTheyStay([]api.Task{t}, said)...) {
+			w.log("%s", line)
+		}
+		if (t.State == api.Running || t.State == api.Complete) && (moved.Home == "" || t.Node == moved.Home) && t.Unknown == "" {
+			quiet, stuck = silence{}, stall{}
+			return true, err
+		}
+		return quiet.lasts(w.Now(), []api.Task{t}) || err == nil && stuck.lasts(w.Now(), t), err
+	})
+	switch {
+	case err == nil && stuck.why != "":
+		w.say("%s %s", moved.ID, stuck.why)
+		fmt.Fprint(w.Stderr, w.output(ctx, failed))
+		w.say("orch goes on trying without being watched. orch explain %s", moved.ID)
+		return exit.Status(exit.Waiting)
+	case err == nil && quiet.why != "":
+		w.say("%s has not moved: %s. Its old copy may still write there. It moves when the engine answers, or when that machine is switched off", moved.ID, quiet.why)
+		return exit.Status(exit.Waiting)
+	case errors.Is(err, ErrTimeout):
+		w.say("%s does not run there yet after %s: %s", moved.ID, w.Timeout, cmp.Or(last.Stays, last.Reason))
+		fmt.Fprint(w.Stderr, w.output(ctx, failed))
+		return exit.Status(exit.Waiting)
+	case err != nil:
+		return fmt.Errorf("cannot watch %s, which is being moved: %w", moved.ID, err)
+	}
+	return nil
+}

@@ -1,0 +1,89 @@
+package progress
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+const (
+	barWidth  = 30              // characters
+	lineEvery = 5 * time.Second // for each node, where no bar can be drawn
+)
+
+// Verifying shows how far nodes are with verifying their copies of a volume: with a bar for each, or with a line now and then.
+type Verifying struct {
+	screen *Screen
+	redraw bool
+	now    func() time.Time
+	last   []api.Verification // of each node, in the order in which they began
+	told   map[api.NodeID]time.Time
+}
+
+// NewVerifying returns a Verifying that writes to out. Redraw says that this is a terminal on which lines can be drawn over.
+func NewVerifying(out io.Writer, redraw bool, now func() time.Time) *Verifying {
+	return &Verifying{screen: NewScreen(out, "bars"), redraw: redraw, now: now, told: map[api.NodeID]time.Time{}}
+}
+
+// Show shows the next report of a node.
+func (p *Verifying) Show(v api.Verification) {
+	i := slices.IndexFunc(p.last, func(o api.Verification) bool { return o.Node == v.Node })
+	if i < 0 {
+		i, p.last = len(p.last), append(p.last, api.Verification{})
+	}
+	if p.last[i].Damaged == 0 && v.Damaged > 0 {
+		p.nameFiles(v)
+	}
+	p.last[i] = v
+	switch {
+	case p.redraw:
+		p.screen.Show("bars", p.bars())
+	case !v.State.Final() && v.Size > 0 && p.now().Sub(p.told[v.Node]) >= lineEvery:
+		p.told[v.Node] = p.now()
+		p.say("%s: %s", v.NodeName, howFar(v))
+	}
+}
+
+// End removes the bars, and returns the last report of each node.
+func (p *Verifying) End() []api.Verification {
+	p.screen.Show("bars", nil)
+	return p.last
+}
+
+func (p *Verifying) nameFiles(v api.Verification) {
+	p.say("%s: checksums do not match for %s. What differs is fetched again:", v.NodeName, output.Count(v.Damaged, "file"))
+	for _, file := range v.Files {
+		p.say("  %s", file)
+	}
+	if more := v.Damaged - len(v.Files); more > 0 {
+		p.say("  and %d more", more)
+	}
+}
+
+func (p *Verifying) bars() []string {
+	var t output.Table
+	for _, v := range p.last {
+		full := percent(v) * barWidth / 100
+		t.Add(v.NodeName, "["+strings.Repeat("=", full)+strings.Repeat(" ", barWidth-full)+"]", howFar(v))
+	}
+	return t.Lines()
+}
+
+func (p *Verifying) say(format string, args ...any) {
+	fmt.Fprintln(p.screen, output.Clean(fmt.Sprintf(format, args...)))
+}
+
+func howFar(v api.Verification) string {
+	if v.State != api.CopyReading || v.Size == 0 {
+		return string(v.State)
+	}
+	return fmt.Sprintf("read %d%% of %s", percent(v), api.Bytes(v.Size))
+}
+
+// percent returns how much of its copy a node has read, from 0 to 100. A copy can grow meanwhile.
+func percent(v api.Verification) int { return int(min(100, max(0, 100*v.Read/max(1, v.Size)))) }

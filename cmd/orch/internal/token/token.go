@@ -1,0 +1,171 @@
+// Package token finds the tokens of a cluster: in flags, files and the environment,
+// or by asking for one on the terminal.
+package token
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/term"
+
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
+	"github.com/exitae337/orchestergo/peer/identity"
+)
+
+var (
+	// joinToken matches join tokens, also mistyped ones and those of other releases.
+	joinToken = regexp.MustCompile(`(?i)orch-join-[0-9]+-[\w-]*`)
+	// assignment matches a token in a file of variables.
+	assignment = regexp.MustCompile(`(?m)^[ \t]*(?:export[ \t]+)?ORCH_TOKEN[ \t]*=(.*)$`)
+)
+
+// A Source is where a join token may come from.
+type Source struct {
+	File     string // --token-file; "-" is Stdin
+	Value    string // --token
+	Getenv   func(string) string
+	Stdin    io.Reader
+	Terminal bool // somebody can be asked on Stdin
+	Stderr   io.Writer
+}
+
+// Join returns the join token: from a flag, the environment or the terminal, in this
+// order. It is a usage error if there is none.
+func (s Source) Join(ctx context.Context) (token string, err error) {
+	file := s.File
+	if file == "" && s.Value == "" {
+		file = s.Getenv("ORCH_TOKEN_FILE")
+	}
+	switch {
+	case file == "-":
+		token, err = find(text.Read(s.Stdin))
+		if err == nil && token == "" {
+			return "", errors.New("no token came on standard input")
+		}
+		return token, readFrom("standard input", err)
+	case s.File != "":
+		token, err = readFile(file)
+		return token, readFrom("--token-file", err)
+	case s.Value != "":
+		fmt.Fprintln(s.Stderr, "warning: a token on the command line is seen by ps and kept in the shell's history: prefer --token-file")
+		token, err = find(text.Decode([]byte(s.Value)))
+		return token, readFrom("--token", err)
+	case file != "", s.Getenv("ORCH_TOKEN") != "":
+		return fromEnvironment(s.Getenv)
+	case s.Terminal:
+		token, err = s.prompt(ctx)
+	}
+	if err == nil && token == "" {
+		err = exit.Usagef("joining needs the cluster's token: run orch token on a member, and give it with --token-file, ORCH_TOKEN_FILE or ORCH_TOKEN")
+	}
+	return token, err
+}
+
+// ForAPI returns the token of the environment for the API, or "". If that is a join
+// token, it returns the API token derived from it: the join token itself is not sent,
+// since whoever overheard it could join the cluster.
+func ForAPI(getenv func(string) string) (string, error) {
+	token, err := fromEnvironment(getenv)
+	if err != nil || !joinToken.MatchString(token) {
+		return token, err
+	}
+	secret, err := identity.ParseToken(token)
+	if err != nil {
+		return "", fmt.Errorf("the token of the environment: %w", err)
+	}
+	return secret.APIToken(), nil
+}
+
+func fromEnvironment(getenv func(string) string) (string, error) {
+	if name := getenv("ORCH_TOKEN_FILE"); name != "" {
+		token, err := readFile(name)
+		return token, readFrom("ORCH_TOKEN_FILE", err)
+	}
+	token, err := find(text.Decode([]byte(getenv("ORCH_TOKEN"))))
+	return token, readFrom("ORCH_TOKEN", err)
+}
+
+// readFrom adds to err where the token was read from.
+func readFrom(source string, err error) error {
+	if err != nil {
+		return fmt.Errorf("read the token of %s: %w", source, err)
+	}
+	return nil
+}
+
+func readFile(name string) (string, error) {
+	token, err := find(text.ReadFile(name))
+	switch {
+	case err == nil:
+		return token, nil
+	case joinToken.MatchString(name): // which an error must not repeat
+		return "", errors.New("that is a token, and not the name of a file with one")
+	}
+	return "", fmt.Errorf("%s: %w", name, err)
+}
+
+// find returns the token in a text that somebody saved, typed or pasted. It may be
+// in quotes or follow ORCH_TOKEN=, and a join token may stand between other words. Its
+// arguments are what package text returns.
+func find(saved string, err error) (string, error) {
+	if err != nil {
+		return "", err
+	}
+	found := joinToken.FindAllString(saved, -1)
+	slices.Sort(found)
+	switch found = slices.Compact(found); len(found) {
+	case 0:
+	case 1:
+		return found[0], nil
+	default:
+		return "", fmt.Errorf("there are %d join tokens: leave only that of the cluster", len(found))
+	}
+	if line := assignment.FindStringSubmatch(saved); line != nil {
+		saved = line[1]
+	}
+	saved = strings.TrimSpace(saved)
+	for _, quote := range []string{`"`, `'`} {
+		if inner, ok := strings.CutPrefix(saved, quote); ok && strings.HasSuffix(inner, quote) {
+			return strings.TrimSpace(strings.TrimSuffix(inner, quote)), nil
+		}
+	}
+	return saved, nil
+}
+
+// prompt asks for the token on the terminal, without showing it, until ctx ends.
+func (s Source) prompt(ctx context.Context) (string, error) {
+	f, ok := s.Stdin.(*os.File)
+	if !ok {
+		return "", nil
+	}
+	fd := int(f.Fd())
+	before, err := term.GetState(fd)
+	if err != nil {
+		return "", readFrom("the terminal", err)
+	}
+	fmt.Fprint(s.Stderr, "join token: ")
+	defer fmt.Fprintln(s.Stderr)
+	var typed []byte
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		typed, err = term.ReadPassword(fd)
+		done <- err
+	}()
+	select {
+	case err = <-done:
+	case <-ctx.Done(): // the goroutine reads on, and ends with the process
+		return "", errors.Join(ctx.Err(), term.Restore(fd, before))
+	}
+	if err != nil {
+		return "", readFrom("the terminal", err)
+	}
+	return find(text.Decode(typed))
+}

@@ -1,0 +1,143 @@
+package tunnel
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"syscall"
+
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+)
+
+// Flow carries datagrams to a task, and those with which it answers. Sends and receives may be concurrent.
+type Flow interface {
+	// Send sends datagrams one after the other. It may wait for a slow link, but not for the task.
+	Send(datagrams ...[]byte) error
+	// Receive waits for a datagram.
+	Receive() ([]byte, error)
+	// Close ends the flow. It does not block, and ends all other calls.
+	Close() error
+}
+
+// maxDatagram is more than a datagram can have over IPv4, in bytes.
+const maxDatagram = 1<<16 - 1
+
+// DialFlow returns a flow to a port of a task of another node. It takes at most 2 s, and its errors are those of
+// [Links.Dial]. The caller has to bound how many are open: beyond [MaxFlows], they are reset.
+func (l *Links) DialFlow(ctx context.Context, node peer.ID, task string, port uint16) (Flow, error) {
+	if len(task) > maxTaskID {
+		return nil, fmt.Errorf("send to task %.80q: an ID has at most %d bytes", task, maxTaskID)
+	}
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	s, err := l.dialTask(ctx, node, flowProtocol, request(task, port))
+	if err != nil {
+		return nil, err
+	}
+	return framedFlow{s}, nil
+}
+
+// framedFlow sends datagrams on a stream. Each follows its length, which has two bytes.
+type framedFlow struct{ network.Stream }
+
+func (f framedFlow) Send(datagrams ...[]byte) error {
+	var all []byte // one packet of the data connection for many small datagrams
+	for _, d := range datagrams {
+		all = append(binary.BigEndian.AppendUint16(all, uint16(len(d))), d...)
+	}
+	_, err := f.Write(all)
+	return err
+}
+
+func (f framedFlow) Receive() ([]byte, error) {
+	var size [2]byte
+	if _, err := io.ReadFull(f, size[:]); err != nil {
+		return nil, err
+	}
+	d := make([]byte, binary.BigEndian.Uint16(size[:]))
+	_, err := io.ReadFull(f, d)
+	return d, err
+}
+
+func (f framedFlow) Close() error {
+	reset(f.Stream)
+	return nil
+}
+
+// socketFlow is a flow to a task of this node.
+type socketFlow struct {
+	*net.UDPConn
+	raw syscall.RawConn
+}
+
+// NewFlow returns a flow on a connected *net.UDPConn. After an error, c is closed. Datagrams to a port on which nobody
+// listens yet are lost, and do not end the flow.
+func NewFlow(c net.Conn) (Flow, error) {
+	udp, ok := c.(*net.UDPConn)
+	if !ok {
+		return nil, errors.Join(fmt.Errorf("a connection of type %T carries no datagrams", c), c.Close())
+	}
+	raw, err := udp.SyscallConn()
+	if err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
+	return socketFlow{udp, raw}, nil
+}
+
+func (f socketFlow) Send(datagrams ...[]byte) error {
+	for _, d := range datagrams {
+		_, err := f.Write(d)
+		if errors.Is(err, syscall.ECONNREFUSED) { // that was for an earlier one, and this one was not sent
+			_, err = f.Write(d)
+		}
+		if err != nil && !errors.Is(err, syscall.ECONNREFUSED) {
+			return err
+		}
+	}
+	return nil
+}
+
+// readBuffers are for datagrams that have arrived. Flows that wait need none, since there may be thousands.
+var readBuffers = sync.Pool{New: func() any { return new([maxDatagram]byte) }}
+
+func (f socketFlow) Receive() (d []byte, err error) {
+	read := func(fd uintptr) (done bool) {
+		buf := readBuffers.Get().(*[maxDatagram]byte)
+		defer readBuffers.Put(buf)
+		n, fault := syscall.Read(int(fd), buf[:])
+		d, err = append([]byte{}, buf[:max(n, 0)]...), fault
+		return !errors.Is(fault, syscall.EAGAIN)
+	}
+	for {
+		if err := f.raw.Read(read); err != nil {
+			return nil, err
+		}
+		if !errors.Is(err, syscall.ECONNREFUSED) && !errors.Is(err, syscall.EINTR) {
+			return d, err
+		}
+	}
+}
+
+// joinFlows copies between a and b until one of them or ctx ends, and closes both.
+func joinFlows(ctx context.Context, a, b Flow) {
+	end := func() { _, _ = a.Close(), b.Close() }
+	defer context.AfterFunc(ctx, end)()
+	copyAll := func(to, from Flow) {
+		defer end()
+		for {
+			d, err := from.Receive()
+			if err != nil || to.Send(d) != nil {
+				return
+			}
+		}
+	}
+	var back sync.WaitGroup
+	back.Go(func() { copyAll(a, b) })
+	copyAll(b, a)
+	back.Wait()
+}

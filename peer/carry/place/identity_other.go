@@ -1,8 +1,0 @@
-//go:build !linux
-
-package place
-
-import "errors"
-
-// Identity fails: only Linux has engines whose volumes a node can read.
-func (p *Place) Identity() (string, error) { return "", errors.ErrUnsupported }

@@ -1,0 +1,154 @@
+package images
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/protocol"
+	"github.com/sirupsen/logrus"
+
+	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/tunnel"
+	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+const (
+	findProtocol  protocol.ID = "/orch/images/find/1"  // on the main connection: who has an image
+	fetchProtocol protocol.ID = "/orch/images/fetch/1" // on a data connection: an archive
+	takeProtocol  protocol.ID = "/orch/images/take/1"  // on a data connection: fetch an image from me
+)
+
+const (
+	savesOfOne = 2 // archives that a node sends at once to one node
+	savesOfAll = 4 // and to all, since each keeps the engine and the disk busy
+
+	findWait  = 2 * time.Second  // for an answer whether a node has an image
+	silence   = 10 * time.Minute // without data, before a transfer is given up; an engine packs a large image first
+	tellEvery = 500 * time.Millisecond
+	partKept  = time.Hour // how long a part of an archive stays after a transfer broke
+)
+
+var frameLimits = wire.Limits{Bytes: wire.MaxFrame, Elements: 4096}
+
+// Config configures Images. All fields are needed.
+type Config struct {
+	Dir    string // for archives that are under way; Images makes it
+	Arch   string // the processor of this node, such as amd64
+	Engine runtime.ImageDriver
+	Links  *tunnel.Links
+	NameOf func(peer.ID) string       // the name of a node, for people
+	Nodes  func(job string) []peer.ID // the other nodes that are alive, those first that may have the images of a job
+	Log    logrus.FieldLogger
+}
+
+// Images copies images from and to other nodes. It ends with cfg.Links.
+type Images struct {
+	cfg Config
+
+	mu       sync.Mutex           // guards the map
+	underWay map[string]*transfer // by the ID of the image
+}
+
+// Open begins to serve other nodes.
+func Open(cfg Config) *Images {
+	i := &Images{cfg: cfg, underWay: map[string]*transfer{}}
+	i.tidy()
+	cfg.Links.Handle(findProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(1024, 64), Limits: frameLimits, Timeout: 2 * findWait, Answer: i.answerFind})
+	cfg.Links.Handle(fetchProtocol, p2p.Handler{
+		Streams: p2p.NewStreamLimit(savesOfAll, savesOfOne), Limits: frameLimits, Answer: i.serveFetch,
+		Refusal: fetchAnswer{Busy: true}, RefusalStreams: p2p.NewStreamLimit(1024, 64),
+	})
+	cfg.Links.Handle(takeProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(64, 16), Limits: frameLimits, Answer: i.serveTake})
+	return i
+}
+
+// Source is a node that has an image.
+type Source struct {
+	Node peer.ID
+	runtime.Image
+}
+
+type findQuestion struct {
+	Name string `json:"name"`
+	Arch string `json:"arch"`
+}
+
+type findAnswer struct {
+	Image *runtime.Image `json:"image,omitempty"`
+}
+
+// Find asks nodes at the same time whether they have an image for the processor of this one. The
+// result has the order of nodes.
+func (i *Images) Find(ctx context.Context, name string, nodes []peer.ID) []Source {
+	ctx, cancel := context.WithTimeout(ctx, findWait)
+	defer cancel()
+	answers := make([]findAnswer, len(nodes))
+	var asking sync.WaitGroup
+	for at, node := range nodes {
+		asking.Go(func() {
+			err := i.cfg.Links.Ask(ctx, node, frameLimits, findProtocol, findQuestion{name, i.cfg.Arch}, &answers[at])
+			if err != nil {
+				i.cfg.Log.WithError(err).WithField("peer", node).Debug("a node does not say whether it has an image")
+			}
+		})
+	}
+	asking.Wait()
+	var found []Source
+	for at, a := range answers {
+		if a.Image != nil {
+			found = append(found, Source{nodes[at], *a.Image})
+		}
+	}
+	return found
+}
+
+func (i *Images) answerFind(ctx context.Context, s *p2p.Stream) error {
+	var q findQuestion
+	if err := s.Receive(&q); err != nil {
+		return err
+	}
+	found, err := i.cfg.Engine.FindImage(ctx, q.Name)
+	if err != nil || !found.For(q.Arch) {
+		return s.Send(findAnswer{})
+	}
+	return s.Send(findAnswer{&found})
+}
+
+// part returns the path of the archive of an image that is under way.
+func (i *Images) part(id string) string { return filepath.Join(i.cfg.Dir, filepath.Base(id)+".tar") }
+
+// tidy removes parts of archives for which nobody has come back, and looks again when the others are
+// due.
+func (i *Images) tidy() {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	entries, _ := os.ReadDir(i.cfg.Dir) // without the folder there are none
+	left := false
+	for _, e := range entries {
+		path := filepath.Join(i.cfg.Dir, e.Name())
+		info, err := e.Info()
+		if err != nil || time.Since(info.ModTime()) < partKept || i.isUnderWay(path) {
+			left = true
+		} else if err := os.Remove(path); err != nil {
+			i.cfg.Log.WithError(err).Warn("a part of an image cannot be removed")
+		}
+	}
+	if left {
+		time.AfterFunc(partKept, i.tidy)
+	}
+}
+
+// isUnderWay reports whether a transfer writes the file at path. Lock held.
+func (i *Images) isUnderWay(path string) bool {
+	for id := range i.underWay {
+		if i.part(id) == path {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,77 @@
+package loop
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/volume/replicate"
+	"github.com/exitae337/orchestergo/peer/volume/snapshot"
+)
+
+// This file carries out the steps by which a node takes over with its copies, and by which the earlier home becomes a copy.
+
+// findCopies asks other nodes how good their copies of volumes are.
+func (p *Loop) findCopies(ctx context.Context, e *core.FindCopies) error {
+	e.Found = map[api.NodeID]core.Copied{}
+	p.askEach(ctx, e.At, rpc.Question{Op: "copied", Names: e.Volumes}, func(from api.NodeID, a rpc.Answer) {
+		e.Found[from] = a.Copied()
+	})
+	return ctx.Err()
+}
+
+// findMoment finds out how good the copies of volumes on this node are.
+func (p *Loop) findMoment(ctx context.Context, e *core.FindMoment) (err error) {
+	if p.copies == nil {
+		return nil
+	}
+	var bad []string
+	if e.Moment, err = p.copies.Moment(ctx, e.Volumes); err == nil && !e.Moment.IsZero() {
+		bad, err = p.copies.Damaged(ctx, e.Volumes)
+	}
+	if e.Damaged = len(bad) > 0; errors.Is(err, snapshot.ErrDamaged) { // not even its names can be read
+		e.Moment, e.Damaged, err = time.Time{}, true, nil
+	}
+	return err
+}
+
+// copied answers the question of findCopies.
+func (p *Loop) copied(ctx context.Context, volumes []string) rpc.Answer {
+	if len(volumes) == 0 {
+		return rpc.Answer{}
+	}
+	e := &core.FindMoment{Volumes: volumes}
+	if err := p.findMoment(ctx, e); err != nil {
+		return rpc.Answer{Error: rpc.AsError(err)}
+	}
+	p.Lock()
+	defer p.Unlock()
+	now := time.Now()
+	return rpc.CopiedAnswer(core.Copied{Moment: e.Moment, Damaged: e.Damaged, Room: p.Core.HasRoom(volumes, now), Taking: p.Core.Taking(volumes, now)})
+}
+
+// takeCopies has this node or another one make its copies of volumes plain volumes.
+func (p *Loop) takeCopies(ctx context.Context, e *core.TakeCopies) (err error) {
+	if e.On != "" {
+		e.Moment, err = p.takeAt(ctx, e.On, rpc.Question{Names: e.Volumes, Damaged: e.Damaged})
+		return err
+	}
+	if p.copies == nil {
+		return errNoVolumes
+	}
+	p.endReaders(ctx, e.Volumes)
+	e.Moment, err = p.copies.Take(ctx, e.Volumes)
+	return err
+}
+
+// demote makes copies of volumes whose home this node was.
+func (p *Loop) demote(ctx context.Context, e *core.DemoteVolumes) (err error) {
+	if p.copies == nil {
+		return errNoVolumes
+	}
+	e.Demoted, err = p.copies.Demote(ctx, replicate.Demotion{Volumes: e.Volumes, Left: e.Left, Sent: e.Sent})
+	return err
+}

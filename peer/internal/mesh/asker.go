@@ -1,0 +1,87 @@
+package mesh
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+const (
+	unknownTime = 4 * time.Second // less than clients wait for an answer
+	unknownLook = 20 * time.Millisecond
+)
+
+// Task is a task that runs on this node in a container, as far as names depend on it.
+type Task struct {
+	ID       string // the attempt, such as "shop-db.0@2"
+	Job      string
+	Only     bool // its job has one task: the names of the service lead to the task itself
+	Project  string
+	Networks []string   // full names, see api.Job.Networks
+	Address  netip.Addr // in the network of the tasks
+}
+
+// tasks are those of this node that have an address, by address.
+type tasks map[netip.Addr]Task
+
+// SetTasks says which tasks have an address in the network of the tasks. The caller must not change
+// their networks afterwards.
+func (n *Names) SetTasks(list []Task) {
+	known := make(tasks, len(list))
+	for _, t := range list {
+		known[t.Address] = t
+	}
+	n.tasks.Store(&known)
+}
+
+// has reports whether the attempt id is among the tasks.
+func (ts tasks) has(id string) bool {
+	for _, t := range ts {
+		if t.ID == id {
+			return true
+		}
+	}
+	return false
+}
+
+// asker returns the task of a project that asks for a name from an address. For a moment after its start a
+// task is not known. If the answer depends on it, asker waits. A task that stays unknown has only its project.
+func (n *Names) asker(ctx context.Context, project string, from netip.Addr, name string) Task {
+	t, sure := n.taskAt(project, from, name)
+	if sure {
+		return t
+	}
+	ctx, end := n.queries.Begin(ctx, from.String())
+	defer end()
+	for until := time.Now().Add(unknownTime); !sure && time.Now().Before(until) && wait(ctx, unknownLook); {
+		t, sure = n.taskAt(project, from, name)
+	}
+	return t
+}
+
+// taskAt returns the task of a project at an address, as far as that is known now, and whether it is enough to
+// answer a query for name.
+func (n *Names) taskAt(project string, from netip.Addr, name string) (t Task, sure bool) {
+	known := *n.tasks.Load()
+	if t, is := known[from]; is && projectOf(t.Project) == project {
+		return t, true
+	}
+	return Task{Project: project}, !n.plan.Load().depends(project, name, n.cfg.Node, known)
+}
+
+// depends reports whether the answer for a name can be another one for a task of the project that is not
+// known yet: the task may be on a network where a service has the name, or may be the service itself.
+func (d directory) depends(project, name string, node api.NodeID, known tasks) bool {
+	name = strings.ToLower(name)
+	for _, name := range []string{name, strings.TrimPrefix(name, "tasks.")} {
+		if d.names[nameKey{project, name}] == nil && len(d.shared[name]) > 0 {
+			return true
+		}
+	}
+	s := d.find(Task{Project: project}, name)
+	return s != nil && slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Node == node && !known.has(t.Task) })
+}

@@ -1,0 +1,187 @@
+package mesh
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+)
+
+// rest is how long after its last use an address is kept for its owner, at least. A program that has
+// remembered it must not reach another service.
+const rest = time.Hour
+
+// book has the addresses that this node has handed out. It is kept on disk, so that they stay the
+// same for good.
+type book struct {
+	Services map[string]*entry `json:"services"` // by job
+	Projects map[string]*entry `json:"projects"` // their DNS servers
+	Locals   map[string]*entry `json:"locals"`   // by project and service, such as "shop/db": ports for programs on the node itself
+	// Tasks are by job and index, such as "shop-db.0". The files of earlier releases lack them.
+	Tasks map[string]*entry `json:"tasks"`
+}
+
+// entry is what one owner has. Owners of all kinds share the addresses.
+type entry struct {
+	Address netip.Addr `json:"address,omitzero"` // in the network of the tasks
+	Port    uint16     `json:"port,omitempty"`   // on the node's loopback; only of Locals
+	Unused  time.Time  `json:"unused,omitzero"`  // since when; zero while it is in use
+}
+
+// String returns the key of k in [book.Locals].
+func (k nameKey) String() string { return k.project + "/" + k.name }
+
+// needOf is the opposite of [nameKey.String]. Names of services have no slash.
+func needOf(owner string) nameKey {
+	at := strings.LastIndexByte(owner, '/')
+	return nameKey{owner[:max(at, 0)], owner[at+1:]}
+}
+
+func newBook() *book {
+	return &book{map[string]*entry{}, map[string]*entry{}, map[string]*entry{}, map[string]*entry{}}
+}
+
+// check fails if b cannot have been written by this package.
+func (b *book) check() error {
+	if b.Services == nil || b.Projects == nil || b.Locals == nil {
+		return errors.New("a part is missing")
+	}
+	owners := map[netip.Addr]string{}
+	for _, entries := range []map[string]*entry{b.Services, b.Projects, b.Locals, b.Tasks} {
+		for owner, e := range entries {
+			if e == nil {
+				return fmt.Errorf("%.80q has no entry", owner)
+			}
+			if other, ok := owners[e.Address]; ok && e.Address.IsValid() {
+				return fmt.Errorf("%.80q and %.80q have the same address %s", owner, other, e.Address)
+			}
+			owners[e.Address] = owner
+		}
+	}
+	return nil
+}
+
+// inUse reports whether e was used within the last hour.
+func (e *entry) inUse(now time.Time) bool { return e.Unused.IsZero() || now.Sub(e.Unused) < rest }
+
+// mark makes entries for all owners that are used now, and notes of the others since when they are
+// not. It reports whether b changed.
+func mark(entries map[string]*entry, used map[string]bool, now time.Time) (changed bool) {
+	for owner, is := range used {
+		if e := entries[owner]; !is {
+			continue
+		} else if e == nil {
+			entries[owner], changed = &entry{}, true
+		} else if !e.Unused.IsZero() {
+			e.Unused, changed = time.Time{}, true
+		}
+	}
+	for owner, e := range entries {
+		if !used[owner] && e.Unused.IsZero() {
+			e.Unused, changed = now, true
+		}
+	}
+	return changed
+}
+
+// markLocals is like mark for the ports of programs, which are in use while their project has tasks
+// on this node. It gives up those that were unused for an hour.
+func (b *book) markLocals(projects map[string]bool, now time.Time) (changed bool) {
+	used := map[string]bool{}
+	for owner := range b.Locals {
+		used[owner] = projects[needOf(owner).project]
+	}
+	changed = mark(b.Locals, used, now)
+	for owner, e := range b.Locals {
+		if !e.inUse(now) {
+			delete(b.Locals, owner)
+			changed = true
+		}
+	}
+	return changed
+}
+
+// touch makes an entry for owner, unless there is one, and keeps it for another hour.
+func touch(entries map[string]*entry, owner string, now time.Time) *entry {
+	e := entries[owner]
+	if e == nil {
+		e = &entry{Unused: now}
+		entries[owner] = e
+	}
+	if !e.Unused.IsZero() {
+		e.Unused = now
+	}
+	return e
+}
+
+// assign gives an address to each project, service and task that has none and is in use. It prefers those
+// that nobody has had, and then takes the ones that were unused for the longest time, but at least for
+// an hour. Tasks get half of all addresses at most, so that a large service leaves some for the others.
+// It returns how many owners got none, and whether b changed.
+//
+// The first address of all is the gateway's own, and the last may be the broadcast address.
+func (b *book) assign(all netip.Prefix, now time.Time) (without int, changed bool) {
+	type holder struct {
+		entries map[string]*entry
+		owner   string
+		*entry
+	}
+	var idle []holder
+	var wanting []*entry
+	taken := map[netip.Addr]bool{}
+	forTasks := 1 << (all.Addr().BitLen() - all.Bits()) / 2 // how many more they may get
+	for _, e := range b.Tasks {
+		if all.Contains(e.Address) && e.inUse(now) {
+			forTasks--
+		}
+	}
+	for _, entries := range []map[string]*entry{b.Projects, b.Services, b.Tasks} {
+		for _, owner := range slices.Sorted(maps.Keys(entries)) {
+			e := entries[owner]
+			known := all.Contains(e.Address) // not if the network was made again with other addresses
+			switch {
+			case known && e.inUse(now):
+				taken[e.Address] = true
+			case known:
+				taken[e.Address] = true
+				idle = append(idle, holder{entries, owner, e})
+			case e.inUse(now) && e == b.Tasks[owner] && forTasks <= 0:
+				changed = changed || e.Address.IsValid()
+				e.Address = netip.Addr{}
+				without++
+			case e.inUse(now):
+				if e == b.Tasks[owner] {
+					forTasks--
+				}
+				wanting = append(wanting, e)
+			default:
+				delete(entries, owner)
+				changed = true
+			}
+		}
+	}
+	slices.SortStableFunc(idle, func(x, y holder) int { return x.Unused.Compare(y.Unused) })
+	next := all.Masked().Addr().Next()
+	for _, e := range wanting {
+		for taken[next] {
+			next = next.Next()
+		}
+		old := e.Address
+		switch {
+		case all.Contains(next.Next()):
+			e.Address, next = next, next.Next()
+		case len(idle) > 0:
+			e.Address = idle[0].Address
+			delete(idle[0].entries, idle[0].owner)
+			idle = idle[1:]
+		default:
+			e.Address = netip.Addr{}
+			without++
+		}
+		changed = changed || e.Address != old
+	}
+	return without, changed
+}

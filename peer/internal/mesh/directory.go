@@ -1,0 +1,154 @@
+package mesh
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// projectOf returns the name under which tasks know a project. DNS ignores case.
+func projectOf(project string) string {
+	return strings.ToLower(cmp.Or(project, api.DefaultProject))
+}
+
+type nameKey struct{ project, name string }
+
+// directory says which service each name means. It never changes.
+type directory struct {
+	jobs   map[string]*api.NamedService
+	names  map[nameKey]*api.NamedService  // by the names of jobs and of services
+	shared map[string][]*api.NamedService // that have the name on their networks, the oldest first
+}
+
+// newDirectory lists services. If a name is both that of a job and that of another job's service, it
+// means the first. If two services of a project have the same name, it means the one whose job comes
+// first in the alphabet. The other is still reached by the name of its job. An alias counts only where
+// no service has that name.
+func newDirectory(services []api.NamedService) directory {
+	d := directory{make(map[string]*api.NamedService, len(services)), make(map[nameKey]*api.NamedService, 2*len(services)), map[string][]*api.NamedService{}}
+	services = slices.Clone(services)
+	slices.SortFunc(services, func(a, b api.NamedService) int { return cmp.Compare(a.Job, b.Job) })
+	for i := range services {
+		s := &services[i]
+		d.jobs[s.Job] = s
+		d.names[nameKey{projectOf(s.Project), s.Job}] = s
+	}
+	for i := range services {
+		s := &services[i]
+		if k := (nameKey{projectOf(s.Project), s.Name}); d.names[k] == nil {
+			d.names[k] = s
+		}
+	}
+	for i := range services {
+		s := &services[i]
+		for _, alias := range s.Aliases {
+			if k := (nameKey{projectOf(s.Project), strings.ToLower(alias)}); d.names[k] == nil {
+				d.names[k] = s
+			}
+		}
+	}
+	oldest := func(a, b *api.NamedService) int {
+		return cmp.Or(a.CreatedAt.Compare(b.CreatedAt), cmp.Compare(a.Job, b.Job))
+	}
+	for _, s := range slices.SortedFunc(maps.Values(d.jobs), oldest) {
+		for _, name := range append([]string{s.Name}, s.Aliases...) {
+			d.shared[strings.ToLower(name)] = append(d.shared[strings.ToLower(name)], s)
+		}
+	}
+	return d
+}
+
+// find returns the service that a task means by name, or nil. Only the project and the networks of the
+// task count. These names are tried, in this order:
+//
+//   - "db.shop", from any project, so that no alias can hide it;
+//   - "db", in the project of the task;
+//   - "db", on one of its networks;
+//   - "shop-db", from any project: a job of that name in the project shop, or else its service db;
+//   - "shop-db-1" and "shop_db_1", as Compose names the containers of that service;
+//   - "tasks.db", as Swarm names the tasks of a service; also "tasks.db.shop", and "tasks." with any other name that has no dot.
+func (d directory) find(from Task, name string) *api.NamedService {
+	s, _ := d.lookUp(from, name)
+	return s
+}
+
+// lookUp is find, and also reports whether the name stands for each task of the service.
+func (d directory) lookUp(from Task, name string) (s *api.NamedService, each bool) {
+	if s := d.named(from, name); s != nil {
+		return s, false
+	}
+	rest, is := strings.CutPrefix(strings.ToLower(name), "tasks.")
+	if !is {
+		return nil, false
+	}
+	if service, project, dotted := strings.Cut(rest, "."); dotted { // the alias example.org must not hide tasks.example.org
+		s = d.names[nameKey{project, service}]
+	} else {
+		s = d.named(from, rest)
+	}
+	return s, s != nil
+}
+
+// named is find for the names of a whole service.
+func (d directory) named(from Task, name string) *api.NamedService {
+	project, name := projectOf(from.Project), strings.ToLower(name)
+	first, rest, dotted := strings.Cut(name, ".") // names of services have no dot
+	if s := d.names[nameKey{rest, first}]; s != nil {
+		return s
+	}
+	if s := d.names[nameKey{project, name}]; s != nil {
+		return s
+	}
+	for _, s := range d.shared[name] {
+		if overlap(s.Networks, from.Networks) {
+			return s
+		}
+	}
+	if dotted {
+		return nil
+	}
+	projects := []string{project}
+	for i, c := range name {
+		if c == '-' || c == '_' {
+			projects = append(projects, name[:i])
+		}
+	}
+	for _, p := range projects {
+		if s := d.names[nameKey{p, name}]; s != nil {
+			return s
+		}
+	}
+	for _, name := range []string{name, withoutNumber(name)} {
+		for _, p := range projects {
+			if rest, ok := strings.CutPrefix(name, p); ok && rest != "" && (rest[0] == '-' || rest[0] == '_') {
+				if s := d.names[nameKey{p, rest[1:]}]; s != nil {
+					return s
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// overlap reports whether two lists have a network in common.
+func overlap(a, b []string) bool {
+	return slices.ContainsFunc(a, func(network string) bool { return slices.Contains(b, network) })
+}
+
+// inside reports whether nobody outside the cluster knows a name, even if it is that of no service.
+func inside(name string) bool {
+	name = strings.ToLower(name)
+	return name != "" && !strings.Contains(strings.TrimPrefix(name, "tasks."), ".")
+}
+
+// withoutNumber returns "shop-db" for "shop-db-1", and names without a number as they are.
+func withoutNumber(name string) string {
+	rest := strings.TrimRight(name, "0123456789")
+	if rest == name || !strings.HasSuffix(rest, "-") && !strings.HasSuffix(rest, "_") {
+		return name
+	}
+	return rest[:len(rest)-1]
+}

@@ -1,0 +1,66 @@
+// Package mesh lets tasks reach the services of the cluster by name, on any node. It runs on each
+// node: it gives every service an address in the network of this node's tasks, answers their DNS
+// queries with it, and carries the connections that come there to a ready task of the service.
+//
+// A node has one [Names], which works as follows:
+//
+//	n := names.Open(config)            // reads the addresses that were handed out before
+//	go n.Run(ctx)                      // until the agent stops
+//	n.Set(services, projects)          // at the start, and whenever the table changes
+//	n.SetTasks(tasks)                  // whenever a container has started, or the networks of its job have changed
+//	dns, err := n.Prepare(ctx, "shop") // before a container is created: for runtime.Spec.DNS
+//	at, err := n.Local("shop", "db")   // before a process is started: for DB_HOST and DB_PORT
+//	c, err := n.Dial(ctx, client, at)  // to a container of this node, for Config.Dial and other nodes
+//	c, err := n.DialPacket(ctx, at)    // the same for datagrams, and Config.DialFlow
+//	n.Stats()                          // by job, for metrics and explanations
+//	n.Closed(ports)                    // the ingress ports that cannot be opened here, for users
+//
+// # Names
+//
+// A service db of the project shop is db in its project, and for the tasks on its networks unless their
+// project has a db too. If several services have a name on the networks of a task, the oldest job wins.
+// Everywhere it is db.shop and shop-db, and also shop-db-1 and shop_db_1, as Compose names its
+// containers. Jobs without a project are in the project default. If two services could be meant, the one
+// whose job has just that name wins. Names of services win over those of the internet.
+//
+// A host name with a dot, such as www.example.org, is a name of the service only where no DNS server outside
+// the cluster knows it. Names without a dot, and tasks.db, are never asked outside.
+//
+// The only task of a service gets its own address for the names of the service, so that its program can
+// listen there.
+//
+// The names tasks.db and tasks.db.shop have one address for each ready task, which leads to just that task. If no task is
+// ready, they have one for each task that has a node. A task of the service finds its own address there.
+//
+// # Addresses
+//
+// The address of a service and that of a project's DNS server stay the same for good. An address is
+// used again only when there is no fresh one, and not before its owner was gone for an hour. If there
+// are more services and projects than addresses (a /21 has 2046), new ones get none, which the log
+// says. Queries for such a service fail, and so does Prepare for such a project.
+//
+// The address of a task stays the same as well, also when the task is replaced or moves. Tasks get half of the addresses at
+// most, and those without one are left out of the answers.
+//
+// # Ports
+//
+// A service has the ports on which its ready tasks listen. Others are refused. When the last ready task
+// of a port goes away, clients wait up to ten seconds for the next one. After that, they are refused too.
+//
+// UDP ports are those that the job names. Datagrams wait for the next task in the same way.
+//
+// Ingress ports are opened on the node itself. Programs that run there without a container get a port on
+// its loopback for each service they need, which leads to the lowest port that the service has at that
+// moment. It can be had before the service exists.
+//
+// # Limits
+//
+// A node carries 16384 connections at once, or fewer if its agent may open few files. Beyond that, the
+// client or the task with most connections gives way to others. A client waits up to ten seconds until a task has answered, and each task has two.
+//
+// It has 4096 senders of datagrams at once, or fewer. Beyond that, the task with most of them loses its oldest. What
+// finds no room in the queue of a port, 4 MiB, is dropped.
+//
+// At most 1024 DNS queries wait for servers outside the cluster, and as many DNS clients are connected.
+// The task that has most of them gives way to others.
+package mesh

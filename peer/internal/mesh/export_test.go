@@ -1,0 +1,109 @@
+package mesh
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/fairlimit"
+)
+
+// Order is order, for tests.
+var Order = order
+
+// AskAll is askAll, for tests.
+var AskAll = askAll
+
+// LimitDNS sets how many queries wait, and how many connections of DNS clients are open, at once.
+func (n *Names) LimitDNS(most int) { n.queries, n.clients = fairlimit.New(most), fairlimit.New(most) }
+
+// WaitForServers sets for how long a query waits for DNS servers outside the cluster.
+func (n *Names) WaitForServers(d time.Duration) { n.forwardTime = d }
+
+// LimitConnections sets how many connections to services the node carries at once.
+func (n *Names) LimitConnections(most int) { n.carrying = fairlimit.New(most) }
+
+// LimitFlows sets how many senders of datagrams may have a flow.
+func (n *Names) LimitFlows(most int) { n.flows = fairlimit.NewRolling(most) }
+
+// IdleTime is idleTime, for tests.
+var IdleTime = idleTime
+
+// Waiting returns how many senders of datagrams there are, and how many bytes of them wait.
+func (n *Names) Waiting() (all, bytes int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, c := range n.opened {
+		if s, ok := c.(*senders); ok {
+			s.mu.Lock()
+			all, bytes = all+len(s.all), bytes+s.waiting
+			s.mu.Unlock()
+		}
+	}
+	return all, bytes
+}
+
+// ConnectionsWith is connectionsWith, for tests.
+var ConnectionsWith = connectionsWith
+
+// Bridge returns the TCP or UDP ports that a service has at each time, if a task is ready on its port 80 for the first
+// of them only.
+func Bridge(udp bool, at ...time.Time) (ports [][]int) {
+	ready := map[servicePort]time.Time{}
+	for i, now := range at {
+		s := api.NamedService{Job: "web", Ports: []int{443}}
+		if i == 0 {
+			s.Ports = []int{80, 443}
+		}
+		if udp {
+			s.Ports, s.UDPPorts = nil, s.Ports
+		}
+		s = bridge([]api.NamedService{s}, ready, now)[0]
+		ports = append(ports, slices.Concat(s.Ports, s.UDPPorts))
+	}
+	return ports
+}
+
+// Find returns the job that a task means by name, or "".
+func Find(services []api.NamedService, from Task, name string) string {
+	if s := newDirectory(services).find(from, name); s != nil {
+		return s.Job
+	}
+	return ""
+}
+
+// Known returns the names by which tasks reach services.
+func Known(services []api.NamedService, project string, networks ...string) []string {
+	return newDirectory(services).known(project, networks)
+}
+
+// Book is a book, for tests.
+type Book struct{ b *book }
+
+// NewBook returns an empty book.
+func NewBook() Book { return Book{newBook()} }
+
+// Update hands out addresses to services and to the DNS servers of projects, and returns how many got
+// none.
+func (b Book) Update(all netip.Prefix, jobs, projects map[string]bool, now time.Time) int {
+	mark(b.b.Services, jobs, now)
+	mark(b.b.Projects, projects, now)
+	without, _ := b.b.assign(all, now)
+	return without
+}
+
+// Addresses returns the addresses by owner: "job db" or "project shop".
+func (b Book) Addresses() map[string]netip.Addr {
+	out := map[string]netip.Addr{}
+	for job, e := range b.b.Services {
+		out["job "+job] = e.Address
+	}
+	for project, e := range b.b.Projects {
+		out["project "+project] = e.Address
+	}
+	return out
+}
+
+// Check fails if b would not be read back from a file.
+func (b Book) Check() error { return b.b.check() }

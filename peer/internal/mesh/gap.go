@@ -1,0 +1,49 @@
+package mesh
+
+import (
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// gap is how long a port of a service stays open without a ready task. Clients wait for the next one
+// meanwhile. It is long enough for an agent that restarts, and for most tasks that are replaced.
+const gap = patience
+
+type servicePort struct {
+	job  string
+	port int
+	udp  bool
+}
+
+// bridge returns services with the ports that they had until a moment ago. Ready says when a task was
+// last ready on a port, and bridge keeps it up to date.
+func bridge(services []api.NamedService, ready map[servicePort]time.Time, now time.Time) []api.NamedService {
+	services = slices.Clone(services)
+	at := make(map[string]int, len(services))
+	for i, s := range services {
+		at[s.Job] = i
+		for _, port := range s.Ports {
+			ready[servicePort{s.Job, port, false}] = now
+		}
+		for _, port := range s.UDPPorts {
+			ready[servicePort{s.Job, port, true}] = now
+		}
+	}
+	for p, last := range ready {
+		i, known := at[p.job]
+		switch {
+		case !known || now.Sub(last) >= gap:
+			delete(ready, p)
+		case last != now:
+			ports := &services[i].Ports
+			if p.udp {
+				ports = &services[i].UDPPorts
+			}
+			*ports = append(slices.Clip(*ports), p.port)
+			slices.Sort(*ports)
+		}
+	}
+	return services
+}

@@ -1,0 +1,140 @@
+package mesh
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// place is where connections or queries come in.
+type place struct {
+	kind kind
+	at   netip.AddrPort
+}
+
+type kind int
+
+const (
+	forPrograms kind = iota // a TCP port on the node's loopback, for programs without a container
+	ingress                 // a TCP port that every node has for a service
+	toTasks                 // a TCP port in the network of the tasks
+	datagrams               // a UDP port in that network
+	dnsThere                // a DNS server there
+)
+
+// onNode reports whether p is on the node itself, and not in the network of the tasks.
+func (p place) onNode() bool { return p.kind == forPrograms || p.kind == ingress }
+
+// dnsAt returns the place of the DNS server with that address.
+func dnsAt(address netip.Addr) place { return place{dnsThere, netip.AddrPortFrom(address, 53)} }
+
+// loopback is where programs find services that run on the node without a container.
+var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+
+// target is where a place leads. One of project, job and need is set.
+type target struct {
+	project string  // its DNS server
+	job     string  // a service
+	slot    string  // with job: the only task of it that is meant, such as "db.0"
+	need    nameKey // a service as programs on the node name it
+	port    int     // of the service; 0 is the lowest that it has
+	proxy   bool    // whether the service wants the PROXY protocol there
+}
+
+// plan is what a node answers at one time, and where. It never changes.
+type plan struct {
+	directory
+	hosts     directory             // the names that count only where no DNS server outside the cluster knows them
+	addresses map[string]netip.Addr // by job
+	tasks     map[string]netip.Addr // of the tasks that were asked for, such as "db.0"; not valid if all are in use
+	places    map[place]target
+}
+
+// newPlan works out where to listen. Services get a listener for each port on which one of their ready
+// tasks listens, so that clients of other ports are refused, as they would be by the task. Ports of
+// all nodes, and those for programs on the node, are open whether or not somebody serves them.
+func newPlan(services []api.NamedService, b *book, publishOn netip.Addr, now time.Time) *plan {
+	p := &plan{newDirectory(services), newDirectory(hostsOf(services)), map[string]netip.Addr{}, map[string]netip.Addr{}, map[place]target{}}
+	for project, e := range b.Projects {
+		if e.Address.IsValid() && e.inUse(now) {
+			p.places[dnsAt(e.Address)] = target{project: project}
+		}
+	}
+	for owner, e := range b.Locals {
+		if e.Port != 0 && e.inUse(now) {
+			p.places[place{forPrograms, netip.AddrPortFrom(loopback, e.Port)}] = target{need: needOf(owner)}
+		}
+	}
+	for _, s := range p.jobs {
+		if e := b.Services[s.Job]; e != nil && e.Address.IsValid() {
+			p.addresses[s.Job] = e.Address
+			for _, port := range s.Ports {
+				p.places[place{toTasks, netip.AddrPortFrom(e.Address, uint16(port))}] = target{job: s.Job, port: port}
+			}
+			for _, port := range s.UDPPorts {
+				p.places[place{datagrams, netip.AddrPortFrom(e.Address, uint16(port))}] = target{job: s.Job, port: port}
+			}
+		}
+		p.addTasks(s, b)
+		for _, port := range s.Ingress {
+			p.places[ingressAt(port, publishOn)] = target{job: s.Job, port: port.Target, proxy: port.ProxyProtocol}
+		}
+	}
+	return p
+}
+
+// hostsOf returns the services whose tasks have a host name with a dot, with that as their only name.
+func hostsOf(services []api.NamedService) []api.NamedService {
+	services = slices.DeleteFunc(slices.Clone(services), func(s api.NamedService) bool { return s.Hostname == "" })
+	for i := range services {
+		services[i].Name, services[i].Aliases = strings.ToLower(services[i].Hostname), nil
+	}
+	return services
+}
+
+// service returns the service behind t and its port, or why there is none.
+func (p *plan) service(t target) (*api.NamedService, int, error) {
+	s := p.jobs[t.job]
+	if t.need != (nameKey{}) {
+		s = p.find(Task{Project: t.need.project}, t.need.name)
+	}
+	switch {
+	case s == nil && t.job == "":
+		return nil, 0, fmt.Errorf("no service has the name %s in the project %s", t.need.name, t.need.project)
+	case s == nil:
+		return nil, 0, fmt.Errorf("the job %s was removed", t.job)
+	case t.slot != "":
+		return only(s, t.slot), t.port, nil
+	case t.port == 0 && len(s.Ports) > 0:
+		return s, s.Ports[0], nil
+	}
+	return s, t.port, nil
+}
+
+// nameOf returns the job behind t, or else the name that t has for tasks of all projects.
+func (p *plan) nameOf(t target) string {
+	switch {
+	case t.job != "":
+		return t.job
+	case t.project != "":
+		return "DNS of the project " + t.project
+	}
+	if s := p.find(Task{Project: t.need.project}, t.need.name); s != nil {
+		return s.Job
+	}
+	return t.need.name + "." + t.need.project
+}
+
+// order returns the tasks to try for a connection to a port, the best first: those of this node, and
+// then the others. Within both groups, shuffle decides.
+func order(tasks []api.ServiceTask, port int, node api.NodeID, shuffle func(n int, swap func(i, j int))) []api.ServiceTask {
+	tasks = slices.DeleteFunc(slices.Clone(tasks), func(t api.ServiceTask) bool { return !t.Ready || !slices.Contains(t.Ports, port) })
+	shuffle(len(tasks), func(i, j int) { tasks[i], tasks[j] = tasks[j], tasks[i] })
+	own := slices.DeleteFunc(slices.Clone(tasks), func(t api.ServiceTask) bool { return t.Node != node })
+	others := slices.DeleteFunc(tasks, func(t api.ServiceTask) bool { return t.Node == node })
+	return append(own, others...)
+}

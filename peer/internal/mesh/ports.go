@@ -1,0 +1,64 @@
+package mesh
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"strconv"
+	"syscall"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// ingressAt returns the place of an ingress port on a node that publishes ports on that address.
+func ingressAt(port api.Port, publishOn netip.Addr) place {
+	if ip, err := netip.ParseAddr(port.HostIP); err == nil {
+		publishOn = ip
+	}
+	return place{ingress, netip.AddrPortFrom(publishOn, uint16(port.Published))}
+}
+
+// listenOnNode opens a TCP port of the node itself, on all its addresses if at has none.
+func listenOnNode(at netip.AddrPort) (net.Listener, error) {
+	host := ""
+	if at.Addr().IsValid() {
+		host = at.Addr().String()
+	}
+	return net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(int(at.Port()))))
+}
+
+// Closed returns those of the ingress ports that this node cannot open, each with the reason and what to do about it. It
+// tries the ports that are not open, so the result is right also for a job of which this node has not heard yet, and
+// for a port that has just become free. Before the first call of Set it returns nil.
+func (n *Names) Closed(ports []api.Port) map[int]string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.table.Load() == nil || n.ctx.Err() != nil {
+		return nil
+	}
+	n.apply()
+	open := map[int]bool{}
+	for p := range n.opened {
+		if p.kind == ingress {
+			open[int(p.at.Port())] = true
+		}
+	}
+	out := map[int]string{}
+	for _, port := range ports {
+		if open[port.Published] {
+			continue
+		}
+		l, err := listenOnNode(ingressAt(port, n.cfg.PublishOn).at)
+		switch {
+		case err == nil:
+			_ = l.Close() // nobody has used it
+		case errors.Is(err, syscall.EADDRINUSE):
+			out[port.Published] = fmt.Sprintf("another program or a container has it, perhaps a job with -p. On that machine, ss -ltnp 'sport = %d' or docker ps shows which. "+
+				"Stop that, and the port opens by itself; or give the service another port", port.Published)
+		default:
+			out[port.Published] = whyClosed(err)
+		}
+	}
+	return out
+}

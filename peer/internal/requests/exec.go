@@ -1,0 +1,232 @@
+package requests
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/attach"
+	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+const (
+	execWait    = 5 * time.Second // for a node to take a command; a dead one is known sooner
+	loggedWords = 300             // characters of a command in the log
+)
+
+// execLimits are those of an execRequest. In JSON, a character can take six bytes.
+var execLimits = wire.Limits{Bytes: wire.MaxFrame, Elements: api.MaxExec + 64}
+
+// errSilent is the cause of a context if a node does not take a command in time.
+var errSilent = errors.New("it does not answer")
+
+// execRequest asks a node to run a command in one of its tasks. It begins a stream of talk.ExecProtocol, and package
+// attach describes the rest.
+type execRequest struct {
+	Job    string   `json:"job"`
+	Life   int64    `json:"life"`
+	Slot   int      `json:"slot"`
+	Epoch  uint64   `json:"epoch"`
+	Client string   `json:"client"` // who runs it, for the log
+	Exec   api.Exec `json:"exec"`
+}
+
+func (q execRequest) task() api.TaskID {
+	return api.TaskID{Job: q.Job, Index: q.Slot, Epoch: q.Epoch}
+}
+
+// Exec runs a command in a task, see api.Service.
+func (p *Requests) Exec(ctx context.Context, name string, e api.Exec, c api.ExecClient) (api.ExecEnd, error) {
+	if err := e.Validate(); err != nil {
+		return api.ExecEnd{}, err
+	}
+	t, epoch, err := p.taskToExec(ctx, name)
+	if err != nil {
+		return api.ExecEnd{}, err
+	}
+	q := execRequest{Job: t.Job, Life: t.Life, Slot: t.Index, Epoch: t.Epoch, Client: c.Name, Exec: e}
+	node := t.Node
+	switch serves := t.Serving; {
+	case t.State == api.Running && (epoch == 0 || epoch == t.Epoch):
+	case serves != nil && (epoch == 0 || serves.Attempt == api.TaskID{Job: t.Job, Index: t.Index, Epoch: epoch}.String()):
+		id, err := api.ParseTaskID(serves.Attempt)
+		if err != nil {
+			return api.ExecEnd{}, err
+		}
+		node, q.Epoch = serves.Node, id.Epoch
+	default:
+		return api.ExecEnd{}, notRunning(t, epoch)
+	}
+	if who := api.CallerOf(ctx); who.Role != api.AdminRole {
+		if err := p.World().MayEnter(who, core.SlotKey{Job: q.Job, Life: q.Life, Slot: q.Slot}, q.Epoch); err != nil {
+			return api.ExecEnd{}, err
+		}
+	}
+	if node != p.ID {
+		return p.execThere(ctx, node, q, c)
+	}
+	if !p.commands.Acquire(p.Host.ID()) {
+		return api.ExecEnd{}, tooManyCommands(p.Config.Name)
+	}
+	defer p.commands.Release(p.Host.ID())
+	return p.execHere(ctx, q, c)
+}
+
+// taskToExec returns the task that name means, and the epoch of the attempt if it names one. A job
+// stands for the only one of its tasks that runs, or for the only one that it has.
+func (p *Requests) taskToExec(ctx context.Context, name string) (api.Task, uint64, error) {
+	if !api.ValidJobName(name) {
+		id, err := api.ParseTaskID(name)
+		if err != nil {
+			return api.Task{}, 0, err
+		}
+		t, err := p.Task(ctx, id.Slot())
+		return t, id.Epoch, err
+	}
+	tasks, err := p.Tasks(ctx, api.TaskFilter{Job: name})
+	if err != nil {
+		return api.Task{}, 0, err
+	}
+	var running []string
+	one := 0
+	for i, t := range tasks {
+		if t.Runs() {
+			running, one = append(running, t.ID), i
+		}
+	}
+	switch {
+	case len(running) > 1:
+		return api.Task{}, 0, api.Errorf(api.AmbiguousName, "%d tasks of job %s run", len(running), name).
+			WithHint("name one of them: %s", strings.Join(running[:min(len(running), 5)], ", "))
+	case len(running) == 0 && len(tasks) != 1:
+		return api.Task{}, 0, api.Errorf(api.NotRunning, "no task of job %s runs", name).WithHint("orch ps %s says how they stand", name)
+	}
+	return tasks[one], 0, nil
+}
+
+// notRunning says how a task stands in which no command can run, and what to do.
+func notRunning(t api.Task, epoch uint64) error {
+	why := ""
+	if t.Reason != "" {
+		why = ": " + t.Reason
+	}
+	switch {
+	case epoch != 0 && epoch != t.Epoch:
+		return api.Errorf(api.NotRunning, "attempt %s@%d does not run; the last one is %s", t.ID, epoch, t.Attempt)
+	case t.State == api.Lost:
+		return api.Errorf(api.NodeUnreachable, "node %s, which had task %s, cannot be reached", t.NodeName, t.ID).
+			WithHint("orch ps %s says when the task runs elsewhere", t.Job)
+	case t.Desired == "stopped":
+		return api.Errorf(api.NotRunning, "task %s is %s, as it should be", t.ID, t.State).WithHint("orch restart %s starts the job", t.Job)
+	case t.State.Final():
+		return api.Errorf(api.NotRunning, "task %s is %s%s", t.ID, t.State, why).WithHint("orch logs %s shows what it wrote", t.ID)
+	}
+	return api.Errorf(api.NotRunning, "task %s is %s and does not run yet%s", t.ID, t.State, why).WithHint("orch explain %s says why", t.ID)
+}
+
+// execHere runs a command in a task of this node.
+func (p *Requests) execHere(ctx context.Context, q execRequest, c api.ExecClient) (api.ExecEnd, error) {
+	driver, container := p.logContainer(core.SlotKey{Job: q.Job, Life: q.Life, Slot: q.Slot}, q.Epoch)
+	gone := api.Errorf(api.NotRunning, "task %s does not run on node %s any more", q.task(), p.Config.Name).WithHint("orch ps %s says how it stands", q.Job)
+	if p.Drivers[driver] == nil {
+		return api.ExecEnd{}, gone
+	}
+	log := p.Log.WithFields(logrus.Fields{"task": q.task(), "client": q.Client, "command": fmt.Sprintf("%.*q", loggedWords, strings.Join(q.Exec.Command, " "))})
+	if q.Exec.User != "" || q.Exec.Privileged {
+		log = log.WithFields(logrus.Fields{"user": q.Exec.User, "privileged": q.Exec.Privileged})
+	}
+	log.Info("a client runs a command in a task")
+	end, err := p.Drivers[driver].Exec(ctx, container, q.Exec, c)
+	switch {
+	case errors.Is(err, runtime.ErrLeftRunning):
+		log.WithError(err).Warn("the command goes on without its client")
+	case errors.Is(err, runtime.ErrNotFound):
+		return end, gone
+	}
+	return end, err
+}
+
+// execThere has another node run a command.
+func (p *Requests) execThere(ctx context.Context, node api.NodeID, q execRequest, c api.ExecClient) (api.ExecEnd, error) {
+	unreachable := func(err error) error {
+		return api.Errorf(api.NodeUnreachable, "node %s, which runs task %s, cannot be reached: %v", p.NameNow(node), q.task().Slot(), err)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	late := time.AfterFunc(execWait, func() { cancel(errSilent) })
+	s, err := p.Talk.Open(ctx, node, execLimits, rpc.ExecProtocol)
+	if err != nil {
+		return api.ExecEnd{}, unreachable(err)
+	}
+	defer func() { _ = s.Reset() }()
+	defer context.AfterFunc(ctx, func() { _ = s.Reset() })()
+	if err := s.Send(q); err != nil {
+		return api.ExecEnd{}, unreachable(err)
+	}
+	end, err := attach.Run(ctx, execConn{s, late}, q.Exec, c)
+	switch {
+	case errors.Is(context.Cause(ctx), errSilent), errors.Is(err, attach.ErrBroken) && late.Stop():
+		return end, unreachable(errSilent)
+	case errors.Is(err, attach.ErrBroken):
+		return end, api.Errorf(api.NodeUnreachable, "the connection to node %s broke while the command ran there", p.NameNow(node))
+	}
+	return end, err
+}
+
+// serveExec runs commands that other nodes ask for.
+func (p *Requests) serveExec() {
+	p.Handle(rpc.ExecProtocol, p2p.Handler{
+		Streams: p.commands, Limits: execLimits,
+		Answer: func(ctx context.Context, s *p2p.Stream) error {
+			ctx, cancel := context.WithCancel(ctx)
+			defer cancel()
+			defer context.AfterFunc(p.Ctx, cancel)()
+			var q execRequest
+			late := time.AfterFunc(execWait, func() { _ = s.Reset() })
+			err := s.Receive(&q)
+			if late.Stop(); err != nil {
+				return fmt.Errorf("read a command: %w", err)
+			}
+			q.Client += " through node " + p.NameNow(rpc.NodeID(s.Conn().RemotePeer()))
+			return attach.Serve(ctx, execConn{s, late}, func(ctx context.Context, c api.ExecClient) (api.ExecEnd, error) {
+				if err := q.Exec.Validate(); err != nil {
+					return api.ExecEnd{}, err
+				}
+				return p.execHere(ctx, q, c)
+			})
+		},
+		Refusal: attach.Note{Error: tooManyCommands(p.Config.Name)}, RefusalStreams: p2p.NewStreamLimit(rpc.MaxCommands, rpc.MaxCommands),
+	})
+}
+
+func tooManyCommands(node string) *api.Error {
+	return api.Errorf(api.TooMany, "node %s runs %d commands in its tasks already, and allows no more at once", node, rpc.MaxCommands).WithHint("end some of them")
+}
+
+// execConn is a stream between nodes that carries the messages of package attach. Its calls fail when
+// the stream is closed or reset.
+type execConn struct {
+	stream *p2p.Stream
+	late   *time.Timer // stopped by the first message; until then the command has not begun
+}
+
+// Read implements attach.Conn.
+func (c execConn) Read(context.Context) ([]byte, error) {
+	b, err := c.stream.NextBytes()
+	if err == nil {
+		c.late.Stop()
+	}
+	return b, err
+}
+
+// Write implements attach.Conn.
+func (c execConn) Write(_ context.Context, message []byte) error { return c.stream.SendBytes(message) }

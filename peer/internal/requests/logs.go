@@ -1,0 +1,351 @@
+package requests
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+)
+
+// Timing and limits of logs.
+const (
+	sourceWait   = rpc.Wait               // how long a line waits for lines of other sources
+	followLag    = 250 * time.Millisecond // the same while following, once a source has answered
+	newRuns      = 500 * time.Millisecond // how often to check for new attempts
+	newRunsMost  = 10                     // checks without a change before it looks anyway
+	startNoted   = 500 * time.Millisecond // a program can write lines so long before an engine notes its start
+	untilGrace   = 500 * time.Millisecond // for lines written just before following ends
+	maxSources   = 256                    // read at once
+	maxLogFaults = 8                      // named in one error
+)
+
+// logReader reads the logs that one caller asked for.
+type logReader struct {
+	p       *Requests
+	project string       // names are its jobs at the last look, unless it is ""
+	names   []api.TaskID // Index -1 is a whole job
+	options api.LogOptions
+	each    func(api.LogLine) error
+
+	events  chan logEvent
+	readers sync.WaitGroup
+	merge   logMerge
+	begun   map[string]*logSource // by run
+	latest  map[string]*logSource // by log: the run that began last
+	more    bool                  // the named tasks may run again
+	seen    string                // revision of the named tasks when they were last looked at
+	skipped int                   // how often it has not changed since
+	anyRead bool                  // a source could be read, so faults are sent between its lines
+	faults  []api.LogLine         // not sent yet: if no source can be read, they are the error
+}
+
+// A logEvent is a line of a source, or its end. If it is neither, the node of the source has
+// AskRegistry.
+type logEvent struct {
+	source *logSource
+	line   *api.LogLine
+	end    bool
+	err    error // of an end
+}
+
+// Logs streams what tasks wrote, see api.Service.
+func (p *Requests) Logs(ctx context.Context, names []string, o api.LogOptions, each func(api.LogLine) error) error {
+	r := &logReader{p: p, options: o, each: each, events: make(chan logEvent), begun: map[string]*logSource{}, latest: map[string]*logSource{}}
+	for _, name := range names {
+		id, err := api.ParseTaskID(name)
+		if api.ValidJobName(name) {
+			id, err = api.TaskID{Job: name, Index: -1}, nil
+		}
+		if err != nil {
+			return err
+		}
+		r.names = append(r.names, id)
+	}
+	r.options.Project, r.project = "", o.Project
+	r.seen = r.revision()
+	tasks, err := r.look(true)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer r.readers.Wait()
+	defer cancel()
+	if o.Follow && !o.Until.IsZero() {
+		inner, done := context.WithDeadline(ctx, o.Until.Add(untilGrace))
+		defer done()
+		if err := r.run(inner, tasks); ctx.Err() != nil || inner.Err() == nil {
+			return err
+		}
+		return nil
+	}
+	return r.run(ctx, tasks)
+}
+
+// run passes lines to the caller until there are no more.
+func (r *logReader) run(ctx context.Context, tasks []logTask) error {
+	if err := r.begin(ctx, tasks); err != nil {
+		return err
+	}
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	var again <-chan time.Time
+	if r.options.Follow {
+		tick := time.NewTicker(newRuns)
+		defer tick.Stop()
+		again = tick.C
+	}
+	for {
+		if err := r.takePending(ctx); err != nil {
+			return err
+		}
+		first, wait := r.merge.next(time.Now())
+		if first != nil {
+			if err := r.show(first); err != nil {
+				return err
+			}
+			continue
+		}
+		if len(r.merge.open) == 0 && (!r.more || !r.options.Follow) {
+			return r.end()
+		}
+		timer.Stop()
+		if wait > 0 {
+			timer.Reset(wait)
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case e := <-r.events:
+			if err := r.take(ctx, e); err != nil {
+				return err
+			}
+		case <-timer.C:
+		case <-again:
+			if err := r.startNew(ctx); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// takePending takes the events that came while the caller had a line.
+func (r *logReader) takePending(ctx context.Context) error {
+	for {
+		select {
+		case e := <-r.events:
+			if err := r.take(ctx, e); err != nil {
+				return err
+			}
+		default:
+			return nil
+		}
+	}
+}
+
+// show passes the line of s to the caller, and lets s send its next line meanwhile.
+func (r *logReader) show(s *logSource) error {
+	line := s.line
+	s.full, s.last = false, line.Time
+	s.taken <- struct{}{}
+	err := r.each(line)
+	// Wait for the next line if the source has it already. Otherwise the wait began when this line
+	// came, so that the waits for many silent sources run at the same time.
+	if s.read.Load() > s.received {
+		s.until = time.Now().Add(r.lag())
+	}
+	return err
+}
+
+func (r *logReader) lag() time.Duration {
+	if r.options.Follow {
+		return followLag
+	}
+	return sourceWait
+}
+
+// take handles an event.
+func (r *logReader) take(ctx context.Context, e logEvent) error {
+	s := e.source
+	if !e.end {
+		s.answered, s.until = true, time.Now().Add(r.lag())
+		if e.line != nil {
+			s.line, s.full = *e.line, true
+			s.received++
+		}
+		return r.reached()
+	}
+	r.merge.open = slices.DeleteFunc(r.merge.open, func(o *logSource) bool { return o == s })
+	switch code := api.CodeOf(e.err); {
+	case e.err == nil:
+		return r.reached()
+	case code == api.TaskNotFound && s.task.spare:
+		return nil
+	case code == api.TaskNotFound && !s.answered && r.follows(s.task):
+		return r.startNext(ctx, s)
+	case code == api.NodeUnreachable:
+		s.away, e.err = true, unreachable()
+	}
+	if s.resumed && !s.answered {
+		return nil // the caller heard of it when the node went away
+	}
+	return r.fault(s.task, rpc.AsError(e.err))
+}
+
+// follows reports whether the caller asked for the last attempt at a task, whichever that is.
+func (r *logReader) follows(t logTask) bool {
+	return !slices.ContainsFunc(r.names, func(id api.TaskID) bool { return id == t.id })
+}
+
+// startNext reads the run that has followed that of s, whose container has gone since the caller asked. If there
+// is none yet, there is nothing to read.
+func (r *logReader) startNext(ctx context.Context, s *logSource) error {
+	tasks, err := r.look(false)
+	if err != nil {
+		return err
+	}
+	for _, t := range tasks {
+		if t.id.Slot() == s.task.id.Slot() && t.run != "" && r.begun[t.run] == nil {
+			return r.start(ctx, t, r.options)
+		}
+	}
+	return r.reached()
+}
+
+// begin starts to read the runs that exist when the caller asks.
+func (r *logReader) begin(ctx context.Context, tasks []logTask) error {
+	var waiting []logTask
+	for _, t := range tasks {
+		if t.run == "" {
+			waiting = append(waiting, t)
+		} else if len(r.begun) < maxSources {
+			if err := r.start(ctx, t, r.options); err != nil {
+				return err
+			}
+		}
+	}
+	if n := len(tasks) - len(waiting); n > maxSources {
+		r.anyRead = true
+		err := api.Errorf(api.TooLarge, "only %d of %d tasks can be read at once: name fewer tasks", maxSources, n)
+		if err := r.fault(logTask{id: tasks[0].id, name: r.p.Config.Name}, err); err != nil {
+			return err
+		}
+	}
+	if len(waiting) == 0 || r.options.Follow && r.more {
+		return nil
+	}
+	t, why := waiting[0], fmt.Sprintf("it is %s", waiting[0].state)
+	if more := len(waiting) - 1; more > 0 {
+		why += fmt.Sprintf(", and %d more have not run yet", more)
+	}
+	r.anyRead = r.anyRead || len(tasks) > 1 || t.soon // then the caller is told so, and it is no error
+	return r.fault(t, api.Errorf(api.TaskNotFound, "%s", why).WithHint("orch explain %s says why", t.id))
+}
+
+// startNew starts to read the runs that have begun since the last call, from their first line. It
+// also continues the runs whose nodes are back. A run whose log has lines of an earlier one waits until
+// those are read.
+func (r *logReader) startNew(ctx context.Context) error {
+	now := r.revision()
+	if r.skipped++; now == r.seen && r.skipped < newRunsMost {
+		return nil // a thousand readers should not take the node's lock for nothing
+	}
+	r.seen, r.skipped = now, 0
+	tasks, err := r.look(false)
+	if err != nil {
+		return err
+	}
+	for _, t := range tasks {
+		old := r.begun[t.run]
+		if t.run == "" || len(r.merge.open) >= maxSources || old != nil && !(old.away && t.alive) {
+			continue
+		}
+		o := r.options
+		o.Tail = -1
+		before := cmp.Or(old, r.latest[t.log])
+		switch {
+		case before == nil:
+		case old == nil && slices.Contains(r.merge.open, before):
+			r.seen = "" // look again soon
+			continue
+		case !before.last.IsZero():
+			o.Since = before.last.Add(1)
+		case old == nil && before.answered && t.started.Add(-startNoted).After(o.Since): // no line of the earlier run was asked for
+			o.Since = t.started.Add(-startNoted)
+		}
+		if err := r.start(ctx, t, o); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// revision returns a string that changes whenever the named tasks do.
+func (r *logReader) revision() string {
+	if r.project != "" {
+		return r.p.Revisions.Of("") // jobs may be added to it
+	}
+	var b strings.Builder
+	for _, id := range r.names {
+		b.WriteString(r.p.Revisions.Of(id.Job))
+	}
+	return b.String()
+}
+
+// start starts to read one run. If its node is dead, it says so at once.
+func (r *logReader) start(ctx context.Context, t logTask, o api.LogOptions) error {
+	s := &logSource{task: t, taken: make(chan struct{}, 1), until: time.Now().Add(sourceWait)}
+	if old := cmp.Or(r.begun[t.run], r.latest[t.log]); old != nil {
+		s.resumed, s.last = r.begun[t.run] != nil, old.last
+	}
+	if r.begun[t.run] = s; t.log != "" {
+		r.latest[t.log] = s
+	}
+	if !t.alive {
+		s.away = true
+		if t.spare {
+			return nil
+		}
+		return r.fault(t, unreachable())
+	}
+	r.merge.open = append(r.merge.open, s)
+	r.readers.Go(func() {
+		err := r.p.readLog(ctx, t, o, func(l *api.LogLine) error {
+			if l != nil && s.read.Add(1) > 1 {
+				if err := s.awaitTaken(ctx); err != nil {
+					return err
+				}
+			}
+			return r.send(ctx, logEvent{source: s, line: l})
+		})
+		if s.read.Load() > 0 && s.awaitTaken(ctx) != nil {
+			return // the caller is gone
+		}
+		_ = r.send(ctx, logEvent{source: s, end: true, err: err}) // if it fails, the caller is gone
+	})
+	return nil
+}
+
+// awaitTaken waits until the reader has taken the last line.
+func (s *logSource) awaitTaken(ctx context.Context) error {
+	select {
+	case <-s.taken:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (r *logReader) send(ctx context.Context, e logEvent) error {
+	select {
+	case r.events <- e:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

@@ -1,0 +1,337 @@
+package requests
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// logPulse is how often a node sends an empty answer while it has no line to send.
+const logPulse = rpc.Wait / 4
+
+// searchPulses is how many empty answers the lines of other nodes wait for a node that searches: 30 s.
+const searchPulses = int(30 * time.Second / logPulse)
+
+// logTask is an attempt whose logs are asked for.
+type logTask struct {
+	id      api.TaskID
+	life    int64
+	state   api.TaskState
+	run     string       // see runOf; "" if there is nothing to read
+	log     string       // see logOf; "" if it is not known
+	started time.Time    // when the run began, if log is set
+	nodes   []api.NodeID // that may have its logs
+	name    string       // of the node, if it is known
+	alive   bool         // one of them is alive
+	spare   bool         // it is no fault if its logs are gone: it is not wanted any more, or the next attempt is about to run
+	soon    bool         // it is about to run for the first time
+}
+
+// look finds the attempts that the caller has named, and notes whether there may be more later. If
+// strict, it fails if a named job or task does not exist. Otherwise it leaves it out, since it has
+// been removed meanwhile.
+func (r *logReader) look(strict bool) ([]logTask, error) {
+	p := r.p
+	p.Lock()
+	defer p.Unlock()
+	w := p.Core.World(time.Now())
+	if r.project != "" {
+		if r.names = jobsOf(w, r.project); len(r.names) == 0 && strict {
+			return nil, api.Errorf(api.JobNotFound, "there is no project %.80q", r.project).WithHint("orch projects lists them")
+		}
+	}
+	r.more = false
+	var out, failed []logTask
+	for _, id := range r.names {
+		j, keys, err := namedSlots(w, id)
+		if err != nil && strict {
+			return nil, err
+		}
+		for _, k := range keys {
+			t, err := p.logTask(w, j, k, id.Epoch)
+			if err != nil {
+				return nil, err
+			}
+			if k.Life != j.Life() { // an earlier run
+				if t.spare = true; t.run != "" {
+					out = append(out, t)
+				}
+				continue
+			}
+			if t.run == "" && id.Epoch == 0 {
+				if t, err = p.logTaskBefore(w, j, k, t); err != nil {
+					return nil, err
+				}
+			}
+			r.more = r.more || id.Epoch == 0 && w.Wants(j, k.Slot) && w.Condition(j, k) != core.Done
+			all := []logTask{t}
+			if e := w.Earlier(j, k); e != nil && id.Epoch == 0 {
+				if all = append(all, earlierLog(w, k, e)); t.run == "" {
+					all = all[1:] // an attempt that has not begun has no logs
+				}
+			}
+			for _, t := range all {
+				if !slices.ContainsFunc(out, t.same) {
+					out = append(out, t)
+				}
+			}
+			if strict && id.Epoch == 0 { // whoever follows the logs has read the attempts that fail later
+				failed = append(failed, p.failedLogs(w, j, k, r.options)...)
+			}
+		}
+	}
+	for _, t := range failed {
+		if len(out) < maxSources && !slices.ContainsFunc(out, t.same) {
+			out = append(out, t)
+		}
+	}
+	return out, nil
+}
+
+// same reports whether t and o are the same attempt.
+func (t logTask) same(o logTask) bool { return o.id == t.id && o.life == t.life }
+
+// failedLogs returns the failed attempts at a slot that are read besides the last attempt. A search has all that this
+// node remembers. Otherwise it is only the latest, and only if the job has gone back to its earlier form: then what
+// runs does not show what went wrong. Lock held.
+func (p *Requests) failedLogs(w *core.World, j *core.JobRecord, k core.SlotKey, o api.LogOptions) (out []logTask) {
+	a := w.Slots(k)
+	if a == nil || o.Tail == 0 || o.Grep == "" && j.Back == nil {
+		return nil
+	}
+	var epochs []uint64
+	for _, earlier := range p.EarlierAttempts(k) {
+		if earlier.Ended == string(api.Failed) {
+			epochs = append(epochs, earlier.Epoch)
+		}
+	}
+	if o.Grep == "" {
+		epochs = epochs[max(0, len(epochs)-1):]
+	}
+	// This node may have started since, or have heard of the next attempt before it heard of the failure.
+	if j.Back != nil && strings.HasPrefix(j.Back.Why, k.String()+": ") && a.Hash == j.Hash && a.Ran() > 1 {
+		epochs = append(epochs, a.Ran()-1)
+	}
+	for _, epoch := range epochs {
+		if t, err := p.logTask(w, j, k, epoch); err == nil && t.run != "" {
+			t.spare = true
+			out = append(out, t)
+		}
+	}
+	return out
+}
+
+// jobsOf returns the jobs of a project, by name.
+func jobsOf(w *core.World, project string) (all []api.TaskID) {
+	for _, j := range w.CurrentJobs() {
+		if j.Spec.Labels[api.LabelProject] == project {
+			all = append(all, api.TaskID{Job: j.Spec.Name, Index: -1})
+		}
+	}
+	return all
+}
+
+// namedSlots returns all slots of a job if the index of id is negative, or else one.
+func namedSlots(w *core.World, id api.TaskID) (*core.JobRecord, []core.SlotKey, error) {
+	if id.Index < 0 {
+		j := w.Job(id.Job)
+		if j == nil || j.Removed {
+			return nil, nil, core.JobNotFound(id.Job)
+		}
+		return j, w.SlotsToShow(j, true), nil
+	}
+	j, k, err := findSlot(w, id, id.String())
+	if err != nil {
+		return nil, nil, err
+	}
+	keys := []core.SlotKey{k}
+	if id.Epoch == 0 {
+		keys = append(keys, w.EarlierRuns(j, id.Index)...)
+	}
+	return j, keys, nil
+}
+
+// logTask returns the last attempt at a slot or, if epoch is not 0, the one of that epoch. Lock
+// held.
+func (p *Requests) logTask(w *core.World, j *core.JobRecord, k core.SlotKey, epoch uint64) (logTask, error) {
+	t := logTask{id: api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}, life: k.Life, state: api.Pending, spare: epoch == 0 && !w.Wants(j, k.Slot)}
+	a := w.Slots(k)
+	switch {
+	case epoch != 0 && (a == nil || a.Ran() < epoch):
+		return t, api.Errorf(api.TaskNotFound, "there has been no attempt %s yet", t.id)
+	case a == nil || !a.Accepted():
+		return t, nil
+	case epoch == 0 || epoch == a.Ran():
+		t.id.Epoch, t.state, t.nodes = a.Ran(), a.State, []api.NodeID{a.Owner()}
+		if a.ContainerID != "" {
+			t.run, t.log, t.started = runOf(a.Owner(), a.ContainerID, a.StartedAt), logOf(a.Owner(), a.ContainerID), a.StartedAt
+		}
+	default:
+		t.run, t.nodes = t.id.String(), p.whoHad(w, k, epoch)
+	}
+	if len(t.nodes) == 1 {
+		t.name = w.NameOf(t.nodes[0])
+	}
+	t.alive = slices.ContainsFunc(t.nodes, func(id api.NodeID) bool { return w.Node(id).Alive })
+	return t, nil
+}
+
+// logTaskBefore returns the attempt before t, which has not run yet. What a task wrote before it crashed can so be
+// read at any time. If there was none, it returns t. Lock held.
+func (p *Requests) logTaskBefore(w *core.World, j *core.JobRecord, k core.SlotKey, t logTask) (logTask, error) {
+	a := w.Slots(k)
+	if a == nil {
+		t.soon = w.Wants(j, k.Slot) && w.WhyWaits(j, k) == nil
+		return t, nil
+	}
+	last := a.Ran() - 1
+	if all := p.EarlierAttempts(k); len(all) > 0 {
+		last = all[len(all)-1].Epoch
+	}
+	if last == 0 || last >= a.Ran() {
+		t.soon = a.State.Live()
+		return t, nil
+	}
+	before, err := p.logTask(w, j, k, last)
+	before.spare = true
+	return before, err
+}
+
+// earlierLog returns the earlier attempt that still serves a slot.
+func earlierLog(w *core.World, k core.SlotKey, e *core.Earlier) logTask {
+	return logTask{
+		id: api.TaskID{Job: k.Job, Index: k.Slot, Epoch: e.Epoch}, life: k.Life, state: api.Running,
+		run: runOf(e.Node, e.ContainerID, e.StartedAt), log: logOf(e.Node, e.ContainerID), started: e.StartedAt,
+		nodes: []api.NodeID{e.Node}, name: w.NameOf(e.Node), alive: w.Node(e.Node).Alive,
+	}
+}
+
+// runOf returns a name for one run of a program. It stays the same when another attempt follows.
+func runOf(node api.NodeID, container string, started time.Time) string {
+	return fmt.Sprint(logOf(node, container), " ", started.UnixNano())
+}
+
+// logOf returns a name for the log of a container. All runs of the container write to it.
+func logOf(node api.NodeID, container string) string { return fmt.Sprint(node, " ", container) }
+
+// whoHad returns the node of an earlier attempt or, if this node does not remember it, every live
+// node. Lock held.
+func (p *Requests) whoHad(w *core.World, k core.SlotKey, epoch uint64) []api.NodeID {
+	for _, a := range p.EarlierAttempts(k) {
+		if a.Epoch == epoch {
+			return []api.NodeID{a.Node}
+		}
+	}
+	var all []api.NodeID
+	for id, n := range w.Nodes {
+		if n.Alive {
+			all = append(all, id)
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+// readLog calls each with the lines of one attempt, from the first of its nodes that has them. It
+// calls each with nil if that node answers before it has a line, and while it searches what there is:
+// then the lines of other nodes should wait, as they may be later ones.
+func (p *Requests) readLog(ctx context.Context, t logTask, o api.LogOptions, each func(*api.LogLine) error) error {
+	for _, node := range t.nodes {
+		begun, silent := false, 0
+		err := p.readLogOf(ctx, node, t, o, func(l *api.LogLine) error {
+			if silent++; l != nil {
+				silent = 0
+			} else if begun && (o.Grep == "" || o.Follow || silent > searchPulses) {
+				return nil
+			}
+			begun = true
+			return each(l)
+		})
+		if err == nil || begun || ctx.Err() != nil || len(t.nodes) == 1 {
+			return err
+		}
+	}
+	return api.Errorf(api.TaskNotFound, "no node that is alive has logs of %s", t.id)
+}
+
+// serveLogs answers with the logs of one of this node's own attempts. While there are no lines, it
+// sends empty answers, to show that it is alive.
+func (p *Requests) serveLogs(ctx context.Context, q rpc.Question, send func(rpc.Answer) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	// Turn is full while an answer is sent, and pulsed is closed after the last empty one.
+	turn, pulsed := make(chan struct{}, 1), make(chan struct{})
+	defer func() {
+		cancel()
+		<-pulsed
+	}()
+	inTurn := func(a rpc.Answer) error {
+		select {
+		case turn <- struct{}{}:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		defer func() { <-turn }()
+		return send(a)
+	}
+	go func() {
+		defer close(pulsed)
+		tick := time.NewTicker(logPulse)
+		defer tick.Stop()
+		for ctx.Err() == nil {
+			select {
+			case <-ctx.Done():
+			case <-tick.C:
+				_ = inTurn(rpc.Answer{}) // if this fails, the next line does too
+			}
+		}
+	}()
+	return p.localLogs(ctx, q, func(l api.LogLine) error { return inTurn(rpc.Answer{Line: &l}) })
+}
+
+// localLogs reads the logs of one of this node's own containers.
+func (p *Requests) localLogs(ctx context.Context, q rpc.Question, each func(api.LogLine) error) error {
+	id := api.TaskID{Job: q.Job, Index: q.Slot, Epoch: q.Epoch}
+	driver, container := p.logContainer(core.SlotKey{Job: q.Job, Life: q.Life, Slot: q.Slot}, q.Epoch)
+	if p.Drivers[driver] == nil {
+		return api.Errorf(api.TaskNotFound, "node %s no longer has logs of %s", p.Config.Name, id)
+	}
+	err := p.Drivers[driver].Logs(ctx, container, q.Logs, func(l api.LogLine) error {
+		l.Task, l.Epoch, l.Node = id.Slot(), id.Epoch, p.Config.Name
+		return each(l)
+	})
+	if errors.Is(err, runtime.ErrNotFound) {
+		return api.Errorf(api.TaskNotFound, "node %s no longer has logs of %s", p.Config.Name, id)
+	}
+	return err
+}
+
+// logContainer returns the container of an attempt and its driver. The record of the slot names it
+// or, if another attempt has followed, the labels of the container do.
+func (p *Requests) logContainer(k core.SlotKey, epoch uint64) (driver, container string) {
+	p.Lock()
+	defer p.Unlock()
+	if a, j := p.Core.Slot(k), p.Core.Job(k.Job); a != nil && j != nil {
+		if e := a.Earlier; a.Owner() == p.ID && a.Ran() == epoch {
+			driver, container = j.Spec.Driver, a.ContainerID
+		} else if e != nil && e.Node == p.ID && e.Epoch == epoch {
+			driver, container = j.Spec.Driver, e.ContainerID
+		}
+	}
+	for _, h := range p.Core.Listing().Held {
+		if h.Key() == k && (h.ID == container || container == "" && h.Labels.Epoch == epoch) {
+			return h.Driver, h.ID
+		}
+	}
+	if container == "" {
+		return "", ""
+	}
+	return driver, container // it is not listed yet
+}

@@ -1,0 +1,74 @@
+package requests
+
+import (
+	"context"
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/internal/images"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// searchesAtOnce is how many images are looked for at the same time.
+const searchesAtOnce = 8
+
+var _ api.ImageChecker = (*Requests)(nil) // the server of the API looks for it
+
+// MissingImages lists the images of jobs that cannot be had any more, see api.ImageChecker.
+func (p *Requests) MissingImages(ctx context.Context) ([]api.MissingImage, error) {
+	w := p.World()
+	if err := w.Ready(); err != nil {
+		return nil, err
+	}
+	d := state.DriverWith[runtime.ImageDriver](p.State)
+	if d == nil || p.images == nil {
+		return nil, api.Errorf(api.NotSupported, "node %s runs no containers", p.Config.Name)
+	}
+	type need struct{ image, pull string }
+	others, missing := p.withDriver(w, d.Name()), map[need]*bool{}
+	jobs := slices.DeleteFunc(slices.Clone(w.CurrentJobs()), func(j *core.JobRecord) bool {
+		return j.Spec.Driver != d.Name() || j.Stopped || j.Spec.Type == api.BatchJob && j.Spec.Schedule == ""
+	})
+	var searches errgroup.Group
+	searches.SetLimit(searchesAtOnce)
+	for _, j := range jobs {
+		for _, image := range j.Spec.Images() {
+			if n := (need{image, j.Spec.Pull}); missing[n] == nil {
+				result := new(bool)
+				missing[n] = result
+				searches.Go(func() error {
+					*result = p.images.Missing(ctx, n.image, n.pull, others)
+					return ctx.Err()
+				})
+			}
+		}
+	}
+	if err := searches.Wait(); err != nil {
+		return nil, err
+	}
+	out := []api.MissingImage{}
+	for _, j := range jobs {
+		for _, image := range j.Spec.Images() {
+			if *missing[need{image, j.Spec.Pull}] {
+				out = append(out, api.MissingImage{Job: j.Spec.Name, Image: image, Hint: images.Advice(j.Spec.Name, image)})
+			}
+		}
+	}
+	return out, nil
+}
+
+// withDriver returns the other nodes that are alive and can use a driver, each with its processor.
+func (p *Requests) withDriver(w *core.World, driver string) map[peer.ID]string {
+	out := map[peer.ID]string{}
+	for id, n := range w.Nodes {
+		if pid, err := p.PeerID(id); err == nil && id != p.ID && n.Alive && n.Record != nil && slices.Contains(n.Drivers, driver) {
+			out[pid] = n.Record.Arch
+		}
+	}
+	return out
+}

@@ -1,0 +1,225 @@
+package requests
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+)
+
+// maxCoordinators is how many nodes one list asks at most, so that it comes in time even if
+// hundreds of jobs wait.
+const maxCoordinators = 64
+
+// Version describes this program, see api.Service.
+func (p *Requests) Version(context.Context) (api.Version, error) { return p.Config.Version, nil }
+
+// Jobs lists the jobs, see api.Service.
+func (p *Requests) Jobs(ctx context.Context) ([]api.Job, error) {
+	w, out := p.World(), []api.Job{}
+	for _, j := range w.CurrentJobs() {
+		out = append(out, w.ShowJob(j))
+	}
+	p.explainJobs(ctx, out)
+	return out, nil
+}
+
+// Job returns one job, see api.Service.
+func (p *Requests) Job(ctx context.Context, name string) (api.Job, error) {
+	w := p.World()
+	j, err := findJob(w, name, false)
+	if err != nil {
+		return api.Job{}, err
+	}
+	one := []api.Job{w.ShowJob(j)}
+	p.explainJobs(ctx, one)
+	return one[0], nil
+}
+
+// findJob returns the job that a user has named. Only with removed it also finds one that was removed.
+func findJob(w *core.World, name string, removed bool) (*core.JobRecord, error) {
+	if err := w.Readable(name); err != nil {
+		return nil, err
+	}
+	j := w.Job(name)
+	if j == nil || j.Removed && !removed {
+		return nil, core.JobNotFound(name)
+	}
+	return j, nil
+}
+
+// explainJobs adds the reasons why jobs are not as wanted. If this node does not know them, it asks
+// the coordinators of the jobs.
+func (p *Requests) explainJobs(ctx context.Context, jobs []api.Job) {
+	ctx, cancel := context.WithTimeout(ctx, rpc.Wait)
+	defer cancel()
+	asked := 0
+	for _, j := range jobs {
+		s := j.Status
+		if s == nil || s.Reason != "" || s.Pending == 0 && s.State != api.JobUpdating || j.Coordinator == "" || j.Coordinator == p.ID {
+			continue
+		}
+		if asked++; asked > maxCoordinators {
+			return
+		}
+		_ = p.Ask(ctx, j.Coordinator, rpc.Question{Op: "pending", Job: j.Name, Life: j.CreatedAt.UnixMilli()}, func(a rpc.Answer) error {
+			s.Reason = core.TaskReason(j.Name, a.Pending)
+			return nil
+		}) // without an answer, only the reasons are missing
+	}
+}
+
+// Tasks lists tasks, see api.Service.
+func (p *Requests) Tasks(ctx context.Context, f api.TaskFilter) ([]api.Task, error) {
+	w := p.World()
+	jobs, err := jobsFor(w, f)
+	if err != nil {
+		return nil, err
+	}
+	tasks, shouldGo, coordinators := []api.Task{}, map[string]bool{}, map[string]api.NodeID{}
+	for _, j := range jobs {
+		for _, k := range w.SlotsToShow(j, f.All) {
+			t := w.ShowTask(j, k)
+			if f.State != "" && t.State != f.State || f.Node != "" && !core.NamesNode(f.Node, t.Node, t.NodeName) {
+				continue
+			}
+			tasks = append(tasks, t)
+			if k.Life != j.Life() {
+				continue // it has the id of the task that runs now
+			}
+			if shouldGo[t.ID] = w.ShouldGo(j, k); shouldGo[t.ID] || waits(t) {
+				coordinators[j.Spec.Name] = ""
+			}
+		}
+		if _, needed := coordinators[j.Spec.Name]; needed {
+			coordinators[j.Spec.Name] = w.Coordinator(j)
+		}
+	}
+	p.explainTasks(ctx, tasks, shouldGo, coordinators)
+	return tasks, nil
+}
+
+// jobsFor lists the jobs whose tasks are asked for, by name.
+func jobsFor(w *core.World, f api.TaskFilter) ([]*core.JobRecord, error) {
+	if f.Job == "" {
+		return w.AllJobs(), nil
+	}
+	j, err := findJob(w, f.Job, f.All)
+	return []*core.JobRecord{j}, err
+}
+
+// Task returns one task, see api.Service.
+func (p *Requests) Task(ctx context.Context, id string) (api.Task, error) {
+	tid, err := api.ParseTaskID(id)
+	if err != nil {
+		return api.Task{}, err
+	}
+	w := p.World()
+	j, k, err := findSlot(w, tid, id)
+	if err != nil {
+		return api.Task{}, err
+	}
+	one := []api.Task{w.ShowTask(j, k)}
+	shouldGo, coordinators := map[string]bool{one[0].ID: w.ShouldGo(j, k)}, map[string]api.NodeID{tid.Job: w.Coordinator(j)}
+	if tid.Epoch != 0 && tid.Epoch != one[0].Epoch {
+		return api.Task{}, api.Errorf(api.TaskNotFound, "attempt %s is not known; the last is %s", id, one[0].Attempt)
+	}
+	p.explainTasks(ctx, one, shouldGo, coordinators)
+	return one[0], nil
+}
+
+// findSlot returns the slot of a task, and its job. Typed is the id as the user has written it.
+func findSlot(w *core.World, id api.TaskID, typed string) (j *core.JobRecord, k core.SlotKey, err error) {
+	switch j = w.Job(id.Job); {
+	case j == nil:
+		err = api.Errorf(api.TaskNotFound, "no task %s: no job is named %s", typed, id.Job)
+	case w.Wants(j, id.Index) || w.Slots(j.Slot(id.Index)) != nil:
+		k = j.Slot(id.Index)
+	case j.Spec.Type == api.GlobalJob:
+		err = api.Errorf(api.TaskNotFound, "job %s has no task %s: it has one on each node that may run it", id.Job, id.Slot()).WithHint("orch ps %s lists them", id.Job)
+	default:
+		err = api.Errorf(api.TaskNotFound, "job %s has no task %s (it has %d)", id.Job, api.IndexName(id.Index), j.Spec.Replicas)
+	}
+	return j, k, err
+}
+
+// waits reports whether a task should have a node, and has none.
+func waits(t api.Task) bool {
+	return t.Desired != "stopped" && (t.State == api.Pending || t.State == api.Lost || t.State == api.Failed)
+}
+
+// explainTasks adds the reasons why tasks wait, or stay where they should not. Only the
+// coordinators of their jobs know them. If one does not answer in time, its reasons are missing.
+func (p *Requests) explainTasks(ctx context.Context, tasks []api.Task, shouldGo map[string]bool, coordinators map[string]api.NodeID) {
+	type job struct {
+		name string
+		life int64
+	}
+	open := map[job][]*api.Task{}
+	for i := range tasks {
+		if t := &tasks[i]; waits(*t) || shouldGo[t.ID] {
+			open[job{t.Job, t.Life}] = append(open[job{t.Job, t.Life}], t)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, rpc.Wait)
+	defer cancel()
+	asked := 0
+	for j, open := range open {
+		coordinator := coordinators[j.name]
+		if coordinator == "" || coordinator == p.ID {
+			continue
+		}
+		if asked++; asked > maxCoordinators {
+			return
+		}
+		_ = p.Ask(ctx, coordinator, rpc.Question{Op: "pending", Job: j.name, Life: j.life}, func(a rpc.Answer) error {
+			for _, t := range open {
+				if known, ok := a.Pending[t.Index]; ok {
+					explain(t, known)
+				}
+			}
+			return nil
+		}) // without an answer, only the reasons are missing
+	}
+}
+
+// explain adds to a task what its job's coordinator says.
+func explain(t *api.Task, known core.Pending) {
+	switch {
+	case known.Epoch != 0 && known.Epoch != t.Epoch: // about another copy
+	case known.Epoch != 0:
+		t.Stays, t.Reason = known.Why, cmp.Or(known.Soon, t.Reason)
+	default:
+		if t.State == api.Pending || t.Reason == "" {
+			t.Reason = known.Why
+		}
+		t.Auction = known.Sheet
+	}
+}
+
+// History lists the versions of a job, see api.Service.
+func (p *Requests) History(_ context.Context, name string) ([]api.Generation, error) {
+	w := p.World()
+	j := w.Job(name)
+	if j == nil || j.Removed {
+		return nil, core.JobNotFound(name)
+	}
+	return w.History(j), nil
+}
+
+// Generation returns one version of a job, see api.Service.
+func (p *Requests) Generation(_ context.Context, name, which string) (api.Job, error) {
+	w := p.World()
+	j := w.Job(name)
+	if j == nil || j.Removed {
+		return api.Job{}, core.JobNotFound(name)
+	}
+	spec := w.Generation(j, which)
+	if spec == nil {
+		return api.Job{}, api.Errorf(api.JobNotFound, "generation %.80q of job %s is not known to node %s", which, name, p.Config.Name).
+			WithHint("orch history %s lists those that are; other nodes may know others", name)
+	}
+	return *spec, nil
+}

@@ -1,0 +1,27 @@
+package requests
+
+import (
+	"context"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+)
+
+// RestartTask asks the owner of a task to stop it and start it again, see api.Service. It returns
+// the task as its owner then shows it.
+func (p *Requests) RestartTask(ctx context.Context, id string) (api.Task, error) {
+	if err := p.Ready(ctx); err != nil {
+		return api.Task{}, err
+	}
+	t, err := p.Task(ctx, id)
+	switch {
+	case err != nil:
+		return api.Task{}, err
+	case t.State == api.Lost:
+		return api.Task{}, api.Errorf(api.NodeUnreachable, "node %s, which had %s, is not alive", t.NodeName, t.Attempt)
+	case t.Node == "":
+		return api.Task{}, api.Errorf(api.NotRunning, "task %s is %s: there is nothing to restart", id, t.State)
+	}
+	q := rpc.Question{Op: "restart", Job: t.Job, Life: t.Life, Slot: t.Index, Epoch: t.Epoch}
+	return oneFrom(ctx, p, t.Node, q, func(a rpc.Answer) *api.Task { return a.Task })
+}

@@ -1,0 +1,91 @@
+package requests
+
+import (
+	"cmp"
+	"context"
+	stdruntime "runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/procfs"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+)
+
+// usageWait is how long the nodes have to say what they use. Whoever asks wants to see the others at once.
+const usageWait = 500 * time.Millisecond
+
+// Usage says what the machines of all live nodes use, see api.Service.
+func (p *Requests) Usage(ctx context.Context) ([]api.Usage, error) {
+	ctx, cancel := context.WithTimeout(ctx, usageWait)
+	defer cancel()
+	all := listFromAll(ctx, p, rpc.Question{Op: "usage"}, func(a rpc.Answer) []api.Usage {
+		if a.Usage == nil {
+			return nil
+		}
+		return []api.Usage{*a.Usage}
+	})
+	slices.SortFunc(all, func(a, b api.Usage) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node)) })
+	return append([]api.Usage{}, all...), nil
+}
+
+// meterPause is the shortest time for which a meter takes a mean.
+const meterPause = time.Second
+
+// A meter measures what the programs of this machine use.
+type meter struct {
+	mu   sync.Mutex // guards the following
+	at   time.Time  // of the last reading; zero before the first
+	busy float64    // seconds for which CPUs had worked then
+	last api.Usage
+}
+
+// read returns what the machine uses now. It fails where there is no /proc.
+func (m *meter) read(now time.Time) (api.Usage, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if now.Sub(m.at) < meterPause {
+		return m.last, nil
+	}
+	proc, err := procfs.NewDefaultFS()
+	if err != nil {
+		return api.Usage{}, err
+	}
+	stat, err := proc.Stat()
+	if err != nil {
+		return api.Usage{}, err
+	}
+	memory, err := proc.Meminfo()
+	if err != nil {
+		return api.Usage{}, err
+	}
+	c := stat.CPUTotal
+	busy := c.User + c.Nice + c.System + c.IRQ + c.SoftIRQ + c.Steal
+	all, free := kibibytes(memory.MemTotal), kibibytes(memory.MemAvailable)
+	m.last.Has = api.Resources{CPUs: api.CPUs(1000 * stdruntime.NumCPU()), Memory: all}
+	m.last.Used.Memory = all - free
+	if !m.at.IsZero() {
+		m.last.Used.CPUs = api.CPUs(max(0, 1000*(busy-m.busy)/now.Sub(m.at).Seconds()))
+	}
+	m.at, m.busy = now, busy
+	return m.last, nil
+}
+
+func kibibytes(n *uint64) api.Bytes {
+	if n == nil {
+		return 0
+	}
+	return api.Bytes(*n) << 10
+}
+
+// ownUsage says what this machine uses.
+func (p *Requests) ownUsage() (*api.Usage, error) {
+	u, err := p.meter.read(time.Now())
+	if err != nil {
+		return nil, api.Errorf(api.NotSupported, "node %s cannot tell what its machine uses: %v", p.Config.Name, err)
+	}
+	u.Node, u.Name = p.ID, p.Config.Name
+	return &u, nil
+}

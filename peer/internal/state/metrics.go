@@ -1,0 +1,108 @@
+package state
+
+import (
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+)
+
+// Buckets of durations, in seconds.
+var (
+	quickBuckets = []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5} // for messages
+	// For containers and failures.
+	slowBuckets = []float64{.01, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300}
+)
+
+// Metrics are the figures that a node counts as things happen. Those that it computes when asked
+// are gauges.
+type Metrics struct {
+	Auctions     prometheus.Histogram
+	Slots        *prometheus.CounterVec // result
+	Bids         prometheus.Counter
+	Awards       *prometheus.CounterVec // result
+	Detect       prometheus.Histogram
+	Repair       prometheus.Histogram
+	Starts       *prometheus.CounterVec // driver
+	Stops        *prometheus.CounterVec // driver
+	Failures     *prometheus.CounterVec // driver
+	Syncs        prometheus.Histogram
+	SyncFailures prometheus.Counter
+}
+
+// newMetrics returns metrics that are all zero, so that things that never happened are exported
+// too.
+func newMetrics(drivers []string) *Metrics {
+	counter := func(name, help string, label string, values ...string) *prometheus.CounterVec {
+		v := prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, []string{label})
+		for _, value := range values {
+			v.WithLabelValues(value)
+		}
+		return v
+	}
+	histogram := func(name, help string, buckets []float64) prometheus.Histogram {
+		return prometheus.NewHistogram(prometheus.HistogramOpts{Name: name, Help: help, Buckets: buckets})
+	}
+	return &Metrics{
+		Auctions: histogram("orch_auction_duration_seconds", "Auctions held by this node, and how long each took.", quickBuckets),
+		Slots:    counter("orch_auction_slots_total", "Slots put up for auction by this node, by what became of them.", "result", "placed", "left"),
+		Bids:     prometheus.NewCounter(prometheus.CounterOpts{Name: "orch_bids_total", Help: "Calls for bids answered by this node."}),
+		Awards: counter("orch_awards_total", "Slots awarded to this node: accepted, or the reason of the refusal.", "result",
+			"accepted", "no_room", "cordoned", "draining", "excluded", "not_wanted", "not_synced", "stale_epoch", "malformed"),
+		Detect:       histogram("orch_repair_detect_seconds", "From the break of the connection to a node until this node took it for dead.", slowBuckets),
+		Repair:       histogram("orch_repair_duration_seconds", "From the death of a node until a slot that it had ran elsewhere, for slots auctioned by this node.", slowBuckets),
+		Starts:       counter("orch_task_starts_total", "Tasks started by this node.", "driver", drivers...),
+		Stops:        counter("orch_task_stops_total", "Tasks stopped by this node.", "driver", drivers...),
+		Failures:     counter("orch_task_failures_total", "Attempts at tasks that failed on this node.", "driver", drivers...),
+		Syncs:        histogram("orch_sync_duration_seconds", "Comparisons of the table with another node's, begun by this node.", quickBuckets),
+		SyncFailures: prometheus.NewCounter(prometheus.CounterOpts{Name: "orch_sync_failures_total", Help: "Comparisons of the table that broke off."}),
+	}
+}
+
+// All returns all metrics but the gauges.
+func (m *Metrics) All() []prometheus.Collector {
+	return []prometheus.Collector{m.Auctions, m.Slots, m.Bids, m.Awards, m.Detect, m.Repair, m.Starts, m.Stops, m.Failures, m.Syncs, m.SyncFailures}
+}
+
+// Auctioned counts an auction.
+func (m *Metrics) Auctioned(took time.Duration, slots int, r bidding.Result) {
+	m.Auctions.Observe(took.Seconds())
+	m.Slots.WithLabelValues("left").Add(float64(len(r.Unplaced)))
+	m.Slots.WithLabelValues("placed").Add(float64(max(0, slots-len(r.Unplaced))))
+}
+
+// Awarded counts what this node answered to an award.
+func (m *Metrics) Awarded(refusals []*api.Refusal) {
+	for _, r := range refusals {
+		result := "accepted"
+		if r != nil {
+			result = r.Code // a code of this node, so there are few
+		}
+		m.Awards.WithLabelValues(result).Inc()
+	}
+}
+
+// Synced counts a sync that this node began.
+func (m *Metrics) Synced(took time.Duration, err error) {
+	if err != nil {
+		m.SyncFailures.Inc()
+		return
+	}
+	m.Syncs.Observe(took.Seconds())
+}
+
+// watchBreaks notes when connections break, to measure how long it takes to notice a death.
+func (p *State) watchBreaks() {
+	p.Host.Network().Notify(&network.NotifyBundle{DisconnectedF: func(n network.Network, c network.Conn) {
+		if n.Connectedness(c.RemotePeer()) != network.Connected && !p2p.IsData(c.RemotePeer()) {
+			p.Lock()
+			p.broke[rpc.NodeID(c.RemotePeer())] = time.Now()
+			p.Unlock()
+		}
+	}})
+}

@@ -1,0 +1,43 @@
+package aside_test
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/volume/aside"
+	"github.com/exitae337/orchestergo/peer/volume/paths"
+	"github.com/exitae337/orchestergo/peer/volume/volumetest"
+)
+
+// The data are in the new volume by then, so Put must not fail, and has to record that also if its caller has given up.
+func TestLastRecordOfPut(t *testing.T) {
+	for want, fault := range map[string]error{"keeps the rows": nil, "does not say so: the disk is full": errors.New("the disk is full")} {
+		e := volumetest.NewEngine(t)
+		_, err := e.MakeVolume(t.Context(), api.Volume{Source: "db"}, 1)
+		testkit.Must(t, err)
+		testkit.Write(t, filepath.Join(e.At("db"), "rows"), "1")
+		p, err := paths.Open(e.At("db"))
+		testkit.Must(t, err)
+		k, event := e.Keeper(), ""
+		k.Notify = func(_ string, _ api.EventType, text string) { event = text }
+		k.Record = func(ctx context.Context, r aside.Record) error {
+			if r.Filled && fault != nil {
+				return fault
+			}
+			return ctx.Err()
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		err = k.Put(ctx, "db", p, "the rows", func(to *paths.Place) error {
+			cancel()
+			return to.Swap(p, p.Data)
+		})
+		if err := errors.Join(err, p.Close()); err != nil || !strings.HasSuffix(event, want) {
+			t.Errorf("got %v and the event %q, want no error, and %q at its end", err, event, want)
+		}
+	}
+}

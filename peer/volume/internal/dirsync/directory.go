@@ -1,0 +1,167 @@
+package dirsync
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strconv"
+
+	"github.com/cespare/xxhash/v2"
+	"golang.org/x/sys/unix"
+
+	"github.com/exitae337/orchestergo/peer/volume/mounts"
+)
+
+// status is what an inode says of itself.
+type status struct {
+	Entry         // without ID, Link and Extended
+	id            uint64
+	device, inode uint64
+	changed       int64 // the ctime, in ns since 1970
+	allocated     int64 // bytes on the disk
+	mount         bool  // a file system is mounted at the name
+	sure          bool  // the kernel has said whether that is so, as Linux does since 5.8
+}
+
+// omitted reports whether a copy does not have the name: it is a socket, or a file that is mounted there.
+func (st status) omitted() bool {
+	return st.Mode&fs.ModeSocket != 0 || st.mount && !st.Mode.IsDir()
+}
+
+// idOf returns the ID of an inode in a tree whose root is on the device top. Each subvolume of btrfs is a device, and has inode
+// numbers of its own.
+func idOf(top, device, inode uint64) uint64 {
+	if device == top {
+		return inode
+	}
+	var b [16]byte
+	binary.LittleEndian.PutUint64(b[:], device)
+	binary.LittleEndian.PutUint64(b[8:], inode)
+	return xxhash.Sum64(b[:])>>2 | 1<<62
+}
+
+// directory is an open directory of a tree. Its methods follow no symbolic link, and cross no mount.
+type directory struct {
+	file   *os.File
+	name   string   // in the tree
+	top    uint64   // the device of the root of the tree
+	mounts []string // the mount points below the root, sorted
+}
+
+// openTop opens the root of a tree. The caller must close it.
+func openTop(root *os.Root) (*directory, error) {
+	f, err := root.Open(".")
+	if err != nil {
+		return nil, err
+	}
+	d := &directory{file: f, name: "."}
+	st, err := statAt(f, "", false)
+	if d.top = st.device; err == nil {
+		d.mounts, err = mounts.Below("/proc/self/fd/" + strconv.Itoa(int(f.Fd()))) // root may have been renamed
+	}
+	if err != nil && !st.sure {
+		d.close()
+		return nil, err
+	}
+	return d, nil
+}
+
+func (d *directory) close() { _ = d.file.Close() }
+
+func (d *directory) fail(op, base string, err error) error {
+	return &fs.PathError{Op: op, Path: path.Join(d.name, base), Err: err}
+}
+
+// list returns the names in the directory, sorted. It can be called once.
+func (d *directory) list() ([]string, error) {
+	names, err := d.file.Readdirnames(-1)
+	slices.Sort(names)
+	return names, err
+}
+
+// stat returns the status of a name. Of a mount point it has only the type, the owner and the permissions, so that nothing that
+// happens beyond it is a change of the tree.
+func (d *directory) stat(base string) (status, error) {
+	listed := false
+	if len(d.mounts) > 0 && base != "." {
+		_, listed = slices.BinarySearch(d.mounts, path.Join(d.name, base))
+	}
+	st, err := statAt(d.file, base, listed)
+	switch {
+	case err != nil && listed && !errors.Is(err, fs.ErrNotExist): // its server is down, or lets only its owner in
+		return status{Entry: Entry{Mode: fs.ModeDir | 0o755}, mount: true}, nil
+	case err != nil:
+		return st, d.fail("stat", base, err)
+	case base != "." && (st.mount || listed && !st.sure): // the list also has mounts that others cover
+		return status{Entry: Entry{Mode: st.Mode, UID: st.UID, GID: st.GID}, mount: true}, nil
+	}
+	st.id, st.mount = idOf(d.top, st.device, st.inode), false
+	return st, nil
+}
+
+// has reports whether a name may exist.
+func (d *directory) has(base string) bool {
+	_, err := d.stat(base)
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// open opens a name for reading. It fails with errMoved unless that still stands for the inode with this ID.
+func (d *directory) open(base string, id uint64) (*os.File, error) {
+	fd, err := unix.Openat(int(d.file.Fd()), base, unix.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
+	if errors.Is(err, unix.EINTR) {
+		return d.open(base, id)
+	}
+	if err != nil {
+		return nil, d.fail("open", base, err)
+	}
+	f := os.NewFile(uintptr(fd), path.Join(d.name, base))
+	st, err := statAt(f, "", false)
+	if err == nil && (idOf(d.top, st.device, st.inode) != id || st.mount && base != ".") {
+		err = errMoved
+	}
+	if err != nil {
+		_ = f.Close()
+		return nil, d.fail("open", base, err)
+	}
+	return f, nil
+}
+
+// enter opens a directory in d, as open does. The caller must close it.
+func (d *directory) enter(base string, id uint64) (*directory, error) {
+	f, err := d.open(base, id)
+	if err != nil {
+		return nil, err
+	}
+	return &directory{file: f, name: f.Name(), top: d.top, mounts: d.mounts}, nil
+}
+
+// entry returns all that a copy has of a name with this status.
+func (d *directory) entry(base string, st status) (e Entry, err error) {
+	switch e = st.Entry; {
+	case st.mount:
+	case e.Mode&fs.ModeSymlink != 0:
+		buf := make([]byte, 4096) // PATH_MAX
+		n, err := unix.Readlinkat(int(d.file.Fd()), base, buf)
+		if err != nil {
+			return e, d.fail("readlink", base, err)
+		}
+		e.Link = string(buf[:n])
+	case e.Mode.IsRegular() || e.Mode.IsDir():
+		if e.Mode.IsRegular() {
+			e.ID = st.id
+		}
+		f, err := d.open(base, st.id)
+		if err != nil {
+			return e, err
+		}
+		defer f.Close()
+		if e.Extended, err = extended(f); err != nil {
+			return e, fmt.Errorf("%s: %w", f.Name(), err)
+		}
+	}
+	return e, nil
+}

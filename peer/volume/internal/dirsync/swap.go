@@ -1,0 +1,172 @@
+package dirsync
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+	"syscall"
+
+	"github.com/exitae337/orchestergo/peer/volume/erase"
+)
+
+// While two directories are swapped by renames, these lie beside them.
+const (
+	swapNote  = ".orch-swap"    // beside each: a symbolic link to the other one
+	swapSpare = ".orch-swapped" // beside the second one: that directory itself, while it has neither name
+)
+
+// swapping keeps [RecoverSwap] from taking a swap that is under way for one that a crash has ended.
+var swapping sync.Mutex
+
+func beside(dir, suffix string) string {
+	return filepath.Join(filepath.Dir(dir), "."+filepath.Base(dir)+suffix)
+}
+
+// Swap gives each of two directories the name of the other one, at once. Where the file system cannot do that, as ZFS before 2.2,
+// it takes three renames. A crash between them leaves one name missing until [RecoverSwap] is called.
+func Swap(root *os.Root, a, b string) error {
+	err := exchange(root, a, b)
+	if !errors.Is(err, syscall.EINVAL) && !errors.Is(err, errors.ErrUnsupported) {
+		return err
+	}
+	return swapByRenames(root, a, b)
+}
+
+func swapByRenames(root *os.Root, a, b string) error {
+	swapping.Lock()
+	defer swapping.Unlock()
+	top, err := filepath.EvalSymlinks(root.Name())
+	if err != nil {
+		return err
+	}
+	a, b = filepath.Join(top, a), filepath.Join(top, b)
+	if err := errors.Join(recoverSwap(a), recoverSwap(b)); err != nil {
+		return err
+	}
+	for _, step := range swapSteps(a, b) {
+		if err = step(); err != nil {
+			break
+		}
+	}
+	return errors.Join(err, recoverSwap(a))
+}
+
+// swapSteps returns the steps that swap two directories, but for the removal of the notes. Each is on the disk when it returns.
+func swapSteps(a, b string) []func() error {
+	spare := beside(b, swapSpare)
+	return []func() error{
+		func() error { return noteSwap(a, b) },
+		func() error { return noteSwap(b, a) },
+		func() error { return renameDir(b, spare) },
+		func() error { return renameDir(a, b) },
+		func() error { return renameDir(spare, a) },
+	}
+}
+
+func noteSwap(dir, other string) error {
+	to, err := filepath.Rel(filepath.Dir(dir), other) // the disk may be mounted elsewhere after a crash
+	if err == nil {
+		err = os.Symlink(to, beside(dir, swapNote))
+	}
+	if err != nil {
+		return err
+	}
+	return syncAbove(dir)
+}
+
+// renameDir renames a directory. It replaces an empty one, unlike os.Rename, and fails for any other.
+func renameDir(from, to string) error {
+	if err := syscall.Rename(from, to); err != nil {
+		return &os.LinkError{Op: "rename", Old: from, New: to, Err: err}
+	}
+	return errors.Join(syncAbove(from), syncAbove(to))
+}
+
+func syncAbove(name string) error {
+	dir, err := os.Open(filepath.Dir(name))
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}
+
+// RecoverSwap completes or undoes a [Swap] of the directory at this path that a crash has ended, so that both names exist again.
+// It has to be called before a directory that may have been swapped is used, or taken for lost. It deletes no data, and costs two
+// system calls if there was no such crash.
+func RecoverSwap(dir string) error {
+	for range 8 { // filepath.EvalSymlinks fails for a link that leads to the missing name
+		to, err := os.Readlink(dir)
+		if err != nil {
+			break
+		}
+		if !filepath.IsAbs(to) {
+			to = filepath.Dir(dir) + "/" + to
+		}
+		dir = filepath.Clean(to)
+	}
+	if _, err := os.Lstat(beside(dir, swapNote)); err != nil {
+		return nil // whoever uses the directory is told why it cannot be looked at
+	}
+	swapping.Lock()
+	defer swapping.Unlock()
+	return recoverSwap(dir)
+}
+
+func recoverSwap(dir string) error {
+	to, err := os.Readlink(beside(dir, swapNote))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	above, err := filepath.EvalSymlinks(filepath.Dir(dir)) // the note may lead upwards
+	if err != nil {
+		return err
+	}
+	other := filepath.Join(above, to)
+	if err := errors.Join(placeSpare(dir, other), placeSpare(other, dir)); err != nil {
+		return err
+	}
+	return errors.Join(dropNote(other), dropNote(dir))
+}
+
+// placeSpare gives the directory that was b, if it has neither name, the one that is free. An engine may have made an empty
+// directory there meanwhile.
+func placeSpare(a, b string) error {
+	spare := beside(b, swapSpare)
+	if !exists(spare) {
+		return nil
+	}
+	names := []string{b, a}
+	if exists(b) && !exists(a) {
+		names = []string{a, b}
+	}
+	if renameDir(spare, names[0]) == nil {
+		return nil
+	}
+	if err := renameDir(spare, names[1]); err != nil {
+		return fmt.Errorf("a crash has left the earlier data of %s in %s: move them to where you want them: %w", b, spare, err)
+	}
+	return nil
+}
+
+func exists(name string) bool {
+	_, err := os.Lstat(name)
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+func dropNote(dir string) error {
+	above, err := os.OpenRoot(filepath.Dir(dir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer above.Close()
+	return erase.File(erase.Scratch, above, filepath.Base(beside(dir, swapNote)))
+}

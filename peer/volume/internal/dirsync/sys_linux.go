@@ -1,0 +1,269 @@
+package dirsync
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// statAt returns the status of a name in a directory, without its id, or that of f itself if base is empty. With cached, no
+// server of a network file system is asked.
+func statAt(f *os.File, base string, cached bool) (status, error) {
+	flags, sync := unix.AT_SYMLINK_NOFOLLOW|unix.AT_NO_AUTOMOUNT|unix.AT_EMPTY_PATH, unix.AT_STATX_SYNC_AS_STAT
+	if cached {
+		sync = unix.AT_STATX_DONT_SYNC
+	}
+	var x unix.Statx_t
+	err := unix.Statx(int(f.Fd()), base, flags|sync, unix.STATX_BASIC_STATS, &x)
+	if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EPERM) { // before Linux 4.11, or under an old seccomp filter
+		x, err = oldStat(f, base, flags)
+	}
+	if errors.Is(err, unix.EINTR) {
+		return statAt(f, base, cached)
+	}
+	if err != nil {
+		return status{}, err
+	}
+	st := status{
+		Entry:  Entry{Mode: modeOf(x.Mode), UID: x.Uid, GID: x.Gid, Modified: x.Mtime.Sec*1e9 + int64(x.Mtime.Nsec)},
+		device: unix.Mkdev(x.Dev_major, x.Dev_minor), inode: x.Ino,
+		changed: x.Ctime.Sec*1e9 + int64(x.Ctime.Nsec), allocated: int64(x.Blocks) * 512,
+		mount: x.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0, sure: x.Attributes_mask&unix.STATX_ATTR_MOUNT_ROOT != 0,
+	}
+	if st.Mode.IsRegular() {
+		st.Size = int64(x.Size)
+	}
+	if st.Mode&fs.ModeDevice != 0 {
+		st.Device = unix.Mkdev(x.Rdev_major, x.Rdev_minor)
+	}
+	return st, nil
+}
+
+// oldStat stands in for statx(2).
+func oldStat(f *os.File, base string, flags int) (unix.Statx_t, error) {
+	var st unix.Stat_t
+	err := unix.Fstatat(int(f.Fd()), base, &st, flags)
+	stamp := func(t unix.Timespec) unix.StatxTimestamp {
+		sec, nsec := t.Unix()
+		return unix.StatxTimestamp{Sec: sec, Nsec: uint32(nsec)}
+	}
+	return unix.Statx_t{
+		Mode: uint16(st.Mode), Uid: st.Uid, Gid: st.Gid, Ino: st.Ino, Size: uint64(st.Size), Blocks: uint64(st.Blocks),
+		Mtime: stamp(st.Mtim), Ctime: stamp(st.Ctim),
+		Dev_major: unix.Major(st.Dev), Dev_minor: unix.Minor(st.Dev), Rdev_major: unix.Major(st.Rdev), Rdev_minor: unix.Minor(st.Rdev),
+	}, err
+}
+
+// fileTypes has the types of package fs at the numbers that Linux has for them.
+var fileTypes = [16]fs.FileMode{
+	unix.DT_DIR: fs.ModeDir, unix.DT_LNK: fs.ModeSymlink, unix.DT_FIFO: fs.ModeNamedPipe, unix.DT_SOCK: fs.ModeSocket,
+	unix.DT_BLK: fs.ModeDevice, unix.DT_CHR: fs.ModeDevice | fs.ModeCharDevice,
+}
+
+func modeOf(raw uint16) fs.FileMode {
+	mode := fileTypes[raw>>12] | fs.FileMode(raw)&fs.ModePerm
+	for i, bit := range [...]fs.FileMode{fs.ModeSticky, fs.ModeSetgid, fs.ModeSetuid} {
+		if raw&(unix.S_ISVTX<<i) != 0 {
+			mode |= bit
+		}
+	}
+	return mode
+}
+
+// Links returns how many names a file has.
+func Links(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Nlink) }
+
+// mappable are the file systems that change the ctime of a file when the first write goes to a mapped page that was on
+// the disk.
+var mappable = []int64{unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.F2FS_SUPER_MAGIC}
+
+// Blind reports whether programs can write to files of the tree without a trace in their inodes, as on ZFS, NFS and tmpfs. Then a
+// round for which they stand still has to read all files.
+func (s *Source) Blind() bool {
+	f, err := s.root.Open(".")
+	if err != nil {
+		return true
+	}
+	defer f.Close()
+	var on unix.Statfs_t
+	return unix.Fstatfs(int(f.Fd()), &on) != nil || !slices.Contains(mappable, on.Type)
+}
+
+// flush writes the changed pages of a file to the disk.
+func flush(f *os.File) error {
+	err := unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WAIT_BEFORE|unix.SYNC_FILE_RANGE_WRITE|unix.SYNC_FILE_RANGE_WAIT_AFTER)
+	if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EINVAL) {
+		return f.Sync()
+	}
+	return err
+}
+
+// nextData returns where the first data at or after offset are. All before that is a hole, and reads as zeros.
+func nextData(f *os.File, offset int64) int64 {
+	next, err := unix.Seek(int(f.Fd()), offset, unix.SEEK_DATA)
+	if errors.Is(err, unix.ENXIO) {
+		return math.MaxInt64
+	}
+	return max(next, offset)
+}
+
+// Copy copies a file to an empty one, and leaves out the holes.
+func Copy(to, from *os.File) error {
+	info, err := from.Stat()
+	if err == nil {
+		err = to.Truncate(info.Size())
+	}
+	for at := int64(0); err == nil && at < info.Size(); {
+		var begin int64
+		if begin, err = from.Seek(at, unix.SEEK_DATA); errors.Is(err, unix.ENXIO) {
+			return nil // there are only holes left
+		}
+		if err == nil {
+			at, err = from.Seek(begin, unix.SEEK_HOLE)
+		}
+		for _, f := range []*os.File{from, to} {
+			if err == nil {
+				_, err = f.Seek(begin, io.SeekStart)
+			}
+		}
+		if err == nil {
+			_, err = io.CopyN(to, from, at-begin) // the file system may share the data
+		}
+	}
+	return err
+}
+
+// unsent are extended attributes that belong to the machine.
+var unsent = []string{"security.selinux", "system.nfs4_acl"}
+
+// extended returns the extended attributes of a file or directory.
+func extended(f *os.File) (string, error) {
+	all, err := attributesOf(f)
+	if err != nil || len(all) == 0 {
+		return "", err
+	}
+	b, err := json.Marshal(all)
+	return string(b), err
+}
+
+func attributesOf(f *os.File) (map[string][]byte, error) {
+	n, err := unix.Flistxattr(int(f.Fd()), nil)
+	if n == 0 || errors.Is(err, unix.ENOTSUP) {
+		return nil, nil
+	}
+	names := make([]byte, 64<<10) // the most that the kernel returns
+	if err == nil {
+		n, err = unix.Flistxattr(int(f.Fd()), names)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("list its extended attributes: %w", err)
+	}
+	all := map[string][]byte{}
+	for name := range strings.SplitSeq(strings.TrimSuffix(string(names[:n]), "\x00"), "\x00") {
+		if name == "" || name == unsent[0] || name == unsent[1] {
+			continue
+		}
+		value := make([]byte, 64<<10) // likewise
+		n, err := unix.Fgetxattr(int(f.Fd()), name, value)
+		if err != nil {
+			return nil, fmt.Errorf("read its extended attribute %s: %w", name, err)
+		}
+		all[name] = value[:n]
+	}
+	return all, nil
+}
+
+// extend gives a file or directory the extended attributes of e, and no others.
+func extend(dir *os.File, base string, e Entry) error {
+	if !e.Mode.IsRegular() && !e.Mode.IsDir() {
+		return nil
+	}
+	fd, err := unix.Openat(int(dir.Fd()), base, unix.O_RDONLY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return err
+	}
+	f := os.NewFile(uintptr(fd), base)
+	defer f.Close()
+	has, err := attributesOf(f)
+	if err != nil {
+		return err
+	}
+	want := map[string][]byte{}
+	if e.Extended != "" {
+		if err := json.Unmarshal([]byte(e.Extended), &want); err != nil {
+			return err
+		}
+	}
+	for name := range has {
+		if _, ok := want[name]; !ok {
+			if err := unix.Fremovexattr(fd, name); err != nil {
+				return fmt.Errorf("remove its extended attribute %s: %w", name, err)
+			}
+		}
+	}
+	for name, value := range want {
+		if string(has[name]) == string(value) && has[name] != nil {
+			continue
+		}
+		if err := unix.Fsetxattr(fd, name, value, 0); err != nil {
+			return fmt.Errorf("give it the extended attribute %s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+// makeSpecial makes a pipe or a device.
+func makeSpecial(dir *os.File, base string, e Entry) error {
+	kind := uint32(unix.S_IFIFO)
+	switch {
+	case e.Mode&fs.ModeCharDevice != 0:
+		kind = unix.S_IFCHR
+	case e.Mode&fs.ModeDevice != 0:
+		kind = unix.S_IFBLK
+	}
+	return unix.Mknodat(int(dir.Fd()), base, kind|0o600, int(e.Device))
+}
+
+// setTime sets when a name was modified, and not where it leads.
+func setTime(dir *os.File, base string, modified int64) error {
+	at := unix.NsecToTimespec(modified)
+	return unix.UtimesNanoAt(int(dir.Fd()), base, []unix.Timespec{at, at}, unix.AT_SYMLINK_NOFOLLOW)
+}
+
+// link makes as in the directory to another link to a file in from.
+func link(from *os.File, base string, to *os.File, as string) error {
+	err := unix.Linkat(int(from.Fd()), base, int(to.Fd()), as, 0)
+	if err != nil {
+		return &os.LinkError{Op: "link", Old: base, New: as, Err: err}
+	}
+	return nil
+}
+
+// Sync writes all that was written to the file system of root to its disk.
+func Sync(root *os.Root) error {
+	f, err := root.Open(".")
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return unix.Syncfs(int(f.Fd()))
+}
+
+// exchange gives each of two directories the name of the other one, at once.
+func exchange(root *os.Root, a, b string) error {
+	f, err := root.Open(".")
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return unix.Renameat2(int(f.Fd()), a, int(f.Fd()), b, unix.RENAME_EXCHANGE)
+}

@@ -1,0 +1,193 @@
+package dirsync
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strconv"
+
+	"github.com/exitae337/orchestergo/peer/volume/erase"
+)
+
+// The directories of a [Target].
+const (
+	Dir     = "tree"   // has the copy
+	parkDir = "parked" // has files that are about to get another name
+)
+
+// Target is a copy that is not whole yet, which is why its steps may delete and overwrite. It is not safe for concurrent use.
+type Target struct {
+	root *os.Root
+	file *os.File // the last one that was written to, or nil
+	name string   // of that file
+}
+
+// OpenTarget opens the copy in the directory at root, and makes an empty one if there is none.
+func OpenTarget(root *os.Root) (*Target, error) {
+	if err := erase.Tree(erase.Unfinished, root, parkDir); err != nil {
+		return nil, err
+	}
+	for _, dir := range []string{parkDir, Dir} {
+		if err := root.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+			return nil, err
+		}
+	}
+	return &Target{root: root}, nil
+}
+
+// State looks at all files, and returns what the copy has, as [Look] does.
+func (t *Target) State() (State, error) {
+	state, err := t.SparseState()
+	return state.Dense(), err
+}
+
+// SparseState is like State, but as [LookSparse] does.
+func (t *Target) SparseState() (State, error) {
+	root, err := t.root.OpenRoot(Dir)
+	if err != nil {
+		return State{}, err
+	}
+	defer root.Close()
+	return LookSparse(root)
+}
+
+// Close must be called before the copy is used.
+func (t *Target) Close() error {
+	err := t.closeFile()
+	return errors.Join(err, erase.Tree(erase.Unfinished, t.root, parkDir))
+}
+
+func (t *Target) closeFile() error {
+	if t.file == nil {
+		return nil
+	}
+	err := t.file.Close()
+	t.file, t.name = nil, ""
+	return err
+}
+
+// Apply carries out one step.
+func (t *Target) Apply(s Step) error {
+	if s.Do != Forget && !filepath.IsLocal(s.Name) || s.Do == Hard && !filepath.IsLocal(s.From) {
+		return fmt.Errorf("%.300q is not a name in a tree", s.Name+s.From)
+	}
+	if s.Do == Write {
+		return erase.Do(erase.Unfinished, s.Name, func() error { return t.write(s) })
+	}
+	if err := t.closeFile(); err != nil {
+		return err
+	}
+	name, parked := path.Join(Dir, s.Name), path.Join(parkDir, strconv.FormatUint(s.Entry.ID, 10))
+	switch s.Do {
+	case Remove:
+		return erase.File(erase.Unfinished, t.root, name)
+	case Park:
+		return t.root.Rename(name, parked)
+	case Unpark:
+		return t.root.Rename(parked, name)
+	case Forget:
+		return erase.File(erase.Unfinished, t.root, parked)
+	case Make:
+		return t.make(name, s.Entry)
+	case Hard:
+		return t.root.Link(path.Join(Dir, s.From), name)
+	case Resize:
+		return erase.Do(erase.Unfinished, s.Name, func() error { return t.resize(name, s.Entry.Size) })
+	case Set:
+		return t.set(name, s.Entry)
+	}
+	return fmt.Errorf("this node does not know step %d of a copy", s.Do)
+}
+
+// Link makes name a link to the file base in a directory that is on the same disk.
+func (t *Target) Link(dir *os.File, base, name string) error {
+	if !filepath.IsLocal(name) {
+		return fmt.Errorf("%.300q is not a name in a tree", name)
+	}
+	return t.in(path.Join(Dir, name), func(to *os.File, as string) error { return link(dir, base, to, as) })
+}
+
+func (t *Target) write(s Step) (err error) {
+	if t.name != s.Name {
+		if err := t.closeFile(); err != nil {
+			return err
+		}
+		if t.file, err = t.open(path.Join(Dir, s.Name)); err != nil {
+			return err
+		}
+		t.name = s.Name
+	}
+	_, err = t.file.WriteAt(s.Data, s.Offset)
+	return err
+}
+
+// open opens a regular file for writing.
+func (t *Target) open(name string) (*os.File, error) {
+	if err := t.expect(name, 0); err != nil {
+		return nil, err
+	}
+	return t.root.OpenFile(name, os.O_WRONLY, 0)
+}
+
+// expect fails unless a name has the type of mode. To open a pipe in place of a file would block, and a device would be written to.
+func (t *Target) expect(name string, mode fs.FileMode) error {
+	info, err := t.root.Lstat(name)
+	if err == nil && info.Mode().Type() != mode.Type() {
+		err = fmt.Errorf("%.300q is of another type than the step for it says", name)
+	}
+	return err
+}
+
+func (t *Target) make(name string, e Entry) error {
+	switch {
+	case e.Mode.IsDir():
+		return t.root.Mkdir(name, 0o700)
+	case e.Mode&fs.ModeSymlink != 0:
+		return t.root.Symlink(e.Link, name)
+	case e.Mode.IsRegular():
+		f, err := t.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		if err != nil {
+			return err
+		}
+		return f.Close()
+	}
+	return t.in(name, func(dir *os.File, base string) error { return makeSpecial(dir, base, e) })
+}
+
+func (t *Target) resize(name string, size int64) error {
+	f, err := t.open(name)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Truncate(size), f.Close())
+}
+
+// set gives a name its attributes. The order matters: a new owner takes away some permissions and attributes.
+func (t *Target) set(name string, e Entry) error {
+	if err := t.expect(name, e.Mode); err != nil {
+		return err
+	}
+	err := t.root.Lchown(name, int(e.UID), int(e.GID))
+	if err == nil && e.Mode&fs.ModeSymlink == 0 {
+		err = t.root.Chmod(name, e.Mode)
+	}
+	return errors.Join(err, t.in(name, func(dir *os.File, base string) error {
+		if err := extend(dir, base, e); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		return setTime(dir, base, e.Modified)
+	}))
+}
+
+// in calls do with the directory that has name.
+func (t *Target) in(name string, do func(dir *os.File, base string) error) error {
+	dir, err := t.root.Open(path.Dir(name))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return do(dir, path.Base(name))
+}

@@ -1,0 +1,216 @@
+package migrate
+
+import (
+	"context"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/peer/volume/erase"
+	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
+	"github.com/exitae337/orchestergo/peer/volume/internal/stream"
+	"github.com/exitae337/orchestergo/peer/volume/internal/timeline"
+	"github.com/exitae337/orchestergo/peer/volume/paths"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+var errBeingRemoved = errors.New("its earlier volume of that name is still being deleted")
+
+// serve receives a volume.
+func (c *Carry) serve(ctx context.Context, s *p2p.Stream) error {
+	if _, ok := c.cfg.Links.NodeOf(s); !ok {
+		return errors.New("volumes are only taken from a node that sends them on a data connection")
+	}
+	in, out := gob.NewDecoder(s.Stream), gob.NewEncoder(s.Stream)
+	var first message
+	if err := in.Decode(&first); err != nil {
+		return err
+	}
+	if !api.ValidVolumeName(first.Volume) {
+		return out.Encode(reply{Error: fmt.Sprintf("%.80q is not the name of a volume", first.Volume)})
+	}
+	ctx, end := c.cfg.Turns.Take(ctx, first.Volume)
+	defer end()
+	defer context.AfterFunc(ctx, func() { _ = s.Reset() })()
+	r, err := c.open(ctx, first)
+	if err != nil {
+		return out.Encode(reply{Error: err.Error()})
+	}
+	if r == nil {
+		return out.Encode(reply{Foreign: true})
+	}
+	defer r.close()
+	has, err := r.target.SparseState()
+	if err != nil {
+		return out.Encode(reply{Error: err.Error()})
+	}
+	if !first.Sparse {
+		has = has.Dense()
+	}
+	if err := out.Encode(reply{Made: r.files.Made, Free: dirsync.Free(r.place.Root), Has: has}); err != nil {
+		return err
+	}
+	return r.follow(in, out, func() { _ = s.SetReadDeadline(time.Now().Add(stream.Silence)) })
+}
+
+// receiver is the copy of a volume that is not whole yet.
+type receiver struct {
+	*Carry
+	name     string
+	files    runtime.VolumeFiles
+	place    *paths.Place
+	root     *os.Root // of target
+	target   *dirsync.Target
+	outdated bool              // see Volume
+	losses   losses            // of the data that the volume has here
+	past     timeline.Timeline // of the data that come
+}
+
+// open prepares to receive a volume. It returns nil if this node has one of that name with other data.
+func (c *Carry) open(ctx context.Context, m message) (*receiver, error) {
+	for _, job := range m.Jobs {
+		if err := c.cfg.Prepare(ctx, job); err != nil {
+			return nil, err
+		}
+	}
+	if c.cfg.Removed(m.Volume) {
+		return nil, errBeingRemoved
+	}
+	files, err := c.cfg.Engine.VolumeFiles(ctx, m.Volume)
+	if errors.Is(err, runtime.ErrNoDirectory) { // a new one would be on another disk, and vanish below the mount
+		return nil, fmt.Errorf("%w: mount its disk, or make the directory again", err)
+	}
+	if errors.Is(err, runtime.ErrNoVolume) {
+		if _, err = c.cfg.Engine.MakeVolume(ctx, api.NamedVolume(m.Volume, m.Dir), m.Life); err == nil {
+			err = c.note(m.Volume, m.Life)
+		}
+		if err == nil {
+			files, err = c.cfg.Engine.VolumeFiles(ctx, m.Volume)
+		}
+	} else if foreign, fault := c.isForeign(ctx, m.Volume); foreign && !m.Outdated || fault != nil {
+		return nil, fault
+	} else if err == nil {
+		err = c.note(m.Volume, 0)
+	}
+	if err != nil {
+		return nil, err
+	}
+	r := &receiver{Carry: c, name: m.Volume, files: files, losses: losses{made: map[string]bool{}}, past: m.Timeline, outdated: m.Outdated}
+	if r.place, err = paths.Open(files.Dir); err != nil {
+		return nil, err
+	}
+	if !m.Sparse { // the third release keeps no timeline, and all its copies have followed it
+		r.past = r.past.Until(time.Now())
+	}
+	fresh := false
+	if err = r.place.Replaceable(); err == nil {
+		r.target, r.root, fresh, err = openPart(r.place)
+	}
+	if err != nil {
+		return nil, errors.Join(err, r.place.Close())
+	}
+	if !fresh { // nobody knows what the earlier transfer has replaced
+		r.losses.count++
+	}
+	return r, nil
+}
+
+func (r *receiver) close() {
+	if r.target != nil {
+		_ = r.target.Close()
+	}
+	_, _ = r.root.Close(), r.place.Close()
+}
+
+// follow carries out what the other node sends, until the copy is whole or the stream ends.
+func (r *receiver) follow(in *gob.Decoder, out *gob.Encoder, wait func()) error {
+	var fault error // the other node reads no answer before the end of a round
+	for {
+		var m message
+		wait()
+		if err := in.Decode(&m); err != nil {
+			return err
+		}
+		if !m.End {
+			if fault == nil {
+				r.losses.note(m.Step)
+				fault = r.target.Apply(m.Step)
+			}
+			continue
+		}
+		if m.Last && fault == nil {
+			fault = r.finish()
+		}
+		if fault != nil {
+			return out.Encode(reply{Error: fault.Error()})
+		}
+		if err := out.Encode(reply{}); err != nil || m.Last {
+			return err
+		}
+	}
+}
+
+// finish puts the copy in the place of the volume, unless somebody has begun to use that.
+func (r *receiver) finish() error {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	now, err := r.cfg.Engine.VolumeFiles(ctx, r.name)
+	switch {
+	case r.cfg.Removed(r.name):
+		return errBeingRemoved
+	case err != nil:
+		return err
+	case len(now.Writers) > 0:
+		return fmt.Errorf("there, container %s uses a volume %s", strings.Join(now.Writers, ", "), r.name)
+	}
+	if has, err := r.place.Has(); err != nil {
+		return err
+	} else if has == paths.Foreign {
+		if others, err := r.hasOthersData(r.name, r.place); err != nil || others && !r.outdated {
+			return errors.Join(err, fmt.Errorf("there, somebody has put data into volume %s meanwhile", r.name))
+		}
+		r.losses.count++ // it may have changed since it was compared
+	}
+	err = r.target.Close()
+	r.target = nil
+	if err == nil {
+		err = r.makeWay(ctx)
+	}
+	if err == nil && r.cfg.Vacate != nil {
+		err = r.cfg.Vacate(ctx, r.name)
+	}
+	if err == nil {
+		err = r.place.Put(filepath.Join(r.place.Beside(paths.PartDir), dirsync.Dir))
+	}
+	if err != nil {
+		return err
+	}
+	r.forget(r.name)
+	return errors.Join(timeline.Save(r.place, r.past), r.place.Forget(paths.Taken), erase.Tree(erase.Scratch, r.place.Root, r.place.Beside(paths.PartDir)))
+}
+
+// makeWay empties the volume. What it has is set aside, unless the transfer has just shown that the other node has all of it.
+func (r *receiver) makeWay(ctx context.Context) error {
+	p := r.place
+	if err := p.Replaceable(); err != nil || p.IsEmpty(p.Data) {
+		return err
+	}
+	same := erase.Same(r.losses.count)
+	if !same.Holds() {
+		return r.cfg.Aside.Move(ctx, r.name, p, p.Data, "what this node had in "+r.name+" before a task brought other data")
+	}
+	spare := p.Beside(paths.SpareDir)
+	if err := errors.Join(erase.Tree(erase.Scratch, p.Root, spare), p.Mkdir(spare, 0o755)); err != nil {
+		return err
+	}
+	if err := p.Swap(p, spare); err != nil { // else a crash would leave a part
+		return err
+	}
+	return erase.Tree(same, p.Root, spare)
+}

@@ -1,0 +1,24 @@
+package paths
+
+import (
+	"fmt"
+
+	"golang.org/x/sys/unix"
+)
+
+// Identity returns a text that stays the same as long as the volume is the same directory, also across boots. It is another one if
+// the directory was made anew, or is on another disk.
+func (p *Place) Identity() (string, error) {
+	dir, err := p.Open(p.Data)
+	if err != nil {
+		return "", err
+	}
+	defer dir.Close()
+	var st unix.Statx_t
+	if unix.Statx(int(dir.Fd()), "", unix.AT_EMPTY_PATH, unix.STATX_INO|unix.STATX_BTIME, &st) == nil && st.Mask&unix.STATX_BTIME != 0 {
+		return fmt.Sprintf("%d/%d.%09d", st.Ino, st.Btime.Sec, st.Btime.Nsec), nil // a new directory often gets the inode of the old one
+	}
+	var old unix.Stat_t
+	err = unix.Fstat(int(dir.Fd()), &old)
+	return fmt.Sprint(old.Ino), err
+}

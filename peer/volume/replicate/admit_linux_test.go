@@ -1,0 +1,117 @@
+package replicate_test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/volume/erase"
+	"github.com/exitae337/orchestergo/peer/volume/replicate"
+)
+
+func TestCopyWaitsForAPersonIfItsHomeWasMadeAnew(t *testing.T) {
+	home, b := newPair(t)
+	home.write(t, "db", "rows", "real")
+	was := home.update(t, b).At
+	testkit.Must(t, errors.Join(os.Rename(home.At("db"), home.At("db")+".gone"), os.Mkdir(home.At("db"), 0o755)))
+	home.write(t, "db", "rows", "new")
+	_, _ = home.Update(t.Context(), order(b)) // it notices the other directory
+	for range 2 {
+		if out, _ := home.Update(t.Context(), order(b)); !errors.Is(out.Failed[b.Host.ID()], replicate.ErrNewer) || !b.moment(t).Equal(was) {
+			t.Fatalf("the update ends with %v, and the copy shows %v; want %v, and %v", out.Failed, b.moment(t), replicate.ErrNewer, was)
+		}
+	}
+	b.tenure.Add(1)
+	home.update(t, b)
+	b.take(t)
+	if got := b.read(t, "db", "rows") + " " + b.read(t, "db.aside1", "rows"); got != "new real" {
+		t.Errorf("after the decision, the copy and what was set aside have %q, want new and real", got)
+	}
+}
+
+// A large volume is not doubled for the sake of one file.
+func TestOfALargeVolumeOnlyWhatDiffersIsSetAside(t *testing.T) {
+	home, b := newPair(t)
+	home.write(t, "db", "film", "film")
+	testkit.Must(t, os.Truncate(filepath.Join(home.At("db"), "film"), 2<<30))
+	home.update(t, b)
+	home.write(t, "db", "photo", "last")
+	b.take(t)
+	home.demote(t, replicate.Demotion{Left: time.Now()})
+	b.update(t, home)
+	if got := home.read(t, "db.aside1", "photo") + " " + home.read(t, "db.aside1", "film"); got != "last none" {
+		t.Errorf("set aside were %q, want the photo and no film", got)
+	}
+}
+
+// A container that is not orch's uses the volume of the old home, during a move and after it.
+func TestWritesAfterAMoveAreSetAside(t *testing.T) {
+	home, b := newPair(t)
+	home.write(t, "db", "rows", "moved")
+	home.write(t, "log", "lines", "moved")
+	home.update(t, b)
+	last := order(b)
+	last.Last = true
+	home.Write("other")
+	if _, err := home.Update(t.Context(), last); err == nil || !strings.Contains(err.Error(), "container other still writes") {
+		t.Errorf("the last round ends with %v, want that it names the container", err)
+	}
+	home.Write()
+	_, err := home.Update(t.Context(), last)
+	testkit.Must(t, err)
+	at, err := b.TakeAs(t.Context(), volumes, replicate.Taking{Planned: true})
+	testkit.Must(t, err)
+	b.write(t, "log", "lines", "later")
+	home.write(t, "db", "upload", "late")
+	home.demote(t, replicate.Demotion{Left: at, Sent: at})
+	b.update(t, home)
+	if got := home.read(t, "db.aside1", "upload") + " " + home.read(t, "log.aside2", "lines"); got != "late none" {
+		t.Errorf("set aside were %q, want the late file, and nothing of the volume that stayed as it was sent", got)
+	}
+}
+
+func TestCopyBehindOtherDataIsNotCalledCurrent(t *testing.T) {
+	home, b := newPair(t)
+	home.update(t, b)
+	b.write(t, "db", "mine", "by hand")
+	out, _ := home.Update(t.Context(), order(b))
+	for _, why := range []error{out.Failed[b.Host.ID()], b.Hidden(t.Context(), volumes)} {
+		if why == nil || errors.Is(why, replicate.ErrRefused) || !strings.Contains(why.Error(), b.At("db")) {
+			t.Errorf("got %v, want an error that names the directory, and keeps the copy listed", why)
+		}
+	}
+}
+
+func TestWholeCopyDoesNotFollowADamagedOne(t *testing.T) {
+	nodes := newNodes(t, 3)
+	home, b, c := nodes[0], nodes[1], nodes[2]
+	home.write(t, "db", "rows", "good")
+	home.settle(t, b, c)
+	files, err := filepath.Glob(filepath.Join(b.At("db"), "../orch-copy/files/*"))
+	testkit.Must(t, errors.Join(err, os.WriteFile(files[0], []byte("bad!"), 0o600)))
+	_, err = b.TakeAs(t.Context(), volumes, replicate.Taking{Damaged: true})
+	testkit.Must(t, err)
+	c.tenure.Add(1)
+	testkit.Must(t, b.Host.Connect(t.Context(), peer.AddrInfo{ID: c.Host.ID(), Addrs: c.Host.Addrs()}))
+	b.update(t, c)
+	if got := c.read(t, "db.aside1", "rows"); got != "good" {
+		t.Errorf("the whole copy has set aside %q, want its good file", got)
+	}
+}
+
+func TestOnlyAPersonDeletesWholeData(t *testing.T) {
+	home, b := newPair(t)
+	home.write(t, "db", "rows", "copied")
+	home.update(t, b)
+	b.write(t, "db", "mine", "by hand")
+	testkit.Must(t, b.Delete(t.Context(), "db", 7, erase.Unfinished))
+	if got := b.read(t, "db.aside1", "rows") + ", " + b.read(t, "db.aside2", "mine") + ", " + b.read(t, "db", "mine"); got != "copied, by hand, none" {
+		t.Errorf("got %q, want the copy and the other data set aside, and the volume gone", got)
+	}
+}

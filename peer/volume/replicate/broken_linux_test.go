@@ -1,0 +1,107 @@
+package replicate_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/volume/internal/dirtest"
+)
+
+// TestBroken ends connections and updates at random moments. Whatever happens, the copy is as the volumes were at one of the
+// moments that were sent, and it is never older than the one that was confirmed last.
+func TestBroken(t *testing.T) {
+	home, b := newPair(t)
+	rng := rand.New(rand.NewPCG(1, 2))
+	broken := 0
+	for round := range 4 {
+		var confirmed, written int
+		for try := range 25 {
+			if try == 0 || rng.IntN(2) == 0 { // else the update may find nothing, though the one before has broken
+				written++
+				for _, v := range volumes {
+					for f := range 5 {
+						home.write(t, v, fmt.Sprint("file", f), fmt.Sprintf("%010d", round*100+written)+strings.Repeat("y", rng.IntN(500_000)))
+					}
+				}
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), time.Duration(rng.Int64N(int64(300*time.Millisecond))))
+			broke := time.AfterFunc(time.Duration(rng.Int64N(int64(100*time.Millisecond))), func() { home.Break(); b.Break() })
+			out, err := home.Update(ctx, order(b))
+			cancel()
+			broke.Stop()
+			if err == nil && len(out.Failed) == 0 {
+				confirmed = written
+			} else {
+				broken++
+			}
+		}
+		for confirmed == 0 { // the last break may still go on
+			if out, err := home.Update(t.Context(), order(b)); err == nil && len(out.Failed) == 0 {
+				confirmed = written
+			}
+		}
+		b.take(t)
+		first := b.read(t, "db", "file0")
+		for _, v := range volumes {
+			for f := range 5 {
+				if got := b.read(t, v, fmt.Sprint("file", f)); got != first || got < fmt.Sprintf("%010d", round*100+confirmed) {
+					t.Fatalf("round %d: file %d of %s is of state %s, and another one of %s; %d was confirmed", round, f, v, got, first, confirmed)
+				}
+			}
+		}
+		for _, v := range volumes {
+			testkit.Must(t, b.RemoveVolume(t.Context(), v, 0))
+		}
+	}
+	if broken == 0 {
+		t.Error("nothing broke")
+	}
+}
+
+// ending is a context that ends when it has been asked a number of times.
+type ending struct {
+	context.Context
+	left *atomic.Int64
+}
+
+func (e ending) Err() error {
+	if e.left.Add(-1) < 0 {
+		return context.Canceled
+	}
+	return nil
+}
+
+// TestEnded ends an update at each point at which it looks whether it may go on. The next one, before which nothing more has
+// changed, brings all that is missing.
+func TestEnded(t *testing.T) {
+	home, b := newPair(t)
+	ended := 0
+	for at := range 25 {
+		home.write(t, "db", "rows", "old")
+		home.update(t, b)
+		home.write(t, "db", "rows", fmt.Sprint("new", at))
+		ctx := ending{t.Context(), &atomic.Int64{}}
+		ctx.left.Store(int64(at))
+		if _, err := home.Update(ctx, order(b)); err != nil {
+			ended++
+		}
+		dirtest.Age()
+		home.update(t, b)
+		b.take(t)
+		if got, want := b.read(t, "db", "rows"), fmt.Sprint("new", at); got != want {
+			t.Errorf("after an update that ended at point %d, the copy has %q, want %q", at, got, want)
+		}
+		for _, v := range volumes {
+			testkit.Must(t, b.RemoveVolume(t.Context(), v, 0))
+		}
+	}
+	if ended < 5 {
+		t.Errorf("%d updates ended early", ended)
+	}
+}

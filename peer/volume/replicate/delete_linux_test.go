@@ -1,0 +1,185 @@
+package replicate_test
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/volume/erase"
+	"github.com/exitae337/orchestergo/peer/volume/internal/dirtest"
+	"github.com/exitae337/orchestergo/peer/volume/paths"
+	"github.com/exitae337/orchestergo/peer/volume/replicate"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+func TestDeleteOfFilesThatCannotBeSeen(t *testing.T) {
+	busy, rootless := errors.New("the engine does not answer"), runtime.HiddenError("its engine is rootless")
+	for _, tt := range []struct {
+		name         string
+		blind, fails error
+		why          erase.Reason
+		left, event  string
+	}{
+		{"named, for a moment", busy, busy, erase.Named, "real", ""},
+		{"not named, for a moment", busy, busy, erase.Unfinished, "real", ""},
+		{"named, for good", rootless, nil, erase.Named, "none", ""},
+		{"not named, for good", rootless, nil, erase.Unfinished, "real", "docker volume rm db"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			n := newNodes(t, 1)[0]
+			n.write(t, "db", "rows", "real")
+			n.Blind(tt.blind)
+			if err := n.Delete(t.Context(), "db", 1, tt.why); !errors.Is(err, tt.fails) {
+				t.Errorf("got %v, want %v", err, tt.fails)
+			}
+			if got := n.read(t, "db", "rows"); got != tt.left {
+				t.Errorf("the volume has %q, want %q", got, tt.left)
+			}
+			if got := n.told(); !strings.Contains(got, tt.event) || tt.event == "" && got != "" {
+				t.Errorf("the events are %q, want %q", got, tt.event)
+			}
+		})
+	}
+}
+
+// The engine would delete the copy with the directory above the one that is missing.
+func TestCopyBesideAMissingDirectoryIsSetAside(t *testing.T) {
+	home, b := newPair(t)
+	home.write(t, "db", "rows", "copied")
+	home.settle(t, b)
+	testkit.Must(t, os.Remove(b.At("db")))
+	testkit.Must(t, b.Delete(t.Context(), "db", 7, erase.Unfinished))
+	if got := b.read(t, "db.aside1", "rows"); got != "copied" {
+		t.Errorf("set aside was %q, want the copy", got)
+	}
+}
+
+// hooked is a context that calls a function whenever it is asked whether it has ended.
+type hooked struct {
+	context.Context
+	asked func()
+}
+
+func (h hooked) Err() error {
+	h.asked()
+	return h.Context.Err()
+}
+
+// demoteHalf makes a copy of the volume db, but cannot note that this is done, as if the node died.
+func (n *node) demoteHalf(t *testing.T) {
+	t.Helper()
+	note := filepath.Join(n.At("db"), "..", string(paths.Following))
+	ctx := hooked{t.Context(), func() {
+		if _, err := os.Stat(note); err == nil {
+			testkit.Must(t, os.MkdirAll(note+".new", 0o700))
+		}
+	}}
+	if _, err := n.Demote(ctx, replicate.Demotion{Volumes: []string{"db"}, Left: time.Now()}); err == nil || n.read(t, "db", "rows") != "none" {
+		t.Fatalf("the demotion ends with %v, and the volume has %q; want an error after it was emptied", err, n.read(t, "db", "rows"))
+	}
+	testkit.Must(t, os.Remove(note+".new"))
+}
+
+func TestWriteAfterABrokenDemotionLosesNoCopy(t *testing.T) {
+	home, b := newPair(t)
+	home.update(t, b)
+	home.write(t, "db", "rows", "only here")
+	home.demoteHalf(t)
+	home.write(t, "db", "stray", "by hand")
+	home.demote(t, replicate.Demotion{Left: time.Now()})
+	if got := home.read(t, "db.aside1", "rows") + ", " + home.read(t, "db.aside2", "stray"); got != "only here, by hand" {
+		t.Errorf("set aside were %q, want the copy and the later file", got)
+	}
+}
+
+// A program of the machine, such as an editor, makes a file in the tree just as that is taken out of the volume.
+func TestFileThatTheCopyLacksOutlivesADemotion(t *testing.T) {
+	home, b := newPair(t)
+	home.write(t, "db", "rows", "1")
+	home.update(t, b)
+	home.demoteHalf(t)
+	spare := filepath.Join(home.At("db"), "..", paths.SpareDir)
+	testkit.Must(t, errors.Join(os.Mkdir(spare, 0o755), os.WriteFile(filepath.Join(spare, "notes"), []byte("late"), 0o600)))
+	home.demote(t, replicate.Demotion{Left: time.Now()})
+	if got := home.read(t, "db.aside1", "notes"); got != "late" {
+		t.Errorf("set aside was %q, want the late file", got)
+	}
+}
+
+// A service mounts the directory of its project. Its owner goes on editing there after the task has moved.
+func TestDirectoryOfAProjectLosesNothing(t *testing.T) {
+	home, b := newPair(t)
+	home.Flat = true
+	for _, name := range volumes {
+		testkit.Must(t, os.MkdirAll(filepath.Join(home.At(name), ".git"), 0o755))
+	}
+	home.write(t, "db", "compose.yaml", "first")
+	home.write(t, "db", ".git/HEAD", "main")
+	last := order(b)
+	last.Last = true
+	_, err := home.Update(t.Context(), last)
+	testkit.Must(t, err)
+	at, err := b.TakeAs(t.Context(), volumes, replicate.Taking{Planned: true})
+	testkit.Must(t, err)
+	home.write(t, "db", "compose.yaml", "edited")
+	home.write(t, "db", ".env", "new")
+	home.demote(t, replicate.Demotion{Left: at, Sent: at})
+	b.update(t, home)
+	home.write(t, "db", "compose.yaml", "anew")
+	testkit.Must(t, home.Delete(t.Context(), "db", 1, erase.Unfinished))
+	has := func(n *node, volume string) string {
+		return n.read(t, volume, "compose.yaml") + " " + n.read(t, volume, ".env") + " " + n.read(t, volume, ".git/HEAD")
+	}
+	got := []string{has(b, "db"), has(home, "db.aside1"), has(home, "db.aside2"), has(home, "db")}
+	if got, want := strings.Join(got, ", "), "first none main, edited new main, first none main, anew none none"; got != want {
+		t.Errorf("the new home, what was set aside and the old directory have %q, want %q", got, want)
+	}
+}
+
+// A file in a subvolume cannot have a link outside of it, so the copy gets a file of its own.
+func TestVolumeWithASubvolumeBecomesACopy(t *testing.T) {
+	disk := dirtest.Disk(t, "mkfs.btrfs", "-q")
+	home, b := newPair(t)
+	testkit.Must(t, os.Mkdir(filepath.Join(disk, "_data"), 0o755))
+	dirtest.Bind(t, disk, filepath.Dir(home.At("db")))
+	if out, err := exec.CommandContext(t.Context(), "btrfs", "subvolume", "create", filepath.Join(home.At("db"), "sub")).CombinedOutput(); err != nil {
+		t.Skipf("btrfs: %v: %s", err, out)
+	}
+	home.write(t, "db", "sub/rows", "1")
+	at := home.update(t, b).At
+	home.demote(t, replicate.Demotion{Left: at, Sent: at})
+	home.take(t)
+	if got := home.read(t, "db", "sub/rows"); got != "1" {
+		t.Errorf("the copy has %q, want 1", got)
+	}
+}
+
+// Without its names a copy cannot become a tree, but its files may be all that is left.
+func TestCopyThatHasLostItsNamesIsSetAside(t *testing.T) {
+	for name, spoil := range map[string]func(string) error{
+		"damaged":  func(names string) error { return os.WriteFile(names, []byte("bad"), 0o600) },
+		"given up": func(names string) error { return os.Rename(names, filepath.Join(filepath.Dir(names), "names.damaged")) },
+		"missing":  os.Remove,
+	} {
+		t.Run(name, func(t *testing.T) {
+			home, b := newPair(t)
+			for _, content := range []string{"first", "copied"} {
+				home.write(t, "db", "rows", content)
+				home.settle(t, b)
+			}
+			home.Close()
+			testkit.Must(t, spoil(filepath.Join(b.At("db"), "..", paths.CopyDir, "names")))
+			testkit.Must(t, b.Delete(t.Context(), "db", 7, erase.Unfinished))
+			files, _ := filepath.Glob(filepath.Join(b.At("db.aside1"), "files/*"))
+			if len(files) != 1 || testkit.Read(t, files[0]) != "copied" {
+				t.Errorf("set aside were %q, want the file of the copy", files)
+			}
+		})
+	}
+}

@@ -1,0 +1,187 @@
+package replicate_test
+
+import (
+	"context"
+	"crypto/rand"
+	"maps"
+	mathrand "math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
+	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
+	"github.com/exitae337/orchestergo/peer/volume/internal/dirtest"
+	"github.com/exitae337/orchestergo/peer/volume/internal/watch"
+	"github.com/exitae337/orchestergo/peer/volume/paths"
+	"github.com/exitae337/orchestergo/peer/volume/replicate"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// writer is a runtime.ProcessFreezer for this process, which writes for a last time before it stands still.
+type writer struct {
+	runtime.Freezer
+	write func()
+	asked int // how often for its processes
+}
+
+func (w *writer) FreezeProcesses(context.Context, []string, time.Duration) (runtime.Frozen, error) {
+	w.write()
+	return runtime.Frozen{
+		Resume:    func() (time.Duration, error) { return time.Millisecond, nil },
+		Processes: func() ([]int, error) { w.asked++; return []int{os.Getpid()}, nil },
+	}, nil
+}
+
+// holdWith gives a home another Freezer.
+func (n *node) holdWith(t *testing.T, f runtime.Freezer) {
+	n.Copies = replicate.Open(replicate.Config{Engine: n.Engine, Freezer: f, Links: n.Links, Log: testkit.Quiet(), Turns: &paths.Turns{}, Aside: n.Keeper()})
+	t.Cleanup(n.Close)
+}
+
+// wantTaken fails the test unless the copy of db becomes what the home has.
+func (n *node) wantTaken(t *testing.T, home *node) {
+	t.Helper()
+	n.take(t)
+	if got, want := dirtest.Describe(t, n.At("db")), dirtest.Describe(t, home.At("db")); !maps.Equal(got, want) {
+		t.Errorf("the copy has\n%q\nwant\n%q", got, want)
+	}
+}
+
+// The write lands at the last possible moment, in a volume in which nothing else has changed.
+func TestMoveHasAWriteThatLandsLate(t *testing.T) {
+	home, b := newPair(t)
+	home.write(t, "db", "rows", strings.Repeat("x", 128<<10))
+	w := &writer{write: func() {}}
+	home.holdWith(t, w)
+	land := dirtest.LateWrite(t, filepath.Join(home.At("db"), "rows"))
+	home.update(t, b)
+	last := order(b)
+	w.write, last.Last, last.MaxPause = land, true, 1
+	if out, err := home.Update(t.Context(), last); err != nil || len(out.Failed) > 0 {
+		t.Fatalf("the last update: %+v, %v", out, err)
+	}
+	land()
+	b.wantTaken(t, home)
+}
+
+func TestNextUpdateHasAWriteThatLandsLate(t *testing.T) {
+	home, b := newPair(t)
+	home.write(t, "db", "rows", strings.Repeat("x", 128<<10))
+	land := dirtest.LateWrite(t, filepath.Join(home.At("db"), "rows"))
+	home.update(t, b)
+	land()
+	home.update(t, b)
+	b.wantTaken(t, home)
+}
+
+// Files change between each round and its pause, where only the kernel's reports tell of them. Connections break now and then.
+func TestWatchedVolume(t *testing.T) {
+	replicate.AllAreLarge(t)
+	nodes, rng := newNodes(t, 3), mathrand.New(mathrand.NewPCG(1, 0))
+	home, others := nodes[0], nodes[1:]
+	root, err := os.OpenRoot(home.At("db"))
+	testkit.Must(t, err)
+	defer root.Close()
+	probe, err := watch.Start(root)
+	if err != nil {
+		t.Skipf("the kernel reports nothing: %v", err)
+	}
+	if probe.Close(); dirsync.NewSource(root, dirsync.State{}).Blind() {
+		t.Skip("the times of files prove nothing on this file system")
+	}
+	w := &writer{write: func() {
+		for range 60 {
+			dirtest.Meddle(home.At("db"), rng)
+		}
+	}}
+	home.holdWith(t, w)
+	for i := range 10 {
+		if i%4 == 1 {
+			others[0].Break()
+		}
+		for current := false; !current; { // a node whose connection broke catches up in the background
+			home.write(t, "log", "lines", rand.Text())
+			out, err := home.Update(t.Context(), order(others...))
+			testkit.Must(t, err)
+			current = len(out.Failed) == 0
+		}
+	}
+	for _, n := range others {
+		n.wantTaken(t, home)
+	}
+	if w.asked == 0 {
+		t.Error("no pause has used a report")
+	}
+}
+
+func TestNewHomeSendsOnlyDifferences(t *testing.T) {
+	nodes := newNodes(t, 3)
+	home, b, c := nodes[0], nodes[1], nodes[2]
+	p2ptest.Connect(t, b.Host, c.Host)
+	home.write(t, "db", "photo", strings.Repeat("x", 1<<20))
+	home.write(t, "db", "rows", "1")
+	first := home.update(t, b, c).At
+	home.settle(t, b, c)
+	moved := b.take(t)
+	home.demote(t, replicate.Demotion{Left: moved, Sent: moved})
+	photos := func() (files []os.FileInfo) {
+		for _, n := range []*node{home, c} {
+			names, err := filepath.Glob(filepath.Join(n.At("db"), "../orch-copy/files/*"))
+			testkit.Must(t, err)
+			for _, name := range names {
+				if info, err := os.Stat(name); err == nil && info.Size() == 1<<20 {
+					files = append(files, info)
+				}
+			}
+		}
+		return files
+	}
+	before := photos()
+	b.write(t, "db", "rows", "2")
+	b.update(t, home, c)
+	b.settle(t, home, c)
+	untouched := func(a, b os.FileInfo) bool { return os.SameFile(a, b) && a.ModTime().Equal(b.ModTime()) }
+	if after := photos(); len(before) != 2 || !slices.EqualFunc(after, before, untouched) {
+		t.Errorf("the copies have the photo as %v, want the two files that they had, %v", after, before)
+	}
+	if past, err := c.Past(t.Context(), "db"); err != nil || !slices.ContainsFunc(past, first.Equal) {
+		t.Errorf("the history has %v, %v, want %v in it", past, err, first)
+	}
+	home.wantTaken(t, b)
+	c.wantTaken(t, b)
+}
+
+func TestSparseFileLargerThanTheDisk(t *testing.T) {
+	home, b := newPair(t)
+	home.write(t, "db", "disk.img", "boot")
+	testkit.Must(t, os.Truncate(filepath.Join(home.At("db"), "disk.img"), 1<<40))
+	home.update(t, b)
+	b.Break()
+	home.update(t, b)
+	b.take(t)
+	var st unix.Stat_t
+	if testkit.Must(t, unix.Stat(filepath.Join(b.At("db"), "disk.img"), &st)); st.Size != 1<<40 || st.Blocks > 100 {
+		t.Errorf("got %d bytes in %d sectors, want 1 TiB in a few", st.Size, st.Blocks)
+	}
+}
+
+func TestLongPauseSaysThatAllFilesAreRead(t *testing.T) {
+	home, b := newPair(t)
+	if err := unix.Mount("tmpfs", home.At("db"), "tmpfs", 0, ""); err != nil {
+		t.Skipf("nothing can be mounted: %v", err)
+	}
+	t.Cleanup(func() { testkit.Must(t, unix.Unmount(home.At("db"), unix.MNT_DETACH)) })
+	home.write(t, "db", "rows", "1")
+	short := order(b)
+	short.MaxPause = 1
+	if _, err := home.Update(t.Context(), short); err == nil || !strings.Contains(err.Error(), "each pause reads all files of db") {
+		t.Errorf("got %v, want an error that says that all files are read", err)
+	}
+}

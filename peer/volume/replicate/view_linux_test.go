@@ -1,0 +1,63 @@
+package replicate_test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/volume/replicate"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// shown returns what views show of the two files of the test.
+func shown(t *testing.T, views map[string]string) string {
+	t.Helper()
+	return testkit.Read(t, filepath.Join(views["db"], "rows")) + testkit.Read(t, filepath.Join(views["log"], "lines"))
+}
+
+func TestView(t *testing.T) {
+	home, b := newPair(t)
+	b.make(t, runtime.EngineVolume)
+	if _, err := b.View(t.Context(), "early", volumes); !errors.Is(err, replicate.ErrNoCopy) {
+		t.Errorf("a view without a copy: %v", err)
+	}
+	if some, err := b.DropViews(t.Context(), func(string, time.Time) bool { return true }); some || err != nil {
+		t.Errorf("after a view that could not be made, some are left: %t, %v", some, err)
+	}
+	write := func(what string) {
+		home.write(t, "db", "rows", what)
+		home.write(t, "log", "lines", what)
+		home.update(t, b)
+		home.update(t, b) // is answered when the first one has been carried out
+	}
+	view := func(name string) map[string]string {
+		views, err := b.View(t.Context(), name, volumes)
+		testkit.Must(t, err)
+		return views
+	}
+	write("1")
+	first := view("first")
+	write("2")
+	second := view("second")
+	write("3")
+	again := view("second")
+	if got := shown(t, first) + shown(t, again); got != "1133" || second["db"] != again["db"] {
+		t.Errorf("the views show %s, want 1133", got)
+	}
+
+	b.take(t)
+	b.write(t, "db", "rows", "4")
+	testkit.Must(t, b.RemoveVolume(t.Context(), "log", 8))
+	if got := shown(t, first) + shown(t, again); got != "1133" {
+		t.Errorf("after tasks have taken one volume, and another one was removed, the views show %s", got)
+	}
+	if some, err := b.DropViews(t.Context(), func(name string, _ time.Time) bool { return name == "first" }); !some || err != nil || shown(t, first) != "11" {
+		t.Errorf("some are left: %t, %v", some, err)
+	}
+	if _, err := os.Stat(again["db"]); !os.IsNotExist(err) {
+		t.Errorf("a view that nobody wants is there: %v", err)
+	}
+}

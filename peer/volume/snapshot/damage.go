@@ -1,0 +1,238 @@
+package snapshot
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"slices"
+	"sort"
+	"strings"
+
+	"github.com/exitae337/orchestergo/peer/volume/erase"
+)
+
+// damageDir has notes of damage. A note never changes, so that one goroutine can add notes while another one removes those it
+// has read. It is a hint only: whoever acts on it reads its blocks again.
+const (
+	damageDir  = "damage"
+	tempSuffix = ".new" // of a file that is being written
+)
+
+// mostNamed is how many damaged files an error names.
+const mostNamed = 10
+
+// span is the blocks from From on, and before To.
+type span struct{ From, To int64 }
+
+// spans are sorted, and do not touch each other.
+type spans []span
+
+func (s spans) with(one span) spans {
+	from := sort.Search(len(s), func(i int) bool { return s[i].To >= one.From })
+	to := sort.Search(len(s), func(i int) bool { return s[i].From > one.To })
+	if from < to {
+		one = span{min(one.From, s[from].From), max(one.To, s[to-1].To)}
+	}
+	return slices.Replace(s, from, to, one)
+}
+
+// damage has the bad blocks of files, by ID. A file without any is missing or has the wrong size.
+type damage map[uint64]spans
+
+func (d damage) add(id uint64, b int64) { d[id] = d[id].with(span{b, b + 1}) }
+
+func (d damage) join(other damage) {
+	for id, all := range other {
+		blocks := d[id]
+		for _, one := range all {
+			blocks = blocks.with(one)
+		}
+		d[id] = blocks
+	}
+}
+
+// confirm returns the part of the damage that the files really have, as compared with an index.
+func (d damage) confirm(root *os.Root, x *index) (damage, error) {
+	bad, buf := damage{}, make([]byte, block)
+	for id, blocks := range d {
+		f, err := x.file(id)
+		if err == nil && f.exists {
+			err = bad.addConfirmed(root, x, id, f, blocks, buf)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return bad, nil
+}
+
+func (d damage) addConfirmed(root *os.Root, x *index, id uint64, f file, blocks spans, buf []byte) error {
+	c, err := openContent(root, fileOf(id), f.size)
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	if c.has != f.size {
+		d[id] = nil
+	}
+	if f.unsummed {
+		return nil
+	}
+	var want sums
+	for _, one := range blocks {
+		for b := one.From; b < min(one.To, blocksIn(f.size)); b++ {
+			if b == one.From || b%chunkBlocks == 0 {
+				if want, err = x.sums(id, b/chunkBlocks); err != nil {
+					return err
+				}
+			}
+			if _, good, err := c.block(buf, b, want.at(b%chunkBlocks)); err != nil {
+				return err
+			} else if !good {
+				d.add(id, b)
+			}
+		}
+	}
+	return nil
+}
+
+// damaged returns an ErrDamaged that names the files.
+func damaged(x *index, bad damage) error {
+	names, err := x.namesOf(bad)
+	if err != nil {
+		return err
+	}
+	if len(names) == 0 {
+		return ErrDamaged
+	}
+	more := ""
+	if len(names) > mostNamed {
+		names, more = names[:mostNamed], fmt.Sprintf(" and %d more", len(names)-mostNamed)
+	}
+	for i, name := range names {
+		names[i] = fmt.Sprintf("%.300q", name)
+	}
+	return fmt.Errorf("%w in %s%s", ErrDamaged, strings.Join(names, ", "), more)
+}
+
+func notesOf(root *os.Root) ([]string, error) {
+	names, err := list(root, damageDir)
+	return slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, tempSuffix) }), err
+}
+
+// readDamage returns what all notes say, and their names. A note that is damaged itself says nothing.
+func readDamage(root *os.Root) (all damage, notes []string, err error) {
+	for {
+		if notes, err = notesOf(root); err != nil {
+			return nil, nil, err
+		}
+		all = damage{}
+		for _, name := range notes {
+			var one damage
+			if err = readNote(root, path.Join(damageDir, name), &one); errors.Is(err, ErrDamaged) {
+				err = nil
+			} else if err != nil {
+				break
+			}
+			all.join(one)
+		}
+		if !errors.Is(err, os.ErrNotExist) { // else the note was replaced meanwhile
+			return all, notes, err
+		}
+	}
+}
+
+func noteDamage(root *os.Root, bad damage) error { return writeDamage(root, rand.Text(), bad) }
+
+func writeDamage(root *os.Root, note string, bad damage) error {
+	if err := root.MkdirAll(damageDir, 0o700); err != nil {
+		return err
+	}
+	name := path.Join(damageDir, note)
+	if err := writeNote(root, name+tempSuffix, name, bad); err != nil {
+		return err
+	}
+	return errors.Join(syncFile(root, damageDir), syncFile(root, "."))
+}
+
+// replaceNotes puts one note in the place of others, or none if nothing is bad. It returns the name.
+func (s *Store) replaceNotes(notes []string, bad damage) (note string, err error) {
+	if len(bad) > 0 {
+		note = rand.Text()
+		if err := s.withRoom(func() error { return writeDamage(s.root, note, bad) }); err != nil {
+			return "", err
+		}
+	}
+	for _, name := range notes {
+		if err := s.inOrder(s.remove(erase.Scratch, path.Join(damageDir, name))); err != nil {
+			return "", err
+		}
+	}
+	return note, nil
+}
+
+// noticeDamage returns an ErrDamaged if a note that is not among the known ones tells of damage that is still there.
+func (s *Store) noticeDamage(known map[string]bool) error {
+	notes, err := notesOf(s.root)
+	if err != nil || !s.whole || !slices.ContainsFunc(notes, func(note string) bool { return !known[note] }) {
+		return err
+	}
+	bad, notes, err := s.noted()
+	if err != nil {
+		return err
+	}
+	if len(bad) > 0 {
+		return damaged(s.shown, bad)
+	}
+	x, err := openIndex(s.root, namesFile) // a note without files is about the index
+	if err != nil {
+		return err
+	}
+	defer x.close()
+	if err := x.read(); err != nil {
+		return err
+	}
+	_, err = s.replaceNotes(notes, nil)
+	return err
+}
+
+// noted returns the damage that notes tell of and that is still there, and the names of the notes.
+func (s *Store) noted() (bad damage, notes []string, err error) {
+	suspect, notes, err := readDamage(s.root)
+	if err != nil || len(notes) == 0 {
+		return nil, nil, err
+	}
+	x, err := s.index()
+	if err != nil {
+		return nil, nil, err
+	}
+	bad, err = suspect.confirm(s.root, x)
+	return bad, notes, err
+}
+
+// noteRepairs takes what a difference has repaired out of the notes. The rest is news to the home.
+func (s *Store) noteRepairs() error {
+	s.reported = nil
+	bad, notes, err := s.noted()
+	if err == nil {
+		_, err = s.replaceNotes(notes, bad)
+	}
+	return err
+}
+
+// fixSizes gives damaged files the sizes with which the difference reckons.
+func (s *Store) fixSizes() error {
+	suspect, _, err := readDamage(s.root)
+	if err != nil || len(suspect) == 0 || !s.whole {
+		return err
+	}
+	x, err := s.index()
+	for id := range suspect {
+		if err == nil {
+			err = s.fixSize(x, id)
+		}
+	}
+	return err
+}

@@ -1,0 +1,123 @@
+package snapshot
+
+import (
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/exitae337/orchestergo/peer/volume/erase"
+	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
+)
+
+// Export writes the moment that the copy shows as a plain tree into the empty directory to, with attributes, hard links and holes.
+// The tree shares no inode with the copy, and is on the disk when Export returns. If only is not nil, the tree has the names that
+// it wants, and the directories above them. Damaged files are taken as they are, and missing ones are left out: see [Check].
+//
+// Nobody may change the copy meanwhile. After an error, the directory may have a part of the tree.
+func (s *Store) Export(to *os.Root, only func(name string) bool) error {
+	if Spent(s.root) {
+		return ErrNoView
+	}
+	x, err := openIndex(s.root, namesFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return ErrNoView
+	}
+	if err != nil {
+		return err
+	}
+	defer x.close()
+	if names, err := list(to, "."); err != nil {
+		return err
+	} else if len(names) > 0 {
+		return fmt.Errorf("%s is not empty", to.Name())
+	}
+	if only != nil {
+		if only, err = withParents(x, only); err != nil {
+			return err
+		}
+	}
+	work := ".orch-export-" + rand.Text() // a tree.Target has names of its own beside the tree
+	return s.inOrder(
+		func() error { return to.Mkdir(work, 0o700) },
+		func() error { return s.copyTree(x, to, work, only) },
+		func() error { return hoist(to, path.Join(work, Tree)) },
+		func() error { return erase.Tree(erase.Scratch, to, work) },
+		func() error { return setRoot(to, x) },
+		func() error { return dirsync.Sync(to) },
+	)
+}
+
+// withParents returns a function that wants what only wants, and the directories above that.
+func withParents(x *index, only func(string) bool) (func(string) bool, error) {
+	chosen := map[string]bool{".": true}
+	return func(name string) bool { return chosen[name] }, x.eachName(func(name string, _ dirsync.Entry) error {
+		for wanted := only(name); wanted && !chosen[name]; name = path.Dir(name) {
+			chosen[name] = true
+		}
+		return nil
+	})
+}
+
+// copyTree makes the tree of an index at Tree in a directory of to, with copies of the files.
+func (s *Store) copyTree(x *index, to *os.Root, dir string, only func(string) bool) error {
+	work, err := to.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer work.Close()
+	first := map[uint64]string{}
+	return s.arrange(x, work, only, func(t *dirsync.Target, name string, id uint64) error {
+		if from, ok := first[id]; ok {
+			return t.Apply(dirsync.Step{Do: dirsync.Hard, Name: name, From: from})
+		}
+		err := copyFile(work, path.Join(Tree, name), s.root, fileOf(id), false)
+		if err == nil {
+			first[id] = name
+		}
+		return err
+	})
+}
+
+// hoist moves all that is in a directory to the root.
+func hoist(root *os.Root, dir string) error {
+	names, err := list(root, dir)
+	for i := 0; i < len(names) && err == nil; i++ {
+		err = root.Rename(path.Join(dir, names[i]), names[i])
+	}
+	return err
+}
+
+// setRoot gives a directory the attributes that the root of the volume has.
+func setRoot(root *os.Root, x *index) error {
+	b, err := x.Get(nameKey("."))
+	if err != nil || len(b) == 0 {
+		return err
+	}
+	e, err := decodeEntry(b)
+	if err != nil {
+		return err
+	}
+	var extended map[string][]byte
+	if e.Extended != "" {
+		if err := json.Unmarshal([]byte(e.Extended), &extended); err != nil {
+			return err
+		}
+	}
+	dir, err := root.Open(".")
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	err = errors.Join(dir.Chown(int(e.UID), int(e.GID)), dir.Chmod(e.Mode))
+	for name, value := range extended {
+		err = errors.Join(err, unix.Fsetxattr(int(dir.Fd()), name, value, 0))
+	}
+	return errors.Join(err, root.Chtimes(".", time.Unix(0, e.Modified), time.Unix(0, e.Modified)))
+}

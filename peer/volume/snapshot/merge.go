@@ -1,0 +1,252 @@
+package snapshot
+
+import (
+	"errors"
+	"path"
+	"strconv"
+
+	"github.com/exitae337/orchestergo/peer/volume/erase"
+	"github.com/exitae337/orchestergo/peer/volume/snapshot/sstable"
+)
+
+// then returns the undo that does what later does, and after that what u does.
+func (u undo) then(later undo) undo {
+	u.unsummed = u.unsummed || later.unsummed
+	if u.absent || u.renamed {
+		return u
+	}
+	if u.left = min(u.left, later.left); u.left > 0 && later.renamed {
+		later.size, later.left, later.unsummed = u.size, u.left, u.unsummed
+		return later
+	}
+	return u
+}
+
+// carry returns the blocks that the moment of a record lacks: its own gaps, and those of the next moment that it does not fill.
+func carry(t sstable.Stack, own, later damage) (damage, error) {
+	gaps := damage{}
+	gaps.join(own)
+	for id, blocks := range later {
+		u, ok, err := undoOf(t, id)
+		if err != nil {
+			return nil, err
+		}
+		if !ok {
+			gaps.join(damage{id: blocks})
+			continue
+		}
+		for _, one := range blocks {
+			for b := one.From; b < one.To && u.needs(b); b++ {
+				if data, err := t.Get(partKey(dataKind, id, b)); err != nil {
+					return nil, err
+				} else if len(data) == 0 {
+					gaps.add(id, b)
+				}
+			}
+		}
+	}
+	return gaps, nil
+}
+
+// merge writes a record that covers several which follow each other, so that only the moment of the first remains. If one is
+// damaged, it marks that and returns an ErrDamaged.
+func (s *Store) merge(group []record) error {
+	var t tables
+	defer t.close()
+	err := s.openRecords(&t, group)
+	if err == nil {
+		err = s.writeMerged(t.Stack, group)
+	}
+	if errors.Is(err, ErrDamaged) {
+		return errors.Join(err, s.markRecords(group))
+	}
+	if err != nil {
+		return err
+	}
+	return s.inOrder(s.rename(mergedFile, recordName(group[0].at, group[len(group)-1].next)), s.sync(historyDir))
+}
+
+// openRecords opens records as a stack, and first converts those of releases without checksums.
+func (s *Store) openRecords(t *tables, group []record) error {
+	for i := range group {
+		r := &group[i]
+		if r.legacy {
+			if err := s.convert(r); err != nil {
+				return err
+			}
+		}
+		if err := t.open(s.root, r.name, &r.recordMeta); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// markRecords reads records, and marks those that are damaged.
+func (s *Store) markRecords(group []record) error {
+	for _, r := range group {
+		var t tables
+		err := s.openRecords(&t, []record{r})
+		if err == nil {
+			err = t.read()
+		}
+		if t.close(); errors.Is(err, ErrDamaged) {
+			err = markDamaged(s.root, r.name)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// merging is a file for which some of several records have an undo.
+type merging struct {
+	undo undo
+	cuts []cut // at most one for each record, in their order
+}
+
+// cut says that of the records from first on, only blocks before left count.
+type cut struct {
+	first int
+	left  int64
+}
+
+func (s *Store) writeMerged(t sstable.Stack, group []record) error {
+	meta := group[0].recordMeta
+	meta.Next, meta.Renamed, meta.Gaps = group[len(group)-1].next, 0, nil
+	for i := len(group) - 1; i >= 0; i-- {
+		var err error
+		if meta.Gaps, err = carry(t[i:i+1], group[i].Gaps, meta.Gaps); err != nil {
+			return err
+		}
+	}
+	files := map[uint64]*merging{}
+	for i := range t {
+		err := eachUndo(t[i:i+1], func(id uint64, u undo) error {
+			f := files[id]
+			if f == nil {
+				f = &merging{undo: u}
+				files[id] = f
+			} else {
+				f.undo = f.undo.then(u)
+			}
+			left := f.undo.left
+			if f.undo.absent || f.undo.renamed {
+				left = 0
+			}
+			if len(f.cuts) == 0 || left < f.cuts[len(f.cuts)-1].left {
+				f.cuts = append(f.cuts, cut{i + 1, left})
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return createTable(s.root, mergedFile, &meta, func(w *sstable.Writer) error {
+		return t.Ranked(nil, nil, func(rank int, key, value []byte) error {
+			if key[0] != dataKind && key[0] != undoKind {
+				return w.Add(key, value)
+			}
+			id, b, err := splitKey(key)
+			f := files[id]
+			switch {
+			case err != nil || f == nil:
+				return errValue
+			case key[0] == undoKind:
+				meta.Renamed += f.undo.bytes
+				value = f.undo.encode()
+			case !f.takes(rank, b):
+				return nil
+			}
+			return errors.Join(s.alive(), w.Add(key, value))
+		})
+	})
+}
+
+// takes reports whether a block of one of the records is a part of the first moment.
+func (f *merging) takes(rank int, b int64) bool {
+	for _, c := range f.cuts {
+		if rank >= c.first && b >= c.left {
+			return false
+		}
+	}
+	return true
+}
+
+// dropCovered removes the records that another one covers, after the files that only they needed.
+func (s *Store) dropCovered(all []record) error {
+	for first, end := 0, 1; first < len(all); first, end = end, end+1 {
+		for end < len(all) && all[end].covered {
+			end++
+		}
+		if end == first+1 {
+			continue
+		}
+		if err := s.dropUnneeded(all[first]); err != nil && !errors.Is(err, ErrDamaged) { // else they go with that record
+			return err
+		}
+		for _, r := range all[first+1 : end] {
+			if err := s.inOrder(s.remove(erase.Thinned, r.name)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// renamedIn lists the moments from first on and before end for which files were renamed.
+func (s *Store) renamedIn(first, end int64) (moments []int64, err error) {
+	names, err := list(s.root, renamedDir)
+	for _, name := range names {
+		if at, err := strconv.ParseInt(name, 10, 64); err == nil && first <= at && at < end {
+			moments = append(moments, at)
+		}
+	}
+	return moments, err
+}
+
+// dropUnneeded removes the files that were renamed after the moment of a record, and that it does not need.
+func (s *Store) dropUnneeded(r record) error {
+	moments, err := s.renamedIn(r.at+1, r.next)
+	if err != nil || len(moments) == 0 {
+		return err
+	}
+	var t tables
+	defer t.close()
+	if err := t.open(s.root, r.name, nil); err != nil {
+		return err
+	}
+	needed := map[uint64]int64{}
+	err = eachUndo(t.Stack, func(id uint64, u undo) error {
+		if u.renamed {
+			needed[id] = u.from
+		}
+		return nil
+	})
+	for i := 0; i < len(moments) && err == nil; i++ {
+		err = s.dropFiles(moments[i], needed)
+	}
+	return err
+}
+
+func (s *Store) dropFiles(at int64, needed map[uint64]int64) error {
+	names, err := list(s.root, renamedOf(at))
+	if err != nil {
+		return err
+	}
+	empty := true
+	for _, name := range names {
+		id, _ := parseID(name)
+		if from, ok := needed[id]; ok && from == at {
+			empty = false
+		} else if err := s.inOrder(s.remove(erase.Thinned, path.Join(renamedOf(at), name))); err != nil {
+			return err
+		}
+	}
+	if !empty {
+		return nil
+	}
+	return s.inOrder(s.remove(erase.Scratch, renamedOf(at)))
+}

@@ -1,0 +1,135 @@
+package snapshot
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/volume/erase"
+	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
+	"github.com/exitae337/orchestergo/peer/volume/snapshot/sstable"
+)
+
+// Prepare ends the difference, with all names that the volume has at a moment. That must be later than the one that the copy
+// shows. When Prepare returns, all of the difference is on the disk, and so is what the history needs.
+//
+// The error is ErrDamaged if damage was found that [Store.State] has not reported.
+func (s *Store) Prepare(at time.Time, names map[string]dirsync.Entry) error {
+	if err := s.inOrder(s.begin); err != nil {
+		return err
+	}
+	change, err := changeTo(s.shown, names)
+	if err != nil {
+		return err
+	}
+	return s.PrepareChange(at, change)
+}
+
+// changeTo returns how names differ from those of an index.
+func changeTo(x *index, names map[string]dirsync.Entry) (map[string]dirsync.Entry, error) {
+	if len(x.Stack) == 0 {
+		return names, nil
+	}
+	change, known := map[string]dirsync.Entry{}, 0
+	err := x.eachName(func(name string, old dirsync.Entry) error {
+		now, ok := names[name]
+		if ok {
+			known++
+		}
+		if now != old {
+			change[name] = now
+		}
+		return nil
+	})
+	for name, e := range names {
+		if err != nil || known == len(names) {
+			break
+		}
+		var old []byte
+		if old, err = x.Get(nameKey(name)); len(old) == 0 {
+			change[name] = e
+			known++
+		}
+	}
+	return change, err
+}
+
+// PrepareChange is like Prepare, with only the names that differ from those of [Store.Names]. The zero Entry says that a name
+// has gone.
+func (s *Store) PrepareChange(at time.Time, change map[string]dirsync.Entry) error {
+	if err := s.inOrder(s.begin, func() error { return s.noticeDamage(s.reported) }, s.files.close); err != nil {
+		return err
+	}
+	if shown := time.Unix(0, s.shown.At); s.whole && !at.After(shown) {
+		return fmt.Errorf("the copy shows %s, and %s is not later", shown.UTC().Format(time.RFC3339Nano), at.UTC().Format(time.RFC3339Nano))
+	}
+	err := s.inOrder(s.complete, func() error { return s.writeNext(at, change) }, s.endDifference, s.rename(newFile, nextFile), s.sync("."))
+	s.prepared = err == nil
+	return err
+}
+
+// complete waits until all steps are on the disk, and finds the checksums that they have left open.
+func (s *Store) complete() error {
+	if !s.whole {
+		return errors.Join(s.pending.completeFromFiles(s.root), dirsync.Sync(s.root)) // many files at once
+	}
+	if s.arrive == nil {
+		s.size = 0
+		return nil
+	}
+	if err := s.inOrder(s.buffer.Flush, s.arrive.Sync); err != nil {
+		return err
+	}
+	bad, err := s.pending.completeFromSteps(s.root)
+	if err != nil || len(bad) == 0 {
+		return err
+	}
+	return errors.Join(noteDamage(s.root, bad), damaged(s.shown, bad))
+}
+
+// writeNext writes the index of the next moment to newFile, and the record that leads back from there.
+func (s *Store) writeNext(at time.Time, change map[string]dirsync.Entry) error {
+	var grown, fresh int64
+	changes, err := s.writeChange(func(w *sstable.Writer) (err error) {
+		if grown, fresh, err = s.pending.writeFiles(w); err != nil {
+			return err
+		}
+		return addNames(w, change)
+	})
+	if err != nil {
+		return err
+	}
+	defer changes.close()
+	next := s.shown.under(changes.Stack)
+	next.At, next.Bytes = at.UnixNano(), next.Bytes+grown
+	if next.Difference, err = sizeOf(s.root, difference); err != nil {
+		return err
+	}
+	// It must be possible to carry out a difference that is sure, also where the file system overwrites nothing in place.
+	fresh = min(fresh, s.size)
+	return s.inOrder(
+		func() error { return s.makeRoom(fresh, s.size) },
+		func() error { return s.withRoom(func() error { return next.save(s.root, newFile) }) },
+		func() error { return s.remember(changes.Stack, next.head, fresh) },
+	)
+}
+
+// writeChange returns a table of changes to the index. It has no name on the disk, and the caller must close it.
+func (s *Store) writeChange(fill func(*sstable.Writer) error) (*tables, error) {
+	t := &tables{}
+	err := s.withRoom(func() error {
+		f, err := s.root.Create(changeFile)
+		if err != nil {
+			return err
+		}
+		if err = errors.Join(erase.File(erase.Scratch, s.root, changeFile), writeTable(f, nil, fill)); err != nil {
+			return errors.Join(err, f.Close())
+		}
+		return t.add(f, changeFile, nil)
+	})
+	if err != nil {
+		t.close()
+		return nil, err
+	}
+	return t, nil
+}

@@ -1,0 +1,313 @@
+package snapshot
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/volume/erase"
+	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
+	"github.com/exitae337/orchestergo/peer/volume/snapshot/retain"
+	"github.com/exitae337/orchestergo/peer/volume/snapshot/sstable"
+)
+
+// A record is a table. It has the keys of the index that differ at the next moment, with their old values, so that the index of
+// an earlier moment is a stack of records on the present index. For each file that differs it has an undo, and old blocks.
+
+// recordMeta is the meta of a record.
+type recordMeta struct {
+	retain.Turn
+	Next    int64  // the moment from which it leads back
+	Renamed int64  // bytes in the files that were renamed for it
+	Gaps    damage `json:",omitempty"` // blocks that were damaged when they were replaced
+	Undated bool   `json:",omitempty"` // a release without a ledger has replaced its moment
+}
+
+// undo says how a file becomes what it was. The old blocks of the record are written to it after that.
+type undo struct {
+	absent   bool  // the file did not exist
+	unsummed bool  // its checksums are not known
+	size     int64 // that it had
+	left     int64 // so many blocks at its beginning stay, and the others become zeros
+
+	// Before that, a file of the history takes its place.
+	renamed  bool
+	flawed   bool  // which was damaged already
+	from     int64 // the moment in whose directory that is
+	fileSize int64
+	bytes    int64 // in its blocks that are not zeros
+	digest   digest
+}
+
+// file returns the name of the renamed file.
+func (u undo) file(id uint64) string { return path.Join(renamedOf(u.from), formatID(id)) }
+
+func (u undo) encode() []byte {
+	flags := bit(u.absent) | bit(u.unsummed)<<1 | bit(u.renamed)<<2 | bit(u.flawed)<<3
+	return appendNumbers(nil, flags, uint64(u.size), uint64(u.left), uint64(u.from), uint64(u.fileSize), uint64(u.bytes), uint64(u.digest))
+}
+
+func decodeUndo(b []byte) (undo, error) {
+	var n [7]uint64
+	if _, err := readNumbers(b, n[:]); err != nil || max(n[1], n[4], n[5]) > mostSize || n[2] > mostSize/block {
+		return undo{}, errValue
+	}
+	return undo{
+		absent: n[0]&1 != 0, unsummed: n[0]&2 != 0, renamed: n[0]&4 != 0, flawed: n[0]&8 != 0,
+		size: int64(n[1]), left: int64(n[2]), from: int64(n[3]), fileSize: int64(n[4]), bytes: int64(n[5]), digest: digest(n[6]),
+	}, nil
+}
+
+// needs reports whether a block comes from the next moment, unless the record has it.
+func (u undo) needs(b int64) bool { return !u.absent && !u.renamed && b < u.left }
+
+func eachUndo(t sstable.Stack, do func(id uint64, u undo) error) error {
+	return t.Scan([]byte{undoKind}, func(key, value []byte) error {
+		id, _, err := splitKey(key)
+		if err != nil {
+			return err
+		}
+		u, err := decodeUndo(value)
+		if err != nil {
+			return err
+		}
+		return do(id, u)
+	})
+}
+
+func undoOf(t sstable.Stack, id uint64) (u undo, ok bool, err error) {
+	b, err := t.Get(idKey(undoKind, id))
+	if err != nil || len(b) == 0 {
+		return u, false, err
+	}
+	u, err = decodeUndo(b)
+	return u, true, err
+}
+
+// encodeData returns the value for the data of a step. A step without data stands for a block of zeros.
+func encodeData(buf []byte, s dirsync.Step) []byte {
+	return append(appendNumbers(buf[:0], uint64(s.Packed)), s.Data...)
+}
+
+func decodeData(b []byte, packer *dirsync.Packer) ([]byte, error) {
+	var packed [1]uint64
+	b, err := readNumbers(b, packed[:])
+	if err != nil || packed[0] > block || len(b) > block {
+		return nil, errValue
+	}
+	if len(b) == 0 {
+		return zeros, nil
+	}
+	s, err := packer.Unpack(dirsync.Step{Packed: int(packed[0]), Data: b})
+	if err != nil {
+		return nil, errValue
+	}
+	return s.Data, nil
+}
+
+// remember writes the draft of the record that leads back from the next moment, whose index has these changes. If the disk
+// has no room for it and fresh bytes even without the rest of the history, there is none: what the copy shows matters more.
+func (s *Store) remember(changes sstable.Stack, next head, fresh int64) error {
+	if !s.whole {
+		return nil
+	}
+	l, err := s.ledger()
+	if err != nil {
+		return err
+	}
+	known, _, err := readDamage(s.root)
+	if err != nil {
+		return err
+	}
+	err = s.withRoom(func() error {
+		r := &recorder{store: s, known: known, buf: make([]byte, block)}
+		r.meta = recordMeta{Turn: retain.Turn{At: s.shown.At, Clock: l.Clock, Before: s.shown.Bytes, After: next.Bytes}, Next: next.At, Gaps: damage{}}
+		if err := s.root.MkdirAll(historyDir, 0o700); err != nil {
+			return err
+		}
+		return createTable(s.root, draftFile, &r.meta, func(w *sstable.Writer) error { return r.write(w, changes) })
+	})
+	if err == nil {
+		if err = s.makeRoom(fresh, fresh); err == nil {
+			return s.inOrder(s.sync(historyDir))
+		}
+	}
+	if !isFull(err) {
+		return err
+	}
+	if err := s.inOrder(s.remove(erase.Thinned, draftFile), s.dropAll); err != nil {
+		return err
+	}
+	s.notify(fmt.Sprintf("The disk is too full to keep the moment %s.", formatMoment(s.shown.At)))
+	return nil
+}
+
+func formatMoment(at int64) string { return time.Unix(0, at).UTC().Format(time.RFC3339) }
+
+// recorder writes down what the pending steps of a store replace.
+type recorder struct {
+	store      *Store
+	known      damage
+	meta       recordMeta
+	packer     dirsync.Packer
+	buf, value []byte
+}
+
+func (r *recorder) write(w *sstable.Writer, changes sstable.Stack) error {
+	p := r.store.pending
+	ids := slices.Sorted(maps.Keys(p.files))
+	undos := make([][]byte, len(ids))
+	for i, id := range ids {
+		u, err := r.file(w, id)
+		if err = errors.Join(err, r.store.alive()); err != nil {
+			return err
+		}
+		undos[i] = u.encode()
+	}
+	err := changes.Changes(nil, nil, func(key, _ []byte) error {
+		old, err := p.before.Get(key)
+		if err != nil {
+			return err
+		}
+		return w.Add(key, old)
+	})
+	for i := 0; i < len(ids) && err == nil; i++ {
+		err = w.Add(idKey(undoKind, ids[i]), undos[i])
+	}
+	return err
+}
+
+// file writes the old blocks of a file, unless it can be renamed into the history as a whole.
+func (r *recorder) file(w *sstable.Writer, id uint64) (undo, error) {
+	p := r.store.pending
+	old, err := p.before.file(id)
+	if err != nil || old.size == 0 {
+		return undo{absent: !old.exists}, err
+	}
+	if p.files[id].least == 0 {
+		return r.whole(id, old.size)
+	}
+	c, err := openContent(r.store.root, fileOf(id), old.size)
+	if err != nil {
+		return undo{}, err
+	}
+	defer c.close()
+	u := undo{size: old.size, left: blocksIn(p.files[id].least)}
+	return u, p.eachChunk(id, func(n int64, was, now sums) error {
+		for i := range min(chunkBlocks, blocksIn(old.size)-n*chunkBlocks) {
+			b, without := n*chunkBlocks+i, zeroSum // what the block would become if the record left it out
+			if u.needs(b) {
+				without = now.at(i)
+			}
+			if was.at(i) == without { // as for a repair, which so reaches earlier moments, too
+				continue
+			}
+			if err := r.block(w, c, id, b, was.at(i)); err != nil {
+				return err
+			}
+		}
+		return r.store.alive()
+	})
+}
+
+// block writes an old block, or notes a gap if it is damaged.
+func (r *recorder) block(w *sstable.Writer, c *content, id uint64, b int64, want uint64) error {
+	var step dirsync.Step
+	if want != zeroSum {
+		r.meta.Lost += block
+		data, good, err := c.block(r.buf, b, want)
+		if err != nil {
+			return err
+		}
+		if !good {
+			r.meta.Gaps.add(id, b)
+			return nil
+		}
+		step = r.packer.Pack(dirsync.Step{Data: data})
+	}
+	r.value = encodeData(r.value, step)
+	return w.Add(partKey(dataKind, id, b), r.value)
+}
+
+// whole returns the undo of a file of which nothing stays.
+func (r *recorder) whole(id uint64, size int64) (undo, error) {
+	u := undo{size: size, left: blocksIn(size), renamed: true, from: r.meta.At, fileSize: size}
+	has, err := sizeOf(r.store.root, fileOf(id))
+	if err != nil {
+		return u, err
+	}
+	bad := damage{id: r.known[id]}
+	if has != size {
+		bad[id] = spans{{0, u.left}}
+	}
+	if len(bad[id]) > 0 {
+		if bad, err = bad.confirm(r.store.root, r.store.shown); err != nil {
+			return u, err
+		}
+		if _, u.flawed = bad[id]; len(bad[id]) > 0 {
+			r.meta.Gaps.join(bad)
+		}
+	}
+	err = r.store.shown.eachChunk(id, 0, func(n int64, s sums) error {
+		u.digest.add(n, s)
+		u.bytes += s.bytes()
+		return nil
+	})
+	r.meta.Lost, r.meta.Renamed = r.meta.Lost+u.bytes, r.meta.Renamed+u.bytes
+	return u, err
+}
+
+// publish renames the files that the draft counts on into the history, and then makes the draft a record. No step of the
+// difference may be carried out before that.
+func (s *Store) publish() error {
+	var t tables
+	var meta recordMeta
+	defer t.close()
+	err := t.open(s.root, draftFile, &meta)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err == nil {
+		if sure, err := moment(s.root, sureFile); err != nil || sure.UnixNano() != meta.Next {
+			return err // the draft is left of another difference
+		}
+		err = s.renameFiles(t.Stack, meta)
+	}
+	if errors.Is(err, ErrDamaged) { // the difference is sure, and only the home could make another one
+		return s.inOrder(s.remove(erase.Unfinished, draftFile))
+	}
+	if err != nil {
+		return err
+	}
+	if err := s.inOrder(s.rename(draftFile, recordName(meta.At, meta.Next)), s.sync(historyDir)); err != nil {
+		return err
+	}
+	if len(meta.Gaps) > 0 {
+		s.notify(fmt.Sprintf("Damaged data were replaced before they could be repaired, so the moment %s, and earlier ones that had the same data, cannot be restored any more.", formatMoment(meta.At)))
+	}
+	return nil
+}
+
+func (s *Store) renameFiles(draft sstable.Stack, meta recordMeta) error {
+	some := false
+	err := eachUndo(draft, func(id uint64, u undo) error {
+		if !u.renamed {
+			return nil
+		}
+		if !some {
+			if err := s.root.MkdirAll(renamedOf(meta.At), 0o700); err != nil {
+				return err
+			}
+			some = true
+		}
+		return unlessMissing(s.inOrder(s.rename(fileOf(id), u.file(id))))
+	})
+	if err != nil || !some {
+		return err
+	}
+	return s.inOrder(s.sync(renamedOf(meta.At)), s.sync(renamedDir), s.sync(historyDir), s.sync(filesDir))
+}

@@ -1,0 +1,300 @@
+package snapshot_test
+
+import (
+	"bytes"
+	"errors"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
+	"github.com/exitae337/orchestergo/peer/volume/snapshot"
+)
+
+const block = 8 << 10
+
+// volume is the files of a volume that has no directories. Their contents are never changed in place.
+type volume map[string][]byte
+
+func (v volume) equal(o volume) bool { return maps.EqualFunc(v, o, bytes.Equal) }
+
+// noise returns bytes that cannot be compressed.
+func noise(seed uint64, n int) []byte {
+	b := make([]byte, n)
+	_, _ = rand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8), byte(seed >> 16), byte(seed >> 24)}).Read(b)
+	return b
+}
+
+// patch returns b with other bytes at an offset.
+func patch(b []byte, offset int, with []byte) []byte {
+	b = resized(b, max(len(b), offset+len(with)))
+	copy(b[offset:], with)
+	return b
+}
+
+func resized(b []byte, n int) []byte {
+	out := make([]byte, n)
+	copy(out, b)
+	return out
+}
+
+// rig is a copy, and a home that has its volume in memory.
+type rig struct {
+	testing.TB
+	dir   string
+	root  *os.Root // for those who only look
+	store *snapshot.Store
+	alive func() error
+	free  func() int64 // nil for the real disk
+
+	files   volume
+	ids     map[string]uint64
+	has     dirsync.State // what the home believes the copy has
+	at      time.Time     // the last moment that was sent
+	moments map[time.Time]volume
+	sent    int // bytes
+	told    []string
+}
+
+func newRig(t testing.TB) *rig { return rigIn(t, t.TempDir()) }
+
+// memoryRig is for tests with hundreds of turns, which would mostly wait for the disk.
+func memoryRig(t testing.TB) *rig {
+	dir := filepath.Join(testkit.MemoryDir(t), "copy") // clones are made beside it
+	testkit.Must(t, os.Mkdir(dir, 0o700))
+	return rigIn(t, dir)
+}
+
+func rigIn(t testing.TB, dir string) *rig {
+	r := &rig{TB: t, dir: dir, root: openRoot(t, dir), files: volume{}, ids: map[string]uint64{}, at: time.Unix(1e9, 0).UTC(), moments: map[time.Time]volume{}}
+	t.Cleanup(func() { _ = r.store.Close() })
+	testkit.Must(t, r.connect())
+	return r
+}
+
+func openRoot(t testing.TB, dir string) *os.Root {
+	t.Helper()
+	root, err := os.OpenRoot(dir)
+	testkit.Must(t, err)
+	t.Cleanup(func() { _ = root.Close() })
+	return root
+}
+
+func alive() error { return nil }
+
+// open opens and settles the copy, as after the death of the node.
+func (r *rig) open() (err error) {
+	root, err := os.OpenRoot(r.dir)
+	testkit.Must(r, err)
+	if r.store != nil {
+		_ = r.store.Die()
+	}
+	r.store, err = snapshot.Open(root, func() error {
+		if r.alive == nil {
+			return nil
+		}
+		return r.alive()
+	})
+	testkit.Must(r, err)
+	r.store.Notify = func(text string) { r.told = append(r.told, text) }
+	if r.free != nil {
+		r.store.SetFree(r.free)
+	}
+	return r.settle()
+}
+
+func (r *rig) settle() error { return snapshot.Settle([]*snapshot.Store{r.store}) }
+
+func (r *rig) connect() (err error) {
+	if err = r.open(); err == nil {
+		r.has, err = r.store.State()
+	}
+	return err
+}
+
+func (r *rig) id(name string) uint64 {
+	if r.ids[name] == 0 {
+		r.ids[name] = uint64(len(r.ids) + 1)
+	}
+	return r.ids[name]
+}
+
+// path returns where the copy has a file.
+func (r *rig) path(name string) string {
+	return filepath.Join(r.dir, "files", strconv.FormatUint(r.id(name), 10))
+}
+
+// steps sends the blocks whose checksums differ, as a home does, and returns the names.
+func (r *rig) steps() (names map[string]dirsync.Entry, err error) {
+	add := func(s dirsync.Step) {
+		if err == nil {
+			r.sent += len(s.Data)
+			err = r.store.Add(new(dirsync.Packer).Pack(s))
+		}
+	}
+	names, gone := map[string]dirsync.Entry{".": {Mode: os.ModeDir | 0o700, UID: uint32(os.Getuid()), GID: uint32(os.Getgid())}}, maps.Clone(r.has.Entries)
+	delete(gone, ".")
+	for _, name := range slices.Sorted(maps.Keys(r.files)) {
+		b, e := r.files[name], names["."]
+		e.ID, e.Mode, e.Size = r.id(name), 0o600, int64(len(b))
+		as := strconv.FormatUint(e.ID, 10)
+		old, ok := r.has.Entries[as]
+		if !ok {
+			add(dirsync.Step{Do: dirsync.Make, Name: as})
+		}
+		if old.Size != e.Size {
+			add(dirsync.Step{Do: dirsync.Resize, Name: as, Entry: e})
+		}
+		had, sums := r.has.Sums[e.ID], []uint64(nil)
+		for one := range slices.Chunk(b, block) {
+			i, was := len(sums), xxhash.Sum64(make([]byte, block))
+			if sums = append(sums, xxhash.Sum64(one)); i < len(had) {
+				was = had[i]
+			}
+			if sums[i] != was {
+				add(dirsync.Step{Do: dirsync.Write, Name: as, Offset: int64(i) * block, Data: one})
+			}
+		}
+		names[name], r.has.Entries[as], r.has.Sums[e.ID] = e, e, sums
+		delete(gone, as)
+	}
+	for _, as := range slices.Sorted(maps.Keys(gone)) {
+		add(dirsync.Step{Do: dirsync.Remove, Name: as})
+		delete(r.has.Entries, as)
+		delete(r.has.Sums, gone[as].ID)
+	}
+	return names, err
+}
+
+// prepare sends the volume as the next moment.
+func (r *rig) prepare() error {
+	r.at = r.at.Add(time.Minute)
+	r.moments[r.at] = maps.Clone(r.files)
+	names, err := r.steps()
+	if err != nil {
+		return err
+	}
+	return r.store.Prepare(r.at, names)
+}
+
+func (r *rig) try() error {
+	if err := r.prepare(); err != nil {
+		return err
+	}
+	return r.settle()
+}
+
+// turn brings the copy up to date, and returns the moment.
+func (r *rig) turn() time.Time {
+	r.Helper()
+	testkit.Must(r, r.try())
+	return r.at
+}
+
+// idle lets time pass in which the volume does not change.
+func (r *rig) idle(d time.Duration) {
+	r.Helper()
+	for end := time.Now().Add(d); time.Now().Before(end); {
+		time.Sleep(min(6*time.Hour, time.Until(end)))
+		testkit.Must(r, r.store.Still(r.at))
+	}
+}
+
+func (r *rig) past() []time.Time {
+	r.Helper()
+	all, err := snapshot.Past(r.root)
+	testkit.Must(r, err)
+	return all
+}
+
+// rewind makes a tree of a moment of the copy in dir, and returns where.
+func rewind(t testing.TB, dir string, at time.Time) (string, error) {
+	t.Helper()
+	to, err := os.MkdirTemp(filepath.Dir(dir), "clone")
+	testkit.Must(t, err)
+	if err := snapshot.Clone(t.Context(), openRoot(t, filepath.Dir(dir)), filepath.Base(dir), filepath.Base(to)); err != nil {
+		return "", err
+	}
+	s, err := snapshot.Open(openRoot(t, to), alive)
+	testkit.Must(t, err)
+	defer s.Close()
+	if err := snapshot.Settle([]*snapshot.Store{s}); err != nil {
+		return "", err
+	}
+	if err := s.Rewind(at); err != nil {
+		return "", errors.Join(err, os.RemoveAll(to))
+	}
+	return filepath.Join(to, snapshot.Tree), s.Arrange()
+}
+
+func (r *rig) restore(at time.Time) (volume, error) {
+	r.Helper()
+	dir, err := rewind(r, r.dir, at)
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(filepath.Dir(dir))
+	return readVolume(r, dir), nil
+}
+
+func readVolume(t testing.TB, dir string) volume {
+	t.Helper()
+	all, err := os.ReadDir(dir)
+	testkit.Must(t, err)
+	v := volume{}
+	for _, e := range all {
+		v[e.Name()], err = os.ReadFile(filepath.Join(dir, e.Name()))
+		testkit.Must(t, err)
+	}
+	return v
+}
+
+// wantBack wants moments to be listed, and to come back as they were.
+func (r *rig) wantBack(moments ...time.Time) {
+	r.Helper()
+	listed := r.past()
+	for _, at := range moments {
+		if !slices.Contains(listed, at) {
+			r.Fatalf("the copy lists %v, want %v too", listed, at)
+		}
+		if got, err := r.restore(at); err != nil || !got.equal(r.moments[at]) {
+			r.Fatalf("the moment %v comes back with the error %v, and not as it was", at, err)
+		}
+	}
+}
+
+// spoil changes some bytes of a file behind the back of the store.
+func spoil(t testing.TB, path string, offset int64) {
+	t.Helper()
+	f, err := os.OpenFile(path, os.O_RDWR, 0)
+	testkit.Must(t, err)
+	b := make([]byte, 4)
+	n, _ := f.ReadAt(b, offset)
+	for i := range b {
+		b[i] ^= 0x55
+	}
+	_, err = f.WriteAt(b[:n], offset)
+	testkit.Must(t, errors.Join(err, f.Close()))
+}
+
+func (r *rig) wantVerify(want ...string) {
+	r.Helper()
+	if got, err := snapshot.Verify(r.Context(), r.root, nil); err != nil || !slices.Equal(got, want) {
+		r.Fatalf("Verify: got %q, %v; want %q", got, err, want)
+	}
+}
+
+func (r *rig) wantCheck(want ...string) {
+	r.Helper()
+	if got, err := snapshot.Check(r.root); err != nil || !slices.Equal(got, want) {
+		r.Fatalf("Check: got %q, %v; want %q", got, err, want)
+	}
+}

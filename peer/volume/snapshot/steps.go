@@ -1,0 +1,82 @@
+package snapshot
+
+import (
+	"bufio"
+	"encoding/binary"
+	"errors"
+	"io"
+	"os"
+
+	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
+)
+
+// Files have each step as six varints, and then its name and its data. A database has tens of thousands in a minute, and package gob
+// would allocate memory for each.
+
+// mostData is more than any step has, in bytes.
+const mostData = 1 << 20
+
+// writeStep writes what a store needs of a step.
+func writeStep(out *bufio.Writer, s dirsync.Step) error {
+	head := out.AvailableBuffer()
+	for _, n := range []int64{int64(s.Do), s.Offset, s.Entry.Size, int64(s.Packed), int64(len(s.Name)), int64(len(s.Data))} {
+		head = binary.AppendVarint(head, n)
+	}
+	_, _ = out.Write(append(head, s.Name...)) // the next call returns the same error
+	_, err := out.Write(s.Data)
+	return err
+}
+
+// readStep reads a step, with its data in buf. The error is io.EOF if the file ends before the step.
+func readStep(in *bufio.Reader, buf []byte) (s dirsync.Step, err error) {
+	if _, err := in.Peek(1); err != nil {
+		return s, err
+	}
+	var head [6]int64
+	for i := 0; i < len(head) && err == nil; i++ {
+		head[i], err = binary.ReadVarint(in)
+	}
+	name, data := head[4], head[5]
+	if err == nil && (name < 0 || data < 0 || name > int64(len(buf))-data) {
+		err = errors.New("a step is too large")
+	}
+	if err == nil {
+		_, err = io.ReadFull(in, buf[:name+data])
+	}
+	if errors.Is(err, io.EOF) {
+		err = io.ErrUnexpectedEOF
+	}
+	if err != nil {
+		return s, err
+	}
+	return dirsync.Step{Do: dirsync.Do(head[0]), Offset: head[1], Entry: dirsync.Entry{Size: head[2]}, Packed: int(head[3]), Name: string(buf[:name]), Data: buf[name : name+data]}, nil
+}
+
+// readSteps calls do with the steps of the difference, if there is one. The data of a step are only valid until do returns.
+func readSteps(root *os.Root, do func(dirsync.Step) error) error {
+	f, err := root.Open(difference)
+	if err != nil {
+		return unlessMissing(err)
+	}
+	defer f.Close()
+	return eachStep(difference, bufio.NewReaderSize(f, bufferSize), do)
+}
+
+// eachStep calls do with the steps up to the end of the file of that name.
+func eachStep(name string, in *bufio.Reader, do func(dirsync.Step) error) error {
+	for buf := make([]byte, mostData); ; {
+		step, err := readStep(in, buf)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err == nil {
+			_, err = idOf(step)
+		}
+		if err != nil {
+			return unreadable(name, err)
+		}
+		if err := do(step); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,343 @@
+package snapshot
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/volume/erase"
+	"github.com/exitae337/orchestergo/peer/volume/snapshot/retain"
+)
+
+const ledgerFile = "ledger"
+
+// idleThinning is how often the history of a volume that does not change is looked at.
+const idleThinning = time.Minute
+
+// The monotonic clock of this process tells how much time has passed. No clock can tell that of the time between two processes.
+var (
+	process = rand.Text()
+	started = time.Now()
+)
+
+// ledger is a [retain.Ledger] on the disk.
+type ledger struct {
+	retain.Ledger
+	Process string        // that wrote it
+	Uptime  time.Duration // of that process, then
+	// Undated is the time on the clock that counts for moments which a release without a ledger has replaced.
+	Undated *time.Duration `json:",omitempty"`
+	Broken  string         `json:",omitempty"` // the newest record that Notify was told to be of no use
+}
+
+// ledger reads the ledger, and puts its clock forward. One that is missing or damaged begins anew, and learns from the records.
+func (s *Store) ledger() (*ledger, error) {
+	l := &ledger{}
+	if err := readNote(s.root, ledgerFile, l); errors.Is(err, ErrDamaged) {
+		l = &ledger{}
+	} else if unlessMissing(err) != nil {
+		return nil, err
+	}
+	uptime := time.Since(started)
+	if l.Process == process {
+		l.Clock += max(0, uptime-l.Uptime)
+	}
+	if l.Process == "" {
+		all, err := historyOf(s.root, map[string]recordMeta{})
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range all {
+			l.Clock = max(l.Clock, r.Clock)
+		}
+	}
+	l.Process, l.Uptime = process, uptime
+	return l, nil
+}
+
+// shelf is the history of a copy, as thinning sees it.
+type shelf struct {
+	*ledger
+	usable []record // the chain that leads back from the newest moment, the oldest first
+	broken []record // all others, likewise
+}
+
+// shelf finishes a merge that was interrupted, and returns the history.
+func (s *Store) shelf(l *ledger) (*shelf, error) {
+	if s.metas == nil {
+		s.metas = map[string]recordMeta{}
+	}
+	all, err := historyOf(s.root, s.metas)
+	if err == nil {
+		err = s.dropCovered(all)
+	}
+	if err != nil {
+		return nil, err
+	}
+	all = slices.DeleteFunc(all, func(r record) bool { return r.covered })
+	l.date(all)
+	shown, err := soundMoment(s.root, namesFile)
+	if err != nil {
+		return nil, err
+	}
+	newest := shown.UnixNano()
+	if n := len(all); n > 0 && all[n-1].at == newest { // its difference is being carried out
+		newest = all[n-1].next
+	}
+	h := &shelf{ledger: l, usable: chain(all, newest, false)}
+	for i, n := 0, 0; i < len(all); i++ {
+		if n < len(h.usable) && h.usable[n].name == all[i].name {
+			n++
+		} else {
+			h.broken = append(h.broken, all[i])
+		}
+	}
+	return h, nil
+}
+
+// date has the ledger take note of new records, and gives a time to those that do not tell theirs: rather too late than too early.
+func (l *ledger) date(all []record) {
+	for i, r := range all {
+		if all[i].Undated = r.Undated || r.legacy; !all[i].Undated && r.Next != 0 {
+			l.Note(r.Turn)
+		}
+	}
+	if !slices.ContainsFunc(all, func(r record) bool { return r.Undated }) {
+		l.Undated = nil
+	} else if l.Undated == nil {
+		l.Undated = new(l.Clock)
+	}
+	later := l.Clock
+	for i, r := range slices.Backward(all) {
+		if r.Undated {
+			all[i].Clock = *l.Undated
+		} else if r.Next == 0 {
+			all[i].Clock = later
+		}
+		later = all[i].Clock
+	}
+}
+
+func (h *shelf) moments() (all []retain.Moment) {
+	for _, r := range h.usable {
+		all = append(all, retain.Moment{At: r.at, Clock: r.Clock, Pinned: r.Undated})
+	}
+	return all
+}
+
+// bytes returns the room that the history takes.
+func (h *shelf) bytes() (copied, renamed int64) {
+	for _, r := range slices.Concat(h.broken, h.usable) {
+		copied, renamed = copied+r.size, renamed+r.Renamed
+	}
+	return copied, renamed
+}
+
+func (s *Store) thinIdle() error {
+	if !s.thinned.IsZero() && time.Since(s.thinned) < idleThinning {
+		return nil
+	}
+	return s.thin(true)
+}
+
+// thin forgets the earlier moments that are too old, too many, or take too much room. Still says that the volume has not changed.
+func (s *Store) thin(still bool) error {
+	if s.thinned = time.Now(); s.clone {
+		return nil
+	}
+	l, err := s.ledger()
+	if err != nil {
+		return err
+	}
+	h, err := s.shelf(l)
+	if err != nil {
+		return err
+	}
+	if still {
+		l.Still()
+	}
+	if n := len(h.broken); n > 0 && h.broken[n-1].name != l.Broken && !l.Expired(h.broken[n-1].Clock) {
+		l.Broken = h.broken[n-1].name
+		s.notify(fmt.Sprintf("A file of the copy was damaged or lost, so the moments up to %s cannot be restored any more.", formatMoment(h.broken[n-1].at)))
+	}
+	if err := s.withRoom(func() error { return writeNote(s.root, ledgerFile+tempSuffix, ledgerFile, l) }); err != nil {
+		return err
+	}
+	if h, err = s.shelf(l); err != nil { // a full disk may have thinned it
+		return err
+	}
+	if err := s.thinByTime(h); err != nil && !isFull(err) { // a merge can wait for room
+		return err
+	}
+	return s.spare("The history has outgrown its room", func(h *shelf) bool { return h.fits(s.free()) })
+}
+
+// fits is [retain.Ledger.Fits]. The ledger does not know how large the volume was under an earlier release, which has seen to that
+// limit itself. So what that has left counts only against the free disk.
+func (h *shelf) fits(free int64) bool {
+	copied, renamed := h.bytes()
+	for _, r := range slices.Concat(h.broken, h.usable) {
+		if r.Undated {
+			copied, free = copied-r.size, free-r.size
+		}
+	}
+	return h.Fits(copied, renamed, free)
+}
+
+func (s *Store) thinByTime(h *shelf) error {
+	for _, r := range h.broken {
+		if !h.Expired(r.Clock) {
+			break
+		}
+		if err := s.drop(r); err != nil {
+			return err
+		}
+	}
+	return s.keepOnly(h, h.Keep(h.moments()))
+}
+
+// keepOnly forgets all usable moments but some. What leads back to one that goes is added to the record of the one before it.
+// It stops without an error at a record that turns out to be damaged, and is marked then.
+func (s *Store) keepOnly(h *shelf, keep []bool) error {
+	for first, end := 0, 1; first < len(keep); first, end = end, end+1 {
+		if !keep[first] {
+			if err := s.drop(h.usable[first]); err != nil {
+				return err
+			}
+			continue
+		}
+		for end < len(keep) && !keep[end] {
+			end++
+		}
+		if end == first+1 {
+			continue
+		}
+		if err := s.merge(h.usable[first:end]); errors.Is(err, ErrDamaged) {
+			return s.alive()
+		} else if err != nil {
+			return err
+		}
+		all, err := recordsOf(s.root)
+		if err == nil {
+			err = s.dropCovered(all)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// drop removes a record that no usable one comes before, with its files.
+func (s *Store) drop(r record) error {
+	all, err := recordsOf(s.root)
+	if err != nil {
+		return err
+	}
+	first := r.at
+	if len(all) > 0 && all[0].name == r.name { // also files whose record was lost
+		first = math.MinInt64
+	}
+	moments, err := s.renamedIn(first, r.next)
+	if err != nil {
+		return err
+	}
+	if len(moments) > 0 { // so that Past does not list it while its files go
+		if err := s.inOrder(func() error { return markDamaged(s.root, r.name) }, s.sync(r.name)); err != nil {
+			return err
+		}
+	}
+	for _, at := range moments {
+		if err := s.inOrder(s.remove(erase.Thinned, renamedOf(at))); err != nil {
+			return err
+		}
+	}
+	return s.inOrder(s.remove(erase.Thinned, r.name))
+}
+
+// spare gives up earlier moments before their time, until enough says so or none is left. It tells of that, beginning with why.
+func (s *Store) spare(why string, enough func(*shelf) bool) error {
+	l, err := s.ledger()
+	if err != nil || s.clone { // its history takes no room
+		return err
+	}
+	had, has := -1, 0
+	defer func() {
+		if has < had {
+			s.notify(fmt.Sprintf("%s, so %d of its %d earlier moments went before their time.", why, had-has, had))
+		}
+	}()
+	for before := ""; ; {
+		h, err := s.shelf(l)
+		if err != nil {
+			return err
+		}
+		has = len(h.usable)
+		if had = max(had, has); enough(h) || has+len(h.broken) == 0 {
+			return nil
+		}
+		now := fmt.Sprint(has, len(h.broken))
+		if now == before {
+			return fmt.Errorf("%w: its history cannot be thinned", ErrDamaged)
+		}
+		before = now
+		if len(h.broken) > 0 {
+			err = s.drop(h.broken[0])
+		} else if err = s.keepOnly(h, h.Spare(h.moments())); isFull(err) { // there is no room to merge
+			if h, err = s.shelf(l); err == nil && len(h.usable) > 0 {
+				err = s.drop(h.usable[0])
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+const diskFull = "The disk of the copy is full"
+
+// dropAll gives up the whole history, since the disk has no room for the record that would lead to it.
+func (s *Store) dropAll() error { return s.spare(diskFull, func(*shelf) bool { return false }) }
+
+// withRoom calls do, and again while that fails for a full disk and the history has something to give.
+func (s *Store) withRoom(do func() error) error {
+	if err := s.alive(); err != nil {
+		return err
+	}
+	err := do()
+	if !isFull(err) {
+		return err
+	}
+	thinned := false
+	fault := s.spare(diskFull, func(*shelf) bool {
+		if thinned {
+			err = do()
+		}
+		thinned = true
+		return !isFull(err)
+	})
+	return errors.Join(err, fault)
+}
+
+// makeRoom thins the history until the disk has need bytes free. It fails and keeps the history if even without that the disk
+// would have less than worst, which is not less than need.
+func (s *Store) makeRoom(need, worst int64) error {
+	if s.free() >= worst {
+		return nil
+	}
+	hopeless := false
+	err := s.spare(diskFull, func(h *shelf) bool {
+		copied, renamed := h.bytes()
+		free := s.free()
+		hopeless = free+copied+renamed < worst
+		return hopeless || free >= need
+	})
+	if err == nil && hopeless {
+		return fmt.Errorf("the disk has only %d MB free, and the difference may need %d MB: %w", s.free()>>20, worst>>20, syscall.ENOSPC)
+	}
+	return err
+}

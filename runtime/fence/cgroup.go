@@ -1,0 +1,196 @@
+package fence
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// Container says how to get hold of a container: the first way that is not "" is taken.
+type Container struct {
+	ID     string `json:"id"`
+	V2     string `json:"v2,omitempty"`     // the directory of its cgroup, version 2
+	V1     string `json:"v1,omitempty"`     // the same in the hierarchy freezer of version 1
+	Engine string `json:"engine,omitempty"` // the Unix socket of its engine
+}
+
+// Find returns the container with that id, whose main process has that number, with what this machine offers to hold it.
+func Find(id string, pid int, engine string) Container {
+	c := Container{ID: id, Engine: engine}
+	mounts := cgroupMounts()
+	groups := cgroupsOf(pid)
+	if at := groupOf(groups["cgroup2"], id); at != "" {
+		c.V2 = writable(filepath.Join(mounts["cgroup2"], at), "cgroup.freeze")
+	}
+	if at := groupOf(groups["freezer"], id); at != "" {
+		c.V1 = writable(filepath.Join(mounts["freezer"], at), "freezer.state")
+	}
+	return c
+}
+
+// cgroupsOf returns the cgroups of a process by hierarchy, with "cgroup2" for version 2. There are none if this process does
+// not see the other.
+func cgroupsOf(pid int) map[string]string {
+	out := map[string]string{}
+	groups, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
+	for line := range strings.Lines(string(groups)) {
+		if parts := strings.SplitN(strings.TrimSpace(line), ":", 3); len(parts) == 3 { // number, hierarchies, path
+			out[cmp.Or(parts[1], "cgroup2")] = parts[2]
+		}
+	}
+	return out
+}
+
+// groupOf returns the part of a cgroup's path that leads to that of a container. Its processes can be in groups below that.
+func groupOf(path, id string) string {
+	at := strings.Index(path, id)
+	if at < 0 || id == "" {
+		return "" // it would be a group with other processes
+	}
+	if end := strings.IndexByte(path[at:], '/'); end >= 0 {
+		return path[:at+end]
+	}
+	return path
+}
+
+// writable returns dir if this process may write to a file in it. In a container, cgroups can often only be read.
+func writable(dir, file string) string {
+	if unix.Access(filepath.Join(dir, file), unix.W_OK) != nil || !filepath.IsAbs(dir) {
+		return ""
+	}
+	return dir
+}
+
+// cgroupMounts returns where version 2 and the hierarchies freezer and name=systemd are mounted.
+func cgroupMounts() map[string]string {
+	out := map[string]string{}
+	mounts, _ := os.ReadFile("/proc/self/mountinfo") // without it there are none
+	for line := range strings.Lines(string(mounts)) {
+		own, super, _ := strings.Cut(line, " - ")
+		mount, kind := strings.Fields(own), strings.Fields(super)
+		switch {
+		case len(mount) < 5 || len(kind) < 3 || mount[3] != "/":
+		case kind[0] == "cgroup2":
+			out["cgroup2"] = mount[4]
+		case kind[0] == "cgroup" && strings.Contains(","+kind[2]+",", ",freezer,"):
+			out["freezer"] = mount[4]
+		case kind[0] == "cgroup" && strings.Contains(","+kind[2]+",", ",name=systemd,"):
+			out["name=systemd"] = mount[4]
+		}
+	}
+	return out
+}
+
+// stop asks for the container to be frozen, and resume for it to go on.
+func (c Container) stop() error {
+	switch {
+	case c.V2 != "":
+		return write(c.V2, "cgroup.freeze", "1")
+	case c.V1 != "":
+		return write(c.V1, "freezer.state", "FROZEN")
+	}
+	return c.post("pause")
+}
+
+func (c Container) resume() error {
+	switch {
+	case c.V2 != "":
+		return write(c.V2, "cgroup.freeze", "0")
+	case c.V1 != "":
+		return write(c.V1, "freezer.state", "THAWED")
+	}
+	if c.Engine == "" {
+		return nil // it cannot have been frozen
+	}
+	return c.post("unpause")
+}
+
+// stopped reports whether all processes of a container stand still, once it was asked to.
+func (c Container) stopped() (bool, error) {
+	dir, file, want := c.V2, "cgroup.events", "frozen 1"
+	if dir == "" {
+		dir, file, want = c.V1, "freezer.state", "FROZEN"
+	}
+	if dir == "" {
+		return true, nil // the engine has waited
+	}
+	b, err := os.ReadFile(filepath.Join(dir, file))
+	return strings.Contains(string(b), want), err
+}
+
+func write(dir, file, value string) error {
+	err := os.WriteFile(filepath.Join(dir, file), []byte(value), 0)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENODEV) {
+		return nil // the container has ended
+	}
+	return err
+}
+
+// kill ends all processes of a container. If only its engine can do that, the error may be errConflict.
+func (c Container) kill() error {
+	dir := cmp.Or(c.V2, c.V1)
+	if dir == "" {
+		return c.ask("kill")
+	}
+	for end := time.Now().Add(5 * time.Second); ; {
+		pids, err := pidsBelow(dir)
+		if err != nil || len(pids) == 0 {
+			return err
+		}
+		if time.Now().After(end) {
+			return fmt.Errorf("%d of its processes do not end", len(pids))
+		}
+		for _, pid := range pids {
+			if err := syscall.Kill(pid, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) {
+				return err
+			}
+		}
+		if err := c.resume(); err != nil { // a frozen process of version 1 does not end
+			return err
+		}
+		<-time.After(10 * time.Millisecond)
+	}
+}
+
+// inReach reports whether a container may have processes that kill could end.
+func (c Container) inReach() bool {
+	if dir := cmp.Or(c.V2, c.V1); dir != "" {
+		pids, err := pidsBelow(dir)
+		return err != nil || len(pids) > 0
+	}
+	conn, err := net.DialTimeout("unix", c.Engine, time.Second)
+	if err == nil {
+		conn.Close()
+	}
+	return !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ECONNREFUSED)
+}
+
+// pidsBelow lists the processes of a cgroup, and of those below it. There are none if the cgroup has gone.
+func pidsBelow(dir string) (out []int, err error) {
+	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		if err != nil || !d.IsDir() {
+			return err
+		}
+		b, err := os.ReadFile(filepath.Join(path, "cgroup.procs"))
+		for _, word := range strings.Fields(string(b)) {
+			if pid, err := strconv.Atoi(word); err == nil && pid > 1 {
+				out = append(out, pid)
+			}
+		}
+		return err
+	})
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENODEV) {
+		return nil, nil
+	}
+	return out, err
+}

@@ -1,0 +1,202 @@
+package fence
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/exitae337/orchestergo/runtime/atomicfile"
+	"github.com/exitae337/orchestergo/runtime/disk"
+)
+
+// lastFile is in the folder with the leases, and has the number of the process that was started last.
+const lastFile = "warden"
+
+// startTime is how long a lease that is over is kept for a container that does not run. Its engine may still be starting it.
+const startTime = 10 * time.Minute
+
+// lease is a file with the ID of a container as its name. The time is that since the machine has started, which no change of
+// its clock concerns, and which goes on while it sleeps.
+type lease struct {
+	Container Container     `json:"container"`
+	Until     time.Duration `json:"until"`
+	Boot      string        `json:"boot"`
+	Folder    string        `json:"folder,omitempty"` // in which it was given; a lease in a copy of that folder ends nothing
+}
+
+// Lease has containers killed at a time, unless a later call puts that off. This also holds if the agent dies. Leases do not
+// outlast the machine's restart, and neither do containers.
+func (w *Warden) Lease(all []Container, until time.Time) error {
+	if err := w.writeLeases(all, until); err != nil {
+		return err
+	}
+	w.turn <- struct{}{}
+	defer func() { <-w.turn }()
+	_, err := w.running()
+	return err
+}
+
+func (w *Warden) writeLeases(all []Container, until time.Time) error {
+	if err := os.MkdirAll(w.leases, 0o700); err != nil {
+		return err
+	}
+	locked, err := lock(w.leases, syscall.LOCK_SH)
+	if err != nil {
+		return err
+	}
+	defer locked.Close()
+	now, boot, err := sinceBoot()
+	if err != nil {
+		return err
+	}
+	for _, c := range all {
+		b, err := json.Marshal(lease{c, now + time.Until(until), boot, w.leases})
+		if err != nil {
+			return err
+		}
+		if err := writeSmall(filepath.Join(w.leases, c.ID), b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeSmall replaces a small file. On a full disk it overwrites the file instead, which needs neither a block nor an inode, and fills
+// the rest with spaces. A reader may then get a mix of both contents for a moment.
+func writeSmall(path string, b []byte) error {
+	err := atomicfile.Replace(path, b)
+	if !disk.IsFull(err) {
+		return err
+	}
+	f, missing := os.OpenFile(path, os.O_WRONLY, 0)
+	if missing != nil {
+		return err
+	}
+	info, err := f.Stat()
+	if err == nil {
+		_, err = f.Write(fmt.Appendf(b, "%*s", max(0, int(info.Size())-len(b)), ""))
+	}
+	return errors.Join(err, f.Close())
+}
+
+// lock locks the folder with the leases until the result is closed. The agent shares the lock while it writes leases, and the
+// process has it alone while it removes one.
+func lock(folder string, how int) (io.Closer, error) {
+	f, err := os.Open(folder)
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(f.Fd()), how); err != nil {
+		f.Close()
+		return nil, err
+	}
+	return f, nil
+}
+
+// Release ends the leases of containers, if there are any, and lets them go on.
+func (w *Warden) Release(ids []string) (err error) {
+	for _, id := range ids {
+		if fault := os.Remove(filepath.Join(w.leases, id)); !errors.Is(fault, fs.ErrNotExist) {
+			err = errors.Join(err, fault)
+		}
+	}
+	return err
+}
+
+func sinceBoot() (now time.Duration, boot string, err error) {
+	b, err := os.ReadFile("/proc/uptime")
+	if err != nil {
+		return 0, "", err
+	}
+	seconds, err := strconv.ParseFloat(strings.Fields(string(b) + " 0")[0], 64)
+	if err != nil {
+		return 0, "", err
+	}
+	id, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	return time.Duration(seconds * float64(time.Second)), strings.TrimSpace(string(id)), err
+}
+
+// eachLease calls do with the leases in a folder.
+func eachLease(folder string, do func(path string, l lease)) {
+	files, _ := os.ReadDir(folder) // without the folder there are none
+	for _, f := range files {
+		path := filepath.Join(folder, f.Name())
+		if l, ok := readLease(path); ok {
+			do(path, l)
+		}
+	}
+}
+
+func readLease(path string) (l lease, ok bool) {
+	b, err := os.ReadFile(path)
+	ok = err == nil && json.Unmarshal(b, &l) == nil && l.Container.ID == filepath.Base(path)
+	return l, ok
+}
+
+func anyLease(folder string) (some bool) {
+	eachLease(folder, func(string, lease) { some = true })
+	return some
+}
+
+// anyInReach reports whether a container with a lease may still run, and could be killed.
+func anyInReach(folder string) (some bool) {
+	eachLease(folder, func(_ string, l lease) { some = some || l.Container.inReach() })
+	return some
+}
+
+// endOver kills the containers whose leases are over. What does not succeed is tried again with the next look.
+func endOver(folder string) {
+	now, boot, err := sinceBoot()
+	if err != nil {
+		return
+	}
+	eachLease(folder, func(path string, l lease) {
+		valid := l.Boot == boot && (l.Folder == "" || l.Folder == folder)
+		if valid && now < l.Until {
+			return
+		}
+		if again, ok := readLease(path); !ok || again != l { // it was read while it was overwritten
+			return
+		}
+		if valid {
+			if err := l.Container.kill(); err != nil && (!errors.Is(err, errConflict) || now < l.Until+startTime) {
+				return
+			}
+		}
+		removeLease(path, l)
+	})
+}
+
+// removeLease removes a lease that is over, unless the agent has replaced it since, to start the container again. It never waits
+// for the agent, which may be stuck while other leases end.
+func removeLease(path string, over lease) {
+	locked, err := lock(filepath.Dir(path), syscall.LOCK_EX|syscall.LOCK_NB)
+	if err != nil {
+		return
+	}
+	defer locked.Close()
+	if l, ok := readLease(path); ok && l == over {
+		_ = os.Remove(path)
+	}
+}
+
+// beLast notes that this process is the one that was started last.
+func beLast(folder string) error {
+	if err := os.MkdirAll(folder, 0o700); err != nil {
+		return err
+	}
+	return writeSmall(filepath.Join(folder, lastFile), []byte(strconv.Itoa(os.Getpid())))
+}
+
+func isLast(folder string) bool {
+	b, err := os.ReadFile(filepath.Join(folder, lastFile))
+	return err == nil && strings.TrimSpace(string(b)) == strconv.Itoa(os.Getpid())
+}

@@ -1,0 +1,36 @@
+// Package snat connects to containers on behalf of their clients: a server sees the address of its client,
+// and not that of the agent, which accepts the connection and passes it on.
+//
+// The agent connects from the machine's own address in the network of the containers. The kernel changes that
+// address on the way, as it does for the ports that Docker publishes, and changes it back in the answers. All it
+// needs for that is an entry in its table of connections (conntrack), which the agent makes for each one. So
+// there is no rule that could be left behind, or lost when somebody loads the rules of a firewall again.
+package snat
+
+import (
+	"errors"
+	"net/netip"
+	"sync"
+)
+
+// ErrUnchanged says that servers see the address of this machine although all has worked.
+var ErrUnchanged = errors.New("the kernel does not change addresses, since no rule for NAT exists on this machine")
+
+// Dialer connects to the containers of one network. Its methods are safe for concurrent use.
+type Dialer struct {
+	own     netip.Addr   // the address of this machine in the network
+	network netip.Prefix // the addresses of the network
+
+	mu   sync.Mutex
+	last uint16 // the port from which it has connected last
+}
+
+// New returns a dialer for a network of IPv4 in which this machine has the address own.
+func New(network netip.Prefix, own netip.Addr) *Dialer { return &Dialer{own: own, network: network} }
+
+// Shows reports whether servers can see a client with that address. Containers know only IPv4. They would look
+// for a loopback address in themselves, and would answer one of their own network directly, past the agent.
+func (d *Dialer) Shows(client netip.Addr) bool {
+	client = client.Unmap()
+	return client.Is4() && !client.IsUnspecified() && !client.IsLoopback() && !d.network.Contains(client)
+}

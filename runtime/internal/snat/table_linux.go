@@ -1,0 +1,98 @@
+package snat
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"net/netip"
+	"slices"
+
+	"golang.org/x/sys/unix"
+)
+
+// The attributes of an entry in the table, from linux/netfilter/nfnetlink_conntrack.h.
+const (
+	attrOriginal = 1 // the connection, as its first packet shows it
+	attrReply    = 2 // the same, as the answers show it
+	attrStatus   = 3
+	attrInfo     = 4 // of the protocol
+	attrSource   = 6 // what the server is to see as its client
+	attrTimeout  = 7 // in seconds
+
+	// Those inside of others have numbers of their own.
+	attrTCP, attrState                     = 1, 1
+	attrAddresses, attrProtocol            = 1, 2
+	attrFrom, attrTo                       = 1, 2
+	attrNumber, attrFromPort, attrToPort   = 1, 2, 3
+	attrFirstAddress, attrLastAddress      = 1, 2
+	attrPorts, attrFirstPort, attrLastPort = 3, 1, 2
+)
+
+const (
+	stateTimeWait = 7
+	stateClose    = 8
+
+	statusAnswered = 2 // a bit
+)
+
+// firstPacket is how many seconds an entry lasts without a packet. The first one follows at once.
+const firstPacket = 10
+
+// add makes an entry for a connection that is about to begin, whose server is to see client as its source. If
+// client has no port, the kernel chooses one. Add fails with EEXIST if such a connection exists already.
+func (t table) add(from, to, client netip.AddrPort) error {
+	address := client.Addr().AsSlice()
+	seen := append(attribute(attrFirstAddress, address), attribute(attrLastAddress, address)...)
+	if client.Port() != 0 {
+		port := number16(client.Port())
+		seen = append(seen, attribute(attrPorts, attribute(attrFirstPort, port), attribute(attrLastPort, port))...)
+	}
+	entry := slices.Concat(connection(attrOriginal, from, to), connection(attrReply, to, from),
+		attribute(attrSource, seen), attribute(attrTimeout, number32(firstPacket)))
+	_, err := t.ask(newEntry, entry)
+	if errors.Is(err, unix.EEXIST) && t.dropEnded(from, to) {
+		_, err = t.ask(newEntry, entry)
+	}
+	return err
+}
+
+// dropEnded deletes the entry of a connection if that has ended, and reports whether it has done so. The kernel
+// would keep it for two minutes.
+func (t table) dropEnded(from, to netip.AddrPort) bool {
+	which := connection(attrOriginal, from, to)
+	entry, err := t.ask(getEntry, which)
+	if err != nil {
+		return false
+	}
+	state := find(entry, attrInfo, attrTCP, attrState)
+	if len(state) != 1 || state[0] != stateTimeWait && state[0] != stateClose {
+		return false
+	}
+	_, err = t.ask(deleteEntry, which)
+	return err == nil
+}
+
+// check fails unless the server of a connection sees client. It fails with ErrUnchanged if the kernel has not
+// used the entry, and with EEXIST if the entry was gone too early. That happens if the server takes the connection
+// for an earlier one at first.
+func (t table) check(from, to netip.AddrPort, client netip.Addr) error {
+	entry, err := t.ask(getEntry, connection(attrOriginal, from, to))
+	if err != nil {
+		return err
+	}
+	if status := find(entry, attrStatus); len(status) != 4 || binary.BigEndian.Uint32(status)&statusAnswered == 0 {
+		return ErrUnchanged
+	}
+	if !bytes.Equal(find(entry, attrReply, attrAddresses, attrTo), client.AsSlice()) {
+		return unix.EEXIST
+	}
+	return nil
+}
+
+// connection returns the attribute that names a TCP connection.
+func connection(kind uint16, from, to netip.AddrPort) []byte {
+	return attribute(kind,
+		attribute(attrAddresses, attribute(attrFrom, from.Addr().AsSlice()), attribute(attrTo, to.Addr().AsSlice())),
+		attribute(attrProtocol, attribute(attrNumber, []byte{unix.IPPROTO_TCP}), attribute(attrFromPort, number16(from.Port())), attribute(attrToPort, number16(to.Port()))),
+	)
+}

@@ -1,0 +1,166 @@
+package lab
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// Procs returns the processes of the lab's tasks, from the process table.
+func (l *Lab) Procs() ([]Proc, error) { return procsIn(l.dir) }
+
+// CheckJob returns an error unless want tasks of a job run, each once. All living nodes must
+// agree on this and on the node of each task, that node must be alive, and the process table or
+// a docker engine must show exactly one copy of each task.
+func (l *Lab) CheckJob(ctx context.Context, job string, want int) error {
+	var first map[string]api.Task
+	alive := l.Alive()
+	for _, n := range alive {
+		tasks, err := n.client.Tasks(ctx, api.TaskFilter{Job: job})
+		if err != nil {
+			return fmt.Errorf("ask %s: %w", n.Name, err)
+		}
+		running := map[string]api.Task{}
+		for _, t := range tasks {
+			if t.State == api.Running {
+				running[t.ID] = t
+			}
+		}
+		if len(running) != want {
+			return fmt.Errorf("%s says that %d of %s run, want %d: %s", n.Name, len(running), job, want, Brief(tasks))
+		}
+		if first == nil {
+			first = running
+		}
+		for id, t := range running {
+			if o := first[id]; o.Node != t.Node || o.Epoch != t.Epoch {
+				return fmt.Errorf("%s says that %s is on %s, %s says on %s", n.Name, t.Attempt, t.NodeName, alive[0].Name, o.NodeName)
+			}
+			if owner := l.NodeByID(t.Node); owner == nil || !owner.Running() {
+				return fmt.Errorf("%s says that %s runs on %s, which is dead", n.Name, t.Attempt, t.NodeName)
+			}
+		}
+	}
+	return l.checkMachine(ctx, job, first)
+}
+
+// A Copy is one running copy of a task, as the machine itself shows it: a container, or all
+// processes with the same directory.
+type Copy struct {
+	Dir   string // of the attempt, or the ID of the container
+	Task  string // "web.3"
+	Epoch uint64
+	Node  api.NodeID // that started it
+	Env   []string   // of the first process; nil for a container
+}
+
+// Copies returns the running copies of the lab's tasks, from the process table and the engines.
+func (l *Lab) Copies(ctx context.Context) ([]Copy, error) {
+	procs, err := l.Procs()
+	if err != nil {
+		return nil, err
+	}
+	var all []Copy
+	for _, p := range procs {
+		if !slices.ContainsFunc(all, func(c Copy) bool { return c.Dir == p.Dir }) {
+			all = append(all, Copy{p.Dir, p.Task, p.Epoch, p.Node, p.Env})
+		}
+	}
+	containers, err := l.Containers(ctx)
+	for _, c := range containers {
+		if c.Runs() {
+			all = append(all, Copy{c.ID, c.Task, c.Epoch, c.Node, nil})
+		}
+	}
+	return all, err
+}
+
+// Compare returns what is wrong unless there is exactly one copy of each task in running, which is
+// by ID, and none of another task.
+func Compare(running map[string]api.Task, copies []Copy) []string {
+	var wrong []string
+	say := func(format string, args ...any) { wrong = append(wrong, fmt.Sprintf(format, args...)) }
+	seen := map[string]string{}
+	for _, c := range copies {
+		t, ok := running[c.Task]
+		other, twice := seen[c.Task]
+		switch {
+		case !ok:
+			say("%s is of %s@%d, which no node says runs", c.Dir, c.Task, c.Epoch)
+		case twice:
+			say("%s runs twice: %s and %s", c.Task, other, c.Dir)
+		case c.Node != t.Node || filepath.Base(c.Dir) != t.ContainerID: // the epoch may differ: a node that is awarded a task that it already runs keeps the copy
+			say("%s is of %s@%d at %s, and %s is said to run %s as %s", c.Dir, c.Task, c.Epoch, c.Node.Short(), t.NodeName, t.Attempt, t.ContainerID)
+		}
+		seen[c.Task] = c.Dir
+	}
+	for _, id := range slices.Sorted(maps.Keys(running)) {
+		if _, ok := seen[id]; !ok {
+			say("%s is said to run on %s, and nothing on the machine is of it", running[id].Attempt, running[id].NodeName)
+		}
+	}
+	return wrong
+}
+
+// checkMachine returns an error unless the machine has exactly one copy of each task in running,
+// and no other task of the job.
+func (l *Lab) checkMachine(ctx context.Context, job string, running map[string]api.Task) error {
+	if runtime.GOOS != "linux" && len(l.engines) == 0 {
+		return nil // other systems may hide the environment, which names the task
+	}
+	copies, err := l.Copies(ctx)
+	if err != nil {
+		return err
+	}
+	var own []Copy
+	for _, c := range copies {
+		id, err := api.ParseTaskID(c.Task)
+		if err != nil {
+			return fmt.Errorf("%s: %w", c.Dir, err)
+		}
+		if id.Job == job {
+			own = append(own, c)
+		}
+	}
+	if wrong := Compare(running, own); len(wrong) > 0 {
+		return errors.New(strings.Join(wrong, "; "))
+	}
+	return nil
+}
+
+// CheckGone returns an error if anything is left of a removed job: a living node that lists
+// it, or a task that runs.
+func (l *Lab) CheckGone(ctx context.Context, job string) error {
+	for _, n := range l.Alive() {
+		switch _, err := n.client.Job(ctx, job); {
+		case err == nil:
+			return fmt.Errorf("%s has the removed job %s", n.Name, job)
+		case api.CodeOf(err) != api.JobNotFound:
+			return fmt.Errorf("ask %s for the removed job %s: %w", n.Name, job, err)
+		}
+	}
+	return l.checkMachine(ctx, job, nil)
+}
+
+// Brief describes tasks in one line: where each runs, or why it does not.
+func Brief(tasks []api.Task) string {
+	all := make([]string, len(tasks))
+	for i, t := range tasks {
+		switch {
+		case t.State == api.Running:
+			all[i] = t.Attempt + " on " + t.NodeName
+		case t.Reason != "":
+			all[i] = fmt.Sprintf("%s %s (%s)", t.Attempt, t.State, t.Reason)
+		default:
+			all[i] = t.Attempt + " " + string(t.State)
+		}
+	}
+	return strings.Join(all, ", ")
+}

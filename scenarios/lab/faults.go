@@ -1,0 +1,199 @@
+package lab
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// Kill kills the agent (SIGKILL). Its tasks keep running.
+func (l *Lab) Kill(ctx context.Context, n *Node) error {
+	l.logf("%s: kill the agent", n.Name)
+	return n.end(ctx)
+}
+
+// KillHost kills the agent and its tasks, which to other nodes is the death of the host. The
+// agent is killed first, so that it cannot notice the end of its tasks.
+func (l *Lab) KillHost(ctx context.Context, n *Node) error {
+	return l.KillHosts(ctx, func() {}, n)
+}
+
+// Terminate asks the agent to end (SIGTERM) and returns when it has. It returns an error if
+// the exit code is not 0.
+func (l *Lab) Terminate(ctx context.Context, n *Node) error {
+	l.logf("%s: terminate the agent", n.Name)
+	if err := n.signal(syscall.SIGTERM); err != nil {
+		return err
+	}
+	a := n.last()
+	select {
+	case <-ctx.Done():
+		return fmt.Errorf("terminate %s: %w", n.Name, ctx.Err())
+	case <-a.done:
+		if a.err != nil {
+			return fmt.Errorf("terminate %s: %w", n.Name, a.err)
+		}
+		return nil
+	}
+}
+
+// Pause suspends the agent (SIGSTOP). Its tasks keep running.
+func (l *Lab) Pause(n *Node) error {
+	l.logf("%s: pause the agent", n.Name)
+	return n.signal(syscall.SIGSTOP)
+}
+
+// Resume continues a paused agent (SIGCONT).
+func (l *Lab) Resume(n *Node) error {
+	l.logf("%s: resume the agent", n.Name)
+	return n.signal(syscall.SIGCONT)
+}
+
+// Restart starts the agents of nodes that have none, all at once and with their old data. It
+// returns when they are ready.
+func (l *Lab) Restart(ctx context.Context, nodes ...*Node) error {
+	for _, n := range nodes {
+		if err := n.run(ctx, []string{"start"}); err != nil {
+			return err
+		}
+	}
+	g, gctx := errgroup.WithContext(ctx)
+	for _, n := range nodes {
+		g.Go(func() error { return n.AwaitReady(gctx) })
+	}
+	return g.Wait()
+}
+
+// Rejoin has a node that left the cluster join it again. It returns when the node is ready.
+func (l *Lab) Rejoin(ctx context.Context, n *Node) error {
+	peer, token, err := l.door(ctx)
+	if err != nil {
+		return err
+	}
+	return n.Join(ctx, peer, token)
+}
+
+// Join starts the agent of a node that has none with orch join. The peer may be of another
+// lab. It returns when the node is ready.
+func (n *Node) Join(ctx context.Context, peer *Node, tokenFile string) error {
+	if err := n.run(ctx, []string{"join", peer.GossipAddr(), "--token-file", tokenFile}); err != nil {
+		return err
+	}
+	return n.AwaitReady(ctx)
+}
+
+// PowerCut kills every agent and every task of the lab. It suspends all agents first:
+// otherwise one that lives a few milliseconds longer could see the others die, and take over
+// their tasks.
+func (l *Lab) PowerCut(ctx context.Context) error {
+	l.logf("power cut")
+	var errs []error
+	for _, s := range []syscall.Signal{syscall.SIGSTOP, syscall.SIGKILL} {
+		for _, n := range l.Nodes() {
+			errs = append(errs, n.signalIfRunning(s))
+		}
+	}
+	for _, n := range l.Nodes() {
+		errs = append(errs, n.end(ctx))
+	}
+	_, err := sweep(ctx, l.dir, nil)
+	errs = append(errs, err)
+	if len(l.engines) > 0 { // exited containers outlive a power cut
+		errs = append(errs, killContainers(ctx, l.engines, l.dir))
+	}
+	return errors.Join(errs...)
+}
+
+// signal sends a signal to the agent. No other process can have the same ID: it is not free
+// until the agent has been waited for.
+func (n *Node) signal(s syscall.Signal) error {
+	a := n.last()
+	if a == nil || !a.running() {
+		return fmt.Errorf("signal %s: it does not run", n.Name)
+	}
+	if s == syscall.SIGKILL || s == syscall.SIGTERM {
+		a.told.Store(true)
+	}
+	if err := syscall.Kill(a.pid, s); err != nil {
+		return fmt.Errorf("signal %s: %w", n.Name, err)
+	}
+	return nil
+}
+
+func (n *Node) signalIfRunning(s syscall.Signal) error {
+	if !n.Running() {
+		return nil
+	}
+	if err := n.signal(s); err != nil && !errors.Is(err, syscall.ESRCH) && n.Running() {
+		return err
+	}
+	return nil
+}
+
+// end kills the agent, if there is one, and returns when it has ended.
+func (n *Node) end(ctx context.Context) error {
+	if err := n.signalIfRunning(syscall.SIGKILL); err != nil {
+		return err
+	}
+	n.client.Close()
+	a := n.last()
+	if a == nil {
+		return nil
+	}
+	select {
+	case <-a.done:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("kill %s: %w", n.Name, ctx.Err())
+	}
+}
+
+// endHost kills the agent, the process groups of pids, and all other tasks of the node that
+// the process table or an engine shows.
+func (n *Node) endHost(ctx context.Context, pids []int) error {
+	if err := n.signalIfRunning(syscall.SIGKILL); err != nil {
+		return err
+	}
+	for _, pid := range pids {
+		killGroup(pid)
+	}
+	_, err := sweepUntil(ctx, func() ([]int, error) {
+		tasks, err := taskPIDs(n.lab.dir, func(p Proc) bool { return p.Node == n.ID() || below(p.Dir, n.DataDir) })
+		if err != nil {
+			return nil, err
+		}
+		agents, err := agentsIn(n.dir) // a task that is being started still looks like the agent
+		return append(tasks, agents...), err
+	})
+	if len(n.lab.engines) > 0 {
+		err = errors.Join(err, killContainers(ctx, n.lab.engines, n.DataDir))
+	}
+	return errors.Join(err, n.end(ctx))
+}
+
+// pidsByAPI returns the process IDs that the node's own API gives for its tasks. They are for
+// systems that hide the environments of processes. If the node does not answer, there are none.
+func (n *Node) pidsByAPI(ctx context.Context) []int {
+	if n.ID() == "" || !n.Running() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // one that is frozen does not answer
+	defer cancel()
+	tasks, err := n.client.Tasks(ctx, api.TaskFilter{Node: string(n.ID())})
+	if err != nil {
+		return nil
+	}
+	var pids []int
+	for _, t := range tasks {
+		if t.PID > 0 && t.Driver == "process" && t.Node == n.ID() && t.State.Live() { // a container may be on another machine
+			pids = append(pids, t.PID)
+		}
+	}
+	return pids
+}

@@ -1,0 +1,383 @@
+package lab
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/docker/docker/client"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// Config configures a [Lab].
+type Config struct {
+	Binary    string        // the orch to test
+	Dir       string        // for all files of the lab; Close removes it. Empty is a new temporary directory
+	Profile   string        // of gossip: "fast" (the default) or "lan"
+	Driver    string        // for tasks: "process" (the default) or "docker"
+	FirstPort int           // where the search for free ports begins; 0 is a random port
+	Resources api.Resources // offered by each node; zero is 4 cpus and 4 GiB
+	Sockets   bool          // the APIs listen on Unix sockets instead of ports
+	Network   bool          // each node has its own network namespace ([Lab.Cut]), and a Unix socket; needs Linux and root
+	Disk      int64         // size in bytes of each node's own disk ([Lab.FillDisk]); 0 is none; needs Linux and root
+	Log       io.Writer     // gets a line for everything that is done to a node; nil discards them
+
+	// BinaryOf returns the orch for the next start of a node, such as one of another release.
+	// Nil, or "", is Binary.
+	BinaryOf func(node string) string
+	// Flags returns further flags for the agents of a node. Nil is none.
+	Flags func(node string) []string
+	Env   []string // further variables for all agents, NAME=VALUE
+	// Engines are the values of DOCKER_HOST of nodes that do not use the machine's own engine,
+	// by the name of the node: the first node is n1.
+	Engines map[string]string
+}
+
+// Lab is a cluster of real nodes on the loopback interface. Its methods are safe
+// for concurrent use.
+type Lab struct {
+	cfg Config
+	dir string // without symbolic links, as the nodes name it
+
+	engines []*client.Client // none unless the driver is docker; first the machine's own
+	network *Switch          // nil where nodes have no network of their own
+
+	wiring sync.Mutex // guards cuts, and the rules of nodes
+	cuts   []*Cut
+
+	mu       sync.Mutex // guards what follows and writes to cfg.Log
+	nodes    []*Node
+	nextPort int
+	claims   []io.Closer // of the ports of nodes
+	token    string      // file with the token for joining, once there is one
+	fallen   []string
+}
+
+// NewLab makes a lab without nodes.
+func NewLab(cfg Config) (*Lab, error) {
+	binary, err := filepath.Abs(cfg.Binary)
+	if err != nil {
+		return nil, fmt.Errorf("lab: %w", err)
+	}
+	if _, err := os.Stat(binary); err != nil {
+		return nil, fmt.Errorf("lab: no orch to start (make build makes bin/orch): %w", err)
+	}
+	cfg.Binary = binary
+	cfg.Profile = cmp.Or(cfg.Profile, "fast")
+	cfg.Driver = cmp.Or(cfg.Driver, "process")
+	cfg.Resources = cmp.Or(cfg.Resources, api.Resources{CPUs: 4 * api.Core, Memory: 4 << 30})
+	cfg.FirstPort = cmp.Or(cfg.FirstPort, 10000+blockStep*rand.IntN(2000))
+	cfg.Log = cmp.Or(cfg.Log, io.Discard)
+	l := &Lab{cfg: cfg, nextPort: cfg.FirstPort}
+	if cfg.Driver == "docker" {
+		if l.engines, err = openEngines(cfg.Engines); err != nil {
+			return nil, fmt.Errorf("lab: %w", err)
+		}
+	}
+	if l.dir, err = labDir(cfg.Dir, cfg.Driver); err != nil {
+		return nil, fmt.Errorf("lab: %w", err)
+	}
+	if cfg.Network {
+		if l.network, err = NewSwitch(); err != nil {
+			return nil, errors.Join(fmt.Errorf("lab: %w", err), os.RemoveAll(l.dir))
+		}
+	}
+	return l, nil
+}
+
+// marker is a file in the directory of each lab. No directory without it is ever removed. It
+// contains the name of the driver.
+const marker = "this-is-an-orch-lab"
+
+// labDir makes the directory. It refuses one that is not empty, since Close removes it.
+func labDir(dir, driver string) (string, error) {
+	var err error
+	if dir == "" {
+		dir, err = os.MkdirTemp("", "orch-lab-")
+	} else {
+		err = os.MkdirAll(dir, 0o700)
+	}
+	if err != nil {
+		return "", err
+	}
+	if dir, err = realPath(dir); err != nil {
+		return "", err
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return "", err
+	}
+	if len(entries) > 0 {
+		return "", fmt.Errorf("%s is not empty", dir)
+	}
+	return dir, os.WriteFile(filepath.Join(dir, marker), []byte(driver), 0o600)
+}
+
+// realPath is dir as agents name it: absolute, and without symbolic links.
+func realPath(dir string) (string, error) {
+	abs, err := filepath.Abs(dir)
+	if err != nil {
+		return "", err
+	}
+	return filepath.EvalSymlinks(abs)
+}
+
+// Demolish ends and removes the lab in dir that another program left running. It returns how
+// many processes and containers it ended.
+func Demolish(ctx context.Context, dir string) (int, error) {
+	dir, err := realPath(dir)
+	if err != nil {
+		return 0, fmt.Errorf("demolish: %w", err)
+	}
+	driver, err := os.ReadFile(filepath.Join(dir, marker))
+	if err != nil {
+		return 0, fmt.Errorf("demolish: %s is not a lab: %w", dir, err)
+	}
+	var engines []*client.Client
+	if string(driver) == "docker" {
+		if engines, err = openEngines(nil); err != nil {
+			return 0, fmt.Errorf("demolish: %w", err)
+		}
+	}
+	killed, err := sweep(ctx, dir, engines)
+	if err := errors.Join(err, closeEngines(engines), unmountBelow(ctx, dir)); err != nil {
+		return killed, fmt.Errorf("demolish: %w", err)
+	}
+	if err := os.RemoveAll(dir); err != nil {
+		return killed, fmt.Errorf("demolish: %w", err)
+	}
+	return killed, nil
+}
+
+// Dir is the directory of the lab: one directory for each node, with its data and
+// its log.
+func (l *Lab) Dir() string { return l.dir }
+
+// Nodes are all nodes of the lab, including dead ones, in the order in which they were added.
+func (l *Lab) Nodes() []*Node {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.nodes)
+}
+
+// Alive are the nodes whose agent runs.
+func (l *Lab) Alive() []*Node {
+	return slices.DeleteFunc(l.Nodes(), func(n *Node) bool { return !n.Running() })
+}
+
+// Fallen describes the agents that ended although the lab did nothing to end them. It is not
+// for labs in which nodes leave the cluster, since their agents end too.
+func (l *Lab) Fallen() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.fallen)
+}
+
+// lost notes an agent that ended and should not have, for [Lab.Fallen].
+func (l *Lab) lost(n *Node, a *agent) {
+	words := fmt.Sprintf("%s: the agent of %s, pid %d, ended (%s); its last words:\n%s", time.Now().Format("15:04:05.000"), n.Name, a.pid, a.how(), n.LastWords())
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.fallen = append(l.fallen, words)
+}
+
+// NodeByID is the node with that id, or nil.
+func (l *Lab) NodeByID(id api.NodeID) *Node {
+	for _, n := range l.Nodes() {
+		if n.ID() == id {
+			return n
+		}
+	}
+	return nil
+}
+
+// Start adds nodes and returns when every node is ready and sees all others.
+func (l *Lab) Start(ctx context.Context, nodes int) error {
+	if len(l.Nodes()) == 0 && nodes > 0 {
+		if _, err := l.launch(ctx, l.cfg.Resources); err != nil {
+			return err
+		}
+		nodes--
+	}
+	g, gctx := errgroup.WithContext(ctx)
+	for range nodes {
+		g.Go(func() error {
+			_, err := l.launch(gctx, l.cfg.Resources)
+			return err
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	return l.AwaitReady(ctx)
+}
+
+// AddNode adds a node that offers these resources and returns when it is ready. The first
+// node of a lab creates the cluster; each later one joins the first node that is alive.
+func (l *Lab) AddNode(ctx context.Context, offers api.Resources) (*Node, error) {
+	n, err := l.launch(ctx, offers)
+	if err != nil {
+		return nil, err
+	}
+	return n, n.AwaitReady(ctx)
+}
+
+// launch adds a node and returns when its API answers.
+func (l *Lab) launch(ctx context.Context, offers api.Resources) (*Node, error) {
+	peer, token, err := l.door(ctx)
+	if err != nil {
+		return nil, err
+	}
+	n, err := l.newNode(ctx, offers)
+	if err != nil {
+		return nil, err
+	}
+	verb := []string{"start"}
+	if peer != nil {
+		verb = []string{"join", peer.GossipAddr(), "--token-file", token}
+	}
+	if err := n.run(ctx, verb); err != nil {
+		return nil, err
+	}
+	return n, n.await(ctx, "the API of "+n.Name+" answers", func() error {
+		_, err := n.client.Version(ctx)
+		return err
+	})
+}
+
+// door returns the node to join and the file with the token. In an empty lab the node is nil.
+func (l *Lab) door(ctx context.Context) (*Node, string, error) {
+	if len(l.Nodes()) == 0 {
+		return nil, "", nil
+	}
+	alive := l.Alive()
+	if len(alive) == 0 {
+		return nil, "", errors.New("no node of the lab is alive to be joined")
+	}
+	token, err := l.TokenFile(ctx)
+	return alive[0], token, err
+}
+
+// TokenFile returns a file with the token for joining the lab's cluster. The lab's first node
+// must have answered once.
+func (l *Lab) TokenFile(ctx context.Context) (string, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.token != "" {
+		return l.token, nil
+	}
+	if len(l.nodes) == 0 {
+		return "", errors.New("a lab without nodes has no token")
+	}
+	out, err := l.Orch(ctx, "token", "--data-dir", l.nodes[0].DataDir)
+	if err != nil {
+		return "", err
+	}
+	if out.Code != 0 {
+		return "", fmt.Errorf("orch token: exit code %d: %s", out.Code, out.Stderr)
+	}
+	path := filepath.Join(l.dir, "token")
+	if err := os.WriteFile(path, []byte(out.Stdout), 0o600); err != nil {
+		return "", fmt.Errorf("keep the token: %w", err)
+	}
+	l.token = path
+	return path, nil
+}
+
+// newNode gives a node its name, ports and directory.
+func (l *Lab) newNode(ctx context.Context, offers api.Resources) (*Node, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	base, number := ownBase, len(l.nodes)+1
+	if l.network == nil {
+		from, claim, err := ClaimBlock(l.nextPort)
+		if err != nil {
+			return nil, err
+		}
+		l.claims = append(l.claims, claim)
+		base, l.nextPort = from, from+blockStep
+	}
+	n, err := newNode(l, fmt.Sprintf("n%d", number), base, offers)
+	if err != nil {
+		return nil, err
+	}
+	if l.network != nil {
+		err = n.plugIn(ctx, number)
+	}
+	if err == nil && l.cfg.Disk > 0 {
+		err = n.newDisk(ctx, l.cfg.Disk)
+	}
+	if err != nil {
+		return nil, errors.Join(err, n.unplug())
+	}
+	l.nodes = append(l.nodes, n)
+	return n, nil
+}
+
+// AwaitReady returns when all living nodes are ready, and each is connected to all others and
+// sees no further node as ready. It fails as soon as an agent ends.
+func (l *Lab) AwaitReady(ctx context.Context) error {
+	alive := l.Alive()
+	ctx, cancel := whileRunning(ctx, alive...)
+	defer cancel()
+	g, gctx := errgroup.WithContext(ctx)
+	for _, n := range alive {
+		g.Go(func() error {
+			if err := n.AwaitReady(gctx); err != nil {
+				return err
+			}
+			return Eventually(gctx, n.Name+" sees all nodes", func() error { return n.sees(gctx, len(alive)) })
+		})
+	}
+	return g.Wait()
+}
+
+// Close ends everything that the lab started, including tasks, and removes its directory. It
+// returns an error if anything is left.
+func (l *Lab) Close() error {
+	patience := 30 * time.Second
+	if len(l.engines) > 0 { // a busy one removes two containers a second
+		patience = 3 * time.Minute
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	var errs []error
+	for _, n := range l.Nodes() {
+		errs = append(errs, n.end(ctx))
+	}
+	_, err := sweep(ctx, l.dir, l.engines)
+	errs = append(errs, err, closeEngines(l.engines), unmountBelow(ctx, l.dir))
+	for _, n := range l.Nodes() {
+		errs = append(errs, n.unplug())
+	}
+	if l.network != nil {
+		errs = append(errs, l.network.Close())
+	}
+	if err := os.RemoveAll(l.dir); err != nil {
+		errs = append(errs, fmt.Errorf("remove the lab: %w", err))
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, c := range l.claims {
+		errs = append(errs, c.Close())
+	}
+	l.claims = nil
+	return errors.Join(errs...)
+}
+
+// logf writes a line with the time to the log.
+func (l *Lab) logf(format string, args ...any) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	fmt.Fprintf(l.cfg.Log, time.Now().Format("15:04:05.000 ")+format+"\n", args...)
+}

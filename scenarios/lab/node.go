@@ -1,0 +1,311 @@
+package lab
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/rest"
+)
+
+// Node is a node of a lab: a directory, three ports and, while it runs, an agent.
+type Node struct {
+	Name    string
+	Base    int // port of the API; gossip has the next one, peers the one after
+	DataDir string
+	Offers  api.Resources
+
+	lab    *Lab
+	dir    string // for all files of the node
+	host   string // its address for other nodes
+	client *rest.Client
+	ns     *namespace // its own network; nil if it uses the machine's
+	rules  string     // of its firewall; guarded by the lab's wiring
+	delay  *delay     // of its link; nil if it is not slow; guarded by the lab's wiring
+
+	mu    sync.Mutex // guards what follows
+	id    api.NodeID // "" until the node was ready once
+	agent *agent     // started last; nil before the first start
+}
+
+// An agent is a process of orch.
+type agent struct {
+	pid  int
+	told atomic.Bool   // the lab did something after which it may end
+	done chan struct{} // closed when it has ended
+	err  error         // of Wait; valid once done is closed
+}
+
+func newNode(l *Lab, name string, base int, offers api.Resources) (*Node, error) {
+	n := &Node{Name: name, Base: base, Offers: offers, lab: l, dir: filepath.Join(l.dir, name), host: "127.0.0.1"}
+	n.DataDir = filepath.Join(n.dir, "data")
+	if l.cfg.Disk > 0 {
+		n.DataDir = filepath.Join(n.dir, diskDir, "data")
+	}
+	if err := os.MkdirAll(n.dir, 0o700); err != nil {
+		return nil, fmt.Errorf("make %s: %w", name, err)
+	}
+	var err error
+	if n.client, err = rest.NewClient([]string{n.APIAddr()}, ""); err != nil {
+		return nil, fmt.Errorf("make %s: %w", name, err)
+	}
+	return n, nil
+}
+
+// ownBase is the base port of nodes that have their network for themselves.
+const ownBase = 7070
+
+// plugIn makes a network namespace for the node and connects it to the lab's switch.
+func (n *Node) plugIn(ctx context.Context, number int) error {
+	n.host = fmt.Sprintf("10.77.%d.%d", number/250, 1+number%250)
+	var err error
+	if n.ns, err = newNamespace("true"); err != nil {
+		return fmt.Errorf("make the network of %s: %w", n.Name, err)
+	}
+	return n.lab.network.Connect(ctx, n.ns.pid(), n.Name, "eth0", n.host+"/16")
+}
+
+func (n *Node) unplug() error {
+	if n.ns == nil {
+		return nil
+	}
+	return n.ns.close()
+}
+
+// APIAddr is the address of the node's API: host and port, or a Unix socket.
+func (n *Node) APIAddr() string {
+	if n.lab.cfg.Sockets || n.lab.cfg.Network {
+		return "unix://" + filepath.Join(n.dir, "orch.sock")
+	}
+	return loopback(n.Base)
+}
+
+// GossipAddr is the address that other nodes join.
+func (n *Node) GossipAddr() string { return net.JoinHostPort(n.host, strconv.Itoa(n.Base+1)) }
+
+// LogFile is the file with the output of the node's agents.
+func (n *Node) LogFile() string { return filepath.Join(n.dir, "agent.log") }
+
+// Service is a client of this node's API. It asks no other node.
+func (n *Node) Service() api.Service { return n.client }
+
+// Raw returns the body of the answer to a GET of this node's API.
+func (n *Node) Raw(ctx context.Context, path string) ([]byte, error) { return n.client.Raw(ctx, path) }
+
+// ID is the node's id, or "" if it was never ready.
+func (n *Node) ID() api.NodeID {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.id
+}
+
+func (n *Node) setID(id api.NodeID) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.id = id
+}
+
+// PID is the process ID of the agent that was started last, or 0.
+func (n *Node) PID() int {
+	if a := n.last(); a != nil {
+		return a.pid
+	}
+	return 0
+}
+
+func (n *Node) last() *agent {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.agent
+}
+
+// Running says whether the node has an agent; a paused one counts.
+func (n *Node) Running() bool {
+	a := n.last()
+	return a != nil && a.running()
+}
+
+func (a *agent) running() bool {
+	select {
+	case <-a.done:
+		return false
+	default:
+		return true
+	}
+}
+
+// how tells how an agent ended. It must have ended.
+func (a *agent) how() string {
+	if a.err == nil {
+		return "exit status 0"
+	}
+	return a.err.Error()
+}
+
+// flags are the flags of every agent of the node.
+func (n *Node) flags() []string {
+	own := []string{
+		"--name", n.Name, "--data-dir", n.DataDir, "--bind", n.host, "--advertise", n.host,
+		"--ports", strconv.Itoa(n.Base), "--api", n.APIAddr(), "--drivers", n.lab.cfg.Driver, "--profile", n.lab.cfg.Profile,
+		"--cpus", n.Offers.CPUs.String(), "--memory", strconv.FormatInt(int64(n.Offers.Memory), 10),
+	}
+	if more := n.lab.cfg.Flags; more != nil {
+		own = append(own, more(n.Name)...)
+	}
+	return own
+}
+
+// run starts an agent. It gets a session of its own, so that neither Ctrl-C nor the end of
+// this program ends it. Its output goes to the node's log.
+func (n *Node) run(ctx context.Context, verb []string) error {
+	if n.Running() {
+		return fmt.Errorf("start %s: it runs", n.Name)
+	}
+	log, err := os.OpenFile(n.LogFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	if err != nil {
+		return fmt.Errorf("start %s: %w", n.Name, err)
+	}
+	defer log.Close() // the agent has its own
+	binary := n.lab.cfg.Binary
+	if n.lab.cfg.BinaryOf != nil {
+		binary = cmp.Or(n.lab.cfg.BinaryOf(n.Name), binary)
+	}
+	args := append(append([]string{binary}, verb...), n.flags()...)
+	cmd := exec.CommandContext(context.WithoutCancel(ctx), args[0], args[1:]...)
+	if n.ns != nil {
+		cmd = inside(context.WithoutCancel(ctx), n.ns.pid(), args...)
+	}
+	cmd.Stdout, cmd.Stderr, cmd.Env = log, log, n.env()
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	if err := cmd.Start(); err != nil {
+		return fmt.Errorf("start %s: %w", n.Name, err)
+	}
+	a := &agent{pid: cmd.Process.Pid, done: make(chan struct{})}
+	go func() {
+		a.err = cmd.Wait()
+		close(a.done)
+		if !a.told.Load() {
+			n.lab.lost(n, a)
+		}
+	}()
+	n.mu.Lock()
+	n.agent = a
+	n.mu.Unlock()
+	n.lab.logf("%s: %s, pid %d", n.Name, verb[0], a.pid)
+	return nil
+}
+
+// env returns the environment of the node's agents.
+func (n *Node) env() []string {
+	env := append(cleanEnv(), n.lab.cfg.Env...)
+	if n.lab.cfg.Driver == "docker" { // a join also waits for the engine, which may be busy
+		env = append(env, "ORCH_JOIN_TIMEOUT=20s")
+	}
+	if host, ok := n.lab.cfg.Engines[n.Name]; ok {
+		env = append(env, "DOCKER_HOST="+host) // the last of a name counts
+	}
+	return env
+}
+
+// cleanEnv returns our environment without the variables that orch reads.
+func cleanEnv() []string {
+	return slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ORCH_") })
+}
+
+// AwaitReady returns when the node is ready.
+func (n *Node) AwaitReady(ctx context.Context) error {
+	err := n.await(ctx, n.Name+" is ready", func() error { return n.client.Ready(ctx) })
+	if err != nil || n.ID() != "" {
+		return err
+	}
+	return n.await(ctx, n.Name+" knows itself", func() error { return n.learnID(ctx) })
+}
+
+// await is [Eventually], and fails as soon as the node's agent ends.
+func (n *Node) await(ctx context.Context, what string, ok func() error) error {
+	ctx, cancel := whileRunning(ctx, n)
+	defer cancel()
+	return Eventually(ctx, what, ok)
+}
+
+// whileRunning returns a context that also ends when the agent of one of the nodes does. Its
+// cause then says how the agent ended.
+func whileRunning(ctx context.Context, nodes ...*Node) (context.Context, context.CancelFunc) {
+	running, cancel := context.WithCancelCause(ctx)
+	for _, n := range nodes {
+		a := n.last()
+		if a == nil {
+			cancel(fmt.Errorf("%s was never started", n.Name))
+			break
+		}
+		go func() {
+			select {
+			case <-a.done:
+				cancel(fmt.Errorf("the agent of %s ended (%s); its last words:\n%s", n.Name, a.how(), n.LastWords()))
+			case <-running.Done():
+			}
+		}()
+	}
+	return running, func() { cancel(nil) }
+}
+
+// learnID asks the node for its id.
+func (n *Node) learnID(ctx context.Context) error {
+	nodes, err := n.client.Nodes(ctx)
+	if err != nil {
+		return err
+	}
+	for _, m := range nodes {
+		if m.Self {
+			n.setID(m.ID)
+			return nil
+		}
+	}
+	return fmt.Errorf("%s does not list itself", n.Name)
+}
+
+// sees returns an error unless the node sees exactly want nodes as ready, itself included,
+// and is connected to them.
+func (n *Node) sees(ctx context.Context, want int) error {
+	nodes, err := n.client.Nodes(ctx)
+	if err != nil {
+		return err
+	}
+	ready, rest := 0, ""
+	for _, m := range nodes {
+		switch {
+		case m.Status != api.NodeReady:
+			rest += fmt.Sprintf(", %s is %s", m.Name, m.Status)
+		case !m.Self && !m.Reachable:
+			rest += fmt.Sprintf(", %s is not connected", m.Name)
+		default:
+			ready++
+		}
+	}
+	if ready != want {
+		return fmt.Errorf("%s knows %d nodes, %d ready and connected, want %d%s", n.Name, len(nodes), ready, want, rest)
+	}
+	return nil
+}
+
+// LastWords returns the last lines of the node's log.
+func (n *Node) LastWords() string {
+	b, err := os.ReadFile(n.LogFile())
+	if err != nil {
+		return err.Error()
+	}
+	lines := strings.Split(string(bytes.TrimSpace(b)), "\n")
+	return strings.Join(lines[max(0, len(lines)-15):], "\n")
+}

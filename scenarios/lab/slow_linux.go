@@ -1,0 +1,154 @@
+package lab
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// Connect returns how long one node needs to connect to another, with the start of a program.
+func Connect(ctx context.Context, from, to *Node) (time.Duration, error) {
+	began := time.Now()
+	err := runIn(ctx, from.ns.pid(), "", "bash", "-c", fmt.Sprintf("exec 3<>/dev/tcp/%s/%d", to.host, to.Base+1))
+	return time.Since(began), err
+}
+
+// maxFrame is more than a frame on a link of the lab can have.
+const maxFrame = 1 << 16
+
+// held is how many frames can wait on a slow link in each direction. Further ones are lost, as on a real link.
+const held = 10000
+
+// A delay holds back what a node sends and receives. The node's link leads through two TAP devices, between
+// which this program copies frames. That works without the kernel's netem.
+type delay struct{ taps [2]*os.File }
+
+// Slow makes every round trip to a node take longer by that much, or as long as usual if it is 0. The lab must
+// have been made with a Network ([Config]).
+func (l *Lab) Slow(ctx context.Context, n *Node, by time.Duration) error {
+	if l.network == nil {
+		return errors.New("slow: the lab has no network of its own")
+	}
+	l.logf("slow %s by %s", n.Name, by)
+	l.wiring.Lock()
+	defer l.wiring.Unlock()
+	if err := n.unslow(ctx); err != nil || by <= 0 {
+		return err
+	}
+	sw, near, far := l.network.ns, n.Name+"-near", n.Name+"-far"
+	d := &delay{}
+	for i, name := range []string{near, far} {
+		tap, err := openTap(sw.pid(), name)
+		if err != nil {
+			return errors.Join(fmt.Errorf("slow %s: %w", n.Name, err), d.close())
+		}
+		d.taps[i] = tap
+	}
+	line := fmt.Sprintf(`ip link add %[1]s-slow type bridge && ip link set %[1]s-slow up &&
+		ip link set %[2]s master %[1]s-slow up && ip link set %[3]s master switch up && ip link set %[1]s master %[1]s-slow`, n.Name, near, far)
+	if err := sw.run(ctx, "", "sh", "-c", line); err != nil {
+		return errors.Join(fmt.Errorf("slow %s: %w", n.Name, err), d.close())
+	}
+	go carry(d.taps[0], d.taps[1], by/2)
+	go carry(d.taps[1], d.taps[0], by-by/2)
+	n.delay = d
+	return nil
+}
+
+// unslow undoes Slow. The lab's wiring is locked.
+func (n *Node) unslow(ctx context.Context) error {
+	if n.delay == nil {
+		return nil
+	}
+	err := n.lab.network.ns.run(ctx, "", "sh", "-c", fmt.Sprintf("ip link set %[1]s master switch && ip link del %[1]s-slow", n.Name))
+	err = errors.Join(err, n.delay.close())
+	n.delay = nil
+	return err
+}
+
+// close removes the devices.
+func (d *delay) close() error {
+	var errs []error
+	for _, tap := range d.taps {
+		if tap != nil {
+			errs = append(errs, tap.Close())
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// carry copies frames until one of the devices is closed, each after it was held back for that long.
+func carry(from io.Reader, to io.Writer, hold time.Duration) {
+	type frame struct {
+		data []byte
+		due  time.Time
+	}
+	queue := make(chan frame, held)
+	defer close(queue)
+	go func() {
+		for f := range queue {
+			<-time.After(time.Until(f.due))
+			if _, err := to.Write(f.data); errors.Is(err, os.ErrClosed) {
+				return
+			}
+		}
+	}()
+	for buf := make([]byte, maxFrame); ; {
+		n, err := from.Read(buf)
+		if err != nil {
+			return
+		}
+		select {
+		case queue <- frame{append([]byte(nil), buf[:n]...), time.Now().Add(hold)}:
+		default:
+		}
+	}
+}
+
+// openTap makes a TAP device in the network namespace of a process. It lasts until the file is closed.
+func openTap(pid int, name string) (*os.File, error) {
+	type result struct {
+		fd  int
+		err error
+	}
+	made := make(chan result)
+	go func() {
+		runtime.LockOSThread() // never unlocked: the thread, which is in another namespace now, ends with this goroutine
+		fd, err := tapIn(pid, name)
+		made <- result{fd, err}
+	}()
+	r := <-made
+	if r.err != nil {
+		return nil, fmt.Errorf("make the device %s: %w", name, r.err)
+	}
+	return os.NewFile(uintptr(r.fd), name), nil
+}
+
+func tapIn(pid int, name string) (fd int, err error) {
+	ns, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", pid))
+	if err != nil {
+		return 0, err
+	}
+	defer ns.Close()
+	if err := unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET); err != nil {
+		return 0, fmt.Errorf("enter the network: %w", err)
+	}
+	if fd, err = unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0); err != nil {
+		return 0, fmt.Errorf("open /dev/net/tun: %w", err)
+	}
+	req, err := unix.NewIfreq(name)
+	if err == nil {
+		req.SetUint16(unix.IFF_TAP | unix.IFF_NO_PI)
+		err = unix.IoctlIfreq(fd, unix.TUNSETIFF, req)
+	}
+	if err != nil {
+		unix.Close(fd)
+	}
+	return fd, err
+}

@@ -1,0 +1,80 @@
+package lab
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// The shortest and the longest pause between two checks of a condition. A check that takes
+// longer gets a longer pause, so that checks take at most a fifth of the time and do not slow
+// down what they wait for. The pause has a limit, since a check may only wait for an answer,
+// which costs nothing.
+const (
+	pollEvery = 10 * time.Millisecond
+	pollLate  = 400 * time.Millisecond
+)
+
+// pollRare is the longest pause of [Eventually] once it has waited for long.
+const pollRare = time.Second
+
+// Eventually calls ok until it returns nil. The pauses grow with the time that it has waited,
+// so that it returns at most a twentieth of that time late. If ctx ends first, the error says
+// what was waited for, with the last error of ok or, if ctx has a cause of its own, with that.
+func Eventually(ctx context.Context, what string, ok func() error) error {
+	began := time.Now()
+	for {
+		looked := time.Now()
+		err := ok()
+		if err == nil {
+			return nil
+		}
+		if Pause(ctx, between(looked, min(pollRare, time.Since(began)/20))) != nil {
+			if cause := context.Cause(ctx); !errors.Is(cause, ctx.Err()) {
+				return fmt.Errorf("%s: %w", what, cause)
+			}
+			return fmt.Errorf("%s: not within %s: %w", what, time.Since(began).Round(time.Millisecond), err)
+		}
+	}
+}
+
+// Within is [Eventually] with a time limit, which also holds for the context that ok gets.
+func Within(ctx context.Context, limit time.Duration, what string, ok func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return Eventually(ctx, what, func() error { return ok(ctx) })
+}
+
+// Throughout calls ok about every ten milliseconds for the duration d, and returns its first
+// error. It takes at most one call longer than d: a caller may keep a node paused meanwhile.
+func Throughout(ctx context.Context, d time.Duration, ok func() error) error {
+	began := time.Now()
+	for time.Since(began) < d {
+		looked := time.Now()
+		if err := ok(); err != nil {
+			return fmt.Errorf("after %s: %w", time.Since(began).Round(time.Millisecond), err)
+		}
+		if err := Pause(ctx, min(between(looked, pollEvery), d-time.Since(began))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// between returns the pause after a check that began at looked and ends now.
+func between(looked time.Time, atLeast time.Duration) time.Duration {
+	return max(pollEvery, atLeast, min(pollLate, 4*time.Since(looked)))
+}
+
+// Pause waits for d, or returns the error of ctx if that ends first.
+func Pause(ctx context.Context, d time.Duration) error {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-t.C:
+		return nil
+	}
+}
