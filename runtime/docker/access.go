@@ -24,7 +24,7 @@ func (d *Driver) permit(a api.Access) error {
 		}
 	}
 	var sockets []string
-	if path, ok := strings.CutPrefix(d.engine.host, "unix://"); ok {
+	if path, ok := strings.CutPrefix(d.engine.Host(), "unix://"); ok {
 		sockets = []string{path, resolveLinks(path)}
 	}
 	if lacks := api.Lacks(a.Needs(sockets...), d.cfg.Allow); lacks != "" {

@@ -12,6 +12,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 // A container that has exited is started again as it is, so that it keeps its files, its unnamed volumes, its
@@ -22,7 +23,7 @@ import (
 // neither. It waits for the end of one that is being removed, and removes one that has used the network of another
 // container than p. If the container has not exited, it fails with ErrBusy.
 func (d *Driver) exited(ctx context.Context, p plan, again string) (*container.InspectResponse, error) {
-	in, err := d.inspectRaw(ctx, callTime, p.name)
+	in, err := d.inspectRaw(ctx, engine.CallTime, p.name)
 	if cerrdefs.IsNotFound(err) && again != "" {
 		in, _, err := d.inspect(ctx, again)
 		if errors.Is(err, runtime.ErrNotFound) || err == nil && (in.State.Status != container.StateExited || p.usesOther(in)) {
@@ -57,7 +58,7 @@ func (d *Driver) startAgain(caller context.Context, p plan, in container.Inspect
 	if err := d.renewResolvConf(in, dns); err != nil {
 		return runtime.Container{}, err
 	}
-	err := d.engine.do(ctx, launchTime, func(ctx context.Context, l *connection) error {
+	err := d.engine.Do(ctx, launchTime, func(ctx context.Context, l *engine.Conn) error {
 		d.swept.Do(func() { d.sweepCarriers(ctx, l) })
 		if p.host.ReadonlyRootfs { // then files of other images are mounted as secrets are
 			lenders, err := d.lend(ctx, l, &p)
@@ -79,7 +80,7 @@ func (d *Driver) startAgain(caller context.Context, p plan, in container.Inspect
 		}
 		err = l.ContainerStart(ctx, in.ID, container.StartOptions{})
 		if cerrdefs.IsNotFound(err) && strings.Contains(err.Error(), "network") {
-			if err = l.reconnect(ctx, in); err == nil {
+			if err = reconnect(ctx, l, in); err == nil {
 				err = l.ContainerStart(ctx, in.ID, container.StartOptions{})
 			}
 		}
@@ -96,7 +97,7 @@ func (d *Driver) startAgain(caller context.Context, p plan, in container.Inspect
 }
 
 // reconnect connects an exited container to the network that has the name of its own, which is gone.
-func (l *connection) reconnect(ctx context.Context, in container.InspectResponse) error {
+func reconnect(ctx context.Context, l *engine.Conn, in container.InspectResponse) error {
 	name := string(in.HostConfig.NetworkMode)
 	if err := l.NetworkDisconnect(ctx, name, in.ID, true); err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 const (
@@ -102,7 +103,7 @@ func copyFile(from, to string) error {
 }
 
 // putWaiter puts the program that waits before that of the container, if the task is attended. The image has to be here.
-func (l *connection) putWaiter(ctx context.Context, p *plan) error {
+func putWaiter(ctx context.Context, l *engine.Conn, p *plan) error {
 	if p.waiter == nil {
 		return nil
 	}
@@ -139,7 +140,7 @@ func (d *Driver) startMain(ctx context.Context, in container.InspectResponse, e 
 		return nil, err
 	}
 	x := &execution{d: d, container: in.ID, begin: filepath.Join(folder, beginPrefix+strings.TrimPrefix(in.Name, "/"))}
-	err = d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) (err error) {
+	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) (err error) {
 		x.streams, err = l.ContainerAttach(ctx, in.ID, container.AttachOptions{Stream: true, Stdin: e.Stdin, Stdout: true, Stderr: true})
 		return err
 	})

@@ -11,15 +11,16 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/listens"
 	"github.com/exitae337/orchestergo/runtime/internal/snat"
 )
 
 // networkGateway is a gateway that lets tasks see the addresses of their clients.
 type networkGateway struct {
 	runtime.Gateway
-	listens *listens     // hears of refused connections
-	clients *snat.Dialer // nil if this machine cannot do that
-	tell    func(error)  // says that tasks see the gateway in place of their clients
+	listens *listens.Tracker // hears of refused connections
+	clients *snat.Dialer     // nil if this machine cannot do that
+	tell    func(error)      // says that tasks see the gateway in place of their clients
 }
 
 // newNetworkGateway returns g with the addresses of clients, if this machine can do that.
@@ -41,7 +42,7 @@ func (d *Driver) newNetworkGateway(ctx context.Context, g runtime.Gateway, subne
 func (n *networkGateway) Dial(ctx context.Context, client, to netip.AddrPort) (net.Conn, error) {
 	c, err := n.dial(ctx, client, to)
 	if errors.Is(err, syscall.ECONNREFUSED) {
-		n.listens.refused(to.Addr())
+		n.listens.NoteRefused(to.Addr())
 	}
 	return c, err
 }
@@ -49,7 +50,7 @@ func (n *networkGateway) Dial(ctx context.Context, client, to netip.AddrPort) (n
 // DialPacket returns a socket for datagrams to a task. It fails with ECONNREFUSED if the task does not listen on the port,
 // so that they can wait until it does.
 func (n *networkGateway) DialPacket(to netip.AddrPort) (net.Conn, error) {
-	if !n.listens.takes(to) {
+	if !n.listens.ListensUDP(to) {
 		return nil, &net.OpError{Op: "dial", Net: "udp", Addr: net.UDPAddrFromAddrPort(to), Err: syscall.ECONNREFUSED}
 	}
 	return n.Gateway.DialPacket(to)

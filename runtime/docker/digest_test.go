@@ -15,6 +15,12 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 )
 
+// Two IDs or digests of images, for engines that tests fake.
+const (
+	one = "sha256:1111111111111111111111111111111111111111111111111111111111111111"
+	two = "sha256:2222222222222222222222222222222222222222222222222222222222222222"
+)
+
 // TestDigest has a tag that moves from one image to another.
 func TestDigest(t *testing.T) {
 	cli := dockertest.Client(t)

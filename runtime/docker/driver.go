@@ -15,6 +15,10 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/image"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/listens"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/registry"
 	"github.com/exitae337/orchestergo/runtime/fence"
 	"github.com/exitae337/orchestergo/runtime/internal/health"
 )
@@ -47,28 +51,26 @@ type Config struct {
 // a call, and both end by themselves: one lists the images, and one removes a container if
 // its Start was cancelled while the engine was creating it.
 type Driver struct {
-	cfg    Config
-	engine *engine
-	warden *fence.Warden
-	images images
-	pulled pulledImages
-	checks *health.Checks // those that the node makes itself
-	relist chan struct{}  // of capacity 1; full if List has to be called again soon
+	cfg         Config
+	engine      *engine.Engine
+	warden      *fence.Warden // freezes containers, and kills those whose leases run out
+	images      *image.Store
+	credentials *registry.Credentials
+	checks      *health.Checks   // the health checks that the node makes in place of the engine
+	listens     *listens.Tracker // knows on which ports the tasks in the node's network listen
 
-	carriers     []chan struct{} // the lock of each, see takeCarrier
-	swept        sync.Once       // sweepCarriers has run
-	inRegistries sync.Map        // names with digests, of images that a registry has
-	listens      *listens        // of the tasks in the node's network
-	networking   chan struct{}   // a lock of capacity 1, held while the network is made or removed
+	relist     chan struct{}   // of capacity 1; full if Watch is to ask for another List soon
+	networking chan struct{}   // a lock of capacity 1, held while the network is made or removed
+	carriers   []chan struct{} // a lock of capacity 1 for each secret helper, by its number
+	swept      sync.Once       // removes, at the first start, the helper containers that a killed agent has left
 
-	mu           sync.Mutex                              // guards the fields below
-	starting     map[string]int                          // by container name; how many goroutines work on its start
-	eventStreams int                                     // how many event streams are being read
-	cache        map[string]*cachedContainer             // by ID; the event streams keep it up to date, and without one it is empty
-	endedAlone   map[string]time.Time                    // by ID; when containers ended that were not interrupted
-	warned       map[string]bool                         // the engine's warnings that are in the log already
-	login        func(registry string) (api.Login, bool) // of the cluster; nil if there are none
-	logConfig    *container.LogConfig                    // the log settings for new containers, or nil if they have to be found out
+	mu           sync.Mutex                  // guards the fields below
+	starting     map[string]int              // by container name: how many goroutines work on its start
+	eventStreams int                         // how many streams of the engine's events are being read
+	cache        map[string]*cachedContainer // the last inspections by container ID; empty while no event stream is read
+	endedAlone   map[string]time.Time        // by container ID: the exit times of those known not to be interrupted
+	warned       map[string]bool             // the engine's warnings that are in the log already
+	logConfig    *container.LogConfig        // the log settings for new containers; nil until they are found out
 }
 
 var _ runtime.Driver = (*Driver)(nil)
@@ -76,7 +78,11 @@ var _ runtime.Driver = (*Driver)(nil)
 // New returns a driver. It does not connect yet, so the engine need not run. An error means
 // that cfg cannot work with any engine. It resumes containers that an earlier agent has left frozen.
 func New(cfg Config) (*Driver, error) {
-	d := &Driver{cfg: cfg, relist: make(chan struct{}, 1), checks: health.New(), carriers: newCarriers(), listens: newListens(), networking: make(chan struct{}, 1), starting: map[string]int{}, cache: map[string]*cachedContainer{}, endedAlone: map[string]time.Time{}, warned: map[string]bool{}}
+	d := &Driver{
+		cfg: cfg, credentials: new(registry.Credentials), checks: health.New(), listens: listens.NewTracker(),
+		relist: make(chan struct{}, 1), networking: make(chan struct{}, 1), carriers: newCarriers(),
+		starting: map[string]int{}, cache: map[string]*cachedContainer{}, endedAlone: map[string]time.Time{}, warned: map[string]bool{},
+	}
 	for _, what := range cfg.Allow {
 		if !slices.Contains(append(api.Allowances(), api.NoNetworkVolumes), what) {
 			return nil, fmt.Errorf("docker driver: cannot allow %.40q (there are: %s)", what, strings.Join(api.Allowances(), ", "))
@@ -90,11 +96,11 @@ func New(cfg Config) (*Driver, error) {
 		quiet.SetOutput(io.Discard)
 		d.cfg.Log = quiet
 	}
-	e, err := newEngine(cfg.Host)
+	e, err := engine.New(cfg.Host)
 	if err != nil {
 		return nil, fmt.Errorf("docker driver: %w", err)
 	}
-	d.engine, d.pulled.path, d.warden = e, cfg.Pulled, fence.New(cfg.Warden)
+	d.engine, d.images, d.warden = e, image.NewStore(e, d.credentials, cfg.Pulled, d.cfg.Log), fence.New(cfg.Warden)
 	if cfg.Warden != "" {
 		if err := d.warden.Recover(); err != nil {
 			d.cfg.Log.WithError(err).Warn("the process that ends containers without the agent could not be started")
@@ -107,12 +113,12 @@ func New(cfg Config) (*Driver, error) {
 func (d *Driver) Name() string { return "docker" }
 
 // Check fails if the engine does not answer within five seconds.
-func (d *Driver) Check(ctx context.Context) error { return d.engine.ping(ctx) }
+func (d *Driver) Check(ctx context.Context) error { return d.engine.Ping(ctx) }
 
 // EngineVersion returns the release of the engine, or "" if it has not answered yet.
 func (d *Driver) EngineVersion() string {
-	if l := d.engine.conn.Load(); l != nil {
-		return l.version
+	if l := d.engine.Current(); l != nil {
+		return l.System.ServerVersion
 	}
 	return ""
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 	"github.com/exitae337/orchestergo/runtime/internal/health"
 )
 
@@ -35,7 +36,7 @@ func (d *Driver) checkEarly(c *runtime.Container) health.Task {
 
 // probe makes the check of a container once, as its engine does.
 func (d *Driver) probe(ctx context.Context, id string) error {
-	in, err := d.inspectRaw(ctx, callTime, id)
+	in, err := d.inspectRaw(ctx, engine.CallTime, id)
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 const (
@@ -88,7 +89,7 @@ func (d *Driver) startExec(ctx context.Context, in container.InspectResponse, e 
 	}
 	x := &execution{d: d, container: in.ID}
 	options := execOptions(e, env)
-	err = d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
+	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
 		created, err := l.ContainerExecCreate(ctx, in.ID, options)
 		if err != nil {
 			return err
@@ -116,7 +117,7 @@ func execOptions(e api.Exec, env []string) container.ExecOptions {
 func (x *execution) control(ctx context.Context, e api.Exec, from <-chan api.ExecControl) {
 	for c := (api.ExecControl{Rows: e.Rows, Cols: e.Cols}); ; {
 		if e.TTY && c.Rows > 0 && c.Cols > 0 {
-			_ = x.d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error { // the command goes on with the old size
+			_ = x.d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error { // the command goes on with the old size
 				size := container.ResizeOptions{Height: uint(c.Rows), Width: uint(c.Cols)}
 				if x.id == "" {
 					return l.ContainerResize(ctx, x.container, size)
@@ -207,7 +208,7 @@ func notRun(reason string) api.ExecEnd {
 	if _, why, ok := strings.Cut(reason, "unable to start container process: "); ok {
 		reason = strings.TrimSuffix(why, ": unknown")
 	}
-	end := api.ExecEnd{ExitCode: api.ExitCannotInvoke, Reason: readable(errors.New(reason))}
+	end := api.ExecEnd{ExitCode: api.ExitCannotInvoke, Reason: engine.Readable(errors.New(reason))}
 	if strings.Contains(reason, "exec: ") && (strings.Contains(reason, "executable file not found") || strings.Contains(reason, "no such file or directory")) {
 		end.ExitCode = api.ExitNoCommand
 	}
@@ -237,7 +238,7 @@ func (x *execution) awaitEnd(ctx context.Context) (api.ExecEnd, error) {
 // inspect returns the state of the command. It fails with runtime.ErrNotFound if the container is
 // gone.
 func (x *execution) inspect(ctx context.Context) (state container.ExecInspect, err error) {
-	err = x.d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) (err error) {
+	err = x.d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) (err error) {
 		if x.id != "" {
 			state, err = l.ContainerExecInspect(ctx, x.id)
 			return err

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 const (
@@ -45,7 +46,7 @@ func (x *execution) signal(ctx context.Context, name string) error {
 func (x *execution) leader(ctx context.Context) (int, error) {
 	state, err := x.inspect(ctx)
 	// Docker 20.10 can pass on the first output of a command before it has noted the number.
-	for end := time.Now().Add(callTime); err == nil && state.Running && state.Pid == 0 && time.Now().Before(end); {
+	for end := time.Now().Add(engine.CallTime); err == nil && state.Running && state.Pid == 0 && time.Now().Before(end); {
 		<-time.After(processPoll)
 		state, err = x.inspect(ctx)
 	}

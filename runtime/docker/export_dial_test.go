@@ -9,5 +9,5 @@ import (
 
 // DialWith makes the driver connect to its engine through dial.
 func (d *Driver) DialWith(dial func(ctx context.Context, network, addr string) (net.Conn, error)) {
-	d.engine.options = append(d.engine.options, client.WithDialContext(dial))
+	d.engine.Options = append(d.engine.Options, client.WithDialContext(dial))
 }

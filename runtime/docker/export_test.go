@@ -7,6 +7,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/mountinfo"
 )
 
 // Functions that turn labels into those of a container, and back.
@@ -18,15 +19,12 @@ var (
 	ProofOf     = proofOf
 )
 
-// Words explains an error of the engine.
-var Words = readable
-
 // ProgramNotFound returns the program that was missing when a check ended so.
 var ProgramNotFound = notFoundBy
 
 // FileSystem returns the mount point and the type of the file system that a path is on, according to a
 // mountinfo file.
-var FileSystem = fileSystem
+var FileSystem = mountinfo.FileSystem
 
 // NotLocal reports whether a file system of that type does not keep its data on this
 // machine alone.
@@ -35,30 +33,11 @@ func NotLocal(kind string) bool { return notLocal.MatchString(kind) }
 // MissingLimits returns the log settings that an engine's own lack.
 var MissingLimits = missingLimits
 
-// What decides which images are removed.
-type (
-	PulledImage = pulledImage
-	Sight       = sight
-)
-
-// Unneeded says which images have to be removed.
-var Unneeded = unneeded
-
 // Reach returns the address at which a node reaches a port of a container, as the engine lists it. The
 // node has the address 172.17.0.1. Host is that of the engine, "" if its ports are not known to be anywhere.
 func Reach(host string, rootless, here bool, s container.Summary, published []api.Port, port int) (string, error) {
 	return (&view{host: host, rootless: rootless, here: here, own: []netip.Addr{netip.MustParseAddr("172.17.0.1")}}).reach(s, published, port)
 }
-
-// ReadListens returns the ports on which tasks listen, how many sockets do so on the loopback device, and how many on any,
-// from the text of /proc/net/tcp or tcp6.
-var ReadListens = readListens
-
-// ReadUDP returns the UDP ports on which tasks get datagrams from everybody, from the text of /proc/net/udp or udp6.
-var ReadUDP = readUDP
-
-// PauseAt returns how long after a look at the ports of a task of that age the next one comes.
-var PauseAt = pauseAt
 
 // Resolvers returns the DNS servers that two files name.
 var Resolvers = resolvers
@@ -78,14 +57,11 @@ func (d *Driver) OneCarrier() { d.carriers = d.carriers[:1] }
 // SecretsFolder returns the path of the folder for secrets on the engine's machine.
 func (d *Driver) SecretsFolder() string { return path.Join(memoryFolder, d.secretsName()) }
 
-// CheckArchive fails unless an archive has the image with that ID and nothing else.
-var CheckArchive = checkArchive
-
-// ConfigPath returns where docker's configuration file is.
-var ConfigPath = configPath
-
 // WithPingHint returns the report of a failed check, with a hint if the container may not ping.
 var WithPingHint = withPingHint
 
 // ProcessesOf returns the processes of containers.
 var ProcessesOf = processesOf
+
+// IsSnap reports whether an engine that describes itself so was installed from snap.
+var IsSnap = isSnap

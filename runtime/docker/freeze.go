@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	cerrdefs "github.com/containerd/errdefs"
 
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 	"github.com/exitae337/orchestergo/runtime/fence"
 )
 
@@ -63,13 +63,13 @@ func (d *Driver) FreezeProcesses(ctx context.Context, volumes []string, longest 
 
 // writersOf returns the IDs of the running containers that may write to one of the volumes.
 func (d *Driver) writersOf(ctx context.Context, volumes []string) (ids []string, err error) {
-	err = d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
+	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
 		for _, name := range volumes {
 			v, err := l.VolumeInspect(ctx, name)
 			if err != nil {
 				return err
 			}
-			writers, err := l.writers(ctx, name, runtime.VolumeFiles{Volume: volumeOf(v)}.Stands())
+			writers, err := runningWriters(ctx, l, name, runtime.VolumeFiles{Volume: volumeOf(v)}.Stands())
 			if err != nil {
 				return err
 			}
@@ -86,7 +86,7 @@ func (d *Driver) writersOf(ctx context.Context, volumes []string) (ids []string,
 
 // held says how to get hold of those containers that run, also of paused ones if paused is true.
 func (d *Driver) held(ctx context.Context, ids []string, paused bool) (out []fence.Container, err error) {
-	err = d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
+	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
 		for _, id := range ids {
 			c, err := l.ContainerInspect(ctx, id)
 			if cerrdefs.IsNotFound(err) {
@@ -99,7 +99,7 @@ func (d *Driver) held(ctx context.Context, ids []string, paused bool) (out []fen
 				return fmt.Errorf("the engine does not say how container %.12s stands", id)
 			}
 			if c.State.Running && (paused || !c.State.Paused) {
-				out = append(out, fence.Find(c.ID, c.State.Pid, d.socket()))
+				out = append(out, fence.Find(c.ID, c.State.Pid, d.engine.Socket()))
 			}
 		}
 		return nil
@@ -131,14 +131,5 @@ func (d *Driver) giveFirstLease(p plan, id string) error {
 	case until.IsZero():
 		return d.warden.Release([]string{id}) // it may have had one before it exited
 	}
-	return d.warden.Lease([]fence.Container{{ID: id, Engine: d.socket()}}, until)
-}
-
-// socket returns the Unix socket of the engine, or "" if that is on another machine.
-func (d *Driver) socket() string {
-	socket, _ := strings.CutPrefix(d.engine.host, "unix://")
-	if strings.Contains(socket, "://") {
-		return ""
-	}
-	return socket
+	return d.warden.Lease([]fence.Container{{ID: id, Engine: d.engine.Socket()}}, until)
 }

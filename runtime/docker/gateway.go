@@ -24,6 +24,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 	"github.com/exitae337/orchestergo/runtime/docker/tinyimage"
 	"github.com/exitae337/orchestergo/runtime/gateway"
 )
@@ -101,7 +102,7 @@ func (d *Driver) newGateway(ctx context.Context, addresses netip.Prefix) (runtim
 		return nil, err
 	}
 	if err := d.startGateway(ctx, addresses); err != nil {
-		if isAnswer(err) && !strings.Contains(err.Error(), diskFull) { // tasks cannot start on a full disk either
+		if engine.IsAnswer(err) && !strings.Contains(err.Error(), engine.DiskFull) { // tasks cannot start on a full disk either
 			err = fmt.Errorf("%w: %w", runtime.ErrNoGateway, err)
 		}
 		return nil, err
@@ -116,7 +117,7 @@ func (d *Driver) newGateway(ctx context.Context, addresses netip.Prefix) (runtim
 // inspectGateway asks for the gateway's container. Its name can only be taken by one that is not of orch.
 func (d *Driver) inspectGateway(ctx context.Context, node api.NodeID) (container.InspectResponse, error) {
 	name := gatewayName(networkName(d.cfg.Cluster, node))
-	in, err := d.inspectRaw(ctx, callTime, name)
+	in, err := d.inspectRaw(ctx, engine.CallTime, name)
 	if err == nil && !d.networkOf(node, in.Config.Labels) {
 		err = fmt.Errorf("the container name %s is taken by a container that is not of orch; remove or rename it", name)
 	}
@@ -170,7 +171,7 @@ func (d *Driver) startGateway(ctx context.Context, addresses netip.Prefix) error
 		// No limit of memory: the kernel counts the buffers of the agent's connections as the gateway's.
 		Resources: container.Resources{PidsLimit: &threads},
 	}
-	return d.engine.do(ctx, launchTime, func(ctx context.Context, l *connection) error {
+	return d.engine.Do(ctx, launchTime, func(ctx context.Context, l *engine.Conn) error {
 		image, err := d.gatewayImage(ctx, l)
 		if err != nil {
 			return fmt.Errorf("make the image of the gateway: %w", err)
@@ -214,7 +215,7 @@ func (d *Driver) gatewayProgram() string {
 
 // gatewayImage returns the name of an image with this program and its libraries. It has copies, so that the files may be
 // replaced or deleted. The name says which program it is, and several agents may use one image.
-func (d *Driver) gatewayImage(ctx context.Context, l *connection) (string, error) {
+func (d *Driver) gatewayImage(ctx context.Context, l *engine.Conn) (string, error) {
 	program, err := os.Open(d.gatewayProgram())
 	if err != nil {
 		return "", err
@@ -247,7 +248,7 @@ func (d *Driver) removeGateway(ctx context.Context, node api.NodeID) error {
 	if err := d.remove(ctx, in.ID, true); err != nil {
 		return err
 	}
-	err = d.engine.do(ctx, removeTime, func(ctx context.Context, l *connection) error {
+	err = d.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, l *engine.Conn) error {
 		_, err := l.ImageRemove(ctx, in.Config.Image, image.RemoveOptions{})
 		return err
 	})

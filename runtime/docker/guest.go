@@ -63,7 +63,7 @@ func (p *plan) usesOther(in container.InspectResponse) bool {
 
 // netns names the network of a container that runs, or returns "" if this node cannot see it.
 func (d *Driver) netns(c runtime.Container) string {
-	if l := d.engine.conn.Load(); c.PID == 0 || l == nil || !l.here {
+	if l := d.engine.Current(); c.PID == 0 || l == nil || !l.OnThisMachine {
 		return ""
 	}
 	name, _ := os.Readlink(fmt.Sprintf("/proc/%d/ns/net", c.PID)) // only root may read that of any process

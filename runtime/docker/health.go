@@ -12,6 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 	"github.com/exitae337/orchestergo/runtime/internal/health"
 )
 
@@ -52,7 +53,7 @@ func healthOf(in container.InspectResponse) (runtime.Health, string) {
 	}
 	report := ""
 	if n := len(h.Log); n > 0 && h.Log[n-1].ExitCode != 0 {
-		report = runtime.CheckReport(h.Log[n-1].ExitCode, readable(errors.New(h.Log[n-1].Output))) // it may be an error of the engine
+		report = runtime.CheckReport(h.Log[n-1].ExitCode, engine.Readable(errors.New(h.Log[n-1].Output))) // it may be an error of the engine
 	}
 	return runtime.Health(h.Status), withPingHint(report)
 }
@@ -108,7 +109,7 @@ func (d *Driver) addHealth(all []container.Summary, found []*runtime.Container) 
 		tasks = append(tasks, health.Task{
 			ID: c.ID, StartedAt: c.StartedAt, Check: h,
 			Probe: func(ctx context.Context) error { return health.Connect(ctx, h, address) },
-			Sure:  func(ctx context.Context) bool { return d.engine.ping(ctx) == nil },
+			Sure:  func(ctx context.Context) bool { return d.engine.Ping(ctx) == nil },
 		})
 	}
 	d.checks.Keep(tasks)

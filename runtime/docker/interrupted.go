@@ -14,6 +14,7 @@ import (
 	"github.com/docker/docker/client"
 
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 // An engine stops its containers when it shuts down, and after a crash it stops those that
@@ -31,8 +32,8 @@ func (d *Driver) interrupted(ctx context.Context, c runtime.Container) (restarte
 	if c.FinishedAt.IsZero() || d.endedByItself(c) {
 		return false, nil
 	}
-	err = d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
-		anew, err := d.engine.client(client.WithVersion(l.ClientVersion()))
+	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
+		anew, err := d.engine.NewClient(client.WithVersion(l.ClientVersion()))
 		if err != nil {
 			return err
 		}
@@ -45,7 +46,7 @@ func (d *Driver) interrupted(ctx context.Context, c runtime.Container) (restarte
 			restarted = c.FinishedAt.Before(bridge.Created)
 			return nil
 		}
-		if err != nil && !isAnswer(err) && !cerrdefs.IsPermissionDenied(err) { // a proxy in front of the engine may forbid the call
+		if err != nil && !engine.IsAnswer(err) && !cerrdefs.IsPermissionDenied(err) { // a proxy in front of the engine may forbid the call
 			return err
 		}
 		known, err := servedBefore(ctx, anew, c.FinishedAt)

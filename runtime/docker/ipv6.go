@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/docker/docker/api/types/network"
+
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 // The network of the tasks has IPv6 if the engine's default network has it. It cannot have a part of that network's prefix,
@@ -42,8 +44,8 @@ func differsInIPv6(n, usual network.Inspect) bool {
 // change that. It returns the subnet that the next network is to have then. A network that tasks use stays as it is.
 func (d *Driver) followIPv6(ctx context.Context) (subnet netip.Prefix) {
 	var n, usual network.Inspect
-	err := d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) (err error) {
-		if usual, err = l.defaultNetwork(ctx); err == nil {
+	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) (err error) {
+		if usual, err = defaultNetwork(ctx, l); err == nil {
 			n, err = l.NetworkInspect(ctx, networkName(d.cfg.Cluster, d.cfg.Node), network.InspectOptions{})
 		}
 		return err
@@ -82,7 +84,7 @@ func unmasquerade(ctx context.Context, n network.Inspect) {
 
 // masqueradeRule checks (-C), adds (-A) or deletes (-D) the rule that translates the IPv6 addresses of a network.
 func masqueradeRule(ctx context.Context, verb string, n network.Inspect) error {
-	ctx, cancel := context.WithTimeout(ctx, callTime)
+	ctx, cancel := context.WithTimeout(ctx, engine.CallTime)
 	defer cancel()
 	args := []string{"--wait", "-t", "nat", verb, "POSTROUTING", "-s", subnet6(n.Name).String(), "!", "-o", fmt.Sprintf("br-%.12s", n.ID), "-j", "MASQUERADE"}
 	if out, err := exec.CommandContext(ctx, "ip6tables", args...).CombinedOutput(); err != nil {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 // An image can say which directories have data (VOLUME). Docker gives each container an unnamed volume for each of
@@ -45,7 +46,7 @@ func volumeName(l runtime.Labels, since uint64, target string) string {
 
 // keepData mounts a volume of the task at each path for which the image wants one, and gives the container the hostname
 // of the one before if the task has data: some programs name their files after it.
-func (l *connection) keepData(ctx context.Context, p *plan) error {
+func keepData(ctx context.Context, l *engine.Conn, p *plan) error {
 	if !p.keep {
 		return nil
 	}
@@ -53,7 +54,7 @@ func (l *connection) keepData(ctx context.Context, p *plan) error {
 	if err != nil || in.Config == nil {
 		return err
 	}
-	before, hostname, err := l.lastOf(ctx, p.labels, p.since)
+	before, hostname, err := lastOf(ctx, l, p.labels, p.since)
 	if err != nil {
 		return err
 	}
@@ -86,7 +87,7 @@ func (l *connection) keepData(ctx context.Context, p *plan) error {
 }
 
 // lastOf returns the volumes that the last container of a task since that epoch keeps, by their paths, and the hostname for the next one.
-func (l *connection) lastOf(ctx context.Context, of runtime.Labels, since uint64) (volumes map[string]string, hostname string, err error) {
+func lastOf(ctx context.Context, l *engine.Conn, of runtime.Labels, since uint64) (volumes map[string]string, hostname string, err error) {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %d", of.Cluster, of.Job, of.Slot))
 	hostname = hex.EncodeToString(sum[:6])
 	with := filters.NewArgs()

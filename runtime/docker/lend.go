@@ -15,6 +15,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 // A task can mount files and directories of other images. Older engines cannot do that, so each image
@@ -35,7 +36,7 @@ type lender struct {
 
 // lend makes the lenders of p, and mounts their directories in p. The caller has to call takeBack once the
 // container runs, or if it does not start, also after an error.
-func (d *Driver) lend(ctx context.Context, l *connection, p *plan) (lenders []lender, err error) {
+func (d *Driver) lend(ctx context.Context, l *engine.Conn, p *plan) (lenders []lender, err error) {
 	host := *p.host
 	host.VolumesFrom = slices.Clone(host.VolumesFrom)
 	for _, v := range p.lent {
@@ -52,19 +53,19 @@ func (d *Driver) lend(ctx context.Context, l *connection, p *plan) (lenders []le
 	}
 	p.host = &host
 	if host.ReadonlyRootfs {
-		err = l.holdLent(ctx, lenders, p)
+		err = holdLent(ctx, l, lenders, p)
 	}
 	return lenders, err
 }
 
 // holdLent makes the files of lenders secrets of p, so that nothing is left to copy.
-func (l *connection) holdLent(ctx context.Context, lenders []lender, p *plan) error {
+func holdLent(ctx context.Context, l *engine.Conn, lenders []lender, p *plan) error {
 	p.secrets = slices.Clone(p.secrets)
 	for i, one := range lenders {
 		if !one.file {
 			continue
 		}
-		f, err := l.readLent(ctx, one)
+		f, err := readLent(ctx, l, one)
 		if err != nil {
 			return fmt.Errorf("mount %s into a container whose root is read-only: %w", one.path, plainError(err))
 		}
@@ -74,7 +75,7 @@ func (l *connection) holdLent(ctx context.Context, lenders []lender, p *plan) er
 	return nil
 }
 
-func (l *connection) readLent(ctx context.Context, one lender) (runtime.SecretFile, error) {
+func readLent(ctx context.Context, l *engine.Conn, one lender) (runtime.SecretFile, error) {
 	content, _, err := l.CopyFromContainer(ctx, one.id, one.path)
 	if err != nil {
 		return runtime.SecretFile{}, err
@@ -92,8 +93,8 @@ func (l *connection) readLent(ctx context.Context, one lender) (runtime.SecretFi
 	return runtime.SecretFile{Path: one.path, UID: h.Uid, GID: h.Gid, Mode: int(h.Mode), Value: value}, err
 }
 
-func (d *Driver) makeLender(ctx context.Context, l *connection, v api.Volume) (lender, error) {
-	in, err := d.inspectImage(ctx, l, v.Source)
+func (d *Driver) makeLender(ctx context.Context, l *engine.Conn, v api.Volume) (lender, error) {
+	in, err := d.images.Inspect(ctx, l, v.Source)
 	if err != nil {
 		return lender{}, err
 	}
@@ -114,7 +115,7 @@ func (d *Driver) makeLender(ctx context.Context, l *connection, v api.Volume) (l
 }
 
 // copyLent copies the files of lenders into a container that has not started yet.
-func (l *connection) copyLent(ctx context.Context, lenders []lender, to string) error {
+func copyLent(ctx context.Context, l *engine.Conn, lenders []lender, to string) error {
 	for _, one := range lenders {
 		if !one.file {
 			continue

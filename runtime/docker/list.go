@@ -19,6 +19,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 const (
@@ -54,7 +55,7 @@ func (d *Driver) list(ctx context.Context, node api.NodeID) ([]runtime.Container
 		with.Add("label", labelNode+"="+string(node))
 	}
 	var all []container.Summary
-	err := d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) (err error) {
+	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) (err error) {
 		all, err = l.ContainerList(ctx, container.ListOptions{All: true, Filters: with})
 		return err
 	})
@@ -86,7 +87,7 @@ func (d *Driver) list(ctx context.Context, node api.NodeID) ([]runtime.Container
 	}
 	if node != "" {
 		d.addHealth(all, found)
-		d.listens.fill(found)
+		d.listens.Fill(found)
 	}
 	list := make([]runtime.Container, 0, len(found))
 	for _, c := range found {
@@ -109,14 +110,14 @@ func (d *Driver) describe(ctx context.Context, s container.Summary, labels runti
 	if learn == nil {
 		return &k.Container, nil
 	}
-	slow, cancel := context.WithTimeoutCause(ctx, inspectTime, errNoAnswer)
+	slow, cancel := context.WithTimeoutCause(ctx, inspectTime, engine.ErrNoAnswer)
 	defer cancel()
 	in, err := d.inspectRaw(slow, 0, s.ID)
 	switch {
 	case cerrdefs.IsNotFound(err):
 		d.forget(s.ID)
 		return nil, nil
-	case err != nil && ctx.Err() == nil && errors.Is(context.Cause(slow), errNoAnswer):
+	case err != nil && ctx.Err() == nil && errors.Is(context.Cause(slow), engine.ErrNoAnswer):
 		d.listAgain()
 		return fromSummary(s, labels, k), nil
 	case cerrdefs.IsInternal(err): // as when its files are lost; List must still return the others
@@ -219,7 +220,7 @@ func (d *Driver) inspectAny(ctx context.Context, id string) (container.InspectRe
 	if !fullID.MatchString(id) {
 		return container.InspectResponse{}, runtime.Container{}, fmt.Errorf("%.80q: %w", id, runtime.ErrNotFound)
 	}
-	in, err := d.inspectRaw(ctx, callTime, id)
+	in, err := d.inspectRaw(ctx, engine.CallTime, id)
 	if cerrdefs.IsNotFound(err) {
 		return in, runtime.Container{}, fmt.Errorf("%.12s: %w", id, runtime.ErrNotFound)
 	}
@@ -238,13 +239,13 @@ func (d *Driver) inspectAny(ctx context.Context, id string) (container.InspectRe
 
 // inspectRaw asks the engine for a container, whoever has made it.
 func (d *Driver) inspectRaw(ctx context.Context, patience time.Duration, name string) (in container.InspectResponse, err error) {
-	err = d.engine.do(ctx, patience, func(ctx context.Context, l *connection) (err error) {
+	err = d.engine.Do(ctx, patience, func(ctx context.Context, l *engine.Conn) (err error) {
 		in, err = l.ContainerInspect(ctx, name)
 		if err == nil && (in.ContainerJSONBase == nil || in.State == nil || in.Config == nil) {
 			err = errors.New("the docker engine's answer does not describe the container")
 		}
 		if err == nil && in.HostConfig != nil && in.HostConfig.Memory > 0 && in.State.ExitCode == 128+int(syscall.SIGKILL) && !in.State.OOMKilled {
-			in.State.OOMKilled = l.sawOOM(ctx, in)
+			in.State.OOMKilled = sawOOM(ctx, l, in)
 		}
 		return err
 	})
@@ -255,7 +256,7 @@ func (d *Driver) inspectRaw(ctx context.Context, patience time.Duration, name st
 // memory. The kernel may report that to the engine only after the end of the container.
 // Then the event is there, but inspections never mention it. (With Docker 20.10 and busy
 // cores that was so in 4 of 100 cases.)
-func (l *connection) sawOOM(ctx context.Context, in container.InspectResponse) bool {
+func sawOOM(ctx context.Context, l *engine.Conn, in container.InspectResponse) bool {
 	ctx, cancel := context.WithTimeout(ctx, eventTime) // an engine whose clock is behind waits until the time of Until
 	defer cancel()
 	since := timeOf(in.State.StartedAt).Add(-startNoted) // not since its creation: an earlier run may have ended that way

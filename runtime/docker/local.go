@@ -6,10 +6,10 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/mountinfo"
 )
 
 // statTime bounds how long to wait for a file system. If the server behind it is gone, it
@@ -25,8 +25,8 @@ var notLocal = regexp.MustCompile(`^(nfs4?|cifs|smb3?|smbfs|ceph|afs|lustre|gpfs
 // Local checks the mounts of this machine first, since that works even if the server of a
 // network file system does not answer.
 func (d *Driver) Local(ctx context.Context, path string) bool {
-	mounts := mounted()
-	if _, kind := fileSystem(mounts, path); notLocal.MatchString(kind) {
+	mounts := mountinfo.Read()
+	if _, kind := mountinfo.FileSystem(mounts, path); notLocal.MatchString(kind) {
 		return false
 	}
 	to, ok := soon(ctx, func() string {
@@ -36,7 +36,7 @@ func (d *Driver) Local(ctx context.Context, path string) bool {
 		}
 		return to
 	})
-	_, kind := fileSystem(mounts, to)
+	_, kind := mountinfo.FileSystem(mounts, to)
 	return ok && to != "" && !notLocal.MatchString(kind) // only a network file system can be so slow
 }
 
@@ -62,42 +62,12 @@ func (d *Driver) MountPoint(ctx context.Context, dir string) string {
 	if !ok {
 		return ""
 	}
-	at, _ := fileSystem(mounted(), to)
+	at, _ := mountinfo.FileSystem(mountinfo.Read(), to)
 	return at
 }
 
 // IsMounted asks the kernel for all mounts, and not for the directory.
 func (d *Driver) IsMounted(dir string) bool {
-	at, _ := fileSystem(mounted(), dir)
+	at, _ := mountinfo.FileSystem(mountinfo.Read(), dir)
 	return at == filepath.Clean(dir)
 }
-
-// mounted returns the mountinfo file of this process, or "" where there is none.
-func mounted() string {
-	b, _ := os.ReadFile("/proc/self/mountinfo")
-	return string(b)
-}
-
-// fileSystem returns where the file system is mounted that path is on, and its type, according to the text of
-// a mountinfo file. It returns "" if the text does not say.
-func fileSystem(mountinfo, path string) (at, kind string) {
-	path = filepath.Clean(path)
-	for line := range strings.Lines(mountinfo) {
-		before, after, ok := strings.Cut(line, " - ")
-		fields, types := strings.Fields(before), strings.Fields(after)
-		if !ok || len(fields) < 5 || len(types) == 0 {
-			continue
-		}
-		point := unescape.Replace(fields[4])
-		if path != point && !strings.HasPrefix(path, strings.TrimSuffix(point, "/")+"/") {
-			continue
-		}
-		if len(point) >= len(at) { // of two mounts at one place the later one hides the other
-			at, kind = point, types[0]
-		}
-	}
-	return at, kind
-}
-
-// unescape reverts how the kernel writes special characters in the names of directories.
-var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)

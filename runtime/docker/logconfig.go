@@ -10,6 +10,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 // The owner of an engine chooses in its configuration where the logs of containers go, and how much
@@ -22,7 +23,7 @@ import (
 
 // createContainer creates p's container, with limits for its log if the engine has none. After an
 // error, made has the ID of a container that is left, or none.
-func (d *Driver) createContainer(ctx context.Context, l *connection, p plan) (made container.CreateResponse, err error) {
+func (d *Driver) createContainer(ctx context.Context, l *engine.Conn, p plan) (made container.CreateResponse, err error) {
 	create := func(c container.LogConfig) (container.CreateResponse, error) {
 		host := *p.host
 		host.LogConfig = c

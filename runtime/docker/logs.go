@@ -15,6 +15,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 const (
@@ -51,7 +52,7 @@ func (d *Driver) Logs(ctx context.Context, id string, o api.LogOptions, each fun
 // logs reads the log. fromEach reports whether err was returned by each.
 func (d *Driver) logs(ctx context.Context, of container.InspectResponse, o api.LogOptions, each func(api.LogLine) error) (fromEach bool, err error) {
 	var body io.ReadCloser
-	done, err := d.engine.open(ctx, func(ctx context.Context, l *connection) (err error) {
+	done, err := d.engine.Open(ctx, func(ctx context.Context, l *engine.Conn) (err error) {
 		body, err = l.ContainerLogs(ctx, of.ID, logOptions(o))
 		return err
 	})

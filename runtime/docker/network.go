@@ -20,6 +20,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 // The labels of a network of tasks and of its gateway. Tasks have others, so that the gateway is not taken for
@@ -77,7 +78,7 @@ func (d *Driver) OpenNetwork(ctx context.Context) (runtime.Gateway, error) {
 }
 
 func (d *Driver) openNetwork(ctx context.Context) (runtime.Gateway, error) {
-	if err := d.engine.ping(ctx); err != nil {
+	if err := d.engine.Ping(ctx); err != nil {
 		return nil, err
 	}
 	why := d.look().noNetwork(goruntime.GOOS)
@@ -135,7 +136,7 @@ func halves(subnet netip.Prefix) (lower, upper netip.Prefix) {
 // makeNetwork returns the network, and makes it if there is none. If subnet is valid, that is tried first for a new one.
 func (d *Driver) makeNetwork(ctx context.Context, subnet netip.Prefix) (n network.Inspect, err error) {
 	name := networkName(d.cfg.Cluster, d.cfg.Node)
-	err = d.engine.do(ctx, launchTime, func(ctx context.Context, l *connection) (err error) {
+	err = d.engine.Do(ctx, launchTime, func(ctx context.Context, l *engine.Conn) (err error) {
 		for try := 1; ; try++ {
 			n, err = l.NetworkInspect(ctx, name, network.InspectOptions{})
 			switch {
@@ -145,19 +146,19 @@ func (d *Driver) makeNetwork(ctx context.Context, subnet netip.Prefix) (n networ
 				return err
 			}
 			if try > 1 || !subnet.IsValid() {
-				if subnet, err = l.freeSubnet(ctx, name+"-probe", d.networkLabels()); err != nil {
+				if subnet, err = freeSubnet(ctx, l, name+"-probe", d.networkLabels()); err != nil {
 					return err
 				}
 			}
-			usual, err := l.defaultNetwork(ctx)
+			usual, err := defaultNetwork(ctx, l)
 			if err != nil {
 				return err
 			}
-			err = l.createNetwork(ctx, name, subnet, usual, d.networkLabels())
+			err = createNetwork(ctx, l, name, subnet, usual, d.networkLabels())
 			if err != nil && try == networkTry && usual.EnableIPv6 { // services need no IPv6
 				d.cfg.Log.WithError(err).Warn("the network of the tasks cannot be made with IPv6: making it without")
 				usual.EnableIPv6 = false
-				err = l.createNetwork(ctx, name, subnet, usual, d.networkLabels())
+				err = createNetwork(ctx, l, name, subnet, usual, d.networkLabels())
 			}
 			if err != nil && try == networkTry {
 				return err
@@ -170,7 +171,7 @@ func (d *Driver) makeNetwork(ctx context.Context, subnet netip.Prefix) (n networ
 // freeSubnet has the engine choose a subnet, and returns its beginning. The engine chooses one that no route of
 // the machine and no other network has, from the ranges in its configuration, but only for a network that is
 // made without one.
-func (l *connection) freeSubnet(ctx context.Context, probe string, labels map[string]string) (netip.Prefix, error) {
+func freeSubnet(ctx context.Context, l *engine.Conn, probe string, labels map[string]string) (netip.Prefix, error) {
 	if err := l.NetworkRemove(ctx, probe); err != nil && !cerrdefs.IsNotFound(err) { // an agent was killed before it could
 		return netip.Prefix{}, err
 	}
@@ -199,7 +200,7 @@ func subnetOf(n network.Inspect) (netip.Prefix, error) {
 }
 
 // defaultNetwork returns the network that docker run uses, or the zero value if the engine has none.
-func (l *connection) defaultNetwork(ctx context.Context) (network.Inspect, error) {
+func defaultNetwork(ctx context.Context, l *engine.Conn) (network.Inspect, error) {
 	usual, err := l.NetworkInspect(ctx, network.NetworkBridge, network.InspectOptions{})
 	if cerrdefs.IsNotFound(err) {
 		return network.Inspect{}, nil
@@ -209,7 +210,7 @@ func (l *connection) defaultNetwork(ctx context.Context) (network.Inspect, error
 
 // createNetwork creates a network whose containers get addresses of the lower half of the subnet. It has the bridgeOptions
 // of the network usual, and IPv6 if that has it.
-func (l *connection) createNetwork(ctx context.Context, name string, subnet netip.Prefix, usual network.Inspect, labels map[string]string) error {
+func createNetwork(ctx context.Context, l *engine.Conn, name string, subnet netip.Prefix, usual network.Inspect, labels map[string]string) error {
 	options := maps.Clone(usual.Options)
 	maps.DeleteFunc(options, func(name, _ string) bool { return !slices.Contains(bridgeOptions, name) })
 	lower, _ := halves(subnet)
@@ -247,7 +248,7 @@ func (d *Driver) RemoveNetwork(ctx context.Context) error {
 func (d *Driver) removeNetwork(ctx context.Context, node api.NodeID) error {
 	name := networkName(d.cfg.Cluster, node)
 	var n network.Inspect
-	err := d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) (err error) {
+	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) (err error) {
 		n, err = l.NetworkInspect(ctx, name, network.InspectOptions{})
 		return err
 	})
@@ -268,7 +269,7 @@ func (d *Driver) removeNetwork(ctx context.Context, node api.NodeID) error {
 	if err := d.removeGateway(ctx, node); err != nil || !exists {
 		return err
 	}
-	err = d.engine.do(ctx, removeTime, func(ctx context.Context, l *connection) error { return l.NetworkRemove(ctx, n.ID) })
+	err = d.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, l *engine.Conn) error { return l.NetworkRemove(ctx, n.ID) })
 	if err = unlessGone(err); err == nil {
 		unmasquerade(ctx, n)
 	}
@@ -278,7 +279,7 @@ func (d *Driver) removeNetwork(ctx context.Context, node api.NodeID) error {
 // removeEarlier removes the networks that this node had in other clusters, with their gateways. A node that joins
 // another cluster forgets its own without asking the engine.
 func (d *Driver) removeEarlier(ctx context.Context) error {
-	return d.engine.do(ctx, removeTime, func(ctx context.Context, l *connection) error {
+	return d.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, l *engine.Conn) error {
 		ours := filters.NewArgs(filters.Arg("label", labelNetworkNode+"="+string(d.cfg.Node)), filters.Arg("label", labelNetworkFolder+"="+d.cfg.Gateway))
 		all, err := l.NetworkList(ctx, network.ListOptions{Filters: ours})
 		for _, n := range all {

@@ -5,38 +5,30 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/cliconfig"
 )
 
 // maxNoProxy is how long the names of services in NO_PROXY can get together, in bytes. The kernel takes no variable
 // of more than 128 KiB.
 const maxNoProxy = 64 << 10
 
-// proxy is what docker's configuration file says of the proxies of containers.
-type proxy struct {
-	HTTP  string `json:"httpProxy"`
-	HTTPS string `json:"httpsProxy"`
-	FTP   string `json:"ftpProxy"`
-	All   string `json:"allProxy"`
-	No    string `json:"noProxy"`
-}
-
 // useProxies adds the variables for proxies to the environment of p, as docker run does. Those that the job sets stay.
 func (d *Driver) useProxies(p *plan, spec runtime.Spec) {
-	c, err := readConfig()
+	c, err := cliconfig.Read()
 	if err != nil {
 		d.cfg.Log.WithError(err).Warn("docker's configuration cannot be read, so tasks get no proxies from it")
 		return
 	}
-	use, ok := c.Proxies[d.engine.host]
+	use, ok := c.Proxies[d.engine.Host()]
 	if !ok {
 		use = c.Proxies["default"]
 	}
-	p.config.Env = append(p.config.Env, use.variables(spec)...)
+	p.config.Env = append(p.config.Env, proxyVariables(use, spec)...)
 }
 
-// variables returns NAME=value for each variable that spec does not set, in upper and lower case, since programs
+// proxyVariables returns NAME=value for each variable that spec does not set, in upper and lower case, since programs
 // differ in which one they read.
-func (x proxy) variables(spec runtime.Spec) []string {
+func proxyVariables(x cliconfig.Proxy, spec runtime.Spec) []string {
 	if x.HTTP+x.HTTPS+x.FTP+x.All != "" {
 		x.No = withNames(x.No, spec.Services)
 	}

@@ -28,13 +28,13 @@ type view struct {
 // look returns the view that this node has now.
 func (d *Driver) look() *view {
 	v := &view{host: "localhost"}
-	if l := d.engine.conn.Load(); l != nil {
-		v.rootless, v.here = l.rootless, l.here
-		if !v.here && runtime.GOOS == "linux" && l.hostname != "docker-desktop" {
+	if l := d.engine.Current(); l != nil {
+		v.rootless, v.here = l.Rootless, l.OnThisMachine
+		if !v.here && runtime.GOOS == "linux" && l.System.Name != "docker-desktop" {
 			v.host = "" // its socket is forwarded from another machine, and its ports are not
 		}
 	}
-	if u, err := url.Parse(d.engine.host); err == nil && u.Hostname() != "" {
+	if u, err := url.Parse(d.engine.Host()); err == nil && u.Hostname() != "" {
 		v.host = u.Hostname()
 	}
 	all, _ := net.InterfaceAddrs() // without them, the published ports are used

@@ -22,6 +22,7 @@ import (
 	"github.com/docker/docker/api/types/mount"
 
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 // The values of secrets reach a container without a disk. The engine writes them to files in the memory of
@@ -62,7 +63,7 @@ func (d *Driver) secretsFolder(number int) string {
 //
 // No two files ever have the same name, so that a container that somebody else starts again does not find
 // those of another one.
-func (d *Driver) putSecrets(ctx context.Context, l *connection, p *plan) (*secretFiles, error) {
+func (d *Driver) putSecrets(ctx context.Context, l *engine.Conn, p *plan) (*secretFiles, error) {
 	if len(p.secrets) == 0 {
 		return nil, nil
 	}
@@ -86,7 +87,7 @@ func (d *Driver) putSecrets(ctx context.Context, l *connection, p *plan) (*secre
 
 // renewSecrets has the engine write the secrets of p again, to the files that the exited container in mounts.
 // The caller has to call dropSecrets, as for putSecrets.
-func (d *Driver) renewSecrets(ctx context.Context, l *connection, p plan, in container.InspectResponse) (*secretFiles, error) {
+func (d *Driver) renewSecrets(ctx context.Context, l *engine.Conn, p plan, in container.InspectResponse) (*secretFiles, error) {
 	files, number := map[string]runtime.SecretFile{}, -1
 	for _, bind := range in.HostConfig.Binds {
 		file, rest, _ := strings.Cut(bind, ":")
@@ -131,7 +132,7 @@ func (d *Driver) takeCarrier(ctx context.Context, number int) (int, error) {
 }
 
 // writeSecrets has the engine write files, by their names, to the folder of a carrier that the caller has taken.
-func (d *Driver) writeSecrets(ctx context.Context, l *connection, image string, number int, files map[string]runtime.SecretFile) (*secretFiles, error) {
+func (d *Driver) writeSecrets(ctx context.Context, l *engine.Conn, image string, number int, files map[string]runtime.SecretFile) (*secretFiles, error) {
 	f := &secretFiles{number: number}
 	err := d.makeCarrier(ctx, l, image, f)
 	if err == nil {
@@ -145,7 +146,7 @@ func (d *Driver) writeSecrets(ctx context.Context, l *connection, image string, 
 }
 
 // makeCarrier makes the carrier of f. Any image will do, and the engine has this one.
-func (d *Driver) makeCarrier(ctx context.Context, l *connection, image string, f *secretFiles) error {
+func (d *Driver) makeCarrier(ctx context.Context, l *engine.Conn, image string, f *secretFiles) error {
 	name := d.secretsName() + "-" + strconv.Itoa(f.number)
 	memory := mount.Mount{Type: mount.TypeBind, Source: memoryFolder, Target: carrierFolder}
 	id, err := d.createIdle(ctx, l, name, image, memory)
@@ -163,7 +164,7 @@ func (d *Driver) makeCarrier(ctx context.Context, l *connection, image string, f
 }
 
 // createIdle creates a container that is never started, a carrier or a lender, and returns its ID.
-func (d *Driver) createIdle(ctx context.Context, l *connection, name, image string, mounts ...mount.Mount) (string, error) {
+func (d *Driver) createIdle(ctx context.Context, l *engine.Conn, name, image string, mounts ...mount.Mount) (string, error) {
 	config := &container.Config{Image: image, Cmd: []string{"none"}, Labels: map[string]string{labelCarrier: d.cfg.Cluster}}
 	host := &container.HostConfig{NetworkMode: "none", LogConfig: container.LogConfig{Type: "none"}, Mounts: mounts}
 	made, err := l.ContainerCreate(ctx, config, host, nil, nil, name)
@@ -171,7 +172,7 @@ func (d *Driver) createIdle(ctx context.Context, l *connection, name, image stri
 }
 
 // fillCarrier writes the files to the folder of f.
-func (d *Driver) fillCarrier(ctx context.Context, l *connection, f *secretFiles, files map[string]runtime.SecretFile) error {
+func (d *Driver) fillCarrier(ctx context.Context, l *engine.Conn, f *secretFiles, files map[string]runtime.SecretFile) error {
 	var archive bytes.Buffer
 	out := tar.NewWriter(&archive)
 	folder := path.Join(d.secretsName(), strconv.Itoa(f.number))
@@ -195,7 +196,7 @@ func (d *Driver) fillCarrier(ctx context.Context, l *connection, f *secretFiles,
 
 // dropSecrets deletes the files and the carrier. An engine cannot delete a file in a container, but it
 // replaces the folder by an empty file.
-func (d *Driver) dropSecrets(ctx context.Context, l *connection, f *secretFiles) {
+func (d *Driver) dropSecrets(ctx context.Context, l *engine.Conn, f *secretFiles) {
 	if f == nil {
 		return
 	}
@@ -205,7 +206,7 @@ func (d *Driver) dropSecrets(ctx context.Context, l *connection, f *secretFiles)
 	<-d.carriers[f.number]
 }
 
-func (d *Driver) emptyCarrier(ctx context.Context, l *connection, f *secretFiles) {
+func (d *Driver) emptyCarrier(ctx context.Context, l *engine.Conn, f *secretFiles) {
 	var files bytes.Buffer
 	out := tar.NewWriter(&files)
 	err := errors.Join(out.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: path.Join(d.secretsName(), strconv.Itoa(f.number)), Mode: 0o400}), out.Close())
@@ -219,7 +220,7 @@ func (d *Driver) emptyCarrier(ctx context.Context, l *connection, f *secretFiles
 }
 
 // sweepCarriers deletes what an agent of this node has left behind that was killed while tasks started.
-func (d *Driver) sweepCarriers(ctx context.Context, l *connection) {
+func (d *Driver) sweepCarriers(ctx context.Context, l *engine.Conn) {
 	all, err := l.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("label", labelCarrier+"="+d.cfg.Cluster))})
 	if err != nil {
 		d.cfg.Log.WithError(err).Debug("secrets of earlier starts may be left in the memory of the docker engine")

@@ -14,6 +14,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/image"
 )
 
 // launchTime bounds how long the engine may take to create and start one container. With a
@@ -90,7 +92,7 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec, progress func(api
 		return d.launch(ctx, name, begin, d.kill)
 	}
 	if p.pull == "always" {
-		if err := d.pull(ctx, p.image, progress); err != nil {
+		if err := d.images.Pull(ctx, p.image, progress); err != nil {
 			return runtime.Container{}, err
 		}
 	}
@@ -101,21 +103,21 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec, progress func(api
 	// call that way.
 	for tries := 0; ; tries++ {
 		c, err := d.launch(ctx, p.name, func(ctx context.Context) (runtime.Container, error) { return d.create(ctx, p) }, d.discard)
-		var other *platformError
+		var other *image.PlatformError
 		switch {
 		case err == nil, tries == 3, ctx.Err() != nil:
 			return c, err
 		case errors.As(err, &other):
 			p.asIs = true
-			err = d.replace(ctx, p.image, other, progress)
+			err = d.images.Replace(ctx, p.image, other, progress)
 		case !cerrdefs.IsNotFound(err) || !noImage.MatchString(err.Error()):
 			return c, err
-		case d.useCopy(ctx, &p):
+		case d.useTransferred(ctx, &p):
 			err = nil
 		case p.pull == "never":
-			return c, errPullNever(p.image)
+			return c, image.PullNeverError(p.image)
 		default:
-			err = d.pull(ctx, p.image, progress)
+			err = d.images.Pull(ctx, p.image, progress)
 		}
 		if err != nil {
 			return c, err
@@ -158,13 +160,13 @@ func (d *Driver) launch(ctx context.Context, name string, begin func(context.Con
 func (d *Driver) create(caller context.Context, p plan) (runtime.Container, error) {
 	ctx := context.WithoutCancel(caller)
 	var id string
-	err := d.engine.do(ctx, launchTime, func(ctx context.Context, l *connection) error {
-		p.clampCPUs(l.cpus)
-		if err := l.putWaiter(ctx, &p); err != nil {
+	err := d.engine.Do(ctx, launchTime, func(ctx context.Context, l *engine.Conn) error {
+		p.clampCPUs(l.System.NCPU)
+		if err := putWaiter(ctx, l, &p); err != nil {
 			return err
 		}
 		d.swept.Do(func() { d.sweepCarriers(ctx, l) })
-		if err := l.keepData(ctx, &p); err != nil {
+		if err := keepData(ctx, l, &p); err != nil {
 			return err
 		}
 		lenders, err := d.lend(ctx, l, &p)
@@ -182,7 +184,7 @@ func (d *Driver) create(caller context.Context, p plan) (runtime.Container, erro
 			return err
 		}
 		if !p.asIs && len(made.Warnings) > 0 { // the engine warns if the image is for another platform
-			if err := l.checkImage(ctx, p.config.Image); errors.As(err, new(*platformError)) {
+			if err := image.CheckPlatform(ctx, l, p.config.Image); errors.As(err, new(*image.PlatformError)) {
 				return err
 			}
 		}
@@ -190,7 +192,7 @@ func (d *Driver) create(caller context.Context, p plan) (runtime.Container, erro
 		if caller.Err() != nil {
 			return caller.Err()
 		}
-		if err := l.copyLent(ctx, lenders, id); err != nil {
+		if err := copyLent(ctx, l, lenders, id); err != nil {
 			return err
 		}
 		if err := d.giveFirstLease(p, id); err != nil {
@@ -200,13 +202,13 @@ func (d *Driver) create(caller context.Context, p plan) (runtime.Container, erro
 	})
 	switch {
 	case err == nil:
-	case errors.As(err, new(*platformError)):
+	case errors.As(err, new(*image.PlatformError)):
 		d.discard(ctx, id)
 		return runtime.Container{}, err
 	case id != "":
 		d.discard(ctx, id)
 		return runtime.Container{}, plainError(err)
-	case errors.As(err, new(*engineError)) && isAnswer(err):
+	case errors.As(err, new(*engine.Error)) && engine.IsAnswer(err):
 		return runtime.Container{}, err
 	default:
 		d.discardUnstarted(ctx, p) // the answer was lost, and the container may exist
@@ -247,11 +249,6 @@ func (d *Driver) warn(p plan, warnings []string) {
 	}
 }
 
-// isAnswer reports whether the engine has answered the call, though with an error.
-func isAnswer(err error) bool {
-	return cerrdefs.IsNotFound(err) || cerrdefs.IsConflict(err) || cerrdefs.IsInvalidArgument(err) || cerrdefs.IsInternal(err)
-}
-
 // plainError hides the type of an error. start tells by the type what was wrong with the
 // creation of a container, and must not take an error of its start for that.
 func plainError(err error) error {
@@ -270,7 +267,7 @@ func (d *Driver) discard(ctx context.Context, id string) {
 
 // discardUnstarted removes the container of p if it was created and never started.
 func (d *Driver) discardUnstarted(ctx context.Context, p plan) {
-	in, err := d.inspectRaw(ctx, callTime, p.name)
+	in, err := d.inspectRaw(ctx, engine.CallTime, p.name)
 	if err != nil {
 		return // there is none, or List finds it when the engine is back
 	}

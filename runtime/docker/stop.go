@@ -14,10 +14,8 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
-
-// removeTime is how long the engine may take to remove a container and its files.
-const removeTime = time.Minute
 
 // Stop sends the image's stop signal, which is SIGTERM by default, and SIGKILL after grace.
 // Without grace it sends only SIGKILL. The engine resumes a paused container for that. A
@@ -43,7 +41,7 @@ func (d *Driver) stop(ctx context.Context, in container.InspectResponse, c runti
 	}
 	var ended <-chan container.WaitResponse
 	var faults <-chan error
-	done, err := d.engine.open(ctx, func(ctx context.Context, l *connection) error {
+	done, err := d.engine.Open(ctx, func(ctx context.Context, l *engine.Conn) error {
 		ended, faults = l.ContainerWait(ctx, c.ID, container.WaitConditionNotRunning)
 		return nil
 	})
@@ -76,7 +74,7 @@ func (d *Driver) stop(ctx context.Context, in container.InspectResponse, c runti
 // signal sends a signal to a container. It is no error if the container has ended, since
 // the caller waits for that.
 func (d *Driver) signal(ctx context.Context, id, signal string) error {
-	err := d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
+	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
 		return l.ContainerKill(ctx, id, signal)
 	})
 	if cerrdefs.IsConflict(err) || cerrdefs.IsNotFound(err) {
@@ -131,7 +129,7 @@ func (d *Driver) remove(ctx context.Context, id string, force bool) error {
 
 func (d *Driver) removeWith(ctx context.Context, id string, o container.RemoveOptions) error {
 	defer d.forget(id)
-	err := d.engine.do(ctx, removeTime, func(ctx context.Context, l *connection) error {
+	err := d.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, l *engine.Conn) error {
 		err := l.ContainerRemove(ctx, id, o)
 		if !cerrdefs.IsConflict(err) || !strings.Contains(err.Error(), "already in progress") {
 			return err

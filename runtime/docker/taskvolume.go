@@ -13,11 +13,12 @@ import (
 	"github.com/docker/docker/api/types/volume"
 
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 // TaskVolumes lists the volumes that keepData has named, and not those that it has taken over from earlier releases.
 func (d *Driver) TaskVolumes(ctx context.Context) (out []runtime.TaskVolume, err error) {
-	err = d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
+	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
 		ours := filters.NewArgs(filters.Arg("label", labelCluster+"="+d.cfg.Cluster), filters.Arg("label", labelNode+"="+string(d.cfg.Node)))
 		running, err := l.ContainerList(ctx, container.ListOptions{Filters: ours})
 		if err != nil {
@@ -51,13 +52,13 @@ func (d *Driver) TaskVolumes(ctx context.Context) (out []runtime.TaskVolume, err
 
 // RemoveTaskVolume deletes a volume of TaskVolumes. It is no error if it is gone.
 func (d *Driver) RemoveTaskVolume(ctx context.Context, name string) error {
-	return d.engine.do(ctx, removeTime, func(ctx context.Context, l *connection) error {
+	return d.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, l *engine.Conn) error {
 		v, err := l.VolumeInspect(ctx, name)
 		if err == nil && (v.Labels[labelCluster] != d.cfg.Cluster || v.Labels[labelNode] != string(d.cfg.Node) || v.Labels[labelPath] == "") {
 			return fmt.Errorf("volume %s is not of a task of this node", name)
 		}
 		if err == nil {
-			err = l.removeVolume(ctx, d.cfg.Cluster, name)
+			err = removeVolume(ctx, l, d.cfg.Cluster, name)
 		}
 		return unlessGone(err)
 	})

@@ -18,6 +18,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 // labelEngine is the label of the volume runtime.EngineVolume. Its value is the id of the engine. The id of Docker itself
@@ -33,7 +34,7 @@ var _ runtime.EngineRenamer = (*Driver)(nil)
 // such volume, EngineID makes one.
 func (d *Driver) EngineID(ctx context.Context, known string) (string, error) {
 	var id string
-	err := d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
+	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
 		v, err := l.VolumeInspect(ctx, runtime.EngineVolume)
 		if cerrdefs.IsNotFound(err) {
 			labels := map[string]string{labelEngine: cmp.Or(known, rand.Text())}
@@ -50,7 +51,7 @@ func (d *Driver) EngineID(ctx context.Context, known string) (string, error) {
 // RenameEngine makes runtime.EngineVolume anew, since the labels of a volume cannot change. It fails if another agent on the
 // engine has made it in between.
 func (d *Driver) RenameEngine(ctx context.Context, id string) error {
-	err := d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
+	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
 		return unlessGone(l.VolumeRemove(ctx, runtime.EngineVolume, false))
 	})
 	if err != nil {
@@ -69,7 +70,7 @@ func (d *Driver) MakeVolume(ctx context.Context, v api.Volume, made int64) (out 
 	if lacks := api.Lacks(api.Access{Volumes: []api.Volume{v}}.Needs(), d.cfg.Allow); lacks != "" {
 		return out, errors.New("this node " + lacks)
 	}
-	err = d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
+	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
 		has, err := l.VolumeInspect(ctx, v.Source)
 		if cerrdefs.IsNotFound(err) {
 			has, err = l.VolumeCreate(ctx, volume.CreateOptions{
@@ -79,7 +80,7 @@ func (d *Driver) MakeVolume(ctx context.Context, v api.Volume, made int64) (out 
 		if out = volumeOf(has); v.Data != "" {
 			out.Shared = v.Anywhere()
 		}
-		if dir, lacks := l.lacksDirectory(ctx, has); err == nil && lacks && d.mayUse(out) {
+		if dir, lacks := lacksDirectory(ctx, l, has); err == nil && lacks && d.mayUse(out) {
 			err = os.MkdirAll(dir, 0o755) // Docker does not make it
 		}
 		return err
@@ -104,13 +105,13 @@ func volumeOf(v volume.Volume) runtime.Volume {
 // LostVolumes returns those of the names that the engine has no volume of, or one that tasks must
 // not use, or one whose directory has gone.
 func (d *Driver) LostVolumes(ctx context.Context, names []string) (lost []string, err error) {
-	err = d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
+	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
 		for _, name := range names {
 			v, err := l.VolumeInspect(ctx, name)
 			if err != nil && !cerrdefs.IsNotFound(err) {
 				return err
 			}
-			if _, lacks := l.lacksDirectory(ctx, v); err != nil || lacks || !d.mayUse(volumeOf(v)) {
+			if _, lacks := lacksDirectory(ctx, l, v); err != nil || lacks || !d.mayUse(volumeOf(v)) {
 				lost = append(lost, name)
 			}
 		}
@@ -122,10 +123,10 @@ func (d *Driver) LostVolumes(ctx context.Context, names []string) (lost []string
 // RemoveVolume deletes a named volume with its data, if orch made it with that number. Tasks that have ended
 // and still have it are removed, with their logs.
 func (d *Driver) RemoveVolume(ctx context.Context, name string, made int64) error {
-	return d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
+	return d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
 		v, err := l.VolumeInspect(ctx, name)
 		if err == nil && volumeOf(v).Made == made && made != 0 {
-			err = l.removeVolume(ctx, d.cfg.Cluster, name)
+			err = removeVolume(ctx, l, d.cfg.Cluster, name)
 		}
 		return unlessGone(err)
 	})
@@ -133,7 +134,7 @@ func (d *Driver) RemoveVolume(ctx context.Context, name string, made int64) erro
 
 // removeVolume deletes a volume, and the containers of the cluster that have ended and still have it. It waits
 // for those that somebody else is removing.
-func (l *connection) removeVolume(ctx context.Context, cluster, name string) error {
+func removeVolume(ctx context.Context, l *engine.Conn, cluster, name string) error {
 	for {
 		err := l.VolumeRemove(ctx, name, false)
 		if !cerrdefs.IsConflict(err) {

@@ -20,14 +20,15 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 var _ runtime.FilesDriver = (*Driver)(nil)
 
 // VolumeFiles says where the engine has the data of a named volume.
 func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.VolumeFiles, err error) {
-	err = d.engine.do(ctx, callTime, func(ctx context.Context, l *connection) error {
-		if err := l.sharesVolumes(ctx); err != nil {
+	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
+		if err := sharesVolumes(ctx, l); err != nil {
 			return err
 		}
 		v, err := l.VolumeInspect(ctx, name)
@@ -38,7 +39,7 @@ func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.Volu
 			return err
 		}
 		out.Volume, out.Dir = volumeOf(v), v.Mountpoint
-		if dir, lacks := l.lacksDirectory(ctx, v); lacks {
+		if dir, lacks := lacksDirectory(ctx, l, v); lacks {
 			return fmt.Errorf("%s: %w", dir, runtime.ErrNoDirectory)
 		}
 		if dir := out.Stands(); dir != "" {
@@ -48,7 +49,7 @@ func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.Volu
 		} else if v.Driver != "local" || len(v.Options) > 0 || filepath.Base(v.Mountpoint) != "_data" {
 			return runtime.HiddenError("volume " + name + " was made with a driver or options of its own")
 		}
-		writers, err := l.writers(ctx, name, out.Stands())
+		writers, err := runningWriters(ctx, l, name, out.Stands())
 		for _, c := range writers {
 			out.Writers = append(out.Writers, strings.TrimPrefix(strings.Join(c.Names[:min(1, len(c.Names))], ""), "/"))
 		}
@@ -58,8 +59,8 @@ func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.Volu
 	return out, err
 }
 
-// writers lists the running containers that may write to a volume. It stands for dir, unless that is "".
-func (l *connection) writers(ctx context.Context, name, dir string) (out []container.Summary, err error) {
+// runningWriters lists the running containers that may write to a volume. It stands for dir, unless that is "".
+func runningWriters(ctx context.Context, l *engine.Conn, name, dir string) (out []container.Summary, err error) {
 	using := filters.NewArgs(filters.Arg("volume", name))
 	if dir != "" { // containers can mount that directory itself, too
 		using = filters.NewArgs()
@@ -76,7 +77,7 @@ func (l *connection) writers(ctx context.Context, name, dir string) (out []conta
 }
 
 // lacksDirectory reports whether the directory with the data of a volume does not exist, as far as this agent can tell.
-func (l *connection) lacksDirectory(ctx context.Context, v volume.Volume) (dir string, lacks bool) {
+func lacksDirectory(ctx context.Context, l *engine.Conn, v volume.Volume) (dir string, lacks bool) {
 	if dir = (runtime.VolumeFiles{Volume: volumeOf(v)}).Stands(); dir == "" && v.Driver == "local" && len(v.Options) == 0 {
 		dir = v.Mountpoint
 	}
@@ -84,7 +85,7 @@ func (l *connection) lacksDirectory(ctx context.Context, v volume.Volume) (dir s
 		return "", false
 	}
 	_, err := os.Stat(dir)
-	return dir, errors.Is(err, fs.ErrNotExist) && l.sharesVolumes(ctx) == nil
+	return dir, errors.Is(err, fs.ErrNotExist) && sharesVolumes(ctx, l) == nil
 }
 
 // overlap reports whether one of two directories is the other one, or below it.
@@ -95,20 +96,20 @@ func overlap(a, b string) bool {
 
 // sharesVolumes fails unless this agent sees the volumes of the engine under the names that the engine has for them.
 // An engine can be on another machine, and the agent in a container.
-func (l *connection) sharesVolumes(ctx context.Context) error {
+func sharesVolumes(ctx context.Context, l *engine.Conn) error {
 	switch {
-	case l.shares.Load():
+	case l.SharesVolumes.Load():
 		return nil
 	case os.Geteuid() != 0:
 		return runtime.HiddenError("its agent does not run as root")
-	case l.rootless:
+	case l.Rootless:
 		return runtime.HiddenError("its docker engine is rootless")
-	case l.remaps:
+	case l.RemapsUsers:
 		return runtime.HiddenError("its docker engine gives containers other user ids (userns-remap)")
 	}
 	probe, err := l.VolumeCreate(ctx, volume.CreateOptions{Name: "orch-probe-" + strings.ToLower(rand.Text())})
-	if err != nil && strings.Contains(err.Error(), diskFull) && l.seesOneVolume(ctx) { // volumes have to be removed or moved just then
-		l.shares.Store(true)
+	if err != nil && strings.Contains(err.Error(), engine.DiskFull) && seesOneVolume(ctx, l) { // volumes have to be removed or moved just then
+		l.SharesVolumes.Store(true)
 		return nil
 	}
 	if err != nil {
@@ -119,19 +120,19 @@ func (l *connection) sharesVolumes(ctx context.Context) error {
 		return err
 	}
 	if errors.Is(missing, fs.ErrNotExist) || errors.Is(missing, fs.ErrPermission) {
-		return runtime.HiddenError("its agent does not see the directory " + filepath.Join(l.root, "volumes") +
+		return runtime.HiddenError("its agent does not see the directory " + filepath.Join(l.System.DockerRootDir, "volumes") +
 			" of its docker engine, which is on another machine, or the agent is in a container without that directory")
 	}
 	if missing != nil {
 		return missing
 	}
-	l.shares.Store(true)
+	l.SharesVolumes.Store(true)
 	return nil
 }
 
 // seesOneVolume reports whether this agent sees a volume that the engine has already. Another engine may have one of the same
 // name, so the time has to fit too. Docker takes that from the directory with the data or, in later releases, the one above it.
-func (l *connection) seesOneVolume(ctx context.Context) bool {
+func seesOneVolume(ctx context.Context, l *engine.Conn) bool {
 	all, err := l.VolumeList(ctx, volume.ListOptions{Filters: filters.NewArgs(filters.Arg("driver", "local"))})
 	return err == nil && slices.ContainsFunc(all.Volumes, func(v *volume.Volume) bool {
 		created, err := time.Parse(time.RFC3339, v.CreatedAt)

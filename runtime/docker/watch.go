@@ -7,6 +7,8 @@ import (
 
 	"github.com/docker/docker/api/types/events"
 	"github.com/docker/docker/api/types/filters"
+
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 const (
@@ -31,7 +33,7 @@ func (d *Driver) Watch(ctx context.Context, changed func()) error {
 	var checking sync.WaitGroup
 	defer checking.Wait()
 	checking.Go(func() { d.checks.Run(ctx, changed) })
-	checking.Go(func() { d.listens.run(ctx, changed) })
+	checking.Go(func() { d.listens.Run(ctx, changed) })
 	pause := minPause
 	quiet := false
 	for {
@@ -40,7 +42,7 @@ func (d *Driver) Watch(ctx context.Context, changed func()) error {
 		if ctx.Err() != nil {
 			return nil // the stream ended because ctx did
 		}
-		if time.Since(begun) > callTime+maxPause { // longer than an attempt that fails, so the stream had worked
+		if time.Since(begun) > engine.CallTime+maxPause { // longer than an attempt that fails, so the stream had worked
 			pause, quiet = minPause, false
 		}
 		if !quiet {
@@ -65,7 +67,7 @@ func (d *Driver) follow(ctx context.Context, changed func()) error {
 	for _, action := range watchedEvents {
 		with.Add("event", string(action))
 	}
-	if err := d.engine.ping(ctx); err != nil {
+	if err := d.engine.Ping(ctx); err != nil {
 		return err
 	}
 	var messages <-chan events.Message
@@ -73,7 +75,7 @@ func (d *Driver) follow(ctx context.Context, changed func()) error {
 	// The engine begins its answer before it listens for events. So ask for past ones as
 	// well, or some could be missed.
 	since := time.Now().Add(-eventsBack).Format(time.RFC3339Nano)
-	done, err := d.engine.open(ctx, func(ctx context.Context, l *connection) error {
+	done, err := d.engine.Open(ctx, func(ctx context.Context, l *engine.Conn) error {
 		messages, faults = l.Events(ctx, events.ListOptions{Since: since, Filters: with})
 		return nil
 	})

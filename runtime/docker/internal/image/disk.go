@@ -1,4 +1,4 @@
-package docker
+package image
 
 import (
 	"os"
@@ -10,6 +10,8 @@ import (
 	"github.com/docker/docker/api/types/system"
 
 	"github.com/exitae337/orchestergo/runtime/disk"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/mountinfo"
 )
 
 // With the containerd image store, images are in the root directory of containerd. That is inside the engine's data-root only
@@ -30,35 +32,35 @@ var (
 	rootSetting     = regexp.MustCompile(`^\s*root\s*=\s*["']([^"']+)["']`)
 )
 
-// imageStore says where an engine keeps its images.
-type imageStore struct {
+// location says where an engine keeps its images.
+type location struct {
 	dataRoot    string
 	snapshotter string // "" without the containerd image store
 	socket      string // of containerd; "" if the engine does not say, as before Docker 27
 }
 
-func imageStoreOf(info system.Info) imageStore {
-	s := imageStore{dataRoot: info.DockerRootDir}
+func locationOf(info system.Info) location {
+	loc := location{dataRoot: info.DockerRootDir}
 	if slices.Contains(info.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"}) {
-		s.snapshotter = info.Driver
+		loc.snapshotter = info.Driver
 	}
 	if info.Containerd != nil {
-		s.socket = info.Containerd.Address
+		loc.socket = info.Containerd.Address
 	}
-	return s
+	return loc
 }
 
 // dir returns a directory on the disk with the images. Mountinfo is the text of that file. Top is the root of the machine's
 // files, in which the other paths are looked up.
-func (s imageStore) dir(top, mountinfo string) string {
-	if s.snapshotter == "" {
-		return s.dataRoot
+func (loc location) dir(top, mounts string) string {
+	if loc.snapshotter == "" {
+		return loc.dataRoot
 	}
 	exists := func(path string) bool {
 		_, err := os.Stat(filepath.Join(top, path))
 		return path != "" && err == nil
 	}
-	socket := s.socket
+	socket := loc.socket
 	if socket == "" && !exists(systemSocket) {
 		socket = managedSocket
 	}
@@ -67,23 +69,23 @@ func (s imageStore) dir(top, mountinfo string) string {
 		config = beside
 	}
 	root := configuredRoot(filepath.Join(top, config))
-	for _, dir := range []string{s.mountedSnapshots(mountinfo), filepath.Join(root, "io.containerd.snapshotter.v1."+s.snapshotter), root} {
+	for _, dir := range []string{loc.mountedSnapshots(mounts), filepath.Join(root, "io.containerd.snapshotter.v1."+loc.snapshotter), root} {
 		if exists(dir) {
 			return dir
 		}
 	}
-	return s.dataRoot
+	return loc.dataRoot
 }
 
 // mountedSnapshots returns the directory with the layers of the engine's running containers, or "" if the mounts show none.
-func (s imageStore) mountedSnapshots(mountinfo string) string {
-	for line := range strings.Lines(mountinfo) {
+func (loc location) mountedSnapshots(mounts string) string {
+	for line := range strings.Lines(mounts) {
 		fields := strings.Fields(line)
-		if len(fields) < 5 || !strings.HasPrefix(unescape.Replace(fields[4]), s.dataRoot+"/") {
+		if len(fields) < 5 || !strings.HasPrefix(mountinfo.Unescape(fields[4]), loc.dataRoot+"/") {
 			continue
 		}
 		if m := snapshotsOption.FindStringSubmatch(fields[len(fields)-1]); m != nil {
-			return unescape.Replace(m[1])
+			return mountinfo.Unescape(m[1])
 		}
 	}
 	return ""
@@ -105,10 +107,10 @@ func configuredRoot(config string) string {
 
 // disk returns how many bytes the disk with the engine's images has free, and in all. Both are 0 if the engine may be on another
 // machine.
-func (d *Driver) disk(l *connection) (free, total uint64) {
-	if d.socket() == "" {
+func (s *Store) disk(l *engine.Conn) (free, total uint64) {
+	if s.engine.Socket() == "" {
 		return 0, 0
 	}
-	room, _ := disk.RoomAt(l.images.dir("/", mounted())) // zero if it cannot be asked
+	room, _ := disk.RoomAt(locationOf(l.System).dir("/", mountinfo.Read())) // zero if it cannot be asked
 	return uint64(room.Free), uint64(room.Size)
 }

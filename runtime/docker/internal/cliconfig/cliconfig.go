@@ -1,4 +1,6 @@
-package docker
+// Package cliconfig reads config.json, the configuration file of the docker command line. The driver takes registry credentials
+// and the HTTP proxies of containers from it.
+package cliconfig
 
 import (
 	"encoding/json"
@@ -14,9 +16,9 @@ import (
 // maxConfig bounds how much of docker's configuration file is read, in bytes.
 const maxConfig = 1 << 20
 
-// dockerConfig is the part of docker's configuration file that matters here. docker login
+// File is the part of docker's configuration file that matters here. docker login
 // writes the file.
-type dockerConfig struct {
+type File struct {
 	Auths map[string]struct {
 		Auth          string `json:"auth"` // base64 of user:password
 		Username      string `json:"username"`
@@ -25,11 +27,11 @@ type dockerConfig struct {
 	} `json:"auths"`
 	CredsStore  string            `json:"credsStore"`
 	CredHelpers map[string]string `json:"credHelpers"`
-	Proxies     map[string]proxy  `json:"proxies"` // by the address of an engine, or "default"
+	Proxies     map[string]Proxy  `json:"proxies"` // by the address of an engine, or "default"
 }
 
-// readConfig reads docker's configuration file. A missing file counts as empty.
-func readConfig() (c dockerConfig, err error) {
+// Read reads docker's configuration file. A missing file counts as empty.
+func Read() (c File, err error) {
 	path, err := configPath()
 	if err != nil {
 		return c, err
@@ -57,12 +59,12 @@ func configPath() (string, error) {
 	if dir := os.Getenv("DOCKER_CONFIG"); dir != "" {
 		return filepath.Join(dir, "config.json"), nil
 	}
-	home, err := homeDir()
+	home, err := HomeDir()
 	return filepath.Join(home, ".docker", "config.json"), err
 }
 
-// homeDir returns the home directory of the agent's user. Services of systemd have no $HOME.
-func homeDir() (string, error) {
+// HomeDir returns the home directory of the agent's user. Services of systemd have no $HOME.
+func HomeDir() (string, error) {
 	if home := os.Getenv("HOME"); home != "" {
 		return home, nil
 	}
@@ -71,4 +73,13 @@ func homeDir() (string, error) {
 		return "", fmt.Errorf("find the home directory: %w", err)
 	}
 	return u.HomeDir, nil
+}
+
+// Proxy is what docker's configuration file says of the proxies of containers.
+type Proxy struct {
+	HTTP  string `json:"httpProxy"`
+	HTTPS string `json:"httpsProxy"`
+	FTP   string `json:"ftpProxy"`
+	All   string `json:"allProxy"`
+	No    string `json:"noProxy"`
 }

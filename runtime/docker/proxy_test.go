@@ -3,28 +3,13 @@ package docker_test
 import (
 	"fmt"
 	"net/http"
-	"os/user"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/runtime/docker"
 )
-
-// TestConfigWithoutHome has no $HOME, as services of systemd.
-func TestConfigWithoutHome(t *testing.T) {
-	t.Setenv("DOCKER_CONFIG", "")
-	t.Setenv("HOME", "")
-	u, err := user.Current()
-	if err != nil {
-		t.Skipf("this user has no entry in the system's list: %v", err)
-	}
-	if got, err := docker.ConfigPath(); got != filepath.Join(u.HomeDir, ".docker", "config.json") || err != nil {
-		t.Errorf("got %s, %v, want it in %s", got, err, u.HomeDir)
-	}
-}
 
 // TestProxies has the proxies of docker's configuration file in the environment of tasks.
 func TestProxies(t *testing.T) {

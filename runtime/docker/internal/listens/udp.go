@@ -1,4 +1,4 @@
-package docker
+package listens
 
 import (
 	"bufio"
@@ -14,19 +14,19 @@ import (
 // udpPause is the least time between two looks at the UDP ports of a task.
 const udpPause = 50 * time.Millisecond
 
-// takes reports whether a task listens on a UDP port, or has done so before. Nobody looks at these ports until somebody
+// ListensUDP reports whether a task listens on a UDP port, or has done so before. Nobody looks at these ports until somebody
 // sends something there. It returns true for an address without a known task.
-func (s *listens) takes(at netip.AddrPort) bool {
+func (s *Tracker) ListensUDP(at netip.AddrPort) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, t := range s.tasks {
 		if t.address != at.Addr() {
 			continue
 		}
-		if now := time.Now(); !slices.Contains(t.datagrams, at.Port()) && now.Sub(t.asked) >= udpPause {
-			t.datagrams, t.asked = udpPorts("/proc/"+strconv.Itoa(t.pid)+"/net/"), now
+		if now := time.Now(); !slices.Contains(t.udpPorts, at.Port()) && now.Sub(t.lastUDPPoll) >= udpPause {
+			t.udpPorts, t.lastUDPPoll = udpPorts("/proc/"+strconv.Itoa(t.pid)+"/net/"), now
 		}
-		return slices.Contains(t.datagrams, at.Port())
+		return slices.Contains(t.udpPorts, at.Port())
 	}
 	return true
 }

@@ -1,4 +1,6 @@
-package docker
+// Package registry finds the credentials for image registries: those of this node, from docker's configuration file and its
+// credential helpers, and the logins that the cluster shares. It talks to no registry itself; the engine does.
+package registry
 
 import (
 	"cmp"
@@ -8,34 +10,44 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/distribution/reference"
-	"github.com/docker/docker/api/types/registry"
+	registrytypes "github.com/docker/docker/api/types/registry"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/cliconfig"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
+// Credentials chooses the credentials for calls that reach a registry. The zero value knows only those of this node. It is safe for
+// concurrent use.
+type Credentials struct {
+	mu    sync.Mutex                              // guards login
+	login func(registry string) (api.Login, bool) // returns the cluster's login for a registry; nil until UseLogins
+}
+
 // UseLogins sets what returns the cluster's login for a registry.
-func (d *Driver) UseLogins(login func(registry string) (api.Login, bool)) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.login = login
+func (r *Credentials) UseLogins(login func(registry string) (api.Login, bool)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.login = login
 }
 
 // refusal matches what registries and engines say to somebody who may not have an image.
 var refusal = regexp.MustCompile(`(?i)unauthorized|access denied|denied: |access forbidden|authentication required|no basic auth|incorrect username or password`)
 
-// ask calls the registry of an image with the credentials for it. Those of this node come first, since its owner chose
+// Try calls the registry of an image with the credentials for it. Those of this node come first, since its owner chose
 // them, and then those of the cluster, if there are none or the registry refuses them.
-func (d *Driver) ask(ctx context.Context, image string, call func(auth string) error) error {
+func (r *Credentials) Try(ctx context.Context, image string, call func(auth string) error) error {
 	own, noAuth := ownCredentials(ctx, image)
 	ref, fault := reference.ParseNormalizedNamed(image)
 	if fault != nil {
 		return call(own) // the engine says what is wrong with the name
 	}
 	domain := reference.Domain(ref)
-	shared := d.sharedCredentials(domain)
+	shared := r.sharedCredentials(domain)
 	err := call(cmp.Or(own, shared))
 	if err != nil && own != "" && shared != "" && refusal.MatchString(err.Error()) {
 		err = call(shared)
@@ -46,16 +58,16 @@ func (d *Driver) ask(ctx context.Context, image string, call func(auth string) e
 	case noAuth != nil:
 		err = fmt.Errorf("%w (no credentials: %w)", err, noAuth)
 	case refusal.MatchString(err.Error()):
-		err = kindError{runtime.ErrRefused, fmt.Errorf("%w (if the name is right, orch login %s lets all nodes have it)", err, domain)}
+		err = engine.WithKind(runtime.ErrRefused, fmt.Errorf("%w (if the name is right, orch login %s lets all nodes have it)", err, domain))
 	}
 	return err
 }
 
 // sharedCredentials returns the cluster's credentials for a registry, in the form that the engine wants, or "".
-func (d *Driver) sharedCredentials(domain string) string {
-	d.mu.Lock()
-	login := d.login
-	d.mu.Unlock()
+func (r *Credentials) sharedCredentials(domain string) string {
+	r.mu.Lock()
+	login := r.login
+	r.mu.Unlock()
 	if login == nil {
 		return ""
 	}
@@ -63,7 +75,7 @@ func (d *Driver) sharedCredentials(domain string) string {
 	if !ok {
 		return ""
 	}
-	encoded, _ := registry.EncodeAuthConfig(registry.AuthConfig{Username: l.Username, Password: l.Password, ServerAddress: domain}) // it cannot fail
+	encoded, _ := registrytypes.EncodeAuthConfig(registrytypes.AuthConfig{Username: l.Username, Password: l.Password, ServerAddress: domain}) // it cannot fail
 	return encoded
 }
 
@@ -76,14 +88,14 @@ func ownCredentials(ctx context.Context, image string) (string, error) {
 	if err != nil {
 		return "", nil //nolint:nilerr // the engine reports that with a better message
 	}
-	c, err := readConfig()
+	c, err := cliconfig.Read()
 	if err != nil {
 		return "", err
 	}
 	domain := reference.Domain(ref)
-	auth, err := c.find(domain)
-	if auth.Username+auth.IdentityToken == "" || c.helperFor(domain) != "" {
-		if helped, helpErr := c.askHelperFor(ctx, domain); helpErr != nil {
+	auth, err := fromFile(c, domain)
+	if auth.Username+auth.IdentityToken == "" || helperFor(c, domain) != "" {
+		if helped, helpErr := askHelperFor(ctx, c, domain); helpErr != nil {
 			err = errors.Join(err, helpErr)
 		} else if helped.Password+helped.IdentityToken != "" {
 			auth = helped
@@ -92,22 +104,22 @@ func ownCredentials(ctx context.Context, image string) (string, error) {
 	if auth.Username+auth.IdentityToken == "" {
 		return "", err
 	}
-	encoded, encodeErr := registry.EncodeAuthConfig(auth)
+	encoded, encodeErr := registrytypes.EncodeAuthConfig(auth)
 	return encoded, errors.Join(err, encodeErr)
 }
 
-// find returns the credentials for a registry from the file itself.
-func (c dockerConfig) find(domain string) (registry.AuthConfig, error) {
+// fromFile returns the credentials for a registry from the file itself.
+func fromFile(c cliconfig.File, domain string) (registrytypes.AuthConfig, error) {
 	for key, a := range c.Auths {
 		if api.RegistryName(key) != domain {
 			continue
 		}
-		out := registry.AuthConfig{Username: a.Username, Password: a.Password, IdentityToken: a.IdentityToken, ServerAddress: key}
+		out := registrytypes.AuthConfig{Username: a.Username, Password: a.Password, IdentityToken: a.IdentityToken, ServerAddress: key}
 		if a.Auth != "" {
 			plain, err := base64.StdEncoding.DecodeString(a.Auth)
 			user, password, ok := strings.Cut(string(plain), ":")
 			if err != nil || !ok {
-				return registry.AuthConfig{}, fmt.Errorf("the credentials for %s are not user:password in base64", key)
+				return registrytypes.AuthConfig{}, fmt.Errorf("the credentials for %s are not user:password in base64", key)
 			}
 			out.Username, out.Password = user, strings.TrimRight(password, "\x00")
 		}
@@ -115,12 +127,12 @@ func (c dockerConfig) find(domain string) (registry.AuthConfig, error) {
 			return out, nil
 		}
 	}
-	return registry.AuthConfig{}, nil
+	return registrytypes.AuthConfig{}, nil
 }
 
 // helperFor returns the name of the helper that the file has for this registry alone, or
 // "".
-func (c dockerConfig) helperFor(domain string) string {
+func helperFor(c cliconfig.File, domain string) string {
 	for key, name := range c.CredHelpers {
 		if api.RegistryName(key) == domain {
 			return name
@@ -131,10 +143,10 @@ func (c dockerConfig) helperFor(domain string) string {
 
 // askHelperFor asks the helper for a registry, if there is one. It is no error if the
 // helper knows no credentials.
-func (c dockerConfig) askHelperFor(ctx context.Context, domain string) (registry.AuthConfig, error) {
-	name := cmp.Or(c.helperFor(domain), c.CredsStore)
+func askHelperFor(ctx context.Context, c cliconfig.File, domain string) (registrytypes.AuthConfig, error) {
+	name := cmp.Or(helperFor(c, domain), c.CredsStore)
 	if name == "" {
-		return registry.AuthConfig{}, nil
+		return registrytypes.AuthConfig{}, nil
 	}
 	server := domain
 	if domain == "docker.io" {
@@ -142,7 +154,7 @@ func (c dockerConfig) askHelperFor(ctx context.Context, domain string) (registry
 	}
 	auth, err := askHelper(ctx, name, server)
 	if errors.Is(err, errNoCredentials) {
-		return registry.AuthConfig{}, nil
+		return registrytypes.AuthConfig{}, nil
 	}
 	return auth, err
 }

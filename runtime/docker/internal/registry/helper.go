@@ -1,4 +1,4 @@
-package docker
+package registry
 
 import (
 	"context"
@@ -11,7 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/docker/docker/api/types/registry"
+	registrytypes "github.com/docker/docker/api/types/registry"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/cliconfig"
 )
 
 const (
@@ -27,10 +28,10 @@ var errNoCredentials = errors.New("credentials not found in native keychain")
 // askHelper runs a credential helper as docker's own client does: it starts the program
 // docker-credential-NAME from PATH, writes the registry to its standard input, and reads
 // JSON. The output of a helper that succeeds is a secret, and must not be part of an error.
-func askHelper(ctx context.Context, name, server string) (registry.AuthConfig, error) {
+func askHelper(ctx context.Context, name, server string) (registrytypes.AuthConfig, error) {
 	program := "docker-credential-" + name
 	if !helperName.MatchString(name) {
-		return registry.AuthConfig{}, fmt.Errorf("%.80q does not name a credential helper", name)
+		return registrytypes.AuthConfig{}, fmt.Errorf("%.80q does not name a credential helper", name)
 	}
 	ctx, cancel := context.WithTimeout(ctx, helperTime)
 	defer cancel()
@@ -38,28 +39,28 @@ func askHelper(ctx context.Context, name, server string) (registry.AuthConfig, e
 	cmd := exec.CommandContext(ctx, program, "get")
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(server), &out, &said
 	cmd.WaitDelay = time.Second // for processes that it has started
-	if home, err := homeDir(); err == nil {
+	if home, err := cliconfig.HomeDir(); err == nil {
 		cmd.Env = append(os.Environ(), "HOME="+home) // some have their own files there
 	}
 	err := cmd.Run()
 	switch {
 	case ctx.Err() != nil:
-		return registry.AuthConfig{}, fmt.Errorf("%s gave no answer within %s", program, helperTime)
+		return registrytypes.AuthConfig{}, fmt.Errorf("%s gave no answer within %s", program, helperTime)
 	case errors.Is(err, exec.ErrNotFound):
-		return registry.AuthConfig{}, fmt.Errorf("%s, which docker's configuration names, is not in the PATH of the agent", program)
+		return registrytypes.AuthConfig{}, fmt.Errorf("%s, which docker's configuration names, is not in the PATH of the agent", program)
 	case err != nil && strings.Contains(string(out.kept), errNoCredentials.Error()):
-		return registry.AuthConfig{}, errNoCredentials
+		return registrytypes.AuthConfig{}, errNoCredentials
 	case err != nil:
-		return registry.AuthConfig{}, fmt.Errorf("%s: %w: %.300s", program, err, strings.Join(strings.Fields(string(out.kept)+" "+string(said.kept)), " "))
+		return registrytypes.AuthConfig{}, fmt.Errorf("%s: %w: %.300s", program, err, strings.Join(strings.Fields(string(out.kept)+" "+string(said.kept)), " "))
 	}
 	var answer struct{ Username, Secret string }
 	if out.cut || json.Unmarshal(out.kept, &answer) != nil || answer.Secret == "" {
-		return registry.AuthConfig{}, fmt.Errorf("%s did not answer with credentials in JSON, or its answer was too long", program)
+		return registrytypes.AuthConfig{}, fmt.Errorf("%s did not answer with credentials in JSON, or its answer was too long", program)
 	}
 	if answer.Username == "<token>" {
-		return registry.AuthConfig{IdentityToken: answer.Secret, ServerAddress: server}, nil
+		return registrytypes.AuthConfig{IdentityToken: answer.Secret, ServerAddress: server}, nil
 	}
-	return registry.AuthConfig{Username: answer.Username, Password: answer.Secret, ServerAddress: server}, nil
+	return registrytypes.AuthConfig{Username: answer.Username, Password: answer.Secret, ServerAddress: server}, nil
 }
 
 // limitedBuffer keeps the first bytes that are written to it, and discards the rest.

@@ -1,4 +1,4 @@
-package docker
+package image
 
 import (
 	"archive/tar"

@@ -1,12 +1,9 @@
 package docker_test
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api/testkit"
@@ -83,39 +80,4 @@ func TestImagesAreCopied(t *testing.T) {
 	awaitImage(t, other, pinned, true)
 	tidy(t, other)
 	awaitImage(t, other, pinned, false)
-}
-
-// TestLoadImageRefuses has archives that are not the image that was asked for.
-func TestLoadImageRefuses(t *testing.T) {
-	const config, manifest = `{"os":"linux"}`, `[{"Config":"c.json","RepoTags":null,"Layers":[]}]`
-	hash := func(s string) string { return fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(s))) }
-	list := fmt.Sprintf(`{"config":{"digest":%q}}`, hash(config)) // as engines have it that store images in containerd
-	index := fmt.Sprintf(`{"manifests":[{"digest":%q}]}`, hash(list))
-	blob := func(s string) string { return "blobs/sha256/" + strings.TrimPrefix(hash(s), "sha256:") }
-	signed := func(name string) string {
-		return fmt.Sprintf(`{"manifests":[{"digest":%q},{"digest":%q,"annotations":{"io.containerd.manifest.subject":%q,"io.containerd.image.name":%q}}]}`, hash(list), hash("signature"), hash(list), name)
-	}
-	for name, tt := range map[string]struct {
-		id    string
-		files map[string]string
-		want  string // in the error; "" if the engine gets the archive
-	}{
-		"the image":         {hash(config), map[string]string{"c.json": config, "manifest.json": manifest}, ""},
-		"its manifest":      {hash(list), map[string]string{"c.json": config, "manifest.json": manifest, blob(list): list}, ""},
-		"its index":         {hash(index), map[string]string{"c.json": config, "manifest.json": manifest, blob(list): list, blob(index): index}, ""},
-		"a signed image":    {hash(list), map[string]string{"c.json": config, "manifest.json": manifest, blob(list): list, "index.json": signed("")}, ""},
-		"a named signature": {hash(list), map[string]string{"c.json": config, "manifest.json": manifest, blob(list): list, "index.json": signed("nginx:latest")}, "2 images"},
-		"another image":     {hash("other"), map[string]string{"c.json": config, "manifest.json": manifest}, "it has the image " + hash(config)},
-		"another index":     {hash("other"), map[string]string{"c.json": config, "manifest.json": manifest, blob("other"): index, blob(list): list}, "it has the image"},
-		"no image":          {hash(config), map[string]string{"c.json": config}, "manifest.json"},
-		"a second image":    {hash(config), map[string]string{"c.json": config, "manifest.json": `[{"Config":"c.json"},{"Config":"c.json"}]`}, "2 images"},
-		"a tag":             {hash(config), map[string]string{"c.json": config, "manifest.json": `[{"Config":"c.json","RepoTags":["nginx:latest"]}]`}, "tags"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			err := docker.CheckArchive(archive(t, tt.files), tt.id)
-			if !says(err, tt.want) {
-				t.Errorf("got %v, want %q", err, tt.want)
-			}
-		})
-	}
 }

@@ -1,4 +1,4 @@
-package docker
+package image
 
 import (
 	"cmp"
@@ -6,8 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distribution/reference"
-	"github.com/docker/docker/api/types/image"
+	imagetypes "github.com/docker/docker/api/types/image"
 
 	"github.com/exitae337/orchestergo/api"
 )
@@ -17,20 +16,20 @@ const (
 	leastAge = 10 * time.Minute // an image that nothing needs stays at least so long, in case its job comes back
 )
 
-// pulledImage is the note that this agent has brought an image to the engine.
-type pulledImage struct {
+// note is the note that this agent has brought an image to the engine.
+type note struct {
 	ID       string    `json:"id"`
 	Names    []string  `json:"names"`             // canonical names under which it was pulled
 	Unneeded time.Time `json:"unneeded,omitzero"` // since when nothing needs it, or zero
 }
 
-// sight is all that decides which images have to go, at one moment.
-type sight struct {
+// inventory is all that decides which images have to go, at one moment.
+type inventory struct {
 	Now         time.Time
-	Images      []image.Summary // that the engine has
-	Used        map[string]bool // IDs of images that a container has, running or not
-	Needed      []string        // names of images that jobs need, as in the jobs
-	Free, Total uint64          // bytes of the engine's disk; 0 if they are not known
+	Images      []imagetypes.Summary // that the engine has
+	Used        map[string]bool      // IDs of images that a container has, running or not
+	Needed      []string             // names of images that jobs need, as in the jobs
+	Free, Total uint64               // bytes of the engine's disk; 0 if they are not known
 }
 
 // unneeded updates the notes by what is there now, and says which images have to be removed: those
@@ -40,33 +39,33 @@ type sight struct {
 //
 // An image is forgotten, and so never removed, if it is gone or has a name under which this agent
 // did not pull it, since then somebody else wants it too.
-func unneeded(notes []pulledImage, s sight, keep time.Duration) (left []pulledImage, remove []image.Summary) {
+func unneeded(notes []note, inv inventory, keep time.Duration) (left []note, remove []imagetypes.Summary) {
 	type idle struct {
-		image.Summary
+		imagetypes.Summary
 		since time.Time
 	}
 	var all []idle
-	for _, i := range s.Images {
-		at := slices.IndexFunc(notes, func(n pulledImage) bool { return n.ID == i.ID })
-		if at < 0 || !notes[at].gave(i) {
+	for _, i := range inv.Images {
+		at := slices.IndexFunc(notes, func(n note) bool { return n.ID == i.ID })
+		if at < 0 || !notes[at].coversNames(i) {
 			continue
 		}
 		n := notes[at]
-		if s.Used[i.ID] || slices.ContainsFunc(s.Needed, func(name string) bool { return means(name, i) }) {
+		if inv.Used[i.ID] || slices.ContainsFunc(inv.Needed, func(name string) bool { return refersTo(name, i) }) {
 			n.Unneeded = time.Time{}
 		} else {
-			if n.Unneeded.IsZero() || n.Unneeded.After(s.Now) { // after now if the clock was wrong
-				n.Unneeded = s.Now
+			if n.Unneeded.IsZero() || n.Unneeded.After(inv.Now) { // after now if the clock was wrong
+				n.Unneeded = inv.Now
 			}
 			all = append(all, idle{i, n.Unneeded})
 		}
 		left = append(left, n)
 	}
 	slices.SortFunc(all, func(a, b idle) int { return cmp.Or(a.since.Compare(b.since), cmp.Compare(a.ID, b.ID)) })
-	free := s.Free
+	free := inv.Free
 	for _, i := range all {
-		age := s.Now.Sub(i.since)
-		if age >= keep || age >= leastAge && (hasFiles(i.Summary) || free < s.Total/100*lowDisk) {
+		age := inv.Now.Sub(i.since)
+		if age >= keep || age >= leastAge && (hasFiles(i.Summary) || free < inv.Total/100*lowDisk) {
 			remove = append(remove, i.Summary)
 			free += uint64(ownSize(i.Summary))
 		}
@@ -75,13 +74,13 @@ func unneeded(notes []pulledImage, s sight, keep time.Duration) (left []pulledIm
 }
 
 // hasFiles reports whether orch deploy made the image, of files to mount.
-func hasFiles(i image.Summary) bool {
+func hasFiles(i imagetypes.Summary) bool {
 	return slices.ContainsFunc(i.RepoTags, func(tag string) bool { return strings.HasPrefix(tag, api.FilesImage) })
 }
 
-// gave reports whether all names of the image are from pulls in the note. An image whose tag has
+// coversNames reports whether all names of the image are from pulls in the note. An image whose tag has
 // moved to another one has none.
-func (n pulledImage) gave(i image.Summary) bool {
+func (n note) coversNames(i imagetypes.Summary) bool {
 	for _, tag := range i.RepoTags {
 		if name, ok := canonical(tag); ok && !slices.Contains(n.Names, name) {
 			return false
@@ -95,8 +94,8 @@ func (n pulledImage) gave(i image.Summary) bool {
 	return true
 }
 
-// means reports whether a job that names this image runs i.
-func means(name string, i image.Summary) bool {
+// refersTo reports whether a job that names this image runs i.
+func refersTo(name string, i imagetypes.Summary) bool {
 	if name == "" {
 		return false
 	}
@@ -104,18 +103,9 @@ func means(name string, i image.Summary) bool {
 		return true
 	}
 	full, ok := canonical(name)
-	return ok && namesOf([]image.Summary{i})[full]
-}
-
-// repository returns a canonical name without its tag or digest.
-func repository(name string) string {
-	ref, err := reference.ParseNormalizedNamed(name)
-	if err != nil {
-		return name
-	}
-	return ref.Name()
+	return ok && namesOf([]imagetypes.Summary{i})[full]
 }
 
 // ownSize returns the size in bytes of what i shares with no other image, or its whole size if the
 // engine does not say that, as before Docker 23.
-func ownSize(i image.Summary) int64 { return max(0, i.Size-max(0, i.SharedSize)) }
+func ownSize(i imagetypes.Summary) int64 { return max(0, i.Size-max(0, i.SharedSize)) }

@@ -1,4 +1,6 @@
-package docker
+// Package listens finds out on which TCP and UDP ports running containers listen. The kernel reports no such changes, so the package
+// polls /proc/PID/net of each container. That takes no special rights, but the containers must run on this machine.
+package listens
 
 import (
 	"bufio"
@@ -25,49 +27,49 @@ const (
 	fullPause  = 5 * time.Minute // the most between two full looks
 )
 
-// listens knows on which TCP ports tasks listen.
-type listens struct {
+// Tracker knows on which TCP ports tasks listen.
+type Tracker struct {
 	soon chan struct{} // of capacity 1; full if run has to look at a task earlier than it thinks
 
-	mu    sync.Mutex            // guards tasks and their fields
-	tasks map[string]*listening // by container ID
+	mu    sync.Mutex       // guards tasks and their fields
+	tasks map[string]*task // by container ID
 }
 
-// listening is a task and what the last looks have found.
-type listening struct {
-	pid       int
-	startedAt time.Time
-	first     time.Time // the first look
-	address   netip.Addr
-	ports     []uint16  // sorted; replaced and never changed
-	private   int       // how many sockets of the program listened on the loopback device at the last full look
-	sockets   int       // how many listened then on any device
-	full      time.Time // the last full look
-	next      time.Time // when to look again
+// task is a task and what the last looks have found.
+type task struct {
+	pid          int
+	startedAt    time.Time
+	firstPoll    time.Time // the first look
+	address      netip.Addr
+	ports        []uint16  // sorted; replaced and never changed
+	loopback     int       // how many sockets of the program listened on the loopback device at the last full look
+	sockets      int       // how many listened then on any device
+	lastFullPoll time.Time // the last full look
+	nextPoll     time.Time // when to look again
 
-	datagrams []uint16  // UDP ports on which it listened at asked
-	asked     time.Time // see takes
+	udpPorts    []uint16  // UDP ports on which it listened at asked
+	lastUDPPoll time.Time // see takes
 }
 
-func newListens() *listens {
-	return &listens{soon: make(chan struct{}, 1), tasks: map[string]*listening{}}
+func NewTracker() *Tracker {
+	return &Tracker{soon: make(chan struct{}, 1), tasks: map[string]*task{}}
 }
 
-// fill adds to the containers on which ports they listen, and forgets all others. It looks itself at those that
+// Fill adds to the containers on which ports they listen, and forgets all others. It looks itself at those that
 // are new to it.
-func (s *listens) fill(found []*runtime.Container) {
+func (s *Tracker) Fill(found []*runtime.Container) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before := s.tasks
-	s.tasks = map[string]*listening{}
+	s.tasks = map[string]*task{}
 	for i, c := range found {
 		if c == nil || c.State != runtime.Running || !c.Address.IsValid() || c.Proof == runtime.Copied {
 			continue
 		}
 		t := before[c.ID]
 		if t == nil || t.pid != c.PID || !t.startedAt.Equal(c.StartedAt) {
-			t = &listening{pid: c.PID, startedAt: c.StartedAt, first: time.Now(), address: c.Address}
-			t.look(t.first)
+			t = &task{pid: c.PID, startedAt: c.StartedAt, firstPoll: time.Now(), address: c.Address}
+			t.poll(t.firstPoll)
 			s.wake()
 		}
 		s.tasks[c.ID] = t
@@ -78,29 +80,29 @@ func (s *listens) fill(found []*runtime.Container) {
 }
 
 // wake makes run look at what is due.
-func (s *listens) wake() {
+func (s *Tracker) wake() {
 	select {
 	case s.soon <- struct{}{}:
 	default:
 	}
 }
 
-// refused is called when a connection to a task was refused. The ports that are known may be out of date.
-func (s *listens) refused(address netip.Addr) {
+// NoteRefused is called when a connection to a task was refused. The ports that are known may be out of date.
+func (s *Tracker) NoteRefused(address netip.Addr) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, t := range s.tasks {
 		if t.address == address {
-			t.next, t.full = time.Time{}, time.Time{}
+			t.nextPoll, t.lastFullPoll = time.Time{}, time.Time{}
 			s.wake()
 		}
 	}
 }
 
-// run looks at the tasks until ctx ends, and calls changed when one listens on other ports than before.
-func (s *listens) run(ctx context.Context, changed func()) {
+// Run looks at the tasks until ctx ends, and calls changed when one listens on other ports than before.
+func (s *Tracker) Run(ctx context.Context, changed func()) {
 	for {
-		news, next := s.lookAtDue(time.Now())
+		news, next := s.pollDue(time.Now())
 		if news {
 			changed()
 		}
@@ -113,22 +115,22 @@ func (s *listens) run(ctx context.Context, changed func()) {
 	}
 }
 
-// lookAtDue looks at the tasks whose time has come. It reports whether that has brought news, and when to call
+// pollDue looks at the tasks whose time has come. It reports whether that has brought news, and when to call
 // it again.
-func (s *listens) lookAtDue(now time.Time) (news bool, next time.Time) {
+func (s *Tracker) pollDue(now time.Time) (news bool, next time.Time) {
 	s.mu.Lock()
 	tasks := slices.Collect(maps.Values(s.tasks))
 	s.mu.Unlock()
 	next = now.Add(mostPause)
 	for _, t := range tasks {
 		s.mu.Lock() // for each of them, so that List need not wait for all
-		if !t.next.After(now) {
+		if !t.nextPoll.After(now) {
 			before := t.ports
-			t.look(now)
+			t.poll(now)
 			news = news || !slices.Equal(before, t.ports)
 		}
-		if t.next.Before(next) {
-			next = t.next
+		if t.nextPoll.Before(next) {
+			next = t.nextPoll
 		}
 		s.mu.Unlock()
 	}
@@ -139,19 +141,19 @@ func (s *listens) lookAtDue(now time.Time) (news bool, next time.Time) {
 // most programs open their ports soon after their start. So clients wait little longer than the program took.
 func pauseAt(age time.Duration) time.Duration { return min(max(age/64, leastPause), mostPause) }
 
-// look finds out on which ports the task listens. To read all sockets takes the kernel milliseconds, since it
+// poll finds out on which ports the task listens. To read all sockets takes the kernel milliseconds, since it
 // goes through a table of the whole machine. What it counts is there at once. If as many sockets are not connected
 // as listened before, those are nearly always the same.
-func (t *listening) look(now time.Time) {
-	age := now.Sub(t.first) // not since startedAt: the clock may be set back
-	t.next = now.Add(pauseAt(age))
+func (t *task) poll(now time.Time) {
+	age := now.Sub(t.firstPoll) // not since startedAt: the clock may be set back
+	t.nextPoll = now.Add(pauseAt(age))
 	folder := "/proc/" + strconv.Itoa(t.pid) + "/net/"
-	setsUp := len(t.ports) == 0 && t.private > 0 // as databases that listen on loopback until they have their data
-	if !setsUp && now.Sub(t.full) < min(max(age/8, leastPause), fullPause) && countUnconnected(folder) == t.sockets {
+	setsUp := len(t.ports) == 0 && t.loopback > 0 // as databases that listen on loopback until they have their data
+	if !setsUp && now.Sub(t.lastFullPoll) < min(max(age/8, leastPause), fullPause) && countUnconnected(folder) == t.sockets {
 		return
 	}
 	ports := []uint16{} // nil would mean that nobody knows
-	t.private, t.sockets, t.full = 0, 0, now
+	t.loopback, t.sockets, t.lastFullPoll = 0, 0, now
 	for _, name := range []string{"tcp", "tcp6"} {
 		f, err := os.Open(folder + name)
 		if err != nil {
@@ -159,7 +161,7 @@ func (t *listening) look(now time.Time) {
 		}
 		some, private, sockets := readListens(f)
 		f.Close()
-		ports, t.private, t.sockets = append(ports, some...), t.private+private, t.sockets+sockets
+		ports, t.loopback, t.sockets = append(ports, some...), t.loopback+private, t.sockets+sockets
 	}
 	slices.Sort(ports)
 	t.ports = slices.Compact(ports)

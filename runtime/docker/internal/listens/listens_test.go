@@ -1,4 +1,4 @@
-package docker_test
+package listens
 
 import (
 	"encoding/binary"
@@ -6,14 +6,12 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/exitae337/orchestergo/runtime/docker"
 )
 
 // TestPauseAt checks how often tasks are looked at: one that needs a minute to listen is seen within a second.
 func TestPauseAt(t *testing.T) {
 	for age, most := range map[time.Duration]time.Duration{0: 250 * time.Millisecond, time.Minute: time.Second, time.Hour: 2 * time.Second} {
-		if got := docker.PauseAt(age); got <= 0 || got > most {
+		if got := pauseAt(age); got <= 0 || got > most {
 			t.Errorf("at the age of %s, the pause is %s, want at most %s", age, got, most)
 		}
 	}
@@ -33,7 +31,7 @@ func TestReadUDP(t *testing.T) {
   53: 00000000000000000000000000000000:0035 00000000000000000000000000000000:0000 07 00000000:00000000
 `
 	for text, want := range map[string][]uint16{text: {8125, 514}, text6: {53}, "": nil} {
-		if got := docker.ReadUDP(strings.NewReader(text)); !slices.Equal(got, want) {
+		if got := readUDP(strings.NewReader(text)); !slices.Equal(got, want) {
 			t.Errorf("ports %d, want %d, in\n%s", got, want, text)
 		}
 	}
@@ -61,7 +59,7 @@ func TestReadListens(t *testing.T) {
 		ports            []uint16
 		private, sockets int
 	}{{text, []uint16{5432, 8080}, 1, 4}, {text6, []uint16{81}, 2, 3}, {heads, nil, 0, 0}, {"", nil, 0, 0}} {
-		if ports, private, sockets := docker.ReadListens(strings.NewReader(tt.text)); !slices.Equal(ports, tt.ports) || private != tt.private || sockets != tt.sockets {
+		if ports, private, sockets := readListens(strings.NewReader(tt.text)); !slices.Equal(ports, tt.ports) || private != tt.private || sockets != tt.sockets {
 			t.Errorf("ports %d, %d private of %d sockets, want %d, %d of %d, in\n%s", ports, private, sockets, tt.ports, tt.private, tt.sockets, tt.text)
 		}
 	}

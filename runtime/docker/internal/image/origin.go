@@ -1,4 +1,4 @@
-package docker
+package image
 
 import (
 	"bytes"
@@ -10,46 +10,45 @@ import (
 	"time"
 
 	cerrdefs "github.com/containerd/errdefs"
-	"github.com/docker/docker/api/types/image"
+	imagetypes "github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/client"
 
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 // An engine that stores images in containerd, as Docker 29 does by default, gives an image a digest for each of its
 // names, also if it was built here. A registry may have something else under that name, from a stranger. So the
 // digests count only if the image came from the registry, or was pushed there.
 
-const (
-	originAPI  = "1.53"          // since then, engines say from where an image came
-	originTime = 2 * time.Second // for a registry to say whether it has an image
-)
+// originTime is how long a registry may take to say whether it has an image.
+const originTime = 2 * time.Second
 
 // digestsOf returns the names with digests that registries have for an image, also for one that came from another node.
-func (d *Driver) digestsOf(ctx context.Context, l *connection, in image.InspectResponse) []string {
+func (s *Store) digestsOf(ctx context.Context, l *engine.Conn, in imagetypes.InspectResponse) []string {
 	names := slices.Clone(in.RepoDigests)
 	if slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, "@"+in.ID) }) {
-		if from, known := l.pulledFrom(ctx, in.ID); known {
+		if from, known := pulledFrom(ctx, l, in.ID); known {
 			names = slices.DeleteFunc(names, func(name string) bool {
 				return !slices.ContainsFunc(from, func(repository string) bool { return sameRepository(name, repository) })
 			})
 		} else {
-			names = slices.DeleteFunc(names, func(name string) bool { return !d.inRegistry(ctx, l, name) })
+			names = slices.DeleteFunc(names, func(name string) bool { return !s.inRegistry(ctx, l, name) })
 		}
 	}
-	return d.pulled.digestsOf(in.ID, names)
+	return s.notes.digestsOf(in.ID, names)
 }
 
 // pulledFrom returns the repositories from which an image came, or to which it was pushed. Older engines do not know.
-func (l *connection) pulledFrom(ctx context.Context, id string) (repositories []string, known bool) {
-	if l.origins == nil {
+func pulledFrom(ctx context.Context, l *engine.Conn, id string) (repositories []string, known bool) {
+	if l.OriginClient == nil {
 		return nil, false
 	}
 	var raw bytes.Buffer
 	var said struct {
 		Identity struct{ Pull []struct{ Repository string } }
 	}
-	if _, err := l.origins.ImageInspect(ctx, id, client.ImageInspectWithRawResponse(&raw)); err != nil || json.Unmarshal(raw.Bytes(), &said) != nil {
+	if _, err := l.OriginClient.ImageInspect(ctx, id, client.ImageInspectWithRawResponse(&raw)); err != nil || json.Unmarshal(raw.Bytes(), &said) != nil {
 		return nil, false
 	}
 	for _, p := range said.Identity.Pull {
@@ -59,18 +58,18 @@ func (l *connection) pulledFrom(ctx context.Context, id string) (repositories []
 }
 
 // inRegistry reports whether a registry has an image under a name with its digest. If none answers, it assumes so.
-func (d *Driver) inRegistry(ctx context.Context, l *connection, name string) bool {
-	if has, known := d.inRegistries.Load(name); known {
+func (s *Store) inRegistry(ctx context.Context, l *engine.Conn, name string) bool {
+	if has, known := s.inRegistries.Load(name); known {
 		return has.(bool)
 	}
 	ctx, cancel := context.WithTimeout(ctx, originTime)
 	defer cancel()
-	err := d.ask(ctx, name, func(auth string) error {
+	err := s.credentials.Try(ctx, name, func(auth string) error {
 		_, err := l.DistributionInspect(ctx, name, auth)
 		return err
 	})
 	if err == nil { // what is not there can still be pushed
-		d.inRegistries.Store(name, true)
+		s.inRegistries.Store(name, true)
 	}
 	return !cerrdefs.IsNotFound(err) && !errors.Is(err, runtime.ErrRefused)
 }

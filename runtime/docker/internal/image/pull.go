@@ -1,4 +1,4 @@
-package docker
+package image
 
 import (
 	"context"
@@ -9,10 +9,11 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/docker/docker/api/types/image"
+	imagetypes "github.com/docker/docker/api/types/image"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 // noPlatform matches what the engine says if a registry has an image only for other platforms. The
@@ -22,19 +23,19 @@ var noPlatform = regexp.MustCompile("no matching manifest for |no match for plat
 // progressEvery is how often to report the progress of a pull.
 const progressEvery = 500 * time.Millisecond
 
-// pull pulls an image. It takes as long as ctx allows. It also tries without credentials,
+// Pull pulls an image. It takes as long as ctx allows. It also tries without credentials,
 // since most images need none.
-func (d *Driver) pull(ctx context.Context, name string, progress func(api.TaskState, string)) error {
+func (s *Store) Pull(ctx context.Context, name string, progress func(api.TaskState, string)) error {
 	tell := func(detail string) {
 		if progress != nil {
 			progress(api.Pulling, detail)
 		}
 	}
 	tell("pulling " + name)
-	err := d.ask(ctx, name, func(auth string) error {
-		return d.engine.do(ctx, 0, func(ctx context.Context, l *connection) error {
-			present := d.present(ctx, l)
-			body, err := l.ImagePull(ctx, name, image.PullOptions{RegistryAuth: auth})
+	err := s.credentials.Try(ctx, name, func(auth string) error {
+		return s.engine.Do(ctx, 0, func(ctx context.Context, l *engine.Conn) error {
+			present := s.present(ctx, l)
+			body, err := l.ImagePull(ctx, name, imagetypes.PullOptions{RegistryAuth: auth})
 			if err != nil {
 				return err
 			}
@@ -42,29 +43,19 @@ func (d *Driver) pull(ctx context.Context, name string, progress func(api.TaskSt
 			if err := readPull(body, tell); err != nil {
 				return err
 			}
-			d.notePull(ctx, l, name, present)
+			s.notePull(ctx, l, name, present)
 			return nil
 		})
 	})
-	d.images.forget()
+	s.list.forget()
 	if err != nil && noPlatform.MatchString(err.Error()) {
 		err = fmt.Errorf("%w (%w)", runtime.ErrNoPlatform, err)
 	}
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	return kindError{runtime.ErrNoImage, fmt.Errorf("image %s: %w", name, err)}
+	return engine.WithKind(runtime.ErrNoImage, fmt.Errorf("image %s: %w", name, err))
 }
-
-// kindError is an error that also matches kind in errors.Is. The text of kind is not part of its message.
-type kindError struct {
-	kind error
-	error
-}
-
-func (e kindError) Unwrap() error { return e.error }
-
-func (e kindError) Is(target error) bool { return target == e.kind }
 
 // pullMessage is a line of the engine's answer to a pull.
 type pullMessage struct {
@@ -91,7 +82,7 @@ func readPull(body io.Reader, tell func(string)) error {
 			return fmt.Errorf("the pull ended early: %w", err)
 		}
 		if m.Error != "" {
-			return errors.New(readable(errors.New(m.Error)))
+			return errors.New(engine.Readable(errors.New(m.Error)))
 		}
 		layers.note(m)
 		if now := time.Now(); now.Sub(last) >= progressEvery {

@@ -1,4 +1,4 @@
-package docker_test
+package image
 
 import (
 	"os"
@@ -8,7 +8,6 @@ import (
 	"github.com/docker/docker/api/types/system"
 
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/runtime/docker"
 )
 
 func TestImageDir(t *testing.T) {
@@ -53,7 +52,7 @@ func TestImageDir(t *testing.T) {
 		if tt.socket != "" {
 			info.Containerd = &system.ContainerdInfo{Address: tt.socket}
 		}
-		if got := docker.ImageDir(info, top, tt.mounts); got != tt.want {
+		if got := locationOf(info).dir(top, tt.mounts); got != tt.want {
 			t.Errorf("%s: got %s, want %s", name, got, tt.want)
 		}
 	}

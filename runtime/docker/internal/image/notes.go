@@ -1,0 +1,182 @@
+package image
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+
+	imagetypes "github.com/docker/docker/api/types/image"
+
+	"github.com/exitae337/orchestergo/runtime/atomicfile"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
+)
+
+// An engine does not know who has pulled an image. So this agent notes in a file which images came
+// with its own pulls, by their IDs, since a tag can move to another image.
+//
+// An image that was there before the pull is not noted, whatever its name. Nor is one that came
+// while the agent was down: somebody may have pulled it by hand because the agent's own pull had
+// failed. So if the agent crashes in the moment between the end of a pull and the note, the image
+// stays for ever, as one of somebody else does.
+//
+// An engine does not record either that somebody pulls an image again that it has. To keep such an
+// image, they give it a name of their own with docker tag.
+
+// notebook are the notes about the images that this agent has brought to its engine.
+type notebook struct {
+	path string // of the file; "" if nothing is noted
+
+	mu     sync.Mutex // guards the fields below
+	loaded bool
+	notes  notesFile // also what could not be saved, as on a full disk
+	saved  []byte    // the content of the file
+}
+
+// notesFile is the content of the file.
+type notesFile struct {
+	Engine string `json:"engine"` // ID of the engine; the notes say nothing about another one
+	Images []note `json:"images"`
+	// Names has the IDs of images that came from other nodes or go there, by canonical names.
+	Names map[string]string `json:"names,omitempty"`
+}
+
+// addName adds a name to the note about an image, and reports whether there is such a note.
+func (f *notesFile) addName(id, name string) bool {
+	at := slices.IndexFunc(f.Images, func(n note) bool { return n.ID == id })
+	if at >= 0 && !slices.Contains(f.Images[at].Names, name) {
+		f.Images[at].Names = append(f.Images[at].Names, name)
+	}
+	return at >= 0
+}
+
+// edit changes the notes about an engine. They hold even if it fails, but then the next agent does
+// not know them.
+func (p *notebook) edit(engine string, edit func(*notesFile)) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err := p.load(); err != nil {
+		return err
+	}
+	if p.notes.Engine != engine {
+		p.notes = notesFile{Engine: engine}
+	}
+	edit(&p.notes)
+	b, err := json.MarshalIndent(p.notes, "", "  ")
+	if err != nil || p.path == "" || bytes.Equal(b, p.saved) {
+		return err
+	}
+	if err := atomicfile.Save(p.path, b); err != nil {
+		return err
+	}
+	p.saved = b
+	return nil
+}
+
+// load reads the file if that has not been done. Lock held.
+func (p *notebook) load() error {
+	if p.loaded {
+		return nil
+	}
+	b, err := os.ReadFile(p.path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if json.Unmarshal(b, &p.notes) != nil {
+		p.notes = notesFile{} // there is no file, or what it said is lost; then those images stay
+	}
+	p.loaded, p.saved = true, b
+	return nil
+}
+
+// present returns the IDs of the images that the engine has before a pull, or nil if nothing is
+// noted.
+func (s *Store) present(ctx context.Context, l *engine.Conn) map[string]bool {
+	if s.notes.path == "" {
+		return nil
+	}
+	list, err := l.ImageList(ctx, imagetypes.ListOptions{})
+	if err != nil {
+		s.log.WithError(err).Warn("the images of the docker engine cannot be listed, so the next one that is pulled will never be removed")
+		return nil
+	}
+	ids := map[string]bool{}
+	for _, i := range list {
+		ids[i.ID] = true
+	}
+	return ids
+}
+
+// notePull notes that a pull has brought an image, unless that was present before.
+func (s *Store) notePull(ctx context.Context, l *engine.Conn, name string, present map[string]bool) {
+	if present == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), engine.CallTime) // the agent may be stopping just now
+	defer cancel()
+	if err := s.noteImage(ctx, l, name, present); err != nil {
+		s.log.WithError(err).WithField("image", name).Warn("it cannot be noted that this image was pulled, so it may never be removed")
+	}
+}
+
+// noteImage notes an image as one that this agent has brought, unless that was present before.
+func (s *Store) noteImage(ctx context.Context, l *engine.Conn, name string, present map[string]bool) error {
+	in, err := l.ImageInspect(ctx, name)
+	if err != nil {
+		return err
+	}
+	return s.notes.edit(l.System.ID, func(notes *notesFile) {
+		full, _ := canonical(name)
+		if !notes.addName(in.ID, full) && !present[in.ID] {
+			notes.Images = append(notes.Images, note{ID: in.ID, Names: []string{full}})
+		}
+	})
+}
+
+// idOf returns the ID of the image that the name stands for, or "" if only the engine knows. It does
+// not say whether the engine has the image.
+func (p *notebook) idOf(name string) string {
+	full, _ := canonical(name)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.load() == nil && p.notes.Names[full] != "" {
+		return p.notes.Names[full]
+	}
+	_, digest := split(name)
+	return digest
+}
+
+// digestsOf adds the noted names with digests of an image to others.
+func (p *notebook) digestsOf(image string, digests []string) []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.load() != nil {
+		return digests
+	}
+	for name, id := range p.notes.Names {
+		if id == image && strings.Contains(name, "@") {
+			digests = append(digests, name)
+		}
+	}
+	slices.Sort(digests)
+	return slices.Compact(digests)
+}
+
+// name notes what an image is called: its tag, if this agent has brought the image, and other names
+// by which tasks find it.
+func (p *notebook) name(engine, id, tag string, names []string) error {
+	return p.edit(engine, func(notes *notesFile) {
+		if notes.Names == nil {
+			notes.Names = map[string]string{}
+		}
+		for _, name := range names {
+			notes.Names[name] = id
+		}
+		notes.addName(id, tag)
+	})
+}

@@ -1,0 +1,47 @@
+package image
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
+)
+
+// native lists the architectures whose programs a machine runs without emulation, the best
+// one first. The key is the engine's name for the machine. Any image may fit a machine that
+// is not here.
+var native = map[string][]string{"x86_64": {"amd64", "386"}, "aarch64": {"arm64", "arm"}}
+
+// PlatformError says that an image on the node is for another platform than the node's.
+type PlatformError struct{ image, has, want string }
+
+// Error names both platforms.
+func (e *PlatformError) Error() string {
+	return fmt.Sprintf("image %s on this node is for linux/%s, and the node is linux/%s", e.image, e.has, e.want)
+}
+
+// CheckPlatform fails if the engine does not have the image, and with a PlatformError if it has
+// it only for another platform.
+func CheckPlatform(ctx context.Context, l *engine.Conn, name string) error {
+	in, err := l.ImageInspect(ctx, name)
+	if err != nil {
+		return err
+	}
+	if runs := native[l.System.Architecture]; len(runs) > 0 && in.Architecture != "" && !slices.Contains(runs, in.Architecture) {
+		return &PlatformError{name, in.Architecture, runs[0]}
+	}
+	return nil
+}
+
+// Replace pulls an image because the one on the node is for another platform, as why says. It
+// does not fail if there is no other: the node may emulate that platform.
+func (s *Store) Replace(ctx context.Context, name string, why *PlatformError, progress func(api.TaskState, string)) error {
+	err := s.Pull(ctx, name, progress)
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	s.log.WithError(err).Warn(why.Error() + ". It is used, since no other can be pulled")
+	return nil
+}

@@ -1,0 +1,122 @@
+package image
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	cerrdefs "github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/container"
+	imagetypes "github.com/docker/docker/api/types/image"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
+)
+
+// Tidy removes images that this agent has pulled and that nothing has needed for the time keep, or
+// sooner if the engine's disk is short. Needed are the images that jobs need. It returns how many
+// bytes that gave. Call it every few minutes, since it only sees what is needed at the moment.
+func (s *Store) Tidy(ctx context.Context, needed []string, keep time.Duration) (freed int64, err error) {
+	if s.notes.path == "" {
+		return 0, nil
+	}
+	var remove []imagetypes.Summary
+	err = s.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
+		inv, err := s.takeInventory(ctx, l)
+		if err != nil {
+			return err
+		}
+		inv.Needed = slices.Clone(needed)
+		for _, name := range needed {
+			inv.Needed = append(inv.Needed, s.notes.idOf(name))
+		}
+		if err := s.notes.edit(l.System.ID, func(notes *notesFile) {
+			notes.Images, remove = unneeded(notes.Images, inv, keep)
+			maps.DeleteFunc(notes.Names, func(_, id string) bool {
+				return !slices.ContainsFunc(inv.Images, func(i imagetypes.Summary) bool { return i.ID == id })
+			})
+		}); err != nil { // the disk may be full, which is what this is for
+			s.log.WithError(err).Warn("the notes about pulled images cannot be saved")
+		}
+		return nil
+	})
+	if err != nil {
+		return 0, fmt.Errorf("find images that nothing needs: %w", err)
+	}
+	for _, i := range remove {
+		if s.removeImage(ctx, i) {
+			freed += ownSize(i)
+		}
+	}
+	return freed, nil
+}
+
+// RemoveFiles removes the images with files to mount that this agent has brought. It is for a node that leaves its
+// cluster. If other nodes of the cluster have tasks on this engine, the images stay, since those may need them.
+func (s *Store) RemoveFiles(ctx context.Context) error {
+	if s.notes.path == "" {
+		return nil
+	}
+	var remove []imagetypes.Summary
+	err := s.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
+		all, err := l.ImageList(ctx, imagetypes.ListOptions{})
+		if err != nil {
+			return err
+		}
+		return s.notes.edit(l.System.ID, func(notes *notesFile) {
+			remove = slices.DeleteFunc(all, func(i imagetypes.Summary) bool {
+				return !hasFiles(i) || !slices.ContainsFunc(notes.Images, func(n note) bool { return n.ID == i.ID && n.coversNames(i) })
+			})
+		})
+	})
+	for _, i := range remove {
+		s.removeImage(ctx, i)
+	}
+	return err
+}
+
+// takeInventory asks the engine what it has.
+func (s *Store) takeInventory(ctx context.Context, l *engine.Conn) (inv inventory, err error) {
+	inv = inventory{Now: time.Now(), Used: map[string]bool{}}
+	if inv.Images, err = l.ImageList(ctx, imagetypes.ListOptions{SharedSize: true}); err != nil {
+		return inv, err
+	}
+	containers, err := l.ContainerList(ctx, container.ListOptions{All: true})
+	for _, c := range containers {
+		inv.Used[c.ImageID] = true
+	}
+	inv.Free, inv.Total = s.disk(l)
+	return inv, err
+}
+
+// removeImage removes an image, and reports whether it is gone. Without force the engine refuses
+// that if a container or another image has come to need it meanwhile.
+func (s *Store) removeImage(ctx context.Context, i imagetypes.Summary) bool {
+	names := i.RepoTags
+	if len(names) == 0 || strings.HasPrefix(names[0], "<none>") { // its tag has moved
+		names = i.RepoDigests
+	}
+	log := s.log.WithField("image", strings.Join(names, " ")).WithField("id", i.ID)
+	err := s.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, l *engine.Conn) error {
+		for _, tag := range i.RepoTags[min(1, len(i.RepoTags)):] { // by its ID an engine only removes an image that has one tag
+			if _, err := l.ImageRemove(ctx, tag, imagetypes.RemoveOptions{}); err != nil {
+				return err
+			}
+		}
+		_, err := l.ImageRemove(ctx, i.ID, imagetypes.RemoveOptions{})
+		return err
+	})
+	s.list.forget()
+	switch {
+	case err == nil:
+		log.WithField("freed", api.Bytes(ownSize(i)).String()).Info("removed an image that no job needs any more")
+	case cerrdefs.IsConflict(err):
+		log.WithError(err).Debug("an image that no job needs is in use")
+	case !cerrdefs.IsNotFound(err):
+		log.WithError(err).Warn("an image that no job needs cannot be removed")
+	}
+	return err == nil
+}
