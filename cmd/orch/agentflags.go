@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/agent"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/token"
@@ -43,11 +43,11 @@ type agentFlags struct {
 	logLevel, logFormat      string
 }
 
-func (f *agentFlags) register(flags *pflag.FlagSet, env *Env) {
+func (f *agentFlags) register(flags *pflag.FlagSet, env *cli.Env) {
 	host, _ := os.Hostname() // without one, the node asks for --name
 	f.Hostname, _, _ = strings.Cut(host, ".")
 	flags.StringVar(&f.name, "name", f.Hostname, "name of this node, kept for later starts")
-	flags.StringVar(&f.DataDir, "data-dir", defaultDataDir(env), "directory for the node's key, its table and the files of its tasks")
+	flags.StringVar(&f.DataDir, "data-dir", cli.DefaultDataDir(env), "directory for the node's key, its table and the files of its tasks")
 	flags.StringVar(&f.Bind, "bind", "", "address to listen on for other nodes (default all)")
 	flags.StringVar(&f.Advertise, "advertise", "", "`IP|INTERFACE[:PORT]` at which other nodes reach this one (default: the --bind address, the one it had before, the one towards the peer, or that of the default route)")
 	flags.BoolVar(&f.Discover, "discover", false, "let machines that have the token find this node on the local network (mDNS), so that orch join needs no PEER there")
@@ -73,7 +73,7 @@ func (f *agentFlags) register(flags *pflag.FlagSet, env *Env) {
 }
 
 // parse completes the configuration from the flags of cmd and the environment.
-func (f *agentFlags) parse(cmd *cobra.Command, env *Env) error {
+func (f *agentFlags) parse(cmd *cobra.Command, env *cli.Env) error {
 	if err := fromEnvironment(cmd, env); err != nil {
 		return err
 	}
@@ -85,12 +85,12 @@ func (f *agentFlags) parse(cmd *cobra.Command, env *Env) error {
 			return err
 		}
 	}
-	if cmd.Flags().Changed("name") || env.Getenv(variable("name")) != "" {
+	if cmd.Flags().Changed("name") || env.Getenv(cli.FlagVariable("name")) != "" {
 		f.Name = f.name
 	}
 	source := token.Source{File: f.tokenFile, Value: f.token, Getenv: env.Getenv, Stdin: env.Stdin, Terminal: env.IsTerminal(env.Stdin), Stderr: env.Stderr}
 	f.Token, f.TokenGiven = source.Join, f.tokenFile != "" || f.token != ""
-	f.OwnDataDir = f.DataDir != defaultDataDir(env)
+	f.OwnDataDir = f.DataDir != cli.DefaultDataDir(env)
 	f.Profile, f.Version, f.Stdout = presence.Profile(f.profile), buildVersion(), env.Stdout
 	f.Log.SetOutput(env.Stderr)
 	gologshim.SetDefaultHandler(p2p.SlogHandler(f.Log))
@@ -99,10 +99,10 @@ func (f *agentFlags) parse(cmd *cobra.Command, env *Env) error {
 
 // fromEnvironment sets flags that were not given from ORCH_NAME, ORCH_DATA_DIR and so
 // on.
-func fromEnvironment(cmd *cobra.Command, env *Env) error {
+func fromEnvironment(cmd *cobra.Command, env *cli.Env) error {
 	var bad error
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		name := variable(f.Name)
+		name := cli.FlagVariable(f.Name)
 		v := env.Getenv(name)
 		if f.Changed || v == "" || f.Name == "token" || f.Name == "token-file" || bad != nil {
 			return
@@ -118,10 +118,10 @@ func fromEnvironment(cmd *cobra.Command, env *Env) error {
 }
 
 // warnUnknown warns of ORCH_* variables that have no effect, as misspelt ones.
-func warnUnknown(env *Env) {
+func warnUnknown(env *cli.Env) {
 	known := map[string]bool{"ORCH_API": true, "ORCH_TOKEN": true, "ORCH_TOKEN_FILE": true}
 	for _, cmd := range []*cobra.Command{newStartCommand(env), newJoinCommand(env)} {
-		cmd.Flags().VisitAll(func(f *pflag.Flag) { known[variable(f.Name)] = true })
+		cmd.Flags().VisitAll(func(f *pflag.Flag) { known[cli.FlagVariable(f.Name)] = true })
 	}
 	for _, v := range env.Environ() {
 		if name, _, _ := strings.Cut(v, "="); strings.HasPrefix(name, "ORCH_") && !known[name] {
@@ -130,24 +130,8 @@ func warnUnknown(env *Env) {
 	}
 }
 
-// variable is the environment variable of a flag.
-func variable(flag string) string {
-	return "ORCH_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
-}
-
-// defaultDataDir is where the node of root, or else of this user, has its data.
-func defaultDataDir(env *Env) string {
-	if os.Geteuid() == 0 {
-		return "/var/lib/orch"
-	}
-	if state := env.Getenv("XDG_STATE_HOME"); filepath.IsAbs(state) {
-		return filepath.Join(state, "orch")
-	}
-	return filepath.Join(env.Getenv("HOME"), ".local", "state", "orch")
-}
-
 // parseAddresses works out the ports and the address of the API.
-func (f *agentFlags) parseAddresses(cmd *cobra.Command, env *Env) error {
+func (f *agentFlags) parseAddresses(cmd *cobra.Command, env *cli.Env) error {
 	changed := cmd.Flags().Changed
 	f.API, _ = cmd.Flags().GetString("api")
 	if f.ports != 0 {
@@ -165,7 +149,7 @@ func (f *agentFlags) parseAddresses(cmd *cobra.Command, env *Env) error {
 		}
 	}
 	if f.API == "" {
-		f.API = defaultAPI
+		f.API = cli.DefaultAPI
 	}
 	from := "--api"
 	if !changed("api") && env.Getenv("ORCH_API") != "" {

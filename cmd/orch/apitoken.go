@@ -9,11 +9,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-func newAPITokenCommand(env *Env) *cobra.Command {
+func newAPITokenCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "api-token",
 		Aliases: []string{"api-tokens"},
@@ -28,10 +29,10 @@ put them into ORCH_TOKEN. The roles are:
 An API on loopback, as nodes have it by default, asks nobody for a token: whoever can use
 that machine is an admin there.`,
 	}
-	return family(cmd, newAPITokenCreateCommand(env), newAPITokenListCommand(env), newAPITokenRemoveCommand(env))
+	return cli.Parent(cmd, newAPITokenCreateCommand(env), newAPITokenListCommand(env), newAPITokenRemoveCommand(env))
 }
 
-func newAPITokenCreateCommand(env *Env) *cobra.Command {
+func newAPITokenCreateCommand(env *cli.Env) *cobra.Command {
 	var r api.TokenRequest
 	var role, expires, format string
 	cmd := &cobra.Command{
@@ -46,7 +47,7 @@ a mount of one of its directories, needs --allow here as well as on the node.`,
 		Example: `  orch api-token create ci --role deploy --project shop --expires 30d
   orch api-token create grafana --role read > token`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkWord("-o", format, "table", "json"); err != nil {
+			if err := cli.CheckChoice("-o", format, "table", "json"); err != nil {
 				return err
 			}
 			if len(args) != 1 {
@@ -66,7 +67,7 @@ a mount of one of its directories, needs --allow here as well as on the node.`,
 			if err := r.Validate(); err != nil {
 				return err
 			}
-			return with(env, cmd, func(ctx context.Context, c client) error {
+			return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
 				made, err := c.CreateToken(ctx, r)
 				if err != nil {
 					return fmt.Errorf("cannot create token %s: %w", r.Name, err)
@@ -85,14 +86,14 @@ a mount of one of its directories, needs --allow here as well as on the node.`,
 	f.StringSliceVar(&r.Allow, "allow", nil, "for the role deploy: let its jobs use `WHAT` of the nodes that allow it: "+strings.Join(append(api.Allowances(), api.AllowProcess), ", "))
 	f.StringVar(&expires, "expires", "", "how long the token works, such as 30d; without it, until somebody removes it")
 	f.StringVarP(&format, "output", "o", "table", "print in a `FORMAT`: table (only the token), json")
-	complete(cmd, "role", "read", "deploy", "admin")
-	complete(cmd, "output", "table", "json")
-	_ = cmd.RegisterFlagCompletionFunc("project", completeNames(env, []string{wordProject})) // fails only if there is no such flag
+	cli.CompleteFlag(cmd, "role", "read", "deploy", "admin")
+	cli.CompleteFlag(cmd, "output", "table", "json")
+	_ = cmd.RegisterFlagCompletionFunc("project", cli.CompleteNames(env, cli.ProjectName)) // fails only if there is no such flag
 	return cmd
 }
 
-func newAPITokenListCommand(env *Env) *cobra.Command {
-	return printsList(env, &cobra.Command{
+func newAPITokenListCommand(env *cli.Env) *cobra.Command {
+	return cli.ListCommand(env, &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
 		Short:   "List tokens, without their values",
@@ -102,7 +103,7 @@ func newAPITokenListCommand(env *Env) *cobra.Command {
 
 func tokenName(t api.Token) string { return t.Name }
 
-func tokenPrinter(env *Env) output.Printer[api.Token] {
+func tokenPrinter(env *cli.Env) output.Printer[api.Token] {
 	return output.Printer[api.Token]{
 		Name: tokenName,
 		Columns: []output.Column[api.Token]{
@@ -124,7 +125,7 @@ func tokenPrinter(env *Env) output.Printer[api.Token] {
 }
 
 // expiryText says when a token expires.
-func expiryText(env *Env, t api.Token) string {
+func expiryText(env *cli.Env, t api.Token) string {
 	switch {
 	case t.ExpiresAt == nil:
 		return "never"
@@ -134,14 +135,14 @@ func expiryText(env *Env, t api.Token) string {
 	return "in " + output.Span(t.ExpiresAt.Sub(env.Now()))
 }
 
-func newAPITokenRemoveCommand(env *Env) *cobra.Command {
-	return removes(env, &cobra.Command{
+func newAPITokenRemoveCommand(env *cli.Env) *cobra.Command {
+	return cli.RemoveCommand(env, &cobra.Command{
 		Use:     "rm TOKEN...",
-		Args:    someNames,
+		Args:    cli.SomeNames,
 		Aliases: []string{"remove", "revoke"},
 		Short:   "Remove tokens, so that they stop working on all nodes",
 		Long: `Remove tokens. They stop working on all nodes within seconds, also for logs, events and
 commands that are open. A node that is cut off from the others hears of it when it is back.`,
 		Example: "  orch api-token rm ci",
-	}, tokenPrinter(env), client.RemoveToken)
+	}, tokenPrinter(env), cli.Client.RemoveToken)
 }

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	lookEvery  = 20 * time.Millisecond
+	beginPoll  = 20 * time.Millisecond
 	clientWait = 5 * time.Minute // for the client of an attended task to come
 )
 
@@ -38,7 +38,7 @@ func newAttendCommand() *cobra.Command {
 				return err
 			}
 			begin := filepath.Join(filepath.Dir(self), "begin-"+words[0])
-			tick := time.NewTicker(lookEvery)
+			tick := time.NewTicker(beginPoll)
 			defer tick.Stop()
 			for late := time.After(clientWait); ; {
 				if _, err := os.Stat(begin); err == nil {

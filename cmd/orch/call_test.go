@@ -1,8 +1,5 @@
 package main
 
-// The tests of the commands are in package main, since a program exports nothing. They run
-// whole command lines with execute.
-
 import (
 	"bytes"
 	"context"
@@ -18,6 +15,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 )
 
 // TestMain sets the usual umask, since orch deploy treats a directory differently if others cannot read it.
@@ -47,12 +45,12 @@ type setup struct {
 }
 
 // newEnv returns a world without a terminal that has these variables, and whose output is lost.
-func newEnv(variables map[string]string) *Env {
+func newEnv(variables map[string]string) *cli.Env {
 	var environ []string
 	for key, value := range variables {
 		environ = append(environ, key+"="+value)
 	}
-	return &Env{
+	return &cli.Env{
 		Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: io.Discard,
 		Getenv:     func(key string) string { return variables[key] },
 		Environ:    func() []string { return environ },
@@ -73,8 +71,8 @@ func call(f *fake, s setup) result {
 	before := 0
 	if f != nil {
 		before = len(f.calls)
-		env.agentFile = f.agentFile
-		env.connect = func(endpoints []string, token string) (client, error) {
+		env.AgentFile = f.agentFile
+		env.Connect = func(endpoints []string, token string) (cli.Client, error) {
 			if _, err := rest.NewClient(endpoints, token); err != nil {
 				return nil, err
 			}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
@@ -253,7 +254,7 @@ func TestAnAgentThatStandsStill(t *testing.T) {
 	for _, line := range []string{"leave", "restart web.0"} {
 		f := exampleCluster()
 		f.silent = true
-		waited(t, f, line).want(t, exit.Unreachable).wantTook(t, answerLimit, answerLimit)
+		waited(t, f, line).want(t, exit.Unreachable).wantTook(t, cli.RequestTimeout, cli.RequestTimeout)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/check"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
@@ -25,8 +26,8 @@ const (
 	checkWidth = 8           // nodes that are asked at the same time
 )
 
-func newCheckCommand(env *Env) *cobra.Command {
-	f := formatFlags{allowed: []string{"table", "json", "ndjson", "csv"}}
+func newCheckCommand(env *cli.Env) *cobra.Command {
+	f := cli.FormatFlags{Allowed: []string{"table", "json", "ndjson", "csv"}}
 	wait := jobspec.Seconds(15 * time.Second)
 	cmd := &cobra.Command{
 		Use:   "check",
@@ -56,10 +57,10 @@ The exit code is 6 if there is a violation, 5 if something is unsettled or silen
 0 otherwise.`,
 		Example: `  orch check
   orch check --wait 1m -o json`,
-		Args: noArguments,
+		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return with(env, cmd, func(ctx context.Context, c client) error {
-				s, found, err := lookForFaults(ctx, env, c, time.Duration(wait))
+			return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
+				s, found, err := checkCluster(ctx, env, c, time.Duration(wait))
 				if err != nil {
 					return err
 				}
@@ -80,15 +81,15 @@ The exit code is 6 if there is a violation, 5 if something is unsettled or silen
 		},
 	}
 	cmd.Flags().Var(&wait, "wait", "how long to look again; 0 looks once, and reports no violation")
-	return withFormat[check.Finding](env, cmd, &f, "table")
+	return cli.WithFormat[check.Finding](env, cmd, &f, "table")
 }
 
-// lookForFaults looks at the cluster until nothing is wrong, or another look would be
+// checkCluster looks at the cluster until nothing is wrong, or another look would be
 // of no use. It returns the last look and the findings.
-func lookForFaults(ctx context.Context, env *Env, c client, wait time.Duration) (check.Snapshot, []check.Finding, error) {
+func checkCluster(ctx context.Context, env *cli.Env, c cli.Client, wait time.Duration) (check.Snapshot, []check.Finding, error) {
 	t := &check.Trial{Began: env.Now()}
 	for {
-		limited, cancel := context.WithTimeout(ctx, answerLimit)
+		limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 		s, err := takeSnapshot(limited, c)
 		cancel()
 		if err != nil {
@@ -111,7 +112,7 @@ func lookForFaults(ctx context.Context, env *Env, c client, wait time.Duration) 
 }
 
 // takeSnapshot asks the node of c and, through it, all others that are alive.
-func takeSnapshot(ctx context.Context, c client) (check.Snapshot, error) {
+func takeSnapshot(ctx context.Context, c cli.Client) (check.Snapshot, error) {
 	s := check.Snapshot{Reports: map[api.NodeID]check.Report{}}
 	var err error
 	if s.Nodes, err = c.Nodes(ctx); err != nil {
@@ -129,7 +130,7 @@ func takeSnapshot(ctx context.Context, c client) (check.Snapshot, error) {
 		}
 	}
 	if checker, ok := c.(api.ImageChecker); ok {
-		limited, cancel := context.WithTimeout(ctx, answerLimit/2)
+		limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout/2)
 		s.Missing, _ = checker.MissingImages(limited) // an older node cannot say, nor can one without an engine
 		cancel()
 	}
@@ -153,7 +154,7 @@ func takeSnapshot(ctx context.Context, c client) (check.Snapshot, error) {
 
 // reportOf asks for the report of a node. If that node does not answer, the report says
 // so; only a failure of the node of c is an error.
-func reportOf(ctx context.Context, c client, node string) (r check.Report, err error) {
+func reportOf(ctx context.Context, c cli.Client, node string) (r check.Report, err error) {
 	var refusal *api.Error
 	defer func() {
 		if errors.As(err, &refusal) {

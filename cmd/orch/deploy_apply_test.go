@@ -13,7 +13,7 @@ func TestDeployPrintsALineForEachService(t *testing.T) {
 	shop(t, "services: {a: {image: x}, b: {image: x}, c: {image: x, depends_on: [a]}}")
 	f := obedientCluster("")
 	for _, args := range [][]string{nil, nil, {"--detach"}} {
-		got := deploy(t, f, append(args, "-p", "my-shop")...).want(t, exit.Done, " my-shop-a ", " my-shop-b ", " my-shop-c ")
+		got := runDeploy(t, f, append(args, "-p", "my-shop")...).want(t, exit.Done, " my-shop-a ", " my-shop-b ", " my-shop-c ")
 		if lines := strings.Count(got.err, "\n"); lines != 4 {
 			t.Errorf("deploy %q: got %s, want a line for each service and one for the project", args, got.text())
 		}

@@ -14,6 +14,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
@@ -68,22 +70,22 @@ func (r *racingCluster) Put(ctx context.Context, job api.Job, o api.WriteOptions
 		}
 	}
 	r.lock.Unlock()
-	if pinOf(job) != "" {
-		node = pinOf(job)
+	if placement.NodeOf(job.Constraints) != "" {
+		node = placement.NodeOf(job.Constraints)
 	}
 	r.makeOn(node, job.BindingVolumes(0)...)
 	return r.fake.Put(ctx, job, o)
 }
 
 // deployTo runs orch deploy against any client, in virtual time.
-func deployTo(t *testing.T, c client, args ...string) result {
+func deployTo(t *testing.T, c cli.Client, args ...string) result {
 	t.Helper()
 	var out bytes.Buffer
 	var code int
 	synctest.Test(t, func(t *testing.T) {
 		env := newEnv(nil)
 		env.Stderr, env.Now = &out, time.Now
-		env.connect = func([]string, string) (client, error) { return c, nil }
+		env.Connect = func([]string, string) (cli.Client, error) { return c, nil }
 		code = execute(t.Context(), env, append([]string{"deploy"}, args...))
 	})
 	return result{line: "deploy " + strings.Join(args, " "), code: code, err: out.String()}
@@ -128,14 +130,14 @@ func TestDeployRunsACompletedStepOnce(t *testing.T) {
 	const step = "volumes: {v: {}}\nservices:\n  migrate: {image: x, deploy: {mode: replicated-job}, volumes: [\"v:/v\"]}\n"
 	const web = "  web: {image: x, volumes: [\"v:/v\", \"./logs:/logs\"]}\n"
 	f := groupCluster(t, step)
-	deploy(t, f).want(t, exit.Done)
+	runDeploy(t, f).want(t, exit.Done)
 	f.jobs[0].Status.State = api.JobComplete
 	testkit.Write(t, "compose.yaml", step+web)
-	deploy(t, f).want(t, exit.Done)
+	runDeploy(t, f).want(t, exit.Done)
 	if got := f.jobs[0].Generation; got != 1 {
 		t.Errorf("the step has generation %d, want 1", got)
 	}
 	testkit.Write(t, "compose.yaml", strings.Replace(step, "image: x", "image: y", 1)+web)
-	deploy(t, f).want(t, exit.Done)
+	runDeploy(t, f).want(t, exit.Done)
 	wantConstraints(t, f, onNode+string(f.nodes[0].ID), "shop-migrate", "shop-web")
 }

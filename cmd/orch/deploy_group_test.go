@@ -8,8 +8,12 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
+
+// onNode begins the constraint with which orch deploy holds a service on one node.
+const onNode = "node.id=="
 
 const codeAndLogs = `services:
   app: {image: x, volumes: ["code:/code", "cache:/cache"]}
@@ -43,19 +47,19 @@ func wantConstraints(t *testing.T, f *fake, want string, jobs ...string) {
 func TestDeployKeepsAGroupOnThisMachine(t *testing.T) {
 	f := groupCluster(t, codeAndLogs)
 	here := onNode + string(f.nodes[0].ID)
-	deploy(t, f, "--dry-run").want(t, exit.Done, "app runs only on vps1: a volume ties it to web", "worker runs only on vps1")
-	deploy(t, f, "worker").want(t, exit.Done)
+	runDeploy(t, f, "--dry-run").want(t, exit.Done, "app runs only on vps1: a volume ties it to web", "worker runs only on vps1")
+	runDeploy(t, f, "worker").want(t, exit.Done)
 	wantConstraints(t, f, here, "shop-worker")
-	deploy(t, f).want(t, exit.Done)
+	runDeploy(t, f).want(t, exit.Done)
 	wantConstraints(t, f, here, "shop-app", "shop-web", "shop-worker")
 	wantConstraints(t, f, "", "shop-free")
-	deploy(t, f).want(t, exit.Done, "shop has not changed")
+	runDeploy(t, f).want(t, exit.Done, "shop has not changed")
 }
 
 func TestDeployUsesNoDirectoryOfAnotherMachine(t *testing.T) {
 	f := groupCluster(t, codeAndLogs)
 	f.volumes = []api.VolumeCopy{{Name: "shop_cache", Node: f.nodes[2].ID, NodeName: "home", Used: true}}
-	deploy(t, f).want(t, exit.Usage, "web has to run on vps1", "shop_cache that it needs is on home").wantCalls(t, "")
+	runDeploy(t, f).want(t, exit.Usage, "web has to run on vps1", "shop_cache that it needs is on home").wantCalls(t, "")
 }
 
 func TestDeployGivesAGroupTheConstraintsOfAll(t *testing.T) {
@@ -67,9 +71,9 @@ volumes: {v: {}}
 `
 	}
 	f := groupCluster(t, file("node.hostname==home"))
-	deploy(t, f).want(t, exit.Usage, "a, b share a volume, and no machine meets all their constraints").wantCalls(t, "")
+	runDeploy(t, f).want(t, exit.Usage, "a, b share a volume, and no machine meets all their constraints").wantCalls(t, "")
 	testkit.Write(t, "compose.yaml", file("node.labels.disk==ssd"))
-	deploy(t, f).want(t, exit.Done)
+	runDeploy(t, f).want(t, exit.Done)
 	wantConstraints(t, f, "node.labels.disk==ssd node.labels.zone==eu", "shop-a", "shop-b")
 }
 
@@ -90,8 +94,8 @@ volumes: {one: {}, two: {}}
 	} {
 		f := groupCluster(t, chain)
 		f.volumes = tt.have
-		deploy(t, f).want(t, exit.Done)
-		if got := strings.Join(texts(f.created, func(v api.VolumeCreation) string { return v.Name + " " + v.Node }), ", "); got != tt.want {
+		runDeploy(t, f).want(t, exit.Done)
+		if got := strings.Join(cli.Texts(f.created, func(v api.VolumeCreation) string { return v.Name + " " + v.Node }), ", "); got != tt.want {
 			t.Errorf("deploy has made %q, want %q", got, tt.want)
 		}
 		wantConstraints(t, f, "", "shop-a", "shop-b", "shop-c")

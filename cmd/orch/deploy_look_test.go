@@ -49,14 +49,14 @@ func TestDeployBesideCompose(t *testing.T) {
 		for i := range f.nodes {
 			f.nodes[i].Drivers = []string{"docker"}
 		}
-		if got := deploy(t, f); len(f.calls) != c.puts || (got.code == 0) != (c.puts > 0) || !strings.Contains(got.err, c.want) {
+		if got := runDeploy(t, f); len(f.calls) != c.puts || (got.code == 0) != (c.puts > 0) || !strings.Contains(got.err, c.want) {
 			t.Errorf("%s: got %s and %q, want %q and %d writes", c.what, got.text(), f.calls, c.want, c.puts)
 		}
 	}
 	f := obedientCluster("") // what runs already is not refused
-	deploy(t, f)
+	runDeploy(t, f)
 	f.compose = on("vps1", "shop", "postgres:16", "shop_pg", false)
-	deploy(t, f).want(t, exit.Done)
+	runDeploy(t, f).want(t, exit.Done)
 }
 
 // TestDeployRenamed renames a service that has data.
@@ -64,9 +64,9 @@ func TestDeployRenamed(t *testing.T) {
 	shop(t, databaseFile)
 	t.Setenv("PATH", t.TempDir())
 	f := obedientCluster("")
-	deploy(t, f)
+	runDeploy(t, f)
 	testkit.Write(t, "compose.yaml", strings.Replace(databaseFile, "db:", "database:", 1))
-	deploy(t, f).want(t, exit.Usage, "database would write to shop_pg at the same time as shop-db", "--prune").wantCalls(t, "")
+	runDeploy(t, f).want(t, exit.Usage, "database would write to shop_pg at the same time as shop-db", "--prune").wantCalls(t, "")
 	tasks, failing := f.tasks, ""
 	f.tasks = func(look int) ([]api.Task, error) { // those of a stopped job have ended
 		all, err := tasks(look)
@@ -90,7 +90,7 @@ func TestDeployRenamed(t *testing.T) {
 	} {
 		f.jobs = slices.DeleteFunc(f.jobs, func(j api.Job) bool { return j.Name == "shop-database" })
 		failing = c.failing
-		deploy(t, f, "--prune").want(t, c.code, c.says).wantCalls(t, c.calls)
+		runDeploy(t, f, "--prune").want(t, c.code, c.says).wantCalls(t, c.calls)
 	}
 }
 
@@ -107,5 +107,5 @@ func TestDeployThroughALink(t *testing.T) {
 	f := obedientCluster("")
 	f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Address: "127.0.0.1:7071", Drivers: []string{"docker"}, Allow: []string{api.AllowHostMounts}}}
 	f.compose = map[string][]api.ComposeContainer{"self": {{Name: "shop-db-1", Project: "shop", Volumes: []api.Volume{{Type: "bind", Source: filepath.Join(dir, "pg"), Target: "/data"}}}}}
-	deploy(t, f).want(t, exit.Usage, "docker compose down")
+	runDeploy(t, f).want(t, exit.Usage, "docker compose down")
 }

@@ -20,7 +20,7 @@ func TestDeployNetworks(t *testing.T) {
 	f := obedientCluster("")
 	f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Address: "127.0.0.1:7071", Allow: []string{api.AllowHostMounts}}}
 	f.services = []api.NamedService{{Name: "gluetun", Project: "media", Job: "media-gluetun", Aliases: []string{"tunnel"}}}
-	deploy(t, f).want(t, exit.Done,
+	runDeploy(t, f).want(t, exit.Done,
 		"vpn runs only on self: it shares its network with web, which mounts ",
 		"warning: late waits until there is a job nobody, whose network it uses")
 	for job, want := range map[string]string{"shop-vpn": "1", "shop-web": "1 job:shop-vpn", "shop-feed": "0 job:media-gluetun", "shop-late": "0 job:nobody"} {

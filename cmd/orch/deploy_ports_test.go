@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
@@ -47,23 +48,23 @@ func strictCluster(t *testing.T) *fake {
 func TestDeployTakesNoPort(t *testing.T) {
 	shop(t, portsFile("wiki"))
 	f := strictCluster(t)
-	deploy(t, f).want(t, exit.Done)
+	runDeploy(t, f).want(t, exit.Done)
 	testkit.Write(t, "edge.yaml", portsFile("proxy=443"))
-	deploy(t, f, "-p", "edge", "edge.yaml").want(t, exit.Done)
+	runDeploy(t, f, "-p", "edge", "edge.yaml").want(t, exit.Done)
 	testkit.Write(t, "compose.yaml", portsFile("cache", "wiki=443"))
 	for _, args := range [][]string{{}, {"--dry-run"}, {"--prune"}} {
-		deploy(t, f, args...).want(t, exit.Refused, "nothing was changed", "port 443 of all nodes: it belongs to edge-proxy").wantCalls(t, "")
+		runDeploy(t, f, args...).want(t, exit.Refused, "nothing was changed", "port 443 of all nodes: it belongs to edge-proxy").wantCalls(t, "")
 	}
 	i, err := f.find("edge-proxy")
 	testkit.Must(t, err)
 	f.jobs[i].Status = &api.Status{State: api.JobStopped}
-	deploy(t, f).want(t, exit.Done, "2 of 2 services changed")
+	runDeploy(t, f).want(t, exit.Done, "2 of 2 services changed")
 }
 
 func TestDeployPassesAPortOn(t *testing.T) {
 	shop(t, portsFile("a=80", "b=81"))
 	f := strictCluster(t)
-	deploy(t, f).want(t, exit.Done)
+	runDeploy(t, f).want(t, exit.Done)
 	has := func(name string, port int) {
 		t.Helper()
 		if i, err := f.find(name); err != nil || !f.jobs[i].HasIngress(port) {
@@ -71,18 +72,18 @@ func TestDeployPassesAPortOn(t *testing.T) {
 		}
 	}
 	testkit.Write(t, "compose.yaml", portsFile("a=81", "b=80"))
-	deploy(t, f, "--dry-run").want(t, exit.Done).wantCalls(t, "")
-	deploy(t, f).want(t, exit.Done, "2 of 2 services changed")
+	runDeploy(t, f, "--dry-run").want(t, exit.Done).wantCalls(t, "")
+	runDeploy(t, f).want(t, exit.Done, "2 of 2 services changed")
 	has("shop-a", 81)
 	has("shop-b", 80)
 
 	testkit.Write(t, "compose.yaml", portsFile("a=80", "b"))
-	deploy(t, f).want(t, exit.Done, "2 of 2 services changed")
+	runDeploy(t, f).want(t, exit.Done, "2 of 2 services changed")
 	has("shop-a", 80)
 
 	testkit.Write(t, "compose.yaml", portsFile("b", "c=80"))
-	deploy(t, f).want(t, exit.Refused, "it belongs to shop-a", "--prune passes the port on").wantCalls(t, "")
-	deploy(t, f, "--prune").want(t, exit.Done, "shop-a removed")
+	runDeploy(t, f).want(t, exit.Refused, "it belongs to shop-a", "--prune passes the port on").wantCalls(t, "")
+	runDeploy(t, f, "--prune").want(t, exit.Done, "shop-a removed")
 	has("shop-c", 80)
 }
 
@@ -102,7 +103,7 @@ func TestUpdateRemovesPorts(t *testing.T) {
 		testkit.Must(t, err)
 		f.jobs[i].Ports = []api.Port{{Target: 80, Published: 80, Mode: api.PortIngress}, {Target: 80, Published: 81}, {Target: 80, Published: 443, Mode: api.PortIngress}}
 		orch(f, append([]string{"update", "-d", "web"}, tt.flags...)...).want(t, exit.Done)
-		if got := strings.Join(texts(f.jobs[i].Ports, api.Port.HostPort), " "); got != tt.want {
+		if got := strings.Join(cli.Texts(f.jobs[i].Ports, api.Port.HostPort), " "); got != tt.want {
 			t.Errorf("%q leaves the ports %q, want %q", tt.flags, got, tt.want)
 		}
 		orch(f, "update", "-d", "web", "--port-rm", "8080").want(t, exit.Usage, "--port-rm 8080: write a port that the job has on the nodes")

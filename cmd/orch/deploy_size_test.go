@@ -22,6 +22,6 @@ func TestDeployRefusesHugeFiles(t *testing.T) {
 		testkit.Write(t, "more/a.yaml", "include: [b.yaml]\n")
 		testkit.Write(t, "more/b.yaml", "services:\n  b: {image: x}\n")
 		testkit.Must(t, os.Truncate(name, 17<<20))
-		deploy(t, obedientCluster("")).want(t, exit.Usage, want).wantCalls(t, "")
+		runDeploy(t, obedientCluster("")).want(t, exit.Usage, want).wantCalls(t, "")
 	}
 }

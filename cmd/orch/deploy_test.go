@@ -90,8 +90,8 @@ func obedientCluster(failing string) *fake {
 	return f
 }
 
-// deploy runs orch deploy in virtual time.
-func deploy(t *testing.T, f *fake, args ...string) result {
+// runDeploy runs orch deploy in virtual time.
+func runDeploy(t *testing.T, f *fake, args ...string) result {
 	t.Helper()
 	return inTime(t, f, setup{args: append([]string{"deploy"}, args...)})
 }
@@ -99,13 +99,13 @@ func deploy(t *testing.T, f *fake, args ...string) result {
 func TestDeployInOrder(t *testing.T) {
 	shop(t, shopFile)
 	f := obedientCluster("")
-	got := deploy(t, f).want(t, exit.Done, "3 of 3 services changed")
+	got := runDeploy(t, f).want(t, exit.Done, "3 of 3 services changed")
 	got.wantOut(t, "shop-db\nshop-migrate\nshop-web\n").wantCalls(t, "put shop-db, put shop-migrate, put shop-web")
-	deploy(t, f).want(t, exit.Done, "shop has not changed").wantCalls(t, "")
+	runDeploy(t, f).want(t, exit.Done, "shop has not changed").wantCalls(t, "")
 	i, err := f.find("shop-migrate")
 	testkit.Must(t, err)
 	f.jobs[i].Status = &api.Status{State: api.JobComplete, Wanted: 1, Over: true}
-	deploy(t, f).want(t, exit.Done).wantCalls(t, "restart shop-migrate")
+	runDeploy(t, f).want(t, exit.Done).wantCalls(t, "restart shop-migrate")
 }
 
 // TestDeployNeedsEachOther has a service that is healthy only once another one runs, which starts after it.
@@ -126,7 +126,7 @@ func TestDeployNeedsEachOther(t *testing.T) {
 		}
 		return tasks, err
 	}
-	deploy(t, f).want(t, exit.Done).wantCalls(t, "put shop-proxy, put shop-app, put shop-web")
+	runDeploy(t, f).want(t, exit.Done).wantCalls(t, "put shop-proxy, put shop-app, put shop-web")
 }
 
 // TestDeployOfADomain wants a warning before the project has its name for good.
@@ -134,7 +134,7 @@ func TestDeployOfADomain(t *testing.T) {
 	shop(t, shopFile)
 	f := obedientCluster("")
 	for i, args := range [][]string{{"-p", "io"}, {"-p", "io"}, {"-p", "my-shop"}} {
-		if got := deploy(t, f, args...); got.code != 0 || strings.Contains(got.err, "no container could reach hosts of the internet such as db.io") != (i == 0) {
+		if got := runDeploy(t, f, args...); got.code != 0 || strings.Contains(got.err, "no container could reach hosts of the internet such as db.io") != (i == 0) {
 			t.Errorf("deploy %d with %q: got %s", i+1, args, got.text())
 		}
 	}
@@ -146,40 +146,40 @@ func TestDeploySomeServices(t *testing.T) {
 	testkit.Must(t, os.Mkdir("migrate", 0o755))
 	f := obedientCluster("")
 	f.put(api.Job{Name: "shop-web", Labels: map[string]string{api.LabelProject: "shop"}}, api.WriteOptions{})
-	deploy(t, f, "migrate", "--prune").want(t, exit.Done).wantCalls(t, "put shop-db, put shop-migrate")
-	deploy(t, f, "wbe").want(t, exit.Usage, "it has db, migrate, web")
-	deploy(t, f, "other.yaml").want(t, exit.Usage, "there is no file other.yaml")
+	runDeploy(t, f, "migrate", "--prune").want(t, exit.Done).wantCalls(t, "put shop-db, put shop-migrate")
+	runDeploy(t, f, "wbe").want(t, exit.Usage, "it has db, migrate, web")
+	runDeploy(t, f, "other.yaml").want(t, exit.Usage, "there is no file other.yaml")
 }
 
 func TestDeployStopsWhereAServiceFails(t *testing.T) {
 	shop(t, shopFile)
-	got := deploy(t, obedientCluster("shop-migrate")).wantCalls(t, "put shop-db, put shop-migrate")
+	got := runDeploy(t, obedientCluster("shop-migrate")).wantCalls(t, "put shop-db, put shop-migrate")
 	got.want(t, exit.Failed, "exited with code 3", "shop-web is left as it is, since it depends on migrate")
 }
 
 // TestDeployOfWhatEnds wants a hint for a service that does its work and ends.
 func TestDeployOfWhatEnds(t *testing.T) {
 	shop(t, "services:\n  seed: {image: \"shop:1\", restart: always}\n")
-	deploy(t, obedientCluster("shop-seed")).want(t, exit.Failed, "write restart: on-failure in the file")
+	runDeploy(t, obedientCluster("shop-seed")).want(t, exit.Failed, "write restart: on-failure in the file")
 }
 
 func TestDeployChangesNothingAfterAnError(t *testing.T) {
 	shop(t, shopFile+"    isolation: hyperv\n")
-	deploy(t, obedientCluster("")).want(t, exit.Usage, "error: compose.yaml:13: services.db.isolation").wantCalls(t, "")
+	runDeploy(t, obedientCluster("")).want(t, exit.Usage, "error: compose.yaml:13: services.db.isolation").wantCalls(t, "")
 }
 
 // TestDeployPrintsFaultsOnLines has a file with a fault whose cause is that there is no .env.
 func TestDeployPrintsFaultsOnLines(t *testing.T) {
 	shop(t, "services:\n  web: {image: \"nginx:1\", volumes: [\"${DATA}:/data\"]}\n")
 	testkit.Write(t, ".env.example", "DATA=./data\n")
-	deploy(t, obedientCluster("")).want(t, exit.Usage, "\nthere is no .env, which sets variables: cp .env.example .env")
+	runDeploy(t, obedientCluster("")).want(t, exit.Usage, "\nthere is no .env, which sets variables: cp .env.example .env")
 }
 
 func TestDeployLeavesJobsOfOthersAlone(t *testing.T) {
 	shop(t, shopFile)
 	f := obedientCluster("")
 	f.jobs = []api.Job{{Name: "shop-web"}}
-	deploy(t, f).want(t, exit.Refused, "does not belong to the project shop").wantCalls(t, "")
+	runDeploy(t, f).want(t, exit.Refused, "does not belong to the project shop").wantCalls(t, "")
 }
 
 func TestDeployPrunes(t *testing.T) {
@@ -187,8 +187,8 @@ func TestDeployPrunes(t *testing.T) {
 	f := obedientCluster("")
 	f.put(api.Job{Name: "shop-old", Labels: map[string]string{api.LabelProject: "shop"}}, api.WriteOptions{})
 	f.put(api.Job{Name: "blog-old", Labels: map[string]string{api.LabelProject: "blog"}}, api.WriteOptions{})
-	deploy(t, f).want(t, exit.Done, "shop-old", "--prune")
-	deploy(t, f, "--prune").want(t, exit.Done).wantCalls(t, "remove shop-old")
+	runDeploy(t, f).want(t, exit.Done, "shop-old", "--prune")
+	runDeploy(t, f, "--prune").want(t, exit.Done).wantCalls(t, "remove shop-old")
 }
 
 // TestDeployBuildsForAll wants the image that was built for one service in all that name it. The builder hands it over
@@ -206,7 +206,7 @@ case "$*" in *s3cret*) exit 1 ;; esac
 	program(t, "docker", docker)
 	f := obedientCluster("")
 	f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Address: "127.0.0.1:7071"}}
-	if got := deploy(t, f); got.code != 0 || len(f.jobs) != 2 {
+	if got := runDeploy(t, f); got.code != 0 || len(f.jobs) != 2 {
 		t.Fatalf("got %s and %d jobs", got.text(), len(f.jobs))
 	}
 	for _, job := range f.jobs {
@@ -251,7 +251,7 @@ func TestDeployForAnotherPlatform(t *testing.T) {
 	for arch, want := range map[string]bool{"amd64": true, "arm64": false} {
 		f := obedientCluster("")
 		f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, OS: "linux", Arch: arch}}
-		if got := deploy(t, f); strings.Contains(got.err, "no machine is linux/aarch64, so web cannot run") != want {
+		if got := runDeploy(t, f); strings.Contains(got.err, "no machine is linux/aarch64, so web cannot run") != want {
 			t.Errorf("on %s: got %s, want a warning: %v", arch, got.text(), want)
 		}
 	}
@@ -268,7 +268,7 @@ func TestDeployOnAnotherMachine(t *testing.T) {
 		{"127.0.0.1:7071", "host-mounts privileged", ""},
 	} {
 		f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Address: c.address, Allow: strings.Fields(c.allow)}}
-		got := deploy(t, f)
+		got := runDeploy(t, f)
 		if (got.code == 0) != (c.want == "") || !strings.Contains(got.err, c.want) {
 			t.Errorf("%s: got %s, want %q", c.address, got.text(), c.want)
 		}
@@ -347,7 +347,7 @@ func TestDeployKeepsVolumes(t *testing.T) {
 		f := obedientCluster("")
 		f.volumes = c.known
 		f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Address: "127.0.0.1:7071", Drivers: []string{"docker"}, Allow: c.allow}}
-		got, bound := deploy(t, f), 0
+		got, bound := runDeploy(t, f), 0
 		for _, job := range f.jobs {
 			bound += len(job.Constraints)
 		}
@@ -363,7 +363,7 @@ func TestDeployBesideVolumes(t *testing.T) {
 	program(t, "docker", "#!/bin/sh\necho 'shop_pg '\n")
 	f := obedientCluster("")
 	f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Self: true, Status: api.NodeReady, Address: "127.0.0.1:7071", Drivers: []string{"docker"}, Allow: api.Allowances()}}
-	got := deploy(t, f)
+	got := runDeploy(t, f)
 	for _, job := range f.jobs {
 		if !slices.Equal(job.Constraints, []string{"node.id==12D3KooWhome"}) {
 			t.Errorf("%s runs where %q, want on this machine: %s", job.Name, job.Constraints, got.text())
@@ -377,7 +377,7 @@ func TestDeployBesideVolumes(t *testing.T) {
 func TestProjects(t *testing.T) {
 	shop(t, shopFile)
 	f := obedientCluster("")
-	deploy(t, f)
+	runDeploy(t, f)
 	f.put(api.Job{Name: "other"}, api.WriteOptions{})
 	if got := orch(f, "projects"); got.code != 0 || !strings.Contains(got.out, "shop     3     3/3    running\n") || strings.Contains(got.out, "other") {
 		t.Errorf("got %s", got.text())
@@ -399,7 +399,7 @@ func TestProjects(t *testing.T) {
 func TestServicesByName(t *testing.T) {
 	shop(t, shopFile+"    container_name: pg\n")
 	f := obedientCluster("")
-	deploy(t, f)
+	runDeploy(t, f)
 	f.put(api.Job{Name: "web"}, api.WriteOptions{})
 	for line, want := range map[string]string{
 		"stop -d db":           "shop-db\n",
@@ -456,7 +456,7 @@ volumes: {files: {}}
 				f.volumes = []api.VolumeCopy{{Name: "shop_files", Node: api.NodeID(c.files), Used: true}}
 			}
 			for range 2 { // the second time, the jobs are there
-				got := deploy(t, f)
+				got := runDeploy(t, f)
 				if got.code != 0 || strings.Contains(got.err, warning) != (c.on == "") {
 					t.Fatalf("got %s, want a warning: %t", got.text(), c.on == "")
 				}
@@ -474,7 +474,7 @@ volumes: {files: {}}
 				}
 			}
 			shop(t, strings.ReplaceAll(file, "{image: ", "{"+constraint+", image: ")) // as the warning says
-			if got := deploy(t, f, "--take-over"); got.code != 0 || strings.Contains(got.err, warning) {
+			if got := runDeploy(t, f, "--take-over"); got.code != 0 || strings.Contains(got.err, warning) {
 				t.Errorf("with constraints in the file: got %s, want no warning", got.text())
 			}
 		})

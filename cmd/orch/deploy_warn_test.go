@@ -10,8 +10,9 @@ import (
 
 func TestDeployOfASoundProjectWarnsOfNothing(t *testing.T) {
 	f := groupCluster(t, "services:\n  web: {image: x, volumes: [\"./logs:/logs:z\"]}\n")
+	enforced := strings.TrimSpace(readAll("/sys/fs/selinux/enforce")) == "1" // then :z deserves a warning
 	for _, project := range []string{"blog", "shop", "app", "cloud", "dev", "media", "wiki"} {
-		if got := deploy(t, f, "-p", project).want(t, exit.Done); strings.Contains(got.err, "warning") && !enforcesSELinux() {
+		if got := runDeploy(t, f, "-p", project).want(t, exit.Done); strings.Contains(got.err, "warning") && !enforced {
 			t.Errorf("%s: got %s, want no warning", project, got.text())
 		}
 	}
@@ -30,7 +31,7 @@ func TestDeployTellsOfDataThatCanBeLeftBehind(t *testing.T) {
 	} {
 		f := groupCluster(t, "volumes: {v: {}, w: {}}\nservices:\n  fixed: {image: x, volumes: [\"w:/w\"]}\n  db: {image: x"+keys+"}\n")
 		f.volumes = []api.VolumeCopy{{Name: "unnamed", Jobs: []string{"shop-db"}, Path: "/data"}}
-		if got := deploy(t, f, "--detach").want(t, exit.Done); strings.Contains(got.err, "would start on another node without it") != want {
+		if got := runDeploy(t, f, "--detach").want(t, exit.Done); strings.Contains(got.err, "would start on another node without it") != want {
 			t.Errorf("with %q: got %s, want the advice: %t", keys, got.text(), want)
 		}
 	}

@@ -42,7 +42,7 @@ func TestDeployRunsWatchersHere(t *testing.T) {
 		t.Run(keys, func(t *testing.T) {
 			f, at := watchedCluster(t, fmt.Sprintf("  w: {image: x, %s}\n", strings.ReplaceAll(keys, "SOCKET", mountsSocket)))
 			for _, args := range [][]string{{"--dry-run"}, {"--detach"}} {
-				if got := deploy(t, f, args...); strings.Contains(got.err, "w runs only on vps1: it mounts") != strings.HasPrefix(want, here) {
+				if got := runDeploy(t, f, args...); strings.Contains(got.err, "w runs only on vps1: it mounts") != strings.HasPrefix(want, here) {
 					t.Errorf("%s: got %s, want the constraints %q", args, got.text(), want)
 				}
 			}
@@ -55,16 +55,16 @@ func TestDeployLeavesWatchersWhereTheyRun(t *testing.T) {
 	f, here := watchedCluster(t, "  w: {image: x, volumes: ["+mountsSocket+", \"./w.conf:/w.conf:ro\"]}\n")
 	testkit.Write(t, "w.conf", "a=1")
 	f.secrets = map[string]string{}
-	deploy(t, f).want(t, exit.Done)
+	runDeploy(t, f).want(t, exit.Done)
 	f.nodes[0].Self, f.nodes[2].Self, f.nodes[2].Address = false, true, "127.0.0.1:7071"
-	deploy(t, f).want(t, exit.Done, "shop has not changed")
+	runDeploy(t, f).want(t, exit.Done, "shop has not changed")
 	wantConstraints(t, f, here, "shop-w")
 
 	f.jobs[0].Constraints = nil // as earlier releases have stored it
-	deploy(t, f).want(t, exit.Done, "shop has not changed")
+	runDeploy(t, f).want(t, exit.Done, "shop has not changed")
 
 	f.jobs[0].Constraints = []string{onNode + "removed"}
-	deploy(t, f).want(t, exit.Done, "w runs only on home")
+	runDeploy(t, f).want(t, exit.Done, "w runs only on home")
 }
 
 func TestDeployOfAWatcherWithOthers(t *testing.T) {
@@ -72,30 +72,30 @@ func TestDeployOfAWatcherWithOthers(t *testing.T) {
 	const web = "  web: {image: x, volumes: [\"data:/data\"]%s}\n"
 	t.Run("a volume ties them", func(t *testing.T) {
 		f, here := watchedCluster(t, gen+fmt.Sprintf(web, ""))
-		deploy(t, f, "web").want(t, exit.Done)
-		deploy(t, f).want(t, exit.Done, "1 of 2 services changed")
+		runDeploy(t, f, "web").want(t, exit.Done)
+		runDeploy(t, f).want(t, exit.Done, "1 of 2 services changed")
 		wantConstraints(t, f, here, "shop-gen", "shop-web")
-		deploy(t, f).want(t, exit.Done, "shop has not changed")
+		runDeploy(t, f).want(t, exit.Done, "shop has not changed")
 	})
 	t.Run("a network ties them", func(t *testing.T) {
 		f, here := watchedCluster(t, "  vpn: {image: x}\n  w: {image: x, network_mode: \"service:vpn\", volumes: ["+mountsSocket+"]}\n")
-		deploy(t, f).want(t, exit.Done)
+		runDeploy(t, f).want(t, exit.Done)
 		wantConstraints(t, f, here, "shop-vpn", "shop-w")
 	})
 	t.Run("the other has a constraint", func(t *testing.T) {
 		f, _ := watchedCluster(t, gen+fmt.Sprintf(web, ", deploy: {placement: {constraints: [node.hostname==home]}}"))
-		deploy(t, f).want(t, exit.Done)
+		runDeploy(t, f).want(t, exit.Done)
 		wantConstraints(t, f, "node.hostname==home", "shop-gen", "shop-web")
 	})
 	t.Run("the volume is elsewhere", func(t *testing.T) {
 		f, _ := watchedCluster(t, gen)
 		f.volumes = []api.VolumeCopy{{Name: "shop_data", Node: f.nodes[2].ID, NodeName: "home", Used: true}}
-		deploy(t, f).want(t, exit.Done, "gen mounts /var/run/docker.sock of home, since the volume shop_data is there")
+		runDeploy(t, f).want(t, exit.Done, "gen mounts /var/run/docker.sock of home, since the volume shop_data is there")
 		wantConstraints(t, f, "", "shop-gen")
 	})
 	t.Run("the volume has copies", func(t *testing.T) {
 		f, _ := watchedCluster(t, gen+fmt.Sprintf(web, ", x-orch-copies: 1"))
-		deploy(t, f).want(t, exit.Done, "gen starts on vps1")
+		runDeploy(t, f).want(t, exit.Done, "gen starts on vps1")
 		wantConstraints(t, f, "", "shop-gen", "shop-web")
 		if len(f.created) == 0 || f.created[0].Node != string(f.nodes[0].ID) {
 			t.Errorf("deploy has made %+v, want shop_data on this machine", f.created)
@@ -104,6 +104,6 @@ func TestDeployOfAWatcherWithOthers(t *testing.T) {
 	t.Run("only other machines allow it", func(t *testing.T) {
 		f, _ := watchedCluster(t, gen)
 		f.nodes[0].Allow = nil
-		deploy(t, f).want(t, exit.Usage, "vps1 does not allow engine-socket,host-mounts").wantCalls(t, "")
+		runDeploy(t, f).want(t, exit.Usage, "vps1 does not allow engine-socket,host-mounts").wantCalls(t, "")
 	})
 }

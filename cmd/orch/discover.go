@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/gossip/discover"
 	"github.com/exitae337/orchestergo/peer/identity"
@@ -14,7 +15,7 @@ import (
 
 // findPeers finds nodes of the token's cluster on the local network, says which, and returns their
 // addresses.
-func findPeers(ctx context.Context, env *Env, f *agentFlags) ([]string, error) {
+func findPeers(ctx context.Context, env *cli.Env, f *agentFlags) ([]string, error) {
 	token, err := f.Token(ctx)
 	if err != nil {
 		return nil, err

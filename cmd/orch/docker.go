@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
@@ -16,9 +17,9 @@ const (
 	allConstraints = "--constraint replaces all constraints of the job: give those that are to hold"
 )
 
-// dockerFlags says what orch run and orch update have in place of flags of docker run
+// dockerFlagHints says what orch run and orch update have in place of flags of docker run
 // and docker service.
-var dockerFlags = map[string]string{
+var dockerFlagHints = map[string]string{
 	"i": noTerminal, "interactive": noTerminal, "t": noTerminal, "tty": noTerminal,
 	"rm":                "leave it out: orch removes the containers of its tasks itself. orch rm JOB removes a job",
 	"link":              "leave it out: jobs reach each other by their names, and --network-alias gives a job another one",
@@ -38,27 +39,8 @@ var dockerFlags = map[string]string{
 	"replicas-max-per-node": "--max-per-node N sets the most tasks that a node may have",
 }
 
-// dockerCommands says what orch has in place of commands of docker.
-var dockerCommands = map[string]string{
-	"attach":  "orch logs -f JOB follows the output of its tasks",
-	"build":   "orch deploy builds the images of a Compose file; for others, docker build, and then orch image push IMAGE",
-	"compose": "orch deploy runs a Compose file, and orch rm -p PROJECT removes what it made",
-	"cp":      "orch exec TASK cat FILE > FILE copies a file out of a task, and orch exec -i TASK sh -c 'cat > FILE' < FILE into it",
-	"down":    "orch rm -p PROJECT removes what orch deploy made",
-	"info":    "orch nodes lists the machines, and orch check says what is wrong",
-	"kill":    "orch stop JOB stops the tasks of a job",
-	"network": "orch needs no networks made: containers reach all services by name (orch services), and those on the same --network NAME by short names",
-	"pull":    "nodes pull images themselves; orch update JOB --image IMAGE takes a new one",
-	"push":    "orch image push IMAGE hands an image of this machine to the other nodes",
-	"service": "a service is a job: orch run creates one, orch jobs lists them",
-	"stack":   "orch deploy runs a stack file, orch projects lists what there is, and orch rm -p PROJECT removes it",
-	"stats":   "orch nodes lists what is free on each machine; docker stats, on the machine, what its tasks use",
-	"swarm":   "orch start makes a cluster, and orch join adds this machine to one",
-	"up":      "orch deploy runs the Compose file of this directory",
-}
-
-// composeFlags says what orch deploy has in place of flags of docker compose up and docker stack deploy.
-var composeFlags = map[string]string{
+// composeFlagHints says what orch deploy has in place of flags of docker compose up and docker stack deploy.
+var composeFlagHints = map[string]string{
 	"c":              "write the file without a flag: orch deploy FILE",
 	"compose-file":   "write the file without a flag: orch deploy FILE",
 	"force-recreate": "orch restart -p PROJECT restarts the tasks that run",
@@ -69,7 +51,7 @@ var composeFlags = map[string]string{
 }
 
 // warnOfFlags says which flags of docker have been ignored.
-func warnOfFlags(env *Env, spec *jobspec.Flags) {
+func warnOfFlags(env *cli.Env, spec *jobspec.Flags) {
 	for _, line := range spec.Warnings() {
 		fmt.Fprintf(env.Stderr, "warning: %s\n", output.Clean(line))
 	}

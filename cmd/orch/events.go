@@ -9,12 +9,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 type eventsCommand struct {
-	env     *Env
+	env     *cli.Env
 	follow  bool
 	since   string
 	until   string
@@ -25,7 +26,7 @@ type eventsCommand struct {
 	list    []api.Event // for -o json
 }
 
-func newEventsCommand(env *Env) *cobra.Command {
+func newEventsCommand(env *cli.Env) *cobra.Command {
 	e := &eventsCommand{env: env, list: []api.Event{}}
 	cmd := &cobra.Command{
 		Use:   "events",
@@ -44,7 +45,7 @@ If the node that is asked dies, -f goes on with another one of --api or ORCH_API
   orch events -f --filter type=node --filter type=task.failed
   orch events -f -p shop
   orch events -f --filter job=web -o ndjson`,
-		Args: noArguments,
+		Args: cli.NoArguments,
 		RunE: e.run,
 	}
 	f := cmd.Flags()
@@ -53,9 +54,9 @@ If the node that is asked dies, -f goes on with another one of --api or ORCH_API
 	f.StringVar(&e.until, "until", "", "end with events at `TIME`, as --since")
 	f.StringArrayVar(&e.filters, "filter", nil, "print only events with `KEY=VALUE`; keys: type (also a family: task, node, secret), job, task, node")
 	f.StringVarP(&e.project, "project", "p", "", "print only events of the jobs of this `PROJECT`")
-	_ = cmd.RegisterFlagCompletionFunc("project", completeNames(env, []string{wordProject})) // fails only if there is no such flag
-	complete(cmd, "filter", "type=", "job=", "task=", "node=")
-	return withOutput(cmd, &e.format)
+	_ = cmd.RegisterFlagCompletionFunc("project", cli.CompleteNames(env, cli.ProjectName)) // fails only if there is no such flag
+	cli.CompleteFlag(cmd, "filter", "type=", "job=", "task=", "node=")
+	return cli.WithOutput(cmd, &e.format)
 }
 
 func (e *eventsCommand) run(cmd *cobra.Command, _ []string) error {
@@ -66,7 +67,7 @@ func (e *eventsCommand) run(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return with(e.env, cmd, func(ctx context.Context, c client) error {
+	return cli.WithClient(e.env, cmd, func(ctx context.Context, c cli.Client) error {
 		err := c.Events(ctx, filter, func(event api.Event) error {
 			if e.project != "" && event.Type != api.EventMark && event.Type != api.EventReset && !e.concerns(ctx, c, event.Job) {
 				return nil
@@ -84,12 +85,12 @@ func (e *eventsCommand) run(cmd *cobra.Command, _ []string) error {
 }
 
 // concerns reports whether a job belongs to the project. One that is gone does if its name says so.
-func (e *eventsCommand) concerns(ctx context.Context, c client, name string) bool {
+func (e *eventsCommand) concerns(ctx context.Context, c cli.Client, name string) bool {
 	belongs, known := e.jobs[name]
 	if known || name == "" {
 		return belongs
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
 	job, err := c.Job(ctx, name)
 	if belongs = job.Project() == e.project; err != nil {
@@ -105,13 +106,13 @@ func (e *eventsCommand) concerns(ctx context.Context, c client, name string) boo
 // filter reads --since and --filter.
 func (e *eventsCommand) filter() (api.EventFilter, error) {
 	f := api.EventFilter{Follow: e.follow}
-	keys, err := parseFilters(e.filters, []filterKey{{"type", nil}, {"job", nil}, {"task", nil}, {"node", nil}})
+	keys, err := cli.ParseFilters(e.filters, []cli.FilterKey{{Name: "type", Values: nil}, {Name: "job", Values: nil}, {Name: "task", Values: nil}, {Name: "node", Values: nil}})
 	if err != nil {
 		return f, err
 	}
 	for _, t := range keys["type"] {
 		if !api.KnownEventType(api.EventType(t)) {
-			return f, exit.Usagef("--filter type=%.80s: the types are %s", t, strings.Join(words(api.EventTypes()...), ", "))
+			return f, exit.Usagef("--filter type=%.80s: the types are %s", t, strings.Join(cli.Words(api.EventTypes()...), ", "))
 		}
 		f.Types = append(f.Types, api.EventType(t))
 	}

@@ -11,18 +11,19 @@ import (
 	"golang.org/x/term"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 type execCommand struct {
-	env       *Env
+	env       *cli.Env
 	exec      api.Exec
 	variables []string
 }
 
-func newExecCommand(env *Env) *cobra.Command {
+func newExecCommand(env *cli.Env) *cobra.Command {
 	e := &execCommand{env: env}
 	cmd := &cobra.Command{
 		Use:   "exec [flags] JOB|TASK CMD [ARG...]",
@@ -44,7 +45,7 @@ A plain process (driver process) has no users and rights of its own, so --user a
   orch exec -i db psql shop < shop.sql`,
 		RunE: e.run,
 	}
-	names := completeNames(env, []string{wordTask, wordJob})
+	names := cli.CompleteNames(env, cli.TaskName, cli.JobName)
 	cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if len(args) > 0 { // the files of the task are elsewhere
 			return nil, cobra.ShellCompDirectiveNoFileComp
@@ -69,30 +70,30 @@ func (e *execCommand) run(cmd *cobra.Command, args []string) error {
 	if len(args) < 2 {
 		return exit.Usagef("a task or a command is missing: %s", cmd.UseLine())
 	}
-	name, err := taskOrJob(e.env, cmd, args[0])
+	name, err := cli.TaskOrJob(e.env, cmd, args[0])
 	if err != nil {
 		return err
 	}
 	e.exec.Command, e.exec.Env = args[1:], map[string]string{}
 	for _, one := range e.variables {
-		if err := jobspec.SetVariable(e.exec.Env, one, e.env.lookupEnv); err != nil {
+		if err := jobspec.SetVariable(e.exec.Env, one, e.env.LookupEnv); err != nil {
 			return exit.Usagef("-e %s", err)
 		}
 	}
 	if err := e.exec.Validate(); err != nil {
 		return err
 	}
-	return with(e.env, cmd, func(ctx context.Context, c client) error { return e.inTask(ctx, c, name) })
+	return cli.WithClient(e.env, cmd, func(ctx context.Context, c cli.Client) error { return e.inTask(ctx, c, name) })
 }
 
 // inTask runs the command in a task. A command that fails ends it with its exit code as an error.
-func (e *execCommand) inTask(ctx context.Context, c client, name string) error {
+func (e *execCommand) inTask(ctx context.Context, c cli.Client, name string) error {
 	restore, err := e.useTerminal()
 	if err != nil {
 		return err
 	}
 	defer restore()
-	ctx, control, done := e.listen(ctx)
+	ctx, control, done := e.forwardSignals(ctx)
 	defer done()
 	end, err := c.Exec(ctx, name, e.exec, api.ExecClient{Stdin: e.env.Stdin, Stdout: e.env.Stdout, Stderr: e.env.Stderr, Control: control})
 	restore()
@@ -142,9 +143,9 @@ func (e *execCommand) size() (rows, cols int) {
 	return 0, 0
 }
 
-// listen passes signals on to the command, and the size of the terminal when it changes. The second
+// forwardSignals passes signals on to the command, and the size of the terminal when it changes. The second
 // signal that should end a program ends ctx instead. The caller calls done when the command has ended.
-func (e *execCommand) listen(ctx context.Context) (_ context.Context, control <-chan api.ExecControl, done func()) {
+func (e *execCommand) forwardSignals(ctx context.Context) (_ context.Context, control <-chan api.ExecControl, done func()) {
 	first := ctx
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the first signal ends the other one
 	signals, to := make(chan os.Signal, 8), make(chan api.ExecControl)

@@ -12,18 +12,20 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/auction"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
 type explainCommand struct {
-	env    *Env
+	env    *cli.Env
 	format string
 	all    bool
 }
 
-func newExplainCommand(env *Env) *cobra.Command {
+func newExplainCommand(env *cli.Env) *cobra.Command {
 	e := &explainCommand{env: env}
 	cmd := &cobra.Command{
 		Use:        "explain JOB|TASK",
@@ -42,7 +44,7 @@ one that tried to: which nodes were asked, their bids, and what each score is ma
 		RunE: e.run,
 	}
 	cmd.Flags().BoolVar(&e.all, "all", false, "for a job, print the auction of every task; for a task, the earlier ones too")
-	return withOutput(cmd, &e.format)
+	return cli.WithOutput(cmd, &e.format)
 }
 
 func (e *explainCommand) run(cmd *cobra.Command, args []string) error {
@@ -50,25 +52,25 @@ func (e *explainCommand) run(cmd *cobra.Command, args []string) error {
 	switch everything := e.all && e.format == "ndjson"; {
 	case len(args) == 1:
 		var err error
-		if name, err = taskOrJob(e.env, cmd, args[0]); err != nil {
+		if name, err = cli.TaskOrJob(e.env, cmd, args[0]); err != nil {
 			return err
 		}
 		what = args[0]
 	case len(args) > 1 || !everything:
 		return exit.Usagef("one job or task is needed: %s JOB|TASK", cmd.CommandPath())
 	}
-	request := ask
+	request := cli.WithTimeout
 	if e.all { // which may take many requests
-		request = with
+		request = cli.WithClient
 	}
-	return request(e.env, cmd, func(ctx context.Context, c client) error {
+	return request(e.env, cmd, func(ctx context.Context, c cli.Client) error {
 		var err error
 		switch {
 		case e.format == "ndjson":
 			err = e.printAuctions(ctx, c, name)
 		case e.format == "json":
 			err = e.printJSON(ctx, c, name)
-		case isTask(name):
+		case cli.IsTask(name):
 			err = e.explainTask(ctx, c, name)
 		default:
 			err = e.explainJob(ctx, c, name)
@@ -80,9 +82,9 @@ func (e *explainCommand) run(cmd *cobra.Command, args []string) error {
 	})
 }
 
-func (e *explainCommand) printJSON(ctx context.Context, c client, name string) error {
+func (e *explainCommand) printJSON(ctx context.Context, c cli.Client, name string) error {
 	path := rest.ExplainPath(name)
-	if isTask(name) {
+	if cli.IsTask(name) {
 		path = rest.AuctionPath(name, 0)
 	}
 	body, err := c.Raw(ctx, path)
@@ -93,9 +95,9 @@ func (e *explainCommand) printJSON(ctx context.Context, c client, name string) e
 }
 
 // printAuctions prints the auctions of a task, of a job, or with "" of all jobs.
-func (e *explainCommand) printAuctions(ctx context.Context, c client, name string) error {
+func (e *explainCommand) printAuctions(ctx context.Context, c cli.Client, name string) error {
 	ids := []string{name}
-	if !isTask(name) {
+	if !cli.IsTask(name) {
 		tasks, err := c.Tasks(ctx, api.TaskFilter{Job: name})
 		if err == nil {
 			err = jobExists(ctx, c, name, len(tasks))
@@ -103,14 +105,14 @@ func (e *explainCommand) printAuctions(ctx context.Context, c client, name strin
 		if err != nil {
 			return err
 		}
-		ids = texts(tasks, func(t api.Task) string { return t.ID })
+		ids = cli.Texts(tasks, func(t api.Task) string { return t.ID })
 	}
 	return eachAuction(ctx, c, ids, e.all, func(s api.Sheet) error { return output.PrintJSON(e.env.Stdout, s) })
 }
 
 // eachAuction calls do once for the last auction of each task and, with all, for the
 // earlier ones. It skips auctions of which no node has the sheet any more.
-func eachAuction(ctx context.Context, c client, ids []string, all bool, do func(api.Sheet) error) error {
+func eachAuction(ctx context.Context, c cli.Client, ids []string, all bool, do func(api.Sheet) error) error {
 	seen := map[string]bool{}
 	for _, id := range ids {
 		for back := 0; ; back++ {
@@ -134,7 +136,7 @@ func eachAuction(ctx context.Context, c client, ids []string, all bool, do func(
 }
 
 // explainTask prints what is known of a task, and its last auction.
-func (e *explainCommand) explainTask(ctx context.Context, c client, id string) error {
+func (e *explainCommand) explainTask(ctx context.Context, c cli.Client, id string) error {
 	story, err := c.Explain(ctx, id)
 	if err != nil {
 		return err
@@ -261,7 +263,7 @@ func appendHistory(lines []string, history string) []string {
 	return lines
 }
 
-func (e *explainCommand) explainJob(ctx context.Context, c client, name string) error {
+func (e *explainCommand) explainJob(ctx context.Context, c cli.Client, name string) error {
 	story, err := c.Explain(ctx, name)
 	if err != nil {
 		return err
@@ -272,7 +274,7 @@ func (e *explainCommand) explainJob(ctx context.Context, c client, name string) 
 	if !e.all {
 		return e.printRefusals(story)
 	}
-	ids := texts(story.Tasks, func(t api.TaskStory) string { return t.Task.ID })
+	ids := cli.Texts(story.Tasks, func(t api.TaskStory) string { return t.Task.ID })
 	return eachAuction(ctx, c, ids, false, func(s api.Sheet) error {
 		return e.printLines(append([]string{""}, auction.Lines(s, -1)...))
 	})
@@ -280,9 +282,9 @@ func (e *explainCommand) explainJob(ctx context.Context, c client, name string) 
 
 // printTasks prints a line for the job and one for each task.
 func (e *explainCommand) printTasks(s api.Explanation) error {
-	head := fmt.Sprintf("%s  %s  %s", s.Job.Name, s.Job.Type, programText(s.Job))
+	head := fmt.Sprintf("%s  %s  %s", s.Job.Name, s.Job.Type, jobview.ProgramText(s.Job))
 	if st := s.Job.Status; st != nil {
-		head += fmt.Sprintf("  %s  %s", runningText(s.Job), st.State)
+		head += fmt.Sprintf("  %s  %s", jobview.RunningText(s.Job), st.State)
 		if st.Reason != "" {
 			head += ": " + st.Reason
 		}

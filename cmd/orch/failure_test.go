@@ -120,7 +120,7 @@ func TestDeployTriesAgain(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			shop(t, c.file)
 			f := obedientCluster("")
-			deploy(t, f, "--detach").want(t, exit.Done)
+			runDeploy(t, f, "--detach").want(t, exit.Done)
 			job := f.jobs[0]
 			f.looks = 0
 			f.tasks = func(look int) (all []api.Task, _ error) {
@@ -135,7 +135,7 @@ func TestDeployTriesAgain(t *testing.T) {
 				}
 				return all, nil
 			}
-			deploy(t, f).want(t, exit.Done).wantCalls(t, c.calls)
+			runDeploy(t, f).want(t, exit.Done).wantCalls(t, c.calls)
 		})
 	}
 }

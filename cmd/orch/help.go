@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -106,7 +107,7 @@ func addHelp(root *cobra.Command) {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			topic, rest, err := cmd.Root().Find(args)
 			if err != nil || topic == nil || len(rest) > 0 {
-				return noSuchCommand(cmd.Root(), args)
+				return cli.NoSuchCommand(cmd.Root(), args)
 			}
 			topic.InitDefaultHelpFlag()
 			return topic.Help()

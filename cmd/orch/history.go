@@ -9,11 +9,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-func newHistoryCommand(env *Env) *cobra.Command {
-	var l listFlags
+func newHistoryCommand(env *cli.Env) *cobra.Command {
+	var l cli.ListFlags
 	cmd := &cobra.Command{
 		Use:   "history JOB",
 		Short: "List the generations of a job that the node asked knows of",
@@ -35,17 +36,17 @@ time, as can happen on the two sides of a network partition.`,
   orch history web -o json`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return noArguments(cmd, args[1:])
+				return cli.NoArguments(cmd, args[1:])
 			}
-			return jobNames(cmd, args)
+			return cli.JobNames(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return show(env, cmd, &l, generationPrinter(env), "show the history of "+args[0], func(ctx context.Context, c client) (output.List[api.Generation], error) {
-				return read[api.Generation](ctx, c, "/v1/jobs/"+args[0]+"/history", nil)
+			return cli.ShowList(env, cmd, &l, generationPrinter(env), "show the history of "+args[0], func(ctx context.Context, c cli.Client) (output.List[api.Generation], error) {
+				return cli.ReadList[api.Generation](ctx, c, "/v1/jobs/"+args[0]+"/history", nil)
 			})
 		},
 	}
-	return withList[api.Generation](env, cmd, &l)
+	return cli.WithList[api.Generation](env, cmd, &l)
 }
 
 // imageText is the name of an image with the beginning of its digest, which is enough to tell two
@@ -66,7 +67,7 @@ func writerText(g api.Generation) string {
 	return cmp.Or(g.WriterName, "-")
 }
 
-func generationPrinter(env *Env) output.Printer[api.Generation] {
+func generationPrinter(env *cli.Env) output.Printer[api.Generation] {
 	return output.Printer[api.Generation]{
 		Name: func(g api.Generation) string { return g.ETag },
 		Columns: []output.Column[api.Generation]{

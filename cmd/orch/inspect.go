@@ -10,13 +10,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // types are what can be inspected, in the order in which a name is looked up.
 var types = []string{"task", "job", "node"}
 
-func newInspectCommand(env *Env) *cobra.Command {
+func newInspectCommand(env *cli.Env) *cobra.Command {
 	only := ""
 	cmd := inspectCommand(env, &only, &cobra.Command{
 		Use:   "inspect NAME...",
@@ -30,11 +31,11 @@ prints the node.`,
   orch inspect --format '{{json .Ports}}' web`,
 	})
 	cmd.Flags().StringVar(&only, "type", "", "look only for a `TYPE`: job, task or node")
-	complete(cmd, "type", types...)
+	cli.CompleteFlag(cmd, "type", types...)
 	return cmd
 }
 
-func newNodeInspectCommand(env *Env) *cobra.Command {
+func newNodeInspectCommand(env *cli.Env) *cobra.Command {
 	only := "node"
 	return inspectCommand(env, &only, &cobra.Command{
 		Use:     "inspect NODE...|self",
@@ -45,18 +46,18 @@ func newNodeInspectCommand(env *Env) *cobra.Command {
 }
 
 // inspectCommand completes cmd. Only is the type to look for, "" for any.
-func inspectCommand(env *Env, only *string, cmd *cobra.Command) *cobra.Command {
-	f := &formatFlags{allowed: []string{"json", "ndjson", "name"}}
-	cmd.Args = someNames
+func inspectCommand(env *cli.Env, only *string, cmd *cobra.Command) *cobra.Command {
+	f := &cli.FormatFlags{Allowed: []string{"json", "ndjson", "name"}}
+	cmd.Args = cli.SomeNames
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
 		if *only != "" {
-			if err := checkWord("--type", *only, types...); err != nil {
+			if err := cli.CheckChoice("--type", *only, types...); err != nil {
 				return err
 			}
 		}
-		return ask(env, cmd, func(ctx context.Context, c client) error {
+		return cli.WithTimeout(env, cmd, func(ctx context.Context, c cli.Client) error {
 			var found output.List[any]
-			var errs errorList
+			var errs cli.ErrorList
 			for _, name := range names {
 				item, err := find(ctx, c, *only, name)
 				if err != nil {
@@ -75,10 +76,10 @@ func inspectCommand(env *Env, only *string, cmd *cobra.Command) *cobra.Command {
 			if err := (output.Printer[any]{Name: nameOf}).Print(env.Stdout, f.Options, found); err != nil {
 				return err
 			}
-			return errs.orNil()
+			return errs.OrNil()
 		})
 	}
-	return withFormat[any](env, cmd, f, "json")
+	return cli.WithFormat[any](env, cmd, f, "json")
 }
 
 func nameOf(v any) string {
@@ -94,16 +95,16 @@ func nameOf(v any) string {
 }
 
 // find returns the first thing with a name. It asks only for what can have the name.
-func find(ctx context.Context, c client, only, name string) (output.Item[any], error) {
+func find(ctx context.Context, c cli.Client, only, name string) (output.Item[any], error) {
 	missing := api.Errorf(api.JobNotFound, "there is no job, task or node of that name").WithHint("orch jobs, orch ps --all and orch nodes list what there is")
 	for _, one := range []struct {
 		is       string
 		possible bool
-		read     func(context.Context, client, string) (output.Item[any], error)
+		read     func(context.Context, cli.Client, string) (output.Item[any], error)
 		path     string
 		missing  api.Code
 	}{
-		{"task", isTask(name), readAny[api.Task], "/v1/tasks/", api.TaskNotFound},
+		{"task", cli.IsTask(name), readAny[api.Task], "/v1/tasks/", api.TaskNotFound},
 		{"job", api.ValidJobName(name), readAny[api.Job], "/v1/jobs/", api.JobNotFound},
 		{"node", api.ValidNodeName(name), readAny[api.Node], "/v1/nodes/", api.NodeNotFound},
 	} {
@@ -126,8 +127,8 @@ func find(ctx context.Context, c client, only, name string) (output.Item[any], e
 }
 
 // readAny reads a T as one item among others.
-func readAny[T any](ctx context.Context, c client, path string) (output.Item[any], error) {
-	l, err := read[T](ctx, c, path, nil)
+func readAny[T any](ctx context.Context, c cli.Client, path string) (output.Item[any], error) {
+	l, err := cli.ReadList[T](ctx, c, path, nil)
 	if err != nil || len(l.Items) != 1 {
 		return output.Item[any]{}, err
 	}

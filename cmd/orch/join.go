@@ -12,12 +12,13 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/agent"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/peer/identity"
 )
 
-func newJoinCommand(env *Env) *cobra.Command {
+func newJoinCommand(env *cli.Env) *cobra.Command {
 	var f agentFlags
 	cmd := &cobra.Command{
 		Use:   "join [PEER...]",
@@ -82,7 +83,7 @@ be the agent of --data-dir.`,
 }
 
 // askToJoin asks the agent that runs here to join.
-func askToJoin(cmd *cobra.Command, env *Env, f *agentFlags, running client) error {
+func askToJoin(cmd *cobra.Command, env *cli.Env, f *agentFlags, running cli.Client) error {
 	for _, flag := range []string{"name", "bind", "advertise", "label", "cpus", "memory", "drivers", "allow", "discover"} {
 		if cmd.Flags().Changed(flag) {
 			fmt.Fprintf(env.Stderr, "warning: --%s has no effect, since an agent runs here already: start that one with it (orch start --%s ...)\n", flag, flag)
@@ -102,9 +103,9 @@ func askToJoin(cmd *cobra.Command, env *Env, f *agentFlags, running client) erro
 
 // sendJoin has the agent join the peers. If nobody gave a join token, a member tries the secret that it has. Only if that is
 // the wrong one is the user asked.
-func sendJoin(ctx context.Context, env *Env, f *agentFlags, running client) (api.Joined, error) {
+func sendJoin(ctx context.Context, env *cli.Env, f *agentFlags, running cli.Client) (api.Joined, error) {
 	send := func(token string) (api.Joined, error) {
-		ctx, cancel := context.WithTimeout(ctx, f.JoinTimeout+answerLimit)
+		ctx, cancel := context.WithTimeout(ctx, f.JoinTimeout+cli.RequestTimeout)
 		defer cancel()
 		return running.JoinCluster(ctx, api.Joining{Token: token, Peers: f.Seeds, Timeout: api.Duration(f.JoinTimeout)})
 	}
@@ -112,7 +113,7 @@ func sendJoin(ctx context.Context, env *Env, f *agentFlags, running client) (api
 		joined, err := send("")
 		switch code := api.CodeOf(err); {
 		case code == api.Invalid: // agents of earlier releases want the token
-		case code == api.WrongToken && env.IsTerminal(env.Stdin) && !hasTokenVariable(env):
+		case code == api.WrongToken && env.IsTerminal(env.Stdin) && !cli.HasTokenVariable(env):
 			fmt.Fprintln(env.Stderr, output.Clean(err.Error()))
 		default:
 			return joined, err
@@ -130,11 +131,11 @@ func sendJoin(ctx context.Context, env *Env, f *agentFlags, running client) (api
 
 // hasJoinToken reports whether a flag or the environment gives a token that is meant for joining. That of the environment may
 // be one for the API.
-func hasJoinToken(ctx context.Context, env *Env, f *agentFlags) bool {
+func hasJoinToken(ctx context.Context, env *cli.Env, f *agentFlags) bool {
 	if f.TokenGiven || env.Getenv("ORCH_TOKEN_FILE") == "-" { // standard input has it only once
 		return true
 	}
-	if !hasTokenVariable(env) {
+	if !cli.HasTokenVariable(env) {
 		return false
 	}
 	token, err := f.Token(ctx)
@@ -142,8 +143,8 @@ func hasJoinToken(ctx context.Context, env *Env, f *agentFlags) bool {
 }
 
 // knowsOthers reports whether the agent is a member of a cluster with other nodes, alive or not.
-func knowsOthers(ctx context.Context, running client) bool {
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+func knowsOthers(ctx context.Context, running cli.Client) bool {
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
 	c, err := running.Cluster(ctx)
 	return err == nil && c.Nodes.Known > 1
@@ -151,23 +152,23 @@ func knowsOthers(ctx context.Context, running client) bool {
 
 // socketToJoin returns the address of the socket of the agent that the command is for. It is "" if the agent has none, or if
 // the user has said where its API is.
-func socketToJoin(cmd *cobra.Command, env *Env, f *agentFlags) string {
+func socketToJoin(cmd *cobra.Command, env *cli.Env, f *agentFlags) string {
 	switch {
 	case cmd.Flags().Changed("api") || env.Getenv("ORCH_API") != "" || f.ports != 0:
 		return ""
 	case f.OwnDataDir:
-		return agentSocket(env, f.DataDir)
+		return cli.AgentSocket(env, f.DataDir)
 	}
-	return agentSocket(env, "")
+	return cli.AgentSocket(env, "")
 }
 
 // findAgent returns a client of the agent that runs here: on its socket, unless that is "". At
 // the address of the API it first asks without a token, since another program may listen there.
-func findAgent(ctx context.Context, env *Env, f *agentFlags, socket string) (client, error) {
+func findAgent(ctx context.Context, env *cli.Env, f *agentFlags, socket string) (cli.Client, error) {
 	if socket != "" {
-		return env.newClient([]string{socket}, "")
+		return env.NewClient([]string{socket}, "")
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
 	c, err := localClient(env, f, "")
 	if err != nil {
@@ -191,8 +192,8 @@ func findAgent(ctx context.Context, env *Env, f *agentFlags, socket string) (cli
 
 // localClient makes a client of the program that listens where the agent would. It
 // trusts programs of root and of this user, and the agent of the data directory.
-func localClient(env *Env, f *agentFlags, token string) (client, error) {
-	c, err := env.newClient([]string{f.API}, token)
+func localClient(env *cli.Env, f *agentFlags, token string) (cli.Client, error) {
+	c, err := env.NewClient([]string{f.API}, token)
 	if err != nil {
 		return nil, err
 	}

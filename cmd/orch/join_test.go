@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/peer/identity"
 )
@@ -49,7 +50,7 @@ func TestJoinWithoutToken(t *testing.T) {
 		var errs strings.Builder
 		tt.agent.fake = newCluster(nil)
 		env := newEnv(map[string]string{"ORCH_TOKEN": tt.variable})
-		env.Stderr, env.connect = &errs, func([]string, string) (client, error) { return &tt.agent, nil }
+		env.Stderr, env.Connect = &errs, func([]string, string) (cli.Client, error) { return &tt.agent, nil }
 		code := execute(t.Context(), env, []string{"join", "n1", "--data-dir", t.TempDir()})
 		if code != tt.code || !slices.Equal(tt.agent.tokens, tt.tokens) {
 			t.Errorf("%s: got exit code %d after the tokens %q, want %d after %q\n%s", tt.name, code, tt.agent.tokens, tt.code, tt.tokens, &errs)

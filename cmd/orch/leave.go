@@ -10,9 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 )
 
-func newLeaveCommand(env *Env) *cobra.Command {
+func newLeaveCommand(env *cli.Env) *cobra.Command {
 	var timeout time.Duration
 	var force bool
 	cmd := &cobra.Command{
@@ -29,10 +30,10 @@ that no task uses stay on the machine.
 If ORCH_API has several addresses, only the first is asked.`,
 		Example: `  orch leave
   orch leave --force`,
-		Args: noArguments,
+		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return with(env, cmd, func(ctx context.Context, c client) error {
-				limited, cancel := context.WithTimeout(ctx, answerLimit)
+			return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
+				limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 				defer cancel()
 				node, err := c.Node(limited, "self")
 				stay := volumesOn(limited, c, node)
@@ -42,7 +43,7 @@ If ORCH_API has several addresses, only the first is asked.`,
 				if err != nil {
 					return fmt.Errorf("cannot leave: %w", err)
 				}
-				if err := newWaiter(env, c, timeout).UntilLeft(ctx, node, force); err != nil || len(stay) == 0 {
+				if err := cli.NewWaiter(env, c, timeout).UntilLeft(ctx, node, force); err != nil || len(stay) == 0 {
 					return err
 				}
 				fmt.Fprintf(env.Stderr, "on this machine stay the volumes %s: docker volume rm deletes them\n", strings.Join(stay, ", "))
@@ -57,7 +58,7 @@ If ORCH_API has several addresses, only the first is asked.`,
 
 // volumesOn lists the named volumes that a node has. It lists none if the node is of a release that
 // has no volumes.
-func volumesOn(ctx context.Context, c client, node api.Node) (names []string) {
+func volumesOn(ctx context.Context, c cli.Client, node api.Node) (names []string) {
 	all, _ := c.Volumes(ctx)
 	for _, v := range all {
 		if v.Node == node.ID && !slices.Contains(names, v.Name) {

@@ -13,10 +13,11 @@ import (
 	"golang.org/x/term"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
-func newLoginCommand(env *Env) *cobra.Command {
+func newLoginCommand(env *cli.Env) *cobra.Command {
 	var l api.Login
 	var fromStdin bool
 	cmd := &cobra.Command{
@@ -45,7 +46,7 @@ A node on which somebody has run docker login as the user of the agent tries tha
 		if err != nil {
 			return err
 		}
-		return with(env, cmd, func(ctx context.Context, c client) error {
+		return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
 			if err := c.SetSecret(ctx, api.LoginPrefix+registry, value); err != nil {
 				return err
 			}
@@ -65,7 +66,7 @@ func oneRegistry(_ *cobra.Command, args []string) error {
 }
 
 // readLogin asks for what l lacks.
-func readLogin(env *Env, l *api.Login, fromStdin bool) error {
+func readLogin(env *cli.Env, l *api.Login, fromStdin bool) error {
 	stdin, _ := env.Stdin.(*os.File)
 	ask := stdin != nil && env.IsTerminal(env.Stdin) && !fromStdin
 	switch {
@@ -102,7 +103,7 @@ func readLogin(env *Env, l *api.Login, fromStdin bool) error {
 	return nil
 }
 
-func newLogoutCommand(env *Env) *cobra.Command {
+func newLogoutCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "logout [REGISTRY]",
 		Short:   "Remove the login for a registry from all nodes",
@@ -110,7 +111,7 @@ func newLogoutCommand(env *Env) *cobra.Command {
 		Args:    oneRegistry,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			registry := api.RegistryName(strings.Join(args, ""))
-			return with(env, cmd, func(ctx context.Context, c client) error {
+			return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
 				_, err := c.RemoveSecret(ctx, api.LoginPrefix+registry)
 				if api.CodeOf(err) == api.SecretNotFound {
 					return api.Errorf(api.SecretNotFound, "the cluster has no login for %s", registry).WithHint("orch secret ls lists those that it has")

@@ -12,12 +12,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 type logsCommand struct {
-	env                          *Env
+	env                          *cli.Env
 	tail, since, until, grep     string
 	follow, times, raw, noPrefix bool
 
@@ -26,7 +27,7 @@ type logsCommand struct {
 	heard  map[string]bool // tasks that have sent lines
 }
 
-func newLogsCommand(env *Env) *cobra.Command {
+func newLogsCommand(env *cli.Env) *cobra.Command {
 	l := &logsCommand{env: env, heard: map[string]bool{}}
 	cmd := &cobra.Command{
 		Use:   "logs JOB|TASK...",
@@ -71,17 +72,17 @@ func (l *logsCommand) run(cmd *cobra.Command, names []string) error {
 	}
 	names = slices.Clone(names)
 	for i, name := range names {
-		if names[i], err = taskOrJob(l.env, cmd, name); err != nil {
+		if names[i], err = cli.TaskOrJob(l.env, cmd, name); err != nil {
 			return err
 		}
 	}
-	if !l.noPrefix && (len(names) > 1 || !isTask(names[0])) {
+	if !l.noPrefix && (len(names) > 1 || !cli.IsTask(names[0])) {
 		l.prefix = 1
 	}
 	if cmd.Flags().NArg() == 0 {
 		o.Project = cmd.Flag("project").Value.String()
 	}
-	return with(l.env, cmd, func(ctx context.Context, c client) error {
+	return cli.WithClient(l.env, cmd, func(ctx context.Context, c cli.Client) error {
 		err := l.read(ctx, c, names, o)
 		if err != nil && ctx.Err() == nil {
 			return fmt.Errorf("cannot read logs of %s: %w", strings.Join(names, ", "), err)
@@ -94,7 +95,7 @@ func (l *logsCommand) run(cmd *cobra.Command, names []string) error {
 }
 
 // read prints the logs of a project, if o has one, or else those of jobs and tasks.
-func (l *logsCommand) read(ctx context.Context, c client, names []string, o api.LogOptions) error {
+func (l *logsCommand) read(ctx context.Context, c cli.Client, names []string, o api.LogOptions) error {
 	each := func(line api.LogLine) error {
 		if line.Fault == nil {
 			l.heard[line.Task] = true

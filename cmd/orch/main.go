@@ -11,41 +11,19 @@ package main
 
 import (
 	"context"
-	"io"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 	"time"
 	_ "time/tzdata" // for the schedules of jobs, on machines without time zones
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
+
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/labcmd"
 )
-
-// Env is what a command may use of the world.
-type Env struct {
-	Stdin      io.Reader
-	Stdout     io.Writer
-	Stderr     io.Writer
-	Getenv     func(string) string
-	Environ    func() []string       // KEY=VALUE
-	IsTerminal func(stream any) bool // stream is one of the three above
-	Now        func() time.Time
-
-	connect   func(endpoints []string, token string) (client, error) // nil is over HTTP
-	agentFile string                                                 // has the flags of the agent that systemd runs; "" is /etc/orch/env
-}
-
-// lookupEnv returns the value of a variable, and whether it is set.
-func (env *Env) lookupEnv(key string) (string, bool) {
-	for _, variable := range env.Environ() {
-		if value, ok := strings.CutPrefix(variable, key+"="); ok {
-			return value, true
-		}
-	}
-	return "", false
-}
 
 func main() { os.Exit(run()) }
 
@@ -53,7 +31,7 @@ func run() int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second Ctrl-C kills the process
-	env := &Env{
+	env := &cli.Env{
 		Stdin:   os.Stdin,
 		Stdout:  os.Stdout,
 		Stderr:  os.Stderr,
@@ -69,15 +47,15 @@ func run() int {
 }
 
 // execute runs a command line and returns its exit code.
-func execute(ctx context.Context, env *Env, args []string) int {
+func execute(ctx context.Context, env *cli.Env, args []string) int {
 	root := newRoot(env)
-	root.SetArgs(joinAPI(append([]string{}, args...))) // nil would mean os.Args
+	root.SetArgs(joinFlagValues(append([]string{}, args...))) // nil would mean os.Args
 	cmd, err := root.ExecuteContextC(ctx)
 	return report(ctx, env, cmd, err)
 }
 
 // newRoot makes the command orch with all its subcommands.
-func newRoot(env *Env) *cobra.Command {
+func newRoot(env *cli.Env) *cobra.Command {
 	root := &cobra.Command{
 		Use:               "orch",
 		Short:             "Run containers on your machines, with no master",
@@ -90,11 +68,11 @@ func newRoot(env *Env) *cobra.Command {
 	root.SetOut(env.Stdout)
 	root.SetErr(env.Stderr)
 	root.SetFlagErrorFunc(flagError)
-	root.PersistentFlags().String("api", "", "node to ask, or several to try in turn: `HOST:PORT,...`, or unix:///PATH (default $ORCH_API, then "+defaultAPI+")")
+	root.PersistentFlags().String("api", "", "node to ask, or several to try in turn: `HOST:PORT,...`, or unix:///PATH (default $ORCH_API, then "+cli.DefaultAPI+")")
 	root.PersistentFlags().String("color", "auto", "colour states `WHEN`: auto, always or never")
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		when, _ := cmd.Flags().GetString("color")
-		return checkWord("--color", when, "auto", "always", "never")
+		return cli.CheckChoice("--color", when, "auto", "always", "never")
 	}
 
 	group := func(id, title string, cmds ...*cobra.Command) {
@@ -106,20 +84,20 @@ func newRoot(env *Env) *cobra.Command {
 	}
 	group("agent", "AGENT: this machine", newStartCommand(env), newJoinCommand(env), newLeaveCommand(env), newTokenCommand(env), newAPITokenCommand(env), newSystemdCommand(env))
 	group("nodes", "NODES: the machines of the cluster", newNodesCommand(env), newNodeCommand(env))
-	group("jobs", "JOBS: what is to run", newRunCommand(env), newDeployCommand(env), newJobsCommand(env), newJobCommand(env), newUpdateCommand(env), newRollbackCommand(env), newScaleCommand(env), newStopCommand(env),
+	group("jobs", "JOBS: what is to run", newRunCommand(env), deploy.NewCommand(env), newJobsCommand(env), newJobCommand(env), newUpdateCommand(env), newRollbackCommand(env), newScaleCommand(env), newStopCommand(env),
 		newRestartCommand(env), newMoveCommand(env), newRemoveCommand(env), newWaitCommand(env), newVolumeCommand(env), newImageCommand(env),
 		newSecretCommand(env), newLoginCommand(env), newLogoutCommand(env))
 	group("look", "LOOK: what runs where, and why", newUICommand(env), newPsCommand(env), newProjectsCommand(env), newServicesCommand(env), newInspectCommand(env), newExplainCommand(env), newHistoryCommand(env), newLogsCommand(env), newExecCommand(env), newEventsCommand(env), newCheckCommand(env), newRecoverCommand(env))
-	group("lab", "LAB: break a cluster on purpose", newLabCommand(env), newScenarioCommand(env), newSimulateCommand(env))
+	group("lab", "LAB: break a cluster on purpose", labcmd.NewLabCommand(env), labcmd.NewScenarioCommand(env, buildVersion()), labcmd.NewSimulateCommand(env))
 	group("orch", "ORCH: this program", newVersionCommand(env))
-	root.AddCommand(newGatewayCommand(), newAttendCommand(), newEnclosedCommand(), newWardenCommand(env))
+	root.AddCommand(newGatewayCommand(), newAttendCommand(), labcmd.NewEnclosedCommand(), newFenceCommand(env))
 	root.SetCompletionCommandGroupID("orch")
 	addHelp(root)
 	root.InitDefaultCompletionCmd()
 	if c, _, err := root.Find([]string{"completion"}); err == nil { // cobra's accepts any argument
-		family(c)
+		cli.Parent(c)
 	}
-	registerCompletion(env, root)
+	cli.RegisterCompletion(env, root)
 	takeServiceNames(env, root)
-	return family(root)
+	return cli.Parent(root)
 }

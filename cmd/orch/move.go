@@ -10,15 +10,16 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/check"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// moveLimit is how long the request to move a task may take. A node has five minutes to put a large copy in place, and would
+// moveTimeout is how long the request to move a task may take. A node has five minutes to put a large copy in place, and would
 // stop if the command gave up before.
-const moveLimit = 5*time.Minute + answerLimit
+const moveTimeout = 5*time.Minute + cli.RequestTimeout
 
-func newMoveCommand(env *Env) *cobra.Command {
+func newMoveCommand(env *cli.Env) *cobra.Command {
 	var timeout time.Duration
 	var detach bool
 	var to api.Moving
@@ -58,7 +59,7 @@ node where it is.`,
   orch stop pg && ssh vps1 rsync -a /srv/pg/ vps2:/srv/pg/ && orch move pg.0 vps2 && orch restart pg`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
-			case len(args) == 0 || !isTask(args[0]):
+			case len(args) == 0 || !cli.IsTask(args[0]):
 				return exit.Usagef("a task is missing, as pg.0: %s TASK [NODE]", cmd.CommandPath())
 			case len(args) > 2:
 				return exit.Usagef("%q is one word too many: one task moves to one node", args[2])
@@ -69,8 +70,8 @@ node where it is.`,
 			if len(args) > 1 {
 				to.Node = args[1]
 			}
-			return with(env, cmd, func(ctx context.Context, c client) error {
-				limited, cancel := context.WithTimeout(ctx, moveLimit)
+			return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
+				limited, cancel := context.WithTimeout(ctx, moveTimeout)
 				defer cancel()
 				before := volumesOf(limited, c, args[0])
 				t, err := c.MoveTask(limited, args[0], to)
@@ -81,7 +82,7 @@ node where it is.`,
 					fmt.Fprintf(env.Stderr, "%s: %s\n", t.ID, output.Clean(t.Moves))
 				}
 				if t.Desired != "stopped" && !detach {
-					if err := newWaiter(env, c, timeout).UntilMoved(ctx, t); err != nil {
+					if err := cli.NewWaiter(env, c, timeout).UntilMoved(ctx, t); err != nil {
 						return err
 					}
 					warnOfNewVolumes(ctx, env, c, t, before)
@@ -99,9 +100,9 @@ node where it is.`,
 
 // volumesOf returns the named volumes of a task's job, with their copies. It serves only for a warning, so it returns none if
 // the node does not answer.
-func volumesOf(ctx context.Context, c client, task string) (of []api.VolumeCopy) {
+func volumesOf(ctx context.Context, c cli.Client, task string) (of []api.VolumeCopy) {
 	id, _ := api.ParseTaskID(task) // the command has checked it
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
 	all, _ := c.Volumes(ctx)
 	return slices.DeleteFunc(all, func(v api.VolumeCopy) bool { return !slices.Contains(v.Jobs, id.Job) })
@@ -109,12 +110,12 @@ func volumesOf(ctx context.Context, c client, task string) (of []api.VolumeCopy)
 
 // warnOfNewVolumes names the volumes with which a task has started empty, since its node was lost and the new one did not have
 // them. Before has the volumes as they were before the move.
-func warnOfNewVolumes(ctx context.Context, env *Env, c client, t api.Task, before []api.VolumeCopy) {
+func warnOfNewVolumes(ctx context.Context, env *cli.Env, c cli.Client, t api.Task, before []api.VolumeCopy) {
 	for _, old := range before {
 		if !old.Used || old.Shared || slices.ContainsFunc(before, func(v api.VolumeCopy) bool { return v.Name == old.Name && v.Engine != old.Engine }) {
 			continue
 		}
-		limited, cancel := context.WithTimeout(ctx, answerLimit)
+		limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 		home, err := c.Node(limited, string(old.Node))
 		cancel()
 		if err == nil && check.IsAlive(home) || err != nil && api.CodeOf(err) != api.NodeNotFound {

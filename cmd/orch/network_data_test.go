@@ -26,7 +26,7 @@ func TestWarningOfTwoWriters(t *testing.T) {
 		shop(t, file)
 		f := obedientCluster("")
 		f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "home", Self: true, Status: api.NodeReady, Allow: []string{api.AllowHostMounts}}}
-		got := deploy(t, f)
+		got := runDeploy(t, f)
 		if got.code != 0 || strings.Contains(got.err, warning) != want || want && !strings.Contains(got.err, "--on-partition freeze") {
 			t.Errorf("%s\ngot %s, want a warning: %v", file, got.text(), want)
 		}

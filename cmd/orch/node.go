@@ -9,47 +9,48 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // newNodeCommand makes the command above those in the files node_*.go.
-func newNodeCommand(env *Env) *cobra.Command {
+func newNodeCommand(env *cli.Env) *cobra.Command {
 	list := newNodesCommand(env)
 	list.Use, list.Aliases = "ls", []string{"list"}
 	cmd := &cobra.Command{
 		Use:   "node",
 		Short: "Manage machines",
 	}
-	return family(cmd, list, newNodeInspectCommand(env), newDrainCommand(env), newCordonCommand(env),
+	return cli.Parent(cmd, list, newNodeInspectCommand(env), newDrainCommand(env), newCordonCommand(env),
 		newResumeCommand(env), newLabelCommand(env), newNodeRemoveCommand(env))
 }
 
 // A nodeChange is a command that changes nodes.
 type nodeChange struct {
-	env    *Env
-	format formatFlags
+	env    *cli.Env
+	format cli.FormatFlags
 	verb   string // for errors: "cannot drain vps2"
-	write  func(c client, ctx context.Context, name string) (api.Node, error)
-	wait   func(ctx context.Context, c client, node api.Node) error // nil if there is nothing to wait for
-	reread bool                                                     // print the node as it is after the change, not as write returned it
+	write  func(c cli.Client, ctx context.Context, name string) (api.Node, error)
+	wait   func(ctx context.Context, c cli.Client, node api.Node) error // nil if there is nothing to wait for
+	reread bool                                                         // print the node as it is after the change, not as write returned it
 }
 
 // register adds the flags. Unless cmd says otherwise, its arguments are nodes.
 func (n *nodeChange) register(cmd *cobra.Command) *cobra.Command {
-	n.format.register(cmd, "name")
+	n.format.Register(cmd, "name")
 	if cmd.RunE == nil {
-		cmd.Args, cmd.RunE = nodeNames, n.run
+		cmd.Args, cmd.RunE = cli.NodeNames, n.run
 	}
 	return cmd
 }
 
 func (n *nodeChange) run(cmd *cobra.Command, names []string) error {
-	if err := checkFormat[api.Node](&n.format, n.env, cmd); err != nil {
+	if err := cli.CheckFormat[api.Node](&n.format, n.env, cmd); err != nil {
 		return err
 	}
 	out := &output.Collector[api.Node]{Out: n.env.Stdout, Printer: nodePrinter(n.env, false), Options: n.format.Options}
 	out.Printer.Name = func(node api.Node) string { return cmp.Or(node.Name, node.ID.Short()) }
-	return with(n.env, cmd, func(ctx context.Context, c client) error {
+	return cli.WithClient(n.env, cmd, func(ctx context.Context, c cli.Client) error {
 		write := func(ctx context.Context, name string) (api.Node, error) { return n.write(c, ctx, name) }
 		finish := func(node api.Node) (output.List[api.Node], error) {
 			if n.wait != nil {
@@ -60,12 +61,12 @@ func (n *nodeChange) run(cmd *cobra.Command, names []string) error {
 			if !n.reread || n.format.Format == "name" {
 				return output.One(node)
 			}
-			l, err := read[api.Node](ctx, c, "/v1/nodes/"+url.PathEscape(string(node.ID)), nil)
+			l, err := cli.ReadList[api.Node](ctx, c, "/v1/nodes/"+url.PathEscape(string(node.ID)), nil)
 			if err != nil {
 				return l, fmt.Errorf("cannot show %s: %w", node.Name, err)
 			}
 			return l, nil
 		}
-		return changeAll(ctx, n.verb, names, out, write, finish)
+		return cli.ChangeAll(ctx, n.verb, names, out, write, finish)
 	})
 }

@@ -1,9 +1,13 @@
 package main
 
-import "github.com/spf13/cobra"
+import (
+	"github.com/spf13/cobra"
 
-func newCordonCommand(env *Env) *cobra.Command {
-	n := &nodeChange{env: env, verb: "cordon", write: client.CordonNode}
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+)
+
+func newCordonCommand(env *cli.Env) *cobra.Command {
+	n := &nodeChange{env: env, verb: "cordon", write: cli.Client.CordonNode}
 	return n.register(&cobra.Command{
 		Use:   "cordon NODE...|self",
 		Short: "Give nodes no new tasks, and leave them those they have",

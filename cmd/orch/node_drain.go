@@ -7,9 +7,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 )
 
-func newDrainCommand(env *Env) *cobra.Command {
+func newDrainCommand(env *cli.Env) *cobra.Command {
 	var timeout time.Duration
 	var detach, force bool
 	cmd := &cobra.Command{
@@ -33,7 +34,7 @@ self is the node that is asked.`,
   orch node drain vps2 --force --timeout 10m                             # empty in ten minutes, whatever it takes`,
 	}
 	n := &nodeChange{env: env, verb: "drain", reread: true}
-	n.write = func(c client, ctx context.Context, name string) (api.Node, error) {
+	n.write = func(c cli.Client, ctx context.Context, name string) (api.Node, error) {
 		var d api.Draining
 		if force {
 			d.Timeout = new(api.Duration)
@@ -43,11 +44,11 @@ self is the node that is asked.`,
 		}
 		return c.DrainNode(ctx, name, d)
 	}
-	n.wait = func(ctx context.Context, c client, node api.Node) error {
+	n.wait = func(ctx context.Context, c cli.Client, node api.Node) error {
 		if detach {
 			return nil
 		}
-		w := newWaiter(env, c, timeout)
+		w := cli.NewWaiter(env, c, timeout)
 		if force { // the node ends the drain in time
 			w.Timeout = 0
 		}

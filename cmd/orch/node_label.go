@@ -9,13 +9,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-func newLabelCommand(env *Env) *cobra.Command {
+func newLabelCommand(env *cli.Env) *cobra.Command {
 	var change api.LabelChange
-	n := &nodeChange{env: env, verb: "label", write: func(c client, ctx context.Context, name string) (api.Node, error) {
+	n := &nodeChange{env: env, verb: "label", write: func(c cli.Client, ctx context.Context, name string) (api.Node, error) {
 		node, err := c.LabelNode(ctx, name, change)
 		if err == nil {
 			sayKept(env, node, change)
@@ -42,7 +43,7 @@ removed. Tasks are spread over the values of the label zone, or as their job say
 
 // parseLabels reads the words after the name of the node.
 func parseLabels(cmd *cobra.Command, args []string) (api.LabelChange, error) {
-	if err := nodeNames(cmd, args[:min(1, len(args))]); err != nil {
+	if err := cli.NodeNames(cmd, args[:min(1, len(args))]); err != nil {
 		return nil, err
 	}
 	if len(args) == 1 {
@@ -72,7 +73,7 @@ func parseLabels(cmd *cobra.Command, args []string) (api.LabelChange, error) {
 }
 
 // sayKept says which removed labels the node still has, from its start.
-func sayKept(env *Env, node api.Node, change api.LabelChange) {
+func sayKept(env *cli.Env, node api.Node, change api.LabelChange) {
 	var kept []string
 	for key, value := range change {
 		if now, there := node.Labels[key]; value == nil && there {

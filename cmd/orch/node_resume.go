@@ -1,9 +1,13 @@
 package main
 
-import "github.com/spf13/cobra"
+import (
+	"github.com/spf13/cobra"
 
-func newResumeCommand(env *Env) *cobra.Command {
-	n := &nodeChange{env: env, verb: "resume", reread: true, write: client.ResumeNode}
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+)
+
+func newResumeCommand(env *cli.Env) *cobra.Command {
+	n := &nodeChange{env: env, verb: "resume", reread: true, write: cli.Client.ResumeNode}
 	return n.register(&cobra.Command{
 		Use:     "resume NODE...",
 		Short:   "Give drained or cordoned nodes tasks again",

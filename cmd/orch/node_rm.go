@@ -1,9 +1,13 @@
 package main
 
-import "github.com/spf13/cobra"
+import (
+	"github.com/spf13/cobra"
 
-func newNodeRemoveCommand(env *Env) *cobra.Command {
-	n := &nodeChange{env: env, verb: "forget", write: client.RemoveNode}
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+)
+
+func newNodeRemoveCommand(env *cli.Env) *cobra.Command {
+	n := &nodeChange{env: env, verb: "forget", write: cli.Client.RemoveNode}
 	return n.register(&cobra.Command{
 		Use:   "rm NODE...",
 		Short: "Forget dead nodes",

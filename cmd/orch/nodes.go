@@ -12,11 +12,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-func newNodesCommand(env *Env) *cobra.Command {
-	var l listFlags
+func newNodesCommand(env *cli.Env) *cobra.Command {
+	var l cli.ListFlags
 	cmd := &cobra.Command{
 		Use:        "nodes",
 		SuggestFor: []string{"machines", "members"},
@@ -24,28 +26,28 @@ func newNodesCommand(env *Env) *cobra.Command {
 		Example: `  orch nodes
   orch nodes -w -f status=draining
   orch nodes -o csv`,
-		Args: noArguments,
+		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return show(env, cmd, &l, nodePrinter(env, l.noTrunc), "list nodes", func(ctx context.Context, c client) (output.List[api.Node], error) {
-				list, err := read(ctx, c, "/v1/nodes", func(node api.Node) bool { return keepNode(node, l.filters) })
-				if v, ok := c.View(); ok && err == nil && (l.Format == "table" || l.Format == "wide") && env.IsTerminal(env.Stderr) && !l.watch {
+			return cli.ShowList(env, cmd, &l, nodePrinter(env, l.NoTrunc), "list nodes", func(ctx context.Context, c cli.Client) (output.List[api.Node], error) {
+				list, err := cli.ReadList(ctx, c, "/v1/nodes", func(node api.Node) bool { return keepNode(node, l.Filters) })
+				if v, ok := c.View(); ok && err == nil && (l.Format == "table" || l.Format == "wide") && env.IsTerminal(env.Stderr) && !l.Watch {
 					fmt.Fprintf(env.Stderr, "# seen from %s, %d of %d alive\n", output.Clean(v.Name), v.Alive, v.Known)
 				}
 				return list, err
 			})
 		},
 	}
-	return withList[api.Node](env, cmd, &l, filterKey{"status", words(api.NodeStarting, api.NodeReady, api.NodeRestarting, api.NodeDraining, api.NodeDrained, api.NodeFailed, api.NodeLeft)},
-		filterKey{"driver", nil}, filterKey{"label", nil})
+	return cli.WithList[api.Node](env, cmd, &l, cli.FilterKey{Name: "status", Values: cli.Words(api.NodeStarting, api.NodeReady, api.NodeRestarting, api.NodeDraining, api.NodeDrained, api.NodeFailed, api.NodeLeft)},
+		cli.FilterKey{Name: "driver", Values: nil}, cli.FilterKey{Name: "label", Values: nil})
 }
 
 func keepNode(node api.Node, filters map[string][]string) bool {
-	return matches(filters["status"], string(node.Status)) && hasLabels(node.Labels, filters["label"]) &&
-		(len(filters["driver"]) == 0 || slices.ContainsFunc(node.Drivers, func(d string) bool { return matches(filters["driver"], d) }))
+	return cli.Matches(filters["status"], string(node.Status)) && cli.HasLabels(node.Labels, filters["label"]) &&
+		(len(filters["driver"]) == 0 || slices.ContainsFunc(node.Drivers, func(d string) bool { return cli.Matches(filters["driver"], d) }))
 }
 
 // nodePrinter prints nodes, with whole ids if asked to.
-func nodePrinter(env *Env, wholeIDs bool) output.Printer[api.Node] {
+func nodePrinter(env *cli.Env, wholeIDs bool) output.Printer[api.Node] {
 	id := func(n api.Node) string {
 		if wholeIDs {
 			return string(n.ID)
@@ -80,8 +82,8 @@ func nodePrinter(env *Env, wholeIDs bool) output.Printer[api.Node] {
 			{Head: "MEMORY (FREE)", Cell: func(n api.Node) string {
 				return n.Capacity.Memory.String() + " (" + free(n, n.Free.Memory.String()) + ")"
 			}},
-			{Key: "memory", Cell: func(n api.Node) string { return inBytes(n.Capacity.Memory) }},
-			{Key: "memory_free", Cell: func(n api.Node) string { return free(n, inBytes(n.Free.Memory)) }},
+			{Key: "memory", Cell: func(n api.Node) string { return jobview.InBytes(n.Capacity.Memory) }},
+			{Key: "memory_free", Cell: func(n api.Node) string { return free(n, jobview.InBytes(n.Free.Memory)) }},
 			{Head: "DISK FREE", Cell: func(n api.Node) string { return diskFree(n, roundedDown) }},
 			{Head: "TASKS", Key: "tasks", Cell: func(n api.Node) string { return strconv.Itoa(n.Tasks) }},
 			{Head: "DRIVERS", Key: "drivers", Cell: func(n api.Node) string { return cmp.Or(strings.Join(n.Drivers, ","), "-") }},
@@ -94,12 +96,12 @@ func nodePrinter(env *Env, wholeIDs bool) output.Printer[api.Node] {
 				return output.Ago(env.Now(), n.SeenAt)
 			}, Value: func(n api.Node) string { return output.Timestamp(n.SeenAt) }},
 			{Head: "OS/ARCH", Key: "platform", Wide: true, Cell: func(n api.Node) string { return n.OS + "/" + n.Arch }},
-			{Head: "LABELS", Key: "labels", Wide: true, Cell: func(n api.Node) string { return cmp.Or(labelsText(n.Labels), "-") }},
+			{Head: "LABELS", Key: "labels", Wide: true, Cell: func(n api.Node) string { return cmp.Or(jobview.LabelsText(n.Labels), "-") }},
 			{Head: "GPUS", Wide: true, Cell: func(n api.Node) string { return strconv.Itoa(n.GPUs) }},
 			{Head: "REASON", Key: "reason", Wide: true, Cell: func(n api.Node) string { return n.Reason }},
 			{Key: "cordoned", Cell: func(n api.Node) string { return strconv.FormatBool(n.Cordoned) }},
 			{Key: "gpus", Cell: func(n api.Node) string { return strconv.Itoa(n.GPUs) }},
-			{Key: "disk_free", Cell: func(n api.Node) string { return diskFree(n, inBytes) }},
+			{Key: "disk_free", Cell: func(n api.Node) string { return diskFree(n, jobview.InBytes) }},
 		},
 	}
 }

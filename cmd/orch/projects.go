@@ -11,6 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -23,15 +24,15 @@ type project struct {
 	Trouble []string `json:"trouble"` // jobs that are not as asked
 }
 
-func newProjectsCommand(env *Env) *cobra.Command {
-	var l listFlags
+func newProjectsCommand(env *cli.Env) *cobra.Command {
+	var l cli.ListFlags
 	cmd := &cobra.Command{
 		Use:     "projects",
 		Short:   "List the projects that orch deploy has made",
 		Example: "  orch projects\n  orch ps -p shop",
-		Args:    noArguments,
+		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return show(env, cmd, &l, projectPrinter(), "list projects", func(ctx context.Context, c client) (output.List[project], error) {
+			return cli.ShowList(env, cmd, &l, projectPrinter(), "list projects", func(ctx context.Context, c cli.Client) (output.List[project], error) {
 				jobs, err := c.Jobs(ctx)
 				if err != nil {
 					return output.List[project]{}, err
@@ -40,7 +41,7 @@ func newProjectsCommand(env *Env) *cobra.Command {
 			})
 		},
 	}
-	return withList[project](env, cmd, &l)
+	return cli.WithList[project](env, cmd, &l)
 }
 
 // projectsOf returns the projects that jobs belong to, by name.
@@ -92,24 +93,24 @@ func projectPrinter() output.Printer[project] {
 }
 
 // projectFlag adds the flag for a project.
-func projectFlag(env *Env, cmd *cobra.Command, to *string) {
+func projectFlag(env *cli.Env, cmd *cobra.Command, to *string) {
 	cmd.Flags().StringVarP(to, "project", "p", "", "all jobs of this `PROJECT` or, with names, its services of these names")
-	_ = cmd.RegisterFlagCompletionFunc("project", completeNames(env, []string{wordProject})) // fails only if there is no such flag
+	_ = cmd.RegisterFlagCompletionFunc("project", cli.CompleteNames(env, cli.ProjectName)) // fails only if there is no such flag
 }
 
 // withProject gives cmd, whose arguments are jobs, the flag for a project.
-func withProject(env *Env, cmd *cobra.Command) *cobra.Command {
+func withProject(env *cli.Env, cmd *cobra.Command) *cobra.Command {
 	name, check, run := "", cmd.Args, cmd.RunE
 	projectFlag(env, cmd, &name)
 	cmd.Args = nil
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if name != "" {
-			c, err := dial(env, cmd)
+			c, err := cli.Dial(env, cmd)
 			if err != nil {
 				return err
 			}
 			args, err = inProject(cmd.Context(), c, name, args)
-			closeClient(c)
+			cli.CloseClient(c)
 			if err != nil {
 				return err
 			}
@@ -126,8 +127,8 @@ func withProject(env *Env, cmd *cobra.Command) *cobra.Command {
 
 // inProject returns the jobs of a project. With names, it returns the jobs and tasks that these mean in
 // the project: web.0 is the task shop-web.0 of the project shop.
-func inProject(ctx context.Context, c client, project string, names []string) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+func inProject(ctx context.Context, c cli.Client, project string, names []string) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
 	all, err := c.Jobs(ctx)
 	if err != nil {

@@ -13,11 +13,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-func newPsCommand(env *Env) *cobra.Command {
-	var l listFlags
+func newPsCommand(env *cli.Env) *cobra.Command {
+	var l cli.ListFlags
 	var all bool
 	var project string
 	cmd := &cobra.Command{
@@ -34,12 +36,12 @@ last known state, and the reason in the field unknown.`,
   orch ps -f node=vps1 -f state=running
   orch ps -q -f state=pending`,
 		RunE: func(cmd *cobra.Command, jobs []string) error {
-			if jobs = append(jobs, l.filters["job"]...); len(jobs) > 0 {
-				if err := jobNames(cmd, jobs); err != nil {
+			if jobs = append(jobs, l.Filters["job"]...); len(jobs) > 0 {
+				if err := cli.JobNames(cmd, jobs); err != nil {
 					return err
 				}
 			}
-			return show(env, cmd, &l, taskPrinter(env, l.noTrunc), "list tasks", func(ctx context.Context, c client) (output.List[api.Task], error) {
+			return cli.ShowList(env, cmd, &l, taskPrinter(env, l.NoTrunc), "list tasks", func(ctx context.Context, c cli.Client) (output.List[api.Task], error) {
 				names := jobs
 				if project != "" {
 					var err error
@@ -47,7 +49,7 @@ last known state, and the reason in the field unknown.`,
 						return output.List[api.Task]{}, err
 					}
 				}
-				list, err := readTasks(ctx, c, taskQueries(names, l.filters["node"], l.filters["state"], all))
+				list, err := readTasks(ctx, c, taskQueries(names, l.Filters["node"], l.Filters["state"], all))
 				slices.SortStableFunc(list.Items, func(a, b output.Item[api.Task]) int { return byIndex(a.Value, b.Value) })
 				return list, err
 			})
@@ -55,8 +57,8 @@ last known state, and the reason in the field unknown.`,
 	}
 	projectFlag(env, cmd, &project)
 	cmd.Flags().BoolVarP(&all, "all", "a", false, "also list tasks that have ended and are not wanted any more")
-	return withList[api.Task](env, cmd, &l, filterKey{"job", nil}, filterKey{"node", nil},
-		filterKey{"state", words(api.Pending, api.Accepted, api.Pulling, api.Starting, api.Running, api.Stopping, api.Stopped, api.Failed, api.Complete, api.Lost)})
+	return cli.WithList[api.Task](env, cmd, &l, cli.FilterKey{Name: "job", Values: nil}, cli.FilterKey{Name: "node", Values: nil},
+		cli.FilterKey{Name: "state", Values: cli.Words(api.Pending, api.Accepted, api.Pulling, api.Starting, api.Running, api.Stopping, api.Stopped, api.Failed, api.Complete, api.Lost)})
 }
 
 // taskQueries returns a query for each combination of jobs, nodes and states, since
@@ -83,7 +85,7 @@ func taskQueries(jobs, nodes, states []string, all bool) []api.TaskFilter {
 
 // readTasks makes one list of the answers to all queries. A job or node that does not
 // exist is an error.
-func readTasks(ctx context.Context, c client, queries []api.TaskFilter) (output.List[api.Task], error) {
+func readTasks(ctx context.Context, c cli.Client, queries []api.TaskFilter) (output.List[api.Task], error) {
 	var all output.List[api.Task]
 	for _, q := range queries {
 		if q.Node != "" {
@@ -93,7 +95,7 @@ func readTasks(ctx context.Context, c client, queries []api.TaskFilter) (output.
 			}
 			q.Node = string(node.ID)
 		}
-		one, err := read[api.Task](ctx, c, tasksPath(q), nil)
+		one, err := cli.ReadList[api.Task](ctx, c, tasksPath(q), nil)
 		if err == nil {
 			err = jobExists(ctx, c, q.Job, len(one.Items))
 		}
@@ -106,7 +108,7 @@ func readTasks(ctx context.Context, c client, queries []api.TaskFilter) (output.
 }
 
 // jobExists returns an error if no tasks were found since there is no such job.
-func jobExists(ctx context.Context, c client, job string, found int) error {
+func jobExists(ctx context.Context, c cli.Client, job string, found int) error {
 	if found > 0 || job == "" {
 		return nil
 	}
@@ -133,7 +135,7 @@ func byIndex(a, b api.Task) int {
 }
 
 // taskPrinter prints tasks, with whole container ids if asked to.
-func taskPrinter(env *Env, wholeIDs bool) output.Printer[api.Task] {
+func taskPrinter(env *cli.Env, wholeIDs bool) output.Printer[api.Task] {
 	return output.Printer[api.Task]{
 		Name: func(t api.Task) string { return t.ID },
 		Key:  func(t api.Task) string { return fmt.Sprint(t.Attempt, "\x00", t.Life) }, // a batch job can have run before
@@ -152,8 +154,8 @@ func taskPrinter(env *Env, wholeIDs bool) output.Printer[api.Task] {
 			}},
 			{Head: "CPUS", Key: "cpus", Cell: func(t api.Task) string { return t.Resources.CPUs.String() }},
 			{Head: "MEMORY", Key: "memory", Cell: func(t api.Task) string { return t.Resources.Memory.String() },
-				Value: func(t api.Task) string { return inBytes(t.Resources.Memory) }},
-			{Head: "PORTS", Key: "ports", Cell: func(t api.Task) string { return portsText(t.Ports) }},
+				Value: func(t api.Task) string { return jobview.InBytes(t.Resources.Memory) }},
+			{Head: "PORTS", Key: "ports", Cell: func(t api.Task) string { return jobview.PortsText(t.Ports) }},
 			{Head: "ATTEMPT", Key: "attempt", Wide: true, Cell: func(t api.Task) string { return t.Attempt }},
 			{Head: "DRIVER", Key: "driver", Wide: true, Cell: func(t api.Task) string { return t.Driver }},
 			{Head: "IMAGE", Key: "image", Wide: true, Cell: func(t api.Task) string { return imageText(t.Image, t.Digest) }, Value: func(t api.Task) string { return cmp.Or(t.Image, "-") }},
@@ -215,21 +217,4 @@ func changedAt(t api.Task) time.Time {
 		return *t.StartedAt
 	}
 	return t.CreatedAt
-}
-
-// portsText is "80->80/tcp" or "127.0.0.1:80->80/tcp", as docker writes it, and "*:80->80/tcp"
-// for a port of every node. A process has no port of its own: "80/tcp".
-func portsText(ports []api.Port) string {
-	var parts []string
-	for _, p := range ports {
-		s := p.HostPort()
-		if p.Ingress() {
-			s = "*:" + s
-		}
-		if p.Target != 0 {
-			s += "->" + strconv.Itoa(p.Target)
-		}
-		parts = append(parts, s+"/"+p.Protocol)
-	}
-	return strings.Join(parts, ", ")
 }

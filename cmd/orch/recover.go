@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"path"
 	"regexp"
@@ -16,20 +17,22 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/check"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
 type recoverCommand struct {
-	env *Env
-	formatFlags
+	env *cli.Env
+	cli.FormatFlags
 	node    string
 	detach  bool
 	timeout jobspec.Seconds
 }
 
-func newRecoverCommand(env *Env) *cobra.Command {
+func newRecoverCommand(env *cli.Env) *cobra.Command {
 	r := &recoverCommand{env: env, timeout: jobspec.Seconds(2 * time.Minute)}
 	cmd := &cobra.Command{
 		Use:   "recover [JOB|FILE...]",
@@ -46,8 +49,8 @@ that nobody restores is deleted after 30 days, or when its node leaves the clust
 		Example: `  orch recover
   orch recover web
   orch recover --node vps2 aside-1767355200000.json`,
-		Args:              asideNames,
-		ValidArgsFunction: completeNames(env, []string{wordAside}),
+		Args:              quarantinedNames,
+		ValidArgsFunction: cli.CompleteFrom(env, cobra.ShellCompDirectiveNoFileComp, r.completions),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return r.list(cmd)
@@ -55,7 +58,7 @@ that nobody restores is deleted after 30 days, or when its node leaves the clust
 			return r.restore(cmd, args)
 		},
 	}
-	r.formatFlags.register(cmd, "table")
+	r.FormatFlags.Register(cmd, "table")
 	f := cmd.Flags()
 	f.StringVar(&r.node, "node", "", "only what this `NODE` has set aside")
 	f.BoolVarP(&r.detach, "detach", "d", false, "do not wait until the tasks of restored jobs run")
@@ -63,34 +66,48 @@ that nobody restores is deleted after 30 days, or when its node leaves the clust
 	return cmd
 }
 
-var asideFile = regexp.MustCompile(`^aside-[0-9]+\.json$`)
+// completions returns the names that orch recover takes: those of the quarantined jobs and of their files, sorted.
+func (r *recoverCommand) completions(ctx context.Context, c cli.Client) (names []string) {
+	quiet := *r.env
+	quiet.Stderr = io.Discard
+	l, _ := readQuarantined(ctx, &quiet, c, "") // a shell cannot show errors
+	for _, item := range l.Items {
+		if item.Value.Spec != nil {
+			names = append(names, item.Value.Job, item.Value.File)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
 
-// asideNames wants names of jobs, or of files with jobs that were set aside.
-func asideNames(_ *cobra.Command, names []string) error {
-	return eachOnce(names, func(name string) error {
-		if asideFile.MatchString(path.Base(name)) {
+var quarantineFile = regexp.MustCompile(`^aside-[0-9]+\.json$`)
+
+// quarantinedNames wants names of jobs, or of files with jobs that were set aside.
+func quarantinedNames(_ *cobra.Command, names []string) error {
+	return cli.EachOnce(names, func(name string) error {
+		if quarantineFile.MatchString(path.Base(name)) {
 			return nil
 		}
-		return checkJobName(name)
+		return cli.CheckJobName(name)
 	})
 }
 
 func (r *recoverCommand) list(cmd *cobra.Command) error {
-	if err := checkFormat[api.Aside](&r.formatFlags, r.env, cmd); err != nil {
+	if err := cli.CheckFormat[api.Aside](&r.FormatFlags, r.env, cmd); err != nil {
 		return err
 	}
-	return ask(r.env, cmd, func(ctx context.Context, c client) error {
-		all, err := readAsides(ctx, r.env, c, r.node)
+	return cli.WithTimeout(r.env, cmd, func(ctx context.Context, c cli.Client) error {
+		all, err := readQuarantined(ctx, r.env, c, r.node)
 		if err != nil && len(all.Items) == 0 {
 			return err
 		}
-		return cmp.Or(asidePrinter(r.env).Print(r.env.Stdout, r.Options, all), err)
+		return cmp.Or(quarantinedPrinter(r.env).Print(r.env.Stdout, r.Options, all), err)
 	})
 }
 
-// readAsides asks all nodes, or only one, what they have set aside. It returns what it
+// readQuarantined asks all nodes, or only one, what they have set aside. It returns what it
 // gets, even if some nodes do not answer.
-func readAsides(ctx context.Context, env *Env, c client, only string) (output.List[api.Aside], error) {
+func readQuarantined(ctx context.Context, env *cli.Env, c cli.Client, only string) (output.List[api.Aside], error) {
 	var all output.List[api.Aside]
 	nodes, err := c.Nodes(ctx)
 	if only != "" {
@@ -101,38 +118,38 @@ func readAsides(ctx context.Context, env *Env, c client, only string) (output.Li
 	if err != nil {
 		return all, fmt.Errorf("cannot list what is set aside: %w", err)
 	}
-	var errs errorList
+	var errs cli.ErrorList
 	for _, n := range nodes {
 		if !check.IsAlive(n) {
 			fmt.Fprintf(env.Stderr, "warning: %s is %s: what it may have set aside is not known\n", output.Clean(n.Name), n.Status)
 			continue
 		}
-		one, err := read[api.Aside](ctx, c, rest.AsidePath(n.ID), nil)
+		one, err := cli.ReadList[api.Aside](ctx, c, rest.AsidePath(n.ID), nil)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("cannot list what %s has set aside: %w", n.Name, err))
 		}
 		all.Items = append(all.Items, one.Items...)
 	}
-	return all, errs.orNil()
+	return all, errs.OrNil()
 }
 
 func (r *recoverCommand) restore(cmd *cobra.Command, names []string) error {
 	if !cmd.Flags().Changed("output") {
 		r.Format = "name"
 	}
-	if err := checkFormat[api.Job](&r.formatFlags, r.env, cmd); err != nil {
+	if err := cli.CheckFormat[api.Job](&r.FormatFlags, r.env, cmd); err != nil {
 		return err
 	}
-	return with(r.env, cmd, func(ctx context.Context, c client) error {
-		limited, cancel := context.WithTimeout(ctx, answerLimit)
-		all, err := readAsides(limited, r.env, c, r.node)
+	return cli.WithClient(r.env, cmd, func(ctx context.Context, c cli.Client) error {
+		limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+		all, err := readQuarantined(limited, r.env, c, r.node)
 		cancel()
 		if err != nil && len(all.Items) == 0 {
 			return err
 		}
-		chosen, errs := chooseAsides(all, names)
+		chosen, errs := chooseQuarantined(all, names)
 		if err != nil && len(errs) > 0 {
-			errs = append(errs, errorsIn(err)...) // a node that did not answer may have the missing ones
+			errs = append(errs, cli.ErrorsIn(err)...) // a node that did not answer may have the missing ones
 		}
 		write := func(ctx context.Context, name string) (*progress.Job, error) {
 			return r.restoreJob(ctx, c, chosen[name])
@@ -145,15 +162,15 @@ func (r *recoverCommand) restore(cmd *cobra.Command, names []string) error {
 			}
 			return changedJob(ctx, c, api.Job{Name: j.Name}, r.Format)
 		}
-		out := &output.Collector[api.Job]{Out: r.env.Stdout, Printer: jobPrinter(r.env), Options: r.Options}
-		err = changeAll(ctx, "restore", slices.Sorted(maps.Keys(chosen)), out, write, finish)
-		return append(errs, errorsIn(err)...).orNil()
+		out := &output.Collector[api.Job]{Out: r.env.Stdout, Printer: jobview.Printer(r.env), Options: r.Options}
+		err = cli.ChangeAll(ctx, "restore", slices.Sorted(maps.Keys(chosen)), out, write, finish)
+		return append(errs, cli.ErrorsIn(err)...).OrNil()
 	})
 }
 
-// chooseAsides returns the jobs that names ask for, by name: of a job its latest
+// chooseQuarantined returns the jobs that names ask for, by name: of a job its latest
 // version, of a file all its jobs.
-func chooseAsides(all output.List[api.Aside], names []string) (chosen map[string]api.Aside, missing errorList) {
+func chooseQuarantined(all output.List[api.Aside], names []string) (chosen map[string]api.Aside, missing cli.ErrorList) {
 	chosen = map[string]api.Aside{}
 	for _, name := range names {
 		found := false
@@ -174,13 +191,13 @@ func chooseAsides(all output.List[api.Aside], names []string) (chosen map[string
 	return chosen, missing
 }
 
-func (r *recoverCommand) restoreJob(ctx context.Context, c client, a api.Aside) (*progress.Job, error) {
+func (r *recoverCommand) restoreJob(ctx context.Context, c cli.Client, a api.Aside) (*progress.Job, error) {
 	asked := r.env.Now()
 	w, err := c.Restore(ctx, string(a.Node), api.Restoring{Job: a.Job, File: a.File}, api.WriteOptions{})
 	if err != nil {
 		return nil, nameTaken(err, r.env.Now(), fmt.Sprintf("orch inspect %s shows the job that is there; orch rm %s removes it", a.Job, a.Job))
 	}
-	j := &progress.Job{Waiter: newWaiter(r.env, c, time.Duration(r.timeout)), Name: a.Job, ShowPlacement: true}
+	j := &progress.Job{Waiter: cli.NewWaiter(r.env, c, time.Duration(r.timeout)), Name: a.Job, ShowPlacement: true}
 	j.Stored(w, r.env.Now().Sub(asked))
 	if a.Stopped {
 		fmt.Fprintf(r.env.Stderr, "%s was stopped, and stays so. orch restart %s starts it\n", a.Job, a.Job)
@@ -188,7 +205,7 @@ func (r *recoverCommand) restoreJob(ctx context.Context, c client, a api.Aside) 
 	return j, nil
 }
 
-func asidePrinter(env *Env) output.Printer[api.Aside] {
+func quarantinedPrinter(env *cli.Env) output.Printer[api.Aside] {
 	state := func(a api.Aside) string {
 		switch {
 		case a.Spec == nil:

@@ -95,7 +95,7 @@ func TestChoose(t *testing.T) {
 		"nosuch db":                 "db aside-1.json 1",
 		"aside-3.json aside-2.json": "web aside-2.json 0",
 	} {
-		chosen, missing := chooseAsides(all, strings.Fields(words))
+		chosen, missing := chooseQuarantined(all, strings.Fields(words))
 		var got []string
 		for _, job := range slices.Sorted(maps.Keys(chosen)) {
 			got = append(got, job, chosen[job].File)

@@ -9,14 +9,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-func newRestartCommand(env *Env) *cobra.Command {
+func newRestartCommand(env *cli.Env) *cobra.Command {
 	ch := &jobChange{
 		env: env, verb: "restart",
-		write: func(ctx context.Context, c client, name string) (api.Written, error) {
+		write: func(ctx context.Context, c cli.Client, name string) (api.Written, error) {
 			return c.Restart(ctx, name, api.WriteOptions{})
 		},
 		wait: func(ctx context.Context, j *progress.Job, before progress.Status) error {
@@ -36,10 +37,10 @@ has what its last three runs before wrote, for a day, and orch ps --all how they
 So does a job with a schedule: it runs now, and then at its times again.`,
 		Example: "  orch restart web\n  orch restart web.2\n  orch restart -p shop",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			tasks := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return !isTask(arg) })
-			jobs := slices.DeleteFunc(slices.Clone(args), isTask)
+			tasks := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return !cli.IsTask(arg) })
+			jobs := slices.DeleteFunc(slices.Clone(args), cli.IsTask)
 			if len(tasks) == 0 || len(jobs) > 0 {
-				if err := jobNames(cmd, jobs); err != nil {
+				if err := cli.JobNames(cmd, jobs); err != nil {
 					return err
 				}
 			}
@@ -62,8 +63,8 @@ So does a job with a schedule: it runs now, and then at its times again.`,
 // restartTasks restarts one task after the other, so that the others can serve. It
 // prints each when it runs again.
 func restartTasks(cmd *cobra.Command, ch *jobChange, ids []string) error {
-	return with(ch.env, cmd, func(ctx context.Context, c client) error {
-		var errs errorList
+	return cli.WithClient(ch.env, cmd, func(ctx context.Context, c cli.Client) error {
+		var errs cli.ErrorList
 		for _, id := range ids {
 			err := restartTask(ctx, ch, c, id)
 			if ctx.Err() != nil {
@@ -75,12 +76,12 @@ func restartTasks(cmd *cobra.Command, ch *jobChange, ids []string) error {
 			}
 			fmt.Fprintln(ch.env.Stdout, id)
 		}
-		return errs.orNil()
+		return errs.OrNil()
 	})
 }
 
-func restartTask(ctx context.Context, ch *jobChange, c client, id string) error {
-	limited, cancel := context.WithTimeout(ctx, answerLimit)
+func restartTask(ctx context.Context, ch *jobChange, c cli.Client, id string) error {
+	limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
 	t, err := c.RestartTask(limited, id)
 	if err != nil {
@@ -90,5 +91,5 @@ func restartTask(ctx context.Context, ch *jobChange, c client, id string) error 
 		return nil
 	}
 	t.ID = id // as it was given
-	return newWaiter(ch.env, c, time.Duration(ch.timeout)).UntilRestarted(ctx, t)
+	return cli.NewWaiter(ch.env, c, time.Duration(ch.timeout)).UntilRestarted(ctx, t)
 }

@@ -7,14 +7,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 )
 
-func newRemoveCommand(env *Env) *cobra.Command {
+func newRemoveCommand(env *cli.Env) *cobra.Command {
 	force, volumes := false, false
 	var names []string
 	ch := &jobChange{
 		env: env, verb: "remove", wait: untilGone,
-		write: func(ctx context.Context, c client, name string) (api.Written, error) {
+		write: func(ctx context.Context, c cli.Client, name string) (api.Written, error) {
 			if volumes {
 				return removeWithVolumes(ctx, env, c, name, names[slices.Index(names, name)+1:], api.WriteOptions{Force: force})
 			}

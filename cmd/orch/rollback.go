@@ -7,14 +7,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-func newRollbackCommand(env *Env) *cobra.Command {
+func newRollbackCommand(env *cli.Env) *cobra.Command {
 	which, template := "", ""
 	ch := &jobChange{env: env, verb: "roll back"}
-	ch.write = func(ctx context.Context, c client, name string) (api.Written, error) {
+	ch.write = func(ctx context.Context, c cli.Client, name string) (api.Written, error) {
 		w, err := rollBack(ctx, c, name, which)
 		template = w.Job.Template
 		return w, err
@@ -40,7 +41,7 @@ other, so orch rollback once more undoes it. Tasks that still run in the old for
 				which = args[1]
 			}
 			name := args[:min(1, len(args))]
-			if err := jobNames(cmd, name); err != nil {
+			if err := cli.JobNames(cmd, name); err != nil {
 				return err
 			}
 			return ch.run(cmd, name)
@@ -50,7 +51,7 @@ other, so orch rollback once more undoes it. Tasks that still run in the old for
 
 // rollBack gives a job the specification of another generation. Which is a number, an ETag, or ""
 // for the generation before the current one.
-func rollBack(ctx context.Context, c client, name, which string) (api.Written, error) {
+func rollBack(ctx context.Context, c cli.Client, name, which string) (api.Written, error) {
 	now, err := c.Job(ctx, name)
 	if err != nil {
 		return api.Written{}, err

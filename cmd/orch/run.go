@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -10,16 +9,18 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
 type runCommand struct {
-	env                         *Env
+	env                         *cli.Env
 	spec                        jobspec.Flags
-	format                      formatFlags
+	format                      cli.FormatFlags
 	detach, waitForRoom, dryRun bool
 	timeout, stable             jobspec.Seconds
 	ifMatch                     string
@@ -27,9 +28,9 @@ type runCommand struct {
 	like                        string
 }
 
-func newRunCommand(env *Env) *cobra.Command {
+func newRunCommand(env *cli.Env) *cobra.Command {
 	r := &runCommand{
-		env: env, spec: jobspec.Flags{LookupEnv: env.lookupEnv, Stdin: env.Stdin},
+		env: env, spec: jobspec.Flags{LookupEnv: env.LookupEnv, Stdin: env.Stdin},
 		timeout: jobspec.Seconds(10 * time.Minute), stable: jobspec.Seconds(time.Second),
 	}
 	cmd := &cobra.Command{
@@ -80,17 +81,17 @@ docker compose run does. No IMAGE is given then, and a command is optional.`,
 	f.BoolVar(&r.remove, "rm", false, "wait for the end of the program, print its output, and remove the job")
 	f.StringVar(&r.like, "like", "", "run a command in a task like those of this `JOB`")
 	f.StringVar(&r.ifMatch, "if-match", "", "replace the job of that name if it has this `ETAG`; * is any")
-	return withFormat[api.Job](env, cmd, &r.format, "name")
+	return cli.WithFormat[api.Job](env, cmd, &r.format, "name")
 }
 
 func (r *runCommand) run(cmd *cobra.Command, args []string) error {
 	if r.remove && r.detach {
-		return &exit.UsageError{Text: "--rm has no use with -d", Hint: dockerFlags["rm"]}
+		return &exit.UsageError{Text: "--rm has no use with -d", Hint: dockerFlagHints["rm"]}
 	}
 	var job api.Job
 	var err error
 	if r.like != "" {
-		job, err = r.asLike(cmd, args)
+		job, err = r.jobLike(cmd, args)
 	} else {
 		job, err = r.spec.Job(args)
 	}
@@ -111,43 +112,43 @@ func (r *runCommand) run(cmd *cobra.Command, args []string) error {
 	if job.Driver == "docker" {
 		fmt.Fprint(r.env.Stderr, flagsAfterImage(cmd, args))
 	}
-	warnOfDays(r.env, job.Schedule)
+	jobview.WarnOfDayFields(r.env, job.Schedule)
 	if r.dryRun {
 		return r.plan(cmd, job)
 	}
-	return with(r.env, cmd, func(ctx context.Context, c client) error {
+	return cli.WithClient(r.env, cmd, func(ctx context.Context, c cli.Client) error {
 		asked := r.env.Now()
 		written, old, err := r.submit(ctx, c, job)
 		if err != nil {
 			return fmt.Errorf("cannot run %s: %w", job.Name, r.nameTaken(err, job))
 		}
-		warnOfTwoWriters(ctx, r.env, c, "orch update %s --on-partition freeze", job)
-		j := &progress.Job{Waiter: newWaiter(r.env, c, time.Duration(r.timeout)), Name: job.Name, Stable: time.Duration(r.stable), WaitForRoom: r.waitForRoom, ShowPlacement: true, Healthy: true}
+		jobview.WarnOfTwoWriters(ctx, r.env, c, "orch update %s --on-partition freeze", job)
+		j := &progress.Job{Waiter: cli.NewWaiter(r.env, c, time.Duration(r.timeout)), Name: job.Name, Stable: time.Duration(r.stable), WaitForRoom: r.waitForRoom, ShowPlacement: true, Healthy: true}
 		j.Stored(written, r.env.Now().Sub(asked))
 		if len(old) > 0 {
-			j.Timeout = patience(cmd, j.Timeout, written.Job)
+			j.Timeout = cli.RolloutTimeout(cmd, j.Timeout, written.Job)
 		}
 		if job.Schedule != "" {
-			tellNextRun(r.env, written.Job)
+			jobview.PrintNextRun(r.env, written.Job)
 		} else if !r.detach {
 			if err := j.UntilReached(ctx, old); err != nil {
 				return err
 			}
-			tellOfData(ctx, r.env, c, "orch run -v NAME:%s keeps it where the data is", job)
+			jobview.WarnOfAnonymousVolumes(ctx, r.env, c, "orch run -v NAME:%s keeps it where the data is", job)
 		}
-		warnOfPorts(ctx, r.env, c, job)
+		jobview.WarnOfPorts(ctx, r.env, c, job)
 		l, err := changedJob(ctx, c, job, r.format.Format)
 		if err != nil {
 			return err
 		}
-		return jobPrinter(r.env).Print(r.env.Stdout, r.format.Options, l)
+		return jobview.Printer(r.env).Print(r.env.Stdout, r.format.Options, l)
 	})
 }
 
 // submit creates the job or, with --if-match, replaces it. Then old has the templates
 // of the tasks that have to be replaced.
-func (r *runCommand) submit(ctx context.Context, c client, job api.Job) (w api.Written, old map[string]bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+func (r *runCommand) submit(ctx context.Context, c cli.Client, job api.Job) (w api.Written, old map[string]bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
 	if r.ifMatch == "" {
 		w, err = c.Submit(ctx, job, api.WriteOptions{})
@@ -176,7 +177,7 @@ func (r *runCommand) plan(cmd *cobra.Command, job api.Job) error {
 	if !cmd.Flags().Changed("output") && r.format.Template == "" {
 		r.format.Format = "table"
 	}
-	return ask(r.env, cmd, func(ctx context.Context, c client) error {
+	return cli.WithTimeout(r.env, cmd, func(ctx context.Context, c cli.Client) error {
 		planned, err := c.Plan(ctx, job, r.ifMatch == "", api.WriteOptions{IfMatch: r.ifMatch})
 		if err != nil {
 			return fmt.Errorf("cannot plan %s: %w", job.Name, r.nameTaken(err, job))
@@ -188,51 +189,15 @@ func (r *runCommand) plan(cmd *cobra.Command, job api.Job) error {
 		if l.Body, err = output.Encode(planned); err != nil {
 			return err
 		}
-		if err := planPrinter().Print(r.env.Stdout, r.format.Options, l); err != nil {
+		if err := jobview.PlanPrinter().Print(r.env.Stdout, r.format.Options, l); err != nil {
 			return err
 		}
 		if job.Schedule != "" {
-			tellNextRun(r.env, planned)
+			jobview.PrintNextRun(r.env, planned)
 		}
 		fmt.Fprintf(r.env.Stderr, "dry run: %s %s; nothing is stored\n", planned.Plan.Action, job.Name)
-		return allPlaced(r.env, planned.Plan.Slots)
+		return jobview.CheckPlaced(r.env, planned.Plan.Slots)
 	})
-}
-
-// allPlaced ends a dry run. If tasks would find no node, it says so and returns exit code 5.
-func allPlaced(env *Env, slots []api.PlanSlot) error {
-	open := 0
-	for _, s := range slots {
-		if s.Node == "" && s.Action != "stop" {
-			open++
-		}
-	}
-	if open == 0 {
-		return nil
-	}
-	fmt.Fprintf(env.Stderr, "%s would find no node\n", output.Count(open, "task"))
-	return exit.Status(exit.Waiting)
-}
-
-func planPrinter() output.Printer[api.PlanSlot] {
-	return output.Printer[api.PlanSlot]{
-		Name: func(s api.PlanSlot) string { return s.Task },
-		Columns: []output.Column[api.PlanSlot]{
-			{Head: "TASK", Key: "task", Cell: func(s api.PlanSlot) string { return s.Task }},
-			{Head: "ACTION", Key: "action", Cell: func(s api.PlanSlot) string { return s.Action }},
-			{Head: "FROM", Key: "from", Cell: func(s api.PlanSlot) string { return cmp.Or(s.FromName, "-") },
-				Value: func(s api.PlanSlot) string { return string(s.From) }},
-			{Head: "NODE", Key: "node", Cell: func(s api.PlanSlot) string { return cmp.Or(s.NodeName, "-") },
-				Value: func(s api.PlanSlot) string { return string(s.Node) }},
-			{Head: "SCORE", Key: "score", Cell: func(s api.PlanSlot) string {
-				if s.Score == 0 {
-					return "-"
-				}
-				return fmt.Sprintf("%.3f", s.Score)
-			}},
-			{Head: "REASON", Key: "reason", Cell: func(s api.PlanSlot) string { return s.Reason }},
-		},
-	}
 }
 
 // letters for random names: 32, so that each is as likely as any other, and without

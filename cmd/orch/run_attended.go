@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
@@ -21,14 +22,14 @@ func (r *runCommand) attended() bool {
 	return !r.detach && !r.dryRun && (r.stdin || r.tty || r.remove || r.like != "")
 }
 
-// asLike returns a job for one command with the image, variables, mounts and networks of the job r.like.
-func (r *runCommand) asLike(cmd *cobra.Command, words []string) (api.Job, error) {
-	name := r.env.serviceNames(cmd, []string{r.like})[0]
-	if err := checkJobName(name); err != nil {
+// jobLike returns a job for one command with the image, variables, mounts and networks of the job r.like.
+func (r *runCommand) jobLike(cmd *cobra.Command, words []string) (api.Job, error) {
+	name := serviceNames(r.env, cmd, []string{r.like})[0]
+	if err := cli.CheckJobName(name); err != nil {
 		return api.Job{}, err
 	}
 	var job api.Job
-	err := ask(r.env, cmd, func(ctx context.Context, c client) (err error) {
+	err := cli.WithTimeout(r.env, cmd, func(ctx context.Context, c cli.Client) (err error) {
 		job, err = c.Job(ctx, name)
 		return err
 	})
@@ -72,12 +73,12 @@ func (r *runCommand) attend(cmd *cobra.Command, job api.Job) error {
 		return fmt.Errorf("cannot run %s: %w", output.Shorten(job.Name, 80), err)
 	}
 	e := execCommand{env: r.env, exec: api.Exec{Main: true, Stdin: r.stdin, TTY: r.tty}}
-	return with(r.env, cmd, func(ctx context.Context, c client) error {
+	return cli.WithClient(r.env, cmd, func(ctx context.Context, c cli.Client) error {
 		if _, _, err := r.submit(ctx, c, job); err != nil {
 			return fmt.Errorf("cannot run %s: %w", job.Name, r.nameTaken(err, job))
 		}
 		defer r.discard(ctx, c, job.Name)
-		j := &progress.Job{Waiter: newWaiter(r.env, c, time.Duration(r.timeout)), Name: job.Name, Short: true}
+		j := &progress.Job{Waiter: cli.NewWaiter(r.env, c, time.Duration(r.timeout)), Name: job.Name, Short: true}
 		if err := j.UntilAttended(ctx); err != nil {
 			return err
 		}
@@ -86,8 +87,8 @@ func (r *runCommand) attend(cmd *cobra.Command, job api.Job) error {
 }
 
 // discard removes the job of an attended program, also after Ctrl-C.
-func (r *runCommand) discard(ctx context.Context, c client, name string) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), answerLimit)
+func (r *runCommand) discard(ctx context.Context, c cli.Client, name string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cli.RequestTimeout)
 	defer cancel()
 	if _, err := c.Remove(ctx, name, api.WriteOptions{Force: true}); err != nil {
 		fmt.Fprintf(r.env.Stderr, "warning: cannot remove %s: %s. orch rm %s does that\n", name, output.Clean(err.Error()), name)

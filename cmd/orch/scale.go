@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
@@ -22,11 +23,11 @@ type size struct {
 	relative bool
 }
 
-func newScaleCommand(env *Env) *cobra.Command {
+func newScaleCommand(env *cli.Env) *cobra.Command {
 	var sizes map[string]size
 	ch := &jobChange{
 		env: env, verb: "scale",
-		write: func(ctx context.Context, c client, name string) (api.Written, error) {
+		write: func(ctx context.Context, c cli.Client, name string) (api.Written, error) {
 			if s := sizes[name]; !s.relative {
 				return c.Scale(ctx, name, s.tasks, api.WriteOptions{})
 			}
@@ -67,7 +68,7 @@ With a sign, N is how many to add or to take away.`,
 
 // scaleBy changes how many tasks a job has. If somebody else changes the job at the same
 // time, it adds to what that one has made of it.
-func scaleBy(ctx context.Context, c client, name string, more int) (api.Written, error) {
+func scaleBy(ctx context.Context, c cli.Client, name string, more int) (api.Written, error) {
 	job, err := c.Job(ctx, name)
 	if err != nil {
 		return api.Written{}, err
@@ -103,5 +104,5 @@ func parseScale(cmd *cobra.Command, args []string) (names []string, sizes map[st
 		}
 		names, sizes[name] = append(names, name), size{n, strings.ContainsAny(number, "+-")}
 	}
-	return names, sizes, jobNames(cmd, names)
+	return names, sizes, cli.JobNames(cmd, names)
 }

@@ -12,11 +12,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-func newSecretCommand(env *Env) *cobra.Command {
+func newSecretCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "secret",
 		Aliases: []string{"secrets"},
@@ -27,11 +28,11 @@ files. orch run --secret NAME gives the tasks of a job the file /run/secrets/NAM
 Nobody can read a value back through orch. All nodes have it on disk, encrypted with a
 key that is on the same disk: who can read the data directory of a node can read it.`,
 	}
-	return family(cmd, newSecretCreateCommand(env), newSecretListCommand(env), newSecretRemoveCommand(env))
+	return cli.Parent(cmd, newSecretCreateCommand(env), newSecretListCommand(env), newSecretRemoveCommand(env))
 }
 
-func newSecretCreateCommand(env *Env) *cobra.Command {
-	f := &formatFlags{}
+func newSecretCreateCommand(env *cli.Env) *cobra.Command {
+	f := &cli.FormatFlags{}
 	cmd := &cobra.Command{
 		Use:     "create SECRET [FILE|-]",
 		Aliases: []string{"set"},
@@ -46,7 +47,7 @@ are replaced step by step.`,
 		if len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveDefault // files
 		}
-		return completeNames(env, []string{wordKept})(cmd, args, typed)
+		return cli.CompleteNames(env, cli.SecretName)(cmd, args, typed)
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 || len(args) > 2 {
@@ -59,7 +60,7 @@ are replaced step by step.`,
 		if err != nil {
 			return err
 		}
-		return with(env, cmd, func(ctx context.Context, c client) error {
+		return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
 			if err := c.SetSecret(ctx, args[0], value); err != nil {
 				return err
 			}
@@ -70,11 +71,11 @@ are replaced step by step.`,
 			return secretPrinter(env).PrintAll(env.Stdout, f.Options, []api.Secret{s})
 		})
 	}
-	return withFormat[api.Secret](env, cmd, f, "name")
+	return cli.WithFormat[api.Secret](env, cmd, f, "name")
 }
 
 // readValue reads the value of a secret from a file, or from standard input if that is "" or "-".
-func readValue(env *Env, file string) ([]byte, error) {
+func readValue(env *cli.Env, file string) ([]byte, error) {
 	from := env.Stdin
 	if file != "" && file != "-" {
 		f, err := os.Open(file)
@@ -98,8 +99,8 @@ func readValue(env *Env, file string) ([]byte, error) {
 	return value, nil
 }
 
-func newSecretListCommand(env *Env) *cobra.Command {
-	return printsList(env, &cobra.Command{
+func newSecretListCommand(env *cli.Env) *cobra.Command {
+	return cli.ListCommand(env, &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
 		Short:   "List secrets, and the jobs that use them",
@@ -107,7 +108,7 @@ func newSecretListCommand(env *Env) *cobra.Command {
 	}, "/v1/secrets", secretPrinter(env), nil)
 }
 
-func secretPrinter(env *Env) output.Printer[api.Secret] {
+func secretPrinter(env *cli.Env) output.Printer[api.Secret] {
 	return output.Printer[api.Secret]{
 		Name: func(s api.Secret) string { return s.Name },
 		Columns: []output.Column[api.Secret]{
@@ -121,12 +122,12 @@ func secretPrinter(env *Env) output.Printer[api.Secret] {
 	}
 }
 
-func newSecretRemoveCommand(env *Env) *cobra.Command {
-	return removes(env, &cobra.Command{
+func newSecretRemoveCommand(env *cli.Env) *cobra.Command {
+	return cli.RemoveCommand(env, &cobra.Command{
 		Use:     "rm SECRET...",
 		Aliases: []string{"remove"},
 		Short:   "Remove secrets that no job uses",
-		Args:    someNames,
+		Args:    cli.SomeNames,
 		Example: "  orch secret rm db-password",
-	}, secretPrinter(env), client.RemoveSecret)
+	}, secretPrinter(env), cli.Client.RemoveSecret)
 }

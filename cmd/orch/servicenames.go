@@ -9,15 +9,17 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 )
 
 // takeServiceNames has all commands below root that take jobs or tasks also take the services of the Compose file in
 // this directory, as docker compose does: in the directory of the project shop, web means shop-web, and web.0 is
 // shop-web.0. A job of the name itself wins.
-func takeServiceNames(env *Env, root *cobra.Command) {
+func takeServiceNames(env *cli.Env, root *cobra.Command) {
 	for _, cmd := range root.Commands() {
 		takeServiceNames(env, cmd)
-		if words := wordsFor(cmd.Use); !slices.Contains(words, wordJob) && !slices.Contains(words, wordTask) && !slices.Contains(words, wordScale) {
+		kinds := cli.ArgumentKinds(cmd.Use)
+		if !slices.Contains(kinds, cli.JobName) && !slices.Contains(kinds, cli.TaskName) && !slices.Contains(kinds, cli.JobScale) {
 			continue
 		}
 		if strings.Contains(cmd.Use, "FILE") || cmd.Name() == "run" { // its arguments are no jobs that there are
@@ -34,7 +36,7 @@ func takeServiceNames(env *Env, root *cobra.Command) {
 				if many {
 					count = len(args)
 				}
-				args = slices.Concat(env.serviceNames(cmd, args[:count]), args[count:])
+				args = slices.Concat(serviceNames(env, cmd, args[:count]), args[count:])
 			}
 			if check != nil {
 				if err := check(cmd, args); err != nil {
@@ -48,17 +50,17 @@ func takeServiceNames(env *Env, root *cobra.Command) {
 
 // serviceNames returns names with the jobs and tasks that they mean in this directory. What it cannot find out stays as
 // it is, so that the command itself says what is wrong.
-func (env *Env) serviceNames(cmd *cobra.Command, names []string) []string {
+func serviceNames(env *cli.Env, cmd *cobra.Command, names []string) []string {
 	project := compose.Name(cmd.Context(), compose.Source{Environ: env.Environ()})
 	if project == "" {
 		return names
 	}
-	c, err := dial(env, cmd)
+	c, err := cli.Dial(env, cmd)
 	if err != nil {
 		return names
 	}
-	defer closeClient(c)
-	ctx, cancel := context.WithTimeout(cmd.Context(), answerLimit)
+	defer cli.CloseClient(c)
+	ctx, cancel := context.WithTimeout(cmd.Context(), cli.RequestTimeout)
 	defer cancel()
 	jobs, err := c.Jobs(ctx)
 	if err != nil {
@@ -66,14 +68,14 @@ func (env *Env) serviceNames(cmd *cobra.Command, names []string) []string {
 	}
 	names = slices.Clone(names)
 	for i, name := range names {
-		names[i] = inFile(jobs, project, name)
+		names[i] = resolveService(jobs, project, name)
 	}
 	return names
 }
 
-// inFile returns the job or task that name means in the directory of a project: one of its services, also by its
+// resolveService returns the job or task that name means in the directory of a project: one of its services, also by its
 // container_name.
-func inFile(jobs []api.Job, project, name string) string {
+func resolveService(jobs []api.Job, project, name string) string {
 	for _, end := range []int{len(name), strings.LastIndexAny(name, ".=")} { // web, or web.0 and web=3
 		if end < 0 {
 			continue

@@ -6,12 +6,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 )
 
-func newStopCommand(env *Env) *cobra.Command {
+func newStopCommand(env *cli.Env) *cobra.Command {
 	ch := &jobChange{
 		env: env, verb: "stop", wait: untilGone,
-		write: func(ctx context.Context, c client, name string) (api.Written, error) {
+		write: func(ctx context.Context, c cli.Client, name string) (api.Written, error) {
 			return c.Stop(ctx, name, api.WriteOptions{})
 		},
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
@@ -18,7 +19,7 @@ var unit string
 // unitBinary is the path of the program in unit.
 const unitBinary = "/usr/local/bin/orch"
 
-func newSystemdCommand(env *Env) *cobra.Command {
+func newSystemdCommand(env *cli.Env) *cobra.Command {
 	var binary string
 	cmd := &cobra.Command{
 		Use:   "systemd",
@@ -27,7 +28,7 @@ func newSystemdCommand(env *Env) *cobra.Command {
 start into /etc/orch/env (mode 0600) as variables: ORCH_ADVERTISE=100.64.0.3 for
 --advertise 100.64.0.3.`,
 		Example: `  orch systemd > /etc/systemd/system/orch.service && systemctl enable --now orch`,
-		Args:    noArguments,
+		Args:    cli.NoArguments,
 		RunE: func(*cobra.Command, []string) error {
 			if path, err := os.Executable(); binary == "" && err == nil {
 				binary = path

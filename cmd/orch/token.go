@@ -10,12 +10,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/peer/identity"
 )
 
 // newTokenCommand reads the token from the data directory. The API does not give it
 // out, so that only users who can read the directory get it.
-func newTokenCommand(env *Env) *cobra.Command {
+func newTokenCommand(env *cli.Env) *cobra.Command {
 	var dataDir string
 	var forAPI, ca bool
 	cmd := &cobra.Command{
@@ -24,7 +25,7 @@ func newTokenCommand(env *Env) *cobra.Command {
 		Example: `  (umask 077; orch token > token)          # a file that only you can read
   ssh -fNL 7170:127.0.0.1:7070 root@203.0.113.7 && ORCH_TOKEN=$(orch token --api) orch --api 127.0.0.1:7170 ps
   orch token --ca > ca.pem; curl --cacert ca.pem -H "Authorization: Bearer $(orch token --api)" https://10.0.0.5:7070/v1/jobs`,
-		Args: noArguments,
+		Args: cli.NoArguments,
 		RunE: func(*cobra.Command, []string) error {
 			secret, ok, err := identity.ReadSecret(dataDir)
 			if errors.Is(err, fs.ErrPermission) {
@@ -53,16 +54,16 @@ func newTokenCommand(env *Env) *cobra.Command {
 		},
 	}
 	cmd.AddCommand(newRotateCommand(env))
-	cmd.Flags().StringVar(&dataDir, "data-dir", cmp.Or(env.Getenv(variable("data-dir")), defaultDataDir(env)), "the node's data directory")
+	cmd.Flags().StringVar(&dataDir, "data-dir", cmp.Or(env.Getenv(cli.FlagVariable("data-dir")), cli.DefaultDataDir(env)), "the node's data directory")
 	cmd.Flags().BoolVar(&forAPI, "api", false, "print the token of admins for the HTTP API instead")
 	cmd.Flags().BoolVar(&ca, "ca", false, "print the certificate instead with which curl and browsers check the nodes (HTTPS); it is not secret")
 	cmd.MarkFlagsMutuallyExclusive("api", "ca")
 	return cmd
 }
 
-// joinAPI returns a command line in which --api ADDRESS before the word rotate of orch token rotate is one word. To orch token
+// joinFlagValues returns a command line in which --api ADDRESS before the word rotate of orch token rotate is one word. To orch token
 // itself, --api is a flag without a value, so it would take the address for a command.
-func joinAPI(args []string) []string {
+func joinFlagValues(args []string) []string {
 	var words []string // the commands
 	joined := make([]string, 0, len(args))
 	for i := 0; i < len(args); i++ {

@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 )
 
 // The flags that all commands have can stand before, between and after the words of any command.
 func TestFlagsOfAllCommandsInAnyPlace(t *testing.T) {
-	env := &Env{Getenv: func(string) string { return "" }}
+	env := &cli.Env{Getenv: func(string) string { return "" }}
 	var try func(want *cobra.Command)
 	try = func(want *cobra.Command) {
 		for _, below := range want.Commands() {
@@ -23,7 +25,7 @@ func TestFlagsOfAllCommandsInAnyPlace(t *testing.T) {
 		for i := range len(words) + 1 {
 			for _, flags := range []string{"--api n1:7070 --color never", "--color never --api n1:7070"} {
 				line := slices.Concat(words[:i], strings.Fields(flags), words[i:])
-				cmd, rest, err := newRoot(env).Find(joinAPI(slices.Clone(line)))
+				cmd, rest, err := newRoot(env).Find(joinFlagValues(slices.Clone(line)))
 				if err == nil {
 					err = cmd.ParseFlags(rest)
 				}

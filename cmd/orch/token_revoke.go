@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
@@ -33,7 +34,7 @@ func (r *rotateCommand) chooseTokens(all []api.Token, asked *api.Rotation) (kept
 	case slices.Equal(asked.Revoke, []string{revokeNone}):
 		asked.Revoke = nil
 	case slices.Equal(asked.Revoke, []string{revokeAll}):
-		asked.Revoke = texts(all, tokenName)
+		asked.Revoke = cli.Texts(all, tokenName)
 	}
 	asked.Keep = []string{}
 	for _, t := range all {
@@ -46,7 +47,7 @@ func (r *rotateCommand) chooseTokens(all []api.Token, asked *api.Rotation) (kept
 
 // askRevoked asks a person which tokens stop working, until the answer names only tokens that there are.
 func (r *rotateCommand) askRevoked(all []api.Token) (names []string, ok bool, err error) {
-	known := texts(all, tokenName)
+	known := cli.Texts(all, tokenName)
 	if !r.env.IsTerminal(r.env.Stdin) {
 		return nil, false, exit.Usagef("nobody can be asked here which tokens for the API stop working: add --revoke with some of %s, or all, or none", strings.Join(known, ","))
 	}
@@ -72,8 +73,8 @@ func (r *rotateCommand) askRevoked(all []api.Token) (names []string, ok bool, er
 	}
 }
 
-// makeAnew says what does not work with https any more, and how to make the tokens that go on anew.
-func makeAnew(kept []api.Token, now time.Time) string {
+// recreateHint says what does not work with https any more, and how to make the tokens that go on anew.
+func recreateHint(kept []api.Token, now time.Time) string {
 	out := "With https://, programs now need the new certificate (orch token --ca)."
 	kept = slices.DeleteFunc(slices.Clone(kept), func(t api.Token) bool { return t.Expired })
 	if len(kept) == 0 {

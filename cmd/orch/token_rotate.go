@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
@@ -23,7 +24,7 @@ const (
 	rotateBegin = 3 * time.Second
 )
 
-func newRotateCommand(env *Env) *cobra.Command {
+func newRotateCommand(env *cli.Env) *cobra.Command {
 	r := &rotateCommand{env: env}
 	cmd := &cobra.Command{
 		Use:   "rotate",
@@ -40,28 +41,28 @@ Those that are used with https:// have to be made anew, since they contain the f
 of the key that changes. Whoever has the old key could pose as a node to their holders.`,
 		Example: `  orch token rotate --without vps2
   orch token rotate --without vps2 --revoke ci --yes    # in a script, which knows all members`,
-		Args: noArguments,
+		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return with(env, cmd, r.run)
+			return cli.WithClient(env, cmd, r.run)
 		},
 	}
 	cmd.Flags().StringArrayVar(&r.without, "without", nil, "a node to put out, by its name or id")
 	cmd.Flags().StringSliceVar(&r.revoke, "revoke", nil, "a `TOKEN` for the API that stops working (repeatable); or all, or none")
 	cmd.Flags().BoolVarP(&r.yes, "yes", "y", false, "do not ask whether all other members are known")
-	_ = cmd.RegisterFlagCompletionFunc("without", completeNames(env, []string{wordNode})) // fails only if there is no such flag
-	_ = cmd.RegisterFlagCompletionFunc("revoke", completeNames(env, []string{wordToken}))
+	_ = cmd.RegisterFlagCompletionFunc("without", cli.CompleteNames(env, cli.NodeName)) // fails only if there is no such flag
+	_ = cmd.RegisterFlagCompletionFunc("revoke", cli.CompleteNames(env, cli.TokenName))
 	return cmd
 }
 
 type rotateCommand struct {
-	env     *Env
+	env     *cli.Env
 	without []string
 	revoke  []string
 	yes     bool
 	answers *bufio.Reader // what a person types
 }
 
-func (r *rotateCommand) run(ctx context.Context, c client) error {
+func (r *rotateCommand) run(ctx context.Context, c cli.Client) error {
 	asked := api.Rotation{}
 	for _, name := range r.without {
 		n, err := c.Node(ctx, name)
@@ -90,7 +91,7 @@ func (r *rotateCommand) run(ctx context.Context, c client) error {
 	if err != nil || !ok {
 		return err
 	}
-	seen, err := r.whatTheySaw(ctx, c)
+	seen, err := r.exposedSecrets(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -105,7 +106,7 @@ func (r *rotateCommand) run(ctx context.Context, c client) error {
 		}
 	}
 	r.say("%s", seen)
-	r.say("%s", makeAnew(kept, r.env.Now()))
+	r.say("%s", recreateHint(kept, r.env.Now()))
 	return err
 }
 
@@ -128,7 +129,7 @@ func (r *rotateCommand) confirm(stay []api.Node) (bool, error) {
 }
 
 // await waits until the members that stay have found each other, and removes the others.
-func (r *rotateCommand) await(ctx context.Context, c client, done api.Rotated) error {
+func (r *rotateCommand) await(ctx context.Context, c cli.Client, done api.Rotated) error {
 	w := &progress.Waiter{Service: c, Stderr: r.env.Stderr, Now: r.env.Now, Timeout: rotateWait}
 	began, out, shutOut := r.env.Now(), slices.Clone(done.Out), false
 	err := w.Poll(ctx, func(ctx context.Context) (bool, error) {
@@ -166,8 +167,8 @@ func (r *rotateCommand) await(ctx context.Context, c client, done api.Rotated) e
 	return nil
 }
 
-// whatTheySaw lists what every node of the cluster knows, and what a person has to change now.
-func (r *rotateCommand) whatTheySaw(ctx context.Context, c client) (string, error) {
+// exposedSecrets lists what every node of the cluster knows, and what a person has to change now.
+func (r *rotateCommand) exposedSecrets(ctx context.Context, c cli.Client) (string, error) {
 	secrets, err := c.Secrets(ctx)
 	if err != nil {
 		return "", err

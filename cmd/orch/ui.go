@@ -13,17 +13,18 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 type uiCommand struct {
-	env   *Env
+	env   *cli.Env
 	url   string
 	print bool
 }
 
-func newUICommand(env *Env) *cobra.Command {
+func newUICommand(env *cli.Env) *cobra.Command {
 	u := &uiCommand{env: env}
 	cmd := &cobra.Command{
 		Use:        "ui",
@@ -40,31 +41,31 @@ address with --url.
 For an API on a Unix socket, orch ui goes on until Ctrl-C, since a browser needs it in between.`,
 		Example: `  orch ui
   orch ui --url https://orch.example.org`,
-		Args: noArguments,
-		RunE: func(cmd *cobra.Command, _ []string) error { return with(env, cmd, u.run) },
+		Args: cli.NoArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cli.WithClient(env, cmd, u.run) },
 	}
 	cmd.Flags().StringVar(&u.url, "url", "", "the `ADDRESS` of a proxy in front of the node that is asked")
 	cmd.Flags().BoolVar(&u.print, "print", false, "print the address, and open nothing")
 	return cmd
 }
 
-// A door is what a client needs to let a browser in.
-type door interface {
+// A dashboardClient is what a client needs to let a browser in.
+type dashboardClient interface {
 	SignInCode(ctx context.Context) (api.Session, error)
 	Address() string
 }
 
-func (u *uiCommand) run(ctx context.Context, c client) error {
+func (u *uiCommand) run(ctx context.Context, c cli.Client) error {
 	if u.url != "" {
 		if at, err := url.Parse(u.url); err != nil || at.Host == "" || at.Scheme != "http" && at.Scheme != "https" {
 			return exit.Usagef("--url %.200q is not an address such as https://orch.example.org", u.url)
 		}
 	}
-	node, ok := c.(door)
+	node, ok := c.(dashboardClient)
 	if !ok {
 		return fmt.Errorf("this client has no page")
 	}
-	short, cancel := context.WithTimeout(ctx, answerLimit)
+	short, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
 	code, err := node.SignInCode(short)
 	if api.CodeOf(err) == api.NotFound {
@@ -74,7 +75,7 @@ func (u *uiCommand) run(ctx context.Context, c client) error {
 		return fmt.Errorf("cannot open the page: %w", err)
 	}
 	if socket, ok := strings.CutPrefix(node.Address(), "unix://"); ok && u.url == "" {
-		return u.pass(ctx, socket)
+		return u.proxy(ctx, socket)
 	}
 	at := cmp.Or(u.url, node.Address())
 	if !strings.Contains(at, "://") {

@@ -11,9 +11,9 @@ import (
 	"time"
 )
 
-// pass lets a browser reach an API on a Unix socket, until ctx ends. Every user of this machine can connect
+// proxy lets a browser reach an API on a Unix socket, until ctx ends. Every user of this machine can connect
 // to its port, but only this one knows the path.
-func (u *uiCommand) pass(ctx context.Context, socket string) error {
+func (u *uiCommand) proxy(ctx context.Context, socket string) error {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
 		return fmt.Errorf("cannot open the page: %w", err)

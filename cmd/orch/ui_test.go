@@ -50,7 +50,7 @@ func TestUIOfASocket(t *testing.T) {
 	at, ended := make(lines, 10), make(chan error, 1)
 	u := &uiCommand{env: newEnv(nil)}
 	u.env.Stdout = at
-	go func() { ended <- u.pass(ctx, socket) }()
+	go func() { ended <- u.proxy(ctx, socket) }()
 	page := strings.TrimSpace(<-at)
 	for url, want := range map[string]int{page: http.StatusOK, page + "v1/jobs": http.StatusOK, page[:strings.LastIndex(page[:len(page)-1], "/")+1]: http.StatusNotFound} {
 		if got, _ := fetch(t, url); got != want {

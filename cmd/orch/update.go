@@ -15,8 +15,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
@@ -34,8 +36,8 @@ type updateCommand struct {
 	changed        func(flag string) bool
 }
 
-func newUpdateCommand(env *Env) *cobra.Command {
-	u := &updateCommand{spec: jobspec.Flags{LookupEnv: env.lookupEnv}}
+func newUpdateCommand(env *cli.Env) *cobra.Command {
+	u := &updateCommand{spec: jobspec.Flags{LookupEnv: env.LookupEnv}}
 	u.jobChange = jobChange{env: env, verb: "update", timeout: jobspec.Seconds(10 * time.Minute), write: u.put, wait: u.untilReplaced, unchanged: u.unchanged}
 	cmd := &cobra.Command{
 		Use:   "update [flags] JOB [-- CMD...]",
@@ -92,7 +94,7 @@ exit code 4 and overwrites nothing.`,
 		if len(args) > 1 && cmd.ArgsLenAtDash() != 1 {
 			return exit.Usagef("%q: write the new command after --, the image as --image", args[1])
 		}
-		return jobNames(cmd, args[:min(1, len(args))])
+		return cli.JobNames(cmd, args[:min(1, len(args))])
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		u.command = args[1:]
@@ -104,7 +106,7 @@ exit code 4 and overwrites nothing.`,
 		}
 		warnOfFlags(env, &u.spec)
 		schedule, _ := f.GetString("schedule") // "" unless it is given
-		warnOfDays(env, schedule)
+		jobview.WarnOfDayFields(env, schedule)
 		return u.run(cmd, args[:1])
 	}
 	return u.register(cmd)
@@ -143,12 +145,12 @@ func (u *updateCommand) edit(job api.Job) (api.Job, error) {
 
 // put writes the changed job. If somebody else has changed other fields since it was
 // read, it makes the changes once more on top of theirs.
-func (u *updateCommand) put(ctx context.Context, c client, name string) (api.Written, error) {
+func (u *updateCommand) put(ctx context.Context, c cli.Client, name string) (api.Written, error) {
 	old, err := c.Job(ctx, name)
 	if err != nil {
 		return api.Written{}, err
 	}
-	published := texts(old.Ports, func(p api.Port) string { return strconv.Itoa(p.Published) })
+	published := cli.Texts(old.Ports, func(p api.Port) string { return strconv.Itoa(p.Published) })
 	for _, port := range u.portRm {
 		if !slices.Contains(published, port) {
 			return api.Written{}, exit.Usagef("--port-rm %.40s: write a port that the job has on the nodes (%s)", port, cmp.Or(strings.Join(published, ", "), "it has none"))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
@@ -53,23 +54,23 @@ type versionRow struct {
 	api.Version
 }
 
-func newVersionCommand(env *Env) *cobra.Command {
-	var f formatFlags
+func newVersionCommand(env *cli.Env) *cobra.Command {
+	var f cli.FormatFlags
 	cmd := &cobra.Command{
 		Use:   "version",
 		Short: "Print the versions of this program and of the node asked",
 		Example: `  orch version
   orch version --format '{{.Client.Version}}'`,
-		Args: noArguments,
+		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return ask(env, cmd, func(ctx context.Context, c client) error { return printVersions(ctx, env, c, f.Options) })
+			return cli.WithTimeout(env, cmd, func(ctx context.Context, c cli.Client) error { return printVersions(ctx, env, c, f.Options) })
 		},
 	}
-	return withFormat[versions](env, cmd, &f, "table")
+	return cli.WithFormat[versions](env, cmd, &f, "table")
 }
 
 // printVersions prints the version of this program even if no node can be reached.
-func printVersions(ctx context.Context, env *Env, c client, o output.Options) error {
+func printVersions(ctx context.Context, env *cli.Env, c cli.Client, o output.Options) error {
 	both := versions{Client: buildVersion()}
 	server, err := c.Version(ctx)
 	if err == nil {

@@ -13,10 +13,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-func newVolumeCommand(env *Env) *cobra.Command {
+func newVolumeCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "volume",
 		Aliases: []string{"volumes"},
@@ -28,12 +29,12 @@ orch deletes data that you name: orch volume rm, orch rm --volumes, or a lower -
 that a move or a failover would replace are set aside as a volume of their own, and stay until
 you remove it.`,
 	}
-	return family(cmd, newVolumeListCommand(env), newVolumeInspectCommand(env), newVolumeCreateCommand(env), newVolumeRemoveCommand(env),
+	return cli.Parent(cmd, newVolumeListCommand(env), newVolumeInspectCommand(env), newVolumeCreateCommand(env), newVolumeRemoveCommand(env),
 		newVolumeHistoryCommand(env), newVolumeRestoreCommand(env), newVolumeVerifyCommand(env))
 }
 
-func newVolumeListCommand(env *Env) *cobra.Command {
-	return printsList(env, &cobra.Command{
+func newVolumeListCommand(env *cli.Env) *cobra.Command {
+	return cli.ListCommand(env, &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
 		Short:   "List volumes, and the nodes that have them",
@@ -46,15 +47,15 @@ To look at these, mount their volume in a job. Copies beyond the number that --c
 stay until you remove them with orch volume rm --node, or lower --copies.`,
 		Example: `  orch volume ls
   orch volume ls -f node=vps2`,
-	}, "/v1/volumes", volumePrinter(env), keepVolume, filterKey{"node", nil}, filterKey{"job", nil})
+	}, "/v1/volumes", volumePrinter(env), keepVolume, cli.FilterKey{Name: "node", Values: nil}, cli.FilterKey{Name: "job", Values: nil})
 }
 
 func keepVolume(v api.VolumeCopy, filters map[string][]string) bool {
-	return matches(filters["node"], v.NodeName) &&
-		(len(filters["job"]) == 0 || slices.ContainsFunc(v.Jobs, func(job string) bool { return matches(filters["job"], job) }))
+	return cli.Matches(filters["node"], v.NodeName) &&
+		(len(filters["job"]) == 0 || slices.ContainsFunc(v.Jobs, func(job string) bool { return cli.Matches(filters["job"], job) }))
 }
 
-func volumePrinter(env *Env) output.Printer[api.VolumeCopy] {
+func volumePrinter(env *cli.Env) output.Printer[api.VolumeCopy] {
 	return output.Printer[api.VolumeCopy]{
 		Name: func(v api.VolumeCopy) string { return v.Name },
 		Columns: []output.Column[api.VolumeCopy]{
@@ -65,13 +66,13 @@ func volumePrinter(env *Env) output.Printer[api.VolumeCopy] {
 				Value: func(v api.VolumeCopy) string { return output.Timestamp(v.CreatedAt) }},
 			{Key: "used", Cell: func(v api.VolumeCopy) string { return strconv.FormatBool(v.Used) }},
 			{Head: "ENGINE", Key: "engine", Wide: true, Cell: func(v api.VolumeCopy) string { return v.Engine }},
-			{Head: "REASON", Key: "reason", Whole: true, Cell: func(v api.VolumeCopy) string { return copyText(v, env.Now()) }, Value: func(v api.VolumeCopy) string { return v.Reason }},
+			{Head: "REASON", Key: "reason", Whole: true, Cell: func(v api.VolumeCopy) string { return volumeText(v, env.Now()) }, Value: func(v api.VolumeCopy) string { return v.Reason }},
 		},
 	}
 }
 
-// copyText says what a volume is, if tasks do not use it: "copy, 38 seconds old".
-func copyText(v api.VolumeCopy, now time.Time) string {
+// volumeText says what a volume is, if tasks do not use it: "copy, 38 seconds old".
+func volumeText(v api.VolumeCopy, now time.Time) string {
 	text := v.Reason
 	if v.Copy {
 		text = strings.TrimSuffix("copy: "+text, ": ")
@@ -82,21 +83,21 @@ func copyText(v api.VolumeCopy, now time.Time) string {
 	return text
 }
 
-func newVolumeInspectCommand(env *Env) *cobra.Command {
-	f := &formatFlags{allowed: []string{"json", "ndjson", "name"}}
+func newVolumeInspectCommand(env *cli.Env) *cobra.Command {
+	f := &cli.FormatFlags{Allowed: []string{"json", "ndjson", "name"}}
 	cmd := &cobra.Command{
 		Use:     "inspect VOLUME...",
-		Args:    someNames,
+		Args:    cli.SomeNames,
 		Short:   "Print all that is known of named volumes",
 		Long:    "Print all copies of named volumes, as a JSON array. Of each volume, the copy that tasks use\ncomes first.",
 		Example: "  orch volume inspect pgdata --format '{{.NodeName}}'",
 	}
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
-		return ask(env, cmd, func(ctx context.Context, c client) error {
+		return cli.WithTimeout(env, cmd, func(ctx context.Context, c cli.Client) error {
 			var found output.List[api.VolumeCopy]
-			var errs errorList
+			var errs cli.ErrorList
 			for _, name := range names {
-				copies, err := read[api.VolumeCopy](ctx, c, "/v1/volumes/"+url.PathEscape(name), nil)
+				copies, err := cli.ReadList[api.VolumeCopy](ctx, c, "/v1/volumes/"+url.PathEscape(name), nil)
 				if err != nil {
 					errs = append(errs, fmt.Errorf("cannot inspect %.80q: %w", name, err))
 				}
@@ -105,18 +106,18 @@ func newVolumeInspectCommand(env *Env) *cobra.Command {
 			if err := volumePrinter(env).Print(env.Stdout, f.Options, found); err != nil {
 				return err
 			}
-			return errs.orNil()
+			return errs.OrNil()
 		})
 	}
-	return withFormat[api.VolumeCopy](env, cmd, f, "json")
+	return cli.WithFormat[api.VolumeCopy](env, cmd, f, "json")
 }
 
-func newVolumeCreateCommand(env *Env) *cobra.Command {
+func newVolumeCreateCommand(env *cli.Env) *cobra.Command {
 	v := api.VolumeCreation{Options: map[string]string{}}
 	var options []string
 	cmd := &cobra.Command{
 		Use:   "create VOLUME",
-		Args:  oneName,
+		Args:  cli.OneName,
 		Short: "Make a named volume on a node",
 		Long: `Make a named volume on a node, or have tasks use the one that its engine has already. Tasks that
 mount it run there. Without this command, a volume is made where the first of them runs.`,
@@ -131,7 +132,7 @@ mount it run there. Without this command, a volume is made where the first of th
 			key, value, _ := strings.Cut(o, "=")
 			v.Options[key] = value
 		}
-		return with(env, cmd, func(ctx context.Context, c client) error {
+		return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
 			if _, err := c.CreateVolume(ctx, v); err != nil {
 				return fmt.Errorf("cannot create volume %.80q: %w", v.Name, err)
 			}
@@ -142,11 +143,11 @@ mount it run there. Without this command, a volume is made where the first of th
 	return cmd
 }
 
-func newVolumeRemoveCommand(env *Env) *cobra.Command {
-	f, node := &formatFlags{}, ""
+func newVolumeRemoveCommand(env *cli.Env) *cobra.Command {
+	f, node := &cli.FormatFlags{}, ""
 	cmd := &cobra.Command{
 		Use:     "rm VOLUME...",
-		Args:    someNames,
+		Args:    cli.SomeNames,
 		Aliases: []string{"remove"},
 		Short:   "Remove named volumes with their data",
 		Long: `Remove named volumes with their data. A node that is away deletes the data when it is back.
@@ -162,11 +163,11 @@ works while jobs use the volume, for a copy or other data that their tasks do no
 	cmd.Flags().StringVar(&node, "node", "", "remove only what this `NODE` has")
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
 		out := &output.Collector[api.VolumeCopy]{Out: env.Stdout, Printer: volumePrinter(env), Options: f.Options}
-		return with(env, cmd, func(ctx context.Context, c client) error {
+		return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
 			write := func(ctx context.Context, name string) ([]api.VolumeCopy, error) {
 				return c.RemoveVolume(ctx, name, node)
 			}
-			return changeAll(ctx, "remove", names, out, write, func(copies []api.VolumeCopy) (output.List[api.VolumeCopy], error) {
+			return cli.ChangeAll(ctx, "remove", names, out, write, func(copies []api.VolumeCopy) (output.List[api.VolumeCopy], error) {
 				for _, v := range copies {
 					if v.Adopted {
 						fmt.Fprintf(env.Stderr, "orch did not make %s on %s, and leaves its data there: docker volume rm %s deletes it\n", v.Name, output.Clean(v.NodeName), v.Name)
@@ -176,12 +177,12 @@ works while jobs use the volume, for a copy or other data that their tasks do no
 			})
 		})
 	}
-	return withFormat[api.VolumeCopy](env, cmd, f, "name")
+	return cli.WithFormat[api.VolumeCopy](env, cmd, f, "name")
 }
 
 // removeWithVolumes removes a job, and the named volumes that no other job uses. It says which ones stay,
 // unless only jobs of later use them, which are removed next. External ones always do.
-func removeWithVolumes(ctx context.Context, env *Env, c client, name string, later []string, o api.WriteOptions) (api.Written, error) {
+func removeWithVolumes(ctx context.Context, env *cli.Env, c cli.Client, name string, later []string, o api.WriteOptions) (api.Written, error) {
 	all, err := c.Volumes(ctx)
 	if err != nil {
 		return api.Written{}, err
@@ -214,7 +215,7 @@ func removeWithVolumes(ctx context.Context, env *Env, c client, name string, lat
 
 // tellWhatStays names the data that outlive a volume of a removed job: the directory for which it stood, and the volumes among
 // all that were set aside from it.
-func tellWhatStays(env *Env, job api.Job, name string, all []api.VolumeCopy) {
+func tellWhatStays(env *cli.Env, job api.Job, name string, all []api.VolumeCopy) {
 	if i := slices.IndexFunc(job.Volumes, func(v api.Volume) bool { return v.Source == name && v.Directory() != "" }); i >= 0 {
 		fmt.Fprintf(env.Stderr, "the directory %s stays where tasks have used it\n", output.Clean(job.Volumes[i].Directory()))
 	}
@@ -227,7 +228,7 @@ func tellWhatStays(env *Env, job api.Job, name string, all []api.VolumeCopy) {
 
 // removeValues removes the secrets and configs that orch deploy has made for a removed job. Their names
 // begin with that of the project. Those that other jobs use stay.
-func removeValues(ctx context.Context, c client, job api.Job) error {
+func removeValues(ctx context.Context, c cli.Client, job api.Job) error {
 	for _, s := range job.Secrets {
 		if job.Project() == "" || !strings.HasPrefix(s.Secret, job.Project()+"_") {
 			continue
@@ -238,40 +239,4 @@ func removeValues(ctx context.Context, c client, job api.Job) error {
 		}
 	}
 	return nil
-}
-
-// movable returns the jobs whose tasks start on another node when theirs fails. Jobs that share a network stay together.
-func movable(jobs []api.Job) []api.Job {
-	stays := func(j api.Job) bool {
-		return j.Type == api.GlobalJob || len(j.Data()) > 0 || j.Copies == 0 && len(j.BindingVolumes(0)) > 0 ||
-			slices.ContainsFunc(j.Constraints, func(text string) bool {
-				key, _, _ := strings.Cut(text, "==")
-				return slices.Contains([]string{"node.id", "node.hostname"}, strings.ToLower(strings.TrimSpace(key)))
-			})
-	}
-	network := func(j api.Job) string { return cmp.Or(j.NetworkOf(), j.Name) }
-	return slices.DeleteFunc(slices.Clone(jobs), func(j api.Job) bool {
-		return slices.ContainsFunc(jobs, func(o api.Job) bool { return network(o) == network(j) && stays(o) })
-	})
-}
-
-// tellOfData says where the images of new jobs keep data without a volume of the job, and what to write: advice has a place
-// for the path. Without an answer it says nothing.
-func tellOfData(ctx context.Context, env *Env, c client, advice string, jobs ...api.Job) {
-	jobs = movable(jobs)
-	if !slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Image != "" && j.Type != api.BatchJob }) {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
-	defer cancel()
-	all, _ := c.Volumes(ctx)
-	told := map[string]bool{}
-	for _, v := range all {
-		if v.Path == "" || len(v.Jobs) != 1 || told[v.Jobs[0]+v.Path] || !slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Name == v.Jobs[0] }) {
-			continue
-		}
-		told[v.Jobs[0]+v.Path] = true
-		path := output.Clean(v.Path)
-		fmt.Fprintf(env.Stderr, "%s has data in %s, and would start on another node without it: %s\n", v.Jobs[0], path, fmt.Sprintf(advice, path))
-	}
 }

@@ -11,21 +11,22 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// pastMoment is a moment of a volume that can be restored.
-type pastMoment struct {
+// snapshotTime is a moment of a volume that can be restored.
+type snapshotTime struct {
 	At    time.Time `json:"at"`
 	Nodes []string  `json:"nodes"` // with a copy that remembers it
 }
 
-func newVolumeHistoryCommand(env *Env) *cobra.Command {
-	var l listFlags
+func newVolumeHistoryCommand(env *cli.Env) *cobra.Command {
+	var l cli.ListFlags
 	cmd := &cobra.Command{
 		Use:   "history VOLUME",
-		Args:  oneName,
+		Args:  cli.OneName,
 		Short: "List the moments to which a volume can be restored",
 		Long: `List the moments to which a volume with copies (orch run --copies) can be restored, newest first.
 Each copy remembers those of the last hour or two, the last one of each hour for a day, and the last one
@@ -34,28 +35,28 @@ that week, or than half of the free disk. The moment before a large loss goes la
 		Example: `  orch volume history pgdata`,
 	}
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
-		return show(env, cmd, &l, pastPrinter(env), "show the history of "+names[0], func(ctx context.Context, c client) (output.List[pastMoment], error) {
-			copies, err := read[api.VolumeCopy](ctx, c, "/v1/volumes/"+url.PathEscape(names[0]), nil)
+		return cli.ShowList(env, cmd, &l, snapshotPrinter(env), "show the history of "+names[0], func(ctx context.Context, c cli.Client) (output.List[snapshotTime], error) {
+			copies, err := cli.ReadList[api.VolumeCopy](ctx, c, "/v1/volumes/"+url.PathEscape(names[0]), nil)
 			if err != nil {
-				return output.List[pastMoment]{}, err
+				return output.List[snapshotTime]{}, err
 			}
-			past := pastOf(copies.Items)
-			if len(past) == 0 && !l.watch {
-				fmt.Fprintln(env.Stderr, output.Clean(whyNoPast(names[0], copies.Items)))
+			past := snapshotTimes(copies.Items)
+			if len(past) == 0 && !l.Watch {
+				fmt.Fprintln(env.Stderr, output.Clean(whyNoSnapshots(names[0], copies.Items)))
 			}
 			return output.All(past)
 		})
 	}
-	return withList[pastMoment](env, cmd, &l)
+	return cli.WithList[snapshotTime](env, cmd, &l)
 }
 
-// pastOf lists the moments that copies of a volume remember, newest first.
-func pastOf(copies []output.Item[api.VolumeCopy]) (all []pastMoment) {
+// snapshotTimes lists the moments that copies of a volume remember, newest first.
+func snapshotTimes(copies []output.Item[api.VolumeCopy]) (all []snapshotTime) {
 	for _, c := range copies {
 		for _, at := range c.Value.Past {
-			i, found := slices.BinarySearchFunc(all, at, func(m pastMoment, at time.Time) int { return at.Compare(m.At) })
+			i, found := slices.BinarySearchFunc(all, at, func(m snapshotTime, at time.Time) int { return at.Compare(m.At) })
 			if !found {
-				all = slices.Insert(all, i, pastMoment{At: at})
+				all = slices.Insert(all, i, snapshotTime{At: at})
 			}
 			all[i].Nodes = append(all[i].Nodes, c.Value.NodeName)
 		}
@@ -63,8 +64,8 @@ func pastOf(copies []output.Item[api.VolumeCopy]) (all []pastMoment) {
 	return all
 }
 
-// whyNoPast says why a volume has no moment that can be restored, and what to do.
-func whyNoPast(name string, all []output.Item[api.VolumeCopy]) string {
+// whyNoSnapshots says why a volume has no moment that can be restored, and what to do.
+func whyNoSnapshots(name string, all []output.Item[api.VolumeCopy]) string {
 	why := name + " has no copies, and only copies remember earlier moments"
 	switch {
 	case slices.ContainsFunc(all, func(c output.Item[api.VolumeCopy]) bool { return c.Value.Copy || c.Value.Reason != "" }):
@@ -75,22 +76,22 @@ func whyNoPast(name string, all []output.Item[api.VolumeCopy]) string {
 	return why
 }
 
-func pastPrinter(env *Env) output.Printer[pastMoment] {
-	return output.Printer[pastMoment]{
-		Name: func(m pastMoment) string { return output.Timestamp(m.At) },
-		Columns: []output.Column[pastMoment]{
-			{Head: "MOMENT", Key: "at", Cell: func(m pastMoment) string { return m.At.In(env.Now().Location()).Format(time.RFC3339) }, Value: func(m pastMoment) string { return output.Timestamp(m.At) }},
-			{Head: "AGE", Age: true, Cell: func(m pastMoment) string { return output.Since(env.Now(), m.At) }},
-			{Head: "NODES", Key: "nodes", Cell: func(m pastMoment) string { return strings.Join(m.Nodes, ",") }},
+func snapshotPrinter(env *cli.Env) output.Printer[snapshotTime] {
+	return output.Printer[snapshotTime]{
+		Name: func(m snapshotTime) string { return output.Timestamp(m.At) },
+		Columns: []output.Column[snapshotTime]{
+			{Head: "MOMENT", Key: "at", Cell: func(m snapshotTime) string { return m.At.In(env.Now().Location()).Format(time.RFC3339) }, Value: func(m snapshotTime) string { return output.Timestamp(m.At) }},
+			{Head: "AGE", Age: true, Cell: func(m snapshotTime) string { return output.Since(env.Now(), m.At) }},
+			{Head: "NODES", Key: "nodes", Cell: func(m snapshotTime) string { return strings.Join(m.Nodes, ",") }},
 		},
 	}
 }
 
-func newVolumeRestoreCommand(env *Env) *cobra.Command {
+func newVolumeRestoreCommand(env *cli.Env) *cobra.Command {
 	v, at := api.VolumeCreation{}, ""
 	cmd := &cobra.Command{
 		Use:   "restore VOLUME --as NAME",
-		Args:  oneName,
+		Args:  cli.OneName,
 		Short: "Make a new volume with the data that another one had",
 		Long: `Make a new volume with the data that another one had, from one of its copies (orch run --copies).
 The volume itself and its copies stay as they are. Tasks that mount the new volume run on the node with
@@ -115,7 +116,7 @@ the copy, until orch move takes them elsewhere.`,
 			}
 			v.At = &moment
 		}
-		return with(env, cmd, func(ctx context.Context, c client) error {
+		return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
 			made, err := c.CreateVolume(ctx, v)
 			if err != nil {
 				return fmt.Errorf("cannot restore %.80q: %w", v.From, err)

@@ -11,16 +11,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-func newVolumeVerifyCommand(env *Env) *cobra.Command {
-	f, node := &formatFlags{}, ""
+func newVolumeVerifyCommand(env *cli.Env) *cobra.Command {
+	f, node := &cli.FormatFlags{}, ""
 	cmd := &cobra.Command{
 		Use:   "verify VOLUME",
-		Args:  oneName,
+		Args:  cli.OneName,
 		Short: "Read the copies of a volume against their checksums",
 		Long: `Have each node with a copy of a volume (orch run --copies) read it against its checksums now.
 Files that differ are named, and fetched again from the node where tasks use the volume. The
@@ -34,7 +35,7 @@ The exit code is 6 if a copy could not be verified, or stays damaged.`,
 	}
 	cmd.Flags().StringVar(&node, "node", "", "verify only the copy on this `NODE`")
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
-		return with(env, cmd, func(ctx context.Context, c client) error {
+		return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
 			found, err := verifyVolume(ctx, env, c, names[0], node)
 			if err != nil {
 				return fmt.Errorf("cannot verify %.80q: %w", names[0], err)
@@ -49,12 +50,12 @@ The exit code is 6 if a copy could not be verified, or stays damaged.`,
 			return err
 		})
 	}
-	return withFormat[api.Verification](env, cmd, f, "table")
+	return cli.WithFormat[api.Verification](env, cmd, f, "table")
 }
 
 // verifyVolume shows how far the nodes are, and returns what each has found, by their names.
-func verifyVolume(ctx context.Context, env *Env, c client, name, node string) ([]api.Verification, error) {
-	shown := progress.NewVerifying(env.Stderr, canRedraw(env, env.Stderr), env.Now)
+func verifyVolume(ctx context.Context, env *cli.Env, c cli.Client, name, node string) ([]api.Verification, error) {
+	shown := progress.NewVerifying(env.Stderr, cli.CanRedraw(env, env.Stderr), env.Now)
 	err := c.VerifyVolume(ctx, name, node, func(v api.Verification) error {
 		shown.Show(v)
 		return nil

@@ -10,14 +10,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-func newWaitCommand(env *Env) *cobra.Command {
+func newWaitCommand(env *cli.Env) *cobra.Command {
 	var goal string
 	var timeout time.Duration
-	goals := words(api.Goals()...)
+	goals := cli.Words(api.Goals()...)
 	cmd := &cobra.Command{
 		Use:   "wait JOB...",
 		Short: "Wait until jobs run, are complete or are gone",
@@ -26,12 +28,12 @@ It ends with exit code 5 if a job does not get there in time, and with 6 if a ba
 whose tasks run at most once has failed.`,
 		Example: `  orch run -d --type batch --name import -- import.sh && orch wait --for complete import
   orch wait --for gone --timeout 30s web`,
-		Args: jobNames,
+		Args: cli.JobNames,
 		RunE: func(cmd *cobra.Command, names []string) error {
-			if err := checkWord("--for", goal, goals...); err != nil {
+			if err := cli.CheckChoice("--for", goal, goals...); err != nil {
 				return err
 			}
-			return with(env, cmd, func(ctx context.Context, c client) error {
+			return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
 				if timeout > 0 {
 					var cancel context.CancelFunc
 					ctx, cancel = context.WithTimeout(ctx, timeout)
@@ -43,13 +45,13 @@ whose tasks run at most once has failed.`,
 	}
 	cmd.Flags().StringVar(&goal, "for", string(api.GoalRunning), "`WHAT` to wait for: "+strings.Join(goals, ", "))
 	cmd.Flags().DurationVar(&timeout, "timeout", 10*time.Minute, "stop waiting after that; 0 waits for ever")
-	complete(cmd, "for", goals...)
+	cli.CompleteFlag(cmd, "for", goals...)
 	return cmd
 }
 
 // waitForJobs waits for one job after the other, which takes no longer than to wait
 // for all at once.
-func waitForJobs(ctx context.Context, env *Env, c client, names []string, goal api.Goal) error {
+func waitForJobs(ctx context.Context, env *cli.Env, c cli.Client, names []string, goal api.Goal) error {
 	late, failed := false, false
 	for _, name := range names {
 		job, reached, err := c.WaitJob(ctx, name, goal)
@@ -63,12 +65,12 @@ func waitForJobs(ctx context.Context, env *Env, c client, names []string, goal a
 		default:
 			state := "still there"
 			if job.Status != nil {
-				state = statusText(job)
+				state = jobview.StatusText(job)
 			}
 			late, failed = true, failed || job.Over()
 			fmt.Fprintf(env.Stderr, "%s is not %s: %s\n", name, goal, output.Clean(state))
 			if goal != api.GoalGone && !errors.Is(ctx.Err(), context.Canceled) {
-				newWaiter(env, c, 0).PrintFailure(context.WithoutCancel(ctx), name) // the time of ctx may be up
+				cli.NewWaiter(env, c, 0).PrintFailure(context.WithoutCancel(ctx), name) // the time of ctx may be up
 			}
 		}
 	}

@@ -3,11 +3,12 @@ package main
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/runtime/fence"
 )
 
-// newWardenCommand is the process that holds containers for the agent, and resumes them if the agent dies.
-func newWardenCommand(env *Env) *cobra.Command {
+// newFenceCommand is the process that holds containers for the agent, and resumes them if the agent dies.
+func newFenceCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:    fence.Command + " FOLDER",
 		Short:  "Hold containers for the agent, and end those that nobody looks after",

@@ -1,0 +1,175 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// completionTimeout is how long a shell waits for names from the cluster.
+const completionTimeout = time.Second
+
+// A NameKind is a kind of name that an argument or a flag takes, and that a shell can complete from the cluster.
+type NameKind int
+
+// The kinds of names.
+const (
+	JobName  NameKind = iota
+	JobScale          // JOB=N of orch scale: a shell completes up to the "="
+	TaskName
+	NodeName
+	VolumeName
+	ServiceName
+	SecretName
+	TokenName
+	ProjectName
+)
+
+// ArgumentKinds derives from the usage line of a command, such as "logs JOB|TASK...", which kinds of names its arguments are.
+func ArgumentKinds(use string) []NameKind {
+	if strings.Contains(use, "NAME") {
+		return []NameKind{JobName, TaskName, NodeName}
+	}
+	var kinds []NameKind
+	for _, one := range []struct {
+		placeholder string
+		kind        NameKind
+	}{
+		{"JOB=N", JobScale}, {"JOB", JobName}, {"TASK", TaskName}, {"NODE", NodeName},
+		{"VOLUME", VolumeName}, {"SERVICE", ServiceName}, {"SECRET", SecretName}, {"TOKEN", TokenName},
+	} {
+		if strings.Contains(use, one.placeholder) && !(one.kind == JobName && kinds != nil) {
+			kinds = append(kinds, one.kind)
+		}
+	}
+	return kinds
+}
+
+// flagValues are the values of flags, in all commands.
+var flagValues = map[string][]string{
+	"color":        {"auto", "always", "never"},
+	"constraint":   {"node.hostname==", "node.id==", "node.platform.os==", "node.platform.arch==", "node.labels."},
+	"driver":       {"docker", "process"},
+	"drivers":      {"docker", "process", "docker,process"},
+	"log-format":   {"text", "json"},
+	"log-level":    {"debug", "info", "warn", "error"},
+	"on-partition": {"replace", "freeze"},
+	"profile":      {"lan", "fast"},
+	"pull":         {"missing", "always", "never"},
+	"restart":      {"always", "on-failure", "no"},
+	"type":         {"service", "batch"},
+
+	"update-failure-action": {"rollback", "pause", "continue"},
+	"update-order":          {"start-first", "stop-first"},
+}
+
+// RegisterCompletion sets what shells offer for all commands below root, unless a
+// command has set it itself.
+func RegisterCompletion(env *Env, root *cobra.Command) {
+	for _, cmd := range root.Commands() {
+		RegisterCompletion(env, cmd)
+		switch kinds := ArgumentKinds(cmd.Use); {
+		case cmd.ValidArgsFunction != nil, cmd.Name() == "run": // its arguments may be files
+		case len(kinds) > 0:
+			cmd.ValidArgsFunction = CompleteNames(env, kinds...)
+		default:
+			cmd.ValidArgsFunction = cobra.NoFileCompletions
+		}
+		cmd.Flags().VisitAll(func(f *pflag.Flag) { CompleteFlag(cmd, f.Name, flagValues[f.Name]...) })
+	}
+	root.PersistentFlags().VisitAll(func(f *pflag.Flag) { CompleteFlag(root, f.Name, flagValues[f.Name]...) })
+}
+
+// CompleteFlag sets the values that a shell offers for a flag, if they are not set yet.
+func CompleteFlag(cmd *cobra.Command, flag string, values ...string) {
+	if _, known := cmd.GetFlagCompletionFunc(flag); known || len(values) == 0 {
+		return
+	}
+	how := cobra.ShellCompDirectiveNoFileComp
+	if strings.HasSuffix(values[0], "=") {
+		how |= cobra.ShellCompDirectiveNoSpace
+	}
+	_ = cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, how)) // fails only if there is no such flag
+}
+
+// CompleteNames returns a completion function that offers the cluster's names of the given kinds.
+func CompleteNames(env *Env, kinds ...NameKind) cobra.CompletionFunc {
+	how := cobra.ShellCompDirectiveNoFileComp
+	if slices.Contains(kinds, JobScale) {
+		how |= cobra.ShellCompDirectiveNoSpace
+	}
+	return CompleteFrom(env, how, func(ctx context.Context, c Client) (names []string) {
+		for _, kind := range kinds {
+			names = append(names, namesOf(ctx, c, kind)...)
+		}
+		return names
+	})
+}
+
+// CompleteFrom returns a completion function that offers those names from list which begin with what the user has typed and
+// are not on the command line yet. If no node can be reached, it offers none, since a shell cannot show errors.
+func CompleteFrom(env *Env, how cobra.ShellCompDirective, list func(context.Context, Client) []string) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		c, err := Dial(env, cmd)
+		if err != nil {
+			return nil, how
+		}
+		defer CloseClient(c)
+		ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
+		defer cancel()
+		var offered []cobra.Completion
+		for _, name := range list(ctx, c) {
+			if strings.HasPrefix(name, typed) && !slices.Contains(args, name) && output.Clean(name) == name {
+				offered = append(offered, name)
+			}
+		}
+		return offered, how
+	}
+}
+
+// namesOf returns the cluster's names of one kind. It ignores errors, which a shell could not show.
+func namesOf(ctx context.Context, c Client, kind NameKind) []string {
+	var names []string
+	switch kind {
+	case VolumeName:
+		volumes, _ := c.Volumes(ctx)
+		names = slices.Compact(Texts(volumes, func(v api.VolumeCopy) string { return v.Name }))
+	case ServiceName:
+		services, _ := c.Services(ctx)
+		names = Texts(services, api.NamedService.FullName)
+	case SecretName:
+		secrets, _ := c.Secrets(ctx)
+		names = Texts(secrets, func(s api.Secret) string { return s.Name })
+	case TokenName:
+		tokens, _ := c.Tokens(ctx)
+		names = Texts(tokens, func(t api.Token) string { return t.Name })
+	case ProjectName:
+		jobs, _ := c.Jobs(ctx)
+		names = slices.DeleteFunc(Texts(jobs, api.Job.Project), func(name string) bool { return name == "" })
+		slices.Sort(names)
+		names = slices.Compact(names)
+	case JobName:
+		jobs, _ := c.Jobs(ctx)
+		names = Texts(jobs, func(j api.Job) string { return j.Name })
+	case JobScale:
+		jobs, _ := c.Jobs(ctx)
+		names = Texts(jobs, func(j api.Job) string { return j.Name + "=" })
+	case TaskName:
+		tasks, _ := c.Tasks(ctx, api.TaskFilter{})
+		names = Texts(tasks, func(t api.Task) string { return t.ID })
+	case NodeName:
+		nodes, _ := c.Nodes(ctx)
+		for _, n := range nodes {
+			names = append(names, n.Name, n.ID.Short())
+		}
+		names = append(names, "self")
+	}
+	return names
+}

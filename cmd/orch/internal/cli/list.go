@@ -1,0 +1,113 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// watchEvery is how often -w reads a list.
+const watchEvery = time.Second
+
+// alarmTimeout is how long a command that has printed its list waits for the alarms.
+const alarmTimeout = 2 * time.Second
+
+// A getter asks a node for a list.
+type getter[T any] func(context.Context, Client) (output.List[T], error)
+
+// ListCommand makes cmd print the list at a path of the API. Keep reports whether an item fits the filters, whose
+// keys follow; nil keeps all.
+func ListCommand[T any](env *Env, cmd *cobra.Command, from string, p output.Printer[T], keep func(T, map[string][]string) bool, keys ...FilterKey) *cobra.Command {
+	var l ListFlags
+	cmd.Args = NoArguments
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return ShowList(env, cmd, &l, p, "list "+path.Base(from), func(ctx context.Context, c Client) (output.List[T], error) {
+			return ReadList(ctx, c, from, func(item T) bool { return keep == nil || keep(item, l.Filters) })
+		})
+	}
+	return WithList[T](env, cmd, &l, keys...)
+}
+
+// ShowList prints the list that get returns, once or with -w until ctx is done. Its errors
+// begin with "cannot", and what.
+func ShowList[T any](env *Env, cmd *cobra.Command, l *ListFlags, p output.Printer[T], what string, get getter[T]) error {
+	getList := func(ctx context.Context, c Client) (output.List[T], error) {
+		list, err := get(ctx, c)
+		if err != nil {
+			err = fmt.Errorf("cannot %s: %w", what, err)
+		}
+		return list, err
+	}
+	if l.Watch {
+		return WithClient(env, cmd, func(ctx context.Context, c Client) error { return watch(ctx, env, c, l.Options, p, getList) })
+	}
+	return WithTimeout(env, cmd, func(ctx context.Context, c Client) error {
+		list, err := getList(ctx, c)
+		if err != nil {
+			return err
+		}
+		if l.Format == "table" || l.Format == "wide" {
+			defer warnOfAlarms(ctx, env, c)
+		}
+		return p.Print(env.Stdout, l.Options, list)
+	})
+}
+
+// warnOfAlarms prints the alarms that wait for a person, since lists can be empty or wrong because of them. Without an answer it
+// says nothing.
+func warnOfAlarms(ctx context.Context, env *Env, c Client) {
+	ctx, cancel := context.WithTimeout(ctx, alarmTimeout)
+	defer cancel()
+	cluster, _ := c.Cluster(ctx)
+	for _, a := range cluster.Alarms {
+		if slices.Contains([]string{api.AlarmClone, api.AlarmTableLost, api.AlarmDiskFull, api.AlarmSnap}, a.Code) {
+			fmt.Fprintf(env.Stderr, "warning: %s\n", output.Clean(a.Detail))
+		}
+	}
+}
+
+// watch prints a list until ctx is done. On a terminal it draws the whole list again
+// and again. Elsewhere it prints what has changed.
+func watch[T any](ctx context.Context, env *Env, c Client, o output.Options, p output.Printer[T], get getter[T]) error {
+	redraw := CanRedraw(env, env.Stdout) && !slices.Contains([]string{"ndjson", "csv"}, o.Format)
+	changes := output.Changes[T]{Printer: p, Options: o}
+	warned := ""
+	tick := time.NewTicker(watchEvery)
+	defer tick.Stop()
+	for {
+		limited, cancel := context.WithTimeout(ctx, RequestTimeout)
+		list, err := get(limited, c)
+		cancel()
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err == nil && redraw:
+			picture := bytes.NewBufferString("\x1b[H\x1b[2J")
+			if err = p.Print(picture, o, list); err == nil { // in one piece, so that it does not flicker
+				_, err = picture.WriteTo(env.Stdout)
+			}
+		case err == nil:
+			err = changes.Print(env.Stdout, env.Now().UTC().Format(time.RFC3339), list)
+		}
+		if err != nil {
+			return err
+		}
+		if warning := viewWarning(c); redraw || warning != warned {
+			fmt.Fprint(env.Stderr, warning)
+			warned = warning
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-tick.C:
+		}
+	}
+}

@@ -1,0 +1,79 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
+)
+
+// findVolumes finds the named volumes of services that this machine has and the cluster does not know: those that docker
+// compose has left, if the engine is to be asked, and those that stand for a directory.
+func (d *command) findVolumes(ctx context.Context, c cli.Client, ask bool) error {
+	known, err := readVolumes(ctx, c)
+	if err != nil {
+		return fmt.Errorf("cannot find out which volumes the cluster has: %w", err)
+	}
+	isKnown := func(v api.Volume) bool {
+		return slices.ContainsFunc(known, func(k api.VolumeCopy) bool { return k.Name == v.Source && k.Used })
+	}
+	there := map[string]bool{} // without those that orch has made
+	if ask && slices.ContainsFunc(d.plan.Services, func(s compose.Service) bool { return slices.ContainsFunc(s.Job.Volumes, api.Volume.Named) }) {
+		listed, err := d.docker(ctx, nil, "volume", "ls", "--format", `{{.Name}} {{.Label "orch.volume"}}`)
+		if err != nil {
+			d.say("warning: services may begin without their data on another machine, since it is unknown which volumes this one has: %v", err)
+		}
+		for line := range strings.SplitSeq(listed, "\n") {
+			there[strings.TrimSpace(line)] = true
+		}
+	}
+	for i := range d.plan.Services {
+		s := &d.plan.Services[i]
+		s.Adopts = slices.DeleteFunc(s.Adopts, isKnown)
+		for _, v := range s.Job.Volumes {
+			if v.Named() && !v.Anywhere() && s.Job.Type != api.GlobalJob && v.Directory() == "" && !isKnown(v) && there[v.Source] {
+				s.Adopts = append(s.Adopts, v)
+			}
+		}
+	}
+	return nil
+}
+
+// noteAdoption says that a service starts on this machine, since its volumes are here. It can move later, with them. It notes what
+// this node has to allow for that.
+func (d *command) noteAdoption(s *compose.Service) {
+	if len(s.Adopts) == 0 {
+		return
+	}
+	names := cli.Texts(s.Adopts, func(v api.Volume) string { return v.Source })
+	d.say("%s starts on %s, which has its data in the volume %s", s.Name, d.here.Name, strings.Join(names, ", "))
+	if d.dryRun { // the cluster will only know the volumes later
+		s.Job.Constraints = append(s.Job.Constraints, placement.OnNode(d.here.ID))
+	}
+	d.needs = append(d.needs, api.AllowHostMounts)
+}
+
+// adopt tells the cluster which volumes of the services this machine has. If the node cannot do that, since it runs an
+// earlier release or the token may not, these services stay on this machine for good.
+func (d *command) adopt(ctx context.Context, c cli.Client) error {
+	for i := range d.plan.Services {
+		s := &d.plan.Services[i]
+		for _, v := range s.Adopts {
+			_, err := c.CreateVolume(ctx, api.VolumeCreation{Name: v.Source, Node: string(d.here.ID), Driver: v.Driver, Options: v.Options})
+			if api.CodeOf(err) == api.VolumeDiffers || ctx.Err() != nil {
+				return fmt.Errorf("cannot use the volume %s of this machine: %w", v.Source, err)
+			}
+			if err != nil {
+				d.say("warning: %s can run only on this machine, since the cluster does not take over its volume: %v", s.Name, err)
+				s.Job.Constraints = append(s.Job.Constraints, placement.OnNode(d.here.ID))
+				break
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,128 @@
+package deploy
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/check"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+)
+
+// restartTimeout is how long the agent of this machine may take to answer again.
+const restartTimeout = 30 * time.Second
+
+// checkAllowances fails if services need more of machines than these allow. On the terminal of this one, root can allow it at once.
+func (d *command) checkAllowances(ctx context.Context, c cli.Client) error {
+	more, err := d.needsAnywhere(ctx, c)
+	if err != nil {
+		return err
+	}
+	node := d.here
+	if len(more) > 0 && node.ID == "" {
+		if node, err = c.Node(ctx, "self"); err != nil {
+			return fmt.Errorf("cannot find out which node this machine is: %w", err)
+		}
+	}
+	needs := slices.Compact(slices.Sorted(slices.Values(slices.Concat(d.needs, more))))
+	lacks := api.Lacks(needs, node.Allow)
+	if lacks == "" {
+		return nil
+	}
+	needs = slices.DeleteFunc(needs, func(what string) bool { return what == api.NoNetworkVolumes })
+	line := "ORCH_ALLOW=" + strings.Join(slices.Compact(slices.Sorted(slices.Values(slices.Concat(node.Allow, needs)))), ",")
+	if done, err := d.offerToAllow(ctx, c, node, needs, line); done || err != nil {
+		return err
+	}
+	return api.Errorf(api.Invalid, "%s cannot be deployed: %s %s", d.plan.Project, node.Name, lacks).
+		WithHint("if systemd runs it, as root: echo %s >> %s && systemctl restart orch. Its tasks go on meanwhile", line, d.env.AgentEnvFile())
+}
+
+// needsAnywhere returns what the services need that can run on several machines, if none of these allows it.
+func (d *command) needsAnywhere(ctx context.Context, c cli.Client) (needs []string, err error) {
+	var nodes []api.Node
+	for _, s := range d.plan.Services {
+		own := s.Job.Access().Needs()
+		if len(own) == 0 || s.Here() != "" {
+			continue
+		}
+		if nodes == nil {
+			ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+			defer cancel()
+			if nodes, err = c.Nodes(ctx); err != nil {
+				return nil, fmt.Errorf("cannot find out what the machines allow: %w", err)
+			}
+		}
+		if !slices.ContainsFunc(nodes, func(n api.Node) bool { return check.IsAlive(n) && api.Lacks(own, n.Allow) == "" }) {
+			needs = append(needs, own...)
+		}
+	}
+	return needs, nil
+}
+
+// offerToAllow asks root on the terminal of this machine whether it is to allow what services need, and sees to it. It returns
+// whether that is done.
+func (d *command) offerToAllow(ctx context.Context, c cli.Client, node api.Node, needs []string, line string) (bool, error) {
+	if d.dryRun || os.Geteuid() != 0 || !isLocal(node) || !d.env.IsTerminal(d.env.Stdin) || !d.env.IsTerminal(d.env.Stderr) {
+		return false, nil
+	}
+	lacks := slices.DeleteFunc(slices.Clone(needs), func(what string) bool { return slices.Contains(node.Allow, what) })
+	if len(lacks) == 0 || exec.CommandContext(ctx, "systemctl", "is-active", "--quiet", "orch").Run() != nil {
+		return false, nil // it forbids something, or systemd does not run the agent
+	}
+	risk := " A container that has this can become root there."
+	if slices.Equal(lacks, []string{api.AllowNetRaw}) {
+		risk = ""
+	}
+	fmt.Fprintf(d.env.Stderr, "%s does not allow %s yet.%s Allow it? The agent restarts, and tasks go on. [y/N] ", node.Name, strings.Join(lacks, ", "), risk)
+	answer, _ := bufio.NewReader(d.env.Stdin).ReadString('\n') // without an answer, it is no
+	if answer = strings.ToLower(strings.TrimSpace(answer)); answer != "y" && answer != "yes" {
+		return false, nil
+	}
+	if err := setAllow(d.env.AgentEnvFile(), line); err != nil {
+		return false, fmt.Errorf("cannot allow it: %w", err)
+	}
+	if out, err := exec.CommandContext(ctx, "systemctl", "restart", "orch").CombinedOutput(); err != nil {
+		return false, fmt.Errorf("cannot restart the agent: %w: %s", err, strings.TrimSpace(string(out)))
+	}
+	ctx, cancel := context.WithTimeout(ctx, restartTimeout)
+	defer cancel()
+	for {
+		now, err := c.Node(ctx, "self")
+		if err == nil && api.Lacks(needs, now.Allow) == "" {
+			return true, nil
+		}
+		select {
+		case <-ctx.Done():
+			return false, errors.New("the agent does not answer yet, or does not allow it: systemctl status orch says more")
+		case <-time.After(200 * time.Millisecond):
+		}
+	}
+}
+
+// setAllow writes line into the file with the flags of the agent, in place of what says the same there.
+func setAllow(file, line string) error {
+	content, err := os.ReadFile(file)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	var lines []string
+	for old := range strings.Lines(string(content)) {
+		if old = strings.TrimRight(old, "\r\n"); !strings.HasPrefix(strings.TrimSpace(old), "ORCH_ALLOW=") {
+			lines = append(lines, old)
+		}
+	}
+	next := file + ".new"
+	if err := os.WriteFile(next, []byte(strings.Join(append(lines, line), "\n")+"\n"), 0o600); err != nil { // it can have secrets
+		return err
+	}
+	return os.Rename(next, file)
+}

@@ -1,0 +1,242 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
+)
+
+// rollout is a service on its way to what the file says.
+type rollout struct {
+	compose.Service
+	runs    chan struct{} // closed when its tasks run
+	done    chan struct{} // closed when it has got there, or not
+	err     error         // why not; to be read after done
+	changed bool
+	stopped []string // orphans that had its data
+}
+
+// maxRedrawn is how many services fit on a terminal. For more, the line of each is printed when it runs.
+const maxRedrawn = 20
+
+// apply writes the jobs that differ, each when the services that it depends on are ready, and waits for
+// them. Services that do not depend on each other start at the same time.
+func (d *command) apply(ctx context.Context, cmd *cobra.Command, c cli.Client) error {
+	orphans := d.orphans()
+	var names []string
+	all := map[string]*rollout{}
+	for _, s := range d.plan.Services {
+		names = append(names, s.Job.Name)
+		all[s.Name] = &rollout{Service: s, runs: make(chan struct{}), done: make(chan struct{})}
+	}
+	screen := progress.NewScreen(d.env.Stderr, names...)
+	redraw := cli.CanRedraw(d.env, d.env.Stderr) && len(names) <= maxRedrawn
+	var wait sync.WaitGroup
+	for _, s := range all {
+		wait.Go(func() {
+			defer close(s.done)
+			s.err = d.start(ctx, cmd, c, s, all, screen, redraw)
+		})
+	}
+	wait.Wait()
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	var errs cli.ErrorList
+	changed := 0
+	for _, s := range d.plan.Services {
+		if all[s.Name].changed {
+			changed++
+		}
+		if err := all[s.Name].err; err != nil {
+			errs = append(errs, err)
+			for _, orphan := range all[s.Name].stopped {
+				d.say("%s is kept, and stopped for %s. orch rm %s && orch restart %s goes back to it", orphan, s.Name, s.Job.Name, orphan)
+			}
+		}
+	}
+	switch {
+	case len(errs) > 0:
+		return errs
+	case changed == 0:
+		d.say("%s has not changed: it was like this already", d.plan.Project)
+	default:
+		d.say("%s: %s of %s changed", d.plan.Project, fmt.Sprint(changed), output.Count(len(all), "service"))
+	}
+	if len(orphans) > 0 && !d.prune {
+		d.say("the file does not have %s any more: --prune removes that", strings.Join(orphans, ", "))
+		return nil
+	}
+	return d.remove(ctx, c, orphans)
+}
+
+// start brings one service to what the file says.
+func (d *command) start(ctx context.Context, cmd *cobra.Command, c cli.Client, s *rollout, all map[string]*rollout, screen *progress.Screen, redraw bool) error {
+	for _, after := range s.After {
+		other := all[after.Service]
+		select {
+		case <-other.done:
+		default:
+			if redraw {
+				screen.Show(s.Job.Name, []string{fmt.Sprintf("%s  waits for %s", s.Job.Name, after.Service)})
+			}
+		}
+		if err := other.until(after.Condition); err != nil {
+			screen.Show(s.Job.Name, nil)
+			if ctx.Err() == nil {
+				fmt.Fprintf(screen, "%s is left as it is, since it depends on %s\n", s.Job.Name, after.Service)
+			}
+			return exit.Status(exit.Code(err))
+		}
+	}
+	w := cli.NewWaiter(d.env, c, time.Duration(d.timeout))
+	w.Stderr, w.Redraw = screen, redraw
+	for _, orphan := range d.stopBefore[s.Job.Name] {
+		if err := d.stopFirst(ctx, w, orphan, s.Name); err != nil {
+			return err
+		}
+		s.stopped = append(s.stopped, orphan)
+	}
+	j := &progress.Job{Waiter: w, Name: s.Job.Name, Stable: time.Second, AfterFailure: s.Job.Monitor(), Short: true, Screen: screen, Healthy: awaitedAs(all, s.Name, compose.Healthy), Ended: awaitedAs(all, s.Name, compose.Ended), Runs: func() { close(s.runs) }}
+	old, err := d.write(ctx, cmd, c, s, j)
+	if err != nil {
+		return fmt.Errorf("cannot deploy %s: %w", s.Job.Name, err)
+	}
+	if s.Job.Schedule != "" || d.detach && !awaitedAs(all, s.Name, "") {
+		j.NotWatched()
+		return nil
+	}
+	err = j.UntilReached(ctx, old)
+	if errors.Is(err, exit.Status(exit.Failed)) && s.Job.Type == api.ServiceJob && endedWell(ctx, c, s.Job.Name) {
+		fmt.Fprintf(screen, "%s ended by itself, without an error. If it is to run only once, write restart: on-failure in the file\n", s.Job.Name)
+	}
+	return err
+}
+
+// until waits until a service that depends on s with this condition can start. It fails if s has not got there.
+func (s *rollout) until(condition string) error {
+	if condition == compose.Healthy || condition == compose.Ended {
+		<-s.done
+		return s.err
+	}
+	select {
+	case <-s.runs: // s may need the other service to get healthy
+		return nil
+	case <-s.done:
+	}
+	select {
+	case <-s.runs: // both are closed: that it ran decides
+		return nil
+	default:
+		return s.err
+	}
+}
+
+// endedWell reports whether a task of a job has ended with exit code 0.
+func endedWell(ctx context.Context, c cli.Client, job string) bool {
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	tasks, _ := c.Tasks(ctx, api.TaskFilter{Job: job, All: true}) // without an answer, there is only no hint
+	return slices.ContainsFunc(tasks, func(t api.Task) bool { return t.ExitCode != nil && *t.ExitCode == 0 })
+}
+
+// awaitedAs reports whether some service depends on that one with this condition; "" is any.
+func awaitedAs(all map[string]*rollout, name, condition string) bool {
+	for _, s := range all {
+		if slices.ContainsFunc(s.After, func(a compose.Condition) bool {
+			return a.Service == name && (condition == "" || a.Condition == condition)
+		}) {
+			return true
+		}
+	}
+	return false
+}
+
+// write stores the job, and starts it if it was stopped, has ended for good or has failed. It returns the templates
+// of the tasks that have to be replaced.
+func (d *command) write(ctx context.Context, cmd *cobra.Command, c cli.Client, s *rollout, j *progress.Job) (old map[string]bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	var before progress.Status
+	_, exists := d.jobs[s.Job.Name]
+	if exists {
+		if before, err = progress.StatusOf(ctx, c, s.Job.Name); err != nil {
+			return nil, err
+		}
+		j.After(before)
+	}
+	s.KeepReservation(d.jobs[s.Job.Name])
+	asked := d.env.Now()
+	w, err := d.ports.put(ctx, c, s.Job, d.options(s.Job))
+	if err != nil {
+		return nil, err
+	}
+	s.changed = !exists || w.Job.ETag != before.Job.ETag || d.ports.gaveUp(s.Job.Name)
+	j.Retried = exists && w.Job.Template == before.Job.Template && before.ShouldRetry()
+	if j.Retried && w.Job.Type == api.BatchJob { // only a stopped one can be started, and what is complete stays so
+		if _, err = c.Stop(ctx, s.Job.Name, api.WriteOptions{}); err != nil {
+			return nil, err
+		}
+	}
+	if exists && (before.Stopped() || j.Retried || ended(before.Job) && !s.changed && s.Job.Schedule == "") {
+		if w, err = c.Restart(ctx, s.Job.Name, api.WriteOptions{}); err != nil {
+			return nil, err
+		}
+		s.changed = true
+	}
+	if s.changed {
+		j.Stored(w, d.env.Now().Sub(asked))
+	}
+	j.Timeout = cli.RolloutTimeout(cmd, j.Timeout, w.Job)
+	if !exists || w.Job.Type == api.BatchJob {
+		return nil, nil
+	}
+	old = before.Templates()
+	delete(old, w.Job.Template)
+	s.changed = s.changed || len(old) > 0 // one of its secrets has changed
+	return old, nil
+}
+
+// ended reports whether no task of j runs, and none starts again by itself. The tasks of a batch job that have
+// succeeded are not run again.
+func ended(j api.Job) bool { return j.Over() || j.Status != nil && j.Status.Over }
+
+// remove removes jobs that the files do not have any more. Their volumes stay.
+func (d *command) remove(ctx context.Context, c cli.Client, names []string) error {
+	var errs cli.ErrorList
+	for _, name := range names {
+		before, err := progress.StatusOf(ctx, c, name)
+		if err == nil {
+			_, err = c.Remove(ctx, name, api.WriteOptions{})
+		}
+		if api.CodeOf(err) == api.JobNotFound {
+			continue
+		}
+		if err == nil {
+			j := &progress.Job{Waiter: cli.NewWaiter(d.env, c, time.Duration(d.timeout)), Name: name, Short: true}
+			err = j.UntilGone(ctx, before)
+		}
+		if err != nil && !errors.As(err, new(exit.Status)) {
+			err = fmt.Errorf("cannot remove %s: %w", name, err)
+		}
+		if err != nil {
+			errs = append(errs, err)
+			continue
+		}
+		d.say("%s removed", name)
+	}
+	return errs.OrNil()
+}

@@ -1,0 +1,303 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+type command struct {
+	env                         *cli.Env
+	source                      compose.Source
+	format                      cli.FormatFlags
+	dryRun, prune, detach, pull bool
+	takeOver, rebuild           bool
+	timeout                     jobspec.Seconds
+
+	plan       compose.Plan
+	dir        string              // of the project
+	named      bool                // somebody has chosen its name
+	jobs       map[string]api.Job  // the jobs of the project that there are, by name
+	here       api.Node            // the node of this machine, if services may need that
+	remote     bool                // this machine is no node, and here is the one that answers
+	needs      []string            // what it has to allow for the services that start there
+	stopBefore map[string][]string // for a new job, the orphans that have to stop before it starts
+	ports      handover
+
+	allServices []compose.Service // all that the files have, if only some are deployed
+	newVolumes  []placement.NewVolumes
+}
+
+func NewCommand(env *cli.Env) *cobra.Command {
+	d := &command{env: env, timeout: jobspec.Seconds(10 * time.Minute)}
+	cmd := &cobra.Command{
+		Use:        "deploy [FILE|SERVICE...]",
+		SuggestFor: []string{"up", "compose", "stack"},
+		Short:      "Run what a Compose file says, on all machines",
+		Long: `Run what a Compose file says, on all machines, and wait until it runs. Without FILE, this is
+compose.yaml or docker-compose.yml in this directory or one above it, as with docker compose. With
+the name of a SERVICE, only that and what it depends on is deployed. A file of that name wins.
+
+Each service becomes a job: web in the project shop is the job shop-web. In the directory of the
+file, other commands know it as web, too: orch logs web. Services reach each other by their names,
+wherever they run, and their ports are open on every machine. Images that are built here are handed
+to the other machines, and so are files that services mount, and directories that they mount
+read-only. A service that mounts anything else of this machine runs only here, and the machine has
+to allow it (orch start --allow host-mounts). For that, this machine has to be a node. If it is
+none, as a laptop or CI, sending the images that it builds needs the token of an admin.
+
+Deploying again changes only what differs, starts what was stopped, and tries again what has
+failed. What orch cannot do as the file says is printed with its line. If the project would not
+work, nothing is changed.
+
+A new service must not write to data that something else still changes: a service that the file
+does not have any more, or docker compose. So deploy refuses it, and says how to end the other one.
+
+If a service fails or finds no room, those that depend on it are left as they are. The exit
+codes are those of orch run.`,
+		Example: `  orch deploy
+  orch deploy web                                        # and what web depends on
+  orch deploy compose.yaml production.yaml --prune
+  orch deploy --dry-run
+  orch ps -p shop                                        # the tasks of the project
+  orch rm -p shop --volumes                              # remove it with its data`,
+		RunE: d.run,
+	}
+	f := cmd.Flags()
+	f.StringArrayVarP(&d.source.Files, "file", "f", nil, "read this `FILE`; later ones change earlier ones, and - is stdin")
+	f.StringVarP(&d.source.Project, "project", "p", "", "`NAME` of the project (default: as the file says, or the name of its directory)")
+	f.StringArrayVar(&d.source.Profiles, "profile", nil, "also run the services of this `PROFILE`; * is all")
+	f.StringArrayVar(&d.source.EnvFiles, "env-file", nil, "read variables for the file from `FILE` in place of .env")
+	f.BoolVar(&d.dryRun, "dry-run", false, "change nothing, and say what would change and where the tasks would run")
+	f.BoolVar(&d.prune, "prune", false, "remove the services of the project that the file does not have any more")
+	f.BoolVar(&d.takeOver, "take-over", false, "go on with a project that was deployed from another place, as after its directory was moved")
+	f.BoolVar(&d.rebuild, "build", false, "also build images again whose files have not changed")
+	f.BoolVar(&d.source.NoBuild, "no-build", false, "build nothing: pull the images of the file, as for a copy without its sources")
+	f.BoolVar(&d.pull, "pull", false, "ask the registry for new images of the same names")
+	f.BoolVarP(&d.detach, "detach", "d", false, "wait only for services on which others depend")
+	f.Var(&d.timeout, "timeout", "how long to wait for each service; 0 waits for ever")
+	cmd.ValidArgsFunction = func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		return []cobra.Completion{"yaml", "yml"}, cobra.ShellCompDirectiveFilterFileExt
+	}
+	return cli.WithFormat[api.Job](env, cmd, &d.format, "name")
+}
+
+func (d *command) run(cmd *cobra.Command, args []string) error {
+	if err := d.read(cmd.Context(), args); err != nil {
+		return err
+	}
+	return cli.WithClient(d.env, cmd, func(ctx context.Context, c cli.Client) error {
+		if err := d.check(ctx, c); err != nil {
+			return err
+		}
+		d.printCopies()
+		for _, job := range d.plan.Jobs() {
+			jobview.WarnOfDayFields(d.env, job.Schedule)
+		}
+		jobview.WarnOfTwoWriters(ctx, d.env, c, "write x-orch-on-partition: freeze below its service, which is --on-partition freeze of orch update %s", d.plan.Jobs()...)
+		if d.dryRun {
+			d.planner().KeepCompleted()
+			return d.printDryRun(ctx, cmd, c)
+		}
+		if err := d.prepare(ctx, c); err != nil {
+			return err
+		}
+		d.createVolumes(ctx, c)
+		d.planner().KeepCompleted()
+		if err := d.apply(ctx, cmd, c); err != nil {
+			return err
+		}
+		jobs := d.plan.Jobs()
+		jobview.WarnOfPorts(ctx, d.env, c, jobs...)
+		fresh := slices.DeleteFunc(jobs, func(j api.Job) bool { _, known := d.jobs[j.Name]; return known })
+		jobview.WarnOfAnonymousVolumes(ctx, d.env, c, "a volume for %s in the file keeps it where the data is", fresh...)
+		l, err := cli.ReadList(ctx, c, "/v1/jobs", func(job api.Job) bool { return job.Labels[api.LabelProject] == d.plan.Project })
+		if err != nil {
+			return fmt.Errorf("cannot show %s: %w", d.plan.Project, err)
+		}
+		return jobview.Printer(d.env).Print(d.env.Stdout, d.format.Options, l)
+	})
+}
+
+// read makes the plan of the files, and says what will not be as they say.
+func (d *command) read(ctx context.Context, args []string) error {
+	for _, word := range args {
+		if isFile(word) {
+			d.source.Files = append(slices.Clip(d.source.Files), word)
+		} else {
+			d.source.Services = append(d.source.Services, word)
+		}
+	}
+	d.source.Environ = d.env.Environ()
+	d.source.Dir, _ = os.Getwd() // only for errors
+	project, err := compose.Load(ctx, d.source)
+	if err == nil {
+		d.plan, d.dir, d.named = compose.Make(project), project.WorkingDir, project.Named
+		if len(d.source.Services) > 0 {
+			d.allServices = slices.Clone(d.plan.Services)
+			err = d.plan.Select(d.source.Services)
+		}
+	}
+	if err != nil {
+		hint := "nothing was changed"
+		for _, word := range args { // as in orch deploy up
+			hint = cmp.Or(cli.DockerCommandHints[word], hint)
+		}
+		return &exit.UsageError{Text: "cannot deploy: " + err.Error(), Hint: hint}
+	}
+	for _, text := range project.Warnings {
+		d.say("warning: %s", text)
+	}
+	for _, f := range d.plan.Warnings(enforcesSELinux()) {
+		d.say("warning: %s", f)
+	}
+	for _, f := range d.plan.Refused() {
+		d.say("error: %s", f)
+	}
+	if bad := len(d.plan.Refused()); bad > 0 {
+		return &exit.UsageError{Text: fmt.Sprintf("%s cannot be deployed: %s", d.plan.Project, output.Count(bad, "error")), Hint: "nothing was changed"}
+	}
+	if len(d.plan.Services) == 0 {
+		return &exit.UsageError{Text: d.plan.Project + " has no services to run", Hint: "--profile adds those of a profile"}
+	}
+	return nil
+}
+
+// enforcesSELinux reports whether SELinux can deny containers of this machine what they mount.
+func enforcesSELinux() bool {
+	mode, err := os.ReadFile("/sys/fs/selinux/enforce")
+	return err == nil && strings.TrimSpace(string(mode)) == "1"
+}
+
+// isFile reports whether an argument is meant as a Compose file, and not as a service.
+func isFile(word string) bool {
+	if info, err := os.Stat(word); err == nil && !info.IsDir() {
+		return true
+	}
+	return word == "-" || strings.ContainsAny(word, `/\`) || slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(word)))
+}
+
+func (d *command) say(text string, args ...any) {
+	fmt.Fprintln(d.env.Stderr, output.Clean(fmt.Sprintf(text, args...)))
+}
+
+// check fits the plan to the cluster, and fails if the project would not work there. It changes no job.
+func (d *command) check(ctx context.Context, c cli.Client) error {
+	if err := d.readJobs(ctx, c); err != nil {
+		return err
+	}
+	if err := d.checkOrigin(); err != nil {
+		return err
+	}
+	if name := d.plan.Hidden(); name != "" && len(d.jobs) == 0 { // the name of a project that runs stays
+		d.say("warning: give the project another name with -p. With this one, no container could reach hosts of the internet such as %s, which means a service", name)
+	}
+	for _, step := range []func(context.Context, cli.Client) error{d.checkPlatforms, d.findNetworkOwners, d.placeLocal, d.checkUpload, d.placeProxies, d.placeMonitoring, d.colocate, d.checkWriters, d.checkPorts, d.checkAllowances, d.checkWrites} {
+		if err := step(ctx, c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readJobs finds the jobs of the project that there are. It fails if a job of somebody else has the name
+// of a service.
+func (d *command) readJobs(ctx context.Context, c cli.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	all, err := c.Jobs(ctx)
+	if err != nil {
+		return fmt.Errorf("cannot deploy %s: %w", d.plan.Project, err)
+	}
+	d.jobs = map[string]api.Job{}
+	for _, job := range all {
+		own := job.Labels[api.LabelProject] == d.plan.Project
+		if own {
+			d.jobs[job.Name] = job
+		}
+		if !own && d.plan.Has(job.Name) {
+			return api.Errorf(api.JobExists, "there is a job %s already that does not belong to the project %s", job.Name, d.plan.Project).
+				WithHint("orch rm %s removes it; -p gives the project another name", job.Name)
+		}
+	}
+	for i := range d.plan.Services {
+		job := &d.plan.Services[i].Job
+		if old, ok := d.jobs[job.Name]; ok && old.Image == job.Image && job.Pull != "always" && !d.pull {
+			job.Digest = old.Digest
+		}
+	}
+	return nil
+}
+
+// orphans returns the jobs of the project that the files do not have any more, sorted.
+func (d *command) orphans() []string {
+	var names []string
+	for name, job := range d.jobs {
+		if !job.Attended && !slices.Contains(d.plan.Disabled, name) && !d.plan.Has(name) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// options are those of the write of a job. The digest of an image stays, unless it is to be asked for.
+func (d *command) options(job api.Job) api.WriteOptions {
+	old, exists := d.jobs[job.Name]
+	if !exists {
+		return api.WriteOptions{IfNoneMatch: "*"}
+	}
+	return api.WriteOptions{IfMatch: old.ETag, KeepDigest: old.Image == job.Image && job.Pull != "always" && !d.pull}
+}
+
+// printDryRun prints what deploy would do. It ends with exit code 5 if tasks would find no node.
+func (d *command) printDryRun(ctx context.Context, cmd *cobra.Command, c cli.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	if !cmd.Flags().Changed("output") && d.format.Template == "" {
+		d.format.Format = "table"
+	}
+	var slots []api.PlanSlot
+	var what []string
+	for _, s := range d.plan.Services {
+		s.KeepReservation(d.jobs[s.Job.Name])
+		planned, err := d.ports.plan(ctx, c, s.Job, d.options(s.Job))
+		if err != nil {
+			return fmt.Errorf("cannot plan %s: %w", s.Job.Name, err)
+		}
+		slots = append(slots, planned.Plan.Slots...)
+		line := planned.Plan.Action + " " + s.Job.Name
+		if planned.Plan.Action == "update" || planned.Plan.Action == "replace" {
+			line += ": " + strings.Join(d.jobs[s.Job.Name].Differs(planned), ", ")
+		}
+		what = append(what, line)
+	}
+	if err := jobview.PlanPrinter().PrintAll(d.env.Stdout, d.format.Options, slots); err != nil {
+		return err
+	}
+	for _, name := range d.orphans() {
+		if d.prune {
+			what = append(what, "remove "+name)
+		}
+	}
+	for _, line := range what {
+		d.say("dry run: %s", line)
+	}
+	return jobview.CheckPlaced(d.env, slots)
+}

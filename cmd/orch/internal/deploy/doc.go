@@ -1,0 +1,13 @@
+// Package deploy is the command orch deploy, which runs the services of a Compose project as jobs.
+//
+// It works in four steps, and changes nothing before the third:
+//
+//  1. read: package compose turns the Compose files into a plan with one job for each service.
+//  2. check: the plan is fitted to the cluster, and refused if it would not work there. Package placement decides which
+//     services must run on which machine.
+//  3. prepare: volumes, directories, images and secrets are created and sent to the nodes.
+//  4. apply: each job is written when the services that it depends on are ready, and the command waits for its tasks.
+//
+// "This machine" is the one on which orch deploy runs. It need not be a node: on a laptop or in CI, the node that answers the
+// requests is another machine.
+package deploy

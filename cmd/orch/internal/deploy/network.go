@@ -1,0 +1,58 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+)
+
+// localByNetwork returns why a service can run only on this machine, since one with which it shares a network can, or "".
+func (d *command) localByNetwork(s *compose.Service) string {
+	network := func(s *compose.Service) string { return cmp.Or(s.Job.NetworkOf(), s.Job.Name) }
+	for i := range d.plan.Services {
+		if o := &d.plan.Services[i]; o != s && network(o) == network(s) && o.Here() != "" {
+			return fmt.Sprintf("it shares its network with %s, which %s", o.Name, strings.TrimPrefix(o.Here(), "it "))
+		}
+	}
+	return ""
+}
+
+// findNetworkOwners finds the jobs for services that use the network of a container of another project. The file names the
+// container, whose name is an alias of its service.
+func (d *command) findNetworkOwners(ctx context.Context, c cli.Client) error {
+	var services []api.NamedService
+	for i := range d.plan.Services {
+		s := &d.plan.Services[i]
+		name := s.Job.NetworkOf()
+		is := func(o api.NamedService) bool { return o.Job == name }
+		if name == "" || d.plan.Has(name) {
+			continue
+		}
+		if services == nil {
+			ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+			defer cancel()
+			var err error
+			if services, err = c.Services(ctx); err != nil {
+				return fmt.Errorf("cannot find out whose network %s uses: %w", s.Name, err)
+			}
+		}
+		if slices.ContainsFunc(services, is) {
+			continue
+		}
+		at := slices.IndexFunc(services, func(o api.NamedService) bool {
+			return slices.ContainsFunc(o.Aliases, func(alias string) bool { return strings.EqualFold(alias, name) })
+		})
+		if at < 0 {
+			d.say("warning: %s waits until there is a job %s, whose network it uses", s.Name, name)
+			continue
+		}
+		s.Job.NetworkMode = "job:" + services[at].Job
+	}
+	return nil
+}

@@ -1,0 +1,107 @@
+package deploy
+
+import (
+	"maps"
+	"net/url"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// checkOrigin notes with each job from where its project comes. It fails if the project was deployed from another
+// place, and has its name only from its directory: two such projects are often not the same.
+func (d *command) checkOrigin() error {
+	var known []string
+	for _, name := range slices.Sorted(maps.Keys(d.jobs)) {
+		if from := d.jobs[name].Labels[api.LabelOrigin]; from != "" {
+			known = append(known, from)
+		}
+	}
+	origin := originOf(d.dir)
+	if len(known) > 0 && !slices.Contains(known, origin) && !d.takeOver {
+		if !d.named {
+			return api.Errorf(api.JobExists, "there is a project %s already, from %s, and this one is from %s", d.plan.Project, known[0], origin).
+				WithHint("-p NAME, or name: NAME in the file, gives this project another name; --take-over goes on with the other one, if this is the same project in a new place")
+		}
+		origin = known[0] // deploying from several places in turn changes nothing
+	}
+	for _, s := range d.plan.Services {
+		from := origin
+		if old, exists := d.jobs[s.Job.Name]; exists && s.Job.Type == api.BatchJob { // a change would run it again
+			from = old.Labels[api.LabelOrigin]
+		}
+		if from != "" {
+			s.Job.Labels[api.LabelOrigin] = from
+		}
+	}
+	return nil
+}
+
+// originOf returns the remote of the git checkout that dir is in, with the path in it. Without one, it returns
+// this machine and dir.
+func originOf(dir string) string {
+	if direct, err := filepath.EvalSymlinks(dir); err == nil {
+		dir = direct
+	}
+	host, _ := os.Hostname()
+	origin := host + ":" + dir
+	for root := dir; ; root = filepath.Dir(root) {
+		if _, err := os.Stat(filepath.Join(root, ".git")); err == nil {
+			below, _ := filepath.Rel(root, dir)
+			if remote := remoteOf(root); remote != "" {
+				origin = path.Join(remote, filepath.ToSlash(below))
+			}
+			break
+		}
+		if root == filepath.Dir(root) {
+			break
+		}
+	}
+	const most = 256 // bytes of a label, which has no control characters
+	return strings.Map(func(r rune) rune {
+		if r == utf8.RuneError || unicode.IsControl(r) {
+			return -1
+		}
+		return r
+	}, origin[max(0, len(origin)-most):])
+}
+
+// remoteOf returns the remote of the git checkout at root, such as "github.com/me/shop", or "" if it has none on
+// another machine.
+func remoteOf(root string) string {
+	// With --git-dir, git does not mind if the checkout belongs to another user.
+	out, err := exec.Command("git", "--git-dir", filepath.Join(root, ".git"), "config", "--get-regexp", `^remote\..*\.url$`).Output()
+	if err != nil {
+		return ""
+	}
+	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
+	i := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "remote.origin.url ") })
+	_, remote, _ := strings.Cut(lines[max(0, i)], " ")
+	return plainRemote(remote)
+}
+
+// sshRemote matches me@github.com:me/shop.git, which is the short form of an address for ssh.
+var sshRemote = regexp.MustCompile(`^(?:[^/]*@)?([^/:@]+):(.+)$`)
+
+// plainRemote returns the host and the path of a remote, which are the same however somebody reaches it. It
+// leaves out the user, the password and the port. For a directory of this machine it returns "".
+func plainRemote(remote string) string {
+	host, file := "", ""
+	if short := sshRemote.FindStringSubmatch(remote); short != nil && !strings.Contains(remote, "://") {
+		host, file = short[1], short[2]
+	} else if u, err := url.Parse(remote); err == nil {
+		host, file = u.Hostname(), u.Path
+	}
+	if host == "" || strings.Contains(file, "@") { // it could be the end of a password
+		return ""
+	}
+	return path.Join(strings.ToLower(host), strings.TrimSuffix(strings.TrimSuffix(file, "/"), ".git"))
+}

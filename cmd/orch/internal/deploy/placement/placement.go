@@ -1,0 +1,94 @@
+// Package placement decides where the services of a Compose project must run, before orch deploy stores any job.
+//
+// The cluster places each job alone. It does not know that two services will share a volume, so the first of them to start
+// would choose the machine for all. Nor does it know that a monitoring service is meant to show the machine on which the user
+// deploys. A [Planner] makes these decisions for the whole project, and writes them into the jobs as constraints.
+//
+// The package does no I/O. The caller reads the nodes and volumes, prints [Planner.Notes], and creates the [NewVolumes].
+package placement
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
+)
+
+// A Planner places the services of one project. Its methods change the services of Plan in place.
+type Planner struct {
+	Plan   *compose.Plan      // the services that are deployed now
+	All    []compose.Service  // all services of the Compose files if Plan has only some of them, else nil
+	Jobs   map[string]api.Job // the project's jobs that the cluster has already, by name
+	Self   api.Node           // the node that answers the requests of orch deploy; zero if it has not been read
+	Local  bool               // Self is the machine on which orch deploy runs
+	DryRun bool               // no volume will be created, so constraints have to show where the volumes would be
+
+	Notes []string // output: lines that tell the user what was decided, in order
+	Needs []string // output: what Self has to allow (orch start --allow) for the services that were placed on it
+}
+
+// A Cluster is the state of the cluster on which the decisions of a [Planner] are based.
+type Cluster struct {
+	Nodes   []api.Node
+	Volumes []api.VolumeCopy // the volume records of all nodes
+}
+
+func (p *Planner) note(format string, args ...any) {
+	p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
+}
+
+// nodePrefix begins a constraint that names one node by its ID.
+const nodePrefix = "node.id=="
+
+// OnNode returns the constraint that lets a job run only on the node with the given ID.
+func OnNode(id api.NodeID) string { return nodePrefix + string(id) }
+
+// NodeOf returns the node that the first constraint of the form node.id==ID names, or "" if there is no such constraint.
+func NodeOf(constraints []string) api.NodeID {
+	for _, text := range constraints {
+		if id, ok := strings.CutPrefix(text, nodePrefix); ok {
+			return api.NodeID(id)
+		}
+	}
+	return ""
+}
+
+// firstElsewhere returns the index of the first of volumes that is not on the machine of p.Self, or -1 if there is none.
+func (p *Planner) firstElsewhere(volumes []api.VolumeCopy, nodes []api.Node) int {
+	return slices.IndexFunc(volumes, func(v api.VolumeCopy) bool {
+		return v.Node != p.Self.ID && !slices.ContainsFunc(nodes, func(n api.Node) bool { return n.ID == v.Node && sameMachine(n, p.Self) })
+	})
+}
+
+// sameMachine reports whether two nodes have the same host address, as agents do that share a Docker engine.
+func sameMachine(a, b api.Node) bool {
+	hostA, _, errA := net.SplitHostPort(a.Address)
+	hostB, _, errB := net.SplitHostPort(b.Address)
+	return errA == nil && errB == nil && (hostA == hostB || net.ParseIP(hostA).IsLoopback() && net.ParseIP(hostB).IsLoopback())
+}
+
+// KeepCompleted gives the service of a completed batch job the constraints that the stored job has, if nothing differs but the
+// constraints that orch deploy adds to those of the Compose file. Any change would run the job again.
+func (p *Planner) KeepCompleted() {
+	for i := range p.Plan.Services {
+		s := &p.Plan.Services[i]
+		old := p.Jobs[s.Job.Name]
+		if old.Type != api.BatchJob || old.Schedule != "" || old.Status == nil || old.Status.State != api.JobComplete ||
+			slices.ContainsFunc(s.Constraints, func(text string) bool { return !slices.Contains(old.Constraints, text) }) {
+			continue
+		}
+		kept := *s
+		kept.Job.Constraints = old.Constraints
+		kept.KeepReservation(old)
+		old.Secrets = slices.Clone(old.Secrets)
+		for k := range old.Secrets {
+			old.Secrets[k].Version = "" // set by the cluster, so a job from a file never has it
+		}
+		if len(old.Differs(kept.Job)) == 0 {
+			*s = kept
+		}
+	}
+}

@@ -1,0 +1,109 @@
+package deploy
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+)
+
+// On a laptop or in CI, the node that answers has another engine. Deploy sends it the images that it builds and the directories
+// that services mount read-only, and that node hands them to the others.
+
+// checkUpload fails if images have to be sent, and the token is not that of an admin.
+func (d *command) checkUpload(ctx context.Context, c cli.Client) error {
+	i := slices.IndexFunc(d.plan.Services, func(s compose.Service) bool { return s.Build != nil })
+	if i < 0 || !d.remote || !notAdmin(ctx, c) {
+		return nil
+	}
+	return api.Errorf(api.Forbidden, "%s cannot be deployed, and nothing was changed: the image of %s is built on this machine, and sending it to %s needs the token of an admin", d.plan.Project, d.plan.Services[i].Name, d.here.Name).
+		WithHint("use a token with the role admin. Or push the image to a registry, name it as image in the file, and run orch deploy --no-build")
+}
+
+// distributeTree hands what a service mounts to all machines. Only on a node does that need the docker command.
+func (d *command) distributeTree(ctx context.Context, c cli.Client, t compose.Tree, service string) error {
+	if !d.remote {
+		if err := d.importTree(ctx, t); err != nil {
+			return err
+		}
+	}
+	return d.distribute(ctx, c, t.Image, "what "+service+" mounts", func() error { return upload(ctx, c, api.ImageLoad{Image: t.Image}, t.Archive) })
+}
+
+// distributeImage hands the image of a service to all machines.
+func (d *command) distributeImage(ctx context.Context, c cli.Client, image, service string) error {
+	return d.distribute(ctx, c, image, "the image of "+service, func() error {
+		id, err := d.docker(ctx, nil, "image", "inspect", "--format", "{{.Id}}", image)
+		if err != nil {
+			return err
+		}
+		return upload(ctx, c, api.ImageLoad{Image: image, ID: id}, func(w io.Writer) error { return d.runDocker(ctx, nil, nil, w, "save", id) })
+	})
+}
+
+// distribute has the node that answers hand an image to all others. If that node lacks the image, hand calls upload first. What says for
+// people what the image is.
+func (d *command) distribute(ctx context.Context, c cli.Client, image, what string, upload func() error) error {
+	push := api.ImagePush{Image: image, Temporary: true}
+	err := cli.NewWaiter(d.env, c, 0).PushImage(ctx, push, what)
+	if api.CodeOf(err) == api.ImageNotFound || d.remote && err != nil && !errors.As(err, new(exit.Status)) {
+		d.say("sending %s to %s", what, d.here.Name)
+		if err := upload(); api.CodeOf(err) == api.NotFound {
+			return api.Errorf(api.NotSupported, "%s runs an earlier release of orch, to which nothing can be sent", d.here.Name).WithHint("upgrade it, or run orch deploy on a node")
+		} else if err != nil {
+			return err
+		}
+		err = cli.NewWaiter(d.env, c, 0).PushImage(ctx, push, what)
+	}
+	if err != nil {
+		d.say("not all machines have %s yet: the others copy it when they need it", what)
+	}
+	return nil
+}
+
+// upload sends the archive that write writes to the node that answers.
+func upload(ctx context.Context, c cli.Client, load api.ImageLoad, write func(io.Writer) error) error {
+	r, w := io.Pipe()
+	defer r.Close()
+	written := make(chan error, 1)
+	go func() {
+		err := write(w)
+		written <- err
+		w.CloseWithError(err)
+	}()
+	archive := bufio.NewReader(r)
+	if _, err := archive.Peek(1); err != nil { // an engine packs a large image first, for longer than a node waits
+		return fmt.Errorf("cannot pack it: %w", err)
+	}
+	err := c.LoadImage(ctx, load, archive)
+	select {
+	case fault := <-written:
+		if fault != nil {
+			return fmt.Errorf("cannot pack it: %w", fault)
+		}
+	default:
+	}
+	return err
+}
+
+// clusterHasBuilds reports whether the node that answers has the image of each service that is built, made of the same files.
+// Then a machine that has never built them, as in CI, need not do that: a new build can differ, and would replace the tasks.
+// It is all or none, since one image can be built from another.
+func (d *command) clusterHasBuilds(ctx context.Context, c cli.Client) bool {
+	return d.remote && !d.rebuild && !d.pull && !slices.ContainsFunc(d.plan.Services, func(s compose.Service) bool {
+		if s.Build == nil {
+			return false
+		}
+		old := d.jobs[s.Job.Name]
+		hash, err := s.BuildHash()
+		return err != nil || hash == "" || hash != old.Labels[api.LabelBuild] ||
+			c.PushImage(ctx, api.ImagePush{Image: old.Image, Nodes: []string{"self"}}, func(api.ImageCopy) error { return nil }) != nil
+	})
+}

@@ -1,0 +1,175 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/compose-spec/compose-go/v2/loader"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/check"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
+)
+
+// composeTimeout is how long all nodes together may take to say what docker compose has there.
+const composeTimeout = 6 * time.Second
+
+// composeWidth is how many nodes are asked at the same time for their containers of docker compose.
+const composeWidth = 8
+
+// checkWriters fails if a service that does not run yet would write to the same data as an orphan or a container of
+// docker compose: two databases on the same files destroy them. With --prune, it notes which orphans have to
+// stop first instead. Services that run already are never refused.
+func (d *command) checkWriters(ctx context.Context, c cli.Client) error {
+	var fresh []compose.Service
+	for _, s := range d.plan.Services {
+		old, exists := d.jobs[s.Job.Name]
+		if s.Job.Writes() && (!exists || old.Status != nil && old.Status.State == api.JobStopped) {
+			s.Job.Volumes = followLinks(s.Job.Volumes)
+			fresh = append(fresh, s)
+		}
+	}
+	if len(fresh) == 0 {
+		return nil
+	}
+	d.stopBefore = map[string][]string{}
+	for _, s := range fresh {
+		for _, name := range d.orphans() {
+			orphan := d.jobs[name]
+			orphan.Volumes = followLinks(orphan.Volumes)
+			data := s.Job.BothWrite(orphan)
+			if data == "" || orphan.Status != nil && orphan.Status.State == api.JobComplete || onOtherNode(s.Job, orphan) {
+				continue
+			}
+			if !d.prune {
+				return api.Errorf(api.Invalid, "%s cannot be deployed: %s would write to %s at the same time as %s, which the file does not have any more", d.plan.Project, s.Name, data, name).
+					WithHint("with --prune, orch deploy stops %s first, and then removes it. Its data stay", name)
+			}
+			d.stopBefore[s.Job.Name] = append(d.stopBefore[s.Job.Name], name)
+		}
+	}
+	return d.checkComposeWriters(ctx, c, fresh)
+}
+
+// followLinks returns volumes with the directories of this machine that links lead to. The same directory can be
+// mounted by several paths.
+func followLinks(volumes []api.Volume) []api.Volume {
+	volumes = slices.Clone(volumes)
+	for i, v := range volumes {
+		if to, err := filepath.EvalSymlinks(v.Source); err == nil && v.OfNode() {
+			volumes[i].Source = to
+		}
+	}
+	return volumes
+}
+
+// onOtherNode reports whether the two jobs are bound to different nodes, so that a directory is not the same for both.
+func onOtherNode(a, b api.Job) bool {
+	nodeA, nodeB := placement.NodeOf(a.Constraints), placement.NodeOf(b.Constraints)
+	return nodeA != "" && nodeB != "" && nodeA != nodeB
+}
+
+// checkComposeWriters asks each node that could run one of the services what docker compose has there. It warns of
+// nodes that do not say it.
+func (d *command) checkComposeWriters(ctx context.Context, c cli.Client, fresh []compose.Service) error {
+	ctx, cancel := context.WithTimeout(ctx, composeTimeout)
+	defer cancel()
+	nodes, err := c.Nodes(ctx)
+	if err != nil {
+		return fmt.Errorf("cannot deploy %s: %w", d.plan.Project, err)
+	}
+	var mu sync.Mutex // guards what follows
+	var found error
+	var silent []string
+	var group errgroup.Group
+	group.SetLimit(composeWidth)
+	for _, n := range nodes {
+		here := slices.DeleteFunc(slices.Clone(fresh), func(s compose.Service) bool {
+			return s.Job.Misfit(n.Traits()) != ""
+		})
+		if len(here) == 0 || !check.IsAlive(n) || !slices.Contains(n.Drivers, "docker") {
+			continue
+		}
+		group.Go(func() error {
+			all, err := c.NodeCompose(ctx, string(n.ID))
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				silent = append(silent, n.Name)
+			}
+			for _, container := range all {
+				found = cmp.Or(found, d.clash(here, container, n))
+			}
+			return nil
+		})
+	}
+	_ = group.Wait() // no error
+	if found == nil && len(silent) > 0 {
+		slices.Sort(silent)
+		d.say("warning: it is unknown whether docker compose still runs this project on %s. If it does, two programs may write to the same data: docker compose down ends that", strings.Join(silent, ", "))
+	}
+	return found
+}
+
+// clash returns the error for a container of docker compose that writes to the same data as one of the services.
+// Other projects may share data, but not with another copy of the same program.
+func (d *command) clash(fresh []compose.Service, with api.ComposeContainer, on api.Node) error {
+	for _, s := range fresh {
+		data := s.Job.BothWrite(api.Job{Volumes: with.Volumes})
+		own := with.Project == d.plan.Project || with.Dir == d.dir || compose.Repository(with.Image) == compose.Repository(s.Job.Image)
+		if data == "" || !own {
+			continue
+		}
+		state := "still runs"
+		if !with.Running {
+			state = "would start again with the Docker engine"
+		}
+		return api.Errorf(api.Invalid, "%s cannot be deployed: %s would write to %s at the same time as the container %s of docker compose, which %s on %s", d.plan.Project, s.Name, data, with.Name, state, on.Name).
+			WithHint("docker compose down removes that container and keeps its data. On %s: %s", on.Name, d.downCommand(with))
+	}
+	return nil
+}
+
+// downCommand returns the command that removes a container of docker compose.
+func (d *command) downCommand(c api.ComposeContainer) string {
+	words := "docker compose down"
+	if c.Project != loader.NormalizeProjectName(filepath.Base(c.Dir)) && (c.Project != d.plan.Project || c.Dir != d.dir) {
+		words = "docker compose -p " + c.Project + " down"
+	}
+	if !slices.ContainsFunc(d.plan.Services, func(s compose.Service) bool { return s.Name == c.Service }) {
+		words += " --remove-orphans" // the file has another name for it by now
+	}
+	if c.Dir != "" {
+		words = "cd '" + strings.ReplaceAll(c.Dir, "'", `'\''`) + "' && " + words
+	}
+	return words
+}
+
+// stopFirst stops an orphan before a service starts that has its data, and waits until it has ended.
+func (d *command) stopFirst(ctx context.Context, w *progress.Waiter, orphan, service string) error {
+	before, err := progress.StatusOf(ctx, w.Service, orphan)
+	if err != nil {
+		return fmt.Errorf("cannot stop %s: %w", orphan, err)
+	}
+	for _, t := range slices.Concat(before.Tasks, before.Leaving) {
+		if t.State == api.Lost {
+			return api.Errorf(api.NodeUnreachable, "cannot start %s: %s may still run on %s, which does not answer, and writes to the same data", service, t.ID, t.NodeName).
+				WithHint("deploy again when %s is back, or after orch node rm %s", t.NodeName, t.NodeName)
+		}
+	}
+	if _, err = w.Service.Stop(ctx, orphan, api.WriteOptions{}); err != nil {
+		return fmt.Errorf("cannot stop %s: %w", orphan, err)
+	}
+	fmt.Fprintf(w.Stderr, "%s stops first, since %s takes over its data\n", orphan, service)
+	return (&progress.Job{Waiter: w, Name: orphan}).UntilGone(ctx, before)
+}

@@ -1,0 +1,47 @@
+package jobview
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// CheckPlaced ends a dry run. If tasks would find no node, it says so and returns exit code 5.
+func CheckPlaced(env *cli.Env, slots []api.PlanSlot) error {
+	open := 0
+	for _, s := range slots {
+		if s.Node == "" && s.Action != "stop" {
+			open++
+		}
+	}
+	if open == 0 {
+		return nil
+	}
+	fmt.Fprintf(env.Stderr, "%s would find no node\n", output.Count(open, "task"))
+	return exit.Status(exit.Waiting)
+}
+
+func PlanPrinter() output.Printer[api.PlanSlot] {
+	return output.Printer[api.PlanSlot]{
+		Name: func(s api.PlanSlot) string { return s.Task },
+		Columns: []output.Column[api.PlanSlot]{
+			{Head: "TASK", Key: "task", Cell: func(s api.PlanSlot) string { return s.Task }},
+			{Head: "ACTION", Key: "action", Cell: func(s api.PlanSlot) string { return s.Action }},
+			{Head: "FROM", Key: "from", Cell: func(s api.PlanSlot) string { return cmp.Or(s.FromName, "-") },
+				Value: func(s api.PlanSlot) string { return string(s.From) }},
+			{Head: "NODE", Key: "node", Cell: func(s api.PlanSlot) string { return cmp.Or(s.NodeName, "-") },
+				Value: func(s api.PlanSlot) string { return string(s.Node) }},
+			{Head: "SCORE", Key: "score", Cell: func(s api.PlanSlot) string {
+				if s.Score == 0 {
+					return "-"
+				}
+				return fmt.Sprintf("%.3f", s.Score)
+			}},
+			{Head: "REASON", Key: "reason", Cell: func(s api.PlanSlot) string { return s.Reason }},
+		},
+	}
+}

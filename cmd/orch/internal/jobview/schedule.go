@@ -1,0 +1,57 @@
+package jobview
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// scheduleText is "0 3 * * * Europe/Berlin", or "" for a job without a schedule.
+func scheduleText(job api.Job) string { return strings.TrimSpace(job.Schedule + " " + job.TimeZone) }
+
+// nextRun returns when a job runs by its schedule, or the zero time.
+func nextRun(job api.Job) time.Time {
+	if job.Status == nil || job.Status.NextRun == nil {
+		return time.Time{}
+	}
+	return *job.Status.NextRun
+}
+
+// PrintNextRun says when a job with a schedule runs next, on the clock of the schedule.
+func PrintNextRun(env *cli.Env, job api.Job) {
+	next := nextRun(job)
+	if next.IsZero() {
+		fmt.Fprintf(env.Stderr, "%s is stopped, and its schedule is paused. orch restart %s runs it now, and then on schedule\n", job.Name, job.Name)
+		return
+	}
+	if zone, err := time.LoadLocation(job.TimeZone); err == nil {
+		next = next.In(zone)
+	}
+	fmt.Fprintf(env.Stderr, "%s runs next at %s, %s\n", job.Name, next.Format("2006-01-02 15:04 MST"), untilText(env.Now(), next))
+}
+
+// scheduledText says after the status of a job what its schedule is, and when it runs next. It is "" without one.
+func scheduledText(now time.Time, job api.Job) string {
+	switch next := nextRun(job); {
+	case job.Schedule == "":
+		return ""
+	case next.IsZero():
+		return fmt.Sprintf(", schedule paused (%s)", scheduleText(job))
+	case !next.After(now) && job.Status.Reason != "":
+		return fmt.Sprintf(", next run is late: %s (%s)", job.Status.Reason, scheduleText(job))
+	default:
+		return fmt.Sprintf(", next run %s (%s)", untilText(now, next), scheduleText(job))
+	}
+}
+
+// untilText is "in 3m", or "now" for a time that has come.
+func untilText(now, t time.Time) string {
+	if !t.After(now) {
+		return "now"
+	}
+	return "in " + output.Span(t.Sub(now))
+}

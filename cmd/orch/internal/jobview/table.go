@@ -1,0 +1,120 @@
+package jobview
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+func Printer(env *cli.Env) output.Printer[api.Job] {
+	status := func(get func(*api.Status) string) func(api.Job) string {
+		return func(j api.Job) string {
+			if j.Status == nil {
+				return "-"
+			}
+			return get(j.Status)
+		}
+	}
+	return output.Printer[api.Job]{
+		Name: func(j api.Job) string { return j.Name },
+		Columns: []output.Column[api.Job]{
+			{Head: "NAME", Key: "name", Cell: func(j api.Job) string { return j.Name }},
+			{Head: "TYPE", Key: "type", Cell: func(j api.Job) string { return string(j.Type) }},
+			{Head: "IMAGE", Key: "image", Cell: ProgramText},
+			{Head: "RUNNING", Cell: RunningText},
+			{Key: "running", Cell: status(func(s *api.Status) string { return strconv.Itoa(s.Running) })},
+			{Key: "wanted", Cell: status(func(s *api.Status) string { return strconv.Itoa(s.Wanted) })},
+			{Head: "GEN", Key: "generation", Cell: func(j api.Job) string { return strconv.FormatUint(j.Generation, 10) }},
+			{Head: "UPDATED", Key: "updated_at", Age: true, Cell: func(j api.Job) string { return output.Ago(env.Now(), j.UpdatedAt) },
+				Value: func(j api.Job) string { return output.Timestamp(j.UpdatedAt) }},
+			{Head: "STATUS", State: true, Cell: func(j api.Job) string { return StatusText(j) + scheduledText(env.Now(), j) }},
+			{Key: "state", Cell: status(func(s *api.Status) string { return string(s.State) })},
+			{Key: "reason", Cell: status(func(s *api.Status) string { return s.Reason })},
+			{Key: "schedule", Cell: scheduleText},
+			{Key: "next_run", Cell: func(j api.Job) string { return output.Timestamp(nextRun(j)) }},
+			{Head: "DRIVER", Key: "driver", Wide: true, Cell: func(j api.Job) string { return j.Driver }},
+			{Head: "CPUS", Key: "cpus", Wide: true, Cell: func(j api.Job) string { return j.Resources.CPUs.String() }},
+			{Head: "MEMORY", Key: "memory", Wide: true, Cell: func(j api.Job) string { return j.Resources.Memory.String() },
+				Value: func(j api.Job) string { return InBytes(j.Resources.Memory) }},
+			{Head: "PORTS", Key: "ports", Wide: true, Cell: func(j api.Job) string { return cmp.Or(PortsText(j.Ports), "-") }},
+			{Head: "COORDINATOR", Key: "coordinator", Wide: true, Cell: func(j api.Job) string { return cmp.Or(j.Coordinator.Short(), "-") },
+				Value: func(j api.Job) string { return string(j.Coordinator) }},
+			{Head: "LABELS", Key: "labels", Wide: true, Cell: func(j api.Job) string { return cmp.Or(LabelsText(j.Labels), "-") }},
+		},
+	}
+}
+
+// InBytes is an amount of memory for programs.
+func InBytes(b api.Bytes) string { return strconv.FormatInt(int64(b), 10) }
+
+// LabelsText is "a=1,b=2".
+func LabelsText(labels map[string]string) string {
+	var parts []string
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		parts = append(parts, key+"="+labels[key])
+	}
+	return strings.Join(parts, ",")
+}
+
+// ProgramText is the image or, for a process, the name of its program.
+func ProgramText(job api.Job) string {
+	if job.Image == "" && len(job.Command) > 0 {
+		return path.Base(job.Command[0])
+	}
+	return job.Image
+}
+
+// RunningText is "2/3". It counts the tasks of a complete batch job as running.
+func RunningText(job api.Job) string {
+	s := job.Status
+	switch {
+	case s == nil:
+		return "-"
+	case s.State == api.JobComplete:
+		return fmt.Sprintf("%d/%d", s.Wanted, s.Wanted)
+	}
+	return fmt.Sprintf("%d/%d", s.Running, s.Wanted)
+}
+
+// StatusText is the state of a job. If something is wrong, it adds the reason and the
+// command that tells more.
+func StatusText(job api.Job) string {
+	s := job.Status
+	if s == nil {
+		return "-"
+	}
+	text := string(s.State)
+	switch s.State {
+	case api.JobRunning, api.JobComplete, api.JobStopped, api.JobRemoving, api.JobScheduled:
+		return text
+	}
+	if s.Reason != "" {
+		text += ": " + s.Reason
+	}
+	return text + " (orch explain " + job.Name + ")"
+}
+
+// PortsText is "80->80/tcp" or "127.0.0.1:80->80/tcp", as docker writes it, and "*:80->80/tcp"
+// for a port of every node. A process has no port of its own: "80/tcp".
+func PortsText(ports []api.Port) string {
+	var parts []string
+	for _, p := range ports {
+		s := p.HostPort()
+		if p.Ingress() {
+			s = "*:" + s
+		}
+		if p.Target != 0 {
+			s += "->" + strconv.Itoa(p.Target)
+		}
+		parts = append(parts, s+"/"+p.Protocol)
+	}
+	return strings.Join(parts, ", ")
+}

@@ -1,0 +1,116 @@
+package jobview
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// WarnOfDayFields warns of a schedule that means other days than it does in a crontab. If both fields for days are limited, orch runs
+// on the days of either. Cron wants both to match if one begins with a star, as */2 does.
+func WarnOfDayFields(env *cli.Env, schedule string) {
+	fields := strings.Fields(schedule)
+	if len(fields) != 5 {
+		return
+	}
+	all := func(field string) bool { return field == "*" || field == "?" || field == "*/1" }
+	if month, week := fields[2], fields[4]; !all(month) && !all(week) && (month[0] == '*' || week[0] == '*') {
+		fmt.Fprintln(env.Stderr, output.Clean(fmt.Sprintf("warning: the schedule %q runs on the days %s of the month, and also on the days %s of the week. "+
+			"Cron would run it only on days that are both: for that, write * for one of them, and let the command check the day", schedule, month, week)))
+	}
+}
+
+// WarnOfTwoWriters warns of jobs whose only task writes to a volume on the network. If the task's node is out of
+// reach, another one starts the task, and both write to the same files. Advice says how to forbid that; its
+// place is for the name of the job.
+func WarnOfTwoWriters(ctx context.Context, env *cli.Env, c cli.Client, advice string, jobs ...api.Job) {
+	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j api.Job) bool {
+		return j.Type != api.ServiceJob || j.Replicas != 1 || j.Frozen() || len(j.WrittenVolumes()) == 0
+	})
+	if len(jobs) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	known, _ := c.Volumes(ctx) // without an answer, the jobs have to say it
+	for _, job := range jobs {
+		for _, v := range job.WrittenVolumes() {
+			shared := slices.ContainsFunc(known, func(k api.VolumeCopy) bool { return k.Name == v.For(0).Source && k.Shared })
+			if v.Anywhere() || shared && !job.StaysOnNode(v.Source) {
+				fmt.Fprintf(env.Stderr, "warning: %s writes to the volume %s, which is on the network. If its machine is out of reach, another one starts it, and two programs may write to the same files. For a database, forbid that: %s\n",
+					job.Name, output.Clean(v.Source), fmt.Sprintf(advice, job.Name))
+				break
+			}
+		}
+	}
+}
+
+// WarnOfPorts warns of the ingress ports of these jobs that a node cannot open. Without an answer there is no warning.
+func WarnOfPorts(ctx context.Context, env *cli.Env, c cli.Client, jobs ...api.Job) {
+	if !slices.ContainsFunc(jobs, func(j api.Job) bool {
+		return slices.ContainsFunc(j.Ports, func(p api.Port) bool { return p.Mode == api.PortIngress })
+	}) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	all, _ := c.Services(ctx)
+	for _, s := range all {
+		if !slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Name == s.Job }) {
+			continue
+		}
+		for _, text := range s.ClosedPortsText() {
+			fmt.Fprintf(env.Stderr, "warning: %s\n", output.Clean(text))
+		}
+		// Nodes of earlier releases name their own closed ports in the reason. It also has the ports and names that other jobs
+		// have, and refused connections, about which nothing is to be done now.
+		parts := strings.Split(s.Reason, "; ")
+		s.Reason = strings.Join(slices.DeleteFunc(parts, func(part string) bool { return strings.Contains(part, " refused a connection at ") }), "; ")
+		answers := slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Ready }) // else the reason is that nobody does
+		if answers && len(s.ClosedPorts) == 0 && s.Reason != "" {
+			fmt.Fprintf(env.Stderr, "warning: %s runs, but %s\n", s.Job, output.Clean(s.Reason))
+		}
+	}
+}
+
+// movable returns the jobs whose tasks start on another node when theirs fails. Jobs that share a network stay together.
+func movable(jobs []api.Job) []api.Job {
+	stays := func(j api.Job) bool {
+		return j.Type == api.GlobalJob || len(j.Data()) > 0 || j.Copies == 0 && len(j.BindingVolumes(0)) > 0 ||
+			slices.ContainsFunc(j.Constraints, func(text string) bool {
+				key, _, _ := strings.Cut(text, "==")
+				return slices.Contains([]string{"node.id", "node.hostname"}, strings.ToLower(strings.TrimSpace(key)))
+			})
+	}
+	network := func(j api.Job) string { return cmp.Or(j.NetworkOf(), j.Name) }
+	return slices.DeleteFunc(slices.Clone(jobs), func(j api.Job) bool {
+		return slices.ContainsFunc(jobs, func(o api.Job) bool { return network(o) == network(j) && stays(o) })
+	})
+}
+
+// WarnOfAnonymousVolumes says where the images of new jobs keep data without a volume of the job, and what to write: advice has a place
+// for the path. Without an answer it says nothing.
+func WarnOfAnonymousVolumes(ctx context.Context, env *cli.Env, c cli.Client, advice string, jobs ...api.Job) {
+	jobs = movable(jobs)
+	if !slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Image != "" && j.Type != api.BatchJob }) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	all, _ := c.Volumes(ctx)
+	told := map[string]bool{}
+	for _, v := range all {
+		if v.Path == "" || len(v.Jobs) != 1 || told[v.Jobs[0]+v.Path] || !slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Name == v.Jobs[0] }) {
+			continue
+		}
+		told[v.Jobs[0]+v.Path] = true
+		path := output.Clean(v.Path)
+		fmt.Fprintf(env.Stderr, "%s has data in %s, and would start on another node without it: %s\n", v.Jobs[0], path, fmt.Sprintf(advice, path))
+	}
+}

@@ -1,0 +1,330 @@
+package labcmd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/lab/daemon"
+)
+
+const (
+	labPort  = 7170
+	labNodes = 50 // at most, for the sake of this machine
+)
+
+func NewLabCommand(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "lab",
+		Short: "Try a cluster on this machine, and break it",
+		Long: `Make a cluster of real nodes on this machine, and break it by hand: to learn how orch heals,
+to teach it, or to see what your job does when a node dies.`,
+		Example: `  eval "$(sudo orch lab up -n 5)"                            # other commands now ask this cluster
+  orch run --name web --replicas 9 --driver process sleep 1d
+  sudo orch lab kill n3                                      # and see orch ps -w
+  sudo orch lab cut n1,n2/n3,n4,n5
+  sudo orch lab heal
+  sudo orch lab down`,
+	}
+	return cli.Parent(cmd, newLabUpCommand(env), newLabListCommand(env),
+		newLabFaultCommand(env, "kill", "Kill nodes with all their tasks, as a power cut does"),
+		newLabFaultCommand(env, "freeze", "Suspend nodes with all their tasks, as closing a laptop does"),
+		newLabCutCommand(env), newLabSlowCommand(env), newLabHealCommand(env), newLabDownCommand(), newLabDaemonCommand())
+}
+
+// labDir returns the directory of this user's lab.
+func labDir() (string, error) {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", fmt.Errorf("there is no place for a lab: %w", err)
+	}
+	return filepath.Join(cache, "orch-lab"), nil
+}
+
+// sendAndPrint has the lab do something, and says how its nodes stand then.
+func sendAndPrint(env *cli.Env, cmd *cobra.Command, o daemon.Order) error {
+	nodes, err := askLab(cmd.Context(), o)
+	if err != nil {
+		return err
+	}
+	return labPrinter.PrintAll(env.Stdout, output.Options{Format: "table"}, nodes)
+}
+
+func askLab(ctx context.Context, o daemon.Order) ([]daemon.Node, error) {
+	dir, err := labDir()
+	if err != nil {
+		return nil, err
+	}
+	nodes, err := daemon.Ask(ctx, dir, o)
+	if errors.Is(err, daemon.ErrNoLab) {
+		return nil, &exit.UsageError{Text: err.Error(), Hint: "orch lab up makes one; root has a lab of its own: sudo orch lab ls"}
+	}
+	return nodes, err
+}
+
+func newLabUpCommand(env *cli.Env) *cobra.Command {
+	count, driver := 3, "process"
+	cmd := &cobra.Command{
+		Use:   "up",
+		Short: "Start a cluster on this machine",
+		Long: `Start a cluster of real nodes on this machine. It prints the ORCH_API that has other commands
+ask this cluster. The tasks are processes; with --driver docker they are containers.
+
+Root gets nodes with networks of their own, which can be cut and slowed down. Tasks are in the network
+of their node.`,
+		Example: `  eval "$(sudo orch lab up -n 5)"`,
+		Args:    cli.NoArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if count < 1 || count > labNodes {
+				return exit.Usagef("-n %d is not a number of nodes from 1 to %d", count, labNodes)
+			}
+			if err := cli.CheckChoice("--driver", driver, "process", "docker"); err != nil {
+				return err
+			}
+			dir, err := labDir()
+			if err != nil {
+				return err
+			}
+			if err := startDaemon(cmd.Context(), dir, driver); err != nil {
+				return err
+			}
+			nodes, err := daemon.Ask(cmd.Context(), dir, daemon.Order{Do: "add", Count: count})
+			if err != nil {
+				_, _ = daemon.Ask(context.WithoutCancel(cmd.Context()), dir, daemon.Order{Do: "down"}) // what matters is why it did not come up
+				return fmt.Errorf("the lab did not come up: %w", err)
+			}
+			apis := cli.Texts(nodes, func(n daemon.Node) string { return n.API })
+			fmt.Fprintf(env.Stderr, "a cluster of %d is up; orch lab down ends it\n", len(nodes))
+			fmt.Fprintf(env.Stdout, "export ORCH_API=%s\n", strings.Join(apis, ","))
+			return nil
+		},
+	}
+	cmd.Flags().IntVarP(&count, "nodes", "n", count, "how many `NODES`")
+	cmd.Flags().StringVar(&driver, "driver", driver, "run tasks as `KIND`: process or docker")
+	cli.CompleteFlag(cmd, "driver", "process", "docker")
+	return cmd
+}
+
+// startDaemon starts the process that keeps the lab in dir, and returns when it takes orders.
+func startDaemon(ctx context.Context, dir, driver string) error {
+	if _, err := daemon.Ask(ctx, dir, daemon.Order{Do: "list"}); !errors.Is(err, daemon.ErrNoLab) {
+		return &exit.UsageError{Text: "a lab is up already", Hint: "orch lab ls shows it, and orch lab down ends it"}
+	}
+	if err := removeLab(ctx, dir); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	log, err := os.Create(filepath.Join(dir, "keeper.log"))
+	if err != nil {
+		return err
+	}
+	defer log.Close() // the keeper has its own
+	cmd, err := daemon.Command(false, "lab", "keep", dir, driver)
+	if err != nil {
+		return err
+	}
+	cmd.Stdout, cmd.Stderr = log, log
+	if err := cmd.Start(); err != nil {
+		return fmt.Errorf("start the lab: %w", err)
+	}
+	ended := make(chan struct{})
+	go func() {
+		_ = cmd.Wait() // its log says why
+		close(ended)
+	}()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() {
+		select {
+		case <-ended:
+			words, _ := os.ReadFile(log.Name())
+			cancel(fmt.Errorf("the lab has ended: %s", bytes.TrimSpace(words)))
+		case <-ctx.Done():
+		}
+	}()
+	return lab.Eventually(ctx, "the lab takes orders", func() error {
+		_, err := daemon.Ask(ctx, dir, daemon.Order{Do: "list"})
+		return err
+	})
+}
+
+// removeLab removes what is left of a lab whose keeper was killed.
+func removeLab(ctx context.Context, dir string) error {
+	if nodes := filepath.Join(dir, "nodes"); exists(nodes) {
+		if _, err := lab.Demolish(ctx, nodes); err != nil {
+			return fmt.Errorf("remove an earlier lab: %w", err)
+		}
+	}
+	return os.RemoveAll(dir)
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// newLabDaemonCommand is the process that keeps a lab.
+func newLabDaemonCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:    "keep DIR DRIVER",
+		Short:  "Keep a lab until it is ended",
+		Hidden: true,
+		Args:   cobra.ExactArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			self, err := os.Executable()
+			if err != nil {
+				return err
+			}
+			return daemon.Keep(cmd.Context(), daemon.Config{Binary: self, Dir: args[0], Driver: args[1], Port: labPort})
+		},
+	}
+}
+
+// NewEnclosedCommand is the first process of a process namespace.
+func NewEnclosedCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:                daemon.InitCommand + " PROGRAM [ARG...]",
+		Short:              "Run a program as the first process of a namespace",
+		Hidden:             true,
+		DisableFlagParsing: true, // the words are for the program
+		Args:               cobra.MinimumNArgs(1),
+		RunE: func(_ *cobra.Command, words []string) error {
+			code, err := daemon.Init(words[0], words[1:]...)
+			if err == nil && code != 0 {
+				err = exit.Status(code)
+			}
+			return err
+		},
+	}
+}
+
+var labPrinter = output.Printer[daemon.Node]{
+	Name: func(n daemon.Node) string { return n.Name },
+	Columns: []output.Column[daemon.Node]{
+		{Head: "NODE", Key: "name", Cell: func(n daemon.Node) string { return n.Name }},
+		{Head: "STATE", Key: "state", Cell: func(n daemon.Node) string { return n.State }},
+		{Head: "API", Key: "api", Cell: func(n daemon.Node) string { return n.API }},
+		{Head: "LINK", Key: "fault", Cell: func(n daemon.Node) string { return n.Fault }},
+	},
+}
+
+func newLabListCommand(env *cli.Env) *cobra.Command {
+	f := &cli.FormatFlags{}
+	cmd := &cobra.Command{
+		Use:     "ls",
+		Aliases: []string{"list", "ps"},
+		Short:   "List the nodes of the lab, and what is broken",
+		Example: "  orch lab ls -o json",
+		Args:    cli.NoArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			nodes, err := askLab(cmd.Context(), daemon.Order{Do: "list"})
+			if err != nil {
+				return err
+			}
+			return labPrinter.PrintAll(env.Stdout, f.Options, nodes)
+		},
+	}
+	return cli.WithFormat[daemon.Node](env, cmd, f, "table")
+}
+
+// newLabFaultCommand makes a command that does something to nodes.
+func newLabFaultCommand(env *cli.Env, do, short string) *cobra.Command {
+	return &cobra.Command{
+		Use:     do + " NODE...",
+		Short:   short,
+		Example: "  orch lab " + do + " n3\n  orch lab heal      # undoes it",
+		Args:    cobra.MinimumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return sendAndPrint(env, cmd, daemon.Order{Do: do, Nodes: args})
+		},
+	}
+}
+
+func newLabCutCommand(env *cli.Env) *cobra.Command {
+	oneWay := false
+	cmd := &cobra.Command{
+		Use:   "cut NODE,...[/NODE,...]",
+		Short: "Cut nodes off from others, or from all others",
+		Example: `  orch lab cut n1,n2/n3,n4,n5
+  orch lab cut n3
+  orch lab cut --one-way n1/n2     # n2 hears nothing of n1, and n1 still hears n2`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			from, to, both := strings.Cut(args[0], "/")
+			o := daemon.Order{Do: "cut", Nodes: strings.Split(from, ","), OneWay: oneWay}
+			if both {
+				o.Others = strings.Split(to, ",")
+			}
+			return sendAndPrint(env, cmd, o)
+		},
+	}
+	cmd.Flags().BoolVar(&oneWay, "one-way", false, "only what the first nodes send is lost")
+	return cmd
+}
+
+func newLabSlowCommand(env *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:     "slow NODE... TIME",
+		Short:   "Have each round trip to nodes take longer",
+		Example: "  orch lab slow n2 200ms",
+		Args:    cobra.MinimumNArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			last := len(args) - 1
+			by, err := time.ParseDuration(args[last])
+			if err != nil || by < 0 || by > time.Minute {
+				return exit.Usagef("%.80q is not a time of at most a minute, such as 200ms", args[last])
+			}
+			return sendAndPrint(env, cmd, daemon.Order{Do: "slow", Nodes: args[:last], Delay: by})
+		},
+	}
+}
+
+func newLabHealCommand(env *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:     "heal",
+		Short:   "Mend all links, and start all nodes that were killed or frozen",
+		Example: "  orch lab heal",
+		Args:    cli.NoArguments,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return sendAndPrint(env, cmd, daemon.Order{Do: "heal"}) },
+	}
+}
+
+func newLabDownCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:     "down",
+		Short:   "End the cluster, with all that runs in it",
+		Example: "  orch lab down",
+		Args:    cli.NoArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			dir, err := labDir()
+			if err != nil {
+				return err
+			}
+			if _, err := askLab(cmd.Context(), daemon.Order{Do: "down"}); err != nil {
+				if !exists(dir) {
+					return err
+				}
+				return removeLab(cmd.Context(), dir) // its keeper was killed
+			}
+			return lab.Eventually(cmd.Context(), "the lab has ended", func() error {
+				if exists(dir) {
+					return errors.New("it is still there: see " + dir)
+				}
+				return nil
+			})
+		},
+	}
+}

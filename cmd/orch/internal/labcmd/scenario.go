@@ -1,0 +1,166 @@
+package labcmd
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
+	"github.com/exitae337/orchestergo/scenarios/experiment"
+)
+
+// NewScenarioCommand makes the command above those in the files scenario_*.go.
+func NewScenarioCommand(env *cli.Env, version api.Version) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:        "scenario",
+		SuggestFor: []string{"experiment", "chaos"},
+		Short:      "Measure what clusters do when nodes fail",
+		Long: `Run an experiment again and again, each time with fresh nodes on this machine, and get a
+folder with figures, tables and charts. An experiment is a short file:
+
+` + exampleScenario() + `
+Without an image, a job runs processes that sleep, and no Docker is needed. The experiments
+do not touch the cluster that this machine belongs to.
+
+` + scenarioReference(),
+	}
+	return cli.Parent(cmd, newScenarioRunCommand(env, version), newScenarioListCommand(env), newScenarioShowCommand(env), newScenarioReportCommand(env),
+		newScenarioDiffCommand(env), newScenarioSchemaCommand(env))
+}
+
+// exampleScenario is an experiment, indented.
+func exampleScenario() string {
+	s, _ := experiment.Text("one-dies") // it is part of the program
+	return "  " + strings.ReplaceAll(strings.TrimSpace(s), "\n", "\n  ") + "\n"
+}
+
+// scenarioReference lists what a file can say.
+func scenarioReference() string {
+	var b strings.Builder
+	list := func(title string, t *output.Table) {
+		fmt.Fprintf(&b, "%s:\n\n  %s\n\n", title, strings.Join(t.Lines(), "\n  "))
+	}
+	steps := &output.Table{}
+	for _, k := range experiment.Kinds {
+		steps.Add(k.Name, k.About)
+		for _, key := range k.Keys {
+			name := key.Name
+			if name == k.Short {
+				name += " *"
+			}
+			steps.Add("  "+name, key.About)
+		}
+	}
+	list("Steps, with what they can say (kill: n2 is short for kill: {node: n2}, and so with each *)", steps)
+	targets := &output.Table{}
+	for _, s := range experiment.TargetExamples {
+		targets.Add(s)
+	}
+	list("Ways to name nodes", targets)
+	measures := &output.Table{}
+	for _, m := range experiment.Measures {
+		measures.Add(m.Name, m.About)
+	}
+	list("Measures", measures)
+	b.WriteString(`Expectations are about a measure over all runs, such as expect: {repaired.p90: < 5s}. There are
+` + strings.Join(experiment.Figures, ", ") + ". A setting with several values, such as nodes: [3, 5], is tried with each of them.")
+	return b.String()
+}
+
+// readScenario returns an experiment and its name. The argument is a file, or the name of one that comes with
+// orch.
+func readScenario(arg string) (f experiment.File, name string, err error) {
+	s, known := experiment.Text(arg)
+	if !known {
+		s, err = text.ReadFile(arg)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		wrong := exit.Usagef("there is no file %.200s, and no scenario of that name comes with orch", arg)
+		wrong.Hint = "orch scenario list names those that do: " + strings.Join(experiment.BuiltIn(), ", ")
+		return f, "", wrong
+	}
+	if err != nil {
+		return f, "", exit.Usagef("cannot read %.200s: %v", arg, err)
+	}
+	f, err = experiment.Parse(arg, s)
+	if err != nil {
+		return f, "", &exit.UsageError{Text: err.Error(), Hint: "orch scenario --help lists all that a file can say"}
+	}
+	return f, strings.TrimSuffix(filepath.Base(arg), filepath.Ext(arg)), nil
+}
+
+// scenarioNames completes the names of scenarios that come with orch, beside files.
+func scenarioNames(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+	return experiment.BuiltIn(), cobra.ShellCompDirectiveDefault
+}
+
+// A scenario is one that comes with orch.
+type scenario struct {
+	Name     string `json:"name"`
+	Question string `json:"question"`
+}
+
+func newScenarioListCommand(env *cli.Env) *cobra.Command {
+	var f cli.FormatFlags
+	cmd := &cobra.Command{
+		Use:     "list",
+		Aliases: []string{"ls"},
+		Short:   "List the scenarios that come with orch",
+		Example: `  orch scenario list
+  orch scenario list -o json`,
+		Args: cli.NoArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			var all []scenario
+			for _, name := range experiment.BuiltIn() {
+				file, _, err := readScenario(name)
+				if err != nil {
+					return err
+				}
+				all = append(all, scenario{name, file.Question})
+			}
+			name := func(s scenario) string { return s.Name }
+			f.MaxCell = 0 // a question is to be read
+			return output.Printer[scenario]{Name: name, Columns: []output.Column[scenario]{
+				{Head: "NAME", Key: "name", Cell: name},
+				{Head: "QUESTION", Key: "question", Cell: func(s scenario) string { return s.Question }},
+			}}.PrintAll(env.Stdout, f.Options, all)
+		},
+	}
+	return cli.WithFormat[scenario](env, cmd, &f, "table")
+}
+
+func newScenarioShowCommand(env *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:     "show NAME",
+		Short:   "Print the file of a scenario that comes with orch, to change it",
+		Example: "  orch scenario show one-dies > mine.yaml",
+		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+			return experiment.BuiltIn(), cobra.ShellCompDirectiveNoFileComp
+		},
+		Args: oneScenario,
+		RunE: func(_ *cobra.Command, args []string) error {
+			s, known := experiment.Text(args[0])
+			if !known {
+				return exit.Usagef("there is no scenario %.80q, only %s", args[0], strings.Join(experiment.BuiltIn(), ", "))
+			}
+			_, err := env.Stdout.Write([]byte(s))
+			return err
+		},
+	}
+}
+
+// oneScenario wants one argument.
+func oneScenario(cmd *cobra.Command, args []string) error {
+	if len(args) != 1 || args[0] == "" {
+		return exit.Usagef("%s takes one scenario, and there are %d", cmd.CommandPath(), len(args))
+	}
+	return nil
+}

@@ -1,0 +1,143 @@
+package labcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/scenarios/experiment"
+	"github.com/exitae337/orchestergo/scenarios/experiment/results"
+)
+
+func newScenarioSchemaCommand(env *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:   "schema",
+		Short: "Print a JSON schema of scenario files, for editors",
+		Long: `Print a JSON schema of scenario files. It has all kinds of steps, all ways to name nodes, and
+all measures. Editors with the YAML language server complete and check a file that begins with
+
+  # yaml-language-server: $schema=scenario.schema.json`,
+		Example: "  orch scenario schema > scenario.schema.json",
+		Args:    cli.NoArguments,
+		RunE: func(*cobra.Command, []string) error {
+			_, err := env.Stdout.Write(experiment.Schema())
+			return err
+		},
+	}
+}
+
+func newScenarioDiffCommand(env *cli.Env) *cobra.Command {
+	f := cli.FormatFlags{Allowed: []string{"table", "json", "ndjson", "csv"}}
+	cmd := &cobra.Command{
+		Use:   "diff A B",
+		Short: "Say what differs between two results beyond the noise",
+		Long: `Compare two results, each a folder that orch scenario run has made. A scenario in place of
+a folder is run first. If no difference is found, there may still be one that is too small for
+so few runs.`,
+		Example: "  orch scenario diff before after\n  orch scenario diff mine.yaml other.yaml",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) != 2 {
+				return exit.Usagef("%s takes two results, and there are %d", cmd.CommandPath(), len(args))
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			both := make([]*results.Result, 2)
+			for _, arg := range args {
+				if info, err := os.Stat(arg); err == nil && info.IsDir() {
+					continue
+				}
+				if _, _, err := readScenario(arg); err != nil { // before the other one runs for long
+					return err
+				}
+			}
+			for i, arg := range args {
+				dir, err := resultOf(cmd.Context(), env, arg, "ab"[i:i+1])
+				if err != nil {
+					return err
+				}
+				if both[i], err = results.Read(dir); err != nil {
+					return exit.Usagef("%v", err)
+				}
+			}
+			return printDifferences(env, f.Options, results.Compare(both[0], both[1]))
+		},
+	}
+	return cli.WithFormat[results.Difference](env, cmd, &f, "table")
+}
+
+// resultOf returns the folder of a result. If arg is a scenario, it is run first.
+func resultOf(ctx context.Context, env *cli.Env, arg, which string) (string, error) {
+	if info, err := os.Stat(arg); err == nil && info.IsDir() {
+		return arg, nil
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return "", fmt.Errorf("find the program to run the scenario: %w", err)
+	}
+	dir := "diff-" + which + "-" + env.Now().Format("2006-01-02-150405")
+	run := exec.CommandContext(ctx, self, "scenario", "run", arg, "--dir", dir)
+	run.Stdout, run.Stderr = env.Stderr, env.Stderr // stdout is for the comparison
+	run.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	run.Cancel = func() error { return run.Process.Signal(syscall.SIGTERM) } // it ends its nodes then
+	err = run.Run()
+	var ended *exec.ExitError
+	switch {
+	case ctx.Err() != nil:
+		return "", ctx.Err()
+	case errors.As(err, &ended) && ended.ExitCode() == exit.Failed: // something is not as expected, and the result is complete
+		return dir, nil
+	case errors.As(err, &ended) && ended.Exited():
+		return "", exit.Status(ended.ExitCode())
+	}
+	return dir, err
+}
+
+func printDifferences(env *cli.Env, o output.Options, all []results.Difference) error {
+	if len(all) == 0 {
+		return exit.Usagef("the two results have no combination of settings with the same measure: run both with the same --nodes")
+	}
+	median := func(head, key string, get func(results.Difference) results.Number) output.Column[results.Difference] {
+		return output.Column[results.Difference]{Head: head, Key: key,
+			Cell:  func(d results.Difference) string { return results.Show(get(d), d.Unit) },
+			Value: func(d results.Difference) string { return fmt.Sprint(float64(get(d))) }}
+	}
+	err := output.Printer[results.Difference]{Columns: []output.Column[results.Difference]{
+		{Head: "CASE", Key: "case", Cell: func(d results.Difference) string { return cmp.Or(d.Case, "-") }},
+		{Head: "MEASURE", Key: "measure", Cell: func(d results.Difference) string { return d.Measure }},
+		median("MEDIAN OF A", "a", func(d results.Difference) results.Number { return d.A }),
+		median("MEDIAN OF B", "b", func(d results.Difference) results.Number { return d.B }),
+		{Head: "RUNS", Cell: func(d results.Difference) string { return fmt.Sprintf("%d and %d", d.RunsA, d.RunsB) }},
+		{Head: "P", Key: "p", Cell: func(d results.Difference) string { return fmt.Sprintf("%.3f", d.P) }},
+		{Head: "RESULT", Key: "differs", Cell: differenceText, Value: func(d results.Difference) string { return fmt.Sprint(d.Differs) }},
+	}}.PrintAll(env.Stdout, o, all)
+	if err == nil && !slices.ContainsFunc(all, func(d results.Difference) bool { return d.Differs }) {
+		fmt.Fprintln(env.Stderr, "no difference found")
+	}
+	return err
+}
+
+func differenceText(d results.Difference) string {
+	switch {
+	case d.TooFew:
+		return "too few runs to tell"
+	case !d.Differs:
+		return "no difference found"
+	case d.A == 0 || d.B == results.Number(results.Never) || d.A == results.Number(results.Never):
+		return "differs"
+	}
+	if ratio := float64(d.B) / float64(d.A); ratio >= 2 {
+		return fmt.Sprintf("%.3g times as much", ratio)
+	}
+	return fmt.Sprintf("%+.0f%%", 100*(float64(d.B)/float64(d.A)-1))
+}

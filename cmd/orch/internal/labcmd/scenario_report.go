@@ -1,0 +1,34 @@
+package labcmd
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/scenarios/experiment/results"
+)
+
+func newScenarioReportCommand(env *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:   "report FOLDER",
+		Short: "Make the reports of a result again, without running anything",
+		Long: `Make the tables, charts and pages in the folder of a result again from its events. Use it
+after an upgrade of orch, or if you have deleted or changed them.`,
+		Example: "  orch scenario report one-dies-2026-01-31-120000",
+		Args:    oneScenario,
+		RunE: func(_ *cobra.Command, args []string) error {
+			r, err := results.Read(args[0])
+			if err != nil {
+				return exit.Usagef("%v", err)
+			}
+			if err := r.WriteReports(args[0]); err != nil {
+				return err
+			}
+			fmt.Fprintf(env.Stdout, "%s\n", output.Clean(args[0]))
+			return nil
+		},
+	}
+}

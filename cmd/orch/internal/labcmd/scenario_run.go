@@ -1,0 +1,230 @@
+package labcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/scenarios/experiment"
+	"github.com/exitae337/orchestergo/scenarios/experiment/live"
+	"github.com/exitae337/orchestergo/scenarios/experiment/results"
+	"github.com/exitae337/orchestergo/scenarios/lab/daemon"
+)
+
+// quickRuns is how many runs --quick makes: the fewest that give an interval with 95% confidence.
+const quickRuns = 6
+
+// A scenarioRun is the command orch scenario run.
+type scenarioRun struct {
+	env     *cli.Env
+	version api.Version // of this program, for the results
+	format  cli.FormatFlags
+	dir     string
+	quick   bool
+	repeat  int
+	nodes   []int
+	seed    uint64
+	verbose bool
+
+	enclosed bool // this process is in a namespace that ends with it
+}
+
+func newScenarioRunCommand(env *cli.Env, version api.Version) *cobra.Command {
+	s := &scenarioRun{env: env, version: version, format: cli.FormatFlags{Allowed: []string{"table", "json", "ndjson", "csv"}}}
+	cmd := &cobra.Command{
+		Use:   "run FILE|NAME",
+		Short: "Run a scenario and write a folder with the results",
+		Long: `Run a scenario: a file, or one that comes with orch. Each run starts new nodes on this
+machine and ends them. Ctrl-C ends the experiment and keeps the runs that are complete.
+
+The exit code is 6 if something is not as the scenario expects.`,
+		Example: `  orch scenario run one-dies --quick
+  orch scenario run mine.yaml --repeat 20 --nodes 3,5,10`,
+		Args:              oneScenario,
+		ValidArgsFunction: scenarioNames,
+		RunE:              s.run,
+	}
+	f := cmd.Flags()
+	f.BoolVar(&s.quick, "quick", false, fmt.Sprintf("a first answer: %d runs with the first number of nodes", quickRuns))
+	f.IntVar(&s.repeat, "repeat", 0, "make `N` runs of each combination, whatever the file says")
+	f.IntSliceVar(&s.nodes, "nodes", nil, "start `N,...` nodes, whatever the file says")
+	f.StringVar(&s.dir, "dir", "", "write the results to this new `FOLDER` (default the name of the scenario with the time, here)")
+	f.Uint64Var(&s.seed, "seed", 1, "draw the nodes of steps such as \"any two\" with this `NUMBER`")
+	f.BoolVarP(&s.verbose, "verbose", "v", false, "also say what is done to each node")
+	f.BoolVar(&s.enclosed, "enclosed", false, "")
+	_ = f.MarkHidden("enclosed") // the flag exists
+	return cli.WithFormat[results.Figure](env, cmd, &s.format, "table")
+}
+
+// enclose runs the same command in a process namespace, so that nothing is left if this process is killed.
+func (s *scenarioRun) enclose(ctx context.Context) error {
+	cmd, err := daemon.Command(true, append(os.Args[1:], "--enclosed")...)
+	if err != nil {
+		return err
+	}
+	cmd.Stdout, cmd.Stderr = s.env.Stdout, s.env.Stderr
+	cmd.SysProcAttr.Setpgid = true // Ctrl-C reaches only this process, which passes it on
+	runtime.LockOSThread()         // the command ends with the thread that starts it
+	defer runtime.UnlockOSThread()
+	if err := cmd.Start(); err != nil {
+		return fmt.Errorf("start the experiment: %w", err)
+	}
+	defer context.AfterFunc(ctx, func() { _ = cmd.Process.Signal(syscall.SIGTERM) })() // it fails if the command has ended
+	err = cmd.Wait()
+	var ended *exec.ExitError
+	if errors.As(err, &ended) && ended.Exited() {
+		return exit.Status(ended.ExitCode())
+	}
+	return err
+}
+
+func (s *scenarioRun) run(cmd *cobra.Command, args []string) error {
+	r, err := s.prepare(cmd, args[0])
+	if err != nil {
+		return err
+	}
+	if !s.enclosed && runtime.GOOS == "linux" && os.Geteuid() == 0 {
+		return s.enclose(cmd.Context())
+	}
+	if err := r.Create(s.dir); err != nil {
+		return fmt.Errorf("make the folder for the results: %w", err)
+	}
+	binary, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("find the program to start as nodes: %w", err)
+	}
+	cfg := live.Config{Binary: binary}
+	if s.verbose {
+		cfg.Log = s.env.Stderr
+	}
+	fmt.Fprintf(s.env.Stderr, "%s\n%s; the results go to %s\n", output.Clean(r.File.Question), output.Count(r.Planned, "run"), s.dir)
+	err = live.Experiment(cmd.Context(), cfg, r, s.dir, func(run results.Run) { s.tell(r, run) })
+	var step *live.StepError
+	if errors.As(err, &step) {
+		err = exit.Usagef("%s:%d: %s: %v", args[0], step.Step.Line, step.Step, err)
+	}
+	if len(r.Runs) == 0 { // the folder has nothing to keep
+		return errors.Join(err, os.RemoveAll(s.dir))
+	}
+	if reports := r.WriteReports(s.dir); reports != nil {
+		return errors.Join(err, reports)
+	}
+	return errors.Join(err, s.conclude(r))
+}
+
+// prepare reads the scenario, applies the flags, and checks that this machine can run it.
+func (s *scenarioRun) prepare(cmd *cobra.Command, arg string) (*results.Result, error) {
+	f, name, err := readScenario(arg)
+	if err != nil {
+		return nil, err
+	}
+	if s.quick {
+		f.Repeat, f.Nodes = quickRuns, f.Nodes[:1]
+	}
+	if cmd.Flags().Changed("repeat") {
+		f.Repeat = s.repeat
+	}
+	if cmd.Flags().Changed("nodes") {
+		f.Nodes = s.nodes
+	}
+	if err := f.Check(); err != nil {
+		return nil, exit.Usagef("%v", err)
+	}
+	if err := live.Lacks(f); err != nil {
+		return nil, err
+	}
+	now := s.env.Now()
+	if s.dir == "" {
+		s.dir = name + "-" + now.Format("2006-01-02-150405")
+	}
+	if exists(s.dir) {
+		return nil, exit.Usagef("--dir: %s exists already: name a new folder", s.dir)
+	}
+	r := &results.Result{File: f, About: results.About{
+		Name: name, Version: s.version.Version, Commit: s.version.Commit, Machine: live.Machine(), Began: now.Round(0), Seed: s.seed,
+		Nodes: f.Nodes, Planned: f.Repeat * len(f.Cases()), Runs: []results.Run{},
+	}}
+	r.Command = fmt.Sprintf("orch scenario run %s --repeat %d --nodes %s --seed %d", results.ScenarioFile, f.Repeat, strings.Trim(strings.ReplaceAll(fmt.Sprint(f.Nodes), " ", ","), "[]"), s.seed)
+	if f.NeedsNetwork() != nil {
+		r.Command = "sudo " + r.Command
+	}
+	return r, nil
+}
+
+// tell prints a line about a run that has ended.
+func (s *scenarioRun) tell(r *results.Result, run results.Run) {
+	line := fmt.Sprintf("run %d of %d", run.Number, r.Planned)
+	if run.Case != "" {
+		line += ", " + run.Case
+	}
+	for i, m := range r.File.Measure {
+		if v, ok := run.Values[m]; ok {
+			line += fmt.Sprintf("%s%s %s", map[bool]string{true: ": ", false: ", "}[i == 0], m, results.Show(v, experiment.MeasureNamed(m).Unit))
+		}
+	}
+	if run.Failed != "" {
+		line += " (" + run.Failed + ")"
+	}
+	fmt.Fprintln(s.env.Stderr, output.Clean(line))
+}
+
+// conclude prints the figures, and returns an error if something is not as expected.
+func (s *scenarioRun) conclude(r *results.Result) error {
+	if err := figurePrinter().PrintAll(s.env.Stdout, s.format.Options, r.Figures()); err != nil {
+		return err
+	}
+	for _, w := range r.Warnings() {
+		fmt.Fprintln(s.env.Stderr, "warning:", output.Clean(w))
+	}
+	failed := false
+	for _, v := range r.Verdicts() {
+		word := "as expected"
+		if !v.Held {
+			word, failed = "NOT as expected", true
+		}
+		fmt.Fprintf(s.env.Stderr, "%s: %s, it is %s\n", output.Clean(strings.TrimSpace(word+" "+v.Case)), output.Clean(v.Text), results.Show(v.Got, v.Unit))
+	}
+	if abs, err := filepath.Abs(s.dir); err == nil {
+		fmt.Fprintf(s.env.Stderr, "results: %s, after %s\n", abs, time.Duration(r.Took*float64(time.Second)).Round(time.Second))
+	}
+	if failed {
+		return exit.Status(exit.Failed)
+	}
+	return nil
+}
+
+func figurePrinter() output.Printer[results.Figure] {
+	column := func(head, key string, get func(results.Figure) results.Number) output.Column[results.Figure] {
+		return output.Column[results.Figure]{Head: head, Key: key,
+			Cell:  func(f results.Figure) string { return results.Show(get(f), f.Unit) },
+			Value: func(f results.Figure) string { return fmt.Sprint(float64(get(f))) }}
+	}
+	return output.Printer[results.Figure]{
+		Name: func(f results.Figure) string { return f.Measure },
+		Columns: []output.Column[results.Figure]{
+			{Head: "CASE", Key: "case", Cell: func(f results.Figure) string { return cmp.Or(f.Case, "-") }},
+			{Head: "MEASURE", Key: "measure", Cell: func(f results.Figure) string { return f.Measure }},
+			{Head: "RUNS", Key: "runs", Cell: func(f results.Figure) string { return fmt.Sprint(f.Runs) }},
+			column("MEDIAN", "median", func(f results.Figure) results.Number { return f.Median }),
+			{Head: "95% INTERVAL", Cell: results.Figure.Interval},
+			column("", "low", func(f results.Figure) results.Number { return f.Low }),
+			column("", "high", func(f results.Figure) results.Number { return f.High }),
+			column("P90", "p90", func(f results.Figure) results.Number { return f.P90 }),
+			column("MAX", "max", func(f results.Figure) results.Number { return f.Max }),
+		},
+	}
+}

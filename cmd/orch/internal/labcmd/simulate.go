@@ -1,0 +1,111 @@
+package labcmd
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/scenarios/trace"
+)
+
+// simulation is what orch simulate says with -o json: how orch has placed the tasks, and how others have.
+type simulation struct {
+	trace.Result
+	Speed  float64        `json:"decisions_per_second"`
+	Beside []trace.Result `json:"beside"`
+}
+
+func NewSimulateCommand(env *cli.Env) *cobra.Command {
+	var nodes, tasks string
+	cfg := trace.Config{}
+	f := &cli.FormatFlags{Allowed: []string{"table", "json"}}
+	cmd := &cobra.Command{
+		Use:   "simulate --nodes FILE --tasks FILE",
+		Short: "Place the tasks of a trace, without running them",
+		Long: `Place the tasks of a trace on its nodes with the code by which orch bids, beside a rule that knows
+everything and one that knows nothing. The tasks repeat until none finds a node. GPUs do not count.
+
+The files are CSV: ` + trace.Columns + `.`,
+		Example: `  orch simulate --nodes nodes.csv --tasks tasks.csv --pack
+  orch simulate --nodes nodes.csv --tasks tasks.csv -o json | jq .allocated.cpu.first_refusal`,
+		Args: cli.NoArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if nodes == "" || tasks == "" {
+				return exit.Usagef("orch simulate needs --nodes and --tasks")
+			}
+			if cfg.Rate < 0 || cfg.Gossip < 0 {
+				return exit.Usagef("--rate and --gossip cannot be negative")
+			}
+			on, err := readTrace(nodes, trace.ReadNodes)
+			if err != nil {
+				return err
+			}
+			these, err := readTrace(tasks, trace.ReadTasks)
+			if err != nil {
+				return err
+			}
+			began := time.Now()
+			s := simulation{Result: trace.Place(on, these, trace.Orch, cfg)}
+			s.Speed = float64(int(float64(s.Decisions) / time.Since(began).Seconds()))
+			for _, rule := range []string{trace.BestFit, trace.Random} {
+				s.Beside = append(s.Beside, trace.Place(on, these, rule, cfg))
+			}
+			return s.print(env.Stdout, f)
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&nodes, "nodes", "", "the nodes are in `FILE`")
+	flags.StringVar(&tasks, "tasks", "", "the tasks are in `FILE`, in the order in which they come")
+	flags.BoolVar(&cfg.Pack, "pack", false, "fill up one node after the other, as orch run --pack does")
+	flags.IntVar(&cfg.Rate, "rate", 100, "`TASKS` that come in a second")
+	flags.DurationVar(&cfg.Gossip, "gossip", time.Second, "`AGE` of what a node knows of the others")
+	flags.Uint64Var(&cfg.Seed, "seed", 1, "`NUMBER` from which chance begins: the same one gives the same result")
+	return cli.WithFormat[trace.Result](env, cmd, f, "table")
+}
+
+// readTrace reads a file of nodes or tasks.
+func readTrace[T any](name string, read func(io.Reader) ([]T, error)) ([]T, error) {
+	file, err := os.Open(name)
+	if err != nil {
+		return nil, &exit.UsageError{Text: err.Error(), Hint: "name a CSV file"}
+	}
+	defer file.Close()
+	all, err := read(file)
+	if err != nil {
+		return nil, &exit.UsageError{Text: fmt.Sprintf("%s: %v", name, err), Hint: "orch simulate --help says how the files look"}
+	}
+	return all, nil
+}
+
+func (s simulation) print(w io.Writer, f *cli.FormatFlags) error {
+	if f.Format == "json" {
+		return json.NewEncoder(w).Encode(s)
+	}
+	t := &output.Table{}
+	t.Add("RULE", "CPUS AT FIRST REFUSAL", "CPUS WHEN FULL", "MEMORY AT FIRST REFUSAL", "MEMORY WHEN FULL", "TASKS")
+	for _, r := range append([]trace.Result{s.Result}, s.Beside...) {
+		cpus, memory := r.Allocated["cpu"], r.Allocated["memory"]
+		t.Add(r.Rule, percent(cpus.FirstRefusal), percent(cpus.Saturated), percent(memory.FirstRefusal), percent(memory.Saturated), strconv.Itoa(r.Placed))
+	}
+	for _, line := range t.Lines() {
+		fmt.Fprintln(w, line)
+	}
+	fmt.Fprintf(w, "\norch asked %.1f nodes for each task, and decided %.0f times a second", s.Calls, s.Speed)
+	for _, code := range slices.Sorted(maps.Keys(s.Refusals)) {
+		fmt.Fprintf(w, "; %d refusals: %s", s.Refusals[code], code)
+	}
+	_, err := fmt.Fprintln(w)
+	return err
+}
+
+func percent(share float64) string { return fmt.Sprintf("%.1f %%", 100*share) }

@@ -1,0 +1,46 @@
+package progress
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// pushReports is the shortest time between two lines about the progress of an image transfer to one node.
+const pushReports = 2 * time.Second
+
+// PushImage has the node transfer an image to other nodes, and prints the progress of each. It returns [exit.Failed] as a status
+// if a node did not get the image. The lines call the image what, such as "the image of web".
+func (w *Waiter) PushImage(ctx context.Context, push api.ImagePush, what string) error {
+	done, failed, told := 0, 0, map[api.NodeID]time.Time{}
+	err := w.Service.PushImage(ctx, push, func(one api.ImageCopy) error {
+		text := one.Progress
+		switch {
+		case one.Done:
+			done++
+			text = "has " + what
+		case one.Error != "":
+			failed++
+			text = "failed: " + one.Error
+		case w.Now().Sub(told[one.Node]) < pushReports:
+			return nil
+		}
+		told[one.Node] = w.Now()
+		_, err := fmt.Fprintf(w.Stderr, "%s %s\n", output.Clean(one.NodeName), output.Clean(text))
+		return err
+	})
+	switch {
+	case err != nil:
+		return fmt.Errorf("push %s: %w", push.Image, err)
+	case failed > 0:
+		fmt.Fprintf(w.Stderr, "%d of %s did not get %s: push it again, and only what is missing is sent\n", failed, output.Count(done+failed, "node"), push.Image)
+		return exit.Status(exit.Failed)
+	case done == 0 && !push.Temporary:
+		fmt.Fprintf(w.Stderr, "there is no other node that runs containers\n")
+	}
+	return nil
+}
