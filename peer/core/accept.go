@@ -68,7 +68,7 @@ func (c *Core) accepted(w *World, j *JobRecord, k SlotKey, from api.NodeID, aw b
 	a := &Assignment{
 		State: api.Accepted, Hash: j.Hash, Failures: s.Failures, StopFirst: stopFirst, Auction: aw.Auction, Auctioneer: from,
 		Because: s.Reason, Won: Cut(s.Won, 100), Reason: s.Reason, AcceptedAt: w.Now, Key: k, Prepared: c.isPrepared(j),
-		Stamp: gossip.Stamp{Major: s.Epoch, Mid: string(c.cfg.ID), Minor: 1, Writer: c.writer()},
+		Stamp: gossip.Stamp{Major: s.Epoch, Mid: string(c.cfg.ID), Minor: 1, Writer: string(c.writer)},
 	}
 	old := c.index.slot(k)
 	if a.Since = s.Epoch; old != nil && old.Owner() == c.cfg.ID && !old.Declined {
@@ -90,7 +90,7 @@ func (c *Core) accepted(w *World, j *JobRecord, k SlotKey, from api.NodeID, aw b
 // or nil, and answered what it says of the new one. A job that went back to its earlier form has to show once
 // more that this works.
 func replaces(j *JobRecord, old *Assignment, answered string) string {
-	if old == nil || j.Spec.Type == api.BatchJob || j.Spec.Monitor() == 0 && answered == "" {
+	if old == nil || j.Lifecycle().Batch || j.Spec.Monitor() == 0 && answered == "" {
 		return ""
 	}
 	last := old.lastGood()
@@ -121,7 +121,7 @@ func (c *Core) standing(w *World, k SlotKey, award gossip.Record) bidding.SlotVi
 			}
 		}
 	}
-	for _, h := range c.containers {
+	for _, h := range c.listing.Held {
 		if h.Key() != k {
 			continue
 		}
@@ -133,7 +133,7 @@ func (c *Core) standing(w *World, k SlotKey, award gossip.Record) bidding.SlotVi
 			st.CanKeep = st.CanKeep || h.State == runtime.Running && h.Labels.TemplateHash == hashOf(j)
 		}
 	}
-	if j.atMostOnce() {
+	if j.Lifecycle().AtMostOnce {
 		if a != nil && a.State == awarded && a.Owner() == c.cfg.ID {
 			st.Epoch-- // the record is the note of this award, which is not decided yet
 		} else {
@@ -155,13 +155,13 @@ func hashOf(j *JobRecord) string {
 // slots. The auctioneer goes by the records, whatever became of the award.
 func (c *Core) Answer(aw bidding.Award, job gossip.Record, refusals []*api.Refusal) bidding.Answer {
 	ans := bidding.Answer{Wire: wire.MaxVersion}
-	if r, ok := c.around.Get(job.Key); ok {
+	if r, ok := c.cfg.Around.Get(job.Key); ok {
 		ans.Job = encodeRecord(r)
 	}
 	for i, s := range aw.Slots {
 		as := bidding.AnswerSlot{Slot: s.Slot, Refusal: refusals[i]}
 		if k, ok := awardKey(job, s.Slot); ok {
-			if r, ok := c.around.Get(k.Record()); ok {
+			if r, ok := c.cfg.Around.Get(k.Record()); ok {
 				as.Record = encodeRecord(r)
 			}
 		}
@@ -199,13 +199,13 @@ func awardKey(job gossip.Record, slot int) (SlotKey, bool) {
 
 // AwardRecords returns the records that an award carries, that of the job first. They have to be
 // merged into the table before the award is decided. A refusal says what is wrong with them.
-func AwardRecords(aw bidding.Award) ([]gossip.Record, *api.Refusal) {
+func AwardRecords(aw bidding.Award, zones Zones) ([]gossip.Record, *api.Refusal) {
 	job, err := DecodeRecord(aw.Job)
 	if err != nil {
 		return nil, malformed(err)
 	}
 	recs := []gossip.Record{job}
-	if j, err := DecodeJob(job); err != nil {
+	if j, err := DecodeJob(job, zones); err != nil {
 		return nil, malformed(err)
 	} else if j.Removed {
 		return recs, &api.Refusal{Code: bidding.CodeNotWanted, Retry: bidding.RetryNever, Reason: "the job was removed"}

@@ -15,12 +15,18 @@ type Action interface {
 	fmt.Stringer
 }
 
-// Rewrite is an action that changes a job, as a request of a user does. The node writes the change, and holds the job
-// until that is done.
+// A Rewrite is an action that changes a job, as a request of a user does. The node writes the change, and plans nothing for the
+// job until that is done.
 type Rewrite interface {
 	Action
-	Change() Change
+	rewritesJob()
 }
+
+func (Inherit) rewritesJob()    {}
+func (RollBack) rewritesJob()   {}
+func (BeginRun) rewritesJob()   {}
+func (ResetTimer) rewritesJob() {}
+func (Follow) rewritesJob()     {}
 
 // Auction asks for an auction of slots of one job.
 type Auction struct {

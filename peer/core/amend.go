@@ -15,7 +15,7 @@ type Amendment func(c *Core, m *MemberRecord, now time.Time) error
 // Drain makes the node give up its tasks and take no new ones.
 func Drain(d api.Draining) Amendment {
 	return func(c *Core, m *MemberRecord, now time.Time) error {
-		if c.leaving {
+		if c.departure.leaving {
 			return api.Errorf(api.Invalid, "node %s is leaving already", c.cfg.Name)
 		}
 		m.Draining, m.DrainBy = true, time.Time{}
@@ -37,7 +37,7 @@ func Cordon() Amendment {
 // Resume makes the node take tasks again, whether it drains, is cordoned or is leaving.
 func Resume() Amendment {
 	return func(c *Core, m *MemberRecord, _ time.Time) error {
-		c.leaving = false
+		c.departure.leaving = false
 		m.Draining, m.DrainBy, m.Cordoned = false, time.Time{}, false
 		return nil
 	}
@@ -84,14 +84,14 @@ func (c *Core) Amend(change Amendment, now time.Time) (next *MemberRecord, chang
 	if m.same(old) {
 		return old, false, nil
 	}
-	m.Stamp = c.nextStamp(old.Stamp)
+	m.Stamp = c.writer.Next(old.Stamp)
 	return &m, true, nil
 }
 
 // enroll returns this node's member record, and whether the table has none or a different one. It
 // puts a new record into the index, but not into the outbox.
 func (c *Core) enroll(now time.Time) (gossip.Record, bool) {
-	m := &MemberRecord{ID: c.cfg.ID, Name: c.cfg.Name, Address: c.around.Address(), Labels: c.labels(nil), OS: c.cfg.OS, Arch: c.cfg.Arch, Engine: c.engine, GPUs: c.cfg.GPUs}
+	m := &MemberRecord{ID: c.cfg.ID, Name: c.cfg.Name, Address: c.cfg.Around.Address(), Labels: c.labels(nil), OS: c.cfg.OS, Arch: c.cfg.Arch, Engine: c.engine, GPUs: c.cfg.GPUs}
 	old := c.index.members[c.cfg.ID]
 	if old == nil || old.Removed {
 		m.Stamp.Major, m.Stamp.Minor = uint64(now.UnixMilli()), 1
@@ -106,7 +106,7 @@ func (c *Core) enroll(now time.Time) (gossip.Record, bool) {
 		}
 		m.Stamp.Major, m.Stamp.Minor = old.Stamp.Major, old.Stamp.Minor+1
 	}
-	m.Stamp.Writer = c.writer()
+	m.Stamp.Writer = string(c.writer)
 	r, err := m.Record(now)
 	if err != nil {
 		c.log.WithError(err).Error("cannot write the member record of this node")
@@ -129,7 +129,7 @@ func (c *Core) Removal(id api.NodeID, now time.Time) (*gossip.Record, error) {
 		return nil, nil
 	}
 	next := *old
-	next.Removed, next.Stamp = true, c.lastStamp(old.Stamp)
+	next.Removed, next.Stamp = true, c.writer.Last(old.Stamp)
 	r, err := next.Record(now)
 	return &r, err
 }

@@ -123,13 +123,13 @@ func (l *Local) end(k SlotKey, a *Assignment, held []Held) []Action {
 // that obeys the order to end may exit with the same code.
 func (l *Local) finished(k SlotKey, a *Assignment, h *Held) bool {
 	at, asked := l.StopAsked[h.ID]
-	return l.wanted(k) && l.Jobs[k.Job].Spec.Type == api.BatchJob && h.State == runtime.Exited && h.ExitCode == 0 && !h.Interrupted &&
+	return l.wanted(k) && l.Jobs[k.Job].Lifecycle().Batch && h.State == runtime.Exited && h.ExitCode == 0 && !h.Interrupted &&
 		!a.StartedAt.IsZero() && h.ID == a.ContainerID && l.sawStart(h) && (!asked || h.FinishedAt.Before(at))
 }
 
 // absent decides about an attempt that has no container.
 func (l *Local) absent(k SlotKey, a *Assignment) []Action {
-	if l.Jobs[k.Job].atMostOnce() && a.State != api.Accepted {
+	if l.Jobs[k.Job].Lifecycle().AtMostOnce && a.State != api.Accepted {
 		return l.vanished(k, a)
 	}
 	if a.restartPending() {
@@ -167,14 +167,14 @@ func (l *Local) exited(k SlotKey, a *Assignment, h *Held) []Action {
 	}
 	alone := a.State == api.Running && !asked // nobody has ended it
 	crashed := !asked                         // also before the record said that it runs
-	if code == 0 && !alone && spec.Type != api.BatchJob {
+	if code == 0 && !alone && !LifecycleOf(&spec).Batch {
 		code = -1
 	}
 	if h.StartedAt.IsZero() {
 		code, alone, crashed, reason = -1, false, false, "it never started" // whatever code an engine gives such a container
 	} else if l.endedUnhealthy(a, h) {
 		code, alone, crashed, reason = -1, false, false, because(unhealthy, a.HealthReport).String()
-	} else if h.Interrupted && (spec.Type == api.BatchJob || spec.Restart.Policy != "always") {
+	} else if h.Interrupted && (LifecycleOf(&spec).Batch || spec.Restart.Policy != "always") {
 		return []Action{l.interrupted(k, a, h)}
 	}
 	out := l.after(k, a, code, h.FinishedAt, reason)
@@ -197,14 +197,14 @@ func (l *Local) exited(k SlotKey, a *Assignment, h *Held) []Action {
 // its restart policy says so.
 func (l *Local) rest(a *Assignment, r *Report) {
 	spec := &l.Jobs[a.Key.Job].Spec
-	r.Over = spec.Type != api.BatchJob && (r.State == api.Stopped || r.State == api.Failed && spec.Restart.Policy == "no")
+	r.Over = !LifecycleOf(spec).Batch && (r.State == api.Stopped || r.State == api.Failed && spec.Restart.Policy == "no")
 }
 
 // restAfterUpdate completes the report of a crash: the task is not to start again if an update has failed, and
 // now the earlier form fails too. The update may have changed data so that neither works, and only a person can tell.
 func (l *Local) restAfterUpdate(a *Assignment, r *Report) {
 	j := l.Jobs[a.Key.Job]
-	if !r.Over && r.State == api.Failed && j.Spec.Type != api.BatchJob && j.Back != nil && a.Replaces != "" {
+	if !r.Over && r.State == api.Failed && !j.Lifecycle().Batch && j.Back != nil && a.Replaces != "" {
 		r.Over = true
 		r.Reason = Also(r.Reason, because(failedTwice, j.Back.From, a.Key.Job).String())
 	}
@@ -281,5 +281,5 @@ func (l *Local) running(k SlotKey, a *Assignment, h *Held) []Action {
 // staysEnded reports whether the task of a service is never restarted. Then it is not stopped for its health.
 func (l *Local) staysEnded(k SlotKey) bool {
 	spec := l.Jobs[k.Job].Spec
-	return spec.Type != api.BatchJob && spec.Restart.Policy == "no"
+	return !LifecycleOf(&spec).Batch && spec.Restart.Policy == "no"
 }

@@ -18,7 +18,7 @@ const maxAuctions = 16
 // Otherwise the caller has to end the auction with EndAuction.
 func (c *Core) BeginAuction(a Auction, now time.Time) (bidding.Lot, bool) {
 	j := c.index.jobs[a.Job]
-	job, ok := c.around.Get(JobKey(a.Job))
+	job, ok := c.cfg.Around.Get(JobKey(a.Job))
 	if len(c.auctions) >= maxAuctions || j == nil || !ok || j.Stamp.Compare(job.Stamp) != 0 {
 		return bidding.Lot{}, false
 	}
@@ -33,7 +33,7 @@ func (c *Core) BeginAuction(a Auction, now time.Time) (bidding.Lot, bool) {
 		}
 		lot.Slots = append(lot.Slots, c.lotSlot(w, j, i, holders, reason))
 	}
-	own(c.owned, &c.auctions)[a.Job] = true
+	own(c.index.owned, &c.auctions)[a.Job] = true
 	return lot, true
 }
 
@@ -79,7 +79,7 @@ func (c *Core) emptyLot(w *World, j *JobRecord, a Auction) bidding.Lot {
 	}
 	lot := bidding.Lot{
 		ID: call.Auction, Call: call, Candidates: ask, NotAsked: append(notAsked, lacking...), More: more, Known: len(all),
-		Reason: a.Reason, Auctioneer: c.cfg.ID, AuctioneerName: c.cfg.Name, Boot: c.cfg.Boot, StopFirst: j.Spec.StopFirst(), Frozen: j.Spec.Frozen() || j.atMostOnce(),
+		Reason: a.Reason, Auctioneer: c.cfg.ID, AuctioneerName: c.cfg.Name, Boot: c.cfg.Boot, StopFirst: j.Spec.StopFirst(), Frozen: j.Spec.Frozen() || j.Lifecycle().AtMostOnce,
 		Seed: rendezvous(call.Auction, c.cfg.ID),
 	}
 	if exclusive(j.Spec) {
@@ -92,7 +92,7 @@ func (c *Core) lotSlot(w *World, j *JobRecord, i int, holders []api.NodeID, reas
 	k := j.Slot(i)
 	a := c.index.slot(k)
 	s := bidding.LotSlot{Slot: i, Epoch: max(w.memory(k).Unanswered+1, c.nextEpoch(j, a)), Reason: reason, Barred: w.otherHolders(j, k, holders)}
-	if r, ok := c.around.Get(k.Home().Record()); ok {
+	if r, ok := c.cfg.Around.Get(k.Home().Record()); ok {
 		s.Home = encodeRecord(r)
 	}
 	if a == nil {
@@ -101,7 +101,7 @@ func (c *Core) lotSlot(w *World, j *JobRecord, i int, holders []api.NodeID, reas
 	if a.StartedAt.IsZero() || a.State == api.Failed || w.Now.Sub(a.StartedAt) < steady {
 		s.Failures = a.Failures
 	}
-	if r, ok := c.around.Get(k.Record()); ok {
+	if r, ok := c.cfg.Around.Get(k.Record()); ok {
 		s.Record = encodeRecord(r)
 	}
 	return s
@@ -111,7 +111,7 @@ func (c *Core) lotSlot(w *World, j *JobRecord, i int, holders []api.NodeID, reas
 // if there are no such slots.
 func (c *Core) EndAuction(a Auction, id string, result bidding.Result, now time.Time) *Flow {
 	releases := c.releases(a, result)
-	delete(own(c.owned, &c.auctions), a.Job)
+	delete(own(c.index.owned, &c.auctions), a.Job)
 	j := c.index.jobs[a.Job]
 	slot := func(i int) SlotKey { return SlotKey{Job: a.Job, Life: a.Life, Slot: i} }
 	silent := map[int]bool{}
@@ -126,7 +126,7 @@ func (c *Core) EndAuction(a Auction, id string, result bidding.Result, now time.
 		}
 	}
 	for _, left := range result.Unplaced {
-		if j.global() {
+		if j.Lifecycle().Global {
 			left = ofOwnNode(left)
 		}
 		m := c.memoryOf(slot(left.Slot))
@@ -143,11 +143,11 @@ func (c *Core) EndAuction(a Auction, id string, result bidding.Result, now time.
 	if len(releases) == 0 {
 		return nil
 	}
-	return c.flow(func(f *Flow) {
+	return c.flow(func(f *nodeFlow) {
 		for _, r := range releases {
 			f.askRelease(r)
 		}
-	})
+	}).Flow
 }
 
 // retry notes that an auction found no taker for the slot, and sets when to hold the next one.
@@ -195,10 +195,10 @@ func (c *Core) Sending(to api.NodeID, aw bidding.Award) (bidding.Award, *api.Ref
 	if err != nil {
 		return aw, malformed(err)
 	}
-	if cur, ok := c.around.Get(job.Key); !ok || cur.Removed || cur.Stamp.Major != job.Stamp.Major {
+	if cur, ok := c.cfg.Around.Get(job.Key); !ok || cur.Removed || cur.Stamp.Major != job.Stamp.Major {
 		return aw, &api.Refusal{Code: bidding.CodeNotWanted, Retry: bidding.RetryNever, Reason: "the job has gone since the auction began"}
 	}
-	aw.Unsynced = to != c.cfg.ID && !c.around.Synced(to)
+	aw.Unsynced = to != c.cfg.ID && !c.cfg.Around.Synced(to)
 	return aw, nil
 }
 
@@ -259,4 +259,24 @@ func (c *Core) Outcomes(from api.NodeID, aw bidding.Award, ans bidding.Answer, n
 		out = append(out, o)
 	}
 	return out
+}
+
+// dryLot returns the lot of an auction that awards nothing: it asks those nodes that may take a slot of j whether they would.
+// Some says that there are any.
+func (c *Core) dryLot(j *JobRecord, slot int, reason string, now time.Time, may func(*Node) bool) (lot bidding.Lot, some bool) {
+	w, nodes := c.world(now), map[api.NodeID]*Node{}
+	for id, n := range w.Nodes {
+		if may(n) {
+			nodes[id] = n
+		}
+	}
+	if len(nodes) == 0 {
+		return lot, false
+	}
+	w.Nodes, w.Guests, w.Homes, w.Volumes = nodes, nil, nil, nil
+	w.Slots = func(SlotKey) *Assignment { return nil } // no node has them yet
+	lot = c.emptyLot(w, j, Auction{Job: j.Spec.Name, Life: j.Life(), Slots: []int{slot}, Reason: reason})
+	lot.Dry = true
+	lot.Slots = []bidding.LotSlot{{Slot: slot, Epoch: bidding.MaxEpoch, Reason: lot.Reason}}
+	return lot, true
 }

@@ -71,11 +71,11 @@ func (c *Core) bidder(w *World, j api.Job, life int64, hash string, slots []int)
 		asked[i] = true
 		switch a := c.index.slot(SlotKey{Job: j.Name, Life: life, Slot: i}); {
 		case a == nil || !a.Accepted():
-		case a.State != api.Stopped && a.State != api.Failed && exclusive(j), c.index.jobs[j.Name].atMostOnce():
+		case a.State != api.Stopped && a.State != api.Failed && exclusive(j), c.index.jobs[j.Name].Lifecycle().AtMostOnce:
 			b.Taken[i] = a.Epoch()
 		}
 	}
-	for _, h := range c.containers {
+	for _, h := range c.listing.Held {
 		if l := h.Labels; l.Job == j.Name && l.Life == life && asked[l.Slot] && h.State != runtime.Exited {
 			b.OldCopies[l.Slot] = l.Epoch
 		}
@@ -88,7 +88,7 @@ func (c *Core) bidder(w *World, j api.Job, life int64, hash string, slots []int)
 
 // usingGPUs counts the tasks of this node that use its GPUs.
 func (c *Core) usingGPUs() (count int) {
-	for _, h := range c.containers {
+	for _, h := range c.listing.Held {
 		if j := c.index.jobs[h.Labels.Job]; j != nil && !j.Spec.GPUs.IsZero() && h.State != runtime.Exited {
 			count++
 		}

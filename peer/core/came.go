@@ -42,7 +42,7 @@ func (w *World) abandoned(j *JobRecord, a *Assignment) bool {
 			members++
 		}
 	}
-	return members <= 2 || w.meddling.Without == MoveWaits
+	return members <= 2 || w.bug.SkipsOldLease()
 }
 
 // whyOldHomeWrites says that slot k cannot start where a person has moved it, since the lease of the tasks at the earlier home of
@@ -50,7 +50,7 @@ func (w *World) abandoned(j *JobRecord, a *Assignment) bool {
 // have been changed or made anew, or the owner removed from the cluster.
 func (w *World) whyOldHomeWrites(volume string, k SlotKey) *Reason {
 	home, a := w.copyOf(volume), w.Slots(k)
-	if w.Volumes == nil || w.meddling.Without == MoveWaits {
+	if w.Volumes == nil || w.bug.SkipsOldLease() {
 		return nil
 	}
 	if home != nil && (home.Came != nil && home.Came.Agreed > 0 || a != nil && w.Node(a.Owner()).Engine() == home.Key.Engine) {

@@ -61,7 +61,7 @@ func (n *Node) carries() bool { return n.Up() && n.Engine() != "" && n.canRead(a
 
 // whyNotCarried says why the volumes of slot k of j cannot be copied to another node, as far as the table tells, or nil.
 func (w *World) whyNotCarried(j *JobRecord, k SlotKey) *Reason {
-	if j.atMostOnce() {
+	if j.Lifecycle().AtMostOnce {
 		return because(carriedOnce)
 	}
 	if w.home(j, k) != nil {
@@ -127,7 +127,7 @@ func (w *World) loadOf(first SlotKey) (l load) {
 
 // leading returns the slot of a load that advice should name. A job with a schedule has no task between its runs.
 func (x *index) leading(l load) SlotKey {
-	i := slices.IndexFunc(l.Slots, func(k SlotKey) bool { j := x.jobs[k.Job]; return j != nil && j.Spec.Schedule == "" })
+	i := slices.IndexFunc(l.Slots, func(k SlotKey) bool { j := x.jobs[k.Job]; return j != nil && !j.Lifecycle().Scheduled })
 	return l.Slots[max(i, 0)]
 }
 
@@ -177,35 +177,35 @@ func (x *index) apart(k SlotKey) bool {
 }
 
 // carry says which volumes of this node have to go elsewhere, and calls off what is not wanted any more.
-func (c *Core) carry(w *World) (out []Action) {
+func (m *Manager) carry(w *World) (out []Action) {
 	wanted := map[string]bool{}
-	for _, a := range c.toCarry(w) {
+	for _, a := range m.toCarry(w) {
 		if slices.ContainsFunc(a.Volumes, func(name string) bool { return wanted[name] }) {
 			continue // another slot of the same load
 		}
 		for _, name := range a.Volumes {
 			wanted[name] = true
 		}
-		t := c.carrying[a.Volumes[0]]
+		t := m.carrying[a.Volumes[0]]
 		if t == nil || !t.same(a) {
-			if c.underWay(a.Volumes) {
+			if m.underWay(a.Volumes) {
 				continue // until it has ended
 			}
 			t = &carriage{load: a.load, to: a.To, not: map[api.NodeID]bool{}, guards: map[string]*Guard{}}
 			for _, name := range a.Volumes {
-				c.carrying[name] = t
+				m.carrying[name] = t
 			}
 		}
-		if t.flow == nil && !w.Now.Before(t.retryAt) && c.stopCopying(a.Volumes) {
+		if t.flow == nil && !w.Now.Before(t.retryAt) && m.stopCopying(a.Volumes) {
 			out = append(out, a)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(c.carrying)) {
-		switch t := c.carrying[name]; {
+	for _, name := range slices.Sorted(maps.Keys(m.carrying)) {
+		switch t := m.carrying[name]; {
 		case wanted[name]:
 		case t.flow == nil:
-			c.noteCarry(t.load, "", "", w.Now)
-			delete(c.carrying, name)
+			m.noteCarry(t.load, "", "", w.Now)
+			delete(m.carrying, name)
 		case !t.settled:
 			t.flow.Cancel()
 		}
@@ -218,9 +218,9 @@ func (t *carriage) same(a Carry) bool {
 }
 
 // underWay reports whether one of the volumes is being carried. If so, it calls that off, unless it is too late.
-func (c *Core) underWay(volumes []string) (some bool) {
+func (m *Manager) underWay(volumes []string) (some bool) {
 	for _, name := range volumes {
-		if t := c.carrying[name]; t != nil && t.flow != nil {
+		if t := m.carrying[name]; t != nil && t.flow != nil {
 			if some = true; !t.settled {
 				t.flow.Cancel()
 			}
@@ -230,29 +230,29 @@ func (c *Core) underWay(volumes []string) (some bool) {
 }
 
 // toCarry lists the loads that have to leave this node: first those that a user moves.
-func (c *Core) toCarry(w *World) (out []Carry) {
-	if c.engine == "" {
+func (m *Manager) toCarry(w *World) (out []Carry) {
+	if m.engine == "" {
 		return nil
 	}
-	for _, name := range slices.Sorted(maps.Keys(c.index.volumes)) {
-		used := usedOf(c.index.volumes[name])
-		if used == nil || used.To == "" || used.Key.Engine != c.engine || w.firstWith(used) != c.cfg.ID {
+	for _, name := range slices.Sorted(maps.Keys(m.index.volumes)) {
+		used := usedOf(m.index.volumes[name])
+		if used == nil || used.To == "" || used.Key.Engine != m.engine || w.firstWith(used) != m.self {
 			continue
 		}
-		for _, k := range c.index.mounting(name) {
+		for _, k := range m.index.mounting(name) {
 			if l := w.loadOf(k); len(l.Volumes) > 0 {
 				out = append(out, Carry{l, used.To})
 				break
 			}
 		}
 	}
-	if !w.Node(c.cfg.ID).Moving() || c.drainExpired(w.Now) || c.forced {
+	if !w.Node(m.self).Moving() || m.host.AbandonsTasks(w.Now) {
 		return out
 	}
-	for _, k := range c.ownSlots() {
-		j, a := c.index.jobs[k.Job], c.index.slot(k)
+	for _, k := range m.index.ownSlots() {
+		j, a := m.index.jobs[k.Job], m.index.slot(k)
 		h := w.dataHolders(j, k)
-		if h == nil || len(j.Spec.BindingVolumes(k.Slot)) == 0 || !slices.Contains(w.takers(h), c.cfg.ID) || !w.Wants(j, k.Slot) || !a.State.Live() || w.whyNotCarried(j, k) != nil {
+		if h == nil || len(j.Spec.BindingVolumes(k.Slot)) == 0 || !slices.Contains(w.takers(h), m.self) || !w.Wants(j, k.Slot) || !a.State.Live() || w.whyNotCarried(j, k) != nil {
 			continue
 		}
 		if l := w.loadOf(k); len(l.Volumes) > 0 {
@@ -272,9 +272,9 @@ func (w *World) firstWith(v *VolumeCopy) api.NodeID {
 }
 
 // ownSlots lists the slots that this node has, in a fixed order.
-func (c *Core) ownSlots() (out []SlotKey) {
-	for k, a := range c.index.mine {
-		if j := c.index.jobs[k.Job]; a.Owner() == c.cfg.ID && j != nil && !j.Removed && j.Life() == k.Life {
+func (x *index) ownSlots() (out []SlotKey) {
+	for k, a := range x.mine {
+		if j := x.jobs[k.Job]; a.Owner() == x.self && j != nil && !j.Removed && j.Life() == k.Life {
 			out = append(out, k)
 		}
 	}
@@ -322,15 +322,15 @@ func (w *World) Sends(k SlotKey, to api.NodeID) *Send {
 }
 
 // SendTo returns the records by which a node copies volumes to another one, and the tasks follow.
-func (c *Core) SendTo(s *Send, now time.Time) ([]gossip.Record, error) {
+func (m *Manager) SendTo(s *Send, now time.Time) ([]gossip.Record, error) {
 	var out []*VolumeCopy
 	for _, name := range s.Volumes {
-		used := usedOf(c.index.volumes[name])
+		used := usedOf(m.index.volumes[name])
 		if used == nil {
 			return nil, volumeNotFound(name)
 		}
 		next := *used
-		next.To, next.ToDamaged, next.Stamp = s.To, s.Damaged, c.nextStamp(used.Stamp)
+		next.To, next.ToDamaged, next.Stamp = s.To, s.Damaged, m.writer.Next(used.Stamp)
 		out = append(out, &next)
 	}
 	return volumeRecords(out, now)
@@ -367,46 +367,26 @@ func (w *World) whyNotSent(j *JobRecord, a *Assignment) *Reason {
 
 // takerLot returns the lot of an auction that awards nothing, and asks which node would take all slots of a load. Why says
 // why there is none to ask.
-func (c *Core) takerLot(a Carry, now time.Time) (lot bidding.Lot, why *Reason) {
-	j, slot := c.together(a.Slots)
-	lot, some := c.dryLot(j, slot, "to move it with its data", now, func(n *Node) bool {
-		return (a.To == "" || a.To == n.ID) && n.carries() && n.Engine() != c.engine && !c.carrying[a.Volumes[0]].not[n.ID]
+func (m *Manager) takerLot(a Carry, now time.Time) (lot bidding.Lot, why *Reason) {
+	j, slot := m.index.together(a.Slots)
+	lot, some := m.host.DryLot(j, slot, "to move it with its data", now, func(n *Node) bool {
+		return (a.To == "" || a.To == n.ID) && n.carries() && n.Engine() != m.engine && !m.carrying[a.Volumes[0]].not[n.ID]
 	})
 	switch {
 	case some:
 		return lot, nil
 	case a.To != "":
-		return lot, because(carriedAway, c.world(now).NameOf(a.To))
+		return lot, because(carriedAway, m.host.World(now).NameOf(a.To))
 	}
 	return lot, because(carriedAlone)
 }
 
-// dryLot returns the lot of an auction that awards nothing: it asks those nodes that may take a slot of j whether they would.
-// Some says that there are any.
-func (c *Core) dryLot(j *JobRecord, slot int, reason string, now time.Time, may func(*Node) bool) (lot bidding.Lot, some bool) {
-	w, nodes := c.world(now), map[api.NodeID]*Node{}
-	for id, n := range w.Nodes {
-		if may(n) {
-			nodes[id] = n
-		}
-	}
-	if len(nodes) == 0 {
-		return lot, false
-	}
-	w.Nodes, w.Guests, w.Homes, w.Volumes = nodes, nil, nil, nil
-	w.Slots = func(SlotKey) *Assignment { return nil } // no node has them yet
-	lot = c.emptyLot(w, j, Auction{Job: j.Spec.Name, Life: j.Life(), Slots: []int{slot}, Reason: reason})
-	lot.Dry = true
-	lot.Slots = []bidding.LotSlot{{Slot: slot, Epoch: bidding.MaxEpoch, Reason: lot.Reason}}
-	return lot, true
-}
-
 // together returns a job with one task that takes as much as all the slots.
-func (c *Core) together(slots []SlotKey) (*JobRecord, int) {
-	first := *c.index.jobs[slots[0].Job]
+func (x *index) together(slots []SlotKey) (*JobRecord, int) {
+	first := *x.jobs[slots[0].Job]
 	first.Spec.Volumes, first.Spec.Ports, first.Spec.Resources, first.Spec.NetworkMode = nil, nil, api.Resources{}, ""
 	for _, k := range slots {
-		j := c.index.jobs[k.Job]
+		j := x.jobs[k.Job]
 		if !j.Wants(k.Slot) {
 			continue
 		}

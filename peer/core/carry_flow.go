@@ -18,9 +18,9 @@ const (
 )
 
 // flowOfCarry returns the flow that carries a load.
-func (c *Core) flowOfCarry(a Carry) *Flow {
-	t := c.carrying[a.Volumes[0]]
-	f := c.flow(func(f *Flow) {
+func (m *Manager) flowOfCarry(a Carry) *Flow {
+	t := m.carrying[a.Volumes[0]]
+	f := m.flow(func(f *volumeFlow) {
 		err := f.bring(a, t)
 		t.flow, t.settled, t.alone = nil, false, false
 		if err == nil {
@@ -28,22 +28,22 @@ func (c *Core) flowOfCarry(a Carry) *Flow {
 		}
 		t.tries++
 		t.retryAt = f.now.Add(min(carryPause<<min(t.tries-1, 10), carryPauseMax))
-		c.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).Warn("volumes were not copied to another node, trying again")
+		m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).Warn("volumes were not copied to another node, trying again")
 		why := ""
 		if t.tries > 1 { // the first failure may only be that of a moment
 			why = err.Error()
 		}
-		c.noteCarry(a.load, "", why, f.now)
+		m.noteCarry(a.load, "", why, f.now)
 	})
 	t.flow = f
 	return f
 }
 
 // noteCarry has the records of the tasks say how far their data are copied to another node, or why they are not.
-func (c *Core) noteCarry(l load, carried, not string, now time.Time) {
+func (m *Manager) noteCarry(l load, carried, not string, now time.Time) {
 	for _, k := range l.Slots {
-		if s := c.index.slot(k); s != nil {
-			c.update(k, s.Epoch(), now, func(s *Assignment) { s.Carried, s.NotCarried = Cut(carried, maxCarried), Cut(not, maxCarried) })
+		if s := m.index.slot(k); s != nil {
+			m.host.UpdateSlot(k, s.Epoch(), now, func(s *Assignment) { s.Carried, s.NotCarried = Cut(carried, maxCarried), Cut(not, maxCarried) })
 		}
 	}
 }
@@ -52,33 +52,33 @@ func (c *Core) noteCarry(l load, carried, not string, now time.Time) {
 const maxCarried = 600
 
 // bring copies volumes to another node, stops the tasks, copies the rest, and gives the volumes to the other node.
-func (f *Flow) bring(a Carry, t *carriage) error {
-	c := f.core
-	if err := c.loadStays(a.load, f.now); err != nil {
+func (f *volumeFlow) bring(a Carry, t *carriage) error {
+	m := f.m
+	if err := m.loadStays(a.load, f.now); err != nil {
 		return err
 	}
 	found, err := f.inspectHome(a.load)
 	if err != nil {
 		return err
 	}
-	if why := c.whyNoSource(a.load, found, f.now); why != nil {
-		return f.fallBack(a, t, why, c.newerCopies(a.load, f.now), c.unsendable(a.load, found))
+	if why := m.whyNoSource(a.load, found, f.now); why != nil {
+		return f.fallBack(a, t, why, m.newerCopies(a.load, f.now), m.unsendable(a.load, found))
 	}
-	if c.DiskFull() { // Docker then lists a container that it has stopped as running, and cannot start it again
-		return because(diskHoldsTask, c.cfg.Name).fault()
+	if m.host.DiskFull() { // Docker then lists a container that it has stopped as running, and cannot start it again
+		return because(diskHoldsTask, m.name).fault()
 	}
 	if mounts := listed(found.AllMounts()); len(mounts) > 0 && a.To == "" {
-		return because(mountsStay, mounts, c.index.leading(a.load), "NODE").fault()
+		return because(mountsStay, mounts, m.index.leading(a.load), "NODE").fault()
 	}
 	to, err := f.taker(a)
 	if err != nil {
 		return err
 	}
-	name, e := c.world(f.now).NameOf(to), c.copyVolumes(a.load, a.Volumes, to, f.now)
-	f.tell = func(_ api.TaskState, detail string) { c.noteCarry(a.load, "to "+name+": "+detail, "", f.now) }
+	name, e := m.host.World(f.now).NameOf(to), m.copyVolumes(a.load, a.Volumes, to, f.now)
+	f.tell = func(_ api.TaskState, detail string) { m.noteCarry(a.load, "to "+name+": "+detail, "", f.now) }
 	f.tell("", "first it gets what the task needs")
 	if err := f.do(e); e.Newer {
-		return f.fallBack(a, t, c.world(f.now).whyBehind(c.index.leading(a.load), to), []api.NodeID{to}, nil)
+		return f.fallBack(a, t, m.host.World(f.now).whyBehind(m.index.leading(a.load), to), []api.NodeID{to}, nil)
 	} else if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -91,23 +91,23 @@ func (f *Flow) bring(a Carry, t *carriage) error {
 	}
 	return f.handOver(a, t, to, func() error {
 		e.Last = true
-		if err := f.do(e); err != nil && !c.meddling.CarryHalf {
+		if err := f.do(e); err != nil && !m.bug.MigratesHalf() {
 			return err
 		}
-		return f.give(a, to, func(w *World, used *VolumeCopy, on api.Node) []*VolumeCopy { return c.carriedVolume(w, used, on, e) })
+		return f.give(a, to, func(w *World, used *VolumeCopy, on api.Node) []*VolumeCopy { return m.carriedVolume(w, used, on, e) })
 	})
 }
 
 // copyVolumes returns the effect that copies volumes of a load to a node.
-func (c *Core) copyVolumes(l load, volumes []string, to api.NodeID, now time.Time) *CopyVolumes {
-	w := c.world(now)
+func (m *Manager) copyVolumes(l load, volumes []string, to api.NodeID, now time.Time) *CopyVolumes {
+	w := m.host.World(now)
 	e, engine := &CopyVolumes{Volumes: map[string]int64{}, To: to, Outdated: w.Outdated(l.Slots[0], to)}, w.Node(to).Engine()
 	for _, name := range volumes {
-		e.Volumes[name] = c.newVolume(VolumeKey{name, engine}, now)
+		e.Volumes[name] = m.index.newVolume(VolumeKey{name, engine}, now)
 	}
-	e.Copied = !slices.ContainsFunc(volumes, func(name string) bool { return !c.index.hasCopy(name, engine) })
+	e.Copied = !slices.ContainsFunc(volumes, func(name string) bool { return !m.index.hasCopy(name, engine) })
 	for _, k := range l.Slots {
-		if j := c.index.jobs[k.Job]; j != nil && j.Wants(k.Slot) && !slices.Contains(e.Jobs, k.Job) {
+		if j := m.index.jobs[k.Job]; j != nil && j.Wants(k.Slot) && !slices.Contains(e.Jobs, k.Job) {
 			e.Jobs = append(e.Jobs, k.Job)
 		}
 	}
@@ -115,12 +115,12 @@ func (c *Core) copyVolumes(l load, volumes []string, to api.NodeID, now time.Tim
 }
 
 // carriedVolume returns the records by which tasks use what e has brought to a node.
-func (c *Core) carriedVolume(w *World, used *VolumeCopy, to api.Node, e *CopyVolumes) []*VolumeCopy {
+func (m *Manager) carriedVolume(w *World, used *VolumeCopy, to api.Node, e *CopyVolumes) []*VolumeCopy {
 	made, carried := e.Made[used.Key.Name]
 	if !carried {
 		made = notCarried
 	}
-	recs := c.movedVolume(w, used.Key.Name, used, to, made)
+	recs := m.movedVolume(w, used.Key.Name, used, to, made)
 	for _, v := range recs {
 		if v.Key == used.Key && e.Copied { // the two nodes change places
 			v.Ahead, v.Shows = true, e.Moment
@@ -130,14 +130,14 @@ func (c *Core) carriedVolume(w *World, used *VolumeCopy, to api.Node, e *CopyVol
 }
 
 // loadStays returns why a load cannot leave this node, or nil.
-func (c *Core) loadStays(l load, now time.Time) error {
-	w := c.world(now)
+func (m *Manager) loadStays(l load, now time.Time) error {
+	w := m.host.World(now)
 	for _, k := range l.Slots {
-		j, s := c.index.jobs[k.Job], c.index.slot(k)
+		j, s := m.index.jobs[k.Job], m.index.slot(k)
 		if why := w.whyNotCarried(j, k); why != nil {
 			return because(carriedWith, k, why).fault()
 		}
-		if s != nil && s.Owner() != c.cfg.ID && !s.State.Final() && w.Node(s.Owner()).Engine() == c.engine {
+		if s != nil && s.Owner() != m.self && !s.State.Final() && w.Node(s.Owner()).Engine() == m.engine {
 			return because(carriedApart, w.NameOf(s.Owner()), k).fault()
 		}
 	}
@@ -145,8 +145,8 @@ func (c *Core) loadStays(l load, now time.Time) error {
 }
 
 // taker returns a node that has room for a load.
-func (f *Flow) taker(a Carry) (api.NodeID, error) {
-	lot, why := f.core.takerLot(a, f.now)
+func (f *volumeFlow) taker(a Carry) (api.NodeID, error) {
+	lot, why := f.m.takerLot(a, f.now)
 	if why != nil {
 		return "", why.fault()
 	}
@@ -161,13 +161,13 @@ func (f *Flow) taker(a Carry) (api.NodeID, error) {
 }
 
 // handOver stops the tasks of a load, and gives its volumes to another node by calling give while none runs.
-func (f *Flow) handOver(a Carry, t *carriage, to api.NodeID, give func() error) error {
-	c := f.core
-	if c.carrying[a.Volumes[0]] != t {
+func (f *volumeFlow) handOver(a Carry, t *carriage, to api.NodeID, give func() error) error {
+	m := f.m
+	if m.carrying[a.Volumes[0]] != t {
 		return errors.New("it is not wanted any more")
 	}
 	for _, name := range a.Volumes {
-		if home := usedOf(c.index.volumes[name]); home != nil && home.Guard.fences() {
+		if home := usedOf(m.index.volumes[name]); home != nil && home.Guard.fences() {
 			t.guards[name] = home.Guard
 		}
 	}
@@ -176,7 +176,7 @@ func (f *Flow) handOver(a Carry, t *carriage, to api.NodeID, give func() error) 
 		return err
 	}
 	t.settled = true
-	c.noteCarry(a.load, "to "+c.world(f.now).NameOf(to)+": stops, to go on there", "", f.now)
+	m.noteCarry(a.load, "to "+m.host.World(f.now).NameOf(to)+": stops, to go on there", "", f.now)
 	if err := f.hold(a.Slots); err != nil {
 		return err
 	}
@@ -186,15 +186,15 @@ func (f *Flow) handOver(a Carry, t *carriage, to api.NodeID, give func() error) 
 	}
 	_ = f.do(List{}) // the next decision has to know what was done
 	for _, k := range a.Slots {
-		c.endWork(k)
+		m.host.EndWork(k)
 	}
 	return err
 }
 
 // hold has nothing else done to the containers of slots until endWork is called for each.
-func (f *Flow) hold(slots []SlotKey) error {
-	c := f.core
-	for until := f.now.Add(holdWait); slices.ContainsFunc(slots, c.worksOn); {
+func (f *volumeFlow) hold(slots []SlotKey) error {
+	m := f.m
+	for until := f.now.Add(holdWait); slices.ContainsFunc(slots, m.host.Busy); {
 		if !f.now.Before(until) {
 			return errors.New("its tasks are being started or stopped")
 		}
@@ -203,24 +203,24 @@ func (f *Flow) hold(slots []SlotKey) error {
 		}
 	}
 	for _, k := range slots {
-		c.beginWork(k)
+		m.host.BeginWork(k)
 	}
 	return nil
 }
 
 // stopAll stops all containers of slots.
-func (f *Flow) stopAll(slots []SlotKey) error {
-	if f.core.meddling.CarryRunning {
+func (f *volumeFlow) stopAll(slots []SlotKey) error {
+	if f.m.bug.MigratesRunning() {
 		return nil
 	}
 	if err := f.do(List{}); err != nil {
 		return err
 	}
-	for _, h := range slices.Clone(f.core.containers) {
+	for _, h := range slices.Clone(f.m.host.Listing().Held) {
 		if h.State == runtime.Exited || !slices.Contains(slots, h.Key()) {
 			continue
 		}
-		f.core.noteStopAsked(h.ID, f.now)
+		f.m.host.NoteStopAsked(h.ID, f.now)
 		if err := f.do(End{h, time.Duration(h.Labels.StopTimeout)}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
 			return fmt.Errorf("%s does not stop: %w", h.Labels.Task(), err)
 		}
@@ -230,31 +230,31 @@ func (f *Flow) stopAll(slots []SlotKey) error {
 
 // give records that another node has the volumes of a load, and that the tasks here have ended. Moved returns the records of
 // one volume, that of the other node last.
-func (f *Flow) give(a Carry, id api.NodeID, moved func(*World, *VolumeCopy, api.Node) []*VolumeCopy) error {
-	c, w := f.core, f.core.world(f.now)
+func (f *volumeFlow) give(a Carry, id api.NodeID, moved func(*World, *VolumeCopy, api.Node) []*VolumeCopy) error {
+	m, w := f.m, f.m.host.World(f.now)
 	to := api.Node{ID: id, Name: w.NameOf(id)}
-	if n := w.Node(id); (n.Left || !n.Member || n.State == StateLeaving) && !c.meddling.CarryAway { // it may be gone before it hears of the volumes
+	if n := w.Node(id); (n.Left || !n.Member || n.State == StateLeaving) && !m.bug.MigratesToLeaver() { // it may be gone before it hears of the volumes
 		return fmt.Errorf("%s leaves the cluster", to.Name)
 	}
-	recs := c.movedUnmade(w, a.load, to)
+	recs := m.movedUnmade(w, a.load, to)
 	for _, name := range a.Volumes {
 		used := w.copyOf(name)
-		if used == nil || used.Key.Engine != c.engine {
+		if used == nil || used.Key.Engine != m.engine {
 			return errors.New("somebody has moved it meanwhile")
 		}
 		recs = append(recs, moved(w, used, to)...)
-		c.passGuard(recs[len(recs)-1], id)
+		m.passGuard(recs[len(recs)-1], id)
 	}
 	_, err := f.storeVolumes(recs...)
 	if slices.ContainsFunc(a.Volumes, func(name string) bool {
-		used := usedOf(c.index.volumes[name])
-		return used != nil && used.Key.Engine == c.engine
+		used := usedOf(m.index.volumes[name])
+		return used != nil && used.Key.Engine == m.engine
 	}) {
 		return errors.Join(errors.New("the new place of the volumes could not be recorded"), err)
 	}
 	for _, k := range a.Slots {
-		if s := c.index.slot(k); s != nil {
-			c.report(Report{Key: k, Epoch: s.Epoch(), State: api.Stopped, Reason: because(hasMoved, to.Name).String()}, f.now)
+		if s := m.index.slot(k); s != nil {
+			m.host.Report(Report{Key: k, Epoch: s.Epoch(), State: api.Stopped, Reason: because(hasMoved, to.Name).String()}, f.now)
 		}
 	}
 	return nil
@@ -262,9 +262,9 @@ func (f *Flow) give(a Carry, id api.NodeID, moved func(*World, *VolumeCopy, api.
 
 // passGuard gives the record of a new home the guard that the volume had here. Its tasks then have a lease from their start. A guard
 // that the new home made itself would come some seconds later, and never if it were cut off meanwhile.
-func (c *Core) passGuard(home *VolumeCopy, on api.NodeID) {
-	t := c.carrying[home.Key.Name]
-	if t == nil || home.Empty || c.meddling.Without == MovesAlong {
+func (m *Manager) passGuard(home *VolumeCopy, on api.NodeID) {
+	t := m.carrying[home.Key.Name]
+	if t == nil || home.Empty || m.bug.DropsQuorumOnMove() {
 		return
 	}
 	if g := t.guards[home.Key.Name]; g != nil && slices.Contains(g.Voters, on) {

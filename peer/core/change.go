@@ -31,7 +31,7 @@ type Change struct {
 	wants *api.Job // the specification that it has; nil if it has none
 	// next returns the next version of the job, or nil if nothing changes. Old is the current
 	// version: nil if there never was a job of that name, and Removed if it was removed.
-	next func(c *Core, ch Change, old *JobRecord, now time.Time) (*JobRecord, error)
+	next func(e *Editor, ch Change, old *JobRecord, now time.Time) (*JobRecord, error)
 }
 
 // newChange begins a change. What and body describe the request, so that an idempotency key cannot
@@ -48,11 +48,11 @@ func newChange(what, name string, o api.WriteOptions, body any) Change {
 func Create(spec api.Job, o api.WriteOptions) Change {
 	ch := newChange("submit", spec.Name, o, spec)
 	ch.wants = &spec
-	ch.next = func(c *Core, ch Change, old *JobRecord, now time.Time) (*JobRecord, error) {
+	ch.next = func(e *Editor, ch Change, old *JobRecord, now time.Time) (*JobRecord, error) {
 		if old != nil && !old.Removed {
-			return nil, c.nameTaken(old, now)
+			return nil, e.nameTaken(old, now)
 		}
-		return c.firstVersion(ch, spec, old, now)
+		return e.firstVersion(ch, spec, old, now)
 	}
 	return ch
 }
@@ -61,15 +61,15 @@ func Create(spec api.Job, o api.WriteOptions) Change {
 func Replace(spec api.Job, o api.WriteOptions) Change {
 	ch := newChange("put", spec.Name, o, spec)
 	ch.wants = &spec
-	ch.next = func(c *Core, ch Change, old *JobRecord, now time.Time) (*JobRecord, error) {
+	ch.next = func(e *Editor, ch Change, old *JobRecord, now time.Time) (*JobRecord, error) {
 		if old == nil || old.Removed {
-			return c.firstVersion(ch, spec, old, now)
+			return e.firstVersion(ch, spec, old, now)
 		}
 		spec := o.Replacing(old.Spec, spec)
-		if err := cmp.Or(settleSchedule(&spec, &old.Spec), c.changesVolume(&spec, &old.Spec)); err != nil {
+		if err := cmp.Or(settleSchedule(&spec, &old.Spec), e.changesVolume(&spec, &old.Spec)); err != nil {
 			return nil, err
 		}
-		if err := c.pin(ch, &spec, &old.Spec); err != nil {
+		if err := e.pin(ch, &spec, &old.Spec); err != nil {
 			return nil, err
 		}
 		if !o.Knows(api.FormatThree) { // what it keeps of the old job may not fit the rest
@@ -80,20 +80,20 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 		if len(spec.Differs(old.Spec)) == 0 {
 			return nil, nil
 		}
-		next := c.nextOf(old, now)
+		next := e.nextOf(old, now)
 		// A batch job never changes. Its tasks may have run to their end, so another
 		// specification begins a new life.
 		if keeps := old.keepsRun(&spec); keeps && (spec.Schedule != old.Spec.Schedule || spec.TimeZone != old.Spec.TimeZone) {
-			if next.Timer.Set, next.Timer.Last = now.UTC(), (time.Time{}); spec.Schedule == "" {
+			if next.Timer.Set, next.Timer.Last = now.UTC(), (time.Time{}); !LifecycleOf(&spec).Scheduled {
 				next.Timer = Timer{}
 			}
-		} else if !keeps && (spec.Type == api.BatchJob || old.Spec.Type == api.BatchJob) {
+		} else if !keeps && (LifecycleOf(&spec).Batch || old.Lifecycle().Batch) {
 			var err error
-			if next, err = c.newLife(spec, old, now); err != nil {
+			if next, err = e.newLife(spec, old, now); err != nil {
 				return nil, err
 			}
-			if spec.Schedule != "" && old.Spec.Schedule != "" {
-				next.ran = c.runsBefore(next, old, now)
+			if LifecycleOf(&spec).Scheduled && old.Lifecycle().Scheduled {
+				next.ran = e.runsBefore(next, old, now)
 			}
 		}
 		next.Spec, next.Previous = spec, old.AsRead()
@@ -104,30 +104,30 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 
 // firstVersion returns the first version of a job that a user wants. Old is the removed job of that
 // name, or nil.
-func (c *Core) firstVersion(ch Change, spec api.Job, old *JobRecord, now time.Time) (*JobRecord, error) {
-	if err := cmp.Or(settleSchedule(&spec, nil), c.changesVolume(&spec, nil)); err != nil {
+func (e *Editor) firstVersion(ch Change, spec api.Job, old *JobRecord, now time.Time) (*JobRecord, error) {
+	if err := cmp.Or(settleSchedule(&spec, nil), e.changesVolume(&spec, nil)); err != nil {
 		return nil, err
 	}
-	if err := c.pin(ch, &spec, nil); err != nil {
+	if err := e.pin(ch, &spec, nil); err != nil {
 		return nil, err
 	}
-	return c.newLife(spec, old, now)
+	return e.newLife(spec, old, now)
 }
 
 // Restore creates a job again from aside, a job that this node has set aside. If aside is nil, the
 // change only succeeds if the same request was carried out before.
 func Restore(r api.Restoring, aside *JobRecord, o api.WriteOptions) Change {
 	ch := newChange("restore", r.Job, o, r)
-	ch.next = func(c *Core, _ Change, old *JobRecord, now time.Time) (*JobRecord, error) {
+	ch.next = func(e *Editor, _ Change, old *JobRecord, now time.Time) (*JobRecord, error) {
 		switch {
 		case aside == nil:
-			return nil, api.Errorf(api.JobNotFound, "node %s has set aside no job %.80q", c.cfg.Name, r.Job).WithHint(tryRecover)
+			return nil, api.Errorf(api.JobNotFound, "node %s has set aside no job %.80q", e.Name, r.Job).WithHint(tryRecover)
 		case old != nil && !old.Removed:
-			return nil, c.nameTaken(old, now)
+			return nil, e.nameTaken(old, now)
 		case aside.Unknown != "":
-			return nil, c.newerRelease(aside, now)
+			return nil, e.newerRelease(aside, now)
 		}
-		next, err := c.newLife(aside.Spec, old, now)
+		next, err := e.newLife(aside.Spec, old, now)
 		if err != nil {
 			return nil, err
 		}
@@ -141,13 +141,13 @@ func Restore(r api.Restoring, aside *JobRecord, o api.WriteOptions) Change {
 
 // edited makes ch the change of a job that exists. Edit turns the current version into the next
 // one, and reports whether anything changes.
-func edited(ch Change, edit func(c *Core, j *JobRecord) (changed bool, err error)) Change {
-	ch.next = func(c *Core, ch Change, old *JobRecord, now time.Time) (*JobRecord, error) {
+func edited(ch Change, edit func(e *Editor, j *JobRecord) (changed bool, err error)) Change {
+	ch.next = func(e *Editor, ch Change, old *JobRecord, now time.Time) (*JobRecord, error) {
 		if old == nil || old.Removed {
 			return nil, JobNotFound(ch.Name)
 		}
-		next := c.nextOf(old, now)
-		if changed, err := edit(c, next); err != nil || !changed {
+		next := e.nextOf(old, now)
+		if changed, err := edit(e, next); err != nil || !changed {
 			return nil, err
 		}
 		if next.Spec.Replicas != old.Spec.Replicas {
@@ -160,7 +160,7 @@ func edited(ch Change, edit func(c *Core, j *JobRecord) (changed bool, err error
 
 // RemoveJob removes a job for good.
 func RemoveJob(name string, o api.WriteOptions) Change {
-	return edited(newChange("remove", name, o, o.Force), func(_ *Core, j *JobRecord) (bool, error) {
+	return edited(newChange("remove", name, o, o.Force), func(_ *Editor, j *JobRecord) (bool, error) {
 		j.Removed, j.Forced, j.Stamp.Mid = true, o.Force, removedMid
 		return true, nil
 	})
@@ -168,12 +168,12 @@ func RemoveJob(name string, o api.WriteOptions) Change {
 
 // Scale sets the number of replicas.
 func Scale(name string, replicas int, o api.WriteOptions) Change {
-	return edited(newChange("scale", name, o, replicas), func(_ *Core, j *JobRecord) (bool, error) {
-		if j.Spec.Type == api.BatchJob {
+	return edited(newChange("scale", name, o, replicas), func(_ *Editor, j *JobRecord) (bool, error) {
+		if j.Lifecycle().Batch {
 			return false, api.Errorf(api.NotScalable, "job %s is a batch job: its number of tasks never changes", name).
 				WithHint("submit another job with the number wanted")
 		}
-		if j.global() {
+		if j.Lifecycle().Global {
 			return false, api.Errorf(api.NotScalable, "job %s is a global job: it has one task on each node", name).WithHint(tryConstraint, name)
 		}
 		changed := j.Spec.Replicas != replicas
@@ -184,7 +184,7 @@ func Scale(name string, replicas int, o api.WriteOptions) Change {
 
 // StopJob stops the tasks of a job, but keeps the job.
 func StopJob(name string, o api.WriteOptions) Change {
-	return edited(newChange("stop", name, o, nil), func(_ *Core, j *JobRecord) (bool, error) {
+	return edited(newChange("stop", name, o, nil), func(_ *Editor, j *JobRecord) (bool, error) {
 		changed := !j.Stopped
 		j.Stopped = true
 		return changed, nil
@@ -192,8 +192,8 @@ func StopJob(name string, o api.WriteOptions) Change {
 }
 
 // anyOver reports whether a task of j has ended, and does not start again in its present form.
-func (c *Core) anyOver(j *JobRecord) bool {
-	for k, a := range c.index.slots[j.Spec.Name] {
+func (e *Editor) anyOver(j *JobRecord) bool {
+	for k, a := range e.Index.slots[j.Spec.Name] {
 		if k.Life == j.Life() && a.over(j) {
 			return true
 		}
@@ -203,14 +203,14 @@ func (c *Core) anyOver(j *JobRecord) bool {
 
 // RestartJob starts a stopped job again, or replaces all tasks of one that is not stopped.
 func RestartJob(name string, o api.WriteOptions) Change {
-	ch := edited(newChange("restart", name, o, nil), func(c *Core, j *JobRecord) (bool, error) {
+	ch := edited(newChange("restart", name, o, nil), func(e *Editor, j *JobRecord) (bool, error) {
 		if j.Stopped {
-			if j.Stopped = false; c.anyOver(j) {
+			if j.Stopped = false; e.anyOver(j) {
 				j.RestartSeq++
 			}
 			return true, nil
 		}
-		if j.Spec.Type == api.BatchJob {
+		if j.Lifecycle().Batch {
 			return false, api.Errorf(api.Invalid, "job %s is a batch job: what is complete is not run again", name).
 				WithHint("submit it under another name")
 		}
@@ -218,49 +218,49 @@ func RestartJob(name string, o api.WriteOptions) Change {
 		return true, nil
 	})
 	again := ch.next
-	ch.next = func(c *Core, ch Change, old *JobRecord, now time.Time) (*JobRecord, error) {
-		if old != nil && !old.Removed && (old.atMostOnce() || old.Spec.Schedule != "") {
-			if err := c.mayCreate(); err != nil {
+	ch.next = func(e *Editor, ch Change, old *JobRecord, now time.Time) (*JobRecord, error) {
+		if old != nil && !old.Removed && (old.Lifecycle().AtMostOnce || old.Lifecycle().Scheduled) {
+			if err := e.mayCreate(); err != nil {
 				return nil, err
 			}
-			return c.runAgain(ch, old, now, now) // a task that may have run does not run again in this life
+			return e.runAgain(ch, old, now, now) // a task that may have run does not run again in this life
 		}
-		next, err := again(c, ch, old, now)
+		next, err := again(e, ch, old, now)
 		if err != nil || next == nil {
 			return nil, err
 		}
-		return next, c.pinAgain(ch, next, old)
+		return next, e.pinAgain(ch, next, old)
 	}
 	return ch
 }
 
-// Change implements Rewrite.
-func (a Inherit) Change() Change {
-	return edited(newChange("inherit", a.Job, api.WriteOptions{}, nil), func(c *Core, j *JobRecord) (bool, error) {
+// inherit returns the change that makes this node the awarder of a job whose tasks run at most once.
+func inherit(a Inherit) Change {
+	return edited(newChange("inherit", a.Job, api.WriteOptions{}, nil), func(e *Editor, j *JobRecord) (bool, error) {
 		after := uint64(1)
 		if j.Taker != nil {
 			after += j.Taker.After
 		}
-		j.Taker = c.taker(after)
+		j.Taker = e.taker(after)
 		return j.Life() == a.Life, nil
 	})
 }
 
 // Next returns the version of a job that carries out a change, or nil if there is nothing to do.
-func (c *Core) Next(ch Change, now time.Time) (*JobRecord, error) {
-	if err := c.Ready(); err != nil {
+func (e *Editor) Next(ch Change, now time.Time) (*JobRecord, error) {
+	if err := e.NotReady; err != nil {
 		return nil, err
 	}
 	if ch.Options.Key != "" {
-		if done, err := c.index.done(ch.Name, ch.key); done || err != nil {
+		if done, err := e.Index.done(ch.Name, ch.key); done || err != nil {
 			return nil, err
 		}
 	}
-	if !c.index.canRead(ch.Name) {
-		return nil, c.world(now).Readable(ch.Name)
+	if !e.Index.canRead(ch.Name) {
+		return nil, e.World(now).Readable(ch.Name)
 	}
-	old := c.index.jobs[ch.Name]
-	if err := c.permitted(ch, old, ch.asked(old)); err != nil { // before any error that tells of what others have
+	old := e.Index.jobs[ch.Name]
+	if err := e.permitted(ch, old, ch.asked(old)); err != nil { // before any error that tells of what others have
 		return nil, err
 	}
 	if old == nil || old.Removed {
@@ -268,14 +268,14 @@ func (c *Core) Next(ch Change, now time.Time) (*JobRecord, error) {
 			return nil, api.Errorf(api.Stale, "the request is for an existing job, and there is no job %s", ch.Name).WithHint(tryJobs)
 		}
 	} else if !ch.Options.Meets(old.ETag) {
-		return nil, c.stale(old, now)
+		return nil, e.stale(old, now)
 	}
-	next, err := ch.next(c, ch, old, now)
+	next, err := ch.next(e, ch, old, now)
 	if err != nil || next == nil {
 		return nil, err
 	}
 	if !next.Removed { // it can have more than the request, which may be of an older client
-		if err := c.permitted(ch, old, &next.Spec); err != nil {
+		if err := e.permitted(ch, old, &next.Spec); err != nil {
 			return nil, err
 		}
 	}
@@ -283,17 +283,17 @@ func (c *Core) Next(ch Change, now time.Time) (*JobRecord, error) {
 	// carried over, since it may not fit the change. Refusing loses nothing: the node that wrote
 	// the field can make the change.
 	if old != nil && !old.Removed && old.Unknown != "" && !next.Removed {
-		return nil, c.newerRelease(old, now)
+		return nil, e.newerRelease(old, now)
 	}
-	if err := c.takesPort(old, next); err != nil {
+	if err := e.takesPort(old, next); err != nil {
 		return nil, err
 	}
-	if err := c.settleTimer(next, now); err != nil {
+	if err := e.settleTimer(next, now); err != nil {
 		return nil, err
 	}
-	next.Without = c.removedBefore(old, next)
+	next.Without = e.removedBefore(old, next)
 	next.rehash(old)
-	if c.keepsPrevious(old, next) {
+	if e.keepsPrevious(old, next) {
 		last := *old.Previous
 		if now := next.Spec; next.Hash == old.Hash { // how many tasks a user wants, and where, holds for both forms
 			last.Replicas, last.Constraints, last.SpreadOver, last.MaxPerNode = now.Replicas, now.Constraints, now.SpreadOver, now.MaxPerNode
@@ -310,8 +310,8 @@ func (c *Core) Next(ch Change, now time.Time) (*JobRecord, error) {
 }
 
 // Done reports whether a change with an idempotency key has been carried out.
-func (c *Core) Done(ch Change) bool {
-	return ch.Options.Key != "" && c.index.jobs[ch.Name].hasKey(ch.key)
+func (e *Editor) Done(ch Change) bool {
+	return ch.Options.Key != "" && e.Index.jobs[ch.Name].hasKey(ch.key)
 }
 
 // rehash sets the template hash of j, which was made from old. The hash only changes if the tasks
@@ -321,7 +321,7 @@ func (j *JobRecord) rehash(old *JobRecord) {
 		j.Hash = old.Previous.Template // also if the job was restarted since
 		return
 	}
-	if old != nil && old.Life() == j.Life() && old.Spec.Schedule+j.Spec.Schedule != "" {
+	if old != nil && old.Life() == j.Life() && (old.Lifecycle().Scheduled || j.Lifecycle().Scheduled) {
 		j.Hash = old.Hash // the next run is in the new form, and what runs goes on
 		return
 	}
@@ -333,30 +333,30 @@ func (j *JobRecord) rehash(old *JobRecord) {
 }
 
 // mayCreate returns an error if the clock of this node is so far off that it must not create anything.
-func (c *Core) mayCreate() error {
-	off := c.ClockOff()
+func (e *Editor) mayCreate() error {
+	off := e.ClockOff
 	if off <= ClockLimit {
 		return nil
 	}
-	e := api.Errorf(api.ClockOff, "the clock of node %s is %s off from the other nodes'", c.cfg.Name, off.Round(time.Second)).
+	err := api.Errorf(api.ClockOff, "the clock of node %s is %s off from the other nodes'", e.Name, off.Round(time.Second)).
 		WithHint("set the clocks right (chrony, systemd-timesyncd) or ask another node")
-	e.RetryAfter = 30 * time.Second
-	return e
+	err.RetryAfter = 30 * time.Second
+	return err
 }
 
 // newLife returns the first version of a new life of a job.
-func (c *Core) newLife(spec api.Job, old *JobRecord, now time.Time) (*JobRecord, error) {
-	if err := c.mayCreate(); err != nil {
+func (e *Editor) newLife(spec api.Job, old *JobRecord, now time.Time) (*JobRecord, error) {
+	if err := e.mayCreate(); err != nil {
 		return nil, err
 	}
-	return c.lifeAfter(spec, old, now), nil
+	return e.lifeAfter(spec, old, now), nil
 }
 
 // lifeAfter is newLife, whatever other nodes make of the clock of this one.
-func (c *Core) lifeAfter(spec api.Job, old *JobRecord, now time.Time) *JobRecord {
-	j := &JobRecord{Spec: spec, Timer: Timer{Waits: spec.Schedule != ""}, UpdatedAt: now.UTC(), Stamp: c.firstStamp(uint64(now.UnixMilli()))}
+func (e *Editor) lifeAfter(spec api.Job, old *JobRecord, now time.Time) *JobRecord {
+	j := &JobRecord{Spec: spec, Timer: Timer{Waits: LifecycleOf(&spec).Scheduled}, UpdatedAt: now.UTC(), Stamp: e.Writer.First(uint64(now.UnixMilli()))}
 	if spec.Once() {
-		j.Taker = c.taker(0)
+		j.Taker = e.taker(0)
 	}
 	if old != nil {
 		j.Stamp.Major = max(j.Stamp.Major, old.Stamp.Major+1)
@@ -366,10 +366,10 @@ func (c *Core) lifeAfter(spec api.Job, old *JobRecord, now time.Time) *JobRecord
 }
 
 // nextOf returns the version after old, to be changed further.
-func (c *Core) nextOf(old *JobRecord, now time.Time) *JobRecord {
+func (e *Editor) nextOf(old *JobRecord, now time.Time) *JobRecord {
 	next := *old
 	next.Back, next.UpdatedAt, next.Timer.Follows = nil, now.UTC(), gossip.Stamp{}
-	next.Stamp = c.nextStamp(old.Stamp)
+	next.Stamp = e.Writer.Next(old.Stamp)
 	return &next
 }
 
@@ -379,8 +379,8 @@ func JobNotFound(name string) *api.Error {
 }
 
 // nameTaken returns the error that the job to be created exists already.
-func (c *Core) nameTaken(old *JobRecord, now time.Time) error {
-	job := c.ShowJob(old, now)
+func (e *Editor) nameTaken(old *JobRecord, now time.Time) error {
+	job := e.World(now).ShowJob(old)
 	return &api.Error{
 		Code: api.JobExists, Detail: fmt.Sprintf("the name %s is taken (generation %d)", old.Spec.Name, old.Version()), Current: &job, Hint: TakenHint(old.Spec.Name),
 	}
@@ -392,12 +392,12 @@ func TakenHint(name string) string {
 }
 
 // stale returns the error that a job does not meet the condition of a write.
-func (c *Core) stale(j *JobRecord, now time.Time) error {
-	job := c.ShowJob(j, now)
-	e := api.Errorf(api.Stale, "job %s does not meet the condition of the request: it is at generation %d, ETag %s", j.Spec.Name, j.Version(), j.ETag).
+func (e *Editor) stale(j *JobRecord, now time.Time) error {
+	job := e.World(now).ShowJob(j)
+	err := api.Errorf(api.Stale, "job %s does not meet the condition of the request: it is at generation %d, ETag %s", j.Spec.Name, j.Version(), j.ETag).
 		WithHint("look at it again, and repeat what is still wanted")
-	e.Current = &job
-	return e
+	err.Current = &job
+	return err
 }
 
 // Readable returns an error if there is a record of the job that this node cannot read.
@@ -419,9 +419,9 @@ func (w *World) Unreadable() (why []string) {
 }
 
 // newerRelease returns the error that a write would lose a field that this release does not know.
-func (c *Core) newerRelease(j *JobRecord, now time.Time) error {
+func (e *Editor) newerRelease(j *JobRecord, now time.Time) error {
 	return api.Errorf(api.NewerRelease, "job %s has the field %.80s, which this node (%s, orch %s) does not know and would lose; node %s wrote it",
-		j.Spec.Name, j.Unknown, c.cfg.Name, c.cfg.Version, c.world(now).writerOf(j.Stamp)).
+		j.Spec.Name, j.Unknown, e.Name, e.Version, e.World(now).writerOf(j.Stamp)).
 		WithHint("ask a node of the release that wrote it, or upgrade this one")
 }
 

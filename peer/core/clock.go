@@ -35,18 +35,18 @@ func (s ClockState) usable() bool { return s == ClockRight || s == ClockUnconfir
 
 // SetClocks notes how far the clocks of other nodes were ahead of this one when it showed the time at.
 func (c *Core) SetClocks(ahead []time.Duration, at time.Time) {
-	c.clocks, c.clocksAt = ahead, at.Round(0)
+	c.clock.ahead, c.clock.at = ahead, at.Round(0)
 }
 
 // ClocksDue reports whether this node should compare its clock with others now.
 func (c *Core) ClocksDue(now time.Time) bool {
-	return len(c.clocks) == 0 || c.ClockOff() > ClockLimit || !c.comparedWithin(clocksEvery, now)
+	return len(c.clock.ahead) == 0 || c.ClockOff() > ClockLimit || !c.comparedWithin(clocksEvery, now)
 }
 
 // comparedWithin reports whether the last comparison is less than d ago. It goes by the wall clock, so that it reports false
 // once that has been set.
 func (c *Core) comparedWithin(d time.Duration, now time.Time) bool {
-	age := now.Round(0).Sub(c.clocksAt)
+	age := now.Round(0).Sub(c.clock.at)
 	return age >= 0 && age < d
 }
 
@@ -54,7 +54,7 @@ func (c *Core) comparedWithin(d time.Duration, now time.Time) bool {
 // clocks fall into two halves that differ, nobody knows which half is right, and each is off from
 // the other.
 func (c *Core) ClockOff() time.Duration {
-	all := append([]time.Duration{0}, c.clocks...)
+	all := append([]time.Duration{0}, c.clock.ahead...)
 	slices.Sort(all)
 	low, high := all[(len(all)-1)/2], all[len(all)/2]
 	return max(low.Abs(), high.Abs())
@@ -68,20 +68,20 @@ func (c *Core) comparedClock(nodes map[api.NodeID]*Node, now time.Time) ClockSta
 			others++
 		}
 	}
-	for _, ahead := range c.clocks {
+	for _, ahead := range c.clock.ahead {
 		if ahead.Abs() > ClockLimit {
 			differ++
 		}
 	}
-	valid := len(c.clocks) > 0 && c.comparedWithin(clocksValid, now)
+	valid := len(c.clock.ahead) > 0 && c.comparedWithin(clocksValid, now)
 	switch {
 	case valid && c.ClockOff() <= ClockLimit:
 		return ClockRight
 	case others < 2:
 		return ClockUnconfirmed
-	case !valid || len(c.clocks) < 2:
+	case !valid || len(c.clock.ahead) < 2:
 		return ClockUnchecked
-	case 2*differ > len(c.clocks)+1:
+	case 2*differ > len(c.clock.ahead)+1:
 		return ClockWrong
 	}
 	return ClockUnconfirmed
@@ -90,7 +90,7 @@ func (c *Core) comparedClock(nodes map[api.NodeID]*Node, now time.Time) ClockSta
 // clockState is comparedClock for a node that does not wait for ever for an answer.
 func (c *Core) clockState(nodes map[api.NodeID]*Node, now time.Time) ClockState {
 	s := c.comparedClock(nodes, now)
-	if s == ClockUnchecked && !c.unsureAt.IsZero() && now.Sub(c.unsureAt) >= clocksPatience {
+	if s == ClockUnchecked && !c.clock.unsureAt.IsZero() && now.Sub(c.clock.unsureAt) >= clocksPatience {
 		return ClockUnconfirmed
 	}
 	return s
@@ -99,9 +99,9 @@ func (c *Core) clockState(nodes map[api.NodeID]*Node, now time.Time) ClockState 
 // noteClock notes since when this node waits for a comparison.
 func (c *Core) noteClock(w *World) {
 	if c.comparedClock(w.Nodes, w.Now) != ClockUnchecked {
-		c.unsureAt = time.Time{}
-	} else if c.unsureAt.IsZero() {
-		c.unsureAt = w.Now
+		c.clock.unsureAt = time.Time{}
+	} else if c.clock.unsureAt.IsZero() {
+		c.clock.unsureAt = w.Now
 	}
 }
 
@@ -111,3 +111,10 @@ func (c *Core) trustsDates(w *World) bool { return w.Clock.usable() && c.ClockOf
 
 // inFuture reports whether t is so far after now that one of the two comes from a wrong clock.
 func inFuture(t, now time.Time) bool { return t.Sub(now) > clockSpread }
+
+// clockCheck is what a node knows about its clock from the last comparison with other nodes.
+type clockCheck struct {
+	ahead    []time.Duration // how far the clocks of the other nodes were ahead
+	at       time.Time       // when they were compared, by the wall clock
+	unsureAt time.Time       // since when this node waits for a comparison; zero if it does not
+}

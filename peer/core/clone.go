@@ -92,7 +92,7 @@ func (c *Core) ToCall() []string {
 
 // recorded returns the address in this node's member record, or "". It asks the table, which the index may lag behind.
 func (c *Core) recorded() string {
-	return AddressIn(c.around.Get(MemberKey(c.cfg.ID)))
+	return AddressIn(c.cfg.Around.Get(MemberKey(c.cfg.ID)))
 }
 
 // AddressIn returns the address in the record of a member, or "" if there is none, or it cannot be read.
@@ -111,8 +111,8 @@ func AddressIn(r gossip.Record, found bool) string {
 // has tried these addresses before it looked for twins.
 func (c *Core) JudgeTwins(twins []members.Twin, called []string, now time.Time) {
 	s := &c.stands
-	s.Address = c.around.Address() // its port may have been chosen since
-	if s.moved && s.is == members.Original && c.around.EverSynced() && c.recorded() == s.Address {
+	s.Address = c.cfg.Around.Address() // its port may have been chosen since
+	if s.moved && s.is == members.Original && c.cfg.Around.EverSynced() && c.recorded() == s.Address {
 		s.moved = false
 	}
 	twins = slices.DeleteFunc(slices.Clone(twins), func(t members.Twin) bool { return !t.Answers })
@@ -191,8 +191,8 @@ func (c *Core) CloneError(original string) error {
 // twin returns another agent with this node's key that gossip takes for alive. An earlier run at this node's own address, or one
 // that this process has ended, does not count: gossip has just not forgotten it yet.
 func (c *Core) twin() (members.Member, bool) {
-	for _, m := range c.around.Members() {
-		if m.ID == string(c.cfg.ID) && m.Boot != c.cfg.Boot && m.Status == members.Alive && !slices.Contains(c.cfg.Ended, m.Boot) && m.GossipAddr().String() != c.around.Address() {
+	for _, m := range c.cfg.Around.Members() {
+		if m.ID == string(c.cfg.ID) && m.Boot != c.cfg.Boot && m.Status == members.Alive && !slices.Contains(c.cfg.Ended, m.Boot) && m.GossipAddr().String() != c.cfg.Around.Address() {
 			return m, true
 		}
 	}
@@ -202,7 +202,7 @@ func (c *Core) twin() (members.Member, bool) {
 // whyTwinned says that this agent has to wait until it is decided whether it or another one is the node, or nil.
 func (c *Core) whyTwinned() *Reason {
 	t, ok := c.twin()
-	if !ok || c.recorded() == c.around.Address() && (c.cfg.Fresh || c.around.EverSynced()) {
+	if !ok || c.recorded() == c.cfg.Around.Address() && (c.cfg.Fresh || c.cfg.Around.EverSynced()) {
 		return nil
 	}
 	return because(hasTwin, t.GossipAddr())
@@ -211,12 +211,12 @@ func (c *Core) whyTwinned() *Reason {
 // addressToRecord returns the address for this node's member record, which has old now. A new one makes this agent the original.
 // So it is not recorded beside a twin, nor before another member was met: a clone that is cut off would win once it is back.
 func (c *Core) addressToRecord(old string) string {
-	own := c.around.Address()
+	own := c.cfg.Around.Address()
 	if own == old {
 		return own
 	}
 	t, twinned := c.twin()
-	if twinned && (t.Standing != members.Unsaid || c.stands.moved) || c.stands.moved && !c.Alone() && !c.around.EverSynced() {
+	if twinned && (t.Standing != members.Unsaid || c.stands.moved) || c.stands.moved && !c.Alone() && !c.cfg.Around.EverSynced() {
 		return old
 	}
 	return own
@@ -227,7 +227,7 @@ func (c *Core) MustStop() (out []Held) {
 	if s := c.stands; s.is != members.Clone && (s.is != members.Checking || !s.Foreign) {
 		return nil
 	}
-	for _, h := range c.containers {
+	for _, h := range c.listing.Held {
 		if h.State != runtime.Exited {
 			out = append(out, h)
 		}

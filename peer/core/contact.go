@@ -53,7 +53,7 @@ func (c *Core) notice(nodes map[api.NodeID]*Node) {
 // not, and members that it has not seen at all.
 func (c *Core) nodes(now time.Time) map[api.NodeID]*Node {
 	out := map[api.NodeID]*Node{}
-	for id, m := range members.Newest(c.around.Members()) {
+	for id, m := range members.Newest(c.cfg.Around.Members()) {
 		n := c.gossiped(api.NodeID(id), m, now)
 		n.Member = !c.index.forgotten[n.ID] // its record may be on its way
 		out[n.ID] = n
@@ -118,7 +118,7 @@ func (c *Core) gossiped(id api.NodeID, m members.Member, now time.Time) *Node {
 		return n
 	}
 	if n.Alive {
-		if dead, why, since := c.around.Dead(string(id)); dead {
+		if dead, why, since := c.cfg.Around.Dead(string(id)); dead {
 			n.Alive, n.Reason, n.AbsentSince, n.Since = false, why, since, since
 		}
 	} else {
@@ -139,7 +139,7 @@ func (c *Core) meet(n *Node, started int64, now time.Time) {
 	if n.Coordinates() && known.actingBoot != n.Boot {
 		known.actingBoot, known.actingSince, known.metAt = n.Boot, now, time.Time{}
 	}
-	if n.Unsynced = !c.around.Synced(n.ID); !n.Unsynced {
+	if n.Unsynced = !c.cfg.Around.Synced(n.ID); !n.Unsynced {
 		known.metAt = now
 	}
 	n.GossipOnly = now.Sub(n.Since) > gossipOnlyAfter && now.Sub(known.metAt) > gossipOnlyAfter
@@ -217,11 +217,11 @@ func (c *Core) Goodbye(from api.NodeID, boot string, within time.Duration, now t
 // be called at any time.
 func (c *Core) Alive() []string {
 	var out []string
-	for id, m := range members.Newest(c.around.Members()) {
+	for id, m := range members.Newest(c.cfg.Around.Members()) {
 		if api.NodeID(id) == c.cfg.ID || m.Status != members.Alive {
 			continue
 		}
-		if dead, _, _ := c.around.Dead(id); !dead {
+		if dead, _, _ := c.cfg.Around.Dead(id); !dead {
 			out = append(out, id)
 		}
 	}
@@ -231,8 +231,8 @@ func (c *Core) Alive() []string {
 
 // GoneSince returns when a node was seen to go, or zero while it is alive.
 func (c *Core) GoneSince(id api.NodeID) time.Time {
-	m, known := members.Newest(c.around.Members())[string(id)]
-	dead, _, since := c.around.Dead(string(id))
+	m, known := members.Newest(c.cfg.Around.Members())[string(id)]
+	dead, _, since := c.cfg.Around.Dead(string(id))
 	switch {
 	case id == c.cfg.ID:
 		return time.Time{}

@@ -22,7 +22,7 @@ func (c *Core) TakesCare(job string, life int64, now time.Time) bool {
 }
 
 func (c *Core) takingOver(j *JobRecord) bool {
-	for i := range c.slotsOf(j) {
+	for i := range c.index.possibleSlots(j) {
 		if m := c.memory[j.Slot(i)]; m != nil && m.Vacancy != nil && (m.Vacancy.Asking || m.Vacancy.TakeOver) {
 			return true
 		}
@@ -32,7 +32,7 @@ func (c *Core) takingOver(j *JobRecord) bool {
 
 // askHigher asks the nodes that rank higher, the highest first, whether they take care of slots. If none does, this
 // node takes over.
-func (f *Flow) askHigher(a Ask) {
+func (f *nodeFlow) askHigher(a Ask) {
 	c, until, cared := f.core, f.now.Add(askTime), false
 	slots := slices.DeleteFunc(slices.Clone(a.Slots), func(i int) bool { return c.vacancyOf(a, i) == nil })
 	for _, i := range slots {
@@ -68,6 +68,6 @@ func (c *Core) vacancyOf(a Ask, slot int) *Vacancy {
 // Hold keeps the plan from touching a job, as an auction does, until the returned function is
 // called.
 func (c *Core) Hold(job string) (done func()) {
-	own(c.owned, &c.auctions)[job] = true
-	return func() { delete(own(c.owned, &c.auctions), job) }
+	own(c.index.owned, &c.auctions)[job] = true
+	return func() { delete(own(c.index.owned, &c.auctions), job) }
 }

@@ -54,9 +54,9 @@ type upkeep struct {
 }
 
 // wishOf returns what the jobs of a load want of its copies.
-func (c *Core) wishOf(l load) (all wish) {
+func (m *Manager) wishOf(l load) (all wish) {
 	for _, k := range l.Slots {
-		spec := c.index.jobs[k.Job].Spec
+		spec := m.index.jobs[k.Job].Spec
 		if spec.Copies == 0 {
 			continue
 		}
@@ -70,40 +70,40 @@ func (c *Core) wishOf(l load) (all wish) {
 }
 
 // lookAfterCopies says what this node has to do about copies, now and then.
-func (c *Core) lookAfterCopies(w *World) []Action {
-	if c.engine == "" || w.Now.Before(c.copiesAt) {
+func (m *Manager) lookAfterCopies(w *World) []Action {
+	if m.engine == "" || w.Now.Before(m.copiesAt) {
 		return nil
 	}
-	c.copiesAt = w.Now.Add(copiesPause)
-	return slices.Concat(c.keepCopies(w), c.dateCopies(w))
+	m.copiesAt = w.Now.Add(copiesPause)
+	return slices.Concat(m.keepCopies(w), m.dateCopies(w))
 }
 
 // keepCopies lists the loads of this node whose copies are due, or are not as many as wanted.
-func (c *Core) keepCopies(w *World) (out []Action) {
+func (m *Manager) keepCopies(w *World) (out []Action) {
 	kept := map[string]bool{}
-	for _, name := range c.index.withCopies() {
-		used, slots := usedOf(c.index.volumes[name]), c.index.mounting(name)
-		if kept[name] || used == nil || used.Unused || w.homeless(name) || !w.isMade(name) || used.Key.Engine != c.engine || w.firstWith(used) != c.cfg.ID || len(slots) == 0 {
+	for _, name := range m.index.withCopies() {
+		used, slots := usedOf(m.index.volumes[name]), m.index.mounting(name)
+		if kept[name] || used == nil || used.Unused || w.homeless(name) || !w.isMade(name) || used.Key.Engine != m.engine || w.firstWith(used) != m.self || len(slots) == 0 {
 			continue // without a job, the copies stay as they are until somebody removes the volume
 		}
 		l := w.loadOf(slots[0])
 		for _, name := range l.Volumes {
 			kept[name] = true
 		}
-		if !c.holds(w, l.Volumes) || len(c.copying(l.Volumes)) > 0 || slices.ContainsFunc(l.Volumes, func(name string) bool { return c.carrying[name] != nil }) {
+		if !m.holds(w, l.Volumes) || len(m.copying(l.Volumes)) > 0 || slices.ContainsFunc(l.Volumes, func(name string) bool { return m.carrying[name] != nil }) {
 			continue
 		}
-		t := c.upkeeps[l.Volumes[0]]
+		t := m.upkeeps[l.Volumes[0]]
 		if t == nil || !slices.Equal(t.Volumes, l.Volumes) {
 			t = &upkeep{began: w.Now, shows: map[string]time.Time{}, faults: map[string]string{}, not: map[string]time.Time{}, newer: map[string]bool{}}
-			c.upkeeps[l.Volumes[0]] = t
+			m.upkeeps[l.Volumes[0]] = t
 		}
-		if next := c.wishOf(l); next != t.wish || !w.Now.Before(t.due) {
+		if next := m.wishOf(l); next != t.wish || !w.Now.Before(t.due) {
 			t.load, t.wish = l, next
 			out = append(out, Copy{l})
 		}
 	}
-	maps.DeleteFunc(c.upkeeps, func(name string, t *upkeep) bool { return !kept[name] && t.flow == nil })
+	maps.DeleteFunc(m.upkeeps, func(name string, t *upkeep) bool { return !kept[name] && t.flow == nil })
 	return out
 }
 
@@ -129,8 +129,8 @@ func (x *index) withCopies() []string {
 }
 
 // copying lists the loads with one of the volumes whose copies are being worked on.
-func (c *Core) copying(volumes []string) (out []*upkeep) {
-	for _, t := range c.upkeeps {
+func (m *Manager) copying(volumes []string) (out []*upkeep) {
+	for _, t := range m.upkeeps {
 		if t.flow != nil && slices.ContainsFunc(volumes, func(name string) bool { return slices.Contains(t.Volumes, name) }) {
 			out = append(out, t)
 		}
@@ -139,8 +139,8 @@ func (c *Core) copying(volumes []string) (out []*upkeep) {
 }
 
 // stopCopying ends the work on copies of the volumes soon, and reports whether it has ended.
-func (c *Core) stopCopying(volumes []string) bool {
-	all := c.copying(volumes)
+func (m *Manager) stopCopying(volumes []string) bool {
+	all := m.copying(volumes)
 	for _, t := range all {
 		t.stopped = true
 		t.flow.Cancel()
@@ -150,9 +150,9 @@ func (c *Core) stopCopying(volumes []string) bool {
 
 // copyEngines lists the engines with copies of a load: first those whose nodes could run its tasks, and of these first those
 // with the newest copies and the longest history. Usable is how many could.
-func (c *Core) copyEngines(w *World, t *upkeep) (engines []string, usable int) {
+func (m *Manager) copyEngines(w *World, t *upkeep) (engines []string, usable int) {
 	for _, name := range t.Volumes {
-		for _, v := range c.index.volumes[name] {
+		for _, v := range m.index.volumes[name] {
 			if v.Copy && !slices.Contains(engines, v.Key.Engine) {
 				engines = append(engines, v.Key.Engine)
 			}
@@ -160,7 +160,7 @@ func (c *Core) copyEngines(w *World, t *upkeep) (engines []string, usable int) {
 	}
 	can := map[string]bool{}
 	for _, engine := range engines {
-		if n := w.on(engine); n != nil && c.canHaveCopy(w, t.load, n) {
+		if n := w.on(engine); n != nil && m.canHaveCopy(w, t.load, n) {
 			can[engine] = true
 		}
 	}
@@ -168,7 +168,7 @@ func (c *Core) copyEngines(w *World, t *upkeep) (engines []string, usable int) {
 		if can[a] != can[b] {
 			return map[bool]int{true: -1, false: 1}[can[a]]
 		}
-		return cmp.Or(t.shows[b].Compare(t.shows[a]), cmp.Compare(c.index.since(t.Volumes[0], a), c.index.since(t.Volumes[0], b)), strings.Compare(a, b))
+		return cmp.Or(t.shows[b].Compare(t.shows[a]), cmp.Compare(m.index.since(t.Volumes[0], a), m.index.since(t.Volumes[0], b)), strings.Compare(a, b))
 	})
 	return engines, len(can)
 }
@@ -190,25 +190,25 @@ func (x *index) hasCopy(volume, engine string) bool {
 // TakesCopy reports whether this node is to have a copy of a volume that another one sends, and what its engine should note with
 // a volume that it makes for that. Otherwise a message that comes late could make a removed copy again, or an earlier home could
 // replace newer data.
-func (c *Core) TakesCopy(volume string, from api.NodeID, now time.Time) (life int64, ok bool) {
-	own, used := c.index.volume(VolumeKey{volume, c.engine}), usedOf(c.index.volumes[volume])
-	if c.meddling.CopyAnyway {
+func (m *Manager) TakesCopy(volume string, from api.NodeID, now time.Time) (life int64, ok bool) {
+	own, used := m.index.volume(VolumeKey{volume, m.engine}), usedOf(m.index.volumes[volume])
+	if m.bug.AcceptsAnyReplica() {
 		return 1, true
 	}
-	if used == nil || !c.index.hasCopy(volume, c.engine) || c.world(now).Node(from).Engine() != used.Key.Engine {
+	if used == nil || !m.index.hasCopy(volume, m.engine) || m.host.World(now).Node(from).Engine() != used.Key.Engine {
 		return 0, false
 	}
 	return own.Made, true
 }
 
 // OwnRecord returns what the table says of a volume on the engine of this node, or nil. It must not be changed.
-func (c *Core) OwnRecord(volume string) *VolumeCopy {
-	return c.index.volume(VolumeKey{volume, c.engine})
+func (m *Manager) OwnRecord(volume string) *VolumeCopy {
+	return m.index.volume(VolumeKey{volume, m.engine})
 }
 
 // Tenure names the decision by which the home of a volume became that. It is another one after each move and failover.
-func (c *Core) Tenure(volume string) string {
-	used := usedOf(c.index.volumes[volume])
+func (m *Manager) Tenure(volume string) string {
+	used := usedOf(m.index.volumes[volume])
 	if used == nil {
 		return ""
 	}
@@ -228,30 +228,30 @@ func (w *World) on(engine string) *Node {
 }
 
 // canHaveCopy reports whether a node could run the tasks of a load if its home were lost, and is not away for long.
-func (c *Core) canHaveCopy(w *World, l load, n *Node) bool {
+func (m *Manager) canHaveCopy(w *World, l load, n *Node) bool {
 	if n.Left || !n.Member || n.State == StateLeaving || !n.Up() && w.Now.Sub(n.AbsentSince) >= copyAway {
 		return false
 	}
 	return !slices.ContainsFunc(l.Slots, func(k SlotKey) bool {
-		j := c.index.jobs[k.Job]
+		j := m.index.jobs[k.Job]
 		return !slices.Contains(n.Drivers, j.Spec.Driver) && n.Up() || w.misfit(j, n) != nil
 	})
 }
 
 // copyOn returns the record by which an engine has a copy of a volume, and whether it has to be written.
-func (c *Core) copyOn(name string, on *Node, now time.Time) (v *VolumeCopy, news bool) {
+func (m *Manager) copyOn(name string, on *Node, now time.Time) (v *VolumeCopy, news bool) {
 	key := VolumeKey{name, on.Engine()}
-	old := c.index.volume(key)
+	old := m.index.volume(key)
 	if old != nil && !old.Removed && old.Copy {
 		return old, false
 	}
-	life := c.newVolume(key, now)
-	next := VolumeCopy{Node: on.ID, Name: on.Name, Driver: "local", Made: life, Key: key, Stamp: c.firstStamp(uint64(life))}
+	life := m.index.newVolume(key, now)
+	next := VolumeCopy{Node: on.ID, Name: on.Name, Driver: "local", Made: life, Key: key, Stamp: m.writer.First(uint64(life))}
 	if old != nil && !old.Removed { // its tasks have left that
 		next = *old
-		next.Stamp = c.nextStamp(old.Stamp)
+		next.Stamp = m.writer.Next(old.Stamp)
 	}
-	if used := usedOf(c.index.volumes[name]); used != nil {
+	if used := usedOf(m.index.volumes[name]); used != nil {
 		next.Options = used.Options
 	}
 	next.Copy, next.Unused, next.Empty, next.Chosen, next.Ahead, next.Guard = true, true, false, givenUp, false, nil
@@ -259,12 +259,12 @@ func (c *Core) copyOn(name string, on *Node, now time.Time) (v *VolumeCopy, news
 }
 
 // refusedCopy returns the record by which an engine that has refused a first copy has none. It keeps what tasks have left there.
-func (c *Core) refusedCopy(v *VolumeCopy) *VolumeCopy {
+func (m *Manager) refusedCopy(v *VolumeCopy) *VolumeCopy {
 	if v.Until.IsZero() {
-		return c.withdrawalOf(v)
+		return m.writer.withdrawalOf(v)
 	}
 	next := *v
-	next.Copy, next.Unused, next.Stamp = false, false, c.nextStamp(v.Stamp)
+	next.Copy, next.Unused, next.Stamp = false, false, m.writer.Next(v.Stamp)
 	return &next
 }
 
@@ -282,10 +282,10 @@ func (w *World) whyApart(k SlotKey) *Reason {
 }
 
 // whyUncopied says what is wrong with the copies of a load, or nil.
-func (c *Core) whyUncopied(w *World, t *upkeep, lacks *Reason) *Reason {
-	engines, usable := c.copyEngines(w, t)
-	if newer := c.newerCopies(t.load, w.Now); len(newer) > 0 {
-		return w.whyBehind(c.index.leading(t.load), newer[0])
+func (m *Manager) whyUncopied(w *World, t *upkeep, lacks *Reason) *Reason {
+	engines, usable := m.copyEngines(w, t)
+	if newer := m.newerCopies(t.load, w.Now); len(newer) > 0 {
+		return w.whyBehind(m.index.leading(t.load), newer[0])
 	}
 	if usable < t.count && lacks != nil {
 		return because(fewCopies, usable, t.count, lacks)

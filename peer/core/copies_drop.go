@@ -20,9 +20,9 @@ type Asked struct {
 }
 
 // askedOf returns which job of a load asks for the most copies now, or nil if none wants any.
-func (c *Core) askedOf(l load) (most *Asked) {
+func (m *Manager) askedOf(l load) (most *Asked) {
 	for _, k := range l.Slots {
-		if j := c.index.jobs[k.Job]; j != nil && j.Spec.Copies > 0 && (most == nil || j.Spec.Copies > most.Count) {
+		if j := m.index.jobs[k.Job]; j != nil && j.Spec.Copies > 0 && (most == nil || j.Spec.Copies > most.Count) {
 			most = &Asked{k.Job, j.Life(), j.Spec.Copies}
 		}
 	}
@@ -30,23 +30,23 @@ func (c *Core) askedOf(l load) (most *Asked) {
 }
 
 // lowered reports whether a person has changed the job that asked for the copies of a load, so that fewer are wanted.
-func (c *Core) lowered(t *upkeep) bool {
+func (m *Manager) lowered(t *upkeep) bool {
 	return slices.ContainsFunc(t.Volumes, func(name string) bool {
-		home := usedOf(c.index.volumes[name])
+		home := usedOf(m.index.volumes[name])
 		if home == nil || home.Asked == nil || home.Asked.Count <= t.count {
 			return false
 		}
-		j := c.index.jobs[home.Asked.Job]
+		j := m.index.jobs[home.Asked.Job]
 		return j != nil && !j.Removed && j.Life() == home.Asked.Life && j.Back == nil && j.Spec.Copies < home.Asked.Count
 	})
 }
 
 // dropCopies has other nodes delete the copies that a person does not want any more, once those that stay are up to date and intact.
-func (f *Flow) dropCopies(t *upkeep) error {
-	c := f.core
-	if c.lowered(t) || c.meddling.DropUnnamed {
-		engines, usable := c.copyEngines(c.world(f.now), t)
-		if t.count > 0 && len(engines) > t.count && (usable < t.count || t.shows[engines[t.count-1]].IsZero() || len(c.newerCopies(t.load, f.now)) > 0) {
+func (f *volumeFlow) dropCopies(t *upkeep) error {
+	m := f.m
+	if m.lowered(t) || m.bug.DropsReplicas() {
+		engines, usable := m.copyEngines(m.host.World(f.now), t)
+		if t.count > 0 && len(engines) > t.count && (usable < t.count || t.shows[engines[t.count-1]].IsZero() || len(m.newerCopies(t.load, f.now)) > 0) {
 			return nil
 		}
 		if t.count > 0 && len(engines) > t.count && !f.intact(t, engines[:t.count]) {
@@ -55,28 +55,28 @@ func (f *Flow) dropCopies(t *upkeep) error {
 		var recs []*VolumeCopy
 		for _, engine := range engines[min(t.count, len(engines)):] {
 			followed := !t.shows[engine].IsZero()
-			recs = append(recs, c.dropped(t, engine, func(v *VolumeCopy) *VolumeCopy {
+			recs = append(recs, m.dropped(t, engine, func(v *VolumeCopy) *VolumeCopy {
 				if v.Later && !followed { // the later writes of an old home are set aside only when its copy first follows
-					return c.withdrawalOf(v)
+					return m.writer.withdrawalOf(v)
 				}
-				return c.removalOf(v)
+				return m.writer.removalOf(v)
 			})...)
 		}
 		if _, err := f.storeCopies(t, recs); err != nil {
 			return err
 		}
 	}
-	if asked := c.askedOf(t.load); c.wishOf(t.load).count == t.count { // else the next look comes first
-		c.noteHomes(t.load, f.now, func(v *VolumeCopy) { v.Asked = asked })
+	if asked := m.askedOf(t.load); m.wishOf(t.load).count == t.count { // else the next look comes first
+		m.noteHomes(t.load, f.now, func(v *VolumeCopy) { v.Asked = asked })
 	}
 	return nil
 }
 
 // intact reports whether the copies of a load on engines match their checksums.
-func (f *Flow) intact(t *upkeep, engines []string) bool {
+func (f *volumeFlow) intact(t *upkeep, engines []string) bool {
 	e := VerifyCopies{Volumes: t.Volumes}
 	for _, engine := range engines {
-		e.On = append(e.On, f.core.world(f.now).on(engine).ID)
+		e.On = append(e.On, f.m.host.World(f.now).on(engine).ID)
 	}
 	return f.do(e) == nil
 }
@@ -88,16 +88,16 @@ type VerifyCopies struct {
 }
 
 // noteHomes changes the records of the volumes of a load, if this node is their home still.
-func (c *Core) noteHomes(l load, now time.Time, change func(*VolumeCopy)) {
-	if !c.holds(c.world(now), l.Volumes) {
+func (m *Manager) noteHomes(l load, now time.Time, change func(*VolumeCopy)) {
+	if !m.holds(m.host.World(now), l.Volumes) {
 		return
 	}
 	for _, name := range l.Volumes {
-		home := usedOf(c.index.volumes[name])
+		home := usedOf(m.index.volumes[name])
 		next := *home
 		if change(&next); !reflect.DeepEqual(&next, home) {
-			next.Stamp = c.nextStamp(home.Stamp)
-			c.put(next.record, now)
+			next.Stamp = m.writer.Next(home.Stamp)
+			m.host.Put(next.record, now)
 		}
 	}
 }

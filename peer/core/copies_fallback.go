@@ -33,9 +33,9 @@ type source struct {
 
 // fallBack has the tasks of a load go on with a copy, since this node is no source for that reason. Unless among is empty, only the
 // copies of these nodes count. Lost are the volumes that this node cannot send. A drain waits for a person.
-func (f *Flow) fallBack(a Carry, t *carriage, why *Reason, among []api.NodeID, lost []string) error {
-	c := f.core
-	copies := c.world(f.now).CopiesOf(c.index.leading(a.load))
+func (f *volumeFlow) fallBack(a Carry, t *carriage, why *Reason, among []api.NodeID, lost []string) error {
+	m := f.m
+	copies := m.host.World(f.now).CopiesOf(m.index.leading(a.load))
 	if a.To == "" || copies == nil {
 		return why.fault()
 	}
@@ -46,7 +46,7 @@ func (f *Flow) fallBack(a Carry, t *carriage, why *Reason, among []api.NodeID, l
 	if err != nil {
 		return err
 	}
-	rest := c.copyVolumes(a.load, slices.DeleteFunc(slices.Clone(a.Volumes), func(name string) bool { return slices.Contains(from.volumes, name) }), from.on, f.now)
+	rest := m.copyVolumes(a.load, slices.DeleteFunc(slices.Clone(a.Volumes), func(name string) bool { return slices.Contains(from.volumes, name) }), from.on, f.now)
 	rest.Copied = false
 	send := func() error {
 		if len(rest.Volumes) == 0 {
@@ -55,7 +55,7 @@ func (f *Flow) fallBack(a Carry, t *carriage, why *Reason, among []api.NodeID, l
 		return f.do(rest)
 	}
 	if err := send(); err != nil {
-		return fmt.Errorf("%s: %w", c.world(f.now).NameOf(from.on), err)
+		return fmt.Errorf("%s: %w", m.host.World(f.now).NameOf(from.on), err)
 	}
 	return f.handOver(a, t, from.on, func() error {
 		take := &TakeCopies{Volumes: from.volumes, On: from.on, Damaged: from.damaged}
@@ -68,39 +68,39 @@ func (f *Flow) fallBack(a Carry, t *carriage, why *Reason, among []api.NodeID, l
 		}
 		return f.give(a, from.on, func(w *World, used *VolumeCopy, on api.Node) []*VolumeCopy {
 			if !slices.Contains(from.volumes, used.Key.Name) {
-				return c.carriedVolume(w, used, on, rest)
+				return m.carriedVolume(w, used, on, rest)
 			}
-			own, then := cmp.Or(c.index.volume(VolumeKey{used.Key.Name, w.Node(from.on).Engine()}), used), a.To
+			own, then := cmp.Or(m.index.volume(VolumeKey{used.Key.Name, w.Node(from.on).Engine()}), used), a.To
 			if from.on == a.To {
 				then = ""
 			}
-			return c.movedToCopy(w, used, own, on, take.Moment, then)
+			return m.movedToCopy(w, used, own, on, take.Moment, then)
 		})
 	})
 }
 
 // findSource returns the best of the copies that have the lost volumes. It is a damaged one only if the person has been told so.
-func (f *Flow) findSource(a Carry, copies *Copies, lost []string) (source, error) {
-	c, k := f.core, f.core.index.leading(a.load)
+func (f *volumeFlow) findSource(a Carry, copies *Copies, lost []string) (source, error) {
+	m, k := f.m, f.m.index.leading(a.load)
 	find := &FindCopies{Volumes: a.Volumes, At: copies.Nodes}
 	if err := f.do(find); err != nil {
 		return source{}, err
 	}
-	id, err := c.world(f.now).PickCopy(k, copies, find.Found, a.To)
+	id, err := m.host.World(f.now).PickCopy(k, copies, find.Found, a.To)
 	volumes := a.Volumes
 	if err != nil && len(a.Volumes) > 1 {
 		parts, found, fault := f.findParts(a.Volumes, copies.Nodes, lost)
 		if fault != nil {
 			return source{}, fault
 		}
-		if id, fault = c.world(f.now).PickCopy(k, copies, found, a.To); fault == nil {
+		if id, fault = m.host.World(f.now).PickCopy(k, copies, found, a.To); fault == nil {
 			volumes, find.Found, err = parts[id], found, nil
 		}
 	}
 	if err != nil {
 		return source{}, err
 	}
-	w, damaged := c.world(f.now), find.Found[id].Damaged
+	w, damaged := m.host.World(f.now), find.Found[id].Damaged
 	if damaged && !slices.ContainsFunc(a.Volumes, func(name string) bool { home := w.copyOf(name); return home != nil && home.ToDamaged }) {
 		names := strings.Join(volumes, ", ")
 		return source{}, because(noneWhole, names, because(copyDamaged, w.NameOf(id), names, k)).fault()
@@ -110,7 +110,7 @@ func (f *Flow) findSource(a Carry, copies *Copies, lost []string) (source, error
 
 // findParts asks nodes about each volume alone. For each node, it returns the volumes whose copies show its newest moment, and how
 // good these are. They count as not whole unless the lost ones are among them.
-func (f *Flow) findParts(volumes []string, nodes []api.NodeID, lost []string) (map[api.NodeID][]string, map[api.NodeID]Copied, error) {
+func (f *volumeFlow) findParts(volumes []string, nodes []api.NodeID, lost []string) (map[api.NodeID][]string, map[api.NodeID]Copied, error) {
 	parts, found := map[api.NodeID][]string{}, map[api.NodeID]Copied{}
 	for _, name := range volumes {
 		find := &FindCopies{Volumes: []string{name}, At: nodes}

@@ -12,9 +12,9 @@ import (
 )
 
 // flowOfCopy returns the flow that sees to the copies of a load.
-func (c *Core) flowOfCopy(a Copy) *Flow {
-	t := c.upkeeps[a.Volumes[0]]
-	f := c.flow(func(f *Flow) {
+func (m *Manager) flowOfCopy(a Copy) *Flow {
+	t := m.upkeeps[a.Volumes[0]]
+	f := m.flow(func(f *volumeFlow) {
 		t.due, t.stopped = f.now.Add(t.every), false
 		why := f.copy(t)
 		if t.flow = nil; t.stopped {
@@ -22,8 +22,8 @@ func (c *Core) flowOfCopy(a Copy) *Flow {
 			return
 		}
 		for _, k := range t.Slots {
-			if s := c.index.slot(k); s != nil {
-				c.update(k, s.Epoch(), f.now, func(s *Assignment) { s.NotCopied = Cut(why.String(), maxCarried) })
+			if s := m.index.slot(k); s != nil {
+				m.host.UpdateSlot(k, s.Epoch(), f.now, func(s *Assignment) { s.NotCopied = Cut(why.String(), maxCarried) })
 			}
 		}
 	})
@@ -32,15 +32,15 @@ func (c *Core) flowOfCopy(a Copy) *Flow {
 }
 
 // copy brings the copies of a load up to date. It returns what is wrong with them, or nil.
-func (f *Flow) copy(t *upkeep) *Reason {
-	c := f.core
-	stays := c.loadStays(t.load, f.now)
+func (f *volumeFlow) copy(t *upkeep) *Reason {
+	m := f.m
+	stays := m.loadStays(t.load, f.now)
 	if stays == nil { // first, since a person who wants fewer copies does not mean the only data
 		found, err := f.inspectHome(t.load)
 		if err != nil {
 			return because(fewCopies, 0, t.count, err)
 		}
-		if why := c.whyLost(t.load, found, f.now); why != nil {
+		if why := m.whyLost(t.load, found, f.now); why != nil {
 			return why
 		}
 	}
@@ -64,25 +64,25 @@ func (f *Flow) copy(t *upkeep) *Reason {
 			t.faults[engine] = err.Error()
 		}
 	}
-	return c.whyUncopied(c.world(f.now), t, lacks)
+	return m.whyUncopied(m.host.World(f.now), t, lacks)
 }
 
 // storeCopies writes records of copies, if this node is the home of the load still. Much may have changed since its last look: another node
 // may have taken over, and its data must not be removed.
-func (f *Flow) storeCopies(t *upkeep, recs []*VolumeCopy) (greater bool, err error) {
-	if len(recs) > 0 && !f.core.holds(f.core.world(f.now), t.Volumes) {
+func (f *volumeFlow) storeCopies(t *upkeep, recs []*VolumeCopy) (greater bool, err error) {
+	if len(recs) > 0 && !f.m.holds(f.m.host.World(f.now), t.Volumes) {
 		return false, errors.New("too few other machines answer")
 	}
 	return f.storeVolumes(recs...)
 }
 
 // dropped returns the records by which an engine has no copies of a load any more.
-func (c *Core) dropped(t *upkeep, engine string, without func(*VolumeCopy) *VolumeCopy) (recs []*VolumeCopy) {
+func (m *Manager) dropped(t *upkeep, engine string, without func(*VolumeCopy) *VolumeCopy) (recs []*VolumeCopy) {
 	delete(t.shows, engine)
 	delete(t.newer, engine)
 	delete(t.faults, engine)
 	for _, name := range t.Volumes {
-		v := c.index.volume(VolumeKey{name, engine})
+		v := m.index.volume(VolumeKey{name, engine})
 		if v == nil || v.Removed || !v.Copy {
 			continue
 		}
@@ -92,11 +92,11 @@ func (c *Core) dropped(t *upkeep, engine string, without func(*VolumeCopy) *Volu
 }
 
 // addCopies chooses nodes for the copies that are missing. It returns why there are none for all of them, or nil.
-func (f *Flow) addCopies(t *upkeep) *Reason {
-	c := f.core
+func (f *volumeFlow) addCopies(t *upkeep) *Reason {
+	m := f.m
 	for range t.count {
-		w := c.world(f.now)
-		engines, usable := c.copyEngines(w, t)
+		w := m.host.World(f.now)
+		engines, usable := m.copyEngines(w, t)
 		var on []*Node
 		for _, engine := range engines[:min(usable, t.count)] { // the load may have got another volume
 			on = append(on, w.on(engine))
@@ -106,12 +106,12 @@ func (f *Flow) addCopies(t *upkeep) *Reason {
 			if why != nil {
 				return why
 			}
-			on = append(on, c.world(f.now).Node(to))
+			on = append(on, m.host.World(f.now).Node(to))
 		}
 		var recs []*VolumeCopy
 		for _, n := range on {
 			for _, name := range t.Volumes {
-				if v, news := c.copyOn(name, n, f.now); news {
+				if v, news := m.copyOn(name, n, f.now); news {
 					recs = append(recs, v)
 				}
 			}
@@ -125,9 +125,9 @@ func (f *Flow) addCopies(t *upkeep) *Reason {
 
 // nodeForCopy returns a node that could run the tasks of a load, beside those that have copies. One with room for them is
 // better.
-func (f *Flow) nodeForCopy(t *upkeep, have []string) (to api.NodeID, why *Reason) {
+func (f *volumeFlow) nodeForCopy(t *upkeep, have []string) (to api.NodeID, why *Reason) {
 	for _, room := range []bool{true, false} {
-		lot, why := f.core.copyLot(t, have, room, f.now)
+		lot, why := f.m.copyLot(t, have, room, f.now)
 		if why != nil {
 			return "", why
 		}
@@ -156,15 +156,15 @@ func refusalOf(r bidding.Result) string {
 
 // copyLot returns the lot of an auction that awards nothing, and asks which node could have copies of a load. Why says why
 // there is none to ask.
-func (c *Core) copyLot(t *upkeep, have []string, room bool, now time.Time) (lot bidding.Lot, why *Reason) {
-	w := c.world(now)
-	engines := append([]string{c.engine}, have...)
-	j, slot := c.together(t.Slots)
+func (m *Manager) copyLot(t *upkeep, have []string, room bool, now time.Time) (lot bidding.Lot, why *Reason) {
+	w := m.host.World(now)
+	engines := append([]string{m.engine}, have...)
+	j, slot := m.index.together(t.Slots)
 	if !room {
 		j.Spec.Resources, j.Spec.Ports = api.Resources{}, nil
 	}
 	why = because(carriedAlone)
-	lot, some := c.dryLot(j, slot, "to copy its data", now, func(n *Node) bool {
+	lot, some := m.host.DryLot(j, slot, "to copy its data", now, func(n *Node) bool {
 		if n.Engine() == "" || !n.Up() || slices.Contains(engines, n.Engine()) {
 			return false
 		}
@@ -172,7 +172,7 @@ func (c *Core) copyLot(t *upkeep, have []string, room bool, now time.Time) (lot 
 			why = because(carriesNot, w.NameOf(n.ID))
 			return false
 		}
-		if !c.canHaveCopy(w, t.load, n) {
+		if !m.canHaveCopy(w, t.load, n) {
 			return false
 		}
 		if now.Before(t.not[n.Engine()]) {
@@ -180,7 +180,7 @@ func (c *Core) copyLot(t *upkeep, have []string, room bool, now time.Time) (lot 
 			return false
 		}
 		return !slices.ContainsFunc(t.Volumes, func(name string) bool {
-			v := c.index.volume(VolumeKey{name, n.Engine()})
+			v := m.index.volume(VolumeKey{name, n.Engine()})
 			if v != nil && !v.Removed && !v.Copy && v.Made != 0 && v.Until.IsZero() {
 				why = because(ownInTheWay, w.NameOf(n.ID), name)
 			} else if v != nil && !v.Removed && v.Ahead {
@@ -201,11 +201,11 @@ func (c *Core) copyLot(t *upkeep, have []string, room bool, now time.Time) (lot 
 }
 
 // updateCopies has the copies of a load shown another moment.
-func (f *Flow) updateCopies(t *upkeep) error {
-	c := f.core
-	w := c.world(f.now)
+func (f *volumeFlow) updateCopies(t *upkeep) error {
+	m := f.m
+	w := m.host.World(f.now)
 	e := &UpdateCopies{Volumes: t.Volumes, MaxPause: t.pause}
-	engines, _ := c.copyEngines(w, t)
+	engines, _ := m.copyEngines(w, t)
 	engineOf := map[api.NodeID]string{}
 	for _, engine := range engines {
 		n := w.on(engine)
@@ -235,10 +235,10 @@ func (f *Flow) updateCopies(t *upkeep) error {
 		}
 		t.newer[engine] = slices.Contains(e.Newer, id) || t.newer[engine] && e.Failed[id] != ""
 		if slices.Contains(e.Refused, id) {
-			t.not[engine], recs = f.now.Add(refusedFor), append(recs, c.dropped(t, engine, c.refusedCopy)...)
+			t.not[engine], recs = f.now.Add(refusedFor), append(recs, m.dropped(t, engine, m.refusedCopy)...)
 			t.faults[engine] = e.Failed[id]
 		} else {
-			recs = append(recs, c.corrected(engine, e.Made[id], e.Failed[id] == "")...)
+			recs = append(recs, m.corrected(engine, e.Made[id], e.Failed[id] == "")...)
 		}
 	}
 	_, err := f.storeCopies(t, recs)
@@ -247,11 +247,11 @@ func (f *Flow) updateCopies(t *upkeep) error {
 
 // corrected returns those records of copies that say something else than is true of an engine. Made has what that has noted
 // with each volume: it may have had one of that name, which is not deleted to make a new one. Current says that its copies are up to date.
-func (c *Core) corrected(engine string, made map[string]int64, current bool) (recs []*VolumeCopy) {
+func (m *Manager) corrected(engine string, made map[string]int64, current bool) (recs []*VolumeCopy) {
 	for _, name := range slices.Sorted(maps.Keys(made)) {
-		if v := c.index.volume(VolumeKey{name, engine}); c.index.hasCopy(name, engine) && (v.Made != made[name] && made[name] != 0 || v.Damaged && current) {
+		if v := m.index.volume(VolumeKey{name, engine}); m.index.hasCopy(name, engine) && (v.Made != made[name] && made[name] != 0 || v.Damaged && current) {
 			next := *v
-			next.Made, next.Damaged, next.Stamp = cmp.Or(made[name], v.Made), v.Damaged && !current, c.nextStamp(v.Stamp)
+			next.Made, next.Damaged, next.Stamp = cmp.Or(made[name], v.Made), v.Damaged && !current, m.writer.Next(v.Stamp)
 			recs = append(recs, &next)
 		}
 	}

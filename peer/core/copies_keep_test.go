@@ -158,7 +158,7 @@ func TestMoveThatIsWrittenAgainIsOneMove(t *testing.T) {
 	k, to := c.Job("db").Slot(0), api.Node{ID: nodeID("n2"), Name: "n2"}
 	taken := core.Taken{Moments: map[string]time.Time{"data": c.now}, Written: map[string]int{}}
 	for _, want := range []int{2, 0} {
-		recs, err := c.MoveToCopy(k, to, taken, c.now)
+		recs, err := c.Volumes().MoveToCopy(k, to, taken, c.now)
 		if err != nil || len(recs) != want {
 			t.Fatalf("got %d records, %v; want %d", len(recs), err, want)
 		}

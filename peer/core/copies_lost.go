@@ -15,15 +15,15 @@ type Date struct{ load }
 func (a Date) String() string { return "date the copies of " + strings.Join(a.Volumes, ", ") }
 
 // dateCopies lists the loads whose home is away, and whose copies on this node have not been dated since.
-func (c *Core) dateCopies(w *World) (out []Action) {
-	for _, name := range c.index.withCopies() {
-		used, slots := usedOf(c.index.volumes[name]), c.index.mounting(name)
-		if len(slots) == 0 || !c.index.hasCopy(name, c.engine) || !w.homeless(name) && (used == nil || w.anyOn(used)) {
-			delete(c.dated, name)
+func (m *Manager) dateCopies(w *World) (out []Action) {
+	for _, name := range m.index.withCopies() {
+		used, slots := usedOf(m.index.volumes[name]), m.index.mounting(name)
+		if len(slots) == 0 || !m.index.hasCopy(name, m.engine) || !w.homeless(name) && (used == nil || w.anyOn(used)) {
+			delete(m.dated, name)
 			continue
 		}
-		if l := w.loadOf(slots[0]); c.index.haveCopies(l, c.engine) && l.Volumes[0] == name && !c.dated[name] {
-			c.dated[name] = true
+		if l := w.loadOf(slots[0]); m.index.haveCopies(l, m.engine) && l.Volumes[0] == name && !m.dated[name] {
+			m.dated[name] = true
 			out = append(out, Date{l})
 		}
 	}
@@ -35,21 +35,21 @@ func (x *index) haveCopies(l load, engine string) bool {
 	return len(l.Volumes) > 0 && !slices.ContainsFunc(l.Volumes, func(name string) bool { return !x.hasCopy(name, engine) })
 }
 
-func (f *Flow) date(a Date) {
-	c, e := f.core, &FindMoment{Volumes: a.Volumes}
+func (f *volumeFlow) date(a Date) {
+	m, e := f.m, &FindMoment{Volumes: a.Volumes}
 	if err := f.do(e); err != nil {
-		c.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).Debug("it is not known which moment the copies here show")
-		delete(c.dated, a.Volumes[0])
+		m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).Debug("it is not known which moment the copies here show")
+		delete(m.dated, a.Volumes[0])
 		return
 	}
 	var recs []*VolumeCopy
 	for _, name := range a.Volumes {
-		v := c.index.volume(VolumeKey{name, c.engine})
+		v := m.index.volume(VolumeKey{name, m.engine})
 		if v == nil || v.Removed || !v.Copy || v.Shows.Equal(e.Moment) && v.Damaged == e.Damaged {
 			continue
 		}
 		next := *v
-		next.Shows, next.Damaged, next.Stamp = e.Moment.UTC(), e.Damaged, c.nextStamp(v.Stamp)
+		next.Shows, next.Damaged, next.Stamp = e.Moment.UTC(), e.Damaged, m.writer.Next(v.Stamp)
 		recs = append(recs, &next)
 	}
 	_, _ = f.storeVolumes(recs...) // if too few disks have them, they are in the table of this node all the same

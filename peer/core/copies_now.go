@@ -10,16 +10,16 @@ import (
 // CopyNow has the copies of a volume brought up to date at the next look, and not at their turn: a node has found its copy
 // damaged. Busy says that an update is under way, and fault why the last one has not reached that node. Kept is false if this node
 // keeps no copies of the volume up to date now.
-func (c *Core) CopyNow(volume string, on api.NodeID, now time.Time) (kept, busy bool, fault string) {
-	if c.carrying[volume] != nil { // a move repairs the copy that it needs, and the next home the others
+func (m *Manager) CopyNow(volume string, on api.NodeID, now time.Time) (kept, busy bool, fault string) {
+	if m.carrying[volume] != nil { // a move repairs the copy that it needs, and the next home the others
 		return false, false, ""
 	}
-	for _, t := range c.upkeeps {
+	for _, t := range m.upkeeps {
 		if !slices.Contains(t.Volumes, volume) {
 			continue
 		}
-		t.due, c.copiesAt = time.Time{}, time.Time{}
-		kept, busy, fault = true, t.flow != nil, t.faults[c.world(now).Node(on).Engine()]
+		t.due, m.copiesAt = time.Time{}, time.Time{}
+		kept, busy, fault = true, t.flow != nil, t.faults[m.host.World(now).Node(on).Engine()]
 	}
 	return kept, busy, fault
 }

@@ -14,12 +14,12 @@ func TestCopyNow(t *testing.T) {
 	c.failed["n2"] = "the copy is damaged"
 	c.pass(time.Minute)
 	for _, want := range []string{"", "the copy is damaged"} { // the second time, an update has failed
-		if kept, busy, fault := c.CopyNow("data", nodeID("n2"), c.now); !kept || busy || fault != want {
+		if kept, busy, fault := c.Volumes().CopyNow("data", nodeID("n2"), c.now); !kept || busy || fault != want {
 			t.Errorf("got kept %t, busy %t and the fault %q, want true, false and %q", kept, busy, fault, want)
 		}
 		c.pass(time.Second)
 	}
-	if kept, _, _ := c.CopyNow("other", nodeID("n2"), c.now); kept {
+	if kept, _, _ := c.Volumes().CopyNow("other", nodeID("n2"), c.now); kept {
 		t.Error("the node says that it keeps copies of a volume that it does not have")
 	}
 	if got := c.World(c.now).HomeOf("data"); got != nodeID("n1") {

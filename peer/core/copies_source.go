@@ -30,12 +30,12 @@ func (e *InspectVolumes) AllMounts() (all []string) {
 }
 
 // inspectHome looks at the volumes of a load, and notes in the table what other nodes have to know of them.
-func (f *Flow) inspectHome(l load) (*InspectVolumes, error) {
-	c, found := f.core, &InspectVolumes{Volumes: l.Volumes}
-	if err := f.do(found); err != nil || c.missingDiskOf(l) != "" {
+func (f *volumeFlow) inspectHome(l load) (*InspectVolumes, error) {
+	m, found := f.m, &InspectVolumes{Volumes: l.Volumes}
+	if err := f.do(found); err != nil || m.missingDiskOf(l) != "" {
 		return found, err
 	}
-	c.noteHomes(l, f.now, func(v *VolumeCopy) {
+	m.noteHomes(l, f.now, func(v *VolumeCopy) {
 		v.Lost, v.Mounts = slices.Contains(found.Lost, v.Key.Name), found.Mounts[v.Key.Name]
 		v.Empty = v.Empty && v.Lost // a task uses it, so a move to this node is no leave to start empty later
 		if !v.Lost {                // tasks may have come back to it, since a person has removed the volume for which they had left it
@@ -46,10 +46,10 @@ func (f *Flow) inspectHome(l load) (*InspectVolumes, error) {
 }
 
 // whyLost says that this node does not have the data of a load now, and what a person can do, or returns nil.
-func (c *Core) whyLost(l load, found *InspectVolumes, now time.Time) *Reason {
-	w, k := c.world(now), c.index.leading(l)
+func (m *Manager) whyLost(l load, found *InspectVolumes, now time.Time) *Reason {
+	w, k := m.host.World(now), m.index.leading(l)
 	self := w.NameOf(w.Self)
-	if point := c.missingDiskOf(l); point != "" {
+	if point := m.missingDiskOf(l); point != "" {
 		return because(homeNoDisk, point, self)
 	}
 	if len(found.Lost) == 0 {
@@ -59,10 +59,10 @@ func (c *Core) whyLost(l load, found *InspectVolumes, now time.Time) *Reason {
 }
 
 // unsendable lists the volumes of a load that this node has lost, or that may be on a disk which is not mounted.
-func (c *Core) unsendable(l load, found *InspectVolumes) []string {
+func (m *Manager) unsendable(l load, found *InspectVolumes) []string {
 	return slices.DeleteFunc(slices.Clone(l.Volumes), func(name string) bool {
-		home := usedOf(c.index.volumes[name])
-		return !slices.Contains(found.Lost, name) && (home == nil || len(home.Options) == 0 || c.missingDiskOf(l) == "")
+		home := usedOf(m.index.volumes[name])
+		return !slices.Contains(found.Lost, name) && (home == nil || len(home.Options) == 0 || m.missingDiskOf(l) == "")
 	})
 }
 
@@ -90,10 +90,10 @@ func (w *World) whyHomeLost(j *JobRecord, k SlotKey) *Reason {
 }
 
 // whyNoSource is whyLost, and also says that copies have newer data than this node.
-func (c *Core) whyNoSource(l load, found *InspectVolumes, now time.Time) *Reason {
-	why := c.whyLost(l, found, now)
-	if newer := c.newerCopies(l, now); why == nil && len(newer) > 0 {
-		return c.world(now).whyBehind(c.index.leading(l), newer[0])
+func (m *Manager) whyNoSource(l load, found *InspectVolumes, now time.Time) *Reason {
+	why := m.whyLost(l, found, now)
+	if newer := m.newerCopies(l, now); why == nil && len(newer) > 0 {
+		return m.host.World(now).whyBehind(m.index.leading(l), newer[0])
 	}
 	return why
 }
@@ -107,17 +107,27 @@ func (w *World) whyBehind(k SlotKey, newer api.NodeID) *Reason {
 }
 
 // newerCopies lists the nodes whose copies of a load have data that this node never sent, sorted.
-func (c *Core) newerCopies(l load, now time.Time) (out []api.NodeID) {
-	t := c.upkeeps[l.Volumes[0]]
+func (m *Manager) newerCopies(l load, now time.Time) (out []api.NodeID) {
+	t := m.upkeeps[l.Volumes[0]]
 	if t == nil {
 		return nil
 	}
-	w := c.world(now)
+	w := m.host.World(now)
 	for engine, newer := range t.newer {
-		if n := w.on(engine); newer && n != nil && c.index.hasCopy(l.Volumes[0], engine) {
+		if n := w.on(engine); newer && n != nil && m.index.hasCopy(l.Volumes[0], engine) {
 			out = append(out, n.ID)
 		}
 	}
 	slices.Sort(out)
 	return out
+}
+
+// missingDiskOf returns the mount point on which data of a load were, if nothing is mounted there, or "".
+func (m *Manager) missingDiskOf(l load) string {
+	for _, k := range l.Slots {
+		if point := m.host.MissingDisk(k); point != "" {
+			return point
+		}
+	}
+	return ""
 }

@@ -220,12 +220,12 @@ func (w *World) wayWithout(j *JobRecord, k SlotKey) *Reason {
 
 // StayWith returns the records by which a person decides that tasks go on with the volumes that their home has now. Copies that
 // have other data set these aside, and follow the home again.
-func (c *Core) StayWith(volumes []string, now time.Time) ([]gossip.Record, error) {
+func (m *Manager) StayWith(volumes []string, now time.Time) ([]gossip.Record, error) {
 	var out []*VolumeCopy
 	for _, name := range volumes {
-		if used := usedOf(c.index.volumes[name]); used != nil {
+		if used := usedOf(m.index.volumes[name]); used != nil {
 			next := *used
-			next.Chosen, next.Stamp = used.Chosen+1, c.nextStamp(used.Stamp)
+			next.Chosen, next.Stamp = used.Chosen+1, m.writer.Next(used.Stamp)
 			out = append(out, &next)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // awardedSlots is the number of slots of which a node remembers the latest award that it received.
@@ -61,8 +62,10 @@ type Config struct {
 	NewID  func() string  // of an auction; never the same twice
 	Log    logrus.FieldLogger
 
-	// IsMounted reports whether a file system is mounted at a directory of this machine. nil means that it is not known.
-	IsMounted func(dir string) bool
+	Zones Zones // finds the time zones of schedules
+
+	// ChecksMounts says that the caller can tell where file systems are mounted, and calls [Core.SetUnmounted].
+	ChecksMounts bool
 
 	// These functions are called when something happens. Each may be nil.
 	Changed func(Changed)       // a key of the table has a new record, or has left it
@@ -95,75 +98,52 @@ type Entry struct {
 // except in tests of just that. A Core is not safe for concurrent use.
 type Core struct {
 	cfg      Config
-	around   Surroundings
 	log      logrus.FieldLogger
+	writer   Writer
 	meddling Meddling
 
-	index    *index
-	memory   map[SlotKey]*Memory
-	owned    owned // that of the index; also for memory and auctions
-	contacts map[api.NodeID]*contact
-	flows    []*Flow         // those under way, oldest first
-	outbox   []gossip.Record // records that are in the index, but not yet in the table
-	ended    bool            // the life of a job has ended since the last look
+	// The table, and the work that follows from it.
+	index   *index
+	outbox  []gossip.Record // records that are in the index, but not yet in the table
+	ended   bool            // an incarnation of a job has ended since the last tick
+	loss    *Loss           // nil unless the table was damaged or lost
+	flows   []*nodeFlow     // those under way, oldest first
+	volumes *Manager
 
+	// This node as a member.
 	notReady  *Reason   // why the node does not act yet; nil once it does
-	actsSince time.Time // when the node began to act, or went on after it was stopped for a while
-	lookedAt  time.Time // when Wake was last called, by the wall clock
-	late      bool      // that call came late
-	loss      *Loss     // nil unless the table was damaged or lost
-	disk      Disk      // see SetDisk
-	shortage  shortage  // of the disk
-	joined    bool
-	leaving   bool
-	forced    bool            // it leaves without waiting for its tasks to move
-	clocks    []time.Duration // how far the clocks of other nodes are ahead
-	clocksAt  time.Time       // when they were compared, by the wall clock
-	unsureAt  time.Time       // since when this node waits for such a comparison; zero if it does not
+	actsSince time.Time // when the node began to act, or went on after a stall
+	joined    bool      // other nodes are known to reach this one
+	lastTick  tickTime
+	clock     clockCheck
+	departure departure
+	stands    standing         // whether this agent is the original or a clone of its node
+	clones    []members.Member // other agents that gossip knows to be clones
 
-	stands standing
-	clones []members.Member // see SetClones
+	// The other nodes, and auctions.
+	contacts  map[api.NodeID]*contact
+	lastNodes map[api.NodeID]*Node    // as they were at the last tick
+	orders    orders                  // a cache of the order in which nodes coordinate each job
+	memory    map[SlotKey]*Memory     // what auctions have shown about each slot; shared with Worlds until it is written
+	auctions  map[string]bool         // jobs with an auction of this node under way; shared like memory
+	awards    *bidding.LatestSeq      // the latest awards that this node has received
+	callers   map[caller]time.Time    // when each auctioneer last called for bids for a job that must not run twice
+	preparing map[string]*preparation // by job: the fetch of its image before an award
+	failures  map[string]*fault       // by job: its tasks that failed here lately
+	absent    map[string]time.Time    // images that do not exist for this machine's platform, and when that was found out
 
-	leftAt        time.Time // of the first turn since it leaves
-	awaitsVolumes bool      // it stays for volumes that other nodes give it
-
-	lastNodes map[api.NodeID]*Node    // as they were at the last turn
-	orders    orders                  // in which nodes coordinate jobs
-	auctions  map[string]bool         // jobs with an auction of this node under way
-	preparing map[string]*preparation // by job
-	failures  map[string]*fault       // by job
-	absent    map[string]time.Time    // images that do not exist for this machine, and when that was found out
-	engine    string                  // the id of the container engine, see SetEngine
-	compared  map[api.NodeID]string   // the runs of other nodes with whose engines this one was compared; nil if that is not done
-	homesAt   time.Time               // when this node last looked for homes to be forgotten, or started
-	mounted   map[string]Mounted      // see SetMounted
-	discards  map[VolumeKey]*discard  // removed volumes that the engine has to delete, or has deleted
-	carrying  map[string]*carriage    // by volume: what has to go to other nodes
-	upkeeps   map[string]*upkeep      // by the first volume of a load: its copies on other nodes
-	copiesAt  time.Time               // when to look for copies again
-	dated     map[string]bool         // the first volumes of loads whose copies here are dated, see Date
-
-	promised    map[string]promise            // by volume: what this member has promised to other nodes, see Promise
-	vows        map[string]map[api.NodeID]vow // by volume: what the members have promised to this node
-	trusts      time.Time                     // since when this node knows that; see noteNap
-	askedAt     time.Time                     // when it last asked them
-	asking      bool                          // it does so now
-	leases      map[string]time.Time          // by container: the lease that it is known to have; zero is for ever
-	leasing     bool                          // leases are being given
-	leaseAt     time.Time                     // no more are given before that time
-	candidacies map[string]candidacy          // by volume: the tries of this node to take over
-	demoteAt    map[string]time.Time          // by volume: this node does not try to make it a copy before that time
-
-	awards  *bidding.LatestSeq   // the latest ones received
-	callers map[caller]time.Time // when they last called for bids
-
-	containers []Held
-	listedAt   time.Time            // when the drivers were asked for the last list; zero before the first
-	unlisted   map[string]bool      // drivers whose last list failed
-	stopAsked  map[string]time.Time // when this run of the agent first told a container to end, by its id
-	committed  *committed           // nil if it has to be counted again
-	faults     map[string]string    // by driver: why it cannot be used, or ""
-	addresses  []netip.Addr         // of the machine; nil if they are not known
+	// This node's machine and tasks.
+	slots     map[SlotKey]*slotState
+	listing   Listing
+	stopAsked map[string]time.Time  // by container: when this boot first told it to end
+	committed *committed            // the resources that tasks have; nil if they have to be counted again
+	faults    map[string]string     // by driver: why it cannot be used, or ""
+	addresses []netip.Addr          // of the machine; nil if they are not known
+	engine    string                // the id of the container engine; "" while it is not known
+	compared  map[api.NodeID]string // the boots of other nodes whose engines were compared with this one; nil if none is
+	homesAt   time.Time             // when this node last looked for expired pins, or started
+	mounts    mountState
+	disk      diskState
 }
 
 // New returns the Core of a node that knows nothing yet.
@@ -171,12 +151,16 @@ func New(cfg Config) *Core {
 	cfg.Drivers, cfg.Forget = slices.Sorted(slices.Values(cfg.Drivers)), cmp.Or(cfg.Forget, forgetAfter)
 	cfg.Leftover = cmp.Or(cfg.Leftover, leftoverAfter)
 	c := &Core{
-		cfg: cfg, homesAt: cfg.Started, around: cfg.Around, log: cfg.Log, notReady: because(starting), index: newIndex(cfg.ID, cfg.Started, cfg.Log),
-		memory: map[SlotKey]*Memory{}, contacts: map[api.NodeID]*contact{}, auctions: map[string]bool{}, preparing: map[string]*preparation{},
-		failures: map[string]*fault{}, discards: map[VolumeKey]*discard{}, carrying: map[string]*carriage{}, promised: map[string]promise{}, vows: map[string]map[api.NodeID]vow{}, trusts: cfg.Started, candidacies: map[string]candidacy{}, demoteAt: map[string]time.Time{}, upkeeps: map[string]*upkeep{}, dated: map[string]bool{}, absent: map[string]time.Time{}, awards: bidding.NewLatestSeq(awardedSlots), callers: map[caller]time.Time{},
-		stopAsked: map[string]time.Time{}, faults: map[string]string{}, leases: map[string]time.Time{},
+		cfg: cfg, log: cfg.Log, writer: NewWriter(cfg.ID, cfg.Boot), index: newIndex(cfg.ID, cfg.Started, cfg.Zones, cfg.Log),
+		notReady: because(starting), homesAt: cfg.Started,
+		contacts: map[api.NodeID]*contact{}, memory: map[SlotKey]*Memory{}, auctions: map[string]bool{},
+		awards: bidding.NewLatestSeq(awardedSlots), callers: map[caller]time.Time{},
+		preparing: map[string]*preparation{}, failures: map[string]*fault{}, absent: map[string]time.Time{},
+		slots: map[SlotKey]*slotState{}, stopAsked: map[string]time.Time{}, faults: map[string]string{},
 	}
-	c.owned = c.index.owned
+	c.volumes = NewManager(ManagerConfig{
+		Self: cfg.ID, Name: cfg.Name, Started: cfg.Started, Writer: c.writer, Index: c.index, Log: cfg.Log,
+	}, volumeHost{c})
 	return c
 }
 
@@ -211,7 +195,7 @@ func (c *Core) note(r gossip.Record, now time.Time) {
 			delete(c.failures, is.Spec.Name)
 		}
 		if written || is.Hash != was.Hash || !is.Spec.SamePlacement(was.Spec) { // a node may take the slots now, although none took them before
-			for i := range c.slotsOf(was) {
+			for i := range c.index.possibleSlots(was) {
 				if c.memory[is.Slot(i)] != nil {
 					m := c.memoryOf(is.Slot(i))
 					m.MoveAt, m.Stay = time.Time{}, Stay{}
@@ -229,7 +213,7 @@ func (c *Core) note(r gossip.Record, now time.Time) {
 
 // drop forgets what has left the table, unless it came back meanwhile.
 func (c *Core) drop(key string, now time.Time) {
-	if _, still := c.around.Get(key); still {
+	if _, still := c.cfg.Around.Get(key); still {
 		return
 	}
 	before := c.entry(key)
@@ -270,7 +254,7 @@ func (c *Core) Correct(key string) {
 		changed = a.changed
 	}
 	c.index.drop(key)
-	if r, ok := c.around.Get(key); ok {
+	if r, ok := c.cfg.Around.Get(key); ok {
 		c.index.apply(r, changed)
 	}
 }
@@ -312,23 +296,22 @@ type Meddling struct {
 	Bidder   func(*bidding.Bidder)
 	Standing func(*bidding.SlotView)
 
-	ForgetStarts bool // the node does not remember which tasks it is starting
-	CarryRunning bool // volumes go to another node while their tasks run on
-	CarryHalf    bool // and are used there even if not all has arrived
-	CarryAway    bool // and go to a node that leaves the cluster
-	LeaveEarly   bool // or to one that does not wait for them
-	CopyAnyway   bool // the node takes copies of volumes that it is not to have
-	DropUnnamed  bool // a home removes copies that no person has named
-	ReadAnywhere bool // tasks that read copies run on nodes without them
-	TrustLost    bool // a node whose table was lost stops the containers of jobs that it does not know
-	AnyTable     bool // and takes the table of any other node for its own
-	RetakeAny    bool // a node takes a slot again although its task should not stay there
-
-	Without GuardRule // a rule of guard.go that does not hold
+	Bug planted.Bug // breaks a rule that none of the functions can reach
 }
 
 // Meddle sets what is meddled with. Only tests do that.
-func (c *Core) Meddle(m Meddling) { c.meddling = m }
+func (c *Core) Meddle(m Meddling) {
+	c.meddling = m
+	c.volumes.Plant(m.Bug)
+}
 
 // SetRandom replaces Config.Random. Only tests do that.
 func (c *Core) SetRandom(random func() float64) { c.cfg.Random = random }
+
+// Editor returns what makes the records for users' writes. It must not be used after the next call that changes c.
+func (c *Core) Editor() *Editor {
+	return &Editor{
+		Self: c.cfg.ID, Name: c.cfg.Name, Version: c.cfg.Version, OwnPorts: c.cfg.OwnPorts, Writer: c.writer, Zones: c.cfg.Zones,
+		Index: c.index, NotReady: c.Ready(), ClockOff: c.ClockOff(), World: c.world,
+	}
+}

@@ -31,13 +31,16 @@ type Schedule struct {
 	zone   *time.Location
 }
 
+// Zones returns the time zone of a name, as [time.LoadLocation] does. It is passed in, since it may read a file.
+type Zones func(name string) (*time.Location, error)
+
 // ParseSchedule reads the schedule of a job.
-func ParseSchedule(job api.Job) (Schedule, error) {
+func ParseSchedule(job api.Job, zones Zones) (Schedule, error) {
 	fault := func(field, format string, args ...any) (Schedule, error) {
 		return Schedule{}, &api.Error{Code: api.Invalid, Detail: "the job is not valid", Fields: []api.FieldError{{Pointer: "#/" + field, Detail: fmt.Sprintf(format, args...)}}}
 	}
 	text := sundayAsZero(job.Schedule)
-	loc, err := time.LoadLocation(job.TimeZone) // "" is UTC
+	loc, err := zones(job.TimeZone) // "" is UTC
 	if err != nil || job.TimeZone == "Local" {
 		return fault("time_zone", "%.80q is no time zone: write one such as Europe/Berlin", job.TimeZone)
 	}

@@ -28,7 +28,7 @@ func TestScheduleNext(t *testing.T) {
 		{"a change by half an hour", "@hourly", "Australia/Lord_Howe", "2026-04-04T13:30:00Z", "04-04T14:00 04-04T15:30 04-04T16:30"},
 		{"a midnight that is left out", "0 0 * * *", "Asia/Beirut", "2026-03-28T12:00:00Z", "03-28T22:00 03-29T21:00"},
 	} {
-		s, err := core.ParseSchedule(api.Job{Schedule: tt.schedule, TimeZone: tt.zone})
+		s, err := core.ParseSchedule(api.Job{Schedule: tt.schedule, TimeZone: tt.zone}, time.LoadLocation)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -53,7 +53,7 @@ func TestScheduleLast(t *testing.T) {
 	for schedule, want := range map[string]time.Time{
 		"* * * * *": now.Truncate(time.Minute), "0 3 1 * *": time.Date(2026, 8, 1, 3, 0, 0, 0, time.UTC), "0 0 29 2 *": time.Date(2024, 2, 29, 0, 0, 0, 0, time.UTC),
 	} {
-		s, err := core.ParseSchedule(api.Job{Schedule: schedule})
+		s, err := core.ParseSchedule(api.Job{Schedule: schedule}, time.LoadLocation)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -102,7 +102,7 @@ func TestSevenIsSunday(t *testing.T) {
 	for days, want := range map[string]string{"7": "0", "5-7": "5,6,0", "fri-7": "5,6,0", "1,7": "1,0", "1-7/2": "1,3,5,0", "2-7/2": "2,4,6", "*/7": "*/7", "1-5": "1-5"} {
 		j := jobOf("", "nightly")
 		j.Type, j.Schedule = api.BatchJob, "0 3 * * "+days
-		next, err := s.Next(core.Create(j, api.WriteOptions{}), s.now)
+		next, err := s.Editor().Next(core.Create(j, api.WriteOptions{}), s.now)
 		if err != nil || next.Spec.Schedule != "0 3 * * "+want {
 			t.Errorf("the days %s: got %+v, %v; want them stored as %s", days, next, err, want)
 		}
@@ -112,7 +112,7 @@ func TestSevenIsSunday(t *testing.T) {
 func TestLocaltimeIsNoZone(t *testing.T) {
 	s, j := newSafe(t), jobOf("", "nightly")
 	j.Type, j.Schedule, j.TimeZone = api.BatchJob, "@daily", "localtime"
-	if _, err := s.Next(core.Create(j, api.WriteOptions{}), s.now); api.CodeOf(err) != api.Invalid || !strings.Contains(err.Error(), "another zone on each node") {
+	if _, err := s.Editor().Next(core.Create(j, api.WriteOptions{}), s.now); api.CodeOf(err) != api.Invalid || !strings.Contains(err.Error(), "another zone on each node") {
 		t.Errorf("got %v, want a refusal", err)
 	}
 }

@@ -55,7 +55,7 @@ func (w *World) dataHolders(j *JobRecord, k SlotKey) *holders {
 	if j == nil {
 		return nil
 	}
-	if n := w.nodeOf(k.Slot); j.global() && n != nil {
+	if n := w.nodeOf(k.Slot); j.Lifecycle().Global && n != nil {
 		return &holders{nodes: []api.NodeID{n.ID}, has: because(ownTask, w.NameOf(n.ID))}
 	}
 	if h := w.fence(j, k); h != nil {
@@ -148,7 +148,7 @@ func (w *World) whyDataAway(j *JobRecord, k SlotKey) *Reason {
 	} else if old, hint := w.onlyOld(j, k, w.oldCopies(j, k)); hint != nil {
 		how = because(oneAndOther, old, hint)
 	}
-	if !h.fenced && way == nil && !j.global() {
+	if !h.fenced && way == nil && !j.Lifecycle().Global {
 		how = because(oneAndOther, w.wayPutBack(j, k, h.nodes[0]), how)
 	}
 	if warning != nil {
@@ -273,7 +273,7 @@ func (w *World) onlyHolders(j *JobRecord, slots []int, holders []api.NodeID, all
 	}
 	for _, c := range all {
 		switch {
-		case !slices.Contains(holders, c.ID) && j.global(): // it has a task of its own
+		case !slices.Contains(holders, c.ID) && j.Lifecycle().Global: // it has a task of its own
 			continue
 		case !slices.Contains(holders, c.ID) && j.Spec.NetworkOf() != "":
 			not = append(not, api.NotAsked{Node: c.ID, NodeName: c.Name, Reason: because(lacksLender).String(), Free: c.Free, Capacity: c.Capacity})

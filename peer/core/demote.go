@@ -19,21 +19,21 @@ type Demote struct{ Volumes []string }
 func (a Demote) String() string { return "make copies of " + strings.Join(a.Volumes, ", ") }
 
 // demote lists the volumes that tasks have left for a copy, together those of one load.
-func (c *Core) demote(w *World) (out []Action) {
+func (m *Manager) demote(w *World) (out []Action) {
 	var due []string
-	for k, v := range c.index.copies {
-		if k.Engine == c.engine && c.awaitsDemotion(k.Name) && w.firstWith(v) == c.cfg.ID && !w.Now.Before(c.demoteAt[k.Name]) {
+	for k, v := range m.index.copies {
+		if k.Engine == m.engine && m.awaitsDemotion(k.Name) && w.firstWith(v) == m.self && !w.Now.Before(m.demoteAt[k.Name]) {
 			due = append(due, k.Name)
 		}
 	}
 	slices.Sort(due)
 	for _, name := range due {
 		l := load{Volumes: []string{name}}
-		if slots := c.index.mounting(name); len(slots) > 0 && w.isMade(name) && !c.index.apart(slots[0]) {
+		if slots := m.index.mounting(name); len(slots) > 0 && w.isMade(name) && !m.index.apart(slots[0]) {
 			l = w.loadOf(slots[0])
 		}
 		names := slices.DeleteFunc(slices.Clone(l.Volumes), func(name string) bool { return !slices.Contains(due, name) })
-		if names[0] == name && !slices.ContainsFunc(names, c.usesVolume) && c.missingDiskOf(l) == "" {
+		if names[0] == name && !slices.ContainsFunc(names, m.usesVolume) && m.missingDiskOf(l) == "" {
 			out = append(out, Demote{names})
 		}
 	}
@@ -41,52 +41,52 @@ func (c *Core) demote(w *World) (out []Action) {
 }
 
 // awaitsDemotion reports whether tasks have left a volume of this node for a copy, and it is still as they left it.
-func (c *Core) awaitsDemotion(name string) bool {
-	v, home := c.index.volume(VolumeKey{name, c.engine}), usedOf(c.index.volumes[name])
+func (m *Manager) awaitsDemotion(name string) bool {
+	v, home := m.index.volume(VolumeKey{name, m.engine}), usedOf(m.index.volumes[name])
 	return v != nil && v.Ahead && !v.Removed && home != nil && home.Key != v.Key && home.Until.IsZero()
 }
 
 // usesVolume reports whether a container of this node may still write to a volume.
-func (c *Core) usesVolume(name string) bool {
-	return slices.ContainsFunc(c.containers, func(h Held) bool {
-		j := c.index.jobs[h.Labels.Job]
+func (m *Manager) usesVolume(name string) bool {
+	return slices.ContainsFunc(m.host.Listing().Held, func(h Held) bool {
+		j := m.index.jobs[h.Labels.Job]
 		return h.State != runtime.Exited && (j == nil || slices.Contains(j.Spec.BindingVolumes(h.Labels.Slot), name))
 	})
 }
 
 // flowOfDemote returns the flow that makes copies of volumes.
-func (c *Core) flowOfDemote(a Demote) *Flow {
-	return c.flow(func(f *Flow) {
+func (m *Manager) flowOfDemote(a Demote) *Flow {
+	return m.flow(func(f *volumeFlow) {
 		wait := func(pause time.Duration) {
 			for _, name := range a.Volumes {
-				c.demoteAt[name] = f.now.Add(pause)
+				m.demoteAt[name] = f.now.Add(pause)
 			}
 		}
 		wait(takeMost)
 		if err := f.demote(a); err != nil {
-			c.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).Warn("what tasks have left here cannot become a copy yet, trying again")
+			m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).Warn("what tasks have left here cannot become a copy yet, trying again")
 		}
 		wait(discardPause)
 	})
 }
 
-func (f *Flow) demote(a Demote) error {
-	c, w := f.core, f.core.world(f.now)
-	if slices.ContainsFunc(a.Volumes, func(name string) bool { return !c.awaitsDemotion(name) }) {
+func (f *volumeFlow) demote(a Demote) error {
+	m, w := f.m, f.m.host.World(f.now)
+	if slices.ContainsFunc(a.Volumes, func(name string) bool { return !m.awaitsDemotion(name) }) {
 		return errors.New("somebody has moved it meanwhile")
 	}
-	own := c.index.volume(VolumeKey{a.Volumes[0], c.engine})
+	own := m.index.volume(VolumeKey{a.Volumes[0], m.engine})
 	e := &DemoteVolumes{Volumes: a.Volumes, Left: own.Until, Sent: own.Shows}
-	if slots := c.index.mounting(a.Volumes[0]); len(slots) > 0 && c.wishOf(w.loadOf(slots[0])).count > 0 {
+	if slots := m.index.mounting(a.Volumes[0]); len(slots) > 0 && m.wishOf(w.loadOf(slots[0])).count > 0 {
 		if err := f.do(e); err != nil {
 			return err
 		}
 	}
 	var next []*VolumeCopy
-	for _, name := range slices.DeleteFunc(slices.Clone(a.Volumes), func(name string) bool { return !c.awaitsDemotion(name) }) {
-		v, _ := c.copyOn(name, w.Node(c.cfg.ID), f.now)
+	for _, name := range slices.DeleteFunc(slices.Clone(a.Volumes), func(name string) bool { return !m.awaitsDemotion(name) }) {
+		v, _ := m.copyOn(name, w.Node(m.self), f.now)
 		if !slices.Contains(e.Demoted, name) {
-			left := *c.index.volume(v.Key)
+			left := *m.index.volume(v.Key)
 			left.Stamp, v = v.Stamp, &left
 		}
 		if v.Ahead, v.Shows = false, (time.Time{}); v.Copy && v.Made == 0 {

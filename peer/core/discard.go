@@ -41,25 +41,25 @@ func (a Discard) effect() DeleteVolume { return DeleteVolume{a.Volume.Name, a.Ma
 func (a Discard) String() string { return "delete volume " + a.Volume.Name }
 
 // discard lists the removed volumes that the engine may still have.
-func (c *Core) discard(now time.Time) (out []Action) {
+func (m *Manager) discard(now time.Time) (out []Action) {
 	var late []*VolumeCopy
-	for k, v := range c.index.copies {
-		d := c.discards[k]
+	for k, v := range m.index.copies {
+		d := m.discards[k]
 		deleted := d != nil && d.made == v.Made && d.retryAt.IsZero()
 		switch {
-		case k.Engine != c.engine || v.Made == 0:
+		case k.Engine != m.engine || v.Made == 0:
 		case !v.Removed && deleted: // another node took it back, and did not know yet that it is gone
 			late = append(late, v)
-		case !v.Removed, deleted, d != nil && d.made == v.Made && now.Before(d.retryAt), c.index.missedBy(v) != nil:
+		case !v.Removed, deleted, d != nil && d.made == v.Made && now.Before(d.retryAt), m.index.missedBy(v) != nil:
 		default:
-			c.discards[k] = &discard{v.Made, now.Add(discardPause)}
+			m.discards[k] = &discard{v.Made, now.Add(discardPause)}
 			out = append(out, discardOf(v))
 		}
 	}
-	maps.DeleteFunc(c.discards, func(k VolumeKey, _ *discard) bool { return c.index.copies[k] == nil })
+	maps.DeleteFunc(m.discards, func(k VolumeKey, _ *discard) bool { return m.index.copies[k] == nil })
 	slices.SortFunc(late, byUse)
 	for _, v := range late {
-		c.put(c.deleted(v).record, now)
+		m.host.Put(m.writer.deleted(v).record, now)
 	}
 	slices.SortFunc(out, func(a, b Action) int { return cmp.Compare(a.String(), b.String()) })
 	return out
@@ -81,57 +81,33 @@ func (x *index) missedBy(v *VolumeCopy) *JobRecord {
 }
 
 // takeBack undoes the removals of volumes whose jobs this node coordinates, if they did not know of these jobs.
-func (c *Core) takeBack(w *World) {
+func (m *Manager) takeBack(w *World) {
 	var missed []*VolumeCopy
-	for _, v := range c.index.copies {
-		if j := c.index.missedBy(v); j != nil && w.Coordinator(j) == c.cfg.ID {
+	for _, v := range m.index.copies {
+		if j := m.index.missedBy(v); j != nil && w.Coordinator(j) == m.self {
 			missed = append(missed, v)
 		}
 	}
 	slices.SortFunc(missed, byUse)
 	for _, v := range missed {
 		next := *v
-		next.Removed, next.Unfinished, next.Stamp = false, false, c.firstStamp(v.Stamp.Major+1)
-		if len(c.index.volumes[v.Key.Name]) > 0 && !c.othersMount(SlotKey{}, v.Key) {
-			next.Stamp.Major = uint64(c.newVolume(v.Key, w.Now)) // tasks go on with the other copy
+		next.Removed, next.Unfinished, next.Stamp = false, false, m.writer.First(v.Stamp.Major+1)
+		if len(m.index.volumes[v.Key.Name]) > 0 && !m.index.othersMount(SlotKey{}, v.Key) {
+			next.Stamp.Major = uint64(m.index.newVolume(v.Key, w.Now)) // tasks go on with the other copy
 		}
-		c.log.WithField("volume", v.Key.Name).WithField("job", c.index.missedBy(v).Spec.Name).Warn("a volume was removed on a node that did not know of its job: keeping it")
-		c.put(next.record, w.Now)
+		m.log.WithField("volume", v.Key.Name).WithField("job", m.index.missedBy(v).Spec.Name).Warn("a volume was removed on a node that did not know of its job: keeping it")
+		m.host.Put(next.record, w.Now)
 	}
-}
-
-// deleted returns the version of a copy that says that its engine has deleted it.
-func (c *Core) deleted(v *VolumeCopy) *VolumeCopy {
-	next := c.removalOf(v)
-	next.Made = 0
-	return next
-}
-
-// removedBefore lists the removed volumes that this node knows and that the tasks of next, which follows old, must not
-// find again, by VolumeCopy.Made. A job that has mounted a volume all along goes on with its data.
-func (c *Core) removedBefore(old, next *JobRecord) (made []int64) {
-	if next.Removed || !slices.ContainsFunc(next.Spec.Volumes, api.Volume.Named) {
-		return nil
-	}
-	for k, v := range c.index.copies {
-		switch {
-		case !v.Removed || v.Made == 0 || v.Unused || !next.Spec.Mounts(k.Name):
-		case old == nil || old.Removed || !old.Spec.Mounts(k.Name) || slices.Contains(old.Without, v.Made):
-			made = append(made, v.Made)
-		}
-	}
-	slices.Sort(made)
-	return made
 }
 
 // Undeleted lists the removed volumes that the engine may still have, also those that it refused to
 // delete a moment ago.
-func (c *Core) Undeleted() (out []Discard) {
-	for k, v := range c.index.copies {
-		if !v.Removed || k.Engine != c.engine || v.Made == 0 || c.index.missedBy(v) != nil {
+func (m *Manager) Undeleted() (out []Discard) {
+	for k, v := range m.index.copies {
+		if !v.Removed || k.Engine != m.engine || v.Made == 0 || m.index.missedBy(v) != nil {
 			continue
 		}
-		if d := c.discards[k]; d == nil || d.made != v.Made || !d.retryAt.IsZero() {
+		if d := m.discards[k]; d == nil || d.made != v.Made || !d.retryAt.IsZero() {
 			out = append(out, discardOf(v))
 		}
 	}
@@ -139,56 +115,42 @@ func (c *Core) Undeleted() (out []Discard) {
 }
 
 // noteDiscarded notes that the engine does not have a removed volume any more.
-func (c *Core) noteDiscarded(a Discard, now time.Time) {
-	if d := c.discards[a.Volume]; d != nil && d.made == a.Made {
+func (m *Manager) noteDiscarded(a Discard, now time.Time) {
+	if d := m.discards[a.Volume]; d != nil && d.made == a.Made {
 		d.retryAt = time.Time{}
 	}
-	if v := c.index.volume(a.Volume); v != nil && v.Removed && v.Made == a.Made {
-		c.put(c.deleted(v).record, now)
+	if v := m.index.volume(a.Volume); v != nil && v.Removed && v.Made == a.Made {
+		m.host.Put(m.writer.deleted(v).record, now)
 	}
-}
-
-// removalOf returns the version of v that removes it.
-func (c *Core) removalOf(v *VolumeCopy) *VolumeCopy {
-	next := *v
-	next.Removed, next.Stamp = true, c.lastStamp(v.Stamp)
-	return &next
-}
-
-// withdrawalOf is removalOf for a volume that orch has made in vain, and that no person has named.
-func (c *Core) withdrawalOf(v *VolumeCopy) *VolumeCopy {
-	next := c.removalOf(v)
-	next.Unfinished = true
-	return next
 }
 
 // WithdrawVolume returns the records that remove a volume which orch has made in vain. Whole data in it are set aside.
-func (c *Core) WithdrawVolume(name string, now time.Time) ([]gossip.Record, error) {
+func (m *Manager) WithdrawVolume(name string, now time.Time) ([]gossip.Record, error) {
 	var out []*VolumeCopy
-	for _, v := range c.index.volumes[name] {
-		out = append(out, c.withdrawalOf(v))
+	for _, v := range m.index.volumes[name] {
+		out = append(out, m.writer.withdrawalOf(v))
 	}
 	return volumeRecords(out, now)
 }
 
 // RemoveVolume returns the records that remove a named volume from the node, or from all nodes if
 // that is "". A copy that jobs use stays until they are removed.
-func (c *Core) RemoveVolume(name string, node api.NodeID, now time.Time) ([]gossip.Record, error) {
-	if len(c.index.unread) > 0 {
-		return nil, api.Errorf(api.NewerRelease, "node %s cannot read all jobs, and one of them may use volume %s", c.cfg.Name, name).
+func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]gossip.Record, error) {
+	if len(m.index.unread) > 0 {
+		return nil, api.Errorf(api.NewerRelease, "node %s cannot read all jobs, and one of them may use volume %s", m.name, name).
 			WithHint("ask a node of the latest release, or upgrade this one")
 	}
-	w, by := c.world(now), c.index.jobsWith(name)
+	w, by := m.host.World(now), m.index.jobsWith(name)
 	var out []*VolumeCopy
-	for _, v := range c.index.volumes[name] {
+	for _, v := range m.index.volumes[name] {
 		if node != "" && !slices.Contains(w.nodesWith(v), node) {
 			continue
 		}
-		if len(by) > 0 && (v.Shared || v == w.copyOf(name) || c.index.onEachNode(name)) {
+		if len(by) > 0 && (v.Shared || v == w.copyOf(name) || m.index.onEachNode(name)) {
 			return nil, api.Errorf(api.VolumeInUse, "volume %s is used by %s", name, strings.Join(by, ", ")).
 				WithHint(tryRemoveJob)
 		}
-		gone := c.removalOf(v)
+		gone := m.writer.removalOf(v)
 		gone.Unused = v.Unused || len(by) > 0
 		out = append(out, gone)
 	}
@@ -196,4 +158,13 @@ func (c *Core) RemoveVolume(name string, node api.NodeID, now time.Time) ([]goss
 		return nil, volumeNotFound(name)
 	}
 	return volumeRecords(out, now)
+}
+
+// discard deletes a removed volume.
+func (f *volumeFlow) discard(a Discard) {
+	if err := f.do(a.effect()); err != nil {
+		f.m.log.WithError(err).WithField("volume", a.Volume.Name).Debug("a removed volume cannot be deleted yet, trying again")
+		return
+	}
+	f.m.noteDiscarded(a, f.now)
 }

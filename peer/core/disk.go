@@ -59,10 +59,10 @@ func (d Disk) lacks(was shortage) shortage {
 }
 
 // SetDisk says how the disk of this node is now.
-func (c *Core) SetDisk(d Disk) { c.disk, c.shortage = d, d.lacks(c.shortage) }
+func (c *Core) SetDisk(d Disk) { c.disk = diskState{d, d.lacks(c.disk.shortage)} }
 
 // DiskFull reports whether the disk of this node counts as full.
-func (c *Core) DiskFull() bool { return c.shortage != "" }
+func (c *Core) DiskFull() bool { return c.disk.shortage != "" }
 
 // refuseIfFull returns the refusal of all tasks if the disk is full, or nil.
 func (c *Core) refuseIfFull() *api.Refusal {
@@ -128,4 +128,10 @@ func (n *Node) ShowDisk() *api.Disk {
 		return nil
 	}
 	return &api.Disk{Size: n.DiskSize, Free: n.DiskFree, Full: n.shortage != ""}
+}
+
+// diskState is the disk of this node, and what it lacks.
+type diskState struct {
+	Disk
+	shortage shortage
 }

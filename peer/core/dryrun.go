@@ -13,7 +13,7 @@ import (
 // and the lot of an auction that asks which nodes would take them. FillIn adds these nodes to the
 // plan.
 func (c *Core) DryRun(ch Change, now time.Time) (api.Job, bidding.Lot, error) {
-	next, err := c.Next(ch, now)
+	next, err := c.Editor().Next(ch, now)
 	if err != nil {
 		return api.Job{}, bidding.Lot{}, err
 	}
@@ -28,7 +28,7 @@ func (c *Core) DryRun(ch Change, now time.Time) (api.Job, bidding.Lot, error) {
 	}
 	w := c.world(now)
 	var runs *api.Status
-	if next.Spec.Schedule != "" {
+	if next.Lifecycle().Scheduled {
 		runs = w.status(next)
 	}
 	if next.Timer.Waits { // say where the tasks of its first run would be

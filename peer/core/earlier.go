@@ -189,7 +189,7 @@ func (c *Core) serve(s Serve, now time.Time) {
 		e := *old.Earlier
 		e.StartedAt, a.Earlier = time.Time{}, &e
 	}
-	a.Stamp = c.nextStamp(old.Stamp)
+	a.Stamp = c.writer.Next(old.Stamp)
 	c.put(a.Record, now)
 }
 

@@ -25,7 +25,7 @@ func TestEarlierCopyGoesOn(t *testing.T) {
 		Earlier: &core.Earlier{Epoch: 1, Node: "a", Hash: good, ContainerID: "c1", StartedAt: since, HealthyAt: since},
 	}
 	learn(t, s.Core, s.table, &failed, s.now)
-	r := put(t, s.Core, s.table, core.RollBack{Job: "web", ETag: s.Job("web").ETag, Why: "it crashed"}.Change(), s.now)
+	r := put(t, s.Core, s.table, core.ChangeOf(core.RollBack{Job: "web", ETag: s.Job("web").ETag, Why: "it crashed"}), s.now)
 	award := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 3}}}
 	s.SetContainers([]core.Held{{Driver: "fake", Container: runtime.Container{
 		ID: "c1", State: runtime.Running, StartedAt: since, Health: runtime.Healthy,

@@ -146,7 +146,7 @@ func (c *Core) Compared(done *Comparison) (id string, keeper api.NodeID) {
 
 // readsCopies reports whether a task here reads a copy. What it sees is stored with the id of the engine, and would go with that.
 func (c *Core) readsCopies() bool {
-	return slices.ContainsFunc(c.containers, func(h Held) bool {
+	return slices.ContainsFunc(c.listing.Held, func(h Held) bool {
 		j := c.index.jobs[h.Labels.Job]
 		return h.State != runtime.Exited && j != nil && len(j.Spec.CopiesRead(h.Labels.Slot)) > 0
 	})
@@ -172,7 +172,7 @@ func (c *Core) SplitEngine(done *Comparison, id string, now time.Time) (s Split,
 		there := done.holder(v.Key.Name)
 		own := *v
 		own.Node, own.Name, own.Key.Engine = c.cfg.ID, c.cfg.Name, id
-		own.Stamp = c.firstStamp(uint64(c.newVolume(own.Key, now)))
+		own.Stamp = c.writer.First(uint64(c.index.newVolume(own.Key, now)))
 		if !c.goesAlong(done, v) {
 			if here && !v.Copy {
 				own.Made = made
@@ -186,10 +186,10 @@ func (c *Core) SplitEngine(done *Comparison, id string, now time.Time) (s Split,
 		if here {
 			own.Made = made
 		}
-		left := c.deleted(v) // its engine is to delete nothing
+		left := c.writer.deleted(v) // its engine is to delete nothing
 		if there != "" && !v.Copy {
 			left = spare(*v, now)
-			left.Node, left.Name, left.Stamp = there, c.world(now).NameOf(there), c.nextStamp(v.Stamp)
+			left.Node, left.Name, left.Stamp = there, c.world(now).NameOf(there), c.writer.Next(v.Stamp)
 		}
 		before, after, s.Names = append(before, &own), append(after, left), append(s.Names, v.Key.Name)
 	}

@@ -36,7 +36,7 @@ func sharingID(t *testing.T, now time.Time, writer api.NodeID, member bool) (*co
 	}
 	all := []members.Member{{ID: string(ownOfID), Boot: "b1", Status: members.Alive}, {ID: string(firstOfID), Boot: "b2", Status: members.Alive, Tags: map[string]string{"n": "first"}}}
 	table := gossip.NewTable(core.Rules())
-	c := core.New(core.Config{ID: ownOfID, Boot: "b1", Name: "own", Fresh: true, Started: now, Around: lone{table, &all}, Log: testkit.Quiet()})
+	c := core.New(core.Config{Zones: time.LoadLocation, ID: ownOfID, Boot: "b1", Name: "own", Fresh: true, Started: now, Around: lone{table, &all}, Log: testkit.Quiet()})
 	c.Take(now, table.Load(now, recs...).Changed, nil)
 	c.SetEngine(sharedID)
 	c.SetContainers(nil, nil, now)
@@ -121,7 +121,7 @@ func TestEngineIsSplit(t *testing.T) {
 				t.Errorf("the volume is listed on %v, want on %v", got, tt.want)
 			}
 			c.SetEngine(sharedID)
-			if got := c.Undeleted(); len(got) > 0 {
+			if got := c.Volumes().Undeleted(); len(got) > 0 {
 				t.Errorf("the other engine is to delete %v, want nothing", got)
 			}
 		})

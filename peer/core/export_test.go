@@ -23,7 +23,7 @@ var (
 
 func (c *Core) Report(r Report, now time.Time)     { c.report(r, now) }
 func (c *Core) Starting(s Start, now time.Time)    { c.noteStarting(s, now) }
-func (c *Core) Discarded(a Discard, now time.Time) { c.noteDiscarded(a, now) }
+func (c *Core) Discarded(a Discard, now time.Time) { c.volumes.noteDiscarded(a, now) }
 
 func (c *Core) Keep(k SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
 	return c.homeRecord(k, epoch, local, shared, now)
@@ -58,7 +58,9 @@ const (
 type Index struct{ x *index }
 
 // NewIndex returns an empty index.
-func NewIndex(log logrus.FieldLogger) Index { return Index{newIndex("", time.Time{}, log)} }
+func NewIndex(log logrus.FieldLogger) Index {
+	return Index{newIndex("", time.Time{}, time.LoadLocation, log)}
+}
 
 // Apply takes in one record and reports whether it is news.
 func (x Index) Apply(r gossip.Record) bool { return x.x.apply(r, time.Time{}) }
@@ -91,7 +93,7 @@ func (x Index) Sizes() (jobs, slots, members int) {
 
 // ClockOff returns how far a clock is off if those of the other nodes are so far ahead of it.
 func ClockOff(others ...time.Duration) time.Duration {
-	c := Core{clocks: others}
+	c := Core{clock: clockCheck{ahead: others}}
 	return c.ClockOff()
 }
 

@@ -17,7 +17,7 @@ import (
 
 // fenced lists the named volumes that only one copy of a task may write to.
 func fenced(spec *api.Job, slot int) (names []string) {
-	if !spec.Frozen() || spec.Type == api.GlobalJob {
+	if !spec.Frozen() || LifecycleOf(spec).Global {
 		return nil
 	}
 	for _, v := range spec.WrittenVolumes() {
@@ -62,7 +62,7 @@ func (c *Core) liftFences(l *Local, now time.Time) {
 		if len(next.Sources) == 0 {
 			next.Node, next.Name = "", ""
 		}
-		next.Stamp = c.nextStamp(h.Stamp)
+		next.Stamp = c.writer.Next(h.Stamp)
 		c.put(next.record, now)
 	}
 }
@@ -73,10 +73,10 @@ func (c *Core) runsAt(k HomeKey, h *Home) bool {
 	if !c.index.canRead(k.Job) || j != nil && !j.Removed && h.since(j.Slot(k.Slot)) {
 		return true
 	}
-	for slot, m := range c.memory {
+	for slot, m := range c.slots {
 		if slot.Home() == k && m.work != nil {
 			return true
 		}
 	}
-	return slices.ContainsFunc(c.containers, func(held Held) bool { return held.Key().Home() == k && held.State != runtime.Exited })
+	return slices.ContainsFunc(c.listing.Held, func(held Held) bool { return held.Key().Home() == k && held.State != runtime.Exited })
 }

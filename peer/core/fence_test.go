@@ -39,7 +39,7 @@ func TestOnlyTheNodeThatMayStillWriteTakesTheSlot(t *testing.T) {
 		if !tt.waits {
 			continue
 		}
-		recs, err := v.Move(v.slot, api.Node{ID: "a", Name: "a"}, v.now)
+		recs, err := v.Volumes().Move(v.slot, api.Node{ID: "a", Name: "a"}, v.now)
 		if err != nil {
 			t.Fatal(err)
 		}

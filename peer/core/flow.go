@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -20,7 +21,6 @@ type Flow struct {
 	// flow sets it before the first Resume.
 	Cancel func()
 
-	core  *Core
 	now   time.Time // when the flow was resumed last
 	err   error     // how its last effect ended
 	yield func(Effect) bool
@@ -32,6 +32,12 @@ type Flow struct {
 	limit   time.Duration               // for effects without progress
 	overdue time.Time                   // when the effect under way has made no progress for that long; zero is never
 	late    bool                        // so it was called off
+}
+
+// A nodeFlow is a flow of the core.
+type nodeFlow struct {
+	*Flow
+	core *Core
 
 	// These are for a flow that starts a task.
 	start    Start
@@ -44,9 +50,9 @@ type Flow struct {
 // stopped unwinds a flow whose node has ended.
 type stopped struct{}
 
-// flow returns a flow that does what body says.
-func (c *Core) flow(body func(*Flow)) *Flow {
-	f := &Flow{core: c}
+// newFlow returns a flow that does what body says. Nothing of body runs before the first Resume.
+func newFlow(body func(*Flow)) *Flow {
+	f := &Flow{}
 	f.next, f.stop = iter.Pull(func(yield func(Effect) bool) {
 		defer func() {
 			if r := recover(); r != nil && r != any(stopped{}) {
@@ -55,7 +61,19 @@ func (c *Core) flow(body func(*Flow)) *Flow {
 		}()
 		f.yield = yield
 		body(f)
-		c.flows = slices.DeleteFunc(c.flows, func(other *Flow) bool { return other == f })
+	})
+	return f
+}
+
+// Stop ends the flow where it is. It must not be resumed afterwards.
+func (f *Flow) Stop() { f.stop() }
+
+// flow returns a flow that does what body says. It is among c.flows until body returns.
+func (c *Core) flow(body func(*nodeFlow)) *nodeFlow {
+	f := &nodeFlow{core: c}
+	f.Flow = newFlow(func(*Flow) {
+		body(f)
+		c.flows = slices.DeleteFunc(c.flows, func(other *nodeFlow) bool { return other == f })
 	})
 	c.flows = append(c.flows, f)
 	return f
@@ -63,9 +81,9 @@ func (c *Core) flow(body func(*Flow)) *Flow {
 
 // flowOn returns a flow that works on the containers of a slot. Until it is over, nothing else is
 // decided about them.
-func (c *Core) flowOn(k SlotKey, body func(*Flow)) *Flow {
+func (c *Core) flowOn(k SlotKey, body func(*nodeFlow)) *nodeFlow {
 	c.beginWork(k)
-	return c.flow(func(f *Flow) {
+	return c.flow(func(f *nodeFlow) {
 		body(f)
 		_ = f.do(List{}) // the next decision has to know what was done
 		c.endWork(k)
@@ -102,40 +120,41 @@ func (f *Flow) Progress(state api.TaskState, detail string, now time.Time) {
 // StopFlows ends all flows where they are, since the node ends.
 func (c *Core) StopFlows() {
 	for _, f := range c.flows {
-		f.stop()
+		f.Stop()
 	}
 	c.flows = nil
 }
 
-// Flow returns the flow that carries out an action, or nil if that is no flow.
+// Flow returns the flow that executes an action, or nil if the action needs none.
 func (c *Core) Flow(a Action) *Flow {
 	switch a := a.(type) {
 	case Start:
-		return c.flowOfStart(a, func(f *Flow, spec *runtime.Spec) { f.launch(spec) })
+		return c.flowOfStart(a, func(f *nodeFlow, spec *runtime.Spec) { f.launch(spec) }).Flow
 	case Stop:
-		return c.flowOn(a.Held.Key(), func(f *Flow) { f.end(a) })
+		return c.flowOn(a.Held.Key(), func(f *nodeFlow) { f.end(a) }).Flow
 	case Remove:
-		return c.flowOn(a.Held.Key(), func(f *Flow) { f.remove(a) })
+		return c.flowOn(a.Held.Key(), func(f *nodeFlow) { f.remove(a) }).Flow
 	case Keep:
-		return c.flowOn(a.Key, func(f *Flow) { f.keep(a) })
+		return c.flowOn(a.Key, func(f *nodeFlow) { f.keep(a) }).Flow
 	case Ask:
-		return c.flow(func(f *Flow) { f.askHigher(a) })
-	case Carry:
-		return c.flowOfCarry(a)
-	case Copy:
-		return c.flowOfCopy(a)
-	case Date:
-		return c.flow(func(f *Flow) { f.date(a) })
-	case Renew:
-		return c.flowOfRenew()
-	case Extend:
-		return c.flowOfExtend(a)
-	case Demote:
-		return c.flowOfDemote(a)
-	case TakeOver:
-		return c.flowOfTakeOver(a)
-	case Discard:
-		return c.flow(func(f *Flow) { f.discard(a) })
+		return c.flow(func(f *nodeFlow) { f.askHigher(a) }).Flow
 	}
-	return nil
+	return c.volumes.Flow(a)
+}
+
+// store writes records that say where data are. Greater means that other nodes have written, too, so that
+// the caller has to look again.
+func (f *Flow) store(recs ...gossip.Record) (greater bool, err error) {
+	s := &Store{Records: recs}
+	err = f.do(s)
+	return len(s.Greater) > 0, err
+}
+
+// storeVolumes is store for copies of volumes, of which there may be none.
+func (f *Flow) storeVolumes(all ...*VolumeCopy) (greater bool, err error) {
+	recs, err := volumeRecords(all, f.now)
+	if err != nil || len(recs) == 0 {
+		return false, err
+	}
+	return f.store(recs...)
 }

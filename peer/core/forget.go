@@ -30,7 +30,7 @@ func (c *Core) forgetHomes(w *World) {
 		if next == nil || !c.index.canRead(k.Job) || w.mayBeFenced(h) || slices.Index(Ranks(k.Job, api.FormatTwo, w.Nodes), c.cfg.ID) != 0 {
 			continue
 		}
-		next.Stamp = c.nextStamp(h.Stamp)
+		next.Stamp = c.writer.Next(h.Stamp)
 		out = append(out, next)
 	}
 	slices.SortFunc(out, func(a, b *Home) int { return cmp.Or(cmp.Compare(a.Key.Job, b.Key.Job), a.Key.Slot-b.Key.Slot) })
@@ -50,7 +50,7 @@ func (h *Home) aged(j *JobRecord, week time.Duration, now time.Time) *Home {
 		next.Forget = time.Time{}
 	case h.Node == "" && len(h.Left) == 0, !h.Forget.IsZero() && now.After(h.Forget):
 		next = Home{Removed: true, Key: h.Key, Stamp: h.Stamp}
-	case h.Forget.IsZero() && j != nil && j.Spec.Type == api.BatchJob:
+	case h.Forget.IsZero() && j != nil && j.Lifecycle().Batch:
 		next.Forget = now.Add(week).UTC()
 	case h.Forget.IsZero():
 		next.Forget = now.Add(homeWeeks * week).UTC()

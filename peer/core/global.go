@@ -18,7 +18,7 @@ import (
 // Wants reports whether slot i of j should be running or complete now. Of a global job, that depends
 // on the node of the slot.
 func (w *World) Wants(j *JobRecord, i int) bool {
-	if !j.Wants(i) || !j.global() {
+	if !j.Wants(i) || !j.Lifecycle().Global {
 		return j.Wants(i)
 	}
 	n := w.nodeOf(i)
@@ -28,7 +28,7 @@ func (w *World) Wants(j *JobRecord, i int) bool {
 // Wanted yields the slots that j wants now, in order.
 func (w *World) Wanted(j *JobRecord) iter.Seq[int] {
 	return func(yield func(int) bool) {
-		if !j.global() {
+		if !j.Lifecycle().Global {
 			for i := 0; j.Wants(i) && yield(i); i++ {
 			}
 			return
@@ -95,23 +95,23 @@ func ofOwnNode(left bidding.UnplacedSlot) bidding.UnplacedSlot {
 // unwantedHere returns the global jobs that want no task on this node.
 func (c *Core) unwantedHere(w *World) map[string]bool {
 	runs, out := map[string]bool{}, map[string]bool{}
-	for _, h := range c.containers {
+	for _, h := range c.listing.Held {
 		if j := c.index.jobs[h.Labels.Job]; j != nil && h.Key() == j.Slot(api.NodeIndex(c.cfg.ID)) && h.State != runtime.Exited {
 			runs[h.Labels.Job] = true
 		}
 	}
 	for name, j := range c.index.jobs {
-		if j.global() && !w.wantsOn(j, w.Node(c.cfg.ID), runs[name]) {
+		if j.Lifecycle().Global && !w.wantsOn(j, w.Node(c.cfg.ID), runs[name]) {
 			out[name] = true
 		}
 	}
 	return out
 }
 
-// slotsOf yields every slot that j may have on a node that is known.
-func (c *Core) slotsOf(j *JobRecord) iter.Seq[int] {
+// possibleSlots yields every slot that j may have on a node that is known.
+func (x *index) possibleSlots(j *JobRecord) iter.Seq[int] {
 	return func(yield func(int) bool) {
-		if !j.global() {
+		if !j.Lifecycle().Global {
 			for i := range j.Spec.Replicas {
 				if !yield(i) {
 					return
@@ -119,7 +119,7 @@ func (c *Core) slotsOf(j *JobRecord) iter.Seq[int] {
 			}
 			return
 		}
-		for id := range c.index.members {
+		for id := range x.members {
 			if !yield(api.NodeIndex(id)) {
 				return
 			}

@@ -37,23 +37,6 @@ type Guard struct {
 	Taken  bool         `json:"taken,omitempty"`  // the home has taken over, and still needs more than half
 }
 
-// GuardRule names one of these rules. Only tests that take it away need that.
-type GuardRule string
-
-// The rules of which the simulator shows that they are needed.
-const (
-	ToOne        GuardRule = "a member promises a volume to one node at a time"
-	AfterRestart GuardRule = "a member that restarts promises nothing to a node that takes over"
-	MoreThanHalf GuardRule = "a node that takes over needs more than half"
-	BothVoters   GuardRule = "until enough members know whose promises count, those of before count too"
-	Newest       GuardRule = "the newest copy takes over"
-	WhileHeld    GuardRule = "a task on a volume with copies runs only while its node reaches enough members"
-	LeaseFirst   GuardRule = "such a task gets its lease before it starts"
-	LeaseBefore  GuardRule = "no node can take over before the tasks that run have their leases"
-	MovesAlong   GuardRule = "after a planned move, the new home needs the promises of the same members from the start"
-	MoveWaits    GuardRule = "among three members, a task that a person moves to a copy waits until its home has stopped it"
-)
-
 const (
 	mostVoters  = 15               // more members would only mean more questions
 	renewPause  = 10 * time.Second // between two questions of a home, at most
@@ -80,33 +63,33 @@ type promise struct {
 }
 
 // Promise lists those volumes that this member promises to the node that asks. Their records have to be on disk before it is told.
-func (c *Core) Promise(from api.NodeID, pleas []Plea, now time.Time) (out []string) {
-	if !c.acts() {
+func (m *Manager) Promise(from api.NodeID, pleas []Plea, now time.Time) (out []string) {
+	w := m.host.World(now)
+	if w.NotReady != nil {
 		return nil // its table may be an old one
 	}
-	maps.DeleteFunc(c.promised, func(_ string, p promise) bool { return !now.Before(p.until) })
-	w := c.world(now)
+	maps.DeleteFunc(m.promised, func(_ string, p promise) bool { return !now.Before(p.until) })
 	engine := w.Node(from).Engine()
 	for _, p := range pleas {
-		home := usedOf(c.index.volumes[p.Volume])
-		if engine == "" || home == nil || home.Guard == nil || home.Stamp != p.Stamp || !c.mayPromise(w, engine, home, p.Takes) {
+		home := usedOf(m.index.volumes[p.Volume])
+		if engine == "" || home == nil || home.Guard == nil || home.Stamp != p.Stamp || !m.mayPromise(w, engine, home, p.Takes) {
 			continue
 		}
 		until := now.Add(time.Duration(home.Guard.For))
 		if p.Takes {
 			until = now.Add(home.Guard.margin())
 		}
-		c.promised[p.Volume] = promise{engine, until, p.Takes}
+		m.promised[p.Volume] = promise{engine, until, p.Takes}
 		out = append(out, p.Volume)
 	}
 	return out
 }
 
 // mayPromise reports whether this member may promise a volume to a node on an engine.
-func (c *Core) mayPromise(w *World, engine string, home *VolumeCopy, takes bool) bool {
-	last := c.promised[home.Key.Name]
-	elsewhere := last.engine != engine && w.Now.Before(last.until) && c.meddling.Without != ToOne
-	forgot := w.Now.Sub(c.cfg.Started) < time.Duration(home.Guard.For) && c.meddling.Without != AfterRestart
+func (m *Manager) mayPromise(w *World, engine string, home *VolumeCopy, takes bool) bool {
+	last := m.promised[home.Key.Name]
+	elsewhere := last.engine != engine && w.Now.Before(last.until) && !m.bug.GrantsTwice()
+	forgot := w.Now.Sub(m.started) < time.Duration(home.Guard.For) && !m.bug.GrantsAfterRestart()
 	if takes {
 		return home.Key.Engine != engine && !w.anyOn(home) && !elsewhere && !forgot
 	}
@@ -126,9 +109,9 @@ type vow struct {
 }
 
 // guarded lists the volumes of this node that have a Guard, by name.
-func (c *Core) guarded() (out []*VolumeCopy) {
-	for _, copies := range c.index.volumes {
-		if home := usedOf(copies); home != nil && home.Guard != nil && c.engine != "" && home.Key.Engine == c.engine {
+func (m *Manager) guarded() (out []*VolumeCopy) {
+	for _, copies := range m.index.volumes {
+		if home := usedOf(copies); home != nil && home.Guard != nil && m.engine != "" && home.Key.Engine == m.engine {
 			out = append(out, home)
 		}
 	}
@@ -137,32 +120,32 @@ func (c *Core) guarded() (out []*VolumeCopy) {
 }
 
 // heldUntil returns the time until which enough members have promised a volume to this node.
-func (c *Core) heldUntil(w *World, home *VolumeCopy) time.Time {
+func (m *Manager) heldUntil(w *World, home *VolumeCopy) time.Time {
 	if home.Guard.Before != nil {
-		return c.agreedUntil(w, home, home.Guard.Before, home.Guard.Taken)
+		return m.agreedUntil(w, home, home.Guard.Before, home.Guard.Taken)
 	}
-	return c.agreedUntil(w, home, home.Guard.Voters, home.Guard.Taken)
+	return m.agreedUntil(w, home, home.Guard.Voters, home.Guard.Taken)
 }
 
 // holds reports whether this node is the home of volumes, and enough members have promised them. Otherwise another one may have taken
 // over, or be about to, and must find the copies as they are.
-func (c *Core) holds(w *World, volumes []string) bool {
+func (m *Manager) holds(w *World, volumes []string) bool {
 	return !slices.ContainsFunc(volumes, func(name string) bool {
-		home := usedOf(c.index.volumes[name])
-		return home == nil || home.Key.Engine != c.engine || home.Guard != nil && !c.heldUntil(w, home).After(w.Now)
+		home := usedOf(m.index.volumes[name])
+		return home == nil || home.Key.Engine != m.engine || home.Guard != nil && !m.heldUntil(w, home).After(w.Now)
 	})
 }
 
 // agreedUntil returns the time until which enough of the voters have promised a volume to this node. With anew, only promises
 // count that were made with the present record.
-func (c *Core) agreedUntil(w *World, home *VolumeCopy, voters []api.NodeID, anew bool) time.Time {
+func (m *Manager) agreedUntil(w *World, home *VolumeCopy, voters []api.NodeID, anew bool) time.Time {
 	lasts, ends := time.Duration(home.Guard.For), []time.Time{}
 	for _, id := range voters {
-		v, end := c.vows[home.Key.Name][id], time.Time{}
+		v, end := m.vows[home.Key.Name][id], time.Time{}
 		switch {
-		case c.index.isGone(id):
+		case m.index.isGone(id):
 			continue
-		case id == c.cfg.ID && c.mayPromise(w, c.engine, home, false):
+		case id == m.self && m.mayPromise(w, m.engine, home, false):
 			end = w.Now.Add(lasts)
 		case !anew || v.stamp == home.Stamp:
 			end = v.asked.Add(min(v.lasts, lasts))
@@ -170,7 +153,7 @@ func (c *Core) agreedUntil(w *World, home *VolumeCopy, voters []api.NodeID, anew
 		ends = append(ends, end)
 	}
 	slices.SortFunc(ends, func(a, b time.Time) int { return b.Compare(a) })
-	if need := enough(len(voters), len(ends), home.Guard.Taken && c.meddling.Without != MoreThanHalf); need > 0 {
+	if need := enough(len(voters), len(ends), home.Guard.Taken && !m.bug.PromotesWithHalf()); need > 0 {
 		return ends[need-1]
 	}
 	return w.Now.Add(lasts)
@@ -197,43 +180,43 @@ type Renew struct{ Volumes []string }
 func (a Renew) String() string { return "ask the members for " + strings.Join(a.Volumes, ", ") }
 
 // renew asks the members about all volumes as soon as that is due for one of them.
-func (c *Core) renew(w *World) []Action {
+func (m *Manager) renew(w *World) []Action {
 	var a Renew
 	due := false
-	for _, home := range c.guarded() {
+	for _, home := range m.guarded() {
 		lasts := time.Duration(home.Guard.For)
 		pause := min(renewPause, lasts/renewShare)
-		if home.Guard.Taken || home.Guard.Before != nil || c.heldUntil(w, home).Before(w.Now.Add(lasts/2)) {
+		if home.Guard.Taken || home.Guard.Before != nil || m.heldUntil(w, home).Before(w.Now.Add(lasts/2)) {
 			pause = min(pause, renewSoon)
 		}
-		due = due || w.Now.Sub(c.askedAt) >= pause
+		due = due || w.Now.Sub(m.askedAt) >= pause
 		a.Volumes = append(a.Volumes, home.Key.Name)
 	}
-	if !due || c.asking {
+	if !due || m.asking {
 		return nil
 	}
 	return []Action{a}
 }
 
 // flowOfRenew returns the flow that asks the members.
-func (c *Core) flowOfRenew() *Flow {
-	c.asking = true
-	return c.flow(func(f *Flow) {
-		w, homes, ask := c.world(f.now), c.guarded(), &AskMembers{}
+func (m *Manager) flowOfRenew() *Flow {
+	m.asking = true
+	return m.flow(func(f *volumeFlow) {
+		w, homes, ask := m.host.World(f.now), m.guarded(), &AskMembers{}
 		for _, home := range homes {
 			ask.Pleas = append(ask.Pleas, Plea{Volume: home.Key.Name, Stamp: home.Stamp})
-			ask.To = append(ask.To, c.others(w, home.Guard)...)
+			ask.To = append(ask.To, m.others(w, home.Guard)...)
 		}
 		slices.Sort(ask.To)
 		ask.To = slices.Compact(ask.To)
 		asked := f.now
-		c.askedAt = asked
+		m.askedAt = asked
 		_ = f.do(ask) // who does not answer promises nothing
-		c.asking = false
+		m.asking = false
 		for id, names := range ask.Promised {
 			for _, home := range homes {
 				if slices.Contains(names, home.Key.Name) {
-					c.noteVow(home, id, asked)
+					m.noteVow(home, id, asked)
 				}
 			}
 		}
@@ -241,16 +224,16 @@ func (c *Core) flowOfRenew() *Flow {
 }
 
 // others lists the other members whose promises count, and that are alive.
-func (c *Core) others(w *World, g *Guard) []api.NodeID {
-	return slices.DeleteFunc(slices.Concat(g.Voters, g.Before), func(id api.NodeID) bool { return id == c.cfg.ID || !w.Node(id).Alive })
+func (m *Manager) others(w *World, g *Guard) []api.NodeID {
+	return slices.DeleteFunc(slices.Concat(g.Voters, g.Before), func(id api.NodeID) bool { return id == m.self || !w.Node(id).Alive })
 }
 
 // noteVow notes that a member has promised a volume to this node.
-func (c *Core) noteVow(home *VolumeCopy, by api.NodeID, asked time.Time) {
-	if c.vows[home.Key.Name] == nil {
-		c.vows[home.Key.Name] = map[api.NodeID]vow{}
+func (m *Manager) noteVow(home *VolumeCopy, by api.NodeID, asked time.Time) {
+	if m.vows[home.Key.Name] == nil {
+		m.vows[home.Key.Name] = map[api.NodeID]vow{}
 	}
-	c.vows[home.Key.Name][by] = vow{asked, time.Duration(home.Guard.For), home.Stamp}
+	m.vows[home.Key.Name][by] = vow{asked, time.Duration(home.Guard.For), home.Stamp}
 }
 
 // AskMembers asks other nodes to promise volumes to this one, see [Core.Promise].

@@ -16,86 +16,86 @@ import (
 const graceShare = 8 // tasks go on for this share of a promise until an agent that has just started has asked the members
 
 // keepGuards keeps the guards of this node's volumes as they should be.
-func (c *Core) keepGuards(w *World) {
-	c.dropLeftGuards(w)
-	copied := c.index.withCopies()
+func (m *Manager) keepGuards(w *World) {
+	m.dropLeftGuards(w)
+	copied := m.index.withCopies()
 	names := slices.Clone(copied)
-	for _, home := range c.guarded() {
+	for _, home := range m.guarded() {
 		names = append(names, home.Key.Name)
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		home := usedOf(c.index.volumes[name])
-		if home == nil || c.engine == "" || home.Key.Engine != c.engine || w.firstWith(home) != c.cfg.ID {
+		home := usedOf(m.index.volumes[name])
+		if home == nil || m.engine == "" || home.Key.Engine != m.engine || w.firstWith(home) != m.self {
 			continue
 		}
-		guard, confirmed := c.nextGuard(w, home, slices.Contains(copied, name) && c.mayFailOver(w, home) && !c.handingOver(name))
+		guard, confirmed := m.nextGuard(w, home, slices.Contains(copied, name) && m.mayFailOver(w, home) && !m.handingOver(name))
 		if guard == home.Guard {
 			continue
 		}
 		next := *home
-		next.Guard, next.Stamp = guard, c.nextStamp(home.Stamp)
+		next.Guard, next.Stamp = guard, m.writer.Next(home.Stamp)
 		if confirmed {
 			next.Chosen++ // it wins over that of another node that wanted to take over at the same time
 		}
-		c.put(next.record, w.Now)
+		m.host.Put(next.record, w.Now)
 	}
 }
 
 // dropLeftGuards takes the guards from volumes of this node that tasks have left, once no container writes to them. That tells the
 // new home that it need not wait for their leases.
-func (c *Core) dropLeftGuards(w *World) {
-	if c.listedAt.IsZero() || len(c.unlisted) > 0 {
+func (m *Manager) dropLeftGuards(w *World) {
+	if !m.host.Listing().complete() {
 		return
 	}
 	var names []string
-	for k, v := range c.index.copies {
-		if k.Engine == c.engine && v.Guard != nil && !v.Removed && !v.Until.IsZero() && v != usedOf(c.index.volumes[k.Name]) && w.firstWith(v) == c.cfg.ID {
+	for k, v := range m.index.copies {
+		if k.Engine == m.engine && v.Guard != nil && !v.Removed && !v.Until.IsZero() && v != usedOf(m.index.volumes[k.Name]) && w.firstWith(v) == m.self {
 			names = append(names, k.Name)
 		}
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		if c.usesVolume(name) || slices.ContainsFunc(c.index.mounting(name), c.worksOn) {
+		if m.usesVolume(name) || slices.ContainsFunc(m.index.mounting(name), m.host.Busy) {
 			continue
 		}
-		next := *c.OwnRecord(name)
-		next.Guard, next.Stamp = nil, c.nextStamp(next.Stamp)
-		c.put(next.record, w.Now)
+		next := *m.OwnRecord(name)
+		next.Guard, next.Stamp = nil, m.writer.Next(next.Stamp)
+		m.host.Put(next.record, w.Now)
 	}
 }
 
 // mayFailOver reports whether another node may take a volume over without a person. Copies that no job asks for get old, and none
 // has what is mounted below the volume.
-func (c *Core) mayFailOver(w *World, home *VolumeCopy) bool {
-	slots := c.index.mounting(home.Key.Name)
-	return len(home.Mounts) == 0 && (len(slots) == 0 || c.wishOf(w.loadOf(slots[0])).count > 0)
+func (m *Manager) mayFailOver(w *World, home *VolumeCopy) bool {
+	slots := m.index.mounting(home.Key.Name)
+	return len(home.Mounts) == 0 && (len(slots) == 0 || m.wishOf(w.loadOf(slots[0])).count > 0)
 }
 
 // nextGuard returns the guard that a volume of this node should have now, which is the present one if nothing changes. Copied says that
 // there are copies, or soon will be. Confirmed means that a home which has taken over may write from now on.
-func (c *Core) nextGuard(w *World, home *VolumeCopy, copied bool) (next *Guard, confirmed bool) {
-	g, alone := home.Guard, []api.NodeID{c.cfg.ID}
-	voters, lasts := alone, c.promiseTime(home)
+func (m *Manager) nextGuard(w *World, home *VolumeCopy, copied bool) (next *Guard, confirmed bool) {
+	g, alone := home.Guard, []api.NodeID{m.self}
+	voters, lasts := alone, m.promiseTime(home)
 	if copied {
-		voters = c.votersOf(w, g)
+		voters = m.votersOf(w, g)
 	}
 	switch {
 	case g == nil && len(voters) > 1:
 		return &Guard{Voters: voters, Before: alone, For: lasts}, false
-	case g == nil || !c.heldUntil(w, home).After(w.Now):
+	case g == nil || !m.heldUntil(w, home).After(w.Now):
 		return g, false
 	case g.Taken:
 		return &Guard{Voters: g.Voters, Before: g.Before, For: g.For}, true
-	case g.Before != nil && (!c.agreedUntil(w, home, g.Before, true).After(w.Now) || !c.agreedUntil(w, home, g.Voters, true).After(w.Now)):
+	case g.Before != nil && (!m.agreedUntil(w, home, g.Before, true).After(w.Now) || !m.agreedUntil(w, home, g.Voters, true).After(w.Now)):
 		return g, false
-	case g.opening() && !c.leased(home.Key.Name):
+	case g.opening() && !m.leased(home.Key.Name):
 		return g, false
 	case g.Before != nil && slices.Equal(g.Voters, alone):
 		return nil, false
 	case g.Before != nil:
 		return &Guard{Voters: g.Voters, For: g.For}, false
-	case !slices.Equal(voters, g.Voters) && c.meddling.Without == BothVoters:
+	case !slices.Equal(voters, g.Voters) && m.bug.SkipsJointQuorum():
 		return &Guard{Voters: voters, For: g.For}, false
 	case !slices.Equal(voters, g.Voters):
 		return &Guard{Voters: voters, Before: g.Voters, For: g.For}, false
@@ -107,10 +107,10 @@ func (c *Core) nextGuard(w *World, home *VolumeCopy, copied bool) (next *Guard, 
 
 // votersOf lists the members that should decide about a volume of this node with copies. Nodes of the second release do not know the
 // question, and do not count.
-func (c *Core) votersOf(w *World, now *Guard) []api.NodeID {
-	out := []api.NodeID{c.cfg.ID}
+func (m *Manager) votersOf(w *World, now *Guard) []api.NodeID {
+	out := []api.NodeID{m.self}
 	if now != nil { // those that are away stay
-		out = slices.DeleteFunc(slices.Clone(now.Voters), c.index.isGone)
+		out = slices.DeleteFunc(slices.Clone(now.Voters), m.index.isGone)
 	}
 	for _, n := range w.byAge() {
 		if !slices.Contains(out, n.ID) && len(out) < mostVoters && n.Member && n.Coordinates() && n.canRead(api.FormatThree) {
@@ -136,13 +136,13 @@ func (w *World) byAge() (out []*Node) {
 }
 
 // promiseTime returns how long members promise a volume to its home: as long as the jobs that use it wait for a node.
-func (c *Core) promiseTime(home *VolumeCopy) (out api.Duration) {
+func (m *Manager) promiseTime(home *VolumeCopy) (out api.Duration) {
 	if home.Guard != nil {
 		out = home.Guard.For
 	}
 	longest := api.Duration(0)
-	for _, name := range c.index.jobsWith(home.Key.Name) {
-		if j := c.index.jobs[name]; j.Spec.Copies > 0 {
+	for _, name := range m.index.jobsWith(home.Key.Name) {
+		if j := m.index.jobs[name]; j.Spec.Copies > 0 {
 			longest = max(longest, j.Spec.FailoverAfter)
 		}
 	}
@@ -150,13 +150,13 @@ func (c *Core) promiseTime(home *VolumeCopy) (out api.Duration) {
 }
 
 // guardsOf lists the volumes with a guard that tasks of a slot write to on this node.
-func (c *Core) guardsOf(k SlotKey) (out []*VolumeCopy) {
-	j, a := c.index.jobs[k.Job], c.index.slot(k)
-	if j == nil || a == nil || c.engine == "" {
+func (m *Manager) guardsOf(k SlotKey) (out []*VolumeCopy) {
+	j, a := m.index.jobs[k.Job], m.index.slot(k)
+	if j == nil || a == nil || m.engine == "" {
 		return nil
 	}
 	for _, name := range j.specFor(a).BindingVolumes(k.Slot) {
-		if home := usedOf(c.index.volumes[name]); home != nil && home.Guard != nil && home.Key.Engine == c.engine {
+		if home := usedOf(m.index.volumes[name]); home != nil && home.Guard != nil && home.Key.Engine == m.engine {
 			out = append(out, home)
 		}
 	}
@@ -164,10 +164,10 @@ func (c *Core) guardsOf(k SlotKey) (out []*VolumeCopy) {
 }
 
 // mayWrite reports whether tasks of a slot may write to its volumes. Runs says that they do so already.
-func (c *Core) mayWrite(w *World, k SlotKey, runs bool) bool {
-	for _, home := range c.guardsOf(k) {
-		grace := c.trusts.Add(time.Duration(home.Guard.For) / graceShare)
-		if !c.heldUntil(w, home).Add(-home.Guard.margin()).After(w.Now) && !(runs && grace.After(w.Now)) && c.meddling.Without != WhileHeld {
+func (m *Manager) mayWrite(w *World, k SlotKey, runs bool) bool {
+	for _, home := range m.guardsOf(k) {
+		grace := m.trusts.Add(time.Duration(home.Guard.For) / graceShare)
+		if !m.heldUntil(w, home).Add(-home.Guard.margin()).After(w.Now) && !(runs && grace.After(w.Now)) && !m.bug.WritesWithoutLease() {
 			return false
 		}
 	}
@@ -175,16 +175,16 @@ func (c *Core) mayWrite(w *World, k SlotKey, runs bool) bool {
 }
 
 // handingOver reports whether a volume is about to go to another node, which then decides about it.
-func (c *Core) handingOver(name string) bool {
-	t := c.carrying[name]
+func (m *Manager) handingOver(name string) bool {
+	t := m.carrying[name]
 	return t != nil && t.alone
 }
 
 // unguard waits until only this node decides about the volumes of a load, so that it can give them to another one.
-func (f *Flow) unguard(l load) error {
-	c := f.core
+func (f *volumeFlow) unguard(l load) error {
+	m := f.m
 	held := func(name string) bool {
-		home := usedOf(c.index.volumes[name])
+		home := usedOf(m.index.volumes[name])
 		return home != nil && home.Guard != nil
 	}
 	for until := f.now.Add(holdWait); slices.ContainsFunc(l.Volumes, held); {

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -17,7 +16,7 @@ const maxClaims = 10
 
 // holdData records that this node has the data of the attempt that starts, unless that is known already.
 // Before, it fetches the image, so that no slot is bound to a node that cannot start its task.
-func (f *Flow) holdData(job *api.Job, spec *runtime.Spec) error {
+func (f *nodeFlow) holdData(job *api.Job, spec *runtime.Spec) error {
 	k, epoch := f.start.Key, f.start.Epoch
 	paths, err := f.core.toKeep(k, epoch)
 	volumes, fault := f.core.volumesToMake(k, epoch, f.now)
@@ -32,7 +31,7 @@ func (f *Flow) holdData(job *api.Job, spec *runtime.Spec) error {
 }
 
 // keep records that this node has the data of a task that runs.
-func (f *Flow) keep(a Keep) {
+func (f *nodeFlow) keep(a Keep) {
 	driver := f.core.index.jobs[a.Key.Job].Spec.Driver
 	if !f.core.hasDriver(driver) {
 		return
@@ -45,7 +44,7 @@ func (f *Flow) keep(a Keep) {
 }
 
 // record records that this node has the directories and the volumes of an attempt.
-func (f *Flow) record(driver string, k SlotKey, epoch uint64) error {
+func (f *nodeFlow) record(driver string, k SlotKey, epoch uint64) error {
 	if err := f.claimHome(driver, k, epoch); err != nil {
 		return err
 	}
@@ -53,7 +52,7 @@ func (f *Flow) record(driver string, k SlotKey, epoch uint64) error {
 }
 
 // claimHome records this node as the home of a slot.
-func (f *Flow) claimHome(driver string, k SlotKey, epoch uint64) error {
+func (f *nodeFlow) claimHome(driver string, k SlotKey, epoch uint64) error {
 	for range maxClaims {
 		paths, err := f.core.toKeep(k, epoch)
 		if err != nil || len(paths) == 0 {
@@ -76,26 +75,9 @@ func (f *Flow) claimHome(driver string, k SlotKey, epoch uint64) error {
 	return nil
 }
 
-// store writes records that say where data are. Greater means that other nodes have written, too, so that
-// the caller has to look again.
-func (f *Flow) store(recs ...gossip.Record) (greater bool, err error) {
-	s := &Store{Records: recs}
-	err = f.do(s)
-	return len(s.Greater) > 0, err
-}
-
-// storeVolumes is store for copies of volumes, of which there may be none.
-func (f *Flow) storeVolumes(all ...*VolumeCopy) (greater bool, err error) {
-	recs, err := volumeRecords(all, f.now)
-	if err != nil || len(recs) == 0 {
-		return false, err
-	}
-	return f.store(recs...)
-}
-
 // makeVolumes makes the named volumes that an attempt at slot k needs and the engine may not have. It records
 // them before the task starts. Needed lists them, as things are when it is called.
-func (f *Flow) makeVolumes(driver string, k SlotKey, needed func() ([]ToMake, error)) error {
+func (f *nodeFlow) makeVolumes(driver string, k SlotKey, needed func() ([]ToMake, error)) error {
 	c := f.core
 	if todo, err := needed(); err != nil || len(todo) == 0 {
 		return err
@@ -133,7 +115,7 @@ func (f *Flow) makeVolumes(driver string, k SlotKey, needed func() ([]ToMake, er
 	return err
 }
 
-func (f *Flow) makeVolume(driver string, v ToMake) (runtime.Volume, error) {
+func (f *nodeFlow) makeVolume(driver string, v ToMake) (runtime.Volume, error) {
 	if v.Discard.Made != 0 {
 		if err := f.do(v.Discard.effect()); err != nil {
 			return runtime.Volume{}, fmt.Errorf("an earlier one of that name was removed, and is still there: %w", err)
@@ -153,17 +135,8 @@ func (f *Flow) makeVolume(driver string, v ToMake) (runtime.Volume, error) {
 	return m.Made, err
 }
 
-// discard deletes a removed volume.
-func (f *Flow) discard(a Discard) {
-	if err := f.do(a.effect()); err != nil {
-		f.core.log.WithError(err).WithField("volume", a.Volume.Name).Debug("a removed volume cannot be deleted yet, trying again")
-		return
-	}
-	f.core.noteDiscarded(a, f.now)
-}
-
 // noteMounts remembers on which file systems the data of an attempt are.
-func (f *Flow) noteMounts(driver string, k SlotKey) {
+func (f *nodeFlow) noteMounts(driver string, k SlotKey) {
 	dirs := f.core.dataOf(k)
 	if len(dirs) == 0 {
 		return

@@ -79,7 +79,7 @@ func (h *Home) has(spec *api.Job) *Reason {
 
 // home returns the home of slot k of j, or nil if it has none.
 func (w *World) home(j *JobRecord, k SlotKey) *Home {
-	if w.Homes == nil || j == nil || j.global() {
+	if w.Homes == nil || j == nil || j.Lifecycle().Global {
 		return nil
 	}
 	h := w.Homes(k.Home())

@@ -62,7 +62,7 @@ func TestImages(t *testing.T) {
 
 // A node that has not compared its table with others yet may lack jobs.
 func TestImagesOfANodeThatIsNotReady(t *testing.T) {
-	c := core.New(core.Config{ID: "a", Name: "a", Around: lone{gossip.NewTable(core.Rules()), new([]members.Member)}, Log: testkit.Quiet()})
+	c := core.New(core.Config{Zones: time.LoadLocation, ID: "a", Name: "a", Around: lone{gossip.NewTable(core.Rules()), new([]members.Member)}, Log: testkit.Quiet()})
 	if got, err := c.World(time.Time{}).Images(); err == nil {
 		t.Errorf("Images = %q, want an error", got)
 	}

@@ -33,7 +33,8 @@ type index struct {
 	overruled map[string]*JobRecord // by job: writes of users that are to be repeated, see repeatWrites
 	self      api.NodeID            // the node that looks at this table
 	started   time.Time             // when it did
-	promises  uint64                // rises whenever a record changes that may say what this node has promised
+	zones     Zones
+	promises  uint64 // rises whenever a record changes that may say what this node has promised
 	log       logrus.FieldLogger
 	owned     owned // see own: all writes to the maps above go through that
 }
@@ -48,12 +49,12 @@ type unread struct {
 	why   error
 }
 
-func newIndex(self api.NodeID, started time.Time, log logrus.FieldLogger) *index {
+func newIndex(self api.NodeID, started time.Time, zones Zones, log logrus.FieldLogger) *index {
 	o := owned{}
 	return &index{
-		owned:     o,
-		self:      self,
-		started:   started,
+		owned:   o,
+		self:    self,
+		started: started, zones: zones,
 		jobs:      map[string]*JobRecord{},
 		guests:    map[string][]string{},
 		unread:    map[string]unread{},
@@ -160,7 +161,7 @@ func (x *index) applyJob(r gossip.Record) (news bool, err error) {
 	if u, ok := x.unread[name]; ok && u.stamp.Compare(r.Stamp) >= 0 {
 		return false, nil
 	}
-	j, err := DecodeJob(r)
+	j, err := DecodeJob(r, x.zones)
 	if err != nil {
 		own(x.owned, &x.unread)[name] = unread{r.Stamp, slices.Clone(r.Value), err}
 		if old != nil && old.Stamp.Major != r.Stamp.Major {

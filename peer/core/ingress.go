@@ -13,21 +13,21 @@ import (
 
 // takesPort returns a PortTaken error if next, the version after old, gains a port of all nodes that is not free, or
 // one of orch itself.
-func (c *Core) takesPort(old, next *JobRecord) error {
+func (e *Editor) takesPort(old, next *JobRecord) error {
 	for _, p := range next.Spec.Ports {
 		if next.Removed {
 			break
 		}
 		if !p.Ingress() {
-			if c.hidesOwnPort(p) && next.Back == nil && (old == nil || old.Removed || !slices.Contains(old.Spec.Ports, p)) {
+			if e.hidesOwnPort(p) && next.Back == nil && (old == nil || old.Removed || !slices.Contains(old.Spec.Ports, p)) {
 				return api.Errorf(api.PortTaken, "job %s cannot have port %d: it is one of orch itself", next.Spec.Name, p.Published).WithHint("choose another port")
 			}
 			continue
 		}
-		if slices.Contains(c.cfg.OwnPorts, p.Published) && next.Back == nil && (old == nil || old.Removed || !old.Spec.HasIngress(p.Published)) {
+		if slices.Contains(e.OwnPorts, p.Published) && next.Back == nil && (old == nil || old.Removed || !old.Spec.HasIngress(p.Published)) {
 			return api.Errorf(api.PortTaken, "job %s cannot have port %d of all nodes: it is one of orch itself", next.Spec.Name, p.Published).WithHint("choose another port")
 		}
-		if holder := c.index.holderOf(p, old, next); holder != nil {
+		if holder := e.Index.holderOf(p, old, next); holder != nil {
 			return api.PortHeld(next.Spec.Name, p.Published, holder.Spec.Name)
 		}
 	}
@@ -36,9 +36,9 @@ func (c *Core) takesPort(old, next *JobRecord) error {
 
 // hidesOwnPort reports whether a task with the host port p would listen where an agent does, or where commands look for one.
 // On one address of the network, the port may well be free.
-func (c *Core) hidesOwnPort(p api.Port) bool {
+func (e *Editor) hidesOwnPort(p api.Port) bool {
 	ip, err := netip.ParseAddr(p.HostIP)
-	return p.Protocol != "udp" && slices.Contains(c.cfg.OwnPorts, p.Published) && (err != nil || ip.IsUnspecified() || ip.Unmap().IsLoopback())
+	return p.Protocol != "udp" && slices.Contains(e.OwnPorts, p.Published) && (err != nil || ip.IsUnspecified() || ip.Unmap().IsLoopback())
 }
 
 // holderOf returns the job from which next, the version after old, would take its port p, or nil.

@@ -43,7 +43,7 @@ func TestNoWriteTakesAnIngressPort(t *testing.T) {
 		"the holder restarts":     {core.RestartJob("proxy", o), false},
 		"a port of the node":      {core.Create(as(wiki, "new", func(j *api.Job) { j.Ports = []api.Port{{Target: 80, Published: 443}} }), o), false},
 	} {
-		_, err := s.core.Next(tt.ch, s.now)
+		_, err := s.core.Editor().Next(tt.ch, s.now)
 		_, _, dry := s.core.DryRun(tt.ch, s.now)
 		for _, err := range []error{err, dry} {
 			if (err != nil) != tt.refused || err != nil && (api.CodeOf(err) != api.PortTaken || !strings.Contains(err.Error(), "port 443 of all nodes: it belongs to proxy")) {
@@ -59,7 +59,7 @@ func TestRollBackLeavesAPortWithItsHolder(t *testing.T) {
 	wiki.Command, wiki.Ports = []string{"new"}, nil
 	put(t, s.core, s.table, core.Replace(wiki, api.WriteOptions{}), s.now)
 	s.job("proxy", "", withIngress(443))
-	put(t, s.core, s.table, core.RollBack{Job: "wiki", ETag: s.core.Job("wiki").ETag, Why: "it failed"}.Change(), s.now)
+	put(t, s.core, s.table, core.ChangeOf(core.RollBack{Job: "wiki", ETag: s.core.Job("wiki").ETag, Why: "it failed"}), s.now)
 	got := s.core.Job("wiki")
 	if len(got.Spec.Command) > 0 || !got.Spec.HasIngress(80) || got.Spec.HasIngress(443) || got.Back.Why != "it failed; port 443 stays with proxy" {
 		t.Errorf("wiki has gone back to %q with the ports %v, since %q; want its earlier form with only port 80", got.Spec.Command, got.Spec.Ports, got.Back.Why)

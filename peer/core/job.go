@@ -58,11 +58,8 @@ func (j *JobRecord) Version() uint64 { return j.Stamp.Minor }
 // Wants reports whether the specification wants slot i to be running or complete. Of a global job, it
 // wants one on each node; which nodes that are now, [World.Wants] says.
 func (j *JobRecord) Wants(i int) bool {
-	return j != nil && !j.Removed && !j.Stopped && !j.Timer.Waits && (i < j.Spec.Replicas && !j.global() || i >= api.MaxReplicas && j.global())
+	return j != nil && !j.Removed && !j.Stopped && !j.Timer.Waits && (i < j.Spec.Replicas && !j.Lifecycle().Global || i >= api.MaxReplicas && j.Lifecycle().Global)
 }
-
-// global reports whether the job has one task on each node.
-func (j *JobRecord) global() bool { return j != nil && j.Spec.Type == api.GlobalJob }
 
 // failover returns how long the job waits for a node that is away.
 func (j *JobRecord) failover() time.Duration { return time.Duration(j.Spec.FailoverAfter) }
@@ -133,7 +130,7 @@ func (j *JobRecord) Record(now time.Time) (gossip.Record, error) {
 
 // DecodeJob reads a job and checks everything that the rest of the package relies on. The
 // record of a removed job need not be readable.
-func DecodeJob(r gossip.Record) (*JobRecord, error) {
+func DecodeJob(r gossip.Record, zones Zones) (*JobRecord, error) {
 	j, err := readJob(r.Value)
 	if err != nil && r.Removed {
 		j = &JobRecord{Spec: api.NewJob()}
@@ -154,7 +151,7 @@ func DecodeJob(r gossip.Record) (*JobRecord, error) {
 	if len(j.Keys) > keysKept {
 		j.Keys = j.Keys[len(j.Keys)-keysKept:]
 	}
-	if err := j.setDue(); err != nil {
+	if err := j.setDue(zones); err != nil {
 		return nil, fmt.Errorf("decode %.80q: %w", r.Key, err)
 	}
 	return j, nil

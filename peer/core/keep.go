@@ -56,7 +56,7 @@ func toKeep(j *JobRecord, a *Assignment, h *Home, self api.NodeID) ([]string, er
 	spec := j.specFor(a)
 	paths := slices.Concat(spec.Data(), fenced(spec, a.Key.Slot), h.movedAway(spec, a.Key.Slot, self))
 	switch {
-	case len(paths) == 0 || j.global():
+	case len(paths) == 0 || j.Lifecycle().Global:
 		return nil, nil
 	case h == nil || h.Node == "":
 		return paths, nil
@@ -84,7 +84,7 @@ func (c *Core) toKeep(k SlotKey, epoch uint64) ([]string, error) {
 // says before the attempt starts.
 func (c *Core) homeRecord(k SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
 	h := &Home{Node: c.cfg.ID, Name: c.cfg.Name, Sources: local, Shared: shared, Unused: true, Key: k.Home()}
-	h.Stamp = gossip.Stamp{Major: uint64(k.Life), Mid: ranAs(k, epoch), Minor: 1, Writer: c.writer()} // above all records that were forgotten
+	h.Stamp = gossip.Stamp{Major: uint64(k.Life), Mid: ranAs(k, epoch), Minor: 1, Writer: string(c.writer)} // above all records that were forgotten
 	if old := c.index.homes[h.Key]; old != nil {
 		again := old.Stamp.Mid == h.Stamp.Mid
 		h.Unused, h.Left = old.Node != c.cfg.ID || old.Unused, leftElsewhere(old.Left, c.cfg.ID)

@@ -34,7 +34,7 @@ func (w *World) keepers(j *JobRecord, k SlotKey) *holders {
 // give them up. It returns nil if there is none.
 func (w *World) keeps(j *JobRecord, k SlotKey) *holders {
 	a := w.Slots(k)
-	if a == nil || j.Spec.Type == api.BatchJob {
+	if a == nil || j.Lifecycle().Batch {
 		return nil
 	}
 	if a.runsOn(j) {
@@ -69,12 +69,12 @@ func (c *Core) continued(j *JobRecord, a *Assignment, s Start) string {
 	if a.Again != "" && a.Epoch() == s.Epoch {
 		return a.Again
 	}
-	if a.Epoch() != s.Epoch || a.Hash != j.Hash || a.Failures > 0 || a.Since == 0 || j.Spec.Type == api.BatchJob || len(j.Spec.CopiesRead(s.Key.Slot)) > 0 || c.containerIn(s.Key, s.Epoch) != "" {
+	if a.Epoch() != s.Epoch || a.Hash != j.Hash || a.Failures > 0 || a.Since == 0 || j.Lifecycle().Batch || len(j.Spec.CopiesRead(s.Key.Slot)) > 0 || c.containerIn(s.Key, s.Epoch) != "" {
 		return ""
 	}
 	var last *Held
-	for i := range c.containers {
-		if h := &c.containers[i]; h.Key() == s.Key && (last == nil || h.Labels.Epoch > last.Labels.Epoch) {
+	for i := range c.listing.Held {
+		if h := &c.listing.Held[i]; h.Key() == s.Key && (last == nil || h.Labels.Epoch > last.Labels.Epoch) {
 			last = h
 		}
 	}
@@ -97,7 +97,7 @@ func (w *World) TemplateOf(h *runtime.Container) string {
 
 // endsAnyFirst reports whether this node runs a task in slots of a call that has to end before the next one starts.
 func (c *Core) endsAnyFirst(call bidding.Call) bool {
-	return slices.ContainsFunc(c.containers, func(h Held) bool {
+	return slices.ContainsFunc(c.listing.Held, func(h Held) bool {
 		return endsFirst(call.Job, &h) && h.State != runtime.Exited && h.Labels.Job == call.Job.Name && h.Labels.Life == call.Life && slices.Contains(call.Slots, h.Labels.Slot)
 	})
 }

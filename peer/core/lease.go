@@ -40,9 +40,9 @@ func (g *Guard) opening() bool { return g.open() && g.Before != nil && len(g.Bef
 func (g *Guard) fences() bool { return g != nil && len(g.Voters) > 2 && !g.opening() }
 
 // leaseOf returns until when the containers of a slot may run without this agent, or the zero time if there is no limit.
-func (c *Core) leaseOf(w *World, k SlotKey) (until time.Time) {
-	for _, home := range c.guardsOf(k) {
-		end := c.heldUntil(w, home).Add(-home.Guard.margin() / 2) // the agent comes first, if it lives
+func (m *Manager) leaseOf(w *World, k SlotKey) (until time.Time) {
+	for _, home := range m.guardsOf(k) {
+		end := m.heldUntil(w, home).Add(-home.Guard.margin() / 2) // the agent comes first, if it lives
 		if home.Guard.open() && (until.IsZero() || end.Before(until)) {
 			until = end
 		}
@@ -52,32 +52,32 @@ func (c *Core) leaseOf(w *World, k SlotKey) (until time.Time) {
 
 // FirstLease returns the lease of a container that starts now, or the zero time if it needs none. The error is
 // runtime.ErrNoLease if it must not start, since the promises have run out while its image was fetched.
-func (c *Core) FirstLease(l runtime.Labels, now time.Time) (time.Time, error) {
+func (m *Manager) FirstLease(l runtime.Labels, now time.Time) (time.Time, error) {
 	k := SlotKey{Job: l.Job, Life: l.Life, Slot: l.Slot}
-	if len(c.guardsOf(k)) == 0 || c.meddling.Without == LeaseFirst {
+	if len(m.guardsOf(k)) == 0 || m.bug.StartsWithoutLease() {
 		return time.Time{}, nil
 	}
-	w := c.world(now)
-	if !c.mayWrite(w, k, false) {
+	w := m.host.World(now)
+	if !m.mayWrite(w, k, false) {
 		return time.Time{}, runtime.ErrNoLease
 	}
-	return c.leaseOf(w, k), nil
+	return m.leaseOf(w, k), nil
 }
 
 // extend says which leases have to change. It gives no lease that would be over already, as it is after a restart of
 // the agent until the members have answered.
-func (c *Core) extend(w *World) []Action {
-	if c.leasing || w.Now.Before(c.leaseAt) || len(c.index.volumes) == 0 && len(c.leases) == 0 {
+func (m *Manager) extend(w *World) []Action {
+	if m.leasing || w.Now.Before(m.leaseAt) || len(m.index.volumes) == 0 && len(m.leases) == 0 {
 		return nil
 	}
 	var a Extend
-	listed := make(map[string]bool, len(c.containers))
-	for _, h := range c.containers {
+	listed := make(map[string]bool, len(m.host.Listing().Held))
+	for _, h := range m.host.Listing().Held {
 		listed[h.ID] = true
-		last, known := c.leases[h.ID] // an unknown container may have a lease from its start, or from an earlier agent
-		until := c.leaseOf(w, h.Key())
+		last, known := m.leases[h.ID] // an unknown container may have a lease from its start, or from an earlier agent
+		until := m.leaseOf(w, h.Key())
 		if h.State == runtime.Exited {
-			delete(c.leases, h.ID) // it may start again, with another lease
+			delete(m.leases, h.ID) // it may start again, with another lease
 			continue
 		}
 		if !until.IsZero() && !until.After(w.Now) || known && last.IsZero() == until.IsZero() && until.Sub(last).Abs() < leasePause {
@@ -89,7 +89,7 @@ func (c *Core) extend(w *World) []Action {
 		}
 		a.Leases[i].Containers = append(a.Leases[i].Containers, h.ID)
 	}
-	maps.DeleteFunc(c.leases, func(id string, _ time.Time) bool { return !listed[id] })
+	maps.DeleteFunc(m.leases, func(id string, _ time.Time) bool { return !listed[id] })
 	if len(a.Leases) == 0 {
 		return nil
 	}
@@ -97,35 +97,35 @@ func (c *Core) extend(w *World) []Action {
 }
 
 // flowOfExtend returns the flow that gives leases. There is one at a time, so that an earlier lease never replaces a later one.
-func (c *Core) flowOfExtend(a Extend) *Flow {
-	c.leasing = true
-	return c.flow(func(f *Flow) {
+func (m *Manager) flowOfExtend(a Extend) *Flow {
+	m.leasing = true
+	return m.flow(func(f *volumeFlow) {
 		for _, l := range a.Leases {
 			if err := f.do(l); err != nil {
-				c.leaseAt = f.now.Add(leaseRetry)
-				c.log.WithError(err).Warn("tasks whose data have copies could not be given a lease, trying again")
+				m.leaseAt = f.now.Add(leaseRetry)
+				m.log.WithError(err).Warn("tasks whose data have copies could not be given a lease, trying again")
 				continue
 			}
 			for _, id := range l.Containers {
-				c.leases[id] = l.Until
+				m.leases[id] = l.Until
 			}
 		}
-		c.leasing = false
+		m.leasing = false
 	})
 }
 
 // leased reports whether all containers that write to a volume here are known to have a lease.
-func (c *Core) leased(volume string) bool {
-	slots := c.index.mounting(volume)
-	return c.meddling.Without == LeaseBefore || !slices.ContainsFunc(slots, c.worksOn) && !slices.ContainsFunc(c.containers, func(h Held) bool {
-		return h.State != runtime.Exited && c.leases[h.ID].IsZero() && slices.Contains(slots, h.Key()) && len(c.guardsOf(h.Key())) > 0
+func (m *Manager) leased(volume string) bool {
+	slots := m.index.mounting(volume)
+	return m.bug.OpensFailoverEarly() || !slices.ContainsFunc(slots, m.host.Busy) && !slices.ContainsFunc(m.host.Listing().Held, func(h Held) bool {
+		return h.State != runtime.Exited && m.leases[h.ID].IsZero() && slices.Contains(slots, h.Key()) && len(m.guardsOf(h.Key())) > 0
 	})
 }
 
 // awaitGuard waits a moment until other nodes could take over the volumes of a load. Users who see the first copy expect that.
-func (f *Flow) awaitGuard(l load) error {
+func (f *volumeFlow) awaitGuard(l load) error {
 	waits := func(name string) bool {
-		home := usedOf(f.core.index.volumes[name])
+		home := usedOf(f.m.index.volumes[name])
 		return home != nil && home.Guard != nil && home.Guard.opening()
 	}
 	for until := f.now.Add(guardWait); slices.ContainsFunc(l.Volumes, waits) && f.now.Before(until); {

@@ -26,40 +26,40 @@ func (c *Core) Leave(force bool) error {
 	if err := c.Ready(); err != nil {
 		return err
 	}
-	c.leaving, c.forced = true, c.forced || force
+	c.departure.leaving, c.departure.forced = true, c.departure.forced || force
 	return nil
 }
 
 // HasLeft reports whether the node is leaving and has nothing left to wait for.
 func (c *Core) HasLeft() bool {
-	if !c.leaving || c.forced {
-		return c.leaving
+	if !c.departure.leaving || c.departure.forced {
+		return c.departure.leaving
 	}
-	if _, tasks := c.Ledger(); tasks > 0 || c.awaitsVolumes {
+	if _, tasks := c.Ledger(); tasks > 0 || c.departure.awaitsVolumes {
 		return false
 	}
-	for _, m := range c.memory {
+	for _, m := range c.slots {
 		if m.work != nil {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(c.containers, func(h Held) bool { return h.State != runtime.Exited })
+	return !slices.ContainsFunc(c.listing.Held, func(h Held) bool { return h.State != runtime.Exited })
 }
 
 // noteLeaving notes whether a node that leaves has to stay for a volume that is on its way to it. Its task is not here yet, so
 // nothing else would hold the node, and the data would leave the cluster with it.
 func (c *Core) noteLeaving(w *World) {
-	if !c.leaving {
-		c.leftAt, c.awaitsVolumes = time.Time{}, false
+	if !c.departure.leaving {
+		c.departure.leftAt, c.departure.awaitsVolumes = time.Time{}, false
 		return
 	}
-	if c.leftAt.IsZero() {
-		c.leftAt = w.Now
+	if c.departure.leftAt.IsZero() {
+		c.departure.leftAt = w.Now
 	}
-	c.awaitsVolumes = false
+	c.departure.awaitsVolumes = false
 	for name, copies := range c.index.volumes {
-		if home := usedOf(copies); home != nil && c.engine != "" && !c.meddling.LeaveEarly {
-			c.awaitsVolumes = c.awaitsVolumes || c.isComing(w, name, home, w.Now.Sub(c.leftAt))
+		if home := usedOf(copies); home != nil && c.engine != "" && !c.meddling.Bug.LeavesEarly() {
+			c.departure.awaitsVolumes = c.departure.awaitsVolumes || c.isComing(w, name, home, w.Now.Sub(c.departure.leftAt))
 		}
 	}
 }
@@ -78,9 +78,9 @@ func (c *Core) isComing(w *World, name string, home *VolumeCopy, waited time.Dur
 // Depart returns the flow with the last steps of leaving. A step that fails is logged, and the next one follows: the node
 // ends in any case.
 func (c *Core) Depart() *Flow {
-	return c.flow(func(f *Flow) {
+	return c.flow(func(f *nodeFlow) {
 		_ = f.do(List{}) // a container may have started since the last list
-		if err := f.do(EndAll{c.containers}); err != nil {
+		if err := f.do(EndAll{c.listing.Held}); err != nil {
 			c.log.WithError(err).Error("containers could not be stopped, and are left behind")
 		}
 		_ = f.do(List{})
@@ -90,16 +90,16 @@ func (c *Core) Depart() *Flow {
 		if err := f.do(Withdraw{}); err != nil {
 			c.log.WithError(err).Warn("this node has not left cleanly")
 		}
-		for _, a := range c.Undeleted() { // no task has them any more
+		for _, a := range c.volumes.Undeleted() { // no task has them any more
 			if err := f.do(a.effect()); err != nil {
 				c.log.WithError(err).Error(because(volumeLeft, a.Volume.Name).String())
 			}
 		}
-	})
+	}).Flow
 }
 
 // storeRemoval takes this node out of the members.
-func (f *Flow) storeRemoval() error {
+func (f *nodeFlow) storeRemoval() error {
 	for range removalTries {
 		r, err := f.core.Removal(f.core.cfg.ID, f.now)
 		if r == nil || err != nil {
@@ -120,3 +120,11 @@ type (
 	// Withdraw leaves gossip, and removes what the engine has of the node itself, such as its network.
 	Withdraw struct{}
 )
+
+// departure is how far a node is with leaving its cluster.
+type departure struct {
+	leaving       bool
+	forced        bool      // the node does not wait for its tasks to move
+	leftAt        time.Time // of the first tick since it began to leave
+	awaitsVolumes bool      // the node stays for volumes that other nodes are migrating to it
+}

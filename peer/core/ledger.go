@@ -40,7 +40,7 @@ func (n *committed) add(claim *bidding.Claim, promises uint64) {
 func (c *Core) count() *committed {
 	claims := make([]bidding.Claim, 0, len(c.index.mine))
 	counted := map[SlotKey]uint64{} // the epoch of the container that was counted together with the record
-	bySlot := heldBySlot(c.containers)
+	bySlot := heldBySlot(c.listing.Held)
 	starting := 0
 	for k, a := range c.index.mine {
 		if e := a.Earlier; e != nil && e.Node == c.cfg.ID && !a.good() {
@@ -63,7 +63,7 @@ func (c *Core) count() *committed {
 		}
 		claims = append(claims, claim)
 	}
-	for _, h := range c.containers {
+	for _, h := range c.listing.Held {
 		l := h.Labels
 		if h.State == runtime.Exited || counted[h.Key()] == l.Epoch {
 			continue
@@ -71,7 +71,7 @@ func (c *Core) count() *committed {
 		claims = append(claims, bidding.Claim{Job: l.Job, Life: l.Life, Slot: l.Slot, Epoch: l.Epoch, Resources: l.Resources, Ports: l.Ports})
 	}
 	tasks := len(claims)
-	for _, m := range c.memory {
+	for _, m := range c.slots {
 		if m.work != nil && m.work.claim != nil {
 			claims = append(claims, *m.work.claim) // the ledger counts an attempt only once, even if the claims have it already
 		}

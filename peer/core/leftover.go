@@ -46,7 +46,7 @@ func (o Leftover) WhyEnd() *Reason {
 		return because(logsTooOld)
 	case o.State == runtime.Exited:
 		return nil
-	case !j.Wants(l.Slot), j.global(): // the node is dead, and a global job wants no task there
+	case !j.Wants(l.Slot), j.Lifecycle().Global: // the node is dead, and a global job wants no task there
 		return because(slotUnwanted)
 	case a != nil && a.Owner() != l.Node && (a.State == api.Running || a.State == api.Complete || j.Spec.StopFirst()):
 		return because(slotTaken) // until it runs there, this copy may be the only one
@@ -74,7 +74,7 @@ func (c *Core) WhyLeftover(h runtime.Container, now time.Time) *Reason {
 // before this one started.
 func (c *Core) longDead(id api.NodeID, now time.Time) bool {
 	since := c.cfg.Started
-	if m, ok := members.Newest(c.around.Members())[string(id)]; ok {
+	if m, ok := members.Newest(c.cfg.Around.Members())[string(id)]; ok {
 		if m.Status == members.Alive {
 			return false
 		}

@@ -30,21 +30,21 @@ func (c *Core) Loss() *Loss { return c.loss }
 // TableIsBack reports whether this node has compared its lost table with one that knows what became of its jobs. That is the
 // table of a node that has not lost its own, and that was a member before the loss and before each container of an unknown job.
 func (c *Core) TableIsBack(now time.Time) bool {
-	if c.loss == nil || c.listedAt.IsZero() || len(c.unlisted) > 0 {
+	if c.loss == nil || !c.listing.complete() {
 		return false
 	}
 	before := c.cfg.Started.UnixMilli()
 	if !c.loss.At.IsZero() {
 		before = c.loss.At.UnixMilli()
 	}
-	for _, h := range c.containers {
+	for _, h := range c.listing.Held {
 		if c.unknown(h) {
 			before = min(before, max(h.Labels.Life, h.StartedAt.UnixMilli()))
 		}
 	}
 	for id, n := range c.nodes(now) {
 		witness := !n.TableLost && n.Record != nil && n.Joined <= before
-		if id != c.cfg.ID && n.Alive && !n.Unsynced && (witness || c.meddling.AnyTable) {
+		if id != c.cfg.ID && n.Alive && !n.Unsynced && (witness || c.meddling.Bug.TrustsAnyTable()) {
 			return true
 		}
 	}

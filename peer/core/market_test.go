@@ -57,7 +57,7 @@ func coreOf(t testing.TB, id api.NodeID, now time.Time, others *[]members.Member
 	t.Helper()
 	table := gossip.NewTable(core.Rules())
 	c := core.New(core.Config{
-		ID: id, Boot: "b1", Name: "a", OS: "linux", Arch: "amd64", Capacity: api.Resources{CPUs: 8000, Memory: 8 << 30}, Drivers: []string{"fake"}, Allow: api.Allowances(), MaxStarts: 8, Fresh: true, Started: now,
+		Zones: time.LoadLocation, ID: id, Boot: "b1", Name: "a", OS: "linux", Arch: "amd64", Capacity: api.Resources{CPUs: 8000, Memory: 8 << 30}, Drivers: []string{"fake"}, Allow: api.Allowances(), MaxStarts: 8, Fresh: true, Started: now,
 		Around: lone{table, others}, Random: func() float64 { return 0.5 }, NewID: func() string { return "x" }, Log: testkit.Quiet(),
 	})
 	c.SetContainers(nil, nil, now)
@@ -78,7 +78,7 @@ func turn(c *core.Core, now time.Time) []core.Action {
 
 // write returns the record that carries out a change, or nil if there is nothing to change.
 func write(c *core.Core, ch core.Change, now time.Time) (*gossip.Record, error) {
-	j, err := c.Next(ch, now)
+	j, err := c.Editor().Next(ch, now)
 	if err != nil || j == nil {
 		return nil, err
 	}

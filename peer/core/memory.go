@@ -1,6 +1,9 @@
 package core
 
-import "time"
+import (
+	"maps"
+	"time"
+)
 
 // Memory is what a node remembers about a slot besides its record. Each node has its own, and loses
 // it when its process ends.
@@ -12,14 +15,6 @@ type Memory struct {
 	// Unanswered is the highest epoch that this node has awarded without getting an answer, or
 	// without having the record that the answer spoke of. The next award needs a higher epoch.
 	Unanswered uint64
-
-	keepAt  time.Time // no Keep before this time, since the last one may have failed
-	again   Again     // starts of an earlier copy on this node
-	retakes retakes   // of the slot by this node
-	due     dueFor    // of the first slot of a job with a schedule
-	work    *work     // on the slot's containers; nil if there is none
-
-	mounted bool // this run of the agent has noted on which file systems the data are
 }
 
 // A Vacancy is what a node remembers about a slot that is wanted and that nobody serves.
@@ -63,11 +58,11 @@ type LetGo struct {
 
 // memoryOf returns what is remembered of a slot, to be changed.
 func (c *Core) memoryOf(k SlotKey) *Memory {
-	all := own(c.owned, &c.memory)
+	all := own(c.index.owned, &c.memory)
 	switch m := all[k]; {
 	case m == nil:
 		all[k] = &Memory{}
-	case !c.owned[k]:
+	case !c.index.owned[k]:
 		next := *m
 		if m.Vacancy != nil {
 			vacancy := *m.Vacancy
@@ -75,17 +70,22 @@ func (c *Core) memoryOf(k SlotKey) *Memory {
 		}
 		all[k] = &next
 	}
-	c.owned[k] = true
+	c.index.owned[k] = true
 	return all[k]
 }
 
-// forgetSlots forgets slots that have left the table, unless their job still has that life.
+// forgetSlots forgets slots that have left the table, unless their job still has that incarnation or a flow works on them.
 func (c *Core) forgetSlots() {
-	for k, m := range c.memory {
-		if j := c.index.jobs[k.Job]; m.work == nil && c.index.slot(k) == nil && (j == nil || j.Life() != k.Life || j.Removed) {
-			delete(own(c.owned, &c.memory), k)
+	gone := func(k SlotKey) bool {
+		j := c.index.jobs[k.Job]
+		return !c.worksOn(k) && c.index.slot(k) == nil && (j == nil || j.Life() != k.Life || j.Removed)
+	}
+	for k := range c.memory {
+		if gone(k) {
+			delete(own(c.index.owned, &c.memory), k)
 		}
 	}
+	maps.DeleteFunc(c.slots, func(k SlotKey, _ *slotState) bool { return gone(k) })
 }
 
 // memory returns what is remembered of a slot, to be read.
@@ -141,4 +141,22 @@ func Observe(w *World, random func() float64) map[SlotKey]*Vacancy {
 		}
 	}
 	return changed
+}
+
+// slotState is what a node remembers of a slot for its own use. Unlike a Memory, it is no part of a World.
+type slotState struct {
+	keepAt  time.Time // no Keep before this time, since the last one may have failed
+	again   Again     // starts of an earlier instance on this node
+	retakes retakes   // how often this node has reclaimed the slot
+	due     dueFor    // since when a scheduled run is due; only for the first slot of a job
+	work    *work     // what is being done to the slot's containers; nil if nothing is
+	mounted bool      // this boot has noted on which file systems the slot's data are
+}
+
+// stateOf returns the state of a slot, to be changed.
+func (c *Core) stateOf(k SlotKey) *slotState {
+	if c.slots[k] == nil {
+		c.slots[k] = &slotState{}
+	}
+	return c.slots[k]
 }

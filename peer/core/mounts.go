@@ -2,11 +2,10 @@ package core
 
 import (
 	"maps"
+	"slices"
 	"strings"
-	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip"
 )
 
 // A disk can be mounted late after a boot, or not at all. Its mount point is then an empty directory, and a task
@@ -20,10 +19,10 @@ type Mounted struct {
 }
 
 // SetMounted says what this node remembers, by the key of a home.
-func (c *Core) SetMounted(all map[string]Mounted) { c.mounted = maps.Clone(all) }
+func (c *Core) SetMounted(all map[string]Mounted) { c.mounts.noted = maps.Clone(all) }
 
 // Mounted returns what this node remembers, as SetMounted is told after a restart. It must not be changed.
-func (c *Core) Mounted() map[string]Mounted { return c.mounted }
+func (c *Core) Mounted() map[string]Mounted { return c.mounts.noted }
 
 // dataOf lists the directories to which an attempt of this node writes.
 func (c *Core) dataOf(k SlotKey) []string {
@@ -44,9 +43,9 @@ func (c *Core) dataOf(k SlotKey) []string {
 // noteMounted remembers on which file systems the data of a task are: at has the mount point of each directory.
 // It reports whether that is news, which has to be stored.
 func (c *Core) noteMounted(k SlotKey, at map[string]string) bool {
-	c.memoryOf(k).mounted = true
+	c.stateOf(k).mounted = true
 	key, home := k.Home().Record(), c.index.homes[k.Home()]
-	was, now := c.mounted[key], Mounted{At: map[string]string{}}
+	was, now := c.mounts.noted[key], Mounted{At: map[string]string{}}
 	if home != nil {
 		now.Moves = home.Stamp.Major
 	}
@@ -61,30 +60,30 @@ func (c *Core) noteMounted(k SlotKey, at map[string]string) bool {
 	if maps.Equal(was.At, now.At) && (was.Moves == now.Moves || len(now.At) == 0) {
 		return false
 	}
-	next := maps.Clone(c.mounted)
+	next := maps.Clone(c.mounts.noted)
 	if next == nil {
 		next = map[string]Mounted{}
 	}
 	if next[key] = now; len(now.At) == 0 {
 		delete(next, key)
 	}
-	c.mounted = next
+	c.mounts.noted = next
 	return true
 }
 
 // missing reports whether the file system that had a directory of a slot is not mounted. It does not count if
 // a user has moved the slot here since.
 func (c *Core) missing(k SlotKey, dir string) bool {
-	was, home := c.mounted[k.Home().Record()], c.index.homes[k.Home()]
+	was, home := c.mounts.noted[k.Home().Record()], c.index.homes[k.Home()]
 	point := was.At[dir]
-	return point != "" && (home == nil || home.Stamp.Major <= was.Moves) && c.cfg.IsMounted != nil && !c.cfg.IsMounted(point)
+	return point != "" && (home == nil || home.Stamp.Major <= was.Moves) && slices.Contains(c.mounts.unmounted, point)
 }
 
 // missingDisk returns the mount point on which data of an attempt were, if nothing is mounted there, or "".
 func (c *Core) missingDisk(k SlotKey) string {
 	for _, dir := range c.dataOf(k) {
 		if c.missing(k, dir) {
-			return c.mounted[k.Home().Record()].At[dir]
+			return c.mounts.noted[k.Home().Record()].At[dir]
 		}
 	}
 	return ""
@@ -118,24 +117,14 @@ func (w *World) AwaitsDisk(k SlotKey, node api.NodeID) bool {
 	return a != nil && a.awaitsDisk() && a.Owner() == node
 }
 
-// missingDiskOf returns the mount point on which data of a load were, if nothing is mounted there, or "".
-func (c *Core) missingDiskOf(l load) string {
-	for _, k := range l.Slots {
-		if point := c.missingDisk(k); point != "" {
-			return point
-		}
-	}
-	return ""
-}
-
 // whyNoDisk says that this node has had a volume of j on a disk that is not mounted, or returns nil. Data that it took now would lie
 // below the mount point, and vanish when the disk is back.
 func (c *Core) whyNoDisk(j *JobRecord) *Reason {
 	for i := range j.Spec.Replicas {
 		for _, v := range j.Spec.NamedVolumes(i) {
-			k, own := j.Slot(i), c.OwnRecord(v.Source)
+			k, own := j.Slot(i), c.volumes.OwnRecord(v.Source)
 			if dir := v.Directory(); dir != "" && own != nil && !own.Removed && !own.Copy && c.missing(k, dir) {
-				return because(diskAway, c.mounted[k.Home().Record()].At[dir], v.Source, c.cfg.Name)
+				return because(diskAway, c.mounts.noted[k.Home().Record()].At[dir], v.Source, c.cfg.Name)
 			}
 		}
 	}
@@ -144,7 +133,7 @@ func (c *Core) whyNoDisk(j *JobRecord) *Reason {
 
 // newDisks reports whether this run of the agent has yet to note on which file systems the data of a slot are.
 func (c *Core) newDisks(k SlotKey) bool {
-	return c.cfg.IsMounted != nil && (c.memory[k] == nil || !c.memory[k].mounted) && len(c.dataOf(k)) > 0
+	return c.cfg.ChecksMounts && (c.slots[k] == nil || !c.slots[k].mounted) && len(c.dataOf(k)) > 0
 }
 
 // awaitDisk has an attempt wait until a file system is mounted.
@@ -160,13 +149,22 @@ func (l *Local) awaitDisk(k SlotKey, a *Assignment, point string) []Action {
 	return []Action{Report{Key: k, Epoch: a.Epoch(), State: state, Reason: why}}
 }
 
-// moveHere returns the record by which a slot that waits for a disk starts on its node with what is there.
-func (c *Core) moveHere(k SlotKey, a *Assignment, to api.Node, now time.Time) ([]gossip.Record, error) {
-	next := &Home{Node: to.ID, Name: to.Name, Key: k.Home()}
-	if old := c.index.homes[k.Home()]; old != nil {
-		*next = *old
-	}
-	next.Stamp = gossip.Stamp{Major: next.Stamp.Major + 1, Mid: ranAs(k, a.Epoch()), Minor: 1, Writer: c.writer()}
-	r, err := next.record(now)
-	return []gossip.Record{r}, err
+// mountState is what a node knows about the file systems with the data of its tasks.
+type mountState struct {
+	noted     map[string]Mounted // by the key of a pin
+	unmounted []string           // the mount points among them at which nothing is mounted now
 }
+
+// Unmounted returns the mount points in noted for which isMounted is false. Noted is a result of [Core.Mounted].
+func Unmounted(noted map[string]Mounted, isMounted func(point string) bool) []string {
+	var points []string
+	for _, m := range noted {
+		points = slices.AppendSeq(points, maps.Values(m.At))
+	}
+	slices.Sort(points)
+	return slices.DeleteFunc(slices.Compact(points), isMounted)
+}
+
+// SetUnmounted says at which of the noted mount points nothing is mounted now, see [Unmounted]. The caller has to look anew before
+// each tick, each award and each step of a flow: with an old answer, an empty directory could pass for the data.
+func (c *Core) SetUnmounted(points []string) { c.mounts.unmounted = points }

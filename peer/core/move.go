@@ -43,7 +43,7 @@ type oldCopy struct {
 
 // oldCopies lists the copies of the data of slot k that its tasks do not use, the newest first.
 func (w *World) oldCopies(j *JobRecord, k SlotKey) (out []oldCopy) {
-	if w.Homes == nil || w.Volumes == nil || j == nil || j.global() {
+	if w.Homes == nil || w.Volumes == nil || j == nil || j.Lifecycle().Global {
 		return nil
 	}
 	add := func(node api.NodeID, volume, paths string, until time.Time, shows bool) {
@@ -134,8 +134,8 @@ func (w *World) nodeWithout(j *JobRecord, k SlotKey, old []oldCopy) (first api.N
 // Move returns the records that move the data of a slot to the node `to`, or to any node if that is
 // the zero Node. It moves no bytes: the task starts with what the named node has, or else without data. Move
 // returns nothing if nothing changes.
-func (c *Core) Move(k SlotKey, to api.Node, now time.Time) ([]gossip.Record, error) {
-	return c.MoveToCopy(k, to, Taken{}, now)
+func (m *Manager) Move(k SlotKey, to api.Node, now time.Time) ([]gossip.Record, error) {
+	return m.MoveToCopy(k, to, Taken{}, now)
 }
 
 // Taken says which copies a node has made plain volumes.
@@ -149,17 +149,17 @@ type Taken struct {
 }
 
 // MoveToCopy is Move for a node that has put copies in the place of its volumes. Only those count as copies that were taken.
-func (c *Core) MoveToCopy(k SlotKey, to api.Node, taken Taken, now time.Time) ([]gossip.Record, error) {
-	w, j := c.world(now), c.index.jobs[k.Job]
+func (m *Manager) MoveToCopy(k SlotKey, to api.Node, taken Taken, now time.Time) ([]gossip.Record, error) {
+	w, j := m.host.World(now), m.index.jobs[k.Job]
 	if w.AwaitsDisk(k, to.ID) {
-		return c.moveHere(k, w.Slots(k), to, now)
+		return m.moveHere(k, w.Slots(k), to, now)
 	}
 	h, old := w.bound(j, k), w.oldCopies(j, k)
 	if refused := w.notMovable(j, k); refused != nil && len(old) == 0 {
 		return nil, refused
 	}
 	switch {
-	case j.global():
+	case j.Lifecycle().Global:
 		return nil, api.Errorf(api.NotMovable, "%s is a global job: each node has its own task, and none moves", k.Job).
 			WithHint(tryConstraint, k.Job)
 	case h == nil && len(old) == 0:
@@ -173,8 +173,8 @@ func (c *Core) MoveToCopy(k SlotKey, to api.Node, taken Taken, now time.Time) ([
 			return nil, api.Errorf(api.NotMovable, "%s", o).WithHint("%s", hint)
 		}
 	}
-	out, err := c.moveVolumes(w, j, k, to, taken, now)
-	if next := c.movedHome(w, j, k, to); next != nil && err == nil {
+	out, err := m.moveVolumes(w, j, k, to, taken, now)
+	if next := m.movedHome(w, j, k, to); next != nil && err == nil {
 		var r gossip.Record
 		r, err = next.record(now)
 		out = append(out, r)
@@ -183,7 +183,7 @@ func (c *Core) MoveToCopy(k SlotKey, to api.Node, taken Taken, now time.Time) ([
 }
 
 // movedHome returns the home that a move gives to slot k, or nil if that stays as it is.
-func (c *Core) movedHome(w *World, j *JobRecord, k SlotKey, to api.Node) *Home {
+func (m *Manager) movedHome(w *World, j *JobRecord, k SlotKey, to api.Node) *Home {
 	old := w.Homes(k.Home())
 	switch {
 	case old == nil || old.Node == to.ID:
@@ -191,7 +191,7 @@ func (c *Core) movedHome(w *World, j *JobRecord, k SlotKey, to api.Node) *Home {
 	case old.Node == "" && len(j.Spec.Data()) == 0, old.Node != "" && cmp.Or(w.fence(j, k), w.home(j, k)) == nil:
 		return nil
 	}
-	next := &Home{Node: to.ID, Name: to.Name, Left: leftElsewhere(old.Left, to.ID), Key: old.Key, Stamp: c.firstStamp(old.Stamp.Major + 1)}
+	next := &Home{Node: to.ID, Name: to.Name, Left: leftElsewhere(old.Left, to.ID), Key: old.Key, Stamp: m.writer.First(old.Stamp.Major + 1)}
 	if to.ID != "" {
 		next.Sources = j.Spec.Data()
 	}
@@ -205,7 +205,7 @@ func (c *Core) movedHome(w *World, j *JobRecord, k SlotKey, to api.Node) *Home {
 
 // moveVolumes returns the records by which slot k uses the volumes of the node `to` from now on. If
 // that is the zero Node, it gives up all copies.
-func (c *Core) moveVolumes(w *World, j *JobRecord, k SlotKey, to api.Node, taken Taken, now time.Time) ([]gossip.Record, error) {
+func (m *Manager) moveVolumes(w *World, j *JobRecord, k SlotKey, to api.Node, taken Taken, now time.Time) ([]gossip.Record, error) {
 	var next []*VolumeCopy
 	names, engine := j.Spec.BindingVolumes(k.Slot), w.Node(to.ID).Engine()
 	if l := w.loadOf(k); len(taken.Moments) > 0 { // they show one moment
@@ -222,10 +222,10 @@ func (c *Core) moveVolumes(w *World, j *JobRecord, k SlotKey, to api.Node, taken
 		if chosen, again := taken.Written[name]; again && used != nil && used.Key.Engine == engine && used.Chosen >= chosen {
 			continue
 		}
-		if moment, ok := taken.Moments[name]; ok && c.index.hasCopy(name, engine) {
-			next = append(next, c.movedToCopy(w, used, c.index.volume(VolumeKey{name, engine}), to, moment, taken.Then)...)
+		if moment, ok := taken.Moments[name]; ok && m.index.hasCopy(name, engine) {
+			next = append(next, m.movedToCopy(w, used, m.index.volume(VolumeKey{name, engine}), to, moment, taken.Then)...)
 		} else {
-			next = append(next, c.movedVolume(w, name, used, to, notCarried)...)
+			next = append(next, m.movedVolume(w, name, used, to, notCarried)...)
 		}
 		if to.ID != "" && taken.Written != nil {
 			taken.Written[name] = next[len(next)-1].Chosen
@@ -239,11 +239,11 @@ const notCarried = -1
 
 // movedVolume returns the copies of a volume that change when tasks leave the one that they used for that of the node
 // `to`. If that is the zero Node, all are given up. Made is the life of the new copy, or notCarried.
-func (c *Core) movedVolume(w *World, name string, used *VolumeCopy, to api.Node, made int64) (next []*VolumeCopy) {
+func (m *Manager) movedVolume(w *World, name string, used *VolumeCopy, to api.Node, made int64) (next []*VolumeCopy) {
 	key, copies := VolumeKey{name, w.Node(to.ID).Engine()}, w.Volumes(name)
 	for _, v := range copies {
 		left := *v
-		left.Stamp, left.To, left.ToDamaged, left.Came = c.nextStamp(v.Stamp), "", false, nil // its Guard stays, for an earlier home that gets this record first
+		left.Stamp, left.To, left.ToDamaged, left.Came = m.writer.Next(v.Stamp), "", false, nil // its Guard stays, for an earlier home that gets this record first
 		if v == used {
 			left.Until, left.Shows, left.Lost, left.Mounts, left.Asked = w.Now.UTC(), time.Time{}, false, nil, nil
 		}
@@ -257,7 +257,7 @@ func (c *Core) movedVolume(w *World, name string, used *VolumeCopy, to api.Node,
 	if to.ID == "" {
 		return next
 	}
-	chosen := c.chosenCopy(key, to, max(0, copies[0].Chosen)+1, w.Now)
+	chosen := m.chosenCopy(key, to, max(0, copies[0].Chosen)+1, w.Now)
 	if made != notCarried {
 		chosen.Made, chosen.Empty, chosen.Driver = made, false, "local"
 	}
@@ -268,10 +268,10 @@ func (c *Core) movedVolume(w *World, name string, used *VolumeCopy, to api.Node,
 }
 
 // movedUnmade returns the records by which those volumes of a load follow the others that a node was chosen for, and has not made.
-func (c *Core) movedUnmade(w *World, l load, to api.Node) (next []*VolumeCopy) {
+func (m *Manager) movedUnmade(w *World, l load, to api.Node) (next []*VolumeCopy) {
 	for _, name := range l.Unmade {
 		if used := w.copyOf(name); used != nil {
-			next = append(next, c.movedVolume(w, name, used, to, notCarried)...)
+			next = append(next, m.movedVolume(w, name, used, to, notCarried)...)
 		}
 	}
 	return next
@@ -279,8 +279,8 @@ func (c *Core) movedUnmade(w *World, l load, to api.Node) (next []*VolumeCopy) {
 
 // movedToCopy is movedVolume for a copy that its node has made a plain volume, with the data of that moment. Home is nil if the
 // volume has none. Unless then is "", the volume goes on to that node.
-func (c *Core) movedToCopy(w *World, home, own *VolumeCopy, to api.Node, moment time.Time, then api.NodeID) []*VolumeCopy {
-	next := c.movedVolume(w, own.Key.Name, home, to, own.Made)
+func (m *Manager) movedToCopy(w *World, home, own *VolumeCopy, to api.Node, moment time.Time, then api.NodeID) []*VolumeCopy {
+	next := m.movedVolume(w, own.Key.Name, home, to, own.Made)
 	chosen := next[len(next)-1]
 	if chosen.To = then; home == nil {
 		return next
@@ -294,14 +294,25 @@ func (c *Core) movedToCopy(w *World, home, own *VolumeCopy, to api.Node, moment 
 }
 
 // chosenCopy returns the record by which tasks use the volume of a node from now on. The engine may not have it.
-func (c *Core) chosenCopy(key VolumeKey, on api.Node, chosen int, now time.Time) *VolumeCopy {
-	next := VolumeCopy{Node: on.ID, Name: on.Name, Project: c.index.projectOfVolume(key.Name), Key: key, Stamp: c.firstStamp(uint64(c.newVolume(key, now)))}
-	if old := c.index.volume(key); old != nil && !old.Removed {
+func (m *Manager) chosenCopy(key VolumeKey, on api.Node, chosen int, now time.Time) *VolumeCopy {
+	next := VolumeCopy{Node: on.ID, Name: on.Name, Project: m.index.projectOfVolume(key.Name), Key: key, Stamp: m.writer.First(uint64(m.index.newVolume(key, now)))}
+	if old := m.index.volume(key); old != nil && !old.Removed {
 		next = *old
-		next.Stamp = c.nextStamp(old.Stamp)
+		next.Stamp = m.writer.Next(old.Stamp)
 	}
 	next.Shows, next.Copy, next.Empty, next.Shared, next.Unused, next.Chosen, next.Until, next.To = time.Time{}, false, true, false, false, chosen, time.Time{}, ""
 	next.Guard, next.Came, next.Ahead, next.Damaged, next.Lost, next.Mounts, next.Asked, next.ToDamaged = nil, nil, false, false, false, nil, nil, false
 	next.Later = false
 	return &next
+}
+
+// moveHere returns the record by which a slot that waits for a disk starts on its node with what is there.
+func (m *Manager) moveHere(k SlotKey, a *Assignment, to api.Node, now time.Time) ([]gossip.Record, error) {
+	next := &Home{Node: to.ID, Name: to.Name, Key: k.Home()}
+	if old := m.index.homes[k.Home()]; old != nil {
+		*next = *old
+	}
+	next.Stamp = gossip.Stamp{Major: next.Stamp.Major + 1, Mid: ranAs(k, a.Epoch()), Minor: 1, Writer: string(m.writer)}
+	r, err := next.record(now)
+	return []gossip.Record{r}, err
 }

@@ -20,7 +20,7 @@ import (
 // lends returns the slot that lends its network to slot i of a guest: the one with that number or, if there is none,
 // the first.
 func (j *JobRecord) lends(i int) SlotKey {
-	if i >= j.Spec.Replicas && !j.global() || i < api.MaxReplicas && j.global() {
+	if i >= j.Spec.Replicas && !j.Lifecycle().Global || i < api.MaxReplicas && j.Lifecycle().Global {
 		i = 0
 	}
 	return j.Slot(i)
@@ -33,10 +33,10 @@ func (w *World) guests(j *JobRecord, k SlotKey) iter.Seq2[*JobRecord, SlotKey] {
 			return
 		}
 		for _, g := range w.Guests(j.Spec.Name) {
-			if (k.Slot < g.Spec.Replicas || g.global()) && !yield(g, g.Slot(k.Slot)) {
+			if (k.Slot < g.Spec.Replicas || g.Lifecycle().Global) && !yield(g, g.Slot(k.Slot)) {
 				return
 			}
-			for i := j.Spec.Replicas; k.Slot == 0 && !j.global() && i < g.Spec.Replicas; i++ {
+			for i := j.Spec.Replicas; k.Slot == 0 && !j.Lifecycle().Global && i < g.Spec.Replicas; i++ {
 				if !yield(g, g.Slot(i)) {
 					return
 				}
@@ -160,7 +160,7 @@ func (c *Core) networkFor(spec *api.Job, i int) string {
 	if spec.NetworkOf() == "" {
 		return ""
 	}
-	if _, running := lendersOf(spec, i, c.index.jobs, c.containers); len(running) > 0 {
+	if _, running := lendersOf(spec, i, c.index.jobs, c.listing.Held); len(running) > 0 {
 		return running[len(running)-1].ID
 	}
 	return ""
@@ -182,7 +182,7 @@ func (l *Local) awaitNetwork(k SlotKey, a *Assignment, held []Held) []Action {
 	b := l.Slots[slot]
 	if b == nil || (b.Owner() != l.Self || b.State.Final()) && (b.Earlier == nil || b.Earlier.Node != l.Self) {
 		r := givenBack(k, a, held, fmt.Sprintf("%s, whose network it uses, does not run here any more", slot))
-		r.Declined = a.State == api.Accepted && l.Jobs[k.Job].atMostOnce() // it has not run
+		r.Declined = a.State == api.Accepted && l.Jobs[k.Job].Lifecycle().AtMostOnce // it has not run
 		return []Action{r}
 	}
 	r := Report{Key: k, Epoch: a.Epoch(), State: a.State, Reason: api.AwaitsNetwork + slot.String()}
@@ -198,7 +198,7 @@ func (l *Local) awaitNetwork(k SlotKey, a *Assignment, held []Held) []Action {
 // lostNetwork says that a guest runs in a network that is gone, and that its lender has another one now, or nil.
 func (l *Local) lostNetwork(k SlotKey, a *Assignment, h *Held) *Reason {
 	j := l.Jobs[k.Job]
-	if j.specFor(a).NetworkOf() == "" || j.atMostOnce() {
+	if j.specFor(a).NetworkOf() == "" || j.Lifecycle().AtMostOnce {
 		return nil
 	}
 	slot, running := lendersOf(j.specFor(a), k.Slot, l.Jobs, l.Containers)

@@ -44,10 +44,6 @@ const (
 	heirGap = 1000
 )
 
-// atMostOnce reports whether each task of the job runs at most once. A job that the first
-// release stored does not, until a node has taken it over.
-func (j *JobRecord) atMostOnce() bool { return j != nil && j.Taker != nil }
-
 // conditionAtMostOnce is [World.Condition] for a slot that runs at most once and has the record a.
 func (w *World) conditionAtMostOnce(j *JobRecord, a *Assignment) Condition {
 	switch {
@@ -78,7 +74,7 @@ func (n *Node) takes(j *JobRecord) bool { return n.Joined == j.Taker.Joined && n
 // no member any more, and this one has been a member for the longest. Any member may have the
 // note of an earlier award, so this node has to have compared tables with all of them.
 func (w *World) inherits(j *JobRecord) bool {
-	if j.Taker == nil && !j.Spec.Once() || j.Taker != nil && w.takerRemains(j) {
+	if once := j.Lifecycle().AtMostOnce; !once && !j.Spec.Once() || once && w.takerRemains(j) {
 		return false
 	}
 	self := w.Node(w.Self)
@@ -107,9 +103,9 @@ func (w *World) takerRemains(j *JobRecord) bool {
 }
 
 // taker returns the Taker by which this node awards the tasks of a job.
-func (c *Core) taker(after uint64) *Taker {
-	t := &Taker{Node: c.cfg.ID, After: after}
-	if m := c.index.members[c.cfg.ID]; m != nil {
+func (e *Editor) taker(after uint64) *Taker {
+	t := &Taker{Node: e.Self, After: after}
+	if m := e.Index.members[e.Self]; m != nil {
 		t.Joined = int64(m.Stamp.Major)
 	}
 	return t
@@ -121,7 +117,7 @@ func (c *Core) nextEpoch(j *JobRecord, a *Assignment) uint64 {
 	if a != nil {
 		epoch += a.Epoch()
 	}
-	if j.atMostOnce() && (a == nil || a.Auctioneer != c.cfg.ID) {
+	if j.Lifecycle().AtMostOnce && (a == nil || a.Auctioneer != c.cfg.ID) {
 		epoch += heirGap * j.Taker.After
 	}
 	return epoch
@@ -129,7 +125,7 @@ func (c *Core) nextEpoch(j *JobRecord, a *Assignment) uint64 {
 
 // whyAtMostOnce says why a slot does not run, if the reason is that it runs at most once, or nil.
 func (w *World) whyAtMostOnce(j *JobRecord, k SlotKey) *Reason {
-	if !j.atMostOnce() {
+	if !j.Lifecycle().AtMostOnce {
 		return nil
 	}
 	a, taker := w.Slots(k), w.Node(j.Taker.Node)
@@ -165,7 +161,7 @@ func (c *Core) awardsOnce(aw bidding.Award) (*JobRecord, bool) {
 		return nil, false
 	}
 	j := c.index.jobs[strings.TrimPrefix(job.Key, JobPrefix)]
-	return j, j.atMostOnce() && j.Life() == int64(job.Stamp.Major)
+	return j, j.Lifecycle().AtMostOnce && j.Life() == int64(job.Stamp.Major)
 }
 
 // NoteAward writes the notes of an award that is about to be sent to a node, if its slots run
@@ -186,7 +182,7 @@ func (c *Core) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) (biddin
 		if a == nil || a.Epoch() < s.Epoch {
 			note := &Assignment{
 				State: awarded, Hash: j.Hash, Auction: aw.Auction, Auctioneer: c.cfg.ID, Because: s.Reason, Won: Cut(s.Won, 100), Key: k,
-				Stamp: gossip.Stamp{Major: s.Epoch, Mid: string(to), Writer: c.writer()},
+				Stamp: gossip.Stamp{Major: s.Epoch, Mid: string(to), Writer: string(c.writer)},
 			}
 			c.put(note.Record, now)
 		}
@@ -220,7 +216,7 @@ func (c *Core) decline(k SlotKey, epoch uint64, why string, now time.Time) (goss
 	}
 	no := *a
 	no.State, no.Declined, no.Reason, no.FinishedAt = api.Stopped, true, Cut(why, 200), now
-	no.Stamp = c.nextStamp(a.Stamp)
+	no.Stamp = c.writer.Next(a.Stamp)
 	r, err := no.Record(now)
 	if err != nil {
 		return r, false

@@ -212,7 +212,7 @@ func TestJobOfTheFirstReleaseIsTakenOver(t *testing.T) {
 	if i < 0 {
 		t.Fatal("the node does not take the job over")
 	}
-	r, err := write(c, core.Inherit{Job: "import", Life: int64(life)}.Change(), now)
+	r, err := write(c, core.ChangeOf(core.Inherit{Job: "import", Life: int64(life)}), now)
 	if err != nil || r == nil {
 		t.Fatalf("take the job over: %v, %v", r, err)
 	}

@@ -19,8 +19,8 @@ func (e *AskRegistry) Error() string {
 // job if old is nil. A digest that the user has given stays. If the registry does not answer, the tasks go
 // on with the image that they have: its digest if the name is the same, or else what the tag means on each
 // node.
-func (c *Core) pin(ch Change, spec, old *api.Job) error {
-	spec.Secrets = present(spec.Secrets, c.index.secret)
+func (e *Editor) pin(ch Change, spec, old *api.Job) error {
+	spec.Secrets = present(spec.Secrets, e.Index.secret)
 	same := old != nil && spec.Image == old.Image && spec.Driver == old.Driver
 	switch {
 	case !spec.CanPin():
@@ -45,13 +45,13 @@ func (c *Core) pin(ch Change, spec, old *api.Job) error {
 
 // pinAgain asks the registry anew for a job that restarts and pulls its image at every start. Next is
 // what follows old. Without a digest there is nothing to ask, since the nodes pull what the tag means.
-func (c *Core) pinAgain(ch Change, next, old *JobRecord) error {
+func (e *Editor) pinAgain(ch Change, next, old *JobRecord) error {
 	if next.Spec.Pull != "always" || next.Spec.Digest == "" {
 		return nil
 	}
 	ch.Options = api.WriteOptions{} // they are about a specification that a user sends
 	next.Spec.Digest = ""
-	err := c.pin(ch, &next.Spec, &old.Spec)
+	err := e.pin(ch, &next.Spec, &old.Spec)
 	if next.Spec.Digest != old.Spec.Digest {
 		next.Previous = old.AsRead()
 	}

@@ -28,12 +28,12 @@ func app(image, digest string) api.Job {
 // answers with the digest.
 func asked(c *core.Core, ch core.Change, digest string, now time.Time) (next *core.JobRecord, asks []string, err error) {
 	ch.CanAsk = true
-	next, err = c.Next(ch, now)
+	next, err = c.Editor().Next(ch, now)
 	var ask *core.AskRegistry
 	if errors.As(err, &ask) {
 		ch.CanAsk, ch.Digest = false, digest
 		asks = append(asks, ask.Image)
-		next, err = c.Next(ch, now)
+		next, err = c.Editor().Next(ch, now)
 	}
 	return next, asks, err
 }

@@ -118,7 +118,7 @@ func (w *World) tally(j *JobRecord, r *rank) tally {
 			w.tallyServed(&t, j, a, r)
 		}
 	}
-	if j.global() {
+	if j.Lifecycle().Global {
 		failed = withoutLoneNode(failed)
 	}
 	t.broken += len(failed)
@@ -148,7 +148,7 @@ func (w *World) tallyServed(t *tally, j *JobRecord, a *Assignment, r *rank) {
 	asked := w.memory(a.Key).LetGo
 	if a.State != api.Running && !pausing && w.whyDriverLost(j, a) == nil || asked.epoch == a.Epoch() && w.Now.Before(asked.until) {
 		t.inMotion++
-	} else if j.atMostOnce() {
+	} else if j.Lifecycle().AtMostOnce {
 		return
 	} else if a.Hash != j.Hash && !a.Unread {
 		if w.moves(r.higher()) {

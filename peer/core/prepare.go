@@ -57,7 +57,7 @@ func (c *Core) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *Flow
 			return nil
 		}
 		p.begun, p.over, p.ready = now, time.Time{}, false
-		return c.flow(func(f *Flow) {
+		return c.flow(func(f *nodeFlow) {
 			f.tell = func(_ api.TaskState, detail string) {
 				p.progress, f.tellAt = detail, time.Time{} // only this node remembers it, so it can be told at any time
 			}
@@ -69,7 +69,7 @@ func (c *Core) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *Flow
 			if errors.Is(err, runtime.ErrNoPlatform) {
 				c.noteAbsent(j.Spec.PinnedImage(), f.now)
 			}
-		})
+		}).Flow
 	}
 	return nil
 }
@@ -81,17 +81,17 @@ func (c *Core) PrepareJob(job string, done func(error)) *Flow {
 	if j == nil || j.Removed || !c.hasDriver(j.Spec.Driver) {
 		return nil
 	}
-	return c.flow(func(f *Flow) {
+	return c.flow(func(f *nodeFlow) {
 		if why := c.whyNoDisk(j); why != nil {
 			done(why.fault())
 			return
 		}
 		done(f.fetchFor(j))
-	})
+	}).Flow
 }
 
 // fetchFor gets what the tasks of a job need.
-func (f *Flow) fetchFor(j *JobRecord) error {
+func (f *nodeFlow) fetchFor(j *JobRecord) error {
 	image, pull := imageOf(&j.Spec)
 	f.limit = time.Duration(j.Spec.StartTimeout)
 	return f.fetch(Fetch{Driver: j.Spec.Driver, Job: j.Spec.Name, Spec: runtime.Spec{
@@ -105,7 +105,7 @@ func (c *Core) stopsFor(w *World, j *JobRecord, k SlotKey, allowed bool) bool {
 	if a := c.index.slot(k); j.Spec.StopFirst() && a != nil && a.Owner() != c.cfg.ID && (a.State.Live() || a.State == api.Stopping) && w.Node(a.Owner()).Up() {
 		return true
 	}
-	return (allowed || j.Spec.StopFirst()) && slices.ContainsFunc(c.containers, func(h Held) bool {
+	return (allowed || j.Spec.StopFirst()) && slices.ContainsFunc(c.listing.Held, func(h Held) bool {
 		kept := h.State == runtime.Running && h.Labels.TemplateHash == j.Hash
 		return h.Key() == k && h.State != runtime.Exited && !kept
 	})

@@ -50,7 +50,7 @@ func rankedNodes(job string, format int, nodes map[api.NodeID]*Node) []ranked {
 
 // ranks lists the nodes that may coordinate j, first the coordinator.
 func (w *World) ranks(j *JobRecord) []api.NodeID {
-	if j.Taker != nil {
+	if j.Lifecycle().AtMostOnce {
 		if w.Node(j.Taker.Node).takes(j) {
 			return []api.NodeID{j.Taker.Node}
 		}
@@ -140,7 +140,7 @@ func (w *World) Coordinator(j *JobRecord) api.NodeID {
 	if j == nil {
 		return ""
 	}
-	if j.Taker != nil {
+	if j.Lifecycle().AtMostOnce {
 		if w.Node(j.Taker.Node).takes(j) {
 			return j.Taker.Node
 		}

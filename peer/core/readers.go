@@ -29,7 +29,7 @@ func (w *World) copiesOn(name string) (out []*Node) {
 
 // lacksCopies says of which volume a node has no copy, although slot k of j reads one, or returns nil.
 func (w *World) lacksCopies(j *JobRecord, k SlotKey, id api.NodeID) *Reason {
-	if j == nil || w.Volumes == nil || w.meddling.ReadAnywhere {
+	if j == nil || w.Volumes == nil || w.bug.ReadsAnywhere() {
 		return nil
 	}
 	for _, name := range j.Spec.CopiesRead(k.Slot) {
@@ -94,7 +94,7 @@ func (w *World) CanRead(k SlotKey) error {
 // EndReaders notes that the tasks of this node have failed that read copies of the volumes. It returns their containers, which
 // have to end before other tasks write to the volumes.
 func (c *Core) EndReaders(volumes []string, now time.Time) (ends []Held) {
-	for _, h := range c.containers {
+	for _, h := range c.listing.Held {
 		j := c.index.jobs[h.Labels.Job]
 		if h.State == runtime.Exited || j == nil {
 			continue

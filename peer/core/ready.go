@@ -29,7 +29,7 @@ func (c *Core) Wake(now time.Time) (begin bool) {
 	if !c.acts() {
 		c.notice(c.nodes(now))
 	}
-	if !c.acts() && !c.listedAt.IsZero() {
+	if !c.acts() && !c.listing.At.IsZero() {
 		why := c.whyNotReady(now)
 		c.notReady = cmp.Or(why, because(starting))
 		return why == nil
@@ -56,15 +56,14 @@ func (c *Core) Begin(now time.Time, stored error) {
 // that is late every time only waits once, or no node would act when all of them are slow.
 func (c *Core) noteNap(now time.Time) {
 	wall := now.Round(0) // the monotonic clock stands still while a machine sleeps
-	late := wall.Sub(c.lookedAt) > stoppedAfter
-	if c.acts() && late && !c.late {
+	late := wall.Sub(c.lastTick.at) > stoppedAfter
+	if c.acts() && late && !c.lastTick.late {
 		c.actsSince = now
 	}
 	if late { // what the members have promised may be over
-		c.trusts = now
-		clear(c.vows)
+		c.volumes.NoteStall(now)
 	}
-	c.lookedAt, c.late = wall, late
+	c.lastTick.at, c.lastTick.late = wall, late
 }
 
 // whyNotReady says why this node must not act yet, or nil.
@@ -75,7 +74,7 @@ func (c *Core) whyNotReady(now time.Time) *Reason {
 	switch tooFar := c.tooFar(); {
 	case c.cfg.Probation && !c.joined:
 		return because(unreachable)
-	case c.cfg.Fresh || c.around.EverSynced():
+	case c.cfg.Fresh || c.cfg.Around.EverSynced():
 		return nil
 	case tooFar != nil: // alone it would take nodes for dead that only speak another version
 		return tooFar
@@ -95,7 +94,7 @@ func (c *Core) whyNotReady(now time.Time) *Reason {
 // compared tables with others: those of the second release still work with that member. A node that is not in
 // the table is only left out, and so is one that came when nodes of this release acted already.
 func (c *Core) outdated(now time.Time) *Reason {
-	for _, a := range c.around.Apart() {
+	for _, a := range c.cfg.Around.Apart() {
 		m := c.index.members[api.NodeID(a.Node.ID)]
 		member := m != nil && !m.Removed || len(c.index.members) == 0 // without a table, this node is about to join
 		if !a.Outdated() || !member {
@@ -113,7 +112,7 @@ func (c *Core) outdated(now time.Time) *Reason {
 
 // tooFar says which node this one cannot talk to, since their releases are too far apart, or nil.
 func (c *Core) tooFar() *Reason {
-	for _, a := range c.around.Apart() {
+	for _, a := range c.cfg.Around.Apart() {
 		if a.Involves(string(c.cfg.ID)) && !a.Outdated() {
 			return told(a.String())
 		}
@@ -144,7 +143,7 @@ func (c *Core) state() string {
 	switch m := c.index.members[c.cfg.ID]; {
 	case !c.acts():
 		return StateStarting
-	case c.leaving:
+	case c.departure.leaving:
 		return StateLeaving
 	case m != nil && m.Draining:
 		return StateDraining
@@ -216,4 +215,10 @@ func (c *Core) Members(heard map[string]int64, now time.Time) []gossip.Member {
 		out = append(out, p)
 	}
 	return out
+}
+
+// tickTime says when a node last ticked, so that it notices a stall.
+type tickTime struct {
+	at   time.Time // by the wall clock
+	late bool      // that tick came after a stall
 }

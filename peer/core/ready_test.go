@@ -47,7 +47,7 @@ func TestMemberOfTheFirstRelease(t *testing.T) {
 		{"this node joins its cluster", nil, nil, false},
 	} {
 		table := gossip.NewTable(core.Rules())
-		c := core.New(core.Config{ID: "a", Boot: "b1", Name: "a", Capacity: api.Resources{CPUs: 1000, Memory: 1 << 30}, Started: now, Around: besideOld{lone{table, &tt.others}}, Log: testkit.Quiet()})
+		c := core.New(core.Config{Zones: time.LoadLocation, ID: "a", Boot: "b1", Name: "a", Capacity: api.Resources{CPUs: 1000, Memory: 1 << 30}, Started: now, Around: besideOld{lone{table, &tt.others}}, Log: testkit.Quiet()})
 		c.SetContainers(nil, nil, now)
 		c.Take(now, table.Load(now, tt.table...).Changed, nil)
 		if ready := c.Wake(now); ready != tt.ready {

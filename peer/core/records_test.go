@@ -87,7 +87,7 @@ func TestRecordRoundTrips(t *testing.T) {
 	if r.Key != "j/web" || r.Stamp != j.Stamp || r.Removed || r.Time != planNow.UnixMilli() {
 		t.Errorf("got record %+v, want key j/web and the stamp and time of the job", r)
 	}
-	if got, err := core.DecodeJob(r); err != nil || !reflect.DeepEqual(got, j) {
+	if got, err := core.DecodeJob(r, time.LoadLocation); err != nil || !reflect.DeepEqual(got, j) {
 		t.Errorf("got %+v, %v, want %+v", got, err, j)
 	}
 
@@ -150,7 +150,7 @@ func TestDecodeRefuses(t *testing.T) {
 	} {
 		r := job
 		change(&r)
-		if j, err := core.DecodeJob(r); err == nil {
+		if j, err := core.DecodeJob(r, time.LoadLocation); err == nil {
 			t.Errorf("job record with %s: decoded as %+v", what, j)
 		}
 	}
@@ -532,12 +532,12 @@ func TestContainersOfAnUnreadableJob(t *testing.T) {
 func TestStoredHashIsUsed(t *testing.T) {
 	r := encoded(t, (*core.JobRecord).Record, planJob("web", 2))
 	r.Value = []byte(`{"spec":{"name":"web","driver":"process","command":["sleep"],"gpu":1},"template_hash":"of-the-future","colour":"red"}`)
-	j, err := core.DecodeJob(r)
+	j, err := core.DecodeJob(r, time.LoadLocation)
 	if err != nil || j.Hash != "of-the-future" || j.Unknown == "" {
 		t.Errorf("got %+v, %v, want the stored hash, and the unknown field", j, err)
 	}
 	r.Value = []byte(`{"spec":{"name":"web","driver":"process","command":["sleep"]}}`)
-	if j, err = core.DecodeJob(r); err != nil || j.Hash != j.Spec.TemplateHash(0) || j.Unknown != "" {
+	if j, err = core.DecodeJob(r, time.LoadLocation); err != nil || j.Hash != j.Spec.TemplateHash(0) || j.Unknown != "" {
 		t.Errorf("got %+v, %v, want the hash of the specification", j, err)
 	}
 }

@@ -32,7 +32,7 @@ func (c *Core) releases(a Auction, result bidding.Result) (out []Release) {
 }
 
 // askRelease asks the owner of a slot to release it. If that does not answer, others pass the question on.
-func (f *Flow) askRelease(r Release) {
+func (f *nodeFlow) askRelease(r Release) {
 	err := f.do(AskRelease{r.Owner, r})
 	for i := 0; err != nil && i < len(r.Via); i++ {
 		err = f.do(AskRelease{r.Via[i], r})
@@ -45,7 +45,7 @@ func (f *Flow) askRelease(r Release) {
 // relays picks some of the nodes that can pass something on to another, at random.
 func (c *Core) relays(to api.NodeID) (out []api.NodeID) {
 	for _, m := range c.Alive() {
-		if id := api.NodeID(m); id != to && id != c.cfg.ID && c.around.Synced(id) {
+		if id := api.NodeID(m); id != to && id != c.cfg.ID && c.cfg.Around.Synced(id) {
 			out = append(out, id)
 		}
 	}
@@ -62,7 +62,7 @@ func (c *Core) Release(r Release, now time.Time) {
 	a, j := c.index.slot(r.Key), c.index.jobs[r.Key.Job]
 	if a != nil && j != nil && a.Owner() == c.cfg.ID && a.Epoch() == r.Epoch && a.State.Live() && j.Stamp.Compare(r.Job) <= 0 {
 		c.update(r.Key, r.Epoch, now, func(a *Assignment) {
-			if j.Spec.Type != api.BatchJob {
+			if !j.Lifecycle().Batch {
 				a.Replaces = a.lastGood()
 			}
 			a.State, a.Reason = api.Stopping, "let go, to be placed anew"

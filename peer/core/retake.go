@@ -64,10 +64,10 @@ func (c *Core) retake(w *World, l *Local) {
 		}
 		mine, other := l.Displaced[k], l.Slots[k]
 		delete(c.index.displaced, k)
-		if other == nil || !l.outlasts(mine, other) || !c.meddling.RetakeAny && !w.mayRetake(l.Jobs[k.Job], mine) {
+		if other == nil || !l.outlasts(mine, other) || !c.meddling.Bug.ReclaimsAnySlot() && !w.mayRetake(l.Jobs[k.Job], mine) {
 			continue
 		}
-		m := c.memoryOf(k)
+		m := c.stateOf(k)
 		if l.Now.Sub(m.retakes.at) >= retakePause || w.Node(other.Owner()).Since.After(m.retakes.at) {
 			m.retakes.count = 0
 		}
@@ -76,7 +76,7 @@ func (c *Core) retake(w *World, l *Local) {
 		}
 		m.retakes = retakes{m.retakes.count + 1, l.Now}
 		a := *mine
-		a.Stamp = gossip.Stamp{Major: other.Epoch() + 1, Mid: string(c.cfg.ID), Minor: 1, Writer: c.writer()}
+		a.Stamp = gossip.Stamp{Major: other.Epoch() + 1, Mid: string(c.cfg.ID), Minor: 1, Writer: string(c.writer)}
 		a.Since, a.Again, a.AcceptedAt, a.Restarts, a.StopFirst = mine.heldSince(), mine.ContainerID, l.Now, 0, false
 		a.Because, a.Reason, a.Won = because(ranAllAlong, w.NameOf(other.Owner())).String(), "", ""
 		c.put(a.Record, l.Now)
@@ -107,7 +107,7 @@ func (l *Local) outlasts(mine, other *Assignment) bool {
 // records that say so may come later than that of the slot, so they are not asked.
 func (w *World) mayRetake(j *JobRecord, mine *Assignment) bool {
 	k := mine.Key
-	if j.atMostOnce() || j.Spec.Frozen() || !w.index.canRead(k.Job) || !w.sharesAllData(j, k) || w.bound(j, k) != nil {
+	if j.Lifecycle().AtMostOnce || j.Spec.Frozen() || !w.index.canRead(k.Job) || !w.sharesAllData(j, k) || w.bound(j, k) != nil {
 		return false
 	}
 	then := *w

@@ -16,14 +16,14 @@ import (
 
 // permitted returns a Forbidden error if the holder of the token of ch may not give the job old the specification next. Old is
 // nil if there is no such job. Stop, restart, scale and remove bring no specification, and need only the project.
-func (c *Core) permitted(ch Change, old *JobRecord, next *api.Job) error {
+func (e *Editor) permitted(ch Change, old *JobRecord, next *api.Job) error {
 	switch who := ch.By; {
 	case who == nil || who.Role == api.AdminRole:
 	case ch.wants != nil:
-		all := c.index.rights()
-		all.OwnPorts = c.cfg.OwnPorts
+		all := e.Index.rights()
+		all.OwnPorts = e.OwnPorts
 		for _, name := range ch.Found {
-			if !c.index.knowsVolume(name) { // else a task has made it since the engines were asked
+			if !e.Index.knowsVolume(name) { // else a task has made it since the engines were asked
 				all.Volumes[name] = rights.Volume{Foreign: true}
 			}
 		}
@@ -155,13 +155,13 @@ const restartsKnown = 16
 func (x *index) formsWith(j *JobRecord, life int64, hashes []string) (out rights.Job) {
 	slices.Sort(hashes)
 	for _, hash := range slices.Compact(hashes) {
-		if hash == j.Hash && life == j.Life() && j.Spec.Type != api.BatchJob {
+		if hash == j.Hash && life == j.Life() && !j.Lifecycle().Batch {
 			out.Forms = append(out.Forms, &j.Spec)
 			continue
 		}
 		known := false
 		add := func(spec *api.Job, stored string) {
-			is := stored == hash && spec.Schedule == ""
+			is := stored == hash && !LifecycleOf(spec).Scheduled
 			for back := uint64(0); !is && back <= min(j.RestartSeq, restartsKnown); back++ {
 				is = spec.TemplateHash(j.RestartSeq-back) == hash
 			}
@@ -202,7 +202,7 @@ func (c *Core) NoteSecrets(spec api.Job, now time.Time) {
 			continue
 		}
 		next := *old
-		next.Project, next.Stamp = project, c.nextStamp(old.Stamp)
+		next.Project, next.Stamp = project, c.writer.Next(old.Stamp)
 		next.Stamp.Writer = autoWriter + next.Stamp.Writer
 		if r, err := next.record(now); err == nil && len(r.Value) <= gossip.MaxValue {
 			c.put(next.record, now)

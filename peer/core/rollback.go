@@ -59,7 +59,7 @@ func (w *World) rollBack(j *JobRecord, t tally) *RollBack {
 // keepsPrevious reports whether the version after old has the same previous version as old has. So it is
 // while tasks still run in that form, and none has worked in that of old: the job can then go back to it,
 // and its nodes can start these tasks again.
-func (c *Core) keepsPrevious(old, next *JobRecord) bool {
+func (e *Editor) keepsPrevious(old, next *JobRecord) bool {
 	if old == nil || old.Previous == nil || old.Back != nil || next.Back != nil || next.Life() != old.Life() {
 		return false
 	}
@@ -67,7 +67,7 @@ func (c *Core) keepsPrevious(old, next *JobRecord) bool {
 	if last == "" || last == old.Hash || last == next.Hash {
 		return false
 	}
-	for k, a := range c.index.slots[old.Spec.Name] {
+	for k, a := range e.Index.slots[old.Spec.Name] {
 		if k.Life != old.Life() || !old.Wants(k.Slot) {
 			continue
 		}
@@ -83,7 +83,7 @@ func (c *Core) keepsPrevious(old, next *JobRecord) bool {
 // mayGoBack reports whether j gets its previous version again if tasks of the present one fail. A rollback is
 // never rolled back.
 func (j *JobRecord) mayGoBack() bool {
-	return j.Back == nil && j.Previous != nil && j.Spec.Schedule == "" && j.Spec.Update.FailureAction != api.FailurePause
+	return j.Back == nil && j.Previous != nil && !j.Lifecycle().Scheduled && j.Spec.Update.FailureAction != api.FailurePause
 }
 
 // seesMost reports whether at least half of the members are alive. A node that sees fewer may be
@@ -108,7 +108,7 @@ func (w *World) membersAlive() (alive, all int) {
 // seesAllOf reports whether all tasks of j have data, and all of that is on nodes that are alive. Then no task
 // of j can do well on the other side of a partition, however many members are away.
 func (w *World) seesAllOf(j *JobRecord) bool {
-	if j.global() {
+	if j.Lifecycle().Global {
 		return false
 	}
 	for i := range w.Wanted(j) {
@@ -130,16 +130,16 @@ func (w *World) whyNotBack(j *JobRecord, a *Assignment) *Reason {
 	return because(notBack, alive, all, j.Spec.Name)
 }
 
-// Change implements Rewrite.
-func (a RollBack) Change() Change {
+// rollBack returns the change that gives a job its previous version again.
+func rollBack(a RollBack) Change {
 	ch := newChange("roll back", a.Job, api.WriteOptions{}, nil)
-	ch.next = func(c *Core, _ Change, old *JobRecord, now time.Time) (*JobRecord, error) {
+	ch.next = func(e *Editor, _ Change, old *JobRecord, now time.Time) (*JobRecord, error) {
 		if old == nil || old.Removed || old.ETag != a.ETag || old.Previous == nil {
 			return nil, nil // somebody has changed the job since
 		}
-		next := c.nextOf(old, now)
+		next := e.nextOf(old, now)
 		next.Spec, next.Previous = old.Previous.Spec(), old.AsRead()
-		next.Back = &Back{From: old.Version(), Why: Cut(a.Why, 300) + c.index.leaveTaken(old, next)}
+		next.Back = &Back{From: old.Version(), Why: Cut(a.Why, 300) + e.Index.leaveTaken(old, next)}
 		next.Stamp.Writer = autoWriter + next.Stamp.Writer
 		return next, nil
 	}

@@ -162,7 +162,7 @@ func TestWhatAJobGoesBackTo(t *testing.T) {
 		record(0, api.Failed, s.Job("web").Hash, good)
 		for _, a := range turn(s.Core, s.now) {
 			if back, ok := a.(core.RollBack); ok {
-				do(back.Change())
+				do(core.ChangeOf(back))
 			}
 		}
 		j := s.Job("web")

@@ -76,7 +76,7 @@ func (c *Core) noteRoom(w *World) {
 			continue
 		}
 		of := k.Job
-		if j.global() {
+		if j.Lifecycle().Global {
 			of = k.String() // only its own node can take the slot
 		}
 		if _, known := fits[of]; !known {

@@ -89,7 +89,7 @@ func (x *index) applyRuns(rec gossip.Record) (news bool, err error) {
 // the job, but an award brings the job alone, and may arrive first.
 func (x *index) awaitsRuns(job string, now time.Time) bool {
 	j, r := x.jobs[job], x.runs[job]
-	if j == nil || j.Removed || !j.atMostOnce() && j.Spec.Schedule == "" {
+	if j == nil || j.Removed || !j.Lifecycle().AtMostOnce && !j.Lifecycle().Scheduled {
 		return false
 	}
 	return (r == nil || int64(r.Stamp.Major) < j.Life()) && now.Sub(j.UpdatedAt).Abs() < runsLate
@@ -136,13 +136,13 @@ func (w *World) EarlierRuns(j *JobRecord, i int) (out []SlotKey) {
 }
 
 // runsBefore returns the earlier runs of next, which runs old again. They have to be written together with next.
-func (c *Core) runsBefore(next, old *JobRecord, now time.Time) *Runs {
-	r := &Runs{Job: old.Spec.Name, Stamp: c.firstStamp(next.Stamp.Major)}
-	if was := c.index.runs[r.Job]; was != nil && !was.Removed && was.Stamp.Major == old.Stamp.Major {
+func (e *Editor) runsBefore(next, old *JobRecord, now time.Time) *Runs {
+	r := &Runs{Job: old.Spec.Name, Stamp: e.Writer.First(next.Stamp.Major)}
+	if was := e.Index.runs[r.Job]; was != nil && !was.Removed && was.Stamp.Major == old.Stamp.Major {
 		r.Runs = slices.Clone(was.Runs)
 	}
 	run := EarlierRun{Life: old.Life()}
-	for k, a := range c.index.slots[r.Job] {
+	for k, a := range e.Index.slots[r.Job] {
 		if k.Life != run.Life || !a.Accepted() || a.Unread {
 			continue
 		}
@@ -177,6 +177,6 @@ func (c *Core) forgetRuns(w *World) {
 	}
 	slices.SortFunc(gone, func(a, b *Runs) int { return cmp.Compare(a.Job, b.Job) })
 	for _, r := range gone {
-		c.put((&Runs{Job: r.Job, Stamp: c.nextStamp(r.Stamp), Removed: true}).record, w.Now)
+		c.put((&Runs{Job: r.Job, Stamp: c.writer.Next(r.Stamp), Removed: true}).record, w.Now)
 	}
 }

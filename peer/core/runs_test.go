@@ -45,7 +45,7 @@ func TestEarlierRunsComeLate(t *testing.T) {
 			ID: fmt.Sprint("c", run), State: runtime.Exited, FinishedAt: s.now,
 			Labels: runtime.Labels{Job: "import", Life: s.Job("import").Life(), Epoch: 1, Node: "a", Boot: "b1"},
 		}})
-		next, err := s.Next(core.RestartJob("import", api.WriteOptions{}), s.now)
+		next, err := s.Editor().Next(core.RestartJob("import", api.WriteOptions{}), s.now)
 		testkit.Must(t, err)
 		recs, err := next.Records(s.now)
 		testkit.Must(t, err)

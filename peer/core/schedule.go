@@ -103,7 +103,7 @@ func (c *Core) beginsRuns(w *World, j *JobRecord) bool {
 	if rank <= 0 || w.Clock != ClockRight {
 		return rank == 0
 	}
-	m := c.memoryOf(j.Slot(0))
+	m := c.stateOf(j.Slot(0))
 	if m.due.etag != j.ETag || m.due.since.Before(c.actsSince) {
 		m.due = dueFor{j.ETag, w.Now}
 	}
@@ -140,11 +140,11 @@ func (w *World) goesOn(j *JobRecord) (goes, known bool) {
 }
 
 // setDue works out when the next run is due. That only depends on the record.
-func (j *JobRecord) setDue() (err error) {
-	if j.due = (time.Time{}); j.Spec.Schedule == "" || j.Removed {
+func (j *JobRecord) setDue(zones Zones) (err error) {
+	if j.due = (time.Time{}); !j.Lifecycle().Scheduled || j.Removed {
 		return nil
 	}
-	if j.schedule, err = ParseSchedule(j.Spec); err != nil {
+	if j.schedule, err = ParseSchedule(j.Spec, zones); err != nil {
 		return err
 	}
 	j.due = j.schedule.Next(j.lastRun())
@@ -164,12 +164,12 @@ func (j *JobRecord) RunAt() time.Time { return j.lastRun().UTC() }
 
 // settleTimer completes the timer of a version that is about to be written. If a user writes it, a last run in the future stops
 // counting at once, unless only another node may begin runs: that one may not know Timer.Last.
-func (c *Core) settleTimer(j *JobRecord, now time.Time) error {
-	if err := j.setDue(); err != nil || j.due.IsZero() {
+func (e *Editor) settleTimer(j *JobRecord, now time.Time) error {
+	if err := j.setDue(e.Zones); err != nil || j.due.IsZero() {
 		return err
 	}
 	byUser := j.Timer.Follows == (gossip.Stamp{})
-	if byUser && inFuture(j.lastRun(), now) && c.mayCreate() == nil && (j.Taker == nil || j.Taker.Node == c.cfg.ID) {
+	if byUser && inFuture(j.lastRun(), now) && e.mayCreate() == nil && (j.Taker == nil || j.Taker.Node == e.Self) {
 		j.Timer.Last = now.UTC()
 		j.due = j.schedule.Next(now)
 	}
@@ -180,22 +180,22 @@ func (c *Core) settleTimer(j *JobRecord, now time.Time) error {
 	return nil
 }
 
-// Change implements Rewrite.
-func (a BeginRun) Change() Change {
-	return onSchedule(a.Job, a.ETag, a.Due, func(c *Core, ch Change, old *JobRecord, now time.Time) (*JobRecord, error) {
+// beginRun returns the change that begins or skips a scheduled run.
+func beginRun(a BeginRun) Change {
+	return onSchedule(a.Job, a.ETag, a.Due, func(e *Editor, ch Change, old *JobRecord, now time.Time) (*JobRecord, error) {
 		if !a.Skip {
-			return c.runAgain(ch, old, a.Due, now)
+			return e.runAgain(ch, old, a.Due, now)
 		}
-		next := c.nextOf(old, now)
+		next := e.nextOf(old, now)
 		next.Timer.Skipped = a.Due
 		return next, nil
 	})
 }
 
-// Change implements Rewrite.
-func (a ResetTimer) Change() Change {
-	return onSchedule(a.Job, a.ETag, a.From, func(c *Core, _ Change, old *JobRecord, now time.Time) (*JobRecord, error) {
-		next := c.nextOf(old, now)
+// resetTimer returns the change that sets the time that the next scheduled run follows.
+func resetTimer(a ResetTimer) Change {
+	return onSchedule(a.Job, a.ETag, a.From, func(e *Editor, _ Change, old *JobRecord, now time.Time) (*JobRecord, error) {
+		next := e.nextOf(old, now)
 		if inFuture(next.Timer.Skipped, now) {
 			next.Timer.Skipped = time.Time{}
 		}
@@ -204,13 +204,13 @@ func (a ResetTimer) Change() Change {
 }
 
 // onSchedule returns a change that a node makes to the version of a job with that ETag. The next run follows the time last.
-func onSchedule(job, etag string, last time.Time, edit func(*Core, Change, *JobRecord, time.Time) (*JobRecord, error)) Change {
+func onSchedule(job, etag string, last time.Time, edit func(*Editor, Change, *JobRecord, time.Time) (*JobRecord, error)) Change {
 	ch := newChange("run", job, api.WriteOptions{}, nil)
-	ch.next = func(c *Core, ch Change, old *JobRecord, now time.Time) (*JobRecord, error) {
+	ch.next = func(e *Editor, ch Change, old *JobRecord, now time.Time) (*JobRecord, error) {
 		if old == nil || old.Removed || old.ETag != etag {
 			return nil, nil // somebody has changed the job since
 		}
-		next, err := edit(c, ch, old, now)
+		next, err := edit(e, ch, old, now)
 		if err != nil {
 			return nil, err
 		}
@@ -222,15 +222,15 @@ func onSchedule(job, etag string, last time.Time, edit func(*Core, Change, *JobR
 }
 
 // runAgain returns a new life of old that runs its tasks once more. At is the number of the run, unless old has a higher one.
-func (c *Core) runAgain(ch Change, old *JobRecord, at, now time.Time) (*JobRecord, error) {
-	next := c.lifeAfter(old.Spec, old, now)
-	if old.Spec.Schedule != "" {
+func (e *Editor) runAgain(ch Change, old *JobRecord, at, now time.Time) (*JobRecord, error) {
+	next := e.lifeAfter(old.Spec, old, now)
+	if old.Lifecycle().Scheduled {
 		next.Stamp.Major, next.Stamp.Minor = max(uint64(at.UnixMilli()), old.Stamp.Major+1), old.Version()+1
-		next.Spec.Secrets = present(old.Spec.Secrets, c.index.secret)
+		next.Spec.Secrets = present(old.Spec.Secrets, e.Index.secret)
 		next.Previous, next.Timer = old.Previous, Timer{}
 	}
-	next.ran = c.runsBefore(next, old, now)
-	return next, c.pinAgain(ch, next, old)
+	next.ran = e.runsBefore(next, old, now)
+	return next, e.pinAgain(ch, next, old)
 }
 
 // keepsRun reports whether a job of that specification can get another one while it runs. What runs goes on as it is,
@@ -238,7 +238,7 @@ func (c *Core) runAgain(ch Change, old *JobRecord, at, now time.Time) (*JobRecor
 func (j *JobRecord) keepsRun(spec *api.Job) bool {
 	old := &j.Spec
 	return old.Type == spec.Type && old.Replicas == spec.Replicas && old.Once() == spec.Once() &&
-		(spec.Schedule != "" || old.Schedule != "" && !j.Timer.Waits)
+		(LifecycleOf(spec).Scheduled || j.Lifecycle().Scheduled && !j.Timer.Waits)
 }
 
 // written returns the stamp of the last version that a user wrote: this one, or the one that it follows.
@@ -258,12 +258,12 @@ func (j *JobRecord) overrules(old *JobRecord) bool {
 func (c *Core) repeatWrites(now time.Time) {
 	for _, name := range slices.Sorted(maps.Keys(c.index.overruled)) {
 		lost, run := c.index.overruled[name], c.index.jobs[name]
-		delete(own(c.owned, &c.index.overruled), name)
+		delete(own(c.index.owned, &c.index.overruled), name)
 		if run == nil || !run.overrules(lost) {
 			continue // another node was faster, or the user has written again
 		}
 		next := *lost
-		next.Stamp = gossip.Stamp{Major: run.Stamp.Major, Mid: lost.Stamp.Mid, Minor: max(run.Version(), lost.Version()) + 1, Writer: autoWriter + c.writer()}
+		next.Stamp = gossip.Stamp{Major: run.Stamp.Major, Mid: lost.Stamp.Mid, Minor: max(run.Version(), lost.Version()) + 1, Writer: autoWriter + string(c.writer)}
 		next.Timer.Follows = lost.written()
 		if next.Timer.Last = run.Timer.Last; !run.Timer.Last.IsZero() && lost.Timer.Set.After(run.Timer.Last) {
 			next.Timer.Last = lost.Timer.Set
@@ -285,7 +285,7 @@ func (w *World) showRuns(j *JobRecord, s *api.Status) {
 	}
 	s.NextRun, s.SkippedRun = TimeOrNil(j.due), TimeOrNil(j.Timer.Skipped)
 	switch {
-	case j.Taker == nil:
+	case !j.Lifecycle().AtMostOnce:
 	case w.isDue(j) && !w.Node(j.Taker.Node).takes(j):
 		s.Reason = because(runsTakerAway, w.NameOf(j.Taker.Node)).String()
 	case j.Taker.Node == w.Self && w.Clock == ClockWrong:

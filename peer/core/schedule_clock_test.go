@@ -44,7 +44,7 @@ func (s timed) want(what string, by time.Duration, want ...string) {
 	for range 2 { // a timer may have to be reset first
 		for _, a := range turn(s.Core, s.now) {
 			if r, ok := a.(core.Rewrite); ok {
-				put(s.t, s.Core, s.table, r.Change(), s.now)
+				put(s.t, s.Core, s.table, core.ChangeOf(r), s.now)
 			}
 			if run, ok := a.(core.BeginRun); ok {
 				got = append(got, run.Due.Format("15:04"))
@@ -123,10 +123,10 @@ func TestTimesInTheFutureDoNotCount(t *testing.T) {
 	}
 	wrongs := map[string]func(timed) []core.Change{
 		"a run": func(s timed) []core.Change {
-			return []core.Change{core.BeginRun{Job: s.spec.Name, ETag: s.Job(s.spec.Name).ETag, Due: s.now}.Change()}
+			return []core.Change{core.ChangeOf(core.BeginRun{Job: s.spec.Name, ETag: s.Job(s.spec.Name).ETag, Due: s.now})}
 		},
 		"a skipped run": func(s timed) []core.Change {
-			return []core.Change{core.BeginRun{Job: s.spec.Name, ETag: s.Job(s.spec.Name).ETag, Due: s.now, Skip: true}.Change()}
+			return []core.Change{core.ChangeOf(core.BeginRun{Job: s.spec.Name, ETag: s.Job(s.spec.Name).ETag, Due: s.now, Skip: true})}
 		},
 		"a change": func(s timed) []core.Change { return []core.Change{changed(s, "0-59/10 * * * *")} },
 		"a new job": func(s timed) []core.Change {

@@ -15,7 +15,7 @@ func (s *safe) due(pass time.Duration) (runs []string) {
 	s.now = s.now.Add(pass)
 	for _, a := range turn(s.Core, s.now) {
 		if run, ok := a.(core.BeginRun); ok {
-			put(s.t, s.Core, s.table, run.Change(), s.now)
+			put(s.t, s.Core, s.table, core.ChangeOf(run), s.now)
 			runs = append(runs, run.Due.Format("15:04"))
 		}
 	}

@@ -124,28 +124,28 @@ func (x *index) secret(name string) *Secret {
 }
 
 // SetSecret returns the record that gives a secret a value, or nil if it has that already.
-func (c *Core) SetSecret(name string, v SealedValue, now time.Time) (*gossip.Record, error) {
-	if err := c.Ready(); err != nil {
+func (e *Editor) SetSecret(name string, v SealedValue, now time.Time) (*gossip.Record, error) {
+	if err := e.NotReady; err != nil {
 		return nil, err
 	}
-	old := c.index.secrets[name]
+	old := e.Index.secrets[name]
 	if old.Version() == v.Version {
 		return nil, nil
 	}
 	v.Length = len(v.Sealed)
 	next := &Secret{Name: name, UpdatedAt: now.UTC(), Values: []SealedValue{v}}
 	if old != nil && !old.Removed {
-		next.Project, next.Stamp = old.Project, c.nextStamp(old.Stamp)
-		return next.with(c.index.inUse(old), now)
+		next.Project, next.Stamp = old.Project, e.Writer.Next(old.Stamp)
+		return next.with(e.Index.inUse(old), now)
 	}
-	if err := c.mayCreate(); err != nil {
+	if err := e.mayCreate(); err != nil {
 		return nil, err
 	}
-	if count := len(c.index.secretNames()); count >= api.MaxSecrets {
+	if count := len(e.Index.secretNames()); count >= api.MaxSecrets {
 		return nil, api.Errorf(api.TableFull, "there are %d secrets already (at most %d)", count, api.MaxSecrets).
 			WithHint(tryFewSecrets)
 	}
-	next.Stamp = c.firstStamp(uint64(now.UnixMilli()))
+	next.Stamp = e.Writer.First(uint64(now.UnixMilli()))
 	if old != nil {
 		next.Stamp.Major = max(next.Stamp.Major, old.Stamp.Major+1)
 	}
@@ -163,8 +163,8 @@ func (c *Core) SealedValues(name string) []SealedValue {
 
 // SealAgain returns the record in which the values of a secret are sealed with another key, or nil if no value needs
 // that. Seal returns such a value, or false if the given one can stay.
-func (c *Core) SealAgain(name string, seal func(SealedValue) (SealedValue, bool), now time.Time) (*gossip.Record, error) {
-	old := c.index.secret(name)
+func (e *Editor) SealAgain(name string, seal func(SealedValue) (SealedValue, bool), now time.Time) (*gossip.Record, error) {
+	old := e.Index.secret(name)
 	if old == nil {
 		return nil, nil
 	}
@@ -179,7 +179,7 @@ func (c *Core) SealAgain(name string, seal func(SealedValue) (SealedValue, bool)
 	if !changed {
 		return nil, nil
 	}
-	next.Stamp = c.nextStamp(old.Stamp)
+	next.Stamp = e.Writer.Next(old.Stamp)
 	r, err := next.record(now)
 	return &r, err
 }
@@ -212,23 +212,23 @@ func (x *index) inUse(s *Secret) []SealedValue {
 }
 
 // RemoveSecret returns the record that removes a secret. It has no value any more.
-func (c *Core) RemoveSecret(name string, now time.Time) (*gossip.Record, error) {
-	if err := c.Ready(); err != nil {
+func (e *Editor) RemoveSecret(name string, now time.Time) (*gossip.Record, error) {
+	if err := e.NotReady; err != nil {
 		return nil, err
 	}
-	if len(c.index.unread) > 0 {
-		return nil, api.Errorf(api.NewerRelease, "node %s cannot read all jobs, and one of them may use secret %s", c.cfg.Name, name).
+	if len(e.Index.unread) > 0 {
+		return nil, api.Errorf(api.NewerRelease, "node %s cannot read all jobs, and one of them may use secret %s", e.Name, name).
 			WithHint("ask a node of the latest release, or upgrade this one")
 	}
-	old := c.index.secret(name)
+	old := e.Index.secret(name)
 	if old == nil {
 		return nil, secretNotFound(name)
 	}
-	if by := c.index.jobsWithSecret(name); len(by) > 0 {
+	if by := e.Index.jobsWithSecret(name); len(by) > 0 {
 		return nil, api.Errorf(api.SecretInUse, "secret %s is used by %s", name, strings.Join(by, ", ")).
 			WithHint(tryOtherSecret)
 	}
-	gone := &Secret{Name: name, UpdatedAt: now.UTC(), Removed: true, Stamp: c.lastStamp(old.Stamp)}
+	gone := &Secret{Name: name, UpdatedAt: now.UTC(), Removed: true, Stamp: e.Writer.Last(old.Stamp)}
 	r, err := gone.record(now)
 	return &r, err
 }

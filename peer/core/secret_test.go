@@ -44,7 +44,7 @@ func (s *safe) take(r *gossip.Record) {
 // set gives a secret a value of that size. The value stands for its sealed form too.
 func (s *safe) set(name, version string, size int) *gossip.Record {
 	s.t.Helper()
-	r, err := s.SetSecret(name, core.SealedValue{Version: version, Size: size, Sealed: bytes.Repeat([]byte(version), size)}, s.now)
+	r, err := s.Editor().SetSecret(name, core.SealedValue{Version: version, Size: size, Sealed: bytes.Repeat([]byte(version), size)}, s.now)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -68,7 +68,7 @@ func (s *safe) follow() (jobs []string) {
 	s.now = s.now.Add(time.Second)
 	for _, a := range turn(s.Core, s.now) {
 		if f, ok := a.(core.Follow); ok {
-			put(s.t, s.Core, s.table, f.Change(), s.now)
+			put(s.t, s.Core, s.table, core.ChangeOf(f), s.now)
 			jobs = append(jobs, f.Job)
 		}
 	}
@@ -129,7 +129,7 @@ func TestAJobGoesBackToAnEarlierValue(t *testing.T) {
 	s.run("db", "pin")
 	s.set("pin", "b", 1)
 	s.follow()
-	put(t, s.Core, s.table, core.RollBack{Job: "db", ETag: s.Job("db").ETag, Why: "it crashed"}.Change(), s.now)
+	put(t, s.Core, s.table, core.ChangeOf(core.RollBack{Job: "db", ETag: s.Job("db").ETag, Why: "it crashed"}), s.now)
 	if jobs := s.follow(); len(jobs) > 0 {
 		t.Errorf("%q take the bad value again", jobs)
 	}
@@ -159,7 +159,7 @@ func TestAGoodValueOutlivesABadVersion(t *testing.T) {
 	learn(t, s.Core, s.table, &failed, s.now)
 	s.set("pin", "b", 1)
 	s.follow()
-	put(t, s.Core, s.table, core.RollBack{Job: "db", ETag: s.Job("db").ETag, Why: "it crashed"}.Change(), s.now)
+	put(t, s.Core, s.table, core.ChangeOf(core.RollBack{Job: "db", ETag: s.Job("db").ETag, Why: "it crashed"}), s.now)
 	s.follow()
 	if want, _ := s.versions("db"); want[0] != "b" || len(s.Job("db").Spec.Command) > 0 {
 		t.Errorf("the tasks run %q with the value %q, want the first version with the new value", s.Job("db").Spec.Command, want)
@@ -170,11 +170,11 @@ func TestRemovedSecretsAreGone(t *testing.T) {
 	s := newSafe(t)
 	s.run("db", "pin")
 	first := s.set("pin", "secretvalue", 3)
-	if _, err := s.RemoveSecret("pin", s.now); api.CodeOf(err) != api.SecretInUse || !strings.Contains(err.Error(), "db") {
+	if _, err := s.Editor().RemoveSecret("pin", s.now); api.CodeOf(err) != api.SecretInUse || !strings.Contains(err.Error(), "db") {
 		t.Errorf("removing a secret of a job: %v, want %s and the job", err, api.SecretInUse)
 	}
 	put(t, s.Core, s.table, core.RemoveJob("db", api.WriteOptions{}), s.now)
-	r, err := s.RemoveSecret("pin", s.now)
+	r, err := s.Editor().RemoveSecret("pin", s.now)
 	if err != nil || bytes.Contains(r.Value, []byte("secretvalue")) {
 		t.Fatalf("the removal is %v, %v, want one without the value", r, err)
 	}
@@ -183,7 +183,7 @@ func TestRemovedSecretsAreGone(t *testing.T) {
 	if list, err := s.World(s.now).ShowSecrets(""); err != nil || len(list) != 0 {
 		t.Errorf("after the removal, there are %v, %v", list, err)
 	}
-	if _, err := s.RemoveSecret("pin", s.now); api.CodeOf(err) != api.SecretNotFound {
+	if _, err := s.Editor().RemoveSecret("pin", s.now); api.CodeOf(err) != api.SecretNotFound {
 		t.Errorf("removing it again: %v, want %s", err, api.SecretNotFound)
 	}
 	again := s.set("pin", "secretvalue", 3) // in the same millisecond
@@ -205,7 +205,7 @@ func TestLimitsOfSecrets(t *testing.T) {
 	for i := 1; i < api.MaxSecrets; i++ {
 		s.set("x"+strings.Repeat("i", i%50)+string(rune('a'+i/50)), "a", 1)
 	}
-	if _, err := s.SetSecret("more", core.SealedValue{Version: "a", Sealed: []byte("a")}, s.now); api.CodeOf(err) != api.TableFull {
+	if _, err := s.Editor().SetSecret("more", core.SealedValue{Version: "a", Sealed: []byte("a")}, s.now); api.CodeOf(err) != api.TableFull {
 		t.Errorf("one secret too many: %v, want %s", err, api.TableFull)
 	}
 }

@@ -41,7 +41,7 @@ func (w *World) follow() (out []Action) {
 // job that went back to an earlier value since its tasks had failed keeps that until there is a third. If
 // more than the value had changed, that may not be to blame.
 func (w *World) behind(j *JobRecord) bool {
-	if j.Spec.Type == api.BatchJob {
+	if j.Lifecycle().Batch {
 		return false
 	}
 	now := present(j.Spec.Secrets, w.Secrets)
@@ -81,21 +81,21 @@ func (w *World) whyNoSecret(j *JobRecord) *Reason {
 		return because(secretMissing, missing[0])
 	case len(missing) > 1:
 		return because(secretsMissing, strings.Join(missing, ", "))
-	case j.Spec.Type != api.BatchJob && slices.ContainsFunc(j.Spec.Secrets, func(f api.SecretFile) bool { return f.Version == "" }):
+	case !j.Lifecycle().Batch && slices.ContainsFunc(j.Spec.Secrets, func(f api.SecretFile) bool { return f.Version == "" }):
 		return because(secretsNew)
 	}
 	return nil
 }
 
-// Change implements Rewrite.
-func (a Follow) Change() Change {
+// followSecrets returns the change that makes a job use the present values of its secrets.
+func followSecrets(a Follow) Change {
 	ch := newChange("follow", a.Job, api.WriteOptions{}, nil)
-	ch.next = func(c *Core, _ Change, old *JobRecord, now time.Time) (*JobRecord, error) {
+	ch.next = func(e *Editor, _ Change, old *JobRecord, now time.Time) (*JobRecord, error) {
 		if old == nil || old.Removed || old.ETag != a.ETag {
 			return nil, nil // somebody has changed the job since
 		}
-		next := c.nextOf(old, now)
-		next.Spec.Secrets = present(old.Spec.Secrets, c.index.secret)
+		next := e.nextOf(old, now)
+		next.Spec.Secrets = present(old.Spec.Secrets, e.Index.secret)
 		next.Previous = old.AsRead()
 		next.Stamp.Writer = autoWriter + next.Stamp.Writer
 		return next, nil

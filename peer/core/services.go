@@ -15,7 +15,7 @@ import (
 // Services lists the services of the cluster by project and name: every job that is kept running, and
 // which of its tasks take connections. The lists in it are never nil.
 func (w *World) Services() []api.NamedService {
-	jobs := slices.DeleteFunc(w.index.sortedJobs(), func(j *JobRecord) bool { return j.Spec.Type == api.BatchJob })
+	jobs := slices.DeleteFunc(w.index.sortedJobs(), func(j *JobRecord) bool { return j.Lifecycle().Batch })
 	ingress := ingressOf(jobs)
 	type name struct{ project, job string }
 	taken := make(map[name]bool, len(jobs))

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -38,11 +37,11 @@ func (l *Local) tooSoon(action Action) bool {
 	}
 	h, k := s.Held, s.Held.Key()
 	j, a := l.Jobs[k.Job], l.Slots[k]
-	if a == nil || !l.current(k) || j.Removed || j.Stopped || j.Spec.Type == api.BatchJob || a.listensOn(&h.Container) == "" && len(j.Spec.UDPPorts()) == 0 {
+	if a == nil || !l.current(k) || j.Removed || j.Stopped || j.Lifecycle().Batch || a.listensOn(&h.Container) == "" && len(j.Spec.UDPPorts()) == 0 {
 		return false
 	}
 	others := j.Spec.Replicas
-	if j.global() {
+	if j.Lifecycle().Global {
 		others = 2 // the tasks of other nodes
 	}
 	if j.Wants(k.Slot) && (!a.good() || a.ContainerID == h.ID) {

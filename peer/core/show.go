@@ -67,11 +67,11 @@ func (w *World) ShowTask(j *JobRecord, k SlotKey) api.Task {
 	}
 	if w.Wants(j, k.Slot) {
 		t.Desired = "running"
-		if j.Spec.Type == api.BatchJob {
+		if j.Lifecycle().Batch {
 			t.Desired = "complete"
 		}
 	}
-	if h := w.bound(j, k); h != nil && len(h.nodes) > 0 && !j.global() {
+	if h := w.bound(j, k); h != nil && len(h.nodes) > 0 && !j.Lifecycle().Global {
 		t.Home = h.nodes[0]
 	}
 	waits := w.WhyWaits(j, k)

@@ -16,16 +16,16 @@ const (
 )
 
 // flowOfStart returns a flow that starts an attempt. Body is told what the driver has to run.
-func (c *Core) flowOfStart(s Start, body func(*Flow, *runtime.Spec)) *Flow {
+func (c *Core) flowOfStart(s Start, body func(*nodeFlow, *runtime.Spec)) *nodeFlow {
 	spec, limit := c.specToRun(s)
-	f := c.flowOn(s.Key, func(f *Flow) { body(f, &spec) })
+	f := c.flowOn(s.Key, func(f *nodeFlow) { body(f, &spec) })
 	f.start, f.job, f.secrets, f.limit = s, c.index.jobs[s.Key.Job], c.secretFiles(s.Key), limit
 	c.noteStart(f)
 	return f
 }
 
 // launch starts a task, and reports how that went.
-func (f *Flow) launch(spec *runtime.Spec) {
+func (f *nodeFlow) launch(spec *runtime.Spec) {
 	c, s, job := f.core, f.start, f.job
 	if !c.hasDriver(job.Spec.Driver) {
 		f.report(nil, errors.New("node has no driver "+job.Spec.Driver))
@@ -38,11 +38,11 @@ func (f *Flow) launch(spec *runtime.Spec) {
 	f.tell = func(state api.TaskState, detail string) {
 		c.report(Report{Key: s.Key, Epoch: s.Epoch, State: state, Reason: detail}, f.now)
 	}
-	if s.Restarts > 0 || job.atMostOnce() {
+	if s.Restarts > 0 || job.Lifecycle().AtMostOnce {
 		f.slowAt = time.Time{}
 		c.noteStarting(s, f.now) // how often it was started must not be forgotten
 	}
-	if job.atMostOnce() && f.do(Sync{s.Key.Record()}) != nil {
+	if job.Lifecycle().AtMostOnce && f.do(Sync{s.Key.Record()}) != nil {
 		return
 	}
 	run := &Run{Driver: job.Spec.Driver, Job: job.Spec.Name}
@@ -56,7 +56,7 @@ func (f *Flow) launch(spec *runtime.Spec) {
 }
 
 // equip provides all that a task needs before its container can run.
-func (f *Flow) equip(job *api.Job, spec *runtime.Spec) error {
+func (f *nodeFlow) equip(job *api.Job, spec *runtime.Spec) error {
 	if err := f.core.index.mayJoin(f.job); err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (f *Flow) equip(job *api.Job, spec *runtime.Spec) error {
 }
 
 // report writes how a start has ended.
-func (f *Flow) report(c *runtime.Container, err error) {
+func (f *nodeFlow) report(c *runtime.Container, err error) {
 	r := Report{Key: f.start.Key, Epoch: f.start.Epoch, State: api.Failed, Failed: true}
 	switch {
 	case err == nil:
@@ -91,7 +91,7 @@ func (f *Flow) report(c *runtime.Container, err error) {
 
 // restart stops a task and starts it again. The task goes on if the next one could not start, since its
 // image is missing.
-func (f *Flow) restart(old Held, spec *runtime.Spec) {
+func (f *nodeFlow) restart(old Held, spec *runtime.Spec) {
 	c := f.core
 	if err := f.fetch(Fetch{Driver: old.Driver, Job: f.start.Key.Job, Spec: *spec}); err != nil {
 		c.notRestarted(f.start, err, f.now)
@@ -108,7 +108,7 @@ func (f *Flow) restart(old Held, spec *runtime.Spec) {
 }
 
 // fetch gets images, unless that makes no progress for too long.
-func (f *Flow) fetch(e Fetch) error {
+func (f *nodeFlow) fetch(e Fetch) error {
 	f.overdue = f.now.Add(f.limit)
 	err := f.do(e)
 	f.overdue = time.Time{}
@@ -119,7 +119,7 @@ func (f *Flow) fetch(e Fetch) error {
 }
 
 // openSecrets returns the files with secrets that a task gets.
-func (f *Flow) openSecrets() ([]runtime.SecretFile, error) {
+func (f *nodeFlow) openSecrets() ([]runtime.SecretFile, error) {
 	files := f.secrets
 	if len(files) == 0 {
 		return nil, nil
@@ -142,7 +142,7 @@ func (f *Flow) openSecrets() ([]runtime.SecretFile, error) {
 }
 
 // end stops a container.
-func (f *Flow) end(s Stop) {
+func (f *nodeFlow) end(s Stop) {
 	log := f.core.log.WithField("task", s.Held.Labels.Task())
 	log.WithField("why", s.Why.String()).Info("stopping")
 	if err := f.do(End{s.Held, s.Grace}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
@@ -151,7 +151,7 @@ func (f *Flow) end(s Stop) {
 }
 
 // remove removes an exited container.
-func (f *Flow) remove(r Remove) {
+func (f *nodeFlow) remove(r Remove) {
 	if err := f.do(Delete(r)); err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		f.core.log.WithField("task", r.Held.Labels.Task()).WithError(err).Warn("remove failed, trying again")
 	}

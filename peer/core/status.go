@@ -22,7 +22,7 @@ func (w *World) TaskState(j *JobRecord, k SlotKey) api.TaskState {
 		return api.Pending // its owner has not decided yet
 	case a.State == api.Stopped && a.over(j):
 		return api.Complete
-	case a.State == api.Stopped && w.Wants(j, k.Slot) && (a.Declined || !j.atMostOnce()):
+	case a.State == api.Stopped && w.Wants(j, k.Slot) && (a.Declined || !j.Lifecycle().AtMostOnce):
 		return api.Pending // it was stopped for an earlier version of the job, or never began
 	}
 	return a.State
@@ -67,7 +67,7 @@ func (w *World) status(j *JobRecord) *api.Status {
 	}
 	job := api.Job{Type: j.Spec.Type, Template: j.Hash}
 	var failed, waits *Reason
-	if j.atMostOnce() { // else the first release stored the job, and its tasks are replaced
+	if j.Lifecycle().AtMostOnce { // else the first release stored the job, and its tasks are replaced
 		job.Restart = j.Spec.Restart
 	}
 	s := job.StatusOf(func(yield func(api.Task) bool) {
@@ -86,7 +86,7 @@ func (w *World) status(j *JobRecord) *api.Status {
 	})
 	s.Reason = cmp.Or(failed, waits).String()
 	w.showRuns(j, &s)
-	if j.global() && s.Wanted == 0 {
+	if j.Lifecycle().Global && s.Wanted == 0 {
 		s.State, s.Reason = api.JobPending, because(nobodyMay).String()
 	}
 	return &s
@@ -108,7 +108,7 @@ func (w *World) whyNot(j *JobRecord, k SlotKey, state api.TaskState) *Reason {
 		if why = w.whyStays(j, k); why != nil {
 			return because(taskIs, k, why)
 		}
-	case j.atMostOnce() && w.Condition(j, k) == Spent:
+	case j.Lifecycle().AtMostOnce && w.Condition(j, k) == Spent:
 		why = cmp.Or(w.whyAtMostOnce(j, k), told(a.Reason))
 	case state == api.Failed:
 		return because(taskFailed, k, Also(a.Reason, w.whyNotBack(j, a).String()))

@@ -48,7 +48,7 @@ func (w *World) shouldGo(j *JobRecord, a *Assignment) bool {
 // node has tried, or nil.
 func (w *World) whyStays(j *JobRecord, k SlotKey) *Reason {
 	a, s := w.Slots(k), w.memory(k).Stay
-	if j.atMostOnce() && w.Wants(j, k.Slot) && w.shouldGo(j, a) {
+	if j.Lifecycle().AtMostOnce && w.Wants(j, k.Slot) && w.shouldGo(j, a) {
 		return because(staysOnce)
 	}
 	if a != nil && a.State.Live() && w.Wants(j, k.Slot) && a.Hash == j.Hash {

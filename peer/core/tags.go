@@ -75,7 +75,7 @@ func (c *Core) Tags() map[string]string {
 		tagName: c.cfg.Name, tagVersion: c.cfg.Version, tagState: c.state(),
 		tagDrivers: strings.Join(drivers, ","), tagAllow: strings.Join(c.cfg.Allow, ","), tagCapacity: encodeResources(c.cfg.Capacity),
 		tagFree: encodeResources(ledger.Free()), tagTasks: strconv.Itoa(tasks), tagZone: c.zone(),
-		tagReads: strconv.Itoa(Format), tagKeeps: "1", tagLost: "", tagDisk: encodeDisk(c.disk, c.shortage),
+		tagReads: strconv.Itoa(Format), tagKeeps: "1", tagLost: "", tagDisk: encodeDisk(c.disk.Disk, c.disk.shortage),
 	}
 	if c.loss != nil {
 		tags[tagLost] = "1"

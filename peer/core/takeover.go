@@ -36,13 +36,13 @@ type TakeOver struct{ load }
 func (a TakeOver) String() string { return "take over " + strings.Join(a.Volumes, ", ") }
 
 // takeOver says which volumes this node should take over, if it has the newest copies.
-func (c *Core) takeOver(w *World) (out []Action) {
-	if c.engine == "" || w.Node(c.cfg.ID).Moving() {
+func (m *Manager) takeOver(w *World) (out []Action) {
+	if m.engine == "" || w.Node(m.self).Moving() {
 		return nil
 	}
 	var away []string
-	for name, copies := range c.index.volumes {
-		if c.index.hasCopy(name, c.engine) && w.isAway(usedOf(copies)) {
+	for name, copies := range m.index.volumes {
+		if m.index.hasCopy(name, m.engine) && w.isAway(usedOf(copies)) {
 			away = append(away, name)
 		}
 	}
@@ -52,12 +52,12 @@ func (c *Core) takeOver(w *World) (out []Action) {
 		if seen[name] {
 			continue
 		}
-		for _, k := range c.index.mounting(name)[:min(1, len(c.index.mounting(name)))] {
+		for _, k := range m.index.mounting(name)[:min(1, len(m.index.mounting(name)))] {
 			l := w.loadOf(k)
 			for _, name := range l.Volumes {
 				seen[name] = true
 			}
-			if c.canTake(w, l) && !w.Now.Before(c.candidacies[name].retryAt) {
+			if m.canTake(w, l) && !w.Now.Before(m.candidacies[name].retryAt) {
 				out = append(out, TakeOver{l})
 			}
 		}
@@ -73,24 +73,24 @@ func (w *World) isAway(home *VolumeCopy) bool {
 }
 
 // canTake reports whether this node has copies of all volumes of a load whose home is away, and whether anybody wants the tasks.
-func (c *Core) canTake(w *World, l load) bool {
+func (m *Manager) canTake(w *World, l load) bool {
 	return len(l.Volumes) > 0 && !slices.ContainsFunc(l.Volumes, func(name string) bool {
-		return !w.isAway(usedOf(c.index.volumes[name])) || !c.index.hasCopy(name, c.engine)
-	}) && c.wishOf(l).count > 0 && len(w.mountsOf(l)) == 0 &&
-		slices.ContainsFunc(l.Slots, func(k SlotKey) bool { return c.index.jobs[k.Job].Wants(k.Slot) })
+		return !w.isAway(usedOf(m.index.volumes[name])) || !m.index.hasCopy(name, m.engine)
+	}) && m.wishOf(l).count > 0 && len(w.mountsOf(l)) == 0 &&
+		slices.ContainsFunc(l.Slots, func(k SlotKey) bool { return m.index.jobs[k.Job].Wants(k.Slot) })
 }
 
 // flowOfTakeOver returns the flow that takes volumes over.
-func (c *Core) flowOfTakeOver(a TakeOver) *Flow {
-	return c.flow(func(f *Flow) {
-		t := c.candidacies[a.Volumes[0]]
+func (m *Manager) flowOfTakeOver(a TakeOver) *Flow {
+	return m.flow(func(f *volumeFlow) {
+		t := m.candidacies[a.Volumes[0]]
 		if f.now.Sub(t.triedAt) > takeWait { // that was after another loss
 			t = candidacy{}
 		}
 		note := func(pause time.Duration) {
 			t.triedAt, t.retryAt = f.now, f.now.Add(pause)
 			for _, name := range a.Volumes {
-				c.candidacies[name] = t
+				m.candidacies[name] = t
 			}
 		}
 		note(takeMost)
@@ -102,38 +102,38 @@ func (c *Core) flowOfTakeOver(a TakeOver) *Flow {
 		}
 		note(takePause)
 		if err != nil {
-			c.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).Info("does not take over yet")
+			m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).Info("does not take over yet")
 		}
 	})
 }
 
 var errUnusable = errors.New("the copies here cannot be used")
 
-func (f *Flow) takeOver(a TakeOver) error {
-	c := f.core
+func (f *volumeFlow) takeOver(a TakeOver) error {
+	m := f.m
 	if _, _, err := f.agree(a); err != nil {
 		return err
 	}
 	take := &TakeCopies{Volumes: a.Volumes}
 	if err := f.do(take); err != nil {
-		delete(c.dated, a.Volumes[0]) // they may have turned out to be damaged
+		delete(m.dated, a.Volumes[0]) // they may have turned out to be damaged
 		return fmt.Errorf("%w: %w", errUnusable, err)
 	}
 	agreed, of, err := f.agree(a) // that may have taken long
 	if err != nil {
 		return err
 	}
-	_, err = f.storeVolumes(c.takenOver(a, take.Moment, agreed, of, f.now)...)
+	_, err = f.storeVolumes(m.takenOver(a, take.Moment, agreed, of, f.now)...)
 	return err
 }
 
 // isNewest returns nil if no other node has newer copies of a load, or the same and more room. A node that is silent, or does not get on
 // with its better copies, is waited for only so long.
-func (f *Flow) isNewest(a TakeOver, t *candidacy) error {
-	c, find, here := f.core, &FindCopies{Volumes: a.Volumes}, &FindMoment{Volumes: a.Volumes}
-	w := c.world(f.now)
-	for _, v := range c.index.volumes[a.Volumes[0]] {
-		if v.Copy && v.Key.Engine != c.engine {
+func (f *volumeFlow) isNewest(a TakeOver, t *candidacy) error {
+	m, find, here := f.m, &FindCopies{Volumes: a.Volumes}, &FindMoment{Volumes: a.Volumes}
+	w := m.host.World(f.now)
+	for _, v := range m.index.volumes[a.Volumes[0]] {
+		if v.Copy && v.Key.Engine != m.engine {
 			find.At = append(find.At, w.firstWith(v))
 		}
 	}
@@ -143,21 +143,21 @@ func (f *Flow) isNewest(a TakeOver, t *candidacy) error {
 	if err := f.do(here); err != nil {
 		return err
 	}
-	if c.meddling.Without == Newest {
+	if m.bug.PromotesAnyReplica() {
 		return nil
 	}
-	own := Copied{Moment: here.Moment, Room: c.HasRoom(a.Volumes, f.now)}
+	own := Copied{Moment: here.Moment, Room: m.HasRoom(a.Volumes, f.now)}
 	if own.Moment.IsZero() || here.Damaged {
 		return errors.New("the copies here are not whole")
 	}
-	w = c.world(f.now)
+	w = m.host.World(f.now)
 	var before []*Reason
 	for _, id := range find.At {
 		other, answered := find.Found[id]
 		switch {
 		case !answered && w.Node(id).Up():
 			before = append(before, because(copySilent, w.NameOf(id)))
-		case !answered, other.Damaged, cmp.Or(other.compare(own), cmp.Compare(c.cfg.ID, id)) < 0:
+		case !answered, other.Damaged, cmp.Or(other.compare(own), cmp.Compare(m.self, id)) < 0:
 		case other.Taking:
 			t.waits = time.Time{}
 			return because(copyNewer, w.NameOf(id)).fault()
@@ -175,46 +175,45 @@ func (f *Flow) isNewest(a TakeOver, t *candidacy) error {
 }
 
 // Taking reports whether this node is about to take over volumes, so that one with older copies has to wait.
-func (c *Core) Taking(volumes []string, now time.Time) bool {
-	t := c.candidacies[volumes[0]]
+func (m *Manager) Taking(volumes []string, now time.Time) bool {
+	t := m.candidacies[volumes[0]]
 	return t.best && now.Sub(t.triedAt) < TakeLimit && now.Before(t.retryAt.Add(takeWait/3))
 }
 
 // HasRoom reports whether this node takes tasks, and has room for those that use the volumes.
-func (c *Core) HasRoom(volumes []string, now time.Time) bool {
-	w := c.world(now)
-	ledger, _ := c.Ledger()
-	slots := c.index.mounting(volumes[0])
-	if len(slots) == 0 || w.Node(c.cfg.ID).Moving() || w.Node(c.cfg.ID).Cordoned() {
+func (m *Manager) HasRoom(volumes []string, now time.Time) bool {
+	w := m.host.World(now)
+	slots := m.index.mounting(volumes[0])
+	if len(slots) == 0 || w.Node(m.self).Moving() || w.Node(m.self).Cordoned() {
 		return false
 	}
-	j, _ := c.together(w.loadOf(slots[0]).Slots)
-	return j.Spec.Resources.Fits(ledger.Free())
+	j, _ := m.index.together(w.loadOf(slots[0]).Slots)
+	return j.Spec.Resources.Fits(m.host.Free())
 }
 
 // agree asks the members to promise volumes to this node. It returns how many of how many have, and fails if these are too few.
-func (f *Flow) agree(a TakeOver) (agreed, of int, err error) {
-	c, w, ask, homes := f.core, f.core.world(f.now), &AskMembers{}, []*VolumeCopy{}
+func (f *volumeFlow) agree(a TakeOver) (agreed, of int, err error) {
+	m, w, ask, homes := f.m, f.m.host.World(f.now), &AskMembers{}, []*VolumeCopy{}
 	for _, name := range a.Volumes {
-		home := usedOf(c.index.volumes[name])
+		home := usedOf(m.index.volumes[name])
 		if home == nil || home.Guard == nil {
 			return 0, 0, errors.New("somebody has moved it meanwhile")
 		}
 		homes = append(homes, home)
 		ask.Pleas = append(ask.Pleas, Plea{Volume: name, Stamp: home.Stamp, Takes: true})
-		ask.To = append(ask.To, c.others(w, home.Guard)...)
+		ask.To = append(ask.To, m.others(w, home.Guard)...)
 	}
 	slices.Sort(ask.To)
 	ask.To = slices.Compact(ask.To)
-	own, asked := c.Promise(c.cfg.ID, ask.Pleas, f.now), f.now
+	own, asked := m.Promise(m.self, ask.Pleas, f.now), f.now
 	if err := f.do(ask); err != nil {
 		return 0, 0, err
 	}
 	for _, home := range homes {
 		promised := func(id api.NodeID) bool {
-			return id == c.cfg.ID && slices.Contains(own, home.Key.Name) || slices.Contains(ask.Promised[id], home.Key.Name)
+			return id == m.self && slices.Contains(own, home.Key.Name) || slices.Contains(ask.Promised[id], home.Key.Name)
 		}
-		got, need := c.agreeing(home.Guard, promised)
+		got, need := m.agreeing(home.Guard, promised)
 		if got < need {
 			return got, need, because(tooFewAgree, got, need, home.Key.Name).fault()
 		}
@@ -227,10 +226,10 @@ func (f *Flow) agree(a TakeOver) (agreed, of int, err error) {
 }
 
 // agreeing returns how many of the members that decide have promised a volume to a node that takes over, and how many are needed.
-func (c *Core) agreeing(g *Guard, promised func(api.NodeID) bool) (got, need int) {
+func (m *Manager) agreeing(g *Guard, promised func(api.NodeID) bool) (got, need int) {
 	for _, voters := range [][]api.NodeID{g.Before, g.Voters} {
-		left := slices.DeleteFunc(slices.Clone(voters), c.index.isGone)
-		need = enough(len(voters), len(left), c.meddling.Without != MoreThanHalf)
+		left := slices.DeleteFunc(slices.Clone(voters), m.index.isGone)
+		need = enough(len(voters), len(left), !m.bug.PromotesWithHalf())
 		got = len(slices.DeleteFunc(left, func(id api.NodeID) bool { return !promised(id) }))
 		if got < need {
 			break
@@ -240,17 +239,17 @@ func (c *Core) agreeing(g *Guard, promised func(api.NodeID) bool) (got, need int
 }
 
 // takenOver returns the records by which this node is the home of volumes whose data are of that moment.
-func (c *Core) takenOver(a TakeOver, moment time.Time, agreed, of int, now time.Time) (out []*VolumeCopy) {
-	w, self := c.world(now), api.Node{ID: c.cfg.ID, Name: c.cfg.Name}
+func (m *Manager) takenOver(a TakeOver, moment time.Time, agreed, of int, now time.Time) (out []*VolumeCopy) {
+	w, self := m.host.World(now), api.Node{ID: m.self, Name: m.name}
 	// A volume that no task has used yet follows the others, unless its home is alive: a task may be starting with it there.
 	unmade := slices.DeleteFunc(slices.Clone(a.Unmade), func(name string) bool {
 		home := w.copyOf(name)
 		return home != nil && w.anyOn(home)
 	})
-	out = c.movedUnmade(w, load{Unmade: unmade}, self)
+	out = m.movedUnmade(w, load{Unmade: unmade}, self)
 	for _, name := range a.Volumes {
-		home, own := usedOf(c.index.volumes[name]), c.index.volume(VolumeKey{name, c.engine})
-		for _, v := range c.movedToCopy(w, home, own, self, moment, "") {
+		home, own := usedOf(m.index.volumes[name]), m.index.volume(VolumeKey{name, m.engine})
+		for _, v := range m.movedToCopy(w, home, own, self, moment, "") {
 			if v.Key == own.Key {
 				v.Guard = &Guard{Voters: home.Guard.Voters, Before: home.Guard.Before, For: home.Guard.For, Taken: true}
 				v.Came.Agreed, v.Came.Of = agreed, of

@@ -87,25 +87,25 @@ func (c *Core) TokenOf(hash [32]byte, now time.Time) (api.Token, bool) {
 }
 
 // CreateToken returns the record of a new token with that hash.
-func (c *Core) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (*gossip.Record, error) {
-	if err := c.Ready(); err != nil {
+func (e *Editor) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (*gossip.Record, error) {
+	if err := e.NotReady; err != nil {
 		return nil, err
 	}
-	if err := c.mayCreate(); err != nil {
+	if err := e.mayCreate(); err != nil {
 		return nil, err
 	}
-	old := c.index.tokens[r.Name]
+	old := e.Index.tokens[r.Name]
 	if old != nil && !old.Removed && !old.expired(now) {
 		return nil, api.Errorf(api.TokenExists, "there is a token %s", r.Name).WithHint(tryOtherToken, r.Name)
 	}
-	if count := len(c.world(now).Tokens()); count >= api.MaxTokens {
+	if count := len(e.World(now).Tokens()); count >= api.MaxTokens {
 		return nil, api.Errorf(api.TableFull, "there are %d tokens already (at most %d)", count, api.MaxTokens).WithHint(tryFewTokens)
 	}
 	t := &TokenRecord{Name: r.Name, Hash: hex.EncodeToString(hash[:]), Role: r.Role, Projects: r.Projects, Allow: r.Allow}
 	if r.Expires > 0 {
 		t.ExpiresAt = now.Add(time.Duration(r.Expires)).UTC()
 	}
-	t.Stamp = c.firstStamp(uint64(now.UnixMilli()))
+	t.Stamp = e.Writer.First(uint64(now.UnixMilli()))
 	if old != nil {
 		t.Stamp.Major = max(t.Stamp.Major, old.Stamp.Major+1)
 	}
@@ -114,14 +114,14 @@ func (c *Core) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (*g
 }
 
 // RemoveToken returns the record that removes a token.
-func (c *Core) RemoveToken(name string, now time.Time) (*gossip.Record, error) {
-	if err := c.Ready(); err != nil {
+func (e *Editor) RemoveToken(name string, now time.Time) (*gossip.Record, error) {
+	if err := e.NotReady; err != nil {
 		return nil, err
 	}
-	old := c.index.tokens[name]
+	old := e.Index.tokens[name]
 	if old == nil || old.Removed {
 		return nil, api.Errorf(api.TokenNotFound, "no token is named %.80q", name).WithHint(tryTokens)
 	}
-	r, err := encode(TokenPrefix+name, &TokenRecord{}, c.lastStamp(old.Stamp), true, now)
+	r, err := encode(TokenPrefix+name, &TokenRecord{}, e.Writer.Last(old.Stamp), true, now)
 	return &r, err
 }

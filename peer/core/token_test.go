@@ -14,7 +14,7 @@ func TestTokens(t *testing.T) {
 	s := newSafe(t)
 	hash := sha256.Sum256([]byte("a"))
 	add := func(name string, expires time.Duration, hash [32]byte) error {
-		r, err := s.CreateToken(api.TokenRequest{Name: name, Role: api.ReadRole, Expires: api.Duration(expires)}, hash, s.now)
+		r, err := s.Editor().CreateToken(api.TokenRequest{Name: name, Role: api.ReadRole, Expires: api.Duration(expires)}, hash, s.now)
 		s.take(r)
 		return err
 	}
@@ -46,7 +46,7 @@ func TestTokens(t *testing.T) {
 		t.Error("a token without a term does not work for ever")
 	}
 
-	r, err := s.RemoveToken("ci", s.now)
+	r, err := s.Editor().RemoveToken("ci", s.now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func TestTokens(t *testing.T) {
 	if _, ok := s.TokenOf(next, s.now); ok || len(s.World(s.now).Tokens()) != 0 {
 		t.Error("the token is still there after its removal")
 	}
-	if _, err := s.RemoveToken("ci", s.now); api.CodeOf(err) != api.TokenNotFound {
+	if _, err := s.Editor().RemoveToken("ci", s.now); api.CodeOf(err) != api.TokenNotFound {
 		t.Errorf("a second removal: %v, want %s", err, api.TokenNotFound)
 	}
 }
@@ -63,7 +63,7 @@ func TestTokens(t *testing.T) {
 func TestUnreadableToken(t *testing.T) {
 	s := newSafe(t)
 	hash := sha256.Sum256([]byte("a"))
-	r, err := s.CreateToken(api.TokenRequest{Name: "ci", Role: api.AdminRole}, hash, s.now)
+	r, err := s.Editor().CreateToken(api.TokenRequest{Name: "ci", Role: api.AdminRole}, hash, s.now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -145,7 +145,7 @@ func TestDeployersKeepToTheirProjects(t *testing.T) {
 		{"a secret of nobody", ci, core.Create(with(secret("key")), o), api.Forbidden},
 	} {
 		test.ch.By = &test.who
-		next, err := s.Next(test.ch, s.now)
+		next, err := s.Editor().Next(test.ch, s.now)
 		if got := api.CodeOf(err); got != test.want || err == nil && next == nil {
 			t.Errorf("%s: %v, want %q", test.what, err, test.want)
 		}

@@ -25,12 +25,12 @@ func (c *Core) Turn(now time.Time) (*World, []Action) {
 	c.notice(w.Nodes)
 	c.noteClock(w)
 	c.lastNodes = w.Nodes
-	c.takeBack(w)
+	c.volumes.takeBack(w)
 	c.forgetHomes(w)
 	c.forgetRuns(w)
 	w.Jobs = slices.DeleteFunc(c.index.sortedJobs(), func(j *JobRecord) bool { return !c.index.canRead(j.Spec.Name) }) // nodes that can read the others plan for them
 	c.noteRoom(w)
-	c.keepGuards(w)
+	c.volumes.keepGuards(w)
 	c.noteLeaving(w)
 	actions := c.decide(w, now)
 	if enroll {
@@ -57,7 +57,7 @@ func (c *Core) decide(w *World, now time.Time) (do []Action) {
 		c.memoryOf(k).Vacancy = v
 	}
 	w.Memory = c.memory
-	actions := slices.Concat(w.follow(), c.dueRuns(w), Plan(w), Reconcile(l), c.discard(now), c.carry(w), c.lookAfterCopies(w), c.renew(w), c.extend(w), c.takeOver(w), c.demote(w))
+	actions := slices.Concat(w.follow(), c.dueRuns(w), Plan(w), Reconcile(l), c.volumes.Reconcile(w))
 	if c.meddling.Actions != nil {
 		actions = c.meddling.Actions(actions, l)
 	}
@@ -74,11 +74,11 @@ func (c *Core) decide(w *World, now time.Time) (do []Action) {
 			do = append(do, a)
 		case Start:
 			if a.Earlier {
-				c.memoryOf(a.Key).again = Again{a.Epoch, a.Restarts, now}
+				c.stateOf(a.Key).again = Again{a.Epoch, a.Restarts, now}
 			}
 			do = append(do, a)
 		case Keep:
-			if m := c.memoryOf(a.Key); !now.Before(m.keepAt) {
+			if m := c.stateOf(a.Key); !now.Before(m.keepAt) {
 				m.keepAt = now.Add(keepPause)
 				do = append(do, a)
 			}
@@ -96,8 +96,8 @@ func (c *Core) local(w *World) *Local {
 	nodes := w.Nodes
 	ledger, _ := c.Ledger()
 	l := &Local{
-		Self: c.cfg.ID, Name: c.cfg.Name, MissingDisk: c.awaitedDisk, MayWrite: func(k SlotKey, runs bool) bool { return c.mayWrite(w, k, runs) }, NewDisks: c.newDisks, Boot: c.cfg.Boot, Started: c.cfg.Started, Now: w.Now, Jobs: c.index.jobs, Slots: maps.Clone(c.index.mine), Displaced: c.index.displaced, Homes: c.index.home, Volumes: c.index.copiesOf,
-		Containers: c.containers, Unlisted: c.unlisted, Busy: map[SlotKey]bool{}, Again: map[SlotKey]Again{}, StopAsked: map[string]time.Time{}, Changed: c.index.changedAt,
+		Self: c.cfg.ID, Name: c.cfg.Name, MissingDisk: c.awaitedDisk, MayWrite: func(k SlotKey, runs bool) bool { return c.volumes.mayWrite(w, k, runs) }, NewDisks: c.newDisks, Boot: c.cfg.Boot, Started: c.cfg.Started, Now: w.Now, Jobs: c.index.jobs, Slots: maps.Clone(c.index.mine), Displaced: c.index.displaced, Homes: c.index.home, Volumes: c.index.copiesOf,
+		Containers: c.listing.Held, Unlisted: c.listing.Unlisted, Busy: map[SlotKey]bool{}, Again: map[SlotKey]Again{}, StopAsked: map[string]time.Time{}, Changed: c.index.changedAt,
 		Trusted:      func(id api.NodeID) bool { n := nodes[id]; return n != nil && n.trusted(w.Now) },
 		LivesKnown:   c.livesKnown(w),
 		EarlierRun:   func(job string, life int64) bool { return c.index.isRun(job, life, w.Now) },
@@ -105,14 +105,14 @@ func (c *Core) local(w *World) *Local {
 		DrainExpired: c.drainExpired(w.Now),
 		ClockInDoubt: !c.trustsDates(w),
 		HeadStart:    headStart,
-		ListAge:      w.Now.Sub(c.listedAt),
+		ListAge:      w.Now.Sub(c.listing.At),
 		Overfull:     !ledger.Used().Fits(ledger.Capacity()),
 		Unread: func(job string) (int64, bool) {
 			u, ok := c.index.unread[job]
 			return int64(u.stamp.Major), ok
 		},
 	}
-	for k, m := range c.memory {
+	for k, m := range c.slots {
 		if m.work != nil {
 			l.Busy[k] = true
 		}
@@ -120,8 +120,8 @@ func (c *Core) local(w *World) *Local {
 			l.Again[k] = m.again
 		}
 	}
-	for i := range c.containers {
-		h := &c.containers[i]
+	for i := range c.listing.Held {
+		h := &c.listing.Held[i]
 		if a := c.index.slots[h.Labels.Job][h.Key()]; a != nil {
 			l.Slots[a.Key] = a
 		}
@@ -138,7 +138,7 @@ func (c *Core) local(w *World) *Local {
 // others at all, with at least one. Nodes that only gossip has reached for long do not count: what
 // they know has come from other nodes. It is not so while the table is lost.
 func (c *Core) livesKnown(w *World) bool {
-	if w.Now.Sub(c.cfg.Started) < bootGrace || c.loss != nil && !c.meddling.TrustLost {
+	if w.Now.Sub(c.cfg.Started) < bootGrace || c.loss != nil && !c.meddling.Bug.TrustsLostTable() {
 		return false
 	}
 	others, synced := 0, 0
@@ -148,7 +148,7 @@ func (c *Core) livesKnown(w *World) bool {
 		}
 		others++
 		switch {
-		case c.around.Synced(id):
+		case c.cfg.Around.Synced(id):
 			synced++
 		case n.Alive && !n.GossipOnly:
 			return false

@@ -48,7 +48,7 @@ func (w *World) whyEngineSilent(j *JobRecord, a *Assignment) *Reason {
 		return nil
 	}
 	code := engineSilent
-	if !j.global() && w.Wants(j, a.Key.Slot) && w.bound(j, a.Key) != nil {
+	if !j.Lifecycle().Global && w.Wants(j, a.Key.Slot) && w.bound(j, a.Key) != nil {
 		code = dataSilent
 	}
 	engine := strings.Replace("driver "+driver, "driver docker", "Docker", 1)

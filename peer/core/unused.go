@@ -27,7 +27,7 @@ func (c *Core) unusedData(a *Assignment) (home *Home, volumes []*VolumeCopy) {
 // settleData is called for each report about an attempt of this node. It records that a task has used the data
 // here or, if the attempt has ended and never ran, gives up what no task has used.
 func (c *Core) settleData(a *Assignment, now time.Time) {
-	ran := !a.StartedAt.IsZero() || slices.ContainsFunc(c.containers, func(h Held) bool { return h.Key() == a.Key && !h.StartedAt.IsZero() })
+	ran := !a.StartedAt.IsZero() || slices.ContainsFunc(c.listing.Held, func(h Held) bool { return h.Key() == a.Key && !h.StartedAt.IsZero() })
 	if !ran && !a.State.Final() {
 		return
 	}
@@ -38,20 +38,20 @@ func (c *Core) settleData(a *Assignment, now time.Time) {
 			*next = *home
 			next.Unused = false
 		}
-		next.Stamp = c.nextStamp(home.Stamp)
+		next.Stamp = c.writer.Next(home.Stamp)
 		c.put(next.record, now)
 	}
 	for _, v := range volumes {
 		next := *v
-		next.Unused, next.Stamp = false, c.nextStamp(v.Stamp)
+		next.Unused, next.Stamp = false, c.writer.Next(v.Stamp)
 		switch {
 		case ran:
 			c.put(next.record, now)
-		case c.othersMount(a.Key, v.Key):
+		case c.index.othersMount(a.Key, v.Key):
 		case int64(v.Stamp.Major) < c.cfg.Started.UnixMilli(): // a task may have written to it before an earlier agent could record that
-			c.put(c.withdrawalOf(v).record, now)
+			c.put(c.writer.withdrawalOf(v).record, now)
 		default: // it has at most what the engine has copied from the image
-			c.put(c.removalOf(v).record, now)
+			c.put(c.writer.removalOf(v).record, now)
 		}
 	}
 }

@@ -24,7 +24,7 @@ func TestVolumeOfAFailedStartIsDeletedOnlyByTheAgentThatMadeIt(t *testing.T) {
 		v.make(t, 1)
 		c.Report(core.Report{Key: v.slot, Epoch: 1, State: api.Failed}, started.Add(time.Hour))
 		c.Take(started, table.Load(started, c.Outbox()...).Changed, nil)
-		if got := c.OwnRecord("data"); got == nil || !got.Removed || got.Unfinished != setAside {
+		if got := c.Volumes().OwnRecord("data"); got == nil || !got.Removed || got.Unfinished != setAside {
 			t.Errorf("a volume made %s after the agent started has the record %+v, want it removed, and its contents set aside: %t", after, got, setAside)
 		}
 	}

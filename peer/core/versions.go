@@ -103,7 +103,7 @@ func (j *JobRecord) follows(old *JobRecord) bool {
 	if j.Timer.Follows != (gossip.Stamp{}) {
 		return !j.overrules(old)
 	}
-	if j.Spec.Schedule != "" && old.Spec.Schedule != "" && j.Version() > old.Version() {
+	if j.Lifecycle().Scheduled && old.Lifecycle().Scheduled && j.Version() > old.Version() {
 		return true // each run of a job with a schedule is a new life, but its version numbers continue
 	}
 	prev := j.Previous

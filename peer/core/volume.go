@@ -187,7 +187,10 @@ func (w *World) hasVolume(c *VolumeCopy) *Reason {
 }
 
 // SetEngine says which id the container engine of this node has, or "" if that is not known yet.
-func (c *Core) SetEngine(id string) { c.engine = id }
+func (c *Core) SetEngine(id string) {
+	c.engine = id
+	c.volumes.SetEngine(id)
+}
 
 // ToMake is a named volume that a node has to make before it starts a task.
 type ToMake struct {
@@ -228,7 +231,7 @@ func (c *Core) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake, er
 				continue
 			}
 		}
-		m := ToMake{Volume: v, Project: spec.Project(), Life: c.newVolume(key, now)}
+		m := ToMake{Volume: v, Project: spec.Project(), Life: c.index.newVolume(key, now)}
 		m.Find = had || !v.Anywhere() && len(copies) > 0 && copies[0].Shared && !spec.StaysOnNode(v.Source)
 		switch {
 		case own == nil:
@@ -244,9 +247,9 @@ func (c *Core) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake, er
 }
 
 // newVolume returns the life of a new copy.
-func (c *Core) newVolume(k VolumeKey, now time.Time) int64 {
+func (x *index) newVolume(k VolumeKey, now time.Time) int64 {
 	life := now.UnixMilli()
-	if old := c.index.volume(k); old != nil {
+	if old := x.volume(k); old != nil {
 		life = max(life, int64(old.Stamp.Major)+1)
 	}
 	return life
@@ -266,14 +269,14 @@ func (c *Core) recordVolumes(made []Made) (out []*VolumeCopy) {
 		if v.Driver != "local" && len(v.Options) == 0 {
 			v.Options = m.ToMake.Options // Docker does not know how its plugins made volumes from other machines
 		}
-		v.Project, v.Stamp = cmp.Or(c.index.projectOfVolume(m.Source), m.Project), c.firstStamp(uint64(m.Life))
+		v.Project, v.Stamp = cmp.Or(c.index.projectOfVolume(m.Source), m.Project), c.writer.First(uint64(m.Life))
 		if old := c.index.volume(v.Key); old == nil || old.Removed {
 			v.Unused = m.Made == m.Life // else the engine had it already
 		} else {
 			if !old.Empty && old.Chosen != givenUp && old.Driver != "" && old.Shared == v.Shared {
 				continue
 			}
-			v.Chosen, v.Stamp = max(old.Chosen, 0), c.nextStamp(old.Stamp)
+			v.Chosen, v.Stamp = max(old.Chosen, 0), c.writer.Next(old.Stamp)
 		}
 		out = append(out, v)
 	}
@@ -292,19 +295,19 @@ func (c *Core) withdrawVolumes(k SlotKey, made []Made) (out []*VolumeCopy) {
 	}
 	for _, m := range made {
 		v := c.index.volume(VolumeKey{m.Source, c.engine})
-		if v == nil || v.Removed || m.Made != m.Life || int64(v.Stamp.Major) != m.Life || c.othersMount(k, v.Key) {
+		if v == nil || v.Removed || m.Made != m.Life || int64(v.Stamp.Major) != m.Life || c.index.othersMount(k, v.Key) {
 			continue
 		}
-		out = append(out, c.withdrawalOf(v))
+		out = append(out, c.writer.withdrawalOf(v))
 	}
 	return out
 }
 
 // othersMount reports whether a node on the engine of a volume has another slot than k that mounts it.
-func (c *Core) othersMount(k SlotKey, v VolumeKey) bool {
-	for _, j := range c.index.jobs {
-		for i, a := range c.index.slots[j.Spec.Name] {
-			owner := c.index.members[a.Owner()]
+func (x *index) othersMount(k SlotKey, v VolumeKey) bool {
+	for _, j := range x.jobs {
+		for i, a := range x.slots[j.Spec.Name] {
+			owner := x.members[a.Owner()]
 			if i != k && slices.Contains(j.specFor(a).BindingVolumes(i.Slot), v.Name) && owner != nil && owner.Engine == v.Engine && !a.State.Final() {
 				return true
 			}

@@ -20,11 +20,11 @@ type AsideOf struct {
 }
 
 // AsideName returns a name that no volume has for data of one that this node sets aside, such as "pgdata.n1-20261222-120410".
-func (c *Core) AsideName(volume string, now time.Time) string {
-	for c.index.volume(VolumeKey{asideName(volume, c.cfg.Name, now), c.engine}) != nil {
+func (m *Manager) AsideName(volume string, now time.Time) string {
+	for m.index.volume(VolumeKey{asideName(volume, m.name, now), m.engine}) != nil {
 		now = now.Add(time.Second)
 	}
-	return asideName(volume, c.cfg.Name, now)
+	return asideName(volume, m.name, now)
 }
 
 func asideName(volume, node string, at time.Time) string {
@@ -34,12 +34,12 @@ func asideName(volume, node string, at time.Time) string {
 
 // NoteAside returns the record of a volume that this node has made for data that it sets aside. Made is what the engine has noted
 // with it.
-func (c *Core) NoteAside(v api.Volume, made int64, of AsideOf, now time.Time) ([]gossip.Record, error) {
-	key := VolumeKey{v.Source, c.engine}
-	next := &VolumeCopy{Node: c.cfg.ID, Name: c.cfg.Name, Driver: "local", Options: v.Options, Made: made, Key: key, Stamp: c.firstStamp(uint64(c.newVolume(key, now)))}
-	if old := c.index.volume(key); old != nil && !old.Removed {
+func (m *Manager) NoteAside(v api.Volume, made int64, of AsideOf, now time.Time) ([]gossip.Record, error) {
+	key := VolumeKey{v.Source, m.engine}
+	next := &VolumeCopy{Node: m.self, Name: m.name, Driver: "local", Options: v.Options, Made: made, Key: key, Stamp: m.writer.First(uint64(m.index.newVolume(key, now)))}
+	if old := m.index.volume(key); old != nil && !old.Removed {
 		*next = *old
-		next.Stamp = c.nextStamp(old.Stamp)
+		next.Stamp = m.writer.Next(old.Stamp)
 	}
 	of.Why = Cut(of.Why, maxCarried)
 	next.Aside = &of

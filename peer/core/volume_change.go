@@ -10,7 +10,7 @@ import (
 // changesVolume fails if spec asks for a volume that exists, but with another driver or other options. No
 // engine changes those, so the tasks would go on with the old ones. Old is the present specification of
 // the job, or nil. What it asks for already is not refused.
-func (c *Core) changesVolume(spec, old *api.Job) error {
+func (e *Editor) changesVolume(spec, old *api.Job) error {
 	for _, v := range spec.Volumes {
 		was := volumeIn(old, v)
 		plain := v.Driver == "" && len(v.Options) == 0 // whatever there is will do, as with docker run -v
@@ -18,11 +18,11 @@ func (c *Core) changesVolume(spec, old *api.Job) error {
 			continue
 		}
 		only := api.Job{Volumes: []api.Volume{v}}
-		for _, name := range slices.Sorted(maps.Keys(c.index.volumes)) {
+		for _, name := range slices.Sorted(maps.Keys(e.Index.volumes)) {
 			if !only.Mounts(name) {
 				continue
 			}
-			if unlike := c.unlikeCopies(v, was, name); unlike != "" {
+			if unlike := e.unlikeCopies(v, was, name); unlike != "" {
 				return api.Errorf(api.VolumeDiffers, "volume %s exists, and cannot be changed: %s", name, unlike).
 					WithHint(tryNewVolume, name)
 			}
@@ -44,8 +44,8 @@ func volumeIn(j *api.Job, v api.Volume) *api.Volume {
 
 // unlikeCopies says how the copies of a volume differ from v, or "". What a record of an earlier release does not
 // say is as in was, if that is not nil.
-func (c *Core) unlikeCopies(v api.Volume, was *api.Volume, name string) string {
-	for _, has := range c.index.volumes[name] {
+func (e *Editor) unlikeCopies(v api.Volume, was *api.Volume, name string) string {
+	for _, has := range e.Index.volumes[name] {
 		made := api.Volume{Driver: has.Driver, Options: has.Options}
 		if has.Driver == "" && was != nil {
 			made = *was
@@ -55,4 +55,21 @@ func (c *Core) unlikeCopies(v api.Volume, was *api.Volume, name string) string {
 		}
 	}
 	return ""
+}
+
+// removedBefore lists the removed volumes that this node knows and that the tasks of next, which follows old, must not
+// find again, by VolumeCopy.Made. A job that has mounted a volume all along goes on with its data.
+func (e *Editor) removedBefore(old, next *JobRecord) (made []int64) {
+	if next.Removed || !slices.ContainsFunc(next.Spec.Volumes, api.Volume.Named) {
+		return nil
+	}
+	for k, v := range e.Index.copies {
+		switch {
+		case !v.Removed || v.Made == 0 || v.Unused || !next.Spec.Mounts(k.Name):
+		case old == nil || old.Removed || !old.Spec.Mounts(k.Name) || slices.Contains(old.Without, v.Made):
+			made = append(made, v.Made)
+		}
+	}
+	slices.Sort(made)
+	return made
 }

@@ -6,10 +6,10 @@ import "github.com/exitae337/orchestergo/api"
 // has already. From then on, tasks that mount it run here. If another node has one of that name, the flow fails with an
 // ElsewhereError. The volume notes the project, unless that is "". The flow calls done when it ends.
 func (c *Core) CreateVolume(driver string, v api.Volume, project string, done func(error)) *Flow {
-	return c.flow(func(f *Flow) { done(f.createVolume(driver, v, project)) })
+	return c.flow(func(f *nodeFlow) { done(f.createVolume(driver, v, project)) }).Flow
 }
 
-func (f *Flow) createVolume(driver string, v api.Volume, project string) error {
+func (f *nodeFlow) createVolume(driver string, v api.Volume, project string) error {
 	spec := &api.Job{Volumes: []api.Volume{v}, Replicas: 1, Labels: map[string]string{api.LabelProject: project}}
 	err := f.makeVolumes(driver, SlotKey{}, func() ([]ToMake, error) { return f.core.volumesFor(spec, 0, f.now) })
 	if err != nil {
@@ -20,7 +20,7 @@ func (f *Flow) createVolume(driver string, v api.Volume, project string) error {
 		return nil
 	}
 	next := *made
-	next.Unused, next.Stamp = false, f.core.nextStamp(made.Stamp) // else a task that fails to start would give it up
+	next.Unused, next.Stamp = false, f.core.writer.Next(made.Stamp) // else a task that fails to start would give it up
 	_, err = f.storeVolumes(&next)
 	return err
 }

@@ -10,17 +10,17 @@ import (
 // copy of what tasks have left. It says so in the record of its volume, so that every node can tell users.
 
 // NoteFault notes what this node keeps failing to do with a volume. An empty text says that it has succeeded.
-func (c *Core) NoteFault(volume, text string, now time.Time) {
-	own := c.index.volume(VolumeKey{volume, c.engine})
+func (m *Manager) NoteFault(volume, text string, now time.Time) {
+	own := m.index.volume(VolumeKey{volume, m.engine})
 	if text = Cut(text, maxCarried); own == nil || own.Removed || own.Fault == text {
 		return
 	}
-	if !c.awaitsDemotion(volume) && !c.holds(c.world(now), []string{volume}) { // other nodes may be writing the record
+	if !m.awaitsDemotion(volume) && !m.holds(m.host.World(now), []string{volume}) { // other nodes may be writing the record
 		return
 	}
 	next := *own
-	next.Fault, next.Stamp = text, c.nextStamp(own.Stamp)
-	c.put(next.record, now)
+	next.Fault, next.Stamp = text, m.writer.Next(own.Stamp)
+	m.host.Put(next.record, now)
 }
 
 // faultOf returns what the node of a volume keeps failing to do with it, as long as it tries, or "".

@@ -78,7 +78,7 @@ func (x *index) isScratch(name string, jobs []string) bool {
 		spec := x.jobs[job].Spec
 		binding := spec.BindingVolumes(0)
 		spec.Volumes = slices.DeleteFunc(slices.Clone(spec.Volumes), func(v api.Volume) bool { return !v.Anywhere() && !slices.Contains(binding, v.For(0).Source) })
-		return x.jobs[job].global() || spec.Mounts(name)
+		return x.jobs[job].Lifecycle().Global || spec.Mounts(name)
 	})
 }
 
@@ -104,7 +104,7 @@ func volumeNotFound(name string) error {
 
 // onEachNode reports whether a global job mounts a named volume, so that each node uses its own copy.
 func (x *index) onEachNode(name string) bool {
-	return slices.ContainsFunc(x.jobsWith(name), func(job string) bool { return x.jobs[job].global() })
+	return slices.ContainsFunc(x.jobsWith(name), func(job string) bool { return x.jobs[job].Lifecycle().Global })
 }
 
 // jobsWith lists the jobs that mount a named volume, by name.

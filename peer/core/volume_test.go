@@ -239,7 +239,7 @@ func TestVolumesMove(t *testing.T) {
 	v.take(gossip.Record{Key: core.MemberKey(other), Value: []byte(`{"name":"n2","engine":"engineOfB"}`), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "b.b2"}})
 	v.award(1)
 	v.make(t, 1)
-	recs, err := v.Move(v.slot, api.Node{ID: other, Name: "n2"}, v.now)
+	recs, err := v.Volumes().Move(v.slot, api.Node{ID: other, Name: "n2"}, v.now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -286,7 +286,7 @@ func TestOldCopiesAreNamed(t *testing.T) {
 		v.Report(core.Report{Key: v.slot, Epoch: 1, State: api.Running, Container: &runtime.Container{ID: "x", State: runtime.Running, StartedAt: v.now}}, v.now)
 		v.take(v.Outbox()...)
 		move := func(to api.Node) error {
-			recs, err := v.Move(v.slot, to, v.now)
+			recs, err := v.Volumes().Move(v.slot, to, v.now)
 			v.take(recs...)
 			return err
 		}
@@ -304,11 +304,11 @@ func TestRemovedVolumesAreDeleted(t *testing.T) {
 	v := newVault(t)
 	v.award(1)
 	v.make(t, 1)
-	if _, err := v.RemoveVolume("data", "", v.now); api.CodeOf(err) != api.VolumeInUse {
+	if _, err := v.Volumes().RemoveVolume("data", "", v.now); api.CodeOf(err) != api.VolumeInUse {
 		t.Errorf("removing a volume of a job: %v, want %s", err, api.VolumeInUse)
 	}
 	put(t, v.Core, v.table, core.RemoveJob("db", api.WriteOptions{}), v.now)
-	recs, err := v.RemoveVolume("data", "", v.now)
+	recs, err := v.Volumes().RemoveVolume("data", "", v.now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -326,10 +326,10 @@ func TestRemovedVolumesAreDeleted(t *testing.T) {
 	if len(first) != 1 || first[0].Volume.Name != "data" || len(again) != 1 {
 		t.Fatalf("the node deletes %v, and while a container has the volume, %v", first, again)
 	}
-	if left := v.Undeleted(); len(left) != 1 || left[0] != again[0] {
+	if left := v.Volumes().Undeleted(); len(left) != 1 || left[0] != again[0] {
 		t.Errorf("before the node leaves, it has to delete %v, want %v", left, again)
 	}
-	if v.Discarded(again[0], v.now); len(discards()) != 0 || len(v.Undeleted()) != 0 {
+	if v.Discarded(again[0], v.now); len(discards()) != 0 || len(v.Volumes().Undeleted()) != 0 {
 		t.Error("the node deletes a volume again that is gone")
 	}
 	if _, err := v.World(v.now).VolumeCopies("data"); api.CodeOf(err) != api.VolumeNotFound {

@@ -29,11 +29,11 @@ type Listing struct {
 
 // SetContainers says which containers there are.
 func (c *Core) SetContainers(held []Held, unlisted map[string]bool, at time.Time) {
-	c.containers, c.unlisted, c.listedAt, c.committed = held, unlisted, at, nil
+	c.listing, c.committed = Listing{held, unlisted, at}, nil
 }
 
 // Listing returns the last list of containers.
-func (c *Core) Listing() Listing { return Listing{c.containers, c.unlisted, c.listedAt} }
+func (c *Core) Listing() Listing { return c.listing }
 
 // Runs returns the running container of an attempt of this node, or nil. That may be an earlier copy which the
 // node kept when it was awarded the slot again, as after a failed update.
@@ -44,8 +44,8 @@ func (c *Core) Runs(id api.TaskID) *Held {
 			kept = a.ContainerID
 		}
 	}
-	for i := range c.containers {
-		if h := &c.containers[i]; h.State == runtime.Running && (h.Labels.Task() == id || h.ID == kept) {
+	for i := range c.listing.Held {
+		if h := &c.listing.Held[i]; h.State == runtime.Running && (h.Labels.Task() == id || h.ID == kept) {
 			return h
 		}
 	}
@@ -56,11 +56,11 @@ func (c *Core) Runs(id api.TaskID) *Held {
 func (c *Core) SetAddresses(own []netip.Addr) { c.addresses = own }
 
 // worksOn reports whether the containers of a slot are being worked on.
-func (c *Core) worksOn(k SlotKey) bool { return c.memory[k] != nil && c.memory[k].work != nil }
+func (c *Core) worksOn(k SlotKey) bool { return c.slots[k] != nil && c.slots[k].work != nil }
 
 // beginWork marks the containers of a slot as being worked on.
 func (c *Core) beginWork(k SlotKey) {
-	m := c.memoryOf(k)
+	m := c.stateOf(k)
 	if m.work == nil {
 		m.work = &work{}
 	}
@@ -68,11 +68,11 @@ func (c *Core) beginWork(k SlotKey) {
 }
 
 // noteStart notes that a flow starts a task.
-func (c *Core) noteStart(f *Flow) {
-	if c.meddling.ForgetStarts {
+func (c *Core) noteStart(f *nodeFlow) {
+	if c.meddling.Bug.ForgetsStarts() {
 		return
 	}
-	k, w := f.start.Key, c.memoryOf(f.start.Key).work
+	k, w := f.start.Key, c.stateOf(f.start.Key).work
 	if a, j := c.index.slot(k), c.index.jobs[k.Job]; a != nil && j != nil {
 		claim := c.claimOf(j, a)
 		claim.Epoch = f.start.Epoch
@@ -85,7 +85,7 @@ func (c *Core) endWork(k SlotKey) {
 	if !c.worksOn(k) {
 		return
 	}
-	m := c.memoryOf(k)
+	m := c.stateOf(k)
 	if m.work.count--; m.work.count == 0 {
 		m.work, c.committed = nil, nil
 		c.ended = c.ended || c.index.slot(k) == nil
@@ -96,7 +96,7 @@ func (c *Core) endWork(k SlotKey) {
 // nobody wants any more. It also calls off what gets no further.
 func (c *Core) watchFlows(l *Local) {
 	for _, f := range c.flows {
-		if f.job != nil && !c.meddling.ForgetStarts {
+		if f.job != nil && !c.meddling.Bug.ForgetsStarts() {
 			c.watchStart(f, l)
 		}
 		if !f.overdue.IsZero() && !l.Now.Before(f.overdue) {
@@ -106,7 +106,7 @@ func (c *Core) watchFlows(l *Local) {
 	}
 }
 
-func (c *Core) watchStart(f *Flow, l *Local) {
+func (c *Core) watchStart(f *nodeFlow, l *Local) {
 	k := f.start.Key
 	a := c.index.slot(k)
 	own := a != nil && a.Owner() == c.cfg.ID && a.Epoch() == f.start.Epoch && a.State.Live()
@@ -155,18 +155,18 @@ func (c *Core) specToRun(s Start) (runtime.Spec, time.Duration) {
 		},
 		Image: image, Pull: pull, Command: spec.Command, Env: env, Limits: spec.Limits,
 		Access: spec.Access().For(k.Slot), Options: spec.ContainerOptions, Check: spec.Healthcheck, Project: spec.Labels[api.LabelProject],
-		Keep: spec.Type != api.BatchJob, Scratch: spec.Scratch, Writes: spec.Type != api.BatchJob && spec.Writes(),
+		Keep: !LifecycleOf(&spec).Batch, Scratch: spec.Scratch, Writes: !LifecycleOf(&spec).Batch && spec.Writes(),
 		Since: cmp.Or(a.Since, s.Epoch), Again: c.continued(j, a, s), Network: c.networkFor(&spec, k.Slot),
 	}, time.Duration(j.Spec.StartTimeout)
 }
 
 // containerIn returns the id of the container that slot k has of that epoch, or "".
 func (c *Core) containerIn(k SlotKey, epoch uint64) string {
-	i := slices.IndexFunc(c.containers, func(h Held) bool { return h.Key() == k && h.Labels.Epoch == epoch })
+	i := slices.IndexFunc(c.listing.Held, func(h Held) bool { return h.Key() == k && h.Labels.Epoch == epoch })
 	if i < 0 {
 		return ""
 	}
-	return c.containers[i].ID
+	return c.listing.Held[i].ID
 }
 
 // noteStarting records that an attempt is being started, unless the record says more by now. Nobody has told its
@@ -201,7 +201,7 @@ func (c *Core) RestartTask(k SlotKey, epoch uint64, now time.Time) (*Flow, error
 		return nil, c.Ready()
 	case a == nil || j == nil || j.Life() != k.Life || a.Owner() != c.cfg.ID || a.Epoch() != epoch || !j.Wants(k.Slot):
 		return refuse("node %s does not run %s any more", c.cfg.Name, id)
-	case a.State != api.Running && j.atMostOnce():
+	case a.State != api.Running && j.Lifecycle().AtMostOnce:
 		return nil, api.Errorf(api.NotRunning, "task %s is %s, and runs at most once", id, a.State).WithHint(tryRestart, k.Job)
 	case a.State != api.Running:
 		return refuse("task %s is %s", id, a.State)
@@ -210,14 +210,14 @@ func (c *Core) RestartTask(k SlotKey, epoch uint64, now time.Time) (*Flow, error
 	case c.worksOn(k):
 		return refuse("task %s is being started or stopped already", id)
 	}
-	i := slices.IndexFunc(c.containers, func(h Held) bool { return h.Key() == k && h.ID == a.ContainerID })
+	i := slices.IndexFunc(c.listing.Held, func(h Held) bool { return h.Key() == k && h.ID == a.ContainerID })
 	if i < 0 || !c.hasDriver(j.Spec.Driver) {
 		return refuse("task %s has just started, or just ended", id)
 	}
 	s := Start{Key: k, Epoch: epoch, Restarts: a.Restarts + 1, Why: "asked to"}
-	old := c.containers[i]
+	old := c.listing.Held[i]
 	c.update(k, epoch, now, func(a *Assignment) { a.starting(s) })
-	return c.flowOfStart(s, func(f *Flow, spec *runtime.Spec) { f.restart(old, spec) }), nil
+	return c.flowOfStart(s, func(f *nodeFlow, spec *runtime.Spec) { f.restart(old, spec) }).Flow, nil
 }
 
 // notRestarted undoes a RestartTask: the task goes on, since the next one could not be started.
@@ -272,7 +272,7 @@ func (c *Core) report(r Report, now time.Time) {
 		case r.NoPlatform:
 			if j := c.index.jobs[r.Key.Job]; j != nil {
 				c.noteAbsent(j.specFor(a).PinnedImage(), now)
-				if j.global() && a.Replaces == "" { // the job wants no task here, unless an earlier version had one
+				if j.Lifecycle().Global && a.Replaces == "" { // the job wants no task here, unless an earlier version had one
 					a.State, a.Declined = api.Stopped, true
 				}
 			}
@@ -327,7 +327,7 @@ func (c *Core) update(k SlotKey, epoch uint64, now time.Time, change func(*Assig
 	if a == *old {
 		return
 	}
-	a.Stamp.Minor, a.Stamp.Writer = old.Stamp.Minor+1, c.writer() // change may have raised the epoch
+	a.Stamp.Minor, a.Stamp.Writer = old.Stamp.Minor+1, string(c.writer) // change may have raised the epoch
 	c.put(a.Record, now)
 }
 
@@ -373,3 +373,6 @@ func (c *Core) publishedOn(a *Assignment, held []api.Port) string {
 	}
 	return ""
 }
+
+// complete reports whether all drivers have listed their containers.
+func (l Listing) complete() bool { return !l.At.IsZero() && len(l.Unlisted) == 0 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -39,7 +40,7 @@ type World struct {
 	owners    map[int]api.NodeID          // the nodes of the slots of global jobs; nil until indexes is called
 	order     []int                       // the keys of owners, sorted
 	orders    *orders                     // of the nodes, by job; nil if they are not remembered
-	meddling  Meddling
+	bug       planted.Bug
 }
 
 // World returns what this node knows now.
@@ -49,23 +50,23 @@ func (c *Core) World(now time.Time) *World { return c.keep(c.world(now)) }
 func (c *Core) world(now time.Time) *World {
 	w := &World{Self: c.cfg.ID, Now: now, Nodes: c.nodes(now), Unseen: c.unseen(), NotReady: c.notReady, name: c.cfg.Name, engine: c.engine, loss: c.loss, clones: c.clones}
 	w.Clock = c.clockState(w.Nodes, now)
-	w.read(c, c.index)
+	c.read(w, c.index)
 	return w
 }
 
 // keep returns w as it can be handed out.
 func (c *Core) keep(w *World) *World {
-	clear(c.owned)
+	clear(c.index.owned)
 	now := *c.index
-	w.read(c, &now)
+	c.read(w, &now)
 	w.orders, w.surpluses = nil, nil // what the plan has worked out
 	return w
 }
 
 // read makes w show what x and the memory of c have.
-func (w *World) read(c *Core, x *index) {
+func (c *Core) read(w *World, x *index) {
 	w.index, w.Slots, w.Homes, w.Volumes, w.Secrets, w.Job, w.Guests = x, x.slot, x.home, x.copiesOf, x.secret, x.job, x.guestsOf
-	w.Changed, w.Memory, w.Auctions, w.meddling = x.changedAt, c.memory, c.auctions, c.meddling
+	w.Changed, w.Memory, w.Auctions, w.bug = x.changedAt, c.memory, c.auctions, c.meddling.Bug
 }
 
 // Node returns what is known of a node. It is never nil.
@@ -127,7 +128,7 @@ func (w *World) Condition(j *JobRecord, k SlotKey) Condition {
 	switch {
 	case a == nil:
 		return Unserved
-	case j.atMostOnce():
+	case j.Lifecycle().AtMostOnce:
 		return w.conditionAtMostOnce(j, a)
 	case a.State == api.Complete:
 		return Done

@@ -70,13 +70,14 @@ func newAgent(h *host, boot string) *agent {
 	a.core = core.New(core.Config{
 		ID: h.id, Boot: boot, Cluster: "sim", Name: h.name, Capacity: h.room, Drivers: []string{driverName}, Allow: api.Allowances(), MaxStarts: 4,
 		Started: a.now(), Fresh: h.index == 0 && h.boots == 1 || h.sim.bug.Unsettled, Settle: 10 * time.Second, Forget: h.sim.plan.forget,
-		Around: around{a}, Random: h.sim.rng.Float64, NewID: h.sim.newID, Log: quiet(), IsMounted: h.isMounted(),
+		Around: around{a}, Random: h.sim.rng.Float64, NewID: h.sim.newID, Log: quiet(), Zones: time.LoadLocation, ChecksMounts: h.sim.plan.disks,
 	})
 	if h.sim.bug.Meddle != nil {
 		a.core.Meddle(h.sim.bug.Meddle(a.core))
 	}
 	a.core.SetEngine(h.engine.id())
 	a.core.SetMounted(h.mounts)
+	h.tellMounts(a)
 	a.core.SetLoss(h.loss)
 	a.table.Retention = h.sim.retention
 	a.table.SetMeta(h.disk.copy().meta)
@@ -219,7 +220,7 @@ func (a *agent) look() {
 		case core.Auction:
 			a.beginAuction(action)
 		case core.Rewrite:
-			a.sim.write(a.host, action.String(), action.Change())
+			a.sim.write(a.host, action.String(), core.ChangeOf(action))
 		case core.Relist:
 			a.relist()
 		case core.Stop:

@@ -40,7 +40,7 @@ func (w *worker) copyVolumes(e *core.CopyVolumes, done func(error)) {
 				}
 				if !ok {
 					v = volume{made: e.Volumes[name], left: true} // empty
-					if life, takes := dst.core.TakesCopy(name, w.id, dst.now()); takes && e.Copied {
+					if life, takes := dst.core.Volumes().TakesCopy(name, w.id, dst.now()); takes && e.Copied {
 						v.made = life
 					}
 				}
@@ -84,7 +84,7 @@ func (s *Sim) carryTo(at *host, st Step) {
 	if send == nil {
 		return
 	}
-	recs, err := a.core.SendTo(send, a.now())
+	recs, err := a.core.Volumes().SendTo(send, a.now())
 	if err != nil {
 		return
 	}

@@ -43,7 +43,7 @@ func (w *worker) updateCopies(e *core.UpdateCopies, done func(error)) {
 				for _, name := range e.Volumes {
 					v, ok := to.volumes[name]
 					foreign := ok && !v.left && !v.copied
-					if life, takes := dst.core.TakesCopy(name, w.id, dst.now()); !foreign && takes {
+					if life, takes := dst.core.Volumes().TakesCopy(name, w.id, dst.now()); !foreign && takes {
 						lives = append(lives, life)
 						continue
 					}

@@ -154,7 +154,7 @@ func (w *worker) fetch(e core.Fetch, done func(error)) {
 // run starts a container. The engine finishes that even if the agent has ended.
 func (w *worker) run(e *core.Run, done func(error)) {
 	engine := &w.host.engine
-	lease, err := w.core.FirstLease(e.Spec.Labels, w.now())
+	lease, err := w.core.Volumes().FirstLease(e.Spec.Labels, w.now())
 	if err != nil {
 		done(err)
 		return

@@ -23,7 +23,7 @@ func digestAt(t time.Duration) string { return fmt.Sprintf("sha256:%064x", int64
 // the answer.
 func (s *Sim) next(a *agent, change core.Change) (*core.JobRecord, error) {
 	change.CanAsk = true
-	next, err := a.core.Next(change, a.now())
+	next, err := a.core.Editor().Next(change, a.now())
 	if !errors.As(err, new(*core.AskRegistry)) {
 		if next != nil && next.Spec.Digest == "" { // not all nodes were known to read one
 			s.pinned[change.Name] = append(s.pinned[change.Name], "")
@@ -32,7 +32,7 @@ func (s *Sim) next(a *agent, change core.Change) (*core.JobRecord, error) {
 	}
 	change.CanAsk, change.Digest = false, digestAt(s.now)
 	s.pinned[change.Name] = append(s.pinned[change.Name], change.Digest)
-	return a.core.Next(change, a.now())
+	return a.core.Editor().Next(change, a.now())
 }
 
 // checkImage checks the image with which a task of a job starts.

@@ -28,7 +28,7 @@ func ledgerSpec(j *api.Job) {
 func (w *worker) askMembers(e *core.AskMembers, done func(error)) {
 	e.Promised = map[api.NodeID][]string{}
 	w.askEach(e.To, func(id api.NodeID, dst *agent, answer func(func())) {
-		names := dst.core.Promise(w.id, e.Pleas, dst.now())
+		names := dst.core.Volumes().Promise(w.id, e.Pleas, dst.now())
 		dst.durable(func() { answer(func() { e.Promised[id] = names }) })
 	}, done)
 }
@@ -37,7 +37,7 @@ func (w *worker) askMembers(e *core.AskMembers, done func(error)) {
 func (w *worker) findCopies(e *core.FindCopies, done func(error)) {
 	e.Found = map[api.NodeID]core.Copied{}
 	w.askEach(e.At, func(id api.NodeID, dst *agent, answer func(func())) {
-		found := core.Copied{Moment: dst.host.engine.moment(e.Volumes), Room: dst.core.HasRoom(e.Volumes, dst.now()), Taking: dst.core.Taking(e.Volumes, dst.now())}
+		found := core.Copied{Moment: dst.host.engine.moment(e.Volumes), Room: dst.core.Volumes().HasRoom(e.Volumes, dst.now()), Taking: dst.core.Volumes().Taking(e.Volumes, dst.now())}
 		answer(func() { e.Found[id] = found })
 	}, done)
 }

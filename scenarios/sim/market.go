@@ -157,7 +157,7 @@ func (a *agent) sendAward(au *auction, to api.NodeID, aw bidding.Award) {
 
 // receiveAward handles an award from another agent, or from this one.
 func (a *agent) receiveAward(from *agent, sent bool, aw bidding.Award, answer func(bidding.Answer)) {
-	recs, refusal := core.AwardRecords(aw)
+	recs, refusal := core.AwardRecords(aw, time.LoadLocation)
 	if len(recs) == 0 {
 		a.sim.broken("an award without a job: " + refusal.Reason)
 		return

@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -30,8 +31,8 @@ var _ = register(Script{
 		},
 	},
 	bugs: []Bug{
-		meddled("lost-table-trusted", "a node whose table is lost keeps the containers of jobs that it does not know", core.Meddling{TrustLost: true}),
-		meddled("any-table", "a lost table comes back only from a node that has had one all along", core.Meddling{AnyTable: true}),
+		meddled("lost-table-trusted", "a node whose table is lost keeps the containers of jobs that it does not know", core.Meddling{Bug: planted.TrustsLostTable}),
+		meddled("any-table", "a lost table comes back only from a node that has had one all along", core.Meddling{Bug: planted.TrustsAnyTable}),
 	},
 })
 

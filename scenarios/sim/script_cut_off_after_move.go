@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script moves the ledger, and cuts its new host off at about the time when the task starts there. Then a person moves it back.
@@ -24,6 +25,6 @@ var _ = register(Script{
 		p.addWrite(at+10*time.Second, 2, "move", jobLedger, 2)
 	},
 	bugs: []Bug{
-		meddled("guard-stays-behind", string(core.MovesAlong), core.Meddling{Without: core.MovesAlong}).from(6),
+		meddled("guard-stays-behind", "after a planned move, the new home needs the promises of the same members from the start", core.Meddling{Bug: planted.DropsQuorumOnMove}).from(6),
 	},
 })

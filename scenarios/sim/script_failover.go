@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script runs a database with copies, and then loses or cuts off its host, while others fail, leave, join
@@ -35,7 +36,7 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("writes-on", string(core.WhileHeld), core.Meddling{Without: core.WhileHeld}).from(44),
+		meddled("writes-on", "a task on a volume with copies runs only while its node reaches enough members", core.Meddling{Bug: planted.WritesWithoutLease}).from(44),
 		{Name: "no-leases", Rule: "such a task also ends if its agent cannot stop it", NoLeases: true, Seed: 2},
 		{Name: "later-lost", Rule: "what an earlier home has written last is kept", ForgetLater: true, Seed: 15},
 	},

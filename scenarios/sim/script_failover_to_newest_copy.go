@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script cuts off one host for a while, so that its copy is old if it has one, and then loses the host of
@@ -18,6 +19,6 @@ var _ = register(Script{
 		p.addOf(at+20*time.Second, "owner", jobLedger, "crash", 0)
 	},
 	bugs: []Bug{
-		meddled("any-copy", string(core.Newest), core.Meddling{Without: core.Newest}).from(1),
+		meddled("any-copy", "the newest copy takes over", core.Meddling{Bug: planted.PromotesAnyReplica}).from(1),
 	},
 })

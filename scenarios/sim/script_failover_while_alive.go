@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script has all others take the host of the ledger for dead, although it works, or divides the cluster
@@ -34,8 +35,8 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("promised-twice", string(core.ToOne), core.Meddling{Without: core.ToOne}).from(11),
-		meddled("promised-anew", string(core.AfterRestart), core.Meddling{Without: core.AfterRestart}).from(24),
-		meddled("few-promises", string(core.MoreThanHalf), core.Meddling{Without: core.MoreThanHalf}),
+		meddled("promised-twice", "a member promises a volume to one node at a time", core.Meddling{Bug: planted.GrantsTwice}).from(11),
+		meddled("promised-anew", "a member that restarts promises nothing to a node that takes over", core.Meddling{Bug: planted.GrantsAfterRestart}).from(24),
+		meddled("few-promises", "a node that takes over needs more than half", core.Meddling{Bug: planted.PromotesWithHalf}),
 	},
 })

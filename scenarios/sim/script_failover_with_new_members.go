@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script cuts off the host of the ledger with hosts that are new to the cluster. There are more of them
@@ -28,6 +29,6 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("new-voters", string(core.BothVoters), core.Meddling{Without: core.BothVoters}),
+		meddled("new-voters", "until enough members know whose promises count, those of before count too", core.Meddling{Bug: planted.SkipsJointQuorum}),
 	},
 })

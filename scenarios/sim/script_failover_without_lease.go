@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script kills the agent of the ledger for good at a moment when its container might have no lease: the
@@ -28,7 +29,7 @@ var _ = register(Script{
 		p.addOf(at+18*time.Second+time.Duration(rng.Int64N(int64(5*time.Second))), "owner", jobLedger, "kill", 0)
 	},
 	bugs: []Bug{
-		meddled("lease-after-start", string(core.LeaseFirst), core.Meddling{Without: core.LeaseFirst}).from(2),
-		meddled("lease-after-guard", string(core.LeaseBefore), core.Meddling{Without: core.LeaseBefore}),
+		meddled("lease-after-start", "such a task gets its lease before it starts", core.Meddling{Bug: planted.StartsWithoutLease}).from(2),
+		meddled("lease-after-guard", "no node can take over before the tasks that run have their leases", core.Meddling{Bug: planted.OpensFailoverEarly}),
 	},
 })

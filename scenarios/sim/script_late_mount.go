@@ -34,15 +34,21 @@ func (s *Sim) lateDisk(h *host, after time.Duration) {
 	h.crash()
 	h.unmounted = true
 	s.after(time.Second, h.boot)
-	s.after(time.Second+after, func() { h.unmounted = false })
+	s.after(time.Second+after, func() {
+		h.unmounted = false
+		h.tellMounts(h.agent)
+	})
 }
 
-// isMounted returns core.Config.IsMounted of the host.
-func (h *host) isMounted() func(string) bool {
-	if !h.sim.plan.disks {
-		return nil
+// tellMounts tells an agent of the host whether the disk is mounted. The agent may be nil.
+func (h *host) tellMounts(a *agent) {
+	switch {
+	case a == nil:
+	case h.unmounted:
+		a.core.SetUnmounted([]string{mountPoint})
+	default:
+		a.core.SetUnmounted(nil)
 	}
-	return func(dir string) bool { return dir == "/" || dir == mountPoint && !h.unmounted }
 }
 
 // mountsOf returns on which file systems directories are.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script has a host leave the cluster while volumes are on their way to it. They must not leave the cluster
@@ -23,7 +24,7 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("carried-away", "no node gets volumes while it leaves the cluster", core.Meddling{CarryAway: true}).from(307),
-		meddled("left-early", "a node that leaves waits for volumes that are on their way to it", core.Meddling{LeaveEarly: true}).from(21),
+		meddled("carried-away", "no node gets volumes while it leaves the cluster", core.Meddling{Bug: planted.MigratesToLeaver}).from(307),
+		meddled("left-early", "a node that leaves waits for volumes that are on their way to it", core.Meddling{Bug: planted.LeavesEarly}).from(21),
 	},
 })

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script cuts off the node of a task with data, and a person moves the task to another node. The first copy runs on. When the
@@ -26,6 +27,6 @@ var _ = register(Script{
 	},
 	steps: map[string]func(*Sim, *host, Step){"keep": keepTasks},
 	bugs: []Bug{
-		meddled("move-undone", "a node does not take a slot again that a person or a failover has moved", core.Meddling{RetakeAny: true}),
+		meddled("move-undone", "a node does not take a slot again that a person or a failover has moved", core.Meddling{Bug: planted.ReclaimsAnySlot}),
 	},
 })

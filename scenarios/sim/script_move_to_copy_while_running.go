@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script cuts off the host of the ledger, and a person moves the task to a copy while it still runs there.
@@ -22,6 +23,6 @@ var _ = register(Script{
 		p.addWrite(at+6*time.Second+time.Duration(rng.Int64N(int64(8*time.Second))), 1, "move", jobLedger, 1+rng.IntN(2))
 	},
 	bugs: []Bug{
-		meddled("hasty-move", string(core.MoveWaits), core.Meddling{Without: core.MoveWaits}),
+		meddled("hasty-move", "among three members, a task that a person moves to a copy waits until its home has stopped it", core.Meddling{Bug: planted.SkipsOldLease}),
 	},
 })

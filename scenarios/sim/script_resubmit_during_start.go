@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script fills the cluster with a job, and removes the job and submits it again while its tasks still
@@ -22,6 +23,6 @@ var _ = register(Script{
 		p.addWrite(at+3*time.Second, rng.IntN(p.Nodes), "submit", "web", 5*p.Nodes)
 	},
 	bugs: []Bug{
-		meddled("forget-starts", "a start that has begun counts as used room, even if another node has the slot by now", core.Meddling{ForgetStarts: true}),
+		meddled("forget-starts", "a start that has begun counts as used room, even if another node has the slot by now", core.Meddling{Bug: planted.ForgetsStarts}),
 	},
 })

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script runs a task whose volume has copies, while nodes fail, drain or are cut off, and the job wants
@@ -38,10 +39,10 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("copy-anyway", "a node takes a copy of a volume only if the table says that it is to have one", core.Meddling{CopyAnyway: true}).from(8),
+		meddled("copy-anyway", "a node takes a copy of a volume only if the table says that it is to have one", core.Meddling{Bug: planted.AcceptsAnyReplica}).from(8),
 		{Name: "copies-used", Rule: "no task starts on a copy that is kept for the case that its volume is lost", Written: copiesAsVolumes},
 		{Name: "copies-stay", Rule: "copies that no job wants any more are deleted", Written: copiesStay},
-		meddled("copies-dropped", "a copy is deleted only if a person asks for that", core.Meddling{DropUnnamed: true}).from(7),
+		meddled("copies-dropped", "a copy is deleted only if a person asks for that", core.Meddling{Bug: planted.DropsReplicas}).from(7),
 		{Name: "copied-once", Rule: "copies are brought up to date again and again", Meddle: copiedOnce},
 	},
 })

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script moves tasks with volumes from host to host, as users do and by draining, while agents end, hosts
@@ -44,7 +45,7 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("carried-running", "a task stops before the last difference of its volumes is copied to another node", core.Meddling{CarryRunning: true}),
-		meddled("carried-half", "another node uses the volumes of a task only when it has all of their data", core.Meddling{CarryHalf: true}).from(6),
+		meddled("carried-running", "a task stops before the last difference of its volumes is copied to another node", core.Meddling{Bug: planted.MigratesRunning}),
+		meddled("carried-half", "another node uses the volumes of a task only when it has all of their data", core.Meddling{Bug: planted.MigratesHalf}).from(6),
 	},
 })

@@ -16,10 +16,10 @@ func (s *Sim) setSecret(at *host, what, name string, n int) {
 		return
 	}
 	c, now := at.agent.core, at.agent.now()
-	r, err := c.RemoveSecret(name, now)
+	r, err := c.Editor().RemoveSecret(name, now)
 	if n > 0 {
 		value := fmt.Sprint(n)
-		r, err = c.SetSecret(name, core.SealedValue{Version: value, Size: len(value), Sealed: []byte(value)}, now)
+		r, err = c.Editor().SetSecret(name, core.SealedValue{Version: value, Size: len(value), Sealed: []byte(value)}, now)
 	}
 	if err == nil && r != nil {
 		s.store(at, what, *r)

@@ -109,7 +109,7 @@ func (s *Sim) overruled(t *gossip.Table) string {
 		if s.plan.ruled && r.Stamp != s.wrote[key] {
 			return "overruled: " + r.String() + " is not what a person wrote last"
 		}
-		if j, err := core.DecodeJob(r); err == nil && (slices.Equal(j.Spec.Command, spoiled) || slices.Equal(j.Spec.Command, misdirected)) {
+		if j, err := core.DecodeJob(r, time.LoadLocation); err == nil && (slices.Equal(j.Spec.Command, spoiled) || slices.Equal(j.Spec.Command, misdirected)) {
 			return "spoiled: " + r.String() + " still has a version that does not work"
 		}
 	}
@@ -126,8 +126,8 @@ func justBefore(r, old gossip.Record) gossip.Record {
 	if !isJob(r) || r.Removed || old.Removed || old.Stamp.Major != r.Stamp.Major {
 		return r
 	}
-	j, err := core.DecodeJob(r)
-	last, fault := core.DecodeJob(old)
+	j, err := core.DecodeJob(r, time.LoadLocation)
+	last, fault := core.DecodeJob(old, time.LoadLocation)
 	if err != nil || fault != nil || j.Version() != last.Version()+1 {
 		return r
 	}

@@ -100,7 +100,7 @@ func (s *Sim) removeVolumes(at *host, what string) {
 	}
 	a := at.agent
 	for _, name := range []string{"vault", "own-0", "own-1", jobShelf} {
-		recs, err := a.core.RemoveVolume(name, "", a.now())
+		recs, err := a.core.Volumes().RemoveVolume(name, "", a.now())
 		if err != nil {
 			continue
 		}

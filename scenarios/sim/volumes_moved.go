@@ -51,7 +51,7 @@ func (s *Sim) move(at *host, st Step) {
 			s.useCopies(s.hosts[st.N], c.Volumes)
 		}
 	}
-	recs, err := a.core.MoveToCopy(k, to, taken, a.now())
+	recs, err := a.core.Volumes().MoveToCopy(k, to, taken, a.now())
 	if err != nil {
 		i := slices.IndexFunc(s.hosts, func(h *host) bool {
 			return h.agent != nil && len(h.engine.lostVolumes(slices.Clone(names))) == len(names)
@@ -59,7 +59,7 @@ func (s *Sim) move(at *host, st Step) {
 		if i < 0 || st.N >= 0 {
 			return
 		}
-		if recs, err = a.core.Move(k, api.Node{ID: s.hosts[i].id, Name: s.hosts[i].name}, a.now()); err != nil {
+		if recs, err = a.core.Volumes().Move(k, api.Node{ID: s.hosts[i].id, Name: s.hosts[i].name}, a.now()); err != nil {
 			return
 		}
 	}

@@ -103,7 +103,7 @@ func WriterOf(s gossip.Stamp) string {
 
 func tasksOf(j api.Job) string {
 	switch {
-	case j.Type == api.GlobalJob:
+	case core.LifecycleOf(&j).Global:
 		return "one task on each node"
 	case j.Replicas == 1:
 		return "1 replica"

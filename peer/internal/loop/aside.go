@@ -22,13 +22,13 @@ import (
 func (p *Loop) asideName(volume string) string {
 	p.Lock()
 	defer p.Unlock()
-	return p.Core.AsideName(volume, time.Now())
+	return p.Core.Volumes().AsideName(volume, time.Now())
 }
 
 // recordAside is aside.Keeper.Record.
 func (p *Loop) recordAside(ctx context.Context, r aside.Record) error {
 	_, err := p.WriteData(ctx, "volume "+r.Volume.Source, func(now time.Time) ([]gossip.Record, error) {
-		return p.Core.NoteAside(r.Volume, r.Made, core.AsideOf{Volume: r.Of, Why: r.Why, Filled: r.Filled}, now)
+		return p.Core.Volumes().NoteAside(r.Volume, r.Made, core.AsideOf{Volume: r.Of, Why: r.Why, Filled: r.Filled}, now)
 	})
 	return err
 }
@@ -58,7 +58,7 @@ func (p *Loop) ownAsides(ctx context.Context) (a rpc.Answer) {
 func (p *Loop) noteFault(volume, text string) {
 	p.Lock()
 	defer p.UnlockAndPut() // which does not wait for the disk, and that may be full
-	p.Core.NoteFault(volume, text, time.Now())
+	p.Core.Volumes().NoteFault(volume, text, time.Now())
 }
 
 // announce makes an event about a volume of this node on all nodes that answer. It writes no record, since the disk may be full.

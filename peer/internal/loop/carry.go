@@ -57,7 +57,7 @@ func (p *Loop) prepareJob(ctx context.Context, job string) error {
 func (p *Loop) isRemoved(name string) bool {
 	p.Lock()
 	defer p.Unlock()
-	return slices.ContainsFunc(p.Core.Undeleted(), func(d core.Discard) bool { return d.Volume.Name == name })
+	return slices.ContainsFunc(p.Core.Volumes().Undeleted(), func(d core.Discard) bool { return d.Volume.Name == name })
 }
 
 // carrying are the volumes that one flow copies to another node, by name.

@@ -30,15 +30,15 @@ var errNoVolumes = errors.New("no driver of this node has named volumes")
 func (p *Loop) takesCopy(volume string, home peer.ID) (life int64, ok bool) {
 	p.Lock()
 	defer p.Unlock()
-	return p.Core.TakesCopy(volume, api.NodeID(home.String()), time.Now())
+	return p.Core.Volumes().TakesCopy(volume, api.NodeID(home.String()), time.Now())
 }
 
 // knownOf is copies.Config.Known.
 func (p *Loop) knownOf(volume string) replicate.Known {
 	p.Lock()
 	defer p.Unlock()
-	known := replicate.Known{Node: p.Config.Name, Tenure: p.Core.Tenure(volume)}
-	if own := p.Core.OwnRecord(volume); own != nil {
+	known := replicate.Known{Node: p.Config.Name, Tenure: p.Core.Volumes().Tenure(volume)}
+	if own := p.Core.Volumes().OwnRecord(volume); own != nil {
 		known.Life, known.Left = int64(own.Stamp.Major), own.Until
 	}
 	return known
@@ -61,7 +61,7 @@ func (p *Loop) inspectVolumes(ctx context.Context, e *core.InspectVolumes) (err 
 // revive is [copies.Copies.Revive] for a volume, if this node is its home.
 func (p *Loop) revive(ctx context.Context, volume string) error {
 	p.Lock()
-	own := p.Core.OwnRecord(volume)
+	own := p.Core.Volumes().OwnRecord(volume)
 	p.Unlock()
 	if p.copies == nil || own == nil || own.Removed || own.Copy || !own.Until.IsZero() {
 		return nil

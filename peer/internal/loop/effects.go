@@ -48,7 +48,9 @@ func (p *Loop) carryOutIn(life context.Context, f *core.Flow) func(context.Conte
 			if err != nil && life.Err() != nil {
 				return
 			}
+			unmounted := p.unmounted()
 			p.Lock()
+			p.Core.SetUnmounted(unmounted)
 			e = f.Resume(err, time.Now())
 			p.UnlockAndPut()
 		}

@@ -55,7 +55,7 @@ func (p *Loop) askEach(ctx context.Context, ids []api.NodeID, q rpc.Question, ta
 // are promised.
 func (p *Loop) promise(ctx context.Context, from api.NodeID, pleas []core.Plea) rpc.Answer {
 	p.Lock()
-	names := p.Core.Promise(from, pleas, time.Now())
+	names := p.Core.Volumes().Promise(from, pleas, time.Now())
 	p.Unlock()
 	err := p.Replica.Flush(ctx)
 	if err != nil && p.Replica.DiskFull() != nil {
@@ -78,6 +78,6 @@ func (p *Loop) firstLease(l runtime.Labels) func() (time.Time, error) {
 	return func() (time.Time, error) {
 		p.Lock()
 		defer p.Unlock()
-		return p.Core.FirstLease(l, time.Now())
+		return p.Core.Volumes().FirstLease(l, time.Now())
 	}
 }

@@ -71,7 +71,9 @@ func (p *Loop) awaitChange(ctx context.Context, tick <-chan time.Time) bool {
 
 // turn is one look: it asks the core what to do, and begins that.
 func (p *Loop) turn(ctx context.Context, now time.Time) {
+	unmounted := p.unmounted()
 	p.Lock()
+	p.Core.SetUnmounted(unmounted)
 	p.runObserved()
 	if p.Core.Wake(now) {
 		p.Unlock()

@@ -74,7 +74,7 @@ func (p *Loop) release(r core.Release) {
 
 // beginRewrite prepares to change a job. Lock held.
 func (p *Loop) beginRewrite(a core.Rewrite) func(context.Context) {
-	ch := a.Change()
+	ch := core.ChangeOf(a)
 	done := p.Core.Hold(ch.Name)
 	return func(ctx context.Context) {
 		if _, err := p.Write(ctx, ch); err != nil {
@@ -177,7 +177,9 @@ func (p *Loop) award(ctx context.Context, from api.NodeID, aw bidding.Award) bid
 			p.lookUpAddresses()
 		}
 		lost := p.lostVolumes(ctx, strings.TrimPrefix(job.Key, core.JobPrefix), awardedSlots(aw))
+		unmounted := p.unmounted()
 		p.Lock()
+		p.Core.SetUnmounted(unmounted)
 		var recs []gossip.Record
 		recs, refusals = p.Core.Accept(from, aw, job, lost, time.Now())
 		p.Unlock()
@@ -207,7 +209,7 @@ func awardedSlots(aw bidding.Award) (slots []int) {
 // mergeAward puts the records of an award into the table before anything is decided. It accepts
 // records only from nodes with which this one has compared tables.
 func (p *Loop) mergeAward(from api.NodeID, aw bidding.Award) (job gossip.Record, refusal *api.Refusal) {
-	recs, refusal := core.AwardRecords(aw)
+	recs, refusal := core.AwardRecords(aw, state.Zone)
 	if len(recs) == 0 {
 		return gossip.Record{}, refusal
 	}

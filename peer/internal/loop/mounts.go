@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
 )
@@ -28,6 +29,7 @@ func (p *Loop) loadMounts() {
 		p.Log.WithError(err).WithField("file", path).Warn("it is not known on which disks the data of tasks were: none is waited for")
 	}
 	p.Core.SetMounted(all)
+	p.mounted.Store(&all)
 }
 
 // findMounts asks a driver on which file systems directories are.
@@ -47,6 +49,7 @@ func (p *Loop) saveMounts() error {
 	defer p.mountsNote.Unlock()
 	p.Lock()
 	all := p.Core.Mounted()
+	p.mounted.Store(&all)
 	p.Unlock()
 	b, err := json.Marshal(all)
 	if err == nil {
@@ -56,4 +59,14 @@ func (p *Loop) saveMounts() error {
 		p.Log.WithError(err).Warn("after a restart it will not be known on which disks the data of tasks are")
 	}
 	return err
+}
+
+// unmounted asks the kernel at which mount points of tasks' data nothing is mounted, for [core.Core.SetUnmounted]. It needs no lock,
+// and reads nothing while all data are on the root file system.
+func (p *Loop) unmounted() []string {
+	noted, d := p.mounted.Load(), state.DriverWith[runtime.MountDriver](p.State)
+	if noted == nil || d == nil {
+		return nil
+	}
+	return core.Unmounted(*noted, d.IsMounted)
 }

@@ -85,7 +85,7 @@ func (p *Loop) nameTasks() {
 	for _, h := range p.Core.Listing().Held {
 		if j := p.Core.Job(h.Labels.Job); j != nil && h.State == runtime.Running && h.Address.IsValid() {
 			tasks = append(tasks, mesh.Task{
-				ID: h.Labels.Task().String(), Job: j.Spec.Name, Only: j.Spec.Replicas == 1 && j.Spec.Type != api.GlobalJob,
+				ID: h.Labels.Task().String(), Job: j.Spec.Name, Only: j.Spec.Replicas == 1 && !j.Lifecycle().Global,
 				Project: j.Spec.Project(), Networks: j.Spec.Networks(), Address: h.Address,
 			})
 		}

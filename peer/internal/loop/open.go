@@ -11,9 +11,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/exitae337/orchestergo/bidding/auctions"
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/tunnel"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/internal/images"
 	"github.com/exitae337/orchestergo/peer/internal/mesh"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -21,7 +24,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/replicate"
 	"github.com/exitae337/orchestergo/peer/volume/scrub"
 	"github.com/exitae337/orchestergo/runtime"
-	"golang.org/x/sync/errgroup"
 )
 
 const restartGrace = 60 * time.Second // how long a node that stops asks the others to wait for it
@@ -55,8 +57,9 @@ type Loop struct {
 	observed  []func()   // functions for the next look, see observe
 
 	views      views
-	mountsNote sync.Mutex // held while it is noted on which file systems data are
-	engineNote sync.Mutex // held while the id of the container engine is read or written
+	mounted    atomic.Pointer[map[string]core.Mounted] // what the core has noted of file systems, for readers without its lock
+	mountsNote sync.Mutex                              // held while it is noted on which file systems data are
+	engineNote sync.Mutex                              // held while the id of the container engine is read or written
 
 	// The lock of the state guards all below.
 	queued        []func(context.Context) // for the loop to begin

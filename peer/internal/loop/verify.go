@@ -75,7 +75,7 @@ func (p *Loop) copyNow(from api.NodeID, q rpc.Question) rpc.Answer {
 		return rpc.Answer{Error: api.Errorf(api.Invalid, "the question is about one volume")}
 	}
 	p.Lock()
-	kept, busy, fault := p.Core.CopyNow(q.Names[0], from, time.Now())
+	kept, busy, fault := p.Core.Volumes().CopyNow(q.Names[0], from, time.Now())
 	p.Unlock()
 	if !kept {
 		return rpc.Answer{Error: api.Errorf(api.NotReady, "%s, which has the volume, does not update its copies now: that takes a job with --copies that is not being moved", p.Config.Name)}

@@ -135,7 +135,7 @@ func (p *Requests) notRestored(f replica.Aside) (left []asideJob, restored []str
 			continue
 		}
 		h := asideJob{file: f}
-		h.job, h.fault = core.DecodeJob(r)
+		h.job, h.fault = core.DecodeJob(r, state.Zone)
 		if h.fault == nil {
 			if now := w.Job(h.job.Spec.Name); now != nil && now.Restored == h.job.Life() {
 				restored = append(restored, jobOf(r))

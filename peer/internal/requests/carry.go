@@ -69,7 +69,7 @@ func (p *Requests) sendTask(ctx context.Context, k core.SlotKey, to api.Node, co
 			return out, nil
 		}
 	}
-	_, err = p.WriteData(ctx, "the volumes of "+k.String(), func(now time.Time) ([]gossip.Record, error) { return p.Core.SendTo(s, now) })
+	_, err = p.WriteData(ctx, "the volumes of "+k.String(), func(now time.Time) ([]gossip.Record, error) { return p.Core.Volumes().SendTo(s, now) })
 	out.sent = err == nil
 	return out, err
 }

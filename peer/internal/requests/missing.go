@@ -32,7 +32,7 @@ func (p *Requests) MissingImages(ctx context.Context) ([]api.MissingImage, error
 	type need struct{ image, pull string }
 	others, missing := p.withDriver(w, d.Name()), map[need]*bool{}
 	jobs := slices.DeleteFunc(slices.Clone(w.CurrentJobs()), func(j *core.JobRecord) bool {
-		return j.Spec.Driver != d.Name() || j.Stopped || j.Spec.Type == api.BatchJob && j.Spec.Schedule == ""
+		return j.Spec.Driver != d.Name() || j.Stopped || j.Lifecycle().Batch && !j.Lifecycle().Scheduled
 	})
 	var searches errgroup.Group
 	searches.SetLimit(searchesAtOnce)

@@ -93,7 +93,7 @@ func (m *move) homeHasLost(ctx context.Context, copies *core.Copies) bool {
 func (m *move) record(ctx context.Context, on api.Node, taken core.Taken) error {
 	taken.Written = map[string]int{}
 	_, err := m.WriteData(ctx, "the home of "+m.slot.String(), func(now time.Time) ([]gossip.Record, error) {
-		return m.Core.MoveToCopy(m.slot, on, taken, now)
+		return m.Core.Volumes().MoveToCopy(m.slot, on, taken, now)
 	})
 	return err
 }
@@ -108,7 +108,7 @@ func (m *move) stay(ctx context.Context, copies *core.Copies) error {
 		return m.World().LostAtHome(m.slot, copies.Home, lost)
 	}
 	m.note = "stays on " + m.to.Name + " with the data that are there; a copy with other data sets these aside"
-	_, err = m.WriteData(ctx, "the volumes of "+m.slot.String(), func(now time.Time) ([]gossip.Record, error) { return m.Core.StayWith(copies.Volumes, now) })
+	_, err = m.WriteData(ctx, "the volumes of "+m.slot.String(), func(now time.Time) ([]gossip.Record, error) { return m.Core.Volumes().StayWith(copies.Volumes, now) })
 	return err
 }
 

@@ -137,7 +137,7 @@ func findSlot(w *core.World, id api.TaskID, typed string) (j *core.JobRecord, k 
 		err = api.Errorf(api.TaskNotFound, "no task %s: no job is named %s", typed, id.Job)
 	case w.Wants(j, id.Index) || w.Slots(j.Slot(id.Index)) != nil:
 		k = j.Slot(id.Index)
-	case j.Spec.Type == api.GlobalJob:
+	case j.Lifecycle().Global:
 		err = api.Errorf(api.TaskNotFound, "job %s has no task %s: it has one on each node that may run it", id.Job, id.Slot()).WithHint("orch ps %s lists them", id.Job)
 	default:
 		err = api.Errorf(api.TaskNotFound, "job %s has no task %s (it has %d)", id.Job, api.IndexName(id.Index), j.Spec.Replicas)

@@ -58,7 +58,7 @@ func (p *Requests) restoreVolume(ctx context.Context, v api.VolumeCreation) ([]a
 	if err := p.Tell(ctx, from, q); err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoWait)
 		defer cancel()
-		_, undo := p.WriteData(ctx, "volume "+v.Name, func(now time.Time) ([]gossip.Record, error) { return p.Core.WithdrawVolume(v.Name, now) })
+		_, undo := p.WriteData(ctx, "volume "+v.Name, func(now time.Time) ([]gossip.Record, error) { return p.Core.Volumes().WithdrawVolume(v.Name, now) })
 		if undo != nil {
 			p.Log.WithError(undo).WithField("volume", v.Name).Warn("a volume that has not got its data stays: orch volume rm removes it")
 		}

@@ -48,7 +48,7 @@ func (p *Requests) SetSecret(ctx context.Context, name string, value []byte) err
 				sealed.Version = old.Version // it may come from an earlier secret of the cluster
 			}
 		}
-		r, err := p.Core.SetSecret(name, sealed, now)
+		r, err := p.Core.Editor().SetSecret(name, sealed, now)
 		if r != nil && refusal != nil { // the same value again feeds nobody, and each deploy sends it
 			return nil, refusal
 		}
@@ -66,6 +66,6 @@ func (p *Requests) RemoveSecret(ctx context.Context, name string) (api.Secret, e
 	if err := may(ctx, p.World, (*rights.Cluster).OwnsSecret, name); err != nil {
 		return api.Secret{}, err
 	}
-	_, err = p.WriteOne(ctx, "secret "+name, func(now time.Time) (*gossip.Record, error) { return p.Core.RemoveSecret(name, now) })
+	_, err = p.WriteOne(ctx, "secret "+name, func(now time.Time) (*gossip.Record, error) { return p.Core.Editor().RemoveSecret(name, now) })
 	return was, err
 }

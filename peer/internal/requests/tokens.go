@@ -39,7 +39,7 @@ func (p *Requests) CreateToken(ctx context.Context, r api.TokenRequest) (api.New
 	}
 	value := api.TokenPrefix + rand.Text() + "-" + issuer.Fingerprint()
 	hash := sha256.Sum256([]byte(value))
-	_, err = p.WriteOne(ctx, "token "+r.Name, func(now time.Time) (*gossip.Record, error) { return p.Core.CreateToken(r, hash, now) })
+	_, err = p.WriteOne(ctx, "token "+r.Name, func(now time.Time) (*gossip.Record, error) { return p.Core.Editor().CreateToken(r, hash, now) })
 	if err != nil {
 		return api.NewToken{}, err
 	}
@@ -58,7 +58,7 @@ func (p *Requests) RemoveToken(ctx context.Context, name string) (was api.Token,
 				was = t
 			}
 		}
-		return p.Core.RemoveToken(name, now)
+		return p.Core.Editor().RemoveToken(name, now)
 	})
 	return was, err
 }

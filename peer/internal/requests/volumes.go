@@ -88,7 +88,7 @@ func (p *Requests) RemoveVolume(ctx context.Context, name, node string) ([]api.V
 	}
 	var recs []gossip.Record // of all tries
 	_, err = p.WriteData(ctx, "volume "+name, func(now time.Time) ([]gossip.Record, error) {
-		next, err := p.Core.RemoveVolume(name, from.ID, now)
+		next, err := p.Core.Volumes().RemoveVolume(name, from.ID, now)
 		if len(recs) > 0 && api.CodeOf(err) == api.VolumeNotFound { // the write that got in first says that a node has deleted it
 			return nil, nil
 		}

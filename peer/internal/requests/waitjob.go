@@ -28,7 +28,7 @@ func (p *Requests) WaitJob(ctx context.Context, name string, goal api.Goal) (job
 			return job, false, core.JobNotFound(name)
 		case !there:
 			reached = !p.hasTasks(ctx, name)
-		case goal == api.GoalComplete && job.Type != api.BatchJob && job.Restart.Policy == "always":
+		case goal == api.GoalComplete && !core.LifecycleOf(&job).Batch && job.Restart.Policy == "always":
 			return job, false, api.Errorf(api.Invalid, "job %s is a service that always runs: it never completes", name).WithHint("wait for running or gone")
 		default:
 			reached = isReached(job, goal)

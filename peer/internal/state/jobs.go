@@ -29,7 +29,7 @@ func (p *State) Write(ctx context.Context, ch core.Change) (w api.Written, err e
 		now := time.Now()
 		p.Lock()
 		old := p.Core.Job(ch.Name)
-		next, err := p.Core.Next(ch, now)
+		next, err := p.Core.Editor().Next(ch, now)
 		p.Unlock()
 		switch {
 		case p.AskRegistry(ctx, &ch, err, &refused):
@@ -64,7 +64,7 @@ func (p *State) Write(ctx context.Context, ch core.Change) (w api.Written, err e
 func (p *State) done(ch core.Change) bool {
 	p.Lock()
 	defer p.Unlock()
-	return p.Core.Done(ch)
+	return p.Core.Editor().Done(ch)
 }
 
 // overtaken returns the error of a write that another node's write at the same time has replaced.
@@ -94,7 +94,7 @@ func (p *State) confirm(ctx context.Context, name string) (api.Written, error) {
 
 // written returns the answer to a write of r, which the table has.
 func (p *State) written(r gossip.Record, disks, wanted int) (api.Written, error) {
-	j, err := core.DecodeJob(r)
+	j, err := core.DecodeJob(r, Zone)
 	if err != nil {
 		return api.Written{}, err
 	}

@@ -41,8 +41,9 @@ func (p *State) newCore(now time.Time) *core.Core {
 		Version: p.Config.Version.Version, Capacity: p.Config.Capacity, Labels: p.Config.Labels, Drivers: slices.Collect(maps.Keys(p.Drivers)), Allow: p.Config.Allow,
 		OwnPorts:  append([]int{p.Config.GossipPort, p.Config.PeerPort}, p.Config.APIPorts...),
 		PublishOn: p.Config.PublishOn, Snap: snap, MaxStarts: MaxStarts(), Started: now, Fresh: p.Config.Fresh, Probation: p.Config.Probation, Ended: p.Config.Ended, Settle: settle, Leftover: leftover,
-		Around: around{p}, Random: rand.Float64, NewID: newBoot, Log: p.Log, IsMounted: p.isMounted(),
-		Changed: p.changed, Failed: func(driver string) { p.Metrics.Failures.WithLabelValues(driver).Inc() }, Retried: p.Revisions.Bump,
+		Around: around{p}, Random: rand.Float64, NewID: newBoot, Log: p.Log, Zones: Zone,
+		ChecksMounts: DriverWith[runtime.MountDriver](p) != nil,
+		Changed:      p.changed, Failed: func(driver string) { p.Metrics.Failures.WithLabelValues(driver).Inc() }, Retried: p.Revisions.Bump,
 	})
 }
 

@@ -39,7 +39,7 @@ func (p *State) SealAgain(ctx context.Context) error {
 		all, err := p.World().ShowSecrets("")
 		for _, s := range all {
 			_, failed := p.WriteOne(ctx, "secret "+s.Name, func(now time.Time) (*gossip.Record, error) {
-				return p.Core.SealAgain(s.Name, func(v core.SealedValue) (core.SealedValue, bool) { return p.renewed(s.Name, v) }, now)
+				return p.Core.Editor().SealAgain(s.Name, func(v core.SealedValue) (core.SealedValue, bool) { return p.renewed(s.Name, v) }, now)
 			})
 			err = errors.Join(err, failed)
 		}

@@ -1,0 +1,43 @@
+package core
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// An Editor makes the records for writes to jobs, secrets and tokens. It writes nothing itself. It is a view of one node at one
+// instant, and has to be used before that node changes.
+type Editor struct {
+	Self     api.NodeID
+	Name     string // of the node
+	Version  string // of orch on the node
+	OwnPorts []int  // on which the agent listens, so that no job may have them
+	Writer   Writer
+	Zones    Zones
+	Index    *index
+
+	NotReady error         // why the node accepts no writes yet; nil if it does
+	ClockOff time.Duration // how far the node's clock is from those of the others
+
+	// World returns what the node knows. It is a function, since that is costly and few writes need it.
+	World func(now time.Time) *World
+}
+
+// ChangeOf returns the change that an action of the node makes to its job.
+func ChangeOf(a Rewrite) Change {
+	switch a := a.(type) {
+	case Inherit:
+		return inherit(a)
+	case RollBack:
+		return rollBack(a)
+	case BeginRun:
+		return beginRun(a)
+	case ResetTimer:
+		return resetTimer(a)
+	case Follow:
+		return followSecrets(a)
+	}
+	panic(fmt.Sprintf("no change for the action %T", a))
+}

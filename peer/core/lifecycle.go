@@ -1,0 +1,30 @@
+package core
+
+import "github.com/exitae337/orchestergo/api"
+
+// A Lifecycle says what kind of job something is: how many slots it wants, and what it means that a task ends. The zero value is
+// a replicated service. Code in peer asks this value, and not the fields of a job that it follows from.
+type Lifecycle struct {
+	Global    bool // one slot on each node that may run the job, in place of numbered slots
+	Batch     bool // tasks run to completion. Such a job is never updated in place: another specification is a new incarnation
+	Scheduled bool // a batch job that runs again by a cron schedule, each time as a new incarnation
+
+	// AtMostOnce says that no task of a batch job starts a second time, even if it is lost, so that one node alone awards them.
+	// That depends on the record: a job that release a3dea1c stored has no such node until one adopts it.
+	AtMostOnce bool
+}
+
+// LifecycleOf returns the lifecycle that a specification asks for. AtMostOnce is false, since only a record can tell.
+func LifecycleOf(spec *api.Job) Lifecycle {
+	return Lifecycle{Global: spec.Type == api.GlobalJob, Batch: spec.Type == api.BatchJob, Scheduled: spec.Schedule != ""}
+}
+
+// Lifecycle returns what kind of job j is. A nil job has the zero value.
+func (j *JobRecord) Lifecycle() Lifecycle {
+	if j == nil {
+		return Lifecycle{}
+	}
+	l := LifecycleOf(&j.Spec)
+	l.AtMostOnce = j.Taker != nil
+	return l
+}

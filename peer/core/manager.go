@@ -1,0 +1,158 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/planted"
+)
+
+// Host is what a [Manager] needs of the node that it belongs to. Its methods are called only while the node calls the Manager or
+// resumes one of its flows.
+type Host interface {
+	// World returns what the node knows now. The result is valid until the next write.
+	World(now time.Time) *World
+	// Listing returns the node's last list of its containers.
+	Listing() Listing
+	// Free returns the resources of the node that no task has.
+	Free() api.Resources
+	// DiskFull reports whether the disk with the node's data directory counts as full.
+	DiskFull() bool
+	// MissingDisk returns the mount point below which a slot had its data if nothing is mounted there now, or "".
+	MissingDisk(k SlotKey) string
+	// AbandonsTasks reports whether a node that drains or leaves no longer waits for its tasks to move.
+	AbandonsTasks(now time.Time) bool
+
+	// Put encodes a record, applies it to the index, and queues it for the table.
+	Put(encode func(time.Time) (gossip.Record, error), now time.Time)
+	// UpdateSlot changes the node's own record of the attempt with that epoch, unless the attempt has ended.
+	UpdateSlot(k SlotKey, epoch uint64, now time.Time, change func(*Assignment))
+	// Report writes the state of one of the node's attempts.
+	Report(r Report, now time.Time)
+
+	// NewFlow returns a flow that runs body, and that the node stops when it ends itself.
+	NewFlow(body func(*Flow)) *Flow
+	// DryLot returns an auction that awards nothing, and asks the nodes for which may is true whether they would take a slot of j.
+	// Some is false if there is no such node.
+	DryLot(j *JobRecord, slot int, reason string, now time.Time, may func(*Node) bool) (lot bidding.Lot, some bool)
+
+	// Busy reports whether a flow works on the containers of a slot.
+	Busy(k SlotKey) bool
+	// BeginWork makes a slot busy until the matching EndWork, so that the reconciler leaves its containers alone.
+	BeginWork(k SlotKey)
+	// EndWork undoes one BeginWork.
+	EndWork(k SlotKey)
+	// NoteStopAsked notes that a container is being stopped on purpose, so that its exit is no failure.
+	NoteStopAsked(container string, now time.Time)
+}
+
+// ManagerConfig is the configuration of a [Manager].
+type ManagerConfig struct {
+	Self    api.NodeID
+	Name    string    // of the node
+	Started time.Time // when this boot began
+	Writer  Writer
+	Index   *index // the node's own, which the Manager only reads
+	Log     logrus.FieldLogger
+}
+
+// A Manager decides about the named volumes of one node: it migrates and replicates those of which the node is the primary, keeps
+// their leases, promotes and demotes replicas, and deletes removed volumes. It is not safe for concurrent use.
+type Manager struct {
+	host    Host
+	self    api.NodeID
+	name    string
+	started time.Time
+	writer  Writer
+	index   *index
+	log     logrus.FieldLogger
+	engine  string // the id of the node's container engine; "" while it is not known
+	bug     planted.Bug
+
+	discards map[VolumeKey]*discard // removed volumes that the engine has to delete, or has deleted
+	carrying map[string]*carriage   // by volume: what has to go to other nodes
+
+	upkeeps  map[string]*upkeep // by the first volume of a group: the state of its replication
+	copiesAt time.Time          // when to look at the replicas again
+	dated    map[string]bool    // the first volumes of groups whose replicas here have their snapshot time in the table
+
+	promised map[string]promise            // by volume: the lease that this node has granted as a voter
+	vows     map[string]map[api.NodeID]vow // by volume and voter: the grants that this node has as the primary
+	trusts   time.Time                     // since when this node collects grants: its start, or the end of its last stall
+	askedAt  time.Time                     // when this node last asked the voters for grants
+	asking   bool                          // a request for grants is under way
+
+	leases  map[string]time.Time // by container: the end of the lease that its fence is known to have; zero is never
+	leasing bool                 // a flow is passing leases to the fence
+	leaseAt time.Time            // no such flow begins before this time, since the last one failed
+
+	candidacies map[string]candidacy // by volume: this node's tries to promote its replica
+	demoteAt    map[string]time.Time // by volume: this node does not try to demote it before that time
+}
+
+// NewManager returns the Manager of a node that has just started.
+func NewManager(cfg ManagerConfig, host Host) *Manager {
+	return &Manager{
+		host: host, self: cfg.Self, name: cfg.Name, started: cfg.Started, writer: cfg.Writer, index: cfg.Index, log: cfg.Log,
+		discards: map[VolumeKey]*discard{}, carrying: map[string]*carriage{}, upkeeps: map[string]*upkeep{}, dated: map[string]bool{},
+		promised: map[string]promise{}, vows: map[string]map[api.NodeID]vow{}, trusts: cfg.Started, leases: map[string]time.Time{},
+		candidacies: map[string]candidacy{}, demoteAt: map[string]time.Time{},
+	}
+}
+
+// SetEngine says which id the node's container engine has, or "" if that is not known yet.
+func (m *Manager) SetEngine(id string) { m.engine = id }
+
+// Plant plants a bug. Only the simulator does that.
+func (m *Manager) Plant(b planted.Bug) { m.bug = b }
+
+// NoteStall forgets all grants, since the agent's process has not run for a while and they may have expired.
+func (m *Manager) NoteStall(now time.Time) {
+	m.trusts = now
+	clear(m.vows)
+}
+
+// Reconcile returns what the node should do about its volumes now. Each action has to be executed by the flow that [Manager.Flow]
+// returns for it, before the next call.
+func (m *Manager) Reconcile(w *World) []Action {
+	return slices.Concat(m.discard(w.Now), m.carry(w), m.lookAfterCopies(w), m.renew(w), m.extend(w), m.takeOver(w), m.demote(w))
+}
+
+// Flow returns the flow that executes an action of Reconcile, or nil for any other action.
+func (m *Manager) Flow(a Action) *Flow {
+	switch a := a.(type) {
+	case Carry:
+		return m.flowOfCarry(a)
+	case Copy:
+		return m.flowOfCopy(a)
+	case Date:
+		return m.flow(func(f *volumeFlow) { f.date(a) })
+	case Renew:
+		return m.flowOfRenew()
+	case Extend:
+		return m.flowOfExtend(a)
+	case Demote:
+		return m.flowOfDemote(a)
+	case TakeOver:
+		return m.flowOfTakeOver(a)
+	case Discard:
+		return m.flow(func(f *volumeFlow) { f.discard(a) })
+	}
+	return nil
+}
+
+// A volumeFlow is a flow of a Manager.
+type volumeFlow struct {
+	*Flow
+	m *Manager
+}
+
+// flow returns a flow that does what body says.
+func (m *Manager) flow(body func(*volumeFlow)) *Flow {
+	return m.host.NewFlow(func(f *Flow) { body(&volumeFlow{f, m}) })
+}

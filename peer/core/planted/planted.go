@@ -1,0 +1,95 @@
+// Package planted names bugs that the simulator plants in a node, to show that it notices the lack of each safety rule. The code
+// of a rule asks one predicate of a [Bug] whether to break itself. Real nodes have [None], for which all predicates are false.
+package planted
+
+// A Bug is one planted bug, or [None].
+type Bug int
+
+// The bugs. The predicate of the same name describes each.
+const (
+	None Bug = iota
+	ForgetsStarts
+	MigratesRunning
+	MigratesHalf
+	MigratesToLeaver
+	LeavesEarly
+	AcceptsAnyReplica
+	DropsReplicas
+	ReadsAnywhere
+	TrustsLostTable
+	TrustsAnyTable
+	ReclaimsAnySlot
+	GrantsTwice
+	GrantsAfterRestart
+	PromotesWithHalf
+	SkipsJointQuorum
+	PromotesAnyReplica
+	WritesWithoutLease
+	StartsWithoutLease
+	OpensFailoverEarly
+	DropsQuorumOnMove
+	SkipsOldLease
+)
+
+// ForgetsStarts reports whether the node does not remember which tasks it is starting.
+func (b Bug) ForgetsStarts() bool { return b == ForgetsStarts }
+
+// MigratesRunning reports whether the node migrates volumes while their tasks go on writing.
+func (b Bug) MigratesRunning() bool { return b == MigratesRunning }
+
+// MigratesHalf reports whether the node hands volumes over although not all of their data have arrived.
+func (b Bug) MigratesHalf() bool { return b == MigratesHalf }
+
+// MigratesToLeaver reports whether the node hands volumes over to a node that leaves the cluster.
+func (b Bug) MigratesToLeaver() bool { return b == MigratesToLeaver }
+
+// LeavesEarly reports whether the node leaves the cluster without waiting for volumes that are on their way to it.
+func (b Bug) LeavesEarly() bool { return b == LeavesEarly }
+
+// AcceptsAnyReplica reports whether the node accepts replicas that the table does not assign to it.
+func (b Bug) AcceptsAnyReplica() bool { return b == AcceptsAnyReplica }
+
+// DropsReplicas reports whether the node deletes replicas although no user has asked for fewer.
+func (b Bug) DropsReplicas() bool { return b == DropsReplicas }
+
+// ReadsAnywhere reports whether the node lets a task that reads replicas run on a node without them.
+func (b Bug) ReadsAnywhere() bool { return b == ReadsAnywhere }
+
+// TrustsLostTable reports whether the node stops the containers of unknown jobs although its table was lost.
+func (b Bug) TrustsLostTable() bool { return b == TrustsLostTable }
+
+// TrustsAnyTable reports whether the node takes the table of any node as a replacement for its lost one.
+func (b Bug) TrustsAnyTable() bool { return b == TrustsAnyTable }
+
+// ReclaimsAnySlot reports whether the node reclaims a slot that a user or a failover has moved away.
+func (b Bug) ReclaimsAnySlot() bool { return b == ReclaimsAnySlot }
+
+// GrantsTwice reports whether the node grants the lease of a volume to two nodes at a time.
+func (b Bug) GrantsTwice() bool { return b == GrantsTwice }
+
+// GrantsAfterRestart reports whether the node votes for a failover although a restart has made it forget its grants.
+func (b Bug) GrantsAfterRestart() bool { return b == GrantsAfterRestart }
+
+// PromotesWithHalf reports whether the node promotes its replica with the votes of only half of the voters.
+func (b Bug) PromotesWithHalf() bool { return b == PromotesWithHalf }
+
+// SkipsJointQuorum reports whether the node changes the voters of a volume without a quorum of the old ones.
+func (b Bug) SkipsJointQuorum() bool { return b == SkipsJointQuorum }
+
+// PromotesAnyReplica reports whether the node promotes its replica without asking whether another one is newer.
+func (b Bug) PromotesAnyReplica() bool { return b == PromotesAnyReplica }
+
+// WritesWithoutLease reports whether the node lets tasks write to a volume whose lease has run out.
+func (b Bug) WritesWithoutLease() bool { return b == WritesWithoutLease }
+
+// StartsWithoutLease reports whether the node starts a container before it has given it a lease.
+func (b Bug) StartsWithoutLease() bool { return b == StartsWithoutLease }
+
+// OpensFailoverEarly reports whether the node allows failover before all running containers have a lease.
+func (b Bug) OpensFailoverEarly() bool { return b == OpensFailoverEarly }
+
+// DropsQuorumOnMove reports whether the node migrates a volume without passing its quorum to the new primary.
+func (b Bug) DropsQuorumOnMove() bool { return b == DropsQuorumOnMove }
+
+// SkipsOldLease reports whether the node starts a task that a user has moved to a replica while the lease of the old primary may last.
+func (b Bug) SkipsOldLease() bool { return b == SkipsOldLease }
