@@ -10,14 +10,14 @@ import (
 // A node compares its clock with those of a few others. What it does because a date has come cannot be undone: it begins a
 // scheduled run, forgets where the data of a removed job are, or deletes old logs. So it does that only if the comparison allows it.
 
-const (
-	clocksEvery    = time.Minute      // between two comparisons, while the clock is right
-	clocksValid    = 3 * clocksEvery  // how long a comparison counts
-	clocksPatience = 30 * time.Second // how long a node waits for other nodes to tell their time
+const clocksEvery = time.Minute // between two comparisons, while the clock is right
 
-	// clockSpread is how far two clocks can differ that are both within ClockLimit.
-	clockSpread = 2 * ClockLimit
-)
+const clocksValid = 3 * clocksEvery // how long a comparison counts
+
+const clocksPatience = 30 * time.Second // how long a node waits for other nodes to tell their time
+
+// clockSpread is how far two clocks can differ that are both within ClockLimit.
+const clockSpread = 2 * ClockLimit
 
 // ClockState says what the other nodes make of the clock of this one.
 type ClockState int

@@ -100,4 +100,3 @@ func ClockOff(others ...time.Duration) time.Duration {
 // Contacts counts the nodes that c remembers something about.
 func Contacts(c *Core) int { return len(c.contacts) }
 
-func (w *World) WhyDirectoryLeft(j *JobRecord) *Reason { return w.whyDirectoryLeft(j) }

@@ -11,11 +11,11 @@ import (
 // The home of a slot stays when its job is removed, so that a new job of that name finds its data again. But jobs
 // with names of their own come and go by the thousand, so it does not stay for ever.
 
-const (
-	homeWeeks   = 4    // a home goes so many times Config.Forget after its job was removed; that of a batch job after one
-	homeLooks   = 1000 // a node looks for homes to be forgotten so often in that time
-	homesAtOnce = 500  // and writes so many records each time
-)
+const homeWeeks = 4 // a home goes so many times Config.Forget after its job was removed; that of a batch job after one
+
+const homeLooks = 1000 // a node looks for homes to be forgotten so often in that time
+
+const homesAtOnce = 500 // and writes so many records each time
 
 // forgetHomes notes for jobs that this node would coordinate since when they are removed, and removes their homes
 // when it is time.

@@ -37,13 +37,15 @@ type Guard struct {
 	Taken  bool         `json:"taken,omitempty"`  // the home has taken over, and still needs more than half
 }
 
-const (
-	mostVoters  = 15               // more members would only mean more questions
-	renewPause  = 10 * time.Second // between two questions of a home, at most
-	renewSoon   = time.Second      // the same while it needs promises soon
-	renewShare  = 12               // of the time of a promise is between two questions
-	marginShare = 4                // of that time before its end, the tasks are stopped
-)
+const mostVoters = 15 // more members would only mean more questions
+
+const renewPause = 10 * time.Second // between two questions of a home, at most
+
+const renewSoon = time.Second // the same while it needs promises soon
+
+const renewShare = 12 // of the time of a promise is between two questions
+
+const marginShare = 4 // of that time before its end, the tasks are stopped
 
 // margin is how long before the end of a promise nobody may rely on it any more.
 func (g *Guard) margin() time.Duration { return time.Duration(g.For) / marginShare }

@@ -12,9 +12,9 @@ import (
 
 // SlotKey names a slot of one life of a job. Slot is the index of its task.
 type SlotKey struct {
-	Job  string
-	Life int64
-	Slot int
+	Job  string `json:"Job"`
+	Life int64  `json:"Life"`
+	Slot int    `json:"Slot"`
 }
 
 func (k SlotKey) compare(o SlotKey) int {

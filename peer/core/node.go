@@ -34,13 +34,13 @@ const (
 // NewFor is how long a node that has begun to act leaves its jobs to the nodes that acted before.
 const NewFor = 2 * time.Second
 
-// How long a node waits before it believes, or acts on, what it sees of another one.
-const (
-	bootGrace        = 30 * time.Second // an owner not seen since this node started counts as unknown
-	backFor          = NewFor / 2       // after a node began to act, others still repair its jobs
-	gossipOnlyAfter  = time.Minute      // a node that only gossip reaches is given up as coordinator
-	gossipTrustAfter = time.Minute      // a node that only gossip reaches is believed about the tasks it runs
-)
+const bootGrace = 30 * time.Second // an owner not seen since this node started counts as unknown
+
+const backFor = NewFor / 2 // after a node began to act, others still repair its jobs
+
+const gossipOnlyAfter = time.Minute // a node that only gossip reaches is given up as coordinator
+
+const gossipTrustAfter = time.Minute // a node that only gossip reaches is believed about the tasks it runs
 
 // Node is what this node knows of one node, itself included, at one look.
 type Node struct {

@@ -31,18 +31,18 @@ type Taker struct {
 // slot has not decided yet.
 const awarded api.TaskState = "awarded"
 
-const (
-	// answerWait is how long a node leaves the note of an award to itself undecided. Then it
-	// declines, since the award may have been lost, and refuses the award if it still arrives.
-	answerWait = 15 * time.Second
-	// memberSpread is how long after the last write to a job the member record of the writer may
-	// still be unknown to some nodes. Two clocks may differ by ClockLimit.
-	memberSpread = 2 * ClockLimit
-	// heirGap is how many epochs a node skips when it has taken a job over. The node before it may
-	// have noted awards that it never sent and that nobody has heard of. Those must not win over
-	// the record of a task that has run.
-	heirGap = 1000
-)
+// answerWait is how long a node leaves the note of an award to itself undecided. Then it
+// declines, since the award may have been lost, and refuses the award if it still arrives.
+const answerWait = 15 * time.Second
+
+// memberSpread is how long after the last write to a job the member record of the writer may
+// still be unknown to some nodes. Two clocks may differ by ClockLimit.
+const memberSpread = 2 * ClockLimit
+
+// heirGap is how many epochs a node skips when it has taken a job over. The node before it may
+// have noted awards that it never sent and that nobody has heard of. Those must not win over
+// the record of a task that has run.
+const heirGap = 1000
 
 // conditionAtMostOnce is [World.Condition] for a slot that runs at most once and has the record a.
 func (w *World) conditionAtMostOnce(j *JobRecord, a *Assignment) Condition {

@@ -9,16 +9,19 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 )
 
-// Timing of the plan.
-const (
-	patienceMin  = 5 * time.Second // how long a slot is left to a silent coordinator, at least
-	patienceVar  = 5 * time.Second // and up to so much longer, at random
-	askMax       = 5 * time.Minute // the longest pause between two questions to higher ranks
-	slowest      = 2 * patienceMin // how long higher ranks that are connected are asked before this node takes over
-	roomPause    = 5 * time.Second // between auctions of a slot for which some node seems to have room
-	spreadTime   = 5 * time.Second // how long a record may take to be known everywhere, with a sync or two
-	stoppedAfter = patienceMin     // if two looks are further apart, others may have acted in place of this node
-)
+const patienceMin = 5 * time.Second // how long a slot is left to a silent coordinator, at least
+
+const patienceVar = 5 * time.Second // and up to so much longer, at random
+
+const askMax = 5 * time.Minute // the longest pause between two questions to higher ranks
+
+const slowest = 2 * patienceMin // how long higher ranks that are connected are asked before this node takes over
+
+const roomPause = 5 * time.Second // between auctions of a slot for which some node seems to have room
+
+const spreadTime = 5 * time.Second // how long a record may take to be known everywhere, with a sync or two
+
+const stoppedAfter = patienceMin // if two looks are further apart, others may have acted in place of this node
 
 // DriverGrace is how long tasks stay on a node whose driver stopped working.
 const DriverGrace = time.Minute

@@ -13,10 +13,9 @@ import (
 //   - A task is asked to end only a moment after its record says that it gets no more connections, see
 //     [Local.tooSoon]. Until then, nodes that have not heard of it may still send some.
 
-const (
-	listenWait = 30 * time.Second // how long a task may take to listen as the copy before it does
-	headStart  = time.Second      // how long before a task ends other nodes hear of it
-)
+const listenWait = 30 * time.Second // how long a task may take to listen as the copy before it does
+
+const headStart = time.Second // how long before a task ends other nodes hear of it
 
 // silent reports whether an earlier copy of the task listens on a port on which this one does not yet.
 // A task in a new form may have other ports, so one is enough.

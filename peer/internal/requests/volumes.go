@@ -124,7 +124,7 @@ func (p *Requests) dateCopies(ctx context.Context, all []api.VolumeCopy) {
 
 // findAsides asks the nodes whether they still have the volumes in which they have set data aside.
 func (p *Requests) findAsides(ctx context.Context, all []api.VolumeCopy) {
-	if w := p.World(); !slices.ContainsFunc(all, w.IsAside) {
+	if w := p.World(); !slices.ContainsFunc(all, func(v api.VolumeCopy) bool { return w.IsAside(v) }) {
 		return
 	}
 	for _, told := range listFromAll(ctx, p, rpc.Question{Op: "aside"}, func(a rpc.Answer) []api.VolumeCopy { return a.Volumes }) {
