@@ -60,30 +60,34 @@ var arrows = map[string][]string{
 		"peer/internal/mesh", "peer/internal/requests", "peer/internal/rpc", "peer/internal/state", "runtime", "runtime/disk",
 	},
 	"peer/core": {
-		"api", "bidding", "gossip", "gossip/members", "gossip/wire", "peer/internal/rights", "runtime",
+		"api", "bidding", "gossip", "gossip/members", "gossip/wire", "peer/core/planted", "peer/core/reason", "peer/internal/rights",
+		"runtime",
 	},
+	"peer/core/planted": {},
+	"peer/core/reason":  {"api"},
 	"peer/identity": {
 		"api", "api/certs", "gossip", "gossip/presence", "gossip/replica", "peer/core", "runtime/atomicfile",
 	},
-	"peer/internal/events": {"api", "gossip", "peer/core", "runtime", "runtime/disk"},
+	"peer/internal/events": {"api", "gossip", "peer/core", "peer/core/reason", "runtime", "runtime/disk"},
 	"peer/internal/images": {"api", "gossip/p2p", "gossip/tunnel", "gossip/wire", "runtime", "runtime/disk"},
 	"peer/internal/loop": {
 		"api", "bidding", "bidding/auctions", "gossip", "gossip/members", "gossip/p2p", "gossip/tunnel", "gossip/wire", "peer/core",
-		"peer/identity", "peer/internal/events", "peer/internal/images", "peer/internal/mesh", "peer/internal/rpc",
+		"peer/core/reason", "peer/identity", "peer/internal/events", "peer/internal/images", "peer/internal/mesh", "peer/internal/rpc",
 		"peer/internal/state", "peer/volume/aside", "peer/volume/erase", "peer/volume/migrate", "peer/volume/paths",
 		"peer/volume/replicate", "peer/volume/scrub", "peer/volume/snapshot", "runtime", "runtime/atomicfile",
 	},
 	"peer/internal/mesh": {"api", "gossip/fairlimit", "runtime", "runtime/atomicfile"},
 	"peer/internal/requests": {
 		"api", "api/attach", "bidding", "bidding/auctions", "gossip", "gossip/members", "gossip/p2p", "gossip/presence",
-		"gossip/replica", "gossip/wire", "peer/core", "peer/identity", "peer/internal/images", "peer/internal/mesh",
-		"peer/internal/rights", "peer/internal/rpc", "peer/internal/state", "runtime", "runtime/atomicfile",
+		"gossip/replica", "gossip/wire", "peer/core", "peer/core/reason", "peer/identity", "peer/internal/images",
+		"peer/internal/mesh", "peer/internal/rights", "peer/internal/rpc", "peer/internal/state", "runtime", "runtime/atomicfile",
 	},
 	"peer/internal/rights": {"api"},
 	"peer/internal/rpc":    {"api", "gossip", "gossip/p2p", "gossip/wire", "peer/core", "runtime"},
 	"peer/internal/state": {
-		"api", "bidding", "gossip", "gossip/members", "gossip/p2p", "gossip/presence", "gossip/replica", "peer/core", "peer/identity",
-		"peer/internal/events", "peer/internal/rpc", "runtime", "runtime/atomicfile", "runtime/disk",
+		"api", "bidding", "gossip", "gossip/members", "gossip/p2p", "gossip/presence", "gossip/replica", "peer/core",
+		"peer/core/reason", "peer/identity", "peer/internal/events", "peer/internal/rpc", "runtime", "runtime/atomicfile",
+		"runtime/disk",
 	},
 	"peer/volume/aside":             {"api", "peer/volume/paths", "runtime"},
 	"peer/volume/erase":             {"peer/volume/mounts"},
@@ -142,9 +146,11 @@ var arrows = map[string][]string{
 	"scenarios/lab":                 {"api", "api/rest"},
 	"scenarios/lab/daemon":          {"scenarios/lab"},
 	"scenarios/memnet":              {"gossip/p2p"},
-	"scenarios/sim":                 {"api", "bidding", "gossip", "gossip/members", "gossip/wire", "peer/core", "runtime"},
-	"scenarios/sim/run":             {"scenarios/sim"},
-	"scenarios/trace":               {"api", "bidding", "gossip/wire"},
+	"scenarios/sim": {
+		"api", "bidding", "gossip", "gossip/members", "gossip/wire", "peer/core", "peer/core/planted", "peer/core/reason", "runtime",
+	},
+	"scenarios/sim/run": {"scenarios/sim"},
+	"scenarios/trace":   {"api", "bidding", "gossip/wire"},
 }
 
 // pure are the packages whose functions only depend on their arguments. They do no I/O, start

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -67,7 +68,7 @@ func (c *Core) Accept(from api.NodeID, aw bidding.Award, job gossip.Record, lost
 func (c *Core) accepted(w *World, j *JobRecord, k SlotKey, from api.NodeID, aw bidding.Award, s bidding.AwardSlot, stopFirst bool) (gossip.Record, error) {
 	a := &Assignment{
 		State: api.Accepted, Hash: j.Hash, Failures: s.Failures, StopFirst: stopFirst, Auction: aw.Auction, Auctioneer: from,
-		Because: s.Reason, Won: Cut(s.Won, 100), Reason: s.Reason, AcceptedAt: w.Now, Key: k, Prepared: c.isPrepared(j),
+		Because: s.Reason, Won: reason.Cut(s.Won, 100), Reason: s.Reason, AcceptedAt: w.Now, Key: k, Prepared: c.isPrepared(j),
 		Stamp: gossip.Stamp{Major: s.Epoch, Mid: string(c.cfg.ID), Minor: 1, Writer: string(c.writer)},
 	}
 	old := c.index.slot(k)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -90,7 +91,7 @@ func (a Start) String() string { return fmt.Sprintf("start %s@%d", a.Key, a.Epoc
 type Stop struct {
 	Held  Held
 	Grace time.Duration // how long the task has to end by itself
-	Why   *Reason
+	Why   *reason.Reason
 }
 
 func (a Stop) String() string { return fmt.Sprintf("stop %s: %s", a.Held.Labels.Task(), a.Why) }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // An Amendment changes this node's member record, of which it gets a copy. Unlike what the node
@@ -150,7 +151,7 @@ func (c *Core) zone() string {
 			zone = given
 		}
 	}
-	return Shorten(zone, maxZone)
+	return reason.Shorten(zone, maxZone)
 }
 
 // drainExpired reports whether the deadline of this node's drain has passed.

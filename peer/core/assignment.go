@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -154,5 +155,5 @@ func unreadSlot(r gossip.Record, why error) *Assignment {
 	if err != nil {
 		return nil
 	}
-	return &Assignment{State: api.Running, Reason: Cut(why.Error(), 200), Key: key, Stamp: r.Stamp, Unread: true}
+	return &Assignment{State: api.Running, Reason: reason.Cut(why.Error(), 200), Key: key, Stamp: r.Stamp, Unread: true}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -79,7 +80,7 @@ func (l *Local) final(k SlotKey, a *Assignment, h *Held) []Action {
 	case h == nil:
 		return nil
 	case h.State != runtime.Exited:
-		return []Action{Stop{Held: *h, Grace: l.grace(h), Why: because(attemptEnded, a.State)}}
+		return []Action{Stop{Held: *h, Grace: l.grace(h), Why: reason.New(reason.AttemptEnded, a.State)}}
 	case l.Jobs[k.Job].Removed, l.logsExpired(h):
 		return []Action{Remove{Held: *h}}
 	}
@@ -93,17 +94,17 @@ func (l *Local) end(k SlotKey, a *Assignment, held []Held) []Action {
 		return l.exited(k, a, h)
 	}
 	var out []Action
-	reason := because(NotWanted)
+	why := reason.New(reason.NotWanted)
 	switch {
 	case !l.wanted(k):
 	case a.State == api.Stopping:
-		reason = told(a.Reason) // why it was told to end, whatever is wanted by now
+		why = reason.FromText(a.Reason) // why it was told to end, whatever is wanted by now
 	default:
-		reason = because(drainOver)
+		why = reason.New(reason.DrainOver)
 	}
 	for _, h := range held {
 		if h.State != runtime.Exited {
-			out = append(out, Stop{Held: h, Grace: l.grace(&h), Why: reason})
+			out = append(out, Stop{Held: h, Grace: l.grace(&h), Why: why})
 		}
 	}
 	switch {
@@ -111,10 +112,10 @@ func (l *Local) end(k SlotKey, a *Assignment, held []Held) []Action {
 	case l.Unlisted[l.Jobs[k.Job].Spec.Driver]:
 		return nil // the engine may have started it since the last list
 	default:
-		return []Action{Report{Key: k, Epoch: a.Epoch(), State: api.Stopped, Reason: reason.String()}}
+		return []Action{Report{Key: k, Epoch: a.Epoch(), State: api.Stopped, Reason: why.String()}}
 	}
 	if a.State != api.Stopping {
-		out = append(out, Report{Key: k, Epoch: a.Epoch(), State: api.Stopping, Reason: reason.String()})
+		out = append(out, Report{Key: k, Epoch: a.Epoch(), State: api.Stopping, Reason: why.String()})
 	}
 	return out
 }
@@ -152,18 +153,18 @@ func (l *Local) overdue(k SlotKey, a *Assignment) bool {
 
 // exited decides about an attempt whose container has ended by itself.
 func (l *Local) exited(k SlotKey, a *Assignment, h *Held) []Action {
-	reason := h.Reason
-	if reason == "" {
-		reason = fmt.Sprintf("exited with code %d", h.ExitCode)
+	why := h.Reason
+	if why == "" {
+		why = fmt.Sprintf("exited with code %d", h.ExitCode)
 	}
-	if h.OOM && h.ExitCode == killed && !strings.Contains(reason, "out of memory") {
-		reason = "out of memory (" + reason + ")"
+	if h.OOM && h.ExitCode == killed && !strings.Contains(why, "out of memory") {
+		why = "out of memory (" + why + ")"
 	}
 	code, spec := h.ExitCode, l.Jobs[k.Job].Spec
 	at, asked := l.StopAsked[h.ID]
 	if asked && !h.FinishedAt.Before(at) && spec.NetworkOf() != "" && !h.StartedAt.IsZero() && !l.endedUnhealthy(a, h) { // see lostNetwork
 		slot, _ := lendersOf(&spec, k.Slot, l.Jobs, nil)
-		return []Action{Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: because(newNetwork, slot).String()}}
+		return []Action{Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: reason.New(reason.NewNetwork, slot).String()}}
 	}
 	alone := a.State == api.Running && !asked // nobody has ended it
 	crashed := !asked                         // also before the record said that it runs
@@ -171,13 +172,13 @@ func (l *Local) exited(k SlotKey, a *Assignment, h *Held) []Action {
 		code = -1
 	}
 	if h.StartedAt.IsZero() {
-		code, alone, crashed, reason = -1, false, false, "it never started" // whatever code an engine gives such a container
+		code, alone, crashed, why = -1, false, false, "it never started" // whatever code an engine gives such a container
 	} else if l.endedUnhealthy(a, h) {
-		code, alone, crashed, reason = -1, false, false, because(unhealthy, a.HealthReport).String()
+		code, alone, crashed, why = -1, false, false, reason.New(reason.Unhealthy, a.HealthReport).String()
 	} else if h.Interrupted && (LifecycleOf(&spec).Batch || spec.Restart.Policy != "always") {
 		return []Action{l.interrupted(k, a, h)}
 	}
-	out := l.after(k, a, code, h.FinishedAt, reason)
+	out := l.after(k, a, code, h.FinishedAt, why)
 	for i := range out {
 		if r, ok := out[i].(Report); ok {
 			r.Container = &h.Container
@@ -206,7 +207,7 @@ func (l *Local) restAfterUpdate(a *Assignment, r *Report) {
 	j := l.Jobs[a.Key.Job]
 	if !r.Over && r.State == api.Failed && !j.Lifecycle().Batch && j.Back != nil && a.Replaces != "" {
 		r.Over = true
-		r.Reason = Also(r.Reason, because(failedTwice, j.Back.From, a.Key.Job).String())
+		r.Reason = reason.Join(r.Reason, reason.New(reason.FailedTwice, j.Back.From, a.Key.Job).String())
 	}
 }
 
@@ -252,7 +253,7 @@ func (l *Local) after(k SlotKey, a *Assignment, exitCode int, ended time.Time, r
 // slot, since a user paused it on purpose. One that is not healthy any more is stopped once the record says so.
 func (l *Local) running(k SlotKey, a *Assignment, h *Held) []Action {
 	if h.State == runtime.Created {
-		return []Action{Stop{Held: *h, Why: because(halfStarted)}}
+		return []Action{Stop{Held: *h, Why: reason.New(reason.HalfStarted)}}
 	}
 	r := Report{Key: k, Epoch: a.Epoch(), State: api.Running, Container: &h.Container}
 	if h.Reason == runtime.Paused {
@@ -266,7 +267,7 @@ func (l *Local) running(k SlotKey, a *Assignment, h *Held) []Action {
 	case lost != nil:
 		return []Action{Stop{Held: *h, Grace: l.grace(h), Why: lost}}
 	case h.Health == runtime.Unhealthy && a.broken() && h.Reason != runtime.Paused && !l.staysEnded(k):
-		return []Action{Stop{Held: *h, Grace: l.grace(h), Why: because(unhealthy, a.HealthReport)}}
+		return []Action{Stop{Held: *h, Grace: l.grace(h), Why: reason.New(reason.Unhealthy, a.HealthReport)}}
 	}
 	if why := l.whyNotInTime(a, h); why != nil {
 		r.State, r.Failed, r.Reason = api.Failed, true, why.String()

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // What users are told of tasks whose node was lost, and of which other nodes have copies of the data.
@@ -48,7 +49,7 @@ func (w *World) abandoned(j *JobRecord, a *Assignment) bool {
 // whyOldHomeWrites says that slot k cannot start where a person has moved it, since the lease of the tasks at the earlier home of
 // a volume may not be over. It returns nil if the slot need not wait. The slot's own wait for its owner is not enough: its job may
 // have been changed or made anew, or the owner removed from the cluster.
-func (w *World) whyOldHomeWrites(volume string, k SlotKey) *Reason {
+func (w *World) whyOldHomeWrites(volume string, k SlotKey) *reason.Reason {
 	home, a := w.copyOf(volume), w.Slots(k)
 	if w.Volumes == nil || w.bug.SkipsOldLease() {
 		return nil
@@ -67,9 +68,9 @@ func (w *World) whyOldHomeWrites(volume string, k SlotKey) *Reason {
 		}
 		switch {
 		case !n.Up() && w.Now.Before(n.AbsentSince.Add(lease)) && (v.Ahead || recent):
-			return because(homeMayWrite, on, cmp.Or(v.Name, w.NameOf(n.ID)), lease)
+			return reason.New(reason.OldPrimaryMayWrite, on, cmp.Or(v.Name, w.NameOf(n.ID)), lease)
 		case n.Up() && n.Keeps && recent && (a == nil || a.Owner() != n.ID): // it drops the guard then, see dropLeftGuards
-			return because(homeStops, on, w.NameOf(n.ID))
+			return reason.New(reason.OldPrimaryStops, on, w.NameOf(n.ID))
 		}
 	}
 	return nil
@@ -77,62 +78,62 @@ func (w *World) whyOldHomeWrites(volume string, k SlotKey) *Reason {
 
 // whyUnfenced says that a volume of slot k of j is meant to have copies, and that its home is away without a lease. A person who moves the
 // task then has to see to it that the two do not run at once. It returns nil if there is no such home.
-func (w *World) whyUnfenced(j *JobRecord, k SlotKey) *Reason {
+func (w *World) whyUnfenced(j *JobRecord, k SlotKey) *reason.Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		home := w.copyOf(name)
 		if home == nil || home.Empty && !w.isMade(name) || home.Guard.fences() || w.anyOn(home) || j.Spec.Copies == 0 && w.CopiesOf(k) == nil {
 			continue
 		}
 		if n := w.Node(w.firstWith(home)); n.Member && !n.Left {
-			return because(unfenced, w.NameOf(n.ID))
+			return reason.New(reason.Unfenced, w.NameOf(n.ID))
 		}
 	}
 	return nil
 }
 
 // whyEarlier says that a task works with a copy of its data, and what is on its earlier node, or nil.
-func (w *World) whyEarlier(j *JobRecord, k SlotKey) *Reason {
+func (w *World) whyEarlier(j *JobRecord, k SlotKey) *reason.Reason {
 	home := w.cameFrom(j, k)
 	if home == nil {
 		return nil
 	}
 	came, from := home.Came, w.NameOf(home.Came.Node)
 	if kept := w.keptSince(home.Key.Name, came); kept != "" {
-		return because(laterKept, came.Moment.UTC().Format(time.RFC3339), from, kept)
+		return reason.New(reason.LaterKept, came.Moment.UTC().Format(time.RFC3339), from, kept)
 	}
 	for _, v := range w.Volumes(home.Key.Name) {
 		if v.Ahead && v.Key.Engine == came.Engine && came.Seen.After(came.Moment) {
-			return because(laterThere, came.Moment.UTC().Format(time.RFC3339), from, came.Seen.Sub(came.Moment).Round(time.Second))
+			return reason.New(reason.LaterThere, came.Moment.UTC().Format(time.RFC3339), from, came.Seen.Sub(came.Moment).Round(time.Second))
 		}
 	}
 	return nil
 }
 
 // WhyTakenOver says why slot k of j runs where it does, if that node has taken its data over from another one, or nil.
-func (w *World) WhyTakenOver(j *JobRecord, k SlotKey) *Reason {
+func (w *World) WhyTakenOver(j *JobRecord, k SlotKey) *reason.Reason {
 	home := w.cameFrom(j, k)
 	if home == nil || home.Came.Agreed == 0 {
 		return nil
 	}
-	return because(newestTookOver, w.NameOf(w.nodesWith(home)[0]), home.Came.Agreed, home.Came.Of, w.NameOf(home.Came.Node))
+	return reason.New(reason.FailedOver, w.NameOf(w.nodesWith(home)[0]), home.Came.Agreed, home.Came.Of, w.NameOf(home.Came.Node))
 }
 
 // whyNotTaken says when another node will start slot k of j with a copy of its data, whose home is away, or why none will. It returns nil
 // if there are no copies.
-func (w *World) whyNotTaken(j *JobRecord, k SlotKey) *Reason {
+func (w *World) whyNotTaken(j *JobRecord, k SlotKey) *reason.Reason {
 	if w.CopiesOf(k) == nil {
 		return nil
 	}
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		home := w.copyOf(name)
 		if home != nil && len(home.Mounts) > 0 {
-			return because(mountsNotCopied, listed(home.Mounts))
+			return reason.New(reason.MountsNotReplicated, reason.List(home.Mounts))
 		}
 		if home == nil || home.Guard == nil {
 			continue
 		}
 		if home.Guard.opening() || len(home.Guard.Voters) == 1 {
-			return because(lostTooSoon)
+			return reason.New(reason.LostTooSoon)
 		}
 		up, left := 0, 0
 		for _, id := range home.Guard.Voters {
@@ -144,9 +145,9 @@ func (w *World) whyNotTaken(j *JobRecord, k SlotKey) *Reason {
 			}
 		}
 		if need := enough(len(home.Guard.Voters), left, true); up < need {
-			return because(tooFewMembers, up, left, need)
+			return reason.New(reason.TooFewMembers, up, left, need)
 		}
-		return because(takesOver, time.Duration(home.Guard.For))
+		return reason.New(reason.FailsOver, time.Duration(home.Guard.For))
 	}
 	return nil
 }

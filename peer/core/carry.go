@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // When a task with named volumes has to leave its node, the node copies the volumes to another one while the task runs.
@@ -60,12 +61,12 @@ type carriage struct {
 func (n *Node) carries() bool { return n.Up() && n.Engine() != "" && n.canRead(api.FormatThree) }
 
 // whyNotCarried says why the volumes of slot k of j cannot be copied to another node, as far as the table tells, or nil.
-func (w *World) whyNotCarried(j *JobRecord, k SlotKey) *Reason {
+func (w *World) whyNotCarried(j *JobRecord, k SlotKey) *reason.Reason {
 	if j.Lifecycle().AtMostOnce {
-		return because(carriedOnce)
+		return reason.New(reason.MigratesNoAtMostOnce)
 	}
 	if w.home(j, k) != nil {
-		return because(carriesFiles)
+		return reason.New(reason.MigratesNoDirectories)
 	}
 	for _, v := range j.Spec.NamedVolumes(k.Slot) {
 		c := w.copyOf(v.Source)
@@ -73,10 +74,10 @@ func (w *World) whyNotCarried(j *JobRecord, k SlotKey) *Reason {
 			continue
 		}
 		if !(api.Volume{Type: "volume", Driver: c.Driver, Options: c.Options}).CanCopy() || !v.CanCopy() {
-			return because(carriesPlain)
+			return reason.New(reason.MigratesOnlyLocal)
 		}
 		if with := w.nodesWith(c); !slices.ContainsFunc(with, func(id api.NodeID) bool { return w.Node(id).carries() }) {
-			return because(carriesNot, w.NameOf(with[0]))
+			return reason.New(reason.ReleaseCannotMigrate, w.NameOf(with[0]))
 		}
 	}
 	return nil
@@ -357,17 +358,17 @@ func (w *World) movesFrom(j *JobRecord, k SlotKey) api.NodeID {
 }
 
 // whyNotSent says why a slot has not moved to the node that a user has named, or nil.
-func (w *World) whyNotSent(j *JobRecord, a *Assignment) *Reason {
+func (w *World) whyNotSent(j *JobRecord, a *Assignment) *reason.Reason {
 	to := w.movesTo(j, a.Key)
 	if to == "" || a.NotCarried == "" {
 		return nil
 	}
-	return because(notSent, w.NameOf(to), a.NotCarried, a.Key, w.NameOf(a.Owner()))
+	return reason.New(reason.NotMigratedYet, w.NameOf(to), a.NotCarried, a.Key, w.NameOf(a.Owner()))
 }
 
 // takerLot returns the lot of an auction that awards nothing, and asks which node would take all slots of a load. Why says
 // why there is none to ask.
-func (m *Manager) takerLot(a Carry, now time.Time) (lot bidding.Lot, why *Reason) {
+func (m *Manager) takerLot(a Carry, now time.Time) (lot bidding.Lot, why *reason.Reason) {
 	j, slot := m.index.together(a.Slots)
 	lot, some := m.host.DryLot(j, slot, "to move it with its data", now, func(n *Node) bool {
 		return (a.To == "" || a.To == n.ID) && n.carries() && n.Engine() != m.engine && !m.carrying[a.Volumes[0]].not[n.ID]
@@ -376,9 +377,9 @@ func (m *Manager) takerLot(a Carry, now time.Time) (lot bidding.Lot, why *Reason
 	case some:
 		return lot, nil
 	case a.To != "":
-		return lot, because(carriedAway, m.host.World(now).NameOf(a.To))
+		return lot, reason.New(reason.TargetAway, m.host.World(now).NameOf(a.To))
 	}
-	return lot, because(carriedAlone)
+	return lot, reason.New(reason.NoTarget)
 }
 
 // together returns a job with one task that takes as much as all the slots.

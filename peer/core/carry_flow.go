@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -43,7 +44,9 @@ func (m *Manager) flowOfCarry(a Carry) *Flow {
 func (m *Manager) noteCarry(l load, carried, not string, now time.Time) {
 	for _, k := range l.Slots {
 		if s := m.index.slot(k); s != nil {
-			m.host.UpdateSlot(k, s.Epoch(), now, func(s *Assignment) { s.Carried, s.NotCarried = Cut(carried, maxCarried), Cut(not, maxCarried) })
+			m.host.UpdateSlot(k, s.Epoch(), now, func(s *Assignment) {
+				s.Carried, s.NotCarried = reason.Cut(carried, maxCarried), reason.Cut(not, maxCarried)
+			})
 		}
 	}
 }
@@ -65,10 +68,10 @@ func (f *volumeFlow) bring(a Carry, t *carriage) error {
 		return f.fallBack(a, t, why, m.newerCopies(a.load, f.now), m.unsendable(a.load, found))
 	}
 	if m.host.DiskFull() { // Docker then lists a container that it has stopped as running, and cannot start it again
-		return because(diskHoldsTask, m.name).fault()
+		return reason.New(reason.DiskHoldsTask, m.name).Err()
 	}
-	if mounts := listed(found.AllMounts()); len(mounts) > 0 && a.To == "" {
-		return because(mountsStay, mounts, m.index.leading(a.load), "NODE").fault()
+	if mounts := reason.List(found.AllMounts()); len(mounts) > 0 && a.To == "" {
+		return reason.New(reason.MountsStay, mounts, m.index.leading(a.load), "NODE").Err()
 	}
 	to, err := f.taker(a)
 	if err != nil {
@@ -84,7 +87,7 @@ func (f *volumeFlow) bring(a Carry, t *carriage) error {
 	}
 	if len(e.There) > 0 && a.To == "" {
 		t.not[to] = true
-		return because(carriedOwn, name, e.There[0]).fault()
+		return reason.New(reason.TargetHasVolume, name, e.There[0]).Err()
 	}
 	if _, err := f.taker(Carry{a.load, to}); err != nil { // much may have changed since
 		return err
@@ -135,10 +138,10 @@ func (m *Manager) loadStays(l load, now time.Time) error {
 	for _, k := range l.Slots {
 		j, s := m.index.jobs[k.Job], m.index.slot(k)
 		if why := w.whyNotCarried(j, k); why != nil {
-			return because(carriedWith, k, why).fault()
+			return reason.New(reason.MigratesWith, k, why).Err()
 		}
 		if s != nil && s.Owner() != m.self && !s.State.Final() && w.Node(s.Owner()).Engine() == m.engine {
-			return because(carriedApart, w.NameOf(s.Owner()), k).fault()
+			return reason.New(reason.EngineShared, w.NameOf(s.Owner()), k).Err()
 		}
 	}
 	return nil
@@ -148,7 +151,7 @@ func (m *Manager) loadStays(l load, now time.Time) error {
 func (f *volumeFlow) taker(a Carry) (api.NodeID, error) {
 	lot, why := f.m.takerLot(a, f.now)
 	if why != nil {
-		return "", why.fault()
+		return "", why.Err()
 	}
 	ask := &AskTakers{Lot: lot}
 	if err := f.do(ask); err != nil {
@@ -157,7 +160,7 @@ func (f *volumeFlow) taker(a Carry) (api.NodeID, error) {
 	if len(ask.Result.Placed) > 0 {
 		return ask.Result.Placed[0].Node, nil
 	}
-	return "", because(noTaker, refusalOf(ask.Result)).fault()
+	return "", reason.New(reason.NoBidder, refusalOf(ask.Result)).Err()
 }
 
 // handOver stops the tasks of a load, and gives its volumes to another node by calling give while none runs.
@@ -254,7 +257,7 @@ func (f *volumeFlow) give(a Carry, id api.NodeID, moved func(*World, *VolumeCopy
 	}
 	for _, k := range a.Slots {
 		if s := m.index.slot(k); s != nil {
-			m.host.Report(Report{Key: k, Epoch: s.Epoch(), State: api.Stopped, Reason: because(hasMoved, to.Name).String()}, f.now)
+			m.host.Report(Report{Key: k, Epoch: s.Epoch(), State: api.Stopped, Reason: reason.New(reason.HasMoved, to.Name).String()}, f.now)
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // ClockLimit is how far the clock of a node may be off. A node that is off by more creates no jobs,
@@ -121,7 +122,7 @@ func Restore(r api.Restoring, aside *JobRecord, o api.WriteOptions) Change {
 	ch.next = func(e *Editor, _ Change, old *JobRecord, now time.Time) (*JobRecord, error) {
 		switch {
 		case aside == nil:
-			return nil, api.Errorf(api.JobNotFound, "node %s has set aside no job %.80q", e.Name, r.Job).WithHint(tryRecover)
+			return nil, api.Errorf(api.JobNotFound, "node %s has set aside no job %.80q", e.Name, r.Job).WithHint(reason.TryRecover)
 		case old != nil && !old.Removed:
 			return nil, e.nameTaken(old, now)
 		case aside.Unknown != "":
@@ -174,7 +175,7 @@ func Scale(name string, replicas int, o api.WriteOptions) Change {
 				WithHint("submit another job with the number wanted")
 		}
 		if j.Lifecycle().Global {
-			return false, api.Errorf(api.NotScalable, "job %s is a global job: it has one task on each node", name).WithHint(tryConstraint, name)
+			return false, api.Errorf(api.NotScalable, "job %s is a global job: it has one task on each node", name).WithHint(reason.TryConstraint, name)
 		}
 		changed := j.Spec.Replicas != replicas
 		j.Spec.Replicas = replicas
@@ -265,7 +266,7 @@ func (e *Editor) Next(ch Change, now time.Time) (*JobRecord, error) {
 	}
 	if old == nil || old.Removed {
 		if !ch.Options.Meets("") {
-			return nil, api.Errorf(api.Stale, "the request is for an existing job, and there is no job %s", ch.Name).WithHint(tryJobs)
+			return nil, api.Errorf(api.Stale, "the request is for an existing job, and there is no job %s", ch.Name).WithHint(reason.TryJobs)
 		}
 	} else if !ch.Options.Meets(old.ETag) {
 		return nil, e.stale(old, now)
@@ -375,7 +376,7 @@ func (e *Editor) nextOf(old *JobRecord, now time.Time) *JobRecord {
 
 // JobNotFound returns the error that there is no job of that name.
 func JobNotFound(name string) *api.Error {
-	return api.Errorf(api.JobNotFound, "no job is named %.80q", name).WithHint(tryJobs)
+	return api.Errorf(api.JobNotFound, "no job is named %.80q", name).WithHint(reason.TryJobs)
 }
 
 // nameTaken returns the error that the job to be created exists already.
@@ -388,7 +389,7 @@ func (e *Editor) nameTaken(old *JobRecord, now time.Time) error {
 
 // TakenHint says what to do about a name that is taken.
 func TakenHint(name string) string {
-	return fmt.Sprintf(tryUpdate, name)
+	return fmt.Sprintf(reason.TryUpdate, name)
 }
 
 // stale returns the error that a job does not meet the condition of a write.

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -171,21 +172,21 @@ func (c *Core) startedAfter(t members.Member) bool {
 }
 
 // whyApart says why this agent does not count as its node, or nil.
-func (c *Core) whyApart() *Reason {
+func (c *Core) whyApart() *reason.Reason {
 	switch s := c.stands; {
 	case s.is == members.Clone:
-		return because(isClone, c.cfg.Name, cmp.Or(s.Original, "another address"), because(cloneSteps, s.Dir))
+		return reason.New(reason.IsClone, c.cfg.Name, cmp.Or(s.Original, "another address"), reason.New(reason.CloneSteps, s.Dir))
 	case s.is == members.Checking && s.Foreign:
-		return because(awaitsOriginal, originalWait, c.recorded())
+		return reason.New(reason.AwaitsOriginal, originalWait, c.recorded())
 	case s.is == members.Checking:
-		return because(checksKey)
+		return reason.New(reason.ChecksKey)
 	}
 	return nil
 }
 
 // CloneError returns the error of a request to join for an agent whose original runs at that address.
 func (c *Core) CloneError(original string) error {
-	return api.Errorf(api.JoinFailed, "%s", because(sameKey, original)).WithHint(tryOwnKey, c.stands.Dir)
+	return api.Errorf(api.JoinFailed, "%s", reason.New(reason.SameKey, original)).WithHint(reason.TryOwnKey, c.stands.Dir)
 }
 
 // twin returns another agent with this node's key that gossip takes for alive. An earlier run at this node's own address, or one
@@ -200,12 +201,12 @@ func (c *Core) twin() (members.Member, bool) {
 }
 
 // whyTwinned says that this agent has to wait until it is decided whether it or another one is the node, or nil.
-func (c *Core) whyTwinned() *Reason {
+func (c *Core) whyTwinned() *reason.Reason {
 	t, ok := c.twin()
 	if !ok || c.recorded() == c.cfg.Around.Address() && (c.cfg.Fresh || c.cfg.Around.EverSynced()) {
 		return nil
 	}
-	return because(hasTwin, t.GossipAddr())
+	return reason.New(reason.HasTwin, t.GossipAddr())
 }
 
 // addressToRecord returns the address for this node's member record, which has old now. A new one makes this agent the original.
@@ -239,8 +240,8 @@ func (c *Core) MustStop() (out []Held) {
 func (c *Core) SetClones(all []members.Member) { c.clones = all }
 
 // cloneAlarm names the clones of a node and says how to go on, or returns nil.
-func (w *World) cloneAlarm(n *Node) *Reason {
-	if n.ID == w.Self && w.NotReady.Is(isClone) {
+func (w *World) cloneAlarm(n *Node) *reason.Reason {
+	if n.ID == w.Self && w.NotReady.Is(reason.IsClone) {
 		return w.NotReady
 	}
 	var all []string
@@ -248,13 +249,13 @@ func (w *World) cloneAlarm(n *Node) *Reason {
 		switch {
 		case m.ID != string(n.ID):
 		case m.Standing == members.Rival:
-			all = append(all, because(hasRival, m.GossipAddr(), w.NameOf(n.ID), because(cloneAway)).String())
+			all = append(all, reason.New(reason.HasRival, m.GossipAddr(), w.NameOf(n.ID), reason.New(reason.CloneAway)).String())
 		default:
-			all = append(all, because(hasClone, m.GossipAddr(), w.NameOf(n.ID), because(cloneAway)).String())
+			all = append(all, reason.New(reason.HasClone, m.GossipAddr(), w.NameOf(n.ID), reason.New(reason.CloneAway)).String())
 		}
 	}
 	if len(all) == 0 {
 		return nil
 	}
-	return told(Also(slices.Compact(all)...))
+	return reason.FromText(reason.Join(slices.Compact(all)...))
 }

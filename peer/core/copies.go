@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // A job can want copies of its named volumes on other nodes. The home of the volumes, which is the node whose engine has
@@ -270,25 +271,25 @@ func (m *Manager) refusedCopy(v *VolumeCopy) *VolumeCopy {
 
 // whyApart says that the volumes which are copied with those of slot k have different homes, so that none sees to their copies. It
 // returns nil if they have one.
-func (w *World) whyApart(k SlotKey) *Reason {
+func (w *World) whyApart(k SlotKey) *reason.Reason {
 	var first *VolumeCopy
 	for _, name := range w.loadOf(k).Volumes {
 		used := w.copyOf(name)
 		if first = cmp.Or(first, used); used != nil && used.Key.Engine != first.Key.Engine {
-			return because(copiedApart, w.hasVolume(first), w.hasVolume(used))
+			return reason.New(reason.GroupSplit, w.hasVolume(first), w.hasVolume(used))
 		}
 	}
 	return nil
 }
 
 // whyUncopied says what is wrong with the copies of a load, or nil.
-func (m *Manager) whyUncopied(w *World, t *upkeep, lacks *Reason) *Reason {
+func (m *Manager) whyUncopied(w *World, t *upkeep, lacks *reason.Reason) *reason.Reason {
 	engines, usable := m.copyEngines(w, t)
 	if newer := m.newerCopies(t.load, w.Now); len(newer) > 0 {
 		return w.whyBehind(m.index.leading(t.load), newer[0])
 	}
 	if usable < t.count && lacks != nil {
-		return because(fewCopies, usable, t.count, lacks)
+		return reason.New(reason.FewReplicas, usable, t.count, lacks)
 	}
 	late := w.Now.Add(-2*t.every - copyLate)
 	for _, engine := range engines[:min(len(engines), t.count)] {
@@ -298,15 +299,15 @@ func (m *Manager) whyUncopied(w *World, t *upkeep, lacks *Reason) *Reason {
 		}
 		why := cmp.Or(t.faults[engine], "it has not answered")
 		if !n.Up() {
-			why = because(copyNodeAway, n.AbsentSince.UTC().Format(time.RFC3339)).String()
+			why = reason.New(reason.ReplicaNodeAway, n.AbsentSince.UTC().Format(time.RFC3339)).String()
 		}
 		if at.IsZero() {
-			return because(noCopyYet, w.NameOf(n.ID), why)
+			return reason.New(reason.NoReplicaYet, w.NameOf(n.ID), why)
 		}
-		return because(oldCopyOn, w.NameOf(n.ID), at.UTC().Format(time.RFC3339), why)
+		return reason.New(reason.StaleReplica, w.NameOf(n.ID), at.UTC().Format(time.RFC3339), why)
 	}
 	if mounts := w.mountsOf(t.load); len(mounts) > 0 {
-		return because(mountsNotCopied, mounts)
+		return reason.New(reason.MountsNotReplicated, mounts)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // A copy has a history that no other machine has. So it goes only if a person removes it, or lowers the number of copies of the job
@@ -110,16 +111,16 @@ func (w *World) Remark(all []api.VolumeCopy) {
 		if v == nil || v.Removed || !slices.ContainsFunc(w.index.volumes[shown.Name], func(v *VolumeCopy) bool { return v.Copy }) {
 			continue
 		}
-		shown.Reason = Also(shown.Reason, w.whySpare(v, shown.NodeName).String())
+		shown.Reason = reason.Join(shown.Reason, w.whySpare(v, shown.NodeName).String())
 		if n := w.Node(shown.Node); n.Up() && !n.Keeps && (shown.Used || shown.Copy) {
-			shown.Reason = Also(shown.Reason, because(upgradeNode, shown.NodeName).String())
+			shown.Reason = reason.Join(shown.Reason, reason.New(reason.UpgradeNode, shown.NodeName).String())
 		}
 	}
 }
 
 // whySpare says that the jobs of a volume ask for fewer copies than there are, if v is one of the youngest. It returns nil otherwise,
 // and while anything is wrong with the home or the copies: then v may have data that no other machine has.
-func (w *World) whySpare(v *VolumeCopy, on string) *Reason {
+func (w *World) whySpare(v *VolumeCopy, on string) *reason.Reason {
 	slots := w.index.mounting(v.Key.Name)
 	if !v.Copy || len(slots) == 0 || w.homeless(v.Key.Name) {
 		return nil
@@ -141,19 +142,19 @@ func (w *World) whySpare(v *VolumeCopy, on string) *Reason {
 	}
 	switch {
 	case wanted == 0:
-		return because(copyUnasked, v.Key.Name, on)
+		return reason.New(reason.ReplicaUnwanted, v.Key.Name, on)
 	case older >= wanted:
-		return because(copySurplus, wanted, v.Key.Name, on)
+		return reason.New(reason.ReplicaSurplus, wanted, v.Key.Name, on)
 	}
 	return nil
 }
 
 // whyUpgrade names a node of the third release that is the home of the data of slot k or has a copy of them, or returns nil.
-func (w *World) whyUpgrade(k SlotKey) *Reason {
+func (w *World) whyUpgrade(k SlotKey) *reason.Reason {
 	for _, name := range w.loadOf(k).Volumes {
 		for _, v := range w.index.volumes[name] {
 			if n := w.Node(w.firstWith(v)); (v.Copy || v == w.copyOf(name)) && n.Up() && !n.Keeps {
-				return because(upgradeNode, w.NameOf(n.ID))
+				return reason.New(reason.UpgradeNode, w.NameOf(n.ID))
 			}
 		}
 	}

@@ -8,19 +8,14 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
-
-// A home that is no source, see copies_source.go, hands its tasks over to a copy when a person moves them. A volume that has joined
-// the load since that copy was last brought up to date has none there, and is sent as in any move.
-
-// noWholeCopy begins why a home does not hand over to a damaged copy.
-const noWholeCopy = "no copy is whole of "
 
 // WarnedOfDamage reports whether the pending move of slot k to a node has failed, and says that the copy there is damaged.
 func (w *World) WarnedOfDamage(k SlotKey, to api.NodeID) bool {
 	return slices.ContainsFunc(w.loadOf(k).Slots, func(k SlotKey) bool {
 		a, j := w.Slots(k), w.index.jobs[k.Job]
-		return a != nil && j != nil && w.movesTo(j, k) == to && strings.HasPrefix(a.NotCarried, noWholeCopy)
+		return a != nil && j != nil && w.movesTo(j, k) == to && strings.HasPrefix(a.NotCarried, reason.NoWholeCopy)
 	})
 }
 
@@ -33,11 +28,11 @@ type source struct {
 
 // fallBack has the tasks of a load go on with a copy, since this node is no source for that reason. Unless among is empty, only the
 // copies of these nodes count. Lost are the volumes that this node cannot send. A drain waits for a person.
-func (f *volumeFlow) fallBack(a Carry, t *carriage, why *Reason, among []api.NodeID, lost []string) error {
+func (f *volumeFlow) fallBack(a Carry, t *carriage, why *reason.Reason, among []api.NodeID, lost []string) error {
 	m := f.m
 	copies := m.host.World(f.now).CopiesOf(m.index.leading(a.load))
 	if a.To == "" || copies == nil {
-		return why.fault()
+		return why.Err()
 	}
 	if len(among) > 0 {
 		copies.Nodes = among
@@ -103,7 +98,7 @@ func (f *volumeFlow) findSource(a Carry, copies *Copies, lost []string) (source,
 	w, damaged := m.host.World(f.now), find.Found[id].Damaged
 	if damaged && !slices.ContainsFunc(a.Volumes, func(name string) bool { home := w.copyOf(name); return home != nil && home.ToDamaged }) {
 		names := strings.Join(volumes, ", ")
-		return source{}, because(noneWhole, names, because(copyDamaged, w.NameOf(id), names, k)).fault()
+		return source{}, reason.New(reason.NoneWhole, names, reason.New(reason.ReplicaDamaged, w.NameOf(id), names, k)).Err()
 	}
 	return source{id, volumes, damaged}, nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // flowOfCopy returns the flow that sees to the copies of a load.
@@ -23,7 +24,7 @@ func (m *Manager) flowOfCopy(a Copy) *Flow {
 		}
 		for _, k := range t.Slots {
 			if s := m.index.slot(k); s != nil {
-				m.host.UpdateSlot(k, s.Epoch(), f.now, func(s *Assignment) { s.NotCopied = Cut(why.String(), maxCarried) })
+				m.host.UpdateSlot(k, s.Epoch(), f.now, func(s *Assignment) { s.NotCopied = reason.Cut(why.String(), maxCarried) })
 			}
 		}
 	})
@@ -32,30 +33,30 @@ func (m *Manager) flowOfCopy(a Copy) *Flow {
 }
 
 // copy brings the copies of a load up to date. It returns what is wrong with them, or nil.
-func (f *volumeFlow) copy(t *upkeep) *Reason {
+func (f *volumeFlow) copy(t *upkeep) *reason.Reason {
 	m := f.m
 	stays := m.loadStays(t.load, f.now)
 	if stays == nil { // first, since a person who wants fewer copies does not mean the only data
 		found, err := f.inspectHome(t.load)
 		if err != nil {
-			return because(fewCopies, 0, t.count, err)
+			return reason.New(reason.FewReplicas, 0, t.count, err)
 		}
 		if why := m.whyLost(t.load, found, f.now); why != nil {
 			return why
 		}
 	}
 	if err := f.dropCopies(t); err != nil {
-		return told(err.Error())
+		return reason.FromText(err.Error())
 	}
 	if t.count == 0 {
 		return nil
 	}
 	if stays != nil {
-		return because(fewCopies, 0, t.count, stays)
+		return reason.New(reason.FewReplicas, 0, t.count, stays)
 	}
 	if len(t.shows) == 0 {
 		if err := f.awaitGuard(t.load); err != nil {
-			return told(err.Error())
+			return reason.FromText(err.Error())
 		}
 	}
 	lacks := f.addCopies(t)
@@ -92,7 +93,7 @@ func (m *Manager) dropped(t *upkeep, engine string, without func(*VolumeCopy) *V
 }
 
 // addCopies chooses nodes for the copies that are missing. It returns why there are none for all of them, or nil.
-func (f *volumeFlow) addCopies(t *upkeep) *Reason {
+func (f *volumeFlow) addCopies(t *upkeep) *reason.Reason {
 	m := f.m
 	for range t.count {
 		w := m.host.World(f.now)
@@ -117,7 +118,7 @@ func (f *volumeFlow) addCopies(t *upkeep) *Reason {
 			}
 		}
 		if _, err := f.storeCopies(t, recs); err != nil {
-			return told(err.Error())
+			return reason.FromText(err.Error())
 		}
 	}
 	return nil
@@ -125,7 +126,7 @@ func (f *volumeFlow) addCopies(t *upkeep) *Reason {
 
 // nodeForCopy returns a node that could run the tasks of a load, beside those that have copies. One with room for them is
 // better.
-func (f *volumeFlow) nodeForCopy(t *upkeep, have []string) (to api.NodeID, why *Reason) {
+func (f *volumeFlow) nodeForCopy(t *upkeep, have []string) (to api.NodeID, why *reason.Reason) {
 	for _, room := range []bool{true, false} {
 		lot, why := f.m.copyLot(t, have, room, f.now)
 		if why != nil {
@@ -133,13 +134,13 @@ func (f *volumeFlow) nodeForCopy(t *upkeep, have []string) (to api.NodeID, why *
 		}
 		ask := &AskTakers{Lot: lot}
 		if err := f.do(ask); err != nil {
-			return "", told(err.Error())
+			return "", reason.FromText(err.Error())
 		}
 		if len(ask.Result.Placed) > 0 {
 			return ask.Result.Placed[0].Node, nil
 		}
 		if !room {
-			return "", because(noTaker, refusalOf(ask.Result))
+			return "", reason.New(reason.NoBidder, refusalOf(ask.Result))
 		}
 	}
 	return "", nil
@@ -156,35 +157,35 @@ func refusalOf(r bidding.Result) string {
 
 // copyLot returns the lot of an auction that awards nothing, and asks which node could have copies of a load. Why says why
 // there is none to ask.
-func (m *Manager) copyLot(t *upkeep, have []string, room bool, now time.Time) (lot bidding.Lot, why *Reason) {
+func (m *Manager) copyLot(t *upkeep, have []string, room bool, now time.Time) (lot bidding.Lot, why *reason.Reason) {
 	w := m.host.World(now)
 	engines := append([]string{m.engine}, have...)
 	j, slot := m.index.together(t.Slots)
 	if !room {
 		j.Spec.Resources, j.Spec.Ports = api.Resources{}, nil
 	}
-	why = because(carriedAlone)
+	why = reason.New(reason.NoTarget)
 	lot, some := m.host.DryLot(j, slot, "to copy its data", now, func(n *Node) bool {
 		if n.Engine() == "" || !n.Up() || slices.Contains(engines, n.Engine()) {
 			return false
 		}
 		if !n.carries() {
-			why = because(carriesNot, w.NameOf(n.ID))
+			why = reason.New(reason.ReleaseCannotMigrate, w.NameOf(n.ID))
 			return false
 		}
 		if !m.canHaveCopy(w, t.load, n) {
 			return false
 		}
 		if now.Before(t.not[n.Engine()]) {
-			why = because(ofTask, w.NameOf(n.ID), t.faults[n.Engine()])
+			why = reason.New(reason.OfTask, w.NameOf(n.ID), t.faults[n.Engine()])
 			return false
 		}
 		return !slices.ContainsFunc(t.Volumes, func(name string) bool {
 			v := m.index.volume(VolumeKey{name, n.Engine()})
 			if v != nil && !v.Removed && !v.Copy && v.Made != 0 && v.Until.IsZero() {
-				why = because(ownInTheWay, w.NameOf(n.ID), name)
+				why = reason.New(reason.OwnInTheWay, w.NameOf(n.ID), name)
 			} else if v != nil && !v.Removed && v.Ahead {
-				why = because(notDemoted, w.NameOf(n.ID), name)
+				why = reason.New(reason.NotDemoted, w.NameOf(n.ID), name)
 			}
 			return v != nil && !v.Copy && (v.Ahead && !v.Removed || v.Made != 0 && (v.Removed || v.Until.IsZero())) // it is being deleted, or has data of its own
 		})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // A home that has lost its data is no source for copies or for a move: a volume is gone, its disk is not mounted, or it was set back
@@ -46,11 +47,11 @@ func (f *volumeFlow) inspectHome(l load) (*InspectVolumes, error) {
 }
 
 // whyLost says that this node does not have the data of a load now, and what a person can do, or returns nil.
-func (m *Manager) whyLost(l load, found *InspectVolumes, now time.Time) *Reason {
+func (m *Manager) whyLost(l load, found *InspectVolumes, now time.Time) *reason.Reason {
 	w, k := m.host.World(now), m.index.leading(l)
 	self := w.NameOf(w.Self)
 	if point := m.missingDiskOf(l); point != "" {
-		return because(homeNoDisk, point, self)
+		return reason.New(reason.PrimaryNoDisk, point, self)
 	}
 	if len(found.Lost) == 0 {
 		return nil
@@ -67,20 +68,20 @@ func (m *Manager) unsendable(l load, found *InspectVolumes) []string {
 }
 
 // hasLost says that a node has lost a volume of slot k, and what a person can do: first what keeps the data.
-func (w *World) hasLost(k SlotKey, node, volume string) *Reason {
+func (w *World) hasLost(k SlotKey, node, volume string) *reason.Reason {
 	way := cmp.Or(w.wayWithCopy(k), w.oldElsewhere(w.index.jobs[k.Job], k, ""))
 	if way == nil {
-		return because(ofTask, node, because(volumeLost, volume, k, node))
+		return reason.New(reason.OfTask, node, reason.New(reason.VolumeLost, volume, k, node))
 	}
-	lost := because(homeLost, node, volume)
+	lost := reason.New(reason.PrimaryLost, node, volume)
 	if others := slices.DeleteFunc(w.loadOf(k).Volumes, func(name string) bool { return name == volume }); len(others) > 0 && w.CopiesOf(k) != nil {
-		lost = because(oneAndOther, lost, because(othersInDoubt, strings.Join(others, ", ")))
+		lost = reason.New(reason.OneAndOther, lost, reason.New(reason.OthersInDoubt, strings.Join(others, ", ")))
 	}
-	return because(oneAndOther, lost, because(oneAndOther, way, because(startsEmpty, k, node)))
+	return reason.New(reason.OneAndOther, lost, reason.New(reason.OneAndOther, way, reason.New(reason.StartsEmpty, k, node)))
 }
 
 // whyHomeLost is hasLost for what the home of slot k has noted. It returns nil if that has all its volumes, or is away.
-func (w *World) whyHomeLost(j *JobRecord, k SlotKey) *Reason {
+func (w *World) whyHomeLost(j *JobRecord, k SlotKey) *reason.Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		if home := w.copyOf(name); home != nil && home.Lost && w.anyOn(home) {
 			return w.hasLost(k, w.NameOf(w.firstWith(home)), name)
@@ -90,7 +91,7 @@ func (w *World) whyHomeLost(j *JobRecord, k SlotKey) *Reason {
 }
 
 // whyNoSource is whyLost, and also says that copies have newer data than this node.
-func (m *Manager) whyNoSource(l load, found *InspectVolumes, now time.Time) *Reason {
+func (m *Manager) whyNoSource(l load, found *InspectVolumes, now time.Time) *reason.Reason {
 	why := m.whyLost(l, found, now)
 	if newer := m.newerCopies(l, now); why == nil && len(newer) > 0 {
 		return m.host.World(now).whyBehind(m.index.leading(l), newer[0])
@@ -99,11 +100,11 @@ func (m *Manager) whyNoSource(l load, found *InspectVolumes, now time.Time) *Rea
 }
 
 // whyBehind says that the copy on a node has data of slot k that this node lacks, and what a person can do.
-func (w *World) whyBehind(k SlotKey, newer api.NodeID) *Reason {
+func (w *World) whyBehind(k SlotKey, newer api.NodeID) *reason.Reason {
 	if n := w.Node(newer); n.Up() && !n.Keeps {
-		return because(newerOnOld, w.NameOf(newer))
+		return reason.New(reason.NewerOnOld, w.NameOf(newer))
 	}
-	return because(homeBehind, w.NameOf(newer), w.NameOf(w.Self), k)
+	return reason.New(reason.PrimaryBehind, w.NameOf(newer), w.NameOf(w.Self), k)
 }
 
 // newerCopies lists the nodes whose copies of a load have data that this node never sent, sorted.

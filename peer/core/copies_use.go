@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // If the home of volumes is away and no node takes over, or if it has lost its data, a person decides with `orch move`. The task
@@ -70,15 +71,15 @@ func (w *World) LeftBehind(k SlotKey, node api.NodeID) string {
 	var all []string
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		if used := w.copyOf(name); used != nil && w.anyOn(used) && used.Key.Engine != w.Node(node).Engine() {
-			all = append(all, because(staysBehind, name, w.NameOf(w.firstWith(used))).String())
+			all = append(all, reason.New(reason.StaysBehind, name, w.NameOf(w.firstWith(used))).String())
 		}
 	}
-	return Also(all...)
+	return reason.Join(all...)
 }
 
-// whyDirectoryLeft says that j mounts a directory of this node whose data have moved to another one as a volume, or returns nil. The
+// WhyDirectoryLeft says that j mounts a directory of this node whose data have moved to another one as a volume, or returns nil. The
 // directory is empty then, or has old data.
-func (w *World) whyDirectoryLeft(j *JobRecord) *Reason {
+func (w *World) WhyDirectoryLeft(j *JobRecord) *reason.Reason {
 	if j == nil || w.index == nil {
 		return nil
 	}
@@ -89,7 +90,7 @@ func (w *World) whyDirectoryLeft(j *JobRecord) *Reason {
 				continue
 			}
 			if dir := (api.Volume{Type: "volume", Options: own.Options}).Directory(); dir != "" && strings.HasPrefix(path+"/", dir+"/") {
-				return because(directoryLeft, dir, name)
+				return reason.New(reason.DirectoryLeft, dir, name)
 			}
 		}
 	}
@@ -133,15 +134,15 @@ func (w *World) PickCopy(k SlotKey, c *Copies, found map[api.NodeID]Copied, to a
 		return best, nil
 	case silent != "":
 		return "", api.Errorf(api.NotMovable, "%s has a copy of %s, and does not answer", w.NameOf(silent), names).
-			WithHint("%s", Also("bring "+w.NameOf(silent)+" back, and move the task then", without))
+			WithHint("%s", reason.Join("bring "+w.NameOf(silent)+" back, and move the task then", without))
 	case damaged != "" && w.sameEngine(damaged, to):
 		return to, nil
 	case damaged != "":
 		return "", api.Errorf(api.NotMovable, "no copy of %s is whole", names).
-			WithHint("%s", Also(because(copyDamaged, w.NameOf(damaged), names, k).String(), without))
+			WithHint("%s", reason.Join(reason.New(reason.ReplicaDamaged, w.NameOf(damaged), names, k).String(), without))
 	}
 	return "", api.Errorf(api.NotMovable, "no node has a whole copy of %s", names).
-		WithHint(tryPartOfCopies, k, w.NameOf(c.Nodes[0]))
+		WithHint(reason.TrySomeReplicas, k, w.NameOf(c.Nodes[0]))
 }
 
 // sameEngine reports whether two nodes have the same volumes.
@@ -165,7 +166,7 @@ func (w *World) NodeWithout(k SlotKey) (api.NodeID, error) {
 
 // wayWithCopy says how a person starts slot k with the best copy of its data, as far as the table tells. It returns nil if there
 // are no copies.
-func (w *World) wayWithCopy(k SlotKey) *Reason {
+func (w *World) wayWithCopy(k SlotKey) *reason.Reason {
 	best := w.bestCopy(k)
 	if best == nil {
 		return nil
@@ -173,13 +174,13 @@ func (w *World) wayWithCopy(k SlotKey) *Reason {
 	on, name := w.NameOf(w.firstWith(best)), best.Key.Name
 	switch {
 	case !w.anyOn(best):
-		return because(copyFar, on, name)
+		return reason.New(reason.ReplicaAway, on, name)
 	case best.Damaged:
-		return because(copyDamaged, on, name, k)
+		return reason.New(reason.ReplicaDamaged, on, name, k)
 	case best.Shows.IsZero() || w.CopiesOf(k).Home != "": // while its home is up, nobody notes how old it is
-		return because(copyThere, on, name, k)
+		return reason.New(reason.UseReplica, on, name, k)
 	}
-	return because(copyOfTime, on, name, best.Shows.UTC().Format(time.RFC3339), k)
+	return reason.New(reason.UseReplicaOfTime, on, name, best.Shows.UTC().Format(time.RFC3339), k)
 }
 
 // bestCopy returns the copy of data of slot k that a person should try first, or nil if there is none.
@@ -211,9 +212,9 @@ func (w *World) bestCopy(k SlotKey) (best *VolumeCopy) {
 
 // wayWithout says how a person starts slot k of j without its data, of which there are copies. It returns nil if each
 // node has one: nobody is advised to delete that.
-func (w *World) wayWithout(j *JobRecord, k SlotKey) *Reason {
+func (w *World) wayWithout(j *JobRecord, k SlotKey) *reason.Reason {
 	if free := w.nodeWithout(j, k, w.oldCopies(j, k)); free != "" {
-		return because(startsEmpty, k, w.NameOf(free))
+		return reason.New(reason.StartsEmpty, k, w.NameOf(free))
 	}
 	return nil
 }
@@ -235,7 +236,7 @@ func (m *Manager) StayWith(volumes []string, now time.Time) ([]gossip.Record, er
 // LostAtHome returns the error for a person who moves slot k to its home, which has lost these volumes.
 func (w *World) LostAtHome(k SlotKey, home api.NodeID, lost []string) error {
 	return api.Errorf(api.NotMovable, "%s has lost its volume %s", w.NameOf(home), strings.Join(lost, ", ")).
-		WithHint("%s; %s", w.wayWithCopy(k), because(startsEmpty, k, w.NameOf(home)))
+		WithHint("%s; %s", w.wayWithCopy(k), reason.New(reason.StartsEmpty, k, w.NameOf(home)))
 }
 
 // LeftOut says which mount points below the volumes of a task stay on a node when the task moves, or returns "".
@@ -243,7 +244,7 @@ func (w *World) LeftOut(mounts []string, on api.NodeID) string {
 	if len(mounts) == 0 {
 		return ""
 	}
-	return because(mountsLeftOut, listed(mounts), w.NameOf(on)).String()
+	return reason.New(reason.MountsLeftOut, reason.List(mounts), w.NameOf(on)).String()
 }
 
 // LeftOutOf is LeftOut for the mount points that the home of slot k has noted.
@@ -260,7 +261,7 @@ func (w *World) LeftOutOf(k SlotKey) string {
 }
 
 // mountsOf lists the mount points below the volumes of a load, as their home has noted them.
-func (w *World) mountsOf(l load) (all listed) {
+func (w *World) mountsOf(l load) (all reason.List) {
 	for _, name := range l.Volumes {
 		if used := w.copyOf(name); used != nil {
 			all = append(all, used.Mounts...)

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // awardedSlots is the number of slots of which a node remembers the latest award that it received.
@@ -111,9 +112,9 @@ type Core struct {
 	volumes *Manager
 
 	// This node as a member.
-	notReady  *Reason   // why the node does not act yet; nil once it does
-	actsSince time.Time // when the node began to act, or went on after a stall
-	joined    bool      // other nodes are known to reach this one
+	notReady  *reason.Reason // why the node does not act yet; nil once it does
+	actsSince time.Time      // when the node began to act, or went on after a stall
+	joined    bool           // other nodes are known to reach this one
 	lastTick  tickTime
 	clock     clockCheck
 	departure departure
@@ -152,7 +153,7 @@ func New(cfg Config) *Core {
 	cfg.Leftover = cmp.Or(cfg.Leftover, leftoverAfter)
 	c := &Core{
 		cfg: cfg, log: cfg.Log, writer: NewWriter(cfg.ID, cfg.Boot), index: newIndex(cfg.ID, cfg.Started, cfg.Zones, cfg.Log),
-		notReady: because(starting), homesAt: cfg.Started,
+		notReady: reason.New(reason.Starting), homesAt: cfg.Started,
 		contacts: map[api.NodeID]*contact{}, memory: map[SlotKey]*Memory{}, auctions: map[string]bool{},
 		awards: bidding.NewLatestSeq(awardedSlots), callers: map[caller]time.Time{},
 		preparing: map[string]*preparation{}, failures: map[string]*fault{}, absent: map[string]time.Time{},

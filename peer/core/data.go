@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // Some tasks have data on their node: in directories, see [Home], or in named volumes, see
@@ -20,11 +21,11 @@ const maxHeld = 64
 
 // holders are the nodes that have all data of a slot.
 type holders struct {
-	nodes  []api.NodeID // sorted; empty if no node has all
-	has    *Reason      // who has what
-	fenced bool         // the data is on the network, but only these nodes know when nobody writes to it any more
-	of     SlotKey      // the guest whose data it is, see withGuests; zero if it is that of the slot itself
-	guest  bool         // the slot uses the network of another one, see withLender
+	nodes  []api.NodeID   // sorted; empty if no node has all
+	has    *reason.Reason // who has what
+	fenced bool           // the data is on the network, but only these nodes know when nobody writes to it any more
+	of     SlotKey        // the guest whose data it is, see withGuests; zero if it is that of the slot itself
+	guest  bool           // the slot uses the network of another one, see withLender
 }
 
 // holders returns the nodes that can run slot k of j, since they have its data or the network that it uses, or nil if
@@ -56,10 +57,10 @@ func (w *World) dataHolders(j *JobRecord, k SlotKey) *holders {
 		return nil
 	}
 	if n := w.nodeOf(k.Slot); j.Lifecycle().Global && n != nil {
-		return &holders{nodes: []api.NodeID{n.ID}, has: because(ownTask, w.NameOf(n.ID))}
+		return &holders{nodes: []api.NodeID{n.ID}, has: reason.New(reason.OwnTask, w.NameOf(n.ID))}
 	}
 	if h := w.fence(j, k); h != nil {
-		return &holders{nodes: []api.NodeID{h.Node}, has: because(mayWrite, w.NameOf(h.Node)), fenced: true}
+		return &holders{nodes: []api.NodeID{h.Node}, has: reason.New(reason.MayWrite, w.NameOf(h.Node)), fenced: true}
 	}
 	var all *holders
 	if h := w.home(j, k); h != nil {
@@ -69,7 +70,7 @@ func (w *World) dataHolders(j *JobRecord, k SlotKey) *holders {
 		c := w.copyFor(j, k, name)
 		switch {
 		case w.homeless(name):
-			return &holders{has: because(onlyCopies, name)}
+			return &holders{has: reason.New(reason.OnlyReplicas, name)}
 		case w.whyOldHomeWrites(name, k) != nil:
 			return &holders{has: w.whyOldHomeWrites(name, k)}
 		case c == nil:
@@ -78,7 +79,7 @@ func (w *World) dataHolders(j *JobRecord, k SlotKey) *holders {
 		default:
 			with := w.nodesWith(c)
 			all.nodes = slices.DeleteFunc(all.nodes, func(id api.NodeID) bool { return !slices.Contains(with, id) })
-			all.has = because(both, all.has, w.hasVolume(c))
+			all.has = reason.New(reason.Both, all.has, w.hasVolume(c))
 		}
 	}
 	return all
@@ -112,7 +113,7 @@ func (w *World) dataAway(j *JobRecord, k SlotKey) *holders {
 
 // whyDataAway says that a slot waits for a secret, for a copy that it reads, or for the node that has its data or on which it
 // was deployed, and how to start it elsewhere. It returns nil if the slot does not wait for that.
-func (w *World) whyDataAway(j *JobRecord, k SlotKey) *Reason {
+func (w *World) whyDataAway(j *JobRecord, k SlotKey) *reason.Reason {
 	if why := cmp.Or(w.whyNoSecret(j), w.whyNoCopy(j, k)); why != nil {
 		return why
 	}
@@ -122,40 +123,40 @@ func (w *World) whyDataAway(j *JobRecord, k SlotKey) *Reason {
 		return w.whyDeployedElsewhere(j)
 	case h == nil:
 		return nil
-	case h.guest, h.has.Is(homeMayWrite), h.has.Is(homeStops):
+	case h.guest, h.has.Is(reason.OldPrimaryMayWrite), h.has.Is(reason.OldPrimaryStops):
 		return h.has
 	case h.of != SlotKey{}:
 		j, k = w.Job(h.of.Job), h.of
 	}
-	how, way := because(startsWithout, k), w.wayWithCopy(k)
+	how, way := reason.New(reason.StartsWithout, k), w.wayWithCopy(k)
 	if without := w.wayWithout(j, k); way != nil && without != nil {
-		way = because(oneAndOther, way, without)
+		way = reason.New(reason.OneAndOther, way, without)
 	}
-	if h.has.Is(onlyCopies) && way != nil {
-		return because(oneAndOther, h.has, way)
+	if h.has.Is(reason.OnlyReplicas) && way != nil {
+		return reason.New(reason.OneAndOther, h.has, way)
 	}
 	warning := w.whyUnfenced(j, k)
 	if len(h.nodes) == 0 && warning != nil {
-		return because(oneAndOther, because(dataApart, h.has, k), warning)
+		return reason.New(reason.OneAndOther, reason.New(reason.DataApart, h.has, k), warning)
 	}
 	if len(h.nodes) == 0 {
-		return because(dataApart, h.has, k)
+		return reason.New(reason.DataApart, h.has, k)
 	}
 	if h.fenced {
-		how = because(startsIfSure, k)
+		how = reason.New(reason.StartsIfSure, k)
 	} else if way != nil {
 		how = way
 	} else if old, hint := w.onlyOld(j, k, w.oldCopies(j, k)); hint != nil {
-		how = because(oneAndOther, old, hint)
+		how = reason.New(reason.OneAndOther, old, hint)
 	}
 	if !h.fenced && way == nil && !j.Lifecycle().Global {
-		how = because(oneAndOther, w.wayPutBack(j, k, h.nodes[0]), how)
+		how = reason.New(reason.OneAndOther, w.wayPutBack(j, k, h.nodes[0]), how)
 	}
 	if warning != nil {
-		how = because(oneAndOther, warning, how)
+		how = reason.New(reason.OneAndOther, warning, how)
 	}
-	if soon := w.whyNotTaken(j, k); soon != nil && !(soon.Is(takesOver) && w.wayWithCopy(k).Is(copyDamaged)) {
-		how = because(oneAndOther, soon, how)
+	if soon := w.whyNotTaken(j, k); soon != nil && !(soon.Is(reason.FailsOver) && w.wayWithCopy(k).Is(reason.ReplicaDamaged)) {
+		how = reason.New(reason.OneAndOther, soon, how)
 	}
 	last := w.Node(h.nodes[0])
 	for _, id := range h.nodes {
@@ -164,13 +165,13 @@ func (w *World) whyDataAway(j *JobRecord, k SlotKey) *Reason {
 		}
 	}
 	if last.Left || !last.Member {
-		return because(dataLeft, h.has, how)
+		return reason.New(reason.DataLeft, h.has, how)
 	}
-	return because(dataGone, h.has, last.AbsentSince.UTC().Format(time.RFC3339), how)
+	return reason.New(reason.DataGone, h.has, last.AbsentSince.UTC().Format(time.RFC3339), how)
 }
 
 // whyDataStays says why a slot stays on its node although that drains or leaves, or nil.
-func (w *World) whyDataStays(j *JobRecord, a *Assignment) *Reason {
+func (w *World) whyDataStays(j *JobRecord, a *Assignment) *reason.Reason {
 	if why := w.whyNotSent(j, a); why != nil {
 		return why
 	}
@@ -182,14 +183,14 @@ func (w *World) whyDataStays(j *JobRecord, a *Assignment) *Reason {
 		return w.whyGuestStays(j, a)
 	}
 	of := cmp.Or(h.of, a.Key)
-	why := cmp.Or(w.whyNotCarried(w.jobOf(j, of), of), told(a.NotCarried))
+	why := cmp.Or(w.whyNotCarried(w.jobOf(j, of), of), reason.FromText(a.NotCarried))
 	if why == nil {
 		return nil // its node copies the data, and it follows them
 	}
-	if strings.Contains(why.String(), adviceToMove) { // which is better advice than to copy the data by hand
-		return because(staysSince, why)
+	if strings.Contains(why.String(), reason.AdviceToMove) { // which is better advice than to copy the data by hand
+		return reason.New(reason.StaysSince, why)
 	}
-	return because(dataStays, h.has, why, of.Job, of)
+	return reason.New(reason.DataStays, h.has, why, of.Job, of)
 }
 
 // jobOf returns the job of slot k, which is j or shares a network with it.
@@ -265,18 +266,18 @@ func (w *World) onlyHolders(j *JobRecord, slots []int, holders []api.NodeID, all
 	if len(holders) == 0 {
 		return all, nil
 	}
-	lacks := because(lacksData)
+	lacks := reason.New(reason.LacksData)
 	if k := j.Slot(slots[0]); w.holders(j, k) == nil && w.Slots(k).runsOn(j) {
-		lacks = because(lacksCopy)
+		lacks = reason.New(reason.LacksInstance)
 	} else if w.CopiesOf(k) != nil {
-		lacks = because(notHome)
+		lacks = reason.New(reason.NotPrimary)
 	}
 	for _, c := range all {
 		switch {
 		case !slices.Contains(holders, c.ID) && j.Lifecycle().Global: // it has a task of its own
 			continue
 		case !slices.Contains(holders, c.ID) && j.Spec.NetworkOf() != "":
-			not = append(not, api.NotAsked{Node: c.ID, NodeName: c.Name, Reason: because(lacksLender).String(), Free: c.Free, Capacity: c.Capacity})
+			not = append(not, api.NotAsked{Node: c.ID, NodeName: c.Name, Reason: reason.New(reason.LacksNetworkOwner).String(), Free: c.Free, Capacity: c.Capacity})
 			continue
 		case !slices.Contains(holders, c.ID):
 			not = append(not, api.NotAsked{Node: c.ID, NodeName: c.Name, Reason: lacks.String(), Free: c.Free, Capacity: c.Capacity})
@@ -302,7 +303,7 @@ func (w *World) otherHolders(j *JobRecord, k SlotKey, nodes []api.NodeID) []api.
 // dataElsewhere returns the refusal of a slot whose data or network other nodes have, or the copies that it reads, or of which
 // this node has only old data. It returns nil if this node may run it.
 func (w *World) dataElsewhere(j *JobRecord, k SlotKey) *api.Refusal {
-	if why := cmp.Or(w.lacksCopies(j, k, w.Self), w.whyDirectoryLeft(j)); why != nil {
+	if why := cmp.Or(w.lacksCopies(j, k, w.Self), w.WhyDirectoryLeft(j)); why != nil {
 		return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryNever, Reason: why.String()}
 	}
 	if w.dataHolders(j, k) == nil {

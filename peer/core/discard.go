@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // When a user removes a named volume, its record is removed first. The nodes on its engine see that
@@ -148,7 +149,7 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 		}
 		if len(by) > 0 && (v.Shared || v == w.copyOf(name) || m.index.onEachNode(name)) {
 			return nil, api.Errorf(api.VolumeInUse, "volume %s is used by %s", name, strings.Join(by, ", ")).
-				WithHint(tryRemoveJob)
+				WithHint(reason.TryRemoveJob)
 		}
 		gone := m.writer.removalOf(v)
 		gone.Unused = v.Unused || len(by) > 0

@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // A full disk is a state of a node. The node goes on serving, stopping and removing its tasks, and takes no new ones. It gossips
@@ -69,7 +70,7 @@ func (c *Core) refuseIfFull() *api.Refusal {
 	if !c.DiskFull() {
 		return nil
 	}
-	return &api.Refusal{Code: codeDiskFull, Retry: bidding.RetryAfter, After: api.Duration(2 * time.Second), Reason: because(diskFullRefuse).String()}
+	return &api.Refusal{Code: codeDiskFull, Retry: bidding.RetryAfter, After: api.Duration(2 * time.Second), Reason: reason.New(reason.DiskFullRefuse).String()}
 }
 
 // encodeDisk returns the value of tagDisk: the free MiB and all MiB, and the shortage. The free ones are rounded down to their
@@ -108,18 +109,18 @@ func shortageIn(tag string) shortage {
 }
 
 // diskAlarm says that the disk of a node is full and what to do, or nil.
-func (w *World) diskAlarm(n *Node) *Reason {
+func (w *World) diskAlarm(n *Node) *reason.Reason {
 	if !n.Alive || n.shortage == "" {
 		return nil
 	}
-	how := because(diskHasBytes, n.DiskFree, n.DiskSize)
+	how := reason.New(reason.DiskHasBytes, n.DiskFree, n.DiskSize)
 	switch n.shortage {
 	case noInodes:
-		how = because(diskNoInodes)
+		how = reason.New(reason.DiskNoInodes)
 	case unwritten:
-		how = because(diskUnwritten)
+		how = reason.New(reason.DiskUnwritten)
 	}
-	return because(diskFull, w.NameOf(n.ID), how)
+	return reason.New(reason.DiskFull, w.NameOf(n.ID), how)
 }
 
 // ShowDisk returns the disk of a node as users see it, or nil if the node is not alive or does not say.

@@ -21,7 +21,7 @@
 // Users and events are told what a [World] says, as the plan is. A World never changes, so it can be read while
 // the node goes on. The Core itself answers what is asked too often for that, such as where a connection goes.
 //
-// What says why, returns a [Reason]: a code with the facts. The node decides by the code, and words.go has
+// What says why, returns a [reason.Reason]: a code with the facts. The node decides by the code, and words.go has
 // the words that users read.
 //
 // # What takes several steps

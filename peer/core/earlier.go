@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -58,14 +59,14 @@ func (w *World) Earlier(j *JobRecord, k SlotKey) *Earlier {
 }
 
 // whyUnproven says what an attempt still has to show, or returns nil.
-func (w *World) whyUnproven(j *JobRecord, a *Assignment) *Reason {
+func (w *World) whyUnproven(j *JobRecord, a *Assignment) *reason.Reason {
 	if !a.unproven() {
 		return nil
 	}
 	if port := a.unanswered(&j.Spec); port != 0 {
-		return because(awaitsPort, port)
+		return reason.New(reason.AwaitsPort, port)
 	}
-	return because(awaitsTime, api.Duration(j.Spec.Monitor()))
+	return reason.New(reason.AwaitsTime, api.Duration(j.Spec.Monitor()))
 }
 
 // showCopy returns e as users see it.
@@ -97,7 +98,7 @@ func (l *Local) serves(k SlotKey, a *Assignment, held []Held) []Action {
 	case a.State.Final() && (e == nil || e.ContainerID != h.ID || h.StartedAt.After(e.StartedAt) || e.HealthyAt.IsZero() && h.Health == runtime.Healthy):
 		return []Action{Serve{Key: k, Epoch: a.Epoch(), Held: h}}
 	case h.ID == e.ContainerID && !h.StartedAt.After(e.StartedAt) && !e.HealthyAt.IsZero() && h.Health == runtime.Unhealthy && h.Reason != runtime.Paused:
-		return []Action{Stop{Held: *h, Grace: l.grace(h), Why: because(unhealthy, h.HealthReport)}}
+		return []Action{Stop{Held: *h, Grace: l.grace(h), Why: reason.New(reason.Unhealthy, h.HealthReport)}}
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -110,12 +111,12 @@ func (c *Core) volumesOf(engine string) (out []*VolumeCopy) {
 }
 
 // whyUncompared says that a node that is new on its engine does not know yet whose volumes it has, or nil.
-func (c *Core) whyUncompared(now time.Time) *Reason {
+func (c *Core) whyUncompared(now time.Time) *reason.Reason {
 	if own := c.index.members[c.cfg.ID]; own != nil && !own.Removed && own.Engine == c.engine || now.Sub(c.cfg.Started) >= compareWait {
 		return nil
 	}
 	if due := c.ToCompare(now); due != nil {
-		return because(comparesEngine, c.world(now).NameOf(due.With[0]))
+		return reason.New(reason.ComparesEngine, c.world(now).NameOf(due.With[0]))
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -198,12 +199,9 @@ func (f *volumeFlow) unguard(l load) error {
 	return nil
 }
 
-// noMembers begins the reason of an attempt that waits until its node reaches enough other members.
-const noMembers = "waits until it reaches enough other machines: "
-
 // awaitsMembers reports whether the attempt waits for that.
 func (a *Assignment) awaitsMembers() bool {
-	return (a.State == api.Starting || a.State == api.Accepted) && strings.HasPrefix(a.Reason, noMembers)
+	return (a.State == api.Starting || a.State == api.Accepted) && strings.HasPrefix(a.Reason, reason.NoMembers)
 }
 
 // mayWrite reports whether tasks of a slot may write to its volumes, see [Core.Promise].
@@ -211,7 +209,7 @@ func (l *Local) mayWrite(k SlotKey, runs bool) bool { return l.MayWrite == nil |
 
 // awaitMembers has an attempt wait until its node reaches enough other members. H is its container if that still runs.
 func (l *Local) awaitMembers(k SlotKey, a *Assignment, h *Held) (out []Action) {
-	why := because(membersAway, l.Name).String()
+	why := reason.New(reason.NoQuorum, l.Name).String()
 	if !a.awaitsMembers() {
 		state := a.State
 		if state == api.Running {
@@ -220,7 +218,7 @@ func (l *Local) awaitMembers(k SlotKey, a *Assignment, h *Held) (out []Action) {
 		out = append(out, Report{Key: k, Epoch: a.Epoch(), State: state, Reason: why})
 	}
 	if h != nil && h.State != runtime.Exited {
-		out = append(out, Stop{Held: *h, Grace: l.grace(h), Why: told(why)})
+		out = append(out, Stop{Held: *h, Grace: l.grace(h), Why: reason.FromText(why)})
 	}
 	return out
 }

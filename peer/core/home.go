@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // A slot whose tasks write to directories of their node stays on the node where it last ran:
@@ -73,8 +74,8 @@ func (h *Home) movedAway(spec *api.Job, slot int, to api.NodeID) (dirs []string)
 }
 
 // has names the node and its data.
-func (h *Home) has(spec *api.Job) *Reason {
-	return because(hasData, cmp.Or(h.Name, h.Node.Short()), strings.Join(h.holds(spec), ", "))
+func (h *Home) has(spec *api.Job) *reason.Reason {
+	return reason.New(reason.HasData, cmp.Or(h.Name, h.Node.Short()), strings.Join(h.holds(spec), ", "))
 }
 
 // home returns the home of slot k of j, or nil if it has none.

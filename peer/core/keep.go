@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -17,7 +18,7 @@ import (
 const keepPause = 5 * time.Second
 
 // ElsewhereError says that an attempt was not started, since another node has the data of its slot.
-type ElsewhereError struct{ why *Reason }
+type ElsewhereError struct{ why *reason.Reason }
 
 func (e ElsewhereError) Error() string { return e.why.String() }
 

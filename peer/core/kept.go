@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -41,13 +42,13 @@ func (w *World) keeps(j *JobRecord, k SlotKey) *holders {
 		before := *a
 		before.Stamp.Mid = string(a.Earlier.Node)
 		if w.mayStay(j, &before) {
-			return &holders{nodes: []api.NodeID{before.Owner()}, has: because(stillRuns, w.NameOf(before.Owner()))}
+			return &holders{nodes: []api.NodeID{before.Owner()}, has: reason.New(reason.StillRuns, w.NameOf(before.Owner()))}
 		}
 	}
 	if a.Kept == "" || !w.mayStay(j, a) {
 		return nil
 	}
-	return &holders{nodes: []api.NodeID{a.Owner()}, has: because(hasData, w.NameOf(a.Owner()), a.Kept)}
+	return &holders{nodes: []api.NodeID{a.Owner()}, has: reason.New(reason.HasData, w.NameOf(a.Owner()), a.Kept)}
 }
 
 // runsOn reports whether the copy before the attempt still runs, in the form that j wants. That is so when a job has

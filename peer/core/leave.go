@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -85,14 +86,14 @@ func (c *Core) Depart() *Flow {
 		}
 		_ = f.do(List{})
 		if err := f.storeRemoval(); err != nil {
-			c.log.WithError(err).Warn(because(stillMember).String())
+			c.log.WithError(err).Warn(reason.New(reason.StillMember).String())
 		}
 		if err := f.do(Withdraw{}); err != nil {
 			c.log.WithError(err).Warn("this node has not left cleanly")
 		}
 		for _, a := range c.volumes.Undeleted() { // no task has them any more
 			if err := f.do(a.effect()); err != nil {
-				c.log.WithError(err).Error(because(volumeLeft, a.Volume.Name).String())
+				c.log.WithError(err).Error(reason.New(reason.VolumeLeft, a.Volume.Name).String())
 			}
 		}
 	}).Flow

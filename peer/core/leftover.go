@@ -5,6 +5,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -30,32 +31,32 @@ type Leftover struct {
 
 // WhyEnd says why the table does not want the container where it is, or nil. An exited container
 // is kept for its logs, as its node would keep it, while that node may come back.
-func (o Leftover) WhyEnd() *Reason {
+func (o Leftover) WhyEnd() *reason.Reason {
 	l, j, a := o.Labels, o.Job, o.Slot
 	switch {
 	case j == nil || j.Life() < l.Life:
 		if o.LivesKnown {
-			return because(unknownJob)
+			return reason.New(reason.UnknownJob)
 		}
 		return nil
 	case j.Life() > l.Life, j.Removed:
-		return because(JobRemoved)
+		return reason.New(reason.JobRemoved)
 	case o.State == runtime.Exited && o.Gone:
-		return because(nodeGone)
+		return reason.New(reason.NodeGone)
 	case o.State == runtime.Exited && o.Now.Sub(o.FinishedAt) > logsKept:
-		return because(logsTooOld)
+		return reason.New(reason.LogsTooOld)
 	case o.State == runtime.Exited:
 		return nil
 	case !j.Wants(l.Slot), j.Lifecycle().Global: // the node is dead, and a global job wants no task there
-		return because(slotUnwanted)
+		return reason.New(reason.SlotUnwanted)
 	case a != nil && a.Owner() != l.Node && (a.State == api.Running || a.State == api.Complete || j.Spec.StopFirst()):
-		return because(slotTaken) // until it runs there, this copy may be the only one
+		return reason.New(reason.SlotTaken) // until it runs there, this copy may be the only one
 	}
 	return nil
 }
 
 // WhyLeftover says why a container of another node on this machine is to be ended, or nil.
-func (c *Core) WhyLeftover(h runtime.Container, now time.Time) *Reason {
+func (c *Core) WhyLeftover(h runtime.Container, now time.Time) *reason.Reason {
 	l := h.Labels
 	if !c.acts() || !c.longDead(l.Node, now) || !c.index.canRead(l.Job) { // a node that can read the job may want it
 		return nil

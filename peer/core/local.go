@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -210,35 +211,35 @@ func (l *Local) grace(h *Held) time.Duration {
 }
 
 // whyStop says why a container that no record of this node is about should stop, or nil.
-func (l *Local) whyStop(k SlotKey, a *Assignment, h *Held) *Reason {
+func (l *Local) whyStop(k SlotKey, a *Assignment, h *Held) *reason.Reason {
 	j := l.Jobs[k.Job]
 	switch {
 	case l.unread(k):
 		return nil
 	case j == nil && l.LivesKnown:
-		return because(unknownJob)
+		return reason.New(reason.UnknownJob)
 	case j == nil:
 		return nil
 	case j.Life() > k.Life || j.Removed && j.Life() == k.Life:
-		return because(JobRemoved)
+		return reason.New(reason.JobRemoved)
 	case j.Life() < k.Life && l.LivesKnown:
-		return because(unknownJob)
+		return reason.New(reason.UnknownJob)
 	case j.Life() < k.Life:
 		return nil
 	case !l.wanted(k):
-		return because(NotWanted)
+		return reason.New(reason.NotWanted)
 	case a == nil || l.outranks(h, a):
 		return nil // the container will be adopted
 	case a.State == api.Complete:
-		return because(taskComplete)
+		return reason.New(reason.TaskComplete)
 	case j.Spec.StopFirst():
-		return because(superseded)
+		return reason.New(reason.Superseded)
 	case a.Owner() == l.Self && (a.StopFirst || len(h.Kept) > 0):
-		return because(makesRoom)
+		return reason.New(reason.MakesRoom)
 	case a.good() && (l.Trusted(a.Owner()) || j.Spec.Frozen()):
-		return because(Followed) // a frozen task counts even while its node is out of reach
+		return reason.New(reason.Followed) // a frozen task counts even while its node is out of reach
 	case l.DrainExpired:
-		return because(drainOver)
+		return reason.New(reason.DrainOver)
 	}
 	return nil
 }

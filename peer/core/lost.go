@@ -5,6 +5,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // A node stops the containers of jobs that the table does not have, since they must have been removed. That does not follow if
@@ -58,16 +59,16 @@ func (c *Core) unknown(h Held) bool {
 }
 
 // lossAlarm says that the table of a node is lost and how to go on, or nil.
-func (w *World) lossAlarm(n *Node) *Reason {
+func (w *World) lossAlarm(n *Node) *reason.Reason {
 	switch l := w.loss; {
 	case n.ID != w.Self && n.Alive && n.TableLost:
-		return because(otherTableLost, w.NameOf(n.ID))
+		return reason.New(reason.OtherTableLost, w.NameOf(n.ID))
 	case n.ID != w.Self || l == nil:
 		return nil
 	case l.Damaged != "":
-		return because(tableLost, w.name, because(tableDamaged, l.Damaged), l.Dir)
+		return reason.New(reason.TableLost, w.name, reason.New(reason.TableDamaged, l.Damaged), l.Dir)
 	default:
-		return because(tableLost, w.name, because(tableMissing), l.Dir)
+		return reason.New(reason.TableLost, w.name, reason.New(reason.TableMissing), l.Dir)
 	}
 }
 
@@ -102,5 +103,5 @@ func (c *Core) wouldStartEmpty(call bidding.Call, here Here) *api.Refusal {
 	if len(names) == 0 {
 		return nil
 	}
-	return &api.Refusal{Code: codeTableLost, Retry: bidding.RetryAfter, After: api.Duration(5 * time.Second), Reason: because(volumeUnknown, names[0], names[0], c.cfg.Name).String()}
+	return &api.Refusal{Code: codeTableLost, Retry: bidding.RetryAfter, After: api.Duration(5 * time.Second), Reason: reason.New(reason.VolumeUnknown, names[0], names[0], c.cfg.Name).String()}
 }

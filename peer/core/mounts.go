@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // A disk can be mounted late after a boot, or not at all. Its mount point is then an empty directory, and a task
@@ -103,12 +104,9 @@ func (c *Core) awaitedDisk(k SlotKey) string {
 	return point
 }
 
-// noDisk begins the reason of an attempt that is not started before a disk is mounted.
-const noDisk = "waits for the disk of its data: "
-
 // awaitsDisk reports whether the attempt waits for that.
 func (a *Assignment) awaitsDisk() bool {
-	return (a.State == api.Starting || a.State == api.Accepted) && strings.HasPrefix(a.Reason, noDisk)
+	return (a.State == api.Starting || a.State == api.Accepted) && strings.HasPrefix(a.Reason, reason.NoDisk)
 }
 
 // AwaitsDisk reports whether slot k waits on a node for the disk of its data.
@@ -119,12 +117,12 @@ func (w *World) AwaitsDisk(k SlotKey, node api.NodeID) bool {
 
 // whyNoDisk says that this node has had a volume of j on a disk that is not mounted, or returns nil. Data that it took now would lie
 // below the mount point, and vanish when the disk is back.
-func (c *Core) whyNoDisk(j *JobRecord) *Reason {
+func (c *Core) whyNoDisk(j *JobRecord) *reason.Reason {
 	for i := range j.Spec.Replicas {
 		for _, v := range j.Spec.NamedVolumes(i) {
 			k, own := j.Slot(i), c.volumes.OwnRecord(v.Source)
 			if dir := v.Directory(); dir != "" && own != nil && !own.Removed && !own.Copy && c.missing(k, dir) {
-				return because(diskAway, c.mounts.noted[k.Home().Record()].At[dir], v.Source, c.cfg.Name)
+				return reason.New(reason.DiskAway, c.mounts.noted[k.Home().Record()].At[dir], v.Source, c.cfg.Name)
 			}
 		}
 	}
@@ -138,7 +136,7 @@ func (c *Core) newDisks(k SlotKey) bool {
 
 // awaitDisk has an attempt wait until a file system is mounted.
 func (l *Local) awaitDisk(k SlotKey, a *Assignment, point string) []Action {
-	why := because(diskMissing, point, k, l.Name).String()
+	why := reason.New(reason.DiskMissing, point, k, l.Name).String()
 	state := a.State
 	if state == api.Running {
 		state = api.Starting

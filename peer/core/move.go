@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // When a user moves a task with data, what it had stays on the old node. From then on that is an old copy. A
@@ -89,30 +90,30 @@ func (w *World) onlyOldCopy(j *JobRecord, k SlotKey) *api.Refusal {
 	if i < 0 {
 		return nil
 	}
-	return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryNever, Reason: because(onlyOldCopy, old[i], k, old[i].on).String()}
+	return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryNever, Reason: reason.New(reason.OnlyOldData, old[i], k, old[i].on).String()}
 }
 
 // onlyOld returns the old copy of slot k that a live node has, and what a user can do about it, or nil.
-func (w *World) onlyOld(j *JobRecord, k SlotKey, old []oldCopy) (o oldCopy, hint *Reason) {
+func (w *World) onlyOld(j *JobRecord, k SlotKey, old []oldCopy) (o oldCopy, hint *reason.Reason) {
 	i := slices.IndexFunc(old, func(o oldCopy) bool { return w.Node(o.node).Up() })
 	if i < 0 {
 		return o, nil
 	}
 	o = old[i]
-	instead := because(deletePaths, o.paths, o.on)
+	instead := reason.New(reason.DeletePaths, o.paths, o.on)
 	if free := w.nodeWithout(j, k, old); free != "" {
-		instead = because(startsFree, k, w.NameOf(free))
+		instead = reason.New(reason.StartsFree, k, w.NameOf(free))
 	} else if o.volume != "" {
-		instead = because(deleteVolume, o.volume, o.on)
+		instead = reason.New(reason.DeleteVolume, o.volume, o.on)
 	}
-	return o, because(startsOld, k, o.on, instead)
+	return o, reason.New(reason.StartsOld, k, o.on, instead)
 }
 
 // oldElsewhere says how a person starts slot k of j with the newest old copy that a live node other than its home has, or returns nil.
-func (w *World) oldElsewhere(j *JobRecord, k SlotKey, home api.NodeID) *Reason {
+func (w *World) oldElsewhere(j *JobRecord, k SlotKey, home api.NodeID) *reason.Reason {
 	for _, o := range w.oldCopies(j, k) {
 		if o.node != home && w.Node(o.node).Up() {
-			return because(onlyOldCopy, o, k, o.on)
+			return reason.New(reason.OnlyOldData, o, k, o.on)
 		}
 	}
 	return nil
@@ -161,13 +162,13 @@ func (m *Manager) MoveToCopy(k SlotKey, to api.Node, taken Taken, now time.Time)
 	switch {
 	case j.Lifecycle().Global:
 		return nil, api.Errorf(api.NotMovable, "%s is a global job: each node has its own task, and none moves", k.Job).
-			WithHint(tryConstraint, k.Job)
+			WithHint(reason.TryConstraint, k.Job)
 	case h == nil && len(old) == 0:
 		return nil, api.Errorf(api.NotMovable, "no node has data of %s that would keep it there", k).
-			WithHint(tryCordon)
+			WithHint(reason.TryCordon)
 	case to.ID == "" && h != nil && w.anyUp(h):
 		return nil, api.Errorf(api.NotMovable, "%s, and is up: to start %s without the data, name a node", h.has, k).
-			WithHint(tryCopy, k)
+			WithHint(reason.TryCopyData, k)
 	case to.ID == "":
 		if o, hint := w.onlyOld(j, k, old); hint != nil {
 			return nil, api.Errorf(api.NotMovable, "%s", o).WithHint("%s", hint)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -46,24 +47,24 @@ func (w *World) guests(j *JobRecord, k SlotKey) iter.Seq2[*JobRecord, SlotKey] {
 }
 
 // lenderOf returns the node on which the lender of slot k of j runs. If there is none, why says so.
-func (w *World) lenderOf(j *JobRecord, k SlotKey) (at api.NodeID, why *Reason) {
+func (w *World) lenderOf(j *JobRecord, k SlotKey) (at api.NodeID, why *reason.Reason) {
 	lender := w.Job(j.Spec.NetworkOf())
 	if lender == nil || lender.Removed {
-		return "", because(noLender, j.Spec.NetworkOf())
+		return "", reason.New(reason.NoNetworkOwner, j.Spec.NetworkOf())
 	}
 	slot := lender.lends(k.Slot)
 	a := w.Slots(slot)
 	switch e := w.Earlier(lender, slot); {
 	case !w.Wants(lender, slot.Slot):
-		return "", because(lenderEnds, slot)
+		return "", reason.New(reason.NetworkOwnerEnds, slot)
 	case e != nil && w.Node(e.Node).Up():
 		at = e.Node // until the next one is good
 	case a != nil && a.State == api.Running && w.Node(a.Owner()).Up():
 		at = a.Owner()
 	default:
-		return "", because(awaitsLender, slot)
+		return "", reason.New(reason.AwaitsNetworkOwner, slot)
 	}
-	return at, because(hasNetwork, w.NameOf(at), slot)
+	return at, reason.New(reason.HasNetwork, w.NameOf(at), slot)
 }
 
 // withLender returns the node of the lender of slot k of j, if that has the data of the slot: own are the nodes that
@@ -76,7 +77,7 @@ func (w *World) withLender(j *JobRecord, k SlotKey, own *holders) *holders {
 	case own == nil || slices.Contains(own.nodes, at):
 		return &holders{nodes: []api.NodeID{at}, has: why, guest: true}
 	}
-	return &holders{has: because(lenderApart, own.has, why, k, w.NameOf(at)), guest: true}
+	return &holders{has: reason.New(reason.NetworkOwnerApart, own.has, why, k, w.NameOf(at)), guest: true}
 }
 
 // withGuests returns the nodes that have the data of the guests of slot k of j, or nil if they have none. If no node has
@@ -87,21 +88,21 @@ func (w *World) withGuests(j *JobRecord, k SlotKey) (all *holders) {
 		if h == nil || len(h.nodes) == 0 {
 			continue
 		}
-		has := because(guestHas, slot, strings.ReplaceAll(h.has.String(), " has its ", " has the "))
+		has := reason.New(reason.SidecarHas, slot, strings.ReplaceAll(h.has.String(), " has its ", " has the "))
 		if all == nil {
 			all = &holders{nodes: h.nodes, has: has, of: slot}
 			continue
 		}
 		both := slices.DeleteFunc(slices.Clone(all.nodes), func(id api.NodeID) bool { return !slices.Contains(h.nodes, id) })
 		if len(both) > 0 {
-			all.nodes, all.has = both, because(oneAndOther, all.has, has)
+			all.nodes, all.has = both, reason.New(reason.OneAndOther, all.has, has)
 		}
 	}
 	return all
 }
 
 // whyGuestStays says that a guest stays on a node that drains or leaves, since its lender does, or nil.
-func (w *World) whyGuestStays(j *JobRecord, a *Assignment) *Reason {
+func (w *World) whyGuestStays(j *JobRecord, a *Assignment) *reason.Reason {
 	lender := w.Job(j.Spec.NetworkOf())
 	if lender == nil || lender.Spec.NetworkOf() != "" {
 		return nil
@@ -110,16 +111,16 @@ func (w *World) whyGuestStays(j *JobRecord, a *Assignment) *Reason {
 	if b := w.Slots(slot); b == nil || b.Owner() != a.Owner() || w.whyDataStays(lender, b) == nil {
 		return nil
 	}
-	return because(guestStays, slot)
+	return reason.New(reason.SidecarStays, slot)
 }
 
 // whyCutOff says why a guest that runs has no network, or nil.
-func (w *World) whyCutOff(j *JobRecord, a *Assignment) *Reason {
+func (w *World) whyCutOff(j *JobRecord, a *Assignment) *reason.Reason {
 	if w.Job == nil || j.Spec.NetworkOf() == "" || a.State != api.Running {
 		return nil
 	}
 	if at, why := w.lenderOf(j, a.Key); at != a.Owner() {
-		return because(cutOff, why)
+		return reason.New(reason.CutOff, why)
 	}
 	return nil
 }
@@ -196,7 +197,7 @@ func (l *Local) awaitNetwork(k SlotKey, a *Assignment, held []Held) []Action {
 }
 
 // lostNetwork says that a guest runs in a network that is gone, and that its lender has another one now, or nil.
-func (l *Local) lostNetwork(k SlotKey, a *Assignment, h *Held) *Reason {
+func (l *Local) lostNetwork(k SlotKey, a *Assignment, h *Held) *reason.Reason {
 	j := l.Jobs[k.Job]
 	if j.specFor(a).NetworkOf() == "" || j.Lifecycle().AtMostOnce {
 		return nil
@@ -205,7 +206,7 @@ func (l *Local) lostNetwork(k SlotKey, a *Assignment, h *Held) *Reason {
 	if len(running) == 0 || slices.ContainsFunc(running, func(lender Held) bool { return !h.apartFrom(&lender) }) {
 		return nil
 	}
-	return because(newNetwork, slot)
+	return reason.New(reason.NewNetwork, slot)
 }
 
 // apartFrom reports whether a guest does not use the network that a lender has now. If the driver does not say, it does

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // A batch job that forbids restarts runs each of its tasks at most once. Nodes that do not see
@@ -124,24 +125,24 @@ func (c *Core) nextEpoch(j *JobRecord, a *Assignment) uint64 {
 }
 
 // whyAtMostOnce says why a slot does not run, if the reason is that it runs at most once, or nil.
-func (w *World) whyAtMostOnce(j *JobRecord, k SlotKey) *Reason {
+func (w *World) whyAtMostOnce(j *JobRecord, k SlotKey) *reason.Reason {
 	if !j.Lifecycle().AtMostOnce {
 		return nil
 	}
 	a, taker := w.Slots(k), w.Node(j.Taker.Node)
 	switch condition := w.Condition(j, k); {
 	case condition == Unserved && !w.takerRemains(j):
-		return because(takerLeft)
+		return reason.New(reason.AwarderLeft)
 	case condition == Unserved && !taker.takes(j):
-		return because(takerAway, taker.label(j.Taker.Node.Short()))
+		return reason.New(reason.AwarderAway, taker.label(j.Taker.Node.Short()))
 	case condition == Undecided && a.State == awarded:
-		return because(notDecided, w.NameOf(a.Owner()))
+		return reason.New(reason.NotDecided, w.NameOf(a.Owner()))
 	case condition == Spent && !a.State.Final():
-		ran := mayHaveRun
+		ran := reason.MayHaveRun
 		if a.State == api.Running {
-			ran = ranOnce
+			ran = reason.RanOnce
 		}
-		return because(ran, w.NameOf(a.Owner()), k.Job)
+		return reason.New(ran, w.NameOf(a.Owner()), k.Job)
 	}
 	return nil
 }
@@ -181,7 +182,7 @@ func (c *Core) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) (biddin
 		}
 		if a == nil || a.Epoch() < s.Epoch {
 			note := &Assignment{
-				State: awarded, Hash: j.Hash, Auction: aw.Auction, Auctioneer: c.cfg.ID, Because: s.Reason, Won: Cut(s.Won, 100), Key: k,
+				State: awarded, Hash: j.Hash, Auction: aw.Auction, Auctioneer: c.cfg.ID, Because: s.Reason, Won: reason.Cut(s.Won, 100), Key: k,
 				Stamp: gossip.Stamp{Major: s.Epoch, Mid: string(to), Writer: string(c.writer)},
 			}
 			c.put(note.Record, now)
@@ -215,7 +216,7 @@ func (c *Core) decline(k SlotKey, epoch uint64, why string, now time.Time) (goss
 		return gossip.Record{}, false
 	}
 	no := *a
-	no.State, no.Declined, no.Reason, no.FinishedAt = api.Stopped, true, Cut(why, 200), now
+	no.State, no.Declined, no.Reason, no.FinishedAt = api.Stopped, true, reason.Cut(why, 200), now
 	no.Stamp = c.writer.Next(a.Stamp)
 	r, err := no.Record(now)
 	if err != nil {

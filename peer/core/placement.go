@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // A job can say which nodes may run its tasks: see [api.Job.Constraints], SpreadOver and MaxPerNode.
@@ -75,9 +76,9 @@ func (c *Core) absentImage(image string, now time.Time) *api.Refusal {
 
 // misfit says which constraint of j a node does not meet, or nil. If this node does not know enough
 // of it yet, the other one decides.
-func (w *World) misfit(j *JobRecord, n *Node) *Reason {
+func (w *World) misfit(j *JobRecord, n *Node) *reason.Reason {
 	if t, known := n.traits(); known && !j.Spec.Anywhere() {
-		return told(j.Spec.Misfit(t))
+		return reason.FromText(j.Spec.Misfit(t))
 	}
 	return nil
 }
@@ -100,13 +101,13 @@ func (w *World) place(j *JobRecord, slots []int, nodes []bidding.Candidate) {
 }
 
 // whyMisplaced says why the node of a slot may not run it, or nil.
-func (w *World) whyMisplaced(j *JobRecord, a *Assignment) *Reason {
+func (w *World) whyMisplaced(j *JobRecord, a *Assignment) *reason.Reason {
 	n := w.Node(a.Owner())
 	if why := w.misfit(j, n); why != nil {
-		return because(misplaced, n.label("its node"), why)
+		return reason.New(reason.Misplaced, n.label("its node"), why)
 	}
 	if w.surplus(j)[a.Key.Slot] {
-		return because(tooMany, n.label("its node"), j.Spec.MaxPerNode, j.Spec.Name)
+		return reason.New(reason.TooMany, n.label("its node"), j.Spec.MaxPerNode, j.Spec.Name)
 	}
 	return nil
 }
@@ -134,7 +135,7 @@ func (w *World) surplus(j *JobRecord) map[int]bool {
 }
 
 // whyMisplacedStays says why a slot stays on a node that may not run it, or nil.
-func (w *World) whyMisplacedStays(j *JobRecord, a *Assignment) *Reason {
+func (w *World) whyMisplacedStays(j *JobRecord, a *Assignment) *reason.Reason {
 	h := w.holders(j, a.Key)
 	if h == nil || !slices.Contains(h.nodes, a.Owner()) {
 		return nil
@@ -143,8 +144,8 @@ func (w *World) whyMisplacedStays(j *JobRecord, a *Assignment) *Reason {
 	case why == nil:
 		return nil
 	case h.guest:
-		return because(misplacedGuest, h.has, why)
+		return reason.New(reason.MisplacedSidecar, h.has, why)
 	default:
-		return because(misplacedHolder, h.has, why)
+		return reason.New(reason.MisplacedHolder, h.has, why)
 	}
 }

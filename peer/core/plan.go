@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 const patienceMin = 5 * time.Second // how long a slot is left to a silent coordinator, at least
@@ -58,12 +59,12 @@ type tally struct {
 	move   []int // to be moved
 	update []int // to be replaced, since the job has changed
 
-	wanted   int           // all slots
-	moving   *Reason       // why slots are to be moved
-	inMotion int           // slots that change already
-	broken   int           // slots whose tasks fail in the present form
-	unproven int           // slots whose tasks run in the present form, and have yet to show that it works
-	failed   []*Assignment // tasks that have failed, and were never good in the present form
+	wanted   int            // all slots
+	moving   *reason.Reason // why slots are to be moved
+	inMotion int            // slots that change already
+	broken   int            // slots whose tasks fail in the present form
+	unproven int            // slots whose tasks run in the present form, and have yet to show that it works
+	failed   []*Assignment  // tasks that have failed, and were never good in the present form
 }
 
 // planJob plans for one job, in which this node has the rank r.
@@ -210,7 +211,7 @@ func (w *World) changedSince(j *JobRecord, a *Assignment) bool {
 
 // whyMove says why a slot that runs as wanted should run on another node, or nil. A slot with data
 // runs where they are, whatever becomes of the node.
-func (w *World) whyMove(j *JobRecord, a *Assignment) *Reason {
+func (w *World) whyMove(j *JobRecord, a *Assignment) *reason.Reason {
 	h := w.holders(j, a.Key)
 	if h != nil {
 		switch has := slices.Contains(h.nodes, a.Owner()); {
@@ -221,7 +222,7 @@ func (w *World) whyMove(j *JobRecord, a *Assignment) *Reason {
 		}
 	}
 	if n := w.Node(a.Owner()); n.Moving() {
-		return because(nodeMoving, n.label("node"), n.State)
+		return reason.New(reason.NodeMoving, n.label("node"), n.State)
 	}
 	if why := w.whyDriverLost(j, a); why != nil || h != nil {
 		return why
@@ -231,12 +232,12 @@ func (w *World) whyMove(j *JobRecord, a *Assignment) *Reason {
 
 // whyDriverLost says that the owner of a slot has long been unable to use its driver, or nil.
 // Then a task that runs has to go elsewhere, and one that is starting will not come to run.
-func (w *World) whyDriverLost(j *JobRecord, a *Assignment) *Reason {
+func (w *World) whyDriverLost(j *JobRecord, a *Assignment) *reason.Reason {
 	since, lost := w.Node(a.Owner()).Lost[j.Spec.Driver]
 	if !lost || w.Now.Sub(since) < DriverGrace {
 		return nil
 	}
-	return because(driverLost, j.Spec.Driver)
+	return reason.New(reason.DriverLost, j.Spec.Driver)
 }
 
 // dueMoves picks the slots to move, at most room of them. It passes over those whose last try found
@@ -265,26 +266,26 @@ func (w *World) whyOpen(j *JobRecord, slots []int) string {
 }
 
 // WhyUnserved says why a slot is unserved; a is its record, or nil.
-func (w *World) WhyUnserved(j *JobRecord, a *Assignment) *Reason {
+func (w *World) WhyUnserved(j *JobRecord, a *Assignment) *reason.Reason {
 	switch {
 	case a == nil:
-		return told(FirstPlacement)
+		return reason.FromText(reason.FirstPlacement)
 	case a.Declined:
-		return because(awardDeclined, a.Reason)
+		return reason.New(reason.AwardDeclined, a.Reason)
 	case a.State == api.Failed:
-		return because(attemptFailed, a.Ran(), a.Reason)
+		return reason.New(reason.AttemptFailed, a.Ran(), a.Reason)
 	case !a.State.Live():
-		return because(taskWas, a.State)
+		return reason.New(reason.TaskWas, a.State)
 	}
 	n := w.Node(a.Owner())
 	who := n.label("node " + n.ID.Short())
 	switch {
 	case n.Left:
-		return because(ownerLeft, who)
+		return reason.New(reason.OwnerLeft, who)
 	case n.At(w.Now, time.Duration(j.Spec.FailoverAfter)) != Gone:
-		return because(ownerLate, who)
+		return reason.New(reason.OwnerLate, who)
 	case n.Reason == "":
-		return because(ownerFailed, who)
+		return reason.New(reason.OwnerFailed, who)
 	}
-	return because(ownerFailedAs, who, n.Reason, n.AbsentSince.UTC().Format("15:04:05.000Z"))
+	return reason.New(reason.OwnerFailedAs, who, n.Reason, n.AbsentSince.UTC().Format("15:04:05.000Z"))
 }

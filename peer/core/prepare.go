@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -83,7 +84,7 @@ func (c *Core) PrepareJob(job string, done func(error)) *Flow {
 	}
 	return c.flow(func(f *nodeFlow) {
 		if why := c.whyNoDisk(j); why != nil {
-			done(why.fault())
+			done(why.Err())
 			return
 		}
 		done(f.fetchFor(j))
@@ -129,12 +130,12 @@ func (c *Core) unprepared(j *JobRecord, now time.Time) *api.Refusal {
 	case p.ready:
 		return nil
 	case p.fault != "": // also while it is tried again
-		return &api.Refusal{Code: bidding.CodeNotPrepared, Retry: bidding.RetryAfter, After: api.Duration(prepareAgain), Reason: Cut(p.fault, 300)}
+		return &api.Refusal{Code: bidding.CodeNotPrepared, Retry: bidding.RetryAfter, After: api.Duration(prepareAgain), Reason: reason.Cut(p.fault, 300)}
 	}
 	doing := "fetches " + j.Spec.Image + " first"
 	if p.progress != "" {
 		doing += " (" + p.progress + ")"
 	}
 	after := min(max(now.Sub(p.begun), time.Second), 10*time.Second)
-	return &api.Refusal{Code: bidding.CodePreparing, Retry: bidding.RetryAfter, After: api.Duration(after), Reason: Cut(doing, 300)}
+	return &api.Refusal{Code: bidding.CodePreparing, Retry: bidding.RetryAfter, After: api.Duration(after), Reason: reason.Cut(doing, 300)}
 }

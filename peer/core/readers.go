@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -28,20 +29,20 @@ func (w *World) copiesOn(name string) (out []*Node) {
 }
 
 // lacksCopies says of which volume a node has no copy, although slot k of j reads one, or returns nil.
-func (w *World) lacksCopies(j *JobRecord, k SlotKey, id api.NodeID) *Reason {
+func (w *World) lacksCopies(j *JobRecord, k SlotKey, id api.NodeID) *reason.Reason {
 	if j == nil || w.Volumes == nil || w.bug.ReadsAnywhere() {
 		return nil
 	}
 	for _, name := range j.Spec.CopiesRead(k.Slot) {
 		if !slices.ContainsFunc(w.copiesOn(name), func(n *Node) bool { return n.ID == id }) {
-			return because(noCopyHere, name)
+			return reason.New(reason.NoReplicaHere, name)
 		}
 	}
 	return nil
 }
 
 // lacksAll is like lacksCopies, for a node that can have none of the slots.
-func (w *World) lacksAll(j *JobRecord, slots []int, id api.NodeID) (why *Reason) {
+func (w *World) lacksAll(j *JobRecord, slots []int, id api.NodeID) (why *reason.Reason) {
 	for _, i := range slots {
 		if why = w.lacksCopies(j, j.Slot(i), id); why == nil {
 			return nil
@@ -51,7 +52,7 @@ func (w *World) lacksAll(j *JobRecord, slots []int, id api.NodeID) (why *Reason)
 }
 
 // whyNoCopy says why there is no copy that slot k of j could read, and what helps, or returns nil.
-func (w *World) whyNoCopy(j *JobRecord, k SlotKey) *Reason {
+func (w *World) whyNoCopy(j *JobRecord, k SlotKey) *reason.Reason {
 	if w.Volumes == nil || w.index == nil {
 		return nil
 	}
@@ -61,15 +62,15 @@ func (w *World) whyNoCopy(j *JobRecord, k SlotKey) *Reason {
 		switch up := slices.ContainsFunc(on, (*Node).Up); {
 		case up:
 		case len(on) > 0:
-			return because(copiesAway, name, w.NameOf(on[0].ID), on[0].AbsentSince.UTC().Format(time.RFC3339))
+			return reason.New(reason.ReplicasAway, name, w.NameOf(on[0].ID), on[0].AbsentSince.UTC().Format(time.RFC3339))
 		case copied >= 0:
-			return because(copySoon, name, by[copied], w.notCopied(name))
+			return reason.New(reason.ReplicaSoon, name, by[copied], w.notCopied(name))
 		case len(by) > 0:
-			return because(noCopies, name, by[0])
+			return reason.New(reason.NoReplicas, name, by[0])
 		case len(w.Volumes(name)) > 0:
-			return because(copiesUnwanted, name)
+			return reason.New(reason.ReplicasUnwanted, name)
 		default:
-			return because(noSuchVolume, name)
+			return reason.New(reason.NoSuchVolume, name)
 		}
 	}
 	return nil
@@ -80,7 +81,7 @@ func notWhole(name string) *api.Refusal {
 	if name == "" {
 		return nil
 	}
-	return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryAfter, After: api.Duration(copyPause), Reason: because(copyNotWhole, name).String()}
+	return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryAfter, After: api.Duration(copyPause), Reason: reason.New(reason.ReplicaNotWhole, name).String()}
 }
 
 // CanRead returns nil if this node has the copies that one of its tasks reads.
@@ -106,7 +107,7 @@ func (c *Core) EndReaders(volumes []string, now time.Time) (ends []Held) {
 		}
 		ends = append(ends, h)
 		if a := c.index.slot(k); a != nil && a.Ran() == h.Labels.Epoch {
-			c.report(Report{Key: k, Epoch: a.Epoch(), State: api.Failed, Failed: true, Reason: because(copyTaken, c.cfg.Name, read[0]).String()}, now)
+			c.report(Report{Key: k, Epoch: a.Epoch(), State: api.Failed, Failed: true, Reason: reason.New(reason.ReplicaPromoted, c.cfg.Name, read[0]).String()}, now)
 		}
 	}
 	return ends

@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // durableDisks is how many disks make a write safe, where there are as many members.
@@ -31,7 +32,7 @@ func (c *Core) Wake(now time.Time) (begin bool) {
 	}
 	if !c.acts() && !c.listing.At.IsZero() {
 		why := c.whyNotReady(now)
-		c.notReady = cmp.Or(why, because(starting))
+		c.notReady = cmp.Or(why, reason.New(reason.Starting))
 		return why == nil
 	}
 	return false
@@ -40,7 +41,7 @@ func (c *Core) Wake(now time.Time) (begin bool) {
 // Begin lets the node act, unless what has to be on disk first could not be stored.
 func (c *Core) Begin(now time.Time, stored error) {
 	if stored != nil {
-		c.notReady = told(stored.Error())
+		c.notReady = reason.FromText(stored.Error())
 		return
 	}
 	if c.stands.is.Apart() { // since Wake
@@ -67,25 +68,25 @@ func (c *Core) noteNap(now time.Time) {
 }
 
 // whyNotReady says why this node must not act yet, or nil.
-func (c *Core) whyNotReady(now time.Time) *Reason {
+func (c *Core) whyNotReady(now time.Time) *reason.Reason {
 	if why := cmp.Or(c.whyApart(), c.whyTwinned(), c.outdated(now), c.whyUncompared(now)); why != nil {
 		return why
 	}
 	switch tooFar := c.tooFar(); {
 	case c.cfg.Probation && !c.joined:
-		return because(unreachable)
+		return reason.New(reason.Unreachable)
 	case c.cfg.Fresh || c.cfg.Around.EverSynced():
 		return nil
 	case tooFar != nil: // alone it would take nodes for dead that only speak another version
 		return tooFar
 	case len(c.index.members) == 0 && c.loss != nil:
-		return because(tableAwaited, c.loss.Dir)
+		return reason.New(reason.TableAwaited, c.loss.Dir)
 	case len(c.index.members) == 0:
-		return because(reachedNobody)
+		return reason.New(reason.ReachedNobody)
 	case len(c.Alive()) > 0:
-		return because(notCompared)
+		return reason.New(reason.NotCompared)
 	case now.Sub(c.cfg.Started) < c.cfg.Settle:
-		return because(settling)
+		return reason.New(reason.Settling)
 	}
 	return nil
 }
@@ -93,7 +94,7 @@ func (c *Core) whyNotReady(now time.Time) *Reason {
 // outdated says which member has to be upgraded before this node can act, or nil. It does so even if this node has
 // compared tables with others: those of the second release still work with that member. A node that is not in
 // the table is only left out, and so is one that came when nodes of this release acted already.
-func (c *Core) outdated(now time.Time) *Reason {
+func (c *Core) outdated(now time.Time) *reason.Reason {
 	for _, a := range c.cfg.Around.Apart() {
 		m := c.index.members[api.NodeID(a.Node.ID)]
 		member := m != nil && !m.Removed || len(c.index.members) == 0 // without a table, this node is about to join
@@ -105,16 +106,16 @@ func (c *Core) outdated(now time.Time) *Reason {
 				return nil
 			}
 		}
-		return told(a.String())
+		return reason.FromText(a.String())
 	}
 	return nil
 }
 
 // tooFar says which node this one cannot talk to, since their releases are too far apart, or nil.
-func (c *Core) tooFar() *Reason {
+func (c *Core) tooFar() *reason.Reason {
 	for _, a := range c.cfg.Around.Apart() {
 		if a.Involves(string(c.cfg.ID)) && !a.Outdated() {
-			return told(a.String())
+			return reason.FromText(a.String())
 		}
 	}
 	return nil
@@ -126,7 +127,7 @@ func (c *Core) Ready() error { return notReady(c.cfg.Name, c.notReady) }
 // Ready is like [Core.Ready].
 func (w *World) Ready() error { return notReady(w.name, w.NotReady) }
 
-func notReady(node string, why *Reason) error {
+func notReady(node string, why *reason.Reason) error {
 	if why == nil {
 		return nil
 	}

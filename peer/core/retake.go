@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -25,8 +26,6 @@ const (
 	retakesInARow = 3
 	retakePause   = time.Minute
 )
-
-const ranAllAlong Code = "it ran all along, so its replacement on %s stops"
 
 // retakes says how often in a row a node has taken a slot again, and when it did so last.
 type retakes struct {
@@ -78,7 +77,7 @@ func (c *Core) retake(w *World, l *Local) {
 		a := *mine
 		a.Stamp = gossip.Stamp{Major: other.Epoch() + 1, Mid: string(c.cfg.ID), Minor: 1, Writer: string(c.writer)}
 		a.Since, a.Again, a.AcceptedAt, a.Restarts, a.StopFirst = mine.heldSince(), mine.ContainerID, l.Now, 0, false
-		a.Because, a.Reason, a.Won = because(ranAllAlong, w.NameOf(other.Owner())).String(), "", ""
+		a.Because, a.Reason, a.Won = reason.New(reason.RanAllAlong, w.NameOf(other.Owner())).String(), "", ""
 		c.put(a.Record, l.Now)
 		l.Slots[k], w.surpluses = c.index.slot(k), nil
 	}

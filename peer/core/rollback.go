@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // When a task fails soon after its job was changed, and the earlier version was good, the job's
@@ -122,12 +123,12 @@ func (w *World) seesAllOf(j *JobRecord) bool {
 
 // whyNotBack says why a job keeps a version that fails, if that is because too many members are away, or nil.
 // A is a task of it.
-func (w *World) whyNotBack(j *JobRecord, a *Assignment) *Reason {
+func (w *World) whyNotBack(j *JobRecord, a *Assignment) *reason.Reason {
 	if a.State != api.Failed || a.Hash != j.Hash || a.Replaces == "" || !j.mayGoBack() || w.seesMost() || w.seesAllOf(j) {
 		return nil
 	}
 	alive, all := w.membersAlive()
-	return because(notBack, alive, all, j.Spec.Name)
+	return reason.New(reason.NotRolledBack, alive, all, j.Spec.Name)
 }
 
 // rollBack returns the change that gives a job its previous version again.
@@ -139,7 +140,7 @@ func rollBack(a RollBack) Change {
 		}
 		next := e.nextOf(old, now)
 		next.Spec, next.Previous = old.Previous.Spec(), old.AsRead()
-		next.Back = &Back{From: old.Version(), Why: Cut(a.Why, 300) + e.Index.leaveTaken(old, next)}
+		next.Back = &Back{From: old.Version(), Why: reason.Cut(a.Why, 300) + e.Index.leaveTaken(old, next)}
 		next.Stamp.Writer = autoWriter + next.Stamp.Writer
 		return next, nil
 	}

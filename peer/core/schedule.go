@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // A job with a schedule is a batch job that its coordinator runs again whenever that is due. Each run is a new life
@@ -26,8 +27,6 @@ const (
 	standInAfter = 10 * time.Second
 	standInRanks = 4
 )
-
-const runsClockWrong Code = "its tasks run at most once, and only node %s may begin the next run, whose clock is wrong: set that clock right"
 
 // Timer is what the record of a job with a schedule has beside its specification. Other jobs have the zero value.
 type Timer struct {
@@ -287,8 +286,8 @@ func (w *World) showRuns(j *JobRecord, s *api.Status) {
 	switch {
 	case !j.Lifecycle().AtMostOnce:
 	case w.isDue(j) && !w.Node(j.Taker.Node).takes(j):
-		s.Reason = because(runsTakerAway, w.NameOf(j.Taker.Node)).String()
+		s.Reason = reason.New(reason.RunsAwarderAway, w.NameOf(j.Taker.Node)).String()
 	case j.Taker.Node == w.Self && w.Clock == ClockWrong:
-		s.Reason = because(runsClockWrong, w.NameOf(w.Self)).String()
+		s.Reason = reason.New(reason.RunsClockWrong, w.NameOf(w.Self)).String()
 	}
 }

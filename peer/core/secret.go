@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // SecretPrefix begins the key of every secret in the table.
@@ -143,7 +144,7 @@ func (e *Editor) SetSecret(name string, v SealedValue, now time.Time) (*gossip.R
 	}
 	if count := len(e.Index.secretNames()); count >= api.MaxSecrets {
 		return nil, api.Errorf(api.TableFull, "there are %d secrets already (at most %d)", count, api.MaxSecrets).
-			WithHint(tryFewSecrets)
+			WithHint(reason.TryFewSecrets)
 	}
 	next.Stamp = e.Writer.First(uint64(now.UnixMilli()))
 	if old != nil {
@@ -226,7 +227,7 @@ func (e *Editor) RemoveSecret(name string, now time.Time) (*gossip.Record, error
 	}
 	if by := e.Index.jobsWithSecret(name); len(by) > 0 {
 		return nil, api.Errorf(api.SecretInUse, "secret %s is used by %s", name, strings.Join(by, ", ")).
-			WithHint(tryOtherSecret)
+			WithHint(reason.TryOtherSecret)
 	}
 	gone := &Secret{Name: name, UpdatedAt: now.UTC(), Removed: true, Stamp: e.Writer.Last(old.Stamp)}
 	r, err := gone.record(now)
@@ -268,5 +269,5 @@ func (x *index) jobsWithSecret(name string) (out []string) {
 }
 
 func secretNotFound(name string) error {
-	return api.Errorf(api.SecretNotFound, "no secret is named %.80q", name).WithHint(trySecrets)
+	return api.Errorf(api.SecretNotFound, "no secret is named %.80q", name).WithHint(reason.TrySecrets)
 }

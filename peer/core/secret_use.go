@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // A job says which version of each of its secrets the tasks have. When a secret gets another value, the
@@ -66,7 +67,7 @@ func present(files []api.SecretFile, secrets func(string) *Secret) []api.SecretF
 }
 
 // whyNoSecret says which secrets a job waits for, or nil.
-func (w *World) whyNoSecret(j *JobRecord) *Reason {
+func (w *World) whyNoSecret(j *JobRecord) *reason.Reason {
 	if w.Secrets == nil {
 		return nil
 	}
@@ -78,11 +79,11 @@ func (w *World) whyNoSecret(j *JobRecord) *Reason {
 	}
 	switch {
 	case len(missing) == 1:
-		return because(secretMissing, missing[0])
+		return reason.New(reason.SecretMissing, missing[0])
 	case len(missing) > 1:
-		return because(secretsMissing, strings.Join(missing, ", "))
+		return reason.New(reason.SecretsMissing, strings.Join(missing, ", "))
 	case !j.Lifecycle().Batch && slices.ContainsFunc(j.Spec.Secrets, func(f api.SecretFile) bool { return f.Version == "" }):
-		return because(secretsNew)
+		return reason.New(reason.SecretsNew)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -25,7 +26,7 @@ func (w *World) Services() []api.NamedService {
 	out := make([]api.NamedService, 0, len(jobs))
 	for _, j := range jobs {
 		s := api.NamedService{Name: j.Spec.NameInProject(), Project: j.Spec.Project(), Job: j.Spec.Name, Aliases: j.Spec.Aliases, Ports: []int{}, Ingress: []api.Port{}, CreatedAt: time.UnixMilli(j.Life()).UTC()}
-		var whyFirst *Reason
+		var whyFirst *reason.Reason
 		s.Tasks, whyFirst = w.serviceTasks(j)
 		switch host := j.Spec.Hostname; {
 		case strings.Contains(host, "."):
@@ -38,7 +39,7 @@ func (w *World) Services() []api.NamedService {
 		}
 		var reasons []string
 		if s.Name != s.Job && taken[name{s.Project, s.Name}] {
-			reasons = append(reasons, because(nameTaken, s.Name).String())
+			reasons = append(reasons, reason.New(reason.NameTaken, s.Name).String())
 			s.Name = s.Job
 		}
 		for _, t := range s.Tasks {
@@ -55,7 +56,7 @@ func (w *World) Services() []api.NamedService {
 			if owner := ingress[p.Published]; p.Ingress() && owner == j {
 				s.Ingress = append(s.Ingress, w.leadsTo(j, p, s.Ports))
 			} else if p.Ingress() && owner != nil {
-				reasons = append(reasons, because(portTaken, p.Published, owner.Spec.Name).String())
+				reasons = append(reasons, reason.New(reason.PortTaken, p.Published, owner.Spec.Name).String())
 			}
 		}
 		if !slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Ready }) {
@@ -90,18 +91,18 @@ func (w *World) leadsTo(j *JobRecord, p api.Port, open []int) api.Port {
 }
 
 // whyNobody says why no task of a service takes connections. First is the reason of the first task.
-func whyNobody(j *JobRecord, tasks []api.ServiceTask, first *Reason) *Reason {
+func whyNobody(j *JobRecord, tasks []api.ServiceTask, first *reason.Reason) *reason.Reason {
 	switch {
 	case j.Stopped:
-		return because(jobStopped)
+		return reason.New(reason.JobStopped)
 	case j.Spec.Replicas == 0:
-		return because(noTasks)
+		return reason.New(reason.NoTasks)
 	case len(tasks) == 0:
-		return because(noneRuns)
-	case first.Is(deaf), first.Is(lenderPorts):
+		return reason.New(reason.NoneRuns)
+	case first.Is(reason.NotListening), first.Is(reason.NetworkOwnerPorts):
 		return first // as programs that only ask others do
 	}
-	return because(nobodyAnswers, tasks[0].Task, first)
+	return reason.New(reason.NobodyAnswers, tasks[0].Task, first)
 }
 
 // ingressOf returns which job has each port of all nodes. If several jobs have come to want one, as in a
@@ -128,23 +129,23 @@ func (j *JobRecord) toRun() bool { return !j.Removed && !j.Stopped && j.Spec.Rep
 // before the one that is to replace it. Until that is good, only the earlier copy takes connections. If no
 // task is ready, those take connections that were never healthy: a check may need the name of its own service. WhyFirst is why the first one
 // takes none.
-func (w *World) serviceTasks(j *JobRecord) (out []api.ServiceTask, whyFirst *Reason) {
+func (w *World) serviceTasks(j *JobRecord) (out []api.ServiceTask, whyFirst *reason.Reason) {
 	ready, early := false, []int{}
 	out = []api.ServiceTask{}
 	named := j.Spec.UDPPorts()
-	add := func(k SlotKey, epoch uint64, node api.NodeID, listens string, why *Reason) {
+	add := func(k SlotKey, epoch uint64, node api.NodeID, listens string, why *reason.Reason) {
 		udp := named
 		if !w.Node(node).canRead(api.FormatThree) || j.Spec.NetworkOf() != "" { // the second release carries no datagrams
 			udp = nil
 		}
 		if n := w.Node(node); !n.Up() {
-			why = because(nodeSilent, n.Reason)
+			why = reason.New(reason.NodeSilent, n.Reason)
 		} else if why == nil && listens == "" && len(udp) == 0 {
-			switch why = because(deaf); {
+			switch why = reason.New(reason.NotListening); {
 			case j.Spec.NetworkOf() != "":
-				why = because(lenderPorts, j.Spec.NetworkOf())
+				why = reason.New(reason.NetworkOwnerPorts, j.Spec.NetworkOf())
 			case j.Spec.Driver == "process":
-				why = because(noPorts)
+				why = reason.New(reason.NoPorts)
 			}
 		}
 		id := api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}
@@ -162,7 +163,7 @@ func (w *World) serviceTasks(j *JobRecord) (out []api.ServiceTask, whyFirst *Rea
 		if e := w.Earlier(j, k); e != nil && !a.good() {
 			add(k, e.Epoch, e.Node, e.Listens, nil)
 			if out[len(out)-1].Ready {
-				why = cmp.Or(why, because(notProved))
+				why = cmp.Or(why, reason.New(reason.NotProved))
 			}
 		}
 		if a.Accepted() && !a.State.Final() {
@@ -186,29 +187,29 @@ func (w *World) opensEarly(j *JobRecord, a *Assignment) bool {
 }
 
 // whyClosed says why an attempt can get no connections although its node is alive, or nil.
-func (w *World) whyClosed(j *JobRecord, a *Assignment) *Reason {
+func (w *World) whyClosed(j *JobRecord, a *Assignment) *reason.Reason {
 	switch {
 	case !j.Wants(a.Key.Slot), a.State == api.Stopping:
-		return because(ending)
+		return reason.New(reason.Ending)
 	case a.restartPending():
-		return because(hasEnded, a.Reason)
+		return reason.New(reason.HasEnded, a.Reason)
 	case a.State != api.Running:
-		return because(notRunning, a.State)
+		return reason.New(reason.NotRunning, a.State)
 	case a.Reason == runtime.Paused:
-		return because(ofHealth, "paused")
+		return reason.New(reason.OfHealth, "paused")
 	}
 	return nil
 }
 
 // whyIll says why an attempt that runs is not healthy, or nil.
-func (a *Assignment) whyIll() *Reason {
+func (a *Assignment) whyIll() *reason.Reason {
 	switch a.Health {
 	case "", runtime.Healthy:
 		return nil
 	case runtime.HealthStarting:
-		return because(unchecked)
+		return reason.New(reason.Unchecked)
 	}
-	return because(ofHealth, a.Health)
+	return reason.New(reason.OfHealth, a.Health)
 }
 
 // maxListens is how many ports the record of a task names. The lowest count.
@@ -261,7 +262,7 @@ func (c *Core) ingressTaken(spec api.Job) *api.Refusal {
 	for _, p := range own {
 		j := ingress[p.Published]
 		if j != nil && j.Spec.Name != spec.Name && slices.ContainsFunc(j.Spec.Ports, func(q api.Port) bool { return q.Ingress() && q.Collides(p) }) {
-			return &api.Refusal{Code: bidding.CodePortTaken, Retry: bidding.RetryCapacity, Reason: because(portLeads, p.Published, j.Spec.Name).String()}
+			return &api.Refusal{Code: bidding.CodePortTaken, Retry: bidding.RetryCapacity, Reason: reason.New(reason.PortLeads, p.Published, j.Spec.Name).String()}
 		}
 	}
 	return nil

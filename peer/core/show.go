@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // CurrentJobs lists the jobs that are not removed, by name.
@@ -90,15 +91,15 @@ func (w *World) ShowTask(j *JobRecord, k SlotKey) api.Task {
 	if t.State == api.Lost {
 		once := w.whyAtMostOnce(j, k)
 		if t.Reason = once.String(); once == nil {
-			t.Reason = Also("node "+t.NodeName+" failed", waits.String())
+			t.Reason = reason.Join("node "+t.NodeName+" failed", waits.String())
 		}
 		t.Auction = cmp.Or(w.Sheet(k), t.Auction)
 	}
 	if skipped := j.Timer.Skipped; !skipped.IsZero() && t.State.Live() {
-		t.Reason = Also(t.Reason, because(runSkipped, skipped.UTC().Format(time.RFC3339)).String())
+		t.Reason = reason.Join(t.Reason, reason.New(reason.RunSkipped, skipped.UTC().Format(time.RFC3339)).String())
 	}
 	if s := t.Serving; s != nil && (!t.State.Live() || t.Failures > 0) {
-		t.Reason = Also(t.Reason, s.Attempt+" still runs on "+s.NodeName)
+		t.Reason = reason.Join(t.Reason, s.Attempt+" still runs on "+s.NodeName)
 	}
 	return t
 }
@@ -122,39 +123,39 @@ func (w *World) showAttempt(t *api.Task, j *JobRecord, a *Assignment) {
 		t.Reason = a.present()
 	case a.Reason != "":
 		t.Reason = a.Reason
-	case a.State.Live() && a.Because != "" && a.Because != FirstPlacement:
+	case a.State.Live() && a.Because != "" && a.Because != reason.FirstPlacement:
 		t.Reason = a.Because // it came from another node, and users want to know why
 	}
 	if a.Carried != "" {
-		t.Reason = because(copiesData, a.Carried).String()
+		t.Reason = reason.New(reason.Migrating, a.Carried).String()
 	}
-	t.Reason = cmp.Or(w.whyReplacedSoon(j, a.Key), w.whyCutOff(j, a), w.whyUnproven(j, a), told(t.Reason)).String()
-	t.Reason = Also(t.Reason, w.whyNotBack(j, a).String())
+	t.Reason = cmp.Or(w.whyReplacedSoon(j, a.Key), w.whyCutOff(j, a), w.whyUnproven(j, a), reason.FromText(t.Reason)).String()
+	t.Reason = reason.Join(t.Reason, w.whyNotBack(j, a).String())
 	t.NodeName, t.Stays = w.NameOf(a.Owner()), w.whyStays(j, a.Key).String()
 	t.Unknown = w.whyUnknown(j, a).String()
 	if t.State == api.Running {
-		t.Reason = Also(t.Reason, w.whyEarlier(j, a.Key).String())
+		t.Reason = reason.Join(t.Reason, w.whyEarlier(j, a.Key).String())
 	}
 	if t.State.Live() && j.Spec.Copies > 0 {
-		t.NotCopied = Also(cmp.Or(w.whyApart(a.Key).String(), a.NotCopied), w.whyFaulty(j, a.Key).String())
-		t.Reason = Also(t.Reason, t.NotCopied, w.whyUpgrade(a.Key).String())
+		t.NotCopied = reason.Join(cmp.Or(w.whyApart(a.Key).String(), a.NotCopied), w.whyFaulty(j, a.Key).String())
+		t.Reason = reason.Join(t.Reason, t.NotCopied, w.whyUpgrade(a.Key).String())
 	}
 	if !t.State.Live() {
-		t.Reason = Also(t.Reason, w.whyHomeLost(j, a.Key).String())
+		t.Reason = reason.Join(t.Reason, w.whyHomeLost(j, a.Key).String())
 	}
 	if a.awaitsDisk() {
-		t.Reason = Also(t.Reason, w.wayWithCopy(a.Key).String())
+		t.Reason = reason.Join(t.Reason, w.wayWithCopy(a.Key).String())
 	}
 	switch n := w.Node(a.Owner()); {
 	case t.State == api.Running && !n.Up():
-		t.Reason = because(asFarAsKnown, strings.TrimSuffix("node "+t.NodeName+" is away, "+n.Reason, ", ")).String()
-		if h := w.dataAway(j, a.Key); h != nil && h.has.Is(homeMayWrite) {
-			t.Reason = Also(t.Reason, h.has.String())
+		t.Reason = reason.New(reason.AsFarAsKnown, strings.TrimSuffix("node "+t.NodeName+" is away, "+n.Reason, ", ")).String()
+		if h := w.dataAway(j, a.Key); h != nil && h.has.Is(reason.OldPrimaryMayWrite) {
+			t.Reason = reason.Join(t.Reason, h.has.String())
 		}
 	case t.State == api.Running && t.Unknown != "":
-		t.Reason = because(asFarAsKnown, t.Unknown).String()
+		t.Reason = reason.New(reason.AsFarAsKnown, t.Unknown).String()
 	case t.Unknown != "":
-		t.Reason = Also(t.Reason, t.Unknown)
+		t.Reason = reason.Join(t.Reason, t.Unknown)
 	}
 }
 

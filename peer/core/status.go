@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -66,7 +67,7 @@ func (w *World) status(j *JobRecord) *api.Status {
 		return &s
 	}
 	job := api.Job{Type: j.Spec.Type, Template: j.Hash}
-	var failed, waits *Reason
+	var failed, waits *reason.Reason
 	if j.Lifecycle().AtMostOnce { // else the first release stored the job, and its tasks are replaced
 		job.Restart = j.Spec.Restart
 	}
@@ -87,44 +88,44 @@ func (w *World) status(j *JobRecord) *api.Status {
 	s.Reason = cmp.Or(failed, waits).String()
 	w.showRuns(j, &s)
 	if j.Lifecycle().Global && s.Wanted == 0 {
-		s.State, s.Reason = api.JobPending, because(nobodyMay).String()
+		s.State, s.Reason = api.JobPending, reason.New(reason.NobodyMay).String()
 	}
 	return &s
 }
 
 // whyNot says why a wanted slot in that state is not as j wants it, as far as this node knows, or
 // nil.
-func (w *World) whyNot(j *JobRecord, k SlotKey, state api.TaskState) *Reason {
+func (w *World) whyNot(j *JobRecord, k SlotKey, state api.TaskState) *reason.Reason {
 	a := w.Slots(k)
-	var why *Reason
+	var why *reason.Reason
 	switch unknown := w.whyUnknown(j, a); {
 	case state == api.Running && unknown != nil:
 		why = unknown
 	case state == api.Running && a.Health == runtime.HealthStarting:
-		return because(taskIs, k, because(unchecked))
+		return reason.New(reason.TaskIs, k, reason.New(reason.Unchecked))
 	case state == api.Complete, state == api.Running && a.Hash == j.Hash:
 		return nil
 	case state == api.Running:
 		if why = w.whyStays(j, k); why != nil {
-			return because(taskIs, k, why)
+			return reason.New(reason.TaskIs, k, why)
 		}
 	case j.Lifecycle().AtMostOnce && w.Condition(j, k) == Spent:
-		why = cmp.Or(w.whyAtMostOnce(j, k), told(a.Reason))
+		why = cmp.Or(w.whyAtMostOnce(j, k), reason.FromText(a.Reason))
 	case state == api.Failed:
-		return because(taskFailed, k, Also(a.Reason, w.whyNotBack(j, a).String()))
+		return reason.New(reason.TaskFailed, k, reason.Join(a.Reason, w.whyNotBack(j, a).String()))
 	case state == api.Starting && a.restartPending():
-		why = told(a.Reason)
+		why = reason.FromText(a.Reason)
 	default:
 		why = w.WhyWaits(j, k)
 	}
 	if why == nil {
 		return nil
 	}
-	return because(ofTask, k, why)
+	return reason.New(reason.OfTask, k, why)
 }
 
 // WhyWaits says why a slot that nobody serves is not placed, as far as this node knows, or nil.
-func (w *World) WhyWaits(j *JobRecord, k SlotKey) *Reason {
+func (w *World) WhyWaits(j *JobRecord, k SlotKey) *reason.Reason {
 	if !w.Wants(j, k.Slot) {
 		return nil
 	}
@@ -132,7 +133,7 @@ func (w *World) WhyWaits(j *JobRecord, k SlotKey) *Reason {
 		return why
 	}
 	if v := w.vacancy(k); v != nil {
-		return told(v.Why)
+		return reason.FromText(v.Why)
 	}
 	return nil
 }

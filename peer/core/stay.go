@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // stayPause is the longest pause between two tries to move a slot, unless there is more room.
@@ -46,10 +47,10 @@ func (w *World) shouldGo(j *JobRecord, a *Assignment) bool {
 
 // whyStays says why a copy that should be moved or replaced still is where it is, as far as this
 // node has tried, or nil.
-func (w *World) whyStays(j *JobRecord, k SlotKey) *Reason {
+func (w *World) whyStays(j *JobRecord, k SlotKey) *reason.Reason {
 	a, s := w.Slots(k), w.memory(k).Stay
 	if j.Lifecycle().AtMostOnce && w.Wants(j, k.Slot) && w.shouldGo(j, a) {
-		return because(staysOnce)
+		return reason.New(reason.StaysOnce)
 	}
 	if a != nil && a.State.Live() && w.Wants(j, k.Slot) && a.Hash == j.Hash {
 		if why := cmp.Or(w.whyDataStays(j, a), w.whyMisplacedStays(j, a)); why != nil {
@@ -57,25 +58,25 @@ func (w *World) whyStays(j *JobRecord, k SlotKey) *Reason {
 		}
 	}
 	if j.Spec.Update.Paused && a != nil && a.State.Live() && w.Wants(j, k.Slot) && a.Hash != j.Hash {
-		return because(updatePaused, j.Spec.Name)
+		return reason.New(reason.UpdatePaused, j.Spec.Name)
 	}
 	if why := w.whyNoSecret(j); why != nil && a != nil && a.State.Live() && j.Wants(k.Slot) && a.Hash != j.Hash {
-		return because(notReplaced, why)
+		return reason.New(reason.NotReplaced, why)
 	}
 	if s.why == "" || !w.isStill(j, a, s) {
 		return nil
 	}
 	if a.Hash != j.Hash {
-		return because(cannotReplace, s.why)
+		return reason.New(reason.CannotReplace, s.why)
 	}
-	return because(cannotMove, s.why)
+	return reason.New(reason.CannotMove, s.why)
 }
 
 // whyReplacedSoon says what is done before a copy is replaced or moved, if a node is doing it,
 // or nil.
-func (w *World) whyReplacedSoon(j *JobRecord, k SlotKey) *Reason {
+func (w *World) whyReplacedSoon(j *JobRecord, k SlotKey) *reason.Reason {
 	if s := w.memory(k).Stay; s.soon != "" && w.isStill(j, w.Slots(k), s) {
-		return because(replacedSoon, s.soon)
+		return reason.New(reason.ReplacedSoon, s.soon)
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // A machine that is installed anew has another key, so it is another node, also if it has the old name and the old data. Only a
@@ -39,13 +40,13 @@ func (w *World) holderName(j *JobRecord, k SlotKey, id api.NodeID) string {
 }
 
 // wayPutBack says how a person starts slot k of j, whose holder is away, with data that were put back from a backup or a disk.
-func (w *World) wayPutBack(j *JobRecord, k SlotKey, holder api.NodeID) *Reason {
-	way := because(startsRestored, k)
+func (w *World) wayPutBack(j *JobRecord, k SlotKey, holder api.NodeID) *reason.Reason {
+	way := reason.New(reason.StartsRestored, k)
 	if name := w.successor(w.holderName(j, k, holder)); name != "" {
-		way = because(startsOnSuccessor, name, k)
+		way = reason.New(reason.StartsOnSuccessor, name, k)
 	}
 	if deployedOn(j) == holder {
-		way = because(deployThere, way)
+		way = reason.New(reason.DeployThere, way)
 	}
 	return way
 }
@@ -61,7 +62,7 @@ func deployedOn(j *JobRecord) api.NodeID {
 }
 
 // whyDeployedElsewhere says that a service is held to a node that has left or has a successor, or returns nil.
-func (w *World) whyDeployedElsewhere(j *JobRecord) *Reason {
+func (w *World) whyDeployedElsewhere(j *JobRecord) *reason.Reason {
 	id := deployedOn(j)
 	if id == "" {
 		return nil
@@ -70,9 +71,9 @@ func (w *World) whyDeployedElsewhere(j *JobRecord) *Reason {
 	case n.Up():
 		return nil
 	case w.successor(w.NameOf(id)) != "":
-		return because(heldToEarlier, w.NameOf(id))
+		return reason.New(reason.HeldToEarlier, w.NameOf(id))
 	case n.Left || w.index != nil && w.index.forgotten[id]:
-		return because(heldToLeft)
+		return reason.New(reason.HeldToLeft)
 	}
 	return nil
 }

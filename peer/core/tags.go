@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // Names of tags. They are short since all tags share 512 bytes with their values.
@@ -87,7 +87,7 @@ func (c *Core) Tags() map[string]string {
 	for _, v := range tags {
 		room -= len(v)
 	}
-	tags[tagFault] = Shorten(strings.Join(faults, "; "), min(room, maxFault))
+	tags[tagFault] = reason.Shorten(strings.Join(faults, "; "), min(room, maxFault))
 	return tags
 }
 
@@ -116,31 +116,3 @@ func (c *Core) SetFault(driver, why string) { c.faults[driver] = why }
 func (c *Core) Fault(driver string) string { return c.faults[driver] }
 
 func (c *Core) hasDriver(name string) bool { return slices.Contains(c.cfg.Drivers, name) }
-
-// Shorten returns s, cut if necessary so that it fits into most bytes with an ellipsis.
-func Shorten(s string, most int) string {
-	const more = "…"
-	switch {
-	case len(s) <= most:
-		return s
-	case most < len(more):
-		return ""
-	}
-	return s[:wholeRunes(s, most-len(more))] + more
-}
-
-// Cut returns s, cut to n bytes and an ellipsis if it is longer. It does not split characters.
-func Cut(s string, n int) string {
-	if len(s) <= n {
-		return s
-	}
-	return s[:wholeRunes(s, n)] + "…"
-}
-
-// wholeRunes returns the greatest length up to n at which s can be cut between two characters.
-func wholeRunes(s string, n int) int {
-	for n > 0 && !utf8.RuneStart(s[n]) {
-		n--
-	}
-	return n
-}

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // Gossip has little room, so long texts are cut short, but never within a character.
@@ -22,7 +22,7 @@ func TestShortened(t *testing.T) {
 		{"été", -1, ""},
 		{strings.Repeat("é", 9), 12, "éééé…"},
 	} {
-		if got := core.Shorten(tt.s, tt.most); got != tt.want {
+		if got := reason.Shorten(tt.s, tt.most); got != tt.want {
 			t.Errorf("Shorten(%q, %d) = %q, want %q", tt.s, tt.most, got, tt.want)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // When the home of volumes has been away for as long as their [Guard] says, the node with the newest copies takes over. It asks
@@ -151,25 +152,25 @@ func (f *volumeFlow) isNewest(a TakeOver, t *candidacy) error {
 		return errors.New("the copies here are not whole")
 	}
 	w = m.host.World(f.now)
-	var before []*Reason
+	var before []*reason.Reason
 	for _, id := range find.At {
 		other, answered := find.Found[id]
 		switch {
 		case !answered && w.Node(id).Up():
-			before = append(before, because(copySilent, w.NameOf(id)))
+			before = append(before, reason.New(reason.ReplicaSilent, w.NameOf(id)))
 		case !answered, other.Damaged, cmp.Or(other.compare(own), cmp.Compare(m.self, id)) < 0:
 		case other.Taking:
 			t.waits = time.Time{}
-			return because(copyNewer, w.NameOf(id)).fault()
+			return reason.New(reason.ReplicaNewer, w.NameOf(id)).Err()
 		default:
-			before = append(before, because(copyNewer, w.NameOf(id)))
+			before = append(before, reason.New(reason.ReplicaNewer, w.NameOf(id)))
 		}
 	}
 	if t.waits.IsZero() || len(before) == 0 {
 		t.waits = f.now
 	}
 	if f.now.Sub(t.waits) < time.Duration(len(before))*takeWait {
-		return before[0].fault()
+		return before[0].Err()
 	}
 	return nil
 }
@@ -215,7 +216,7 @@ func (f *volumeFlow) agree(a TakeOver) (agreed, of int, err error) {
 		}
 		got, need := m.agreeing(home.Guard, promised)
 		if got < need {
-			return got, need, because(tooFewAgree, got, need, home.Key.Name).fault()
+			return got, need, reason.New(reason.TooFewAgree, got, need, home.Key.Name).Err()
 		}
 		if f.now.Sub(asked) > home.Guard.margin()/2 {
 			return got, need, errors.New("the members have answered too late")

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // TokenPrefix begins the key of every token for the API in the table. Nodes of the second release pass these records on,
@@ -96,10 +97,10 @@ func (e *Editor) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (
 	}
 	old := e.Index.tokens[r.Name]
 	if old != nil && !old.Removed && !old.expired(now) {
-		return nil, api.Errorf(api.TokenExists, "there is a token %s", r.Name).WithHint(tryOtherToken, r.Name)
+		return nil, api.Errorf(api.TokenExists, "there is a token %s", r.Name).WithHint(reason.TryOtherToken, r.Name)
 	}
 	if count := len(e.World(now).Tokens()); count >= api.MaxTokens {
-		return nil, api.Errorf(api.TableFull, "there are %d tokens already (at most %d)", count, api.MaxTokens).WithHint(tryFewTokens)
+		return nil, api.Errorf(api.TableFull, "there are %d tokens already (at most %d)", count, api.MaxTokens).WithHint(reason.TryFewTokens)
 	}
 	t := &TokenRecord{Name: r.Name, Hash: hex.EncodeToString(hash[:]), Role: r.Role, Projects: r.Projects, Allow: r.Allow}
 	if r.Expires > 0 {
@@ -120,7 +121,7 @@ func (e *Editor) RemoveToken(name string, now time.Time) (*gossip.Record, error)
 	}
 	old := e.Index.tokens[name]
 	if old == nil || old.Removed {
-		return nil, api.Errorf(api.TokenNotFound, "no token is named %.80q", name).WithHint(tryTokens)
+		return nil, api.Errorf(api.TokenNotFound, "no token is named %.80q", name).WithHint(reason.TryTokens)
 	}
 	r, err := encode(TokenPrefix+name, &TokenRecord{}, e.Writer.Last(old.Stamp), true, now)
 	return &r, err

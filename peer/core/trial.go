@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -49,16 +50,16 @@ func (l *Local) proves(a *Assignment, h *Held, age time.Duration) bool {
 
 // whyNotInTime says what a task in a new form has not managed within its start timeout, or returns nil. Where
 // both copies would write to the same data, the new one is given all the time that it needs.
-func (l *Local) whyNotInTime(a *Assignment, h *Held) *Reason {
+func (l *Local) whyNotInTime(a *Assignment, h *Held) *reason.Reason {
 	spec := &l.Jobs[a.Key.Job].Spec
 	if a.Replaces == "" || a.Replaces == a.Hash || spec.StopFirst() || h.Reason == runtime.Paused || l.Now.Sub(a.StartedAt) <= time.Duration(spec.StartTimeout) {
 		return nil
 	}
 	if h.Health != "" && a.HealthyAt.IsZero() {
-		return because(lateHealth, a.HealthReport)
+		return reason.New(reason.LateHealth, a.HealthReport)
 	}
 	if port := a.unanswered(spec); port != 0 {
-		return because(latePort, port)
+		return reason.New(reason.LatePort, port)
 	}
 	return nil
 }

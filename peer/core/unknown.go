@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // An engine can stop or hang while the agent of its node lives. Its containers may go on, as with Docker's
@@ -16,7 +17,7 @@ import (
 
 // whyUnknown says why nobody knows how an attempt stands, or returns nil: its engine does not answer, or its node
 // does not keep its record up to date.
-func (w *World) whyUnknown(j *JobRecord, a *Assignment) *Reason {
+func (w *World) whyUnknown(j *JobRecord, a *Assignment) *reason.Reason {
 	if a == nil || a.State.Final() || a.State == awarded {
 		return nil
 	}
@@ -25,19 +26,19 @@ func (w *World) whyUnknown(j *JobRecord, a *Assignment) *Reason {
 
 // whyOwnerSilent says that the node of a wanted task is away, but does not count as dead yet, or that it is back and
 // has yet to look at its containers. Its machine may have been switched off since it wrote the record.
-func (w *World) whyOwnerSilent(j *JobRecord, a *Assignment) *Reason {
+func (w *World) whyOwnerSilent(j *JobRecord, a *Assignment) *reason.Reason {
 	switch n := w.Node(a.Owner()); {
 	case n.Alive && n.State != StateStarting, !w.Wants(j, a.Key.Slot), w.TaskState(j, a.Key) == api.Lost:
 		return nil
 	case n.Alive:
-		return told("node " + w.NameOf(n.ID) + " is starting")
+		return reason.FromText("node " + w.NameOf(n.ID) + " is starting")
 	default:
-		return told(strings.TrimSuffix("node "+w.NameOf(n.ID)+" is away, "+n.Reason, ", "))
+		return reason.FromText(strings.TrimSuffix("node "+w.NameOf(n.ID)+" is away, "+n.Reason, ", "))
 	}
 }
 
 // whyEngineSilent says that the engine which has an attempt does not answer, or returns nil.
-func (w *World) whyEngineSilent(j *JobRecord, a *Assignment) *Reason {
+func (w *World) whyEngineSilent(j *JobRecord, a *Assignment) *reason.Reason {
 	n := w.Node(a.Owner())
 	if len(n.Lost) == 0 {
 		return nil
@@ -47,12 +48,12 @@ func (w *World) whyEngineSilent(j *JobRecord, a *Assignment) *Reason {
 	if !lost {
 		return nil
 	}
-	code := engineSilent
+	code := reason.EngineSilent
 	if !j.Lifecycle().Global && w.Wants(j, a.Key.Slot) && w.bound(j, a.Key) != nil {
-		code = dataSilent
+		code = reason.DataSilent
 	}
 	engine := strings.Replace("driver "+driver, "driver docker", "Docker", 1)
-	return because(code, engine, w.NameOf(n.ID), silence(w.Now.Sub(since)))
+	return reason.New(code, engine, w.NameOf(n.ID), reason.Silence(w.Now.Sub(since)))
 }
 
 // fault says which drivers of a node do not work, why, and since when.

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -178,12 +179,12 @@ func (w *World) nodesWith(c *VolumeCopy) (out []api.NodeID) {
 	return out
 }
 
-func (w *World) hasVolume(c *VolumeCopy) *Reason {
+func (w *World) hasVolume(c *VolumeCopy) *reason.Reason {
 	name := cmp.Or(c.Name, c.Node.Short())
 	if with := w.nodesWith(c); !slices.Contains(with, c.Node) {
 		name = w.NameOf(with[0]) // the engine has got another node since
 	}
-	return because(hasVolume, name, c.Key.Name)
+	return reason.New(reason.HasVolume, name, c.Key.Name)
 }
 
 // SetEngine says which id the container engine of this node has, or "" if that is not known yet.
@@ -352,11 +353,11 @@ func (w *World) dataLost(j *JobRecord, k SlotKey, lost []string) *api.Refusal {
 	}
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		if slices.Contains(lost, name) {
-			why := because(volumeLost, name, k, w.NameOf(w.Self))
+			why := reason.New(reason.VolumeLost, name, k, w.NameOf(w.Self))
 			if way := w.wayWithCopy(k); way != nil {
-				why = because(volumeLostCopied, name, way, because(startsEmpty, k, w.NameOf(w.Self)))
+				why = reason.New(reason.VolumeLostWithAdvice, name, way, reason.New(reason.StartsEmpty, k, w.NameOf(w.Self)))
 			} else if old := w.oldElsewhere(j, k, w.Self); old != nil {
-				why = because(volumeLostCopied, name, old, because(startsEmpty, k, w.NameOf(w.Self)))
+				why = reason.New(reason.VolumeLostWithAdvice, name, old, reason.New(reason.StartsEmpty, k, w.NameOf(w.Self)))
 			}
 			return &api.Refusal{Code: bidding.CodeDataLost, Retry: bidding.RetryNever, Reason: why.String()}
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // Data that would be replaced, and of which nothing proves that they exist elsewhere, are set aside: they get a volume of their own
@@ -41,7 +42,7 @@ func (m *Manager) NoteAside(v api.Volume, made int64, of AsideOf, now time.Time)
 		*next = *old
 		next.Stamp = m.writer.Next(old.Stamp)
 	}
-	of.Why = Cut(of.Why, maxCarried)
+	of.Why = reason.Cut(of.Why, maxCarried)
 	next.Aside = &of
 	return volumeRecords([]*VolumeCopy{next}, now)
 }
@@ -63,22 +64,22 @@ func (w *World) OwnAsides() (out []*VolumeCopy) {
 }
 
 // WhyAside says which data a volume with Aside keeps. Filled says that it is known to have them.
-func (v *VolumeCopy) WhyAside(filled bool) *Reason {
+func (v *VolumeCopy) WhyAside(filled bool) *reason.Reason {
 	if filled {
-		return because(setAside, v.Aside.Why)
+		return reason.New(reason.SetAside, v.Aside.Why)
 	}
-	return because(toSetAside, v.Aside.Why)
+	return reason.New(reason.ToSetAside, v.Aside.Why)
 }
 
 // WhyGone says that the engine of a node lacks a volume with Aside or, with known, only its directory.
-func (v *VolumeCopy) WhyGone(node string, known bool) *Reason {
+func (v *VolumeCopy) WhyGone(node string, known bool) *reason.Reason {
 	switch dir := (api.Volume{Type: "volume", Options: v.Options}).Directory(); {
 	case known:
-		return because(asideNoDisk, v.Aside.Why)
+		return reason.New(reason.AsideNoDisk, v.Aside.Why)
 	case dir != "":
-		return because(asideInDir, dir, v.Key.Name, node)
+		return reason.New(reason.AsideInDir, dir, v.Key.Name, node)
 	}
-	return because(asideGone, v.Key.Name, node)
+	return reason.New(reason.AsideGone, v.Key.Name, node)
 }
 
 // keptSince returns the volume in which the earlier home of a volume has set aside its data since another one took over, or "".

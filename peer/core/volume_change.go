@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // changesVolume fails if spec asks for a volume that exists, but with another driver or other options. No
@@ -24,7 +25,7 @@ func (e *Editor) changesVolume(spec, old *api.Job) error {
 			}
 			if unlike := e.unlikeCopies(v, was, name); unlike != "" {
 				return api.Errorf(api.VolumeDiffers, "volume %s exists, and cannot be changed: %s", name, unlike).
-					WithHint(tryNewVolume, name)
+					WithHint(reason.TryNewVolume, name)
 			}
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // A node can fail at something about a volume while its tasks and copies go on: it cannot note what the copies have, or cannot make a
@@ -12,7 +14,7 @@ import (
 // NoteFault notes what this node keeps failing to do with a volume. An empty text says that it has succeeded.
 func (m *Manager) NoteFault(volume, text string, now time.Time) {
 	own := m.index.volume(VolumeKey{volume, m.engine})
-	if text = Cut(text, maxCarried); own == nil || own.Removed || own.Fault == text {
+	if text = reason.Cut(text, maxCarried); own == nil || own.Removed || own.Fault == text {
 		return
 	}
 	if !m.awaitsDemotion(volume) && !m.holds(m.host.World(now), []string{volume}) { // other nodes may be writing the record
@@ -35,11 +37,11 @@ func (w *World) faultOf(v *VolumeCopy) string {
 }
 
 // whyFaulty returns the first fault that a node has with a volume of slot k of j, or nil.
-func (w *World) whyFaulty(j *JobRecord, k SlotKey) *Reason {
+func (w *World) whyFaulty(j *JobRecord, k SlotKey) *reason.Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		for _, v := range w.index.volumes[name] {
 			if fault := w.faultOf(v); fault != "" {
-				return because(volumeFault, name, cmp.Or(v.Name, v.Node.Short()), fault)
+				return reason.New(reason.VolumeFault, name, cmp.Or(v.Name, v.Node.Short()), fault)
 			}
 		}
 	}

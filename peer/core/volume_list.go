@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -48,7 +49,7 @@ func (w *World) showVolume(v *VolumeCopy, jobs []string) api.VolumeCopy {
 	case v.Aside != nil && len(jobs) == 0 && n.Up():
 		out.Reason = v.WhyAside(v.Aside.Filled).String()
 	case n.Up() && !v.Shared && w.index.isScratch(v.Key.Name, jobs):
-		out.Reason = because(onlyScratch).String()
+		out.Reason = reason.New(reason.OnlyScratch).String()
 	case v.Chosen == givenUp && !v.Copy:
 		out.Reason = "given up: tasks start without it"
 	case used != nil && !out.Used && !v.Copy:
@@ -68,7 +69,7 @@ func (w *World) showVolume(v *VolumeCopy, jobs []string) api.VolumeCopy {
 	if v == used && out.Reason == "" {
 		out.Reason = w.notCopied(v.Key.Name)
 	}
-	out.Reason = Also(out.Reason, w.faultOf(v))
+	out.Reason = reason.Join(out.Reason, w.faultOf(v))
 	return out
 }
 
@@ -99,7 +100,7 @@ func (w *World) notCopied(name string) string {
 }
 
 func volumeNotFound(name string) error {
-	return api.Errorf(api.VolumeNotFound, "no volume is named %.80q", name).WithHint(tryVolumes)
+	return api.Errorf(api.VolumeNotFound, "no volume is named %.80q", name).WithHint(reason.TryVolumes)
 }
 
 // onEachNode reports whether a global job mounts a named volume, so that each node uses its own copy.

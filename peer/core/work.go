@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -202,7 +203,7 @@ func (c *Core) RestartTask(k SlotKey, epoch uint64, now time.Time) (*Flow, error
 	case a == nil || j == nil || j.Life() != k.Life || a.Owner() != c.cfg.ID || a.Epoch() != epoch || !j.Wants(k.Slot):
 		return refuse("node %s does not run %s any more", c.cfg.Name, id)
 	case a.State != api.Running && j.Lifecycle().AtMostOnce:
-		return nil, api.Errorf(api.NotRunning, "task %s is %s, and runs at most once", id, a.State).WithHint(tryRestart, k.Job)
+		return nil, api.Errorf(api.NotRunning, "task %s is %s, and runs at most once", id, a.State).WithHint(reason.TryRestart, k.Job)
 	case a.State != api.Running:
 		return refuse("task %s is %s", id, a.State)
 	case a.Hash != j.Hash:

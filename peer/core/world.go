@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -28,7 +29,7 @@ type World struct {
 	Unseen   Node                       // stands for a node that is not in Nodes
 	Memory   map[SlotKey]*Memory        // what the node remembers of slots, of those where that is something
 	Auctions map[string]bool            // jobs of which this node auctions slots at the moment
-	NotReady *Reason                    // why this node does not act; nil if it does
+	NotReady *reason.Reason             // why this node does not act; nil if it does
 	Clock    ClockState                 // of this node
 
 	name      string                      // of this node

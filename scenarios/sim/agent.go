@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // agent is one run of the program on a host. It decides with the code of real nodes. Events take
@@ -224,7 +225,7 @@ func (a *agent) look() {
 		case core.Relist:
 			a.relist()
 		case core.Stop:
-			a.sim.unwanted[action.Held.ID] = action.Why.Is(core.NotWanted)
+			a.sim.unwanted[action.Held.ID] = action.Why.Is(reason.NotWanted)
 			a.carryOut(a.core.Flow(action))
 		default:
 			a.carryOut(a.core.Flow(action))

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -61,7 +62,7 @@ func stopSuperseded(actions []core.Action, l *core.Local) []core.Action {
 func neverStopSuperseded(actions []core.Action, _ *core.Local) []core.Action {
 	return slices.DeleteFunc(actions, func(a core.Action) bool {
 		s, ok := a.(core.Stop)
-		return ok && s.Why.Is(core.Followed)
+		return ok && s.Why.Is(reason.Followed)
 	})
 }
 
@@ -142,7 +143,7 @@ func noPause(w *core.World) {
 func keepUnwanted(actions []core.Action, _ *core.Local) []core.Action {
 	return slices.DeleteFunc(actions, func(a core.Action) bool {
 		s, ok := a.(core.Stop)
-		return ok && (s.Why.Is(core.NotWanted) || s.Why.Is(core.JobRemoved))
+		return ok && (s.Why.Is(reason.NotWanted) || s.Why.Is(reason.JobRemoved))
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // changed returns the events about what people change beside jobs. At is when the record after was written.
@@ -64,8 +65,8 @@ func memberEvent(before, after *core.MemberRecord) (e api.Event) {
 	if len(words) == 0 {
 		return e
 	}
-	e = api.Event{Type: api.EventNodeChanged, Node: after.ID, NodeName: core.Cut(after.Name, maxName)}
-	e.UID, e.Message = UID(e.Type, after.ID, after.Stamp), core.Cut(e.NodeName+": "+strings.Join(words, ", "), maxMessage)
+	e = api.Event{Type: api.EventNodeChanged, Node: after.ID, NodeName: reason.Cut(after.Name, maxName)}
+	e.UID, e.Message = UID(e.Type, after.ID, after.Stamp), reason.Cut(e.NodeName+": "+strings.Join(words, ", "), maxMessage)
 	return e
 }
 
@@ -122,7 +123,7 @@ func tokenEvent(before, after *core.TokenRecord) (e api.Event) {
 	case !after.Removed && (before == nil || before.Hash != after.Hash):
 		e.Type, e.Message = api.EventTokenCreated, fmt.Sprintf("token %s created with the role %s", after.Name, cmp.Or(after.Role, "of a newer release"))
 		if len(after.Projects) > 0 {
-			e.Message = core.Cut(e.Message+" for "+strings.Join(after.Projects, ", "), maxMessage)
+			e.Message = reason.Cut(e.Message+" for "+strings.Join(after.Projects, ", "), maxMessage)
 		}
 	default:
 		return e

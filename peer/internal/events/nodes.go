@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // maxName bounds the name of a node in an event, in bytes.
@@ -73,10 +73,10 @@ func (n Node) Changed(before *Node, now time.Time) ([]api.Event, Node) {
 func dead(s api.NodeStatus) bool { return s == api.NodeFailed || s == api.NodeRestarting }
 
 func (n Node) event(t api.EventType, at time.Time, why string) api.Event {
-	e := api.Event{Type: t, Time: at, UID: UID(t, n.ID, n.Boot, n.Flaps, n.Version), Node: n.ID, NodeName: core.Cut(n.Name, maxName), Token: n.By}
+	e := api.Event{Type: t, Time: at, UID: UID(t, n.ID, n.Boot, n.Flaps, n.Version), Node: n.ID, NodeName: reason.Cut(n.Name, maxName), Token: n.By}
 	e.Message = e.NodeName
 	if why != "" {
-		e.Message = core.Cut(e.Message+": "+why, maxMessage)
+		e.Message = reason.Cut(e.Message+": "+why, maxMessage)
 	}
 	return signed(e)
 }
@@ -112,9 +112,9 @@ func Alarms(before, after map[string]Alarm, now time.Time) []api.Event {
 func (a Alarm) Event() api.Event { return a.event(a.Kind, a.Since, a.What) }
 
 func (a Alarm) event(t api.EventType, at time.Time, what string) api.Event {
-	name := core.Cut(a.Name, maxName)
+	name := reason.Cut(a.Name, maxName)
 	return api.Event{
 		Type: t, Time: at, UID: UID(t, a.Kind, a.Node, a.What, at.UnixNano()), Node: a.Node, NodeName: name,
-		Message: core.Cut(fmt.Sprintf("%s: %s", name, what), maxMessage),
+		Message: reason.Cut(fmt.Sprintf("%s: %s", name, what), maxMessage),
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -206,7 +207,7 @@ func (w Teller) event(t api.EventType, a *core.Assignment, at time.Time, detail 
 	}
 	e.Message = AttemptOf(a) + " on " + e.NodeName
 	if detail != "" {
-		e.Message = core.Cut(e.Message+": "+detail, maxMessage)
+		e.Message = reason.Cut(e.Message+": "+detail, maxMessage)
 	}
 	return e
 }
@@ -219,11 +220,11 @@ func (w Teller) placed(a *core.Assignment, at time.Time) api.Event {
 	e.UID = UID(e.Type, a.Key, a.Ran(), a.Owner())
 	e.Message = AttemptOf(a) + " → " + e.NodeName
 	why := a.Won
-	if a.Because != core.FirstPlacement {
-		why = core.Also(why, a.Because)
+	if a.Because != reason.FirstPlacement {
+		why = reason.Join(why, a.Because)
 	}
 	if why != "" {
-		e.Message = core.Cut(e.Message+"  "+why, maxMessage)
+		e.Message = reason.Cut(e.Message+"  "+why, maxMessage)
 	}
 	return e
 }
@@ -317,7 +318,7 @@ func (w Teller) Open(before Open, s OpenSlot, now time.Time) ([]api.Event, Open)
 	k := s.Key
 	e := api.Event{Type: is.told, Time: s.Since, UID: UID(is.told, k, is.epoch, s.Version), Job: k.Job, Life: k.Life, Task: k.String(), Message: k.String()}
 	if s.Why != "" {
-		e.Message = core.Cut(e.Message+": "+s.Why, maxMessage)
+		e.Message = reason.Cut(e.Message+": "+s.Why, maxMessage)
 	}
 	return []api.Event{e}, is
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/internal/events"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/volume/aside"
@@ -40,7 +41,7 @@ func (p *Loop) ownAsides(ctx context.Context) (a rpc.Answer) {
 		return a
 	}
 	for _, v := range p.World().OwnAsides() {
-		var why *core.Reason
+		var why *reason.Reason
 		switch empty, err := p.copies.IsEmpty(ctx, v.Key.Name); {
 		case errors.Is(err, runtime.ErrNoVolume):
 			why = v.WhyGone(p.Config.Name, errors.Is(err, runtime.ErrNoDirectory))
@@ -64,7 +65,7 @@ func (p *Loop) noteFault(volume, text string) {
 // announce makes an event about a volume of this node on all nodes that answer. It writes no record, since the disk may be full.
 func (p *Loop) announce(volume string, t api.EventType, text string) {
 	now := time.Now()
-	e := &api.Event{Type: t, Time: now, Message: core.Cut(fmt.Sprintf("volume %s on %s: %s", volume, p.Config.Name, text), mostMessage)}
+	e := &api.Event{Type: t, Time: now, Message: reason.Cut(fmt.Sprintf("volume %s on %s: %s", volume, p.Config.Name, text), mostMessage)}
 	e.UID = events.UID(t, p.Boot, now.UnixNano(), e.Message)
 	p.Log.WithField("volume", volume).Warn(text)
 	p.noteEvent(p.ID, e)
@@ -86,6 +87,6 @@ func (p *Loop) noteEvent(from api.NodeID, e *api.Event) {
 		return
 	}
 	p.EventLog.Add(time.Now(), api.Event{
-		Type: e.Type, Time: e.Time, UID: core.Cut(e.UID, mostMessage), Message: core.Cut(e.Message, mostMessage), Node: from, NodeName: p.World().NameOf(from),
+		Type: e.Type, Time: e.Time, UID: reason.Cut(e.UID, mostMessage), Message: reason.Cut(e.Message, mostMessage), Node: from, NodeName: p.World().NameOf(from),
 	})
 }

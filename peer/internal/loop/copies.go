@@ -13,6 +13,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/volume/replicate"
 	"github.com/exitae337/orchestergo/peer/volume/snapshot"
@@ -181,7 +182,7 @@ func (p *Loop) ownCopies(ctx context.Context, q rpc.Question) rpc.Answer {
 			one := v
 			if v.Shows == nil && len(names) > 1 { // whole data must not look like a transfer that was never finished
 				if one = p.describeCopies(ctx, []string{name}); one.Shows != nil {
-					one.Reason = core.Also(one.Reason, "does not take over by itself, since the other volumes of its tasks have no copy of that moment here")
+					one.Reason = reason.Join(one.Reason, "does not take over by itself, since the other volumes of its tasks have no copy of that moment here")
 				}
 			}
 			one.Name = name

@@ -20,6 +20,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/tunnel"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/events"
 	"github.com/exitae337/orchestergo/peer/internal/mesh"
@@ -219,7 +220,7 @@ func (p *Loop) serviceAlarms(now time.Time) map[string]events.Alarm {
 		}
 		alarms["service/"+job] = events.Alarm{
 			Kind: api.EventAlarmService, Node: p.ID, Name: p.Config.Name, Since: since,
-			What: core.Cut("connections to "+job+" are refused: "+why, 300), Over: "connections to " + job + " have not been refused for " + refusalAlarm.String(),
+			What: reason.Cut("connections to "+job+" are refused: "+why, 300), Over: "connections to " + job + " have not been refused for " + refusalAlarm.String(),
 		}
 	}
 	return alarms

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/volume/replicate"
 	"github.com/exitae337/orchestergo/peer/volume/scrub"
@@ -48,7 +48,7 @@ func (p *Loop) Verify(ctx context.Context, q rpc.Question, send func(rpc.Answer)
 		}
 		return rpc.Answer{Error: api.Errorf(api.VolumeNotFound, "node %s has no whole copy yet", p.Config.Name)}
 	}
-	found.Reason = core.Also(found.Reason, p.copies.LostHistory(ctx, q.Names[0]))
+	found.Reason = reason.Join(found.Reason, p.copies.LostHistory(ctx, q.Names[0]))
 	return rpc.Answer{Verified: &found}
 }
 

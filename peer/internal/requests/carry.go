@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
@@ -60,10 +61,10 @@ func (p *Requests) sendTask(ctx context.Context, k core.SlotKey, to api.Node, co
 		case len(there) > 0:
 			out.note = to.Name + " has a volume " + strings.Join(there, ", ") + " already: the task uses that as it is"
 		default:
-			out.note = core.Also("copies its data to "+to.Name, w.LeftOut(mounts, s.From), p.notVerified(ctx, s))
+			out.note = reason.Join("copies its data to "+to.Name, w.LeftOut(mounts, s.From), p.notVerified(ctx, s))
 		}
 		if s.Damaged {
-			out.note = core.Also(out.note, copyIsDamaged)
+			out.note = reason.Join(out.note, copyIsDamaged)
 		}
 		if out.byHand = len(there) == len(s.Volumes); out.byHand {
 			return out, nil

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
@@ -77,7 +78,7 @@ func (p *Requests) taskStory(w *core.World, t api.Task, sheet *api.Sheet) api.Ta
 		s.Because = a.Because
 	}
 	if j != nil && t.State == api.Running {
-		s.Because = core.Also(s.Because, w.WhyTakenOver(j, k).String())
+		s.Because = reason.Join(s.Because, w.WhyTakenOver(j, k).String())
 	}
 	if sheet == nil || t.Node == "" {
 		return s

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
@@ -129,12 +130,12 @@ func (m *move) startWithCopy(ctx context.Context, copies *core.Copies) error {
 		if there, _, _ := m.askVolumes(ctx, m.to.ID, rpc.Question{Names: copies.Volumes}); len(there) > 0 { // the home says if it fails
 			then = m.to.Name + " has a volume " + strings.Join(there, ", ") + " already: there, the task uses that as it is"
 		}
-		taken.Then, m.note = m.to.ID, core.Also(m.note, then)
+		taken.Then, m.note = m.to.ID, reason.Join(m.note, then)
 	}
 	if found[id].Damaged {
-		m.note = core.Also(m.note, copyIsDamaged)
+		m.note = reason.Join(m.note, copyIsDamaged)
 	}
-	m.note = core.Also(m.note, w.LeftOutOf(m.slot))
+	m.note = reason.Join(m.note, w.LeftOutOf(m.slot))
 	return m.record(ctx, on, taken)
 }
 
@@ -167,7 +168,7 @@ func (m *move) startWithout(ctx context.Context, copies *core.Copies) error {
 		damaged = damaged || has.Damaged
 	}
 	if damaged {
-		m.note = core.Also(m.note, copyIsDamaged)
+		m.note = reason.Join(m.note, copyIsDamaged)
 	}
 	return m.record(ctx, on, taken)
 }

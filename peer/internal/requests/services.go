@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
@@ -65,7 +65,7 @@ func (p *Requests) addFaults(ctx context.Context, services []api.NamedService) {
 		if own.Refusal != "" && !own.Answers && time.Since(own.RefusedAt) < refusalTold {
 			told = append(told, fmt.Sprintf("%s refused a connection at %s: %s", p.Config.Name, own.RefusedAt.UTC().Format(time.TimeOnly), own.Refusal))
 		}
-		s.Reason = core.Also(told...)
+		s.Reason = reason.Join(told...)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
@@ -115,7 +116,7 @@ func (p *Requests) dateCopies(ctx context.Context, all []api.VolumeCopy) {
 			continue
 		}
 		if at := slices.IndexFunc(told, func(t api.VolumeCopy) bool { return t.Name == v.Name && t.Node == v.Node }); at >= 0 {
-			v.Shows, v.Reason = told[at].Shows, core.Also(v.Reason, told[at].Reason)
+			v.Shows, v.Reason = told[at].Shows, reason.Join(v.Reason, told[at].Reason)
 		} else if v.Reason == "" {
 			v.Reason = "its node does not say how old the copy is"
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/internal/events"
 )
 
@@ -43,7 +44,7 @@ func (p *State) teller() events.Teller { return events.Teller{Name: p.NameOf} }
 // NameOf returns the name of a node in the table, or its short id. Lock held.
 func (p *State) NameOf(id api.NodeID) string {
 	if m := p.Core.Member(id); m != nil && m.Name != "" {
-		return core.Cut(m.Name, 64)
+		return reason.Cut(m.Name, 64)
 	}
 	return id.Short()
 }
@@ -187,8 +188,8 @@ func (p *State) addAlarms(w *core.World, out map[string]events.Alarm) {
 		for driver, since := range n.Lost {
 			out["driver/"+string(id)+"/"+driver] = events.Alarm{
 				Kind: api.EventAlarmDriver, Node: id, Name: p.NameOf(id), Since: since,
-				What: "driver " + core.Cut(driver, 64) + " does not work any more; its tasks move after " + core.DriverGrace.String(),
-				Over: "driver " + core.Cut(driver, 64) + " works again, or its node has gone",
+				What: "driver " + reason.Cut(driver, 64) + " does not work any more; its tasks move after " + core.DriverGrace.String(),
+				Over: "driver " + reason.Cut(driver, 64) + " works again, or its node has gone",
 			}
 		}
 	}

@@ -1,0 +1,3 @@
+package reason
+
+const RanAllAlong Code = "it ran all along, so its replacement on %s stops"
