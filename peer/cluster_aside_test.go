@@ -12,7 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // asides asks n for the jobs that keeper has set aside.
@@ -155,7 +155,7 @@ func TestClusterForgetsWhatWasSetAside(t *testing.T) {
 		dir := filepath.Join(n.path, "aside")
 		testkit.Must(t, os.MkdirAll(dir, 0o700))
 		for name, until := range map[string]time.Time{"old": c.now().Add(30 * time.Minute), "new": {}} {
-			b, err := json.Marshal(replica.Aside{Time: c.now().Add(-100 * 24 * time.Hour), Until: until, Records: []gossip.Record{{Key: core.JobPrefix + name}}})
+			b, err := json.Marshal(replica.Aside{Time: c.now().Add(-100 * 24 * time.Hour), Until: until, Records: []gossip.Record{{Key: record.JobPrefix + name}}})
 			testkit.Must(t, err)
 			testkit.Must(t, os.WriteFile(filepath.Join(dir, "aside-"+name+".json"), b, 0o600))
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
@@ -270,7 +270,7 @@ func (c *cluster) checkStart(h happened, before started) {
 		c.t.Errorf("%s started %s after epoch %d", n.name, l.Task(), before.last[slot])
 	}
 	before.last[slot] = l.Epoch
-	if since := c.complete[n][core.SlotKey{Job: l.Job, Life: l.Life, Slot: l.Slot}]; !since.IsZero() && h.At.After(since) {
+	if since := c.complete[n][record.SlotKey{Job: l.Job, Incarnation: l.Life, Slot: l.Slot}]; !since.IsZero() && h.At.After(since) {
 		c.t.Errorf("%s started %s at %s, though it knew since %s that it is complete", n.name, l.Task(), clock(h.At), clock(since))
 	}
 	attempt := fmt.Sprintf("%s %d", l.Task(), l.Life)

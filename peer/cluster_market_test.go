@@ -8,7 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // Twenty jobs are submitted to all nodes at once, but there is room for only twelve. Exactly twelve
@@ -112,7 +112,7 @@ func (c *cluster) auctions() []string {
 	var out []string
 	for _, n := range live {
 		for _, t := range tasks {
-			if id := n.agent.LastAuction(core.SlotKey{Job: t.Job, Life: t.Life, Slot: t.Index}); id != "" {
+			if id := n.agent.LastAuction(record.SlotKey{Job: t.Job, Incarnation: t.Life, Slot: t.Index}); id != "" {
 				out = append(out, id)
 			}
 		}

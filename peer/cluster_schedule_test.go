@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
@@ -174,7 +175,7 @@ func TestClusterScheduleWithAWrongClock(t *testing.T) {
 					c.pass(10 * time.Minute)
 					wrong.agent.Lock()
 					defer wrong.agent.Unlock()
-					by := c.byID(core.WriterID(wrong.agent.Core.Job("report").Stamp))
+					by := c.byID(record.WriterID(wrong.agent.Core.Job("report").Stamp))
 					if got := c.minutes(begun); !slices.Equal(got, []string{minute}) || (by == wrong) != byWrong {
 						t.Errorf("%s: tasks started at %q, want %s; %s began the run, and %s is the coordinator", what, got, minute, by.name, wrong.name)
 					}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
 
@@ -17,7 +17,7 @@ type sights struct {
 	watchedAt time.Time
 	digests   map[*node]string
 	stamps    map[*node]map[string]gossip.Stamp
-	complete  map[*node]map[core.SlotKey]time.Time // when a node learned that a task is complete
+	complete  map[*node]map[record.SlotKey]time.Time // when a node learned that a task is complete
 	reach     []reach
 }
 
@@ -28,7 +28,7 @@ type reach struct {
 }
 
 func newSights() sights {
-	return sights{digests: map[*node]string{}, stamps: map[*node]map[string]gossip.Stamp{}, complete: map[*node]map[core.SlotKey]time.Time{}}
+	return sights{digests: map[*node]string{}, stamps: map[*node]map[string]gossip.Stamp{}, complete: map[*node]map[record.SlotKey]time.Time{}}
 }
 
 // pass lets time pass, and calls watch once a second.
@@ -66,7 +66,7 @@ func (c *cluster) watch() {
 			}
 		}
 		if c.complete[n] == nil {
-			c.complete[n] = map[core.SlotKey]time.Time{}
+			c.complete[n] = map[record.SlotKey]time.Time{}
 		}
 		for _, k := range a.completed() {
 			if c.complete[n][k].IsZero() {
@@ -78,8 +78,8 @@ func (c *cluster) watch() {
 
 // endedWith says whether a slot's record is gone because its job was created anew.
 func endedWith(key string, now map[string]gossip.Stamp) bool {
-	k, err := core.ParseSlotKey(key)
-	return err == nil && int64(now[core.JobKey(k.Job)].Major) > k.Life
+	k, err := record.ParseSlotKey(key)
+	return err == nil && int64(now[record.JobKey(k.Job)].Major) > k.Incarnation
 }
 
 // over says whether the agent has ended.
@@ -227,7 +227,7 @@ func (a *agent) stamps() map[string]gossip.Stamp {
 }
 
 // completed returns the slots whose tasks this node knows to have succeeded.
-func (a *agent) completed() (out []core.SlotKey) {
+func (a *agent) completed() (out []record.SlotKey) {
 	a.Lock()
 	defer a.Unlock()
 	w := a.Core.World(time.Now())

@@ -4,15 +4,15 @@ import (
 	"context"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
 // The functions in this file give tests outside the package access to what a node knows.
 
 // LastAuction returns the id of the last auction that this node held for a slot, or "".
-func (p *Peer) LastAuction(k core.SlotKey) string {
-	if all := p.loop.Auctioneer.Sheets().Of(k.Job, k.Life, k.Slot); len(all) > 0 {
+func (p *Peer) LastAuction(k record.SlotKey) string {
+	if all := p.loop.Auctioneer.Sheets().Of(k.Job, k.Incarnation, k.Slot); len(all) > 0 {
 		return all[0].ID
 	}
 	return ""

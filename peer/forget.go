@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 const (
@@ -25,7 +25,7 @@ func (p *Peer) forgetRemoved(ctx context.Context) error {
 		was := missing
 		missing = map[string]time.Time{}
 		for _, id := range p.Membership.Absent() {
-			r, known := p.Replica.Get(core.MemberKey(api.NodeID(id)))
+			r, known := p.Replica.Get(record.MemberKey(api.NodeID(id)))
 			switch since, before := was[id]; {
 			case known && r.Removed:
 				p.Membership.Remove(id)

@@ -19,7 +19,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/identity"
 	driver "github.com/exitae337/orchestergo/runtime"
 	enginefake "github.com/exitae337/orchestergo/runtime/fake"
@@ -64,7 +64,7 @@ func TestRecoverFromAnAgent(t *testing.T) {
 	t.Cleanup(func() { _ = dir.Close() })
 	job := api.NewJob()
 	job.Name, job.Driver, job.Command, job.Replicas = "web", "process", []string{"run"}, 2
-	value, err := json.Marshal(core.JobRecord{Spec: job})
+	value, err := json.Marshal(record.Job{Spec: job})
 	testkit.Must(t, err)
 	file, err := json.Marshal(replica.Aside{Time: time.Now(), Peer: "n2", Records: []gossip.Record{{Key: "j/web", Value: value, Stamp: gossip.Stamp{Major: 7, Minor: 3, Writer: "w"}, Time: 7}}})
 	testkit.Must(t, err)

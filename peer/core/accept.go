@@ -2,8 +2,6 @@ package core
 
 import (
 	"cmp"
-	"encoding/json"
-	"fmt"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -11,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -33,13 +32,13 @@ func (c *Core) Accept(from api.NodeID, aw bidding.Award, job gossip.Record, lost
 		if lost := w.dataLost(c.index.jobs[k.Job], k, lost); lost != nil && c.missingDisk(k) == "" { // then the attempt waits, and names the disk
 			st.DataElsewhere = lost
 		}
-		st.LastSeq = c.awards.Note(bidding.SeqKey{Auctioneer: from, Boot: aw.Boot, Job: k.Job, Life: k.Life, Slot: k.Slot}, aw.Seq)
+		st.LastSeq = c.awards.Note(bidding.SeqKey{Auctioneer: from, Boot: aw.Boot, Job: k.Job, Life: k.Incarnation, Slot: k.Slot}, aw.Seq)
 		st.Rival = c.rival(from, k, now)
 		if c.meddling.Standing != nil {
 			c.meddling.Standing(&st)
 		}
 		j := c.index.jobs[k.Job]
-		v := bidding.Consider(aw, s, st, c.bidder(w, st.Job, k.Life, hashOf(j), []int{s.Slot}))
+		v := bidding.Consider(aw, s, st, c.bidder(w, st.Job, k.Incarnation, hashOf(j), []int{s.Slot}))
 		if refusals[i] = v.Refusal; v.Refusal != nil && st.LabelEpoch < s.Epoch {
 			if r, ok := c.decline(k, s.Epoch, v.Refusal.Reason, now); ok {
 				out = append(out, r)
@@ -65,50 +64,50 @@ func (c *Core) Accept(from api.NodeID, aw bidding.Award, job gossip.Record, lost
 }
 
 // accepted returns the record by which this node accepts slot k of j.
-func (c *Core) accepted(w *World, j *JobRecord, k SlotKey, from api.NodeID, aw bidding.Award, s bidding.AwardSlot, stopFirst bool) (gossip.Record, error) {
-	a := &Assignment{
+func (c *Core) accepted(w *World, j *record.Job, k record.SlotKey, from api.NodeID, aw bidding.Award, s bidding.AwardSlot, stopFirst bool) (gossip.Record, error) {
+	a := &record.Assignment{
 		State: api.Accepted, Hash: j.Hash, Failures: s.Failures, StopFirst: stopFirst, Auction: aw.Auction, Auctioneer: from,
-		Because: s.Reason, Won: reason.Cut(s.Won, 100), Reason: s.Reason, AcceptedAt: w.Now, Key: k, Prepared: c.isPrepared(j),
+		AuctionReason: s.Reason, WinReason: reason.Cut(s.Won, 100), Reason: s.Reason, AcceptedAt: w.Now, Key: k, Prepared: c.isPrepared(j),
 		Stamp: gossip.Stamp{Major: s.Epoch, Mid: string(c.cfg.ID), Minor: 1, Writer: string(c.writer)},
 	}
 	old := c.index.slot(k)
 	if a.Since = s.Epoch; old != nil && old.Owner() == c.cfg.ID && !old.Declined {
-		a.Kept, a.Since = old.Kept, cmp.Or(old.Since, old.Ran()) // also if this attempt never comes to run
+		a.AnonymousVolumes, a.Since = old.AnonymousVolumes, cmp.Or(old.Since, old.Ran()) // also if this attempt never comes to run
 	}
 	if !j.Spec.StopFirst() {
-		if a.Lends = len(c.index.guests[k.Job]) > 0; !a.Lends {
-			a.Answered = answeredBefore(j, old)
+		if a.OwnsNetwork = len(c.index.guests[k.Job]) > 0; !a.OwnsNetwork {
+			a.RequiredPorts = answeredBefore(j, old)
 		}
 		if !stopFirst {
 			a.Earlier = w.earlierOf(old)
 		}
 	}
-	a.Replaces = replaces(j, old, a.Answered)
+	a.Replaces = replaces(j, old, a.RequiredPorts)
 	return a.Record(w.Now)
 }
 
 // replaces returns Assignment.Replaces of a new attempt at a slot of j. Old is the record of the slot,
 // or nil, and answered what it says of the new one. A job that went back to its earlier form has to show once
 // more that this works.
-func replaces(j *JobRecord, old *Assignment, answered string) string {
+func replaces(j *record.Job, old *record.Assignment, answered string) string {
 	if old == nil || j.Lifecycle().Batch || j.Spec.Monitor() == 0 && answered == "" {
 		return ""
 	}
-	last := old.lastGood()
-	if back := j.Back != nil && (old.Hash != j.Hash || old.State == api.Failed); last == j.Hash && !back {
+	last := old.LastGood()
+	if back := j.Rollback != nil && (old.Hash != j.Hash || old.State == api.Failed); last == j.Hash && !back {
 		return ""
 	}
 	return last
 }
 
 // standing returns what this node knows of a slot that it is awarded.
-func (c *Core) standing(w *World, k SlotKey, award gossip.Record) bidding.SlotView {
+func (c *Core) standing(w *World, k record.SlotKey, award gossip.Record) bidding.SlotView {
 	j := c.index.jobs[k.Job]
-	st := bidding.SlotView{Life: k.Life}
+	st := bidding.SlotView{Life: k.Incarnation}
 	if j != nil {
 		st.Job = c.withAddresses(j.Spec)
 		st.SameJob = j.Stamp.Compare(award.Stamp) == 0 && c.index.canRead(k.Job) // if the latest record cannot be read, j is an older version
-		st.Wanted = j.Life() == k.Life && w.Wants(j, k.Slot)
+		st.Wanted = j.Incarnation() == k.Incarnation && w.Wants(j, k.Slot)
 		st.DataElsewhere, st.NotPrepared = w.dataElsewhere(j, k), c.unprepared(j, w.Now)
 	}
 	a := c.index.slot(k)
@@ -117,7 +116,7 @@ func (c *Core) standing(w *World, k SlotKey, award gossip.Record) bidding.SlotVi
 		st.Served = a.State.Live() || a.State == api.Stopping // a task that must not run twice serves the slot until it is gone
 		if n := w.Nodes[a.Owner()]; n != nil {
 			st.OwnerAlive, st.OwnerUnreachable = n.Up(), n.Member && !n.Up() && !n.Left
-			if n.Up() && n.GossipOnly && j != nil && a.stuck(j.Spec, w.Now.Sub(c.index.changedAt(k))) {
+			if n.Up() && n.GossipOnly && j != nil && a.Stuck(j.Spec, w.Now.Sub(c.index.changedAt(k))) {
 				st.OwnerAlive = false // nobody would hear what becomes of the task, so the plan places it elsewhere
 			}
 		}
@@ -135,7 +134,7 @@ func (c *Core) standing(w *World, k SlotKey, award gossip.Record) bidding.SlotVi
 		}
 	}
 	if j.Lifecycle().AtMostOnce {
-		if a != nil && a.State == awarded && a.Owner() == c.cfg.ID {
+		if a != nil && a.State == record.Awarded && a.Owner() == c.cfg.ID {
 			st.Epoch-- // the record is the note of this award, which is not decided yet
 		} else {
 			st.MayHaveRun = a != nil && !a.Declined
@@ -145,7 +144,7 @@ func (c *Core) standing(w *World, k SlotKey, award gossip.Record) bidding.SlotVi
 	return st
 }
 
-func hashOf(j *JobRecord) string {
+func hashOf(j *record.Job) string {
 	if j == nil {
 		return ""
 	}
@@ -157,13 +156,13 @@ func hashOf(j *JobRecord) string {
 func (c *Core) Answer(aw bidding.Award, job gossip.Record, refusals []*api.Refusal) bidding.Answer {
 	ans := bidding.Answer{Wire: wire.MaxVersion}
 	if r, ok := c.cfg.Around.Get(job.Key); ok {
-		ans.Job = encodeRecord(r)
+		ans.Job = record.Marshal(r)
 	}
 	for i, s := range aw.Slots {
 		as := bidding.AnswerSlot{Slot: s.Slot, Refusal: refusals[i]}
 		if k, ok := awardKey(job, s.Slot); ok {
 			if r, ok := c.cfg.Around.Get(k.Record()); ok {
-				as.Record = encodeRecord(r)
+				as.Record = record.Marshal(r)
 			}
 		}
 		ans.Slots = append(ans.Slots, as)
@@ -191,22 +190,22 @@ func malformed(err error) *api.Refusal {
 }
 
 // awardKey returns the key of a slot in an award of that job, and whether the key is valid.
-func awardKey(job gossip.Record, slot int) (SlotKey, bool) {
-	if len(job.Key) <= len(JobPrefix) || !api.ValidIndex(slot) {
-		return SlotKey{}, false
+func awardKey(job gossip.Record, slot int) (record.SlotKey, bool) {
+	if len(job.Key) <= len(record.JobPrefix) || !api.ValidIndex(slot) {
+		return record.SlotKey{}, false
 	}
-	return SlotKey{Job: job.Key[len(JobPrefix):], Life: int64(job.Stamp.Major), Slot: slot}, true
+	return record.SlotKey{Job: job.Key[len(record.JobPrefix):], Incarnation: int64(job.Stamp.Major), Slot: slot}, true
 }
 
 // AwardRecords returns the records that an award carries, that of the job first. They have to be
 // merged into the table before the award is decided. A refusal says what is wrong with them.
-func AwardRecords(aw bidding.Award, zones Zones) ([]gossip.Record, *api.Refusal) {
-	job, err := DecodeRecord(aw.Job)
+func AwardRecords(aw bidding.Award, zones record.Zones) ([]gossip.Record, *api.Refusal) {
+	job, err := record.Unmarshal(aw.Job)
 	if err != nil {
 		return nil, malformed(err)
 	}
 	recs := []gossip.Record{job}
-	if j, err := DecodeJob(job, zones); err != nil {
+	if j, err := record.DecodeJob(job, zones); err != nil {
 		return nil, malformed(err)
 	} else if j.Removed {
 		return recs, &api.Refusal{Code: bidding.CodeNotWanted, Retry: bidding.RetryNever, Reason: "the job was removed"}
@@ -216,7 +215,7 @@ func AwardRecords(aw bidding.Award, zones Zones) ([]gossip.Record, *api.Refusal)
 			if len(b) == 0 {
 				continue
 			}
-			r, err := DecodeRecord(b)
+			r, err := record.Unmarshal(b)
 			if err != nil {
 				return nil, malformed(err)
 			}
@@ -224,21 +223,4 @@ func AwardRecords(aw bidding.Award, zones Zones) ([]gossip.Record, *api.Refusal)
 		}
 	}
 	return recs, nil
-}
-
-func encodeRecord(r gossip.Record) []byte {
-	b, err := json.Marshal(r)
-	if err != nil {
-		return nil // a record is plain values: cannot happen
-	}
-	return b
-}
-
-// DecodeRecord reads a record that another node sent in an award or an answer.
-func DecodeRecord(b []byte) (gossip.Record, error) {
-	var r gossip.Record
-	if err := wire.Unmarshal(b, &r); err != nil {
-		return r, fmt.Errorf("decode a record: %w", err)
-	}
-	return r, r.Check()
 }

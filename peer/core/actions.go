@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -69,7 +70,7 @@ func (a Inherit) String() string { return "take over " + a.Job }
 // Release asks the owner of a slot to stop its task, so that the slot can be placed again. The
 // owner does so if its record still has that epoch and it knows no later version of the job.
 type Release struct {
-	Key   SlotKey
+	Key   record.SlotKey
 	Epoch uint64
 	Owner api.NodeID
 	Job   gossip.Stamp
@@ -78,7 +79,7 @@ type Release struct {
 
 // Start starts the attempt that the record of the slot is about.
 type Start struct {
-	Key      SlotKey
+	Key      record.SlotKey
 	Epoch    uint64
 	Restarts int    // in this epoch, this one included
 	Why      string // why the task ended, if this is a restart
@@ -103,7 +104,7 @@ func (a Remove) String() string { return "remove " + a.Held.Labels.Task().String
 
 // Keep records that this node is the home of a slot that it runs.
 type Keep struct {
-	Key   SlotKey
+	Key   record.SlotKey
 	Epoch uint64
 }
 
@@ -112,7 +113,7 @@ func (a Keep) String() string { return "keep the data of " + a.Key.String() }
 // Report writes what this node observes of one of its attempts into the record of the slot. The
 // fields after Reason change nothing if they are zero.
 type Report struct {
-	Key       SlotKey
+	Key       record.SlotKey
 	Epoch     uint64
 	State     api.TaskState
 	Reason    string
@@ -134,7 +135,7 @@ func (a Report) String() string {
 // Serve records which earlier copy on this node serves a slot whose last attempt has ended, or that
 // none does any more.
 type Serve struct {
-	Key   SlotKey
+	Key   record.SlotKey
 	Epoch uint64 // of the attempt that has ended
 	Held  *Held  // nil: none
 	Again bool   // the one that did has ended, and is to be started again
@@ -151,7 +152,7 @@ func (a Serve) String() string {
 }
 
 // Relist asks the drivers for the containers again, since the last list is too old to decide about a task.
-type Relist struct{ Key SlotKey }
+type Relist struct{ Key record.SlotKey }
 
 func (a Relist) String() string { return "list again for " + a.Key.String() }
 

@@ -7,15 +7,16 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // An Amendment changes this node's member record, of which it gets a copy. Unlike what the node
 // finds out when it starts, such a change outlives a restart.
-type Amendment func(c *Core, m *MemberRecord, now time.Time) error
+type Amendment func(c *Core, m *record.Member, now time.Time) error
 
 // Drain makes the node give up its tasks and take no new ones.
 func Drain(d api.Draining) Amendment {
-	return func(c *Core, m *MemberRecord, now time.Time) error {
+	return func(c *Core, m *record.Member, now time.Time) error {
 		if c.departure.leaving {
 			return api.Errorf(api.Invalid, "node %s is leaving already", c.cfg.Name)
 		}
@@ -29,7 +30,7 @@ func Drain(d api.Draining) Amendment {
 
 // Cordon makes the node take no new tasks.
 func Cordon() Amendment {
-	return func(_ *Core, m *MemberRecord, _ time.Time) error {
+	return func(_ *Core, m *record.Member, _ time.Time) error {
 		m.Cordoned = true
 		return nil
 	}
@@ -37,7 +38,7 @@ func Cordon() Amendment {
 
 // Resume makes the node take tasks again, whether it drains, is cordoned or is leaving.
 func Resume() Amendment {
-	return func(c *Core, m *MemberRecord, _ time.Time) error {
+	return func(c *Core, m *record.Member, _ time.Time) error {
 		c.departure.leaving = false
 		m.Draining, m.DrainBy, m.Cordoned = false, time.Time{}, false
 		return nil
@@ -46,7 +47,7 @@ func Resume() Amendment {
 
 // Label changes the labels that users gave the node.
 func Label(change api.LabelChange) Amendment {
-	return func(c *Core, m *MemberRecord, _ time.Time) error {
+	return func(c *Core, m *record.Member, _ time.Time) error {
 		if err := change.Validate(); err != nil {
 			return err
 		}
@@ -70,7 +71,7 @@ func Label(change api.LabelChange) Amendment {
 }
 
 // Amend returns this node's member record after an amendment, and whether that changed it.
-func (c *Core) Amend(change Amendment, now time.Time) (next *MemberRecord, changed bool, err error) {
+func (c *Core) Amend(change Amendment, now time.Time) (next *record.Member, changed bool, err error) {
 	if err := c.Ready(); err != nil {
 		return nil, false, err
 	}
@@ -82,7 +83,7 @@ func (c *Core) Amend(change Amendment, now time.Time) (next *MemberRecord, chang
 	if err := change(c, &m, now); err != nil {
 		return nil, false, err
 	}
-	if m.same(old) {
+	if m.Same(old) {
 		return old, false, nil
 	}
 	m.Stamp = c.writer.Next(old.Stamp)
@@ -92,7 +93,7 @@ func (c *Core) Amend(change Amendment, now time.Time) (next *MemberRecord, chang
 // enroll returns this node's member record, and whether the table has none or a different one. It
 // puts a new record into the index, but not into the outbox.
 func (c *Core) enroll(now time.Time) (gossip.Record, bool) {
-	m := &MemberRecord{ID: c.cfg.ID, Name: c.cfg.Name, Address: c.cfg.Around.Address(), Labels: c.labels(nil), OS: c.cfg.OS, Arch: c.cfg.Arch, Engine: c.engine, GPUs: c.cfg.GPUs}
+	m := &record.Member{ID: c.cfg.ID, Name: c.cfg.Name, Address: c.cfg.Around.Address(), Labels: c.labels(nil), OS: c.cfg.OS, Arch: c.cfg.Arch, Engine: c.engine, GPUs: c.cfg.GPUs}
 	old := c.index.members[c.cfg.ID]
 	if old == nil || old.Removed {
 		m.Stamp.Major, m.Stamp.Minor = uint64(now.UnixMilli()), 1
@@ -102,7 +103,7 @@ func (c *Core) enroll(now time.Time) (gossip.Record, bool) {
 	} else {
 		m.Draining, m.DrainBy, m.Cordoned = old.Draining, old.DrainBy, old.Cordoned
 		m.Given, m.Labels, m.Address = old.Given, c.labels(old.Given), c.addressToRecord(old.Address)
-		if m.same(old) {
+		if m.Same(old) {
 			return gossip.Record{}, false
 		}
 		m.Stamp.Major, m.Stamp.Minor = old.Stamp.Major, old.Stamp.Minor+1
@@ -123,7 +124,7 @@ func (c *Core) Removal(id api.NodeID, now time.Time) (*gossip.Record, error) {
 	old := c.index.members[id]
 	if old == nil && id != c.cfg.ID {
 		if n := c.nodes(now)[id]; n != nil {
-			old = &MemberRecord{ID: id, Name: n.Name, Labels: map[string]string{}, Stamp: gossip.Stamp{Major: uint64(now.UnixMilli())}}
+			old = &record.Member{ID: id, Name: n.Name, Labels: map[string]string{}, Stamp: gossip.Stamp{Major: uint64(now.UnixMilli())}}
 		}
 	}
 	if old == nil || old.Removed {

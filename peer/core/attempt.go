@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -16,16 +17,16 @@ import (
 const killed = 128 + 9
 
 // own decides about an attempt of this node. Held are the containers of the slot.
-func (l *Local) own(k SlotKey, a *Assignment, held []Held) []Action {
+func (l *Local) own(k record.SlotKey, a *record.Assignment, held []Held) []Action {
 	h := containerOf(a, held)
 	switch {
 	case a.State.Final():
 		return l.final(k, a, h)
-	case a.State == awarded && h == nil:
+	case a.State == record.Awarded && h == nil:
 		return l.undecided(k, a)
 	case l.ends(k, a):
 		return l.end(k, a, held)
-	case l.Unlisted[l.Jobs[k.Job].Spec.Driver] && (a.State == api.Running || a.restartPending()):
+	case l.Unlisted[l.Jobs[k.Job].Spec.Driver] && (a.State == api.Running || a.RestartPending()):
 		return nil // the last list of containers is older than the record
 	case h != nil && h.State != runtime.Exited && !l.mayWrite(k, true):
 		return l.awaitMembers(k, a, h)
@@ -36,7 +37,7 @@ func (l *Local) own(k SlotKey, a *Assignment, held []Held) []Action {
 	if h != nil {
 		out = l.exited(k, a, h)
 	}
-	if a.awaitsMembers() {
+	if a.AwaitsQuorum() {
 		out = []Action{Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts}}
 	}
 	switch start := slices.ContainsFunc(out, func(action Action) bool { _, ok := action.(Start); return ok }); {
@@ -48,7 +49,7 @@ func (l *Local) own(k SlotKey, a *Assignment, held []Held) []Action {
 		return l.awaitNetwork(k, a, held)
 	case (start || h == nil && a.State != api.Running) && l.MissingDisk != nil && l.MissingDisk(k) != "":
 		return l.awaitDisk(k, a, l.MissingDisk(k))
-	case start && l.Jobs[k.Job].specOf(a.Hash) == nil:
+	case start && l.Jobs[k.Job].SpecOf(a.Hash) == nil:
 		return []Action{givenBack(k, a, held, "its job has changed, and this node no longer has the specification that it was started with")}
 	}
 	return out
@@ -56,7 +57,7 @@ func (l *Local) own(k SlotKey, a *Assignment, held []Held) []Action {
 
 // givenBack ends an attempt that cannot be started here. If an older copy still runs, the attempt counts as
 // failed and not as stopped, so that the copy stays until the next attempt runs.
-func givenBack(k SlotKey, a *Assignment, held []Held, why string) Report {
+func givenBack(k record.SlotKey, a *record.Assignment, held []Held, why string) Report {
 	r := Report{Key: k, Epoch: a.Epoch(), State: api.Stopped, Reason: why}
 	if slices.ContainsFunc(held, func(h Held) bool { return h.State != runtime.Exited }) {
 		r.State = api.Failed
@@ -66,7 +67,7 @@ func givenBack(k SlotKey, a *Assignment, held []Held, why string) Report {
 
 // mustWait reports whether nothing can be started yet: an old copy, which Reconcile stops, has to
 // be gone first, or a copy is about to be adopted.
-func (l *Local) mustWait(k SlotKey, a *Assignment, held []Held) bool {
+func (l *Local) mustWait(k record.SlotKey, a *record.Assignment, held []Held) bool {
 	stopFirst := a.StopFirst || l.Jobs[k.Job].Spec.StopFirst()
 	return l.dataInUse(k) || slices.ContainsFunc(held, func(h Held) bool {
 		return (stopFirst || len(h.Kept) > 0) && h.State != runtime.Exited || l.outranks(&h, a)
@@ -75,7 +76,7 @@ func (l *Local) mustWait(k SlotKey, a *Assignment, held []Held) bool {
 
 // final decides about an attempt that has ended. It is never started again: a container that still
 // runs is stopped, and an exited one is removed when its logs have been kept long enough.
-func (l *Local) final(k SlotKey, a *Assignment, h *Held) []Action {
+func (l *Local) final(k record.SlotKey, a *record.Assignment, h *Held) []Action {
 	switch {
 	case h == nil:
 		return nil
@@ -89,7 +90,7 @@ func (l *Local) final(k SlotKey, a *Assignment, h *Held) []Action {
 
 // end stops an attempt whose slot is not wanted, or not on this node. The record says stopped only
 // once no container of the slot is left.
-func (l *Local) end(k SlotKey, a *Assignment, held []Held) []Action {
+func (l *Local) end(k record.SlotKey, a *record.Assignment, held []Held) []Action {
 	if h := containerOf(a, held); h != nil && l.finished(k, a, h) {
 		return l.exited(k, a, h)
 	}
@@ -122,18 +123,18 @@ func (l *Local) end(k SlotKey, a *Assignment, held []Held) []Action {
 
 // finished reports whether a batch task was complete before this node told it to end. A task
 // that obeys the order to end may exit with the same code.
-func (l *Local) finished(k SlotKey, a *Assignment, h *Held) bool {
+func (l *Local) finished(k record.SlotKey, a *record.Assignment, h *Held) bool {
 	at, asked := l.StopAsked[h.ID]
 	return l.wanted(k) && l.Jobs[k.Job].Lifecycle().Batch && h.State == runtime.Exited && h.ExitCode == 0 && !h.Interrupted &&
 		!a.StartedAt.IsZero() && h.ID == a.ContainerID && l.sawStart(h) && (!asked || h.FinishedAt.Before(at))
 }
 
 // absent decides about an attempt that has no container.
-func (l *Local) absent(k SlotKey, a *Assignment) []Action {
+func (l *Local) absent(k record.SlotKey, a *record.Assignment) []Action {
 	if l.Jobs[k.Job].Lifecycle().AtMostOnce && a.State != api.Accepted {
 		return l.vanished(k, a)
 	}
-	if a.restartPending() {
+	if a.RestartPending() {
 		return l.after(k, a, -1, a.FinishedAt, "its container is gone")
 	}
 	if l.overdue(k, a) {
@@ -147,12 +148,12 @@ func (l *Local) absent(k SlotKey, a *Assignment) []Action {
 
 // overdue reports whether the task took too long to start. The time counts from the last change
 // of the record, so the progress of a pull puts it off.
-func (l *Local) overdue(k SlotKey, a *Assignment) bool {
-	return a.State != api.Running && !a.awaitsNetwork() && l.Now.Sub(l.Changed(k)) > time.Duration(l.Jobs[k.Job].Spec.StartTimeout)
+func (l *Local) overdue(k record.SlotKey, a *record.Assignment) bool {
+	return a.State != api.Running && !a.AwaitsNetwork() && l.Now.Sub(l.Changed(k)) > time.Duration(l.Jobs[k.Job].Spec.StartTimeout)
 }
 
 // exited decides about an attempt whose container has ended by itself.
-func (l *Local) exited(k SlotKey, a *Assignment, h *Held) []Action {
+func (l *Local) exited(k record.SlotKey, a *record.Assignment, h *Held) []Action {
 	why := h.Reason
 	if why == "" {
 		why = fmt.Sprintf("exited with code %d", h.ExitCode)
@@ -168,14 +169,14 @@ func (l *Local) exited(k SlotKey, a *Assignment, h *Held) []Action {
 	}
 	alone := a.State == api.Running && !asked // nobody has ended it
 	crashed := !asked                         // also before the record said that it runs
-	if code == 0 && !alone && !LifecycleOf(&spec).Batch {
+	if code == 0 && !alone && !record.LifecycleOf(&spec).Batch {
 		code = -1
 	}
 	if h.StartedAt.IsZero() {
 		code, alone, crashed, why = -1, false, false, "it never started" // whatever code an engine gives such a container
 	} else if l.endedUnhealthy(a, h) {
 		code, alone, crashed, why = -1, false, false, reason.New(reason.Unhealthy, a.HealthReport).String()
-	} else if h.Interrupted && (LifecycleOf(&spec).Batch || spec.Restart.Policy != "always") {
+	} else if h.Interrupted && (record.LifecycleOf(&spec).Batch || spec.Restart.Policy != "always") {
 		return []Action{l.interrupted(k, a, h)}
 	}
 	out := l.after(k, a, code, h.FinishedAt, why)
@@ -196,24 +197,24 @@ func (l *Local) exited(k SlotKey, a *Assignment, h *Held) []Action {
 
 // rest completes the report that a program has ended by itself: it says if the task is not to start again, since
 // its restart policy says so.
-func (l *Local) rest(a *Assignment, r *Report) {
+func (l *Local) rest(a *record.Assignment, r *Report) {
 	spec := &l.Jobs[a.Key.Job].Spec
-	r.Over = !LifecycleOf(spec).Batch && (r.State == api.Stopped || r.State == api.Failed && spec.Restart.Policy == "no")
+	r.Over = !record.LifecycleOf(spec).Batch && (r.State == api.Stopped || r.State == api.Failed && spec.Restart.Policy == "no")
 }
 
 // restAfterUpdate completes the report of a crash: the task is not to start again if an update has failed, and
 // now the earlier form fails too. The update may have changed data so that neither works, and only a person can tell.
-func (l *Local) restAfterUpdate(a *Assignment, r *Report) {
+func (l *Local) restAfterUpdate(a *record.Assignment, r *Report) {
 	j := l.Jobs[a.Key.Job]
-	if !r.Over && r.State == api.Failed && !j.Lifecycle().Batch && j.Back != nil && a.Replaces != "" {
+	if !r.Over && r.State == api.Failed && !j.Lifecycle().Batch && j.Rollback != nil && a.Replaces != "" {
 		r.Over = true
-		r.Reason = reason.Join(r.Reason, reason.New(reason.FailedTwice, j.Back.From, a.Key.Job).String())
+		r.Reason = reason.Join(r.Reason, reason.New(reason.FailedTwice, j.Rollback.From, a.Key.Job).String())
 	}
 }
 
 // interrupted decides about a task that ended because its machine or engine restarted. Its
 // exit code does not say whether its work is done, and such an end does not count as a failure.
-func (l *Local) interrupted(k SlotKey, a *Assignment, h *Held) Action {
+func (l *Local) interrupted(k record.SlotKey, a *record.Assignment, h *Held) Action {
 	const reason = "interrupted when its machine restarted"
 	if v := runtime.AfterInterruption(l.Jobs[k.Job].Spec); v.State != api.Running {
 		return Report{Key: k, Epoch: a.Epoch(), State: v.State, Reason: reason + "; it may not have finished its work", Container: &h.Container}
@@ -223,9 +224,9 @@ func (l *Local) interrupted(k SlotKey, a *Assignment, h *Held) Action {
 
 // after applies the restart policy to a task that ended at the given time. If the task is to be
 // started again after a pause, the record says so during the pause.
-func (l *Local) after(k SlotKey, a *Assignment, exitCode int, ended time.Time, reason string) []Action {
+func (l *Local) after(k record.SlotKey, a *record.Assignment, exitCode int, ended time.Time, reason string) []Action {
 	restarts := a.Restarts
-	if a.steadyAt(ended) {
+	if a.SteadyAt(ended) {
 		restarts = 0
 	}
 	v := runtime.AfterExit(l.Jobs[k.Job].Spec, exitCode, restarts)
@@ -238,7 +239,7 @@ func (l *Local) after(k SlotKey, a *Assignment, exitCode int, ended time.Time, r
 	case v.State == api.Running && wait > 0:
 		r.State, r.Ended = api.Starting, ended
 		r.Reason = fmt.Sprintf("%s, restarts in %s (%d of %d)", reason, v.Delay, restarts+1, l.Jobs[k.Job].Spec.Restart.Attempts)
-		if a.restartPending() && a.Reason == r.Reason {
+		if a.RestartPending() && a.Reason == r.Reason {
 			return nil // the record says so already
 		}
 	case v.State == api.Running:
@@ -251,7 +252,7 @@ func (l *Local) after(k SlotKey, a *Assignment, exitCode int, ended time.Time, r
 
 // running decides about an attempt whose container has not ended. A paused container serves its
 // slot, since a user paused it on purpose. One that is not healthy any more is stopped once the record says so.
-func (l *Local) running(k SlotKey, a *Assignment, h *Held) []Action {
+func (l *Local) running(k record.SlotKey, a *record.Assignment, h *Held) []Action {
 	if h.State == runtime.Created {
 		return []Action{Stop{Held: *h, Why: reason.New(reason.HalfStarted)}}
 	}
@@ -262,11 +263,11 @@ func (l *Local) running(k SlotKey, a *Assignment, h *Held) []Action {
 	r.Proven = l.proves(a, h, l.ListAge)
 	lost := l.lostNetwork(k, a, h)
 	switch {
-	case r.Proven, a.State != api.Running, a.ContainerID != h.ID, a.PID != h.PID, (a.Reason == runtime.Paused) != (r.Reason != ""), a.newHealth(&h.Container), a.Listens != a.listensOn(&h.Container), a.Kept != a.keptIn(&h.Container):
+	case r.Proven, a.State != api.Running, a.ContainerID != h.ID, a.PID != h.PID, (a.Reason == runtime.Paused) != (r.Reason != ""), a.HealthChanged(&h.Container), a.Listens != a.ListensOn(&h.Container), a.AnonymousVolumes != a.AnonymousVolumesOf(&h.Container):
 		return []Action{r}
 	case lost != nil:
 		return []Action{Stop{Held: *h, Grace: l.grace(h), Why: lost}}
-	case h.Health == runtime.Unhealthy && a.broken() && h.Reason != runtime.Paused && !l.staysEnded(k):
+	case h.Health == runtime.Unhealthy && a.TurnedUnhealthy() && h.Reason != runtime.Paused && !l.staysEnded(k):
 		return []Action{Stop{Held: *h, Grace: l.grace(h), Why: reason.New(reason.Unhealthy, a.HealthReport)}}
 	}
 	if why := l.whyNotInTime(a, h); why != nil {
@@ -280,7 +281,7 @@ func (l *Local) running(k SlotKey, a *Assignment, h *Held) []Action {
 }
 
 // staysEnded reports whether the task of a service is never restarted. Then it is not stopped for its health.
-func (l *Local) staysEnded(k SlotKey) bool {
+func (l *Local) staysEnded(k record.SlotKey) bool {
 	spec := l.Jobs[k.Job].Spec
-	return !LifecycleOf(&spec).Batch && spec.Restart.Policy == "no"
+	return !record.LifecycleOf(&spec).Batch && spec.Restart.Policy == "no"
 }

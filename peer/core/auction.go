@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // maxAuctions is how many auctions one node may hold at a time.
@@ -18,13 +19,13 @@ const maxAuctions = 16
 // Otherwise the caller has to end the auction with EndAuction.
 func (c *Core) BeginAuction(a Auction, now time.Time) (bidding.Lot, bool) {
 	j := c.index.jobs[a.Job]
-	job, ok := c.cfg.Around.Get(JobKey(a.Job))
+	job, ok := c.cfg.Around.Get(record.JobKey(a.Job))
 	if len(c.auctions) >= maxAuctions || j == nil || !ok || j.Stamp.Compare(job.Stamp) != 0 {
 		return bidding.Lot{}, false
 	}
 	w := c.world(now)
 	lot := c.emptyLot(w, j, a)
-	lot.JobRecord = encodeRecord(job)
+	lot.JobRecord = record.Marshal(job)
 	holders := w.keepersOf(j, a.Slots)
 	for _, i := range a.Slots {
 		reason := a.Reason
@@ -39,7 +40,7 @@ func (c *Core) BeginAuction(a Auction, now time.Time) (bidding.Lot, bool) {
 
 // emptyLot returns the lot for an auction of slots of j, without the slots: it says which nodes to
 // ask, and what to ask them. The table need not have j.
-func (c *Core) emptyLot(w *World, j *JobRecord, a Auction) bidding.Lot {
+func (c *Core) emptyLot(w *World, j *record.Job, a Auction) bidding.Lot {
 	call := bidding.Call{
 		Wire: wire.MaxVersion, Auction: c.cfg.NewID(), Job: j.Spec, Life: a.Life, TemplateHash: j.Hash, Slots: a.Slots,
 		Siblings: map[api.NodeID]int{}, Zones: map[string]int{},
@@ -82,27 +83,27 @@ func (c *Core) emptyLot(w *World, j *JobRecord, a Auction) bidding.Lot {
 		Reason: a.Reason, Auctioneer: c.cfg.ID, AuctioneerName: c.cfg.Name, Boot: c.cfg.Boot, StopFirst: j.Spec.StopFirst(), Frozen: j.Spec.Frozen() || j.Lifecycle().AtMostOnce,
 		Seed: rendezvous(call.Auction, c.cfg.ID),
 	}
-	if exclusive(j.Spec) {
+	if record.IsExclusive(j.Spec) {
 		lot.Deadline = bidding.MaxDeadline // wait for all bids: any node may be the one that knows who has a slot
 	}
 	return lot
 }
 
-func (c *Core) lotSlot(w *World, j *JobRecord, i int, holders []api.NodeID, reason string) bidding.LotSlot {
+func (c *Core) lotSlot(w *World, j *record.Job, i int, holders []api.NodeID, reason string) bidding.LotSlot {
 	k := j.Slot(i)
 	a := c.index.slot(k)
 	s := bidding.LotSlot{Slot: i, Epoch: max(w.memory(k).Unanswered+1, c.nextEpoch(j, a)), Reason: reason, Barred: w.otherHolders(j, k, holders)}
-	if r, ok := c.cfg.Around.Get(k.Home().Record()); ok {
-		s.Home = encodeRecord(r)
+	if r, ok := c.cfg.Around.Get(k.Pin().Record()); ok {
+		s.Home = record.Marshal(r)
 	}
 	if a == nil {
 		return s
 	}
-	if a.StartedAt.IsZero() || a.State == api.Failed || w.Now.Sub(a.StartedAt) < steady {
+	if a.StartedAt.IsZero() || a.State == api.Failed || w.Now.Sub(a.StartedAt) < record.SteadyAfter {
 		s.Failures = a.Failures
 	}
 	if r, ok := c.cfg.Around.Get(k.Record()); ok {
-		s.Record = encodeRecord(r)
+		s.Record = record.Marshal(r)
 	}
 	return s
 }
@@ -113,7 +114,7 @@ func (c *Core) EndAuction(a Auction, id string, result bidding.Result, now time.
 	releases := c.releases(a, result)
 	delete(own(c.index.owned, &c.auctions), a.Job)
 	j := c.index.jobs[a.Job]
-	slot := func(i int) SlotKey { return SlotKey{Job: a.Job, Life: a.Life, Slot: i} }
+	slot := func(i int) record.SlotKey { return record.SlotKey{Job: a.Job, Incarnation: a.Life, Slot: i} }
 	silent := map[int]bool{}
 	for _, u := range result.Unanswered {
 		m := c.memoryOf(slot(u.Slot))
@@ -191,7 +192,7 @@ func lacksRoom(left bidding.UnplacedSlot) bool {
 // sync may have taken the job out of the table since the auction began, and the award must not
 // bring it back.
 func (c *Core) Sending(to api.NodeID, aw bidding.Award) (bidding.Award, *api.Refusal) {
-	job, err := DecodeRecord(aw.Job)
+	job, err := record.Unmarshal(aw.Job)
 	if err != nil {
 		return aw, malformed(err)
 	}
@@ -206,7 +207,7 @@ func (c *Core) Sending(to api.NodeID, aw bidding.Award) (bidding.Award, *api.Ref
 // before Outcomes is called.
 func AnswerRecords(ans bidding.Answer) []gossip.Record {
 	var recs []gossip.Record
-	if job, err := DecodeRecord(ans.Job); err == nil {
+	if job, err := record.Unmarshal(ans.Job); err == nil {
 		recs = append(recs, job)
 	}
 	for _, s := range ans.Slots {
@@ -218,14 +219,14 @@ func AnswerRecords(ans bidding.Answer) []gossip.Record {
 }
 
 // answered returns the record that an answer has of a slot, or nil.
-func answered(s bidding.AnswerSlot) (gossip.Record, *Assignment) {
-	r, err := DecodeRecord(s.Record)
+func answered(s bidding.AnswerSlot) (gossip.Record, *record.Assignment) {
+	r, err := record.Unmarshal(s.Record)
 	if err != nil {
 		return gossip.Record{}, nil
 	}
-	a, err := DecodeAssignment(r)
+	a, err := record.DecodeAssignment(r)
 	if err != nil {
-		a = unreadSlot(r, err)
+		a = record.UnreadableSlot(r, err)
 	}
 	if a == nil || a.Key.Slot != s.Slot {
 		return gossip.Record{}, nil
@@ -263,7 +264,7 @@ func (c *Core) Outcomes(from api.NodeID, aw bidding.Award, ans bidding.Answer, n
 
 // dryLot returns the lot of an auction that awards nothing: it asks those nodes that may take a slot of j whether they would.
 // Some says that there are any.
-func (c *Core) dryLot(j *JobRecord, slot int, reason string, now time.Time, may func(*Node) bool) (lot bidding.Lot, some bool) {
+func (c *Core) dryLot(j *record.Job, slot int, reason string, now time.Time, may func(*Node) bool) (lot bidding.Lot, some bool) {
 	w, nodes := c.world(now), map[api.NodeID]*Node{}
 	for id, n := range w.Nodes {
 		if may(n) {
@@ -274,8 +275,8 @@ func (c *Core) dryLot(j *JobRecord, slot int, reason string, now time.Time, may 
 		return lot, false
 	}
 	w.Nodes, w.Guests, w.Homes, w.Volumes = nodes, nil, nil, nil
-	w.Slots = func(SlotKey) *Assignment { return nil } // no node has them yet
-	lot = c.emptyLot(w, j, Auction{Job: j.Spec.Name, Life: j.Life(), Slots: []int{slot}, Reason: reason})
+	w.Slots = func(record.SlotKey) *record.Assignment { return nil } // no node has them yet
+	lot = c.emptyLot(w, j, Auction{Job: j.Spec.Name, Life: j.Incarnation(), Slots: []int{slot}, Reason: reason})
 	lot.Dry = true
 	lot.Slots = []bidding.LotSlot{{Slot: slot, Epoch: bidding.MaxEpoch, Reason: lot.Reason}}
 	return lot, true

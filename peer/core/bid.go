@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -69,9 +70,9 @@ func (c *Core) bidder(w *World, j api.Job, life int64, hash string, slots []int)
 	asked := map[int]bool{}
 	for _, i := range slots {
 		asked[i] = true
-		switch a := c.index.slot(SlotKey{Job: j.Name, Life: life, Slot: i}); {
+		switch a := c.index.slot(record.SlotKey{Job: j.Name, Incarnation: life, Slot: i}); {
 		case a == nil || !a.Accepted():
-		case a.State != api.Stopped && a.State != api.Failed && exclusive(j), c.index.jobs[j.Name].Lifecycle().AtMostOnce:
+		case a.State != api.Stopped && a.State != api.Failed && record.IsExclusive(j), c.index.jobs[j.Name].Lifecycle().AtMostOnce:
 			b.Taken[i] = a.Epoch()
 		}
 	}
@@ -127,9 +128,9 @@ type fault struct {
 // longer than the slot itself waits, so that other nodes come first, and for at least as long as
 // the failed start took, since others may hear of the failure late. If another task fails
 // meanwhile, it was started before, and counts as the same failure.
-func (c *Core) blame(a *Assignment, now time.Time) {
+func (c *Core) blame(a *record.Assignment, now time.Time) {
 	for job, f := range c.failures {
-		if now.Sub(f.at) > steady {
+		if now.Sub(f.at) > record.SteadyAfter {
 			delete(c.failures, job)
 		}
 	}
@@ -152,7 +153,7 @@ func (c *Core) blame(a *Assignment, now time.Time) {
 // out, the refusal that says so.
 func (c *Core) excluded(job, hash string, now time.Time) (failures int, refusal *api.Refusal) {
 	f := c.failures[job]
-	if f == nil || f.hash != hash || now.Sub(f.at) >= steady {
+	if f == nil || f.hash != hash || now.Sub(f.at) >= record.SteadyAfter {
 		return 0, nil
 	}
 	if left := f.until.Sub(now); left > 0 {

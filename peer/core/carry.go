@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // When a task with named volumes has to leave its node, the node copies the volumes to another one while the task runs.
@@ -19,7 +20,7 @@ import (
 // is written, this node has them, and starts the task again if anything goes wrong. So there is never a second writer, and
 // no task finds a part of its data.
 //
-// What must not be torn apart moves together: see load. A user names the node with [VolumeCopy.To]. For a node that
+// What must not be torn apart moves together: see load. A user names the node with [record.Volume.MigrateTo]. For a node that
 // drains or leaves, an auction that awards nothing finds one.
 
 const (
@@ -27,16 +28,9 @@ const (
 	carryPauseMax = time.Minute
 )
 
-// load is what moves at once: slots, and the named volumes that they mount.
-type load struct {
-	Slots   []SlotKey
-	Volumes []string // that exist
-	Unmade  []string // that no task has started with yet, so that there is nothing to copy
-}
-
 // Carry brings the volumes of tasks to another node, and has the tasks follow.
 type Carry struct {
-	load
+	record.VolumeGroup
 	To api.NodeID // "" is any node that takes the tasks
 }
 
@@ -46,22 +40,22 @@ func (a Carry) String() string {
 
 // carriage is what a node remembers of a load that it is to carry. All volumes of the load share it.
 type carriage struct {
-	load
+	record.VolumeGroup
 	to      api.NodeID
 	flow    *Flow // nil while none is under way
 	alone   bool  // only this node is to decide about the volumes now, see Guard
 	settled bool  // the tasks are being stopped, and it is too late to call it off
 	tries   int   // that failed, one after the other
 	retryAt time.Time
-	not     map[api.NodeID]bool // nodes with volumes of their own of these names
-	guards  map[string]*Guard   // that the volumes had before this node alone decided, by name
+	not     map[api.NodeID]bool       // nodes with volumes of their own of these names
+	guards  map[string]*record.Quorum // that the volumes had before this node alone decided, by name
 }
 
 // carries reports whether a node can send and receive volumes. Those of the second release cannot.
 func (n *Node) carries() bool { return n.Up() && n.Engine() != "" && n.canRead(api.FormatThree) }
 
 // whyNotCarried says why the volumes of slot k of j cannot be copied to another node, as far as the table tells, or nil.
-func (w *World) whyNotCarried(j *JobRecord, k SlotKey) *reason.Reason {
+func (w *World) whyNotCarried(j *record.Job, k record.SlotKey) *reason.Reason {
 	if j.Lifecycle().AtMostOnce {
 		return reason.New(reason.MigratesNoAtMostOnce)
 	}
@@ -84,8 +78,8 @@ func (w *World) whyNotCarried(j *JobRecord, k SlotKey) *reason.Reason {
 }
 
 // loadOf returns what moves with a slot: other slots that mount its volumes or share its network, and so on.
-func (w *World) loadOf(first SlotKey) (l load) {
-	add := func(k SlotKey) {
+func (w *World) loadOf(first record.SlotKey) (l record.VolumeGroup) {
+	add := func(k record.SlotKey) {
 		if !slices.Contains(l.Slots, k) {
 			l.Slots = append(l.Slots, k)
 		}
@@ -107,13 +101,13 @@ func (w *World) loadOf(first SlotKey) (l load) {
 			}
 		}
 		if lender := w.index.jobs[j.Spec.NetworkOf()]; lender != nil {
-			add(lender.lends(k.Slot))
+			add(lender.NetworkSlot(k.Slot))
 		}
 		for _, guest := range w.guests(j, k) {
 			add(guest)
 		}
 	}
-	slices.SortFunc(l.Slots, SlotKey.compare)
+	slices.SortFunc(l.Slots, record.SlotKey.Compare)
 	all := slices.Sorted(slices.Values(l.Volumes))
 	l.Volumes = nil
 	for _, name := range all {
@@ -127,8 +121,8 @@ func (w *World) loadOf(first SlotKey) (l load) {
 }
 
 // leading returns the slot of a load that advice should name. A job with a schedule has no task between its runs.
-func (x *index) leading(l load) SlotKey {
-	i := slices.IndexFunc(l.Slots, func(k SlotKey) bool { j := x.jobs[k.Job]; return j != nil && !j.Lifecycle().Scheduled })
+func (x *index) leading(l record.VolumeGroup) record.SlotKey {
+	i := slices.IndexFunc(l.Slots, func(k record.SlotKey) bool { j := x.jobs[k.Job]; return j != nil && !j.Lifecycle().Scheduled })
 	return l.Slots[max(i, 0)]
 }
 
@@ -138,7 +132,7 @@ func (w *World) isMade(name string) bool {
 	if used == nil {
 		return w.homeless(name)
 	}
-	return !used.Empty || slices.ContainsFunc(w.index.mounting(name), func(k SlotKey) bool {
+	return !used.MayBeEmpty || slices.ContainsFunc(w.index.mounting(name), func(k record.SlotKey) bool {
 		a := w.index.slot(k)
 		return a != nil && a.State == api.Running && w.Node(a.Owner()).Engine() == used.Key.Engine
 	})
@@ -146,7 +140,7 @@ func (w *World) isMade(name string) bool {
 
 // mounting lists the slots that a volume binds, also those of stopped jobs. Slots that cannot run, since their volumes have different
 // homes, are left out unless there are no others: they must not keep the others from being copied and moved.
-func (x *index) mounting(volume string) (out []SlotKey) {
+func (x *index) mounting(volume string) (out []record.SlotKey) {
 	for _, name := range x.jobsWith(volume) {
 		j := x.jobs[name]
 		for i := range j.Spec.Replicas {
@@ -162,13 +156,13 @@ func (x *index) mounting(volume string) (out []SlotKey) {
 }
 
 // apart reports whether the volumes of slot k have data at different homes, or one of them has only copies.
-func (x *index) apart(k SlotKey) bool {
+func (x *index) apart(k record.SlotKey) bool {
 	engine := ""
 	for _, name := range x.jobs[k.Job].Spec.BindingVolumes(k.Slot) {
-		if homeless(x.volumes[name]) {
+		if record.LacksPrimary(x.volumes[name]) {
 			return true
 		}
-		if used := usedOf(x.volumes[name]); used != nil && !used.Empty {
+		if used := record.PrimaryOf(x.volumes[name]); used != nil && !used.MayBeEmpty {
 			if engine = cmp.Or(engine, used.Key.Engine); engine != used.Key.Engine {
 				return true
 			}
@@ -192,7 +186,7 @@ func (m *Manager) carry(w *World) (out []Action) {
 			if m.underWay(a.Volumes) {
 				continue // until it has ended
 			}
-			t = &carriage{load: a.load, to: a.To, not: map[api.NodeID]bool{}, guards: map[string]*Guard{}}
+			t = &carriage{VolumeGroup: a.VolumeGroup, to: a.To, not: map[api.NodeID]bool{}, guards: map[string]*record.Quorum{}}
 			for _, name := range a.Volumes {
 				m.carrying[name] = t
 			}
@@ -205,7 +199,7 @@ func (m *Manager) carry(w *World) (out []Action) {
 		switch t := m.carrying[name]; {
 		case wanted[name]:
 		case t.flow == nil:
-			m.noteCarry(t.load, "", "", w.Now)
+			m.noteCarry(t.VolumeGroup, "", "", w.Now)
 			delete(m.carrying, name)
 		case !t.settled:
 			t.flow.Cancel()
@@ -236,13 +230,13 @@ func (m *Manager) toCarry(w *World) (out []Carry) {
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.index.volumes)) {
-		used := usedOf(m.index.volumes[name])
-		if used == nil || used.To == "" || used.Key.Engine != m.engine || w.firstWith(used) != m.self {
+		used := record.PrimaryOf(m.index.volumes[name])
+		if used == nil || used.MigrateTo == "" || used.Key.Engine != m.engine || w.firstWith(used) != m.self {
 			continue
 		}
 		for _, k := range m.index.mounting(name) {
 			if l := w.loadOf(k); len(l.Volumes) > 0 {
-				out = append(out, Carry{l, used.To})
+				out = append(out, Carry{l, used.MigrateTo})
 				break
 			}
 		}
@@ -264,7 +258,7 @@ func (m *Manager) toCarry(w *World) (out []Carry) {
 }
 
 // firstWith returns the node that looks after a copy, if several share an engine.
-func (w *World) firstWith(v *VolumeCopy) api.NodeID {
+func (w *World) firstWith(v *record.Volume) api.NodeID {
 	with := w.nodesWith(v)
 	if i := slices.IndexFunc(with, func(id api.NodeID) bool { return w.Node(id).Up() }); i >= 0 {
 		return with[i]
@@ -273,13 +267,13 @@ func (w *World) firstWith(v *VolumeCopy) api.NodeID {
 }
 
 // ownSlots lists the slots that this node has, in a fixed order.
-func (x *index) ownSlots() (out []SlotKey) {
+func (x *index) ownSlots() (out []record.SlotKey) {
 	for k, a := range x.mine {
-		if j := x.jobs[k.Job]; a.Owner() == x.self && j != nil && !j.Removed && j.Life() == k.Life {
+		if j := x.jobs[k.Job]; a.Owner() == x.self && j != nil && !j.Removed && j.Incarnation() == k.Incarnation {
 			out = append(out, k)
 		}
 	}
-	slices.SortFunc(out, SlotKey.compare)
+	slices.SortFunc(out, record.SlotKey.Compare)
 	return out
 }
 
@@ -289,14 +283,14 @@ type Send struct {
 	To      api.NodeID // "" if they were about to go elsewhere, and are to stay
 	Volumes []string
 	All     []string // these, and the volumes of other tasks that move with the slot
-	Damaged bool     // see [VolumeCopy.ToDamaged]
+	Damaged bool     // see [record.Volume.AcceptDamaged]
 }
 
 // Sends returns how the volumes of slot k can follow it to a node, or nil if a person has to see to the data.
-func (w *World) Sends(k SlotKey, to api.NodeID) *Send {
+func (w *World) Sends(k record.SlotKey, to api.NodeID) *Send {
 	j := w.index.jobs[k.Job]
 	s := &Send{To: to, All: w.loadOf(k).Volumes}
-	if j == nil || j.Life() != k.Life || !w.Node(to).carries() || w.whyNotCarried(j, k) != nil {
+	if j == nil || j.Incarnation() != k.Incarnation || !w.Node(to).carries() || w.whyNotCarried(j, k) != nil {
 		return nil
 	}
 	if from := w.movesFrom(j, k); from != "" && w.Node(from).Engine() == w.Node(to).Engine() {
@@ -324,33 +318,33 @@ func (w *World) Sends(k SlotKey, to api.NodeID) *Send {
 
 // SendTo returns the records by which a node copies volumes to another one, and the tasks follow.
 func (m *Manager) SendTo(s *Send, now time.Time) ([]gossip.Record, error) {
-	var out []*VolumeCopy
+	var out []*record.Volume
 	for _, name := range s.Volumes {
-		used := usedOf(m.index.volumes[name])
+		used := record.PrimaryOf(m.index.volumes[name])
 		if used == nil {
 			return nil, volumeNotFound(name)
 		}
 		next := *used
-		next.To, next.ToDamaged, next.Stamp = s.To, s.Damaged, m.writer.Next(used.Stamp)
+		next.MigrateTo, next.AcceptDamaged, next.Stamp = s.To, s.Damaged, m.writer.Next(used.Stamp)
 		out = append(out, &next)
 	}
-	return volumeRecords(out, now)
+	return record.EncodeVolumes(out, now)
 }
 
 // movesTo returns the node to which a user moves slot k of j with its volumes, or "".
-func (w *World) movesTo(j *JobRecord, k SlotKey) api.NodeID {
+func (w *World) movesTo(j *record.Job, k record.SlotKey) api.NodeID {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if used := w.copyOf(name); used != nil && used.To != "" {
-			return used.To
+		if used := w.copyOf(name); used != nil && used.MigrateTo != "" {
+			return used.MigrateTo
 		}
 	}
 	return ""
 }
 
 // movesFrom returns the node from which a user moves slot k of j with its volumes, or "".
-func (w *World) movesFrom(j *JobRecord, k SlotKey) api.NodeID {
+func (w *World) movesFrom(j *record.Job, k record.SlotKey) api.NodeID {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if used := w.copyOf(name); used != nil && used.To != "" {
+		if used := w.copyOf(name); used != nil && used.MigrateTo != "" {
 			return w.firstWith(used)
 		}
 	}
@@ -358,12 +352,12 @@ func (w *World) movesFrom(j *JobRecord, k SlotKey) api.NodeID {
 }
 
 // whyNotSent says why a slot has not moved to the node that a user has named, or nil.
-func (w *World) whyNotSent(j *JobRecord, a *Assignment) *reason.Reason {
+func (w *World) whyNotSent(j *record.Job, a *record.Assignment) *reason.Reason {
 	to := w.movesTo(j, a.Key)
-	if to == "" || a.NotCarried == "" {
+	if to == "" || a.MigrationError == "" {
 		return nil
 	}
-	return reason.New(reason.NotMigratedYet, w.NameOf(to), a.NotCarried, a.Key, w.NameOf(a.Owner()))
+	return reason.New(reason.NotMigratedYet, w.NameOf(to), a.MigrationError, a.Key, w.NameOf(a.Owner()))
 }
 
 // takerLot returns the lot of an auction that awards nothing, and asks which node would take all slots of a load. Why says
@@ -383,7 +377,7 @@ func (m *Manager) takerLot(a Carry, now time.Time) (lot bidding.Lot, why *reason
 }
 
 // together returns a job with one task that takes as much as all the slots.
-func (x *index) together(slots []SlotKey) (*JobRecord, int) {
+func (x *index) together(slots []record.SlotKey) (*record.Job, int) {
 	first := *x.jobs[slots[0].Job]
 	first.Spec.Volumes, first.Spec.Ports, first.Spec.Resources, first.Spec.NetworkMode = nil, nil, api.Resources{}, ""
 	for _, k := range slots {

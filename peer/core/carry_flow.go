@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -34,18 +35,18 @@ func (m *Manager) flowOfCarry(a Carry) *Flow {
 		if t.tries > 1 { // the first failure may only be that of a moment
 			why = err.Error()
 		}
-		m.noteCarry(a.load, "", why, f.now)
+		m.noteCarry(a.VolumeGroup, "", why, f.now)
 	})
 	t.flow = f
 	return f
 }
 
 // noteCarry has the records of the tasks say how far their data are copied to another node, or why they are not.
-func (m *Manager) noteCarry(l load, carried, not string, now time.Time) {
+func (m *Manager) noteCarry(l record.VolumeGroup, carried, not string, now time.Time) {
 	for _, k := range l.Slots {
 		if s := m.index.slot(k); s != nil {
-			m.host.UpdateSlot(k, s.Epoch(), now, func(s *Assignment) {
-				s.Carried, s.NotCarried = reason.Cut(carried, maxCarried), reason.Cut(not, maxCarried)
+			m.host.UpdateSlot(k, s.Epoch(), now, func(s *record.Assignment) {
+				s.Migration, s.MigrationError = reason.Cut(carried, maxCarried), reason.Cut(not, maxCarried)
 			})
 		}
 	}
@@ -57,31 +58,31 @@ const maxCarried = 600
 // bring copies volumes to another node, stops the tasks, copies the rest, and gives the volumes to the other node.
 func (f *volumeFlow) bring(a Carry, t *carriage) error {
 	m := f.m
-	if err := m.loadStays(a.load, f.now); err != nil {
+	if err := m.loadStays(a.VolumeGroup, f.now); err != nil {
 		return err
 	}
-	found, err := f.inspectHome(a.load)
+	found, err := f.inspectHome(a.VolumeGroup)
 	if err != nil {
 		return err
 	}
-	if why := m.whyNoSource(a.load, found, f.now); why != nil {
-		return f.fallBack(a, t, why, m.newerCopies(a.load, f.now), m.unsendable(a.load, found))
+	if why := m.whyNoSource(a.VolumeGroup, found, f.now); why != nil {
+		return f.fallBack(a, t, why, m.newerCopies(a.VolumeGroup, f.now), m.unsendable(a.VolumeGroup, found))
 	}
 	if m.host.DiskFull() { // Docker then lists a container that it has stopped as running, and cannot start it again
 		return reason.New(reason.DiskHoldsTask, m.name).Err()
 	}
 	if mounts := reason.List(found.AllMounts()); len(mounts) > 0 && a.To == "" {
-		return reason.New(reason.MountsStay, mounts, m.index.leading(a.load), "NODE").Err()
+		return reason.New(reason.MountsStay, mounts, m.index.leading(a.VolumeGroup), "NODE").Err()
 	}
 	to, err := f.taker(a)
 	if err != nil {
 		return err
 	}
-	name, e := m.host.World(f.now).NameOf(to), m.copyVolumes(a.load, a.Volumes, to, f.now)
-	f.tell = func(_ api.TaskState, detail string) { m.noteCarry(a.load, "to "+name+": "+detail, "", f.now) }
+	name, e := m.host.World(f.now).NameOf(to), m.copyVolumes(a.VolumeGroup, a.Volumes, to, f.now)
+	f.tell = func(_ api.TaskState, detail string) { m.noteCarry(a.VolumeGroup, "to "+name+": "+detail, "", f.now) }
 	f.tell("", "first it gets what the task needs")
 	if err := f.do(e); e.Newer {
-		return f.fallBack(a, t, m.host.World(f.now).whyBehind(m.index.leading(a.load), to), []api.NodeID{to}, nil)
+		return f.fallBack(a, t, m.host.World(f.now).whyBehind(m.index.leading(a.VolumeGroup), to), []api.NodeID{to}, nil)
 	} else if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -89,7 +90,7 @@ func (f *volumeFlow) bring(a Carry, t *carriage) error {
 		t.not[to] = true
 		return reason.New(reason.TargetHasVolume, name, e.There[0]).Err()
 	}
-	if _, err := f.taker(Carry{a.load, to}); err != nil { // much may have changed since
+	if _, err := f.taker(Carry{a.VolumeGroup, to}); err != nil { // much may have changed since
 		return err
 	}
 	return f.handOver(a, t, to, func() error {
@@ -97,16 +98,18 @@ func (f *volumeFlow) bring(a Carry, t *carriage) error {
 		if err := f.do(e); err != nil && !m.bug.MigratesHalf() {
 			return err
 		}
-		return f.give(a, to, func(w *World, used *VolumeCopy, on api.Node) []*VolumeCopy { return m.carriedVolume(w, used, on, e) })
+		return f.give(a, to, func(w *World, used *record.Volume, on api.Node) []*record.Volume {
+			return m.carriedVolume(w, used, on, e)
+		})
 	})
 }
 
 // copyVolumes returns the effect that copies volumes of a load to a node.
-func (m *Manager) copyVolumes(l load, volumes []string, to api.NodeID, now time.Time) *CopyVolumes {
+func (m *Manager) copyVolumes(l record.VolumeGroup, volumes []string, to api.NodeID, now time.Time) *CopyVolumes {
 	w := m.host.World(now)
 	e, engine := &CopyVolumes{Volumes: map[string]int64{}, To: to, Outdated: w.Outdated(l.Slots[0], to)}, w.Node(to).Engine()
 	for _, name := range volumes {
-		e.Volumes[name] = m.index.newVolume(VolumeKey{name, engine}, now)
+		e.Volumes[name] = m.index.newVolume(record.VolumeKey{Name: name, Engine: engine}, now)
 	}
 	e.Copied = !slices.ContainsFunc(volumes, func(name string) bool { return !m.index.hasCopy(name, engine) })
 	for _, k := range l.Slots {
@@ -118,7 +121,7 @@ func (m *Manager) copyVolumes(l load, volumes []string, to api.NodeID, now time.
 }
 
 // carriedVolume returns the records by which tasks use what e has brought to a node.
-func (m *Manager) carriedVolume(w *World, used *VolumeCopy, to api.Node, e *CopyVolumes) []*VolumeCopy {
+func (m *Manager) carriedVolume(w *World, used *record.Volume, to api.Node, e *CopyVolumes) []*record.Volume {
 	made, carried := e.Made[used.Key.Name]
 	if !carried {
 		made = notCarried
@@ -126,14 +129,14 @@ func (m *Manager) carriedVolume(w *World, used *VolumeCopy, to api.Node, e *Copy
 	recs := m.movedVolume(w, used.Key.Name, used, to, made)
 	for _, v := range recs {
 		if v.Key == used.Key && e.Copied { // the two nodes change places
-			v.Ahead, v.Shows = true, e.Moment
+			v.AwaitsDemotion, v.SnapshotTime = true, e.Moment
 		}
 	}
 	return recs
 }
 
 // loadStays returns why a load cannot leave this node, or nil.
-func (m *Manager) loadStays(l load, now time.Time) error {
+func (m *Manager) loadStays(l record.VolumeGroup, now time.Time) error {
 	w := m.host.World(now)
 	for _, k := range l.Slots {
 		j, s := m.index.jobs[k.Job], m.index.slot(k)
@@ -170,16 +173,16 @@ func (f *volumeFlow) handOver(a Carry, t *carriage, to api.NodeID, give func() e
 		return errors.New("it is not wanted any more")
 	}
 	for _, name := range a.Volumes {
-		if home := usedOf(m.index.volumes[name]); home != nil && home.Guard.fences() {
-			t.guards[name] = home.Guard
+		if home := record.PrimaryOf(m.index.volumes[name]); home != nil && home.Quorum.Fences() {
+			t.guards[name] = home.Quorum
 		}
 	}
 	t.alone = true
-	if err := f.unguard(a.load); err != nil {
+	if err := f.unguard(a.VolumeGroup); err != nil {
 		return err
 	}
 	t.settled = true
-	m.noteCarry(a.load, "to "+m.host.World(f.now).NameOf(to)+": stops, to go on there", "", f.now)
+	m.noteCarry(a.VolumeGroup, "to "+m.host.World(f.now).NameOf(to)+": stops, to go on there", "", f.now)
 	if err := f.hold(a.Slots); err != nil {
 		return err
 	}
@@ -195,7 +198,7 @@ func (f *volumeFlow) handOver(a Carry, t *carriage, to api.NodeID, give func() e
 }
 
 // hold has nothing else done to the containers of slots until endWork is called for each.
-func (f *volumeFlow) hold(slots []SlotKey) error {
+func (f *volumeFlow) hold(slots []record.SlotKey) error {
 	m := f.m
 	for until := f.now.Add(holdWait); slices.ContainsFunc(slots, m.host.Busy); {
 		if !f.now.Before(until) {
@@ -212,7 +215,7 @@ func (f *volumeFlow) hold(slots []SlotKey) error {
 }
 
 // stopAll stops all containers of slots.
-func (f *volumeFlow) stopAll(slots []SlotKey) error {
+func (f *volumeFlow) stopAll(slots []record.SlotKey) error {
 	if f.m.bug.MigratesRunning() {
 		return nil
 	}
@@ -233,13 +236,13 @@ func (f *volumeFlow) stopAll(slots []SlotKey) error {
 
 // give records that another node has the volumes of a load, and that the tasks here have ended. Moved returns the records of
 // one volume, that of the other node last.
-func (f *volumeFlow) give(a Carry, id api.NodeID, moved func(*World, *VolumeCopy, api.Node) []*VolumeCopy) error {
+func (f *volumeFlow) give(a Carry, id api.NodeID, moved func(*World, *record.Volume, api.Node) []*record.Volume) error {
 	m, w := f.m, f.m.host.World(f.now)
 	to := api.Node{ID: id, Name: w.NameOf(id)}
 	if n := w.Node(id); (n.Left || !n.Member || n.State == StateLeaving) && !m.bug.MigratesToLeaver() { // it may be gone before it hears of the volumes
 		return fmt.Errorf("%s leaves the cluster", to.Name)
 	}
-	recs := m.movedUnmade(w, a.load, to)
+	recs := m.movedUnmade(w, a.VolumeGroup, to)
 	for _, name := range a.Volumes {
 		used := w.copyOf(name)
 		if used == nil || used.Key.Engine != m.engine {
@@ -250,7 +253,7 @@ func (f *volumeFlow) give(a Carry, id api.NodeID, moved func(*World, *VolumeCopy
 	}
 	_, err := f.storeVolumes(recs...)
 	if slices.ContainsFunc(a.Volumes, func(name string) bool {
-		used := usedOf(m.index.volumes[name])
+		used := record.PrimaryOf(m.index.volumes[name])
 		return used != nil && used.Key.Engine == m.engine
 	}) {
 		return errors.Join(errors.New("the new place of the volumes could not be recorded"), err)
@@ -265,13 +268,13 @@ func (f *volumeFlow) give(a Carry, id api.NodeID, moved func(*World, *VolumeCopy
 
 // passGuard gives the record of a new home the guard that the volume had here. Its tasks then have a lease from their start. A guard
 // that the new home made itself would come some seconds later, and never if it were cut off meanwhile.
-func (m *Manager) passGuard(home *VolumeCopy, on api.NodeID) {
+func (m *Manager) passGuard(home *record.Volume, on api.NodeID) {
 	t := m.carrying[home.Key.Name]
-	if t == nil || home.Empty || m.bug.DropsQuorumOnMove() {
+	if t == nil || home.MayBeEmpty || m.bug.DropsQuorumOnMove() {
 		return
 	}
 	if g := t.guards[home.Key.Name]; g != nil && slices.Contains(g.Voters, on) {
-		home.Guard = &Guard{Voters: g.Voters, For: g.For}
+		home.Quorum = &record.Quorum{Voters: g.Voters, LeaseTime: g.LeaseTime}
 	}
 }
 

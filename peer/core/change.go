@@ -8,11 +8,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
-
-// ClockLimit is how far the clock of a node may be off. A node that is off by more creates no jobs,
-// since lives are told apart by their creation times.
-const ClockLimit = 60 * time.Second
 
 // A Change is one write to one job.
 type Change struct {
@@ -28,11 +25,11 @@ type Change struct {
 	// Found has those of [World.UnknownVolumes] that some engine has.
 	Found []string
 
-	key   UsedKey  // of the request; the zero value if it has none
-	wants *api.Job // the specification that it has; nil if it has none
+	key   record.UsedKey // of the request; the zero value if it has none
+	wants *api.Job       // the specification that it has; nil if it has none
 	// next returns the next version of the job, or nil if nothing changes. Old is the current
 	// version: nil if there never was a job of that name, and Removed if it was removed.
-	next func(e *Editor, ch Change, old *JobRecord, now time.Time) (*JobRecord, error)
+	next func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error)
 }
 
 // newChange begins a change. What and body describe the request, so that an idempotency key cannot
@@ -40,7 +37,7 @@ type Change struct {
 func newChange(what, name string, o api.WriteOptions, body any) Change {
 	ch := Change{Name: name, Options: o}
 	if o.Key != "" {
-		ch.key = usedKey(o.Key, what, name, body)
+		ch.key = record.NewUsedKey(o.Key, what, name, body)
 	}
 	return ch
 }
@@ -49,7 +46,7 @@ func newChange(what, name string, o api.WriteOptions, body any) Change {
 func Create(spec api.Job, o api.WriteOptions) Change {
 	ch := newChange("submit", spec.Name, o, spec)
 	ch.wants = &spec
-	ch.next = func(e *Editor, ch Change, old *JobRecord, now time.Time) (*JobRecord, error) {
+	ch.next = func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
 		if old != nil && !old.Removed {
 			return nil, e.nameTaken(old, now)
 		}
@@ -62,7 +59,7 @@ func Create(spec api.Job, o api.WriteOptions) Change {
 func Replace(spec api.Job, o api.WriteOptions) Change {
 	ch := newChange("put", spec.Name, o, spec)
 	ch.wants = &spec
-	ch.next = func(e *Editor, ch Change, old *JobRecord, now time.Time) (*JobRecord, error) {
+	ch.next = func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
 		if old == nil || old.Removed {
 			return e.firstVersion(ch, spec, old, now)
 		}
@@ -84,17 +81,17 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 		next := e.nextOf(old, now)
 		// A batch job never changes. Its tasks may have run to their end, so another
 		// specification begins a new life.
-		if keeps := old.keepsRun(&spec); keeps && (spec.Schedule != old.Spec.Schedule || spec.TimeZone != old.Spec.TimeZone) {
-			if next.Timer.Set, next.Timer.Last = now.UTC(), (time.Time{}); !LifecycleOf(&spec).Scheduled {
-				next.Timer = Timer{}
+		if keeps := old.KeepsRun(&spec); keeps && (spec.Schedule != old.Spec.Schedule || spec.TimeZone != old.Spec.TimeZone) {
+			if next.Timer.Set, next.Timer.Last = now.UTC(), (time.Time{}); !record.LifecycleOf(&spec).Scheduled {
+				next.Timer = record.Timer{}
 			}
-		} else if !keeps && (LifecycleOf(&spec).Batch || old.Lifecycle().Batch) {
+		} else if !keeps && (record.LifecycleOf(&spec).Batch || old.Lifecycle().Batch) {
 			var err error
 			if next, err = e.newLife(spec, old, now); err != nil {
 				return nil, err
 			}
-			if LifecycleOf(&spec).Scheduled && old.Lifecycle().Scheduled {
-				next.ran = e.runsBefore(next, old, now)
+			if record.LifecycleOf(&spec).Scheduled && old.Lifecycle().Scheduled {
+				next.EarlierRuns = e.runsBefore(next, old, now)
 			}
 		}
 		next.Spec, next.Previous = spec, old.AsRead()
@@ -105,7 +102,7 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 
 // firstVersion returns the first version of a job that a user wants. Old is the removed job of that
 // name, or nil.
-func (e *Editor) firstVersion(ch Change, spec api.Job, old *JobRecord, now time.Time) (*JobRecord, error) {
+func (e *Editor) firstVersion(ch Change, spec api.Job, old *record.Job, now time.Time) (*record.Job, error) {
 	if err := cmp.Or(settleSchedule(&spec, nil), e.changesVolume(&spec, nil)); err != nil {
 		return nil, err
 	}
@@ -117,9 +114,9 @@ func (e *Editor) firstVersion(ch Change, spec api.Job, old *JobRecord, now time.
 
 // Restore creates a job again from aside, a job that this node has set aside. If aside is nil, the
 // change only succeeds if the same request was carried out before.
-func Restore(r api.Restoring, aside *JobRecord, o api.WriteOptions) Change {
+func Restore(r api.Restoring, aside *record.Job, o api.WriteOptions) Change {
 	ch := newChange("restore", r.Job, o, r)
-	ch.next = func(e *Editor, _ Change, old *JobRecord, now time.Time) (*JobRecord, error) {
+	ch.next = func(e *Editor, _ Change, old *record.Job, now time.Time) (*record.Job, error) {
 		switch {
 		case aside == nil:
 			return nil, api.Errorf(api.JobNotFound, "node %s has set aside no job %.80q", e.Name, r.Job).WithHint(reason.TryRecover)
@@ -134,7 +131,7 @@ func Restore(r api.Restoring, aside *JobRecord, o api.WriteOptions) Change {
 		}
 		next.Stamp.Major = max(next.Stamp.Major, aside.Stamp.Major+1) // in case the old one still comes back
 		next.Stopped, next.RestartSeq = aside.Stopped, aside.RestartSeq
-		next.Previous, next.Restored = aside.AsRead(), aside.Life()
+		next.Previous, next.Restored = aside.AsRead(), aside.Incarnation()
 		return next, nil
 	}
 	return ch
@@ -142,8 +139,8 @@ func Restore(r api.Restoring, aside *JobRecord, o api.WriteOptions) Change {
 
 // edited makes ch the change of a job that exists. Edit turns the current version into the next
 // one, and reports whether anything changes.
-func edited(ch Change, edit func(e *Editor, j *JobRecord) (changed bool, err error)) Change {
-	ch.next = func(e *Editor, ch Change, old *JobRecord, now time.Time) (*JobRecord, error) {
+func edited(ch Change, edit func(e *Editor, j *record.Job) (changed bool, err error)) Change {
+	ch.next = func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
 		if old == nil || old.Removed {
 			return nil, JobNotFound(ch.Name)
 		}
@@ -161,15 +158,15 @@ func edited(ch Change, edit func(e *Editor, j *JobRecord) (changed bool, err err
 
 // RemoveJob removes a job for good.
 func RemoveJob(name string, o api.WriteOptions) Change {
-	return edited(newChange("remove", name, o, o.Force), func(_ *Editor, j *JobRecord) (bool, error) {
-		j.Removed, j.Forced, j.Stamp.Mid = true, o.Force, removedMid
+	return edited(newChange("remove", name, o, o.Force), func(_ *Editor, j *record.Job) (bool, error) {
+		j.Removed, j.Forced, j.Stamp.Mid = true, o.Force, record.RemovedMid
 		return true, nil
 	})
 }
 
 // Scale sets the number of replicas.
 func Scale(name string, replicas int, o api.WriteOptions) Change {
-	return edited(newChange("scale", name, o, replicas), func(_ *Editor, j *JobRecord) (bool, error) {
+	return edited(newChange("scale", name, o, replicas), func(_ *Editor, j *record.Job) (bool, error) {
 		if j.Lifecycle().Batch {
 			return false, api.Errorf(api.NotScalable, "job %s is a batch job: its number of tasks never changes", name).
 				WithHint("submit another job with the number wanted")
@@ -185,7 +182,7 @@ func Scale(name string, replicas int, o api.WriteOptions) Change {
 
 // StopJob stops the tasks of a job, but keeps the job.
 func StopJob(name string, o api.WriteOptions) Change {
-	return edited(newChange("stop", name, o, nil), func(_ *Editor, j *JobRecord) (bool, error) {
+	return edited(newChange("stop", name, o, nil), func(_ *Editor, j *record.Job) (bool, error) {
 		changed := !j.Stopped
 		j.Stopped = true
 		return changed, nil
@@ -193,9 +190,9 @@ func StopJob(name string, o api.WriteOptions) Change {
 }
 
 // anyOver reports whether a task of j has ended, and does not start again in its present form.
-func (e *Editor) anyOver(j *JobRecord) bool {
+func (e *Editor) anyOver(j *record.Job) bool {
 	for k, a := range e.Index.slots[j.Spec.Name] {
-		if k.Life == j.Life() && a.over(j) {
+		if k.Incarnation == j.Incarnation() && a.IsOver(j) {
 			return true
 		}
 	}
@@ -204,7 +201,7 @@ func (e *Editor) anyOver(j *JobRecord) bool {
 
 // RestartJob starts a stopped job again, or replaces all tasks of one that is not stopped.
 func RestartJob(name string, o api.WriteOptions) Change {
-	ch := edited(newChange("restart", name, o, nil), func(e *Editor, j *JobRecord) (bool, error) {
+	ch := edited(newChange("restart", name, o, nil), func(e *Editor, j *record.Job) (bool, error) {
 		if j.Stopped {
 			if j.Stopped = false; e.anyOver(j) {
 				j.RestartSeq++
@@ -219,7 +216,7 @@ func RestartJob(name string, o api.WriteOptions) Change {
 		return true, nil
 	})
 	again := ch.next
-	ch.next = func(e *Editor, ch Change, old *JobRecord, now time.Time) (*JobRecord, error) {
+	ch.next = func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
 		if old != nil && !old.Removed && (old.Lifecycle().AtMostOnce || old.Lifecycle().Scheduled) {
 			if err := e.mayCreate(); err != nil {
 				return nil, err
@@ -237,18 +234,18 @@ func RestartJob(name string, o api.WriteOptions) Change {
 
 // inherit returns the change that makes this node the awarder of a job whose tasks run at most once.
 func inherit(a Inherit) Change {
-	return edited(newChange("inherit", a.Job, api.WriteOptions{}, nil), func(e *Editor, j *JobRecord) (bool, error) {
+	return edited(newChange("inherit", a.Job, api.WriteOptions{}, nil), func(e *Editor, j *record.Job) (bool, error) {
 		after := uint64(1)
-		if j.Taker != nil {
-			after += j.Taker.After
+		if j.Awarder != nil {
+			after += j.Awarder.After
 		}
-		j.Taker = e.taker(after)
-		return j.Life() == a.Life, nil
+		j.Awarder = e.taker(after)
+		return j.Incarnation() == a.Life, nil
 	})
 }
 
 // Next returns the version of a job that carries out a change, or nil if there is nothing to do.
-func (e *Editor) Next(ch Change, now time.Time) (*JobRecord, error) {
+func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err
 	}
@@ -292,8 +289,8 @@ func (e *Editor) Next(ch Change, now time.Time) (*JobRecord, error) {
 	if err := e.settleTimer(next, now); err != nil {
 		return nil, err
 	}
-	next.Without = e.removedBefore(old, next)
-	next.rehash(old)
+	next.RemovedVolumes = e.removedBefore(old, next)
+	next.Rehash(old)
 	if e.keepsPrevious(old, next) {
 		last := *old.Previous
 		if now := next.Spec; next.Hash == old.Hash { // how many tasks a user wants, and where, holds for both forms
@@ -301,42 +298,24 @@ func (e *Editor) Next(ch Change, now time.Time) (*JobRecord, error) {
 		}
 		next.Previous = &last
 	}
-	next.setFormat()
+	next.SetFormat()
 	if ch.Options.Key != "" {
-		next.Keys = withKey(next.Keys, ch.key)
+		next.Keys = record.WithKey(next.Keys, ch.key)
 	}
-	next.sign(ch.By)
-	next.confine(ch, old)
+	signOfJobRecord(next, ch.By)
+	confineOfJobRecord(next, ch, old)
 	return next, nil
 }
 
 // Done reports whether a change with an idempotency key has been carried out.
 func (e *Editor) Done(ch Change) bool {
-	return ch.Options.Key != "" && e.Index.jobs[ch.Name].hasKey(ch.key)
-}
-
-// rehash sets the template hash of j, which was made from old. The hash only changes if the tasks
-// have to be replaced.
-func (j *JobRecord) rehash(old *JobRecord) {
-	if j.Back != nil && old.Previous.Template != "" {
-		j.Hash = old.Previous.Template // also if the job was restarted since
-		return
-	}
-	if old != nil && old.Life() == j.Life() && (old.Lifecycle().Scheduled || j.Lifecycle().Scheduled) {
-		j.Hash = old.Hash // the next run is in the new form, and what runs goes on
-		return
-	}
-	if old != nil && old.Life() == j.Life() && old.Spec.TemplateHash(old.RestartSeq) == j.Spec.TemplateHash(j.RestartSeq) {
-		j.Hash = old.Hash
-		return
-	}
-	j.Hash = j.Spec.TemplateHash(j.RestartSeq)
+	return ch.Options.Key != "" && e.Index.jobs[ch.Name].HasKey(ch.key)
 }
 
 // mayCreate returns an error if the clock of this node is so far off that it must not create anything.
 func (e *Editor) mayCreate() error {
 	off := e.ClockOff
-	if off <= ClockLimit {
+	if off <= record.ClockLimit {
 		return nil
 	}
 	err := api.Errorf(api.ClockOff, "the clock of node %s is %s off from the other nodes'", e.Name, off.Round(time.Second)).
@@ -346,7 +325,7 @@ func (e *Editor) mayCreate() error {
 }
 
 // newLife returns the first version of a new life of a job.
-func (e *Editor) newLife(spec api.Job, old *JobRecord, now time.Time) (*JobRecord, error) {
+func (e *Editor) newLife(spec api.Job, old *record.Job, now time.Time) (*record.Job, error) {
 	if err := e.mayCreate(); err != nil {
 		return nil, err
 	}
@@ -354,10 +333,10 @@ func (e *Editor) newLife(spec api.Job, old *JobRecord, now time.Time) (*JobRecor
 }
 
 // lifeAfter is newLife, whatever other nodes make of the clock of this one.
-func (e *Editor) lifeAfter(spec api.Job, old *JobRecord, now time.Time) *JobRecord {
-	j := &JobRecord{Spec: spec, Timer: Timer{Waits: LifecycleOf(&spec).Scheduled}, UpdatedAt: now.UTC(), Stamp: e.Writer.First(uint64(now.UnixMilli()))}
+func (e *Editor) lifeAfter(spec api.Job, old *record.Job, now time.Time) *record.Job {
+	j := &record.Job{Spec: spec, Timer: record.Timer{Waits: record.LifecycleOf(&spec).Scheduled}, UpdatedAt: now.UTC(), Stamp: e.Writer.First(uint64(now.UnixMilli()))}
 	if spec.Once() {
-		j.Taker = e.taker(0)
+		j.Awarder = e.taker(0)
 	}
 	if old != nil {
 		j.Stamp.Major = max(j.Stamp.Major, old.Stamp.Major+1)
@@ -367,9 +346,9 @@ func (e *Editor) lifeAfter(spec api.Job, old *JobRecord, now time.Time) *JobReco
 }
 
 // nextOf returns the version after old, to be changed further.
-func (e *Editor) nextOf(old *JobRecord, now time.Time) *JobRecord {
+func (e *Editor) nextOf(old *record.Job, now time.Time) *record.Job {
 	next := *old
-	next.Back, next.UpdatedAt, next.Timer.Follows = nil, now.UTC(), gossip.Stamp{}
+	next.Rollback, next.UpdatedAt, next.Timer.Follows = nil, now.UTC(), gossip.Stamp{}
 	next.Stamp = e.Writer.Next(old.Stamp)
 	return &next
 }
@@ -380,7 +359,7 @@ func JobNotFound(name string) *api.Error {
 }
 
 // nameTaken returns the error that the job to be created exists already.
-func (e *Editor) nameTaken(old *JobRecord, now time.Time) error {
+func (e *Editor) nameTaken(old *record.Job, now time.Time) error {
 	job := e.World(now).ShowJob(old)
 	return &api.Error{
 		Code: api.JobExists, Detail: fmt.Sprintf("the name %s is taken (generation %d)", old.Spec.Name, old.Version()), Current: &job, Hint: TakenHint(old.Spec.Name),
@@ -393,7 +372,7 @@ func TakenHint(name string) string {
 }
 
 // stale returns the error that a job does not meet the condition of a write.
-func (e *Editor) stale(j *JobRecord, now time.Time) error {
+func (e *Editor) stale(j *record.Job, now time.Time) error {
 	job := e.World(now).ShowJob(j)
 	err := api.Errorf(api.Stale, "job %s does not meet the condition of the request: it is at generation %d, ETag %s", j.Spec.Name, j.Version(), j.ETag).
 		WithHint("look at it again, and repeat what is still wanted")
@@ -420,7 +399,7 @@ func (w *World) Unreadable() (why []string) {
 }
 
 // newerRelease returns the error that a write would lose a field that this release does not know.
-func (e *Editor) newerRelease(j *JobRecord, now time.Time) error {
+func (e *Editor) newerRelease(j *record.Job, now time.Time) error {
 	return api.Errorf(api.NewerRelease, "job %s has the field %.80s, which this node (%s, orch %s) does not know and would lose; node %s wrote it",
 		j.Spec.Name, j.Unknown, e.Name, e.Version, e.World(now).writerOf(j.Stamp)).
 		WithHint("ask a node of the release that wrote it, or upgrade this one")
@@ -429,7 +408,7 @@ func (e *Editor) newerRelease(j *JobRecord, now time.Time) error {
 // writerOf returns the name of the node that wrote a record, with its release if that is known.
 func (w *World) writerOf(s gossip.Stamp) string {
 	name := w.index.writerOf(s)
-	if version := w.Node(WriterID(s)).Version; version != "" {
+	if version := w.Node(record.WriterID(s)).Version; version != "" {
 		name += " (orch " + version + ")"
 	}
 	return name

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // A node compares its clock with those of a few others. What it does because a date has come cannot be undone: it begins a
@@ -15,9 +16,6 @@ const clocksEvery = time.Minute // between two comparisons, while the clock is r
 const clocksValid = 3 * clocksEvery // how long a comparison counts
 
 const clocksPatience = 30 * time.Second // how long a node waits for other nodes to tell their time
-
-// clockSpread is how far two clocks can differ that are both within ClockLimit.
-const clockSpread = 2 * ClockLimit
 
 // ClockState says what the other nodes make of the clock of this one.
 type ClockState int
@@ -40,7 +38,7 @@ func (c *Core) SetClocks(ahead []time.Duration, at time.Time) {
 
 // ClocksDue reports whether this node should compare its clock with others now.
 func (c *Core) ClocksDue(now time.Time) bool {
-	return len(c.clock.ahead) == 0 || c.ClockOff() > ClockLimit || !c.comparedWithin(clocksEvery, now)
+	return len(c.clock.ahead) == 0 || c.ClockOff() > record.ClockLimit || !c.comparedWithin(clocksEvery, now)
 }
 
 // comparedWithin reports whether the last comparison is less than d ago. It goes by the wall clock, so that it reports false
@@ -69,13 +67,13 @@ func (c *Core) comparedClock(nodes map[api.NodeID]*Node, now time.Time) ClockSta
 		}
 	}
 	for _, ahead := range c.clock.ahead {
-		if ahead.Abs() > ClockLimit {
+		if ahead.Abs() > record.ClockLimit {
 			differ++
 		}
 	}
 	valid := len(c.clock.ahead) > 0 && c.comparedWithin(clocksValid, now)
 	switch {
-	case valid && c.ClockOff() <= ClockLimit:
+	case valid && c.ClockOff() <= record.ClockLimit:
 		return ClockRight
 	case others < 2:
 		return ClockUnconfirmed
@@ -107,10 +105,9 @@ func (c *Core) noteClock(w *World) {
 
 // trustsDates reports whether this node may delete something because it is old. That can wait, so one other clock that
 // differs is enough to put it off.
-func (c *Core) trustsDates(w *World) bool { return w.Clock.usable() && c.ClockOff() <= ClockLimit }
-
-// inFuture reports whether t is so far after now that one of the two comes from a wrong clock.
-func inFuture(t, now time.Time) bool { return t.Sub(now) > clockSpread }
+func (c *Core) trustsDates(w *World) bool {
+	return w.Clock.usable() && c.ClockOff() <= record.ClockLimit
+}
 
 // clockCheck is what a node knows about its clock from the last comparison with other nodes.
 type clockCheck struct {

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -93,19 +93,7 @@ func (c *Core) ToCall() []string {
 
 // recorded returns the address in this node's member record, or "". It asks the table, which the index may lag behind.
 func (c *Core) recorded() string {
-	return AddressIn(c.cfg.Around.Get(MemberKey(c.cfg.ID)))
-}
-
-// AddressIn returns the address in the record of a member, or "" if there is none, or it cannot be read.
-func AddressIn(r gossip.Record, found bool) string {
-	if !found || r.Removed {
-		return ""
-	}
-	m, err := DecodeMember(r)
-	if err != nil {
-		return ""
-	}
-	return m.Address
+	return record.AddressIn(c.cfg.Around.Get(record.MemberKey(c.cfg.ID)))
 }
 
 // JudgeTwins decides how this agent stands, given the other agents with its key. Called is what ToCall returned, and the caller

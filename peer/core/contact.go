@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // This file makes the view of each node, a [Node], from gossip, the table, and what this node remembers of earlier looks.
@@ -111,7 +112,7 @@ func (c *Core) gossiped(id api.NodeID, m members.Member, now time.Time) *Node {
 		n.known = *known
 	}
 	if id == c.cfg.ID {
-		n.Alive, n.Left, n.State, n.New, n.Reads, n.Keeps = true, false, c.state(), now.Sub(c.actsSince) < NewFor, Format, true
+		n.Alive, n.Left, n.State, n.New, n.Reads, n.Keeps = true, false, c.state(), now.Sub(c.actsSince) < NewFor, record.Format, true
 		ledger, tasks := c.Ledger()
 		n.Free, n.Tasks = ledger.Free(), tasks
 		n.noteDrivers(now)

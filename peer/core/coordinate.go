@@ -3,6 +3,8 @@ package core
 import (
 	"slices"
 	"time"
+
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // askTime is how long a node may take to ask the higher ranks. It asks all of them if need be,
@@ -15,13 +17,13 @@ const askTime = patienceMin
 // slots. Only lower ranks ask, so nodes never wait for each other in a circle.
 func (c *Core) TakesCare(job string, life int64, now time.Time) bool {
 	j := c.index.jobs[job]
-	if !c.acts() || j == nil || j.Life() != life || !c.index.canRead(job) {
+	if !c.acts() || j == nil || j.Incarnation() != life || !c.index.canRead(job) {
 		return false
 	}
 	return c.auctions[job] || c.world(now).Coordinator(j) == c.cfg.ID || c.takingOver(j)
 }
 
-func (c *Core) takingOver(j *JobRecord) bool {
+func (c *Core) takingOver(j *record.Job) bool {
 	for i := range c.index.possibleSlots(j) {
 		if m := c.memory[j.Slot(i)]; m != nil && m.Vacancy != nil && (m.Vacancy.Asking || m.Vacancy.TakeOver) {
 			return true
@@ -58,7 +60,7 @@ func (f *nodeFlow) askHigher(a Ask) {
 
 // vacancyOf returns what is remembered of a slot that this node asks about, to be changed, or nil if it is served.
 func (c *Core) vacancyOf(a Ask, slot int) *Vacancy {
-	k := SlotKey{Job: a.Job, Life: a.Life, Slot: slot}
+	k := record.SlotKey{Job: a.Job, Incarnation: a.Life, Slot: slot}
 	if m := c.memory[k]; m == nil || m.Vacancy == nil {
 		return nil
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // A job can want copies of its named volumes on other nodes. The home of the volumes, which is the node whose engine has
@@ -27,7 +28,7 @@ const (
 )
 
 // Copy brings the copies of a load up to date, and sees to it that there are as many as its jobs want.
-type Copy struct{ load }
+type Copy struct{ record.VolumeGroup }
 
 func (a Copy) String() string { return "copy " + strings.Join(a.Volumes, ", ") }
 
@@ -39,7 +40,7 @@ type wish struct {
 
 // upkeep is what a home remembers of the copies of a load.
 type upkeep struct {
-	load
+	record.VolumeGroup
 	wish
 	flow    *Flow // nil while none is under way
 	stopped bool  // the flow was called off
@@ -55,7 +56,7 @@ type upkeep struct {
 }
 
 // wishOf returns what the jobs of a load want of its copies.
-func (m *Manager) wishOf(l load) (all wish) {
+func (m *Manager) wishOf(l record.VolumeGroup) (all wish) {
 	for _, k := range l.Slots {
 		spec := m.index.jobs[k.Job].Spec
 		if spec.Copies == 0 {
@@ -83,7 +84,7 @@ func (m *Manager) lookAfterCopies(w *World) []Action {
 func (m *Manager) keepCopies(w *World) (out []Action) {
 	kept := map[string]bool{}
 	for _, name := range m.index.withCopies() {
-		used, slots := usedOf(m.index.volumes[name]), m.index.mounting(name)
+		used, slots := record.PrimaryOf(m.index.volumes[name]), m.index.mounting(name)
 		if kept[name] || used == nil || used.Unused || w.homeless(name) || !w.isMade(name) || used.Key.Engine != m.engine || w.firstWith(used) != m.self || len(slots) == 0 {
 			continue // without a job, the copies stay as they are until somebody removes the volume
 		}
@@ -100,7 +101,7 @@ func (m *Manager) keepCopies(w *World) (out []Action) {
 			m.upkeeps[l.Volumes[0]] = t
 		}
 		if next := m.wishOf(l); next != t.wish || !w.Now.Before(t.due) {
-			t.load, t.wish = l, next
+			t.VolumeGroup, t.wish = l, next
 			out = append(out, Copy{l})
 		}
 	}
@@ -122,7 +123,7 @@ func (x *index) withCopies() []string {
 		}
 	}
 	for name, copies := range x.volumes {
-		if slices.ContainsFunc(copies, func(v *VolumeCopy) bool { return v.Copy }) {
+		if slices.ContainsFunc(copies, func(v *record.Volume) bool { return v.Replica }) {
 			some[name] = true
 		}
 	}
@@ -154,14 +155,14 @@ func (m *Manager) stopCopying(volumes []string) bool {
 func (m *Manager) copyEngines(w *World, t *upkeep) (engines []string, usable int) {
 	for _, name := range t.Volumes {
 		for _, v := range m.index.volumes[name] {
-			if v.Copy && !slices.Contains(engines, v.Key.Engine) {
+			if v.Replica && !slices.Contains(engines, v.Key.Engine) {
 				engines = append(engines, v.Key.Engine)
 			}
 		}
 	}
 	can := map[string]bool{}
 	for _, engine := range engines {
-		if n := w.on(engine); n != nil && m.canHaveCopy(w, t.load, n) {
+		if n := w.on(engine); n != nil && m.canHaveCopy(w, t.VolumeGroup, n) {
 			can[engine] = true
 		}
 	}
@@ -176,7 +177,7 @@ func (m *Manager) copyEngines(w *World, t *upkeep) (engines []string, usable int
 
 // since returns when an engine made a volume, in Unix ms.
 func (x *index) since(volume, engine string) uint64 {
-	if v := x.volume(VolumeKey{volume, engine}); v != nil {
+	if v := x.volume(record.VolumeKey{Name: volume, Engine: engine}); v != nil {
 		return v.Stamp.Major
 	}
 	return math.MaxUint64
@@ -184,41 +185,41 @@ func (x *index) since(volume, engine string) uint64 {
 
 // hasCopy reports whether an engine has a copy of a volume for the case that its home is lost.
 func (x *index) hasCopy(volume, engine string) bool {
-	v := x.volume(VolumeKey{volume, engine})
-	return v != nil && !v.Removed && v.Copy
+	v := x.volume(record.VolumeKey{Name: volume, Engine: engine})
+	return v != nil && !v.Removed && v.Replica
 }
 
 // TakesCopy reports whether this node is to have a copy of a volume that another one sends, and what its engine should note with
 // a volume that it makes for that. Otherwise a message that comes late could make a removed copy again, or an earlier home could
 // replace newer data.
 func (m *Manager) TakesCopy(volume string, from api.NodeID, now time.Time) (life int64, ok bool) {
-	own, used := m.index.volume(VolumeKey{volume, m.engine}), usedOf(m.index.volumes[volume])
+	own, used := m.index.volume(record.VolumeKey{Name: volume, Engine: m.engine}), record.PrimaryOf(m.index.volumes[volume])
 	if m.bug.AcceptsAnyReplica() {
 		return 1, true
 	}
 	if used == nil || !m.index.hasCopy(volume, m.engine) || m.host.World(now).Node(from).Engine() != used.Key.Engine {
 		return 0, false
 	}
-	return own.Made, true
+	return own.Incarnation, true
 }
 
 // OwnRecord returns what the table says of a volume on the engine of this node, or nil. It must not be changed.
-func (m *Manager) OwnRecord(volume string) *VolumeCopy {
-	return m.index.volume(VolumeKey{volume, m.engine})
+func (m *Manager) OwnRecord(volume string) *record.Volume {
+	return m.index.volume(record.VolumeKey{Name: volume, Engine: m.engine})
 }
 
 // Tenure names the decision by which the home of a volume became that. It is another one after each move and failover.
 func (m *Manager) Tenure(volume string) string {
-	used := usedOf(m.index.volumes[volume])
+	used := record.PrimaryOf(m.index.volumes[volume])
 	if used == nil {
 		return ""
 	}
-	return fmt.Sprintf("%s/%d/%d", used.Key.Engine, used.Stamp.Major, used.Chosen)
+	return fmt.Sprintf("%s/%d/%d", used.Key.Engine, used.Stamp.Major, used.Priority)
 }
 
 // on returns the node that looks after an engine, or nil if none has it any more.
 func (w *World) on(engine string) *Node {
-	with := w.nodesWith(&VolumeCopy{Key: VolumeKey{Engine: engine}})
+	with := w.nodesWith(&record.Volume{Key: record.VolumeKey{Engine: engine}})
 	if with[0] == "" {
 		return nil
 	}
@@ -229,50 +230,50 @@ func (w *World) on(engine string) *Node {
 }
 
 // canHaveCopy reports whether a node could run the tasks of a load if its home were lost, and is not away for long.
-func (m *Manager) canHaveCopy(w *World, l load, n *Node) bool {
+func (m *Manager) canHaveCopy(w *World, l record.VolumeGroup, n *Node) bool {
 	if n.Left || !n.Member || n.State == StateLeaving || !n.Up() && w.Now.Sub(n.AbsentSince) >= copyAway {
 		return false
 	}
-	return !slices.ContainsFunc(l.Slots, func(k SlotKey) bool {
+	return !slices.ContainsFunc(l.Slots, func(k record.SlotKey) bool {
 		j := m.index.jobs[k.Job]
 		return !slices.Contains(n.Drivers, j.Spec.Driver) && n.Up() || w.misfit(j, n) != nil
 	})
 }
 
 // copyOn returns the record by which an engine has a copy of a volume, and whether it has to be written.
-func (m *Manager) copyOn(name string, on *Node, now time.Time) (v *VolumeCopy, news bool) {
-	key := VolumeKey{name, on.Engine()}
+func (m *Manager) copyOn(name string, on *Node, now time.Time) (v *record.Volume, news bool) {
+	key := record.VolumeKey{Name: name, Engine: on.Engine()}
 	old := m.index.volume(key)
-	if old != nil && !old.Removed && old.Copy {
+	if old != nil && !old.Removed && old.Replica {
 		return old, false
 	}
 	life := m.index.newVolume(key, now)
-	next := VolumeCopy{Node: on.ID, Name: on.Name, Driver: "local", Made: life, Key: key, Stamp: m.writer.First(uint64(life))}
+	next := record.Volume{Node: on.ID, NodeName: on.Name, Driver: "local", Incarnation: life, Key: key, Stamp: m.writer.First(uint64(life))}
 	if old != nil && !old.Removed { // its tasks have left that
 		next = *old
 		next.Stamp = m.writer.Next(old.Stamp)
 	}
-	if used := usedOf(m.index.volumes[name]); used != nil {
+	if used := record.PrimaryOf(m.index.volumes[name]); used != nil {
 		next.Options = used.Options
 	}
-	next.Copy, next.Unused, next.Empty, next.Chosen, next.Ahead, next.Guard = true, true, false, givenUp, false, nil
+	next.Replica, next.Unused, next.MayBeEmpty, next.Priority, next.AwaitsDemotion, next.Quorum = true, true, false, record.GivenUp, false, nil
 	return &next, true
 }
 
 // refusedCopy returns the record by which an engine that has refused a first copy has none. It keeps what tasks have left there.
-func (m *Manager) refusedCopy(v *VolumeCopy) *VolumeCopy {
-	if v.Until.IsZero() {
-		return m.writer.withdrawalOf(v)
+func (m *Manager) refusedCopy(v *record.Volume) *record.Volume {
+	if v.LeftAt.IsZero() {
+		return m.writer.Withdraw(v)
 	}
 	next := *v
-	next.Copy, next.Unused, next.Stamp = false, false, m.writer.Next(v.Stamp)
+	next.Replica, next.Unused, next.Stamp = false, false, m.writer.Next(v.Stamp)
 	return &next
 }
 
 // whyApart says that the volumes which are copied with those of slot k have different homes, so that none sees to their copies. It
 // returns nil if they have one.
-func (w *World) whyApart(k SlotKey) *reason.Reason {
-	var first *VolumeCopy
+func (w *World) whyApart(k record.SlotKey) *reason.Reason {
+	var first *record.Volume
 	for _, name := range w.loadOf(k).Volumes {
 		used := w.copyOf(name)
 		if first = cmp.Or(first, used); used != nil && used.Key.Engine != first.Key.Engine {
@@ -285,8 +286,8 @@ func (w *World) whyApart(k SlotKey) *reason.Reason {
 // whyUncopied says what is wrong with the copies of a load, or nil.
 func (m *Manager) whyUncopied(w *World, t *upkeep, lacks *reason.Reason) *reason.Reason {
 	engines, usable := m.copyEngines(w, t)
-	if newer := m.newerCopies(t.load, w.Now); len(newer) > 0 {
-		return w.whyBehind(m.index.leading(t.load), newer[0])
+	if newer := m.newerCopies(t.VolumeGroup, w.Now); len(newer) > 0 {
+		return w.whyBehind(m.index.leading(t.VolumeGroup), newer[0])
 	}
 	if usable < t.count && lacks != nil {
 		return reason.New(reason.FewReplicas, usable, t.count, lacks)
@@ -306,7 +307,7 @@ func (m *Manager) whyUncopied(w *World, t *upkeep, lacks *reason.Reason) *reason
 		}
 		return reason.New(reason.StaleReplica, w.NameOf(n.ID), at.UTC().Format(time.RFC3339), why)
 	}
-	if mounts := w.mountsOf(t.load); len(mounts) > 0 {
+	if mounts := w.mountsOf(t.VolumeGroup); len(mounts) > 0 {
 		return reason.New(reason.MountsNotReplicated, mounts)
 	}
 	return nil

@@ -7,24 +7,14 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// A copy has a history that no other machine has. So it goes only if a person removes it, or lowers the number of copies of the job
-// that asked for it. Copies stay if that job is removed and another one asks for fewer, or if there are more than wanted since a
-// node is back whose copy was replaced. Users are told of both.
-
-// Asked says which job asked for the most copies of a volume when its home looked last.
-type Asked struct {
-	Job   string `json:"job"`
-	Life  int64  `json:"life"`
-	Count int    `json:"count"`
-}
-
 // askedOf returns which job of a load asks for the most copies now, or nil if none wants any.
-func (m *Manager) askedOf(l load) (most *Asked) {
+func (m *Manager) askedOf(l record.VolumeGroup) (most *record.ReplicaDemand) {
 	for _, k := range l.Slots {
 		if j := m.index.jobs[k.Job]; j != nil && j.Spec.Copies > 0 && (most == nil || j.Spec.Copies > most.Count) {
-			most = &Asked{k.Job, j.Life(), j.Spec.Copies}
+			most = &record.ReplicaDemand{Job: k.Job, Incarnation: j.Incarnation(), Count: j.Spec.Copies}
 		}
 	}
 	return most
@@ -33,12 +23,12 @@ func (m *Manager) askedOf(l load) (most *Asked) {
 // lowered reports whether a person has changed the job that asked for the copies of a load, so that fewer are wanted.
 func (m *Manager) lowered(t *upkeep) bool {
 	return slices.ContainsFunc(t.Volumes, func(name string) bool {
-		home := usedOf(m.index.volumes[name])
-		if home == nil || home.Asked == nil || home.Asked.Count <= t.count {
+		home := record.PrimaryOf(m.index.volumes[name])
+		if home == nil || home.Demand == nil || home.Demand.Count <= t.count {
 			return false
 		}
-		j := m.index.jobs[home.Asked.Job]
-		return j != nil && !j.Removed && j.Life() == home.Asked.Life && j.Back == nil && j.Spec.Copies < home.Asked.Count
+		j := m.index.jobs[home.Demand.Job]
+		return j != nil && !j.Removed && j.Incarnation() == home.Demand.Incarnation && j.Rollback == nil && j.Spec.Copies < home.Demand.Count
 	})
 }
 
@@ -47,28 +37,28 @@ func (f *volumeFlow) dropCopies(t *upkeep) error {
 	m := f.m
 	if m.lowered(t) || m.bug.DropsReplicas() {
 		engines, usable := m.copyEngines(m.host.World(f.now), t)
-		if t.count > 0 && len(engines) > t.count && (usable < t.count || t.shows[engines[t.count-1]].IsZero() || len(m.newerCopies(t.load, f.now)) > 0) {
+		if t.count > 0 && len(engines) > t.count && (usable < t.count || t.shows[engines[t.count-1]].IsZero() || len(m.newerCopies(t.VolumeGroup, f.now)) > 0) {
 			return nil
 		}
 		if t.count > 0 && len(engines) > t.count && !f.intact(t, engines[:t.count]) {
 			return nil // the next update repairs them
 		}
-		var recs []*VolumeCopy
+		var recs []*record.Volume
 		for _, engine := range engines[min(t.count, len(engines)):] {
 			followed := !t.shows[engine].IsZero()
-			recs = append(recs, m.dropped(t, engine, func(v *VolumeCopy) *VolumeCopy {
-				if v.Later && !followed { // the later writes of an old home are set aside only when its copy first follows
-					return m.writer.withdrawalOf(v)
+			recs = append(recs, m.dropped(t, engine, func(v *record.Volume) *record.Volume {
+				if v.Diverged && !followed { // the later writes of an old home are set aside only when its copy first follows
+					return m.writer.Withdraw(v)
 				}
-				return m.writer.removalOf(v)
+				return m.writer.Remove(v)
 			})...)
 		}
 		if _, err := f.storeCopies(t, recs); err != nil {
 			return err
 		}
 	}
-	if asked := m.askedOf(t.load); m.wishOf(t.load).count == t.count { // else the next look comes first
-		m.noteHomes(t.load, f.now, func(v *VolumeCopy) { v.Asked = asked })
+	if asked := m.askedOf(t.VolumeGroup); m.wishOf(t.VolumeGroup).count == t.count { // else the next look comes first
+		m.noteHomes(t.VolumeGroup, f.now, func(v *record.Volume) { v.Demand = asked })
 	}
 	return nil
 }
@@ -89,16 +79,16 @@ type VerifyCopies struct {
 }
 
 // noteHomes changes the records of the volumes of a load, if this node is their home still.
-func (m *Manager) noteHomes(l load, now time.Time, change func(*VolumeCopy)) {
+func (m *Manager) noteHomes(l record.VolumeGroup, now time.Time, change func(*record.Volume)) {
 	if !m.holds(m.host.World(now), l.Volumes) {
 		return
 	}
 	for _, name := range l.Volumes {
-		home := usedOf(m.index.volumes[name])
+		home := record.PrimaryOf(m.index.volumes[name])
 		next := *home
 		if change(&next); !reflect.DeepEqual(&next, home) {
 			next.Stamp = m.writer.Next(home.Stamp)
-			m.host.Put(next.record, now)
+			m.host.Put(next.Record, now)
 		}
 	}
 }
@@ -107,8 +97,8 @@ func (m *Manager) noteHomes(l load, now time.Time, change func(*VolumeCopy)) {
 func (w *World) Remark(all []api.VolumeCopy) {
 	for i := range all {
 		shown := &all[i]
-		v := w.index.volume(VolumeKey{shown.Name, shown.Engine})
-		if v == nil || v.Removed || !slices.ContainsFunc(w.index.volumes[shown.Name], func(v *VolumeCopy) bool { return v.Copy }) {
+		v := w.index.volume(record.VolumeKey{Name: shown.Name, Engine: shown.Engine})
+		if v == nil || v.Removed || !slices.ContainsFunc(w.index.volumes[shown.Name], func(v *record.Volume) bool { return v.Replica }) {
 			continue
 		}
 		shown.Reason = reason.Join(shown.Reason, w.whySpare(v, shown.NodeName).String())
@@ -120,9 +110,9 @@ func (w *World) Remark(all []api.VolumeCopy) {
 
 // whySpare says that the jobs of a volume ask for fewer copies than there are, if v is one of the youngest. It returns nil otherwise,
 // and while anything is wrong with the home or the copies: then v may have data that no other machine has.
-func (w *World) whySpare(v *VolumeCopy, on string) *reason.Reason {
+func (w *World) whySpare(v *record.Volume, on string) *reason.Reason {
 	slots := w.index.mounting(v.Key.Name)
-	if !v.Copy || len(slots) == 0 || w.homeless(v.Key.Name) {
+	if !v.Replica || len(slots) == 0 || w.homeless(v.Key.Name) {
 		return nil
 	}
 	if home := w.copyOf(v.Key.Name); home == nil || home.Lost || !w.anyOn(home) {
@@ -130,13 +120,13 @@ func (w *World) whySpare(v *VolumeCopy, on string) *reason.Reason {
 	}
 	wanted, older := 0, 0
 	for _, k := range w.loadOf(slots[0]).Slots {
-		if a := w.Slots(k); a != nil && a.NotCopied != "" {
+		if a := w.Slots(k); a != nil && a.ReplicationError != "" {
 			return nil
 		}
 		wanted = max(wanted, w.index.jobs[k.Job].Spec.Copies)
 	}
 	for _, o := range w.index.volumes[v.Key.Name] {
-		if o.Copy && byUse(o, v) < 0 && w.anyOn(o) {
+		if o.Replica && record.PrimaryFirst(o, v) < 0 && w.anyOn(o) {
 			older++
 		}
 	}
@@ -150,10 +140,10 @@ func (w *World) whySpare(v *VolumeCopy, on string) *reason.Reason {
 }
 
 // whyUpgrade names a node of the third release that is the home of the data of slot k or has a copy of them, or returns nil.
-func (w *World) whyUpgrade(k SlotKey) *reason.Reason {
+func (w *World) whyUpgrade(k record.SlotKey) *reason.Reason {
 	for _, name := range w.loadOf(k).Volumes {
 		for _, v := range w.index.volumes[name] {
-			if n := w.Node(w.firstWith(v)); (v.Copy || v == w.copyOf(name)) && n.Up() && !n.Keeps {
+			if n := w.Node(w.firstWith(v)); (v.Replica || v == w.copyOf(name)) && n.Up() && !n.Keeps {
 				return reason.New(reason.UpgradeNode, w.NameOf(n.ID))
 			}
 		}

@@ -9,13 +9,14 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // WarnedOfDamage reports whether the pending move of slot k to a node has failed, and says that the copy there is damaged.
-func (w *World) WarnedOfDamage(k SlotKey, to api.NodeID) bool {
-	return slices.ContainsFunc(w.loadOf(k).Slots, func(k SlotKey) bool {
+func (w *World) WarnedOfDamage(k record.SlotKey, to api.NodeID) bool {
+	return slices.ContainsFunc(w.loadOf(k).Slots, func(k record.SlotKey) bool {
 		a, j := w.Slots(k), w.index.jobs[k.Job]
-		return a != nil && j != nil && w.movesTo(j, k) == to && strings.HasPrefix(a.NotCarried, reason.NoWholeCopy)
+		return a != nil && j != nil && w.movesTo(j, k) == to && strings.HasPrefix(a.MigrationError, reason.NoWholeCopy)
 	})
 }
 
@@ -30,7 +31,7 @@ type source struct {
 // copies of these nodes count. Lost are the volumes that this node cannot send. A drain waits for a person.
 func (f *volumeFlow) fallBack(a Carry, t *carriage, why *reason.Reason, among []api.NodeID, lost []string) error {
 	m := f.m
-	copies := m.host.World(f.now).CopiesOf(m.index.leading(a.load))
+	copies := m.host.World(f.now).CopiesOf(m.index.leading(a.VolumeGroup))
 	if a.To == "" || copies == nil {
 		return why.Err()
 	}
@@ -41,7 +42,7 @@ func (f *volumeFlow) fallBack(a Carry, t *carriage, why *reason.Reason, among []
 	if err != nil {
 		return err
 	}
-	rest := m.copyVolumes(a.load, slices.DeleteFunc(slices.Clone(a.Volumes), func(name string) bool { return slices.Contains(from.volumes, name) }), from.on, f.now)
+	rest := m.copyVolumes(a.VolumeGroup, slices.DeleteFunc(slices.Clone(a.Volumes), func(name string) bool { return slices.Contains(from.volumes, name) }), from.on, f.now)
 	rest.Copied = false
 	send := func() error {
 		if len(rest.Volumes) == 0 {
@@ -61,11 +62,11 @@ func (f *volumeFlow) fallBack(a Carry, t *carriage, why *reason.Reason, among []
 		if err := f.do(take); err != nil {
 			return err
 		}
-		return f.give(a, from.on, func(w *World, used *VolumeCopy, on api.Node) []*VolumeCopy {
+		return f.give(a, from.on, func(w *World, used *record.Volume, on api.Node) []*record.Volume {
 			if !slices.Contains(from.volumes, used.Key.Name) {
 				return m.carriedVolume(w, used, on, rest)
 			}
-			own, then := cmp.Or(m.index.volume(VolumeKey{used.Key.Name, w.Node(from.on).Engine()}), used), a.To
+			own, then := cmp.Or(m.index.volume(record.VolumeKey{Name: used.Key.Name, Engine: w.Node(from.on).Engine()}), used), a.To
 			if from.on == a.To {
 				then = ""
 			}
@@ -76,7 +77,7 @@ func (f *volumeFlow) fallBack(a Carry, t *carriage, why *reason.Reason, among []
 
 // findSource returns the best of the copies that have the lost volumes. It is a damaged one only if the person has been told so.
 func (f *volumeFlow) findSource(a Carry, copies *Copies, lost []string) (source, error) {
-	m, k := f.m, f.m.index.leading(a.load)
+	m, k := f.m, f.m.index.leading(a.VolumeGroup)
 	find := &FindCopies{Volumes: a.Volumes, At: copies.Nodes}
 	if err := f.do(find); err != nil {
 		return source{}, err
@@ -96,7 +97,7 @@ func (f *volumeFlow) findSource(a Carry, copies *Copies, lost []string) (source,
 		return source{}, err
 	}
 	w, damaged := m.host.World(f.now), find.Found[id].Damaged
-	if damaged && !slices.ContainsFunc(a.Volumes, func(name string) bool { home := w.copyOf(name); return home != nil && home.ToDamaged }) {
+	if damaged && !slices.ContainsFunc(a.Volumes, func(name string) bool { home := w.copyOf(name); return home != nil && home.AcceptDamaged }) {
 		names := strings.Join(volumes, ", ")
 		return source{}, reason.New(reason.NoneWhole, names, reason.New(reason.ReplicaDamaged, w.NameOf(id), names, k)).Err()
 	}

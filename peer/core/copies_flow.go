@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // flowOfCopy returns the flow that sees to the copies of a load.
@@ -24,7 +25,7 @@ func (m *Manager) flowOfCopy(a Copy) *Flow {
 		}
 		for _, k := range t.Slots {
 			if s := m.index.slot(k); s != nil {
-				m.host.UpdateSlot(k, s.Epoch(), f.now, func(s *Assignment) { s.NotCopied = reason.Cut(why.String(), maxCarried) })
+				m.host.UpdateSlot(k, s.Epoch(), f.now, func(s *record.Assignment) { s.ReplicationError = reason.Cut(why.String(), maxCarried) })
 			}
 		}
 	})
@@ -35,13 +36,13 @@ func (m *Manager) flowOfCopy(a Copy) *Flow {
 // copy brings the copies of a load up to date. It returns what is wrong with them, or nil.
 func (f *volumeFlow) copy(t *upkeep) *reason.Reason {
 	m := f.m
-	stays := m.loadStays(t.load, f.now)
+	stays := m.loadStays(t.VolumeGroup, f.now)
 	if stays == nil { // first, since a person who wants fewer copies does not mean the only data
-		found, err := f.inspectHome(t.load)
+		found, err := f.inspectHome(t.VolumeGroup)
 		if err != nil {
 			return reason.New(reason.FewReplicas, 0, t.count, err)
 		}
-		if why := m.whyLost(t.load, found, f.now); why != nil {
+		if why := m.whyLost(t.VolumeGroup, found, f.now); why != nil {
 			return why
 		}
 	}
@@ -55,7 +56,7 @@ func (f *volumeFlow) copy(t *upkeep) *reason.Reason {
 		return reason.New(reason.FewReplicas, 0, t.count, stays)
 	}
 	if len(t.shows) == 0 {
-		if err := f.awaitGuard(t.load); err != nil {
+		if err := f.awaitGuard(t.VolumeGroup); err != nil {
 			return reason.FromText(err.Error())
 		}
 	}
@@ -70,7 +71,7 @@ func (f *volumeFlow) copy(t *upkeep) *reason.Reason {
 
 // storeCopies writes records of copies, if this node is the home of the load still. Much may have changed since its last look: another node
 // may have taken over, and its data must not be removed.
-func (f *volumeFlow) storeCopies(t *upkeep, recs []*VolumeCopy) (greater bool, err error) {
+func (f *volumeFlow) storeCopies(t *upkeep, recs []*record.Volume) (greater bool, err error) {
 	if len(recs) > 0 && !f.m.holds(f.m.host.World(f.now), t.Volumes) {
 		return false, errors.New("too few other machines answer")
 	}
@@ -78,13 +79,13 @@ func (f *volumeFlow) storeCopies(t *upkeep, recs []*VolumeCopy) (greater bool, e
 }
 
 // dropped returns the records by which an engine has no copies of a load any more.
-func (m *Manager) dropped(t *upkeep, engine string, without func(*VolumeCopy) *VolumeCopy) (recs []*VolumeCopy) {
+func (m *Manager) dropped(t *upkeep, engine string, without func(*record.Volume) *record.Volume) (recs []*record.Volume) {
 	delete(t.shows, engine)
 	delete(t.newer, engine)
 	delete(t.faults, engine)
 	for _, name := range t.Volumes {
-		v := m.index.volume(VolumeKey{name, engine})
-		if v == nil || v.Removed || !v.Copy {
+		v := m.index.volume(record.VolumeKey{Name: name, Engine: engine})
+		if v == nil || v.Removed || !v.Replica {
 			continue
 		}
 		recs = append(recs, without(v))
@@ -109,7 +110,7 @@ func (f *volumeFlow) addCopies(t *upkeep) *reason.Reason {
 			}
 			on = append(on, m.host.World(f.now).Node(to))
 		}
-		var recs []*VolumeCopy
+		var recs []*record.Volume
 		for _, n := range on {
 			for _, name := range t.Volumes {
 				if v, news := m.copyOn(name, n, f.now); news {
@@ -173,7 +174,7 @@ func (m *Manager) copyLot(t *upkeep, have []string, room bool, now time.Time) (l
 			why = reason.New(reason.ReleaseCannotMigrate, w.NameOf(n.ID))
 			return false
 		}
-		if !m.canHaveCopy(w, t.load, n) {
+		if !m.canHaveCopy(w, t.VolumeGroup, n) {
 			return false
 		}
 		if now.Before(t.not[n.Engine()]) {
@@ -181,13 +182,13 @@ func (m *Manager) copyLot(t *upkeep, have []string, room bool, now time.Time) (l
 			return false
 		}
 		return !slices.ContainsFunc(t.Volumes, func(name string) bool {
-			v := m.index.volume(VolumeKey{name, n.Engine()})
-			if v != nil && !v.Removed && !v.Copy && v.Made != 0 && v.Until.IsZero() {
+			v := m.index.volume(record.VolumeKey{Name: name, Engine: n.Engine()})
+			if v != nil && !v.Removed && !v.Replica && v.Incarnation != 0 && v.LeftAt.IsZero() {
 				why = reason.New(reason.OwnInTheWay, w.NameOf(n.ID), name)
-			} else if v != nil && !v.Removed && v.Ahead {
+			} else if v != nil && !v.Removed && v.AwaitsDemotion {
 				why = reason.New(reason.NotDemoted, w.NameOf(n.ID), name)
 			}
-			return v != nil && !v.Copy && (v.Ahead && !v.Removed || v.Made != 0 && (v.Removed || v.Until.IsZero())) // it is being deleted, or has data of its own
+			return v != nil && !v.Replica && (v.AwaitsDemotion && !v.Removed || v.Incarnation != 0 && (v.Removed || v.LeftAt.IsZero())) // it is being deleted, or has data of its own
 		})
 	})
 	if !some {
@@ -226,7 +227,7 @@ func (f *volumeFlow) updateCopies(t *upkeep) error {
 	if err := f.do(e); err != nil {
 		return err
 	}
-	var recs []*VolumeCopy
+	var recs []*record.Volume
 	for _, id := range e.To {
 		engine := engineOf[id]
 		if t.faults[engine] = e.Failed[id]; e.Failed[id] == "" {
@@ -248,11 +249,11 @@ func (f *volumeFlow) updateCopies(t *upkeep) error {
 
 // corrected returns those records of copies that say something else than is true of an engine. Made has what that has noted
 // with each volume: it may have had one of that name, which is not deleted to make a new one. Current says that its copies are up to date.
-func (m *Manager) corrected(engine string, made map[string]int64, current bool) (recs []*VolumeCopy) {
+func (m *Manager) corrected(engine string, made map[string]int64, current bool) (recs []*record.Volume) {
 	for _, name := range slices.Sorted(maps.Keys(made)) {
-		if v := m.index.volume(VolumeKey{name, engine}); m.index.hasCopy(name, engine) && (v.Made != made[name] && made[name] != 0 || v.Damaged && current) {
+		if v := m.index.volume(record.VolumeKey{Name: name, Engine: engine}); m.index.hasCopy(name, engine) && (v.Incarnation != made[name] && made[name] != 0 || v.Damaged && current) {
 			next := *v
-			next.Made, next.Damaged, next.Stamp = cmp.Or(made[name], v.Made), v.Damaged && !current, m.writer.Next(v.Stamp)
+			next.Incarnation, next.Damaged, next.Stamp = cmp.Or(made[name], v.Incarnation), v.Damaged && !current, m.writer.Next(v.Stamp)
 			recs = append(recs, &next)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // change has a person change the job of the node.
@@ -91,7 +92,7 @@ func TestEmptiedDirectoryIsNotMounted(t *testing.T) {
 	r.Value = []byte(`{"node":"` + string(nodeID("n1")) + `","chosen":-1,"copy":true,"driver":"local","options":{"type":"none","o":"bind","device":"/srv/photos"}}`)
 	c.take(r)
 	for source, refused := range map[string]bool{"/srv/photos": true, "/srv/photos/2026": true, "/srv/photos-old": false} {
-		j := &core.JobRecord{Spec: api.Job{Volumes: []api.Volume{{Type: "bind", Source: source, Target: "/data"}}}}
+		j := &record.Job{Spec: api.Job{Volumes: []api.Volume{{Type: "bind", Source: source, Target: "/data"}}}}
 		if got := c.World(c.now).WhyDirectoryLeft(j); (got != nil) != refused {
 			t.Errorf("%s: got %q, want a refusal: %t", source, got, refused)
 		}
@@ -104,11 +105,11 @@ func TestMoveToACopyWaitsForTheLease(t *testing.T) {
 		c := newCopying(t, 0, "3", nil)
 		w, j := c.World(c.now), c.Job("db")
 		*w.Nodes[nodeID("n1")] = core.Node{ID: nodeID("n1"), Left: true, AbsentSince: c.now.Add(-away)}
-		guard := &core.Guard{Voters: []api.NodeID{nodeID("n1"), nodeID("n2"), nodeID("n3")}, For: api.Duration(10 * time.Minute)}
-		w.Volumes = func(string) []*core.VolumeCopy {
-			return []*core.VolumeCopy{
-				{Key: core.VolumeKey{Name: "data", Engine: "engineofn2"}, Chosen: 1, Came: &core.Came{}},
-				{Key: core.VolumeKey{Name: "data", Engine: "engineofn1"}, Node: nodeID("n1"), Name: "n1", Ahead: true, Guard: guard},
+		guard := &record.Quorum{Voters: []api.NodeID{nodeID("n1"), nodeID("n2"), nodeID("n3")}, LeaseTime: api.Duration(10 * time.Minute)}
+		w.Volumes = func(string) []*record.Volume {
+			return []*record.Volume{
+				{Key: record.VolumeKey{Name: "data", Engine: "engineofn2"}, Priority: 1, Failover: &record.Failover{}},
+				{Key: record.VolumeKey{Name: "data", Engine: "engineofn1"}, Node: nodeID("n1"), NodeName: "n1", AwaitsDemotion: true, Quorum: guard},
 			}
 		}
 		if got := w.WhyWaits(j, j.Slot(0)).String(); strings.Contains(got, "starts on n2 once n1 has been away for 10m0s") != waits {

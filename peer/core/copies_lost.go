@@ -4,20 +4,22 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // When the home of a load is away, the nodes with copies note in the table which moment these show. So every node can tell a
 // user what `orch move` would start the tasks with.
 
 // Date notes which moment the copies of a load on this node show.
-type Date struct{ load }
+type Date struct{ record.VolumeGroup }
 
 func (a Date) String() string { return "date the copies of " + strings.Join(a.Volumes, ", ") }
 
 // dateCopies lists the loads whose home is away, and whose copies on this node have not been dated since.
 func (m *Manager) dateCopies(w *World) (out []Action) {
 	for _, name := range m.index.withCopies() {
-		used, slots := usedOf(m.index.volumes[name]), m.index.mounting(name)
+		used, slots := record.PrimaryOf(m.index.volumes[name]), m.index.mounting(name)
 		if len(slots) == 0 || !m.index.hasCopy(name, m.engine) || !w.homeless(name) && (used == nil || w.anyOn(used)) {
 			delete(m.dated, name)
 			continue
@@ -31,7 +33,7 @@ func (m *Manager) dateCopies(w *World) (out []Action) {
 }
 
 // haveCopies reports whether an engine has copies of all volumes of a load.
-func (x *index) haveCopies(l load, engine string) bool {
+func (x *index) haveCopies(l record.VolumeGroup, engine string) bool {
 	return len(l.Volumes) > 0 && !slices.ContainsFunc(l.Volumes, func(name string) bool { return !x.hasCopy(name, engine) })
 }
 
@@ -42,14 +44,14 @@ func (f *volumeFlow) date(a Date) {
 		delete(m.dated, a.Volumes[0])
 		return
 	}
-	var recs []*VolumeCopy
+	var recs []*record.Volume
 	for _, name := range a.Volumes {
-		v := m.index.volume(VolumeKey{name, m.engine})
-		if v == nil || v.Removed || !v.Copy || v.Shows.Equal(e.Moment) && v.Damaged == e.Damaged {
+		v := m.index.volume(record.VolumeKey{Name: name, Engine: m.engine})
+		if v == nil || v.Removed || !v.Replica || v.SnapshotTime.Equal(e.Moment) && v.Damaged == e.Damaged {
 			continue
 		}
 		next := *v
-		next.Shows, next.Damaged, next.Stamp = e.Moment.UTC(), e.Damaged, m.writer.Next(v.Stamp)
+		next.SnapshotTime, next.Damaged, next.Stamp = e.Moment.UTC(), e.Damaged, m.writer.Next(v.Stamp)
 		recs = append(recs, &next)
 	}
 	_, _ = f.storeVolumes(recs...) // if too few disks have them, they are in the table of this node all the same

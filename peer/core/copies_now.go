@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // CopyNow has the copies of a volume brought up to date at the next look, and not at their turn: a node has found its copy
@@ -26,7 +27,7 @@ func (m *Manager) CopyNow(volume string, on api.NodeID, now time.Time) (kept, bu
 
 // HomeOf returns the node that brings the copies of a volume up to date, or "" if tasks use the volume nowhere.
 func (w *World) HomeOf(volume string) api.NodeID {
-	used := usedOf(w.index.volumes[volume])
+	used := record.PrimaryOf(w.index.volumes[volume])
 	if used == nil || used.Unused {
 		return ""
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // A home that has lost its data is no source for copies or for a move: a volume is gone, its disk is not mounted, or it was set back
@@ -31,23 +32,23 @@ func (e *InspectVolumes) AllMounts() (all []string) {
 }
 
 // inspectHome looks at the volumes of a load, and notes in the table what other nodes have to know of them.
-func (f *volumeFlow) inspectHome(l load) (*InspectVolumes, error) {
+func (f *volumeFlow) inspectHome(l record.VolumeGroup) (*InspectVolumes, error) {
 	m, found := f.m, &InspectVolumes{Volumes: l.Volumes}
 	if err := f.do(found); err != nil || m.missingDiskOf(l) != "" {
 		return found, err
 	}
-	m.noteHomes(l, f.now, func(v *VolumeCopy) {
+	m.noteHomes(l, f.now, func(v *record.Volume) {
 		v.Lost, v.Mounts = slices.Contains(found.Lost, v.Key.Name), found.Mounts[v.Key.Name]
-		v.Empty = v.Empty && v.Lost // a task uses it, so a move to this node is no leave to start empty later
-		if !v.Lost {                // tasks may have come back to it, since a person has removed the volume for which they had left it
-			v.Until, v.Ahead = time.Time{}, false
+		v.MayBeEmpty = v.MayBeEmpty && v.Lost // a task uses it, so a move to this node is no leave to start empty later
+		if !v.Lost {                          // tasks may have come back to it, since a person has removed the volume for which they had left it
+			v.LeftAt, v.AwaitsDemotion = time.Time{}, false
 		}
 	})
 	return found, nil
 }
 
 // whyLost says that this node does not have the data of a load now, and what a person can do, or returns nil.
-func (m *Manager) whyLost(l load, found *InspectVolumes, now time.Time) *reason.Reason {
+func (m *Manager) whyLost(l record.VolumeGroup, found *InspectVolumes, now time.Time) *reason.Reason {
 	w, k := m.host.World(now), m.index.leading(l)
 	self := w.NameOf(w.Self)
 	if point := m.missingDiskOf(l); point != "" {
@@ -60,15 +61,15 @@ func (m *Manager) whyLost(l load, found *InspectVolumes, now time.Time) *reason.
 }
 
 // unsendable lists the volumes of a load that this node has lost, or that may be on a disk which is not mounted.
-func (m *Manager) unsendable(l load, found *InspectVolumes) []string {
+func (m *Manager) unsendable(l record.VolumeGroup, found *InspectVolumes) []string {
 	return slices.DeleteFunc(slices.Clone(l.Volumes), func(name string) bool {
-		home := usedOf(m.index.volumes[name])
+		home := record.PrimaryOf(m.index.volumes[name])
 		return !slices.Contains(found.Lost, name) && (home == nil || len(home.Options) == 0 || m.missingDiskOf(l) == "")
 	})
 }
 
 // hasLost says that a node has lost a volume of slot k, and what a person can do: first what keeps the data.
-func (w *World) hasLost(k SlotKey, node, volume string) *reason.Reason {
+func (w *World) hasLost(k record.SlotKey, node, volume string) *reason.Reason {
 	way := cmp.Or(w.wayWithCopy(k), w.oldElsewhere(w.index.jobs[k.Job], k, ""))
 	if way == nil {
 		return reason.New(reason.OfTask, node, reason.New(reason.VolumeLost, volume, k, node))
@@ -81,7 +82,7 @@ func (w *World) hasLost(k SlotKey, node, volume string) *reason.Reason {
 }
 
 // whyHomeLost is hasLost for what the home of slot k has noted. It returns nil if that has all its volumes, or is away.
-func (w *World) whyHomeLost(j *JobRecord, k SlotKey) *reason.Reason {
+func (w *World) whyHomeLost(j *record.Job, k record.SlotKey) *reason.Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		if home := w.copyOf(name); home != nil && home.Lost && w.anyOn(home) {
 			return w.hasLost(k, w.NameOf(w.firstWith(home)), name)
@@ -91,7 +92,7 @@ func (w *World) whyHomeLost(j *JobRecord, k SlotKey) *reason.Reason {
 }
 
 // whyNoSource is whyLost, and also says that copies have newer data than this node.
-func (m *Manager) whyNoSource(l load, found *InspectVolumes, now time.Time) *reason.Reason {
+func (m *Manager) whyNoSource(l record.VolumeGroup, found *InspectVolumes, now time.Time) *reason.Reason {
 	why := m.whyLost(l, found, now)
 	if newer := m.newerCopies(l, now); why == nil && len(newer) > 0 {
 		return m.host.World(now).whyBehind(m.index.leading(l), newer[0])
@@ -100,7 +101,7 @@ func (m *Manager) whyNoSource(l load, found *InspectVolumes, now time.Time) *rea
 }
 
 // whyBehind says that the copy on a node has data of slot k that this node lacks, and what a person can do.
-func (w *World) whyBehind(k SlotKey, newer api.NodeID) *reason.Reason {
+func (w *World) whyBehind(k record.SlotKey, newer api.NodeID) *reason.Reason {
 	if n := w.Node(newer); n.Up() && !n.Keeps {
 		return reason.New(reason.NewerOnOld, w.NameOf(newer))
 	}
@@ -108,7 +109,7 @@ func (w *World) whyBehind(k SlotKey, newer api.NodeID) *reason.Reason {
 }
 
 // newerCopies lists the nodes whose copies of a load have data that this node never sent, sorted.
-func (m *Manager) newerCopies(l load, now time.Time) (out []api.NodeID) {
+func (m *Manager) newerCopies(l record.VolumeGroup, now time.Time) (out []api.NodeID) {
 	t := m.upkeeps[l.Volumes[0]]
 	if t == nil {
 		return nil
@@ -124,7 +125,7 @@ func (m *Manager) newerCopies(l load, now time.Time) (out []api.NodeID) {
 }
 
 // missingDiskOf returns the mount point on which data of a load were, if nothing is mounted there, or "".
-func (m *Manager) missingDiskOf(l load) string {
+func (m *Manager) missingDiskOf(l record.VolumeGroup) string {
 	for _, k := range l.Slots {
 		if point := m.host.MissingDisk(k); point != "" {
 			return point

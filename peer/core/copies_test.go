@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -58,7 +59,7 @@ func newCopying(t *testing.T, copies int, reads string, change func(*api.Job)) *
 	c.Core, c.table, _ = coreOf(t, nodeID("n1"), c.now, &c.others)
 	for id, name := range nodeNames {
 		zone := map[string]string{"n1": "a", "n2": "a", "n3": "b", "n4": "b"}[name]
-		m := core.MemberRecord{ID: id, Name: name, OS: "linux", Arch: "amd64", Engine: "engineof" + name, Labels: map[string]string{"rack": zone}, Given: map[string]string{"rack": zone}, Stamp: gossip.Stamp{Major: 1 << 50, Minor: 1, Writer: "w"}}
+		m := record.Member{ID: id, Name: name, OS: "linux", Arch: "amd64", Engine: "engineof" + name, Labels: map[string]string{"rack": zone}, Given: map[string]string{"rack": zone}, Stamp: gossip.Stamp{Major: 1 << 50, Minor: 1, Writer: "w"}}
 		r, err := m.Record(c.now)
 		if err != nil {
 			t.Fatal(err)
@@ -150,7 +151,7 @@ func (c *copying) copies() string {
 }
 
 // why returns what users read about the copies.
-func (c *copying) why() string { return c.Slot(c.Job("db").Slot(0)).NotCopied }
+func (c *copying) why() string { return c.Slot(c.Job("db").Slot(0)).ReplicationError }
 
 func (c *copying) away(name string) {
 	for i := range c.others {
@@ -262,7 +263,9 @@ func TestMovedToCopyWaitsForNobody(t *testing.T) {
 			delete(w.Nodes, nodeID(name))
 		}
 		if tt.moved {
-			w.Volumes = func(string) []*core.VolumeCopy { return []*core.VolumeCopy{{Came: &core.Came{Node: nodeID("n1")}}} }
+			w.Volumes = func(string) []*record.Volume {
+				return []*record.Volume{{Failover: &record.Failover{Node: nodeID("n1")}}}
+			}
 		}
 		if got := w.Condition(j, j.Slot(0)); got != tt.want {
 			t.Errorf("%s: got condition %d, want %d", tt.name, got, tt.want)

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // If the home of volumes is away and no node takes over, or if it has lost its data, a person decides with `orch move`. The task
@@ -23,14 +24,14 @@ type Copies struct {
 }
 
 // CopiesOf returns who has copies of the data of slot k, or nil if nobody has.
-func (w *World) CopiesOf(k SlotKey) *Copies {
+func (w *World) CopiesOf(k record.SlotKey) *Copies {
 	if w.index == nil || w.Volumes == nil {
 		return nil
 	}
 	out := &Copies{Volumes: w.loadOf(k).Volumes}
 	for _, name := range out.Volumes {
 		for _, v := range w.Volumes(name) {
-			if v.Copy {
+			if v.Replica {
 				out.Nodes = append(out.Nodes, w.firstWith(v))
 			}
 		}
@@ -48,13 +49,13 @@ func (w *World) CopiesOf(k SlotKey) *Copies {
 
 // Outdated lists the volumes with copies that tasks of slot k have left on a node, or that were given up there. A move there sets them aside, also if they have
 // changed since: for a job with copies, nobody brings data by hand.
-func (w *World) Outdated(k SlotKey, node api.NodeID) (names []string) {
+func (w *World) Outdated(k record.SlotKey, node api.NodeID) (names []string) {
 	copies, n := w.CopiesOf(k), w.Node(node)
 	if copies == nil || !n.Keeps {
 		return nil
 	}
 	for _, name := range copies.Volumes {
-		if v := w.index.volume(VolumeKey{name, n.Engine()}); v != nil && !v.Removed && !v.Copy && (!v.Until.IsZero() || v.Chosen == givenUp) {
+		if v := w.index.volume(record.VolumeKey{Name: name, Engine: n.Engine()}); v != nil && !v.Removed && !v.Replica && (!v.LeftAt.IsZero() || v.Priority == record.GivenUp) {
 			names = append(names, name)
 		}
 	}
@@ -63,7 +64,7 @@ func (w *World) Outdated(k SlotKey, node api.NodeID) (names []string) {
 
 // LeftBehind says which volumes of slot k stay on their home, although that is up, if the task moves to a node without its data.
 // It returns "" if there are none.
-func (w *World) LeftBehind(k SlotKey, node api.NodeID) string {
+func (w *World) LeftBehind(k record.SlotKey, node api.NodeID) string {
 	j := w.index.jobs[k.Job]
 	if j == nil || node == "" {
 		return ""
@@ -79,14 +80,14 @@ func (w *World) LeftBehind(k SlotKey, node api.NodeID) string {
 
 // WhyDirectoryLeft says that j mounts a directory of this node whose data have moved to another one as a volume, or returns nil. The
 // directory is empty then, or has old data.
-func (w *World) WhyDirectoryLeft(j *JobRecord) *reason.Reason {
+func (w *World) WhyDirectoryLeft(j *record.Job) *reason.Reason {
 	if j == nil || w.index == nil {
 		return nil
 	}
 	for _, path := range j.Spec.Data() {
 		for _, name := range slices.Sorted(maps.Keys(w.index.volumes)) {
-			own := w.index.volume(VolumeKey{name, w.engine})
-			if own == nil || own.Removed || !own.Copy && own.Until.IsZero() {
+			own := w.index.volume(record.VolumeKey{Name: name, Engine: w.engine})
+			if own == nil || own.Removed || !own.Replica && own.LeftAt.IsZero() {
 				continue
 			}
 			if dir := (api.Volume{Type: "volume", Options: own.Options}).Directory(); dir != "" && strings.HasPrefix(path+"/", dir+"/") {
@@ -100,18 +101,13 @@ func (w *World) WhyDirectoryLeft(j *JobRecord) *reason.Reason {
 // homeless reports whether there are copies of a volume whose home a person has removed. No task starts with it then, neither
 // with an empty one nor with one that tasks had left long ago.
 func (w *World) homeless(name string) bool {
-	return w.Volumes != nil && homeless(w.Volumes(name))
-}
-
-func homeless(copies []*VolumeCopy) bool {
-	used := usedOf(copies)
-	return (used == nil || !used.Until.IsZero()) && slices.ContainsFunc(copies, func(v *VolumeCopy) bool { return v.Copy })
+	return w.Volumes != nil && record.LacksPrimary(w.Volumes(name))
 }
 
 // PickCopy returns the node with whose copies slot k goes on if a person moves it to the node `to`, which may be "". Found has the
 // answers of the nodes in c. Whole copies come first, and of these those of `to`, and then the newest. Damaged ones are used only if
 // the person has named their node, and no other can be whole.
-func (w *World) PickCopy(k SlotKey, c *Copies, found map[api.NodeID]Copied, to api.NodeID) (api.NodeID, error) {
+func (w *World) PickCopy(k record.SlotKey, c *Copies, found map[api.NodeID]Copied, to api.NodeID) (api.NodeID, error) {
 	var best, silent, damaged api.NodeID
 	for _, id := range c.Nodes {
 		has, answered := found[id]
@@ -156,7 +152,7 @@ func (w *World) OnEngineOf(node api.NodeID, nodes ...api.NodeID) bool {
 }
 
 // NodeWithout returns a node on which slot k would start with empty volumes, or an error that says how to get one.
-func (w *World) NodeWithout(k SlotKey) (api.NodeID, error) {
+func (w *World) NodeWithout(k record.SlotKey) (api.NodeID, error) {
 	j := w.index.jobs[k.Job]
 	if free := w.nodeWithout(j, k, w.oldCopies(j, k)); free != "" {
 		return free, nil
@@ -166,7 +162,7 @@ func (w *World) NodeWithout(k SlotKey) (api.NodeID, error) {
 
 // wayWithCopy says how a person starts slot k with the best copy of its data, as far as the table tells. It returns nil if there
 // are no copies.
-func (w *World) wayWithCopy(k SlotKey) *reason.Reason {
+func (w *World) wayWithCopy(k record.SlotKey) *reason.Reason {
 	best := w.bestCopy(k)
 	if best == nil {
 		return nil
@@ -177,19 +173,19 @@ func (w *World) wayWithCopy(k SlotKey) *reason.Reason {
 		return reason.New(reason.ReplicaAway, on, name)
 	case best.Damaged:
 		return reason.New(reason.ReplicaDamaged, on, name, k)
-	case best.Shows.IsZero() || w.CopiesOf(k).Home != "": // while its home is up, nobody notes how old it is
+	case best.SnapshotTime.IsZero() || w.CopiesOf(k).Home != "": // while its home is up, nobody notes how old it is
 		return reason.New(reason.UseReplica, on, name, k)
 	}
-	return reason.New(reason.UseReplicaOfTime, on, name, best.Shows.UTC().Format(time.RFC3339), k)
+	return reason.New(reason.UseReplicaOfTime, on, name, best.SnapshotTime.UTC().Format(time.RFC3339), k)
 }
 
 // bestCopy returns the copy of data of slot k that a person should try first, or nil if there is none.
-func (w *World) bestCopy(k SlotKey) (best *VolumeCopy) {
+func (w *World) bestCopy(k record.SlotKey) (best *record.Volume) {
 	c := w.CopiesOf(k)
 	if c == nil {
 		return nil
 	}
-	rank := func(v *VolumeCopy) int {
+	rank := func(v *record.Volume) int {
 		switch n := w.Node(w.firstWith(v)); {
 		case n.Left:
 			return 0
@@ -202,7 +198,7 @@ func (w *World) bestCopy(k SlotKey) (best *VolumeCopy) {
 	}
 	for _, name := range c.Volumes {
 		for _, v := range w.Volumes(name) {
-			if v.Copy && (best == nil || cmp.Or(rank(v)-rank(best), v.Shows.Compare(best.Shows)) > 0) {
+			if v.Replica && (best == nil || cmp.Or(rank(v)-rank(best), v.SnapshotTime.Compare(best.SnapshotTime)) > 0) {
 				best = v
 			}
 		}
@@ -212,7 +208,7 @@ func (w *World) bestCopy(k SlotKey) (best *VolumeCopy) {
 
 // wayWithout says how a person starts slot k of j without its data, of which there are copies. It returns nil if each
 // node has one: nobody is advised to delete that.
-func (w *World) wayWithout(j *JobRecord, k SlotKey) *reason.Reason {
+func (w *World) wayWithout(j *record.Job, k record.SlotKey) *reason.Reason {
 	if free := w.nodeWithout(j, k, w.oldCopies(j, k)); free != "" {
 		return reason.New(reason.StartsEmpty, k, w.NameOf(free))
 	}
@@ -222,19 +218,19 @@ func (w *World) wayWithout(j *JobRecord, k SlotKey) *reason.Reason {
 // StayWith returns the records by which a person decides that tasks go on with the volumes that their home has now. Copies that
 // have other data set these aside, and follow the home again.
 func (m *Manager) StayWith(volumes []string, now time.Time) ([]gossip.Record, error) {
-	var out []*VolumeCopy
+	var out []*record.Volume
 	for _, name := range volumes {
-		if used := usedOf(m.index.volumes[name]); used != nil {
+		if used := record.PrimaryOf(m.index.volumes[name]); used != nil {
 			next := *used
-			next.Chosen, next.Stamp = used.Chosen+1, m.writer.Next(used.Stamp)
+			next.Priority, next.Stamp = used.Priority+1, m.writer.Next(used.Stamp)
 			out = append(out, &next)
 		}
 	}
-	return volumeRecords(out, now)
+	return record.EncodeVolumes(out, now)
 }
 
 // LostAtHome returns the error for a person who moves slot k to its home, which has lost these volumes.
-func (w *World) LostAtHome(k SlotKey, home api.NodeID, lost []string) error {
+func (w *World) LostAtHome(k record.SlotKey, home api.NodeID, lost []string) error {
 	return api.Errorf(api.NotMovable, "%s has lost its volume %s", w.NameOf(home), strings.Join(lost, ", ")).
 		WithHint("%s; %s", w.wayWithCopy(k), reason.New(reason.StartsEmpty, k, w.NameOf(home)))
 }
@@ -248,7 +244,7 @@ func (w *World) LeftOut(mounts []string, on api.NodeID) string {
 }
 
 // LeftOutOf is LeftOut for the mount points that the home of slot k has noted.
-func (w *World) LeftOutOf(k SlotKey) string {
+func (w *World) LeftOutOf(k record.SlotKey) string {
 	l := w.loadOf(k)
 	if mounts := w.mountsOf(l); len(mounts) > 0 {
 		for _, name := range l.Volumes {
@@ -261,7 +257,7 @@ func (w *World) LeftOutOf(k SlotKey) string {
 }
 
 // mountsOf lists the mount points below the volumes of a load, as their home has noted them.
-func (w *World) mountsOf(l load) (all reason.List) {
+func (w *World) mountsOf(l record.VolumeGroup) (all reason.List) {
 	for _, name := range l.Volumes {
 		if used := w.copyOf(name); used != nil {
 			all = append(all, used.Mounts...)

@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // awardedSlots is the number of slots of which a node remembers the latest award that it received.
@@ -63,7 +64,7 @@ type Config struct {
 	NewID  func() string  // of an auction; never the same twice
 	Log    logrus.FieldLogger
 
-	Zones Zones // finds the time zones of schedules
+	Zones record.Zones // finds the time zones of schedules
 
 	// ChecksMounts says that the caller can tell where file systems are mounted, and calls [Core.SetUnmounted].
 	ChecksMounts bool
@@ -85,12 +86,12 @@ type Changed struct {
 
 // Entry is one record, or none.
 type Entry struct {
-	Job    *JobRecord
-	Slot   *Assignment
-	Member *MemberRecord
-	Volume *VolumeCopy
-	Secret *Secret
-	Token  *TokenRecord
+	Job    *record.Job
+	Slot   *record.Assignment
+	Member *record.Member
+	Volume *record.Volume
+	Secret *record.Secret
+	Token  *record.Token
 }
 
 // Core is what one node knows and decides. A Peer and the simulator call the same methods: they
@@ -100,7 +101,7 @@ type Entry struct {
 type Core struct {
 	cfg      Config
 	log      logrus.FieldLogger
-	writer   Writer
+	writer   record.Writer
 	meddling Meddling
 
 	// The table, and the work that follows from it.
@@ -123,18 +124,18 @@ type Core struct {
 
 	// The other nodes, and auctions.
 	contacts  map[api.NodeID]*contact
-	lastNodes map[api.NodeID]*Node    // as they were at the last tick
-	orders    orders                  // a cache of the order in which nodes coordinate each job
-	memory    map[SlotKey]*Memory     // what auctions have shown about each slot; shared with Worlds until it is written
-	auctions  map[string]bool         // jobs with an auction of this node under way; shared like memory
-	awards    *bidding.LatestSeq      // the latest awards that this node has received
-	callers   map[caller]time.Time    // when each auctioneer last called for bids for a job that must not run twice
-	preparing map[string]*preparation // by job: the fetch of its image before an award
-	failures  map[string]*fault       // by job: its tasks that failed here lately
-	absent    map[string]time.Time    // images that do not exist for this machine's platform, and when that was found out
+	lastNodes map[api.NodeID]*Node       // as they were at the last tick
+	orders    orders                     // a cache of the order in which nodes coordinate each job
+	memory    map[record.SlotKey]*Memory // what auctions have shown about each slot; shared with Worlds until it is written
+	auctions  map[string]bool            // jobs with an auction of this node under way; shared like memory
+	awards    *bidding.LatestSeq         // the latest awards that this node has received
+	callers   map[caller]time.Time       // when each auctioneer last called for bids for a job that must not run twice
+	preparing map[string]*preparation    // by job: the fetch of its image before an award
+	failures  map[string]*fault          // by job: its tasks that failed here lately
+	absent    map[string]time.Time       // images that do not exist for this machine's platform, and when that was found out
 
 	// This node's machine and tasks.
-	slots     map[SlotKey]*slotState
+	slots     map[record.SlotKey]*slotState
 	listing   Listing
 	stopAsked map[string]time.Time  // by container: when this boot first told it to end
 	committed *committed            // the resources that tasks have; nil if they have to be counted again
@@ -154,10 +155,10 @@ func New(cfg Config) *Core {
 	c := &Core{
 		cfg: cfg, log: cfg.Log, writer: NewWriter(cfg.ID, cfg.Boot), index: newIndex(cfg.ID, cfg.Started, cfg.Zones, cfg.Log),
 		notReady: reason.New(reason.Starting), homesAt: cfg.Started,
-		contacts: map[api.NodeID]*contact{}, memory: map[SlotKey]*Memory{}, auctions: map[string]bool{},
+		contacts: map[api.NodeID]*contact{}, memory: map[record.SlotKey]*Memory{}, auctions: map[string]bool{},
 		awards: bidding.NewLatestSeq(awardedSlots), callers: map[caller]time.Time{},
 		preparing: map[string]*preparation{}, failures: map[string]*fault{}, absent: map[string]time.Time{},
-		slots: map[SlotKey]*slotState{}, stopAsked: map[string]time.Time{}, faults: map[string]string{},
+		slots: map[record.SlotKey]*slotState{}, stopAsked: map[string]time.Time{}, faults: map[string]string{},
 	}
 	c.volumes = NewManager(ManagerConfig{
 		Self: cfg.ID, Name: cfg.Name, Started: cfg.Started, Writer: c.writer, Index: c.index, Log: cfg.Log,
@@ -187,7 +188,7 @@ func (c *Core) note(r gossip.Record, now time.Time) {
 	}
 	after := c.entry(r.Key)
 	if was, is := before.Job, after.Job; was != nil && is != nil {
-		c.ended = c.ended || is.Removed || is.Life() != was.Life()
+		c.ended = c.ended || is.Removed || is.Incarnation() != was.Incarnation()
 		if is.Removed {
 			delete(c.preparing, is.Spec.Name)
 		}
@@ -229,19 +230,19 @@ func (c *Core) drop(key string, now time.Time) {
 func (c *Core) entry(key string) Entry {
 	kind, name, _ := strings.Cut(key, "/")
 	switch kind + "/" {
-	case JobPrefix:
+	case record.JobPrefix:
 		return Entry{Job: c.index.jobs[name]}
 	case "m/":
 		return Entry{Member: c.index.members[api.NodeID(name)]}
-	case VolumePrefix:
+	case record.VolumePrefix:
 		name, engine, _ := strings.Cut(name, "/")
-		return Entry{Volume: c.index.volume(VolumeKey{name, engine})}
-	case SecretPrefix:
+		return Entry{Volume: c.index.volume(record.VolumeKey{Name: name, Engine: engine})}
+	case record.SecretPrefix:
 		return Entry{Secret: c.index.secrets[name]}
-	case TokenPrefix:
+	case record.TokenPrefix:
 		return Entry{Token: c.index.tokens[name]}
 	}
-	if k, err := ParseSlotKey(key); err == nil {
+	if k, err := record.ParseSlotKey(key); err == nil {
 		return Entry{Slot: c.index.slot(k)}
 	}
 	return Entry{}
@@ -252,7 +253,7 @@ func (c *Core) entry(key string) Entry {
 func (c *Core) Correct(key string) {
 	var changed time.Time
 	if a := c.entry(key).Slot; a != nil {
-		changed = a.changed
+		changed = a.SeenAt
 	}
 	c.index.drop(key)
 	if r, ok := c.cfg.Around.Get(key); ok {
@@ -280,13 +281,13 @@ func (c *Core) Outbox() []gossip.Record {
 }
 
 // Job returns what the node knows of a job, or nil. It must not be changed.
-func (c *Core) Job(name string) *JobRecord { return c.index.jobs[name] }
+func (c *Core) Job(name string) *record.Job { return c.index.jobs[name] }
 
 // Slot returns what the node knows of a slot, or nil. It must not be changed.
-func (c *Core) Slot(k SlotKey) *Assignment { return c.index.slot(k) }
+func (c *Core) Slot(k record.SlotKey) *record.Assignment { return c.index.slot(k) }
 
 // Member returns what the node knows of a member, or nil. It must not be changed.
-func (c *Core) Member(id api.NodeID) *MemberRecord { return c.index.members[id] }
+func (c *Core) Member(id api.NodeID) *record.Member { return c.index.members[id] }
 
 // Meddling breaks rules of the design, to show that they are needed. Each function changes what a
 // node is about to look at, or to do. A nil function changes nothing.

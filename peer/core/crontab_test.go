@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // The clocks of Berlin leave out 02:00 to 03:00 on 29 March 2026, and have it twice on 25 October.
@@ -28,7 +29,7 @@ func TestScheduleNext(t *testing.T) {
 		{"a change by half an hour", "@hourly", "Australia/Lord_Howe", "2026-04-04T13:30:00Z", "04-04T14:00 04-04T15:30 04-04T16:30"},
 		{"a midnight that is left out", "0 0 * * *", "Asia/Beirut", "2026-03-28T12:00:00Z", "03-28T22:00 03-29T21:00"},
 	} {
-		s, err := core.ParseSchedule(api.Job{Schedule: tt.schedule, TimeZone: tt.zone}, time.LoadLocation)
+		s, err := record.ParseSchedule(api.Job{Schedule: tt.schedule, TimeZone: tt.zone}, time.LoadLocation)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -53,7 +54,7 @@ func TestScheduleLast(t *testing.T) {
 	for schedule, want := range map[string]time.Time{
 		"* * * * *": now.Truncate(time.Minute), "0 3 1 * *": time.Date(2026, 8, 1, 3, 0, 0, 0, time.UTC), "0 0 29 2 *": time.Date(2024, 2, 29, 0, 0, 0, 0, time.UTC),
 	} {
-		s, err := core.ParseSchedule(api.Job{Schedule: schedule}, time.LoadLocation)
+		s, err := record.ParseSchedule(api.Job{Schedule: schedule}, time.LoadLocation)
 		if err != nil {
 			t.Fatal(err)
 		}

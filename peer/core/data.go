@@ -9,10 +9,11 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// Some tasks have data on their node: in directories, see [Home], or in named volumes, see
-// [VolumeCopy]. Only a node that has all data of a slot may run it. A task of a global job is bound to
+// Some tasks have data on their node: in directories, see [record.Pin], or in named volumes, see
+// [record.Volume]. Only a node that has all data of a slot may run it. A task of a global job is bound to
 // its node in the same way, with or without data.
 
 // maxHeld is how many slots that are bound to nodes go into one auction, since each excludes the nodes
@@ -24,13 +25,13 @@ type holders struct {
 	nodes  []api.NodeID   // sorted; empty if no node has all
 	has    *reason.Reason // who has what
 	fenced bool           // the data is on the network, but only these nodes know when nobody writes to it any more
-	of     SlotKey        // the guest whose data it is, see withGuests; zero if it is that of the slot itself
+	of     record.SlotKey // the guest whose data it is, see withGuests; zero if it is that of the slot itself
 	guest  bool           // the slot uses the network of another one, see withLender
 }
 
 // holders returns the nodes that can run slot k of j, since they have its data or the network that it uses, or nil if
 // any node may run it.
-func (w *World) holders(j *JobRecord, k SlotKey) *holders {
+func (w *World) holders(j *record.Job, k record.SlotKey) *holders {
 	own := w.dataHolders(j, k)
 	switch {
 	case j == nil || w.Job == nil:
@@ -44,7 +45,7 @@ func (w *World) holders(j *JobRecord, k SlotKey) *holders {
 }
 
 // bound returns the nodes to which data bind slot k of j, its own or that of its guests, or nil.
-func (w *World) bound(j *JobRecord, k SlotKey) *holders {
+func (w *World) bound(j *record.Job, k record.SlotKey) *holders {
 	if h := w.holders(j, k); h == nil || !h.guest {
 		return h
 	}
@@ -52,7 +53,7 @@ func (w *World) bound(j *JobRecord, k SlotKey) *holders {
 }
 
 // dataHolders returns the nodes that have the data of slot k of j itself, or nil if it has none.
-func (w *World) dataHolders(j *JobRecord, k SlotKey) *holders {
+func (w *World) dataHolders(j *record.Job, k record.SlotKey) *holders {
 	if j == nil {
 		return nil
 	}
@@ -64,7 +65,7 @@ func (w *World) dataHolders(j *JobRecord, k SlotKey) *holders {
 	}
 	var all *holders
 	if h := w.home(j, k); h != nil {
-		all = &holders{nodes: []api.NodeID{h.Node}, has: h.has(&j.Spec)}
+		all = &holders{nodes: []api.NodeID{h.Node}, has: h.Describe(&j.Spec)}
 	}
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		c := w.copyFor(j, k, name)
@@ -104,7 +105,7 @@ func (w *World) anyUp(h *holders) bool {
 }
 
 // dataAway returns the nodes for which slot k of j waits, since only they can run it and all of them are away, or nil.
-func (w *World) dataAway(j *JobRecord, k SlotKey) *holders {
+func (w *World) dataAway(j *record.Job, k record.SlotKey) *holders {
 	if h := w.holders(j, k); h != nil && !w.anyUp(h) {
 		return h
 	}
@@ -113,7 +114,7 @@ func (w *World) dataAway(j *JobRecord, k SlotKey) *holders {
 
 // whyDataAway says that a slot waits for a secret, for a copy that it reads, or for the node that has its data or on which it
 // was deployed, and how to start it elsewhere. It returns nil if the slot does not wait for that.
-func (w *World) whyDataAway(j *JobRecord, k SlotKey) *reason.Reason {
+func (w *World) whyDataAway(j *record.Job, k record.SlotKey) *reason.Reason {
 	if why := cmp.Or(w.whyNoSecret(j), w.whyNoCopy(j, k)); why != nil {
 		return why
 	}
@@ -125,7 +126,7 @@ func (w *World) whyDataAway(j *JobRecord, k SlotKey) *reason.Reason {
 		return nil
 	case h.guest, h.has.Is(reason.OldPrimaryMayWrite), h.has.Is(reason.OldPrimaryStops):
 		return h.has
-	case h.of != SlotKey{}:
+	case h.of != record.SlotKey{}:
 		j, k = w.Job(h.of.Job), h.of
 	}
 	how, way := reason.New(reason.StartsWithout, k), w.wayWithCopy(k)
@@ -171,7 +172,7 @@ func (w *World) whyDataAway(j *JobRecord, k SlotKey) *reason.Reason {
 }
 
 // whyDataStays says why a slot stays on its node although that drains or leaves, or nil.
-func (w *World) whyDataStays(j *JobRecord, a *Assignment) *reason.Reason {
+func (w *World) whyDataStays(j *record.Job, a *record.Assignment) *reason.Reason {
 	if why := w.whyNotSent(j, a); why != nil {
 		return why
 	}
@@ -183,7 +184,7 @@ func (w *World) whyDataStays(j *JobRecord, a *Assignment) *reason.Reason {
 		return w.whyGuestStays(j, a)
 	}
 	of := cmp.Or(h.of, a.Key)
-	why := cmp.Or(w.whyNotCarried(w.jobOf(j, of), of), reason.FromText(a.NotCarried))
+	why := cmp.Or(w.whyNotCarried(w.jobOf(j, of), of), reason.FromText(a.MigrationError))
 	if why == nil {
 		return nil // its node copies the data, and it follows them
 	}
@@ -194,7 +195,7 @@ func (w *World) whyDataStays(j *JobRecord, a *Assignment) *reason.Reason {
 }
 
 // jobOf returns the job of slot k, which is j or shares a network with it.
-func (w *World) jobOf(j *JobRecord, k SlotKey) *JobRecord {
+func (w *World) jobOf(j *record.Job, k record.SlotKey) *record.Job {
 	if k.Job == j.Spec.Name {
 		return j
 	}
@@ -205,7 +206,7 @@ func (w *World) jobOf(j *JobRecord, k SlotKey) *JobRecord {
 // since only the nodes with the data are asked, and not too many at once. Slots with volumes that
 // nobody has recorded yet go one at a time: they may share a volume, which only one node should make,
 // or an engine may have it. If a node is about to make it, they wait.
-func (w *World) auctionedTogether(j *JobRecord, slots []int) []int {
+func (w *World) auctionedTogether(j *record.Job, slots []int) []int {
 	if len(slots) > 0 && len(j.Spec.BindingVolumes(slots[0])) > 0 {
 		soon := w.volumesSoon(j)
 		slots = slices.DeleteFunc(slices.Clone(slots), func(i int) bool {
@@ -226,7 +227,7 @@ func (w *World) auctionedTogether(j *JobRecord, slots []int) []int {
 
 // volumesSoon returns the volumes that no task has used yet, and that nodes are about to use for tasks of j. If
 // such a task cannot start, its node gives the volume up.
-func (w *World) volumesSoon(j *JobRecord) map[string]bool {
+func (w *World) volumesSoon(j *record.Job) map[string]bool {
 	out := map[string]bool{}
 	for i := range w.Wanted(j) {
 		a := w.Slots(j.Slot(i))
@@ -246,7 +247,7 @@ func (w *World) volumesSoon(j *JobRecord) map[string]bool {
 }
 
 // keepersOf lists the nodes that are to have slots of j, see keepers.
-func (w *World) keepersOf(j *JobRecord, slots []int) (nodes []api.NodeID) {
+func (w *World) keepersOf(j *record.Job, slots []int) (nodes []api.NodeID) {
 	if j == nil {
 		return nil
 	}
@@ -262,12 +263,12 @@ func (w *World) keepersOf(j *JobRecord, slots []int) (nodes []api.NodeID) {
 // onlyHolders picks the holders of the auctioned slots from the nodes that could be asked, even
 // those that take no new tasks, and says why the others are not asked. If there are no holders, it
 // picks all nodes.
-func (w *World) onlyHolders(j *JobRecord, slots []int, holders []api.NodeID, all []bidding.Candidate) (ask []bidding.Candidate, not []api.NotAsked) {
+func (w *World) onlyHolders(j *record.Job, slots []int, holders []api.NodeID, all []bidding.Candidate) (ask []bidding.Candidate, not []api.NotAsked) {
 	if len(holders) == 0 {
 		return all, nil
 	}
 	lacks := reason.New(reason.LacksData)
-	if k := j.Slot(slots[0]); w.holders(j, k) == nil && w.Slots(k).runsOn(j) {
+	if k := j.Slot(slots[0]); w.holders(j, k) == nil && w.Slots(k).EarlierRuns(j) {
 		lacks = reason.New(reason.LacksInstance)
 	} else if w.CopiesOf(k) != nil {
 		lacks = reason.New(reason.NotPrimary)
@@ -292,7 +293,7 @@ func (w *World) onlyHolders(j *JobRecord, slots []int, holders []api.NodeID, all
 }
 
 // otherHolders returns those nodes that are not to have slot k of j, see keepers.
-func (w *World) otherHolders(j *JobRecord, k SlotKey, nodes []api.NodeID) []api.NodeID {
+func (w *World) otherHolders(j *record.Job, k record.SlotKey, nodes []api.NodeID) []api.NodeID {
 	h := w.keepers(j, k)
 	if h == nil {
 		return nil
@@ -302,7 +303,7 @@ func (w *World) otherHolders(j *JobRecord, k SlotKey, nodes []api.NodeID) []api.
 
 // dataElsewhere returns the refusal of a slot whose data or network other nodes have, or the copies that it reads, or of which
 // this node has only old data. It returns nil if this node may run it.
-func (w *World) dataElsewhere(j *JobRecord, k SlotKey) *api.Refusal {
+func (w *World) dataElsewhere(j *record.Job, k record.SlotKey) *api.Refusal {
 	if why := cmp.Or(w.lacksCopies(j, k, w.Self), w.WhyDirectoryLeft(j)); why != nil {
 		return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryNever, Reason: why.String()}
 	}

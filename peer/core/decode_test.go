@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // Records and messages may come from nodes of any release, and from anybody who has the secret of
@@ -29,7 +30,7 @@ func checkError(t *testing.T, err error) {
 }
 
 func FuzzDecodeMember(f *testing.F) {
-	good := encoded(f, (*core.MemberRecord).Record, &core.MemberRecord{ID: somebody, Name: "vps1", Address: "192.0.2.1:7071", Labels: map[string]string{"zone": "a"}, DrainBy: planNow, Stamp: gossip.Stamp{Major: 1, Writer: "w"}})
+	good := encoded(f, (*record.Member).Record, &record.Member{ID: somebody, Name: "vps1", Address: "192.0.2.1:7071", Labels: map[string]string{"zone": "a"}, DrainBy: planNow, Stamp: gossip.Stamp{Major: 1, Writer: "w"}})
 	id, err := p2ppeer.Decode(somebody)
 	if err != nil {
 		f.Fatal(err)
@@ -51,15 +52,15 @@ func FuzzDecodeMember(f *testing.F) {
 		if _, _, members := x.Sizes(); members > 1 && key == other {
 			t.Errorf("two spellings of one id are %d members", members)
 		}
-		m, err := core.DecodeMember(r)
+		m, err := record.DecodeMember(r)
 		if err != nil {
 			checkError(t, err)
 			return
 		}
-		if id, err := p2ppeer.Decode(string(m.ID)); err != nil || key != core.MemberKey(api.NodeID(id.String())) {
+		if id, err := p2ppeer.Decode(string(m.ID)); err != nil || key != record.MemberKey(api.NodeID(id.String())) {
 			t.Errorf("%q was read as the record of %s", key, id)
 		}
-		again, err := core.DecodeMember(encoded(t, (*core.MemberRecord).Record, m))
+		again, err := record.DecodeMember(encoded(t, (*record.Member).Record, m))
 		if err != nil || !core.SameMember(again, m) || again.ID != m.ID || again.Stamp != m.Stamp {
 			t.Errorf("got %+v, %v, want %+v", again, err, m)
 		}

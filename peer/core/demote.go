@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -28,7 +29,7 @@ func (m *Manager) demote(w *World) (out []Action) {
 	}
 	slices.Sort(due)
 	for _, name := range due {
-		l := load{Volumes: []string{name}}
+		l := record.VolumeGroup{Volumes: []string{name}}
 		if slots := m.index.mounting(name); len(slots) > 0 && w.isMade(name) && !m.index.apart(slots[0]) {
 			l = w.loadOf(slots[0])
 		}
@@ -42,8 +43,8 @@ func (m *Manager) demote(w *World) (out []Action) {
 
 // awaitsDemotion reports whether tasks have left a volume of this node for a copy, and it is still as they left it.
 func (m *Manager) awaitsDemotion(name string) bool {
-	v, home := m.index.volume(VolumeKey{name, m.engine}), usedOf(m.index.volumes[name])
-	return v != nil && v.Ahead && !v.Removed && home != nil && home.Key != v.Key && home.Until.IsZero()
+	v, home := m.index.volume(record.VolumeKey{Name: name, Engine: m.engine}), record.PrimaryOf(m.index.volumes[name])
+	return v != nil && v.AwaitsDemotion && !v.Removed && home != nil && home.Key != v.Key && home.LeftAt.IsZero()
 }
 
 // usesVolume reports whether a container of this node may still write to a volume.
@@ -75,24 +76,24 @@ func (f *volumeFlow) demote(a Demote) error {
 	if slices.ContainsFunc(a.Volumes, func(name string) bool { return !m.awaitsDemotion(name) }) {
 		return errors.New("somebody has moved it meanwhile")
 	}
-	own := m.index.volume(VolumeKey{a.Volumes[0], m.engine})
-	e := &DemoteVolumes{Volumes: a.Volumes, Left: own.Until, Sent: own.Shows}
+	own := m.index.volume(record.VolumeKey{Name: a.Volumes[0], Engine: m.engine})
+	e := &DemoteVolumes{Volumes: a.Volumes, Left: own.LeftAt, Sent: own.SnapshotTime}
 	if slots := m.index.mounting(a.Volumes[0]); len(slots) > 0 && m.wishOf(w.loadOf(slots[0])).count > 0 {
 		if err := f.do(e); err != nil {
 			return err
 		}
 	}
-	var next []*VolumeCopy
+	var next []*record.Volume
 	for _, name := range slices.DeleteFunc(slices.Clone(a.Volumes), func(name string) bool { return !m.awaitsDemotion(name) }) {
 		v, _ := m.copyOn(name, w.Node(m.self), f.now)
 		if !slices.Contains(e.Demoted, name) {
 			left := *m.index.volume(v.Key)
 			left.Stamp, v = v.Stamp, &left
 		}
-		if v.Ahead, v.Shows = false, (time.Time{}); v.Copy && v.Made == 0 {
-			v.Made = int64(v.Stamp.Major) // so that the copy can be deleted, though the volume is not orch's
+		if v.AwaitsDemotion, v.SnapshotTime = false, (time.Time{}); v.Replica && v.Incarnation == 0 {
+			v.Incarnation = int64(v.Stamp.Major) // so that the copy can be deleted, though the volume is not orch's
 		}
-		v.Later = v.Copy && e.Sent.IsZero()
+		v.Diverged = v.Replica && e.Sent.IsZero()
 		next = append(next, v)
 	}
 	_, _ = f.storeVolumes(next...) // if too few disks have them, they are in the table of this node all the same

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // When a user removes a named volume, its record is removed first. The nodes on its engine see that
@@ -24,18 +25,18 @@ const discardPause = 5 * time.Second
 
 // discard is a removed volume of this node's engine.
 type discard struct {
-	made    int64     // as in VolumeCopy
+	made    int64     // as in Volume
 	retryAt time.Time // zero if the engine does not have it any more
 }
 
 // Discard deletes a removed volume with its data, if the engine still has it.
 type Discard struct {
-	Volume     VolumeKey
-	Made       int64 // as in VolumeCopy: the engine may have another volume of that name by now
-	Unfinished bool  // as in VolumeCopy
+	Volume     record.VolumeKey
+	Made       int64 // as in Volume: the engine may have another volume of that name by now
+	Unfinished bool  // as in Volume
 }
 
-func discardOf(v *VolumeCopy) Discard { return Discard{v.Key, v.Made, v.Unfinished} }
+func discardOf(v *record.Volume) Discard { return Discard{v.Key, v.Incarnation, v.Unfinished} }
 
 func (a Discard) effect() DeleteVolume { return DeleteVolume{a.Volume.Name, a.Made, a.Unfinished} }
 
@@ -43,24 +44,24 @@ func (a Discard) String() string { return "delete volume " + a.Volume.Name }
 
 // discard lists the removed volumes that the engine may still have.
 func (m *Manager) discard(now time.Time) (out []Action) {
-	var late []*VolumeCopy
+	var late []*record.Volume
 	for k, v := range m.index.copies {
 		d := m.discards[k]
-		deleted := d != nil && d.made == v.Made && d.retryAt.IsZero()
+		deleted := d != nil && d.made == v.Incarnation && d.retryAt.IsZero()
 		switch {
-		case k.Engine != m.engine || v.Made == 0:
+		case k.Engine != m.engine || v.Incarnation == 0:
 		case !v.Removed && deleted: // another node took it back, and did not know yet that it is gone
 			late = append(late, v)
-		case !v.Removed, deleted, d != nil && d.made == v.Made && now.Before(d.retryAt), m.index.missedBy(v) != nil:
+		case !v.Removed, deleted, d != nil && d.made == v.Incarnation && now.Before(d.retryAt), m.index.missedBy(v) != nil:
 		default:
-			m.discards[k] = &discard{v.Made, now.Add(discardPause)}
+			m.discards[k] = &discard{v.Incarnation, now.Add(discardPause)}
 			out = append(out, discardOf(v))
 		}
 	}
-	maps.DeleteFunc(m.discards, func(k VolumeKey, _ *discard) bool { return m.index.copies[k] == nil })
-	slices.SortFunc(late, byUse)
+	maps.DeleteFunc(m.discards, func(k record.VolumeKey, _ *discard) bool { return m.index.copies[k] == nil })
+	slices.SortFunc(late, record.PrimaryFirst)
 	for _, v := range late {
-		m.host.Put(m.writer.deleted(v).record, now)
+		m.host.Put(m.writer.Deleted(v).Record, now)
 	}
 	slices.SortFunc(out, func(a, b Action) int { return cmp.Compare(a.String(), b.String()) })
 	return out
@@ -68,13 +69,13 @@ func (m *Manager) discard(now time.Time) (out []Action) {
 
 // missedBy returns a job that mounts a removed volume, and that the node which removed it did not know. It
 // returns nil if there is none.
-func (x *index) missedBy(v *VolumeCopy) *JobRecord {
-	if !v.Removed || v.Made == 0 || v.Unused || v.Copy {
+func (x *index) missedBy(v *record.Volume) *record.Job {
+	if !v.Removed || v.Incarnation == 0 || v.Unused || v.Replica {
 		return nil
 	}
-	var first *JobRecord
+	var first *record.Job
 	for _, j := range x.jobs {
-		if !j.Removed && (first == nil || j.Spec.Name < first.Spec.Name) && j.Spec.Mounts(v.Key.Name) && !slices.Contains(j.Without, v.Made) {
+		if !j.Removed && (first == nil || j.Spec.Name < first.Spec.Name) && j.Spec.Mounts(v.Key.Name) && !slices.Contains(j.RemovedVolumes, v.Incarnation) {
 			first = j
 		}
 	}
@@ -83,21 +84,21 @@ func (x *index) missedBy(v *VolumeCopy) *JobRecord {
 
 // takeBack undoes the removals of volumes whose jobs this node coordinates, if they did not know of these jobs.
 func (m *Manager) takeBack(w *World) {
-	var missed []*VolumeCopy
+	var missed []*record.Volume
 	for _, v := range m.index.copies {
 		if j := m.index.missedBy(v); j != nil && w.Coordinator(j) == m.self {
 			missed = append(missed, v)
 		}
 	}
-	slices.SortFunc(missed, byUse)
+	slices.SortFunc(missed, record.PrimaryFirst)
 	for _, v := range missed {
 		next := *v
 		next.Removed, next.Unfinished, next.Stamp = false, false, m.writer.First(v.Stamp.Major+1)
-		if len(m.index.volumes[v.Key.Name]) > 0 && !m.index.othersMount(SlotKey{}, v.Key) {
+		if len(m.index.volumes[v.Key.Name]) > 0 && !m.index.othersMount(record.SlotKey{}, v.Key) {
 			next.Stamp.Major = uint64(m.index.newVolume(v.Key, w.Now)) // tasks go on with the other copy
 		}
 		m.log.WithField("volume", v.Key.Name).WithField("job", m.index.missedBy(v).Spec.Name).Warn("a volume was removed on a node that did not know of its job: keeping it")
-		m.host.Put(next.record, w.Now)
+		m.host.Put(next.Record, w.Now)
 	}
 }
 
@@ -105,10 +106,10 @@ func (m *Manager) takeBack(w *World) {
 // delete a moment ago.
 func (m *Manager) Undeleted() (out []Discard) {
 	for k, v := range m.index.copies {
-		if !v.Removed || k.Engine != m.engine || v.Made == 0 || m.index.missedBy(v) != nil {
+		if !v.Removed || k.Engine != m.engine || v.Incarnation == 0 || m.index.missedBy(v) != nil {
 			continue
 		}
-		if d := m.discards[k]; d == nil || d.made != v.Made || !d.retryAt.IsZero() {
+		if d := m.discards[k]; d == nil || d.made != v.Incarnation || !d.retryAt.IsZero() {
 			out = append(out, discardOf(v))
 		}
 	}
@@ -120,18 +121,18 @@ func (m *Manager) noteDiscarded(a Discard, now time.Time) {
 	if d := m.discards[a.Volume]; d != nil && d.made == a.Made {
 		d.retryAt = time.Time{}
 	}
-	if v := m.index.volume(a.Volume); v != nil && v.Removed && v.Made == a.Made {
-		m.host.Put(m.writer.deleted(v).record, now)
+	if v := m.index.volume(a.Volume); v != nil && v.Removed && v.Incarnation == a.Made {
+		m.host.Put(m.writer.Deleted(v).Record, now)
 	}
 }
 
 // WithdrawVolume returns the records that remove a volume which orch has made in vain. Whole data in it are set aside.
 func (m *Manager) WithdrawVolume(name string, now time.Time) ([]gossip.Record, error) {
-	var out []*VolumeCopy
+	var out []*record.Volume
 	for _, v := range m.index.volumes[name] {
-		out = append(out, m.writer.withdrawalOf(v))
+		out = append(out, m.writer.Withdraw(v))
 	}
-	return volumeRecords(out, now)
+	return record.EncodeVolumes(out, now)
 }
 
 // RemoveVolume returns the records that remove a named volume from the node, or from all nodes if
@@ -142,7 +143,7 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 			WithHint("ask a node of the latest release, or upgrade this one")
 	}
 	w, by := m.host.World(now), m.index.jobsWith(name)
-	var out []*VolumeCopy
+	var out []*record.Volume
 	for _, v := range m.index.volumes[name] {
 		if node != "" && !slices.Contains(w.nodesWith(v), node) {
 			continue
@@ -151,14 +152,14 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 			return nil, api.Errorf(api.VolumeInUse, "volume %s is used by %s", name, strings.Join(by, ", ")).
 				WithHint(reason.TryRemoveJob)
 		}
-		gone := m.writer.removalOf(v)
+		gone := m.writer.Remove(v)
 		gone.Unused = v.Unused || len(by) > 0
 		out = append(out, gone)
 	}
 	if len(out) == 0 {
 		return nil, volumeNotFound(name)
 	}
-	return volumeRecords(out, now)
+	return record.EncodeVolumes(out, now)
 }
 
 // discard deletes a removed volume.

@@ -36,13 +36,13 @@
 //
 // All nodes have the same table (package gossip). These are its keys:
 //
-//	j/NAME              a job:        [JobRecord]
-//	a/NAME/LIFE/SLOT    a slot:       [Assignment], which node has it and how the attempt stands
-//	m/ID                a member:     [MemberRecord]
-//	h/NAME/SLOT         a home:       [Home], which node has the data of a slot
-//	v/NAME/ENGINE       a volume:     [VolumeCopy], a named volume on one container engine
-//	s/NAME              a secret:     [Secret], whose values are sealed
-//	e/NAME              earlier runs: [Runs], how the runs of a batch job before this one have ended
+//	j/NAME              a job:        [record.Job]
+//	a/NAME/LIFE/SLOT    a slot:       [record.Assignment], which node has it and how the attempt stands
+//	m/ID                a member:     [record.Member]
+//	h/NAME/SLOT         a home:       [record.Pin], which node has the data of a slot
+//	v/NAME/ENGINE       a volume:     [record.Volume], a named volume on one container engine
+//	s/NAME              a secret:     [record.Secret], whose values are sealed
+//	e/NAME              earlier runs: [record.Runs], how the runs of a batch job before this one have ended
 //
 // The greater stamp wins when two records of one key meet. A stamp has four parts, compared in this
 // order:
@@ -61,7 +61,7 @@
 //     that name. Slots and containers carry the life too. Without it, a node that comes back after
 //     days would take the containers of a removed job for those of the new one.
 //   - A job with a schedule begins a new life with each run, whose number is the time at which the run was due.
-//     A write of a user to the life before is repeated, if the run was made without knowing of it: see [Timer].
+//     A write of a user to the life before is repeated, if the run was made without knowing of it: see [record.Timer].
 //     A life cannot go back, so after a run by a clock that was ahead, the timer has the time of the last run.
 //   - A removal wins over every other write to the same life, also over one made at the same time
 //     on the other side of a partition. To get the job back, create it again.
@@ -87,7 +87,7 @@
 //     still runs. It counts as served for ever, whichever node dies.
 //   - An owner says stopped only when the engine says that the container is gone. Otherwise another
 //     node could start the task while the old copy still writes.
-//   - An old copy stops when the one that replaces it is good, see [Earlier], not when that is
+//   - An old copy stops when the one that replaces it is good, see [record.Earlier], not when that is
 //     accepted. Otherwise nothing would serve the slot while an image is pulled, or if the new
 //     version of a job crashes. Where there must never be two copies, the old one stops first: but
 //     not before the new image has been fetched.
@@ -124,6 +124,6 @@
 //
 // In a partition both sides keep a job running, so a task can run twice until the partition heals.
 // A job can ask for "freeze" instead, and a batch job without restarts runs each task at most once:
-// see [Taker]. It is not possible to place several tasks all together or not at all, and a large
+// see [record.Awarder]. It is not possible to place several tasks all together or not at all, and a large
 // task can wait long while small ones take what becomes free.
 package core

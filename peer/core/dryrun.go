@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // DryRun returns a job as a change would make it, with a plan of what would happen to its tasks,
@@ -23,7 +24,7 @@ func (c *Core) DryRun(ch Change, now time.Time) (api.Job, bidding.Lot, error) {
 		next, plan.Action = old, "unchanged"
 	case old == nil || old.Removed:
 		plan.Action = "create"
-	case next.Life() != old.Life():
+	case next.Incarnation() != old.Incarnation():
 		plan.Action = "replace"
 	}
 	w := c.world(now)
@@ -41,7 +42,7 @@ func (c *Core) DryRun(ch Change, now time.Time) (api.Job, bidding.Lot, error) {
 	if old != nil && !old.Removed {
 		job.ETag = old.ETag
 	}
-	a := Auction{Job: ch.Name, Life: next.Life(), Reason: "dry run"}
+	a := Auction{Job: ch.Name, Life: next.Incarnation(), Reason: "dry run"}
 	for _, s := range plan.Slots {
 		if s.Action == "create" || s.Action == "move" {
 			id, _ := api.ParseTaskID(s.Task) // planned made the id
@@ -58,10 +59,10 @@ func (c *Core) DryRun(ch Change, now time.Time) (api.Job, bidding.Lot, error) {
 }
 
 // stopped lists the slots that run and that j does not want.
-func (w *World) stopped(j *JobRecord) []api.PlanSlot {
+func (w *World) stopped(j *record.Job) []api.PlanSlot {
 	var out []api.PlanSlot
 	for k, a := range w.index.slots[j.Spec.Name] {
-		if !a.State.Final() && (k.Life != j.Life() || !w.Wants(j, k.Slot)) && w.Node(a.Owner()).Alive {
+		if !a.State.Final() && (k.Incarnation != j.Incarnation() || !w.Wants(j, k.Slot)) && w.Node(a.Owner()).Alive {
 			out = append(out, api.PlanSlot{Task: k.String(), Action: "stop", From: a.Owner(), FromName: w.NameOf(a.Owner())})
 		}
 	}
@@ -72,7 +73,7 @@ func (w *World) stopped(j *JobRecord) []api.PlanSlot {
 }
 
 // planned lists the slots that j wants, and what would happen to each.
-func (w *World) planned(j *JobRecord) []api.PlanSlot {
+func (w *World) planned(j *record.Job) []api.PlanSlot {
 	var out []api.PlanSlot
 	for i := range w.Wanted(j) {
 		k := j.Slot(i)
@@ -103,7 +104,7 @@ func (w *World) FillIn(job api.Job, result bidding.Result) {
 			bySlot[s.Task] = s
 		}
 	}
-	name := func(slot int) string { return SlotKey{Job: job.Name, Slot: slot}.String() }
+	name := func(slot int) string { return record.SlotKey{Job: job.Name, Slot: slot}.String() }
 	for _, placed := range result.Placed {
 		s := bySlot[name(placed.Slot)]
 		s.Node, s.NodeName, s.Score, s.StopFirst = placed.Node, w.NameOf(placed.Node), placed.Score, placed.StopFirst

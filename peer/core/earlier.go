@@ -5,52 +5,26 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// When an attempt at a slot replaces another, the earlier container goes on until the new one is
-// good: it runs, is healthy and, if the job was changed, has done so for Job.Update.Monitor. If the
-// new one fails, the earlier one stays. The record of the slot is about the last attempt, but names
-// the earlier one too, so that all nodes know what serves the slot. The owner of the new attempt writes
-// that name when it accepts the award. Once the new attempt has ended, only the node with the
-// earlier copy writes the record, since only that node sees the copy end.
-
-// Earlier is an attempt that serves a slot although another one has followed it.
-type Earlier struct {
-	Epoch       uint64     `json:"epoch"`
-	Node        api.NodeID `json:"node"`
-	Hash        string     `json:"template_hash,omitempty"`
-	ContainerID string     `json:"container_id"`
-	StartedAt   time.Time  `json:"started_at,omitzero"` // zero while it does not run, and is to be started again
-	Listens     string     `json:"listens,omitempty"`   // as in Assignment
-	HealthyAt   time.Time  `json:"healthy_at,omitzero"` // as in Assignment
-}
-
 // earlierOf returns the attempt that serves a slot when another one is accepted, or nil. The record
 // of the slot is a, or nil.
-func (w *World) earlierOf(a *Assignment) *Earlier {
+func (w *World) earlierOf(a *record.Assignment) *record.Earlier {
 	switch {
-	case a == nil || a.Unread:
+	case a == nil || a.Unreadable:
 		return nil
 	case a.State != api.Running, a.Replaces != "" && a.Earlier != nil:
 		return a.Earlier
 	case !w.Node(a.Owner()).Up():
 		return nil
 	}
-	return &Earlier{Epoch: a.Ran(), Node: a.Owner(), Hash: a.Hash, ContainerID: a.ContainerID, StartedAt: a.StartedAt, Listens: a.Listens, HealthyAt: a.HealthyAt}
-}
-
-// takeOver notes that the attempt runs in the container of the copy before it, which has worked since longer ago.
-func (a *Assignment) takeOver(h *runtime.Container) {
-	if e := a.Earlier; e != nil && e.ContainerID == h.ID {
-		if a.Earlier = nil; a.Health == runtime.Healthy && !e.HealthyAt.IsZero() {
-			a.HealthyAt = e.HealthyAt
-		}
-	}
+	return &record.Earlier{Epoch: a.Ran(), Node: a.Owner(), Hash: a.Hash, ContainerID: a.ContainerID, StartedAt: a.StartedAt, Listens: a.Listens, HealthyAt: a.HealthyAt}
 }
 
 // Earlier returns the attempt that serves slot k of j beside the last one, or nil.
-func (w *World) Earlier(j *JobRecord, k SlotKey) *Earlier {
+func (w *World) Earlier(j *record.Job, k record.SlotKey) *record.Earlier {
 	a := w.Slots(k)
 	if a == nil || a.Earlier == nil || a.Earlier.StartedAt.IsZero() || !w.Wants(j, k.Slot) || w.Node(a.Earlier.Node).At(w.Now, time.Duration(j.Spec.FailoverAfter)) == Gone {
 		return nil
@@ -59,24 +33,24 @@ func (w *World) Earlier(j *JobRecord, k SlotKey) *Earlier {
 }
 
 // whyUnproven says what an attempt still has to show, or returns nil.
-func (w *World) whyUnproven(j *JobRecord, a *Assignment) *reason.Reason {
-	if !a.unproven() {
+func (w *World) whyUnproven(j *record.Job, a *record.Assignment) *reason.Reason {
+	if !a.Unproven() {
 		return nil
 	}
-	if port := a.unanswered(&j.Spec); port != 0 {
+	if port := a.MissingPort(&j.Spec); port != 0 {
 		return reason.New(reason.AwaitsPort, port)
 	}
 	return reason.New(reason.AwaitsTime, api.Duration(j.Spec.Monitor()))
 }
 
 // showCopy returns e as users see it.
-func (w *World) showCopy(k SlotKey, e *Earlier) *api.Copy {
+func (w *World) showCopy(k record.SlotKey, e *record.Earlier) *api.Copy {
 	if e == nil {
 		return nil
 	}
 	return &api.Copy{
 		Attempt: api.TaskID{Job: k.Job, Index: k.Slot, Epoch: e.Epoch}.String(), Node: e.Node, NodeName: w.NameOf(e.Node),
-		TemplateHash: e.Hash, ContainerID: e.ContainerID, StartedAt: TimeOrNil(e.StartedAt),
+		TemplateHash: e.Hash, ContainerID: e.ContainerID, StartedAt: record.TimeOrNil(e.StartedAt),
 	}
 }
 
@@ -84,9 +58,9 @@ func (w *World) showCopy(k SlotKey, e *Earlier) *api.Copy {
 // good. The record names the copy that serves the slot, and that one is cared for like any task: if it
 // is not healthy any more it is stopped, and if it has ended it is started again. Once a has ended, the record also
 // follows the copy. If two nodes have a copy, it names the first to write.
-func (l *Local) serves(k SlotKey, a *Assignment, held []Held) []Action {
+func (l *Local) serves(k record.SlotKey, a *record.Assignment, held []Held) []Action {
 	e := a.Earlier
-	if a.State == api.Complete || a.good() || !l.wanted(k) || l.Unlisted[l.Jobs[k.Job].Spec.Driver] || e != nil && e.Node != l.Self || e == nil && !a.State.Final() {
+	if a.State == api.Complete || a.Good() || !l.wanted(k) || l.Unlisted[l.Jobs[k.Job].Spec.Driver] || e != nil && e.Node != l.Self || e == nil && !a.State.Final() {
 		return nil
 	}
 	h := l.earlierCopy(k, a, held)
@@ -104,7 +78,7 @@ func (l *Local) serves(k SlotKey, a *Assignment, held []Held) []Action {
 }
 
 // earlierCopy returns the earlier copy on this node that serves a slot, or nil.
-func (l *Local) earlierCopy(k SlotKey, a *Assignment, held []Held) (serving *Held) {
+func (l *Local) earlierCopy(k record.SlotKey, a *record.Assignment, held []Held) (serving *Held) {
 	e, own := a.Earlier, containerOf(a, held)
 	for i := range held {
 		h := &held[i]
@@ -131,7 +105,7 @@ type Again struct {
 
 // startEarlier decides about an earlier copy that has ended. It is started again as the restart policy
 // says.
-func (l *Local) startEarlier(k SlotKey, a *Assignment, held []Held) []Action {
+func (l *Local) startEarlier(k record.SlotKey, a *record.Assignment, held []Held) []Action {
 	e, again, code, ended := a.Earlier, l.Again[k], -1, time.Time{}
 	if again.Epoch != e.Epoch {
 		again = Again{}
@@ -144,7 +118,7 @@ func (l *Local) startEarlier(k SlotKey, a *Assignment, held []Held) []Action {
 		if _, asked := l.StopAsked[h.ID]; !asked {
 			code = h.ExitCode
 		}
-		if !h.StartedAt.IsZero() && ended.Sub(h.StartedAt) >= steady {
+		if !h.StartedAt.IsZero() && ended.Sub(h.StartedAt) >= record.SteadyAfter {
 			again.Count = 0
 		}
 	}
@@ -157,7 +131,7 @@ func (l *Local) startEarlier(k SlotKey, a *Assignment, held []Held) []Action {
 		}
 		return []Action{Serve{Key: k, Epoch: a.Epoch(), Again: again}}
 	}
-	spec := l.Jobs[k.Job].specOf(e.Hash)
+	spec := l.Jobs[k.Job].SpecOf(e.Hash)
 	if spec == nil || l.DrainExpired {
 		return ends(false)
 	}
@@ -182,7 +156,7 @@ func (c *Core) serve(s Serve, now time.Time) {
 	a := *old
 	a.Earlier = nil
 	if h := s.Held; h != nil {
-		a.Earlier = &Earlier{Epoch: h.Labels.Epoch, Node: c.cfg.ID, Hash: h.Labels.TemplateHash, ContainerID: h.ID, StartedAt: h.StartedAt, Listens: a.listensOn(&h.Container)}
+		a.Earlier = &record.Earlier{Epoch: h.Labels.Epoch, Node: c.cfg.ID, Hash: h.Labels.TemplateHash, ContainerID: h.ID, StartedAt: h.StartedAt, Listens: a.ListensOn(&h.Container)}
 		if h.Health == runtime.Healthy {
 			a.Earlier.HealthyAt = now
 		}
@@ -195,6 +169,6 @@ func (c *Core) serve(s Serve, now time.Time) {
 }
 
 // isEarlier reports whether an epoch is that of the earlier copy on this node that a names.
-func (c *Core) isEarlier(a *Assignment, epoch uint64) bool {
+func (c *Core) isEarlier(a *record.Assignment, epoch uint64) bool {
 	return a != nil && a.Earlier != nil && a.Earlier.Node == c.cfg.ID && a.Earlier.Epoch == epoch && a.Epoch() != epoch
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -20,16 +21,16 @@ func TestEarlierCopyGoesOn(t *testing.T) {
 	good := s.Job("web").Hash
 	put(t, s.Core, s.table, replacing(func(j *api.Job) { j.Command = []string{"bad"} })(s.Core), s.now)
 	since := s.now.Add(-time.Minute)
-	failed := core.Assignment{
+	failed := record.Assignment{
 		State: api.Failed, Hash: s.Job("web").Hash, Replaces: good, StartedAt: s.now, Key: s.Job("web").Slot(0), Stamp: gossip.Stamp{Major: 2, Mid: "b", Writer: "b.b1"},
-		Earlier: &core.Earlier{Epoch: 1, Node: "a", Hash: good, ContainerID: "c1", StartedAt: since, HealthyAt: since},
+		Earlier: &record.Earlier{Epoch: 1, Node: "a", Hash: good, ContainerID: "c1", StartedAt: since, HealthyAt: since},
 	}
 	learn(t, s.Core, s.table, &failed, s.now)
 	r := put(t, s.Core, s.table, core.ChangeOf(core.RollBack{Job: "web", ETag: s.Job("web").ETag, Why: "it crashed"}), s.now)
 	award := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 3}}}
 	s.SetContainers([]core.Held{{Driver: "fake", Container: runtime.Container{
 		ID: "c1", State: runtime.Running, StartedAt: since, Health: runtime.Healthy,
-		Labels: runtime.Labels{Job: "web", Life: s.Job("web").Life(), Epoch: 1, Node: "a", Boot: "b1", TemplateHash: good},
+		Labels: runtime.Labels{Job: "web", Life: s.Job("web").Incarnation(), Epoch: 1, Node: "a", Boot: "b1", TemplateHash: good},
 	}}}, nil, s.now)
 	accepted, refusals := s.Accept("b", award, r, nil, s.now)
 	if len(accepted) != 1 {
@@ -50,7 +51,7 @@ func TestEarlierCopyGoesOn(t *testing.T) {
 // says so in the record of the slot, and also when the copy has ended. So users see what serves the
 // slot.
 func TestReconcileServes(t *testing.T) {
-	failed := func(owner api.NodeID, e *core.Earlier) func(*localWorld) {
+	failed := func(owner api.NodeID, e *record.Earlier) func(*localWorld) {
 		return func(w *localWorld) { w.record(3, owner, api.Failed).Earlier = e }
 	}
 	with := func(state runtime.State, change func(*localWorld)) func(*localWorld) {
@@ -59,9 +60,9 @@ func TestReconcileServes(t *testing.T) {
 			w.held("c2", 2, state).Labels.TemplateHash = "old"
 		}
 	}
-	mine, others := &core.Earlier{Epoch: 2, Node: me, ContainerID: "c2", StartedAt: planNow}, &core.Earlier{Epoch: 1, Node: "third", ContainerID: "c1"}
-	known := func(w *localWorld, runs bool, restarts int) *core.Earlier { // its specification is known
-		e := &core.Earlier{Epoch: 2, Node: me, ContainerID: "c2", Hash: w.job.Hash}
+	mine, others := &record.Earlier{Epoch: 2, Node: me, ContainerID: "c2", StartedAt: planNow}, &record.Earlier{Epoch: 1, Node: "third", ContainerID: "c1"}
+	known := func(w *localWorld, runs bool, restarts int) *record.Earlier { // its specification is known
+		e := &record.Earlier{Epoch: 2, Node: me, ContainerID: "c2", Hash: w.job.Hash}
 		w.Again[w.job.Slot(0)] = core.Again{Epoch: 2, Count: restarts, At: w.Now.Add(-time.Second)}
 		if runs {
 			e.StartedAt = planNow

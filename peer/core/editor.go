@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // An Editor makes the records for writes to jobs, secrets and tokens. It writes nothing itself. It is a view of one node at one
@@ -14,8 +15,8 @@ type Editor struct {
 	Name     string // of the node
 	Version  string // of orch on the node
 	OwnPorts []int  // on which the agent listens, so that no job may have them
-	Writer   Writer
-	Zones    Zones
+	Writer   record.Writer
+	Zones    record.Zones
 	Index    *index
 
 	NotReady error         // why the node accepts no writes yet; nil if it does

@@ -5,6 +5,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -35,7 +36,7 @@ type (
 	// Unseal decrypts the values of secrets.
 	Unseal struct {
 		Files  []api.SecretFile
-		Sealed []SealedValue // in the same order
+		Sealed []record.SealedValue // in the same order
 
 		Opened []runtime.SecretFile
 	}

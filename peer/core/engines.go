@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -100,13 +101,13 @@ func (c *Core) anySharer() bool {
 }
 
 // volumesOf lists the records of the volumes of an engine, by name.
-func (c *Core) volumesOf(engine string) (out []*VolumeCopy) {
+func (c *Core) volumesOf(engine string) (out []*record.Volume) {
 	for k, v := range c.index.copies {
 		if k.Engine == engine && !v.Removed {
 			out = append(out, v)
 		}
 	}
-	slices.SortFunc(out, func(a, b *VolumeCopy) int { return strings.Compare(a.Key.Name, b.Key.Name) })
+	slices.SortFunc(out, func(a, b *record.Volume) int { return strings.Compare(a.Key.Name, b.Key.Name) })
 	return out
 }
 
@@ -164,7 +165,7 @@ type Split struct {
 // SplitEngine returns the records for the new id that Compared has returned. A volume that both machines have stays listed on
 // both, and tasks use the one that they have used.
 func (c *Core) SplitEngine(done *Comparison, id string, now time.Time) (s Split, err error) {
-	var before, after []*VolumeCopy
+	var before, after []*record.Volume
 	for _, v := range c.volumesOf(done.Engine) {
 		if !slices.Contains(done.Volumes, v.Key.Name) {
 			return s, api.Errorf(api.Stale, "volume %s was made meanwhile", v.Key.Name)
@@ -172,39 +173,39 @@ func (c *Core) SplitEngine(done *Comparison, id string, now time.Time) (s Split,
 		made, here := done.Here[v.Key.Name]
 		there := done.holder(v.Key.Name)
 		own := *v
-		own.Node, own.Name, own.Key.Engine = c.cfg.ID, c.cfg.Name, id
+		own.Node, own.NodeName, own.Key.Engine = c.cfg.ID, c.cfg.Name, id
 		own.Stamp = c.writer.First(uint64(c.index.newVolume(own.Key, now)))
 		if !c.goesAlong(done, v) {
-			if here && !v.Copy {
-				own.Made = made
+			if here && !v.Replica {
+				own.Incarnation = made
 				before = append(before, spare(own, now))
 			}
 			continue
 		}
-		if v == usedOf(c.index.volumes[v.Key.Name]) {
-			own.Chosen++ // it comes first while both records are there
+		if v == record.PrimaryOf(c.index.volumes[v.Key.Name]) {
+			own.Priority++ // it comes first while both records are there
 		}
 		if here {
-			own.Made = made
+			own.Incarnation = made
 		}
-		left := c.writer.deleted(v) // its engine is to delete nothing
-		if there != "" && !v.Copy {
+		left := c.writer.Deleted(v) // its engine is to delete nothing
+		if there != "" && !v.Replica {
 			left = spare(*v, now)
-			left.Node, left.Name, left.Stamp = there, c.world(now).NameOf(there), c.writer.Next(v.Stamp)
+			left.Node, left.NodeName, left.Stamp = there, c.world(now).NameOf(there), c.writer.Next(v.Stamp)
 		}
 		before, after, s.Names = append(before, &own), append(after, left), append(s.Names, v.Key.Name)
 	}
-	if s.Before, err = volumeRecords(before, now); err == nil {
-		s.After, err = volumeRecords(after, now)
+	if s.Before, err = record.EncodeVolumes(before, now); err == nil {
+		s.After, err = record.EncodeVolumes(after, now)
 	}
 	return s, err
 }
 
 // spare returns the record of a volume that an engine has, and that no task is to start with unless a person says so.
-func spare(v VolumeCopy, now time.Time) *VolumeCopy {
-	out := &VolumeCopy{Node: v.Node, Name: v.Name, Shared: v.Shared, Made: v.Made, Project: v.Project, Driver: v.Driver, Options: v.Options, Key: v.Key, Stamp: v.Stamp}
+func spare(v record.Volume, now time.Time) *record.Volume {
+	out := &record.Volume{Node: v.Node, NodeName: v.NodeName, Shared: v.Shared, Incarnation: v.Incarnation, Project: v.Project, Driver: v.Driver, Options: v.Options, Key: v.Key, Stamp: v.Stamp}
 	if !v.Shared {
-		out.Chosen, out.Until = givenUp, now
+		out.Priority, out.LeftAt = record.GivenUp, now
 	}
 	return out
 }
@@ -220,13 +221,13 @@ func (done *Comparison) holder(volume string) api.NodeID {
 }
 
 // goesAlong reports whether the record of a volume is about this node's engine, and not about another one with the same id.
-func (c *Core) goesAlong(done *Comparison, v *VolumeCopy) bool {
+func (c *Core) goesAlong(done *Comparison, v *record.Volume) bool {
 	ours := func(id api.NodeID) bool { return id == c.cfg.ID || done.Answers[id].Same }
 	made, here := done.Here[v.Key.Name]
 	switch there := done.holder(v.Key.Name) != ""; {
 	case here && there:
 		for _, k := range c.index.mounting(v.Key.Name) { // a task may have gone from one machine to the other
-			if a := c.index.slot(k); a != nil && !v.Copy && !a.StartedAt.IsZero() && (a.Owner() == c.cfg.ID || slices.Contains(done.With, a.Owner())) {
+			if a := c.index.slot(k); a != nil && !v.Replica && !a.StartedAt.IsZero() && (a.Owner() == c.cfg.ID || slices.Contains(done.With, a.Owner())) {
 				return ours(a.Owner())
 			}
 		}
@@ -234,6 +235,6 @@ func (c *Core) goesAlong(done *Comparison, v *VolumeCopy) bool {
 	case there:
 		return false
 	default: // its node may be an earlier one on this machine, or a third machine that is away
-		return ours(v.Node) || here && made == v.Made && !slices.Contains(done.With, v.Node)
+		return ours(v.Node) || here && made == v.Incarnation && !slices.Contains(done.With, v.Node)
 	}
 }

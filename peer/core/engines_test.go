@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // Nodes with one engine id: the first has joined before this one, and the third is away.
@@ -24,18 +25,18 @@ const (
 // sharingID returns a node whose engine has the id of another one's, with the volume data on record for that id as written by a node.
 func sharingID(t *testing.T, now time.Time, writer api.NodeID, member bool) (*core.Core, *gossip.Table) {
 	t.Helper()
-	record := func(key, value string, life uint64) gossip.Record {
+	rec := func(key, value string, life uint64) gossip.Record {
 		return gossip.Record{Key: key, Value: []byte(value), Stamp: gossip.Stamp{Major: life, Minor: 1, Writer: "w"}}
 	}
 	recs := []gossip.Record{
-		record(core.MemberKey(firstOfID), `{"name":"first","engine":"TEMPLATE"}`, 1),
-		record("v/data/"+sharedID, fmt.Sprintf(`{"node":%q,"name":"writer","made":7,"driver":"local"}`, writer), 7),
+		rec(record.MemberKey(firstOfID), `{"name":"first","engine":"TEMPLATE"}`, 1),
+		rec("v/data/"+sharedID, fmt.Sprintf(`{"node":%q,"name":"writer","made":7,"driver":"local"}`, writer), 7),
 	}
 	if member {
-		recs = append(recs, record(core.MemberKey(ownOfID), `{"name":"own","engine":"TEMPLATE"}`, 2))
+		recs = append(recs, rec(record.MemberKey(ownOfID), `{"name":"own","engine":"TEMPLATE"}`, 2))
 	}
 	all := []members.Member{{ID: string(ownOfID), Boot: "b1", Status: members.Alive}, {ID: string(firstOfID), Boot: "b2", Status: members.Alive, Tags: map[string]string{"n": "first"}}}
-	table := gossip.NewTable(core.Rules())
+	table := gossip.NewTable(record.Rules())
 	c := core.New(core.Config{Zones: time.LoadLocation, ID: ownOfID, Boot: "b1", Name: "own", Fresh: true, Started: now, Around: lone{table, &all}, Log: testkit.Quiet()})
 	c.Take(now, table.Load(now, recs...).Changed, nil)
 	c.SetEngine(sharedID)
@@ -94,7 +95,7 @@ func TestEngineIsSplit(t *testing.T) {
 				due.Here["data"] = tt.here
 			}
 			id, keeper := c.Compared(due)
-			if !core.ValidEngine(id) || id == sharedID || keeper != firstOfID {
+			if !record.ValidEngine(id) || id == sharedID || keeper != firstOfID {
 				t.Fatalf("got the id %q and the keeper %s, want a new id and the first node", id, keeper)
 			}
 			split, err := c.SplitEngine(due, id, now)

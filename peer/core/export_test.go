@@ -7,13 +7,14 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // Unexported functions that tests call.
 var (
-	ETag            = etag
-	RanAs           = ranAs
-	SameMember      = (*MemberRecord).same
+	ETag            = record.Etag
+	RanAs           = record.PinMid
+	SameMember      = (*record.Member).Same
 	LabelStamp      = (*Local).labelStamp
 	EncodeResources = encodeResources
 	DecodeResources = decodeResources
@@ -25,31 +26,31 @@ func (c *Core) Report(r Report, now time.Time)     { c.report(r, now) }
 func (c *Core) Starting(s Start, now time.Time)    { c.noteStarting(s, now) }
 func (c *Core) Discarded(a Discard, now time.Time) { c.volumes.noteDiscarded(a, now) }
 
-func (c *Core) Keep(k SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
+func (c *Core) Keep(k record.SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
 	return c.homeRecord(k, epoch, local, shared, now)
 }
 
-func (c *Core) VolumesToMake(k SlotKey, epoch uint64, now time.Time) ([]ToMake, error) {
+func (c *Core) VolumesToMake(k record.SlotKey, epoch uint64, now time.Time) ([]ToMake, error) {
 	return c.volumesToMake(k, epoch, now)
 }
 
 func (c *Core) RecordVolumes(made []Made, now time.Time) ([]gossip.Record, error) {
-	return volumeRecords(c.recordVolumes(made), now)
+	return record.EncodeVolumes(c.recordVolumes(made), now)
 }
 
-func (c *Core) Withdraw(k SlotKey, made []Made, now time.Time) []gossip.Record {
-	recs, _ := volumeRecords(c.withdrawVolumes(k, made), now)
+func (c *Core) Withdraw(k record.SlotKey, made []Made, now time.Time) []gossip.Record {
+	recs, _ := record.EncodeVolumes(c.withdrawVolumes(k, made), now)
 	return recs
 }
 
 // RemovedMid is the middle part of the stamp of a removed job or member.
-const RemovedMid = removedMid
+const RemovedMid = record.RemovedMid
 
 // Timing and limits that tests wait for.
 const (
-	LogsKept    = logsKept
-	ExitedKept  = exitedKept
-	Steady      = steady
+	LogsKept    = record.LogsKept
+	ExitedKept  = record.ExitedKept
+	Steady      = record.SteadyAfter
 	PatienceMin = patienceMin
 	PatienceVar = patienceVar
 )
@@ -69,22 +70,22 @@ func (x Index) Apply(r gossip.Record) bool { return x.x.apply(r, time.Time{}) }
 func (x Index) Drop(key string) { x.x.drop(key) }
 
 // Job is what the index has of a job, or nil.
-func (x Index) Job(name string) *JobRecord { return x.x.jobs[name] }
+func (x Index) Job(name string) *record.Job { return x.x.jobs[name] }
 
 // Unread reports whether the job's latest record cannot be read.
 func (x Index) Unread(name string) bool { return !x.x.canRead(name) }
 
 // Slot is what the index has of a slot, or nil.
-func (x Index) Slot(k SlotKey) *Assignment { return x.x.slot(k) }
+func (x Index) Slot(k record.SlotKey) *record.Assignment { return x.x.slot(k) }
 
 // Home is what the index has of where the data of a slot is, or nil.
-func (x Index) Home(k HomeKey) *Home { return x.x.home(k) }
+func (x Index) Home(k record.PinKey) *record.Pin { return x.x.home(k) }
 
 // Member is what the index has of a member, or nil.
-func (x Index) Member(id api.NodeID) *MemberRecord { return x.x.members[id] }
+func (x Index) Member(id api.NodeID) *record.Member { return x.x.members[id] }
 
 // Jobs lists the jobs that are not removed, by name.
-func (x Index) Jobs() []*JobRecord { return x.x.sortedJobs() }
+func (x Index) Jobs() []*record.Job { return x.x.sortedJobs() }
 
 // Sizes counts jobs, names with slots, and members.
 func (x Index) Sizes() (jobs, slots, members int) {
@@ -99,4 +100,3 @@ func ClockOff(others ...time.Duration) time.Duration {
 
 // Contacts counts the nodes that c remembers something about.
 func Contacts(c *Core) int { return len(c.contacts) }
-

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -41,7 +42,7 @@ type nodeFlow struct {
 
 	// These are for a flow that starts a task.
 	start    Start
-	job      *JobRecord       // as it was when the flow began: it can leave the table meanwhile; nil for other flows
+	job      *record.Job      // as it was when the flow began: it can leave the table meanwhile; nil for other flows
 	secrets  []api.SecretFile // likewise
 	slowAt   time.Time        // when the other nodes are told that the task starts; zero is never
 	unwanted bool             // nobody wants the task any more
@@ -81,7 +82,7 @@ func (c *Core) flow(body func(*nodeFlow)) *nodeFlow {
 
 // flowOn returns a flow that works on the containers of a slot. Until it is over, nothing else is
 // decided about them.
-func (c *Core) flowOn(k SlotKey, body func(*nodeFlow)) *nodeFlow {
+func (c *Core) flowOn(k record.SlotKey, body func(*nodeFlow)) *nodeFlow {
 	c.beginWork(k)
 	return c.flow(func(f *nodeFlow) {
 		body(f)
@@ -151,8 +152,8 @@ func (f *Flow) store(recs ...gossip.Record) (greater bool, err error) {
 }
 
 // storeVolumes is store for copies of volumes, of which there may be none.
-func (f *Flow) storeVolumes(all ...*VolumeCopy) (greater bool, err error) {
-	recs, err := volumeRecords(all, f.now)
+func (f *Flow) storeVolumes(all ...*record.Volume) (greater bool, err error) {
+	recs, err := record.EncodeVolumes(all, f.now)
 	if err != nil || len(recs) == 0 {
 		return false, err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // A job can leave the table while its task starts, as when it is set aside after a partition. The start goes on to its
@@ -22,7 +23,7 @@ func TestStartWithoutItsJob(t *testing.T) {
 	spec.Name, spec.Driver = "shop", "fake"
 	c.Load(create(t, elsewhere, table, spec, now))
 	k := c.Job("shop").Slot(0)
-	a := core.Assignment{State: api.Accepted, Hash: c.Job("shop").Hash, Key: k, Stamp: gossip.Stamp{Major: 1, Mid: "a", Writer: "a.b1"}}
+	a := record.Assignment{State: api.Accepted, Hash: c.Job("shop").Hash, Key: k, Stamp: gossip.Stamp{Major: 1, Mid: "a", Writer: "a.b1"}}
 	r, err := a.Record(now)
 	if err != nil {
 		t.Fatal(err)
@@ -34,7 +35,7 @@ func TestStartWithoutItsJob(t *testing.T) {
 	var got []string
 	for e := f.Resume(nil, now); e != nil; e = f.Resume(nil, now) {
 		got = append(got, fmt.Sprintf("%T", e))
-		c.Take(now, nil, []string{core.JobPrefix + "shop"})
+		c.Take(now, nil, []string{record.JobPrefix + "shop"})
 		if c.Job("shop") != nil {
 			t.Fatal("the job is still there")
 		}

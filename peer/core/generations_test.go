@@ -5,34 +5,34 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // Two writes to a job conflict if the one that wins was made without knowing the other, as in a
 // partition. Users are told, since one of the changes is lost.
 func TestConflicting(t *testing.T) {
-	at := func(life, version uint64, writer string) *core.JobRecord {
+	at := func(life, version uint64, writer string) *record.Job {
 		j := planJob("web", 1)
 		j.Stamp.Major, j.Stamp.Minor, j.Stamp.Writer, j.ETag = life, version, writer, writer
 		return j
 	}
-	newLife := func(life uint64, from *core.JobRecord) *core.JobRecord {
+	newLife := func(life uint64, from *record.Job) *record.Job {
 		j := at(life, 1, "w")
-		j.Previous = &api.Job{Generation: from.Version(), ETag: from.ETag, CreatedAt: time.UnixMilli(from.Life())}
+		j.Previous = &api.Job{Generation: from.Version(), ETag: from.ETag, CreatedAt: time.UnixMilli(from.Incarnation())}
 		return j
 	}
-	keyed := func(j *core.JobRecord, keys ...string) *core.JobRecord {
+	keyed := func(j *record.Job, keys ...string) *record.Job {
 		for _, k := range keys {
-			j.Keys = append(j.Keys, core.UsedKey{Key: k})
+			j.Keys = append(j.Keys, record.UsedKey{Key: k})
 		}
 		return j
 	}
-	removed := func(j *core.JobRecord) *core.JobRecord {
+	removed := func(j *record.Job) *record.Job {
 		j.Removed = true
 		return j
 	}
 	for what, tt := range map[string]struct {
-		lost, won *core.JobRecord
+		lost, won *record.Job
 		want      bool
 	}{
 		"a new job":                       {nil, at(7, 1, "a"), false},
@@ -51,7 +51,7 @@ func TestConflicting(t *testing.T) {
 		"a new life, made from another write of the same version": {at(7, 2, "a"), newLife(8, at(7, 2, "b")), true},
 		"a new life, made from an earlier life":                   {at(7, 1, "a"), newLife(8, at(6, 4, "b")), true},
 	} {
-		if got := core.Conflicting(tt.lost, tt.won); got != tt.want {
+		if got := record.Conflicting(tt.lost, tt.won); got != tt.want {
 			t.Errorf("%s: got %v, want %v", what, got, tt.want)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -17,7 +18,7 @@ import (
 
 // Wants reports whether slot i of j should be running or complete now. Of a global job, that depends
 // on the node of the slot.
-func (w *World) Wants(j *JobRecord, i int) bool {
+func (w *World) Wants(j *record.Job, i int) bool {
 	if !j.Wants(i) || !j.Lifecycle().Global {
 		return j.Wants(i)
 	}
@@ -26,7 +27,7 @@ func (w *World) Wants(j *JobRecord, i int) bool {
 }
 
 // Wanted yields the slots that j wants now, in order.
-func (w *World) Wanted(j *JobRecord) iter.Seq[int] {
+func (w *World) Wanted(j *record.Job) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		if !j.Lifecycle().Global {
 			for i := 0; j.Wants(i) && yield(i); i++ {
@@ -44,8 +45,8 @@ func (w *World) Wanted(j *JobRecord) iter.Seq[int] {
 // wantsOn reports whether the global job j wants a task on n. Runs means that one runs there, whatever
 // its record says. A node that does not take new tasks, or cannot run them, keeps the one that it has.
 // If a task has failed, its node tries again, and users are told if it cannot.
-func (w *World) wantsOn(j *JobRecord, n *Node, runs bool) bool {
-	if n.At(w.Now, j.failover()) == Gone || n.Moving() || w.misfit(j, n) != nil {
+func (w *World) wantsOn(j *record.Job, n *Node, runs bool) bool {
+	if n.At(w.Now, j.FailoverAfter()) == Gone || n.Moving() || w.misfit(j, n) != nil {
 		return false
 	}
 	a := w.Slots(j.Slot(api.NodeIndex(n.ID)))
@@ -109,7 +110,7 @@ func (c *Core) unwantedHere(w *World) map[string]bool {
 }
 
 // possibleSlots yields every slot that j may have on a node that is known.
-func (x *index) possibleSlots(j *JobRecord) iter.Seq[int] {
+func (x *index) possibleSlots(j *record.Job) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		if !j.Lifecycle().Global {
 			for i := range j.Spec.Replicas {

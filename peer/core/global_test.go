@@ -7,13 +7,14 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // A global job wants a task on each node that may run it.
 func TestGlobalJobWants(t *testing.T) {
 	const id = api.NodeID("12D3KooW8Qm3vT4kabc")
 	dies := func(n *core.Node) { n.Alive, n.State, n.AbsentSince = false, "", planNow.Add(-time.Minute) }
-	cordon := func(n *core.Node) { n.Record = &core.MemberRecord{Cordoned: true} }
+	cordon := func(n *core.Node) { n.Record = &record.Member{Cordoned: true} }
 	for _, tt := range []struct {
 		name   string
 		node   func(*core.Node)
@@ -32,7 +33,7 @@ func TestGlobalJobWants(t *testing.T) {
 		{"a task failed on a cordoned node", cordon, api.Failed, true},
 		{"the node does not have the driver", func(n *core.Node) { n.Drivers = nil }, "", false},
 		{"the node cannot use the driver any more", func(n *core.Node) { n.Drivers = nil }, api.Running, true},
-		{"the node does not meet a constraint", func(n *core.Node) { n.Record = &core.MemberRecord{Labels: map[string]string{"zone": "us"}} }, api.Running, false},
+		{"the node does not meet a constraint", func(n *core.Node) { n.Record = &record.Member{Labels: map[string]string{"zone": "us"}} }, api.Running, false},
 		{"the node does not read the job", func(n *core.Node) { n.Reads = 0 }, "", false},
 		{"the node is starting", func(n *core.Node) { n.State = core.StateStarting }, "", false},
 	} {

@@ -8,34 +8,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
-
-// A volume with copies on other nodes has one home: the node that tasks write on. If it is lost, a node with a copy becomes the
-// home, see takeover.go. There must never be two homes that write. So a home writes only while enough members have promised it
-// the volume. The record of the volume has a [Guard], which says whose promises count.
-//
-//   - A home needs the promises of half of these members, and a node that takes over those of more than half. So some member
-//     would have to promise the volume to both.
-//   - A member promises a volume to one of them at a time. The home counts from when it asked, so it has stopped its tasks
-//     before the member promises the volume to another node. This needs no clocks that agree.
-//   - An answer counts only if both have the same record of the volume. So once more than half know of the new home, the earlier
-//     one never gets half again, however long it was away.
-//   - A member that restarts forgets its promises. For as long as one lasts, it therefore promises nothing to a node that takes
-//     over. A home goes on: nobody else can have had more than half, or they would know of the other home.
-//   - Members join and leave, and not all hear of that at once. So only the home changes whose promises count. Until half of the
-//     old and half of the new ones know, a home needs half of the old ones, and a node that takes over more than half of both.
-//   - A removed member is gone for good, as whoever removes it says. If all others have promised, nobody is left who could have
-//     promised the volume to another node.
-//   - An agent that is stopped for a while, or dead, cannot stop its tasks. They end when their lease does, see lease.go.
-
-// Guard says which members decide about the home of a volume, and for how long. Only the home changes it. A volume without a Guard
-// stays with its home, since that alone decides.
-type Guard struct {
-	Voters []api.NodeID `json:"voters"`
-	Before []api.NodeID `json:"before,omitempty"` // who decided before, until enough members know the new ones
-	For    api.Duration `json:"for"`              // how long a promise lasts
-	Taken  bool         `json:"taken,omitempty"`  // the home has taken over, and still needs more than half
-}
 
 const mostVoters = 15 // more members would only mean more questions
 
@@ -44,11 +18,6 @@ const renewPause = 10 * time.Second // between two questions of a home, at most
 const renewSoon = time.Second // the same while it needs promises soon
 
 const renewShare = 12 // of the time of a promise is between two questions
-
-const marginShare = 4 // of that time before its end, the tasks are stopped
-
-// margin is how long before the end of a promise nobody may rely on it any more.
-func (g *Guard) margin() time.Duration { return time.Duration(g.For) / marginShare }
 
 // Plea asks a member to promise a volume.
 type Plea struct {
@@ -73,13 +42,13 @@ func (m *Manager) Promise(from api.NodeID, pleas []Plea, now time.Time) (out []s
 	maps.DeleteFunc(m.promised, func(_ string, p promise) bool { return !now.Before(p.until) })
 	engine := w.Node(from).Engine()
 	for _, p := range pleas {
-		home := usedOf(m.index.volumes[p.Volume])
-		if engine == "" || home == nil || home.Guard == nil || home.Stamp != p.Stamp || !m.mayPromise(w, engine, home, p.Takes) {
+		home := record.PrimaryOf(m.index.volumes[p.Volume])
+		if engine == "" || home == nil || home.Quorum == nil || home.Stamp != p.Stamp || !m.mayPromise(w, engine, home, p.Takes) {
 			continue
 		}
-		until := now.Add(time.Duration(home.Guard.For))
+		until := now.Add(time.Duration(home.Quorum.LeaseTime))
 		if p.Takes {
-			until = now.Add(home.Guard.margin())
+			until = now.Add(home.Quorum.Margin())
 		}
 		m.promised[p.Volume] = promise{engine, until, p.Takes}
 		out = append(out, p.Volume)
@@ -88,18 +57,18 @@ func (m *Manager) Promise(from api.NodeID, pleas []Plea, now time.Time) (out []s
 }
 
 // mayPromise reports whether this member may promise a volume to a node on an engine.
-func (m *Manager) mayPromise(w *World, engine string, home *VolumeCopy, takes bool) bool {
+func (m *Manager) mayPromise(w *World, engine string, home *record.Volume, takes bool) bool {
 	last := m.promised[home.Key.Name]
 	elsewhere := last.engine != engine && w.Now.Before(last.until) && !m.bug.GrantsTwice()
-	forgot := w.Now.Sub(m.started) < time.Duration(home.Guard.For) && !m.bug.GrantsAfterRestart()
+	forgot := w.Now.Sub(m.started) < time.Duration(home.Quorum.LeaseTime) && !m.bug.GrantsAfterRestart()
 	if takes {
 		return home.Key.Engine != engine && !w.anyOn(home) && !elsewhere && !forgot
 	}
-	return home.Key.Engine == engine && (!home.Guard.Taken || !elsewhere && !forgot) && !(elsewhere && last.takes)
+	return home.Key.Engine == engine && (!home.Quorum.Unconfirmed || !elsewhere && !forgot) && !(elsewhere && last.takes)
 }
 
 // anyOn reports whether a node that has a copy is alive.
-func (w *World) anyOn(v *VolumeCopy) bool {
+func (w *World) anyOn(v *record.Volume) bool {
 	return slices.ContainsFunc(w.nodesWith(v), func(id api.NodeID) bool { return w.Node(id).Up() })
 }
 
@@ -111,37 +80,37 @@ type vow struct {
 }
 
 // guarded lists the volumes of this node that have a Guard, by name.
-func (m *Manager) guarded() (out []*VolumeCopy) {
+func (m *Manager) guarded() (out []*record.Volume) {
 	for _, copies := range m.index.volumes {
-		if home := usedOf(copies); home != nil && home.Guard != nil && m.engine != "" && home.Key.Engine == m.engine {
+		if home := record.PrimaryOf(copies); home != nil && home.Quorum != nil && m.engine != "" && home.Key.Engine == m.engine {
 			out = append(out, home)
 		}
 	}
-	slices.SortFunc(out, func(a, b *VolumeCopy) int { return strings.Compare(a.Key.Name, b.Key.Name) })
+	slices.SortFunc(out, func(a, b *record.Volume) int { return strings.Compare(a.Key.Name, b.Key.Name) })
 	return out
 }
 
 // heldUntil returns the time until which enough members have promised a volume to this node.
-func (m *Manager) heldUntil(w *World, home *VolumeCopy) time.Time {
-	if home.Guard.Before != nil {
-		return m.agreedUntil(w, home, home.Guard.Before, home.Guard.Taken)
+func (m *Manager) heldUntil(w *World, home *record.Volume) time.Time {
+	if home.Quorum.OldVoters != nil {
+		return m.agreedUntil(w, home, home.Quorum.OldVoters, home.Quorum.Unconfirmed)
 	}
-	return m.agreedUntil(w, home, home.Guard.Voters, home.Guard.Taken)
+	return m.agreedUntil(w, home, home.Quorum.Voters, home.Quorum.Unconfirmed)
 }
 
 // holds reports whether this node is the home of volumes, and enough members have promised them. Otherwise another one may have taken
 // over, or be about to, and must find the copies as they are.
 func (m *Manager) holds(w *World, volumes []string) bool {
 	return !slices.ContainsFunc(volumes, func(name string) bool {
-		home := usedOf(m.index.volumes[name])
-		return home == nil || home.Key.Engine != m.engine || home.Guard != nil && !m.heldUntil(w, home).After(w.Now)
+		home := record.PrimaryOf(m.index.volumes[name])
+		return home == nil || home.Key.Engine != m.engine || home.Quorum != nil && !m.heldUntil(w, home).After(w.Now)
 	})
 }
 
 // agreedUntil returns the time until which enough of the voters have promised a volume to this node. With anew, only promises
 // count that were made with the present record.
-func (m *Manager) agreedUntil(w *World, home *VolumeCopy, voters []api.NodeID, anew bool) time.Time {
-	lasts, ends := time.Duration(home.Guard.For), []time.Time{}
+func (m *Manager) agreedUntil(w *World, home *record.Volume, voters []api.NodeID, anew bool) time.Time {
+	lasts, ends := time.Duration(home.Quorum.LeaseTime), []time.Time{}
 	for _, id := range voters {
 		v, end := m.vows[home.Key.Name][id], time.Time{}
 		switch {
@@ -155,7 +124,7 @@ func (m *Manager) agreedUntil(w *World, home *VolumeCopy, voters []api.NodeID, a
 		ends = append(ends, end)
 	}
 	slices.SortFunc(ends, func(a, b time.Time) int { return b.Compare(a) })
-	if need := enough(len(voters), len(ends), home.Guard.Taken && !m.bug.PromotesWithHalf()); need > 0 {
+	if need := enough(len(voters), len(ends), home.Quorum.Unconfirmed && !m.bug.PromotesWithHalf()); need > 0 {
 		return ends[need-1]
 	}
 	return w.Now.Add(lasts)
@@ -186,9 +155,9 @@ func (m *Manager) renew(w *World) []Action {
 	var a Renew
 	due := false
 	for _, home := range m.guarded() {
-		lasts := time.Duration(home.Guard.For)
+		lasts := time.Duration(home.Quorum.LeaseTime)
 		pause := min(renewPause, lasts/renewShare)
-		if home.Guard.Taken || home.Guard.Before != nil || m.heldUntil(w, home).Before(w.Now.Add(lasts/2)) {
+		if home.Quorum.Unconfirmed || home.Quorum.OldVoters != nil || m.heldUntil(w, home).Before(w.Now.Add(lasts/2)) {
 			pause = min(pause, renewSoon)
 		}
 		due = due || w.Now.Sub(m.askedAt) >= pause
@@ -207,7 +176,7 @@ func (m *Manager) flowOfRenew() *Flow {
 		w, homes, ask := m.host.World(f.now), m.guarded(), &AskMembers{}
 		for _, home := range homes {
 			ask.Pleas = append(ask.Pleas, Plea{Volume: home.Key.Name, Stamp: home.Stamp})
-			ask.To = append(ask.To, m.others(w, home.Guard)...)
+			ask.To = append(ask.To, m.others(w, home.Quorum)...)
 		}
 		slices.Sort(ask.To)
 		ask.To = slices.Compact(ask.To)
@@ -226,16 +195,16 @@ func (m *Manager) flowOfRenew() *Flow {
 }
 
 // others lists the other members whose promises count, and that are alive.
-func (m *Manager) others(w *World, g *Guard) []api.NodeID {
-	return slices.DeleteFunc(slices.Concat(g.Voters, g.Before), func(id api.NodeID) bool { return id == m.self || !w.Node(id).Alive })
+func (m *Manager) others(w *World, g *record.Quorum) []api.NodeID {
+	return slices.DeleteFunc(slices.Concat(g.Voters, g.OldVoters), func(id api.NodeID) bool { return id == m.self || !w.Node(id).Alive })
 }
 
 // noteVow notes that a member has promised a volume to this node.
-func (m *Manager) noteVow(home *VolumeCopy, by api.NodeID, asked time.Time) {
+func (m *Manager) noteVow(home *record.Volume, by api.NodeID, asked time.Time) {
 	if m.vows[home.Key.Name] == nil {
 		m.vows[home.Key.Name] = map[api.NodeID]vow{}
 	}
-	m.vows[home.Key.Name][by] = vow{asked, time.Duration(home.Guard.For), home.Stamp}
+	m.vows[home.Key.Name][by] = vow{asked, time.Duration(home.Quorum.LeaseTime), home.Stamp}
 }
 
 // AskMembers asks other nodes to promise volumes to this one, see [Core.Promise].

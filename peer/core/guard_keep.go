@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -26,20 +27,20 @@ func (m *Manager) keepGuards(w *World) {
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		home := usedOf(m.index.volumes[name])
+		home := record.PrimaryOf(m.index.volumes[name])
 		if home == nil || m.engine == "" || home.Key.Engine != m.engine || w.firstWith(home) != m.self {
 			continue
 		}
 		guard, confirmed := m.nextGuard(w, home, slices.Contains(copied, name) && m.mayFailOver(w, home) && !m.handingOver(name))
-		if guard == home.Guard {
+		if guard == home.Quorum {
 			continue
 		}
 		next := *home
-		next.Guard, next.Stamp = guard, m.writer.Next(home.Stamp)
+		next.Quorum, next.Stamp = guard, m.writer.Next(home.Stamp)
 		if confirmed {
-			next.Chosen++ // it wins over that of another node that wanted to take over at the same time
+			next.Priority++ // it wins over that of another node that wanted to take over at the same time
 		}
-		m.host.Put(next.record, w.Now)
+		m.host.Put(next.Record, w.Now)
 	}
 }
 
@@ -51,7 +52,7 @@ func (m *Manager) dropLeftGuards(w *World) {
 	}
 	var names []string
 	for k, v := range m.index.copies {
-		if k.Engine == m.engine && v.Guard != nil && !v.Removed && !v.Until.IsZero() && v != usedOf(m.index.volumes[k.Name]) && w.firstWith(v) == m.self {
+		if k.Engine == m.engine && v.Quorum != nil && !v.Removed && !v.LeftAt.IsZero() && v != record.PrimaryOf(m.index.volumes[k.Name]) && w.firstWith(v) == m.self {
 			names = append(names, k.Name)
 		}
 	}
@@ -61,54 +62,54 @@ func (m *Manager) dropLeftGuards(w *World) {
 			continue
 		}
 		next := *m.OwnRecord(name)
-		next.Guard, next.Stamp = nil, m.writer.Next(next.Stamp)
-		m.host.Put(next.record, w.Now)
+		next.Quorum, next.Stamp = nil, m.writer.Next(next.Stamp)
+		m.host.Put(next.Record, w.Now)
 	}
 }
 
 // mayFailOver reports whether another node may take a volume over without a person. Copies that no job asks for get old, and none
 // has what is mounted below the volume.
-func (m *Manager) mayFailOver(w *World, home *VolumeCopy) bool {
+func (m *Manager) mayFailOver(w *World, home *record.Volume) bool {
 	slots := m.index.mounting(home.Key.Name)
 	return len(home.Mounts) == 0 && (len(slots) == 0 || m.wishOf(w.loadOf(slots[0])).count > 0)
 }
 
 // nextGuard returns the guard that a volume of this node should have now, which is the present one if nothing changes. Copied says that
 // there are copies, or soon will be. Confirmed means that a home which has taken over may write from now on.
-func (m *Manager) nextGuard(w *World, home *VolumeCopy, copied bool) (next *Guard, confirmed bool) {
-	g, alone := home.Guard, []api.NodeID{m.self}
+func (m *Manager) nextGuard(w *World, home *record.Volume, copied bool) (next *record.Quorum, confirmed bool) {
+	g, alone := home.Quorum, []api.NodeID{m.self}
 	voters, lasts := alone, m.promiseTime(home)
 	if copied {
 		voters = m.votersOf(w, g)
 	}
 	switch {
 	case g == nil && len(voters) > 1:
-		return &Guard{Voters: voters, Before: alone, For: lasts}, false
+		return &record.Quorum{Voters: voters, OldVoters: alone, LeaseTime: lasts}, false
 	case g == nil || !m.heldUntil(w, home).After(w.Now):
 		return g, false
-	case g.Taken:
-		return &Guard{Voters: g.Voters, Before: g.Before, For: g.For}, true
-	case g.Before != nil && (!m.agreedUntil(w, home, g.Before, true).After(w.Now) || !m.agreedUntil(w, home, g.Voters, true).After(w.Now)):
+	case g.Unconfirmed:
+		return &record.Quorum{Voters: g.Voters, OldVoters: g.OldVoters, LeaseTime: g.LeaseTime}, true
+	case g.OldVoters != nil && (!m.agreedUntil(w, home, g.OldVoters, true).After(w.Now) || !m.agreedUntil(w, home, g.Voters, true).After(w.Now)):
 		return g, false
-	case g.opening() && !m.leased(home.Key.Name):
+	case g.OpensFailover() && !m.leased(home.Key.Name):
 		return g, false
-	case g.Before != nil && slices.Equal(g.Voters, alone):
+	case g.OldVoters != nil && slices.Equal(g.Voters, alone):
 		return nil, false
-	case g.Before != nil:
-		return &Guard{Voters: g.Voters, For: g.For}, false
+	case g.OldVoters != nil:
+		return &record.Quorum{Voters: g.Voters, LeaseTime: g.LeaseTime}, false
 	case !slices.Equal(voters, g.Voters) && m.bug.SkipsJointQuorum():
-		return &Guard{Voters: voters, For: g.For}, false
+		return &record.Quorum{Voters: voters, LeaseTime: g.LeaseTime}, false
 	case !slices.Equal(voters, g.Voters):
-		return &Guard{Voters: voters, Before: g.Voters, For: g.For}, false
-	case lasts != g.For:
-		return &Guard{Voters: g.Voters, For: lasts}, false
+		return &record.Quorum{Voters: voters, OldVoters: g.Voters, LeaseTime: g.LeaseTime}, false
+	case lasts != g.LeaseTime:
+		return &record.Quorum{Voters: g.Voters, LeaseTime: lasts}, false
 	}
 	return g, false
 }
 
 // votersOf lists the members that should decide about a volume of this node with copies. Nodes of the second release do not know the
 // question, and do not count.
-func (m *Manager) votersOf(w *World, now *Guard) []api.NodeID {
+func (m *Manager) votersOf(w *World, now *record.Quorum) []api.NodeID {
 	out := []api.NodeID{m.self}
 	if now != nil { // those that are away stay
 		out = slices.DeleteFunc(slices.Clone(now.Voters), m.index.isGone)
@@ -137,9 +138,9 @@ func (w *World) byAge() (out []*Node) {
 }
 
 // promiseTime returns how long members promise a volume to its home: as long as the jobs that use it wait for a node.
-func (m *Manager) promiseTime(home *VolumeCopy) (out api.Duration) {
-	if home.Guard != nil {
-		out = home.Guard.For
+func (m *Manager) promiseTime(home *record.Volume) (out api.Duration) {
+	if home.Quorum != nil {
+		out = home.Quorum.LeaseTime
 	}
 	longest := api.Duration(0)
 	for _, name := range m.index.jobsWith(home.Key.Name) {
@@ -151,13 +152,13 @@ func (m *Manager) promiseTime(home *VolumeCopy) (out api.Duration) {
 }
 
 // guardsOf lists the volumes with a guard that tasks of a slot write to on this node.
-func (m *Manager) guardsOf(k SlotKey) (out []*VolumeCopy) {
+func (m *Manager) guardsOf(k record.SlotKey) (out []*record.Volume) {
 	j, a := m.index.jobs[k.Job], m.index.slot(k)
 	if j == nil || a == nil || m.engine == "" {
 		return nil
 	}
-	for _, name := range j.specFor(a).BindingVolumes(k.Slot) {
-		if home := usedOf(m.index.volumes[name]); home != nil && home.Guard != nil && home.Key.Engine == m.engine {
+	for _, name := range j.SpecFor(a).BindingVolumes(k.Slot) {
+		if home := record.PrimaryOf(m.index.volumes[name]); home != nil && home.Quorum != nil && home.Key.Engine == m.engine {
 			out = append(out, home)
 		}
 	}
@@ -165,10 +166,10 @@ func (m *Manager) guardsOf(k SlotKey) (out []*VolumeCopy) {
 }
 
 // mayWrite reports whether tasks of a slot may write to its volumes. Runs says that they do so already.
-func (m *Manager) mayWrite(w *World, k SlotKey, runs bool) bool {
+func (m *Manager) mayWrite(w *World, k record.SlotKey, runs bool) bool {
 	for _, home := range m.guardsOf(k) {
-		grace := m.trusts.Add(time.Duration(home.Guard.For) / graceShare)
-		if !m.heldUntil(w, home).Add(-home.Guard.margin()).After(w.Now) && !(runs && grace.After(w.Now)) && !m.bug.WritesWithoutLease() {
+		grace := m.trusts.Add(time.Duration(home.Quorum.LeaseTime) / graceShare)
+		if !m.heldUntil(w, home).Add(-home.Quorum.Margin()).After(w.Now) && !(runs && grace.After(w.Now)) && !m.bug.WritesWithoutLease() {
 			return false
 		}
 	}
@@ -182,11 +183,11 @@ func (m *Manager) handingOver(name string) bool {
 }
 
 // unguard waits until only this node decides about the volumes of a load, so that it can give them to another one.
-func (f *volumeFlow) unguard(l load) error {
+func (f *volumeFlow) unguard(l record.VolumeGroup) error {
 	m := f.m
 	held := func(name string) bool {
-		home := usedOf(m.index.volumes[name])
-		return home != nil && home.Guard != nil
+		home := record.PrimaryOf(m.index.volumes[name])
+		return home != nil && home.Quorum != nil
 	}
 	for until := f.now.Add(holdWait); slices.ContainsFunc(l.Volumes, held); {
 		if !f.now.Before(until) {
@@ -199,18 +200,15 @@ func (f *volumeFlow) unguard(l load) error {
 	return nil
 }
 
-// awaitsMembers reports whether the attempt waits for that.
-func (a *Assignment) awaitsMembers() bool {
-	return (a.State == api.Starting || a.State == api.Accepted) && strings.HasPrefix(a.Reason, reason.NoMembers)
+// mayWrite reports whether tasks of a slot may write to its volumes, see [Core.Promise].
+func (l *Local) mayWrite(k record.SlotKey, runs bool) bool {
+	return l.MayWrite == nil || l.MayWrite(k, runs)
 }
 
-// mayWrite reports whether tasks of a slot may write to its volumes, see [Core.Promise].
-func (l *Local) mayWrite(k SlotKey, runs bool) bool { return l.MayWrite == nil || l.MayWrite(k, runs) }
-
 // awaitMembers has an attempt wait until its node reaches enough other members. H is its container if that still runs.
-func (l *Local) awaitMembers(k SlotKey, a *Assignment, h *Held) (out []Action) {
+func (l *Local) awaitMembers(k record.SlotKey, a *record.Assignment, h *Held) (out []Action) {
 	why := reason.New(reason.NoQuorum, l.Name).String()
-	if !a.awaitsMembers() {
+	if !a.AwaitsQuorum() {
 		state := a.State
 		if state == api.Running {
 			state = api.Starting

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // ids are those of three nodes.
@@ -43,17 +44,17 @@ func TestPromise(t *testing.T) {
 			home := gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}
 			var recs []gossip.Record
 			for i, id := range ids {
-				r, err := (&core.MemberRecord{ID: id, Name: "n", Engine: fmt.Sprint("engineOf", i), Stamp: home}).Record(now)
+				r, err := (&record.Member{ID: id, Name: "n", Engine: fmt.Sprint("engineOf", i), Stamp: home}).Record(now)
 				if err != nil {
 					t.Fatal(err)
 				}
 				recs = append(recs, r)
 			}
-			value, err := json.Marshal(core.VolumeCopy{Node: ids[0], Guard: &core.Guard{Voters: ids, For: api.Duration(lasts)}})
+			value, err := json.Marshal(record.Volume{Node: ids[0], Quorum: &record.Quorum{Voters: ids, LeaseTime: api.Duration(lasts)}})
 			if err != nil {
 				t.Fatal(err)
 			}
-			recs = append(recs, gossip.Record{Key: core.VolumeKey{Name: "data", Engine: "engineOf0"}.Record(), Value: value, Stamp: home, Time: now.UnixMilli()})
+			recs = append(recs, gossip.Record{Key: record.VolumeKey{Name: "data", Engine: "engineOf0"}.Record(), Value: value, Stamp: home, Time: now.UnixMilli()})
 			c.Take(now, table.Load(now, recs...).Changed, nil)
 			for i, q := range asks {
 				now = now.Add(q.after)

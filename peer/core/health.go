@@ -1,95 +1,22 @@
 package core
 
 import (
-	"strings"
-	"time"
-
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
-
-// A task whose health checks pass and then fail ends like one that has crashed: its node writes down
-// that it is unhealthy, stops the container, and then follows the restart policy. The record comes first,
-// since an exit code does not say why the container was stopped.
-//
-// A task that has not passed a check since its start goes on, however many it fails. It may be loading
-// its data, and stopping it then could ruin them.
-
-// healthOf returns the health to record for container c of the attempt, and the report. The record
-// changes with the health, and not with each report. Without an inspection, or after a restart of
-// whoever makes the checks, c says less than the record: then nothing has changed.
-func (a *Assignment) healthOf(c *runtime.Container) (runtime.Health, string) {
-	less := c.Health == "" && c.HealthReport == "" || c.Health == runtime.HealthStarting
-	switch {
-	case a.Health != "" && a.sameStart(c) && (less || a.Health == c.Health):
-		return a.Health, a.HealthReport
-	case c.Health == "", c.Health == runtime.Unhealthy:
-		return c.Health, c.HealthReport
-	}
-	return c.Health, ""
-}
-
-// sameStart reports whether the record is about this container, and it was not started again since.
-func (a *Assignment) sameStart(c *runtime.Container) bool {
-	return a.ContainerID == c.ID && !c.StartedAt.After(a.StartedAt)
-}
-
-// noteHealth records the health of the container that the attempt runs in.
-func (a *Assignment) noteHealth(c *runtime.Container, now time.Time) {
-	is, report := a.healthOf(c)
-	switch {
-	case is == a.Health && a.sameStart(c):
-	case is == runtime.Healthy:
-		a.HealthyAt = now
-	case is != runtime.Unhealthy:
-		a.HealthyAt = time.Time{}
-	}
-	a.Health, a.HealthReport = is, report
-}
-
-// newHealth reports whether the record does not say yet how healthy container c of the attempt is.
-func (a *Assignment) newHealth(c *runtime.Container) bool {
-	is, report := a.healthOf(c)
-	return is != a.Health || report != a.HealthReport
-}
-
-// broken reports whether the task has been healthy since its start, and is not any more.
-func (a *Assignment) broken() bool { return a.Health == runtime.Unhealthy && !a.HealthyAt.IsZero() }
-
-// steadyAt reports whether the task had worked for long at the time t, so that earlier failures do
-// not count any more. A task with health checks works from when they have passed.
-func (a *Assignment) steadyAt(t time.Time) bool {
-	since := a.StartedAt
-	if a.Health != "" {
-		since = a.HealthyAt
-	}
-	return !since.IsZero() && t.Sub(since) >= steady
-}
-
-// runsWell reports whether the task is good, and has been running for as long as a new task is watched.
-func (a *Assignment) runsWell(spec *api.Job, now time.Time) bool {
-	return a.good() && now.Sub(a.StartedAt) >= spec.Monitor()
-}
-
-// present returns the part of Reason that is still true while the task runs well, or "".
-func (a *Assignment) present() string {
-	if a.Unread || a.Reason == runtime.Paused || strings.HasPrefix(a.Reason, api.NotRestarted) {
-		return a.Reason
-	}
-	return ""
-}
 
 // endedUnhealthy reports whether the container of the attempt was stopped for being unhealthy. It may
 // also have ended by itself just before that. Of a container that an earlier agent started, nobody
 // knows that.
-func (l *Local) endedUnhealthy(a *Assignment, h *Held) bool {
+func (l *Local) endedUnhealthy(a *record.Assignment, h *Held) bool {
 	at, asked := l.StopAsked[h.ID]
 	alone := l.sawStart(h) && (!asked || h.FinishedAt.Before(at))
-	return a.broken() && a.ContainerID == h.ID && !alone
+	return a.TurnedUnhealthy() && a.ContainerID == h.ID && !alone
 }
 
 // CountHealth counts the running tasks of a job that have health checks, by their health.
-func (w *World) CountHealth(j *JobRecord, health map[runtime.Health]int) {
+func (w *World) CountHealth(j *record.Job, health map[runtime.Health]int) {
 	for i := range w.Wanted(j) {
 		if k := j.Slot(i); w.TaskState(j, k) == api.Running {
 			if a := w.Slots(k); a.Health != "" {

@@ -9,13 +9,14 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 // TestReconcileHealth tests what a node does about the health of its own tasks.
 func TestReconcileHealth(t *testing.T) {
 	// runs has the task run with that health in the record, and that one by its last check.
-	runs := func(w *localWorld, recorded, checked runtime.Health) (*core.Assignment, *core.Held) {
+	runs := func(w *localWorld, recorded, checked runtime.Health) (*record.Assignment, *core.Held) {
 		a, h := w.running(2, "c2"), w.held("c2", 2, runtime.Running)
 		a.Health, h.Health = recorded, checked
 		if a.HealthyAt = w.Now.Add(-30 * time.Second); recorded == runtime.Unhealthy {
@@ -24,7 +25,7 @@ func TestReconcileHealth(t *testing.T) {
 		return a, h
 	}
 	// stopped has the task end with that code after it was told to, since it was unhealthy.
-	stopped := func(w *localWorld, code int) *core.Assignment {
+	stopped := func(w *localWorld, code int) *record.Assignment {
 		a, _ := runs(w, runtime.Unhealthy, "")
 		h := &w.Containers[0]
 		h.State, h.ExitCode, h.FinishedAt, h.Labels.Boot = runtime.Exited, code, w.Now, w.Boot
@@ -110,7 +111,7 @@ func TestHealthIsRecorded(t *testing.T) {
 	if accepted, refusals := c.Accept("b", award, job, nil, now); len(accepted) != 1 {
 		t.Fatalf("the node refuses the slot: %+v", refusals)
 	}
-	k := core.SlotKey{Job: "web", Life: int64(job.Stamp.Major)}
+	k := record.SlotKey{Job: "web", Incarnation: int64(job.Stamp.Major)}
 	container := runtime.Container{ID: "c1", State: runtime.Running, StartedAt: now}
 	for i, step := range []struct {
 		id        string

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -44,7 +45,7 @@ func (f *nodeFlow) keep(a Keep) {
 }
 
 // record records that this node has the directories and the volumes of an attempt.
-func (f *nodeFlow) record(driver string, k SlotKey, epoch uint64) error {
+func (f *nodeFlow) record(driver string, k record.SlotKey, epoch uint64) error {
 	if err := f.claimHome(driver, k, epoch); err != nil {
 		return err
 	}
@@ -52,7 +53,7 @@ func (f *nodeFlow) record(driver string, k SlotKey, epoch uint64) error {
 }
 
 // claimHome records this node as the home of a slot.
-func (f *nodeFlow) claimHome(driver string, k SlotKey, epoch uint64) error {
+func (f *nodeFlow) claimHome(driver string, k record.SlotKey, epoch uint64) error {
 	for range maxClaims {
 		paths, err := f.core.toKeep(k, epoch)
 		if err != nil || len(paths) == 0 {
@@ -77,7 +78,7 @@ func (f *nodeFlow) claimHome(driver string, k SlotKey, epoch uint64) error {
 
 // makeVolumes makes the named volumes that an attempt at slot k needs and the engine may not have. It records
 // them before the task starts. Needed lists them, as things are when it is called.
-func (f *nodeFlow) makeVolumes(driver string, k SlotKey, needed func() ([]ToMake, error)) error {
+func (f *nodeFlow) makeVolumes(driver string, k record.SlotKey, needed func() ([]ToMake, error)) error {
 	c := f.core
 	if todo, err := needed(); err != nil || len(todo) == 0 {
 		return err
@@ -136,7 +137,7 @@ func (f *nodeFlow) makeVolume(driver string, v ToMake) (runtime.Volume, error) {
 }
 
 // noteMounts remembers on which file systems the data of an attempt are.
-func (f *nodeFlow) noteMounts(driver string, k SlotKey) {
+func (f *nodeFlow) noteMounts(driver string, k record.SlotKey) {
 	dirs := f.core.dataOf(k)
 	if len(dirs) == 0 {
 		return

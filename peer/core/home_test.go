@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -25,7 +26,7 @@ func TestDataOfTheFirstReleaseIsClaimed(t *testing.T) {
 	j := c.Job("web")
 	c.SetContainers([]core.Held{{Driver: "fake", Container: runtime.Container{
 		ID: "x", State: runtime.Running, StartedAt: now,
-		Labels: runtime.Labels{Cluster: "c", Job: "web", Life: j.Life(), Epoch: 1, Node: "a", Boot: "b0", TemplateHash: j.Hash},
+		Labels: runtime.Labels{Cluster: "c", Job: "web", Life: j.Incarnation(), Epoch: 1, Node: "a", Boot: "b0", TemplateHash: j.Hash},
 	}}}, nil, now)
 	for range 3 {
 		now = now.Add(time.Second)
@@ -40,24 +41,24 @@ func TestDataOfTheFirstReleaseIsClaimed(t *testing.T) {
 // The home of a slot is the node that ran it last, in whatever order the records arrive. A home
 // that a user has chosen wins over that.
 func TestHomesMerge(t *testing.T) {
-	record := func(node string, stamp gossip.Stamp) gossip.Record {
+	rec := func(node string, stamp gossip.Stamp) gossip.Record {
 		return gossip.Record{Key: "h/pg/0", Value: []byte(`{"node":"` + node + `"}`), Stamp: stamp}
 	}
-	early, late := gossip.Stamp{Mid: core.RanAs(core.SlotKey{Job: "pg", Life: 1 << 40}, 9), Minor: 7, Writer: "b"}, gossip.Stamp{Mid: core.RanAs(core.SlotKey{Job: "pg", Life: 1 << 40}, 10), Minor: 1, Writer: "a"}
+	early, late := gossip.Stamp{Mid: core.RanAs(record.SlotKey{Job: "pg", Incarnation: 1 << 40}, 9), Minor: 7, Writer: "b"}, gossip.Stamp{Mid: core.RanAs(record.SlotKey{Job: "pg", Incarnation: 1 << 40}, 10), Minor: 1, Writer: "a"}
 	for _, tt := range []struct {
 		name  string
 		recs  []gossip.Record
 		where api.NodeID
 	}{
-		{"records in order", []gossip.Record{record("x", early), record("y", late)}, "y"},
-		{"records in reverse order", []gossip.Record{record("y", late), record("x", early)}, "y"},
-		{"chosen by a user", []gossip.Record{record("z", gossip.Stamp{Major: 1, Minor: 1, Writer: "a"}), record("y", late)}, "z"},
+		{"records in order", []gossip.Record{rec("x", early), rec("y", late)}, "y"},
+		{"records in reverse order", []gossip.Record{rec("y", late), rec("x", early)}, "y"},
+		{"chosen by a user", []gossip.Record{rec("z", gossip.Stamp{Major: 1, Minor: 1, Writer: "a"}), rec("y", late)}, "z"},
 	} {
 		x := core.NewIndex(testkit.Quiet())
 		for _, r := range tt.recs {
 			x.Apply(r)
 		}
-		if h := x.Home(core.HomeKey{Job: "pg"}); h == nil || h.Node != tt.where {
+		if h := x.Home(record.PinKey{Job: "pg"}); h == nil || h.Node != tt.where {
 			t.Errorf("%s: the home is %+v, want %s", tt.name, h, tt.where)
 		}
 	}
@@ -67,7 +68,7 @@ func TestHomesMerge(t *testing.T) {
 			t.Errorf("%q is accepted as the key of a home", key)
 		}
 	}
-	if got := (core.HomeKey{Job: "pg", Slot: 3}).Record(); !strings.HasPrefix(got, "h/") || core.Rules().Parent(got) != "" || !core.Rules().Keep(gossip.Record{Key: got}, gossip.Record{}) {
+	if got := (record.PinKey{Job: "pg", Slot: 3}).Record(); !strings.HasPrefix(got, "h/") || record.Rules().Parent(got) != "" || !record.Rules().Keep(gossip.Record{Key: got}, gossip.Record{}) {
 		t.Errorf("record %s does not stay when its job is removed", got)
 	}
 }

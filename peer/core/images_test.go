@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 func TestImages(t *testing.T) {
@@ -31,7 +32,7 @@ func TestImages(t *testing.T) {
 	unreadable := func(name, value string) {
 		stamp := web.Stamp
 		stamp.Minor++
-		c.Take(now, table.Load(now, gossip.Record{Key: core.JobKey(name), Value: []byte(value), Stamp: stamp}).Changed, nil)
+		c.Take(now, table.Load(now, gossip.Record{Key: record.JobKey(name), Value: []byte(value), Stamp: stamp}).Changed, nil)
 	}
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Image = "db", "fake", "pg:1"
@@ -56,13 +57,13 @@ func TestImages(t *testing.T) {
 		if got, err := c.World(now).Images(); err == nil || !strings.Contains(err.Error(), "job odd") {
 			t.Errorf("a job with the record %s: Images = %q, %v, want an error that names the job", value, got, err)
 		}
-		c.Take(now, nil, []string{core.JobKey("odd")})
+		c.Take(now, nil, []string{record.JobKey("odd")})
 	}
 }
 
 // A node that has not compared its table with others yet may lack jobs.
 func TestImagesOfANodeThatIsNotReady(t *testing.T) {
-	c := core.New(core.Config{Zones: time.LoadLocation, ID: "a", Name: "a", Around: lone{gossip.NewTable(core.Rules()), new([]members.Member)}, Log: testkit.Quiet()})
+	c := core.New(core.Config{Zones: time.LoadLocation, ID: "a", Name: "a", Around: lone{gossip.NewTable(record.Rules()), new([]members.Member)}, Log: testkit.Quiet()})
 	if got, err := c.World(time.Time{}).Images(); err == nil {
 		t.Errorf("Images = %q, want an error", got)
 	}

@@ -10,30 +10,31 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // index is the decoded table. It follows the replicated table record by record; applying a record
 // twice, or an old one late, changes nothing.
 type index struct {
-	jobs      map[string]*JobRecord
-	guests    map[string][]string                // the jobs that use the network of another one, by its name; sorted
-	unread    map[string]unread                  // jobs whose latest record cannot be read
-	slots     map[string]map[SlotKey]*Assignment // by job name, of all lives that the table keeps
-	mine      map[SlotKey]*Assignment            // the slots that involve this node; a World must not read it
-	displaced map[SlotKey]*Assignment            // see Local.Displaced; nor this
-	homes     map[HomeKey]*Home
-	copies    map[VolumeKey]*VolumeCopy // of named volumes, also removed ones
-	volumes   map[string][]*VolumeCopy  // those that are not removed, by name; the one that tasks use comes first. The lists never change
-	secrets   map[string]*Secret        // by name, also removed ones
-	tokens    map[string]*TokenRecord   // for the API, by name, also removed ones
-	runs      map[string]*Runs          // by job, also removed ones
-	members   map[api.NodeID]*MemberRecord
+	jobs      map[string]*record.Job
+	guests    map[string][]string                              // the jobs that use the network of another one, by its name; sorted
+	unread    map[string]unread                                // jobs whose latest record cannot be read
+	slots     map[string]map[record.SlotKey]*record.Assignment // by job name, of all lives that the table keeps
+	mine      map[record.SlotKey]*record.Assignment            // the slots that involve this node; a World must not read it
+	displaced map[record.SlotKey]*record.Assignment            // see Local.Displaced; nor this
+	homes     map[record.PinKey]*record.Pin
+	copies    map[record.VolumeKey]*record.Volume // of named volumes, also removed ones
+	volumes   map[string][]*record.Volume         // those that are not removed, by name; the one that tasks use comes first. The lists never change
+	secrets   map[string]*record.Secret           // by name, also removed ones
+	tokens    map[string]*record.Token            // for the API, by name, also removed ones
+	runs      map[string]*record.Runs             // by job, also removed ones
+	members   map[api.NodeID]*record.Member
 	forgotten map[api.NodeID]bool // former members whose removal has left the table too
 	versions  versions
-	overruled map[string]*JobRecord // by job: writes of users that are to be repeated, see repeatWrites
-	self      api.NodeID            // the node that looks at this table
-	started   time.Time             // when it did
-	zones     Zones
+	overruled map[string]*record.Job // by job: writes of users that are to be repeated, see repeatWrites
+	self      api.NodeID             // the node that looks at this table
+	started   time.Time              // when it did
+	zones     record.Zones
 	promises  uint64 // rises whenever a record changes that may say what this node has promised
 	log       logrus.FieldLogger
 	owned     owned // see own: all writes to the maps above go through that
@@ -49,27 +50,27 @@ type unread struct {
 	why   error
 }
 
-func newIndex(self api.NodeID, started time.Time, zones Zones, log logrus.FieldLogger) *index {
+func newIndex(self api.NodeID, started time.Time, zones record.Zones, log logrus.FieldLogger) *index {
 	o := owned{}
 	return &index{
 		owned:   o,
 		self:    self,
 		started: started, zones: zones,
-		jobs:      map[string]*JobRecord{},
+		jobs:      map[string]*record.Job{},
 		guests:    map[string][]string{},
 		unread:    map[string]unread{},
-		slots:     map[string]map[SlotKey]*Assignment{},
-		mine:      map[SlotKey]*Assignment{},
-		displaced: map[SlotKey]*Assignment{},
-		homes:     map[HomeKey]*Home{},
-		copies:    map[VolumeKey]*VolumeCopy{},
-		volumes:   map[string][]*VolumeCopy{},
-		secrets:   map[string]*Secret{},
-		tokens:    map[string]*TokenRecord{},
-		runs:      map[string]*Runs{},
-		members:   map[api.NodeID]*MemberRecord{},
+		slots:     map[string]map[record.SlotKey]*record.Assignment{},
+		mine:      map[record.SlotKey]*record.Assignment{},
+		displaced: map[record.SlotKey]*record.Assignment{},
+		homes:     map[record.PinKey]*record.Pin{},
+		copies:    map[record.VolumeKey]*record.Volume{},
+		volumes:   map[string][]*record.Volume{},
+		secrets:   map[string]*record.Secret{},
+		tokens:    map[string]*record.Token{},
+		runs:      map[string]*record.Runs{},
+		members:   map[api.NodeID]*record.Member{},
 		forgotten: map[api.NodeID]bool{},
-		overruled: map[string]*JobRecord{},
+		overruled: map[string]*record.Job{},
 		versions:  versions{of: map[string][]version{}, changed: map[string]bool{}, owned: o},
 		log:       log,
 	}
@@ -86,39 +87,39 @@ func (x *index) canRead(job string) bool {
 func (x *index) apply(r gossip.Record, at time.Time) (news bool) {
 	var err error
 	switch {
-	case strings.HasPrefix(r.Key, JobPrefix):
-		if news, err = x.applyJob(r); (news || err != nil) && len(x.slots[strings.TrimPrefix(r.Key, JobPrefix)]) > 0 {
+	case strings.HasPrefix(r.Key, record.JobPrefix):
+		if news, err = x.applyJob(r); (news || err != nil) && len(x.slots[strings.TrimPrefix(r.Key, record.JobPrefix)]) > 0 {
 			x.promises++
 		}
 	case strings.HasPrefix(r.Key, "a/"):
-		if k, err := ParseSlotKey(r.Key); err == nil { // most records come twice, and decoding takes long
+		if k, err := record.ParseSlotKey(r.Key); err == nil { // most records come twice, and decoding takes long
 			if old := x.slots[k.Job][k]; old != nil && old.Stamp.Compare(r.Stamp) >= 0 {
 				return false
 			}
 		}
-		var a *Assignment
-		if a, err = DecodeAssignment(r); err != nil {
-			a = unreadSlot(r, err)
+		var a *record.Assignment
+		if a, err = record.DecodeAssignment(r); err != nil {
+			a = record.UnreadableSlot(r, err)
 		}
 		if a == nil {
 			return false
 		}
-		if a.changed = at; !x.applySlot(a) {
+		if a.SeenAt = at; !x.applySlot(a) {
 			return false
 		}
 		news = true
 	case strings.HasPrefix(r.Key, "h/"):
-		var h *Home
-		if h, err = decodeHome(r); err != nil {
+		var h *record.Pin
+		if h, err = record.DecodePin(r); err != nil {
 			break
 		}
 		if old := x.homes[h.Key]; old != nil && old.Stamp.Compare(h.Stamp) >= 0 {
 			return false
 		}
 		own(x.owned, &x.homes)[h.Key], news = h, true
-	case strings.HasPrefix(r.Key, VolumePrefix):
-		var v *VolumeCopy
-		if v, err = decodeVolume(r); err != nil {
+	case strings.HasPrefix(r.Key, record.VolumePrefix):
+		var v *record.Volume
+		if v, err = record.DecodeVolume(r); err != nil {
 			break
 		}
 		if old := x.copies[v.Key]; old != nil && old.Stamp.Compare(v.Stamp) >= 0 {
@@ -126,16 +127,16 @@ func (x *index) apply(r gossip.Record, at time.Time) (news bool) {
 		}
 		x.setCopy(v.Key, v)
 		news = true
-	case strings.HasPrefix(r.Key, SecretPrefix):
+	case strings.HasPrefix(r.Key, record.SecretPrefix):
 		news, err = x.applySecret(r)
-	case strings.HasPrefix(r.Key, TokenPrefix):
+	case strings.HasPrefix(r.Key, record.TokenPrefix):
 		news, err = x.applyToken(r)
-	case strings.HasPrefix(r.Key, RunsPrefix):
+	case strings.HasPrefix(r.Key, record.RunsPrefix):
 		news, err = x.applyRuns(r)
 	case strings.HasPrefix(r.Key, "m/"):
-		var m *MemberRecord
-		if m, err = DecodeMember(r); err != nil {
-			m = unreadMember(r)
+		var m *record.Member
+		if m, err = record.DecodeMember(r); err != nil {
+			m = record.UnreadableMember(r)
 		}
 		if m == nil {
 			break
@@ -153,7 +154,7 @@ func (x *index) apply(r gossip.Record, at time.Time) (news bool) {
 }
 
 func (x *index) applyJob(r gossip.Record) (news bool, err error) {
-	name := strings.TrimPrefix(r.Key, JobPrefix)
+	name := strings.TrimPrefix(r.Key, record.JobPrefix)
 	old := x.jobs[name]
 	if old != nil && old.Stamp.Compare(r.Stamp) >= 0 {
 		return false, nil
@@ -161,7 +162,7 @@ func (x *index) applyJob(r gossip.Record) (news bool, err error) {
 	if u, ok := x.unread[name]; ok && u.stamp.Compare(r.Stamp) >= 0 {
 		return false, nil
 	}
-	j, err := DecodeJob(r, x.zones)
+	j, err := record.DecodeJob(r, x.zones)
 	if err != nil {
 		own(x.owned, &x.unread)[name] = unread{r.Stamp, slices.Clone(r.Value), err}
 		if old != nil && old.Stamp.Major != r.Stamp.Major {
@@ -169,11 +170,11 @@ func (x *index) applyJob(r gossip.Record) (news bool, err error) {
 		}
 		return false, err
 	}
-	if Conflicting(old, j) {
+	if record.Conflicting(old, j) {
 		x.log.WithField("job", name).WithField("lost", x.writerOf(old.Stamp)).WithField("won", x.writerOf(j.Stamp)).
 			Warn("job.conflict: two nodes changed the job at the same time; one of the changes is void")
 	}
-	if j.overrules(old) {
+	if j.Overrules(old) {
 		own(x.owned, &x.overruled)[name] = old
 	}
 	x.versions.add(old, j)
@@ -183,7 +184,7 @@ func (x *index) applyJob(r gossip.Record) (news bool, err error) {
 }
 
 // setJob replaces a job, or forgets it if j is nil.
-func (x *index) setJob(name string, j *JobRecord) {
+func (x *index) setJob(name string, j *record.Job) {
 	jobs := own(x.owned, &x.jobs)
 	if old := jobs[name]; old != nil && old.Spec.NetworkOf() != "" {
 		of, guests := old.Spec.NetworkOf(), own(x.owned, &x.guests)
@@ -204,10 +205,10 @@ func (x *index) setJob(name string, j *JobRecord) {
 	}
 }
 
-func (x *index) job(name string) *JobRecord { return x.jobs[name] }
+func (x *index) job(name string) *record.Job { return x.jobs[name] }
 
 // guestsOf lists the jobs that use the network of another one, by name.
-func (x *index) guestsOf(name string) (jobs []*JobRecord) {
+func (x *index) guestsOf(name string) (jobs []*record.Job) {
 	for _, guest := range x.guests[name] {
 		jobs = append(jobs, x.jobs[guest])
 	}
@@ -216,35 +217,35 @@ func (x *index) guestsOf(name string) (jobs []*JobRecord) {
 
 // writerOf returns the name of the node that wrote a record, or its short id.
 func (x *index) writerOf(s gossip.Stamp) string {
-	id := WriterID(s)
+	id := record.WriterID(s)
 	if m := x.members[id]; m != nil && m.Name != "" {
 		return m.Name
 	}
 	return id.Short()
 }
 
-func (x *index) applySlot(a *Assignment) (news bool) {
+func (x *index) applySlot(a *record.Assignment) (news bool) {
 	old := x.slots[a.Key.Job][a.Key]
 	if old != nil && old.Stamp.Compare(a.Stamp) >= 0 {
 		return false
 	}
 	x.noteDisplaced(old, a)
-	if x.slotsOf(a.Key.Job)[a.Key] = a; a.involves(x.self) || old != nil && old.involves(x.self) {
+	if x.slotsOf(a.Key.Job)[a.Key] = a; a.Involves(x.self) || old != nil && old.Involves(x.self) {
 		x.promises++
 		delete(x.mine, a.Key)
 	}
-	if a.involves(x.self) {
+	if a.Involves(x.self) {
 		x.mine[a.Key] = a
 	}
 	return true
 }
 
 // slotsOf returns the slots of a job, to be changed.
-func (x *index) slotsOf(job string) map[SlotKey]*Assignment {
+func (x *index) slotsOf(job string) map[record.SlotKey]*record.Assignment {
 	all := own(x.owned, &x.slots)
 	switch {
 	case all[job] == nil:
-		all[job] = map[SlotKey]*Assignment{}
+		all[job] = map[record.SlotKey]*record.Assignment{}
 	case !x.owned[job]:
 		all[job] = maps.Clone(all[job])
 	}
@@ -252,38 +253,33 @@ func (x *index) slotsOf(job string) map[SlotKey]*Assignment {
 	return all[job]
 }
 
-// involves reports whether a node has the slot, or a copy of the task that serves until the next one is good.
-func (a *Assignment) involves(id api.NodeID) bool {
-	return a.Owner() == id || a.Earlier != nil && a.Earlier.Node == id
-}
-
 // drop forgets a key that has left the table.
 func (x *index) drop(key string) {
 	x.promises++
 	switch {
-	case strings.HasPrefix(key, JobPrefix):
-		x.setJob(strings.TrimPrefix(key, JobPrefix), nil)
-		delete(own(x.owned, &x.unread), strings.TrimPrefix(key, JobPrefix))
+	case strings.HasPrefix(key, record.JobPrefix):
+		x.setJob(strings.TrimPrefix(key, record.JobPrefix), nil)
+		delete(own(x.owned, &x.unread), strings.TrimPrefix(key, record.JobPrefix))
 	case strings.HasPrefix(key, "m/"):
 		id := api.NodeID(strings.TrimPrefix(key, "m/"))
 		delete(own(x.owned, &x.members), id)
 		own(x.owned, &x.forgotten)[id] = true
 	case strings.HasPrefix(key, "h/"):
-		if k, err := parseHomeKey(key); err == nil {
+		if k, err := record.ParsePinKey(key); err == nil {
 			delete(own(x.owned, &x.homes), k)
 		}
-	case strings.HasPrefix(key, VolumePrefix):
-		if k, err := ParseVolumeKey(key); err == nil {
+	case strings.HasPrefix(key, record.VolumePrefix):
+		if k, err := record.ParseVolumeKey(key); err == nil {
 			x.setCopy(k, nil)
 		}
-	case strings.HasPrefix(key, SecretPrefix):
-		delete(own(x.owned, &x.secrets), strings.TrimPrefix(key, SecretPrefix))
-	case strings.HasPrefix(key, TokenPrefix):
-		delete(own(x.owned, &x.tokens), strings.TrimPrefix(key, TokenPrefix))
-	case strings.HasPrefix(key, RunsPrefix):
-		delete(own(x.owned, &x.runs), strings.TrimPrefix(key, RunsPrefix))
+	case strings.HasPrefix(key, record.SecretPrefix):
+		delete(own(x.owned, &x.secrets), strings.TrimPrefix(key, record.SecretPrefix))
+	case strings.HasPrefix(key, record.TokenPrefix):
+		delete(own(x.owned, &x.tokens), strings.TrimPrefix(key, record.TokenPrefix))
+	case strings.HasPrefix(key, record.RunsPrefix):
+		delete(own(x.owned, &x.runs), strings.TrimPrefix(key, record.RunsPrefix))
 	default:
-		k, err := ParseSlotKey(key)
+		k, err := record.ParseSlotKey(key)
 		if err != nil {
 			return
 		}
@@ -295,7 +291,7 @@ func (x *index) drop(key string) {
 }
 
 // slot returns the record of a slot, also of an earlier run of its job, or nil.
-func (x *index) slot(k SlotKey) *Assignment {
+func (x *index) slot(k record.SlotKey) *record.Assignment {
 	if a := x.slots[k.Job][k]; a != nil || len(x.runs) == 0 {
 		return a
 	}
@@ -303,30 +299,30 @@ func (x *index) slot(k SlotKey) *Assignment {
 }
 
 // changedAt returns when this node last saw the record of a slot change, or else when it started.
-func (x *index) changedAt(k SlotKey) time.Time {
-	if a := x.slot(k); a != nil && !a.changed.IsZero() {
-		return a.changed
+func (x *index) changedAt(k record.SlotKey) time.Time {
+	if a := x.slot(k); a != nil && !a.SeenAt.IsZero() {
+		return a.SeenAt
 	}
 	return x.started
 }
 
-func (x *index) home(k HomeKey) *Home { return x.homes[k] }
+func (x *index) home(k record.PinKey) *record.Pin { return x.homes[k] }
 
-func (x *index) volume(k VolumeKey) *VolumeCopy { return x.copies[k] }
+func (x *index) volume(k record.VolumeKey) *record.Volume { return x.copies[k] }
 
 // copiesOf lists the copies of a volume that are not removed, first that which tasks use.
-func (x *index) copiesOf(name string) []*VolumeCopy { return x.volumes[name] }
+func (x *index) copiesOf(name string) []*record.Volume { return x.volumes[name] }
 
 // setCopy replaces a copy of a volume, or forgets it if v is nil.
-func (x *index) setCopy(k VolumeKey, v *VolumeCopy) {
+func (x *index) setCopy(k record.VolumeKey, v *record.Volume) {
 	copies, volumes := own(x.owned, &x.copies), own(x.owned, &x.volumes)
 	delete(copies, k)
-	left := slices.DeleteFunc(slices.Clone(volumes[k.Name]), func(o *VolumeCopy) bool { return o.Key == k })
+	left := slices.DeleteFunc(slices.Clone(volumes[k.Name]), func(o *record.Volume) bool { return o.Key == k })
 	if v != nil {
 		copies[k] = v
 		if !v.Removed {
 			left = append(left, v)
-			slices.SortFunc(left, byUse)
+			slices.SortFunc(left, record.PrimaryFirst)
 		}
 	}
 	if volumes[k.Name] = left; len(left) == 0 {
@@ -335,45 +331,13 @@ func (x *index) setCopy(k VolumeKey, v *VolumeCopy) {
 }
 
 // sortedJobs lists the jobs that are not removed, by name.
-func (x *index) sortedJobs() []*JobRecord {
-	out := make([]*JobRecord, 0, len(x.jobs))
+func (x *index) sortedJobs() []*record.Job {
+	out := make([]*record.Job, 0, len(x.jobs))
 	for _, j := range x.jobs {
 		if !j.Removed {
 			out = append(out, j)
 		}
 	}
-	slices.SortFunc(out, byName)
+	slices.SortFunc(out, record.ByName)
 	return out
-}
-
-// Rules returns how records of the replicated table depend on each other. The record of a slot
-// stays exactly as long as its job has that life. The table remembers a removed job for a while,
-// and so its slots too: all nodes see the last of its tasks stop. Only jobs, volumes, secrets, tokens and homes
-// can be set aside after a long absence.
-func Rules() gossip.Rules {
-	return gossip.Rules{
-		Parent: func(key string) string {
-			if k, err := ParseSlotKey(key); err == nil {
-				return JobKey(k.Job)
-			}
-			return ""
-		},
-		Keep: func(r, parent gossip.Record) bool {
-			k, err := ParseSlotKey(r.Key)
-			if err != nil {
-				return !strings.HasPrefix(r.Key, "a/")
-			}
-			return parent.Key != "" && int64(parent.Stamp.Major) == k.Life
-		},
-		Created: func(r gossip.Record) (int64, bool) {
-			kind, _, _ := strings.Cut(r.Key, "/")
-			if IsHome(r.Key) && !r.Removed {
-				return r.Time, true
-			}
-			if r.Removed || !slices.Contains([]string{JobPrefix, VolumePrefix, SecretPrefix, TokenPrefix}, kind+"/") {
-				return 0, false
-			}
-			return int64(r.Stamp.Major), true
-		},
-	}
 }

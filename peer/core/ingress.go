@@ -6,25 +6,26 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // A port of all nodes belongs to the running job that has it, and no write takes it away. Two jobs can still come to have
-// the same one, on both sides of a partition or through a node of an earlier release. Then ingressOf decides.
+// the same one, on both sides of a partition or through a node of an earlier release. Then IngressOwners decides.
 
 // takesPort returns a PortTaken error if next, the version after old, gains a port of all nodes that is not free, or
 // one of orch itself.
-func (e *Editor) takesPort(old, next *JobRecord) error {
+func (e *Editor) takesPort(old, next *record.Job) error {
 	for _, p := range next.Spec.Ports {
 		if next.Removed {
 			break
 		}
 		if !p.Ingress() {
-			if e.hidesOwnPort(p) && next.Back == nil && (old == nil || old.Removed || !slices.Contains(old.Spec.Ports, p)) {
+			if e.hidesOwnPort(p) && next.Rollback == nil && (old == nil || old.Removed || !slices.Contains(old.Spec.Ports, p)) {
 				return api.Errorf(api.PortTaken, "job %s cannot have port %d: it is one of orch itself", next.Spec.Name, p.Published).WithHint("choose another port")
 			}
 			continue
 		}
-		if slices.Contains(e.OwnPorts, p.Published) && next.Back == nil && (old == nil || old.Removed || !old.Spec.HasIngress(p.Published)) {
+		if slices.Contains(e.OwnPorts, p.Published) && next.Rollback == nil && (old == nil || old.Removed || !old.Spec.HasIngress(p.Published)) {
 			return api.Errorf(api.PortTaken, "job %s cannot have port %d of all nodes: it is one of orch itself", next.Spec.Name, p.Published).WithHint("choose another port")
 		}
 		if holder := e.Index.holderOf(p, old, next); holder != nil {
@@ -42,23 +43,23 @@ func (e *Editor) hidesOwnPort(p api.Port) bool {
 }
 
 // holderOf returns the job from which next, the version after old, would take its port p, or nil.
-func (x *index) holderOf(p api.Port, old, next *JobRecord) *JobRecord {
-	if !p.Ingress() || !next.toRun() || old != nil && old.toRun() && old.Spec.HasIngress(p.Published) {
+func (x *index) holderOf(p api.Port, old, next *record.Job) *record.Job {
+	if !p.Ingress() || !next.ShouldRun() || old != nil && old.ShouldRun() && old.Spec.HasIngress(p.Published) {
 		return nil
 	}
-	var others []*JobRecord
+	var others []*record.Job
 	for _, j := range x.jobs {
 		if j.Spec.HasIngress(p.Published) {
 			others = append(others, j)
 		}
 	}
-	slices.SortFunc(others, byName)
-	return ingressOf(others)[p.Published]
+	slices.SortFunc(others, record.ByName)
+	return record.IngressOwners(others)[p.Published]
 }
 
 // leaveTaken takes from next, with which a job goes back by itself from old, the ports of all nodes that others have by now.
 // Nobody could be told of a refusal, and the earlier form is of use without them. It returns words for what it has left out.
-func (x *index) leaveTaken(old, next *JobRecord) (said string) {
+func (x *index) leaveTaken(old, next *record.Job) (said string) {
 	next.Spec.Ports = slices.DeleteFunc(slices.Clone(next.Spec.Ports), func(p api.Port) bool {
 		holder := x.holderOf(p, old, next)
 		if holder != nil {

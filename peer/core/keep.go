@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -23,12 +24,12 @@ type ElsewhereError struct{ why *reason.Reason }
 func (e ElsewhereError) Error() string { return e.why.String() }
 
 // keep records that this node has the data of a task that runs here, if no record says so.
-func (l *Local) keep(k SlotKey, a *Assignment) []Action {
+func (l *Local) keep(k record.SlotKey, a *record.Assignment) []Action {
 	if l.Homes == nil || l.Volumes == nil {
 		return nil
 	}
-	paths, err := toKeep(l.Jobs[k.Job], a, l.Homes(k.Home()), l.Self)
-	spec := l.Jobs[k.Job].specFor(a)
+	paths, err := toKeep(l.Jobs[k.Job], a, l.Homes(k.Pin()), l.Self)
+	spec := l.Jobs[k.Job].SpecFor(a)
 	unrecorded := slices.ContainsFunc(spec.BindingVolumes(k.Slot), func(name string) bool { return len(l.Volumes(name)) == 0 }) ||
 		slices.ContainsFunc(spec.NamedVolumes(k.Slot), func(v api.Volume) bool { return slices.ContainsFunc(l.Volumes(v.Source), l.lacksDriver) })
 	if err != nil || len(paths) == 0 && !unrecorded && (l.NewDisks == nil || !l.NewDisks(k)) {
@@ -39,31 +40,31 @@ func (l *Local) keep(k SlotKey, a *Assignment) []Action {
 
 // lacksDriver reports whether this node wrote the record of a volume when it ran an earlier release, which did not
 // say how the volume was made.
-func (l *Local) lacksDriver(v *VolumeCopy) bool {
-	return v.Node == l.Self && v.Driver == "" && !v.Empty && v.Chosen != givenUp
+func (l *Local) lacksDriver(v *record.Volume) bool {
+	return v.Node == l.Self && v.Driver == "" && !v.MayBeEmpty && v.Priority != record.GivenUp
 }
 
 // dataInUse reports whether a task of an earlier job of that name, which is being stopped, still
 // writes to the data of slot k.
-func (l *Local) dataInUse(k SlotKey) bool {
+func (l *Local) dataInUse(k record.SlotKey) bool {
 	return l.Jobs[k.Job].Spec.Writes() && slices.ContainsFunc(l.Containers, func(h Held) bool {
-		return h.Key().Home() == k.Home() && h.Labels.Life != k.Life && h.State != runtime.Exited
+		return h.Key().Pin() == k.Pin() && h.Labels.Life != k.Incarnation && h.State != runtime.Exited
 	})
 }
 
 // toKeep lists the paths that an attempt of this node writes to, and the volumes that no other copy may write to,
 // unless h, the record of the home, has them all. It fails if another node has the data.
-func toKeep(j *JobRecord, a *Assignment, h *Home, self api.NodeID) ([]string, error) {
-	spec := j.specFor(a)
-	paths := slices.Concat(spec.Data(), fenced(spec, a.Key.Slot), h.movedAway(spec, a.Key.Slot, self))
+func toKeep(j *record.Job, a *record.Assignment, h *record.Pin, self api.NodeID) ([]string, error) {
+	spec := j.SpecFor(a)
+	paths := slices.Concat(spec.Data(), record.FencedVolumes(spec, a.Key.Slot), h.MovedAway(spec, a.Key.Slot, self))
 	switch {
 	case len(paths) == 0 || j.Lifecycle().Global:
 		return nil, nil
 	case h == nil || h.Node == "":
 		return paths, nil
-	case h.Node != self && len(h.holds(spec)) > 0:
-		return nil, ElsewhereError{h.has(spec)}
-	case h.Node != self || len(paths) > len(spec.Data()) && !h.since(a.Key) || slices.ContainsFunc(paths, func(path string) bool { return !slices.Contains(h.Sources, path) && !slices.Contains(h.Shared, path) }):
+	case h.Node != self && len(h.Holds(spec)) > 0:
+		return nil, ElsewhereError{h.Describe(spec)}
+	case h.Node != self || len(paths) > len(spec.Data()) && !h.OfIncarnation(a.Key) || slices.ContainsFunc(paths, func(path string) bool { return !slices.Contains(h.Sources, path) && !slices.Contains(h.Shared, path) }):
 		return paths, nil
 	}
 	return nil, nil
@@ -72,23 +73,23 @@ func toKeep(j *JobRecord, a *Assignment, h *Home, self api.NodeID) ([]string, er
 // toKeep lists the paths that an attempt of this node writes to, and the volumes that no other copy may write to,
 // unless the record of its home has them all. It fails if another node has the data. If the attempt is no longer this node's, it
 // lists none.
-func (c *Core) toKeep(k SlotKey, epoch uint64) ([]string, error) {
+func (c *Core) toKeep(k record.SlotKey, epoch uint64) ([]string, error) {
 	a, j := c.index.slot(k), c.index.jobs[k.Job]
-	if a == nil || j == nil || j.Life() != k.Life || a.Owner() != c.cfg.ID || a.Epoch() != epoch {
+	if a == nil || j == nil || j.Incarnation() != k.Incarnation || a.Owner() != c.cfg.ID || a.Epoch() != epoch {
 		return nil, nil
 	}
-	return toKeep(j, a, c.index.homes[k.Home()], c.cfg.ID)
+	return toKeep(j, a, c.index.homes[k.Pin()], c.cfg.ID)
 }
 
 // homeRecord returns the record that makes this node the home of a slot. Local are the volumes of toKeep, and the paths that only
 // this node has, shared those that others have too. The record has to be on as many disks as Disks
 // says before the attempt starts.
-func (c *Core) homeRecord(k SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
-	h := &Home{Node: c.cfg.ID, Name: c.cfg.Name, Sources: local, Shared: shared, Unused: true, Key: k.Home()}
-	h.Stamp = gossip.Stamp{Major: uint64(k.Life), Mid: ranAs(k, epoch), Minor: 1, Writer: string(c.writer)} // above all records that were forgotten
+func (c *Core) homeRecord(k record.SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
+	h := &record.Pin{Node: c.cfg.ID, NodeName: c.cfg.Name, Sources: local, Shared: shared, Unused: true, Key: k.Pin()}
+	h.Stamp = gossip.Stamp{Major: uint64(k.Incarnation), Mid: record.PinMid(k, epoch), Minor: 1, Writer: string(c.writer)} // above all records that were forgotten
 	if old := c.index.homes[h.Key]; old != nil {
 		again := old.Stamp.Mid == h.Stamp.Mid
-		h.Unused, h.Left = old.Node != c.cfg.ID || old.Unused, leftElsewhere(old.Left, c.cfg.ID)
+		h.Unused, h.Left = old.Node != c.cfg.ID || old.Unused, record.WithoutNode(old.Left, c.cfg.ID)
 		if h.Stamp.Major = old.Stamp.Major; again {
 			h.Stamp.Minor = old.Stamp.Minor + 1
 		}
@@ -96,5 +97,5 @@ func (c *Core) homeRecord(k SlotKey, epoch uint64, local, shared []string, now t
 			h.Stamp.Major++ // the old record is of a life that nobody remembers
 		}
 	}
-	return h.record(now)
+	return h.Record(now)
 }

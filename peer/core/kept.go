@@ -2,11 +2,11 @@ package core
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -16,7 +16,7 @@ import (
 
 // keepers returns the nodes that are to have slot k of j: those with its data, see holders, or else the one with its
 // unnamed volumes or those of its guests, or with a copy that runs as j wants it. It returns nil if any node will do.
-func (w *World) keepers(j *JobRecord, k SlotKey) *holders {
+func (w *World) keepers(j *record.Job, k record.SlotKey) *holders {
 	if h := w.holders(j, k); h != nil || j == nil {
 		return h
 	}
@@ -33,32 +33,26 @@ func (w *World) keepers(j *JobRecord, k SlotKey) *holders {
 
 // keeps returns the node that has the unnamed volumes of slot k of j, or a copy that runs as j wants it, unless that is to
 // give them up. It returns nil if there is none.
-func (w *World) keeps(j *JobRecord, k SlotKey) *holders {
+func (w *World) keeps(j *record.Job, k record.SlotKey) *holders {
 	a := w.Slots(k)
 	if a == nil || j.Lifecycle().Batch {
 		return nil
 	}
-	if a.runsOn(j) {
+	if a.EarlierRuns(j) {
 		before := *a
 		before.Stamp.Mid = string(a.Earlier.Node)
 		if w.mayStay(j, &before) {
 			return &holders{nodes: []api.NodeID{before.Owner()}, has: reason.New(reason.StillRuns, w.NameOf(before.Owner()))}
 		}
 	}
-	if a.Kept == "" || !w.mayStay(j, a) {
+	if a.AnonymousVolumes == "" || !w.mayStay(j, a) {
 		return nil
 	}
-	return &holders{nodes: []api.NodeID{a.Owner()}, has: reason.New(reason.HasData, w.NameOf(a.Owner()), a.Kept)}
-}
-
-// runsOn reports whether the copy before the attempt still runs, in the form that j wants. That is so when a job has
-// gone back after a failed update.
-func (a *Assignment) runsOn(j *JobRecord) bool {
-	return a != nil && a.Earlier != nil && a.Earlier.Hash == j.Hash && !a.Earlier.StartedAt.IsZero()
+	return &holders{nodes: []api.NodeID{a.Owner()}, has: reason.New(reason.HasData, w.NameOf(a.Owner()), a.AnonymousVolumes)}
 }
 
 // mayStay reports whether the owner of a slot can have its next attempt too.
-func (w *World) mayStay(j *JobRecord, a *Assignment) bool {
+func (w *World) mayStay(j *record.Job, a *record.Assignment) bool {
 	n := w.Node(a.Owner())
 	return n.Up() && !n.Moving() && !n.Cordoned() && w.whyDriverLost(j, a) == nil && w.whyMisplaced(j, a) == nil
 }
@@ -66,9 +60,9 @@ func (w *World) mayStay(j *JobRecord, a *Assignment) bool {
 // continued returns the id of the container of an earlier attempt that a start is to start again, or "". That is so after
 // `orch restart` and after `orch stop`, if the task had to end before it starts again: as with Docker, it then has all of its
 // files. A container whose task has failed, or has been on another node since, does not start again. Nor does one that has read copies.
-func (c *Core) continued(j *JobRecord, a *Assignment, s Start) string {
-	if a.Again != "" && a.Epoch() == s.Epoch {
-		return a.Again
+func (c *Core) continued(j *record.Job, a *record.Assignment, s Start) string {
+	if a.ReusedContainer != "" && a.Epoch() == s.Epoch {
+		return a.ReusedContainer
 	}
 	if a.Epoch() != s.Epoch || a.Hash != j.Hash || a.Failures > 0 || a.Since == 0 || j.Lifecycle().Batch || len(j.Spec.CopiesRead(s.Key.Slot)) > 0 || c.containerIn(s.Key, s.Epoch) != "" {
 		return ""
@@ -79,7 +73,7 @@ func (c *Core) continued(j *JobRecord, a *Assignment, s Start) string {
 			last = h
 		}
 	}
-	if last == nil || last.State != runtime.Exited || last.StartedAt.IsZero() || last.Labels.Epoch < a.Since || last.Driver != j.Spec.Driver || j.specOf(last.Labels.TemplateHash) != &j.Spec {
+	if last == nil || last.State != runtime.Exited || last.StartedAt.IsZero() || last.Labels.Epoch < a.Since || last.Driver != j.Spec.Driver || j.SpecOf(last.Labels.TemplateHash) != &j.Spec {
 		return ""
 	}
 	return last.ID
@@ -88,8 +82,8 @@ func (c *Core) continued(j *JobRecord, a *Assignment, s Start) string {
 // TemplateOf returns the template hash of the task that a container of this node runs. Its labels have an earlier one if it
 // was started again for another attempt.
 func (w *World) TemplateOf(h *runtime.Container) string {
-	if j := w.index.jobs[h.Labels.Job]; j != nil && j.Life() == h.Labels.Life {
-		if a := w.index.slot(j.Slot(h.Labels.Slot)); a != nil && a.Owner() == w.Self && a.Again == h.ID {
+	if j := w.index.jobs[h.Labels.Job]; j != nil && j.Incarnation() == h.Labels.Life {
+		if a := w.index.slot(j.Slot(h.Labels.Slot)); a != nil && a.Owner() == w.Self && a.ReusedContainer == h.ID {
 			return a.Hash
 		}
 	}
@@ -107,12 +101,4 @@ func (c *Core) endsAnyFirst(call bidding.Call) bool {
 // unnamed volumes, or listens on the same ports of the network that both use.
 func endsFirst(j api.Job, h *Held) bool {
 	return len(h.Kept) > 0 || j.NetworkOf() != "" || slices.Contains(j.HostNamespaces, "network")
-}
-
-// keptIn returns Assignment.Kept for a container of the attempt. One that was not inspected yet says nothing.
-func (a *Assignment) keptIn(c *runtime.Container) string {
-	if len(c.Kept) == 0 && (a.ContainerID == c.ID || a.ContainerID == "") {
-		return a.Kept
-	}
-	return strings.Join(c.Kept, ":")
 }

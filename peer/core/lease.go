@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -30,20 +31,11 @@ type Lease struct {
 	Until      time.Time // zero if they may run for ever
 }
 
-// open reports whether another node could take over without the home. That takes at least three voters.
-func (g *Guard) open() bool { return len(g.Voters) > 2 || len(g.Before) > 2 }
-
-// opening reports whether a takeover becomes possible as soon as the earlier voters no longer count.
-func (g *Guard) opening() bool { return g.open() && g.Before != nil && len(g.Before) <= 2 }
-
-// fences reports whether the tasks of a home end by themselves when it is cut off. G may be nil.
-func (g *Guard) fences() bool { return g != nil && len(g.Voters) > 2 && !g.opening() }
-
 // leaseOf returns until when the containers of a slot may run without this agent, or the zero time if there is no limit.
-func (m *Manager) leaseOf(w *World, k SlotKey) (until time.Time) {
+func (m *Manager) leaseOf(w *World, k record.SlotKey) (until time.Time) {
 	for _, home := range m.guardsOf(k) {
-		end := m.heldUntil(w, home).Add(-home.Guard.margin() / 2) // the agent comes first, if it lives
-		if home.Guard.open() && (until.IsZero() || end.Before(until)) {
+		end := m.heldUntil(w, home).Add(-home.Quorum.Margin() / 2) // the agent comes first, if it lives
+		if home.Quorum.AllowsFailover() && (until.IsZero() || end.Before(until)) {
 			until = end
 		}
 	}
@@ -53,7 +45,7 @@ func (m *Manager) leaseOf(w *World, k SlotKey) (until time.Time) {
 // FirstLease returns the lease of a container that starts now, or the zero time if it needs none. The error is
 // runtime.ErrNoLease if it must not start, since the promises have run out while its image was fetched.
 func (m *Manager) FirstLease(l runtime.Labels, now time.Time) (time.Time, error) {
-	k := SlotKey{Job: l.Job, Life: l.Life, Slot: l.Slot}
+	k := record.SlotKey{Job: l.Job, Incarnation: l.Life, Slot: l.Slot}
 	if len(m.guardsOf(k)) == 0 || m.bug.StartsWithoutLease() {
 		return time.Time{}, nil
 	}
@@ -123,10 +115,10 @@ func (m *Manager) leased(volume string) bool {
 }
 
 // awaitGuard waits a moment until other nodes could take over the volumes of a load. Users who see the first copy expect that.
-func (f *volumeFlow) awaitGuard(l load) error {
+func (f *volumeFlow) awaitGuard(l record.VolumeGroup) error {
 	waits := func(name string) bool {
-		home := usedOf(f.m.index.volumes[name])
-		return home != nil && home.Guard != nil && home.Guard.opening()
+		home := record.PrimaryOf(f.m.index.volumes[name])
+		return home != nil && home.Quorum != nil && home.Quorum.OpensFailover()
 	}
 	for until := f.now.Add(guardWait); slices.ContainsFunc(l.Volumes, waits) && f.now.Before(until); {
 		if err := f.do(Pause{holdPause}); err != nil {

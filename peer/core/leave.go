@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -59,18 +60,18 @@ func (c *Core) noteLeaving(w *World) {
 	}
 	c.departure.awaitsVolumes = false
 	for name, copies := range c.index.volumes {
-		if home := usedOf(copies); home != nil && c.engine != "" && !c.meddling.Bug.LeavesEarly() {
+		if home := record.PrimaryOf(copies); home != nil && c.engine != "" && !c.meddling.Bug.LeavesEarly() {
 			c.departure.awaitsVolumes = c.departure.awaitsVolumes || c.isComing(w, name, home, w.Now.Sub(c.departure.leftAt))
 		}
 	}
 }
 
 // isComing reports whether a volume may be on its way to this node, or has come ahead of its task.
-func (c *Core) isComing(w *World, name string, home *VolumeCopy, waited time.Duration) bool {
+func (c *Core) isComing(w *World, name string, home *record.Volume, waited time.Duration) bool {
 	if home.Key.Engine != c.engine {
-		return waited < comingWait && (home.To == c.cfg.ID || slices.ContainsFunc(w.nodesWith(home), func(id api.NodeID) bool { return w.Node(id).Moving() }))
+		return waited < comingWait && (home.MigrateTo == c.cfg.ID || slices.ContainsFunc(w.nodesWith(home), func(id api.NodeID) bool { return w.Node(id).Moving() }))
 	}
-	return waited < cameWait && slices.ContainsFunc(c.index.mounting(name), func(k SlotKey) bool {
+	return waited < cameWait && slices.ContainsFunc(c.index.mounting(name), func(k record.SlotKey) bool {
 		j, a := c.index.jobs[k.Job], c.index.slot(k)
 		return a != nil && w.Node(a.Owner()).Engine() != c.engine && w.Wants(j, k.Slot) && w.Condition(j, k) != Done && w.Condition(j, k) != Spent
 	})

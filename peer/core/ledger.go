@@ -3,6 +3,7 @@ package core
 import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -39,21 +40,21 @@ func (n *committed) add(claim *bidding.Claim, promises uint64) {
 
 func (c *Core) count() *committed {
 	claims := make([]bidding.Claim, 0, len(c.index.mine))
-	counted := map[SlotKey]uint64{} // the epoch of the container that was counted together with the record
+	counted := map[record.SlotKey]uint64{} // the epoch of the container that was counted together with the record
 	bySlot := heldBySlot(c.listing.Held)
 	starting := 0
 	for k, a := range c.index.mine {
-		if e := a.Earlier; e != nil && e.Node == c.cfg.ID && !a.good() {
+		if e := a.Earlier; e != nil && e.Node == c.cfg.ID && !a.Good() {
 			claims = append(claims, c.claimOfEarlier(k, e)...) // it may just be between two starts
 		}
-		if a.Owner() != c.cfg.ID || a.State.Final() || a.State == awarded {
+		if a.Owner() != c.cfg.ID || a.State.Final() || a.State == record.Awarded {
 			continue
 		}
-		if a.State.Live() && a.State != api.Running && !a.restartPending() {
+		if a.State.Live() && a.State != api.Running && !a.RestartPending() {
 			starting++
 		}
 		j := c.index.jobs[k.Job]
-		if j == nil || j.Life() != k.Life {
+		if j == nil || j.Incarnation() != k.Incarnation {
 			continue
 		}
 		claim := c.claimOf(j, a)
@@ -81,17 +82,17 @@ func (c *Core) count() *committed {
 
 // claimOfEarlier returns what the copy takes that serves slot k until the next one is good, or nothing if it
 // cannot be started again.
-func (c *Core) claimOfEarlier(k SlotKey, e *Earlier) []bidding.Claim {
+func (c *Core) claimOfEarlier(k record.SlotKey, e *record.Earlier) []bidding.Claim {
 	j := c.index.jobs[k.Job]
-	if !j.Wants(k.Slot) || j.Life() != k.Life || j.specOf(e.Hash) == nil {
+	if !j.Wants(k.Slot) || j.Incarnation() != k.Incarnation || j.SpecOf(e.Hash) == nil {
 		return nil
 	}
-	spec := j.specOf(e.Hash)
-	return []bidding.Claim{{Job: k.Job, Life: k.Life, Slot: k.Slot, Epoch: e.Epoch, Resources: spec.Resources, Ports: c.portsHere(spec)}}
+	spec := j.SpecOf(e.Hash)
+	return []bidding.Claim{{Job: k.Job, Life: k.Incarnation, Slot: k.Slot, Epoch: e.Epoch, Resources: spec.Resources, Ports: c.portsHere(spec)}}
 }
 
 // claimOf returns what an attempt of this node takes by its specification.
-func (c *Core) claimOf(j *JobRecord, a *Assignment) bidding.Claim {
-	spec := j.specFor(a)
-	return bidding.Claim{Job: a.Key.Job, Life: a.Key.Life, Slot: a.Key.Slot, Epoch: a.Epoch(), Resources: spec.Resources, Ports: c.portsHere(spec)}
+func (c *Core) claimOf(j *record.Job, a *record.Assignment) bidding.Claim {
+	spec := j.SpecFor(a)
+	return bidding.Claim{Job: a.Key.Job, Life: a.Key.Incarnation, Slot: a.Key.Slot, Epoch: a.Epoch(), Resources: spec.Resources, Ports: c.portsHere(spec)}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -22,8 +23,8 @@ const leftoverAfter = 60 * time.Second
 // Leftover is a container of a dead node on this machine, and what this node knows about it.
 type Leftover struct {
 	runtime.Container
-	Job        *JobRecord
-	Slot       *Assignment
+	Job        *record.Job
+	Slot       *record.Assignment
 	Gone       bool // its node has left or was removed, and will not come back
 	LivesKnown bool // as in Local
 	Now        time.Time
@@ -34,16 +35,16 @@ type Leftover struct {
 func (o Leftover) WhyEnd() *reason.Reason {
 	l, j, a := o.Labels, o.Job, o.Slot
 	switch {
-	case j == nil || j.Life() < l.Life:
+	case j == nil || j.Incarnation() < l.Life:
 		if o.LivesKnown {
 			return reason.New(reason.UnknownJob)
 		}
 		return nil
-	case j.Life() > l.Life, j.Removed:
+	case j.Incarnation() > l.Life, j.Removed:
 		return reason.New(reason.JobRemoved)
 	case o.State == runtime.Exited && o.Gone:
 		return reason.New(reason.NodeGone)
-	case o.State == runtime.Exited && o.Now.Sub(o.FinishedAt) > logsKept:
+	case o.State == runtime.Exited && o.Now.Sub(o.FinishedAt) > record.LogsKept:
 		return reason.New(reason.LogsTooOld)
 	case o.State == runtime.Exited:
 		return nil
@@ -62,7 +63,7 @@ func (c *Core) WhyLeftover(h runtime.Container, now time.Time) *reason.Reason {
 		return nil
 	}
 	o := Leftover{
-		Container: h, Job: c.index.jobs[l.Job], Slot: c.index.slot(SlotKey{Job: l.Job, Life: l.Life, Slot: l.Slot}),
+		Container: h, Job: c.index.jobs[l.Job], Slot: c.index.slot(record.SlotKey{Job: l.Job, Incarnation: l.Life, Slot: l.Slot}),
 		LivesKnown: c.livesKnown(c.world(now)), Now: now,
 	}
 	m := c.index.members[l.Node]

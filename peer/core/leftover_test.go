@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -16,15 +17,15 @@ import (
 // table does not want it there any more, and an exited one if its logs need not be kept.
 func TestLeftover(t *testing.T) {
 	now := time.UnixMilli(1763842000000)
-	job := func(life uint64, removed, stopped bool) *core.JobRecord {
-		j := &core.JobRecord{Spec: api.NewJob(), Stopped: stopped, Removed: removed}
+	job := func(life uint64, removed, stopped bool) *record.Job {
+		j := &record.Job{Spec: api.NewJob(), Stopped: stopped, Removed: removed}
 		j.Spec.Name, j.Spec.Replicas, j.Stamp.Major = "web", 2, life
 		return j
 	}
-	owned := func(owner string, epoch uint64) *core.Assignment {
-		return &core.Assignment{State: api.Running, Stamp: gossip.Stamp{Major: epoch, Mid: owner}}
+	owned := func(owner string, epoch uint64) *record.Assignment {
+		return &record.Assignment{State: api.Running, Stamp: gossip.Stamp{Major: epoch, Mid: owner}}
 	}
-	accepted := func(owner string, epoch uint64) *core.Assignment {
+	accepted := func(owner string, epoch uint64) *record.Assignment {
 		a := owned(owner, epoch)
 		a.State = api.Accepted
 		return a
@@ -40,8 +41,8 @@ func TestLeftover(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
 		c     runtime.Container
-		job   *core.JobRecord
-		slot  *core.Assignment
+		job   *record.Job
+		slot  *record.Assignment
 		known bool
 		gone  bool
 		want  string
@@ -83,7 +84,7 @@ func TestLeftoverWaits(t *testing.T) {
 	died := started.Add(time.Hour)
 	left := runtime.Container{Labels: runtime.Labels{Job: "unknown", Life: 7, Node: "dead"}}
 	for set, wait := range map[time.Duration]time.Duration{0: time.Minute, 20 * time.Second: 20 * time.Second} {
-		table, others := gossip.NewTable(core.Rules()), []members.Member{{ID: "b", Status: members.Alive, Tags: map[string]string{"synced": "yes"}}}
+		table, others := gossip.NewTable(record.Rules()), []members.Member{{ID: "b", Status: members.Alive, Tags: map[string]string{"synced": "yes"}}}
 		c := core.New(core.Config{Zones: time.LoadLocation, ID: "a", Boot: "b1", Name: "a", Fresh: true, Started: started, Leftover: set, Around: lone{table, &others}, Log: testkit.Quiet()})
 		c.SetContainers(nil, nil, started)
 		turn(c, started)

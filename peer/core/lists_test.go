@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // mixedCore returns a node that knows of many jobs in random states, and of nodes that are alive,
@@ -49,7 +50,7 @@ func mixedCore(t *testing.T, seed uint64, jobs int) *core.Core {
 		if oneIn(4) {
 			j.Spec.Type = api.BatchJob
 			if oneIn(2) {
-				j.Spec.Restart.Policy, j.Taker = "no", &core.Taker{Node: api.NodeID(owners[random.IntN(len(owners))])}
+				j.Spec.Restart.Policy, j.Awarder = "no", &record.Awarder{Node: api.NodeID(owners[random.IntN(len(owners))])}
 			}
 		}
 		if oneIn(4) {
@@ -59,7 +60,7 @@ func mixedCore(t *testing.T, seed uint64, jobs int) *core.Core {
 			j.Spec.OnPartition = "freeze"
 		}
 		hashes := []string{"old", j.Hash, j.Hash}
-		take((*core.JobRecord).Record(j, now))
+		take((*record.Job).Record(j, now))
 		if oneIn(2) {
 			next := *j
 			next.Previous, next.Stamp.Minor, next.Spec.Resources.CPUs = &j.Spec, 2, 2000
@@ -69,31 +70,31 @@ func mixedCore(t *testing.T, seed uint64, jobs int) *core.Core {
 			}
 			hashes = append(hashes, next.Hash, next.Hash)
 			j = &next
-			take((*core.JobRecord).Record(j, now))
+			take((*record.Job).Record(j, now))
 		}
 		for slot := range 5 {
 			k, owner := j.Slot(slot), owners[random.IntN(len(owners))]
 			if oneIn(2) && len(j.Spec.Volumes) > 0 {
-				take(gossip.Record{Key: k.Home().Record(), Value: fmt.Appendf(nil, `{"node":%q,"sources":["/srv"]}`, owner), Stamp: gossip.Stamp{Minor: 1, Writer: "b"}}, nil)
+				take(gossip.Record{Key: k.Pin().Record(), Value: fmt.Appendf(nil, `{"node":%q,"sources":["/srv"]}`, owner), Stamp: gossip.Stamp{Minor: 1, Writer: "b"}}, nil)
 			}
 			if oneIn(5) {
 				continue
 			}
 			states := []api.TaskState{api.Accepted, api.Pulling, api.Starting, api.Running, api.Running, api.Running, api.Running, api.Stopping, api.Stopped, api.Failed, api.Complete}
-			a := &core.Assignment{
-				State: states[random.IntN(len(states))], Hash: hashes[random.IntN(len(hashes))], Because: "first placement", Auction: "sheet", Auctioneer: "b",
+			a := &record.Assignment{
+				State: states[random.IntN(len(states))], Hash: hashes[random.IntN(len(hashes))], AuctionReason: "first placement", Auction: "sheet", Auctioneer: "b",
 				AcceptedAt: now.Add(-time.Hour), Key: k, Stamp: gossip.Stamp{Major: 1 + random.Uint64N(3), Mid: owner, Minor: 1, Writer: "w"},
 			}
 			if oneIn(3) {
 				a.Reason, a.FinishedAt = "exited with code 1", now.Add(-time.Minute)
 			}
-			take((*core.Assignment).Record(a, now))
+			take((*record.Assignment).Record(a, now))
 		}
 	}
 	turn(c, now)
 	for i := range jobs { // each job had an auction, to place or to move its tasks, and no node took any
 		j := c.Job(fmt.Sprintf("job-%d", i))
-		of := core.Auction{Job: j.Spec.Name, Life: j.Life(), Move: oneIn(2)}
+		of := core.Auction{Job: j.Spec.Name, Life: j.Incarnation(), Move: oneIn(2)}
 		var left bidding.Result
 		for slot := range 5 {
 			left.Unplaced = append(left.Unplaced, bidding.UnplacedSlot{Slot: slot, Why: "no node has room"})
@@ -120,7 +121,7 @@ func TestAWorldStaysAsItIs(t *testing.T) {
 			for _, j := range w.AllJobs() {
 				job := w.ShowJob(j)
 				states[string(job.Status.State)]++
-				shown = append(shown, asJSON(t, job), asJSON(t, w.History(j)), asJSON(t, w.Pending(job.Name, j.Life())), asJSON(t, w.Runners(job.Name)))
+				shown = append(shown, asJSON(t, job), asJSON(t, w.History(j)), asJSON(t, w.Pending(job.Name, j.Incarnation())), asJSON(t, w.Runners(job.Name)))
 				for _, k := range w.SlotsToShow(j, true) {
 					task := w.ShowTask(j, k)
 					states[string(task.State)]++
@@ -144,7 +145,7 @@ func TestAWorldStaysAsItIs(t *testing.T) {
 			}
 		}
 		for _, j := range c.World(now).AllJobs() {
-			c.EndAuction(core.Auction{Job: j.Spec.Name, Life: j.Life()}, "sheet-3", bidding.Result{Unplaced: []bidding.UnplacedSlot{{Slot: 0, Why: "no node answers"}}}, now)
+			c.EndAuction(core.Auction{Job: j.Spec.Name, Life: j.Incarnation()}, "sheet-3", bidding.Result{Unplaced: []bidding.UnplacedSlot{{Slot: 0, Why: "no node answers"}}}, now)
 			for i := range 5 {
 				if a := c.Slot(j.Slot(i)); a != nil {
 					next := *a
@@ -179,10 +180,10 @@ func running(b *testing.B, jobs int) *core.Core {
 	c, table, _ := aCore(b, now, &others)
 	for i := range jobs {
 		j := planJob(fmt.Sprintf("job-%d", i), 3)
-		r, err := (*core.JobRecord).Record(j, now)
+		r, err := (*record.Job).Record(j, now)
 		recs := []gossip.Record{r}
 		for slot := range j.Spec.Replicas {
-			r, errSlot := (*core.Assignment).Record(&core.Assignment{
+			r, errSlot := (*record.Assignment).Record(&record.Assignment{
 				State: api.Running, Hash: j.Hash, Key: j.Slot(slot), Stamp: gossip.Stamp{Major: 1, Mid: others[(i+slot)%len(others)].ID, Minor: 1, Writer: "w"},
 			}, now)
 			recs, err = append(recs, r), errors.Join(err, errSlot)
@@ -200,13 +201,13 @@ func running(b *testing.B, jobs int) *core.Core {
 // how long the longer list keeps the lock of the node.
 func BenchmarkLists(b *testing.B) {
 	few, many := running(b, 200), running(b, 2000)
-	lists := map[string]func(*core.World, []*core.JobRecord){
-		"jobs": func(w *core.World, jobs []*core.JobRecord) {
+	lists := map[string]func(*core.World, []*record.Job){
+		"jobs": func(w *core.World, jobs []*record.Job) {
 			for _, j := range jobs {
 				w.ShowJob(j)
 			}
 		},
-		"tasks": func(w *core.World, jobs []*core.JobRecord) {
+		"tasks": func(w *core.World, jobs []*record.Job) {
 			for _, j := range jobs {
 				for _, k := range w.SlotsToShow(j, false) {
 					w.ShowTask(j, k)

@@ -9,19 +9,9 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
-
-// An exited container that nobody wants is kept for its logs for as long as its job lives, but
-// no longer than logsKept. Of each slot only the last exitedKept are kept, so that a task that
-// fails again and again does not fill the disk.
-const (
-	logsKept   = 24 * time.Hour
-	exitedKept = 3
-)
-
-// steady is how long a task has to run until earlier failures do not count any more.
-const steady = 10 * time.Minute
 
 // Local is all that a node looks at to decide about its own tasks.
 type Local struct {
@@ -30,20 +20,20 @@ type Local struct {
 	Boot         string
 	Started      time.Time // when this run of the agent began
 	Now          time.Time
-	Jobs         map[string]*JobRecord
+	Jobs         map[string]*record.Job
 	Unread       func(job string) (life int64, ok bool) // whether the latest record of the job cannot be read; may be nil
-	Slots        map[SlotKey]*Assignment                // the records that are about this node or its containers
-	Displaced    map[SlotKey]*Assignment                // records of its running tasks that have just lost to those of other nodes, see retake
-	Homes        func(HomeKey) *Home                    // as in World; may be nil
-	Volumes      func(string) []*VolumeCopy             // as in World; may be nil
-	MissingDisk  func(SlotKey) string                   // the mount point of data of the slot, if nothing is mounted there, or ""; may be nil
-	MayWrite     func(k SlotKey, runs bool) bool        // whether enough members have promised the volumes of the slot to this node, for a task that starts or runs; may be nil
-	NewDisks     func(SlotKey) bool                     // whether it is still to be noted on which file systems the data of the slot are; may be nil
+	Slots        map[record.SlotKey]*record.Assignment  // the records that are about this node or its containers
+	Displaced    map[record.SlotKey]*record.Assignment  // records of its running tasks that have just lost to those of other nodes, see retake
+	Homes        func(record.PinKey) *record.Pin        // as in World; may be nil
+	Volumes      func(string) []*record.Volume          // as in World; may be nil
+	MissingDisk  func(record.SlotKey) string            // the mount point of data of the slot, if nothing is mounted there, or ""; may be nil
+	MayWrite     func(k record.SlotKey, runs bool) bool // whether enough members have promised the volumes of the slot to this node, for a task that starts or runs; may be nil
+	NewDisks     func(record.SlotKey) bool              // whether it is still to be noted on which file systems the data of the slot are; may be nil
 	Containers   []Held
 	ListAge      time.Duration                     // how long ago the drivers were asked for them
 	Unlisted     map[string]bool                   // drivers that did not answer: their containers are those of the last list
-	Busy         map[SlotKey]bool                  // something is being done to the containers of the slot
-	Again        map[SlotKey]Again                 // starts of earlier copies
+	Busy         map[record.SlotKey]bool           // something is being done to the containers of the slot
+	Again        map[record.SlotKey]Again          // starts of earlier copies
 	StopAsked    map[string]time.Time              // when this run of the agent first told a container to end, by its id
 	Trusted      func(api.NodeID) bool             // whether to believe a node that says it runs a task
 	LivesKnown   bool                              // a life that the table does not have was removed
@@ -53,7 +43,7 @@ type Local struct {
 	Overfull     bool                              // more is promised than the node has
 	ClockInDoubt bool                              // its clock may be wrong, so no logs are deleted for their age
 	HeadStart    time.Duration                     // how long before a task ends other nodes hear that it gets no more connections
-	Changed      func(SlotKey) time.Time
+	Changed      func(record.SlotKey) time.Time
 }
 
 // Held is a container of this node, and the driver that has it.
@@ -63,13 +53,13 @@ type Held struct {
 }
 
 // Key returns the slot that the container belongs to.
-func (h Held) Key() SlotKey {
-	return SlotKey{Job: h.Labels.Job, Life: h.Labels.Life, Slot: h.Labels.Slot}
+func (h Held) Key() record.SlotKey {
+	return record.SlotKey{Job: h.Labels.Job, Incarnation: h.Labels.Life, Slot: h.Labels.Slot}
 }
 
 // heldBySlot groups containers by their slots. The lists must not be changed: most are parts of all.
-func heldBySlot(all []Held) map[SlotKey][]Held {
-	out := make(map[SlotKey][]Held, len(all))
+func heldBySlot(all []Held) map[record.SlotKey][]Held {
+	out := make(map[record.SlotKey][]Held, len(all))
 	for i := range all {
 		if k := all[i].Key(); out[k] == nil {
 			out[k] = all[i : i+1 : i+1]
@@ -118,27 +108,27 @@ func (l *Local) labelStamp(h *Held) gossip.Stamp {
 
 // outranks reports whether the labels of a container are newer than a, the record of its slot, or
 // there is no record.
-func (l *Local) outranks(h *Held, a *Assignment) bool {
+func (l *Local) outranks(h *Held, a *record.Assignment) bool {
 	return a == nil || l.labelStamp(h).Compare(a.Stamp) > 0
 }
 
 // current reports whether k belongs to the life that the table has of the job.
-func (l *Local) current(k SlotKey) bool {
+func (l *Local) current(k record.SlotKey) bool {
 	j := l.Jobs[k.Job]
-	return j != nil && j.Life() == k.Life
+	return j != nil && j.Incarnation() == k.Incarnation
 }
 
 // unread reports whether this node knows only that the job of the slot exists. Then the containers
 // of the slot stay.
-func (l *Local) unread(k SlotKey) bool {
+func (l *Local) unread(k record.SlotKey) bool {
 	if l.Unread == nil || l.current(k) {
 		return false
 	}
 	life, ok := l.Unread(k.Job)
-	return ok && k.Life >= life
+	return ok && k.Incarnation >= life
 }
 
-func (l *Local) wanted(k SlotKey) bool {
+func (l *Local) wanted(k record.SlotKey) bool {
 	return l.current(k) && l.Jobs[k.Job].Wants(k.Slot) && !l.Unwanted[k.Job]
 }
 
@@ -151,11 +141,11 @@ func (l *Local) sawStart(h *Held) bool {
 // containerOf returns the container that the record is about: that of its epoch or, if the node
 // already ran an up-to-date copy when it was awarded the slot, that copy. The attempt then ends as
 // the copy ends.
-func containerOf(a *Assignment, held []Held) *Held {
+func containerOf(a *record.Assignment, held []Held) *Held {
 	var kept *Held
 	for i := range held {
 		h := &held[i]
-		if h.Labels.Epoch == a.Ran() || h.ID == a.Again {
+		if h.Labels.Epoch == a.Ran() || h.ID == a.ReusedContainer {
 			return h
 		}
 		if a.StopFirst || h.Labels.Epoch > a.Epoch() || h.Labels.TemplateHash != a.Hash {
@@ -170,12 +160,12 @@ func containerOf(a *Assignment, held []Held) *Held {
 
 // ends reports whether this node is ending its attempt at slot k, whose record is a. Then all
 // containers of the slot are stopped.
-func (l *Local) ends(k SlotKey, a *Assignment) bool {
+func (l *Local) ends(k record.SlotKey, a *record.Assignment) bool {
 	return a != nil && a.Owner() == l.Self && l.current(k) && !a.State.Final() && (a.State == api.Stopping || l.DrainExpired || !l.wanted(k))
 }
 
 // others decides about the containers of one slot that no record of this node is about.
-func (l *Local) others(k SlotKey, held []Held) []Action {
+func (l *Local) others(k record.SlotKey, held []Held) []Action {
 	a := l.Slots[k]
 	var own *Held
 	if a != nil && a.Owner() == l.Self && l.current(k) {
@@ -204,14 +194,14 @@ func (l *Local) others(k SlotKey, held []Held) []Action {
 
 // grace is how long a container is given to end by itself.
 func (l *Local) grace(h *Held) time.Duration {
-	if j := l.Jobs[h.Labels.Job]; j != nil && j.Removed && j.Forced && j.Life() == h.Labels.Life {
+	if j := l.Jobs[h.Labels.Job]; j != nil && j.Removed && j.Forced && j.Incarnation() == h.Labels.Life {
 		return 0
 	}
 	return time.Duration(h.Labels.StopTimeout)
 }
 
 // whyStop says why a container that no record of this node is about should stop, or nil.
-func (l *Local) whyStop(k SlotKey, a *Assignment, h *Held) *reason.Reason {
+func (l *Local) whyStop(k record.SlotKey, a *record.Assignment, h *Held) *reason.Reason {
 	j := l.Jobs[k.Job]
 	switch {
 	case l.unread(k):
@@ -220,11 +210,11 @@ func (l *Local) whyStop(k SlotKey, a *Assignment, h *Held) *reason.Reason {
 		return reason.New(reason.UnknownJob)
 	case j == nil:
 		return nil
-	case j.Life() > k.Life || j.Removed && j.Life() == k.Life:
+	case j.Incarnation() > k.Incarnation || j.Removed && j.Incarnation() == k.Incarnation:
 		return reason.New(reason.JobRemoved)
-	case j.Life() < k.Life && l.LivesKnown:
+	case j.Incarnation() < k.Incarnation && l.LivesKnown:
 		return reason.New(reason.UnknownJob)
-	case j.Life() < k.Life:
+	case j.Incarnation() < k.Incarnation:
 		return nil
 	case !l.wanted(k):
 		return reason.New(reason.NotWanted)
@@ -236,7 +226,7 @@ func (l *Local) whyStop(k SlotKey, a *Assignment, h *Held) *reason.Reason {
 		return reason.New(reason.Superseded)
 	case a.Owner() == l.Self && (a.StopFirst || len(h.Kept) > 0):
 		return reason.New(reason.MakesRoom)
-	case a.good() && (l.Trusted(a.Owner()) || j.Spec.Frozen()):
+	case a.Good() && (l.Trusted(a.Owner()) || j.Spec.Frozen()):
 		return reason.New(reason.Followed) // a frozen task counts even while its node is out of reach
 	case l.DrainExpired:
 		return reason.New(reason.DrainOver)
@@ -247,30 +237,30 @@ func (l *Local) whyStop(k SlotKey, a *Assignment, h *Held) *reason.Reason {
 // surplus returns the ids of the exited containers of a slot that are too many to be kept.
 func surplus(held []Held) map[string]bool {
 	exited := slices.DeleteFunc(slices.Clone(held), func(h Held) bool { return h.State != runtime.Exited })
-	if len(exited) <= exitedKept {
+	if len(exited) <= record.ExitedKept {
 		return nil
 	}
 	slices.SortFunc(exited, func(a, b Held) int {
 		return cmp.Or(cmp.Compare(b.Labels.Epoch, a.Labels.Epoch), b.FinishedAt.Compare(a.FinishedAt), strings.Compare(a.ID, b.ID))
 	})
 	out := map[string]bool{}
-	for _, h := range exited[exitedKept:] {
+	for _, h := range exited[record.ExitedKept:] {
 		out[h.ID] = true
 	}
 	return out
 }
 
 // useless reports whether an exited container that no record is about need not be kept.
-func (l *Local) useless(k SlotKey, h *Held) bool {
+func (l *Local) useless(k record.SlotKey, h *Held) bool {
 	j := l.Jobs[k.Job]
 	switch {
 	case l.unread(k):
 		return false
 	case j == nil:
 		return l.LivesKnown
-	case j.Life() > k.Life && !j.Removed && l.EarlierRun != nil && l.EarlierRun(k.Job, k.Life):
-	case j.Life() != k.Life:
-		return j.Life() > k.Life || l.LivesKnown
+	case j.Incarnation() > k.Incarnation && !j.Removed && l.EarlierRun != nil && l.EarlierRun(k.Job, k.Incarnation):
+	case j.Incarnation() != k.Incarnation:
+		return j.Incarnation() > k.Incarnation || l.LivesKnown
 	case j.Removed:
 		return true
 	}
@@ -279,5 +269,5 @@ func (l *Local) useless(k SlotKey, h *Held) bool {
 
 // logsExpired reports whether the logs of an exited container have been kept for long enough.
 func (l *Local) logsExpired(h *Held) bool {
-	return !l.ClockInDoubt && l.Now.Sub(h.FinishedAt) > logsKept
+	return !l.ClockInDoubt && l.Now.Sub(h.FinishedAt) > record.LogsKept
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -38,7 +39,7 @@ func drawLocal(t *rapid.T) *localWorld {
 		j.Stamp.Major = 8
 	}
 	for i := range 3 {
-		k := core.SlotKey{Job: "web", Life: 7, Slot: i}
+		k := record.SlotKey{Job: "web", Incarnation: 7, Slot: i}
 		drawRecord(t, w, k)
 		for epoch := uint64(1); epoch <= 4; epoch++ {
 			drawHeld(t, w, k, epoch)
@@ -48,7 +49,7 @@ func drawLocal(t *rapid.T) *localWorld {
 	return w
 }
 
-func drawRecord(t *rapid.T, w *localWorld, k core.SlotKey) {
+func drawRecord(t *rapid.T, w *localWorld, k record.SlotKey) {
 	states := []api.TaskState{"", api.Accepted, api.Pulling, api.Starting, api.Running, api.Running, api.Stopping, api.Stopped, api.Failed}
 	if w.job.Spec.Type == api.BatchJob {
 		states = append(states, api.Complete)
@@ -58,7 +59,7 @@ func drawRecord(t *rapid.T, w *localWorld, k core.SlotKey) {
 		return
 	}
 	owner := rapid.SampledFrom([]api.NodeID{me, me, "other", "aaa"}).Draw(t, "owner")
-	a := &core.Assignment{
+	a := &record.Assignment{
 		State: state, Hash: rapid.SampledFrom([]string{w.job.Hash, w.job.Hash, "old"}).Draw(t, "hash"), Key: k,
 		StopFirst: rapid.IntRange(0, 3).Draw(t, "stop first") == 0, Restarts: rapid.IntRange(0, 4).Draw(t, "restarts"),
 		Stamp: gossip.Stamp{Major: rapid.Uint64Range(1, 4).Draw(t, "epoch"), Mid: string(owner), Minor: 1, Writer: string(owner) + ".boot"},
@@ -81,7 +82,7 @@ func drawHealth(t *rapid.T) runtime.Health {
 	return rapid.SampledFrom([]runtime.Health{"", "", runtime.HealthStarting, runtime.Healthy, runtime.Unhealthy}).Draw(t, "health")
 }
 
-func drawHeld(t *rapid.T, w *localWorld, k core.SlotKey, epoch uint64) {
+func drawHeld(t *rapid.T, w *localWorld, k record.SlotKey, epoch uint64) {
 	state := rapid.SampledFrom([]runtime.State{"", "", "", runtime.Running, runtime.Exited, runtime.Created}).Draw(t, "container state")
 	if state == "" {
 		return
@@ -108,9 +109,9 @@ func TestReconcileProperties(t *testing.T) {
 		if again := core.Reconcile(&w.Local); !reflect.DeepEqual(actions, again) {
 			t.Fatalf("Reconcile returned %q, then %q for the same state", words(actions), words(again))
 		}
-		starts, reports, about := map[core.SlotKey]int{}, map[core.SlotKey]int{}, map[string]int{}
+		starts, reports, about := map[record.SlotKey]int{}, map[record.SlotKey]int{}, map[string]int{}
 		for _, action := range actions {
-			var k core.SlotKey
+			var k record.SlotKey
 			switch a := action.(type) {
 			case core.Start:
 				k = a.Key
@@ -181,7 +182,7 @@ func checkStart(t *rapid.T, w *localWorld, s core.Start) {
 	case s.Earlier && a != nil && a.Earlier != nil && a.Earlier.Node == me && a.Earlier.Epoch == s.Epoch:
 	case a == nil || a.Owner() != me || a.Epoch() != s.Epoch || !a.State.Live():
 		t.Fatalf("%s: the node has no such attempt: the record is %+v", s, a)
-	case j == nil || j.Life() != s.Key.Life || !j.Wants(s.Key.Slot):
+	case j == nil || j.Incarnation() != s.Key.Incarnation || !j.Wants(s.Key.Slot):
 		t.Fatalf("%s: the slot is not wanted", s)
 	}
 	for _, h := range w.Containers {
@@ -203,7 +204,7 @@ func checkStop(t *rapid.T, w *localWorld, s core.Stop) {
 	if j == nil && !w.LivesKnown {
 		t.Fatalf("%s: other nodes may know the job", s)
 	}
-	if a == nil || j == nil || j.Life() != s.Held.Labels.Life || !j.Wants(s.Held.Labels.Slot) || s.Held.State == runtime.Created {
+	if a == nil || j == nil || j.Incarnation() != s.Held.Labels.Life || !j.Wants(s.Held.Labels.Slot) || s.Held.State == runtime.Created {
 		return
 	}
 	if a.Owner() == me && a.State.Live() && a.Epoch() == s.Held.Labels.Epoch && (s.Held.Health != runtime.Unhealthy || a.Health != runtime.Unhealthy) {
@@ -237,7 +238,7 @@ func (w *localWorld) carryOut(actions []core.Action) {
 				w.Again[a.Key] = core.Again{Epoch: a.Epoch, Count: a.Restarts, At: w.Now}
 				continue
 			}
-			w.write(a.Key, func(rec *core.Assignment) {
+			w.write(a.Key, func(rec *record.Assignment) {
 				rec.State, rec.Restarts, rec.FinishedAt, rec.Health = api.Starting, a.Restarts, time.Time{}, ""
 			})
 		case core.Stop:
@@ -248,24 +249,24 @@ func (w *localWorld) carryOut(actions []core.Action) {
 		case core.Adopt:
 			l := a.Held.Labels
 			w.changed[a.Held.Key()] = w.Now
-			w.Slots[a.Held.Key()] = &core.Assignment{
+			w.Slots[a.Held.Key()] = &record.Assignment{
 				State: api.Running, Hash: l.TemplateHash, ContainerID: a.Held.ID, PID: a.Held.PID, StartedAt: a.Held.StartedAt,
 				Key: a.Held.Key(), Stamp: core.LabelStamp(&w.Local, &a.Held),
 			}
 		case core.Serve:
-			w.write(a.Key, func(rec *core.Assignment) {
+			w.write(a.Key, func(rec *record.Assignment) {
 				old := rec.Earlier
 				if rec.Earlier = nil; a.Held != nil {
-					rec.Earlier = &core.Earlier{Epoch: a.Held.Labels.Epoch, Node: me, Hash: a.Held.Labels.TemplateHash, ContainerID: a.Held.ID, StartedAt: a.Held.StartedAt}
+					rec.Earlier = &record.Earlier{Epoch: a.Held.Labels.Epoch, Node: me, Hash: a.Held.Labels.TemplateHash, ContainerID: a.Held.ID, StartedAt: a.Held.StartedAt}
 					if a.Held.Health == runtime.Healthy {
 						rec.Earlier.HealthyAt = w.Now
 					}
 				} else if a.Again {
-					rec.Earlier = &core.Earlier{Epoch: old.Epoch, Node: me, Hash: old.Hash, ContainerID: old.ContainerID}
+					rec.Earlier = &record.Earlier{Epoch: old.Epoch, Node: me, Hash: old.Hash, ContainerID: old.ContainerID}
 				}
 			})
 		case core.Report:
-			w.write(a.Key, func(rec *core.Assignment) {
+			w.write(a.Key, func(rec *record.Assignment) {
 				rec.State, rec.Reason = a.State, a.Reason
 				if a.Proven {
 					rec.Replaces = ""
@@ -287,7 +288,7 @@ func (w *localWorld) carryOut(actions []core.Action) {
 	}
 }
 
-func (w *localWorld) write(k core.SlotKey, change func(*core.Assignment)) {
+func (w *localWorld) write(k record.SlotKey, change func(*record.Assignment)) {
 	next := *w.Slots[k]
 	change(&next)
 	next.Stamp.Minor++
@@ -310,13 +311,13 @@ func TestReconcileComesToRest(t *testing.T) {
 			t.Fatalf("after 40 seconds the node still has to do %q", words(last))
 		}
 		for i := range 3 {
-			checkRest(t, w, core.SlotKey{Job: "web", Life: 7, Slot: i})
+			checkRest(t, w, record.SlotKey{Job: "web", Incarnation: 7, Slot: i})
 		}
 	})
 }
 
 // checkRest checks a slot of a node that has nothing left to do.
-func checkRest(t *rapid.T, w *localWorld, k core.SlotKey) {
+func checkRest(t *rapid.T, w *localWorld, k record.SlotKey) {
 	a, j := w.Slots[k], w.Jobs[k.Job]
 	up := map[string]core.Held{}
 	for _, h := range w.Containers {
@@ -331,11 +332,11 @@ func checkRest(t *rapid.T, w *localWorld, k core.SlotKey) {
 		if w.LivesKnown && len(up) > 0 {
 			t.Fatalf("%s: nobody knows its job, but containers %v run", k, ids)
 		}
-	case j.Life() != k.Life || !j.Wants(k.Slot):
+	case j.Incarnation() != k.Incarnation || !j.Wants(k.Slot):
 		if len(up) > 0 {
 			t.Fatalf("%s is not wanted, but containers %v run", k, ids)
 		}
-		if j.Life() == k.Life && a != nil && a.Owner() == me && !a.State.Final() {
+		if j.Incarnation() == k.Incarnation && a != nil && a.Owner() == me && !a.State.Final() {
 			t.Fatalf("%s is not wanted, but its record says %s", k, a.State)
 		}
 	case a == nil:

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -20,32 +21,32 @@ const me = api.NodeID("me")
 // over that of "me", and that of "aaa" loses.
 type localWorld struct {
 	core.Local
-	job     *core.JobRecord
-	changed map[core.SlotKey]time.Time
+	job     *record.Job
+	changed map[record.SlotKey]time.Time
 	alive   map[api.NodeID]bool
 }
 
 func newLocalWorld() *localWorld {
-	w := &localWorld{job: planJob("web", 2), changed: map[core.SlotKey]time.Time{}, alive: map[api.NodeID]bool{me: true, "other": true, "aaa": true}}
+	w := &localWorld{job: planJob("web", 2), changed: map[record.SlotKey]time.Time{}, alive: map[api.NodeID]bool{me: true, "other": true, "aaa": true}}
 	w.Local = core.Local{
-		Self: me, Boot: "boot", Now: planNow, Jobs: map[string]*core.JobRecord{"web": w.job}, Slots: map[core.SlotKey]*core.Assignment{},
-		Busy: map[core.SlotKey]bool{}, Again: map[core.SlotKey]core.Again{}, LivesKnown: true,
+		Self: me, Boot: "boot", Now: planNow, Jobs: map[string]*record.Job{"web": w.job}, Slots: map[record.SlotKey]*record.Assignment{},
+		Busy: map[record.SlotKey]bool{}, Again: map[record.SlotKey]core.Again{}, LivesKnown: true,
 		Trusted: func(id api.NodeID) bool { return w.alive[id] },
-		Changed: func(k core.SlotKey) time.Time { return w.changed[k] },
+		Changed: func(k record.SlotKey) time.Time { return w.changed[k] },
 	}
 	return w
 }
 
 // record writes the record of slot 0, and notes that it has changed just now.
-func (w *localWorld) record(epoch uint64, owner api.NodeID, state api.TaskState) *core.Assignment {
+func (w *localWorld) record(epoch uint64, owner api.NodeID, state api.TaskState) *record.Assignment {
 	k := w.job.Slot(0)
-	a := &core.Assignment{State: state, Hash: w.job.Hash, Key: k, Stamp: gossip.Stamp{Major: epoch, Mid: string(owner), Minor: 3, Writer: string(owner) + ".boot"}}
+	a := &record.Assignment{State: state, Hash: w.job.Hash, Key: k, Stamp: gossip.Stamp{Major: epoch, Mid: string(owner), Minor: 3, Writer: string(owner) + ".boot"}}
 	w.Slots[k], w.changed[k] = a, w.Now
 	return a
 }
 
 // running writes the record of slot 0 as this node does when the task runs in container id.
-func (w *localWorld) running(epoch uint64, id string) *core.Assignment {
+func (w *localWorld) running(epoch uint64, id string) *record.Assignment {
 	a := w.record(epoch, me, api.Running)
 	a.ContainerID, a.PID, a.StartedAt = id, 5, w.Now.Add(-time.Minute)
 	return a
@@ -62,7 +63,7 @@ func (w *localWorld) exitsWhileLetGo(boot string) {
 }
 
 // waits changes the record of slot 0: the task has exited, and waits for its restart.
-func (w *localWorld) waits(reason string) *core.Assignment {
+func (w *localWorld) waits(reason string) *record.Assignment {
 	a := w.Slots[w.job.Slot(0)]
 	a.State, a.Reason, a.FinishedAt = api.Starting, reason, w.Now
 	for _, h := range w.Containers {

@@ -55,7 +55,7 @@ func (c *Core) TableIsBack(now time.Time) bool {
 // unknown reports whether the table knows nothing of the job of a container.
 func (c *Core) unknown(h Held) bool {
 	j := c.index.jobs[h.Labels.Job]
-	return j == nil || j.Life() < h.Labels.Life
+	return j == nil || j.Incarnation() < h.Labels.Life
 }
 
 // lossAlarm says that the table of a node is lost and how to go on, or nil.

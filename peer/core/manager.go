@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // Host is what a [Manager] needs of the node that it belongs to. Its methods are called only while the node calls the Manager or
@@ -24,14 +25,14 @@ type Host interface {
 	// DiskFull reports whether the disk with the node's data directory counts as full.
 	DiskFull() bool
 	// MissingDisk returns the mount point below which a slot had its data if nothing is mounted there now, or "".
-	MissingDisk(k SlotKey) string
+	MissingDisk(k record.SlotKey) string
 	// AbandonsTasks reports whether a node that drains or leaves no longer waits for its tasks to move.
 	AbandonsTasks(now time.Time) bool
 
 	// Put encodes a record, applies it to the index, and queues it for the table.
 	Put(encode func(time.Time) (gossip.Record, error), now time.Time)
 	// UpdateSlot changes the node's own record of the attempt with that epoch, unless the attempt has ended.
-	UpdateSlot(k SlotKey, epoch uint64, now time.Time, change func(*Assignment))
+	UpdateSlot(k record.SlotKey, epoch uint64, now time.Time, change func(*record.Assignment))
 	// Report writes the state of one of the node's attempts.
 	Report(r Report, now time.Time)
 
@@ -39,14 +40,14 @@ type Host interface {
 	NewFlow(body func(*Flow)) *Flow
 	// DryLot returns an auction that awards nothing, and asks the nodes for which may is true whether they would take a slot of j.
 	// Some is false if there is no such node.
-	DryLot(j *JobRecord, slot int, reason string, now time.Time, may func(*Node) bool) (lot bidding.Lot, some bool)
+	DryLot(j *record.Job, slot int, reason string, now time.Time, may func(*Node) bool) (lot bidding.Lot, some bool)
 
 	// Busy reports whether a flow works on the containers of a slot.
-	Busy(k SlotKey) bool
+	Busy(k record.SlotKey) bool
 	// BeginWork makes a slot busy until the matching EndWork, so that the reconciler leaves its containers alone.
-	BeginWork(k SlotKey)
+	BeginWork(k record.SlotKey)
 	// EndWork undoes one BeginWork.
-	EndWork(k SlotKey)
+	EndWork(k record.SlotKey)
 	// NoteStopAsked notes that a container is being stopped on purpose, so that its exit is no failure.
 	NoteStopAsked(container string, now time.Time)
 }
@@ -56,7 +57,7 @@ type ManagerConfig struct {
 	Self    api.NodeID
 	Name    string    // of the node
 	Started time.Time // when this boot began
-	Writer  Writer
+	Writer  record.Writer
 	Index   *index // the node's own, which the Manager only reads
 	Log     logrus.FieldLogger
 }
@@ -68,14 +69,14 @@ type Manager struct {
 	self    api.NodeID
 	name    string
 	started time.Time
-	writer  Writer
+	writer  record.Writer
 	index   *index
 	log     logrus.FieldLogger
 	engine  string // the id of the node's container engine; "" while it is not known
 	bug     planted.Bug
 
-	discards map[VolumeKey]*discard // removed volumes that the engine has to delete, or has deleted
-	carrying map[string]*carriage   // by volume: what has to go to other nodes
+	discards map[record.VolumeKey]*discard // removed volumes that the engine has to delete, or has deleted
+	carrying map[string]*carriage          // by volume: what has to go to other nodes
 
 	upkeeps  map[string]*upkeep // by the first volume of a group: the state of its replication
 	copiesAt time.Time          // when to look at the replicas again
@@ -99,7 +100,7 @@ type Manager struct {
 func NewManager(cfg ManagerConfig, host Host) *Manager {
 	return &Manager{
 		host: host, self: cfg.Self, name: cfg.Name, started: cfg.Started, writer: cfg.Writer, index: cfg.Index, log: cfg.Log,
-		discards: map[VolumeKey]*discard{}, carrying: map[string]*carriage{}, upkeeps: map[string]*upkeep{}, dated: map[string]bool{},
+		discards: map[record.VolumeKey]*discard{}, carrying: map[string]*carriage{}, upkeeps: map[string]*upkeep{}, dated: map[string]bool{},
 		promised: map[string]promise{}, vows: map[string]map[api.NodeID]vow{}, trusts: cfg.Started, leases: map[string]time.Time{},
 		candidacies: map[string]candidacy{}, demoteAt: map[string]time.Time{},
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // lone is what surrounds a node that no other node talks to: its table, and the members that
@@ -55,7 +56,7 @@ func aCore(t testing.TB, now time.Time, others *[]members.Member) (*core.Core, *
 // coreOf is aCore for a node with another id. Only ids of real nodes can have member records.
 func coreOf(t testing.TB, id api.NodeID, now time.Time, others *[]members.Member) (*core.Core, *gossip.Table, gossip.Record) {
 	t.Helper()
-	table := gossip.NewTable(core.Rules())
+	table := gossip.NewTable(record.Rules())
 	c := core.New(core.Config{
 		Zones: time.LoadLocation, ID: id, Boot: "b1", Name: "a", OS: "linux", Arch: "amd64", Capacity: api.Resources{CPUs: 8000, Memory: 8 << 30}, Drivers: []string{"fake"}, Allow: api.Allowances(), MaxStarts: 8, Fresh: true, Started: now,
 		Around: lone{table, others}, Random: func() float64 { return 0.5 }, NewID: func() string { return "x" }, Log: testkit.Quiet(),
@@ -311,7 +312,7 @@ func TestWhoFailedLastIsNotNext(t *testing.T) {
 	}
 	c.Take(now, table.Load(now, recs...).Changed, nil)
 	life := int64(r.Stamp.Major)
-	c.Report(core.Report{Key: core.SlotKey{Job: "web", Life: life}, Epoch: 5, State: api.Failed, Failed: true}, now)
+	c.Report(core.Report{Key: record.SlotKey{Job: "web", Incarnation: life}, Epoch: 5, State: api.Failed, Failed: true}, now)
 	spec := c.Job("web")
 	bid := c.Bid("x", bidding.Call{Wire: wire.MaxVersion, Job: spec.Spec, Life: life, TemplateHash: spec.Hash, Slots: []int{0}}, core.Here{}, now.Add(bidding.Backoff(before+1, 1)))
 	if bid.Refusal == nil || bid.Refusal.Code != bidding.CodeExcluded {

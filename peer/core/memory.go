@@ -3,6 +3,8 @@ package core
 import (
 	"maps"
 	"time"
+
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // Memory is what a node remembers about a slot besides its record. Each node has its own, and loses
@@ -57,7 +59,7 @@ type LetGo struct {
 }
 
 // memoryOf returns what is remembered of a slot, to be changed.
-func (c *Core) memoryOf(k SlotKey) *Memory {
+func (c *Core) memoryOf(k record.SlotKey) *Memory {
 	all := own(c.index.owned, &c.memory)
 	switch m := all[k]; {
 	case m == nil:
@@ -76,20 +78,20 @@ func (c *Core) memoryOf(k SlotKey) *Memory {
 
 // forgetSlots forgets slots that have left the table, unless their job still has that incarnation or a flow works on them.
 func (c *Core) forgetSlots() {
-	gone := func(k SlotKey) bool {
+	gone := func(k record.SlotKey) bool {
 		j := c.index.jobs[k.Job]
-		return !c.worksOn(k) && c.index.slot(k) == nil && (j == nil || j.Life() != k.Life || j.Removed)
+		return !c.worksOn(k) && c.index.slot(k) == nil && (j == nil || j.Incarnation() != k.Incarnation || j.Removed)
 	}
 	for k := range c.memory {
 		if gone(k) {
 			delete(own(c.index.owned, &c.memory), k)
 		}
 	}
-	maps.DeleteFunc(c.slots, func(k SlotKey, _ *slotState) bool { return gone(k) })
+	maps.DeleteFunc(c.slots, func(k record.SlotKey, _ *slotState) bool { return gone(k) })
 }
 
 // memory returns what is remembered of a slot, to be read.
-func (w *World) memory(k SlotKey) Memory {
+func (w *World) memory(k record.SlotKey) Memory {
 	if m := w.Memory[k]; m != nil {
 		return *m
 	}
@@ -97,7 +99,7 @@ func (w *World) memory(k SlotKey) Memory {
 }
 
 // vacancy returns what is remembered of an unserved slot, or nil.
-func (w *World) vacancy(k SlotKey) *Vacancy {
+func (w *World) vacancy(k record.SlotKey) *Vacancy {
 	if m := w.Memory[k]; m != nil {
 		return m.Vacancy
 	}
@@ -105,7 +107,7 @@ func (w *World) vacancy(k SlotKey) *Vacancy {
 }
 
 // Sheet returns the id of the last auction of an unserved slot that found no taker, or "".
-func (w *World) Sheet(k SlotKey) string {
+func (w *World) Sheet(k record.SlotKey) string {
 	if v := w.vacancy(k); v != nil {
 		return v.Sheet
 	}
@@ -114,8 +116,8 @@ func (w *World) Sheet(k SlotKey) string {
 
 // Observe returns how the vacancies in w.Memory have to change: those of slots that are wanted and unserved, and nil for
 // slots that are not any more. Random returns numbers in [0,1).
-func Observe(w *World, random func() float64) map[SlotKey]*Vacancy {
-	vacant, changed := map[SlotKey]bool{}, map[SlotKey]*Vacancy{}
+func Observe(w *World, random func() float64) map[record.SlotKey]*Vacancy {
+	vacant, changed := map[record.SlotKey]bool{}, map[record.SlotKey]*Vacancy{}
 	for _, j := range w.Jobs {
 		for i := range w.Wanted(j) {
 			k := j.Slot(i)
@@ -154,7 +156,7 @@ type slotState struct {
 }
 
 // stateOf returns the state of a slot, to be changed.
-func (c *Core) stateOf(k SlotKey) *slotState {
+func (c *Core) stateOf(k record.SlotKey) *slotState {
 	if c.slots[k] == nil {
 		c.slots[k] = &slotState{}
 	}

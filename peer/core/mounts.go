@@ -3,10 +3,10 @@ package core
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // A disk can be mounted late after a boot, or not at all. Its mount point is then an empty directory, and a task
@@ -26,12 +26,12 @@ func (c *Core) SetMounted(all map[string]Mounted) { c.mounts.noted = maps.Clone(
 func (c *Core) Mounted() map[string]Mounted { return c.mounts.noted }
 
 // dataOf lists the directories to which an attempt of this node writes.
-func (c *Core) dataOf(k SlotKey) []string {
+func (c *Core) dataOf(k record.SlotKey) []string {
 	a, j := c.index.slot(k), c.index.jobs[k.Job]
-	if a == nil || j == nil || j.Life() != k.Life {
+	if a == nil || j == nil || j.Incarnation() != k.Incarnation {
 		return nil
 	}
-	spec := j.specFor(a)
+	spec := j.SpecFor(a)
 	dirs := spec.Data()
 	for _, v := range spec.NamedVolumes(k.Slot) {
 		if dir := v.Directory(); dir != "" {
@@ -43,9 +43,9 @@ func (c *Core) dataOf(k SlotKey) []string {
 
 // noteMounted remembers on which file systems the data of a task are: at has the mount point of each directory.
 // It reports whether that is news, which has to be stored.
-func (c *Core) noteMounted(k SlotKey, at map[string]string) bool {
+func (c *Core) noteMounted(k record.SlotKey, at map[string]string) bool {
 	c.stateOf(k).mounted = true
-	key, home := k.Home().Record(), c.index.homes[k.Home()]
+	key, home := k.Pin().Record(), c.index.homes[k.Pin()]
 	was, now := c.mounts.noted[key], Mounted{At: map[string]string{}}
 	if home != nil {
 		now.Moves = home.Stamp.Major
@@ -74,55 +74,50 @@ func (c *Core) noteMounted(k SlotKey, at map[string]string) bool {
 
 // missing reports whether the file system that had a directory of a slot is not mounted. It does not count if
 // a user has moved the slot here since.
-func (c *Core) missing(k SlotKey, dir string) bool {
-	was, home := c.mounts.noted[k.Home().Record()], c.index.homes[k.Home()]
+func (c *Core) missing(k record.SlotKey, dir string) bool {
+	was, home := c.mounts.noted[k.Pin().Record()], c.index.homes[k.Pin()]
 	point := was.At[dir]
 	return point != "" && (home == nil || home.Stamp.Major <= was.Moves) && slices.Contains(c.mounts.unmounted, point)
 }
 
 // missingDisk returns the mount point on which data of an attempt were, if nothing is mounted there, or "".
-func (c *Core) missingDisk(k SlotKey) string {
+func (c *Core) missingDisk(k record.SlotKey) string {
 	for _, dir := range c.dataOf(k) {
 		if c.missing(k, dir) {
-			return c.mounts.noted[k.Home().Record()].At[dir]
+			return c.mounts.noted[k.Pin().Record()].At[dir]
 		}
 	}
 	return ""
 }
 
 // awaitedDisk is missingDisk, unless a volume of the slot has got another home. Then the disk would not help, and the attempt has to end.
-func (c *Core) awaitedDisk(k SlotKey) string {
+func (c *Core) awaitedDisk(k record.SlotKey) string {
 	point := c.missingDisk(k)
 	if point == "" {
 		return ""
 	}
-	for _, name := range c.index.jobs[k.Job].specFor(c.index.slot(k)).BindingVolumes(k.Slot) {
-		if home := usedOf(c.index.volumes[name]); home != nil && c.engine != "" && home.Key.Engine != c.engine {
+	for _, name := range c.index.jobs[k.Job].SpecFor(c.index.slot(k)).BindingVolumes(k.Slot) {
+		if home := record.PrimaryOf(c.index.volumes[name]); home != nil && c.engine != "" && home.Key.Engine != c.engine {
 			return ""
 		}
 	}
 	return point
 }
 
-// awaitsDisk reports whether the attempt waits for that.
-func (a *Assignment) awaitsDisk() bool {
-	return (a.State == api.Starting || a.State == api.Accepted) && strings.HasPrefix(a.Reason, reason.NoDisk)
-}
-
 // AwaitsDisk reports whether slot k waits on a node for the disk of its data.
-func (w *World) AwaitsDisk(k SlotKey, node api.NodeID) bool {
+func (w *World) AwaitsDisk(k record.SlotKey, node api.NodeID) bool {
 	a := w.Slots(k)
-	return a != nil && a.awaitsDisk() && a.Owner() == node
+	return a != nil && a.AwaitsDisk() && a.Owner() == node
 }
 
 // whyNoDisk says that this node has had a volume of j on a disk that is not mounted, or returns nil. Data that it took now would lie
 // below the mount point, and vanish when the disk is back.
-func (c *Core) whyNoDisk(j *JobRecord) *reason.Reason {
+func (c *Core) whyNoDisk(j *record.Job) *reason.Reason {
 	for i := range j.Spec.Replicas {
 		for _, v := range j.Spec.NamedVolumes(i) {
 			k, own := j.Slot(i), c.volumes.OwnRecord(v.Source)
-			if dir := v.Directory(); dir != "" && own != nil && !own.Removed && !own.Copy && c.missing(k, dir) {
-				return reason.New(reason.DiskAway, c.mounts.noted[k.Home().Record()].At[dir], v.Source, c.cfg.Name)
+			if dir := v.Directory(); dir != "" && own != nil && !own.Removed && !own.Replica && c.missing(k, dir) {
+				return reason.New(reason.DiskAway, c.mounts.noted[k.Pin().Record()].At[dir], v.Source, c.cfg.Name)
 			}
 		}
 	}
@@ -130,12 +125,12 @@ func (c *Core) whyNoDisk(j *JobRecord) *reason.Reason {
 }
 
 // newDisks reports whether this run of the agent has yet to note on which file systems the data of a slot are.
-func (c *Core) newDisks(k SlotKey) bool {
+func (c *Core) newDisks(k record.SlotKey) bool {
 	return c.cfg.ChecksMounts && (c.slots[k] == nil || !c.slots[k].mounted) && len(c.dataOf(k)) > 0
 }
 
 // awaitDisk has an attempt wait until a file system is mounted.
-func (l *Local) awaitDisk(k SlotKey, a *Assignment, point string) []Action {
+func (l *Local) awaitDisk(k record.SlotKey, a *record.Assignment, point string) []Action {
 	why := reason.New(reason.DiskMissing, point, k, l.Name).String()
 	state := a.State
 	if state == api.Running {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -14,7 +15,7 @@ func TestATaskWaitsForItsDisk(t *testing.T) {
 	w := newLocalWorld()
 	w.Name = "n1"
 	point := "/mnt/data"
-	w.MissingDisk = func(core.SlotKey) string { return point }
+	w.MissingDisk = func(record.SlotKey) string { return point }
 	a := w.running(1, "c1")
 	h := w.held("c1", 1, runtime.Exited)
 	h.Interrupted, h.FinishedAt = true, w.Now.Add(-3600e9)

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // When a user moves a task with data, what it had stays on the old node. From then on that is an old copy. A
@@ -18,18 +19,6 @@ import (
 
 // maxLeft is how many nodes with older data of a slot are remembered.
 const maxLeft = 16
-
-// LeftData is data of a slot in directories of a node that its tasks have left.
-type LeftData struct {
-	Node    api.NodeID `json:"node"`
-	Sources []string   `json:"sources"` // the paths
-	Until   time.Time  `json:"until"`
-}
-
-// leftElsewhere returns a copy of all without those of one node.
-func leftElsewhere(all []LeftData, node api.NodeID) []LeftData {
-	return slices.DeleteFunc(slices.Clone(all), func(l LeftData) bool { return l.Node == node })
-}
 
 // oldCopy is data of a slot on one node that its tasks do not use any more.
 type oldCopy struct {
@@ -43,14 +32,14 @@ type oldCopy struct {
 }
 
 // oldCopies lists the copies of the data of slot k that its tasks do not use, the newest first.
-func (w *World) oldCopies(j *JobRecord, k SlotKey) (out []oldCopy) {
+func (w *World) oldCopies(j *record.Job, k record.SlotKey) (out []oldCopy) {
 	if w.Homes == nil || w.Volumes == nil || j == nil || j.Lifecycle().Global {
 		return nil
 	}
 	add := func(node api.NodeID, volume, paths string, until time.Time, shows bool) {
 		out = append(out, oldCopy{node, w.NameOf(node), volume, paths, until, shows, w.Now.Sub(until)})
 	}
-	if h := w.Homes(k.Home()); h != nil {
+	if h := w.Homes(k.Pin()); h != nil {
 		for _, l := range h.Left {
 			paths := slices.DeleteFunc(j.Spec.Data(), func(path string) bool { return !slices.Contains(l.Sources, path) })
 			if len(paths) > 0 {
@@ -61,12 +50,12 @@ func (w *World) oldCopies(j *JobRecord, k SlotKey) (out []oldCopy) {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		used := w.copyFor(j, k, name)
 		for _, v := range w.Volumes(name) {
-			if v == used || v.Shared || v.Unused && !v.Copy || v.Copy && v.Shows.IsZero() {
+			if v == used || v.Shared || v.Unused && !v.Replica || v.Replica && v.SnapshotTime.IsZero() {
 				continue
 			}
-			until := v.Until
-			if v.Copy {
-				until = v.Shows
+			until := v.LeftAt
+			if v.Replica {
+				until = v.SnapshotTime
 			}
 			if until.IsZero() { // the second release does not note that; then the tasks left when the other copy was made
 				until = time.UnixMilli(int64(v.Stamp.Major))
@@ -75,7 +64,7 @@ func (w *World) oldCopies(j *JobRecord, k SlotKey) (out []oldCopy) {
 				}
 			}
 			for _, id := range w.nodesWith(v) {
-				add(id, name, "", until, v.Copy)
+				add(id, name, "", until, v.Replica)
 			}
 		}
 	}
@@ -84,7 +73,7 @@ func (w *World) oldCopies(j *JobRecord, k SlotKey) (out []oldCopy) {
 }
 
 // onlyOldCopy returns the refusal of a slot of which this node has only an old copy, or nil.
-func (w *World) onlyOldCopy(j *JobRecord, k SlotKey) *api.Refusal {
+func (w *World) onlyOldCopy(j *record.Job, k record.SlotKey) *api.Refusal {
 	old := w.oldCopies(j, k)
 	i := slices.IndexFunc(old, func(o oldCopy) bool { return o.node == w.Self })
 	if i < 0 {
@@ -94,7 +83,7 @@ func (w *World) onlyOldCopy(j *JobRecord, k SlotKey) *api.Refusal {
 }
 
 // onlyOld returns the old copy of slot k that a live node has, and what a user can do about it, or nil.
-func (w *World) onlyOld(j *JobRecord, k SlotKey, old []oldCopy) (o oldCopy, hint *reason.Reason) {
+func (w *World) onlyOld(j *record.Job, k record.SlotKey, old []oldCopy) (o oldCopy, hint *reason.Reason) {
 	i := slices.IndexFunc(old, func(o oldCopy) bool { return w.Node(o.node).Up() })
 	if i < 0 {
 		return o, nil
@@ -110,7 +99,7 @@ func (w *World) onlyOld(j *JobRecord, k SlotKey, old []oldCopy) (o oldCopy, hint
 }
 
 // oldElsewhere says how a person starts slot k of j with the newest old copy that a live node other than its home has, or returns nil.
-func (w *World) oldElsewhere(j *JobRecord, k SlotKey, home api.NodeID) *reason.Reason {
+func (w *World) oldElsewhere(j *record.Job, k record.SlotKey, home api.NodeID) *reason.Reason {
 	for _, o := range w.oldCopies(j, k) {
 		if o.node != home && w.Node(o.node).Up() {
 			return reason.New(reason.OnlyOldData, o, k, o.on)
@@ -120,7 +109,7 @@ func (w *World) oldElsewhere(j *JobRecord, k SlotKey, home api.NodeID) *reason.R
 }
 
 // nodeWithout returns a node that could run slot k of j and has no copy of its data, or "". Of several it is the first by name.
-func (w *World) nodeWithout(j *JobRecord, k SlotKey, old []oldCopy) (first api.NodeID) {
+func (w *World) nodeWithout(j *record.Job, k record.SlotKey, old []oldCopy) (first api.NodeID) {
 	copies := w.CopiesOf(k)
 	for id, n := range w.Nodes {
 		if n.Up() && !n.Moving() && !n.Cordoned() && slices.Contains(n.Drivers, j.Spec.Driver) && w.misfit(j, n) == nil &&
@@ -135,7 +124,7 @@ func (w *World) nodeWithout(j *JobRecord, k SlotKey, old []oldCopy) (first api.N
 // Move returns the records that move the data of a slot to the node `to`, or to any node if that is
 // the zero Node. It moves no bytes: the task starts with what the named node has, or else without data. Move
 // returns nothing if nothing changes.
-func (m *Manager) Move(k SlotKey, to api.Node, now time.Time) ([]gossip.Record, error) {
+func (m *Manager) Move(k record.SlotKey, to api.Node, now time.Time) ([]gossip.Record, error) {
 	return m.MoveToCopy(k, to, Taken{}, now)
 }
 
@@ -150,7 +139,7 @@ type Taken struct {
 }
 
 // MoveToCopy is Move for a node that has put copies in the place of its volumes. Only those count as copies that were taken.
-func (m *Manager) MoveToCopy(k SlotKey, to api.Node, taken Taken, now time.Time) ([]gossip.Record, error) {
+func (m *Manager) MoveToCopy(k record.SlotKey, to api.Node, taken Taken, now time.Time) ([]gossip.Record, error) {
 	w, j := m.host.World(now), m.index.jobs[k.Job]
 	if w.AwaitsDisk(k, to.ID) {
 		return m.moveHere(k, w.Slots(k), to, now)
@@ -177,28 +166,28 @@ func (m *Manager) MoveToCopy(k SlotKey, to api.Node, taken Taken, now time.Time)
 	out, err := m.moveVolumes(w, j, k, to, taken, now)
 	if next := m.movedHome(w, j, k, to); next != nil && err == nil {
 		var r gossip.Record
-		r, err = next.record(now)
+		r, err = next.Record(now)
 		out = append(out, r)
 	}
 	return out, err
 }
 
 // movedHome returns the home that a move gives to slot k, or nil if that stays as it is.
-func (m *Manager) movedHome(w *World, j *JobRecord, k SlotKey, to api.Node) *Home {
-	old := w.Homes(k.Home())
+func (m *Manager) movedHome(w *World, j *record.Job, k record.SlotKey, to api.Node) *record.Pin {
+	old := w.Homes(k.Pin())
 	switch {
 	case old == nil || old.Node == to.ID:
 		return nil
 	case old.Node == "" && len(j.Spec.Data()) == 0, old.Node != "" && cmp.Or(w.fence(j, k), w.home(j, k)) == nil:
 		return nil
 	}
-	next := &Home{Node: to.ID, Name: to.Name, Left: leftElsewhere(old.Left, to.ID), Key: old.Key, Stamp: m.writer.First(old.Stamp.Major + 1)}
+	next := &record.Pin{Node: to.ID, NodeName: to.Name, Left: record.WithoutNode(old.Left, to.ID), Key: old.Key, Stamp: m.writer.First(old.Stamp.Major + 1)}
 	if to.ID != "" {
 		next.Sources = j.Spec.Data()
 	}
-	paths := slices.DeleteFunc(slices.Clone(old.Sources), func(source string) bool { return !isPath(source) })
+	paths := slices.DeleteFunc(slices.Clone(old.Sources), func(source string) bool { return !record.IsPath(source) })
 	if old.Node != "" && !old.Unused && len(paths) > 0 {
-		next.Left = append(next.Left, LeftData{old.Node, paths, w.Now.UTC()})
+		next.Left = append(next.Left, record.LeftData{Node: old.Node, Sources: paths, Until: w.Now.UTC()})
 	}
 	next.Left = next.Left[max(0, len(next.Left)-maxLeft):]
 	return next
@@ -206,33 +195,33 @@ func (m *Manager) movedHome(w *World, j *JobRecord, k SlotKey, to api.Node) *Hom
 
 // moveVolumes returns the records by which slot k uses the volumes of the node `to` from now on. If
 // that is the zero Node, it gives up all copies.
-func (m *Manager) moveVolumes(w *World, j *JobRecord, k SlotKey, to api.Node, taken Taken, now time.Time) ([]gossip.Record, error) {
-	var next []*VolumeCopy
+func (m *Manager) moveVolumes(w *World, j *record.Job, k record.SlotKey, to api.Node, taken Taken, now time.Time) ([]gossip.Record, error) {
+	var next []*record.Volume
 	names, engine := j.Spec.BindingVolumes(k.Slot), w.Node(to.ID).Engine()
 	if l := w.loadOf(k); len(taken.Moments) > 0 { // they show one moment
 		names = slices.Concat(l.Volumes, l.Unmade)
 	}
 	for _, name := range names {
 		used, copies := w.copyFor(j, k, name), w.Volumes(name)
-		if used == nil && !slices.ContainsFunc(copies, func(v *VolumeCopy) bool { return v.Chosen == givenUp }) {
+		if used == nil && !slices.ContainsFunc(copies, func(v *record.Volume) bool { return v.Priority == record.GivenUp }) {
 			continue
 		}
 		if to.ID != "" && w.Node(to.ID).Engine() == "" {
 			return nil, api.Errorf(api.NotMovable, "node %s has no container engine that could have volume %s", to.Name, name)
 		}
-		if chosen, again := taken.Written[name]; again && used != nil && used.Key.Engine == engine && used.Chosen >= chosen {
+		if chosen, again := taken.Written[name]; again && used != nil && used.Key.Engine == engine && used.Priority >= chosen {
 			continue
 		}
 		if moment, ok := taken.Moments[name]; ok && m.index.hasCopy(name, engine) {
-			next = append(next, m.movedToCopy(w, used, m.index.volume(VolumeKey{name, engine}), to, moment, taken.Then)...)
+			next = append(next, m.movedToCopy(w, used, m.index.volume(record.VolumeKey{Name: name, Engine: engine}), to, moment, taken.Then)...)
 		} else {
 			next = append(next, m.movedVolume(w, name, used, to, notCarried)...)
 		}
 		if to.ID != "" && taken.Written != nil {
-			taken.Written[name] = next[len(next)-1].Chosen
+			taken.Written[name] = next[len(next)-1].Priority
 		}
 	}
-	return volumeRecords(next, now)
+	return record.EncodeVolumes(next, now)
 }
 
 // notCarried stands for the life of a volume whose data did not come from the node that had it.
@@ -240,36 +229,36 @@ const notCarried = -1
 
 // movedVolume returns the copies of a volume that change when tasks leave the one that they used for that of the node
 // `to`. If that is the zero Node, all are given up. Made is the life of the new copy, or notCarried.
-func (m *Manager) movedVolume(w *World, name string, used *VolumeCopy, to api.Node, made int64) (next []*VolumeCopy) {
-	key, copies := VolumeKey{name, w.Node(to.ID).Engine()}, w.Volumes(name)
+func (m *Manager) movedVolume(w *World, name string, used *record.Volume, to api.Node, made int64) (next []*record.Volume) {
+	key, copies := record.VolumeKey{Name: name, Engine: w.Node(to.ID).Engine()}, w.Volumes(name)
 	for _, v := range copies {
 		left := *v
-		left.Stamp, left.To, left.ToDamaged, left.Came = m.writer.Next(v.Stamp), "", false, nil // its Guard stays, for an earlier home that gets this record first
+		left.Stamp, left.MigrateTo, left.AcceptDamaged, left.Failover = m.writer.Next(v.Stamp), "", false, nil // its Guard stays, for an earlier home that gets this record first
 		if v == used {
-			left.Until, left.Shows, left.Lost, left.Mounts, left.Asked = w.Now.UTC(), time.Time{}, false, nil, nil
+			left.LeftAt, left.SnapshotTime, left.Lost, left.Mounts, left.Demand = w.Now.UTC(), time.Time{}, false, nil, nil
 		}
 		if to.ID == "" {
-			left.Chosen = givenUp
+			left.Priority = record.GivenUp
 		}
-		if v.Key != key && (v == used || !v.Shared && left.Chosen != v.Chosen) {
+		if v.Key != key && (v == used || !v.Shared && left.Priority != v.Priority) {
 			next = append(next, &left)
 		}
 	}
 	if to.ID == "" {
 		return next
 	}
-	chosen := m.chosenCopy(key, to, max(0, copies[0].Chosen)+1, w.Now)
+	chosen := m.chosenCopy(key, to, max(0, copies[0].Priority)+1, w.Now)
 	if made != notCarried {
-		chosen.Made, chosen.Empty, chosen.Driver = made, false, "local"
+		chosen.Incarnation, chosen.MayBeEmpty, chosen.Driver = made, false, "local"
 	}
 	if made != notCarried && used != nil {
-		chosen.Options, chosen.Asked = used.Options, used.Asked
+		chosen.Options, chosen.Demand = used.Options, used.Demand
 	}
 	return append(next, chosen)
 }
 
 // movedUnmade returns the records by which those volumes of a load follow the others that a node was chosen for, and has not made.
-func (m *Manager) movedUnmade(w *World, l load, to api.Node) (next []*VolumeCopy) {
+func (m *Manager) movedUnmade(w *World, l record.VolumeGroup, to api.Node) (next []*record.Volume) {
 	for _, name := range l.Unmade {
 		if used := w.copyOf(name); used != nil {
 			next = append(next, m.movedVolume(w, name, used, to, notCarried)...)
@@ -280,40 +269,40 @@ func (m *Manager) movedUnmade(w *World, l load, to api.Node) (next []*VolumeCopy
 
 // movedToCopy is movedVolume for a copy that its node has made a plain volume, with the data of that moment. Home is nil if the
 // volume has none. Unless then is "", the volume goes on to that node.
-func (m *Manager) movedToCopy(w *World, home, own *VolumeCopy, to api.Node, moment time.Time, then api.NodeID) []*VolumeCopy {
-	next := m.movedVolume(w, own.Key.Name, home, to, own.Made)
+func (m *Manager) movedToCopy(w *World, home, own *record.Volume, to api.Node, moment time.Time, then api.NodeID) []*record.Volume {
+	next := m.movedVolume(w, own.Key.Name, home, to, own.Incarnation)
 	chosen := next[len(next)-1]
-	if chosen.To = then; home == nil {
+	if chosen.MigrateTo = then; home == nil {
 		return next
 	}
 	last := w.Node(w.nodesWith(home)[0])
-	chosen.Came = &Came{Engine: home.Key.Engine, Node: last.ID, Moment: moment, Seen: last.AbsentSince, At: w.Now.UTC()}
+	chosen.Failover = &record.Failover{Engine: home.Key.Engine, Node: last.ID, SnapshotTime: moment, Seen: last.AbsentSince, At: w.Now.UTC()}
 	for _, v := range next {
-		v.Ahead = v.Key == home.Key
+		v.AwaitsDemotion = v.Key == home.Key
 	}
 	return next
 }
 
 // chosenCopy returns the record by which tasks use the volume of a node from now on. The engine may not have it.
-func (m *Manager) chosenCopy(key VolumeKey, on api.Node, chosen int, now time.Time) *VolumeCopy {
-	next := VolumeCopy{Node: on.ID, Name: on.Name, Project: m.index.projectOfVolume(key.Name), Key: key, Stamp: m.writer.First(uint64(m.index.newVolume(key, now)))}
+func (m *Manager) chosenCopy(key record.VolumeKey, on api.Node, chosen int, now time.Time) *record.Volume {
+	next := record.Volume{Node: on.ID, NodeName: on.Name, Project: m.index.projectOfVolume(key.Name), Key: key, Stamp: m.writer.First(uint64(m.index.newVolume(key, now)))}
 	if old := m.index.volume(key); old != nil && !old.Removed {
 		next = *old
 		next.Stamp = m.writer.Next(old.Stamp)
 	}
-	next.Shows, next.Copy, next.Empty, next.Shared, next.Unused, next.Chosen, next.Until, next.To = time.Time{}, false, true, false, false, chosen, time.Time{}, ""
-	next.Guard, next.Came, next.Ahead, next.Damaged, next.Lost, next.Mounts, next.Asked, next.ToDamaged = nil, nil, false, false, false, nil, nil, false
-	next.Later = false
+	next.SnapshotTime, next.Replica, next.MayBeEmpty, next.Shared, next.Unused, next.Priority, next.LeftAt, next.MigrateTo = time.Time{}, false, true, false, false, chosen, time.Time{}, ""
+	next.Quorum, next.Failover, next.AwaitsDemotion, next.Damaged, next.Lost, next.Mounts, next.Demand, next.AcceptDamaged = nil, nil, false, false, false, nil, nil, false
+	next.Diverged = false
 	return &next
 }
 
 // moveHere returns the record by which a slot that waits for a disk starts on its node with what is there.
-func (m *Manager) moveHere(k SlotKey, a *Assignment, to api.Node, now time.Time) ([]gossip.Record, error) {
-	next := &Home{Node: to.ID, Name: to.Name, Key: k.Home()}
-	if old := m.index.homes[k.Home()]; old != nil {
+func (m *Manager) moveHere(k record.SlotKey, a *record.Assignment, to api.Node, now time.Time) ([]gossip.Record, error) {
+	next := &record.Pin{Node: to.ID, NodeName: to.Name, Key: k.Pin()}
+	if old := m.index.homes[k.Pin()]; old != nil {
 		*next = *old
 	}
-	next.Stamp = gossip.Stamp{Major: next.Stamp.Major + 1, Mid: ranAs(k, a.Epoch()), Minor: 1, Writer: string(m.writer)}
-	r, err := next.record(now)
+	next.Stamp = gossip.Stamp{Major: next.Stamp.Major + 1, Mid: record.PinMid(k, a.Epoch()), Minor: 1, Writer: string(m.writer)}
+	r, err := next.Record(now)
 	return []gossip.Record{r}, err
 }

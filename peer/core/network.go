@@ -9,27 +9,13 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// A task can use the network of a task of another job, as a program behind a VPN does. The one with the network is
-// the lender, and the others are its guests. A guest runs on the node of its lender, as if it had data there: it
-// waits until its lender runs, and follows it. If guests have data, their lender runs where that is.
-//
-// World says on which node a guest runs, and Local has it start in the network that its lender has now.
-
-// lends returns the slot that lends its network to slot i of a guest: the one with that number or, if there is none,
-// the first.
-func (j *JobRecord) lends(i int) SlotKey {
-	if i >= j.Spec.Replicas && !j.Lifecycle().Global || i < api.MaxReplicas && j.Lifecycle().Global {
-		i = 0
-	}
-	return j.Slot(i)
-}
-
 // guests yields the slots that use the network of slot k of j.
-func (w *World) guests(j *JobRecord, k SlotKey) iter.Seq2[*JobRecord, SlotKey] {
-	return func(yield func(*JobRecord, SlotKey) bool) {
+func (w *World) guests(j *record.Job, k record.SlotKey) iter.Seq2[*record.Job, record.SlotKey] {
+	return func(yield func(*record.Job, record.SlotKey) bool) {
 		if w.Guests == nil {
 			return
 		}
@@ -47,12 +33,12 @@ func (w *World) guests(j *JobRecord, k SlotKey) iter.Seq2[*JobRecord, SlotKey] {
 }
 
 // lenderOf returns the node on which the lender of slot k of j runs. If there is none, why says so.
-func (w *World) lenderOf(j *JobRecord, k SlotKey) (at api.NodeID, why *reason.Reason) {
+func (w *World) lenderOf(j *record.Job, k record.SlotKey) (at api.NodeID, why *reason.Reason) {
 	lender := w.Job(j.Spec.NetworkOf())
 	if lender == nil || lender.Removed {
 		return "", reason.New(reason.NoNetworkOwner, j.Spec.NetworkOf())
 	}
-	slot := lender.lends(k.Slot)
+	slot := lender.NetworkSlot(k.Slot)
 	a := w.Slots(slot)
 	switch e := w.Earlier(lender, slot); {
 	case !w.Wants(lender, slot.Slot):
@@ -69,7 +55,7 @@ func (w *World) lenderOf(j *JobRecord, k SlotKey) (at api.NodeID, why *reason.Re
 
 // withLender returns the node of the lender of slot k of j, if that has the data of the slot: own are the nodes that
 // have it, or nil.
-func (w *World) withLender(j *JobRecord, k SlotKey, own *holders) *holders {
+func (w *World) withLender(j *record.Job, k record.SlotKey, own *holders) *holders {
 	at, why := w.lenderOf(j, k)
 	switch {
 	case at == "":
@@ -82,7 +68,7 @@ func (w *World) withLender(j *JobRecord, k SlotKey, own *holders) *holders {
 
 // withGuests returns the nodes that have the data of the guests of slot k of j, or nil if they have none. If no node has
 // all, the first guests count.
-func (w *World) withGuests(j *JobRecord, k SlotKey) (all *holders) {
+func (w *World) withGuests(j *record.Job, k record.SlotKey) (all *holders) {
 	for guest, slot := range w.guests(j, k) {
 		h := w.dataHolders(guest, slot)
 		if h == nil || len(h.nodes) == 0 {
@@ -102,12 +88,12 @@ func (w *World) withGuests(j *JobRecord, k SlotKey) (all *holders) {
 }
 
 // whyGuestStays says that a guest stays on a node that drains or leaves, since its lender does, or nil.
-func (w *World) whyGuestStays(j *JobRecord, a *Assignment) *reason.Reason {
+func (w *World) whyGuestStays(j *record.Job, a *record.Assignment) *reason.Reason {
 	lender := w.Job(j.Spec.NetworkOf())
 	if lender == nil || lender.Spec.NetworkOf() != "" {
 		return nil
 	}
-	slot := lender.lends(a.Key.Slot)
+	slot := lender.NetworkSlot(a.Key.Slot)
 	if b := w.Slots(slot); b == nil || b.Owner() != a.Owner() || w.whyDataStays(lender, b) == nil {
 		return nil
 	}
@@ -115,7 +101,7 @@ func (w *World) whyGuestStays(j *JobRecord, a *Assignment) *reason.Reason {
 }
 
 // whyCutOff says why a guest that runs has no network, or nil.
-func (w *World) whyCutOff(j *JobRecord, a *Assignment) *reason.Reason {
+func (w *World) whyCutOff(j *record.Job, a *record.Assignment) *reason.Reason {
 	if w.Job == nil || j.Spec.NetworkOf() == "" || a.State != api.Running {
 		return nil
 	}
@@ -126,7 +112,7 @@ func (w *World) whyCutOff(j *JobRecord, a *Assignment) *reason.Reason {
 }
 
 // notMovable returns the error for a slot that orch move cannot move, since it runs where another one has to.
-func (w *World) notMovable(j *JobRecord, k SlotKey) *api.Error {
+func (w *World) notMovable(j *record.Job, k record.SlotKey) *api.Error {
 	h := w.holders(j, k)
 	if h == nil || w.dataHolders(j, k) != nil {
 		return nil
@@ -134,19 +120,14 @@ func (w *World) notMovable(j *JobRecord, k SlotKey) *api.Error {
 	return api.Errorf(api.NotMovable, "%s runs with another task: %s", k, h.has).WithHint("move that task, and %s follows", k)
 }
 
-// awaitsNetwork reports whether the attempt is not started before its lender runs.
-func (a *Assignment) awaitsNetwork() bool {
-	return (a.State == api.Starting || a.State == api.Accepted) && strings.HasPrefix(a.Reason, api.AwaitsNetwork)
-}
-
 // lendersOf returns the slot that lends its network to slot i of a job with that specification, and its running
 // containers among those of this node, the newest last.
-func lendersOf(spec *api.Job, i int, jobs map[string]*JobRecord, held []Held) (slot SlotKey, running []Held) {
+func lendersOf(spec *api.Job, i int, jobs map[string]*record.Job, held []Held) (slot record.SlotKey, running []Held) {
 	lender := jobs[spec.NetworkOf()]
 	if lender == nil {
-		return SlotKey{Job: spec.NetworkOf()}, nil
+		return record.SlotKey{Job: spec.NetworkOf()}, nil
 	}
-	slot = lender.lends(i)
+	slot = lender.NetworkSlot(i)
 	for _, h := range held {
 		if h.Key() == slot && h.State == runtime.Running {
 			running = append(running, h)
@@ -168,8 +149,8 @@ func (c *Core) networkFor(spec *api.Job, i int) string {
 }
 
 // lacksNetwork reports whether an attempt cannot start, since its lender does not run here.
-func (l *Local) lacksNetwork(k SlotKey, a *Assignment) bool {
-	spec := l.Jobs[k.Job].specFor(a)
+func (l *Local) lacksNetwork(k record.SlotKey, a *record.Assignment) bool {
+	spec := l.Jobs[k.Job].SpecFor(a)
 	if spec.NetworkOf() == "" {
 		return false
 	}
@@ -178,8 +159,8 @@ func (l *Local) lacksNetwork(k SlotKey, a *Assignment) bool {
 }
 
 // awaitNetwork has an attempt wait for its lender, or ends it if that is not to run here any more.
-func (l *Local) awaitNetwork(k SlotKey, a *Assignment, held []Held) []Action {
-	slot, _ := lendersOf(l.Jobs[k.Job].specFor(a), k.Slot, l.Jobs, nil)
+func (l *Local) awaitNetwork(k record.SlotKey, a *record.Assignment, held []Held) []Action {
+	slot, _ := lendersOf(l.Jobs[k.Job].SpecFor(a), k.Slot, l.Jobs, nil)
 	b := l.Slots[slot]
 	if b == nil || (b.Owner() != l.Self || b.State.Final()) && (b.Earlier == nil || b.Earlier.Node != l.Self) {
 		r := givenBack(k, a, held, fmt.Sprintf("%s, whose network it uses, does not run here any more", slot))
@@ -197,12 +178,12 @@ func (l *Local) awaitNetwork(k SlotKey, a *Assignment, held []Held) []Action {
 }
 
 // lostNetwork says that a guest runs in a network that is gone, and that its lender has another one now, or nil.
-func (l *Local) lostNetwork(k SlotKey, a *Assignment, h *Held) *reason.Reason {
+func (l *Local) lostNetwork(k record.SlotKey, a *record.Assignment, h *Held) *reason.Reason {
 	j := l.Jobs[k.Job]
-	if j.specFor(a).NetworkOf() == "" || j.Lifecycle().AtMostOnce {
+	if j.SpecFor(a).NetworkOf() == "" || j.Lifecycle().AtMostOnce {
 		return nil
 	}
-	slot, running := lendersOf(j.specFor(a), k.Slot, l.Jobs, l.Containers)
+	slot, running := lendersOf(j.SpecFor(a), k.Slot, l.Jobs, l.Containers)
 	if len(running) == 0 || slices.ContainsFunc(running, func(lender Held) bool { return !h.apartFrom(&lender) }) {
 		return nil
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -19,12 +20,12 @@ import (
 func TestGuests(t *testing.T) {
 	type world struct {
 		*planWorld
-		app   *core.JobRecord
-		homes map[core.HomeKey]*core.Home
+		app   *record.Job
+		homes map[record.PinKey]*record.Pin
 	}
-	data := func(w world, j *core.JobRecord, at api.NodeID) { // on one node
+	data := func(w world, j *record.Job, at api.NodeID) { // on one node
 		j.Spec.Volumes = []api.Volume{{Type: "bind", Source: "/d", Target: "/d"}}
-		w.homes[j.Slot(0).Home()] = &core.Home{Node: at, Name: string(at), Sources: []string{"/d"}, Key: j.Slot(0).Home(), Stamp: gossip.Stamp{Major: 7}}
+		w.homes[j.Slot(0).Pin()] = &record.Pin{Node: at, NodeName: string(at), Sources: []string{"/d"}, Key: j.Slot(0).Pin(), Stamp: gossip.Stamp{Major: 7}}
 	}
 	for _, tt := range []struct {
 		what   string
@@ -40,7 +41,7 @@ func TestGuests(t *testing.T) {
 		{"the other task has moved", func(w world) { w.put(w.app, 0, 1, "c", api.Running) }, "move app[0]: b runs web.0, whose network it uses", ""},
 		{"the other task moves, and its earlier copy goes on", func(w world) {
 			w.put(w.app, 0, 1, "c", api.Running)
-			w.put(w.job, 0, 2, "b", api.Running).Earlier = &core.Earlier{Epoch: 1, Node: "c", StartedAt: w.Now}
+			w.put(w.job, 0, 2, "b", api.Running).Earlier = &record.Earlier{Epoch: 1, Node: "c", StartedAt: w.Now}
 		}, "", ""},
 		{"it has data there", func(w world) { data(w, w.app, "b") }, "place app[0]: first placement", ""},
 		{"it has data on another node", func(w world) { data(w, w.app, "c") }, "move web[0]: app.0 uses its network, and c has the data (/d)",
@@ -54,7 +55,7 @@ func TestGuests(t *testing.T) {
 		}, "move app[1]: b runs web.0, whose network it uses", ""},
 	} {
 		t.Run(tt.what, func(t *testing.T) {
-			w := world{newPlanWorld(), planJob("app", 1), map[core.HomeKey]*core.Home{}}
+			w := world{newPlanWorld(), planJob("app", 1), map[record.PinKey]*record.Pin{}}
 			w.job.Spec.Replicas, w.app.Spec.NetworkMode = 1, "job:web"
 			for _, id := range []api.NodeID{"a", "b", "c", "d"} {
 				w.Nodes[id].Name, w.Nodes[id].Reads = string(id), api.FormatThree
@@ -62,18 +63,18 @@ func TestGuests(t *testing.T) {
 			clear(w.slots)
 			w.put(w.job, 0, 1, "b", api.Running)
 			w.Jobs = append(w.Jobs, w.app)
-			w.Homes = func(k core.HomeKey) *core.Home { return w.homes[k] }
-			w.Volumes = func(string) []*core.VolumeCopy { return nil }
-			w.Job = func(name string) *core.JobRecord { return map[string]*core.JobRecord{"web": w.job, "app": w.app}[name] }
-			w.Guests = func(name string) []*core.JobRecord {
+			w.Homes = func(k record.PinKey) *record.Pin { return w.homes[k] }
+			w.Volumes = func(string) []*record.Volume { return nil }
+			w.Job = func(name string) *record.Job { return map[string]*record.Job{"web": w.job, "app": w.app}[name] }
+			w.Guests = func(name string) []*record.Job {
 				if w.app.Spec.NetworkOf() == name {
-					return []*core.JobRecord{w.app}
+					return []*record.Job{w.app}
 				}
 				return nil
 			}
 			tt.change(w)
 			var plan []string
-			for _, j := range []*core.JobRecord{w.job, w.app} {
+			for _, j := range []*record.Job{w.job, w.app} {
 				w.Self = w.Coordinator(j)
 				clear(w.Memory)
 				plan = append(plan, slices.DeleteFunc(words(w.plan()), func(s string) bool { return !strings.Contains(s, " "+j.Spec.Name+"[") })...)
@@ -94,7 +95,7 @@ func TestReconcileGuest(t *testing.T) {
 	lender := func(w *localWorld, id string, state runtime.State, network string) {
 		h := core.Held{Driver: "process", Container: runtime.Container{ID: id, State: state, PID: 7, StartedAt: w.Now, Network: network, Labels: runtime.Labels{Job: "vpn", Life: 7, Epoch: 1, TemplateHash: vpn.Hash}}}
 		w.Containers = append(w.Containers, h)
-		w.Slots[vpn.Slot(0)] = &core.Assignment{State: api.Running, Hash: vpn.Hash, ContainerID: id, PID: 7, StartedAt: w.Now, Key: vpn.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: string(me), Minor: 1}}
+		w.Slots[vpn.Slot(0)] = &record.Assignment{State: api.Running, Hash: vpn.Hash, ContainerID: id, PID: 7, StartedAt: w.Now, Key: vpn.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: string(me), Minor: 1}}
 		w.Busy[vpn.Slot(0)] = true // it is not what this test is about
 	}
 	guest := func(then func(*localWorld)) func(*localWorld) {
@@ -145,8 +146,8 @@ func TestGuestMakesRoom(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	for network, want := range map[string]bool{"": false, "job:vpn": true, "host": true} {
 		c, table, _ := aCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}})
-		runs := func(j *core.JobRecord, hash string) {
-			a := core.Assignment{State: api.Running, Hash: hash, ContainerID: j.Spec.Name, StartedAt: now, Key: j.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: "a", Writer: "a.b1"}}
+		runs := func(j *record.Job, hash string) {
+			a := record.Assignment{State: api.Running, Hash: hash, ContainerID: j.Spec.Name, StartedAt: now, Key: j.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: "a", Writer: "a.b1"}}
 			learn(t, c, table, &a, now)
 		}
 		vpn, app := api.NewJob(), api.NewJob()
@@ -161,7 +162,7 @@ func TestGuestMakesRoom(t *testing.T) {
 		runs(c.Job("app"), "old")
 		c.SetContainers([]core.Held{{Driver: "fake", Container: runtime.Container{
 			ID: "app", State: runtime.Running, StartedAt: now,
-			Labels: runtime.Labels{Job: "app", Life: c.Job("app").Life(), Epoch: 1, Node: "a", Boot: "b1", TemplateHash: "old"},
+			Labels: runtime.Labels{Job: "app", Life: c.Job("app").Incarnation(), Epoch: 1, Node: "a", Boot: "b1", TemplateHash: "old"},
 		}}}, nil, now)
 		accepted, refusals := c.Accept("b", bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 2}}}, r, nil, now)
 		if len(accepted) != 1 {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // Presence says whether a node is there. As long as that is unknown, the tasks of the node are left
@@ -45,11 +46,11 @@ const gossipTrustAfter = time.Minute // a node that only gossip reaches is belie
 // Node is what this node knows of one node, itself included, at one look.
 type Node struct {
 	ID      api.NodeID
-	Boot    string        // the run of its agent that was last seen
-	Record  *MemberRecord // nil if it is not known, or not yet
-	Joined  int64         // when it became a member, in Unix ms by its own clock; 0 if its record is not known
-	Member  bool          // it was not removed
-	Left    bool          // it left or was removed, so it is gone at once, whatever the deadlines
+	Boot    string         // the run of its agent that was last seen
+	Record  *record.Member // nil if it is not known, or not yet
+	Joined  int64          // when it became a member, in Unix ms by its own clock; 0 if its record is not known
+	Member  bool           // it was not removed
+	Left    bool           // it left or was removed, so it is gone at once, whatever the deadlines
 	Alive   bool
 	Since   time.Time // of the last change of Alive
 	Reason  string    // why it is not alive

@@ -10,27 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
-
-// A batch job that forbids restarts runs each of its tasks at most once. Nodes that do not see
-// each other cannot agree on who starts a task, so one node alone awards the tasks of such a
-// job. Before it sends an award, it writes a note of the award to as many disks as make a write
-// safe. The note is the record of the slot, in the name of the node that is to get it, in the
-// state awarded. That node answers with the next version of the record: accepted, or declined.
-// Only a slot whose last award was declined is awarded again. If the node is lost before its
-// answer is known, the task may have run, and people decide what to do.
-
-// Taker is the node that alone awards the tasks of a job: the one that created the job, for as long
-// as it is a member, and after it the one that has been a member for the longest.
-type Taker struct {
-	Node   api.NodeID `json:"node"`
-	Joined int64      `json:"joined"`          // as in Node: a node that left and joined again is another member
-	After  uint64     `json:"after,omitempty"` // how many nodes awarded the tasks before
-}
-
-// awarded is the state of a record that is only the note of an award: the node that is to get the
-// slot has not decided yet.
-const awarded api.TaskState = "awarded"
 
 // answerWait is how long a node leaves the note of an award to itself undecided. Then it
 // declines, since the award may have been lost, and refuses the award if it still arrives.
@@ -38,7 +19,7 @@ const answerWait = 15 * time.Second
 
 // memberSpread is how long after the last write to a job the member record of the writer may
 // still be unknown to some nodes. Two clocks may differ by ClockLimit.
-const memberSpread = 2 * ClockLimit
+const memberSpread = 2 * record.ClockLimit
 
 // heirGap is how many epochs a node skips when it has taken a job over. The node before it may
 // have noted awards that it never sent and that nobody has heard of. Those must not win over
@@ -46,7 +27,7 @@ const memberSpread = 2 * ClockLimit
 const heirGap = 1000
 
 // conditionAtMostOnce is [World.Condition] for a slot that runs at most once and has the record a.
-func (w *World) conditionAtMostOnce(j *JobRecord, a *Assignment) Condition {
+func (w *World) conditionAtMostOnce(j *record.Job, a *record.Assignment) Condition {
 	switch {
 	case a.Declined:
 		return Unserved
@@ -61,7 +42,7 @@ func (w *World) conditionAtMostOnce(j *JobRecord, a *Assignment) Condition {
 	case Unknown:
 		return Undecided
 	}
-	if a.State == awarded || a.State == api.Stopping {
+	if a.State == record.Awarded || a.State == api.Stopping {
 		return Undecided
 	}
 	return Served
@@ -69,12 +50,12 @@ func (w *World) conditionAtMostOnce(j *JobRecord, a *Assignment) Condition {
 
 // takes reports whether n, which j.Taker names, is still the same member and can award the tasks of
 // j.
-func (n *Node) takes(j *JobRecord) bool { return n.Joined == j.Taker.Joined && n.Coordinates() }
+func (n *Node) takes(j *record.Job) bool { return n.Joined == j.Awarder.Joined && n.Coordinates() }
 
 // inherits reports whether this node is to take j over: the node that awarded its open tasks is
 // no member any more, and this one has been a member for the longest. Any member may have the
 // note of an earlier award, so this node has to have compared tables with all of them.
-func (w *World) inherits(j *JobRecord) bool {
+func (w *World) inherits(j *record.Job) bool {
 	if once := j.Lifecycle().AtMostOnce; !once && !j.Spec.Once() || once && w.takerRemains(j) {
 		return false
 	}
@@ -95,17 +76,17 @@ func (w *World) inherits(j *JobRecord) bool {
 }
 
 // takerRemains reports whether the node that awards the tasks of j is still the member it was.
-func (w *World) takerRemains(j *JobRecord) bool {
-	n := w.Node(j.Taker.Node)
+func (w *World) takerRemains(j *record.Job) bool {
+	n := w.Node(j.Awarder.Node)
 	if n.Joined == 0 {
 		return w.Now.Sub(j.UpdatedAt).Abs() < memberSpread // its record may be on its way
 	}
-	return n.Member && !n.Left && n.Joined == j.Taker.Joined
+	return n.Member && !n.Left && n.Joined == j.Awarder.Joined
 }
 
 // taker returns the Taker by which this node awards the tasks of a job.
-func (e *Editor) taker(after uint64) *Taker {
-	t := &Taker{Node: e.Self, After: after}
+func (e *Editor) taker(after uint64) *record.Awarder {
+	t := &record.Awarder{Node: e.Self, After: after}
 	if m := e.Index.members[e.Self]; m != nil {
 		t.Joined = int64(m.Stamp.Major)
 	}
@@ -113,29 +94,29 @@ func (e *Editor) taker(after uint64) *Taker {
 }
 
 // nextEpoch returns the epoch of the next award of a slot. Its record is a, or nil.
-func (c *Core) nextEpoch(j *JobRecord, a *Assignment) uint64 {
+func (c *Core) nextEpoch(j *record.Job, a *record.Assignment) uint64 {
 	epoch := uint64(1)
 	if a != nil {
 		epoch += a.Epoch()
 	}
 	if j.Lifecycle().AtMostOnce && (a == nil || a.Auctioneer != c.cfg.ID) {
-		epoch += heirGap * j.Taker.After
+		epoch += heirGap * j.Awarder.After
 	}
 	return epoch
 }
 
 // whyAtMostOnce says why a slot does not run, if the reason is that it runs at most once, or nil.
-func (w *World) whyAtMostOnce(j *JobRecord, k SlotKey) *reason.Reason {
+func (w *World) whyAtMostOnce(j *record.Job, k record.SlotKey) *reason.Reason {
 	if !j.Lifecycle().AtMostOnce {
 		return nil
 	}
-	a, taker := w.Slots(k), w.Node(j.Taker.Node)
+	a, taker := w.Slots(k), w.Node(j.Awarder.Node)
 	switch condition := w.Condition(j, k); {
 	case condition == Unserved && !w.takerRemains(j):
 		return reason.New(reason.AwarderLeft)
 	case condition == Unserved && !taker.takes(j):
-		return reason.New(reason.AwarderAway, taker.label(j.Taker.Node.Short()))
-	case condition == Undecided && a.State == awarded:
+		return reason.New(reason.AwarderAway, taker.label(j.Awarder.Node.Short()))
+	case condition == Undecided && a.State == record.Awarded:
 		return reason.New(reason.NotDecided, w.NameOf(a.Owner()))
 	case condition == Spent && !a.State.Final():
 		ran := reason.MayHaveRun
@@ -156,13 +137,13 @@ func (c *Core) AwardsOnce(aw bidding.Award) (job string, once bool) {
 	return j.Spec.Name, true
 }
 
-func (c *Core) awardsOnce(aw bidding.Award) (*JobRecord, bool) {
-	job, err := DecodeRecord(aw.Job)
+func (c *Core) awardsOnce(aw bidding.Award) (*record.Job, bool) {
+	job, err := record.Unmarshal(aw.Job)
 	if err != nil {
 		return nil, false
 	}
-	j := c.index.jobs[strings.TrimPrefix(job.Key, JobPrefix)]
-	return j, j.Lifecycle().AtMostOnce && j.Life() == int64(job.Stamp.Major)
+	j := c.index.jobs[strings.TrimPrefix(job.Key, record.JobPrefix)]
+	return j, j.Lifecycle().AtMostOnce && j.Incarnation() == int64(job.Stamp.Major)
 }
 
 // NoteAward writes the notes of an award that is about to be sent to a node, if its slots run
@@ -177,12 +158,12 @@ func (c *Core) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) (biddin
 	slots, keys := slices.Clone(aw.Slots), make([]string, len(aw.Slots))
 	for i, s := range slots {
 		k, a := j.Slot(s.Slot), c.index.slot(j.Slot(s.Slot))
-		if a != nil && a.Epoch() >= s.Epoch && a.State != awarded {
+		if a != nil && a.Epoch() >= s.Epoch && a.State != record.Awarded {
 			return aw, nil, &api.Refusal{Code: bidding.CodeStaleAward, Retry: bidding.RetryAfter, After: api.Duration(time.Second), Reason: "the award was decided meanwhile"}
 		}
 		if a == nil || a.Epoch() < s.Epoch {
-			note := &Assignment{
-				State: awarded, Hash: j.Hash, Auction: aw.Auction, Auctioneer: c.cfg.ID, Because: s.Reason, Won: reason.Cut(s.Won, 100), Key: k,
+			note := &record.Assignment{
+				State: record.Awarded, Hash: j.Hash, Auction: aw.Auction, Auctioneer: c.cfg.ID, AuctionReason: s.Reason, WinReason: reason.Cut(s.Won, 100), Key: k,
 				Stamp: gossip.Stamp{Major: s.Epoch, Mid: string(to), Writer: string(c.writer)},
 			}
 			c.put(note.Record, now)
@@ -191,7 +172,7 @@ func (c *Core) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) (biddin
 		if err != nil {
 			return aw, nil, malformed(err)
 		}
-		slots[i].Record, keys[i] = encodeRecord(r), k.Record()
+		slots[i].Record, keys[i] = record.Marshal(r), k.Record()
 	}
 	aw.Slots = slots
 	return aw, keys, nil
@@ -199,7 +180,7 @@ func (c *Core) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) (biddin
 
 // outcomeOnce says what came of the award of a slot that runs at most once, by the newest record of
 // the slot that is known here. While that is only the note, the outcome is not known.
-func (c *Core) outcomeOnce(from api.NodeID, k SlotKey, s bidding.AwardSlot, refusal *api.Refusal) bidding.Outcome {
+func (c *Core) outcomeOnce(from api.NodeID, k record.SlotKey, s bidding.AwardSlot, refusal *api.Refusal) bidding.Outcome {
 	o := bidding.Outcome{Slot: s.Slot, Refusal: refusal, Epoch: s.Epoch}
 	if a := c.index.slot(k); a != nil {
 		o.Epoch, o.Unserved = max(a.Epoch(), s.Epoch), a.Declined
@@ -210,9 +191,9 @@ func (c *Core) outcomeOnce(from api.NodeID, k SlotKey, s bidding.AwardSlot, refu
 
 // decline returns the record by which this node refuses a noted award, unless it has decided about
 // the award before. It has started nothing for that award.
-func (c *Core) decline(k SlotKey, epoch uint64, why string, now time.Time) (gossip.Record, bool) {
+func (c *Core) decline(k record.SlotKey, epoch uint64, why string, now time.Time) (gossip.Record, bool) {
 	a := c.index.slot(k)
-	if a == nil || a.State != awarded || a.Owner() != c.cfg.ID || a.Epoch() != epoch {
+	if a == nil || a.State != record.Awarded || a.Owner() != c.cfg.ID || a.Epoch() != epoch {
 		return gossip.Record{}, false
 	}
 	no := *a
@@ -227,7 +208,7 @@ func (c *Core) decline(k SlotKey, epoch uint64, why string, now time.Time) (goss
 }
 
 // undecided decides about an award to this node of which only the note has arrived.
-func (l *Local) undecided(k SlotKey, a *Assignment) []Action {
+func (l *Local) undecided(k record.SlotKey, a *record.Assignment) []Action {
 	if l.wanted(k) && l.Now.Sub(l.Changed(k)) < answerWait {
 		return nil
 	}
@@ -237,7 +218,7 @@ func (l *Local) undecided(k SlotKey, a *Assignment) []Action {
 // vanished decides about a task that runs at most once, was about to start, and has no
 // container. It may have run. An engine may also be about to start it for an earlier run of the
 // agent.
-func (l *Local) vanished(k SlotKey, a *Assignment) []Action {
+func (l *Local) vanished(k record.SlotKey, a *record.Assignment) []Action {
 	if l.Now.Sub(l.Changed(k)) < answerWait {
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -26,13 +27,15 @@ func planOnce() *planWorld {
 	}
 	w.job.UpdatedAt = w.Now.Add(-time.Hour)
 	w.job.Spec.Type, w.job.Spec.Restart.Policy = api.BatchJob, "no"
-	w.job.Taker = &core.Taker{Node: w.Self, Joined: w.Nodes[w.Self].Joined}
+	w.job.Awarder = &record.Awarder{Node: w.Self, Joined: w.Nodes[w.Self].Joined}
 	return w
 }
 
 func TestPlanOnce(t *testing.T) {
 	open := func(w *planWorld) { delete(w.slots, w.job.Slot(0)) }
-	takenBy := func(w *planWorld, id api.NodeID) { w.job.Taker = &core.Taker{Node: id, Joined: w.Nodes[id].Joined} }
+	takenBy := func(w *planWorld, id api.NodeID) {
+		w.job.Awarder = &record.Awarder{Node: id, Joined: w.Nodes[id].Joined}
+	}
 	gone := func(w *planWorld, id api.NodeID) {
 		n := w.Nodes[id]
 		n.Alive, n.Left, n.Member = false, true, false
@@ -87,7 +90,7 @@ func TestPlanOnce(t *testing.T) {
 		}, nil},
 
 		{"a job that the first release stored", func(w *planWorld) {
-			w.job.Taker, w.Self = nil, "a"
+			w.job.Awarder, w.Self = nil, "a"
 			w.put(w.job, 0, 1, "b", api.Failed)
 		}, []string{"take over web"}},
 	}
@@ -111,7 +114,7 @@ func TestPlanOnce(t *testing.T) {
 func TestReconcileOnce(t *testing.T) {
 	once := func(change func(*localWorld)) func(*localWorld) {
 		return func(w *localWorld) {
-			w.job.Spec.Type, w.job.Spec.Restart.Policy, w.job.Taker = api.BatchJob, "no", &core.Taker{Node: "other"}
+			w.job.Spec.Type, w.job.Spec.Restart.Policy, w.job.Awarder = api.BatchJob, "no", &record.Awarder{Node: "other"}
 			change(w)
 		}
 	}
@@ -182,7 +185,7 @@ func TestAwardAtMostOnceIsFinal(t *testing.T) {
 			if got := code(); got != test.code {
 				t.Errorf("the award is refused with code %q, want %q", got, test.code)
 			}
-			k := core.SlotKey{Job: "import", Life: int64(job.Stamp.Major)}
+			k := record.SlotKey{Job: "import", Incarnation: int64(job.Stamp.Major)}
 			if a := c.Slot(k); a.State != test.state || a.Declined != (test.state == api.Stopped) {
 				t.Errorf("the slot is %s, declined: %v; want %s", a.State, a.Declined, test.state)
 			}

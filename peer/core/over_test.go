@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -26,7 +27,7 @@ func TestReconcileEnds(t *testing.T) {
 	interrupted := func(w *localWorld) { w.Containers[0].Interrupted = true }
 	asked := func(w *localWorld) { w.StopAsked = map[string]time.Time{"c2": w.Now.Add(-time.Second)} }
 	back := func(w *localWorld) {
-		w.job.Back = &core.Back{From: 3}
+		w.job.Rollback = &record.Rollback{From: 3}
 		a := w.Slots[w.job.Slot(0)]
 		a.Restarts, a.Replaces = 3, a.Hash
 	}

@@ -1,6 +1,9 @@
 package core
 
-import "github.com/exitae337/orchestergo/api"
+import (
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
 
 // A tag can move to another image at any time. So a job has the digest that the registry had when the
 // job was written, and all its tasks run that, whenever and wherever they start.
@@ -20,7 +23,7 @@ func (e *AskRegistry) Error() string {
 // on with the image that they have: its digest if the name is the same, or else what the tag means on each
 // node.
 func (e *Editor) pin(ch Change, spec, old *api.Job) error {
-	spec.Secrets = present(spec.Secrets, e.Index.secret)
+	spec.Secrets = record.CurrentSecrets(spec.Secrets, e.Index.secret)
 	same := old != nil && spec.Image == old.Image && spec.Driver == old.Driver
 	switch {
 	case !spec.CanPin():
@@ -45,7 +48,7 @@ func (e *Editor) pin(ch Change, spec, old *api.Job) error {
 
 // pinAgain asks the registry anew for a job that restarts and pulls its image at every start. Next is
 // what follows old. Without a digest there is nothing to ask, since the nodes pull what the tag means.
-func (e *Editor) pinAgain(ch Change, next, old *JobRecord) error {
+func (e *Editor) pinAgain(ch Change, next, old *record.Job) error {
 	if next.Spec.Pull != "always" || next.Spec.Digest == "" {
 		return nil
 	}

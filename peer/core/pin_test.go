@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 var (
@@ -26,7 +27,7 @@ func app(image, digest string) api.Job {
 
 // asked returns the job that follows a change. Asks are the images of which a registry was asked; it
 // answers with the digest.
-func asked(c *core.Core, ch core.Change, digest string, now time.Time) (next *core.JobRecord, asks []string, err error) {
+func asked(c *core.Core, ch core.Change, digest string, now time.Time) (next *record.Job, asks []string, err error) {
 	ch.CanAsk = true
 	next, err = c.Editor().Next(ch, now)
 	var ask *core.AskRegistry

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // A job can say which nodes may run its tasks: see [api.Job.Constraints], SpreadOver and MaxPerNode.
@@ -76,7 +77,7 @@ func (c *Core) absentImage(image string, now time.Time) *api.Refusal {
 
 // misfit says which constraint of j a node does not meet, or nil. If this node does not know enough
 // of it yet, the other one decides.
-func (w *World) misfit(j *JobRecord, n *Node) *reason.Reason {
+func (w *World) misfit(j *record.Job, n *Node) *reason.Reason {
 	if t, known := n.traits(); known && !j.Spec.Anywhere() {
 		return reason.FromText(j.Spec.Misfit(t))
 	}
@@ -84,7 +85,7 @@ func (w *World) misfit(j *JobRecord, n *Node) *reason.Reason {
 }
 
 // zoneOf returns the value of the label over which the tasks of j are spread.
-func (n *Node) zoneOf(j *JobRecord) string {
+func (n *Node) zoneOf(j *record.Job) string {
 	if j.Spec.SpreadOver == "" {
 		return n.Zone
 	}
@@ -93,7 +94,7 @@ func (n *Node) zoneOf(j *JobRecord) string {
 }
 
 // place adds to the nodes that could be asked for slots of j what j says about them.
-func (w *World) place(j *JobRecord, slots []int, nodes []bidding.Candidate) {
+func (w *World) place(j *record.Job, slots []int, nodes []bidding.Candidate) {
 	for i := range nodes {
 		n := w.Node(nodes[i].ID)
 		nodes[i].Misfit, nodes[i].Zone = cmp.Or(w.misfit(j, n), w.lacksAll(j, slots, n.ID)).String(), n.zoneOf(j)
@@ -101,7 +102,7 @@ func (w *World) place(j *JobRecord, slots []int, nodes []bidding.Candidate) {
 }
 
 // whyMisplaced says why the node of a slot may not run it, or nil.
-func (w *World) whyMisplaced(j *JobRecord, a *Assignment) *reason.Reason {
+func (w *World) whyMisplaced(j *record.Job, a *record.Assignment) *reason.Reason {
 	n := w.Node(a.Owner())
 	if why := w.misfit(j, n); why != nil {
 		return reason.New(reason.Misplaced, n.label("its node"), why)
@@ -113,7 +114,7 @@ func (w *World) whyMisplaced(j *JobRecord, a *Assignment) *reason.Reason {
 }
 
 // surplus returns the slots of j that are too many for their nodes: those with the highest numbers.
-func (w *World) surplus(j *JobRecord) map[int]bool {
+func (w *World) surplus(j *record.Job) map[int]bool {
 	if j.Spec.MaxPerNode <= 0 {
 		return nil
 	}
@@ -128,14 +129,14 @@ func (w *World) surplus(j *JobRecord) map[int]bool {
 		}
 	}
 	if w.surpluses == nil {
-		w.surpluses = map[*JobRecord]map[int]bool{}
+		w.surpluses = map[*record.Job]map[int]bool{}
 	}
 	w.surpluses[j] = slots
 	return slots
 }
 
 // whyMisplacedStays says why a slot stays on a node that may not run it, or nil.
-func (w *World) whyMisplacedStays(j *JobRecord, a *Assignment) *reason.Reason {
+func (w *World) whyMisplacedStays(j *record.Job, a *record.Assignment) *reason.Reason {
 	h := w.holders(j, a.Key)
 	if h == nil || !slices.Contains(h.nodes, a.Owner()) {
 		return nil

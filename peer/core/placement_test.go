@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -21,7 +22,7 @@ func TestPlanMovesMisplacedTasks(t *testing.T) {
 	label := func(w *planWorld, zones ...string) {
 		for i, zone := range zones {
 			w.node(i, func(n *core.Node) {
-				n.Name, n.Record = "n"+string(rune('0'+i)), &core.MemberRecord{Labels: map[string]string{"zone": zone}}
+				n.Name, n.Record = "n"+string(rune('0'+i)), &record.Member{Labels: map[string]string{"zone": zone}}
 			})
 		}
 	}
@@ -72,7 +73,7 @@ func placed(t *testing.T, now time.Time, change func(*api.Job)) (*core.Core, gos
 	tags := map[string]string{members.TagName: "vps2", "s": core.StateReady, "d": "fake", "r": "2", "c": "8000/8192", "f": "8000/8192", "a": "host-mounts", "synced": "yes"}
 	own := map[string]string{members.TagName: "a", "s": core.StateReady, "d": "fake", "c": "8000/8192", "a": "host-mounts"}
 	c, table, _ := coreOf(t, here, now, &[]members.Member{{ID: string(here), Boot: "b1", Status: members.Alive, Tags: own}, {ID: string(there), Boot: "b2", Status: members.Alive, Tags: tags}})
-	member := gossip.Record{Key: core.MemberKey(there), Value: []byte(`{"name":"vps2","labels":{"rack":"r2"}}`), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}, Time: now.UnixMilli()}
+	member := gossip.Record{Key: record.MemberKey(there), Value: []byte(`{"name":"vps2","labels":{"rack":"r2"}}`), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}, Time: now.UnixMilli()}
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Replicas = "web", "fake", 2
 	change(&spec)
@@ -157,7 +158,7 @@ func TestDataWinsOverConstraints(t *testing.T) {
 	if got := w.ShowTask(j, j.Slot(0)).Stays; !strings.HasPrefix(got, want) {
 		t.Errorf("users are told %q, want %q", got, want)
 	}
-	lot, _ := c.BeginAuction(core.Auction{Job: "web", Life: j.Life(), Slots: []int{0}, Move: true}, now)
+	lot, _ := c.BeginAuction(core.Auction{Job: "web", Life: j.Incarnation(), Slots: []int{0}, Move: true}, now)
 	if len(lot.Candidates) != 1 || lot.Candidates[0].ID != here {
 		t.Fatalf("asked are %+v, want only a", lot.Candidates)
 	}
@@ -241,7 +242,7 @@ func TestImageForOtherPlatforms(t *testing.T) {
 	if a := c.Slot(k); a.State != api.Failed || a.Failures != 0 {
 		t.Errorf("the task is %s after %d failures, want failed and none", a.State, a.Failures)
 	}
-	lot, _ := c.BeginAuction(core.Auction{Job: "web", Life: j.Life(), Slots: []int{0}}, now)
+	lot, _ := c.BeginAuction(core.Auction{Job: "web", Life: j.Incarnation(), Slots: []int{0}}, now)
 	lot.Call.Wire = wire.MaxVersion
 	bid := func(after time.Duration) string {
 		if refusal := c.Bid(here, lot.Call, core.Here{}, now.Add(after)).Refusal; refusal != nil {
@@ -256,7 +257,7 @@ func TestImageForOtherPlatforms(t *testing.T) {
 	if got := bid(time.Hour); got != "" {
 		t.Errorf("after an hour it refuses: %q", got)
 	}
-	old := runtime.Labels{Job: "web", Life: j.Life(), Slot: 1, Epoch: 1, Node: here, TemplateHash: "old"}
+	old := runtime.Labels{Job: "web", Life: j.Incarnation(), Slot: 1, Epoch: 1, Node: here, TemplateHash: "old"}
 	c.SetContainers([]core.Held{{Driver: "fake", Container: runtime.Container{ID: "x", State: runtime.Running, Labels: old}}}, nil, now)
 	f := c.Prepare(bidding.Award{Slots: []bidding.AwardSlot{{Slot: 1, Epoch: 2, StopFirst: true}}}, r, now.Add(time.Hour))
 	if f == nil {

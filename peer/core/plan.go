@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 const patienceMin = 5 * time.Second // how long a slot is left to a silent coordinator, at least
@@ -41,7 +42,7 @@ func Plan(w *World) []Action {
 			continue
 		}
 		if w.inherits(j) {
-			out = append(out, Inherit{Job: j.Spec.Name, Life: j.Life()})
+			out = append(out, Inherit{Job: j.Spec.Name, Life: j.Incarnation()})
 			continue
 		}
 		r := &rank{w: w, j: j}
@@ -59,23 +60,23 @@ type tally struct {
 	move   []int // to be moved
 	update []int // to be replaced, since the job has changed
 
-	wanted   int            // all slots
-	moving   *reason.Reason // why slots are to be moved
-	inMotion int            // slots that change already
-	broken   int            // slots whose tasks fail in the present form
-	unproven int            // slots whose tasks run in the present form, and have yet to show that it works
-	failed   []*Assignment  // tasks that have failed, and were never good in the present form
+	wanted   int                  // all slots
+	moving   *reason.Reason       // why slots are to be moved
+	inMotion int                  // slots that change already
+	broken   int                  // slots whose tasks fail in the present form
+	unproven int                  // slots whose tasks run in the present form, and have yet to show that it works
+	failed   []*record.Assignment // tasks that have failed, and were never good in the present form
 }
 
 // planJob plans for one job, in which this node has the rank r.
-func (w *World) planJob(j *JobRecord, r *rank) []Action {
+func (w *World) planJob(j *record.Job, r *rank) []Action {
 	t := w.tally(j, r)
 	if back := w.rollBack(j, t); back != nil && len(r.higher()) == 0 {
 		return []Action{*back}
 	}
 	var out []Action
 	auction := func(slots []int, why string, move bool) {
-		out = append(out, Auction{Job: j.Spec.Name, Life: j.Life(), Slots: slots, Reason: why, Move: move})
+		out = append(out, Auction{Job: j.Spec.Name, Life: j.Incarnation(), Slots: slots, Reason: why, Move: move})
 	}
 	open, move, update := w.auctionedTogether(j, t.open), w.auctionedTogether(j, t.move), w.auctionedTogether(j, t.update)
 	room := j.Spec.MaxParallel - t.inMotion
@@ -87,15 +88,15 @@ func (w *World) planJob(j *JobRecord, r *rank) []Action {
 		auction(due, "the job has changed", true)
 	}
 	if len(t.ask) > 0 {
-		out = append(out, Ask{Job: j.Spec.Name, Life: j.Life(), Slots: t.ask, Higher: r.higher()})
+		out = append(out, Ask{Job: j.Spec.Name, Life: j.Incarnation(), Slots: t.ask, Higher: r.higher()})
 	}
 	return out
 }
 
 // tally looks at the slots of a job.
-func (w *World) tally(j *JobRecord, r *rank) tally {
+func (w *World) tally(j *record.Job, r *rank) tally {
 	t := tally{}
-	var failed []*Assignment
+	var failed []*record.Assignment
 	for i := range w.Wanted(j) {
 		t.wanted++
 		k := j.Slot(i)
@@ -126,14 +127,14 @@ func (w *World) tally(j *JobRecord, r *rank) tally {
 		failed = withoutLoneNode(failed)
 	}
 	t.broken += len(failed)
-	t.failed = slices.DeleteFunc(failed, func(a *Assignment) bool { return a.Replaces == "" })
+	t.failed = slices.DeleteFunc(failed, func(a *record.Assignment) bool { return a.Replaces == "" })
 	return t
 }
 
 // withoutLoneNode leaves out the failed task of a global job that never came to run, if it is the only such
 // one. Its node may be broken, and no other node can take it: that must not hold up the others.
-func withoutLoneNode(failed []*Assignment) []*Assignment {
-	started := slices.DeleteFunc(slices.Clone(failed), func(a *Assignment) bool { return a.StartedAt.IsZero() })
+func withoutLoneNode(failed []*record.Assignment) []*record.Assignment {
+	started := slices.DeleteFunc(slices.Clone(failed), func(a *record.Assignment) bool { return a.StartedAt.IsZero() })
 	if len(failed)-len(started) == 1 {
 		return started
 	}
@@ -141,12 +142,12 @@ func withoutLoneNode(failed []*Assignment) []*Assignment {
 }
 
 // tallyServed adds a slot that is served to a tally.
-func (w *World) tallyServed(t *tally, j *JobRecord, a *Assignment, r *rank) {
-	pausing := a.restartPending()
+func (w *World) tallyServed(t *tally, j *record.Job, a *record.Assignment, r *rank) {
+	pausing := a.RestartPending()
 	if pausing && a.Hash == j.Hash {
 		t.broken++
 	}
-	if a.Hash == j.Hash && a.unproven() {
+	if a.Hash == j.Hash && a.Unproven() {
 		t.unproven++
 	}
 	asked := w.memory(a.Key).LetGo
@@ -154,7 +155,7 @@ func (w *World) tallyServed(t *tally, j *JobRecord, a *Assignment, r *rank) {
 		t.inMotion++
 	} else if j.Lifecycle().AtMostOnce {
 		return
-	} else if a.Hash != j.Hash && !a.Unread {
+	} else if a.Hash != j.Hash && !a.Unreadable {
 		if w.moves(r.higher()) {
 			t.update = append(t.update, a.Key.Slot)
 		}
@@ -189,7 +190,7 @@ func (w *World) moves(higher []api.NodeID) bool {
 
 // due returns when an unserved slot may be auctioned. The pause grows with the attempts that failed
 // in a row, and with the auctions that found no taker.
-func (w *World) due(j *JobRecord, a *Assignment, v *Vacancy) time.Time {
+func (w *World) due(j *record.Job, a *record.Assignment, v *Vacancy) time.Time {
 	at := v.RetryAt
 	if v.HeardAt.After(at) {
 		at = v.HeardAt
@@ -205,13 +206,13 @@ func (w *World) due(j *JobRecord, a *Assignment, v *Vacancy) time.Time {
 // changedSince reports whether j was written after the attempt a ended. Whoever did that may have removed the cause of
 // a failure, and should not have to wait for minutes to learn whether that helped. A write in the future does not
 // count, or a wrong clock would end all pauses.
-func (w *World) changedSince(j *JobRecord, a *Assignment) bool {
+func (w *World) changedSince(j *record.Job, a *record.Assignment) bool {
 	return a.Hash != j.Hash || j.UpdatedAt.After(w.Changed(a.Key)) && !j.UpdatedAt.After(w.Now)
 }
 
 // whyMove says why a slot that runs as wanted should run on another node, or nil. A slot with data
 // runs where they are, whatever becomes of the node.
-func (w *World) whyMove(j *JobRecord, a *Assignment) *reason.Reason {
+func (w *World) whyMove(j *record.Job, a *record.Assignment) *reason.Reason {
 	h := w.holders(j, a.Key)
 	if h != nil {
 		switch has := slices.Contains(h.nodes, a.Owner()); {
@@ -232,7 +233,7 @@ func (w *World) whyMove(j *JobRecord, a *Assignment) *reason.Reason {
 
 // whyDriverLost says that the owner of a slot has long been unable to use its driver, or nil.
 // Then a task that runs has to go elsewhere, and one that is starting will not come to run.
-func (w *World) whyDriverLost(j *JobRecord, a *Assignment) *reason.Reason {
+func (w *World) whyDriverLost(j *record.Job, a *record.Assignment) *reason.Reason {
 	since, lost := w.Node(a.Owner()).Lost[j.Spec.Driver]
 	if !lost || w.Now.Sub(since) < DriverGrace {
 		return nil
@@ -242,7 +243,7 @@ func (w *World) whyDriverLost(j *JobRecord, a *Assignment) *reason.Reason {
 
 // dueMoves picks the slots to move, at most room of them. It passes over those whose last try found
 // no taker a short while ago.
-func (w *World) dueMoves(j *JobRecord, slots []int, room int) []int {
+func (w *World) dueMoves(j *record.Job, slots []int, room int) []int {
 	var out []int
 	for _, i := range slots {
 		if len(out) >= room {
@@ -256,7 +257,7 @@ func (w *World) dueMoves(j *JobRecord, slots []int, room int) []int {
 }
 
 // whyOpen sums up why slots are unserved.
-func (w *World) whyOpen(j *JobRecord, slots []int) string {
+func (w *World) whyOpen(j *record.Job, slots []int) string {
 	words := make([]string, len(slots))
 	for n, i := range slots {
 		words[n] = w.WhyUnserved(j, w.Slots(j.Slot(i))).String()
@@ -266,7 +267,7 @@ func (w *World) whyOpen(j *JobRecord, slots []int) string {
 }
 
 // WhyUnserved says why a slot is unserved; a is its record, or nil.
-func (w *World) WhyUnserved(j *JobRecord, a *Assignment) *reason.Reason {
+func (w *World) WhyUnserved(j *record.Job, a *record.Assignment) *reason.Reason {
 	switch {
 	case a == nil:
 		return reason.FromText(reason.FirstPlacement)

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 func TestRanksProperties(t *testing.T) {
@@ -59,7 +60,7 @@ func TestRanksProperties(t *testing.T) {
 // drawWorld draws a world of two jobs and four nodes in any state.
 func drawWorld(t *rapid.T) *planWorld {
 	w := newPlanWorld()
-	w.Jobs = []*core.JobRecord{planJob("db", 2), planJob("web", 3)}
+	w.Jobs = []*record.Job{planJob("db", 2), planJob("web", 3)}
 	w.job = w.Jobs[1]
 	clear(w.slots)
 	ids := []api.NodeID{"a", "b", "c", "d"}
@@ -102,7 +103,7 @@ func drawAge(t *rapid.T, what string) time.Duration {
 	return rapid.SampledFrom([]time.Duration{0, time.Second, 20 * time.Second, 59 * time.Second, 2 * time.Minute, 9 * time.Minute, time.Hour}).Draw(t, what)
 }
 
-func drawSlot(t *rapid.T, w *planWorld, j *core.JobRecord, i int, ids []api.NodeID) {
+func drawSlot(t *rapid.T, w *planWorld, j *record.Job, i int, ids []api.NodeID) {
 	states := []api.TaskState{"", api.Accepted, api.Pulling, api.Starting, api.Running, api.Running, api.Running, api.Stopping, api.Stopped, api.Failed}
 	if j.Spec.Type == api.BatchJob {
 		states = append(states, api.Complete)
@@ -134,13 +135,13 @@ func TestPlanProperties(t *testing.T) {
 		if again := w.plan(); !reflect.DeepEqual(actions, again) {
 			t.Fatalf("Plan returned %q, then %q for the same world", words(actions), words(again))
 		}
-		inAction := map[core.SlotKey]int{}
+		inAction := map[record.SlotKey]int{}
 		for _, action := range actions {
 			switch a := action.(type) {
 			case core.Auction:
 				checkAuction(t, w, a)
 				for _, i := range a.Slots {
-					inAction[core.SlotKey{Job: a.Job, Life: a.Life, Slot: i}]++
+					inAction[record.SlotKey{Job: a.Job, Incarnation: a.Life, Slot: i}]++
 				}
 			case core.Ask:
 				ranks := core.Ranks(a.Job, api.FormatOne, w.Nodes)
@@ -148,7 +149,7 @@ func TestPlanProperties(t *testing.T) {
 					t.Fatalf("%s asks %v, want all nodes above it in %v", w.Self, a.Higher, ranks)
 				}
 				for _, i := range a.Slots {
-					k := core.SlotKey{Job: a.Job, Life: a.Life, Slot: i}
+					k := record.SlotKey{Job: a.Job, Incarnation: a.Life, Slot: i}
 					inAction[k]++
 					if got := w.Condition(planned(w, a.Job), k); got != core.Unserved {
 						t.Fatalf("the node asks about slot %d, which has condition %d", i, got)
@@ -170,7 +171,7 @@ func TestPlanProperties(t *testing.T) {
 	})
 }
 
-func planned(w *planWorld, name string) *core.JobRecord {
+func planned(w *planWorld, name string) *record.Job {
 	for _, j := range w.Jobs {
 		if j.Spec.Name == name {
 			return j
@@ -184,7 +185,7 @@ func planned(w *planWorld, name string) *core.JobRecord {
 func checkAuction(t *rapid.T, w *planWorld, a core.Auction) {
 	j := planned(w, a.Job)
 	switch {
-	case j == nil || j.Life() != a.Life || j.Stopped || w.Auctions[a.Job]:
+	case j == nil || j.Incarnation() != a.Life || j.Stopped || w.Auctions[a.Job]:
 		t.Fatalf("%s: the job is not known, stopped, or has an auction already", a)
 	case len(a.Slots) == 0 || !slices.IsSorted(a.Slots) || a.Slots[0] < 0 || a.Slots[len(a.Slots)-1] >= j.Spec.Replicas:
 		t.Fatalf("%s: want sorted slots of a job with %d replicas", a, j.Spec.Replicas)
@@ -223,7 +224,7 @@ func checkAuction(t *rapid.T, w *planWorld, a core.Auction) {
 }
 
 // checkNoneMissed checks that a coordinator auctions all slots that are due.
-func checkNoneMissed(t *rapid.T, w *planWorld, inAction map[core.SlotKey]int) {
+func checkNoneMissed(t *rapid.T, w *planWorld, inAction map[record.SlotKey]int) {
 	for _, j := range w.Jobs {
 		ranks := core.Ranks(j.Spec.Name, api.FormatOne, w.Nodes)
 		if len(ranks) == 0 || ranks[0] != w.Self || w.Auctions[j.Spec.Name] || len(ranks) > 1 && w.Nodes[w.Self].New {

@@ -13,35 +13,36 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 var planNow = time.Unix(1_700_000_000, 0)
 
 // planJob returns version 1 of a job of life 7.
-func planJob(name string, replicas int) *core.JobRecord {
+func planJob(name string, replicas int) *record.Job {
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Command, spec.Replicas = name, "process", []string{"sleep", "1d"}, replicas
-	return &core.JobRecord{Spec: spec, Stamp: gossip.Stamp{Major: 7, Minor: 1, Writer: "w"}, Hash: spec.TemplateHash(0)}
+	return &record.Job{Spec: spec, Stamp: gossip.Stamp{Major: 7, Minor: 1, Writer: "w"}, Hash: spec.TemplateHash(0)}
 }
 
 // planWorld is what a node knows about the cluster. Tests change it, and look at the plan.
 type planWorld struct {
 	core.World
-	job     *core.JobRecord // the first of Jobs
-	slots   map[core.SlotKey]*core.Assignment
-	changed map[core.SlotKey]time.Time
+	job     *record.Job // the first of Jobs
+	slots   map[record.SlotKey]*record.Assignment
+	changed map[record.SlotKey]time.Time
 	owner   []api.NodeID // of each slot of job
 }
 
 // newPlanWorld returns a world of four nodes. Job web has three slots, each running on its own
 // node. The fourth node is the coordinator, and the one that plans.
 func newPlanWorld() *planWorld {
-	w := &planWorld{job: planJob("web", 3), slots: map[core.SlotKey]*core.Assignment{}, changed: map[core.SlotKey]time.Time{}}
+	w := &planWorld{job: planJob("web", 3), slots: map[record.SlotKey]*record.Assignment{}, changed: map[record.SlotKey]time.Time{}}
 	w.World = core.World{
-		Now: planNow, Jobs: []*core.JobRecord{w.job}, Nodes: map[api.NodeID]*core.Node{},
-		Slots:   func(k core.SlotKey) *core.Assignment { return w.slots[k] },
-		Changed: func(k core.SlotKey) time.Time { return w.changed[k] },
-		Memory:  map[core.SlotKey]*core.Memory{}, Auctions: map[string]bool{},
+		Now: planNow, Jobs: []*record.Job{w.job}, Nodes: map[api.NodeID]*core.Node{},
+		Slots:   func(k record.SlotKey) *record.Assignment { return w.slots[k] },
+		Changed: func(k record.SlotKey) time.Time { return w.changed[k] },
+		Memory:  map[record.SlotKey]*core.Memory{}, Auctions: map[string]bool{},
 	}
 	for _, id := range []api.NodeID{"a", "b", "c", "d"} {
 		w.Nodes[id] = &core.Node{ID: id, Alive: true, State: core.StateReady, Member: true}
@@ -55,21 +56,21 @@ func newPlanWorld() *planWorld {
 }
 
 // put writes the record of a slot, as of an hour ago.
-func (w *planWorld) put(j *core.JobRecord, slot int, epoch uint64, owner api.NodeID, state api.TaskState) *core.Assignment {
+func (w *planWorld) put(j *record.Job, slot int, epoch uint64, owner api.NodeID, state api.TaskState) *record.Assignment {
 	k := j.Slot(slot)
-	a := &core.Assignment{State: state, Hash: j.Hash, Key: k, Stamp: gossip.Stamp{Major: epoch, Mid: string(owner), Minor: 1, Writer: string(owner) + ".boot"}}
+	a := &record.Assignment{State: state, Hash: j.Hash, Key: k, Stamp: gossip.Stamp{Major: epoch, Mid: string(owner), Minor: 1, Writer: string(owner) + ".boot"}}
 	w.slots[k], w.changed[k] = a, w.Now.Add(-time.Hour)
 	return a
 }
 
 // slot returns the record of a slot of the first job.
-func (w *planWorld) slot(i int) *core.Assignment { return w.slots[w.job.Slot(i)] }
+func (w *planWorld) slot(i int) *record.Assignment { return w.slots[w.job.Slot(i)] }
 
 // node changes what is known about the owner of slot i.
 func (w *planWorld) node(i int, change func(*core.Node)) { change(w.Nodes[w.owner[i]]) }
 
 // moveAt notes that no node took the slot when it was last to be moved, and when to try again.
-func (w *planWorld) moveAt(k core.SlotKey, at time.Time) {
+func (w *planWorld) moveAt(k record.SlotKey, at time.Time) {
 	if w.Memory[k] == nil {
 		w.Memory[k] = &core.Memory{}
 	}
@@ -80,7 +81,7 @@ func (w *planWorld) moveAt(k core.SlotKey, at time.Time) {
 func vacant(v core.Vacancy) *core.Memory { return &core.Memory{Vacancy: &v} }
 
 // vacancies lists the slots that the node remembers as unserved.
-func (w *planWorld) vacancies() (out []core.SlotKey) {
+func (w *planWorld) vacancies() (out []record.SlotKey) {
 	for k, m := range w.Memory {
 		if m.Vacancy != nil {
 			out = append(out, k)
@@ -503,12 +504,12 @@ func TestObserve(t *testing.T) {
 	stopped := planJob("stopped", 2)
 	stopped.Stopped = true
 	w.Jobs = append(w.Jobs, stopped)
-	gone := core.SlotKey{Job: "gone", Life: 1, Slot: 0}
+	gone := record.SlotKey{Job: "gone", Incarnation: 1, Slot: 0}
 	w.Memory[gone] = vacant(core.Vacancy{})
 	w.die(0)
 	observe(&w.World)
 	k := w.job.Slot(0)
-	if got := w.vacancies(); !slices.Equal(got, []core.SlotKey{k}) {
+	if got := w.vacancies(); !slices.Equal(got, []record.SlotKey{k}) {
 		t.Fatalf("got unserved slots %v, want only %v", got, k)
 	}
 	first := *w.Memory[k].Vacancy

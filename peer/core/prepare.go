@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -46,7 +47,7 @@ func (c *Core) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *Flow
 	for _, s := range aw.Slots {
 		k, valid := awardKey(job, s.Slot)
 		j := c.index.jobs[k.Job]
-		if !valid || j == nil || j.Spec.Image == "" || j.Life() != k.Life || !c.hasDriver(j.Spec.Driver) || !c.stopsFor(w, j, k, s.StopFirst) {
+		if !valid || j == nil || j.Spec.Image == "" || j.Incarnation() != k.Incarnation || !c.hasDriver(j.Spec.Driver) || !c.stopsFor(w, j, k, s.StopFirst) {
 			continue
 		}
 		p := c.preparing[k.Job]
@@ -92,7 +93,7 @@ func (c *Core) PrepareJob(job string, done func(error)) *Flow {
 }
 
 // fetchFor gets what the tasks of a job need.
-func (f *nodeFlow) fetchFor(j *JobRecord) error {
+func (f *nodeFlow) fetchFor(j *record.Job) error {
 	image, pull := imageOf(&j.Spec)
 	f.limit = time.Duration(j.Spec.StartTimeout)
 	return f.fetch(Fetch{Driver: j.Spec.Driver, Job: j.Spec.Name, Spec: runtime.Spec{
@@ -102,7 +103,7 @@ func (f *nodeFlow) fetchFor(j *JobRecord) error {
 
 // stopsFor reports whether a copy of k would have to stop for a new one on this node. Allowed
 // means that the award lets the node stop its own copy first.
-func (c *Core) stopsFor(w *World, j *JobRecord, k SlotKey, allowed bool) bool {
+func (c *Core) stopsFor(w *World, j *record.Job, k record.SlotKey, allowed bool) bool {
 	if a := c.index.slot(k); j.Spec.StopFirst() && a != nil && a.Owner() != c.cfg.ID && (a.State.Live() || a.State == api.Stopping) && w.Node(a.Owner()).Up() {
 		return true
 	}
@@ -113,14 +114,14 @@ func (c *Core) stopsFor(w *World, j *JobRecord, k SlotKey, allowed bool) bool {
 }
 
 // isPrepared reports whether what the tasks of j need was fetched.
-func (c *Core) isPrepared(j *JobRecord) bool {
+func (c *Core) isPrepared(j *record.Job) bool {
 	p := c.preparing[j.Spec.Name]
 	return p != nil && p.hash == j.Hash && p.ready
 }
 
 // unprepared returns why no copy should stop yet for a new one on this node, or nil if everything
 // is fetched.
-func (c *Core) unprepared(j *JobRecord, now time.Time) *api.Refusal {
+func (c *Core) unprepared(j *record.Job, now time.Time) *api.Refusal {
 	p := c.preparing[j.Spec.Name]
 	switch {
 	case j.Spec.Image == "":

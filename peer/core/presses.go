@@ -24,13 +24,10 @@ func (c *Core) Presses(r gossip.Record) bool {
 		j, last := e.Job, World{Nodes: c.lastNodes}
 		return j.Removed || j.Version() > 1 || len(c.index.slots[j.Spec.Name]) > 0 || last.Coordinator(j) == c.cfg.ID
 	case e.Slot != nil:
-		return e.Slot.involves(c.cfg.ID) || !e.Slot.first()
+		return e.Slot.Involves(c.cfg.ID) || !e.Slot.IsFirst()
 	}
 	return true
 }
-
-// first reports whether the record is about the first attempt at a slot, which has neither ended nor restarted.
-func (a *Assignment) first() bool { return a.Epoch() <= 1 && a.State.Live() && a.Restarts == 0 }
 
 // Delay returns how long records that this node has written may wait until the other nodes get them. Only records of first attempts
 // wait. "Accepted" can, since the auctioneer has it from the answer to its award. While many tasks start here, "running" and changes
@@ -39,7 +36,7 @@ func (c *Core) Delay(recs ...gossip.Record) time.Duration {
 	delay := crowdDelay
 	for _, r := range recs {
 		switch a := c.entry(r.Key).Slot; {
-		case a == nil || !a.first():
+		case a == nil || !a.IsFirst():
 			return 0
 		case len(c.flows) > c.cfg.MaxStarts:
 		case a.State == api.Accepted:

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // ranked is a node with its rank for one job.
@@ -49,10 +50,10 @@ func rankedNodes(job string, format int, nodes map[api.NodeID]*Node) []ranked {
 }
 
 // ranks lists the nodes that may coordinate j, first the coordinator.
-func (w *World) ranks(j *JobRecord) []api.NodeID {
+func (w *World) ranks(j *record.Job) []api.NodeID {
 	if j.Lifecycle().AtMostOnce {
-		if w.Node(j.Taker.Node).takes(j) {
-			return []api.NodeID{j.Taker.Node}
+		if w.Node(j.Awarder.Node).takes(j) {
+			return []api.NodeID{j.Awarder.Node}
 		}
 		return nil
 	}
@@ -88,7 +89,7 @@ func (o *orders) look(nodes map[api.NodeID]*Node) {
 	}
 }
 
-func (o *orders) of(j *JobRecord, nodes map[api.NodeID]*Node) []api.NodeID {
+func (o *orders) of(j *record.Job, nodes map[api.NodeID]*Node) []api.NodeID {
 	k := orderOf{j.Spec.Name, j.Format}
 	all, known := o.now[k]
 	if !known {
@@ -104,7 +105,7 @@ func (o *orders) of(j *JobRecord, nodes map[api.NodeID]*Node) []api.NodeID {
 // asks, since most jobs need nothing, and each has its own order of all nodes.
 type rank struct {
 	w     *World
-	j     *JobRecord
+	j     *record.Job
 	all   []api.NodeID // nil if nobody has asked
 	above int          // how many rank above this node; -1 if it has no rank itself
 }
@@ -136,13 +137,13 @@ func (r *rank) higher() []api.NodeID {
 }
 
 // Coordinator returns the node that coordinates j, or "" if none does or j is nil.
-func (w *World) Coordinator(j *JobRecord) api.NodeID {
+func (w *World) Coordinator(j *record.Job) api.NodeID {
 	if j == nil {
 		return ""
 	}
 	if j.Lifecycle().AtMostOnce {
-		if w.Node(j.Taker.Node).takes(j) {
-			return j.Taker.Node
+		if w.Node(j.Awarder.Node).takes(j) {
+			return j.Awarder.Node
 		}
 		return ""
 	}

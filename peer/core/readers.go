@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -21,7 +22,7 @@ const copyPause = 5 * time.Second
 // copiesOn lists the nodes that have copies of a volume to read.
 func (w *World) copiesOn(name string) (out []*Node) {
 	for _, v := range w.Volumes(name) {
-		if n := w.on(v.Key.Engine); v.Copy && n != nil {
+		if n := w.on(v.Key.Engine); v.Replica && n != nil {
 			out = append(out, n)
 		}
 	}
@@ -29,7 +30,7 @@ func (w *World) copiesOn(name string) (out []*Node) {
 }
 
 // lacksCopies says of which volume a node has no copy, although slot k of j reads one, or returns nil.
-func (w *World) lacksCopies(j *JobRecord, k SlotKey, id api.NodeID) *reason.Reason {
+func (w *World) lacksCopies(j *record.Job, k record.SlotKey, id api.NodeID) *reason.Reason {
 	if j == nil || w.Volumes == nil || w.bug.ReadsAnywhere() {
 		return nil
 	}
@@ -42,7 +43,7 @@ func (w *World) lacksCopies(j *JobRecord, k SlotKey, id api.NodeID) *reason.Reas
 }
 
 // lacksAll is like lacksCopies, for a node that can have none of the slots.
-func (w *World) lacksAll(j *JobRecord, slots []int, id api.NodeID) (why *reason.Reason) {
+func (w *World) lacksAll(j *record.Job, slots []int, id api.NodeID) (why *reason.Reason) {
 	for _, i := range slots {
 		if why = w.lacksCopies(j, j.Slot(i), id); why == nil {
 			return nil
@@ -52,7 +53,7 @@ func (w *World) lacksAll(j *JobRecord, slots []int, id api.NodeID) (why *reason.
 }
 
 // whyNoCopy says why there is no copy that slot k of j could read, and what helps, or returns nil.
-func (w *World) whyNoCopy(j *JobRecord, k SlotKey) *reason.Reason {
+func (w *World) whyNoCopy(j *record.Job, k record.SlotKey) *reason.Reason {
 	if w.Volumes == nil || w.index == nil {
 		return nil
 	}
@@ -85,7 +86,7 @@ func notWhole(name string) *api.Refusal {
 }
 
 // CanRead returns nil if this node has the copies that one of its tasks reads.
-func (w *World) CanRead(k SlotKey) error {
+func (w *World) CanRead(k record.SlotKey) error {
 	if why := w.lacksCopies(w.index.jobs[k.Job], k, w.Self); why != nil {
 		return ElsewhereError{why}
 	}
@@ -100,7 +101,7 @@ func (c *Core) EndReaders(volumes []string, now time.Time) (ends []Held) {
 		if h.State == runtime.Exited || j == nil {
 			continue
 		}
-		k, spec := h.Key(), cmp.Or(j.specOf(h.Labels.TemplateHash), &j.Spec)
+		k, spec := h.Key(), cmp.Or(j.SpecOf(h.Labels.TemplateHash), &j.Spec)
 		read := slices.DeleteFunc(spec.CopiesRead(k.Slot), func(name string) bool { return !slices.Contains(volumes, name) })
 		if len(read) == 0 {
 			continue

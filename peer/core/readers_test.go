@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -34,7 +35,7 @@ func (c *copying) waits() string {
 func (c *copying) asks() (asked []string, not string) {
 	c.t.Helper()
 	j := c.Job("backup")
-	lot, ok := c.BeginAuction(core.Auction{Job: "backup", Life: j.Life(), Slots: []int{0}}, c.now)
+	lot, ok := c.BeginAuction(core.Auction{Job: "backup", Life: j.Incarnation(), Slots: []int{0}}, c.now)
 	if !ok {
 		c.t.Fatal("there is no auction")
 	}
@@ -87,10 +88,10 @@ func TestReadersEnd(t *testing.T) {
 	own.Value, own.Stamp.Minor, own.Stamp.Writer = []byte(`{"node":"`+string(nodeID("n1"))+`","name":"n1","chosen":-1,"unused":true,"made":7,"copy":true}`), 99, "other"
 	c.take(own)
 	c.reader("data")
-	job, _ := c.table.Get(core.JobKey("backup"))
+	job, _ := c.table.Get(record.JobKey("backup"))
 	v := &vault{Core: c.Core, table: c.table, job: job, slot: c.Job("backup").Slot(0), now: c.now}
 	v.award(1)
-	held := core.Held{Driver: "fake", Container: runtime.Container{ID: "r", State: runtime.Running, StartedAt: c.now, Labels: runtime.Labels{Job: "backup", Life: v.slot.Life, Epoch: 1, Node: nodeID("n1")}}}
+	held := core.Held{Driver: "fake", Container: runtime.Container{ID: "r", State: runtime.Running, StartedAt: c.now, Labels: runtime.Labels{Job: "backup", Life: v.slot.Incarnation, Epoch: 1, Node: nodeID("n1")}}}
 	c.SetContainers([]core.Held{held}, nil, c.now)
 	if got := c.EndReaders([]string{"other"}, c.now); len(got) != 0 {
 		t.Errorf("%v ends for a volume that it does not read", got)

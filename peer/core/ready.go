@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // durableDisks is how many disks make a write safe, where there are as many members.
@@ -102,7 +103,7 @@ func (c *Core) outdated(now time.Time) *reason.Reason {
 			continue
 		}
 		for id, n := range c.nodes(now) {
-			if id != c.cfg.ID && n.Coordinates() && n.canRead(Format) {
+			if id != c.cfg.ID && n.Coordinates() && n.canRead(record.Format) {
 				return nil
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // besideOld is what surrounds a node that has compared tables with others, and sees a live node of the first
@@ -25,10 +26,10 @@ func (besideOld) Apart() []members.VersionConflict {
 // TestMemberOfTheFirstRelease starts a node while one of the first release is alive.
 func TestMemberOfTheFirstRelease(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	record := func(id, value string) gossip.Record {
+	rec := func(id, value string) gossip.Record {
 		return gossip.Record{Key: "m/" + id, Value: []byte(value), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: id + ".b1"}}
 	}
-	removed := record(somebody, "")
+	removed := rec(somebody, "")
 	removed.Removed = true
 	acts := func(reads string) []members.Member {
 		return []members.Member{{ID: "b", Boot: "b2", Status: members.Alive, Tags: map[string]string{"s": core.StateReady, "r": reads}}}
@@ -39,14 +40,14 @@ func TestMemberOfTheFirstRelease(t *testing.T) {
 		others []members.Member
 		ready  bool
 	}{
-		{"it is a member", []gossip.Record{record(somebody, `{"name":"n2"}`)}, nil, false},
-		{"it is a member, beside one of the second release", []gossip.Record{record(somebody, `{"name":"n2"}`)}, acts("2"), false},
-		{"it came to a cluster of this release", []gossip.Record{record(somebody, `{"name":"n2"}`)}, acts("3"), true},
-		{"it is not a member", []gossip.Record{record("12D3KooWGXg32yrRxeESAyTxra3m9UgfqwbCn8ue9r2tieto12wW", `{"name":"n3"}`)}, nil, true},
+		{"it is a member", []gossip.Record{rec(somebody, `{"name":"n2"}`)}, nil, false},
+		{"it is a member, beside one of the second release", []gossip.Record{rec(somebody, `{"name":"n2"}`)}, acts("2"), false},
+		{"it came to a cluster of this release", []gossip.Record{rec(somebody, `{"name":"n2"}`)}, acts("3"), true},
+		{"it is not a member", []gossip.Record{rec("12D3KooWGXg32yrRxeESAyTxra3m9UgfqwbCn8ue9r2tieto12wW", `{"name":"n3"}`)}, nil, true},
 		{"it was removed", []gossip.Record{removed}, nil, true},
 		{"this node joins its cluster", nil, nil, false},
 	} {
-		table := gossip.NewTable(core.Rules())
+		table := gossip.NewTable(record.Rules())
 		c := core.New(core.Config{Zones: time.LoadLocation, ID: "a", Boot: "b1", Name: "a", Capacity: api.Resources{CPUs: 1000, Memory: 1 << 30}, Started: now, Around: besideOld{lone{table, &tt.others}}, Log: testkit.Quiet()})
 		c.SetContainers(nil, nil, now)
 		c.Take(now, table.Load(now, tt.table...).Changed, nil)

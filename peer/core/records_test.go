@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -35,24 +36,24 @@ func encoded[T any](t interface{ Fatal(...any) }, encode func(T, time.Time) (gos
 	return r
 }
 
-func drawSlotKey(t *rapid.T) core.SlotKey {
-	return core.SlotKey{
-		Job:  rapid.StringMatching(`[a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?`).Draw(t, "job"),
-		Life: rapid.Int64Range(1, 1<<62).Draw(t, "life"), Slot: rapid.IntRange(0, 1e14).Draw(t, "slot"),
+func drawSlotKey(t *rapid.T) record.SlotKey {
+	return record.SlotKey{
+		Job:         rapid.StringMatching(`[a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?`).Draw(t, "job"),
+		Incarnation: rapid.Int64Range(1, 1<<62).Draw(t, "life"), Slot: rapid.IntRange(0, 1e14).Draw(t, "slot"),
 	}
 }
 
 func TestSlotKeys(t *testing.T) {
-	if got, want := core.SlotKey.Record(core.SlotKey{Job: "web", Life: 7, Slot: 3}), "a/web/7/3"; got != want {
+	if got, want := record.SlotKey.Record(record.SlotKey{Job: "web", Incarnation: 7, Slot: 3}), "a/web/7/3"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		k := drawSlotKey(t)
-		key := core.SlotKey.Record(k)
-		if got, err := core.ParseSlotKey(key); err != nil || got != k {
+		key := record.SlotKey.Record(k)
+		if got, err := record.ParseSlotKey(key); err != nil || got != k {
 			t.Fatalf("%+v became %q became %+v, %v", k, key, got, err)
 		}
-		if got, want := core.Rules().Parent(key), core.JobKey(k.Job); got != want {
+		if got, want := record.Rules().Parent(key), record.JobKey(k.Job); got != want {
 			t.Fatalf("parent of %s: got %q, want %q", key, got, want)
 		}
 	})
@@ -66,7 +67,7 @@ func TestHostileSlotKeys(t *testing.T) {
 		"a/web/7/-1", "a/web/7/-0", "a/web/7/128063081818016", "a/web/7/99999999999999999999", "a/web/7/1e3", "a/web/7/٣",
 		"a/web/+7/0", "a/web/07/0", "a/web/7/+0", "a/web/7/00", "a/web/7/1_0", // another spelling of a key would make a second record of the slot
 	} {
-		if k, err := core.ParseSlotKey(key); err == nil {
+		if k, err := record.ParseSlotKey(key); err == nil {
 			t.Errorf("%q is accepted as the key of slot %+v", key, k)
 		} else if len(err.Error()) > 300 || strings.ContainsAny(err.Error(), "\n\x00") {
 			t.Errorf("%q: the error is long or has control characters: %q", key, err)
@@ -81,50 +82,50 @@ func TestRecordRoundTrips(t *testing.T) {
 	j.Stopped, j.RestartSeq, j.UpdatedAt, j.Previous = true, 4, planNow.UTC(), &prev
 	j.Hash = j.Spec.TemplateHash(4)
 	j.Spec = j.Spec.Spec()
-	j.Keys, j.Forced = []core.UsedKey{{Key: "a", Request: "b"}}, true
-	r := encoded(t, (*core.JobRecord).Record, j)
+	j.Keys, j.Forced = []record.UsedKey{{Key: "a", Request: "b"}}, true
+	r := encoded(t, (*record.Job).Record, j)
 	j.ETag = core.ETag(r)
 	if r.Key != "j/web" || r.Stamp != j.Stamp || r.Removed || r.Time != planNow.UnixMilli() {
 		t.Errorf("got record %+v, want key j/web and the stamp and time of the job", r)
 	}
-	if got, err := core.DecodeJob(r, time.LoadLocation); err != nil || !reflect.DeepEqual(got, j) {
+	if got, err := record.DecodeJob(r, time.LoadLocation); err != nil || !reflect.DeepEqual(got, j) {
 		t.Errorf("got %+v, %v, want %+v", got, err, j)
 	}
 
 	code := 3
-	a := &core.Assignment{
+	a := &record.Assignment{
 		State: api.Failed, Hash: "h", Failures: 2, StopFirst: true, RanEpoch: 1, Auction: "x", Auctioneer: "n", Reason: "why", ContainerID: "c", PID: 9,
 		ExitCode: &code, Restarts: 3, AcceptedAt: planNow.UTC(), StartedAt: planNow.UTC(), FinishedAt: planNow.UTC(),
 		Key: j.Slot(2), Stamp: gossip.Stamp{Major: 5, Mid: "n", Minor: 2, Writer: "n.boot"},
 	}
-	if got, err := core.DecodeAssignment(encoded(t, (*core.Assignment).Record, a)); err != nil || !reflect.DeepEqual(got, a) {
+	if got, err := record.DecodeAssignment(encoded(t, (*record.Assignment).Record, a)); err != nil || !reflect.DeepEqual(got, a) {
 		t.Errorf("got %+v, %v, want %+v", got, err, a)
 	}
 	if a.Epoch() != 5 || a.Ran() != 1 || a.Owner() != "n" {
 		t.Errorf("got epoch %d, ran %d, owner %s, want 5, 1 and n", a.Epoch(), a.Ran(), a.Owner())
 	}
 
-	m := &core.MemberRecord{ID: somebody, Name: "one", Address: "127.0.0.1:7071", Labels: map[string]string{"zone": "a"}, OS: "linux", Arch: "arm64",
+	m := &record.Member{ID: somebody, Name: "one", Address: "127.0.0.1:7071", Labels: map[string]string{"zone": "a"}, OS: "linux", Arch: "arm64",
 		Draining: true, Cordoned: true, Given: map[string]string{"zone": "a"},
 		Stamp: gossip.Stamp{Major: 8, Mid: core.RemovedMid, Minor: 2, Writer: "n1.b"}, Removed: true}
-	if got, err := core.DecodeMember(encoded(t, (*core.MemberRecord).Record, m)); err != nil || !reflect.DeepEqual(got, m) {
+	if got, err := record.DecodeMember(encoded(t, (*record.Member).Record, m)); err != nil || !reflect.DeepEqual(got, m) {
 		t.Errorf("got %+v, %v, want %+v", got, err, m)
 	}
 }
 
 func TestDecodeMemberRefuses(t *testing.T) {
 	for _, key := range []string{"m/n1", "m/", "m/../x", "m/" + somebody + "x", somebody, "j/" + somebody, "m/" + strings.Repeat("1", 1<<10)} {
-		r := encoded(t, (*core.MemberRecord).Record, &core.MemberRecord{ID: somebody, Name: "one", Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "n1.b"}})
+		r := encoded(t, (*record.Member).Record, &record.Member{ID: somebody, Name: "one", Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "n1.b"}})
 		r.Key = key
-		if m, err := core.DecodeMember(r); err == nil || len(err.Error()) > 300 {
+		if m, err := record.DecodeMember(r); err == nil || len(err.Error()) > 300 {
 			t.Errorf("%.80q: got %+v, %v, want a short error", key, m, err)
 		}
 	}
 }
 
 func TestDecodeRefuses(t *testing.T) {
-	job := encoded(t, (*core.JobRecord).Record, planJob("web", 1))
-	slot := encoded(t, (*core.Assignment).Record, &core.Assignment{State: api.Running, Key: core.SlotKey{Job: "web", Life: 7}, Stamp: gossip.Stamp{Major: 1, Mid: "n", Minor: 1, Writer: "n.b"}})
+	job := encoded(t, (*record.Job).Record, planJob("web", 1))
+	slot := encoded(t, (*record.Assignment).Record, &record.Assignment{State: api.Running, Key: record.SlotKey{Job: "web", Incarnation: 7}, Stamp: gossip.Stamp{Major: 1, Mid: "n", Minor: 1, Writer: "n.b"}})
 	for what, change := range map[string]func(*gossip.Record){
 		"no value":                    func(r *gossip.Record) { r.Value = nil },
 		"null":                        func(r *gossip.Record) { r.Value = []byte("null") },
@@ -150,7 +151,7 @@ func TestDecodeRefuses(t *testing.T) {
 	} {
 		r := job
 		change(&r)
-		if j, err := core.DecodeJob(r, time.LoadLocation); err == nil {
+		if j, err := record.DecodeJob(r, time.LoadLocation); err == nil {
 			t.Errorf("job record with %s: decoded as %+v", what, j)
 		}
 	}
@@ -164,13 +165,13 @@ func TestDecodeRefuses(t *testing.T) {
 	} {
 		r := slot
 		change(&r)
-		if a, err := core.DecodeAssignment(r); err == nil {
+		if a, err := record.DecodeAssignment(r); err == nil {
 			t.Errorf("slot record with %s: decoded as %+v", what, a)
 		}
 	}
 	// The pause before the next attempt is computed from these counts.
 	slot.Value = []byte(`{"state":"running","failures":-5,"restarts":-1}`)
-	if a, err := core.DecodeAssignment(slot); err != nil || a.Failures != 0 || a.Restarts != 0 {
+	if a, err := record.DecodeAssignment(slot); err != nil || a.Failures != 0 || a.Restarts != 0 {
 		t.Errorf("negative counts: got %+v, %v, want zeros", a, err)
 	}
 }
@@ -196,7 +197,7 @@ func TestJobStamps(t *testing.T) {
 		gone.Stamp, gone.Removed = removal, true
 		live := planJob("web", 3)
 		live.Stamp = update
-		all := []gossip.Record{encoded(t, (*core.JobRecord).Record, j), encoded(t, (*core.JobRecord).Record, gone), encoded(t, (*core.JobRecord).Record, live)}
+		all := []gossip.Record{encoded(t, (*record.Job).Record, j), encoded(t, (*record.Job).Record, gone), encoded(t, (*record.Job).Record, live)}
 		x := core.NewIndex(testkit.Quiet())
 		for _, r := range rapid.Permutation(all).Draw(t, "order") {
 			x.Apply(r)
@@ -236,9 +237,9 @@ func TestLabelStamp(t *testing.T) {
 }
 
 func TestRules(t *testing.T) {
-	rules := core.Rules()
+	rules := record.Rules()
 	j := planJob("web", 2)
-	job := encoded(t, (*core.JobRecord).Record, j)
+	job := encoded(t, (*record.Job).Record, j)
 	removed := job
 	removed.Removed, removed.Stamp.Mid = true, core.RemovedMid
 	newer := job
@@ -295,14 +296,14 @@ func TestIndex(t *testing.T) {
 	j := planJob("web", 2)
 	k := j.Slot(1)
 	slot := func(epoch, n uint64, owner string) gossip.Record {
-		return encoded(t, (*core.Assignment).Record, &core.Assignment{State: api.Running, Key: k, Stamp: gossip.Stamp{Major: epoch, Mid: owner, Minor: n, Writer: owner + ".b"}})
+		return encoded(t, (*record.Assignment).Record, &record.Assignment{State: api.Running, Key: k, Stamp: gossip.Stamp{Major: epoch, Mid: owner, Minor: n, Writer: owner + ".b"}})
 	}
-	member := encoded(t, (*core.MemberRecord).Record, &core.MemberRecord{ID: somebody, Name: "one", Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "n1.b"}})
+	member := encoded(t, (*record.Member).Record, &record.Member{ID: somebody, Name: "one", Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "n1.b"}})
 	for i, step := range []struct {
 		r    gossip.Record
 		want bool
 	}{
-		{encoded(t, (*core.JobRecord).Record, j), true}, {encoded(t, (*core.JobRecord).Record, j), false},
+		{encoded(t, (*record.Job).Record, j), true}, {encoded(t, (*record.Job).Record, j), false},
 		{slot(2, 1, "n1"), true}, {slot(2, 1, "n1"), false}, {slot(1, 9, "n9"), false}, {slot(2, 2, "n1"), true}, {slot(2, 1, "n2"), true}, {slot(3, 1, "n1"), true},
 		{member, true}, {member, false}, {gossip.Record{Key: "z/later"}, false},
 		{gossip.Record{Key: "j/web", Value: []byte("{"), Stamp: gossip.Stamp{Major: 7, Minor: 9, Writer: "w"}}, false},
@@ -336,7 +337,7 @@ func TestWants(t *testing.T) {
 	stopped, removed := *j, *j
 	stopped.Stopped, removed.Removed = true, true
 	for what, test := range map[string]struct {
-		j    *core.JobRecord
+		j    *record.Job
 		i    int
 		want bool
 	}{
@@ -352,14 +353,14 @@ func TestWants(t *testing.T) {
 // they say must not cause a panic.
 func planAround(x core.Index, now time.Time) {
 	w := core.World{
-		Self: "n", Now: now, Jobs: x.Jobs(), Slots: x.Slot, Changed: func(core.SlotKey) time.Time { return now.Add(-time.Hour) },
+		Self: "n", Now: now, Jobs: x.Jobs(), Slots: x.Slot, Changed: func(record.SlotKey) time.Time { return now.Add(-time.Hour) },
 		Nodes:  map[api.NodeID]*core.Node{"n": {ID: "n", Alive: true, State: core.StateReady}},
-		Memory: map[core.SlotKey]*core.Memory{}, Auctions: map[string]bool{},
+		Memory: map[record.SlotKey]*core.Memory{}, Auctions: map[string]bool{},
 	}
 	observe(&w)
 	_ = words(core.Plan(&w))
 	l := core.Local{
-		Self: "n", Now: now, Jobs: map[string]*core.JobRecord{}, Slots: map[core.SlotKey]*core.Assignment{}, Busy: map[core.SlotKey]bool{}, LivesKnown: true,
+		Self: "n", Now: now, Jobs: map[string]*record.Job{}, Slots: map[record.SlotKey]*record.Assignment{}, Busy: map[record.SlotKey]bool{}, LivesKnown: true,
 		Trusted: func(api.NodeID) bool { return true }, Changed: w.Changed,
 	}
 	for _, j := range w.Jobs {
@@ -389,9 +390,9 @@ func FuzzDecodeJob(f *testing.F) {
 		}
 		x := core.NewIndex(testkit.Quiet())
 		x.Apply(r)
-		x.Apply(encoded(t, (*core.Assignment).Record, &core.Assignment{State: api.Running, Key: core.SlotKey{Job: "web", Life: 7}, Stamp: gossip.Stamp{Major: 1, Mid: "n", Minor: 1, Writer: "n.b"}}))
+		x.Apply(encoded(t, (*record.Assignment).Record, &record.Assignment{State: api.Running, Key: record.SlotKey{Job: "web", Incarnation: 7}, Stamp: gossip.Stamp{Major: 1, Mid: "n", Minor: 1, Writer: "n.b"}}))
 		for _, j := range x.Jobs() {
-			if key != core.JobKey(j.Spec.Name) || !api.ValidJobName(j.Spec.Name) || j.Life() < 0 || j.Spec.Replicas > api.MaxReplicas {
+			if key != record.JobKey(j.Spec.Name) || !api.ValidJobName(j.Spec.Name) || j.Incarnation() < 0 || j.Spec.Replicas > api.MaxReplicas {
 				t.Errorf("%q was read as %+v", key, j)
 			}
 		}
@@ -411,21 +412,21 @@ func FuzzDecodeAssignment(f *testing.F) {
 			return
 		}
 		x := core.NewIndex(testkit.Quiet())
-		x.Apply(encoded(t, (*core.JobRecord).Record, planJob("web", 2)))
+		x.Apply(encoded(t, (*record.Job).Record, planJob("web", 2)))
 		news := x.Apply(r)
-		if k, err := core.ParseSlotKey(key); err == nil && news && core.SlotKey.Record(k) != key {
-			t.Errorf("%q was read as the record of %s", key, core.SlotKey.Record(k))
+		if k, err := record.ParseSlotKey(key); err == nil && news && record.SlotKey.Record(k) != key {
+			t.Errorf("%q was read as the record of %s", key, record.SlotKey.Record(k))
 		}
 		planAround(x, planNow)
 	})
 }
 
 func TestKeys(t *testing.T) {
-	keys := []string{core.JobKey("web"), core.MemberKey("n1"), core.SlotKey.Record(core.SlotKey{Job: "web", Life: 7})}
+	keys := []string{record.JobKey("web"), record.MemberKey("n1"), record.SlotKey.Record(record.SlotKey{Job: "web", Incarnation: 7})}
 	if want := []string{"j/web", "m/n1", "a/web/7/0"}; !slices.Equal(keys, want) {
 		t.Errorf("got %q, want %q", keys, want)
 	}
-	if got, want := fmt.Sprint(core.SlotKey{Job: "web", Life: 7, Slot: 3}), "web.3"; got != want {
+	if got, want := fmt.Sprint(record.SlotKey{Job: "web", Incarnation: 7, Slot: 3}), "web.3"; got != want {
 		t.Errorf("a slot prints as %q, want %q", got, want)
 	}
 }
@@ -434,19 +435,19 @@ func TestKeys(t *testing.T) {
 func TestETags(t *testing.T) {
 	base := planJob("web", 3)
 	seen := map[string]string{}
-	for what, change := range map[string]func(*core.JobRecord){
-		"unchanged":        func(*core.JobRecord) {},
-		"another writer":   func(j *core.JobRecord) { j.Stamp.Writer = "other" },
-		"another life":     func(j *core.JobRecord) { j.Stamp.Major++ },
-		"another version":  func(j *core.JobRecord) { j.Stamp.Minor++ },
-		"other replicas":   func(j *core.JobRecord) { j.Spec.Replicas++ },
-		"stopped":          func(j *core.JobRecord) { j.Stopped = true },
-		"restarted":        func(j *core.JobRecord) { j.RestartSeq++ },
-		"removed for good": func(j *core.JobRecord) { j.Stamp.Mid = core.RemovedMid },
+	for what, change := range map[string]func(*record.Job){
+		"unchanged":        func(*record.Job) {},
+		"another writer":   func(j *record.Job) { j.Stamp.Writer = "other" },
+		"another life":     func(j *record.Job) { j.Stamp.Major++ },
+		"another version":  func(j *record.Job) { j.Stamp.Minor++ },
+		"other replicas":   func(j *record.Job) { j.Spec.Replicas++ },
+		"stopped":          func(j *record.Job) { j.Stopped = true },
+		"restarted":        func(j *record.Job) { j.RestartSeq++ },
+		"removed for good": func(j *record.Job) { j.Stamp.Mid = core.RemovedMid },
 	} {
 		j := *base
 		change(&j)
-		got := core.ETag(encoded(t, (*core.JobRecord).Record, &j))
+		got := core.ETag(encoded(t, (*record.Job).Record, &j))
 		if other := seen[got]; other != "" {
 			t.Errorf("%s, and %s: both have ETag %s", what, other, got)
 		}
@@ -462,7 +463,7 @@ func TestETags(t *testing.T) {
 func TestUnreadableRecords(t *testing.T) {
 	x := core.NewIndex(testkit.Quiet())
 	stamp := func(minor uint64) gossip.Stamp { return gossip.Stamp{Major: 7, Minor: minor, Writer: "n1.b"} }
-	first := encoded(t, (*core.JobRecord).Record, planJob("web", 2))
+	first := encoded(t, (*record.Job).Record, planJob("web", 2))
 	first.Stamp = stamp(1)
 	x.Apply(first)
 	future := gossip.Record{Key: "j/web", Value: []byte(`{"format":99}`), Stamp: stamp(2)}
@@ -492,12 +493,12 @@ func TestUnreadableRecords(t *testing.T) {
 		t.Error("a job that has left the table still counts as unreadable")
 	}
 
-	k := core.SlotKey{Job: "web", Life: 7, Slot: 1}
-	x.Apply(gossip.Record{Key: core.SlotKey.Record(k), Value: []byte(`{"state":"hibernating"}`), Stamp: gossip.Stamp{Major: 5, Mid: "n2", Minor: 1, Writer: "n2.b"}})
-	if a := x.Slot(k); a == nil || !a.Unread || a.Epoch() != 5 || a.Owner() != "n2" || !a.State.Live() {
+	k := record.SlotKey{Job: "web", Incarnation: 7, Slot: 1}
+	x.Apply(gossip.Record{Key: record.SlotKey.Record(k), Value: []byte(`{"state":"hibernating"}`), Stamp: gossip.Stamp{Major: 5, Mid: "n2", Minor: 1, Writer: "n2.b"}})
+	if a := x.Slot(k); a == nil || !a.Unreadable || a.Epoch() != 5 || a.Owner() != "n2" || !a.State.Live() {
 		t.Errorf("unreadable record of a slot: got %+v, want its epoch, its owner and a live state", a)
 	}
-	x.Apply(gossip.Record{Key: core.MemberKey(somebody), Value: []byte(`[]`), Stamp: stamp(1)})
+	x.Apply(gossip.Record{Key: record.MemberKey(somebody), Value: []byte(`[]`), Stamp: stamp(1)})
 	if m := x.Member(somebody); m == nil || m.Removed {
 		t.Errorf("unreadable record of a member: got %+v, want a member", m)
 	}
@@ -511,8 +512,8 @@ func TestContainersOfAnUnreadableJob(t *testing.T) {
 	ended := held
 	ended.ID, ended.State = "d", runtime.Exited
 	unread := false
-	l := &core.Local{Self: "me", Now: planNow, Jobs: map[string]*core.JobRecord{}, Slots: map[core.SlotKey]*core.Assignment{}, Containers: []core.Held{held, ended},
-		Unread: func(string) (int64, bool) { return 7, unread }, Trusted: func(api.NodeID) bool { return true }, LivesKnown: true, Changed: func(core.SlotKey) time.Time { return planNow }}
+	l := &core.Local{Self: "me", Now: planNow, Jobs: map[string]*record.Job{}, Slots: map[record.SlotKey]*record.Assignment{}, Containers: []core.Held{held, ended},
+		Unread: func(string) (int64, bool) { return 7, unread }, Trusted: func(api.NodeID) bool { return true }, LivesKnown: true, Changed: func(record.SlotKey) time.Time { return planNow }}
 	if got := words(core.Reconcile(l)); len(got) != 2 {
 		t.Errorf("job that nobody knows: got %q, want one container stopped and the other removed", got)
 	}
@@ -530,27 +531,27 @@ func TestContainersOfAnUnreadableJob(t *testing.T) {
 // them would differ, and the node would replace all tasks of the job. So the node takes the hash
 // that the writer has stored.
 func TestStoredHashIsUsed(t *testing.T) {
-	r := encoded(t, (*core.JobRecord).Record, planJob("web", 2))
+	r := encoded(t, (*record.Job).Record, planJob("web", 2))
 	r.Value = []byte(`{"spec":{"name":"web","driver":"process","command":["sleep"],"gpu":1},"template_hash":"of-the-future","colour":"red"}`)
-	j, err := core.DecodeJob(r, time.LoadLocation)
+	j, err := record.DecodeJob(r, time.LoadLocation)
 	if err != nil || j.Hash != "of-the-future" || j.Unknown == "" {
 		t.Errorf("got %+v, %v, want the stored hash, and the unknown field", j, err)
 	}
 	r.Value = []byte(`{"spec":{"name":"web","driver":"process","command":["sleep"]}}`)
-	if j, err = core.DecodeJob(r, time.LoadLocation); err != nil || j.Hash != j.Spec.TemplateHash(0) || j.Unknown != "" {
+	if j, err = record.DecodeJob(r, time.LoadLocation); err != nil || j.Hash != j.Spec.TemplateHash(0) || j.Unknown != "" {
 		t.Errorf("got %+v, %v, want the hash of the specification", j, err)
 	}
 }
 
 // A node writes its member record again only if a field has changed. The test changes each field.
 func TestSameMember(t *testing.T) {
-	base := core.MemberRecord{Labels: map[string]string{}}
-	if again := (core.MemberRecord{Given: map[string]string{}}); !core.SameMember(&base, &again) {
+	base := record.Member{Labels: map[string]string{}}
+	if again := (record.Member{Given: map[string]string{}}); !core.SameMember(&base, &again) {
 		t.Error("a record with nil labels differs from one with empty labels")
 	}
-	for i := range reflect.TypeFor[core.MemberRecord]().NumField() {
+	for i := range reflect.TypeFor[record.Member]().NumField() {
 		changed := base
-		field, name := reflect.ValueOf(&changed).Elem().Field(i), reflect.TypeFor[core.MemberRecord]().Field(i).Name
+		field, name := reflect.ValueOf(&changed).Elem().Field(i), reflect.TypeFor[record.Member]().Field(i).Name
 		if name == "ID" || name == "Stamp" || name == "By" {
 			continue // they say which version it is, and whose
 		}

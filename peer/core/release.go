@@ -5,6 +5,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // A slot that must never run twice is released before it is moved. A node that would take the
@@ -22,7 +23,7 @@ const maxRelays = 3
 // releases returns the slots of an auction that some node would take if they were free.
 func (c *Core) releases(a Auction, result bidding.Result) (out []Release) {
 	for _, left := range result.Unplaced {
-		k := SlotKey{Job: a.Job, Life: a.Life, Slot: left.Slot}
+		k := record.SlotKey{Job: a.Job, Incarnation: a.Life, Slot: left.Slot}
 		old, j := c.index.slot(k), c.index.jobs[a.Job]
 		if left.Refused(bidding.CodeAfterStop) && old != nil && j != nil && old.State.Live() {
 			out = append(out, Release{Key: k, Epoch: old.Epoch(), Owner: old.Owner(), Job: j.Stamp, Via: c.relays(old.Owner())})
@@ -61,9 +62,9 @@ func (c *Core) relays(to api.NodeID) (out []api.NodeID) {
 func (c *Core) Release(r Release, now time.Time) {
 	a, j := c.index.slot(r.Key), c.index.jobs[r.Key.Job]
 	if a != nil && j != nil && a.Owner() == c.cfg.ID && a.Epoch() == r.Epoch && a.State.Live() && j.Stamp.Compare(r.Job) <= 0 {
-		c.update(r.Key, r.Epoch, now, func(a *Assignment) {
+		c.update(r.Key, r.Epoch, now, func(a *record.Assignment) {
 			if !j.Lifecycle().Batch {
-				a.Replaces = a.lastGood()
+				a.Replaces = a.LastGood()
 			}
 			a.State, a.Reason = api.Stopping, "let go, to be placed anew"
 		})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // Replaced has the earlier versions of a job, oldest first. It never changes.
@@ -24,7 +25,7 @@ type replacedLine struct {
 	Stamp  gossip.Stamp    `json:"stamp"`
 	ETag   string          `json:"etag"`
 	Void   bool            `json:"void,omitempty"` // it lost to a write made at the same time
-	Record json.RawMessage `json:"record"`         // a [JobRecord]
+	Record json.RawMessage `json:"record"`         // a [record.Job]
 }
 
 // ReplacedOf returns the names of the jobs whose earlier versions have changed since the last call,
@@ -45,7 +46,7 @@ func (c *Core) Replaced(job string) Replaced {
 func (r Replaced) Encode(cluster string) ([]byte, error) {
 	f := replacedFile{Cluster: cluster}
 	for _, v := range r {
-		b, err := json.Marshal(v.JobRecord)
+		b, err := json.Marshal(v.Job)
 		if err != nil {
 			return nil, fmt.Errorf("encode generation %d of job %s: %w", v.Version(), v.Spec.Name, err)
 		}
@@ -73,7 +74,7 @@ func (c *Core) LoadReplaced(job string, b []byte) (needed bool, err error) {
 		return false, nil
 	}
 	for _, line := range f.Versions {
-		j, bad := readJob(line.Record)
+		j, bad := record.ReadJob(line.Record)
 		if bad == nil && j.Spec.Name != job {
 			bad = fmt.Errorf("it names job %.80q", j.Spec.Name)
 		}
@@ -85,7 +86,7 @@ func (c *Core) LoadReplaced(job string, b []byte) (needed bool, err error) {
 			continue
 		}
 		j.Spec, j.Stamp, j.ETag = j.Spec.Spec(), line.Stamp, line.ETag
-		c.index.versions.append(version{JobRecord: j, void: line.Void})
+		c.index.versions.append(version{Job: j, void: line.Void})
 	}
 	delete(c.index.versions.changed, job)
 	return true, err

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -17,7 +18,7 @@ import (
 // record of a new attempt that runs in the container that it has. To all other nodes, also those of earlier releases, that is an
 // attempt like any other, and the replacement stops for it. The node decides that alone, and waits for nobody.
 //
-// Of two attempts, the older one is on the node that has had the slot since the lower epoch, see [Assignment.Since]. The new record
+// Of two attempts, the older one is on the node that has had the slot since the lower epoch, see [record.Assignment.Since]. The new record
 // keeps that epoch, so the node with the replacement does not take the slot in turn.
 
 // Others may take a node for dead although its records reach them, and replace its tasks again and again. So a node takes a slot only
@@ -35,27 +36,24 @@ type retakes struct {
 
 // noteDisplaced remembers the record of a task that runs on this node, if next takes its place. It does not if next names that task as
 // the earlier copy: then the slot is moved on purpose.
-func (x *index) noteDisplaced(old, next *Assignment) {
+func (x *index) noteDisplaced(old, next *record.Assignment) {
 	switch {
-	case next.involves(x.self):
+	case next.Involves(x.self):
 		delete(x.displaced, next.Key)
-	case old != nil && old.Owner() == x.self && old.good():
+	case old != nil && old.Owner() == x.self && old.Good():
 		x.displaced[next.Key] = old
 	}
 }
 
-// heldSince returns the epoch since which the owner has had the slot.
-func (a *Assignment) heldSince() uint64 { return cmp.Or(a.Since, a.Ran()) }
-
 // retake decides once about each record in l.Displaced, and takes the slots again whose tasks are to stay. L then has the new records.
 func (c *Core) retake(w *World, l *Local) {
-	guest := func(k SlotKey) int { // a guest stays only if its lender does, so that comes first
+	guest := func(k record.SlotKey) int { // a guest stays only if its lender does, so that comes first
 		if j := l.Jobs[k.Job]; j != nil && j.Spec.NetworkOf() != "" {
 			return 1
 		}
 		return 0
 	}
-	for _, k := range slices.SortedFunc(maps.Keys(l.Displaced), func(a, b SlotKey) int {
+	for _, k := range slices.SortedFunc(maps.Keys(l.Displaced), func(a, b record.SlotKey) int {
 		return cmp.Or(guest(a)-guest(b), cmp.Compare(a.Record(), b.Record()))
 	}) {
 		if l.Busy[k] {
@@ -76,8 +74,8 @@ func (c *Core) retake(w *World, l *Local) {
 		m.retakes = retakes{m.retakes.count + 1, l.Now}
 		a := *mine
 		a.Stamp = gossip.Stamp{Major: other.Epoch() + 1, Mid: string(c.cfg.ID), Minor: 1, Writer: string(c.writer)}
-		a.Since, a.Again, a.AcceptedAt, a.Restarts, a.StopFirst = mine.heldSince(), mine.ContainerID, l.Now, 0, false
-		a.Because, a.Reason, a.Won = reason.New(reason.RanAllAlong, w.NameOf(other.Owner())).String(), "", ""
+		a.Since, a.ReusedContainer, a.AcceptedAt, a.Restarts, a.StopFirst = mine.OwnedSince(), mine.ContainerID, l.Now, 0, false
+		a.AuctionReason, a.Reason, a.WinReason = reason.New(reason.RanAllAlong, w.NameOf(other.Owner())).String(), "", ""
 		c.put(a.Record, l.Now)
 		l.Slots[k], w.surpluses = c.index.slot(k), nil
 	}
@@ -85,13 +83,13 @@ func (c *Core) retake(w *World, l *Local) {
 
 // outlasts reports whether mine, a record of this node, is of an older attempt than other, which has taken its place, and whether its
 // task still is healthy and in the wanted form. Nothing outlasts a task that has run to its end.
-func (l *Local) outlasts(mine, other *Assignment) bool {
+func (l *Local) outlasts(mine, other *record.Assignment) bool {
 	k := mine.Key
-	if !l.wanted(k) || other.Unread || other.Over || other.Epoch() >= bidding.MaxEpoch-1 || mine.heldSince() >= other.heldSince() {
+	if !l.wanted(k) || other.Unreadable || other.Over || other.Epoch() >= bidding.MaxEpoch-1 || mine.OwnedSince() >= other.OwnedSince() {
 		return false
 	}
 	j := l.Jobs[k.Job]
-	outdated := mine.Hash != j.Hash || j.specOf(other.Hash) == nil // the job may have changed on the other side
+	outdated := mine.Hash != j.Hash || j.SpecOf(other.Hash) == nil // the job may have changed on the other side
 	if outdated || l.Unlisted[j.Spec.Driver] {
 		return false
 	}
@@ -104,13 +102,13 @@ func (l *Local) outlasts(mine, other *Assignment) bool {
 // mayRetake reports whether the plan would leave the attempt mine where it is. A slot that is frozen, runs at most once or has data on
 // its node is not replaced merely because that node is out of reach: a person or a failover has moved it, and it stays moved. The
 // records that say so may come later than that of the slot, so they are not asked.
-func (w *World) mayRetake(j *JobRecord, mine *Assignment) bool {
+func (w *World) mayRetake(j *record.Job, mine *record.Assignment) bool {
 	k := mine.Key
 	if j.Lifecycle().AtMostOnce || j.Spec.Frozen() || !w.index.canRead(k.Job) || !w.sharesAllData(j, k) || w.bound(j, k) != nil {
 		return false
 	}
 	then := *w
-	then.surpluses, then.Slots = nil, func(of SlotKey) *Assignment {
+	then.surpluses, then.Slots = nil, func(of record.SlotKey) *record.Assignment {
 		if of == k {
 			return mine
 		}
@@ -120,11 +118,11 @@ func (w *World) mayRetake(j *JobRecord, mine *Assignment) bool {
 }
 
 // sharesAllData reports whether all data of slot k, if it has any, are known to be on the network.
-func (w *World) sharesAllData(j *JobRecord, k SlotKey) bool {
-	home := w.Homes(k.Home())
+func (w *World) sharesAllData(j *record.Job, k record.SlotKey) bool {
+	home := w.Homes(k.Pin())
 	return !slices.ContainsFunc(j.Spec.Data(), func(path string) bool { return home == nil || !slices.Contains(home.Shared, path) }) &&
 		!slices.ContainsFunc(j.Spec.BindingVolumes(k.Slot), func(name string) bool {
 			copies := w.Volumes(name)
-			return len(copies) == 0 || slices.ContainsFunc(copies, func(v *VolumeCopy) bool { return !v.Shared })
+			return len(copies) == 0 || slices.ContainsFunc(copies, func(v *record.Volume) bool { return !v.Shared })
 		})
 }

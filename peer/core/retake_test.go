@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -17,7 +18,7 @@ type healing struct {
 	*safe
 	spec        api.Job
 	held        core.Held
-	mine, other core.Assignment
+	mine, other record.Assignment
 	before      func() // is called when the node has its own record
 }
 
@@ -31,8 +32,8 @@ func newHealing(t *testing.T) *healing {
 	all = []members.Member{{ID: string(here), Boot: "b1", Status: members.Alive, Tags: tags}, {ID: string(there), Boot: "b2", Status: members.Alive, Tags: tags}}
 	h.spec.Name, h.spec.Driver = "app", "fake"
 	h.held = core.Held{Driver: "fake", Container: runtime.Container{ID: "c2", State: runtime.Running, PID: 5, StartedAt: h.now}}
-	h.mine = core.Assignment{State: api.Running, ContainerID: "c2", PID: 5, StartedAt: h.now, Since: 2, Stamp: gossip.Stamp{Major: 2, Mid: string(here), Minor: 3, Writer: "w"}}
-	h.other = core.Assignment{State: api.Running, ContainerID: "c3", Since: 3, Stamp: gossip.Stamp{Major: 3, Mid: string(there), Minor: 3, Writer: "w"}}
+	h.mine = record.Assignment{State: api.Running, ContainerID: "c2", PID: 5, StartedAt: h.now, Since: 2, Stamp: gossip.Stamp{Major: 2, Mid: string(here), Minor: 3, Writer: "w"}}
+	h.other = record.Assignment{State: api.Running, ContainerID: "c3", Since: 3, Stamp: gossip.Stamp{Major: 3, Mid: string(there), Minor: 3, Writer: "w"}}
 	return h
 }
 
@@ -41,12 +42,12 @@ func (h *healing) heal() bool {
 	h.t.Helper()
 	put(h.t, h.Core, h.table, core.Replace(h.spec, api.WriteOptions{}), h.now)
 	j := h.Job("app")
-	for _, a := range []*core.Assignment{&h.mine, &h.other} {
+	for _, a := range []*record.Assignment{&h.mine, &h.other} {
 		if a.Key = j.Slot(0); a.Hash == "" {
 			a.Hash = j.Hash
 		}
 	}
-	h.held.Labels = runtime.Labels{Job: "app", Life: j.Life(), Epoch: 2, Node: h.mine.Owner(), Boot: "b1", TemplateHash: h.mine.Hash}
+	h.held.Labels = runtime.Labels{Job: "app", Life: j.Incarnation(), Epoch: 2, Node: h.mine.Owner(), Boot: "b1", TemplateHash: h.mine.Hash}
 	h.SetContainers([]core.Held{h.held}, nil, h.now)
 	learn(h.t, h.Core, h.table, &h.mine, h.now)
 	h.before()
@@ -114,7 +115,7 @@ func TestOlderAttemptStays(t *testing.T) {
 
 		{"the other attempt is older", func(h *healing) { h.other.Since = 1 }, false},
 		{"both are as old", func(h *healing) { h.other.Since = 2 }, false},
-		{"a planned move", func(h *healing) { h.other.Earlier = &core.Earlier{Epoch: 2, Node: h.mine.Owner(), ContainerID: "c2"} }, false},
+		{"a planned move", func(h *healing) { h.other.Earlier = &record.Earlier{Epoch: 2, Node: h.mine.Owner(), ContainerID: "c2"} }, false},
 		{"a node that drains", func(h *healing) { amend(h, core.Drain(api.Draining{})) }, false},
 		{"a constraint that the node does not meet", func(h *healing) { h.spec.Constraints = []string{"node.labels.zone==eu"} }, false},
 		{"an earlier form", func(h *healing) { h.mine.Hash = "earlier" }, false},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rights"
 )
 
@@ -16,7 +17,7 @@ import (
 
 // permitted returns a Forbidden error if the holder of the token of ch may not give the job old the specification next. Old is
 // nil if there is no such job. Stop, restart, scale and remove bring no specification, and need only the project.
-func (e *Editor) permitted(ch Change, old *JobRecord, next *api.Job) error {
+func (e *Editor) permitted(ch Change, old *record.Job, next *api.Job) error {
 	switch who := ch.By; {
 	case who == nil || who.Role == api.AdminRole:
 	case ch.wants != nil:
@@ -35,12 +36,12 @@ func (e *Editor) permitted(ch Change, old *JobRecord, next *api.Job) error {
 }
 
 // asked returns the specification that ch wants for the job old, as far as that is known before a registry was asked.
-func (ch Change) asked(old *JobRecord) *api.Job {
+func (ch Change) asked(old *record.Job) *api.Job {
 	if ch.wants == nil || old == nil || old.Removed {
 		return ch.wants
 	}
 	spec := ch.Options.Replacing(old.Spec, *ch.wants)
-	spec.Digest, spec.Schedule = old.Spec.Digest, sundayAsZero(spec.Schedule)
+	spec.Digest, spec.Schedule = old.Spec.Digest, record.SundayAsZero(spec.Schedule)
 	return &spec
 }
 
@@ -48,7 +49,7 @@ func (ch Change) asked(old *JobRecord) *api.Job {
 func (w *World) Rights() *rights.Cluster { return w.index.rights() }
 
 // MayEnter returns a Forbidden error unless who may run a command in the attempt with that epoch at slot k.
-func (w *World) MayEnter(who api.Token, k SlotKey, epoch uint64) error {
+func (w *World) MayEnter(who api.Token, k record.SlotKey, epoch uint64) error {
 	j, a := w.index.jobs[k.Job], w.index.slot(k)
 	if j == nil || a == nil {
 		return JobNotFound(k.Job)
@@ -60,7 +61,7 @@ func (w *World) MayEnter(who api.Token, k SlotKey, epoch uint64) error {
 	if e := a.Earlier; e != nil && e.Epoch == epoch {
 		hashes = append(hashes, e.Hash)
 	}
-	task := w.index.formsWith(j, k.Life, hashes)
+	task := w.index.formsWith(j, k.Incarnation, hashes)
 	task.Unknown = task.Unknown || len(hashes) == 0
 	return w.Rights().MayEnter(who, j.Spec, task)
 }
@@ -80,7 +81,7 @@ func (w *World) UnknownVolumes(spec api.Job) (names []string) {
 // knowsVolume reports whether the table has a record of a volume that orch has made or tasks use, even if that is removed.
 func (x *index) knowsVolume(name string) bool {
 	for k, v := range x.copies {
-		if k.Name == name && (!v.Removed || v.Made != 0) {
+		if k.Name == name && (!v.Removed || v.Incarnation != 0) {
 			return true
 		}
 	}
@@ -95,7 +96,7 @@ func (x *index) rights() *rights.Cluster {
 	for name, copies := range x.volumes {
 		v := rights.Volume{Project: x.projectOfVolume(name)}
 		for _, c := range copies {
-			v.Foreign = v.Foreign || c.Made == 0 && !c.Empty
+			v.Foreign = v.Foreign || c.Incarnation == 0 && !c.MayBeEmpty
 			v.As = append(v.As, api.Volume{Type: "volume", Driver: c.Driver, Options: c.Options})
 		}
 		all.Volumes[name], all.Projects = v, append(all.Projects, v.Project)
@@ -116,27 +117,27 @@ func (x *index) rights() *rights.Cluster {
 }
 
 // livesOf describes a job unless it is removed, and then each of its ended lives that may still have a task.
-func (x *index) livesOf(j *JobRecord) (out []rights.Job) {
+func (x *index) livesOf(j *record.Job) (out []rights.Job) {
 	hashes := map[int64][]string{}
 	for k, a := range x.slots[j.Spec.Name] {
 		if !a.State.Final() {
-			hashes[k.Life] = append(hashes[k.Life], a.Hash)
+			hashes[k.Incarnation] = append(hashes[k.Incarnation], a.Hash)
 		}
-		if k.Life != j.Life() || j.Removed && a.State.Final() {
+		if k.Incarnation != j.Incarnation() || j.Removed && a.State.Final() {
 			continue
 		}
 		if a.Earlier != nil { // it can start again, also after a stop
-			hashes[k.Life] = append(hashes[k.Life], a.Earlier.Hash)
+			hashes[k.Incarnation] = append(hashes[k.Incarnation], a.Earlier.Hash)
 		}
 		if a.Replaces != "" { // the job goes back to that if the task fails
-			hashes[k.Life] = append(hashes[k.Life], a.Replaces)
+			hashes[k.Incarnation] = append(hashes[k.Incarnation], a.Replaces)
 		}
 	}
 	if !j.Removed {
-		now := x.formsWith(j, j.Life(), hashes[j.Life()])
-		now.Forms, now.Runs = slices.Compact(append([]*api.Job{&j.Spec}, now.Forms...)), j.toRun()
+		now := x.formsWith(j, j.Incarnation(), hashes[j.Incarnation()])
+		now.Forms, now.Runs = slices.Compact(append([]*api.Job{&j.Spec}, now.Forms...)), j.ShouldRun()
 		out = append(out, now)
-		delete(hashes, j.Life())
+		delete(hashes, j.Incarnation())
 	}
 	for _, life := range slices.Sorted(maps.Keys(hashes)) {
 		if ended := x.formsWith(j, life, hashes[life]); len(ended.Forms) > 0 {
@@ -152,16 +153,16 @@ const restartsKnown = 16
 
 // formsWith returns the specifications that tasks of one life of j may have if they have one of these template hashes.
 // A job with a schedule keeps its hash when it changes, so there can be several for one hash.
-func (x *index) formsWith(j *JobRecord, life int64, hashes []string) (out rights.Job) {
+func (x *index) formsWith(j *record.Job, life int64, hashes []string) (out rights.Job) {
 	slices.Sort(hashes)
 	for _, hash := range slices.Compact(hashes) {
-		if hash == j.Hash && life == j.Life() && !j.Lifecycle().Batch {
+		if hash == j.Hash && life == j.Incarnation() && !j.Lifecycle().Batch {
 			out.Forms = append(out.Forms, &j.Spec)
 			continue
 		}
 		known := false
 		add := func(spec *api.Job, stored string) {
-			is := stored == hash && !LifecycleOf(spec).Scheduled
+			is := stored == hash && !record.LifecycleOf(spec).Scheduled
 			for back := uint64(0); !is && back <= min(j.RestartSeq, restartsKnown); back++ {
 				is = spec.TemplateHash(j.RestartSeq-back) == hash
 			}
@@ -174,7 +175,7 @@ func (x *index) formsWith(j *JobRecord, life int64, hashes []string) (out rights
 			add(j.Previous, j.Previous.Template)
 		}
 		for _, v := range x.versions.of[j.Spec.Name] {
-			if v.Life() == life {
+			if v.Incarnation() == life {
 				add(&v.Spec, v.Hash)
 			}
 		}
@@ -203,9 +204,9 @@ func (c *Core) NoteSecrets(spec api.Job, now time.Time) {
 		}
 		next := *old
 		next.Project, next.Stamp = project, c.writer.Next(old.Stamp)
-		next.Stamp.Writer = autoWriter + next.Stamp.Writer
-		if r, err := next.record(now); err == nil && len(r.Value) <= gossip.MaxValue {
-			c.put(next.record, now)
+		next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer
+		if r, err := next.Record(now); err == nil && len(r.Value) <= gossip.MaxValue {
+			c.put(next.Record, now)
 		}
 	}
 }

@@ -3,34 +3,12 @@ package core
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
-
-// When a task fails soon after its job was changed, and the earlier version was good, the job's
-// coordinator gives the job that version again. There is no master to decide this, so a person may
-// change the job at the same moment, on the other side of a partition too. Then the person's change
-// counts: its stamp is greater, see autoWriter.
-
-// Back says that a version of a job was written by a coordinator, in place of one that failed.
-type Back struct {
-	From uint64 `json:"from"` // the version that failed
-	Why  string `json:"why"`
-}
-
-// autoWriter begins the writer in the stamp of such a version. It sorts before the id of every
-// node, so that a version that a person writes at the same time has the greater stamp.
-const autoWriter = "-"
-
-// WriterID returns the node that wrote a stamp.
-func WriterID(s gossip.Stamp) api.NodeID {
-	id, _, _ := strings.Cut(strings.TrimPrefix(s.Writer, autoWriter), ".") // a writer is ID.BOOT
-	return api.NodeID(id)
-}
 
 // RollBack gives a job its previous version again, since a task of the present one has failed.
 type RollBack struct {
@@ -42,11 +20,11 @@ type RollBack struct {
 func (a RollBack) String() string { return "roll back " + a.Job }
 
 // rollBack returns the RollBack of a job, or nil if there is none to make.
-func (w *World) rollBack(j *JobRecord, t tally) *RollBack {
-	if len(t.failed) <= j.Spec.MayFail(t.wanted) || !j.mayGoBack() || !w.seesMost() && !w.seesAllOf(j) {
+func (w *World) rollBack(j *record.Job, t tally) *RollBack {
+	if len(t.failed) <= j.Spec.MayFail(t.wanted) || !j.MayRollBack() || !w.seesMost() && !w.seesAllOf(j) {
 		return nil
 	}
-	i := slices.IndexFunc(t.failed, func(a *Assignment) bool {
+	i := slices.IndexFunc(t.failed, func(a *record.Assignment) bool {
 		tried := !a.StartedAt.IsZero() || a.Failures >= 2 // else it may be that only one node cannot start it
 		return tried && a.Replaces == j.Previous.Template
 	})
@@ -60,8 +38,8 @@ func (w *World) rollBack(j *JobRecord, t tally) *RollBack {
 // keepsPrevious reports whether the version after old has the same previous version as old has. So it is
 // while tasks still run in that form, and none has worked in that of old: the job can then go back to it,
 // and its nodes can start these tasks again.
-func (e *Editor) keepsPrevious(old, next *JobRecord) bool {
-	if old == nil || old.Previous == nil || old.Back != nil || next.Back != nil || next.Life() != old.Life() {
+func (e *Editor) keepsPrevious(old, next *record.Job) bool {
+	if old == nil || old.Previous == nil || old.Rollback != nil || next.Rollback != nil || next.Incarnation() != old.Incarnation() {
 		return false
 	}
 	last, still := old.Previous.Template, false
@@ -69,22 +47,16 @@ func (e *Editor) keepsPrevious(old, next *JobRecord) bool {
 		return false
 	}
 	for k, a := range e.Index.slots[old.Spec.Name] {
-		if k.Life != old.Life() || !old.Wants(k.Slot) {
+		if k.Incarnation != old.Incarnation() || !old.Wants(k.Slot) {
 			continue
 		}
-		good := a.lastGood()
+		good := a.LastGood()
 		if good == old.Hash && next.Hash != old.Hash {
 			return false
 		}
 		still = still || good == last
 	}
 	return still
-}
-
-// mayGoBack reports whether j gets its previous version again if tasks of the present one fail. A rollback is
-// never rolled back.
-func (j *JobRecord) mayGoBack() bool {
-	return j.Back == nil && j.Previous != nil && !j.Lifecycle().Scheduled && j.Spec.Update.FailureAction != api.FailurePause
 }
 
 // seesMost reports whether at least half of the members are alive. A node that sees fewer may be
@@ -108,7 +80,7 @@ func (w *World) membersAlive() (alive, all int) {
 
 // seesAllOf reports whether all tasks of j have data, and all of that is on nodes that are alive. Then no task
 // of j can do well on the other side of a partition, however many members are away.
-func (w *World) seesAllOf(j *JobRecord) bool {
+func (w *World) seesAllOf(j *record.Job) bool {
 	if j.Lifecycle().Global {
 		return false
 	}
@@ -123,8 +95,8 @@ func (w *World) seesAllOf(j *JobRecord) bool {
 
 // whyNotBack says why a job keeps a version that fails, if that is because too many members are away, or nil.
 // A is a task of it.
-func (w *World) whyNotBack(j *JobRecord, a *Assignment) *reason.Reason {
-	if a.State != api.Failed || a.Hash != j.Hash || a.Replaces == "" || !j.mayGoBack() || w.seesMost() || w.seesAllOf(j) {
+func (w *World) whyNotBack(j *record.Job, a *record.Assignment) *reason.Reason {
+	if a.State != api.Failed || a.Hash != j.Hash || a.Replaces == "" || !j.MayRollBack() || w.seesMost() || w.seesAllOf(j) {
 		return nil
 	}
 	alive, all := w.membersAlive()
@@ -134,14 +106,14 @@ func (w *World) whyNotBack(j *JobRecord, a *Assignment) *reason.Reason {
 // rollBack returns the change that gives a job its previous version again.
 func rollBack(a RollBack) Change {
 	ch := newChange("roll back", a.Job, api.WriteOptions{}, nil)
-	ch.next = func(e *Editor, _ Change, old *JobRecord, now time.Time) (*JobRecord, error) {
+	ch.next = func(e *Editor, _ Change, old *record.Job, now time.Time) (*record.Job, error) {
 		if old == nil || old.Removed || old.ETag != a.ETag || old.Previous == nil {
 			return nil, nil // somebody has changed the job since
 		}
 		next := e.nextOf(old, now)
 		next.Spec, next.Previous = old.Previous.Spec(), old.AsRead()
-		next.Back = &Back{From: old.Version(), Why: reason.Cut(a.Why, 300) + e.Index.leaveTaken(old, next)}
-		next.Stamp.Writer = autoWriter + next.Stamp.Writer
+		next.Rollback = &record.Rollback{From: old.Version(), Why: reason.Cut(a.Why, 300) + e.Index.leaveTaken(old, next)}
+		next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer
 		return next, nil
 	}
 	return ch

@@ -9,11 +9,12 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 // updated has the job changed. Slot 0 runs, or ran, in the new form.
-func (w *planWorld) updated(state api.TaskState) *core.Assignment {
+func (w *planWorld) updated(state api.TaskState) *record.Assignment {
 	before, old := w.job.AsRead(), w.job.Hash
 	w.job.Spec.Command = []string{"other"}
 	w.job.Hash, w.job.Previous = w.job.Spec.TemplateHash(0), before
@@ -36,7 +37,7 @@ func TestPlanOfAnUpdate(t *testing.T) {
 		{"it has not come to run once", func(w *planWorld) { a := w.updated(api.Failed); a.StartedAt, a.Failures = time.Time{}, 1 }, nil},
 		{"it has not come to run twice", func(w *planWorld) { a := w.updated(api.Failed); a.StartedAt, a.Failures = time.Time{}, 2 }, []string{"roll back web"}},
 		{"it was good before it failed", func(w *planWorld) { w.updated(api.Failed).Replaces = "" }, nil},
-		{"this is a rollback", func(w *planWorld) { w.updated(api.Failed); w.job.Back = &core.Back{} }, nil},
+		{"this is a rollback", func(w *planWorld) { w.updated(api.Failed); w.job.Rollback = &record.Rollback{} }, nil},
 		{"the job wants no rollback", func(w *planWorld) { w.updated(api.Failed); w.job.Spec.Update.FailureAction = api.FailurePause }, nil},
 		{"few may fail, and few have", func(w *planWorld) {
 			w.updated(api.Failed).Failures = 5 // it is tried again later
@@ -140,7 +141,7 @@ func TestWhatAJobGoesBackTo(t *testing.T) {
 		epoch := uint64(0)
 		record := func(slot int, state api.TaskState, hash, replaces string) {
 			epoch++
-			a := core.Assignment{State: state, Hash: hash, Replaces: replaces, StartedAt: s.now, Key: s.Job("web").Slot(slot)}
+			a := record.Assignment{State: state, Hash: hash, Replaces: replaces, StartedAt: s.now, Key: s.Job("web").Slot(slot)}
 			a.Stamp = gossip.Stamp{Major: epoch, Mid: "a", Writer: "a.b1"}
 			learn(t, s.Core, s.table, &a, s.now)
 		}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // A slot that found no taker is tried again after a pause, which grows. The pause ends early if a node changes so
@@ -16,7 +17,7 @@ type offer struct {
 	open    bool // it took new tasks
 	free    api.Resources
 	drivers []string
-	record  *MemberRecord
+	record  *record.Member
 }
 
 // change says what has become of an offer.
@@ -89,7 +90,7 @@ func (c *Core) noteRoom(w *World) {
 }
 
 // someFits reports whether some node that could take slot k of j seems to have room for it.
-func (w *World) someFits(j *JobRecord, k SlotKey) bool {
+func (w *World) someFits(j *record.Job, k record.SlotKey) bool {
 	for _, n := range w.Nodes {
 		if j.Spec.Resources.Fits(n.Free) && w.mayTake(n, j, k) {
 			return true
@@ -100,7 +101,7 @@ func (w *World) someFits(j *JobRecord, k SlotKey) bool {
 
 // mayTake reports whether n could take slot k of j as far as gossip says. If it has a copy of the slot, that may have
 // to stop first, so n needs no room for both.
-func (w *World) mayTake(n *Node, j *JobRecord, k SlotKey) bool {
+func (w *World) mayTake(n *Node, j *record.Job, k record.SlotKey) bool {
 	if !n.Alive || !slices.Contains(n.Drivers, j.Spec.Driver) {
 		return false
 	}

@@ -2,7 +2,6 @@ package core
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,64 +10,18 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// A batch job whose tasks run at most once runs again as a new life of its name, and the table forgets the slots of
-// the life before. So a record of its own says which lives are runs of one job, and how they ended. Nodes keep the
-// containers of these runs for their logs, like those of earlier attempts. Nodes of the second release pass the record
-// on, and remove the containers at once.
-
-// RunsPrefix begins the key of the record of the earlier runs of a job. It sorts before the job itself, and so comes
-// first when two nodes compare their tables.
-const RunsPrefix = "e/"
-
 // runsKept is how many earlier runs of a job are remembered.
-const runsKept = exitedKept
+const runsKept = record.ExitedKept
 
 // runsLate is how long after the write of a job a node waits for the record of its earlier runs. It allows for clocks that differ.
-const runsLate = 2 * ClockLimit
-
-// Runs are the earlier runs of a job. Major of its stamp is the life that followed them.
-type Runs struct {
-	Runs []EarlierRun `json:"runs"` // oldest first
-
-	Job     string       `json:"-"`
-	Stamp   gossip.Stamp `json:"-"`
-	Removed bool         `json:"-"`
-}
-
-// EarlierRun is one of them.
-type EarlierRun struct {
-	Life  int64     `json:"life"`
-	Tasks []RunTask `json:"tasks"` // by slot; if there are very many, only the first
-}
-
-// RunTask says how a task has ended.
-type RunTask struct {
-	Slot  int          `json:"slot"`
-	Stamp gossip.Stamp `json:"stamp"` // of the record
-	Ended Assignment   `json:"ended"` // the record that the slot had last
-}
-
-func (r *Runs) record(now time.Time) (gossip.Record, error) {
-	b, err := json.Marshal(r)
-	for err == nil && len(b) > gossip.MaxValue {
-		if len(r.Runs) > 1 {
-			r.Runs = r.Runs[1:]
-		} else {
-			r.Runs[0].Tasks = r.Runs[0].Tasks[:len(r.Runs[0].Tasks)/2]
-		}
-		b, err = json.Marshal(r)
-	}
-	if err != nil {
-		return gossip.Record{}, fmt.Errorf("encode the earlier runs of %s: %w", r.Job, err)
-	}
-	return gossip.Record{Key: RunsPrefix + r.Job, Value: b, Stamp: r.Stamp, Removed: r.Removed, Time: now.UnixMilli()}, nil
-}
+const runsLate = 2 * record.ClockLimit
 
 // applyRuns takes in the record of the earlier runs of a job.
 func (x *index) applyRuns(rec gossip.Record) (news bool, err error) {
-	r := &Runs{Job: strings.TrimPrefix(rec.Key, RunsPrefix), Stamp: rec.Stamp, Removed: rec.Removed}
+	r := &record.Runs{Job: strings.TrimPrefix(rec.Key, record.RunsPrefix), Stamp: rec.Stamp, Removed: rec.Removed}
 	if old := x.runs[r.Job]; old != nil && old.Stamp.Compare(r.Stamp) >= 0 {
 		return false, nil
 	}
@@ -78,7 +31,7 @@ func (x *index) applyRuns(rec gossip.Record) (news bool, err error) {
 	for i := range r.Runs {
 		for n := range r.Runs[i].Tasks {
 			t := &r.Runs[i].Tasks[n]
-			t.Ended.Key, t.Ended.Stamp = SlotKey{r.Job, r.Runs[i].Life, t.Slot}, t.Stamp
+			t.Ended.Key, t.Ended.Stamp = record.SlotKey{Job: r.Job, Incarnation: r.Runs[i].Incarnation, Slot: t.Slot}, t.Stamp
 		}
 	}
 	own(x.owned, &x.runs)[r.Job] = r
@@ -92,7 +45,7 @@ func (x *index) awaitsRuns(job string, now time.Time) bool {
 	if j == nil || j.Removed || !j.Lifecycle().AtMostOnce && !j.Lifecycle().Scheduled {
 		return false
 	}
-	return (r == nil || int64(r.Stamp.Major) < j.Life()) && now.Sub(j.UpdatedAt).Abs() < runsLate
+	return (r == nil || int64(r.Stamp.Major) < j.Incarnation()) && now.Sub(j.UpdatedAt).Abs() < runsLate
 }
 
 // isRun reports whether that life of a job was an earlier run of it, or may still turn out to be one.
@@ -101,18 +54,18 @@ func (x *index) isRun(job string, life int64, now time.Time) bool {
 		return true
 	}
 	r := x.runs[job]
-	return r != nil && !r.Removed && (life == int64(r.Stamp.Major) || slices.ContainsFunc(r.Runs, func(run EarlierRun) bool { return run.Life == life }))
+	return r != nil && !r.Removed && (life == int64(r.Stamp.Major) || slices.ContainsFunc(r.Runs, func(run record.EarlierRun) bool { return run.Incarnation == life }))
 }
 
 // ofRun returns how slot k ended in an earlier run, or nil.
-func (x *index) ofRun(k SlotKey) *Assignment {
+func (x *index) ofRun(k record.SlotKey) *record.Assignment {
 	r := x.runs[k.Job]
 	if r == nil || r.Removed {
 		return nil
 	}
 	for i := range r.Runs {
 		tasks := r.Runs[i].Tasks
-		if at := slices.IndexFunc(tasks, func(t RunTask) bool { return t.Slot == k.Slot }); at >= 0 && r.Runs[i].Life == k.Life {
+		if at := slices.IndexFunc(tasks, func(t record.RunTask) bool { return t.Slot == k.Slot }); at >= 0 && r.Runs[i].Incarnation == k.Incarnation {
 			return &tasks[at].Ended
 		}
 	}
@@ -120,9 +73,9 @@ func (x *index) ofRun(k SlotKey) *Assignment {
 }
 
 // EarlierRuns lists the slots of j in its earlier runs: slot i of each or, if i is negative, all.
-func (w *World) EarlierRuns(j *JobRecord, i int) (out []SlotKey) {
+func (w *World) EarlierRuns(j *record.Job, i int) (out []record.SlotKey) {
 	r := w.index.runs[j.Spec.Name]
-	if r == nil || r.Removed || j.Removed || int64(r.Stamp.Major) != j.Life() {
+	if r == nil || r.Removed || j.Removed || int64(r.Stamp.Major) != j.Incarnation() {
 		return nil
 	}
 	for _, run := range r.Runs {
@@ -136,23 +89,23 @@ func (w *World) EarlierRuns(j *JobRecord, i int) (out []SlotKey) {
 }
 
 // runsBefore returns the earlier runs of next, which runs old again. They have to be written together with next.
-func (e *Editor) runsBefore(next, old *JobRecord, now time.Time) *Runs {
-	r := &Runs{Job: old.Spec.Name, Stamp: e.Writer.First(next.Stamp.Major)}
+func (e *Editor) runsBefore(next, old *record.Job, now time.Time) *record.Runs {
+	r := &record.Runs{Job: old.Spec.Name, Stamp: e.Writer.First(next.Stamp.Major)}
 	if was := e.Index.runs[r.Job]; was != nil && !was.Removed && was.Stamp.Major == old.Stamp.Major {
 		r.Runs = slices.Clone(was.Runs)
 	}
-	run := EarlierRun{Life: old.Life()}
+	run := record.EarlierRun{Incarnation: old.Incarnation()}
 	for k, a := range e.Index.slots[r.Job] {
-		if k.Life != run.Life || !a.Accepted() || a.Unread {
+		if k.Incarnation != run.Incarnation || !a.Accepted() || a.Unreadable {
 			continue
 		}
 		ended := *a
 		if !a.State.Final() {
 			ended.State, ended.Reason, ended.FinishedAt = api.Stopped, "its job was started again", now
 		}
-		run.Tasks = append(run.Tasks, RunTask{k.Slot, a.Stamp, ended})
+		run.Tasks = append(run.Tasks, record.RunTask{Slot: k.Slot, Stamp: a.Stamp, Ended: ended})
 	}
-	slices.SortFunc(run.Tasks, func(a, b RunTask) int { return a.Slot - b.Slot })
+	slices.SortFunc(run.Tasks, func(a, b record.RunTask) int { return a.Slot - b.Slot })
 	if !old.Timer.Waits { // else that life was no run
 		r.Runs = append(r.Runs, run)
 	}
@@ -162,21 +115,21 @@ func (e *Editor) runsBefore(next, old *JobRecord, now time.Time) *Runs {
 
 // forgetRuns removes the records of jobs that this node would coordinate, and that were removed since.
 func (c *Core) forgetRuns(w *World) {
-	var gone []*Runs
+	var gone []*record.Runs
 	for name, r := range c.index.runs {
 		j := c.index.jobs[name]
-		if r.Removed || !c.index.canRead(name) || j == nil && !c.livesKnown(w) || j != nil && !j.Removed && j.Life() <= int64(r.Stamp.Major) {
+		if r.Removed || !c.index.canRead(name) || j == nil && !c.livesKnown(w) || j != nil && !j.Removed && j.Incarnation() <= int64(r.Stamp.Major) {
 			continue
 		}
 		if c.index.awaitsRuns(name, w.Now) {
 			continue
 		}
-		if ranks := Ranks(name, Format, w.Nodes); len(ranks) > 0 && ranks[0] == c.cfg.ID {
+		if ranks := Ranks(name, record.Format, w.Nodes); len(ranks) > 0 && ranks[0] == c.cfg.ID {
 			gone = append(gone, r)
 		}
 	}
-	slices.SortFunc(gone, func(a, b *Runs) int { return cmp.Compare(a.Job, b.Job) })
+	slices.SortFunc(gone, func(a, b *record.Runs) int { return cmp.Compare(a.Job, b.Job) })
 	for _, r := range gone {
-		c.put((&Runs{Job: r.Job, Stamp: c.writer.Next(r.Stamp), Removed: true}).record, w.Now)
+		c.put((&record.Runs{Job: r.Job, Stamp: c.writer.Next(r.Stamp), Removed: true}).Record, w.Now)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -32,7 +33,7 @@ func TestEarlierRunsComeLate(t *testing.T) {
 			}
 		}
 		for _, r := range s.Outbox() {
-			if strings.HasPrefix(r.Key, core.RunsPrefix) {
+			if strings.HasPrefix(r.Key, record.RunsPrefix) {
 				got++
 			}
 		}
@@ -43,7 +44,7 @@ func TestEarlierRunsComeLate(t *testing.T) {
 	for run := range 3 {
 		held = append(held, core.Held{Driver: "fake", Container: runtime.Container{
 			ID: fmt.Sprint("c", run), State: runtime.Exited, FinishedAt: s.now,
-			Labels: runtime.Labels{Job: "import", Life: s.Job("import").Life(), Epoch: 1, Node: "a", Boot: "b1"},
+			Labels: runtime.Labels{Job: "import", Life: s.Job("import").Incarnation(), Epoch: 1, Node: "a", Boot: "b1"},
 		}})
 		next, err := s.Editor().Next(core.RestartJob("import", api.WriteOptions{}), s.now)
 		testkit.Must(t, err)
@@ -67,7 +68,7 @@ func TestRunByHandIsNoConflict(t *testing.T) {
 	create(t, s.Core, s.table, spec, s.now)
 	before := s.Job("report")
 	put(t, s.Core, s.table, core.RestartJob("report", api.WriteOptions{}), s.now.Add(time.Minute))
-	if core.Conflicting(before, s.Job("report")) {
+	if record.Conflicting(before, s.Job("report")) {
 		t.Error("the restart conflicts with the version that it was made from, want that it follows it")
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -57,7 +58,7 @@ func newFleet(t testing.TB, nodes, jobs, waiting int) *fleet {
 			continue
 		}
 		j, owner := f.Job(spec.Name), ids[i%nodes]
-		a := core.Assignment{
+		a := record.Assignment{
 			State: api.Running, Hash: j.Hash, ContainerID: spec.Name, AcceptedAt: f.now, StartedAt: f.now,
 			Key: j.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: string(owner), Minor: 3, Writer: string(owner) + ".b1"},
 		}
@@ -65,7 +66,7 @@ func newFleet(t testing.TB, nodes, jobs, waiting int) *fleet {
 		if owner == ids[0] {
 			held = append(held, core.Held{Driver: "fake", Container: runtime.Container{
 				ID: spec.Name, State: runtime.Running, StartedAt: f.now,
-				Labels: runtime.Labels{Job: spec.Name, Life: j.Life(), Epoch: 1, Node: owner, Boot: "b1", TemplateHash: j.Hash, Resources: spec.Resources},
+				Labels: runtime.Labels{Job: spec.Name, Life: j.Incarnation(), Epoch: 1, Node: owner, Boot: "b1", TemplateHash: j.Hash, Resources: spec.Resources},
 			}})
 		}
 	}

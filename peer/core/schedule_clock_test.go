@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -66,7 +67,7 @@ func (s timed) wantNext(what string, after time.Duration) {
 
 // hasLast reports whether the record of the job has the field that earlier releases do not know.
 func (s timed) hasLast() bool {
-	r, _ := s.table.Get(core.JobKey(s.spec.Name))
+	r, _ := s.table.Get(record.JobKey(s.spec.Name))
 	return bytes.Contains(r.Value, []byte(`"last"`))
 }
 
@@ -85,8 +86,8 @@ func TestRunsGoOnAfterAClockWasAhead(t *testing.T) {
 		s.want("in between", 5*time.Minute)
 		s.want("at the time after that", 5*time.Minute, "00:30")
 		s.want("when the time of the wrong run has passed", ahead, s.now.Add(ahead).Format("15:04"))
-		if j := s.Job(s.spec.Name); s.hasLast() || j.Life() != s.now.UnixMilli() {
-			t.Errorf("the job has the life %d and the timer %+v, want its time as its life again", j.Life(), j.Timer)
+		if j := s.Job(s.spec.Name); s.hasLast() || j.Incarnation() != s.now.UnixMilli() {
+			t.Errorf("the job has the life %d and the timer %+v, want its time as its life again", j.Incarnation(), j.Timer)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // due lets some time pass, and carries out the runs that the node wants to begin.
@@ -39,7 +40,7 @@ func TestRunsAreDue(t *testing.T) {
 	}
 	check("before the first run", 9*time.Minute)
 	check("when it is due", time.Minute+time.Second, "00:10")
-	if life := s.Job("report").Life(); life != time.Date(2026, 1, 1, 0, 10, 0, 0, time.UTC).UnixMilli() {
+	if life := s.Job("report").Incarnation(); life != time.Date(2026, 1, 1, 0, 10, 0, 0, time.UTC).UnixMilli() {
 		t.Errorf("the run of 00:10 has the number %d", life)
 	}
 	check("when it was made", time.Second)
@@ -52,14 +53,14 @@ func TestRunsAreDue(t *testing.T) {
 	change(core.StopJob("report", api.WriteOptions{}))
 	check("while it is stopped", 3*time.Hour)
 	change(core.RestartJob("report", api.WriteOptions{}))
-	if j := s.Job("report"); j.Life() != s.now.UnixMilli() || j.Stopped || !j.Wants(0) {
-		t.Errorf("a restart does not run the job now: it has the life %d", j.Life())
+	if j := s.Job("report"); j.Incarnation() != s.now.UnixMilli() || j.Stopped || !j.Wants(0) {
+		t.Errorf("a restart does not run the job now: it has the life %d", j.Incarnation())
 	}
 	check("after a restart", 50*time.Minute, "09:00")
 
 	spec.Schedule = ""
 	change(core.Replace(spec, api.WriteOptions{}))
-	if j := s.Job("report"); j.Timer != (core.Timer{}) {
+	if j := s.Job("report"); j.Timer != (record.Timer{}) {
 		t.Errorf("a job without a schedule has the timer %+v", j.Timer)
 	}
 	check("without a schedule", 24*time.Hour)

@@ -1,9 +1,6 @@
 package core
 
 import (
-	"bytes"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -11,101 +8,12 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// SecretPrefix begins the key of every secret in the table.
-const SecretPrefix = "s/"
-
-// SecretKey returns the key of a secret in the table.
-func SecretKey(name string) string { return SecretPrefix + name }
-
-// Secret is a secret as the table has it. The core cannot read the values: they are sealed with a key
-// that it does not have. A Secret is never changed in place.
-//
-// The record is this as JSON, then a newline, and then the sealed bytes of all values.
-type Secret struct {
-	UpdatedAt time.Time `json:"updated_at"`
-	// Values has the present value and then, if they fit into a record, earlier ones that jobs used when
-	// it was set. Tasks may still run with these, and a job goes back to its earlier value if the new one
-	// makes its tasks fail.
-	Values []SealedValue `json:"values"`
-	// Project is that of the jobs that used it last, see [Core.NoteSecrets].
-	Project string `json:"project,omitempty"`
-
-	Name    string       `json:"-"`
-	Stamp   gossip.Stamp `json:"-"` // as with jobs
-	Removed bool         `json:"-"`
-	By      string       `json:"-"` // as with members
-}
-
-// SealedValue is a value of a secret that only the agents of the cluster can open.
-type SealedValue struct {
-	Version string `json:"version"` // see api.Secret
-	Size    int    `json:"size"`    // of the value, in bytes
-	Length  int    `json:"length"`  // of Sealed, in bytes
-	Sealed  []byte `json:"-"`
-}
-
-func (s *Secret) record(now time.Time) (gossip.Record, error) {
-	r, err := encode(SecretKey(s.Name), s, s.Stamp, s.Removed, now)
-	r.Value = append(r.Value, '\n')
-	for _, v := range s.Values {
-		r.Value = append(r.Value, v.Sealed...)
-	}
-	return r, err
-}
-
-func decodeSecret(r gossip.Record) (*Secret, error) {
-	name := strings.TrimPrefix(r.Key, SecretPrefix)
-	if err := api.CheckSecretName(name); err != nil {
-		return nil, fmt.Errorf("%.80q is not the key of a secret", r.Key)
-	}
-	s := &Secret{}
-	head, sealed, _ := bytes.Cut(r.Value, []byte("\n"))
-	err := wire.Unmarshal(head, s)
-	for i := range s.Values {
-		v := &s.Values[i]
-		if v.Length < 0 || v.Length > len(sealed) {
-			err = errors.Join(err, errors.New("a value is cut off"))
-			break
-		}
-		v.Sealed, sealed = sealed[:v.Length:v.Length], sealed[v.Length:]
-	}
-	if err == nil && len(s.Values) == 0 && !r.Removed {
-		err = errors.New("it has no value")
-	}
-	if err != nil && !r.Removed {
-		return nil, fmt.Errorf("decode %s: %w", r.Key, err)
-	}
-	s.Name, s.Stamp, s.Removed, s.By = name, r.Stamp, r.Removed, signerOf(r)
-	return s, nil
-}
-
-// value returns the value of that version, or nil.
-func (s *Secret) value(version string) *SealedValue {
-	if s == nil || s.Removed {
-		return nil
-	}
-	for i := range s.Values {
-		if s.Values[i].Version == version {
-			return &s.Values[i]
-		}
-	}
-	return nil
-}
-
-// Version returns the version of the present value, or "" if there is no such secret.
-func (s *Secret) Version() string {
-	if s == nil || s.Removed {
-		return ""
-	}
-	return s.Values[0].Version
-}
-
 func (x *index) applySecret(r gossip.Record) (news bool, err error) {
-	s, err := decodeSecret(r)
+	s, err := record.DecodeSecret(r)
 	if err != nil {
 		return false, err
 	}
@@ -117,7 +25,7 @@ func (x *index) applySecret(r gossip.Record) (news bool, err error) {
 }
 
 // secret returns a secret that is not removed, or nil.
-func (x *index) secret(name string) *Secret {
+func (x *index) secret(name string) *record.Secret {
 	if s := x.secrets[name]; s != nil && !s.Removed {
 		return s
 	}
@@ -125,7 +33,7 @@ func (x *index) secret(name string) *Secret {
 }
 
 // SetSecret returns the record that gives a secret a value, or nil if it has that already.
-func (e *Editor) SetSecret(name string, v SealedValue, now time.Time) (*gossip.Record, error) {
+func (e *Editor) SetSecret(name string, v record.SealedValue, now time.Time) (*gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err
 	}
@@ -134,10 +42,10 @@ func (e *Editor) SetSecret(name string, v SealedValue, now time.Time) (*gossip.R
 		return nil, nil
 	}
 	v.Length = len(v.Sealed)
-	next := &Secret{Name: name, UpdatedAt: now.UTC(), Values: []SealedValue{v}}
+	next := &record.Secret{Name: name, UpdatedAt: now.UTC(), Values: []record.SealedValue{v}}
 	if old != nil && !old.Removed {
 		next.Project, next.Stamp = old.Project, e.Writer.Next(old.Stamp)
-		return next.with(e.Index.inUse(old), now)
+		return next.With(e.Index.inUse(old), now)
 	}
 	if err := e.mayCreate(); err != nil {
 		return nil, err
@@ -150,12 +58,12 @@ func (e *Editor) SetSecret(name string, v SealedValue, now time.Time) (*gossip.R
 	if old != nil {
 		next.Stamp.Major = max(next.Stamp.Major, old.Stamp.Major+1)
 	}
-	r, err := next.record(now)
+	r, err := next.Record(now)
 	return &r, err
 }
 
 // SealedValues returns the values of a secret. The slice must not be changed.
-func (c *Core) SealedValues(name string) []SealedValue {
+func (c *Core) SealedValues(name string) []record.SealedValue {
 	if s := c.index.secret(name); s != nil {
 		return s.Values
 	}
@@ -164,7 +72,7 @@ func (c *Core) SealedValues(name string) []SealedValue {
 
 // SealAgain returns the record in which the values of a secret are sealed with another key, or nil if no value needs
 // that. Seal returns such a value, or false if the given one can stay.
-func (e *Editor) SealAgain(name string, seal func(SealedValue) (SealedValue, bool), now time.Time) (*gossip.Record, error) {
+func (e *Editor) SealAgain(name string, seal func(record.SealedValue) (record.SealedValue, bool), now time.Time) (*gossip.Record, error) {
 	old := e.Index.secret(name)
 	if old == nil {
 		return nil, nil
@@ -181,35 +89,19 @@ func (e *Editor) SealAgain(name string, seal func(SealedValue) (SealedValue, boo
 		return nil, nil
 	}
 	next.Stamp = e.Writer.Next(old.Stamp)
-	r, err := next.record(now)
-	return &r, err
-}
-
-// with returns the record of s with as many of the earlier values as fit.
-func (s *Secret) with(earlier []SealedValue, now time.Time) (*gossip.Record, error) {
-	r, err := s.record(now)
-	for _, v := range earlier {
-		if s.value(v.Version) != nil {
-			continue // it has just been set again
-		}
-		more := *s
-		more.Values = append(slices.Clone(s.Values), v)
-		if bigger, err := more.record(now); err == nil && len(bigger.Value) <= gossip.MaxValue {
-			s, r = &more, bigger
-		}
-	}
+	r, err := next.Record(now)
 	return &r, err
 }
 
 // inUse returns the values of a secret that some job uses.
-func (x *index) inUse(s *Secret) []SealedValue {
+func (x *index) inUse(s *record.Secret) []record.SealedValue {
 	used := map[string]bool{}
 	for _, j := range x.sortedJobs() {
 		for _, f := range j.Spec.Secrets {
 			used[f.Version] = used[f.Version] || f.Secret == s.Name
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(s.Values), func(v SealedValue) bool { return !used[v.Version] })
+	return slices.DeleteFunc(slices.Clone(s.Values), func(v record.SealedValue) bool { return !used[v.Version] })
 }
 
 // RemoveSecret returns the record that removes a secret. It has no value any more.
@@ -229,8 +121,8 @@ func (e *Editor) RemoveSecret(name string, now time.Time) (*gossip.Record, error
 		return nil, api.Errorf(api.SecretInUse, "secret %s is used by %s", name, strings.Join(by, ", ")).
 			WithHint(reason.TryOtherSecret)
 	}
-	gone := &Secret{Name: name, UpdatedAt: now.UTC(), Removed: true, Stamp: e.Writer.Last(old.Stamp)}
-	r, err := gone.record(now)
+	gone := &record.Secret{Name: name, UpdatedAt: now.UTC(), Removed: true, Stamp: e.Writer.Last(old.Stamp)}
+	r, err := gone.Record(now)
 	return &r, err
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // A job says which version of each of its secrets the tasks have. When a secret gets another value, the
@@ -41,33 +42,21 @@ func (w *World) follow() (out []Action) {
 // behind reports whether a job should get other values of its secrets. A batch job never changes, and a
 // job that went back to an earlier value since its tasks had failed keeps that until there is a third. If
 // more than the value had changed, that may not be to blame.
-func (w *World) behind(j *JobRecord) bool {
+func (w *World) behind(j *record.Job) bool {
 	if j.Lifecycle().Batch {
 		return false
 	}
-	now := present(j.Spec.Secrets, w.Secrets)
+	now := record.CurrentSecrets(j.Spec.Secrets, w.Secrets)
 	if slices.Equal(now, j.Spec.Secrets) {
 		return false
 	}
 	next := j.Spec
 	next.Secrets = now
-	return j.Back == nil || j.Previous == nil || next.TemplateHash(0) != j.Previous.TemplateHash(0)
-}
-
-// present returns files with the versions that their secrets have now. Files whose secrets do not exist
-// keep their version.
-func present(files []api.SecretFile, secrets func(string) *Secret) []api.SecretFile {
-	files = slices.Clone(files)
-	for i := range files {
-		if s := secrets(files[i].Secret); s != nil {
-			files[i].Version = s.Version()
-		}
-	}
-	return files
+	return j.Rollback == nil || j.Previous == nil || next.TemplateHash(0) != j.Previous.TemplateHash(0)
 }
 
 // whyNoSecret says which secrets a job waits for, or nil.
-func (w *World) whyNoSecret(j *JobRecord) *reason.Reason {
+func (w *World) whyNoSecret(j *record.Job) *reason.Reason {
 	if w.Secrets == nil {
 		return nil
 	}
@@ -91,36 +80,36 @@ func (w *World) whyNoSecret(j *JobRecord) *reason.Reason {
 // followSecrets returns the change that makes a job use the present values of its secrets.
 func followSecrets(a Follow) Change {
 	ch := newChange("follow", a.Job, api.WriteOptions{}, nil)
-	ch.next = func(e *Editor, _ Change, old *JobRecord, now time.Time) (*JobRecord, error) {
+	ch.next = func(e *Editor, _ Change, old *record.Job, now time.Time) (*record.Job, error) {
 		if old == nil || old.Removed || old.ETag != a.ETag {
 			return nil, nil // somebody has changed the job since
 		}
 		next := e.nextOf(old, now)
-		next.Spec.Secrets = present(old.Spec.Secrets, e.Index.secret)
+		next.Spec.Secrets = record.CurrentSecrets(old.Spec.Secrets, e.Index.secret)
 		next.Previous = old.AsRead()
-		next.Stamp.Writer = autoWriter + next.Stamp.Writer
+		next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer
 		return next, nil
 	}
 	return ch
 }
 
 // secretFiles returns the files with secrets of the attempt that the record of the slot is about.
-func (c *Core) secretFiles(k SlotKey) []api.SecretFile {
-	return c.index.jobs[k.Job].specFor(c.index.slot(k)).Secrets
+func (c *Core) secretFiles(k record.SlotKey) []api.SecretFile {
+	return c.index.jobs[k.Job].SpecFor(c.index.slot(k)).Secrets
 }
 
 // SecretsOf returns what a task needs of the secrets in the files of its job, in the same order. If the
 // version that the task should have is not known here, an item is the present value, and all is false. A
 // record may be on its way then. Items of unknown secrets are empty.
-func (c *Core) SecretsOf(files []api.SecretFile) (values []SealedValue, all bool) {
+func (c *Core) SecretsOf(files []api.SecretFile) (values []record.SealedValue, all bool) {
 	all = true
 	for _, f := range files {
 		s := c.index.secret(f.Secret)
-		v := s.value(f.Version)
+		v := s.Value(f.Version)
 		if v == nil {
 			all = all && f.Version == "" && s != nil
 			if s == nil {
-				values = append(values, SealedValue{})
+				values = append(values, record.SealedValue{})
 				continue
 			}
 			v = &s.Values[0]

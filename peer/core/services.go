@@ -3,21 +3,21 @@ package core
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 // Services lists the services of the cluster by project and name: every job that is kept running, and
 // which of its tasks take connections. The lists in it are never nil.
 func (w *World) Services() []api.NamedService {
-	jobs := slices.DeleteFunc(w.index.sortedJobs(), func(j *JobRecord) bool { return j.Lifecycle().Batch })
-	ingress := ingressOf(jobs)
+	jobs := slices.DeleteFunc(w.index.sortedJobs(), func(j *record.Job) bool { return j.Lifecycle().Batch })
+	ingress := record.IngressOwners(jobs)
 	type name struct{ project, job string }
 	taken := make(map[name]bool, len(jobs))
 	for _, j := range jobs {
@@ -25,7 +25,7 @@ func (w *World) Services() []api.NamedService {
 	}
 	out := make([]api.NamedService, 0, len(jobs))
 	for _, j := range jobs {
-		s := api.NamedService{Name: j.Spec.NameInProject(), Project: j.Spec.Project(), Job: j.Spec.Name, Aliases: j.Spec.Aliases, Ports: []int{}, Ingress: []api.Port{}, CreatedAt: time.UnixMilli(j.Life()).UTC()}
+		s := api.NamedService{Name: j.Spec.NameInProject(), Project: j.Spec.Project(), Job: j.Spec.Name, Aliases: j.Spec.Aliases, Ports: []int{}, Ingress: []api.Port{}, CreatedAt: time.UnixMilli(j.Incarnation()).UTC()}
 		var whyFirst *reason.Reason
 		s.Tasks, whyFirst = w.serviceTasks(j)
 		switch host := j.Spec.Hostname; {
@@ -34,7 +34,7 @@ func (w *World) Services() []api.NamedService {
 		case host != "" && host != s.Name: // as Docker has it
 			s.Aliases = append(slices.Clip(s.Aliases), host)
 		}
-		if j.toRun() {
+		if j.ShouldRun() {
 			s.Networks = j.Spec.Networks()
 		}
 		var reasons []string
@@ -73,14 +73,14 @@ func (w *World) Services() []api.NamedService {
 
 // leadsTo returns the port p of all nodes with the port of the tasks to which it leads now. During an update that
 // changes it, tasks in the earlier form still listen on the earlier one. Open are the ports of ready tasks.
-func (w *World) leadsTo(j *JobRecord, p api.Port, open []int) api.Port {
+func (w *World) leadsTo(j *record.Job, p api.Port, open []int) api.Port {
 	if slices.Contains(open, p.Target) || j.Previous == nil {
 		return p
 	}
 	earlier := slices.IndexFunc(j.Previous.Ports, func(q api.Port) bool {
 		return q.Ingress() && q.Published == p.Published && slices.Contains(open, q.Target)
 	})
-	updating := slices.ContainsFunc(w.SlotsToShow(j, false), func(k SlotKey) bool {
+	updating := slices.ContainsFunc(w.SlotsToShow(j, false), func(k record.SlotKey) bool {
 		a := w.Slots(k)
 		return a != nil && (a.Hash != j.Hash || a.Earlier != nil && a.Earlier.Hash != j.Hash)
 	})
@@ -91,7 +91,7 @@ func (w *World) leadsTo(j *JobRecord, p api.Port, open []int) api.Port {
 }
 
 // whyNobody says why no task of a service takes connections. First is the reason of the first task.
-func whyNobody(j *JobRecord, tasks []api.ServiceTask, first *reason.Reason) *reason.Reason {
+func whyNobody(j *record.Job, tasks []api.ServiceTask, first *reason.Reason) *reason.Reason {
 	switch {
 	case j.Stopped:
 		return reason.New(reason.JobStopped)
@@ -105,35 +105,15 @@ func whyNobody(j *JobRecord, tasks []api.ServiceTask, first *reason.Reason) *rea
 	return reason.New(reason.NobodyAnswers, tasks[0].Task, first)
 }
 
-// ingressOf returns which job has each port of all nodes. If several jobs have come to want one, as in a
-// partition, the oldest that is to run has it.
-func ingressOf(jobs []*JobRecord) map[int]*JobRecord {
-	out := map[int]*JobRecord{}
-	for _, j := range jobs {
-		if !j.toRun() {
-			continue
-		}
-		for _, p := range j.Spec.Ports {
-			if old := out[p.Published]; p.Ingress() && (old == nil || j.Life() < old.Life()) {
-				out[p.Published] = j // jobs come by name, which decides between two of one age
-			}
-		}
-	}
-	return out
-}
-
-// toRun reports whether the job is to have tasks.
-func (j *JobRecord) toRun() bool { return !j.Removed && !j.Stopped && j.Spec.Replicas > 0 }
-
 // serviceTasks lists the tasks of a service that a node has, by index. An earlier copy of a task comes
 // before the one that is to replace it. Until that is good, only the earlier copy takes connections. If no
 // task is ready, those take connections that were never healthy: a check may need the name of its own service. WhyFirst is why the first one
 // takes none.
-func (w *World) serviceTasks(j *JobRecord) (out []api.ServiceTask, whyFirst *reason.Reason) {
+func (w *World) serviceTasks(j *record.Job) (out []api.ServiceTask, whyFirst *reason.Reason) {
 	ready, early := false, []int{}
 	out = []api.ServiceTask{}
 	named := j.Spec.UDPPorts()
-	add := func(k SlotKey, epoch uint64, node api.NodeID, listens string, why *reason.Reason) {
+	add := func(k record.SlotKey, epoch uint64, node api.NodeID, listens string, why *reason.Reason) {
 		udp := named
 		if !w.Node(node).canRead(api.FormatThree) || j.Spec.NetworkOf() != "" { // the second release carries no datagrams
 			udp = nil
@@ -149,7 +129,7 @@ func (w *World) serviceTasks(j *JobRecord) (out []api.ServiceTask, whyFirst *rea
 			}
 		}
 		id := api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}
-		out = append(out, api.ServiceTask{Task: id.String(), Node: node, NodeName: w.NameOf(node), Ports: portsIn(listens), UDPPorts: udp, Ready: why == nil, Reason: why.String()})
+		out = append(out, api.ServiceTask{Task: id.String(), Node: node, NodeName: w.NameOf(node), Ports: record.ParsePorts(listens), UDPPorts: udp, Ready: why == nil, Reason: why.String()})
 		if ready = ready || why == nil; len(out) == 1 {
 			whyFirst = why
 		}
@@ -159,8 +139,8 @@ func (w *World) serviceTasks(j *JobRecord) (out []api.ServiceTask, whyFirst *rea
 		if a == nil {
 			continue
 		}
-		why := cmp.Or(w.whyClosed(j, a), a.whyIll())
-		if e := w.Earlier(j, k); e != nil && !a.good() {
+		why := cmp.Or(w.whyClosed(j, a), a.WhyUnhealthy())
+		if e := w.Earlier(j, k); e != nil && !a.Good() {
 			add(k, e.Epoch, e.Node, e.Listens, nil)
 			if out[len(out)-1].Ready {
 				why = cmp.Or(why, reason.New(reason.NotProved))
@@ -181,17 +161,17 @@ func (w *World) serviceTasks(j *JobRecord) (out []api.ServiceTask, whyFirst *rea
 
 // opensEarly reports whether an attempt gets connections as long as no task is ready. Checks that the node
 // makes itself use no names, so with them a task waits until it is healthy.
-func (w *World) opensEarly(j *JobRecord, a *Assignment) bool {
+func (w *World) opensEarly(j *record.Job, a *record.Assignment) bool {
 	open := a.Listens != "" || len(j.Spec.UDPPorts()) > 0
-	return w.whyClosed(j, a) == nil && a.whyIll() != nil && a.HealthyAt.IsZero() && open && w.Node(a.Owner()).Up() && !j.specFor(a).Healthcheck.ByNode()
+	return w.whyClosed(j, a) == nil && a.WhyUnhealthy() != nil && a.HealthyAt.IsZero() && open && w.Node(a.Owner()).Up() && !j.SpecFor(a).Healthcheck.ByNode()
 }
 
 // whyClosed says why an attempt can get no connections although its node is alive, or nil.
-func (w *World) whyClosed(j *JobRecord, a *Assignment) *reason.Reason {
+func (w *World) whyClosed(j *record.Job, a *record.Assignment) *reason.Reason {
 	switch {
 	case !j.Wants(a.Key.Slot), a.State == api.Stopping:
 		return reason.New(reason.Ending)
-	case a.restartPending():
+	case a.RestartPending():
 		return reason.New(reason.HasEnded, a.Reason)
 	case a.State != api.Running:
 		return reason.New(reason.NotRunning, a.State)
@@ -201,56 +181,6 @@ func (w *World) whyClosed(j *JobRecord, a *Assignment) *reason.Reason {
 	return nil
 }
 
-// whyIll says why an attempt that runs is not healthy, or nil.
-func (a *Assignment) whyIll() *reason.Reason {
-	switch a.Health {
-	case "", runtime.Healthy:
-		return nil
-	case runtime.HealthStarting:
-		return reason.New(reason.Unchecked)
-	}
-	return reason.New(reason.OfHealth, a.Health)
-}
-
-// maxListens is how many ports the record of a task names. The lowest count.
-const maxListens = 100
-
-// listensOn returns Assignment.Listens for container c of the attempt. As long as the driver does not
-// say on which ports c listens, the record stays as it is. If the driver cannot know, since c is not in
-// the network of the services, these are the ports that the job publishes.
-func (a *Assignment) listensOn(c *runtime.Container) string {
-	ports := slices.Clone(c.Listens)
-	switch {
-	case c.Listens != nil:
-	case !c.Address.IsValid():
-		for _, p := range c.Labels.Ports {
-			if cmp.Or(p.Protocol, "tcp") == "tcp" {
-				ports = append(ports, uint16(cmp.Or(p.Target, p.Published)))
-			}
-		}
-		slices.Sort(ports)
-	case a.ContainerID == c.ID:
-		return a.Listens
-	}
-	ports = slices.Compact(ports)
-	words := make([]string, 0, len(ports))
-	for _, p := range ports[:min(len(ports), maxListens)] {
-		words = append(words, strconv.Itoa(int(p)))
-	}
-	return strings.Join(words, " ")
-}
-
-// portsIn reads Assignment.Listens. It leaves out what is no port, as a later release may write.
-func portsIn(listens string) []int {
-	out := []int{}
-	for _, word := range strings.Fields(listens) {
-		if n, err := strconv.ParseUint(word, 10, 16); err == nil && n > 0 {
-			out = append(out, int(n))
-		}
-	}
-	return out
-}
-
 // ingressTaken returns the refusal of a job that wants a port of this node which belongs to another
 // service on every node, or nil.
 func (c *Core) ingressTaken(spec api.Job) *api.Refusal {
@@ -258,7 +188,7 @@ func (c *Core) ingressTaken(spec api.Job) *api.Refusal {
 	if len(own) == 0 {
 		return nil
 	}
-	ingress := ingressOf(c.index.sortedJobs())
+	ingress := record.IngressOwners(c.index.sortedJobs())
 	for _, p := range own {
 		j := ingress[p.Published]
 		if j != nil && j.Spec.Name != spec.Name && slices.ContainsFunc(j.Spec.Ports, func(q api.Port) bool { return q.Ingress() && q.Collides(p) }) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -70,7 +71,7 @@ func TestEarlierCopyGoesOnUntilTheNextListens(t *testing.T) {
 	next := func(listens, hash string) func(*localWorld) {
 		return func(w *localWorld) {
 			a := w.record(3, "other", api.Running)
-			a.Hash, a.Listens, a.Earlier = hash, listens, &core.Earlier{Epoch: 2, Node: me, ContainerID: "c2", Hash: "x", Listens: "80"}
+			a.Hash, a.Listens, a.Earlier = hash, listens, &record.Earlier{Epoch: 2, Node: me, ContainerID: "c2", Hash: "x", Listens: "80"}
 			w.listening("c2", 2)
 			w.changed[a.Key] = w.Now.Add(-time.Minute)
 		}
@@ -89,7 +90,7 @@ func TestEarlierCopyGoesOnUntilTheNextListens(t *testing.T) {
 	}{{"", 299 * time.Second, false}, {"", 300 * time.Second, true}, {"443", 29 * time.Second, false}, {"443", 30 * time.Second, true}, {"80", time.Hour, false}} {
 		w := newLocalWorld()
 		a := w.running(3, "c3")
-		a.Listens, a.Earlier = tt.listens, &core.Earlier{Epoch: 2, Node: "other", ContainerID: "c2", Hash: a.Hash, Listens: "80"}
+		a.Listens, a.Earlier = tt.listens, &record.Earlier{Epoch: 2, Node: "other", ContainerID: "c2", Hash: a.Hash, Listens: "80"}
 		h := w.held("c3", 3, runtime.Running)
 		h.StartedAt, h.Address = w.Now.Add(-tt.ran), netip.MustParseAddr("10.0.0.2") // the driver has not looked yet
 		got := slices.ContainsFunc(core.Reconcile(&w.Local), func(a core.Action) bool { r, ok := a.(core.Report); return ok && r.Proven })
@@ -121,9 +122,9 @@ func TestRecordSaysWhereATaskListens(t *testing.T) {
 		now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 		s := newServices(t)
 		j := s.core.Job("web")
-		s.runs(j, "a", func(a *core.Assignment) { a.ContainerID, a.PID, a.Listens, a.StartedAt = "c2", 5, "7", now })
+		s.runs(j, "a", func(a *record.Assignment) { a.ContainerID, a.PID, a.Listens, a.StartedAt = "c2", 5, "7", now })
 		h := core.Held{Driver: "fake", Container: runtime.Container{
-			ID: "c2", State: runtime.Running, PID: 5, StartedAt: now, Labels: runtime.Labels{Job: "web", Life: j.Life(), Epoch: 2, Node: "a", TemplateHash: j.Hash},
+			ID: "c2", State: runtime.Running, PID: 5, StartedAt: now, Labels: runtime.Labels{Job: "web", Life: j.Incarnation(), Epoch: 2, Node: "a", TemplateHash: j.Hash},
 		}}
 		tt.change(&h.Container)
 		s.core.SetContainers([]core.Held{h}, nil, now)

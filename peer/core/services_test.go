@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -32,14 +33,14 @@ func newServices(t *testing.T) *services {
 	self := member("a", members.Alive)
 	self.Boot = "b1"
 	latest := member("d", members.Alive)
-	latest.Tags["r"] = strconv.Itoa(core.Format)
+	latest.Tags["r"] = strconv.Itoa(record.Format)
 	others := []members.Member{self, member("b", members.Alive), member("c", members.Failed), latest}
 	c, table, _ := aCore(t, now.Add(-time.Hour), &others)
 	return &services{t, c, table, now}
 }
 
 // job creates a job later than all before it.
-func (s *services) job(name, project string, change func(*api.Job)) *core.JobRecord {
+func (s *services) job(name, project string, change func(*api.Job)) *record.Job {
 	s.t.Helper()
 	spec := api.NewJob()
 	spec.Name, spec.Driver = name, "fake"
@@ -55,9 +56,9 @@ func (s *services) job(name, project string, change func(*api.Job)) *core.JobRec
 }
 
 // runs writes the record of the first task of a job: it runs on a node and listens on port 80.
-func (s *services) runs(j *core.JobRecord, on string, change func(*core.Assignment)) {
+func (s *services) runs(j *record.Job, on string, change func(*record.Assignment)) {
 	s.t.Helper()
-	a := &core.Assignment{State: api.Running, Hash: j.Hash, Listens: "80", Key: j.Slot(0), StartedAt: s.now, Stamp: gossip.Stamp{Major: 2, Mid: on, Minor: 1, Writer: on + ".b2"}}
+	a := &record.Assignment{State: api.Running, Hash: j.Hash, Listens: "80", Key: j.Slot(0), StartedAt: s.now, Stamp: gossip.Stamp{Major: 2, Mid: on, Minor: 1, Writer: on + ".b2"}}
 	if change != nil {
 		change(a)
 	}
@@ -76,40 +77,40 @@ func (s *services) find(job string) api.NamedService {
 }
 
 func TestTasksThatTakeConnections(t *testing.T) {
-	earlier := func(node api.NodeID, listens string) *core.Earlier {
-		return &core.Earlier{StartedAt: time.Unix(1, 0), Epoch: 1, Node: node, ContainerID: "c1", Listens: listens}
+	earlier := func(node api.NodeID, listens string) *record.Earlier {
+		return &record.Earlier{StartedAt: time.Unix(1, 0), Epoch: 1, Node: node, ContainerID: "c1", Listens: listens}
 	}
 	for name, tt := range map[string]struct {
 		on     string
-		change func(*core.Assignment)
+		change func(*record.Assignment)
 		want   string // the tasks that take connections, and their ports
 		reason string
 	}{
 		"it runs":                            {"b", nil, "web.0@2 [80]", ""},
-		"on two ports":                       {"b", func(a *core.Assignment) { a.Listens = "80 443" }, "web.0@2 [80 443]", ""},
-		"it is healthy":                      {"b", func(a *core.Assignment) { a.Health = runtime.Healthy }, "web.0@2 [80]", ""},
-		"no check has passed":                {"b", func(a *core.Assignment) { a.Health = runtime.HealthStarting }, "web.0@2 [80]", ""},
-		"all checks have failed":             {"b", func(a *core.Assignment) { a.Health = runtime.Unhealthy }, "web.0@2 [80]", ""},
-		"it was healthy":                     {"b", func(a *core.Assignment) { a.Health, a.HealthyAt = runtime.Unhealthy, time.Unix(1, 0) }, "", "is unhealthy"},
-		"unchecked, it is to end":            {"b", func(a *core.Assignment) { a.State, a.Health = api.Stopping, runtime.HealthStarting }, "", "is being stopped"},
-		"unchecked and deaf":                 {"b", func(a *core.Assignment) { a.Listens, a.Health = "", runtime.HealthStarting }, "", "has not passed a health check"},
-		"unchecked, and its node has failed": {"c", func(a *core.Assignment) { a.Health = runtime.HealthStarting }, "", "does not answer"},
-		"a new copy is unchecked": {"b", func(a *core.Assignment) {
+		"on two ports":                       {"b", func(a *record.Assignment) { a.Listens = "80 443" }, "web.0@2 [80 443]", ""},
+		"it is healthy":                      {"b", func(a *record.Assignment) { a.Health = runtime.Healthy }, "web.0@2 [80]", ""},
+		"no check has passed":                {"b", func(a *record.Assignment) { a.Health = runtime.HealthStarting }, "web.0@2 [80]", ""},
+		"all checks have failed":             {"b", func(a *record.Assignment) { a.Health = runtime.Unhealthy }, "web.0@2 [80]", ""},
+		"it was healthy":                     {"b", func(a *record.Assignment) { a.Health, a.HealthyAt = runtime.Unhealthy, time.Unix(1, 0) }, "", "is unhealthy"},
+		"unchecked, it is to end":            {"b", func(a *record.Assignment) { a.State, a.Health = api.Stopping, runtime.HealthStarting }, "", "is being stopped"},
+		"unchecked and deaf":                 {"b", func(a *record.Assignment) { a.Listens, a.Health = "", runtime.HealthStarting }, "", "has not passed a health check"},
+		"unchecked, and its node has failed": {"c", func(a *record.Assignment) { a.Health = runtime.HealthStarting }, "", "does not answer"},
+		"a new copy is unchecked": {"b", func(a *record.Assignment) {
 			a.Health, a.Replaces, a.Earlier = runtime.HealthStarting, "old", earlier("a", "80")
 		}, "web.0@1 [80]", ""},
-		"it is paused":          {"b", func(a *core.Assignment) { a.Reason = runtime.Paused }, "", "is paused"},
-		"it starts":             {"b", func(a *core.Assignment) { a.State = api.Starting }, "", "does not run yet"},
-		"it is to end":          {"b", func(a *core.Assignment) { a.State = api.Stopping }, "", "is being stopped"},
-		"it listens nowhere":    {"b", func(a *core.Assignment) { a.Listens = "" }, "", "listens on no port"},
+		"it is paused":          {"b", func(a *record.Assignment) { a.Reason = runtime.Paused }, "", "is paused"},
+		"it starts":             {"b", func(a *record.Assignment) { a.State = api.Starting }, "", "does not run yet"},
+		"it is to end":          {"b", func(a *record.Assignment) { a.State = api.Stopping }, "", "is being stopped"},
+		"it listens nowhere":    {"b", func(a *record.Assignment) { a.Listens = "" }, "", "listens on no port"},
 		"its node has failed":   {"c", nil, "", "does not answer"},
-		"a new copy":            {"b", func(a *core.Assignment) { a.Replaces, a.Earlier = "old", earlier("a", "80") }, "web.0@1 [80]", ""},
-		"a new copy starts":     {"b", func(a *core.Assignment) { a.State, a.Earlier = api.Starting, earlier("a", "80") }, "web.0@1 [80]", ""},
-		"it is deaf so far":     {"b", func(a *core.Assignment) { a.Listens, a.Earlier = "81", earlier("a", "80"); a.Earlier.Hash = a.Hash }, "web.0@1 [80]", ""},
-		"the old node is dead":  {"b", func(a *core.Assignment) { a.Replaces, a.Earlier = "old", earlier("c", "80") }, "web.0@2 [80]", ""},
-		"the old copy is deaf":  {"b", func(a *core.Assignment) { a.Replaces, a.Earlier = "old", earlier("a", "") }, "web.0@2 [80]", ""},
-		"the new one failed":    {"b", func(a *core.Assignment) { a.State, a.Earlier = api.Failed, earlier("a", "80") }, "web.0@1 [80]", ""},
-		"it has failed":         {"b", func(a *core.Assignment) { a.State = api.Failed }, "", "no task runs yet"},
-		"a later release wrote": {"b", func(a *core.Assignment) { a.Listens = "80/tcp 99999 443" }, "web.0@2 [443]", ""},
+		"a new copy":            {"b", func(a *record.Assignment) { a.Replaces, a.Earlier = "old", earlier("a", "80") }, "web.0@1 [80]", ""},
+		"a new copy starts":     {"b", func(a *record.Assignment) { a.State, a.Earlier = api.Starting, earlier("a", "80") }, "web.0@1 [80]", ""},
+		"it is deaf so far":     {"b", func(a *record.Assignment) { a.Listens, a.Earlier = "81", earlier("a", "80"); a.Earlier.Hash = a.Hash }, "web.0@1 [80]", ""},
+		"the old node is dead":  {"b", func(a *record.Assignment) { a.Replaces, a.Earlier = "old", earlier("c", "80") }, "web.0@2 [80]", ""},
+		"the old copy is deaf":  {"b", func(a *record.Assignment) { a.Replaces, a.Earlier = "old", earlier("a", "") }, "web.0@2 [80]", ""},
+		"the new one failed":    {"b", func(a *record.Assignment) { a.State, a.Earlier = api.Failed, earlier("a", "80") }, "web.0@1 [80]", ""},
+		"it has failed":         {"b", func(a *record.Assignment) { a.State = api.Failed }, "", "no task runs yet"},
+		"a later release wrote": {"b", func(a *record.Assignment) { a.Listens = "80/tcp 99999 443" }, "web.0@2 [443]", ""},
 	} {
 		s := newServices(t)
 		s.runs(s.core.Job("web"), tt.on, tt.change)
@@ -142,17 +143,17 @@ func TestTasksThatGetDatagrams(t *testing.T) {
 	for name, tt := range map[string]struct {
 		on     string
 		expose func(*api.Job)
-		change func(*core.Assignment)
+		change func(*record.Assignment)
 		want   []int
 		reason string
 	}{
 		"it runs":                        {"d", expose, nil, both, ""},
-		"it listens on no TCP port":      {"d", expose, func(a *core.Assignment) { a.Listens = "" }, both, ""},
-		"it is not healthy yet":          {"d", expose, func(a *core.Assignment) { a.Listens, a.Health = "", runtime.HealthStarting }, both, ""},
-		"it is to end":                   {"d", expose, func(a *core.Assignment) { a.State = api.Stopping }, nil, "is being stopped"},
+		"it listens on no TCP port":      {"d", expose, func(a *record.Assignment) { a.Listens = "" }, both, ""},
+		"it is not healthy yet":          {"d", expose, func(a *record.Assignment) { a.Listens, a.Health = "", runtime.HealthStarting }, both, ""},
+		"it is to end":                   {"d", expose, func(a *record.Assignment) { a.State = api.Stopping }, nil, "is being stopped"},
 		"its job names no port":          {"d", nil, nil, nil, ""},
 		"its node is of an earlier kind": {"b", expose, nil, nil, ""},
-		"and it listens on no TCP port":  {"b", expose, func(a *core.Assignment) { a.Listens = "" }, nil, "listens on no port"},
+		"and it listens on no TCP port":  {"b", expose, func(a *record.Assignment) { a.Listens = "" }, nil, "listens on no port"},
 	} {
 		s := newServices(t)
 		s.runs(s.job("statsd", "", tt.expose), tt.on, tt.change)
@@ -179,8 +180,8 @@ func TestTasksThatWereNeverHealthy(t *testing.T) {
 	} {
 		s := newServices(t)
 		j := s.job("two", "", func(j *api.Job) { j.Replicas, j.Healthcheck = 2, tt.check })
-		s.runs(j, "a", func(a *core.Assignment) { a.Health = tt.first })
-		s.runs(j, "b", func(a *core.Assignment) { a.Key, a.Health = j.Slot(1), runtime.HealthStarting })
+		s.runs(j, "a", func(a *record.Assignment) { a.Health = tt.first })
+		s.runs(j, "b", func(a *record.Assignment) { a.Key, a.Health = j.Slot(1), runtime.HealthStarting })
 		var got []bool
 		for _, task := range s.find("two").Tasks {
 			got = append(got, task.Ready)
@@ -288,9 +289,9 @@ func TestOldestJobHasThePortOfAllNodes(t *testing.T) {
 func TestContainerOfAnAttempt(t *testing.T) {
 	s := newServices(t)
 	j := s.core.Job("web")
-	s.runs(j, "a", func(a *core.Assignment) { a.Stamp.Major, a.ContainerID = 3, "c1" })
+	s.runs(j, "a", func(a *record.Assignment) { a.Stamp.Major, a.ContainerID = 3, "c1" })
 	held := func(id string, epoch uint64, state runtime.State) core.Held {
-		return core.Held{Driver: "fake", Container: runtime.Container{ID: id, State: state, Labels: runtime.Labels{Job: "web", Life: j.Life(), Epoch: epoch, Node: "a"}}}
+		return core.Held{Driver: "fake", Container: runtime.Container{ID: id, State: state, Labels: runtime.Labels{Job: "web", Life: j.Incarnation(), Epoch: epoch, Node: "a"}}}
 	}
 	s.core.SetContainers([]core.Held{held("c0", 0, runtime.Exited), held("c1", 1, runtime.Running), held("c2", 2, runtime.Exited)}, nil, s.now)
 	for epoch, want := range []string{"", "c1", "", "c1"} {
@@ -320,7 +321,7 @@ func TestPortOfAllNodesDuringAnUpdate(t *testing.T) {
 	} {
 		s := newServices(t)
 		j := s.job("site", "", func(j *api.Job) { j.Ports = []api.Port{{Target: 3000, Published: 80, Mode: api.PortIngress}} })
-		s.runs(j, "b", func(a *core.Assignment) { a.Listens = tt.listens })
+		s.runs(j, "b", func(a *record.Assignment) { a.Listens = tt.listens })
 		spec := j.Spec.Spec()
 		spec.Command, spec.Ports = tt.command, []api.Port{{Target: 8080, Published: 80, Mode: api.PortIngress}}
 		put(t, s.core, s.table, core.Replace(spec, api.WriteOptions{}), s.now)

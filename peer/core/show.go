@@ -9,22 +9,22 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // CurrentJobs lists the jobs that are not removed, by name.
-func (w *World) CurrentJobs() []*JobRecord { return w.index.sortedJobs() }
+func (w *World) CurrentJobs() []*record.Job { return w.index.sortedJobs() }
 
 // AllJobs lists the jobs that the table has, also those that are removed, by name.
-func (w *World) AllJobs() []*JobRecord { return slices.SortedFunc(maps.Values(w.index.jobs), byName) }
-
-// byName compares two jobs by their names.
-func byName(a, b *JobRecord) int { return strings.Compare(a.Spec.Name, b.Spec.Name) }
+func (w *World) AllJobs() []*record.Job {
+	return slices.SortedFunc(maps.Values(w.index.jobs), record.ByName)
+}
 
 // ShowJob returns a job as users see it now.
-func (c *Core) ShowJob(j *JobRecord, now time.Time) api.Job { return c.world(now).ShowJob(j) }
+func (c *Core) ShowJob(j *record.Job, now time.Time) api.Job { return c.world(now).ShowJob(j) }
 
 // ShowJob returns a job as users see it.
-func (w *World) ShowJob(j *JobRecord) api.Job {
+func (w *World) ShowJob(j *record.Job) api.Job {
 	out := *j.AsRead()
 	out.Command, out.Env, out.Labels = slices.Clone(out.Command), maps.Clone(out.Env), maps.Clone(out.Labels) // now it shares nothing with j
 	out.Coordinator = w.Coordinator(j)
@@ -34,31 +34,31 @@ func (w *World) ShowJob(j *JobRecord) api.Job {
 
 // SlotsToShow lists the wanted slots of a job, and those that are not wanted but still live, unless
 // their node was removed. With all it lists every slot that has a record, also those of earlier runs.
-func (w *World) SlotsToShow(j *JobRecord, all bool) []SlotKey {
-	var out []SlotKey
+func (w *World) SlotsToShow(j *record.Job, all bool) []record.SlotKey {
+	var out []record.SlotKey
 	for i := range w.Wanted(j) {
 		out = append(out, j.Slot(i))
 	}
 	for k, a := range w.index.slots[j.Spec.Name] {
-		if n := w.Nodes[a.Owner()]; k.Life == j.Life() && !w.Wants(j, k.Slot) && (all || !a.State.Final() && n != nil && !n.Left) {
+		if n := w.Nodes[a.Owner()]; k.Incarnation == j.Incarnation() && !w.Wants(j, k.Slot) && (all || !a.State.Final() && n != nil && !n.Left) {
 			out = append(out, k)
 		}
 	}
 	if all {
 		out = append(out, w.EarlierRuns(j, -1)...)
 	}
-	slices.SortFunc(out, func(a, b SlotKey) int { return cmp.Or(a.Slot-b.Slot, cmp.Compare(b.Life, a.Life)) })
+	slices.SortFunc(out, func(a, b record.SlotKey) int { return cmp.Or(a.Slot-b.Slot, cmp.Compare(b.Incarnation, a.Incarnation)) })
 	return out
 }
 
 // ShowTask returns a slot as users see it.
-func (w *World) ShowTask(j *JobRecord, k SlotKey) api.Task {
+func (w *World) ShowTask(j *record.Job, k record.SlotKey) api.Task {
 	t := api.Task{
-		ID: k.String(), Attempt: k.String(), Job: k.Job, Life: k.Life, Index: k.Slot, State: api.Pending, TemplateHash: j.Hash,
+		ID: k.String(), Attempt: k.String(), Job: k.Job, Life: k.Incarnation, Index: k.Slot, State: api.Pending, TemplateHash: j.Hash,
 		Driver: j.Spec.Driver, Image: j.Spec.Image, Digest: j.Spec.Digest, Resources: j.Spec.Resources, Ports: slices.Clone(j.Spec.Ports),
 		Desired: "stopped", CreatedAt: j.UpdatedAt, Auction: w.Sheet(k),
 	}
-	if k.Life != j.Life() { // an earlier run
+	if k.Incarnation != j.Incarnation() { // an earlier run
 		if a := w.Slots(k); a != nil {
 			t.Epoch, t.State = a.Ran(), a.State
 			t.Attempt = api.TaskID{Job: k.Job, Index: k.Slot, Epoch: t.Epoch}.String()
@@ -105,29 +105,29 @@ func (w *World) ShowTask(j *JobRecord, k SlotKey) api.Task {
 }
 
 // showAttempt adds what the record of the slot says of its attempt.
-func (w *World) showAttempt(t *api.Task, j *JobRecord, a *Assignment) {
+func (w *World) showAttempt(t *api.Task, j *record.Job, a *record.Assignment) {
 	if a.Hash != j.Hash {
 		old := w.specBy(j, a.Hash)
 		t.Driver, t.Image, t.Digest, t.Resources, t.Ports = old.Driver, old.Image, old.Digest, old.Resources, slices.Clone(old.Ports)
 	}
-	t.Ports = portsOn(a.PublishedOn, t.Ports)
+	t.Ports = record.PortsOn(a.PublishedOn, t.Ports)
 	t.TemplateHash, t.Node, t.ContainerID, t.PID = a.Hash, a.Owner(), a.ContainerID, a.PID
 	t.Restarts, t.Failures, t.ExitCode, t.Auction = a.Restarts, a.Failures, a.ExitCode, a.Auction
-	t.Unproven, t.Over = a.unproven(), a.over(j)
-	t.CreatedAt, t.StartedAt, t.FinishedAt = a.AcceptedAt, TimeOrNil(a.StartedAt), TimeOrNil(a.FinishedAt)
+	t.Unproven, t.Over = a.Unproven(), a.IsOver(j)
+	t.CreatedAt, t.StartedAt, t.FinishedAt = a.AcceptedAt, record.TimeOrNil(a.StartedAt), record.TimeOrNil(a.FinishedAt)
 	if t.State == api.Running {
 		t.Health, t.HealthReport = string(a.Health), a.HealthReport
 	}
 	switch {
-	case a.runsWell(&j.Spec, w.Now): // what happened before would look like a present fault
-		t.Reason = a.present()
+	case a.RunsWell(&j.Spec, w.Now): // what happened before would look like a present fault
+		t.Reason = a.CurrentReason()
 	case a.Reason != "":
 		t.Reason = a.Reason
-	case a.State.Live() && a.Because != "" && a.Because != reason.FirstPlacement:
-		t.Reason = a.Because // it came from another node, and users want to know why
+	case a.State.Live() && a.AuctionReason != "" && a.AuctionReason != reason.FirstPlacement:
+		t.Reason = a.AuctionReason // it came from another node, and users want to know why
 	}
-	if a.Carried != "" {
-		t.Reason = reason.New(reason.Migrating, a.Carried).String()
+	if a.Migration != "" {
+		t.Reason = reason.New(reason.Migrating, a.Migration).String()
 	}
 	t.Reason = cmp.Or(w.whyReplacedSoon(j, a.Key), w.whyCutOff(j, a), w.whyUnproven(j, a), reason.FromText(t.Reason)).String()
 	t.Reason = reason.Join(t.Reason, w.whyNotBack(j, a).String())
@@ -137,13 +137,13 @@ func (w *World) showAttempt(t *api.Task, j *JobRecord, a *Assignment) {
 		t.Reason = reason.Join(t.Reason, w.whyEarlier(j, a.Key).String())
 	}
 	if t.State.Live() && j.Spec.Copies > 0 {
-		t.NotCopied = reason.Join(cmp.Or(w.whyApart(a.Key).String(), a.NotCopied), w.whyFaulty(j, a.Key).String())
+		t.NotCopied = reason.Join(cmp.Or(w.whyApart(a.Key).String(), a.ReplicationError), w.whyFaulty(j, a.Key).String())
 		t.Reason = reason.Join(t.Reason, t.NotCopied, w.whyUpgrade(a.Key).String())
 	}
 	if !t.State.Live() {
 		t.Reason = reason.Join(t.Reason, w.whyHomeLost(j, a.Key).String())
 	}
-	if a.awaitsDisk() {
+	if a.AwaitsDisk() {
 		t.Reason = reason.Join(t.Reason, w.wayWithCopy(a.Key).String())
 	}
 	switch n := w.Node(a.Owner()); {
@@ -160,7 +160,7 @@ func (w *World) showAttempt(t *api.Task, j *JobRecord, a *Assignment) {
 }
 
 // ShouldGo reports whether a task is wanted, and should run on another node or in another form.
-func (w *World) ShouldGo(j *JobRecord, k SlotKey) bool {
+func (w *World) ShouldGo(j *record.Job, k record.SlotKey) bool {
 	return w.Wants(j, k.Slot) && w.shouldGo(j, w.Slots(k))
 }
 
@@ -181,15 +181,6 @@ func (w *World) ShowNode(n *Node) api.Node {
 		}
 	}
 	return out
-}
-
-// TimeOrNil returns t in UTC, or nil if it is zero.
-func TimeOrNil(t time.Time) *time.Time {
-	if t.IsZero() {
-		return nil
-	}
-	t = t.UTC()
-	return &t
 }
 
 // NamesExactly reports whether want is a node's name, its id or its short id.

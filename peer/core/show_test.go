@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // A task that runs well does not show any more why it was started again, or why the attempt before it ended.
@@ -31,8 +32,8 @@ func TestAnOldFailureIsNoReason(t *testing.T) {
 		others := []members.Member{{ID: "b", Boot: "b2", Status: members.Alive, Since: now.Add(-time.Hour), Tags: map[string]string{"s": core.StateReady, "r": "2", "synced": "yes"}}}
 		c, table, _ := aCore(t, now.Add(-time.Hour), &others)
 		j := c.Job("web")
-		a := &core.Assignment{
-			State: test.state, Hash: j.Hash, Because: why, Reason: test.own, AcceptedAt: now.Add(-time.Hour), Key: j.Slot(0),
+		a := &record.Assignment{
+			State: test.state, Hash: j.Hash, AuctionReason: why, Reason: test.own, AcceptedAt: now.Add(-time.Hour), Key: j.Slot(0),
 			StartedAt: now.Add(-test.ran), Stamp: gossip.Stamp{Major: 2, Mid: "b", Minor: 1, Writer: "b.b2"},
 		}
 		learn(t, c, table, a, now)

@@ -5,18 +5,18 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // TestSign wants a record to name the token of its own version only, and to stay readable.
 func TestSign(t *testing.T) {
-	m := &core.MemberRecord{ID: somebody, Name: "vps1", Labels: map[string]string{}, Given: map[string]string{"zone": "eu"}, Stamp: gossip.Stamp{Major: 1}}
+	m := &record.Member{ID: somebody, Name: "vps1", Labels: map[string]string{}, Given: map[string]string{"zone": "eu"}, Stamp: gossip.Stamp{Major: 1}}
 	plain, err := m.Record(planNow)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, by := range []string{"", "ci"} {
-		got, err := core.DecodeMember(core.Sign(plain, by))
+		got, err := record.DecodeMember(record.Sign(plain, by))
 		if err != nil || got.By != by || got.Given["zone"] != "eu" {
 			t.Fatalf("signed by %q: %+v, %v", by, got, err)
 		}
@@ -25,7 +25,7 @@ func TestSign(t *testing.T) {
 		}
 	}
 	full := gossip.Record{Key: plain.Key, Value: append([]byte("{"), make([]byte, gossip.MaxValue-1)...)}
-	if got := core.Sign(full, "ci"); len(got.Value) > gossip.MaxValue {
+	if got := record.Sign(full, "ci"); len(got.Value) > gossip.MaxValue {
 		t.Errorf("a full record has %d bytes once it is signed, and the table takes %d", len(got.Value), gossip.MaxValue)
 	}
 }

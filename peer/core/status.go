@@ -6,22 +6,23 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 // TaskState returns the state of slot k of j that users see, in tasks, lists, jobs and metrics
 // alike. A task on a node that is away has the state of its record until the node counts as dead;
 // then it is lost.
-func (w *World) TaskState(j *JobRecord, k SlotKey) api.TaskState {
+func (w *World) TaskState(j *record.Job, k record.SlotKey) api.TaskState {
 	a := w.Slots(k)
 	switch {
 	case a == nil:
 		return api.Pending
 	case !a.State.Final() && w.Node(a.Owner()).At(w.Now, time.Duration(j.Spec.FailoverAfter)) == Gone:
 		return api.Lost
-	case a.State == awarded:
+	case a.State == record.Awarded:
 		return api.Pending // its owner has not decided yet
-	case a.State == api.Stopped && a.over(j):
+	case a.State == api.Stopped && a.IsOver(j):
 		return api.Complete
 	case a.State == api.Stopped && w.Wants(j, k.Slot) && (a.Declined || !j.Lifecycle().AtMostOnce):
 		return api.Pending // it was stopped for an earlier version of the job, or never began
@@ -30,10 +31,10 @@ func (w *World) TaskState(j *JobRecord, k SlotKey) api.TaskState {
 }
 
 // taskFor returns a task with only the fields that the status of its job depends on.
-func (w *World) taskFor(j *JobRecord, k SlotKey) api.Task {
+func (w *World) taskFor(j *record.Job, k record.SlotKey) api.Task {
 	t := api.Task{State: w.TaskState(j, k), Serving: w.showCopy(k, w.Earlier(j, k))}
 	if a := w.Slots(k); a != nil {
-		t.TemplateHash, t.Unproven, t.Health, t.Over = a.Hash, a.unproven(), string(a.Health), a.over(j)
+		t.TemplateHash, t.Unproven, t.Health, t.Over = a.Hash, a.Unproven(), string(a.Health), a.IsOver(j)
 		if t.State != api.Lost {
 			t.Unknown = w.whyUnknown(j, a).String()
 		}
@@ -43,7 +44,7 @@ func (w *World) taskFor(j *JobRecord, k SlotKey) api.Task {
 
 // Counts counts the wanted slots of a job by state. Slots that an earlier copy serves count as
 // running.
-func (w *World) Counts(j *JobRecord, states map[api.TaskState]int) {
+func (w *World) Counts(j *record.Job, states map[api.TaskState]int) {
 	for i := range w.Wanted(j) {
 		t := w.taskFor(j, j.Slot(i))
 		if t.Runs() {
@@ -55,7 +56,7 @@ func (w *World) Counts(j *JobRecord, states map[api.TaskState]int) {
 
 // status returns what [api.Job.StatusOf] says of the tasks of j, and why j is not as wanted. If one
 // task has failed and another waits, the reason is that of the failure.
-func (w *World) status(j *JobRecord) *api.Status {
+func (w *World) status(j *record.Job) *api.Status {
 	switch {
 	case j.Removed:
 		return &api.Status{State: api.JobRemoving}
@@ -95,7 +96,7 @@ func (w *World) status(j *JobRecord) *api.Status {
 
 // whyNot says why a wanted slot in that state is not as j wants it, as far as this node knows, or
 // nil.
-func (w *World) whyNot(j *JobRecord, k SlotKey, state api.TaskState) *reason.Reason {
+func (w *World) whyNot(j *record.Job, k record.SlotKey, state api.TaskState) *reason.Reason {
 	a := w.Slots(k)
 	var why *reason.Reason
 	switch unknown := w.whyUnknown(j, a); {
@@ -113,7 +114,7 @@ func (w *World) whyNot(j *JobRecord, k SlotKey, state api.TaskState) *reason.Rea
 		why = cmp.Or(w.whyAtMostOnce(j, k), reason.FromText(a.Reason))
 	case state == api.Failed:
 		return reason.New(reason.TaskFailed, k, reason.Join(a.Reason, w.whyNotBack(j, a).String()))
-	case state == api.Starting && a.restartPending():
+	case state == api.Starting && a.RestartPending():
 		why = reason.FromText(a.Reason)
 	default:
 		why = w.WhyWaits(j, k)
@@ -125,7 +126,7 @@ func (w *World) whyNot(j *JobRecord, k SlotKey, state api.TaskState) *reason.Rea
 }
 
 // WhyWaits says why a slot that nobody serves is not placed, as far as this node knows, or nil.
-func (w *World) WhyWaits(j *JobRecord, k SlotKey) *reason.Reason {
+func (w *World) WhyWaits(j *record.Job, k record.SlotKey) *reason.Reason {
 	if !w.Wants(j, k.Slot) {
 		return nil
 	}

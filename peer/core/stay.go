@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // stayPause is the longest pause between two tries to move a slot, unless there is more room.
@@ -16,7 +17,7 @@ const stayPause = time.Minute
 // stays notes that no node takes a slot that should move, and puts off the next try. If a node
 // will take it after it has fetched the image, or after the old copy has stopped, the slot does
 // not stay.
-func (c *Core) stays(k SlotKey, m *Memory, left bidding.UnplacedSlot, now time.Time) {
+func (c *Core) stays(k record.SlotKey, m *Memory, left bidding.UnplacedSlot, now time.Time) {
 	m.MoveAt = now.Add(bidding.Backoff(3, c.cfg.Random()))
 	a, j := c.index.slot(k), c.index.jobs[k.Job]
 	if a == nil || j == nil {
@@ -41,13 +42,13 @@ func (c *Core) stays(k SlotKey, m *Memory, left bidding.UnplacedSlot, now time.T
 }
 
 // shouldGo reports whether a copy runs and is to be moved or replaced.
-func (w *World) shouldGo(j *JobRecord, a *Assignment) bool {
+func (w *World) shouldGo(j *record.Job, a *record.Assignment) bool {
 	return a != nil && a.State == api.Running && (a.Hash != j.Hash || w.whyMove(j, a) != nil)
 }
 
 // whyStays says why a copy that should be moved or replaced still is where it is, as far as this
 // node has tried, or nil.
-func (w *World) whyStays(j *JobRecord, k SlotKey) *reason.Reason {
+func (w *World) whyStays(j *record.Job, k record.SlotKey) *reason.Reason {
 	a, s := w.Slots(k), w.memory(k).Stay
 	if j.Lifecycle().AtMostOnce && w.Wants(j, k.Slot) && w.shouldGo(j, a) {
 		return reason.New(reason.StaysOnce)
@@ -74,7 +75,7 @@ func (w *World) whyStays(j *JobRecord, k SlotKey) *reason.Reason {
 
 // whyReplacedSoon says what is done before a copy is replaced or moved, if a node is doing it,
 // or nil.
-func (w *World) whyReplacedSoon(j *JobRecord, k SlotKey) *reason.Reason {
+func (w *World) whyReplacedSoon(j *record.Job, k record.SlotKey) *reason.Reason {
 	if s := w.memory(k).Stay; s.soon != "" && w.isStill(j, w.Slots(k), s) {
 		return reason.New(reason.ReplacedSoon, s.soon)
 	}
@@ -82,7 +83,7 @@ func (w *World) whyReplacedSoon(j *JobRecord, k SlotKey) *reason.Reason {
 }
 
 // isStill reports whether s still holds: neither the copy nor the job has changed since.
-func (w *World) isStill(j *JobRecord, a *Assignment, s Stay) bool {
+func (w *World) isStill(j *record.Job, a *record.Assignment, s Stay) bool {
 	return w.shouldGo(j, a) && w.Wants(j, a.Key.Slot) && a.Epoch() == s.epoch && j.Hash == s.hash
 }
 
@@ -114,7 +115,7 @@ func (p Pending) Of(task string) string {
 func (w *World) Pending(job string, life int64) map[int]Pending {
 	out := map[int]Pending{}
 	j := w.index.jobs[job]
-	if j == nil || j.Life() != life {
+	if j == nil || j.Incarnation() != life {
 		return out
 	}
 	for i := range w.Wanted(j) {

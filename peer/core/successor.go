@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // A machine that is installed anew has another key, so it is another node, also if it has the old name and the old data. Only a
@@ -27,20 +28,20 @@ func (w *World) successor(name string) string {
 
 // holderName returns the name of the node that has the data of slot k of j. The records of the data know it even after that
 // node was removed.
-func (w *World) holderName(j *JobRecord, k SlotKey, id api.NodeID) string {
-	if h := w.home(j, k); h != nil && h.Node == id && h.Name != "" {
-		return h.Name
+func (w *World) holderName(j *record.Job, k record.SlotKey, id api.NodeID) string {
+	if h := w.home(j, k); h != nil && h.Node == id && h.NodeName != "" {
+		return h.NodeName
 	}
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if c := w.copyFor(j, k, name); c != nil && c.Node == id && c.Name != "" {
-			return c.Name
+		if c := w.copyFor(j, k, name); c != nil && c.Node == id && c.NodeName != "" {
+			return c.NodeName
 		}
 	}
 	return w.NameOf(id)
 }
 
 // wayPutBack says how a person starts slot k of j, whose holder is away, with data that were put back from a backup or a disk.
-func (w *World) wayPutBack(j *JobRecord, k SlotKey, holder api.NodeID) *reason.Reason {
+func (w *World) wayPutBack(j *record.Job, k record.SlotKey, holder api.NodeID) *reason.Reason {
 	way := reason.New(reason.StartsRestored, k)
 	if name := w.successor(w.holderName(j, k, holder)); name != "" {
 		way = reason.New(reason.StartsOnSuccessor, name, k)
@@ -52,7 +53,7 @@ func (w *World) wayPutBack(j *JobRecord, k SlotKey, holder api.NodeID) *reason.R
 }
 
 // deployedOn returns the node to which a constraint holds a service of a Compose project, or "".
-func deployedOn(j *JobRecord) api.NodeID {
+func deployedOn(j *record.Job) api.NodeID {
 	const prefix = "node.id=="
 	i := slices.IndexFunc(j.Spec.Constraints, func(c string) bool { return strings.HasPrefix(c, prefix) })
 	if i < 0 || j.Spec.Project() == "" {
@@ -62,7 +63,7 @@ func deployedOn(j *JobRecord) api.NodeID {
 }
 
 // whyDeployedElsewhere says that a service is held to a node that has left or has a successor, or returns nil.
-func (w *World) whyDeployedElsewhere(j *JobRecord) *reason.Reason {
+func (w *World) whyDeployedElsewhere(j *record.Job) *reason.Reason {
 	id := deployedOn(j)
 	if id == "" {
 		return nil

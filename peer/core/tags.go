@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // Names of tags. They are short since all tags share 512 bytes with their values.
@@ -75,7 +76,7 @@ func (c *Core) Tags() map[string]string {
 		tagName: c.cfg.Name, tagVersion: c.cfg.Version, tagState: c.state(),
 		tagDrivers: strings.Join(drivers, ","), tagAllow: strings.Join(c.cfg.Allow, ","), tagCapacity: encodeResources(c.cfg.Capacity),
 		tagFree: encodeResources(ledger.Free()), tagTasks: strconv.Itoa(tasks), tagZone: c.zone(),
-		tagReads: strconv.Itoa(Format), tagKeeps: "1", tagLost: "", tagDisk: encodeDisk(c.disk.Disk, c.disk.shortage),
+		tagReads: strconv.Itoa(record.Format), tagKeeps: "1", tagLost: "", tagDisk: encodeDisk(c.disk.Disk, c.disk.shortage),
 	}
 	if c.loss != nil {
 		tags[tagLost] = "1"

@@ -10,9 +10,10 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// When the home of volumes has been away for as long as their [Guard] says, the node with the newest copies takes over. It asks
+// When the home of volumes has been away for as long as their [record.Quorum] says, the node with the newest copies takes over. It asks
 // the others with copies how old those are, asks the members for their promises, makes its copies plain volumes, and records that
 // it is the home. Then it is one like any other: once more than half have promised it the volumes, see guard.go, the usual auction
 // starts the tasks there.
@@ -32,7 +33,7 @@ type candidacy struct {
 }
 
 // TakeOver makes this node the home of volumes of which it has copies.
-type TakeOver struct{ load }
+type TakeOver struct{ record.VolumeGroup }
 
 func (a TakeOver) String() string { return "take over " + strings.Join(a.Volumes, ", ") }
 
@@ -43,7 +44,7 @@ func (m *Manager) takeOver(w *World) (out []Action) {
 	}
 	var away []string
 	for name, copies := range m.index.volumes {
-		if m.index.hasCopy(name, m.engine) && w.isAway(usedOf(copies)) {
+		if m.index.hasCopy(name, m.engine) && w.isAway(record.PrimaryOf(copies)) {
 			away = append(away, name)
 		}
 	}
@@ -67,18 +68,18 @@ func (m *Manager) takeOver(w *World) (out []Action) {
 }
 
 // isAway reports whether a home has been away for so long that another node may take over.
-func (w *World) isAway(home *VolumeCopy) bool {
-	return home != nil && home.Guard != nil && !slices.ContainsFunc(w.nodesWith(home), func(id api.NodeID) bool {
-		return w.Node(id).At(w.Now, time.Duration(home.Guard.For)) != Gone
+func (w *World) isAway(home *record.Volume) bool {
+	return home != nil && home.Quorum != nil && !slices.ContainsFunc(w.nodesWith(home), func(id api.NodeID) bool {
+		return w.Node(id).At(w.Now, time.Duration(home.Quorum.LeaseTime)) != Gone
 	})
 }
 
 // canTake reports whether this node has copies of all volumes of a load whose home is away, and whether anybody wants the tasks.
-func (m *Manager) canTake(w *World, l load) bool {
+func (m *Manager) canTake(w *World, l record.VolumeGroup) bool {
 	return len(l.Volumes) > 0 && !slices.ContainsFunc(l.Volumes, func(name string) bool {
-		return !w.isAway(usedOf(m.index.volumes[name])) || !m.index.hasCopy(name, m.engine)
+		return !w.isAway(record.PrimaryOf(m.index.volumes[name])) || !m.index.hasCopy(name, m.engine)
 	}) && m.wishOf(l).count > 0 && len(w.mountsOf(l)) == 0 &&
-		slices.ContainsFunc(l.Slots, func(k SlotKey) bool { return m.index.jobs[k.Job].Wants(k.Slot) })
+		slices.ContainsFunc(l.Slots, func(k record.SlotKey) bool { return m.index.jobs[k.Job].Wants(k.Slot) })
 }
 
 // flowOfTakeOver returns the flow that takes volumes over.
@@ -134,7 +135,7 @@ func (f *volumeFlow) isNewest(a TakeOver, t *candidacy) error {
 	m, find, here := f.m, &FindCopies{Volumes: a.Volumes}, &FindMoment{Volumes: a.Volumes}
 	w := m.host.World(f.now)
 	for _, v := range m.index.volumes[a.Volumes[0]] {
-		if v.Copy && v.Key.Engine != m.engine {
+		if v.Replica && v.Key.Engine != m.engine {
 			find.At = append(find.At, w.firstWith(v))
 		}
 	}
@@ -194,15 +195,15 @@ func (m *Manager) HasRoom(volumes []string, now time.Time) bool {
 
 // agree asks the members to promise volumes to this node. It returns how many of how many have, and fails if these are too few.
 func (f *volumeFlow) agree(a TakeOver) (agreed, of int, err error) {
-	m, w, ask, homes := f.m, f.m.host.World(f.now), &AskMembers{}, []*VolumeCopy{}
+	m, w, ask, homes := f.m, f.m.host.World(f.now), &AskMembers{}, []*record.Volume{}
 	for _, name := range a.Volumes {
-		home := usedOf(m.index.volumes[name])
-		if home == nil || home.Guard == nil {
+		home := record.PrimaryOf(m.index.volumes[name])
+		if home == nil || home.Quorum == nil {
 			return 0, 0, errors.New("somebody has moved it meanwhile")
 		}
 		homes = append(homes, home)
 		ask.Pleas = append(ask.Pleas, Plea{Volume: name, Stamp: home.Stamp, Takes: true})
-		ask.To = append(ask.To, m.others(w, home.Guard)...)
+		ask.To = append(ask.To, m.others(w, home.Quorum)...)
 	}
 	slices.Sort(ask.To)
 	ask.To = slices.Compact(ask.To)
@@ -214,21 +215,21 @@ func (f *volumeFlow) agree(a TakeOver) (agreed, of int, err error) {
 		promised := func(id api.NodeID) bool {
 			return id == m.self && slices.Contains(own, home.Key.Name) || slices.Contains(ask.Promised[id], home.Key.Name)
 		}
-		got, need := m.agreeing(home.Guard, promised)
+		got, need := m.agreeing(home.Quorum, promised)
 		if got < need {
 			return got, need, reason.New(reason.TooFewAgree, got, need, home.Key.Name).Err()
 		}
-		if f.now.Sub(asked) > home.Guard.margin()/2 {
+		if f.now.Sub(asked) > home.Quorum.Margin()/2 {
 			return got, need, errors.New("the members have answered too late")
 		}
-		agreed, of = got, len(home.Guard.Voters)
+		agreed, of = got, len(home.Quorum.Voters)
 	}
 	return agreed, of, nil
 }
 
 // agreeing returns how many of the members that decide have promised a volume to a node that takes over, and how many are needed.
-func (m *Manager) agreeing(g *Guard, promised func(api.NodeID) bool) (got, need int) {
-	for _, voters := range [][]api.NodeID{g.Before, g.Voters} {
+func (m *Manager) agreeing(g *record.Quorum, promised func(api.NodeID) bool) (got, need int) {
+	for _, voters := range [][]api.NodeID{g.OldVoters, g.Voters} {
 		left := slices.DeleteFunc(slices.Clone(voters), m.index.isGone)
 		need = enough(len(voters), len(left), !m.bug.PromotesWithHalf())
 		got = len(slices.DeleteFunc(left, func(id api.NodeID) bool { return !promised(id) }))
@@ -240,20 +241,20 @@ func (m *Manager) agreeing(g *Guard, promised func(api.NodeID) bool) (got, need 
 }
 
 // takenOver returns the records by which this node is the home of volumes whose data are of that moment.
-func (m *Manager) takenOver(a TakeOver, moment time.Time, agreed, of int, now time.Time) (out []*VolumeCopy) {
+func (m *Manager) takenOver(a TakeOver, moment time.Time, agreed, of int, now time.Time) (out []*record.Volume) {
 	w, self := m.host.World(now), api.Node{ID: m.self, Name: m.name}
 	// A volume that no task has used yet follows the others, unless its home is alive: a task may be starting with it there.
 	unmade := slices.DeleteFunc(slices.Clone(a.Unmade), func(name string) bool {
 		home := w.copyOf(name)
 		return home != nil && w.anyOn(home)
 	})
-	out = m.movedUnmade(w, load{Unmade: unmade}, self)
+	out = m.movedUnmade(w, record.VolumeGroup{Unmade: unmade}, self)
 	for _, name := range a.Volumes {
-		home, own := usedOf(m.index.volumes[name]), m.index.volume(VolumeKey{name, m.engine})
+		home, own := record.PrimaryOf(m.index.volumes[name]), m.index.volume(record.VolumeKey{Name: name, Engine: m.engine})
 		for _, v := range m.movedToCopy(w, home, own, self, moment, "") {
 			if v.Key == own.Key {
-				v.Guard = &Guard{Voters: home.Guard.Voters, Before: home.Guard.Before, For: home.Guard.For, Taken: true}
-				v.Came.Agreed, v.Came.Of = agreed, of
+				v.Quorum = &record.Quorum{Voters: home.Quorum.Voters, OldVoters: home.Quorum.OldVoters, LeaseTime: home.Quorum.LeaseTime, Unconfirmed: true}
+				v.Failover.Agreed, v.Failover.Of = agreed, of
 			}
 			out = append(out, v)
 		}

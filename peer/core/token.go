@@ -12,30 +12,13 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
-
-// TokenPrefix begins the key of every token for the API in the table. Nodes of the second release pass these records on,
-// and know none of the tokens.
-const TokenPrefix = "t/"
-
-// TokenRecord is a token as the table has it. It is never changed in place.
-type TokenRecord struct {
-	Hash      string    `json:"hash"` // SHA-256 of the token, in hexadecimal
-	Role      api.Role  `json:"role"`
-	Projects  []string  `json:"projects,omitempty"`
-	Allow     []string  `json:"allow,omitempty"`
-	ExpiresAt time.Time `json:"expires_at,omitzero"`
-
-	Name    string       `json:"-"`
-	Stamp   gossip.Stamp `json:"-"` // as with jobs
-	Removed bool         `json:"-"`
-	By      string       `json:"-"` // as with members
-}
 
 // applyToken takes in the record of a token. One that cannot be read replaces the version before, which may allow what
 // the present one does not. The token does not work then.
 func (x *index) applyToken(r gossip.Record) (news bool, err error) {
-	t := &TokenRecord{Name: strings.TrimPrefix(r.Key, TokenPrefix), Stamp: r.Stamp, Removed: r.Removed, By: signerOf(r)}
+	t := &record.Token{Name: strings.TrimPrefix(r.Key, record.TokenPrefix), Stamp: r.Stamp, Removed: r.Removed, By: record.SignerOf(r)}
 	if !api.ValidTokenName(t.Name) {
 		return false, fmt.Errorf("%.80q is not the key of a token", r.Key)
 	}
@@ -52,16 +35,11 @@ func (x *index) applyToken(r gossip.Record) (news bool, err error) {
 	return true, err
 }
 
-// expired reports whether the token does not work any more, although nobody has removed it.
-func (t *TokenRecord) expired(now time.Time) bool {
-	return !t.ExpiresAt.IsZero() && !now.Before(t.ExpiresAt)
-}
-
-// show returns the token as users see it.
-func (t *TokenRecord) show(now time.Time) api.Token {
+// showOfTokenRecord returns the token as users see it.
+func showOfTokenRecord(t *record.Token, now time.Time) api.Token {
 	return api.Token{
 		Name: t.Name, Role: t.Role, Projects: slices.Clone(t.Projects), Allow: slices.Clone(t.Allow),
-		CreatedAt: time.UnixMilli(int64(t.Stamp.Major)).UTC(), ExpiresAt: TimeOrNil(t.ExpiresAt), Expired: t.expired(now),
+		CreatedAt: time.UnixMilli(int64(t.Stamp.Major)).UTC(), ExpiresAt: record.TimeOrNil(t.ExpiresAt), Expired: t.Expired(now),
 	}
 }
 
@@ -70,7 +48,7 @@ func (w *World) Tokens() []api.Token {
 	out := []api.Token{}
 	for _, name := range slices.Sorted(maps.Keys(w.index.tokens)) {
 		if t := w.index.tokens[name]; !t.Removed {
-			out = append(out, t.show(w.Now))
+			out = append(out, showOfTokenRecord(t, w.Now))
 		}
 	}
 	return out
@@ -80,8 +58,8 @@ func (w *World) Tokens() []api.Token {
 func (c *Core) TokenOf(hash [32]byte, now time.Time) (api.Token, bool) {
 	text := hex.EncodeToString(hash[:])
 	for _, t := range c.index.tokens {
-		if t.Hash == text && !t.Removed && !t.expired(now) {
-			return t.show(now), true
+		if t.Hash == text && !t.Removed && !t.Expired(now) {
+			return showOfTokenRecord(t, now), true
 		}
 	}
 	return api.Token{}, false
@@ -96,13 +74,13 @@ func (e *Editor) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (
 		return nil, err
 	}
 	old := e.Index.tokens[r.Name]
-	if old != nil && !old.Removed && !old.expired(now) {
+	if old != nil && !old.Removed && !old.Expired(now) {
 		return nil, api.Errorf(api.TokenExists, "there is a token %s", r.Name).WithHint(reason.TryOtherToken, r.Name)
 	}
 	if count := len(e.World(now).Tokens()); count >= api.MaxTokens {
 		return nil, api.Errorf(api.TableFull, "there are %d tokens already (at most %d)", count, api.MaxTokens).WithHint(reason.TryFewTokens)
 	}
-	t := &TokenRecord{Name: r.Name, Hash: hex.EncodeToString(hash[:]), Role: r.Role, Projects: r.Projects, Allow: r.Allow}
+	t := &record.Token{Name: r.Name, Hash: hex.EncodeToString(hash[:]), Role: r.Role, Projects: r.Projects, Allow: r.Allow}
 	if r.Expires > 0 {
 		t.ExpiresAt = now.Add(time.Duration(r.Expires)).UTC()
 	}
@@ -110,7 +88,7 @@ func (e *Editor) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (
 	if old != nil {
 		t.Stamp.Major = max(t.Stamp.Major, old.Stamp.Major+1)
 	}
-	rec, err := encode(TokenPrefix+t.Name, t, t.Stamp, false, now)
+	rec, err := record.Encode(record.TokenPrefix+t.Name, t, t.Stamp, false, now)
 	return &rec, err
 }
 
@@ -123,6 +101,6 @@ func (e *Editor) RemoveToken(name string, now time.Time) (*gossip.Record, error)
 	if old == nil || old.Removed {
 		return nil, api.Errorf(api.TokenNotFound, "no token is named %.80q", name).WithHint(reason.TryTokens)
 	}
-	r, err := encode(TokenPrefix+name, &TokenRecord{}, e.Writer.Last(old.Stamp), true, now)
+	r, err := record.Encode(record.TokenPrefix+name, &record.Token{}, e.Writer.Last(old.Stamp), true, now)
 	return &r, err
 }

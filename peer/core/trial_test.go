@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -19,8 +20,8 @@ func TestNewCopyAnswersOnPublishedPorts(t *testing.T) {
 		return func(w *localWorld) {
 			w.job.Spec.Ports = []api.Port{{Published: 80, Target: 8080, Mode: api.PortIngress}, {Published: 443, Target: 8443}, {Published: 80, Target: 53, Protocol: "udp"}}
 			a, h := w.running(3, "c3"), w.held("c3", 3, runtime.Running)
-			a.Listens, a.Answered, a.Replaces, a.StartedAt = listens, "80 22", replaces, w.Now.Add(-ran)
-			a.Earlier = &core.Earlier{Epoch: 2, Node: "other", ContainerID: "c2", Hash: "x", Listens: "8080 9000"}
+			a.Listens, a.RequiredPorts, a.Replaces, a.StartedAt = listens, "80 22", replaces, w.Now.Add(-ran)
+			a.Earlier = &record.Earlier{Epoch: 2, Node: "other", ContainerID: "c2", Hash: "x", Listens: "8080 9000"}
 			if replaces == "" {
 				a.Earlier.Hash = a.Hash
 			}
@@ -53,25 +54,25 @@ func TestAcceptNotesPublishedPorts(t *testing.T) {
 		return api.Port{Published: published, Target: target, Protocol: protocol, Mode: api.PortIngress}
 	}
 	for name, tt := range map[string]struct {
-		before func(*core.Assignment) // how the copy runs before it
+		before func(*record.Assignment) // how the copy runs before it
 		update func(*api.Job)
 		want   string
 		trial  bool // the new copy is on trial
 	}{
 		"it answers on one of them": {nil, nil, "80", true},
-		"it answers on both":        {func(a *core.Assignment) { a.Listens = "8080 8443" }, nil, "80 443", true},
-		"it answers nowhere":        {func(a *core.Assignment) { a.Listens = "22" }, nil, "", false},
-		"it has not proved itself":  {func(a *core.Assignment) { a.Listens, a.Replaces, a.Answered = "", "older", "443" }, nil, "443", true},
-		"it has failed":             {func(a *core.Assignment) { a.State, a.Replaces, a.Answered = api.Failed, "older", "443" }, nil, "443", true},
+		"it answers on both":        {func(a *record.Assignment) { a.Listens = "8080 8443" }, nil, "80 443", true},
+		"it answers nowhere":        {func(a *record.Assignment) { a.Listens = "22" }, nil, "", false},
+		"it has not proved itself":  {func(a *record.Assignment) { a.Listens, a.Replaces, a.RequiredPorts = "", "older", "443" }, nil, "443", true},
+		"it has failed":             {func(a *record.Assignment) { a.State, a.Replaces, a.RequiredPorts = api.Failed, "older", "443" }, nil, "443", true},
 		"the ports lead elsewhere":  {nil, func(j *api.Job) { j.Ports[0].Target = 9090 }, "80", true},
-		"the old copy stops first":  {func(a *core.Assignment) { a.State, a.Answered = api.Stopped, "80" }, func(j *api.Job) { j.Update.Order = api.StopFirst }, "", false},
+		"the old copy stops first":  {func(a *record.Assignment) { a.State, a.RequiredPorts = api.Stopped, "80" }, func(j *api.Job) { j.Update.Order = api.StopFirst }, "", false},
 	} {
 		s := newServices(t)
 		j := s.job("site", "", func(j *api.Job) {
 			j.Ports = []api.Port{port(80, 8080, "tcp"), port(443, 8443, "tcp")}
 			j.Update.Monitor = new(api.Duration)
 		})
-		s.runs(j, "b", func(a *core.Assignment) {
+		s.runs(j, "b", func(a *record.Assignment) {
 			if a.Listens = "8080"; tt.before != nil {
 				tt.before(a)
 			}
@@ -85,8 +86,8 @@ func TestAcceptNotesPublishedPorts(t *testing.T) {
 		if accepted, refusals := s.core.Accept("b", award, r, nil, s.now); len(accepted) != 1 {
 			t.Fatalf("%s: the node refuses the slot: %+v", name, refusals)
 		}
-		if a := s.core.Slot(j.Slot(0)); a.Answered != tt.want || (a.Replaces != "") != tt.trial {
-			t.Errorf("%s: the ports to answer are %q, and it replaces %q; want %q, and a trial: %v", name, a.Answered, a.Replaces, tt.want, tt.trial)
+		if a := s.core.Slot(j.Slot(0)); a.RequiredPorts != tt.want || (a.Replaces != "") != tt.trial {
+			t.Errorf("%s: the ports to answer are %q, and it replaces %q; want %q, and a trial: %v", name, a.RequiredPorts, a.Replaces, tt.want, tt.trial)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // Turn looks at the cluster once. It returns what it sees, and what this node should do. The
@@ -28,7 +29,7 @@ func (c *Core) Turn(now time.Time) (*World, []Action) {
 	c.volumes.takeBack(w)
 	c.forgetHomes(w)
 	c.forgetRuns(w)
-	w.Jobs = slices.DeleteFunc(c.index.sortedJobs(), func(j *JobRecord) bool { return !c.index.canRead(j.Spec.Name) }) // nodes that can read the others plan for them
+	w.Jobs = slices.DeleteFunc(c.index.sortedJobs(), func(j *record.Job) bool { return !c.index.canRead(j.Spec.Name) }) // nodes that can read the others plan for them
 	c.noteRoom(w)
 	c.volumes.keepGuards(w)
 	c.noteLeaving(w)
@@ -96,8 +97,8 @@ func (c *Core) local(w *World) *Local {
 	nodes := w.Nodes
 	ledger, _ := c.Ledger()
 	l := &Local{
-		Self: c.cfg.ID, Name: c.cfg.Name, MissingDisk: c.awaitedDisk, MayWrite: func(k SlotKey, runs bool) bool { return c.volumes.mayWrite(w, k, runs) }, NewDisks: c.newDisks, Boot: c.cfg.Boot, Started: c.cfg.Started, Now: w.Now, Jobs: c.index.jobs, Slots: maps.Clone(c.index.mine), Displaced: c.index.displaced, Homes: c.index.home, Volumes: c.index.copiesOf,
-		Containers: c.listing.Held, Unlisted: c.listing.Unlisted, Busy: map[SlotKey]bool{}, Again: map[SlotKey]Again{}, StopAsked: map[string]time.Time{}, Changed: c.index.changedAt,
+		Self: c.cfg.ID, Name: c.cfg.Name, MissingDisk: c.awaitedDisk, MayWrite: func(k record.SlotKey, runs bool) bool { return c.volumes.mayWrite(w, k, runs) }, NewDisks: c.newDisks, Boot: c.cfg.Boot, Started: c.cfg.Started, Now: w.Now, Jobs: c.index.jobs, Slots: maps.Clone(c.index.mine), Displaced: c.index.displaced, Homes: c.index.home, Volumes: c.index.copiesOf,
+		Containers: c.listing.Held, Unlisted: c.listing.Unlisted, Busy: map[record.SlotKey]bool{}, Again: map[record.SlotKey]Again{}, StopAsked: map[string]time.Time{}, Changed: c.index.changedAt,
 		Trusted:      func(id api.NodeID) bool { n := nodes[id]; return n != nil && n.trusted(w.Now) },
 		LivesKnown:   c.livesKnown(w),
 		EarlierRun:   func(job string, life int64) bool { return c.index.isRun(job, life, w.Now) },

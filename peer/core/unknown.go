@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // An engine can stop or hang while the agent of its node lives. Its containers may go on, as with Docker's
@@ -17,8 +18,8 @@ import (
 
 // whyUnknown says why nobody knows how an attempt stands, or returns nil: its engine does not answer, or its node
 // does not keep its record up to date.
-func (w *World) whyUnknown(j *JobRecord, a *Assignment) *reason.Reason {
-	if a == nil || a.State.Final() || a.State == awarded {
+func (w *World) whyUnknown(j *record.Job, a *record.Assignment) *reason.Reason {
+	if a == nil || a.State.Final() || a.State == record.Awarded {
 		return nil
 	}
 	return cmp.Or(w.whyEngineSilent(j, a), w.whyOwnerSilent(j, a))
@@ -26,7 +27,7 @@ func (w *World) whyUnknown(j *JobRecord, a *Assignment) *reason.Reason {
 
 // whyOwnerSilent says that the node of a wanted task is away, but does not count as dead yet, or that it is back and
 // has yet to look at its containers. Its machine may have been switched off since it wrote the record.
-func (w *World) whyOwnerSilent(j *JobRecord, a *Assignment) *reason.Reason {
+func (w *World) whyOwnerSilent(j *record.Job, a *record.Assignment) *reason.Reason {
 	switch n := w.Node(a.Owner()); {
 	case n.Alive && n.State != StateStarting, !w.Wants(j, a.Key.Slot), w.TaskState(j, a.Key) == api.Lost:
 		return nil
@@ -38,7 +39,7 @@ func (w *World) whyOwnerSilent(j *JobRecord, a *Assignment) *reason.Reason {
 }
 
 // whyEngineSilent says that the engine which has an attempt does not answer, or returns nil.
-func (w *World) whyEngineSilent(j *JobRecord, a *Assignment) *reason.Reason {
+func (w *World) whyEngineSilent(j *record.Job, a *record.Assignment) *reason.Reason {
 	n := w.Node(a.Owner())
 	if len(n.Lost) == 0 {
 		return nil

@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // Limits of what a node remembers of earlier versions of jobs.
@@ -29,21 +29,21 @@ type versions struct {
 }
 
 type version struct {
-	*JobRecord
+	*record.Job
 	void bool // it lost to a write made at the same time
 	gone bool // its job was removed after it
 	size int
 }
 
 // add remembers that won took the place of old.
-func (v *versions) add(old, won *JobRecord) {
-	if old == nil || old.Removed || won.written() == old.written() { // no user wrote anything
+func (v *versions) add(old, won *record.Job) {
+	if old == nil || old.Removed || won.UserStamp() == old.UserStamp() { // no user wrote anything
 		return
 	}
 	slim := *old
-	slim.Previous, slim.Keys = nil, signatures(old.Keys)
-	v.append(version{JobRecord: &slim, void: Conflicting(old, won)})
-	if won.Removed || won.Life() != old.Life() && !won.follows(old) {
+	slim.Previous, slim.Keys = nil, record.Signatures(old.Keys)
+	v.append(version{Job: &slim, void: record.Conflicting(old, won)})
+	if won.Removed || won.Incarnation() != old.Incarnation() && !won.Follows(old) {
 		name := old.Spec.Name
 		all := slices.Clone(v.of[name])
 		for i := range all {
@@ -81,53 +81,18 @@ func (v *versions) drop(i int) {
 	}
 }
 
-// Conflicting reports whether won was written without knowing of lost, on the other side of a
-// partition or at the same moment. Then lost is void. If one request was carried out twice, as by a
-// retry on another node, that is no conflict.
-func Conflicting(lost, won *JobRecord) bool {
-	switch {
-	case lost == nil || lost.Removed:
-		return false
-	case won.Timer.Follows != (gossip.Stamp{}):
-		return won.overrules(lost)
-	case len(lost.Keys) > 0 && won.hasKey(lost.Keys[len(lost.Keys)-1]):
-		return false
-	case lost.Life() == won.Life():
-		return lost.Version() == won.Version() && !won.Removed
-	}
-	return lost.Life() < won.Life() && !won.follows(lost)
-}
-
-// follows reports whether j was made from old, or from a later version.
-func (j *JobRecord) follows(old *JobRecord) bool {
-	if j.Timer.Follows != (gossip.Stamp{}) {
-		return !j.overrules(old)
-	}
-	if j.Lifecycle().Scheduled && old.Lifecycle().Scheduled && j.Version() > old.Version() {
-		return true // each run of a job with a schedule is a new life, but its version numbers continue
-	}
-	prev := j.Previous
-	if prev == nil {
-		return false
-	}
-	if life := prev.CreatedAt.UnixMilli(); life != old.Life() {
-		return life > old.Life()
-	}
-	return prev.Generation > old.Version() || prev.ETag == old.ETag
-}
-
 // versionsOf lists the known versions of a job that exists, newest first.
-func (w *World) versionsOf(cur *JobRecord) []version {
-	all := []version{{JobRecord: cur}}
+func (w *World) versionsOf(cur *record.Job) []version {
+	all := []version{{Job: cur}}
 	for _, v := range w.index.versions.of[cur.Spec.Name] {
 		if v.ETag != cur.ETag {
 			all = append(all, v)
 		}
 	}
 	if prev := cur.Previous; prev != nil && !slices.ContainsFunc(all, func(v version) bool { return v.ETag == prev.ETag }) {
-		old := &JobRecord{Spec: prev.Spec(), UpdatedAt: prev.UpdatedAt, ETag: prev.ETag, Hash: prev.Template}
+		old := &record.Job{Spec: prev.Spec(), UpdatedAt: prev.UpdatedAt, ETag: prev.ETag, Hash: prev.Template}
 		old.Stamp.Major, old.Stamp.Minor = uint64(prev.CreatedAt.UnixMilli()), prev.Generation
-		all = append(all, version{JobRecord: old})
+		all = append(all, version{Job: old})
 	}
 	slices.SortStableFunc(all, func(a, b version) int { return b.Stamp.Compare(a.Stamp) })
 	return all
@@ -135,7 +100,7 @@ func (w *World) versionsOf(cur *JobRecord) []version {
 
 // specBy returns the specification of the tasks of j with that template hash, or the present one if
 // none with that hash is known.
-func (w *World) specBy(j *JobRecord, hash string) api.Job {
+func (w *World) specBy(j *record.Job, hash string) api.Job {
 	if !j.Removed {
 		for _, v := range w.versionsOf(j) {
 			if v.Hash == hash {
@@ -147,7 +112,7 @@ func (w *World) specBy(j *JobRecord, hash string) api.Job {
 }
 
 // History lists the versions of a job, newest first.
-func (w *World) History(j *JobRecord) []api.Generation {
+func (w *World) History(j *record.Job) []api.Generation {
 	all := w.versionsOf(j)
 	out := make([]api.Generation, 0, len(all))
 	for i, v := range all {
@@ -157,20 +122,20 @@ func (w *World) History(j *JobRecord) []api.Generation {
 			State: "replaced", Changed: []string{},
 		}
 		switch back := backFrom(all[:i], v); {
-		case v.JobRecord == j:
+		case v.Job == j:
 			g.State = "current"
 		case v.void:
 			g.State = "void"
 		case back != nil:
 			g.State, g.Reason = "failed", back.Why
 		}
-		g.Writer = WriterID(v.Stamp)
+		g.Writer = record.WriterID(v.Stamp)
 		g.WriterName, g.Token = w.NameOf(g.Writer), v.Token()
-		if v.Back != nil {
-			g.Reason = fmt.Sprintf("generation %d failed: %s", v.Back.From, v.Back.Why)
+		if v.Rollback != nil {
+			g.Reason = fmt.Sprintf("generation %d failed: %s", v.Rollback.From, v.Rollback.Why)
 		}
 		if i+1 < len(all) {
-			g.Changed = changed(all[i+1].JobRecord, v.JobRecord)
+			g.Changed = changed(all[i+1].Job, v.Job)
 		}
 		out = append(out, g)
 	}
@@ -178,17 +143,17 @@ func (w *World) History(j *JobRecord) []api.Generation {
 }
 
 // backFrom returns why the job went back from v, if one of the newer versions says so, or nil.
-func backFrom(newer []version, v version) *Back {
+func backFrom(newer []version, v version) *record.Rollback {
 	for _, n := range newer {
-		if n.Back != nil && n.Back.From == v.Version() && n.Life() == v.Life() {
-			return n.Back
+		if n.Rollback != nil && n.Rollback.From == v.Version() && n.Incarnation() == v.Incarnation() {
+			return n.Rollback
 		}
 	}
 	return nil
 }
 
 // changed names what differs between two versions.
-func changed(a, b *JobRecord) []string {
+func changed(a, b *record.Job) []string {
 	out := a.Spec.Differs(b.Spec)
 	if a.Stopped != b.Stopped {
 		out = append(out, "stopped")
@@ -200,7 +165,7 @@ func changed(a, b *JobRecord) []string {
 }
 
 // Generation returns the version of a job with that ETag or number, or nil if it is not known.
-func (w *World) Generation(j *JobRecord, which string) *api.Job {
+func (w *World) Generation(j *record.Job, which string) *api.Job {
 	for _, v := range w.versionsOf(j) {
 		if which == v.ETag || which == strconv.FormatUint(v.Version(), 10) && !v.void {
 			return v.AsRead()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // changesVolume fails if spec asks for a volume that exists, but with another driver or other options. No
@@ -51,7 +52,7 @@ func (e *Editor) unlikeCopies(v api.Volume, was *api.Volume, name string) string
 		if has.Driver == "" && was != nil {
 			made = *was
 		}
-		if unlike := v.Unlike(made); unlike != "" && !has.Empty && has.Chosen != givenUp && (has.Driver != "" || was != nil) {
+		if unlike := v.Unlike(made); unlike != "" && !has.MayBeEmpty && has.Priority != record.GivenUp && (has.Driver != "" || was != nil) {
 			return unlike
 		}
 	}
@@ -59,16 +60,16 @@ func (e *Editor) unlikeCopies(v api.Volume, was *api.Volume, name string) string
 }
 
 // removedBefore lists the removed volumes that this node knows and that the tasks of next, which follows old, must not
-// find again, by VolumeCopy.Made. A job that has mounted a volume all along goes on with its data.
-func (e *Editor) removedBefore(old, next *JobRecord) (made []int64) {
+// find again, by Volume.Made. A job that has mounted a volume all along goes on with its data.
+func (e *Editor) removedBefore(old, next *record.Job) (made []int64) {
 	if next.Removed || !slices.ContainsFunc(next.Spec.Volumes, api.Volume.Named) {
 		return nil
 	}
 	for k, v := range e.Index.copies {
 		switch {
-		case !v.Removed || v.Made == 0 || v.Unused || !next.Spec.Mounts(k.Name):
-		case old == nil || old.Removed || !old.Spec.Mounts(k.Name) || slices.Contains(old.Without, v.Made):
-			made = append(made, v.Made)
+		case !v.Removed || v.Incarnation == 0 || v.Unused || !next.Spec.Mounts(k.Name):
+		case old == nil || old.Removed || !old.Spec.Mounts(k.Name) || slices.Contains(old.RemovedVolumes, v.Incarnation):
+			made = append(made, v.Incarnation)
 		}
 	}
 	slices.Sort(made)

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // cifs is a volume on a file server.
@@ -80,7 +81,7 @@ func TestADriverOfTheNodeHoldsItsTask(t *testing.T) {
 	v.job = *r
 	v.take(*r, gossip.Record{Key: "v/data/" + ownEngine, Value: []byte(`{"node":"a","name":"a","shared":true,"made":7}`), Stamp: gossip.Stamp{Major: 5, Minor: 1, Writer: "a.b0"}},
 		gossip.Record{Key: "v/data/engineOfB", Value: []byte(`{"node":"b","name":"b","shared":true,"made":9}`), Stamp: gossip.Stamp{Major: 9, Minor: 1, Writer: "b.b2"}})
-	a := &core.Assignment{State: api.Running, Hash: v.Job("db").Hash, Key: v.slot, Stamp: gossip.Stamp{Major: 1, Mid: "b", Minor: 1, Writer: "b.b2"}}
+	a := &record.Assignment{State: api.Running, Hash: v.Job("db").Hash, Key: v.slot, Stamp: gossip.Stamp{Major: 1, Mid: "b", Minor: 1, Writer: "b.b2"}}
 	ran, err := a.Record(v.now)
 	if err != nil {
 		t.Fatal(err)

@@ -1,6 +1,9 @@
 package core
 
-import "github.com/exitae337/orchestergo/api"
+import (
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
 
 // CreateVolume returns a flow by which this node makes a named volume before a task needs it, or takes one that its engine
 // has already. From then on, tasks that mount it run here. If another node has one of that name, the flow fails with an
@@ -11,11 +14,11 @@ func (c *Core) CreateVolume(driver string, v api.Volume, project string, done fu
 
 func (f *nodeFlow) createVolume(driver string, v api.Volume, project string) error {
 	spec := &api.Job{Volumes: []api.Volume{v}, Replicas: 1, Labels: map[string]string{api.LabelProject: project}}
-	err := f.makeVolumes(driver, SlotKey{}, func() ([]ToMake, error) { return f.core.volumesFor(spec, 0, f.now) })
+	err := f.makeVolumes(driver, record.SlotKey{}, func() ([]ToMake, error) { return f.core.volumesFor(spec, 0, f.now) })
 	if err != nil {
 		return err
 	}
-	made := f.core.index.volume(VolumeKey{v.Source, f.core.engine})
+	made := f.core.index.volume(record.VolumeKey{Name: v.Source, Engine: f.core.engine})
 	if made == nil || !made.Unused {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -48,7 +49,7 @@ func TestCreateVolume(t *testing.T) {
 
 func TestCreateVolumeElsewhere(t *testing.T) {
 	v := newVault(t)
-	other := core.VolumeKey{Name: "data", Engine: "engineOfB"}
+	other := record.VolumeKey{Name: "data", Engine: "engineOfB"}
 	v.take(gossip.Record{Key: other.Record(), Value: []byte(`{"node":"b","name":"b","driver":"local"}`), Stamp: gossip.Stamp{Major: 5, Minor: 1, Writer: "b"}, Time: v.now.UnixMilli()})
 	if err := v.create(t); !errors.As(err, new(core.ElsewhereError)) {
 		t.Errorf("with a volume of that name on another node: %v", err)

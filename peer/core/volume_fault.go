@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // A node can fail at something about a volume while its tasks and copies go on: it cannot note what the copies have, or cannot make a
@@ -13,7 +14,7 @@ import (
 
 // NoteFault notes what this node keeps failing to do with a volume. An empty text says that it has succeeded.
 func (m *Manager) NoteFault(volume, text string, now time.Time) {
-	own := m.index.volume(VolumeKey{volume, m.engine})
+	own := m.index.volume(record.VolumeKey{Name: volume, Engine: m.engine})
 	if text = reason.Cut(text, maxCarried); own == nil || own.Removed || own.Fault == text {
 		return
 	}
@@ -22,12 +23,12 @@ func (m *Manager) NoteFault(volume, text string, now time.Time) {
 	}
 	next := *own
 	next.Fault, next.Stamp = text, m.writer.Next(own.Stamp)
-	m.host.Put(next.record, now)
+	m.host.Put(next.Record, now)
 }
 
 // faultOf returns what the node of a volume keeps failing to do with it, as long as it tries, or "".
-func (w *World) faultOf(v *VolumeCopy) string {
-	if v.Fault == "" || !w.Node(w.firstWith(v)).Up() || !v.Ahead && v != w.copyOf(v.Key.Name) {
+func (w *World) faultOf(v *record.Volume) string {
+	if v.Fault == "" || !w.Node(w.firstWith(v)).Up() || !v.AwaitsDemotion && v != w.copyOf(v.Key.Name) {
 		return ""
 	}
 	if !slices.ContainsFunc(w.index.jobsWith(v.Key.Name), func(job string) bool { return w.index.jobs[job].Spec.Copies > 0 }) {
@@ -37,11 +38,11 @@ func (w *World) faultOf(v *VolumeCopy) string {
 }
 
 // whyFaulty returns the first fault that a node has with a volume of slot k of j, or nil.
-func (w *World) whyFaulty(j *JobRecord, k SlotKey) *reason.Reason {
+func (w *World) whyFaulty(j *record.Job, k record.SlotKey) *reason.Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		for _, v := range w.index.volumes[name] {
 			if fault := w.faultOf(v); fault != "" {
-				return reason.New(reason.VolumeFault, name, cmp.Or(v.Name, v.Node.Short()), fault)
+				return reason.New(reason.VolumeFault, name, cmp.Or(v.NodeName, v.Node.Short()), fault)
 			}
 		}
 	}

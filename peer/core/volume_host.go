@@ -6,6 +6,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // Volumes returns the part of the core that decides about named volumes. It shares the core's lock, and its writes go to
@@ -15,14 +16,14 @@ func (c *Core) Volumes() *Manager { return c.volumes }
 // volumeHost is the core as its volume manager sees it. It is a type of its own, so that Core need not export these methods.
 type volumeHost struct{ c *Core }
 
-func (h volumeHost) World(now time.Time) *World     { return h.c.world(now) }
-func (h volumeHost) Listing() Listing               { return h.c.listing }
-func (h volumeHost) DiskFull() bool                 { return h.c.DiskFull() }
-func (h volumeHost) MissingDisk(k SlotKey) string   { return h.c.missingDisk(k) }
-func (h volumeHost) Report(r Report, now time.Time) { h.c.report(r, now) }
-func (h volumeHost) Busy(k SlotKey) bool            { return h.c.worksOn(k) }
-func (h volumeHost) BeginWork(k SlotKey)            { h.c.beginWork(k) }
-func (h volumeHost) EndWork(k SlotKey)              { h.c.endWork(k) }
+func (h volumeHost) World(now time.Time) *World          { return h.c.world(now) }
+func (h volumeHost) Listing() Listing                    { return h.c.listing }
+func (h volumeHost) DiskFull() bool                      { return h.c.DiskFull() }
+func (h volumeHost) MissingDisk(k record.SlotKey) string { return h.c.missingDisk(k) }
+func (h volumeHost) Report(r Report, now time.Time)      { h.c.report(r, now) }
+func (h volumeHost) Busy(k record.SlotKey) bool          { return h.c.worksOn(k) }
+func (h volumeHost) BeginWork(k record.SlotKey)          { h.c.beginWork(k) }
+func (h volumeHost) EndWork(k record.SlotKey)            { h.c.endWork(k) }
 
 func (h volumeHost) NoteStopAsked(container string, now time.Time) { h.c.noteStopAsked(container, now) }
 
@@ -39,7 +40,7 @@ func (h volumeHost) Put(encode func(time.Time) (gossip.Record, error), now time.
 	h.c.put(encode, now)
 }
 
-func (h volumeHost) UpdateSlot(k SlotKey, epoch uint64, now time.Time, change func(*Assignment)) {
+func (h volumeHost) UpdateSlot(k record.SlotKey, epoch uint64, now time.Time, change func(*record.Assignment)) {
 	h.c.update(k, epoch, now, change)
 }
 
@@ -47,6 +48,6 @@ func (h volumeHost) NewFlow(body func(*Flow)) *Flow {
 	return h.c.flow(func(f *nodeFlow) { body(f.Flow) }).Flow
 }
 
-func (h volumeHost) DryLot(j *JobRecord, slot int, reason string, now time.Time, may func(*Node) bool) (bidding.Lot, bool) {
+func (h volumeHost) DryLot(j *record.Job, slot int, reason string, now time.Time, may func(*Node) bool) (bidding.Lot, bool) {
 	return h.c.dryLot(j, slot, reason, now, may)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -31,7 +32,7 @@ func (w *World) VolumeCopies(name string) ([]api.VolumeCopy, error) {
 	return out, nil
 }
 
-func (w *World) showVolume(v *VolumeCopy, jobs []string) api.VolumeCopy {
+func (w *World) showVolume(v *record.Volume, jobs []string) api.VolumeCopy {
 	nodes, used := w.nodesWith(v), w.copyOf(v.Key.Name)
 	n := w.Node(nodes[0])
 	if i := slices.IndexFunc(nodes, func(id api.NodeID) bool { return w.Node(id).Up() }); i >= 0 {
@@ -39,22 +40,22 @@ func (w *World) showVolume(v *VolumeCopy, jobs []string) api.VolumeCopy {
 	}
 	out := api.VolumeCopy{
 		Name: v.Key.Name, Node: n.ID, NodeName: w.NameOf(n.ID), Engine: v.Key.Engine, CreatedAt: time.UnixMilli(int64(v.Stamp.Major)).UTC(),
-		Used: v == used || v.Shared || w.index.onEachNode(v.Key.Name), Shared: v.Shared, Adopted: v.Made == 0, Jobs: jobs, Copy: v.Copy,
+		Used: v == used || v.Shared || w.index.onEachNode(v.Key.Name), Shared: v.Shared, Adopted: v.Incarnation == 0, Jobs: jobs, Copy: v.Replica,
 	}
 	if !n.Member && n.Name == "" {
-		out.NodeName = cmp.Or(v.Name, out.NodeName)
+		out.NodeName = cmp.Or(v.NodeName, out.NodeName)
 	}
 	switch {
-	case v.Copy && n.Up():
+	case v.Replica && n.Up():
 	case v.Aside != nil && len(jobs) == 0 && n.Up():
 		out.Reason = v.WhyAside(v.Aside.Filled).String()
 	case n.Up() && !v.Shared && w.index.isScratch(v.Key.Name, jobs):
 		out.Reason = reason.New(reason.OnlyScratch).String()
-	case v.Chosen == givenUp && !v.Copy:
+	case v.Priority == record.GivenUp && !v.Replica:
 		out.Reason = "given up: tasks start without it"
-	case used != nil && !out.Used && !v.Copy:
-		out.Reason = fmt.Sprintf("tasks use the copy on %s", cmp.Or(used.Name, used.Node.Short()))
-		if used.Name == out.NodeName {
+	case used != nil && !out.Used && !v.Replica:
+		out.Reason = fmt.Sprintf("tasks use the copy on %s", cmp.Or(used.NodeName, used.Node.Short()))
+		if used.NodeName == out.NodeName {
 			out.Reason += fmt.Sprintf("; this one is of %s, another node of that name", out.Node.Short())
 		}
 	case v.Shared || n.Up():
@@ -91,8 +92,8 @@ func (w *World) notCopied(name string) string {
 			continue
 		}
 		for k, a := range x.slots[job] {
-			if a.NotCopied != "" && used != nil && slices.Contains(w.nodesWith(used), a.Owner()) && slices.Contains(x.jobs[job].Spec.BindingVolumes(k.Slot), name) {
-				return a.NotCopied
+			if a.ReplicationError != "" && used != nil && slices.Contains(w.nodesWith(used), a.Owner()) && slices.Contains(x.jobs[job].Spec.BindingVolumes(k.Slot), name) {
+				return a.ReplicationError
 			}
 		}
 	}
@@ -121,12 +122,12 @@ func (x *index) jobsWith(name string) (out []string) {
 // ShowTaskVolume returns an unnamed volume of a task of this node as users see it. It is used as long as the next attempt
 // would find it.
 func (w *World) ShowTaskVolume(v runtime.TaskVolume) api.VolumeCopy {
-	k := SlotKey{Job: v.Job, Life: v.Life, Slot: v.Slot}
+	k := record.SlotKey{Job: v.Job, Incarnation: v.Life, Slot: v.Slot}
 	out := api.VolumeCopy{Name: v.Name, Node: w.Self, NodeName: w.name, Engine: w.engine, CreatedAt: v.Made.UTC(), Jobs: []string{}, Path: v.Path}
 	out.Reason = fmt.Sprintf("%s of %s", v.Path, k)
 	j, a := w.index.jobs[v.Job], w.index.slot(k)
 	switch {
-	case j == nil || j.Removed || j.Life() != v.Life:
+	case j == nil || j.Removed || j.Incarnation() != v.Life:
 		out.Reason += ", whose job was removed"
 		return out
 	case v.Running || a != nil && a.Owner() == w.Self && a.Since == v.Since:

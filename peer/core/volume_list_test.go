@@ -34,7 +34,7 @@ func TestHomeFollowsADirectoryThatHasMoved(t *testing.T) {
 	c.take(gossip.Record{Key: "h/db/0", Value: []byte(value), Stamp: gossip.Stamp{Major: 5, Minor: 1, Writer: "b"}, Time: c.now.UnixMilli()})
 	j := c.Job("db")
 	c.SetContainers([]core.Held{{Driver: "fake", Container: runtime.Container{
-		ID: "x", State: runtime.Running, StartedAt: c.now, Labels: runtime.Labels{Cluster: "c", Job: "db", Life: j.Life(), Epoch: 1, Node: nodeID("n1"), TemplateHash: j.Hash},
+		ID: "x", State: runtime.Running, StartedAt: c.now, Labels: runtime.Labels{Cluster: "c", Job: "db", Life: j.Incarnation(), Epoch: 1, Node: nodeID("n1"), TemplateHash: j.Hash},
 	}}}, nil, c.now)
 	for range 3 {
 		c.now = c.now.Add(10 * time.Second)
@@ -45,7 +45,7 @@ func TestHomeFollowsADirectoryThatHasMoved(t *testing.T) {
 		}
 		c.take(c.Outbox()...)
 	}
-	if h := c.World(c.now).Homes(j.Slot(0).Home()); h.Node != nodeID("n1") || strings.Join(h.Sources, " ") != "/srv/data" {
+	if h := c.World(c.now).Homes(j.Slot(0).Pin()); h.Node != nodeID("n1") || strings.Join(h.Sources, " ") != "/srv/data" {
 		t.Errorf("the home is %+v, want n1 with /srv/data", h)
 	}
 }

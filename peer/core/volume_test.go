@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -21,7 +22,7 @@ type vault struct {
 	*core.Core
 	table *gossip.Table
 	job   gossip.Record
-	slot  core.SlotKey
+	slot  record.SlotKey
 	now   time.Time
 }
 
@@ -221,7 +222,7 @@ func TestPlanOfNewVolumes(t *testing.T) {
 	} {
 		w := newPlanWorld()
 		w.job.Spec.Volumes = []api.Volume{{Type: "volume", Source: tt.volume, Target: "/data"}}
-		w.Volumes = func(string) []*core.VolumeCopy { return nil }
+		w.Volumes = func(string) []*record.Volume { return nil }
 		w.slot(0).State = tt.state
 		w.changed[w.job.Slot(0)] = w.Now.Add(-time.Minute)
 		delete(w.slots, w.job.Slot(1))
@@ -236,7 +237,7 @@ func TestPlanOfNewVolumes(t *testing.T) {
 func TestVolumesMove(t *testing.T) {
 	const other = "12D3KooWGXg32yrRxeESAyTxra3m9UgfqwbCn8ue9r2tieto12wW"
 	v := newVault(t)
-	v.take(gossip.Record{Key: core.MemberKey(other), Value: []byte(`{"name":"n2","engine":"engineOfB"}`), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "b.b2"}})
+	v.take(gossip.Record{Key: record.MemberKey(other), Value: []byte(`{"name":"n2","engine":"engineOfB"}`), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "b.b2"}})
 	v.award(1)
 	v.make(t, 1)
 	recs, err := v.Volumes().Move(v.slot, api.Node{ID: other, Name: "n2"}, v.now)
@@ -273,7 +274,7 @@ func TestOldCopiesAreNamed(t *testing.T) {
 			v.take(*r)
 			v.job = *r
 		}
-		v.take(gossip.Record{Key: core.MemberKey(second), Value: []byte(`{"name":"n2","engine":"engineOfB"}`), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "b.b2"}})
+		v.take(gossip.Record{Key: record.MemberKey(second), Value: []byte(`{"name":"n2","engine":"engineOfB"}`), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "b.b2"}})
 		v.award(1)
 		v.make(t, 1)
 		if tt.volume.Type == "bind" {

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -57,10 +58,10 @@ func (c *Core) Runs(id api.TaskID) *Held {
 func (c *Core) SetAddresses(own []netip.Addr) { c.addresses = own }
 
 // worksOn reports whether the containers of a slot are being worked on.
-func (c *Core) worksOn(k SlotKey) bool { return c.slots[k] != nil && c.slots[k].work != nil }
+func (c *Core) worksOn(k record.SlotKey) bool { return c.slots[k] != nil && c.slots[k].work != nil }
 
 // beginWork marks the containers of a slot as being worked on.
-func (c *Core) beginWork(k SlotKey) {
+func (c *Core) beginWork(k record.SlotKey) {
 	m := c.stateOf(k)
 	if m.work == nil {
 		m.work = &work{}
@@ -82,7 +83,7 @@ func (c *Core) noteStart(f *nodeFlow) {
 }
 
 // endWork undoes one beginWork.
-func (c *Core) endWork(k SlotKey) {
+func (c *Core) endWork(k record.SlotKey) {
 	if !c.worksOn(k) {
 		return
 	}
@@ -137,12 +138,12 @@ func (c *Core) specToRun(s Start) (runtime.Spec, time.Duration) {
 	if c.isEarlier(a, s.Epoch) {
 		hash = a.Earlier.Hash
 	}
-	spec := c.withAddresses(*cmp.Or(j.specOf(hash), &j.Spec))
+	spec := c.withAddresses(*cmp.Or(j.SpecOf(hash), &j.Spec))
 	env := map[string]string{}
 	maps.Copy(env, spec.Env)
 	maps.Copy(env, map[string]string{
 		"ORCH_JOB": k.Job, "ORCH_TASK": k.String(), "ORCH_INDEX": strconv.Itoa(k.Slot),
-		"ORCH_LIFE": strconv.FormatInt(k.Life, 10), "ORCH_EPOCH": strconv.FormatUint(s.Epoch, 10), "ORCH_NODE": string(c.cfg.ID),
+		"ORCH_LIFE": strconv.FormatInt(k.Incarnation, 10), "ORCH_EPOCH": strconv.FormatUint(s.Epoch, 10), "ORCH_NODE": string(c.cfg.ID),
 	})
 	image, pull := imageOf(&spec)
 	if a.Prepared && a.Restarts == 0 && hash == a.Hash {
@@ -150,19 +151,19 @@ func (c *Core) specToRun(s Start) (runtime.Spec, time.Duration) {
 	}
 	return runtime.Spec{
 		Labels: runtime.Labels{
-			Cluster: c.cfg.Cluster, Job: k.Job, Life: k.Life, Slot: k.Slot, Epoch: s.Epoch,
+			Cluster: c.cfg.Cluster, Job: k.Job, Life: k.Incarnation, Slot: k.Slot, Epoch: s.Epoch,
 			Node: c.cfg.ID, Boot: c.cfg.Boot, TemplateHash: hash, LockFile: c.cfg.Lock,
 			Resources: spec.Resources, Ports: spec.Ports, StopTimeout: spec.StopTimeout,
 		},
 		Image: image, Pull: pull, Command: spec.Command, Env: env, Limits: spec.Limits,
 		Access: spec.Access().For(k.Slot), Options: spec.ContainerOptions, Check: spec.Healthcheck, Project: spec.Labels[api.LabelProject],
-		Keep: !LifecycleOf(&spec).Batch, Scratch: spec.Scratch, Writes: !LifecycleOf(&spec).Batch && spec.Writes(),
+		Keep: !record.LifecycleOf(&spec).Batch, Scratch: spec.Scratch, Writes: !record.LifecycleOf(&spec).Batch && spec.Writes(),
 		Since: cmp.Or(a.Since, s.Epoch), Again: c.continued(j, a, s), Network: c.networkFor(&spec, k.Slot),
 	}, time.Duration(j.Spec.StartTimeout)
 }
 
 // containerIn returns the id of the container that slot k has of that epoch, or "".
-func (c *Core) containerIn(k SlotKey, epoch uint64) string {
+func (c *Core) containerIn(k record.SlotKey, epoch uint64) string {
 	i := slices.IndexFunc(c.listing.Held, func(h Held) bool { return h.Key() == k && h.Labels.Epoch == epoch })
 	if i < 0 {
 		return ""
@@ -174,15 +175,15 @@ func (c *Core) containerIn(k SlotKey, epoch uint64) string {
 // container to end since, even if that is one that was told so before.
 func (c *Core) noteStarting(s Start, now time.Time) {
 	delete(c.stopAsked, c.containerIn(s.Key, s.Epoch))
-	c.update(s.Key, s.Epoch, now, func(a *Assignment) {
+	c.update(s.Key, s.Epoch, now, func(a *record.Assignment) {
 		if s.Restarts > 0 || a.State == api.Accepted {
-			a.starting(s)
+			starting(a, s)
 		}
 	})
 }
 
 // starting sets a to say that its attempt is being started.
-func (a *Assignment) starting(s Start) {
+func starting(a *record.Assignment, s Start) {
 	a.State, a.Restarts, a.Reason, a.ExitCode, a.FinishedAt = api.Starting, s.Restarts, "", nil, time.Time{}
 	a.Health, a.HealthReport, a.HealthyAt = "", "", time.Time{}
 	if s.Restarts > 0 {
@@ -191,7 +192,7 @@ func (a *Assignment) starting(s Start) {
 }
 
 // RestartTask returns the flow that restarts a task of this node, and says in its record that it does.
-func (c *Core) RestartTask(k SlotKey, epoch uint64, now time.Time) (*Flow, error) {
+func (c *Core) RestartTask(k record.SlotKey, epoch uint64, now time.Time) (*Flow, error) {
 	id := api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}
 	a, j := c.index.slot(k), c.index.jobs[k.Job]
 	refuse := func(format string, args ...any) (*Flow, error) {
@@ -200,7 +201,7 @@ func (c *Core) RestartTask(k SlotKey, epoch uint64, now time.Time) (*Flow, error
 	switch {
 	case !c.acts():
 		return nil, c.Ready()
-	case a == nil || j == nil || j.Life() != k.Life || a.Owner() != c.cfg.ID || a.Epoch() != epoch || !j.Wants(k.Slot):
+	case a == nil || j == nil || j.Incarnation() != k.Incarnation || a.Owner() != c.cfg.ID || a.Epoch() != epoch || !j.Wants(k.Slot):
 		return refuse("node %s does not run %s any more", c.cfg.Name, id)
 	case a.State != api.Running && j.Lifecycle().AtMostOnce:
 		return nil, api.Errorf(api.NotRunning, "task %s is %s, and runs at most once", id, a.State).WithHint(reason.TryRestart, k.Job)
@@ -217,21 +218,21 @@ func (c *Core) RestartTask(k SlotKey, epoch uint64, now time.Time) (*Flow, error
 	}
 	s := Start{Key: k, Epoch: epoch, Restarts: a.Restarts + 1, Why: "asked to"}
 	old := c.listing.Held[i]
-	c.update(k, epoch, now, func(a *Assignment) { a.starting(s) })
+	c.update(k, epoch, now, func(a *record.Assignment) { starting(a, s) })
 	return c.flowOfStart(s, func(f *nodeFlow, spec *runtime.Spec) { f.restart(old, spec) }).Flow, nil
 }
 
 // notRestarted undoes a RestartTask: the task goes on, since the next one could not be started.
 func (c *Core) notRestarted(s Start, why error, now time.Time) {
-	c.update(s.Key, s.Epoch, now, func(a *Assignment) {
+	c.update(s.Key, s.Epoch, now, func(a *record.Assignment) {
 		a.State, a.Restarts, a.Reason = api.Running, a.Restarts-1, api.NotRestarted+why.Error()
 	})
 }
 
 // report writes what this node observes of a slot of its own.
 func (c *Core) report(r Report, now time.Time) {
-	c.update(r.Key, r.Epoch, now, func(a *Assignment) {
-		steady := a.steadyAt(now)
+	c.update(r.Key, r.Epoch, now, func(a *record.Assignment) {
+		steady := a.SteadyAt(now)
 		inPlace := r.State == api.Running && a.State == api.Starting && a.Restarts > 0 // why it ended before is still of interest
 		if r.Reason != "" || a.State != r.State && !inPlace || a.Reason == runtime.Paused {
 			a.Reason = r.Reason
@@ -239,16 +240,16 @@ func (c *Core) report(r Report, now time.Time) {
 		a.State = r.State
 		if h := r.Container; h != nil {
 			if h.State == runtime.Running {
-				a.noteHealth(h, now)
-				a.takeOver(h)
+				a.NoteHealth(h, now)
+				a.AdoptEarlier(h)
 				if !h.StartedAt.Equal(a.StartedAt) {
 					delete(c.stopAsked, h.ID) // that was about an earlier run
 				}
 			}
-			if a.Again = ""; h.Labels.Epoch != a.Ran() {
-				a.Again = h.ID
+			if a.ReusedContainer = ""; h.Labels.Epoch != a.Ran() {
+				a.ReusedContainer = h.ID
 			}
-			a.Listens, a.Kept = a.listensOn(h), a.keptIn(h)
+			a.Listens, a.AnonymousVolumes = a.ListensOn(h), a.AnonymousVolumesOf(h)
 			a.ContainerID, a.PID, a.StartedAt, a.FinishedAt = h.ID, h.PID, h.StartedAt, h.FinishedAt
 			a.PublishedOn = c.publishedOn(a, h.Labels.Ports)
 			if h.State == runtime.Exited {
@@ -267,12 +268,12 @@ func (c *Core) report(r Report, now time.Time) {
 		}
 		a.Declined, a.Over = a.Declined || r.Declined, a.Over || r.Over
 		if r.Proven {
-			a.Replaces, a.Answered, a.Earlier = "", "", nil
+			a.Replaces, a.RequiredPorts, a.Earlier = "", "", nil
 		}
 		switch {
 		case r.NoPlatform:
 			if j := c.index.jobs[r.Key.Job]; j != nil {
-				c.noteAbsent(j.specFor(a).PinnedImage(), now)
+				c.noteAbsent(j.SpecFor(a).PinnedImage(), now)
 				if j.Lifecycle().Global && a.Replaces == "" { // the job wants no task here, unless an earlier version had one
 					a.State, a.Declined = api.Stopped, true
 				}
@@ -289,7 +290,7 @@ func (c *Core) report(r Report, now time.Time) {
 
 // failed counts a failed attempt. Steady means that the task had run for long, so that earlier
 // failures do not count any more.
-func (c *Core) failed(a *Assignment, steady bool, now time.Time) {
+func (c *Core) failed(a *record.Assignment, steady bool, now time.Time) {
 	if j := c.index.jobs[a.Key.Job]; c.cfg.Failed != nil && j != nil && c.hasDriver(j.Spec.Driver) {
 		c.cfg.Failed(j.Spec.Driver)
 	}
@@ -303,7 +304,7 @@ func (c *Core) failed(a *Assignment, steady bool, now time.Time) {
 // adopt writes the record of a slot from a container's labels.
 func (c *Core) adopt(ad Adopt, now time.Time) {
 	l := ad.Held.Labels
-	a := &Assignment{
+	a := &record.Assignment{
 		State: api.Running, Hash: l.TemplateHash, Reason: "found running", ContainerID: ad.Held.ID, PID: ad.Held.PID,
 		AcceptedAt: ad.Held.StartedAt, StartedAt: ad.Held.StartedAt, Key: ad.Held.Key(),
 	}
@@ -315,15 +316,15 @@ func (c *Core) adopt(ad Adopt, now time.Time) {
 
 // update changes this node's record of an attempt. If the slot has had another attempt since, or
 // this one has ended, it does nothing: final states are final.
-func (c *Core) update(k SlotKey, epoch uint64, now time.Time, change func(*Assignment)) {
+func (c *Core) update(k record.SlotKey, epoch uint64, now time.Time, change func(*record.Assignment)) {
 	old := c.index.slot(k)
 	if old == nil || old.Owner() != c.cfg.ID || old.Epoch() != epoch || old.State.Final() {
 		return
 	}
 	a := *old
 	change(&a)
-	if a.good() || a.State == api.Complete {
-		a.Answered, a.Earlier = "", nil // the earlier copy is not needed any more, and is stopped
+	if a.Good() || a.State == api.Complete {
+		a.RequiredPorts, a.Earlier = "", nil // the earlier copy is not needed any more, and is stopped
 	}
 	if a == *old {
 		return
@@ -344,30 +345,19 @@ func (c *Core) withAddresses(spec api.Job) api.Job {
 func (c *Core) portsHere(spec *api.Job) []api.Port {
 	ports := spec.HostPorts()
 	if c.cfg.PublishOn.IsValid() && spec.Driver == "docker" && !slices.Contains(spec.HostNamespaces, "network") {
-		return portsOn(c.cfg.PublishOn.String(), ports)
+		return record.PortsOn(c.cfg.PublishOn.String(), ports)
 	}
 	return ports
 }
 
-// portsOn returns a copy of ports in which those of one node that have no address have ip.
-func portsOn(ip string, ports []api.Port) []api.Port {
-	out := slices.Clone(ports)
-	for i := range out {
-		if !out[i].Ingress() {
-			out[i].HostIP = cmp.Or(out[i].HostIP, ip)
-		}
-	}
-	return out
-}
-
 // publishedOn returns the address to which a container's ports are bound if they have none in the
 // specification; "" is all addresses. The node may have been started with another address since.
-func (c *Core) publishedOn(a *Assignment, held []api.Port) string {
+func (c *Core) publishedOn(a *record.Assignment, held []api.Port) string {
 	j := c.index.jobs[a.Key.Job]
 	if j == nil {
 		return ""
 	}
-	for i, p := range j.specFor(a).HostPorts() {
+	for i, p := range j.SpecFor(a).HostPorts() {
 		if p.HostIP == "" && i < len(held) {
 			return held[i].HostIP
 		}

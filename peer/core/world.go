@@ -8,7 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
-	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // World is what a node knows of the cluster at one moment. The plan decides by it, and events and users tell
@@ -17,30 +17,30 @@ import (
 type World struct {
 	Self     api.NodeID
 	Now      time.Time
-	Jobs     []*JobRecord               // to plan for, by name: they are not removed, and can be read
-	Slots    func(SlotKey) *Assignment  // nil if the slot was never placed
-	Homes    func(HomeKey) *Home        // nil if no node has data of the slot
-	Volumes  func(string) []*VolumeCopy // the copies of a named volume, first that which tasks use
-	Secrets  func(string) *Secret       // nil if there is no such secret
-	Job      func(string) *JobRecord    // nil if there is no such job; the function may be nil
-	Guests   func(string) []*JobRecord  // the jobs that use the network of that one, by name; may be nil
-	Changed  func(SlotKey) time.Time    // when this node last saw the slot's record change
-	Nodes    map[api.NodeID]*Node       // all that are known
-	Unseen   Node                       // stands for a node that is not in Nodes
-	Memory   map[SlotKey]*Memory        // what the node remembers of slots, of those where that is something
-	Auctions map[string]bool            // jobs of which this node auctions slots at the moment
-	NotReady *reason.Reason             // why this node does not act; nil if it does
-	Clock    ClockState                 // of this node
+	Jobs     []*record.Job                           // to plan for, by name: they are not removed, and can be read
+	Slots    func(record.SlotKey) *record.Assignment // nil if the slot was never placed
+	Homes    func(record.PinKey) *record.Pin         // nil if no node has data of the slot
+	Volumes  func(string) []*record.Volume           // the copies of a named volume, first that which tasks use
+	Secrets  func(string) *record.Secret             // nil if there is no such secret
+	Job      func(string) *record.Job                // nil if there is no such job; the function may be nil
+	Guests   func(string) []*record.Job              // the jobs that use the network of that one, by name; may be nil
+	Changed  func(record.SlotKey) time.Time          // when this node last saw the slot's record change
+	Nodes    map[api.NodeID]*Node                    // all that are known
+	Unseen   Node                                    // stands for a node that is not in Nodes
+	Memory   map[record.SlotKey]*Memory              // what the node remembers of slots, of those where that is something
+	Auctions map[string]bool                         // jobs of which this node auctions slots at the moment
+	NotReady *reason.Reason                          // why this node does not act; nil if it does
+	Clock    ClockState                              // of this node
 
-	name      string                      // of this node
-	engine    string                      // the id of its container engine
-	loss      *Loss                       // of its table, or nil
-	clones    []members.Member            // see Core.SetClones
-	index     *index                      // nil in tests of the plan
-	surpluses map[*JobRecord]map[int]bool // what surplus has returned
-	owners    map[int]api.NodeID          // the nodes of the slots of global jobs; nil until indexes is called
-	order     []int                       // the keys of owners, sorted
-	orders    *orders                     // of the nodes, by job; nil if they are not remembered
+	name      string                       // of this node
+	engine    string                       // the id of its container engine
+	loss      *Loss                        // of its table, or nil
+	clones    []members.Member             // see Core.SetClones
+	index     *index                       // nil in tests of the plan
+	surpluses map[*record.Job]map[int]bool // what surplus has returned
+	owners    map[int]api.NodeID           // the nodes of the slots of global jobs; nil until indexes is called
+	order     []int                        // the keys of owners, sorted
+	orders    *orders                      // of the nodes, by job; nil if they are not remembered
 	bug       planted.Bug
 }
 
@@ -124,7 +124,7 @@ const (
 // An owner that has not got the task running after twice its start timeout, and the pause
 // before a restart, does not serve the slot, whatever its record says. Frozen slots are left to
 // such an owner all the same, since the task may run there without others hearing of it.
-func (w *World) Condition(j *JobRecord, k SlotKey) Condition {
+func (w *World) Condition(j *record.Job, k record.SlotKey) Condition {
 	a := w.Slots(k)
 	switch {
 	case a == nil:
@@ -133,7 +133,7 @@ func (w *World) Condition(j *JobRecord, k SlotKey) Condition {
 		return w.conditionAtMostOnce(j, a)
 	case a.State == api.Complete:
 		return Done
-	case a.over(j):
+	case a.IsOver(j):
 		return Spent
 	case j.Spec.Frozen() && w.Node(a.Owner()).Unsynced:
 		return Undecided
@@ -159,22 +159,8 @@ func (w *World) Condition(j *JobRecord, k SlotKey) Condition {
 	if a.State == api.Stopping {
 		return Undecided // there must not be two at once: nobody starts it before its owner says that it is gone
 	}
-	if a.stuck(j.Spec, w.Now.Sub(w.Changed(k))) {
+	if a.Stuck(j.Spec, w.Now.Sub(w.Changed(k))) {
 		return Unserved
 	}
 	return Served
-}
-
-// stuck reports whether the attempt should run by now, or have proved itself, and can be given up.
-// Since is how long its record has not changed.
-func (a *Assignment) stuck(spec api.Job, since time.Duration) bool {
-	patience := 2 * time.Duration(spec.StartTimeout)
-	if a.restartPending() {
-		patience += runtime.AfterExit(spec, -1, a.Restarts).Delay
-	}
-	late := a.State.Live() && a.State != api.Running
-	if a.unproven() && (a.Health == "" || a.Health == runtime.Healthy) { // its owner would have said more by now
-		late, patience = true, patience+spec.Monitor()
-	}
-	return !spec.Frozen() && !a.awaitsDisk() && !a.awaitsMembers() && !a.awaitsNetwork() && late && since > patience
 }

@@ -22,7 +22,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/replica"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
 )
 
@@ -194,7 +194,7 @@ func (d *Dir) Unbound(log logrus.FieldLogger) bool {
 		return false // the agent reports the error when it opens the table
 	}
 	defer func() { _ = store.Close() }() // nothing was written
-	return !slices.ContainsFunc(recs, func(r gossip.Record) bool { return r.Key != core.MemberKey(d.ID) })
+	return !slices.ContainsFunc(recs, func(r gossip.Record) bool { return r.Key != record.MemberKey(d.ID) })
 }
 
 // LockFree reports whether no living agent holds the lock file at path, which a container names in

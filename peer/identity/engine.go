@@ -7,9 +7,10 @@ import (
 	"os"
 	"strings"
 
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/runtime/atomicfile"
 	"github.com/sirupsen/logrus"
+
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/runtime/atomicfile"
 )
 
 // engineFile is the name of the file with the id of the container engine. It stays when the node
@@ -20,7 +21,7 @@ const engineFile = "engine"
 func (d *Dir) Engine(log logrus.FieldLogger) string {
 	b, err := os.ReadFile(d.File(engineFile))
 	id := strings.TrimSpace(string(b))
-	if err == nil && !core.ValidEngine(id) {
+	if err == nil && !record.ValidEngine(id) {
 		err = fmt.Errorf("%.80q is not an id", id)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

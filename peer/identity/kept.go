@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/replica"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
 )
 
@@ -82,7 +82,7 @@ func (d *Dir) Keep(k Kept) error {
 }
 
 // enrolled returns this node's member record in the table, or nil.
-func (d *Dir) enrolled(log logrus.FieldLogger) *core.MemberRecord {
+func (d *Dir) enrolled(log logrus.FieldLogger) *record.Member {
 	if d.Blank() {
 		return nil
 	}
@@ -92,10 +92,10 @@ func (d *Dir) enrolled(log logrus.FieldLogger) *core.MemberRecord {
 	}
 	defer func() { _ = store.Close() }() // nothing was written
 	for _, r := range recs {
-		if r.Key != core.MemberKey(d.ID) || r.Removed {
+		if r.Key != record.MemberKey(d.ID) || r.Removed {
 			continue
 		}
-		if m, err := core.DecodeMember(r); err == nil {
+		if m, err := record.DecodeMember(r); err == nil {
 			return m
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/replica"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/identity"
 )
 
@@ -57,7 +57,7 @@ func TestKeptOfAnOlderRelease(t *testing.T) {
 	} {
 		log := testLog(t)
 		dir := openDir(t, t.TempDir())
-		m := &core.MemberRecord{ID: dir.ID, Name: "n2", Address: address, Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}}
+		m := &record.Member{ID: dir.ID, Name: "n2", Address: address, Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}}
 		record, err := m.Record(time.Now())
 		testkit.Must(t, err)
 		writeTable(t, dir, replica.Batch{Put: []gossip.Record{record}})

@@ -15,7 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/replica"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
 )
 
@@ -87,7 +87,7 @@ func (d *Dir) salvage(damaged string, log logrus.FieldLogger) error {
 	}
 	recs := replica.Salvage(b)
 	other := func(r gossip.Record) bool {
-		return strings.HasPrefix(r.Key, core.MemberKey("")) && r.Key != core.MemberKey(d.ID) && !r.Removed
+		return strings.HasPrefix(r.Key, record.MemberKey("")) && r.Key != record.MemberKey(d.ID) && !r.Removed
 	}
 	if slices.ContainsFunc(recs, other) || !presence.BookEmpty(d.File(Peers)) {
 		return nil

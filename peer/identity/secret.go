@@ -15,7 +15,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api/certs"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // JoinPrefix is what join tokens begin with, and changedPrefix what they do once a cluster has got another secret.
@@ -126,17 +126,17 @@ func (s Secret) SecretsKey() []byte { return s.derive("secrets", 32) }
 
 // Seal encrypts a value for the table. Equal values of one secret have equal versions. Nobody can find out
 // a value by its version without the cluster's secret.
-func (s Secret) Seal(name string, value []byte) core.SealedValue {
+func (s Secret) Seal(name string, value []byte) record.SealedValue {
 	sum := hmac.New(sha256.New, s.derive("secret versions", 32))
 	fmt.Fprintf(sum, "%d %s ", len(name), name)
 	sum.Write(value)
-	return core.SealedValue{
+	return record.SealedValue{
 		Version: hex.EncodeToString(sum.Sum(nil)[:8]), Size: len(value), Sealed: s.box().Seal(nil, nil, value, []byte(name)),
 	}
 }
 
 // Open decrypts what Seal has encrypted under that name.
-func (s Secret) Open(name string, v core.SealedValue) ([]byte, error) {
+func (s Secret) Open(name string, v record.SealedValue) ([]byte, error) {
 	value, err := s.box().Open(nil, nil, v.Sealed, []byte(name))
 	if err != nil {
 		return nil, fmt.Errorf("secret %s cannot be read: set it again with orch secret create", name)

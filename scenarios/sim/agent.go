@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // agent is one run of the program on a host. It decides with the code of real nodes. Events take
@@ -102,7 +103,7 @@ func newAgent(h *host, boot string) *agent {
 
 // rules returns the rules of the table.
 func (a *agent) rules() gossip.Rules {
-	rules, bug := core.Rules(), a.sim.bug
+	rules, bug := record.Rules(), a.sim.bug
 	keep := rules.Keep
 	rules.Keep = func(r, parent gossip.Record) bool {
 		early := r.Time > a.now().Add(time.Minute).UnixMilli()
@@ -111,7 +112,7 @@ func (a *agent) rules() gossip.Rules {
 	if created := rules.Created; bug.ForgetVolumes || bug.ForgetSecrets || bug.ForgetHomes {
 		rules.Created = func(r gossip.Record) (int64, bool) {
 			born, ok := created(r)
-			forgotten := bug.ForgetHomes && strings.HasPrefix(r.Key, "h/") || bug.ForgetVolumes && strings.HasPrefix(r.Key, core.VolumePrefix) || bug.ForgetSecrets && strings.HasPrefix(r.Key, core.SecretPrefix)
+			forgotten := bug.ForgetHomes && strings.HasPrefix(r.Key, "h/") || bug.ForgetVolumes && strings.HasPrefix(r.Key, record.VolumePrefix) || bug.ForgetSecrets && strings.HasPrefix(r.Key, record.SecretPrefix)
 			return born, ok && !forgotten
 		}
 	}
@@ -331,7 +332,7 @@ func (a *agent) expire() {
 
 // withdraw ends a node that has left the cluster, once its last messages are on their way.
 func (a *agent) withdraw() {
-	key := core.MemberKey(a.id)
+	key := record.MemberKey(a.id)
 	a.after(200*time.Millisecond, func() {
 		a.host.left = true
 		if !slices.ContainsFunc(a.sim.hosts, func(h *host) bool { return h != a.host && h.disk.records[key].Removed }) {

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // jobShelf has a volume of which other hosts have copies.
@@ -118,7 +119,7 @@ func (s *Sim) unexplained(agents []*agent) string {
 				fresh++
 			}
 		}
-		if rec := agents[0].core.Slot(j.Slot(0)); fresh < j.Spec.Copies && rec != nil && rec.State == api.Running && rec.NotCopied == "" {
+		if rec := agents[0].core.Slot(j.Slot(0)); fresh < j.Spec.Copies && rec != nil && rec.State == api.Running && rec.ReplicationError == "" {
 			return fmt.Sprintf("unexplained: %s has %d of %d copies", name, fresh, j.Spec.Copies)
 		}
 	}
@@ -157,7 +158,7 @@ func (w *worker) findMoment(e *core.FindMoment, done func(error)) {
 
 // isCopy reports whether a record is about a copy that is kept for the case that its volume is lost.
 func isCopy(r gossip.Record) bool {
-	return strings.HasPrefix(r.Key, core.VolumePrefix) && bytes.Contains(r.Value, []byte(`"copy":true`))
+	return strings.HasPrefix(r.Key, record.VolumePrefix) && bytes.Contains(r.Value, []byte(`"copy":true`))
 }
 
 // copiesAsVolumes makes a node record copies as if a user wanted tasks to use them.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -40,7 +41,7 @@ func (h *host) revives(l runtime.Labels) bool {
 	if h.agent == nil {
 		return true // it may have been about to
 	}
-	rec := h.agent.core.Slot(core.SlotKey{Job: l.Job, Life: l.Life, Slot: l.Slot})
+	rec := h.agent.core.Slot(record.SlotKey{Job: l.Job, Incarnation: l.Life, Slot: l.Slot})
 	return rec != nil && rec.Earlier != nil && rec.Earlier.Node == h.id && rec.Earlier.Epoch == l.Epoch
 }
 

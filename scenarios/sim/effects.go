@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -214,7 +215,7 @@ func (w *worker) run(e *core.Run, done func(error)) {
 func (w *worker) storeAll(e *core.Store, done func(error)) {
 	bug := w.sim.bug
 	recs := slices.DeleteFunc(slices.Clone(e.Records), func(r gossip.Record) bool {
-		return bug.NoHomes && strings.HasPrefix(r.Key, "h/") || bug.NoVolumeRecords && strings.HasPrefix(r.Key, core.VolumePrefix)
+		return bug.NoHomes && strings.HasPrefix(r.Key, "h/") || bug.NoVolumeRecords && strings.HasPrefix(r.Key, record.VolumePrefix)
 	})
 	left := len(recs)
 	if left == 0 {

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // homeStays makes a node leave the record of where data are in its table when it should remove it.
@@ -23,8 +23,8 @@ func (s *Sim) inventory(job string) {
 		if h.agent == nil {
 			continue
 		}
-		j, exists := h.agent.table.Get(core.JobKey(job))
-		home, kept := h.agent.table.Get(core.HomeKey{Job: job}.Record())
+		j, exists := h.agent.table.Get(record.JobKey(job))
+		home, kept := h.agent.table.Get(record.PinKey{Job: job}.Record())
 		switch {
 		case j.Removed:
 			left = j.String()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -30,9 +31,9 @@ func (s *Sim) checkOwn(h *host, l runtime.Labels) {
 
 // unevenly compares what runs of a global job with what should run, and takes what it has compared out
 // of running. It says what is wrong, or returns "".
-func (s *Sim) unevenly(agents []*agent, j *core.JobRecord, running map[string][]*runtime.Container) string {
+func (s *Sim) unevenly(agents []*agent, j *record.Job, running map[string][]*runtime.Container) string {
 	for _, a := range agents {
-		slot := fmt.Sprintf("%s/%d/%d", j.Spec.Name, j.Life(), api.NodeIndex(a.id))
+		slot := fmt.Sprintf("%s/%d/%d", j.Spec.Name, j.Incarnation(), api.NodeIndex(a.id))
 		have, rec := running[slot], agents[0].core.Slot(j.Slot(api.NodeIndex(a.id)))
 		delete(running, slot)
 		switch wanted := !j.Stopped && !a.host.leaving && !a.host.draining && a.host.zone != "us"; {
@@ -52,14 +53,14 @@ func (s *Sim) unevenly(agents []*agent, j *core.JobRecord, running map[string][]
 		}
 	}
 	for _, a := range s.fringe(agents) { // nobody can say what such a node should do
-		delete(running, fmt.Sprintf("%s/%d/%d", j.Spec.Name, j.Life(), api.NodeIndex(a.id)))
+		delete(running, fmt.Sprintf("%s/%d/%d", j.Spec.Name, j.Incarnation(), api.NodeIndex(a.id)))
 	}
 	return ""
 }
 
 // runsOld reports whether a container runs an earlier specification of its job. After a restart of the job, its labels can be
 // those of an earlier attempt: then the record says that it serves the present one.
-func (s *Sim) runsOld(j *core.JobRecord, rec *core.Assignment, c *runtime.Container) bool {
+func (s *Sim) runsOld(j *record.Job, rec *record.Assignment, c *runtime.Container) bool {
 	again := rec != nil && rec.Hash == j.Hash && rec.ContainerID == c.ID
 	return c.Labels.TemplateHash != j.Hash && !again || !slices.Equal(s.commands[c.ID], j.Spec.Command)
 }
@@ -78,7 +79,7 @@ func deadWanted(w *core.World) {
 			n.Alive, n.State, n.Reads = true, core.StateReady, 0 // it coordinates no global job
 		}
 	})
-	slotsAs(w, func(a *core.Assignment) {
+	slotsAs(w, func(a *record.Assignment) {
 		if a.Key.Job == jobEach && dead[a.Owner()] {
 			a.State = api.Failed
 		}
@@ -89,7 +90,7 @@ func deadWanted(w *core.World) {
 func noNewcomers(w *core.World) {
 	nodesAs(w, func(n *core.Node) {
 		for _, j := range w.Jobs {
-			if j.Spec.Name == jobEach && n.Joined > j.Life() {
+			if j.Spec.Name == jobEach && n.Joined > j.Incarnation() {
 				n.Drivers = nil
 			}
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // In the registry of a run, somebody pushes a new image all the time, under the name that all jobs
@@ -21,7 +22,7 @@ func digestAt(t time.Duration) string { return fmt.Sprintf("sha256:%064x", int64
 
 // next returns the version of a job that a change makes. It answers for the registry, and remembers
 // the answer.
-func (s *Sim) next(a *agent, change core.Change) (*core.JobRecord, error) {
+func (s *Sim) next(a *agent, change core.Change) (*record.Job, error) {
 	change.CanAsk = true
 	next, err := a.core.Editor().Next(change, a.now())
 	if !errors.As(err, new(*core.AskRegistry)) {
@@ -45,7 +46,7 @@ func (s *Sim) checkImage(job, image string) {
 
 // unpinned leaves out of a job's record which image the registry had.
 func unpinned(r, _ gossip.Record) gossip.Record {
-	var j core.JobRecord
+	var j record.Job
 	if !isJob(r) || json.Unmarshal(r.Value, &j) != nil {
 		return r
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // It is easy for a cluster if all nodes take a broken one for dead. It is harder if gossip takes
@@ -92,7 +93,7 @@ func (s *Sim) halfBroken(agents []*agent, id api.NodeID) bool {
 
 // inProgress reports whether a slot will soon be tried again, or whether a node that the core can
 // reach still has to report on an attempt.
-func (s *Sim) inProgress(agents []*agent, rec *core.Assignment) bool {
+func (s *Sim) inProgress(agents []*agent, rec *record.Assignment) bool {
 	switch {
 	case rec == nil || rec.State == api.Running:
 		return false

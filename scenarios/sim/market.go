@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // auction is an auction that this agent holds.
@@ -125,7 +126,7 @@ func (a *agent) award(au *auction, to api.NodeID, aw bidding.Award) {
 		a.sendAward(au, to, aw)
 		return
 	}
-	a.confirm([]string{core.JobKey(job)}, func() {
+	a.confirm([]string{record.JobKey(job)}, func() {
 		aw, keys, refusal := a.core.NoteAward(to, aw, a.now())
 		a.flush()
 		if refusal != nil {

@@ -9,15 +9,16 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 // What the bugs change in what a node knows and in what it decides.
 
 // slotsAs changes how a plan sees the records of slots.
-func slotsAs(w *core.World, change func(a *core.Assignment)) {
+func slotsAs(w *core.World, change func(a *record.Assignment)) {
 	slots := w.Slots
-	w.Slots = func(k core.SlotKey) *core.Assignment {
+	w.Slots = func(k record.SlotKey) *record.Assignment {
 		a := slots(k)
 		if a == nil {
 			return nil
@@ -111,20 +112,20 @@ func ignoreTemplate(w *core.World) {
 	for _, j := range w.Jobs {
 		hashes[j.Spec.Name] = j.Hash
 	}
-	slotsAs(w, func(a *core.Assignment) { a.Hash = hashes[a.Key.Job] })
+	slotsAs(w, func(a *record.Assignment) { a.Hash = hashes[a.Key.Job] })
 }
 
 func neverAdopt(actions []core.Action, _ *core.Local) []core.Action {
 	return slices.DeleteFunc(actions, func(a core.Action) bool { _, ok := a.(core.Adopt); return ok })
 }
 
-func noStartTimeout(w *core.World) { w.Changed = func(core.SlotKey) time.Time { return w.Now } }
+func noStartTimeout(w *core.World) { w.Changed = func(record.SlotKey) time.Time { return w.Now } }
 
-func noStartTimeoutLocal(l *core.Local) { l.Changed = func(core.SlotKey) time.Time { return l.Now } }
+func noStartTimeoutLocal(l *core.Local) { l.Changed = func(record.SlotKey) time.Time { return l.Now } }
 
 func noBackoff(w *core.World) {
 	changed := w.Changed
-	w.Changed = func(k core.SlotKey) time.Time {
+	w.Changed = func(k record.SlotKey) time.Time {
 		if a := w.Slots(k); a != nil && a.State == api.Failed {
 			return time.Time{}
 		}
@@ -149,7 +150,7 @@ func keepUnwanted(actions []core.Action, _ *core.Local) []core.Action {
 
 func forgetComplete(w *core.World) {
 	slots := w.Slots
-	w.Slots = func(k core.SlotKey) *core.Assignment {
+	w.Slots = func(k record.SlotKey) *record.Assignment {
 		if a := slots(k); a != nil && a.State != api.Complete {
 			return a
 		}
@@ -158,7 +159,7 @@ func forgetComplete(w *core.World) {
 }
 
 func endedServe(w *core.World) {
-	slotsAs(w, func(a *core.Assignment) {
+	slotsAs(w, func(a *record.Assignment) {
 		if a.State == api.Stopped || a.State == api.Failed {
 			a.State = api.Running
 		}
@@ -192,7 +193,7 @@ func reportStoppedEarly(actions []core.Action, l *core.Local) []core.Action {
 func completeIsServed(*core.Core) core.Meddling {
 	return core.Meddling{
 		World: func(w *core.World) {
-			slotsAs(w, func(a *core.Assignment) {
+			slotsAs(w, func(a *record.Assignment) {
 				if a.State == api.Complete {
 					a.State = api.Running
 				}
@@ -204,7 +205,7 @@ func completeIsServed(*core.Core) core.Meddling {
 
 // leaveRecords keeps a node from correcting records that another run of its agent wrote.
 func leaveRecords(actions []core.Action, l *core.Local) []core.Action {
-	foreign := func(k core.SlotKey) bool {
+	foreign := func(k record.SlotKey) bool {
 		a := l.Slots[k]
 		return a != nil && !strings.HasSuffix(a.Stamp.Writer, "."+l.Boot)
 	}
@@ -253,7 +254,7 @@ func neverStopFirst(l *core.Local) {
 
 // deafToRoom makes a core wait until the end of each pause that it has begun.
 func deafToRoom(*core.Core) core.Meddling {
-	until := map[core.SlotKey]time.Time{}
+	until := map[record.SlotKey]time.Time{}
 	return core.Meddling{World: func(w *core.World) {
 		for k, m := range w.Memory {
 			if m.Vacancy == nil {
@@ -281,7 +282,7 @@ func provenAtOnce(l *core.Local) {
 // forgetTrials is provenAtOnce for the plan.
 func forgetTrials(w *core.World) {
 	slots := w.Slots
-	w.Slots = func(k core.SlotKey) *core.Assignment {
+	w.Slots = func(k record.SlotKey) *record.Assignment {
 		a := slots(k)
 		if a == nil || a.Replaces == "" {
 			return a
@@ -294,7 +295,7 @@ func forgetTrials(w *core.World) {
 
 // ignoreVolumes makes a node treat its tasks as if they had no volumes.
 func ignoreVolumes(l *core.Local) {
-	jobs := map[string]*core.JobRecord{}
+	jobs := map[string]*record.Job{}
 	for name, j := range l.Jobs {
 		c := *j
 		c.Spec.Volumes = nil

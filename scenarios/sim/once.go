@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // split cuts the first n hosts off from the others.
@@ -20,9 +21,9 @@ func (p *Plan) split(at time.Duration, n int, d time.Duration) {
 // onceAsAny makes a node treat tasks that run at most once like those of any other batch job.
 func onceAsAny(w *core.World) {
 	for i, j := range w.Jobs {
-		if j.Taker != nil {
+		if j.Awarder != nil {
 			c := *j
-			c.Spec.Restart.Policy, c.Taker = "on-failure", nil
+			c.Spec.Restart.Policy, c.Awarder = "on-failure", nil
 			w.Jobs[i] = &c
 		}
 	}
@@ -31,9 +32,9 @@ func onceAsAny(w *core.World) {
 // allTakers makes each node believe that it is the one that took all jobs.
 func allTakers(w *core.World) {
 	for i, j := range w.Jobs {
-		if j.Taker != nil {
+		if j.Awarder != nil {
 			c := *j
-			c.Taker = &core.Taker{Node: w.Self, Joined: w.Node(w.Self).Joined}
+			c.Awarder = &record.Awarder{Node: w.Self, Joined: w.Node(w.Self).Joined}
 			w.Jobs[i] = &c
 		}
 	}

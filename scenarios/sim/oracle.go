@@ -9,7 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -25,36 +25,36 @@ func (v *Violation) Error() string { return v.Rule + ": " + v.What }
 type oracle struct {
 	violation   *Violation
 	acked       []ack
-	wrote       map[string]gossip.Stamp          // the last write to each job, acknowledged or not
-	ackedBy     map[string]string                // the writer of each acknowledged version of a job
-	removals    []gossip.Record                  // all removals of jobs, acknowledged or not
-	aside       map[string][]gossip.Stamp        // the jobs that a sync has set aside
-	counted     map[string]map[api.NodeID]bool   // for each forgotten removal, the members then
-	last        map[string]uint64                // the highest epoch of a slot that started on a node
-	completed   map[string]time.Duration         // when a batch slot's task exited with 0 by itself
-	worked      map[string]bool                  // batch slots whose task exited with 0 in any way
-	broke       map[string]time.Duration         // when a task of the slot last ended by itself
-	ran         map[string]string                // the last task of a slot, and its host
-	destroyed   int                              // how many disks were destroyed
-	removed     map[api.NodeID]bool              // nodes that were removed from the cluster
-	given       map[string]api.NodeID            // who accepted each award
-	takes       map[string]string                // who last accepted each slot
-	accepts     map[*host][]gossip.Record        // the awards that a node has said it accepts
-	failures    map[core.SlotKey][]time.Duration // when starts of a slot failed
-	stays       map[string]api.NodeID            // where slots are that have no reason to move
-	keeps       map[string]bool                  // containers that have no reason to stop
-	overdue     map[string]time.Duration         // since when something is wrong that may not last
-	knows       map[string]map[*host]bool        // the hosts that have heard of an attempt
-	newest      map[string]gossip.Stamp          // the last attempt at a slot of the job "freeze"
-	unwanted    map[string]bool                  // containers that were stopped as unwanted
-	commands    map[string][]string              // the command of each container
-	homes       map[string]api.NodeID            // which node has the data of a slot
-	mounts      map[string][]string              // the volumes of each container
-	contents    map[string]int                   // the data that a task found in each volume
-	abandoned   map[string]abandoned             // by volume
-	madeVolumes int                              // how many volumes were made
-	pinned      map[string][]string              // the digests that the registry gave for each job
-	rewound     bool                             // whether an earlier copy of a disk was put back
+	wrote       map[string]gossip.Stamp            // the last write to each job, acknowledged or not
+	ackedBy     map[string]string                  // the writer of each acknowledged version of a job
+	removals    []gossip.Record                    // all removals of jobs, acknowledged or not
+	aside       map[string][]gossip.Stamp          // the jobs that a sync has set aside
+	counted     map[string]map[api.NodeID]bool     // for each forgotten removal, the members then
+	last        map[string]uint64                  // the highest epoch of a slot that started on a node
+	completed   map[string]time.Duration           // when a batch slot's task exited with 0 by itself
+	worked      map[string]bool                    // batch slots whose task exited with 0 in any way
+	broke       map[string]time.Duration           // when a task of the slot last ended by itself
+	ran         map[string]string                  // the last task of a slot, and its host
+	destroyed   int                                // how many disks were destroyed
+	removed     map[api.NodeID]bool                // nodes that were removed from the cluster
+	given       map[string]api.NodeID              // who accepted each award
+	takes       map[string]string                  // who last accepted each slot
+	accepts     map[*host][]gossip.Record          // the awards that a node has said it accepts
+	failures    map[record.SlotKey][]time.Duration // when starts of a slot failed
+	stays       map[string]api.NodeID              // where slots are that have no reason to move
+	keeps       map[string]bool                    // containers that have no reason to stop
+	overdue     map[string]time.Duration           // since when something is wrong that may not last
+	knows       map[string]map[*host]bool          // the hosts that have heard of an attempt
+	newest      map[string]gossip.Stamp            // the last attempt at a slot of the job "freeze"
+	unwanted    map[string]bool                    // containers that were stopped as unwanted
+	commands    map[string][]string                // the command of each container
+	homes       map[string]api.NodeID              // which node has the data of a slot
+	mounts      map[string][]string                // the volumes of each container
+	contents    map[string]int                     // the data that a task found in each volume
+	abandoned   map[string]abandoned               // by volume
+	madeVolumes int                                // how many volumes were made
+	pinned      map[string][]string                // the digests that the registry gave for each job
+	rewound     bool                               // whether an earlier copy of a disk was put back
 
 	later map[int]*host // what was written after the last copy of a volume, and where
 
@@ -64,7 +64,7 @@ type oracle struct {
 
 func newOracle() oracle {
 	return oracle{worked: map[string]bool{}, broke: map[string]time.Duration{}, ran: map[string]string{}, aside: map[string][]gossip.Stamp{}, counted: map[string]map[api.NodeID]bool{}, last: map[string]uint64{}, completed: map[string]time.Duration{}, removed: map[api.NodeID]bool{},
-		given: map[string]api.NodeID{}, accepts: map[*host][]gossip.Record{}, failures: map[core.SlotKey][]time.Duration{}, overdue: map[string]time.Duration{}, knows: map[string]map[*host]bool{}, newest: map[string]gossip.Stamp{}, unwanted: map[string]bool{}, keeps: map[string]bool{},
+		given: map[string]api.NodeID{}, accepts: map[*host][]gossip.Record{}, failures: map[record.SlotKey][]time.Duration{}, overdue: map[string]time.Duration{}, knows: map[string]map[*host]bool{}, newest: map[string]gossip.Stamp{}, unwanted: map[string]bool{}, keeps: map[string]bool{},
 		homes: map[string]api.NodeID{}, mounts: map[string][]string{}, contents: map[string]int{}, later: map[int]*host{}, abandoned: map[string]abandoned{}, pinned: map[string][]string{}, takes: map[string]string{}, commands: map[string][]string{}, wrote: map[string]gossip.Stamp{}, ackedBy: map[string]string{}}
 }
 
@@ -278,7 +278,7 @@ func (s *Sim) ended(h *host, c *runtime.Container) {
 		if j == nil {
 			continue // it may have forgotten the job
 		}
-		if j.Life() != c.Labels.Life || !j.Wants(c.Labels.Slot) {
+		if j.Incarnation() != c.Labels.Life || !j.Wants(c.Labels.Slot) {
 			return
 		}
 		wanted = true
@@ -312,7 +312,7 @@ func (s *Sim) accepted(a, from *agent, recs []gossip.Record) {
 			s.violate("restless", "%s accepts %s, which %s has accepted before", a.host.name, r, had)
 		}
 		s.takes[r.Key] = a.host.name
-		if j := a.core.Job(k.Job); j == nil || j.Life() != k.Life || !j.Wants(k.Slot) {
+		if j := a.core.Job(k.Job); j == nil || j.Incarnation() != k.Incarnation || !j.Wants(k.Slot) {
 			s.violate("unwanted", "%s accepts %s, although its own table does not want the slot", a.host.name, r)
 		}
 		s.checkPlace(a.host, k.Job)
@@ -335,14 +335,14 @@ func (s *Sim) accepted(a, from *agent, recs []gossip.Record) {
 }
 
 // inMotion counts the slots of a job that run while another node has accepted them.
-func (s *Sim) inMotion(j *core.JobRecord) (n int) {
+func (s *Sim) inMotion(j *record.Job) (n int) {
 	for i := range j.Spec.Replicas {
 		for _, h := range s.hosts {
 			if h.agent == nil {
 				continue
 			}
 			a := h.agent.core.Slot(j.Slot(i))
-			if a != nil && a.Owner() == h.id && a.State.Live() && a.State != api.Running && len(s.copies(fmt.Sprintf("%s/%d/%d", j.Spec.Name, j.Life(), i))) > 0 {
+			if a != nil && a.Owner() == h.id && a.State.Live() && a.State != api.Running && len(s.copies(fmt.Sprintf("%s/%d/%d", j.Spec.Name, j.Incarnation(), i))) > 0 {
 				n++
 			}
 		}
@@ -359,7 +359,7 @@ func (s *Sim) promised(a *agent, recs []gossip.Record) {
 func (s *Sim) checkAccepted(a *agent) {
 	for _, r := range s.accepts[a.host] {
 		k := keyOf(r)
-		if j, rec := a.core.Job(k.Job), a.core.Slot(k); j != nil && j.Life() == k.Life && (rec == nil || rec.Epoch() < r.Stamp.Major) {
+		if j, rec := a.core.Job(k.Job), a.core.Slot(k); j != nil && j.Incarnation() == k.Incarnation && (rec == nil || rec.Epoch() < r.Stamp.Major) {
 			s.violate("forgotten", "%s starts again, and has lost %s, which it had accepted", a.host.name, r)
 		}
 	}
@@ -372,7 +372,7 @@ const (
 	failuresMost = 20
 )
 
-func (s *Sim) failed(k core.SlotKey) {
+func (s *Sim) failed(k record.SlotKey) {
 	f := append(s.failures[k], s.now)
 	s.failures[k] = f
 	if n := len(f) - failuresMost; n >= 0 && s.now-f[n] < failuresIn && len(f) > failuresMost {
@@ -393,10 +393,10 @@ func (s *Sim) stay() {
 }
 
 // keyOf returns the slot of a record.
-func keyOf(r gossip.Record) (k core.SlotKey) {
+func keyOf(r gossip.Record) (k record.SlotKey) {
 	parts := strings.Split(r.Key, "/") // a core made the key, so it has all parts
 	k.Job = parts[1]
-	k.Life, _ = strconv.ParseInt(parts[2], 10, 64)
+	k.Incarnation, _ = strconv.ParseInt(parts[2], 10, 64)
 	k.Slot, _ = strconv.Atoi(parts[3])
 	return k
 }

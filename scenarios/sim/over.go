@@ -3,6 +3,7 @@ package sim
 import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -40,7 +41,7 @@ func (s *Sim) undone(view *core.Core) string {
 	}
 	for i := range j.Spec.Replicas {
 		k := j.Slot(i)
-		if !s.worked[slotOf(runtime.Labels{Job: k.Job, Life: k.Life, Slot: k.Slot})] {
+		if !s.worked[slotOf(runtime.Labels{Job: k.Job, Life: k.Incarnation, Slot: k.Slot})] {
 			return "undone: " + k.String() + " has not done its work: " + stateOf(view.Slot(k))
 		}
 	}
@@ -49,7 +50,7 @@ func (s *Sim) undone(view *core.Core) string {
 
 // forgetOver makes a coordinator forget that tasks have ended by themselves.
 func forgetOver(w *core.World) {
-	slotsAs(w, func(a *core.Assignment) { a.Over = false })
+	slotsAs(w, func(a *record.Assignment) { a.Over = false })
 }
 
 // alwaysAgain makes a node restart tasks that have ended well.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -118,7 +119,7 @@ func (s *Sim) watch() {
 			continue
 		}
 		for i := range j.Spec.Replicas {
-			slot := fmt.Sprintf("%s/%d/%d", name, j.Life(), i)
+			slot := fmt.Sprintf("%s/%d/%d", name, j.Incarnation(), i)
 			if copies := s.copies(slot); j.Wants(i) && (len(copies) == 0 || s.plan.working && !s.works(copies)) {
 				overdue["late: "+slot+" is not served"] = true
 			}
@@ -147,7 +148,7 @@ func (s *Sim) watch() {
 }
 
 // latest returns the last version of a job that any node knows.
-func (s *Sim) latest(name string) (last *core.JobRecord) {
+func (s *Sim) latest(name string) (last *record.Job) {
 	for _, h := range s.hosts {
 		if h.agent == nil {
 			continue

@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -219,7 +219,7 @@ func split(agents []*agent) (why string) {
 func orphaned(t *gossip.Table) (why string) {
 	t.Range("a/", func(r gossip.Record) bool {
 		k := keyOf(r)
-		if j, ok := t.Get("j/" + k.Job); !ok || int64(j.Stamp.Major) != k.Life {
+		if j, ok := t.Get("j/" + k.Job); !ok || int64(j.Stamp.Major) != k.Incarnation {
 			why = "orphaned: " + r.String()
 		}
 		return why == ""
@@ -260,7 +260,7 @@ func (s *Sim) misplaced(agents []*agent) string {
 		}
 		for i := range j.Spec.Replicas {
 			k := j.Slot(i)
-			slot := fmt.Sprintf("%s/%d/%d", k.Job, k.Life, k.Slot)
+			slot := fmt.Sprintf("%s/%d/%d", k.Job, k.Incarnation, k.Slot)
 			have := running[slot]
 			delete(running, slot)
 			rec := view.Slot(k)
@@ -316,7 +316,7 @@ func (s *Sim) misplaced(agents []*agent) string {
 
 // spent reports whether a slot that runs at most once may be without a complete task: its one
 // attempt has ended, or may have, or the slot waits for room or for a node that was not healed.
-func (s *Sim) spent(agents []*agent, rec *core.Assignment, running int) bool {
+func (s *Sim) spent(agents []*agent, rec *record.Assignment, running int) bool {
 	switch {
 	case running > 0:
 		return false
@@ -367,7 +367,7 @@ func Shrink(r Result, bug Bug, tries int) Result {
 	return r
 }
 
-func stateOf(a *core.Assignment) string {
+func stateOf(a *record.Assignment) string {
 	if a == nil {
 		return "never placed"
 	}

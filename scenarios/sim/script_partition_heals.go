@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -49,8 +50,8 @@ func (s *Sim) checkKept(h *host, c *runtime.Container) {
 
 // retakeAsNew makes an attempt that runs in an earlier container look as new as its epoch.
 func retakeAsNew(r, _ gossip.Record) gossip.Record {
-	a, err := core.DecodeAssignment(r)
-	if err != nil || a.Again == "" {
+	a, err := record.DecodeAssignment(r)
+	if err != nil || a.ReusedContainer == "" {
 		return r
 	}
 	a.Since = a.Epoch()

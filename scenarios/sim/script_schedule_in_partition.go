@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -53,7 +54,7 @@ func (s *Sim) checkRun(h *host, c *runtime.Container) {
 // unkeptTime says that jobTimed has not run, or is not as a person has written it last, or returns "".
 func (s *Sim) unkeptTime(view *core.Core) string {
 	j := view.Job(jobTimed)
-	switch last := s.wrote[core.JobKey(jobTimed)]; {
+	switch last := s.wrote[record.JobKey(jobTimed)]; {
 	case j == nil || j.Removed:
 		return ""
 	case j.Stamp != last && j.Timer.Follows != last:
@@ -65,9 +66,9 @@ func (s *Sim) unkeptTime(view *core.Core) string {
 }
 
 // timed returns a record of jobTimed as change makes it. Others stay as they are.
-func timed(r gossip.Record, change func(*core.JobRecord)) gossip.Record {
-	var j core.JobRecord
-	if r.Key != core.JobKey(jobTimed) || json.Unmarshal(r.Value, &j) != nil || j.Timer.Follows == (gossip.Stamp{}) {
+func timed(r gossip.Record, change func(*record.Job)) gossip.Record {
+	var j record.Job
+	if r.Key != record.JobKey(jobTimed) || json.Unmarshal(r.Value, &j) != nil || j.Timer.Follows == (gossip.Stamp{}) {
 		return r
 	}
 	change(&j)
@@ -77,7 +78,7 @@ func timed(r gossip.Record, change func(*core.JobRecord)) gossip.Record {
 
 // runByClock numbers a run by when it was made.
 func runByClock(r, old gossip.Record) gossip.Record {
-	if r.Key == core.JobKey(jobTimed) && old.Stamp.Major != 0 && r.Stamp.Major != old.Stamp.Major {
+	if r.Key == record.JobKey(jobTimed) && old.Stamp.Major != 0 && r.Stamp.Major != old.Stamp.Major {
 		r.Stamp.Major = uint64(r.Time)
 	}
 	return r
@@ -85,5 +86,5 @@ func runByClock(r, old gossip.Record) gossip.Record {
 
 // followNobody makes a run forget which write of a person it follows.
 func followNobody(r, _ gossip.Record) gossip.Record {
-	return timed(r, func(j *core.JobRecord) { j.Timer.Follows = gossip.Stamp{} })
+	return timed(r, func(j *record.Job) { j.Timer.Follows = gossip.Stamp{} })
 }

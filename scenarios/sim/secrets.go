@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // The job "keeper" uses the secret "pin".
@@ -19,7 +20,7 @@ func (s *Sim) setSecret(at *host, what, name string, n int) {
 	r, err := c.Editor().RemoveSecret(name, now)
 	if n > 0 {
 		value := fmt.Sprint(n)
-		r, err = c.Editor().SetSecret(name, core.SealedValue{Version: value, Size: len(value), Sealed: []byte(value)}, now)
+		r, err = c.Editor().SetSecret(name, record.SealedValue{Version: value, Size: len(value), Sealed: []byte(value)}, now)
 	}
 	if err == nil && r != nil {
 		s.store(at, what, *r)
@@ -30,7 +31,7 @@ func (s *Sim) setSecret(at *host, what, name string, n int) {
 // failed with that value, the job keeps the one before.
 func outdated(agents []*agent) string {
 	j := agents[0].core.Job("keeper")
-	if j == nil || j.Removed || j.Back != nil {
+	if j == nil || j.Removed || j.Rollback != nil {
 		return ""
 	}
 	for _, f := range j.Spec.Secrets {

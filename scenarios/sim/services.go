@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -104,7 +105,7 @@ func (s *Sim) answers(t api.ServiceTask) bool {
 func forgetPublished(l *core.Local) {
 	for k, a := range l.Slots {
 		c := *a
-		c.Answered = ""
+		c.RequiredPorts = ""
 		l.Slots[k] = &c
 	}
 }
@@ -114,7 +115,7 @@ func endAtOnce(l *core.Local) { l.HeadStart = 0 }
 
 // onlyHealthy makes a node believe that all its tasks have been healthy before.
 func onlyHealthy(w *core.World) {
-	slotsAs(w, func(a *core.Assignment) { a.HealthyAt = epoch })
+	slotsAs(w, func(a *record.Assignment) { a.HealthyAt = epoch })
 }
 
 // forgetPorts makes a node forget where its earlier copies of tasks listen.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -63,6 +63,6 @@ func (a *agent) reap() {
 
 // atLeast reports whether the epoch of a container is not below that of its slot's record.
 func (a *agent) atLeast(c *runtime.Container) bool {
-	rec := a.core.Slot(core.SlotKey{Job: c.Labels.Job, Life: c.Labels.Life, Slot: c.Labels.Slot})
+	rec := a.core.Slot(record.SlotKey{Job: c.Labels.Job, Incarnation: c.Labels.Life, Slot: c.Labels.Slot})
 	return rec != nil && c.Labels.Epoch >= rec.Epoch()
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -103,13 +104,13 @@ func backByMost(*core.Core) core.Meddling {
 func (s *Sim) overruled(t *gossip.Table) string {
 	for _, key := range sortedKeys(s.wrote) {
 		r, ok := t.Get(key)
-		if !ok || r.Removed || !strings.HasPrefix(key, core.JobPrefix) {
+		if !ok || r.Removed || !strings.HasPrefix(key, record.JobPrefix) {
 			continue
 		}
 		if s.plan.ruled && r.Stamp != s.wrote[key] {
 			return "overruled: " + r.String() + " is not what a person wrote last"
 		}
-		if j, err := core.DecodeJob(r, time.LoadLocation); err == nil && (slices.Equal(j.Spec.Command, spoiled) || slices.Equal(j.Spec.Command, misdirected)) {
+		if j, err := record.DecodeJob(r, time.LoadLocation); err == nil && (slices.Equal(j.Spec.Command, spoiled) || slices.Equal(j.Spec.Command, misdirected)) {
 			return "spoiled: " + r.String() + " still has a version that does not work"
 		}
 	}
@@ -126,8 +127,8 @@ func justBefore(r, old gossip.Record) gossip.Record {
 	if !isJob(r) || r.Removed || old.Removed || old.Stamp.Major != r.Stamp.Major {
 		return r
 	}
-	j, err := core.DecodeJob(r, time.LoadLocation)
-	last, fault := core.DecodeJob(old, time.LoadLocation)
+	j, err := record.DecodeJob(r, time.LoadLocation)
+	last, fault := record.DecodeJob(old, time.LoadLocation)
 	if err != nil || fault != nil || j.Version() != last.Version()+1 {
 		return r
 	}
@@ -140,7 +141,7 @@ func justBefore(r, old gossip.Record) gossip.Record {
 
 // forgetStopped makes a coordinator forget which tasks worked before they stopped for the next ones.
 func forgetStopped(w *core.World) {
-	slotsAs(w, func(a *core.Assignment) {
+	slotsAs(w, func(a *record.Assignment) {
 		if a.Key.Job == jobBrief {
 			a.Replaces = ""
 		}
@@ -162,7 +163,7 @@ func (s *Sim) checkLoyal(c *runtime.Container) {
 
 // formForgotten makes a node forget in which form an earlier copy runs that still serves a slot.
 func formForgotten(r, _ gossip.Record) gossip.Record {
-	a, err := core.DecodeAssignment(r)
+	a, err := record.DecodeAssignment(r)
 	if err != nil || a.Earlier == nil {
 		return r
 	}

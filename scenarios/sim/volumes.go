@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -55,7 +56,7 @@ func (a *agent) lostVolumes(aw bidding.Award, job gossip.Record) []string {
 	for _, s := range aw.Slots {
 		slots = append(slots, s.Slot)
 	}
-	return a.host.engine.lostVolumes(a.core.VolumesHere(strings.TrimPrefix(job.Key, core.JobPrefix), slots))
+	return a.host.engine.lostVolumes(a.core.VolumesHere(strings.TrimPrefix(job.Key, record.JobPrefix), slots))
 }
 
 // hasVolumes counts the volumes that the engine has and no record is about.
@@ -142,7 +143,7 @@ func (s *Sim) checkVolumes(h *host, c *runtime.Container, names []string) {
 }
 
 // lostData reports whether the data of a slot are on no host any more.
-func (s *Sim) lostData(j *core.JobRecord, slot int) bool {
+func (s *Sim) lostData(j *record.Job, slot int) bool {
 	return slices.ContainsFunc(j.Spec.BindingVolumes(slot), s.lostVolume)
 }
 
@@ -162,7 +163,7 @@ func (s *Sim) lostVolume(name string) bool {
 
 // volumesMade makes a coordinator believe that volumes are there as soon as a node is to make them.
 func volumesMade(w *core.World) {
-	slotsAs(w, func(a *core.Assignment) {
+	slotsAs(w, func(a *record.Assignment) {
 		if a.Key.Job == "vault" && a.State == api.Accepted {
 			a.State = api.Running
 		}
@@ -190,7 +191,7 @@ func (s *Sim) scattered(agents []*agent) string {
 // leaveCopies makes a node leave tasks where they are if a volume has several copies.
 func leaveCopies(w *core.World) {
 	all := w.Volumes
-	w.Volumes = func(name string) []*core.VolumeCopy {
+	w.Volumes = func(name string) []*record.Volume {
 		if copies := all(name); len(copies) == 1 {
 			return copies
 		}

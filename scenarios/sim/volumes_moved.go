@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // abandoned says which data of a volume no task may find any more, since a user has given them up: those made until
@@ -23,7 +24,7 @@ func asUsed(r, _ gossip.Record) gossip.Record {
 
 // asNeedless makes a node remove volumes as if it knew that no task needs them.
 func asNeedless(r, _ gossip.Record) gossip.Record {
-	if r.Removed && strings.HasPrefix(r.Key, core.VolumePrefix) {
+	if r.Removed && strings.HasPrefix(r.Key, record.VolumePrefix) {
 		r.Value = append([]byte(`{"unused":true,`), r.Value[1:]...)
 	}
 	return r

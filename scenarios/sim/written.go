@@ -8,7 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // What the bugs change in the records that a node writes. Each function may be called twice for
@@ -55,7 +55,7 @@ func plainRemoval(r, _ gossip.Record) gossip.Record {
 
 // hashOfGeneration makes a task current only if it has the job's generation.
 func hashOfGeneration(r, _ gossip.Record) gossip.Record {
-	var j core.JobRecord
+	var j record.Job
 	if !isJob(r) || json.Unmarshal(r.Value, &j) != nil {
 		return r
 	}
@@ -66,7 +66,7 @@ func hashOfGeneration(r, _ gossip.Record) gossip.Record {
 
 // completeAsRan leaves a complete task in the epoch in which it ran.
 func completeAsRan(r, _ gossip.Record) gossip.Record {
-	var a core.Assignment
+	var a record.Assignment
 	if strings.HasPrefix(r.Key, "a/") && r.Stamp.Major == bidding.MaxEpoch && json.Unmarshal(r.Value, &a) == nil && a.State == api.Complete {
 		r.Stamp.Major = a.RanEpoch
 	}

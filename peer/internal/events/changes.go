@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // changed returns the events about what people change beside jobs. At is when the record after was written.
@@ -39,7 +40,7 @@ func signed(e api.Event) api.Event {
 }
 
 // memberEvent returns the event that somebody has asked something of a node. It has no type if nobody has.
-func memberEvent(before, after *core.MemberRecord) (e api.Event) {
+func memberEvent(before, after *record.Member) (e api.Event) {
 	if before == nil || after.Removed || before.Removed {
 		return e
 	}
@@ -71,24 +72,24 @@ func memberEvent(before, after *core.MemberRecord) (e api.Event) {
 }
 
 // volumeEvent returns the event that tasks are to use another copy of a volume, or that one was removed.
-func (w Teller) volumeEvent(before, after *core.VolumeCopy) (e api.Event) {
+func (w Teller) volumeEvent(before, after *record.Volume) (e api.Event) {
 	if before == nil {
-		before = &core.VolumeCopy{}
+		before = &record.Volume{}
 	}
 	e = api.Event{Type: api.EventVolumeMoved, Node: after.Node, NodeName: w.Name(after.Node)}
 	on := fmt.Sprintf("volume %s on %s", after.Key.Name, e.NodeName)
 	switch {
-	case after.Removed && !before.Removed && (after.By != "" || !before.Unused || before.Copy && !after.Unfinished): // nodes remove those that no task has used
+	case after.Removed && !before.Removed && (after.By != "" || !before.Unused || before.Replica && !after.Unfinished): // nodes remove those that no task has used
 		e.Type, e.Message = api.EventVolumeRemoved, on+" removed"
 	case after.Removed:
 		return api.Event{}
-	case after.To != "" && after.To != before.To:
-		e.Message = on + " moves to " + w.Name(after.To)
-	case before.Chosen > 0 && before.Until.IsZero() && after.Until.IsZero(): // tasks use it already
+	case after.MigrateTo != "" && after.MigrateTo != before.MigrateTo:
+		e.Message = on + " moves to " + w.Name(after.MigrateTo)
+	case before.Priority > 0 && before.LeftAt.IsZero() && after.LeftAt.IsZero(): // tasks use it already
 		return api.Event{}
-	case after.Chosen > max(0, before.Chosen):
+	case after.Priority > max(0, before.Priority):
 		e.Message = on + " is used from now on"
-	case after.Chosen < min(0, before.Chosen) && !after.Copy: // a copy waits until the volume is lost
+	case after.Priority < min(0, before.Priority) && !after.Replica: // a copy waits until the volume is lost
 		e.Message = on + " is not waited for any more"
 	default:
 		return api.Event{}
@@ -98,7 +99,7 @@ func (w Teller) volumeEvent(before, after *core.VolumeCopy) (e api.Event) {
 }
 
 // secretEvent returns the event that a secret was set or removed.
-func secretEvent(before, after *core.Secret) (e api.Event) {
+func secretEvent(before, after *record.Secret) (e api.Event) {
 	what := "secret " + after.Name
 	if registry, login := strings.CutPrefix(after.Name, api.LoginPrefix); login {
 		what = "login for " + registry
@@ -116,7 +117,7 @@ func secretEvent(before, after *core.Secret) (e api.Event) {
 }
 
 // tokenEvent returns the event that a token for the API was created or removed.
-func tokenEvent(before, after *core.TokenRecord) (e api.Event) {
+func tokenEvent(before, after *record.Token) (e api.Event) {
 	switch {
 	case after.Removed && (before == nil || !before.Removed):
 		e.Type, e.Message = api.EventTokenRemoved, "token "+after.Name+" removed"

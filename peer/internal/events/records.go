@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -53,7 +54,7 @@ func (w Teller) Record(before, after core.Entry, lost bool, at time.Time) []api.
 
 // Job returns the events that follow from the change of a job's record. Before is nil if the job
 // was not known, and after is nil if the job has left the table. At is when the record was written.
-func Job(before, after *core.JobRecord, at time.Time) []api.Event {
+func Job(before, after *record.Job, at time.Time) []api.Event {
 	if after == nil {
 		if before == nil || before.Removed {
 			return nil
@@ -63,13 +64,13 @@ func Job(before, after *core.JobRecord, at time.Time) []api.Event {
 		return []api.Event{jobEvent(api.EventJobRemoved, &gone, at, "taken out of the table, see alarm.set_aside")}
 	}
 	var out []api.Event
-	if core.Conflicting(before, after) {
+	if record.Conflicting(before, after) {
 		e := jobEvent(api.EventJobConflict, after, at, fmt.Sprintf("two writes were made beside each other: that of %s counts, that of %s is void",
 			WriterOf(after.Stamp), WriterOf(before.Stamp)))
 		e.UID = UID(e.Type, after.Spec.Name, after.Stamp, before.Stamp)
 		out = append(out, e)
 	}
-	known := before != nil && before.Life() == after.Life()
+	known := before != nil && before.Incarnation() == after.Incarnation()
 	if !after.Removed && after.Timer.Follows != (gossip.Stamp{}) && !known {
 		return append(out, jobEvent(api.EventJobUpdated, after, at, "begins its run of "+after.RunAt().Format(time.RFC3339)))
 	}
@@ -80,7 +81,7 @@ func Job(before, after *core.JobRecord, at time.Time) []api.Event {
 		}
 		return out
 	case !known:
-		out = append(out, jobEvent(api.EventJobCreated, after, time.UnixMilli(after.Life()), "created with "+tasksOf(after.Spec)))
+		out = append(out, jobEvent(api.EventJobCreated, after, time.UnixMilli(after.Incarnation()), "created with "+tasksOf(after.Spec)))
 	case before.Stopped == after.Stopped || !after.Stopped:
 		out = append(out, jobEvent(api.EventJobUpdated, after, after.UpdatedAt, whatChanged(before, after)))
 	}
@@ -90,21 +91,21 @@ func Job(before, after *core.JobRecord, at time.Time) []api.Event {
 	return out
 }
 
-func jobEvent(t api.EventType, j *core.JobRecord, at time.Time, what string) api.Event {
+func jobEvent(t api.EventType, j *record.Job, at time.Time, what string) api.Event {
 	return signed(api.Event{
 		Type: t, Time: at, UID: UID(t, j.Spec.Name, j.Stamp), Message: j.Spec.Name + " " + what,
-		Job: j.Spec.Name, Life: j.Life(), Generation: j.Version(), Token: j.Token(),
+		Job: j.Spec.Name, Life: j.Incarnation(), Generation: j.Version(), Token: j.Token(),
 	})
 }
 
 // WriterOf names the node that wrote a stamp.
 func WriterOf(s gossip.Stamp) string {
-	return "node " + core.WriterID(s).Short()
+	return "node " + record.WriterID(s).Short()
 }
 
 func tasksOf(j api.Job) string {
 	switch {
-	case core.LifecycleOf(&j).Global:
+	case record.LifecycleOf(&j).Global:
 		return "one task on each node"
 	case j.Replicas == 1:
 		return "1 replica"
@@ -113,9 +114,9 @@ func tasksOf(j api.Job) string {
 }
 
 // whatChanged returns how a version differs from the one before, in words.
-func whatChanged(before, after *core.JobRecord) string {
-	if after.Back != nil {
-		return fmt.Sprintf("goes back, since generation %d failed: %s", after.Back.From, after.Back.Why)
+func whatChanged(before, after *record.Job) string {
+	if after.Rollback != nil {
+		return fmt.Sprintf("goes back, since generation %d failed: %s", after.Rollback.From, after.Rollback.Why)
 	}
 	if skipped := after.Timer.Skipped; !skipped.IsZero() && !skipped.Equal(before.Timer.Skipped) {
 		return fmt.Sprintf("skips its run of %s, since the one before still goes on", skipped.UTC().Format(time.RFC3339))
@@ -145,7 +146,7 @@ func whatChanged(before, after *core.JobRecord) string {
 // Slot returns the events that follow from the change of a slot's record. Before may be nil. Lost
 // means that an earlier event said that the attempt before is lost. At is when the record was
 // written.
-func (w Teller) Slot(before, after *core.Assignment, lost bool, at time.Time) []api.Event {
+func (w Teller) Slot(before, after *record.Assignment, lost bool, at time.Time) []api.Event {
 	gaveUp := before != nil && before.Accepted() && before.Epoch() == after.Epoch() // it cannot run the image
 	if !after.Accepted() && !gaveUp {
 		return nil // no node has it
@@ -178,9 +179,9 @@ func (w Teller) Slot(before, after *core.Assignment, lost bool, at time.Time) []
 		if changed || after.Restarts > restarts || before.ContainerID != after.ContainerID {
 			out = append(out, w.running(after, at))
 		}
-		if after.Carried != "" && !fresh && before.Carried != after.Carried {
-			e := w.event(api.EventTaskCopying, after, at, api.CopiesData+after.Carried)
-			e.UID = UID(e.UID, after.Carried)
+		if after.Migration != "" && !fresh && before.Migration != after.Migration {
+			e := w.event(api.EventTaskCopying, after, at, api.CopiesData+after.Migration)
+			e.UID = UID(e.UID, after.Migration)
 			out = append(out, e)
 		}
 		if fresh || before.Health != after.Health || after.Restarts > restarts {
@@ -195,14 +196,14 @@ func (w Teller) Slot(before, after *core.Assignment, lost bool, at time.Time) []
 }
 
 // AttemptOf returns the name of a record's attempt: "web.1@2".
-func AttemptOf(a *core.Assignment) string {
+func AttemptOf(a *record.Assignment) string {
 	return api.TaskID{Job: a.Key.Job, Index: a.Key.Slot, Epoch: a.Ran()}.String()
 }
 
 // event returns an event about an attempt on its node.
-func (w Teller) event(t api.EventType, a *core.Assignment, at time.Time, detail string) api.Event {
+func (w Teller) event(t api.EventType, a *record.Assignment, at time.Time, detail string) api.Event {
 	e := api.Event{
-		Type: t, Time: at, Job: a.Key.Job, Life: a.Key.Life, Task: a.Key.String(), Epoch: a.Ran(), Node: a.Owner(), NodeName: w.Name(a.Owner()),
+		Type: t, Time: at, Job: a.Key.Job, Life: a.Key.Incarnation, Task: a.Key.String(), Epoch: a.Ran(), Node: a.Owner(), NodeName: w.Name(a.Owner()),
 		UID: UID(t, a.Key, a.Ran(), a.Owner(), a.Restarts),
 	}
 	e.Message = AttemptOf(a) + " on " + e.NodeName
@@ -212,16 +213,16 @@ func (w Teller) event(t api.EventType, a *core.Assignment, at time.Time, detail 
 	return e
 }
 
-func (w Teller) placed(a *core.Assignment, at time.Time) api.Event {
+func (w Teller) placed(a *record.Assignment, at time.Time) api.Event {
 	if !a.AcceptedAt.IsZero() {
 		at = a.AcceptedAt
 	}
 	e := w.event(api.EventTaskPlaced, a, at, "")
 	e.UID = UID(e.Type, a.Key, a.Ran(), a.Owner())
 	e.Message = AttemptOf(a) + " → " + e.NodeName
-	why := a.Won
-	if a.Because != reason.FirstPlacement {
-		why = reason.Join(why, a.Because)
+	why := a.WinReason
+	if a.AuctionReason != reason.FirstPlacement {
+		why = reason.Join(why, a.AuctionReason)
 	}
 	if why != "" {
 		e.Message = reason.Cut(e.Message+"  "+why, maxMessage)
@@ -229,7 +230,7 @@ func (w Teller) placed(a *core.Assignment, at time.Time) api.Event {
 	return e
 }
 
-func (w Teller) running(a *core.Assignment, at time.Time) api.Event {
+func (w Teller) running(a *record.Assignment, at time.Time) api.Event {
 	if !a.StartedAt.IsZero() {
 		at = a.StartedAt
 	}
@@ -243,7 +244,7 @@ func (w Teller) running(a *core.Assignment, at time.Time) api.Event {
 
 // health returns the event that the health checks of a task pass or fail, or none if they have not
 // said yet.
-func (w Teller) health(a *core.Assignment, at time.Time) []api.Event {
+func (w Teller) health(a *record.Assignment, at time.Time) []api.Event {
 	t := map[runtime.Health]api.EventType{runtime.Healthy: api.EventTaskHealthy, runtime.Unhealthy: api.EventTaskUnhealthy}[a.Health]
 	if t == "" {
 		return nil
@@ -253,7 +254,7 @@ func (w Teller) health(a *core.Assignment, at time.Time) []api.Event {
 	return []api.Event{e}
 }
 
-func (w Teller) final(a *core.Assignment, at time.Time) api.Event {
+func (w Teller) final(a *record.Assignment, at time.Time) api.Event {
 	if !a.FinishedAt.IsZero() {
 		at = a.FinishedAt
 	}
@@ -272,13 +273,13 @@ func (w Teller) final(a *core.Assignment, at time.Time) api.Event {
 
 // OpenSlot is a slot that is wanted and that nobody serves.
 type OpenSlot struct {
-	Key        core.SlotKey
-	Record     *core.Assignment // nil if it was never placed
-	Gone       bool             // the record has a live state, but its owner is dead
-	Since      time.Time        // when this node first saw it unserved
-	Version    uint64           // of the job
-	OwnerFlaps int              // how often the owner came back after it was taken for dead
-	Why        string           // why no node serves the slot, or why the owner is dead
+	Key        record.SlotKey
+	Record     *record.Assignment // nil if it was never placed
+	Gone       bool               // the record has a live state, but its owner is dead
+	Since      time.Time          // when this node first saw it unserved
+	Version    uint64             // of the job
+	OwnerFlaps int                // how often the owner came back after it was taken for dead
+	Why        string             // why no node serves the slot, or why the owner is dead
 }
 
 // Open is the last event about such a slot. The zero value means that there was none.
@@ -316,7 +317,7 @@ func (w Teller) Open(before Open, s OpenSlot, now time.Time) ([]api.Event, Open)
 		return nil, before
 	}
 	k := s.Key
-	e := api.Event{Type: is.told, Time: s.Since, UID: UID(is.told, k, is.epoch, s.Version), Job: k.Job, Life: k.Life, Task: k.String(), Message: k.String()}
+	e := api.Event{Type: is.told, Time: s.Since, UID: UID(is.told, k, is.epoch, s.Version), Job: k.Job, Life: k.Incarnation, Task: k.String(), Message: k.String()}
 	if s.Why != "" {
 		e.Message = reason.Cut(e.Message+": "+s.Why, maxMessage)
 	}
@@ -325,7 +326,7 @@ func (w Teller) Open(before Open, s OpenSlot, now time.Time) ([]api.Event, Open)
 
 // Back returns the event that a lost slot is served again by the same attempt, since its node is
 // back. The record of the slot is a, or nil.
-func (w Teller) Back(before Open, a *core.Assignment, now time.Time) []api.Event {
+func (w Teller) Back(before Open, a *record.Assignment, now time.Time) []api.Event {
 	if !before.Lost() || a == nil || a.Ran() != before.epoch || a.Owner() != before.owner || a.State.Final() {
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/events"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -27,8 +27,8 @@ func node(id api.NodeID, boot string, status api.NodeStatus, why string) events.
 }
 
 // open returns slot 0 of web, which is wanted but not served.
-func open(rec *core.Assignment, gone bool, since time.Time, flaps int) events.OpenSlot {
-	return events.OpenSlot{Key: core.SlotKey{Job: "web", Life: 1}, Record: rec, Gone: gone, Since: since, OwnerFlaps: flaps, Why: "so it is"}
+func open(rec *record.Assignment, gone bool, since time.Time, flaps int) events.OpenSlot {
+	return events.OpenSlot{Key: record.SlotKey{Job: "web", Incarnation: 1}, Record: rec, Gone: gone, Since: since, OwnerFlaps: flaps, Why: "so it is"}
 }
 
 // lines returns each event in short: "task.placed web.0@1 → a".
@@ -49,8 +49,8 @@ func wantLines(t *testing.T, what string, events []api.Event, want ...string) {
 }
 
 // attemptOf returns the nth record that the owner of slot 0 of web writes in an epoch.
-func attemptOf(epoch uint64, owner string, n uint64, state api.TaskState, change ...func(*core.Assignment)) *core.Assignment {
-	a := &core.Assignment{State: state, AcceptedAt: dawn, Key: core.SlotKey{Job: "web", Life: 1},
+func attemptOf(epoch uint64, owner string, n uint64, state api.TaskState, change ...func(*record.Assignment)) *record.Assignment {
+	a := &record.Assignment{State: state, AcceptedAt: dawn, Key: record.SlotKey{Job: "web", Incarnation: 1},
 		Stamp: gossip.Stamp{Major: epoch, Mid: owner, Minor: n, Writer: owner + ".boot"}}
 	if state == api.Running {
 		a.StartedAt, a.ContainerID = dawn.Add(1500*time.Millisecond), fmt.Sprint("c", epoch)
@@ -61,14 +61,14 @@ func attemptOf(epoch uint64, owner string, n uint64, state api.TaskState, change
 	return a
 }
 
-func reason(text string) func(*core.Assignment) {
-	return func(a *core.Assignment) { a.Reason = text }
+func reason(text string) func(*record.Assignment) {
+	return func(a *record.Assignment) { a.Reason = text }
 }
 
-func restarts(n int) func(*core.Assignment) { return func(a *core.Assignment) { a.Restarts = n } }
+func restarts(n int) func(*record.Assignment) { return func(a *record.Assignment) { a.Restarts = n } }
 
-func health(h runtime.Health) func(*core.Assignment) {
-	return func(a *core.Assignment) {
+func health(h runtime.Health) func(*record.Assignment) {
+	return func(a *record.Assignment) {
 		if a.Health = h; h == runtime.Unhealthy {
 			a.HealthReport = "GET :80/: 503"
 		}
@@ -77,19 +77,19 @@ func health(h runtime.Health) func(*core.Assignment) {
 
 func TestSlotEvents(t *testing.T) {
 	three := 3
-	failed := attemptOf(2, "b", 3, api.Failed, reason("exited with code 3"), func(a *core.Assignment) {
+	failed := attemptOf(2, "b", 3, api.Failed, reason("exited with code 3"), func(a *record.Assignment) {
 		a.Failures, a.ExitCode, a.FinishedAt = 2, &three, dawn.Add(time.Hour)
 	})
-	done := attemptOf(1<<53-1, "a", 3, api.Complete, func(a *core.Assignment) { a.RanEpoch = 1 })
+	done := attemptOf(1<<53-1, "a", 3, api.Complete, func(a *record.Assignment) { a.RanEpoch = 1 })
 	for _, c := range []struct {
 		name       string
-		prev, next *core.Assignment
+		prev, next *record.Assignment
 		lost       bool
 		want       []string
 	}{
-		{"accepted", nil, attemptOf(1, "a", 1, api.Accepted, func(a *core.Assignment) { a.Won = "0.871 before b 0.693" }), false,
+		{"accepted", nil, attemptOf(1, "a", 1, api.Accepted, func(a *record.Assignment) { a.WinReason = "0.871 before b 0.693" }), false,
 			[]string{"task.placed web.0@1 → a  0.871 before b 0.693"}},
-		{"accepted after a failure", nil, attemptOf(2, "a", 1, api.Accepted, func(a *core.Assignment) { a.Won, a.Because = "0.871 before b 0.693", "node c failed" }), false,
+		{"accepted after a failure", nil, attemptOf(2, "a", 1, api.Accepted, func(a *record.Assignment) { a.WinReason, a.AuctionReason = "0.871 before b 0.693", "node c failed" }), false,
 			[]string{"task.placed web.0@2 → a  0.871 before b 0.693; node c failed"}},
 		{"the image is being pulled", attemptOf(1, "a", 1, api.Accepted), attemptOf(1, "a", 2, api.Pulling, reason("41% of 68MiB")), false, []string{"task.pulling web.0@1 on a: 41% of 68MiB"}},
 		{"the pull goes on", attemptOf(1, "a", 2, api.Pulling), attemptOf(1, "a", 3, api.Pulling), false, []string{}},
@@ -130,10 +130,10 @@ func TestSlotEvents(t *testing.T) {
 }
 
 // jobOf returns a version of job web.
-func jobOf(life, version uint64, change ...func(*core.JobRecord)) *core.JobRecord {
+func jobOf(life, version uint64, change ...func(*record.Job)) *record.Job {
 	spec := api.NewJob()
 	spec.Name, spec.Command, spec.Replicas = "web", []string{"run"}, 3
-	j := &core.JobRecord{Spec: spec.Spec(), UpdatedAt: dawn, Stamp: gossip.Stamp{Major: life, Minor: version, Writer: "12D3KooWAAAAaaaa0001.x"}}
+	j := &record.Job{Spec: spec.Spec(), UpdatedAt: dawn, Stamp: gossip.Stamp{Major: life, Minor: version, Writer: "12D3KooWAAAAaaaa0001.x"}}
 	for _, f := range change {
 		f(j)
 	}
@@ -141,14 +141,14 @@ func jobOf(life, version uint64, change ...func(*core.JobRecord)) *core.JobRecor
 }
 
 func TestJobEvents(t *testing.T) {
-	stopped := func(j *core.JobRecord) { j.Stopped = true }
-	removed := func(j *core.JobRecord) { j.Removed, j.Stamp.Mid = true, "removed" }
-	five := func(j *core.JobRecord) { j.Spec.Replicas = 5 }
-	changed := func(j *core.JobRecord) { j.Spec.Command = []string{"other"}; j.RestartSeq = 1 }
-	other := func(j *core.JobRecord) { j.Stamp.Writer = "12D3KooWBBBBbbbb0002.y" }
+	stopped := func(j *record.Job) { j.Stopped = true }
+	removed := func(j *record.Job) { j.Removed, j.Stamp.Mid = true, "removed" }
+	five := func(j *record.Job) { j.Spec.Replicas = 5 }
+	changed := func(j *record.Job) { j.Spec.Command = []string{"other"}; j.RestartSeq = 1 }
+	other := func(j *record.Job) { j.Stamp.Writer = "12D3KooWBBBBbbbb0002.y" }
 	for _, c := range []struct {
 		name       string
-		prev, next *core.JobRecord
+		prev, next *record.Job
 		want       []string
 	}{
 		{"created", nil, jobOf(7, 1), []string{"job.created web created with 3 replicas"}},
@@ -235,7 +235,7 @@ func TestOpenEvents(t *testing.T) {
 	step(open(running, true, dawn, 0), time.Hour, "task.lost web.0@2 on a: so it is")
 	step(open(running, true, dawn, 0), 2*time.Hour)
 	wantLines(t, "after the node came back", teller.Back(state, running, dawn), "task.running web.0@2 on a: its node is back")
-	for _, gone := range []*core.Assignment{nil, stopped, attemptOf(3, "b", 1, api.Accepted)} {
+	for _, gone := range []*record.Assignment{nil, stopped, attemptOf(3, "b", 1, api.Accepted)} {
 		wantLines(t, "after another attempt", teller.Back(state, gone, dawn))
 	}
 	step(open(running, true, dawn, 1), 3*time.Hour, "task.lost web.0@2 on a: so it is")
@@ -244,8 +244,8 @@ func TestOpenEvents(t *testing.T) {
 }
 
 // drawRecords draws the records that owners write of one slot, in order.
-func drawRecords(t *rapid.T) []*core.Assignment {
-	var out []*core.Assignment
+func drawRecords(t *rapid.T) []*record.Assignment {
+	var out []*record.Assignment
 	epoch := uint64(0)
 	for len(out) < 12 {
 		epoch += rapid.Uint64Range(1, 2).Draw(t, "epochs")
@@ -295,7 +295,7 @@ func TestEventsReplayToTheLastView(t *testing.T) {
 		records := drawRecords(t)
 		ends := map[string]string{} // uid of the final event of each attempt
 		for viewer := range 3 {
-			var prev *core.Assignment
+			var prev *record.Assignment
 			seen := map[string]bool{}
 			var last api.Event
 			for i, next := range records {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/events"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/volume/aside"
@@ -29,7 +29,7 @@ func (p *Loop) asideName(volume string) string {
 // recordAside is aside.Keeper.Record.
 func (p *Loop) recordAside(ctx context.Context, r aside.Record) error {
 	_, err := p.WriteData(ctx, "volume "+r.Volume.Source, func(now time.Time) ([]gossip.Record, error) {
-		return p.Core.Volumes().NoteAside(r.Volume, r.Made, core.AsideOf{Volume: r.Of, Why: r.Why, Filled: r.Filled}, now)
+		return p.Core.Volumes().NoteAside(r.Volume, r.Made, record.Aside{Volume: r.Of, Why: r.Why, Filled: r.Filled}, now)
 	})
 	return err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/volume/replicate"
 	"github.com/exitae337/orchestergo/peer/volume/snapshot"
@@ -40,7 +41,7 @@ func (p *Loop) knownOf(volume string) replicate.Known {
 	defer p.Unlock()
 	known := replicate.Known{Node: p.Config.Name, Tenure: p.Core.Volumes().Tenure(volume)}
 	if own := p.Core.Volumes().OwnRecord(volume); own != nil {
-		known.Life, known.Left = int64(own.Stamp.Major), own.Until
+		known.Life, known.Left = int64(own.Stamp.Major), own.LeftAt
 	}
 	return known
 }
@@ -64,10 +65,10 @@ func (p *Loop) revive(ctx context.Context, volume string) error {
 	p.Lock()
 	own := p.Core.Volumes().OwnRecord(volume)
 	p.Unlock()
-	if p.copies == nil || own == nil || own.Removed || own.Copy || !own.Until.IsZero() {
+	if p.copies == nil || own == nil || own.Removed || own.Replica || !own.LeftAt.IsZero() {
 		return nil
 	}
-	return p.copies.Revive(ctx, volume, replicate.Taking{Damaged: own.Empty}) // a person has just chosen this node
+	return p.copies.Revive(ctx, volume, replicate.Taking{Damaged: own.MayBeEmpty}) // a person has just chosen this node
 }
 
 // updateCopies has copies on other nodes show the present moment.
@@ -163,7 +164,7 @@ func (p *Loop) takeOwnCopies(ctx context.Context, q rpc.Question) rpc.Answer {
 	if err != nil {
 		return rpc.Answer{Error: api.Errorf(api.NotMovable, "node %s cannot use its copy of %s: %v", p.Config.Name, strings.Join(q.Names, ", "), err)}
 	}
-	return rpc.Answer{Volumes: []api.VolumeCopy{{Name: q.Names[0], Shows: core.TimeOrNil(at)}}}
+	return rpc.Answer{Volumes: []api.VolumeCopy{{Name: q.Names[0], Shows: record.TimeOrNil(at)}}}
 }
 
 // ownCopies answers the question which moments the copies of volumes on this node show. Without Names, it is about all.
@@ -204,11 +205,11 @@ func (p *Loop) describeCopies(ctx context.Context, names []string) api.VolumeCop
 	case err != nil:
 		v.Reason = err.Error()
 	case found.Damaged:
-		v.Shows, v.Reason = core.TimeOrNil(found.Moment), "damaged: files are missing or differ from their checksums, and are fetched again when its home is there"
+		v.Shows, v.Reason = record.TimeOrNil(found.Moment), "damaged: files are missing or differ from their checksums, and are fetched again when its home is there"
 	case found.Moment.IsZero():
 		v.Reason = "not whole yet"
 	default:
-		v.Shows = core.TimeOrNil(found.Moment)
+		v.Shows = record.TimeOrNil(found.Moment)
 	}
 	return v
 }

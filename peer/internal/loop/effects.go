@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -138,7 +139,7 @@ func (w *worker) askCare(ctx context.Context, e *core.AskCare) error {
 }
 
 func (w *worker) askRelease(ctx context.Context, e core.AskRelease) error {
-	q := rpc.Question{Op: "release", Job: e.Key.Job, Life: e.Key.Life, Slot: e.Key.Slot, Epoch: e.Epoch, Stamp: e.Job}
+	q := rpc.Question{Op: "release", Job: e.Key.Job, Life: e.Key.Incarnation, Slot: e.Key.Slot, Epoch: e.Epoch, Stamp: e.Job}
 	if e.Node != e.Owner {
 		q.Owner = e.Owner
 	}
@@ -207,11 +208,11 @@ func (w *worker) run(ctx context.Context, e *core.Run) error {
 // to them then, since this node could forget that it has them.
 func (w *worker) dataRecorded(spec runtime.Spec) error {
 	full := w.Replica.DiskFull()
-	if full == nil || w.Replica.Unwritten(core.HomeKey{Job: spec.Labels.Job, Slot: spec.Labels.Slot}.Record()) {
+	if full == nil || w.Replica.Unwritten(record.PinKey{Job: spec.Labels.Job, Slot: spec.Labels.Slot}.Record()) {
 		return full
 	}
 	for _, v := range spec.Access.Volumes {
-		if v.Named() && w.Replica.Unwritten(core.VolumePrefix+v.Source+"/") {
+		if v.Named() && w.Replica.Unwritten(record.VolumePrefix+v.Source+"/") {
 			return full
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
@@ -59,7 +60,7 @@ func (p *Loop) promise(ctx context.Context, from api.NodeID, pleas []core.Plea) 
 	p.Unlock()
 	err := p.Replica.Flush(ctx)
 	if err != nil && p.Replica.DiskFull() != nil {
-		unwritten := func(name string) bool { return p.Replica.Unwritten(core.VolumePrefix + name + "/") }
+		unwritten := func(name string) bool { return p.Replica.Unwritten(record.VolumePrefix + name + "/") }
 		names, err = slices.DeleteFunc(names, unwritten), nil
 	}
 	return rpc.Answer{Names: names, Error: rpc.AsError(err)}

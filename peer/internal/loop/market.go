@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
@@ -113,7 +114,7 @@ func (p *Loop) sending(ctx context.Context, to api.NodeID, aw bidding.Award) (bi
 	if refusal != nil || !once {
 		return aw, refusal
 	}
-	if refusal := p.onDisks(ctx, core.JobKey(job)); refusal != nil {
+	if refusal := p.onDisks(ctx, record.JobKey(job)); refusal != nil {
 		return aw, refusal // and write no note that the other nodes would not get
 	}
 	p.Lock()
@@ -173,10 +174,10 @@ func (p *Loop) award(ctx context.Context, from api.NodeID, aw bidding.Award) bid
 	refusals := core.RefuseAll(aw, refusal)
 	if refusal == nil {
 		p.prepareFor(aw, job)
-		if p.hasPorts(strings.TrimPrefix(job.Key, core.JobPrefix)) {
+		if p.hasPorts(strings.TrimPrefix(job.Key, record.JobPrefix)) {
 			p.lookUpAddresses()
 		}
-		lost := p.lostVolumes(ctx, strings.TrimPrefix(job.Key, core.JobPrefix), awardedSlots(aw))
+		lost := p.lostVolumes(ctx, strings.TrimPrefix(job.Key, record.JobPrefix), awardedSlots(aw))
 		unmounted := p.unmounted()
 		p.Lock()
 		p.Core.SetUnmounted(unmounted)

@@ -6,13 +6,14 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
 // Reply answers a question that another node asks for its own work. Known is false if the question is about something
 // else.
 func (p *Loop) Reply(ctx context.Context, from api.NodeID, q rpc.Question) (a rpc.Answer, known bool) {
-	slot := core.SlotKey{Job: q.Job, Life: q.Life, Slot: q.Slot}
+	slot := record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}
 	switch q.Op {
 	case "time":
 		a.Time = time.Now().UnixMilli()

@@ -4,12 +4,12 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // restart begins to restart a task of this node, and returns the task. The loop stops and starts it; until then
 // nothing else is done to the slot.
-func (p *Loop) restart(k core.SlotKey, epoch uint64) (t api.Task, err error) {
+func (p *Loop) restart(k record.SlotKey, epoch uint64) (t api.Task, err error) {
 	now := time.Now()
 	p.Lock()
 	f, err := p.Core.RestartTask(k, epoch, now)

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -54,7 +54,7 @@ func (p *Loop) view(spec runtime.Spec) (view func(context.Context) (map[string]s
 	}
 	note(time.Time{})
 	return func(ctx context.Context) (map[string]string, error) {
-		if err := p.World().CanRead(core.SlotKey{Job: spec.Labels.Job, Life: spec.Labels.Life, Slot: spec.Labels.Slot}); err != nil {
+		if err := p.World().CanRead(record.SlotKey{Job: spec.Labels.Job, Incarnation: spec.Labels.Life, Slot: spec.Labels.Slot}); err != nil {
 			return nil, err
 		}
 		return p.copies.View(ctx, name, names)

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -45,9 +46,9 @@ const (
 // asideJob is one job in a file of jobs that this node has set aside.
 type asideJob struct {
 	file     replica.Aside
-	job      *core.JobRecord // nil if it cannot be read
-	fault    error           // why it cannot be read
-	complete int             // how many of its tasks were complete
+	job      *record.Job // nil if it cannot be read
+	fault    error       // why it cannot be read
+	complete int         // how many of its tasks were complete
 }
 
 // listAside lists the jobs that this node has set aside and nobody has restored, the oldest first.
@@ -88,7 +89,7 @@ func (p *Requests) listAside() ([]asideJob, error) {
 func (p *Requests) SetAside(recs []gossip.Record) error {
 	unknown := map[string]bool{}
 	for _, r := range recs {
-		if _, known := p.Replica.Get(r.Key); strings.HasPrefix(r.Key, core.JobPrefix) && !r.Removed && !known {
+		if _, known := p.Replica.Get(r.Key); strings.HasPrefix(r.Key, record.JobPrefix) && !r.Removed && !known {
 			unknown[jobOf(r)] = true
 		}
 	}
@@ -97,10 +98,10 @@ func (p *Requests) SetAside(recs []gossip.Record) error {
 
 // jobOf returns the name of the job to which a record belongs, or "".
 func jobOf(r gossip.Record) string {
-	if k, err := core.ParseSlotKey(r.Key); err == nil {
+	if k, err := record.ParseSlotKey(r.Key); err == nil {
 		return k.Job
 	}
-	name, _ := strings.CutPrefix(r.Key, core.JobPrefix)
+	name, _ := strings.CutPrefix(r.Key, record.JobPrefix)
 	return name
 }
 
@@ -127,7 +128,7 @@ func (p *Requests) notRestored(f replica.Aside) (left []asideJob, restored []str
 	}
 	w := p.World()
 	for _, r := range f.Records {
-		if !strings.HasPrefix(r.Key, core.JobPrefix) {
+		if !strings.HasPrefix(r.Key, record.JobPrefix) {
 			continue
 		}
 		if slices.Contains(f.Settled, r.Key) {
@@ -135,9 +136,9 @@ func (p *Requests) notRestored(f replica.Aside) (left []asideJob, restored []str
 			continue
 		}
 		h := asideJob{file: f}
-		h.job, h.fault = core.DecodeJob(r, state.Zone)
+		h.job, h.fault = record.DecodeJob(r, state.Zone)
 		if h.fault == nil {
-			if now := w.Job(h.job.Spec.Name); now != nil && now.Restored == h.job.Life() {
+			if now := w.Job(h.job.Spec.Name); now != nil && now.Restored == h.job.Incarnation() {
 				restored = append(restored, jobOf(r))
 				continue
 			}
@@ -149,13 +150,13 @@ func (p *Requests) notRestored(f replica.Aside) (left []asideJob, restored []str
 }
 
 // completeIn counts the complete tasks of a job among the records in a file.
-func completeIn(f replica.Aside, j *core.JobRecord) int {
+func completeIn(f replica.Aside, j *record.Job) int {
 	count := 0
 	for _, r := range f.Records {
-		if k, err := core.ParseSlotKey(r.Key); err != nil || k.Job != j.Spec.Name || k.Life != j.Life() {
+		if k, err := record.ParseSlotKey(r.Key); err != nil || k.Job != j.Spec.Name || k.Incarnation != j.Incarnation() {
 			continue
 		}
-		if a, err := core.DecodeAssignment(r); err == nil && a.State == api.Complete {
+		if a, err := record.DecodeAssignment(r); err == nil && a.State == api.Complete {
 			count++
 		}
 	}
@@ -184,7 +185,7 @@ func (p *Requests) aside(h asideJob) api.Aside {
 		a.Reason = h.fault.Error()
 		return a
 	}
-	a.Job, a.Life, a.Spec, a.Stopped = h.job.Spec.Name, h.job.Life(), h.job.AsRead(), h.job.Stopped
+	a.Job, a.Life, a.Spec, a.Stopped = h.job.Spec.Name, h.job.Incarnation(), h.job.AsRead(), h.job.Stopped
 	there := p.World().Job(a.Job)
 	a.Taken = there != nil && !there.Removed
 	if h.file.Peer == "" {
@@ -216,12 +217,12 @@ func (p *Requests) restoreOwn(ctx context.Context, q rpc.Question) rpc.Answer {
 
 // findAside returns the latest version of a job that this node has set aside, or nil if it has
 // none.
-func (p *Requests) findAside(r api.Restoring) (*core.JobRecord, error) {
+func (p *Requests) findAside(r api.Restoring) (*record.Job, error) {
 	all, err := p.listAside()
 	if err != nil {
 		return nil, err
 	}
-	var found *core.JobRecord
+	var found *record.Job
 	for _, h := range all {
 		if h.fault != nil || h.job.Spec.Name != r.Job || r.File != "" && r.File != filepath.Base(h.file.File) {
 			continue

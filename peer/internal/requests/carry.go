@@ -8,8 +8,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
@@ -23,7 +23,7 @@ type sending struct {
 
 // sendTask has the node of a task copy its volumes to another one, where the task goes on then. Nothing is sent if a person has to see
 // to the data, as with nodes of earlier releases. Copied says that there are copies, with which a node that has lost the volumes goes on.
-func (p *Requests) sendTask(ctx context.Context, k core.SlotKey, to api.Node, copied bool) (out sending, err error) {
+func (p *Requests) sendTask(ctx context.Context, k record.SlotKey, to api.Node, copied bool) (out sending, err error) {
 	w := p.World()
 	s := w.Sends(k, to.ID)
 	if s == nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/identity"
 )
 
@@ -52,7 +53,7 @@ func (p *Requests) alarms(w *core.World) []api.Alarm {
 	if why := w.NotReady; why != nil {
 		raise("not_ready", "node %s is not ready: %s", p.Config.Name, why)
 	}
-	if off := p.Core.ClockOff(); off > core.ClockLimit {
+	if off := p.Core.ClockOff(); off > record.ClockLimit {
 		raise("clock_off", "the clock of node %s is %s off from the other nodes'", p.Config.Name, off.Round(time.Second))
 	}
 	for _, a := range p.Membership.VersionConflicts() {

@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/api/attach"
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/wire"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -67,7 +67,7 @@ func (p *Requests) Exec(ctx context.Context, name string, e api.Exec, c api.Exec
 		return api.ExecEnd{}, notRunning(t, epoch)
 	}
 	if who := api.CallerOf(ctx); who.Role != api.AdminRole {
-		if err := p.World().MayEnter(who, core.SlotKey{Job: q.Job, Life: q.Life, Slot: q.Slot}, q.Epoch); err != nil {
+		if err := p.World().MayEnter(who, record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}, q.Epoch); err != nil {
 			return api.ExecEnd{}, err
 		}
 	}
@@ -135,7 +135,7 @@ func notRunning(t api.Task, epoch uint64) error {
 
 // execHere runs a command in a task of this node.
 func (p *Requests) execHere(ctx context.Context, q execRequest, c api.ExecClient) (api.ExecEnd, error) {
-	driver, container := p.logContainer(core.SlotKey{Job: q.Job, Life: q.Life, Slot: q.Slot}, q.Epoch)
+	driver, container := p.logContainer(record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}, q.Epoch)
 	gone := api.Errorf(api.NotRunning, "task %s does not run on node %s any more", q.task(), p.Config.Name).WithHint("orch ps %s says how it stands", q.Job)
 	if p.Drivers[driver] == nil {
 		return api.ExecEnd{}, gone

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
@@ -68,14 +69,14 @@ func (p *Requests) Explain(ctx context.Context, name string) (api.Explanation, e
 
 // taskStory returns what the records say about a task, and how its node won it. Lock held.
 func (p *Requests) taskStory(w *core.World, t api.Task, sheet *api.Sheet) api.TaskStory {
-	k := core.SlotKey{Job: t.Job, Life: t.Life, Slot: t.Index}
+	k := record.SlotKey{Job: t.Job, Incarnation: t.Life, Slot: t.Index}
 	s := api.TaskStory{Task: t, History: p.Attempts(w, k, t.State == api.Lost)}
 	a, j := w.Slots(k), w.Job(t.Job)
 	switch {
 	case waits(t) && j != nil && w.Condition(j, k) != core.Spent:
 		s.Because = w.WhyUnserved(j, a).String()
 	case a != nil:
-		s.Because = a.Because
+		s.Because = a.AuctionReason
 	}
 	if j != nil && t.State == api.Running {
 		s.Because = reason.Join(s.Because, w.WhyTakenOver(j, k).String())
@@ -175,7 +176,7 @@ func (p *Requests) Auction(ctx context.Context, id string, back int) (api.Sheet,
 // lastSheet returns the sheet of the auction that t names. The auctioneer of the last attempt has
 // it or, if no node took the slot, the job's coordinator.
 func (p *Requests) lastSheet(ctx context.Context, t api.Task) (api.Sheet, error) {
-	k := core.SlotKey{Job: t.Job, Life: t.Life, Slot: t.Index}
+	k := record.SlotKey{Job: t.Job, Incarnation: t.Life, Slot: t.Index}
 	w, keeper := p.World(), p.ID
 	if a := w.Slots(k); a != nil && a.Auction == t.Auction {
 		keeper = a.Auctioneer

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
@@ -91,7 +91,7 @@ func containers(driver string, list []runtime.Container) []api.Container {
 		out[i] = api.Container{
 			ID: c.ID, Driver: driver, Node: l.Node, Attempt: l.Task().String(), Job: l.Job, Life: l.Life, Index: l.Slot, Epoch: l.Epoch,
 			Hash: l.TemplateHash, Boot: l.Boot, State: string(c.State), PID: c.PID, Resources: l.Resources, Ports: l.Ports, StopTimeout: l.StopTimeout,
-			StartedAt: core.TimeOrNil(c.StartedAt), FinishedAt: core.TimeOrNil(c.FinishedAt), Reason: c.Reason,
+			StartedAt: record.TimeOrNil(c.StartedAt), FinishedAt: record.TimeOrNil(c.FinishedAt), Reason: c.Reason,
 		}
 		if out[i].Ports == nil {
 			out[i].Ports = []api.Port{}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -60,7 +61,7 @@ func (r *logReader) look(strict bool) ([]logTask, error) {
 			if err != nil {
 				return nil, err
 			}
-			if k.Life != j.Life() { // an earlier run
+			if k.Incarnation != j.Incarnation() { // an earlier run
 				if t.spare = true; t.run != "" {
 					out = append(out, t)
 				}
@@ -102,9 +103,9 @@ func (t logTask) same(o logTask) bool { return o.id == t.id && o.life == t.life 
 // failedLogs returns the failed attempts at a slot that are read besides the last attempt. A search has all that this
 // node remembers. Otherwise it is only the latest, and only if the job has gone back to its earlier form: then what
 // runs does not show what went wrong. Lock held.
-func (p *Requests) failedLogs(w *core.World, j *core.JobRecord, k core.SlotKey, o api.LogOptions) (out []logTask) {
+func (p *Requests) failedLogs(w *core.World, j *record.Job, k record.SlotKey, o api.LogOptions) (out []logTask) {
 	a := w.Slots(k)
-	if a == nil || o.Tail == 0 || o.Grep == "" && j.Back == nil {
+	if a == nil || o.Tail == 0 || o.Grep == "" && j.Rollback == nil {
 		return nil
 	}
 	var epochs []uint64
@@ -117,7 +118,7 @@ func (p *Requests) failedLogs(w *core.World, j *core.JobRecord, k core.SlotKey, 
 		epochs = epochs[max(0, len(epochs)-1):]
 	}
 	// This node may have started since, or have heard of the next attempt before it heard of the failure.
-	if j.Back != nil && strings.HasPrefix(j.Back.Why, k.String()+": ") && a.Hash == j.Hash && a.Ran() > 1 {
+	if j.Rollback != nil && strings.HasPrefix(j.Rollback.Why, k.String()+": ") && a.Hash == j.Hash && a.Ran() > 1 {
 		epochs = append(epochs, a.Ran()-1)
 	}
 	for _, epoch := range epochs {
@@ -140,7 +141,7 @@ func jobsOf(w *core.World, project string) (all []api.TaskID) {
 }
 
 // namedSlots returns all slots of a job if the index of id is negative, or else one.
-func namedSlots(w *core.World, id api.TaskID) (*core.JobRecord, []core.SlotKey, error) {
+func namedSlots(w *core.World, id api.TaskID) (*record.Job, []record.SlotKey, error) {
 	if id.Index < 0 {
 		j := w.Job(id.Job)
 		if j == nil || j.Removed {
@@ -152,7 +153,7 @@ func namedSlots(w *core.World, id api.TaskID) (*core.JobRecord, []core.SlotKey, 
 	if err != nil {
 		return nil, nil, err
 	}
-	keys := []core.SlotKey{k}
+	keys := []record.SlotKey{k}
 	if id.Epoch == 0 {
 		keys = append(keys, w.EarlierRuns(j, id.Index)...)
 	}
@@ -161,8 +162,8 @@ func namedSlots(w *core.World, id api.TaskID) (*core.JobRecord, []core.SlotKey, 
 
 // logTask returns the last attempt at a slot or, if epoch is not 0, the one of that epoch. Lock
 // held.
-func (p *Requests) logTask(w *core.World, j *core.JobRecord, k core.SlotKey, epoch uint64) (logTask, error) {
-	t := logTask{id: api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}, life: k.Life, state: api.Pending, spare: epoch == 0 && !w.Wants(j, k.Slot)}
+func (p *Requests) logTask(w *core.World, j *record.Job, k record.SlotKey, epoch uint64) (logTask, error) {
+	t := logTask{id: api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}, life: k.Incarnation, state: api.Pending, spare: epoch == 0 && !w.Wants(j, k.Slot)}
 	a := w.Slots(k)
 	switch {
 	case epoch != 0 && (a == nil || a.Ran() < epoch):
@@ -186,7 +187,7 @@ func (p *Requests) logTask(w *core.World, j *core.JobRecord, k core.SlotKey, epo
 
 // logTaskBefore returns the attempt before t, which has not run yet. What a task wrote before it crashed can so be
 // read at any time. If there was none, it returns t. Lock held.
-func (p *Requests) logTaskBefore(w *core.World, j *core.JobRecord, k core.SlotKey, t logTask) (logTask, error) {
+func (p *Requests) logTaskBefore(w *core.World, j *record.Job, k record.SlotKey, t logTask) (logTask, error) {
 	a := w.Slots(k)
 	if a == nil {
 		t.soon = w.Wants(j, k.Slot) && w.WhyWaits(j, k) == nil
@@ -206,9 +207,9 @@ func (p *Requests) logTaskBefore(w *core.World, j *core.JobRecord, k core.SlotKe
 }
 
 // earlierLog returns the earlier attempt that still serves a slot.
-func earlierLog(w *core.World, k core.SlotKey, e *core.Earlier) logTask {
+func earlierLog(w *core.World, k record.SlotKey, e *record.Earlier) logTask {
 	return logTask{
-		id: api.TaskID{Job: k.Job, Index: k.Slot, Epoch: e.Epoch}, life: k.Life, state: api.Running,
+		id: api.TaskID{Job: k.Job, Index: k.Slot, Epoch: e.Epoch}, life: k.Incarnation, state: api.Running,
 		run: runOf(e.Node, e.ContainerID, e.StartedAt), log: logOf(e.Node, e.ContainerID), started: e.StartedAt,
 		nodes: []api.NodeID{e.Node}, name: w.NameOf(e.Node), alive: w.Node(e.Node).Alive,
 	}
@@ -224,7 +225,7 @@ func logOf(node api.NodeID, container string) string { return fmt.Sprint(node, "
 
 // whoHad returns the node of an earlier attempt or, if this node does not remember it, every live
 // node. Lock held.
-func (p *Requests) whoHad(w *core.World, k core.SlotKey, epoch uint64) []api.NodeID {
+func (p *Requests) whoHad(w *core.World, k record.SlotKey, epoch uint64) []api.NodeID {
 	for _, a := range p.EarlierAttempts(k) {
 		if a.Epoch == epoch {
 			return []api.NodeID{a.Node}
@@ -299,7 +300,7 @@ func (p *Requests) serveLogs(ctx context.Context, q rpc.Question, send func(rpc.
 // localLogs reads the logs of one of this node's own containers.
 func (p *Requests) localLogs(ctx context.Context, q rpc.Question, each func(api.LogLine) error) error {
 	id := api.TaskID{Job: q.Job, Index: q.Slot, Epoch: q.Epoch}
-	driver, container := p.logContainer(core.SlotKey{Job: q.Job, Life: q.Life, Slot: q.Slot}, q.Epoch)
+	driver, container := p.logContainer(record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}, q.Epoch)
 	if p.Drivers[driver] == nil {
 		return api.Errorf(api.TaskNotFound, "node %s no longer has logs of %s", p.Config.Name, id)
 	}
@@ -315,7 +316,7 @@ func (p *Requests) localLogs(ctx context.Context, q rpc.Question, each func(api.
 
 // logContainer returns the container of an attempt and its driver. The record of the slot names it
 // or, if another attempt has followed, the labels of the container do.
-func (p *Requests) logContainer(k core.SlotKey, epoch uint64) (driver, container string) {
+func (p *Requests) logContainer(k record.SlotKey, epoch uint64) (driver, container string) {
 	p.Lock()
 	defer p.Unlock()
 	if a, j := p.Core.Slot(k), p.Core.Job(k.Job); a != nil && j != nil {

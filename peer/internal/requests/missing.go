@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/images"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
@@ -31,7 +32,7 @@ func (p *Requests) MissingImages(ctx context.Context) ([]api.MissingImage, error
 	}
 	type need struct{ image, pull string }
 	others, missing := p.withDriver(w, d.Name()), map[need]*bool{}
-	jobs := slices.DeleteFunc(slices.Clone(w.CurrentJobs()), func(j *core.JobRecord) bool {
+	jobs := slices.DeleteFunc(slices.Clone(w.CurrentJobs()), func(j *record.Job) bool {
 		return j.Spec.Driver != d.Name() || j.Stopped || j.Lifecycle().Batch && !j.Lifecycle().Scheduled
 	})
 	var searches errgroup.Group

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
@@ -32,7 +33,7 @@ func (p *Requests) MoveTask(ctx context.Context, id string, m api.Moving) (api.T
 			return api.Task{}, api.Errorf(api.NodeUnreachable, "node %s is %s: %s cannot run there", to.Name, to.Status, t.ID)
 		}
 	}
-	mv := &move{Requests: p, slot: core.SlotKey{Job: t.Job, Life: t.Life, Slot: t.Index}, to: to, withoutData: m.WithoutData}
+	mv := &move{Requests: p, slot: record.SlotKey{Job: t.Job, Incarnation: t.Life, Slot: t.Index}, to: to, withoutData: m.WithoutData}
 	if err := mv.run(ctx); err != nil {
 		return api.Task{}, err
 	}
@@ -51,7 +52,7 @@ const copyIsDamaged = "files of that copy are damaged or missing, and orch event
 // move is the wish of a person that a task with data runs on another node.
 type move struct {
 	*Requests
-	slot        core.SlotKey
+	slot        record.SlotKey
 	to          api.Node // the zero Node is any
 	withoutData bool
 
@@ -175,7 +176,7 @@ func (m *move) startWithout(ctx context.Context, copies *core.Copies) error {
 
 // findCopy fails if there are copies of the data of slot k, and it could go on with none of those of the lost volumes on the node `to`.
 // It reports whether the best of them is damaged.
-func (p *Requests) findCopy(ctx context.Context, k core.SlotKey, lost []string, to api.NodeID) (damaged bool, err error) {
+func (p *Requests) findCopy(ctx context.Context, k record.SlotKey, lost []string, to api.NodeID) (damaged bool, err error) {
 	copies := p.World().CopiesOf(k)
 	if copies == nil {
 		return false, nil

@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
@@ -39,7 +40,7 @@ func (p *Requests) Job(ctx context.Context, name string) (api.Job, error) {
 }
 
 // findJob returns the job that a user has named. Only with removed it also finds one that was removed.
-func findJob(w *core.World, name string, removed bool) (*core.JobRecord, error) {
+func findJob(w *core.World, name string, removed bool) (*record.Job, error) {
 	if err := w.Readable(name); err != nil {
 		return nil, err
 	}
@@ -86,7 +87,7 @@ func (p *Requests) Tasks(ctx context.Context, f api.TaskFilter) ([]api.Task, err
 				continue
 			}
 			tasks = append(tasks, t)
-			if k.Life != j.Life() {
+			if k.Incarnation != j.Incarnation() {
 				continue // it has the id of the task that runs now
 			}
 			if shouldGo[t.ID] = w.ShouldGo(j, k); shouldGo[t.ID] || waits(t) {
@@ -102,12 +103,12 @@ func (p *Requests) Tasks(ctx context.Context, f api.TaskFilter) ([]api.Task, err
 }
 
 // jobsFor lists the jobs whose tasks are asked for, by name.
-func jobsFor(w *core.World, f api.TaskFilter) ([]*core.JobRecord, error) {
+func jobsFor(w *core.World, f api.TaskFilter) ([]*record.Job, error) {
 	if f.Job == "" {
 		return w.AllJobs(), nil
 	}
 	j, err := findJob(w, f.Job, f.All)
-	return []*core.JobRecord{j}, err
+	return []*record.Job{j}, err
 }
 
 // Task returns one task, see api.Service.
@@ -131,7 +132,7 @@ func (p *Requests) Task(ctx context.Context, id string) (api.Task, error) {
 }
 
 // findSlot returns the slot of a task, and its job. Typed is the id as the user has written it.
-func findSlot(w *core.World, id api.TaskID, typed string) (j *core.JobRecord, k core.SlotKey, err error) {
+func findSlot(w *core.World, id api.TaskID, typed string) (j *record.Job, k record.SlotKey, err error) {
 	switch j = w.Job(id.Job); {
 	case j == nil:
 		err = api.Errorf(api.TaskNotFound, "no task %s: no job is named %s", typed, id.Job)

@@ -8,8 +8,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
@@ -100,7 +100,7 @@ func (p *Requests) RemoveVolume(ctx context.Context, name, node string) ([]api.V
 		return nil, err
 	}
 	return slices.DeleteFunc(all, func(c api.VolumeCopy) bool {
-		return !slices.ContainsFunc(recs, func(r gossip.Record) bool { return r.Key == core.VolumeKey{Name: name, Engine: c.Engine}.Record() })
+		return !slices.ContainsFunc(recs, func(r gossip.Record) bool { return r.Key == record.VolumeKey{Name: name, Engine: c.Engine}.Record() })
 	}), nil
 }
 

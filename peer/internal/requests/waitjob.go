@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // waitPerTen is the pause between two looks at a job, for every ten of its tasks. A large job changes all the time while it starts, and
@@ -28,7 +29,7 @@ func (p *Requests) WaitJob(ctx context.Context, name string, goal api.Goal) (job
 			return job, false, core.JobNotFound(name)
 		case !there:
 			reached = !p.hasTasks(ctx, name)
-		case goal == api.GoalComplete && !core.LifecycleOf(&job).Batch && job.Restart.Policy == "always":
+		case goal == api.GoalComplete && !record.LifecycleOf(&job).Batch && job.Restart.Policy == "always":
 			return job, false, api.Errorf(api.Invalid, "job %s is a service that always runs: it never completes", name).WithHint("wait for running or gone")
 		default:
 			reached = isReached(job, goal)

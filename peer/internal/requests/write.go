@@ -44,7 +44,7 @@ func (p *Requests) Put(ctx context.Context, spec api.Job, o api.WriteOptions) (a
 func (p *Requests) Remove(ctx context.Context, name string, o api.WriteOptions) (api.Written, error) {
 	was := p.World().Job(name)
 	w, err := p.Write(ctx, core.RemoveJob(name, o))
-	if err == nil && was != nil && was.Life() == w.Job.CreatedAt.UnixMilli() {
+	if err == nil && was != nil && was.Incarnation() == w.Job.CreatedAt.UnixMilli() {
 		w.Job.Env = maps.Clone(was.Spec.Env) // the table does not have them any more
 	}
 	return w, err

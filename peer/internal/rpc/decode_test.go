@@ -14,7 +14,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
@@ -120,8 +120,8 @@ func FuzzAwardRecord(f *testing.F) {
 		f.Add([]byte(b))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		passedOn(t, b, core.DecodeRecord)
-		if r, err := core.DecodeRecord(b); err == nil && r.Check() != nil {
+		passedOn(t, b, record.Unmarshal)
+		if r, err := record.Unmarshal(b); err == nil && r.Check() != nil {
 			t.Errorf("the invalid record %+v was accepted", r)
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // firstStanding tells the core where this agent starts, and returns whether it counts as its node at first. The table has to be open.
@@ -40,7 +41,7 @@ func (p *State) foreign() bool {
 
 // recorded returns the address in the member record of a node, or "".
 func (p *State) recorded(id string) string {
-	return core.AddressIn(p.Replica.Get(core.MemberKey(api.NodeID(id))))
+	return record.AddressIn(p.Replica.Get(record.MemberKey(api.NodeID(id))))
 }
 
 // IfCloned returns an error with the steps to go on if this agent is known to be a clone, and nil otherwise.

@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // store writes records to as many disks as make them safe, or as can be reached. If ack.Greater is not empty, those
@@ -55,7 +55,7 @@ func (p *State) WriteData(ctx context.Context, what string, next func(now time.T
 			return nil, err
 		}
 		for i, r := range recs {
-			recs[i] = core.Sign(r, api.CallerOf(ctx).Name)
+			recs[i] = record.Sign(r, api.CallerOf(ctx).Name)
 		}
 		if len(recs) == 0 {
 			return nil, nil

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // maxTries is how often a write is tried at most, if other writes get in first.
@@ -82,11 +83,11 @@ func (p *State) confirm(ctx context.Context, name string) (api.Written, error) {
 	wanted := p.Disks()
 	ctx, cancel := context.WithTimeout(ctx, WriteWait)
 	defer cancel()
-	ack, err := p.Replica.CountDisks(ctx, wanted, core.JobKey(name))
+	ack, err := p.Replica.CountDisks(ctx, wanted, record.JobKey(name))
 	if err != nil && !errors.Is(err, replica.ErrDiskFull) {
 		return api.Written{}, fmt.Errorf("store job %s: %w", name, err)
 	}
-	r, _ := p.Replica.Get(core.JobKey(name))
+	r, _ := p.Replica.Get(record.JobKey(name))
 	w, err := p.written(r, ack.Disks, wanted)
 	w.Existed = true
 	return w, err
@@ -94,7 +95,7 @@ func (p *State) confirm(ctx context.Context, name string) (api.Written, error) {
 
 // written returns the answer to a write of r, which the table has.
 func (p *State) written(r gossip.Record, disks, wanted int) (api.Written, error) {
-	j, err := core.DecodeJob(r, Zone)
+	j, err := record.DecodeJob(r, Zone)
 	if err != nil {
 		return api.Written{}, err
 	}

@@ -12,17 +12,19 @@ import (
 	"sync"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/libp2p/go-libp2p/core/host"
-	"github.com/libp2p/go-libp2p/core/peer"
 )
 
 // newCore returns the core of a node that starts now.
@@ -77,7 +79,7 @@ func (p *State) OpenTable(h host.Host) (err error) {
 	}
 	p.Replica, err = replica.New(replica.Config{
 		Host: p.Host, Boot: p.Boot, Path: p.Config.Dir.File(identity.Table), AsideDir: p.Config.Dir.File(identity.Asides),
-		Retention: p.Config.Retention, MaxRecords: p.Config.MaxRecords, Rules: core.Rules(), DiskCounts: p.diskCounts, Reserve: p.reserve(), Members: p.tableMembers, Alive: p.AlivePeers, Admits: p.admits, Name: func(id peer.ID) string { return p.Membership.NameOf(id.String()) }, OnChange: p.tableChanged, OnSync: p.Metrics.Synced, OnAside: p.addAsideEvents, Log: p.Log,
+		Retention: p.Config.Retention, MaxRecords: p.Config.MaxRecords, Rules: record.Rules(), DiskCounts: p.diskCounts, Reserve: p.reserve(), Members: p.tableMembers, Alive: p.AlivePeers, Admits: p.admits, Name: func(id peer.ID) string { return p.Membership.NameOf(id.String()) }, OnChange: p.tableChanged, OnSync: p.Metrics.Synced, OnAside: p.addAsideEvents, Log: p.Log,
 	})
 	if err != nil {
 		return err
@@ -159,7 +161,7 @@ func (p *State) Disks() int {
 // leftForGood reports whether a node that has left gossip is no member any more, or never was one.
 // A node that leaves for good writes that into the table first.
 func (p *State) leftForGood(id string) bool {
-	r, known := p.Replica.Get(core.MemberKey(api.NodeID(id)))
+	r, known := p.Replica.Get(record.MemberKey(api.NodeID(id)))
 	return !known || r.Removed
 }
 

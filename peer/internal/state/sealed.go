@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // sealPause is how long a node waits at least before it seals secrets again. It waits up to twice as long.
 const sealPause = 5 * time.Second
 
 // OpenSealed decrypts a value that was sealed with the present secret of the cluster or with an earlier one.
-func (p *State) OpenSealed(name string, v core.SealedValue) ([]byte, error) {
+func (p *State) OpenSealed(name string, v record.SealedValue) ([]byte, error) {
 	value, err := p.Config.Secret.Open(name, v)
 	for _, s := range p.earlier {
 		if err == nil {
@@ -39,7 +39,7 @@ func (p *State) SealAgain(ctx context.Context) error {
 		all, err := p.World().ShowSecrets("")
 		for _, s := range all {
 			_, failed := p.WriteOne(ctx, "secret "+s.Name, func(now time.Time) (*gossip.Record, error) {
-				return p.Core.Editor().SealAgain(s.Name, func(v core.SealedValue) (core.SealedValue, bool) { return p.renewed(s.Name, v) }, now)
+				return p.Core.Editor().SealAgain(s.Name, func(v record.SealedValue) (record.SealedValue, bool) { return p.renewed(s.Name, v) }, now)
 			})
 			err = errors.Join(err, failed)
 		}
@@ -55,7 +55,7 @@ func (p *State) SealAgain(ctx context.Context) error {
 }
 
 // renewed returns a value as the present secret of the cluster seals it, or false if it can stay as it is.
-func (p *State) renewed(name string, v core.SealedValue) (core.SealedValue, bool) {
+func (p *State) renewed(name string, v record.SealedValue) (record.SealedValue, bool) {
 	if _, err := p.Config.Secret.Open(name, v); err == nil {
 		return v, false
 	}

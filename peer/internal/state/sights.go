@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/events"
 )
 
@@ -19,11 +20,11 @@ import (
 // with it.
 type told struct {
 	nodes  map[api.NodeID]sight // nil before the first look
-	slots  map[core.SlotKey]*story
+	slots  map[record.SlotKey]*story
 	alarms map[string]events.Alarm
 }
 
-func newTold() told { return told{slots: map[core.SlotKey]*story{}} }
+func newTold() told { return told{slots: map[record.SlotKey]*story{}} }
 
 // sight is a node as it was at one look.
 type sight struct {
@@ -193,7 +194,7 @@ func (p *State) addAlarms(w *core.World, out map[string]events.Alarm) {
 			}
 		}
 	}
-	if off := p.Core.ClockOff(); off > core.ClockLimit {
+	if off := p.Core.ClockOff(); off > record.ClockLimit {
 		out["clock"] = events.Alarm{
 			Kind: api.EventAlarmClock, Node: p.ID, Name: p.Config.Name, Since: w.Now,
 			What: "the clock is " + off.Round(time.Second).String() + " off from the other nodes'; it refuses to create jobs",
@@ -211,13 +212,13 @@ func (p *State) addAlarms(w *core.World, out map[string]events.Alarm) {
 
 // addAsideEvents adds an event about jobs that were taken out of the table after an absence.
 func (p *State) addAsideEvents(a replica.Aside) {
-	if !slices.ContainsFunc(a.Records, func(r gossip.Record) bool { return !core.IsHome(r.Key) }) {
+	if !slices.ContainsFunc(a.Records, func(r gossip.Record) bool { return !record.IsPin(r.Key) }) {
 		return // nobody misses where a removed job had its data
 	}
 	now := time.Now()
 	p.Lock()
 	for _, r := range a.Records {
-		if strings.HasPrefix(r.Key, core.JobPrefix) {
+		if strings.HasPrefix(r.Key, record.JobPrefix) {
 			p.AsideLeft++
 		}
 	}
@@ -262,7 +263,7 @@ func (p *State) addUnservedEvents(w *core.World) {
 }
 
 // openSlot describes a slot that no node serves. Lock held.
-func (p *State) openSlot(w *core.World, k core.SlotKey, v *core.Vacancy) events.OpenSlot {
+func (p *State) openSlot(w *core.World, k record.SlotKey, v *core.Vacancy) events.OpenSlot {
 	o := events.OpenSlot{Key: k, Record: w.Slots(k), Since: v.Since}
 	j := p.Core.Job(k.Job)
 	if j == nil {

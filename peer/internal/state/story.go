@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/events"
 )
 
@@ -31,7 +32,7 @@ type loss struct {
 
 // story returns the story of a slot, or adds one. If there are too many, it drops another. Lock
 // held.
-func (p *State) story(k core.SlotKey) *story {
+func (p *State) story(k record.SlotKey) *story {
 	s := p.told.slots[k]
 	if s != nil {
 		return s
@@ -50,7 +51,7 @@ func (p *State) story(k core.SlotKey) *story {
 }
 
 // supersede remembers an attempt that another one has followed. Lock held.
-func (p *State) supersede(old, next *core.Assignment, now time.Time) {
+func (p *State) supersede(old, next *record.Assignment, now time.Time) {
 	if old == nil || !old.Accepted() || old.Ran() == next.Ran() && old.Owner() == next.Owner() {
 		return
 	}
@@ -59,7 +60,7 @@ func (p *State) supersede(old, next *core.Assignment, now time.Time) {
 		until := now
 		if since := p.Core.GoneSince(old.Owner()); !since.IsZero() {
 			a.Ended, until = "lost", since
-		} else if strings.HasPrefix(next.Because, p.NameOf(old.Owner())+" failed") {
+		} else if strings.HasPrefix(next.AuctionReason, p.NameOf(old.Owner())+" failed") {
 			a.Ended = "lost" // as the auctioneer says; this node has yet to see it
 		} else {
 			a.Ended = "moved"
@@ -67,7 +68,7 @@ func (p *State) supersede(old, next *core.Assignment, now time.Time) {
 		if until.Before(a.From) { // clocks differ
 			until = a.From
 		}
-		a.Until = core.TimeOrNil(until)
+		a.Until = record.TimeOrNil(until)
 	}
 	s := p.story(old.Key)
 	s.attempts = append(s.attempts, a)
@@ -75,18 +76,18 @@ func (p *State) supersede(old, next *core.Assignment, now time.Time) {
 }
 
 // attemptOf returns what a record says about its attempt.
-func attemptOf(a *core.Assignment) api.Attempt {
+func attemptOf(a *record.Assignment) api.Attempt {
 	out := api.Attempt{
-		Attempt: events.AttemptOf(a), Epoch: a.Ran(), Node: a.Owner(), From: a.AcceptedAt.UTC(), Because: a.Because, Reason: a.Reason, Auction: a.Auction,
+		Attempt: events.AttemptOf(a), Epoch: a.Ran(), Node: a.Owner(), From: a.AcceptedAt.UTC(), Because: a.AuctionReason, Reason: a.Reason, Auction: a.Auction,
 	}
 	if a.State.Final() {
-		out.Ended, out.Until = string(a.State), core.TimeOrNil(a.FinishedAt)
+		out.Ended, out.Until = string(a.State), record.TimeOrNil(a.FinishedAt)
 	}
 	return out
 }
 
 // EarlierAttempts returns what this node remembers of the attempts before the last one. Lock held.
-func (p *State) EarlierAttempts(k core.SlotKey) []api.Attempt {
+func (p *State) EarlierAttempts(k record.SlotKey) []api.Attempt {
 	if s := p.told.slots[k]; s != nil {
 		return s.attempts
 	}
@@ -94,12 +95,12 @@ func (p *State) EarlierAttempts(k core.SlotKey) []api.Attempt {
 }
 
 // Attempts returns the history of a slot, its last attempt included. Lock held.
-func (p *State) Attempts(w *core.World, k core.SlotKey, lost bool) []api.Attempt {
+func (p *State) Attempts(w *core.World, k record.SlotKey, lost bool) []api.Attempt {
 	out := append([]api.Attempt{}, p.EarlierAttempts(k)...)
 	if a := w.Slots(k); a != nil {
 		last := attemptOf(a)
 		if last.Ended == "" && lost {
-			last.Ended, last.Until = "lost", core.TimeOrNil(w.Node(a.Owner()).AbsentSince)
+			last.Ended, last.Until = "lost", record.TimeOrNil(w.Node(a.Owner()).AbsentSince)
 		}
 		out = append(out, last)
 	}
@@ -113,7 +114,7 @@ func (p *State) Attempts(w *core.World, k core.SlotKey, lost bool) []api.Attempt
 // Lock held.
 func (p *State) TimeRepairs(w *core.World, a core.Auction) {
 	for _, i := range a.Slots {
-		k := core.SlotKey{Job: a.Job, Life: a.Life, Slot: i}
+		k := record.SlotKey{Job: a.Job, Incarnation: a.Life, Slot: i}
 		old := w.Slots(k)
 		if old == nil || old.State.Final() {
 			continue
@@ -133,7 +134,7 @@ func (p *State) TimeRepairs(w *core.World, a core.Auction) {
 }
 
 // repaired ends the timing of a repair when the slot runs. Lock held.
-func (p *State) repaired(a *core.Assignment, now time.Time) {
+func (p *State) repaired(a *record.Assignment, now time.Time) {
 	s := p.told.slots[a.Key]
 	if s == nil || s.lost == nil || a.Epoch() <= s.lost.epoch || !a.State.Final() && a.State != api.Running {
 		return

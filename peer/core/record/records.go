@@ -1,4 +1,4 @@
-package core
+package record
 
 import (
 	"encoding/json"
@@ -9,8 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
-// encode returns a record with v as JSON. The fields of v that follow from the key and the stamp are not in it.
-func encode(key string, v any, stamp gossip.Stamp, removed bool, now time.Time) (gossip.Record, error) {
+// Encode returns a record with v as JSON. The fields of v that follow from the key and the stamp are not in it.
+func Encode(key string, v any, stamp gossip.Stamp, removed bool, now time.Time) (gossip.Record, error) {
 	b, err := json.Marshal(v)
 	if err != nil {
 		return gossip.Record{}, fmt.Errorf("encode %s: %w", key, err)

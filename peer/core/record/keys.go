@@ -1,4 +1,4 @@
-package core
+package record
 
 import (
 	"cmp"
@@ -12,25 +12,25 @@ import (
 
 // SlotKey names a slot of one life of a job. Slot is the index of its task.
 type SlotKey struct {
-	Job  string `json:"Job"`
-	Life int64  `json:"Life"`
-	Slot int    `json:"Slot"`
+	Job         string `json:"Job"`
+	Incarnation int64  `json:"Life"`
+	Slot        int    `json:"Slot"`
 }
 
-func (k SlotKey) compare(o SlotKey) int {
-	return cmp.Or(cmp.Compare(k.Job, o.Job), cmp.Compare(k.Life, o.Life), cmp.Compare(k.Slot, o.Slot))
+func (k SlotKey) Compare(o SlotKey) int {
+	return cmp.Or(cmp.Compare(k.Job, o.Job), cmp.Compare(k.Incarnation, o.Incarnation), cmp.Compare(k.Slot, o.Slot))
 }
 
 func (k SlotKey) String() string { return api.TaskID{Job: k.Job, Index: k.Slot}.Slot() }
 
-// HomeKey names a slot of a job, whatever its life.
-type HomeKey struct {
+// PinKey names a slot of a job, whatever its life.
+type PinKey struct {
 	Job  string
 	Slot int
 }
 
-// Home returns the key of the record that says which node has the data of the slot.
-func (k SlotKey) Home() HomeKey { return HomeKey{k.Job, k.Slot} }
+// Pin returns the key of the record that says which node has the data of the slot.
+func (k SlotKey) Pin() PinKey { return PinKey{k.Job, k.Slot} }
 
 // JobPrefix begins the key of every job in the table.
 const JobPrefix = "j/"
@@ -43,11 +43,11 @@ func MemberKey(id api.NodeID) string { return "m/" + string(id) }
 
 // Record returns the key of the slot's record in the table.
 func (k SlotKey) Record() string {
-	return "a/" + k.Job + "/" + strconv.FormatInt(k.Life, 10) + "/" + strconv.Itoa(k.Slot)
+	return "a/" + k.Job + "/" + strconv.FormatInt(k.Incarnation, 10) + "/" + strconv.Itoa(k.Slot)
 }
 
 // Record returns the key of the home's record in the table.
-func (k HomeKey) Record() string { return "h/" + k.Job + "/" + strconv.Itoa(k.Slot) }
+func (k PinKey) Record() string { return "h/" + k.Job + "/" + strconv.Itoa(k.Slot) }
 
 // ParseSlotKey parses what SlotKey.Record returns. It accepts no other spelling, so that the table
 // never has two records of one slot.
@@ -58,26 +58,26 @@ func ParseSlotKey(key string) (SlotKey, error) {
 	}
 	life, errLife := strconv.ParseInt(parts[2], 10, 64)
 	slot, errSlot := strconv.Atoi(parts[3])
-	k := SlotKey{Job: parts[1], Life: life, Slot: slot}
+	k := SlotKey{Job: parts[1], Incarnation: life, Slot: slot}
 	if errLife != nil || errSlot != nil || life < 0 || !api.ValidIndex(slot) || k.Record() != key {
 		return SlotKey{}, fmt.Errorf("%.80q is not the key of a slot", key)
 	}
 	return k, nil
 }
 
-// IsHome reports whether a key in the table is that of a home.
-func IsHome(key string) bool { return strings.HasPrefix(key, "h/") }
+// IsPin reports whether a key in the table is that of a home.
+func IsPin(key string) bool { return strings.HasPrefix(key, "h/") }
 
-// parseHomeKey parses what HomeKey.Record returns, and accepts no other spelling.
-func parseHomeKey(key string) (HomeKey, error) {
+// ParsePinKey parses what PinKey.Record returns, and accepts no other spelling.
+func ParsePinKey(key string) (PinKey, error) {
 	parts := strings.Split(key, "/")
 	if len(parts) == 3 && parts[0] == "h" && api.ValidJobName(parts[1]) {
 		slot, err := strconv.Atoi(parts[2])
-		if k := (HomeKey{parts[1], slot}); err == nil && api.ValidIndex(slot) && k.Record() == key {
+		if k := (PinKey{parts[1], slot}); err == nil && api.ValidIndex(slot) && k.Record() == key {
 			return k, nil
 		}
 	}
-	return HomeKey{}, fmt.Errorf("%.80q is not the key of a home", key)
+	return PinKey{}, fmt.Errorf("%.80q is not the key of a home", key)
 }
 
 // memberKey matches the keys of members. Every node has an Ed25519 key, and this is how libp2p writes

@@ -1,4 +1,4 @@
-package core
+package record
 
 import (
 	"maps"
@@ -8,9 +8,9 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// MemberRecord is what a node says about itself in the table. It stays for as long as the node is a
+// Member is what a node says about itself in the table. It stays for as long as the node is a
 // member, alive or not.
-type MemberRecord struct {
+type Member struct {
 	Name    string            `json:"name"`
 	Address string            `json:"address"` // host:port of its gossip
 	Labels  map[string]string `json:"labels"`
@@ -36,35 +36,35 @@ type MemberRecord struct {
 }
 
 // Record encodes the member for the table.
-func (m *MemberRecord) Record(now time.Time) (gossip.Record, error) {
-	return encode(MemberKey(m.ID), m, m.Stamp, m.Removed, now)
+func (m *Member) Record(now time.Time) (gossip.Record, error) {
+	return Encode(MemberKey(m.ID), m, m.Stamp, m.Removed, now)
 }
 
 // DecodeMember reads the record of a member.
-func DecodeMember(r gossip.Record) (*MemberRecord, error) {
-	m, id, err := decode[MemberRecord](r, parseMemberKey)
+func DecodeMember(r gossip.Record) (*Member, error) {
+	m, id, err := decode[Member](r, parseMemberKey)
 	if err != nil {
 		return nil, err
 	}
-	m.ID, m.Stamp, m.Removed, m.By = id, r.Stamp, r.Removed, signerOf(r)
+	m.ID, m.Stamp, m.Removed, m.By = id, r.Stamp, r.Removed, SignerOf(r)
 	if m.Labels == nil {
 		m.Labels = map[string]string{}
 	}
 	return m, nil
 }
 
-// unreadMember returns what is known of a node whose record cannot be read: that it is, or was, a
+// UnreadableMember returns what is known of a node whose record cannot be read: that it is, or was, a
 // member. Disks and Members count it all the same.
-func unreadMember(r gossip.Record) *MemberRecord {
+func UnreadableMember(r gossip.Record) *Member {
 	id, err := parseMemberKey(r.Key)
 	if err != nil {
 		return nil
 	}
-	return &MemberRecord{ID: id, Name: id.Short(), Labels: map[string]string{}, Stamp: r.Stamp, Removed: r.Removed}
+	return &Member{ID: id, Name: id.Short(), Labels: map[string]string{}, Stamp: r.Stamp, Removed: r.Removed}
 }
 
-// same reports whether two records say the same, whatever their stamps.
-func (m *MemberRecord) same(o *MemberRecord) bool {
+// Same reports whether two records say the same, whatever their stamps.
+func (m *Member) Same(o *Member) bool {
 	return m.Name == o.Name && m.Address == o.Address && m.OS == o.OS && m.Arch == o.Arch && m.Removed == o.Removed &&
 		m.Draining == o.Draining && m.DrainBy.Equal(o.DrainBy) && m.Cordoned == o.Cordoned && m.Engine == o.Engine && m.GPUs == o.GPUs &&
 		maps.Equal(m.Labels, o.Labels) && maps.Equal(m.Given, o.Given)

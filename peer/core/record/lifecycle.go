@@ -1,4 +1,4 @@
-package core
+package record
 
 import "github.com/exitae337/orchestergo/api"
 
@@ -20,11 +20,11 @@ func LifecycleOf(spec *api.Job) Lifecycle {
 }
 
 // Lifecycle returns what kind of job j is. A nil job has the zero value.
-func (j *JobRecord) Lifecycle() Lifecycle {
+func (j *Job) Lifecycle() Lifecycle {
 	if j == nil {
 		return Lifecycle{}
 	}
 	l := LifecycleOf(&j.Spec)
-	l.AtMostOnce = j.Taker != nil
+	l.AtMostOnce = j.Awarder != nil
 	return l
 }
