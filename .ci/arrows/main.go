@@ -60,9 +60,10 @@ var arrows = map[string][]string{
 		"peer/internal/mesh", "peer/internal/requests", "peer/internal/rpc", "peer/internal/state", "runtime", "runtime/disk",
 	},
 	"peer/core": {
-		"api", "bidding", "gossip", "gossip/members", "gossip/wire", "peer/core/planted", "peer/core/reason", "peer/core/record",
-		"peer/internal/rights", "runtime",
+		"api", "bidding", "gossip", "gossip/members", "gossip/wire", "peer/core/index", "peer/core/planted", "peer/core/reason",
+		"peer/core/record", "peer/internal/rights", "runtime",
 	},
+	"peer/core/index":   {"api", "gossip", "gossip/wire", "peer/core/record", "peer/internal/rights"},
 	"peer/core/planted": {},
 	"peer/core/reason":  {"api"},
 	"peer/core/record":  {"api", "gossip", "gossip/wire", "peer/core/reason", "runtime"},

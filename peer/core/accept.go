@@ -29,7 +29,7 @@ func (c *Core) Accept(from api.NodeID, aw bidding.Award, job gossip.Record, lost
 			continue
 		}
 		st := c.standing(w, k, job)
-		if lost := w.dataLost(c.index.jobs[k.Job], k, lost); lost != nil && c.missingDisk(k) == "" { // then the attempt waits, and names the disk
+		if lost := w.dataLost(c.index.Jobs[k.Job], k, lost); lost != nil && c.missingDisk(k) == "" { // then the attempt waits, and names the disk
 			st.DataElsewhere = lost
 		}
 		st.LastSeq = c.awards.Note(bidding.SeqKey{Auctioneer: from, Boot: aw.Boot, Job: k.Job, Life: k.Incarnation, Slot: k.Slot}, aw.Seq)
@@ -37,7 +37,7 @@ func (c *Core) Accept(from api.NodeID, aw bidding.Award, job gossip.Record, lost
 		if c.meddling.Standing != nil {
 			c.meddling.Standing(&st)
 		}
-		j := c.index.jobs[k.Job]
+		j := c.index.Jobs[k.Job]
 		v := bidding.Consider(aw, s, st, c.bidder(w, st.Job, k.Incarnation, hashOf(j), []int{s.Slot}))
 		if refusals[i] = v.Refusal; v.Refusal != nil && st.LabelEpoch < s.Epoch {
 			if r, ok := c.decline(k, s.Epoch, v.Refusal.Reason, now); ok {
@@ -55,8 +55,8 @@ func (c *Core) Accept(from api.NodeID, aw bidding.Award, job gossip.Record, lost
 		alone := st.LabelEpoch == 0 && !(st.Known && st.Owner == c.cfg.ID) // the ledger has no other attempt at the slot
 		c.note(r, now)
 		if alone {
-			claim := c.claimOf(j, c.index.slot(k))
-			c.committed.add(&claim, c.index.promises)
+			claim := c.claimOf(j, c.index.Slot(k))
+			c.committed.add(&claim, c.index.Commitments)
 		}
 		out = append(out, r)
 	}
@@ -70,12 +70,12 @@ func (c *Core) accepted(w *World, j *record.Job, k record.SlotKey, from api.Node
 		AuctionReason: s.Reason, WinReason: reason.Cut(s.Won, 100), Reason: s.Reason, AcceptedAt: w.Now, Key: k, Prepared: c.isPrepared(j),
 		Stamp: gossip.Stamp{Major: s.Epoch, Mid: string(c.cfg.ID), Minor: 1, Writer: string(c.writer)},
 	}
-	old := c.index.slot(k)
+	old := c.index.Slot(k)
 	if a.Since = s.Epoch; old != nil && old.Owner() == c.cfg.ID && !old.Declined {
 		a.AnonymousVolumes, a.Since = old.AnonymousVolumes, cmp.Or(old.Since, old.Ran()) // also if this attempt never comes to run
 	}
 	if !j.Spec.StopFirst() {
-		if a.OwnsNetwork = len(c.index.guests[k.Job]) > 0; !a.OwnsNetwork {
+		if a.OwnsNetwork = len(c.index.Sidecars[k.Job]) > 0; !a.OwnsNetwork {
 			a.RequiredPorts = answeredBefore(j, old)
 		}
 		if !stopFirst {
@@ -102,21 +102,21 @@ func replaces(j *record.Job, old *record.Assignment, answered string) string {
 
 // standing returns what this node knows of a slot that it is awarded.
 func (c *Core) standing(w *World, k record.SlotKey, award gossip.Record) bidding.SlotView {
-	j := c.index.jobs[k.Job]
+	j := c.index.Jobs[k.Job]
 	st := bidding.SlotView{Life: k.Incarnation}
 	if j != nil {
 		st.Job = c.withAddresses(j.Spec)
-		st.SameJob = j.Stamp.Compare(award.Stamp) == 0 && c.index.canRead(k.Job) // if the latest record cannot be read, j is an older version
+		st.SameJob = j.Stamp.Compare(award.Stamp) == 0 && c.index.CanRead(k.Job) // if the latest record cannot be read, j is an older version
 		st.Wanted = j.Incarnation() == k.Incarnation && w.Wants(j, k.Slot)
 		st.DataElsewhere, st.NotPrepared = w.dataElsewhere(j, k), c.unprepared(j, w.Now)
 	}
-	a := c.index.slot(k)
+	a := c.index.Slot(k)
 	if a != nil {
 		st.Known, st.Epoch, st.Owner, st.Complete = true, a.Epoch(), a.Owner(), a.State == api.Complete
 		st.Served = a.State.Live() || a.State == api.Stopping // a task that must not run twice serves the slot until it is gone
 		if n := w.Nodes[a.Owner()]; n != nil {
 			st.OwnerAlive, st.OwnerUnreachable = n.Up(), n.Member && !n.Up() && !n.Left
-			if n.Up() && n.GossipOnly && j != nil && a.Stuck(j.Spec, w.Now.Sub(c.index.changedAt(k))) {
+			if n.Up() && n.GossipOnly && j != nil && a.Stuck(j.Spec, w.Now.Sub(c.index.ChangedAt(k))) {
 				st.OwnerAlive = false // nobody would hear what becomes of the task, so the plan places it elsewhere
 			}
 		}

@@ -75,7 +75,7 @@ func (c *Core) Amend(change Amendment, now time.Time) (next *record.Member, chan
 	if err := c.Ready(); err != nil {
 		return nil, false, err
 	}
-	old := c.index.members[c.cfg.ID]
+	old := c.index.Members[c.cfg.ID]
 	if old == nil || old.Removed {
 		return nil, false, api.Errorf(api.NotReady, "node %s is no member at the moment", c.cfg.Name)
 	}
@@ -94,7 +94,7 @@ func (c *Core) Amend(change Amendment, now time.Time) (next *record.Member, chan
 // puts a new record into the index, but not into the outbox.
 func (c *Core) enroll(now time.Time) (gossip.Record, bool) {
 	m := &record.Member{ID: c.cfg.ID, Name: c.cfg.Name, Address: c.cfg.Around.Address(), Labels: c.labels(nil), OS: c.cfg.OS, Arch: c.cfg.Arch, Engine: c.engine, GPUs: c.cfg.GPUs}
-	old := c.index.members[c.cfg.ID]
+	old := c.index.Members[c.cfg.ID]
 	if old == nil || old.Removed {
 		m.Stamp.Major, m.Stamp.Minor = uint64(now.UnixMilli()), 1
 		if old != nil {
@@ -114,14 +114,14 @@ func (c *Core) enroll(now time.Time) (gossip.Record, bool) {
 		c.log.WithError(err).Error("cannot write the member record of this node")
 		return gossip.Record{}, false
 	}
-	c.index.apply(r, now)
+	c.index.Apply(r, now)
 	return r, true
 }
 
 // Removal returns the record that removes a member, or nil if the node is not a member. A node that
 // died right after it joined may have no record, so it is enough that gossip names it.
 func (c *Core) Removal(id api.NodeID, now time.Time) (*gossip.Record, error) {
-	old := c.index.members[id]
+	old := c.index.Members[id]
 	if old == nil && id != c.cfg.ID {
 		if n := c.nodes(now)[id]; n != nil {
 			old = &record.Member{ID: id, Name: n.Name, Labels: map[string]string{}, Stamp: gossip.Stamp{Major: uint64(now.UnixMilli())}}
@@ -147,7 +147,7 @@ func (c *Core) labels(given map[string]string) map[string]string {
 // zone returns this node's zone, as it appears in gossip and in bids.
 func (c *Core) zone() string {
 	zone := c.cfg.Labels["zone"]
-	if m := c.index.members[c.cfg.ID]; m != nil && !m.Removed {
+	if m := c.index.Members[c.cfg.ID]; m != nil && !m.Removed {
 		if given, ok := m.Given["zone"]; ok {
 			zone = given
 		}
@@ -157,6 +157,6 @@ func (c *Core) zone() string {
 
 // drainExpired reports whether the deadline of this node's drain has passed.
 func (c *Core) drainExpired(now time.Time) bool {
-	m := c.index.members[c.cfg.ID]
+	m := c.index.Members[c.cfg.ID]
 	return m != nil && m.Draining && !m.DrainBy.IsZero() && !now.Before(m.DrainBy)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -18,7 +19,7 @@ const maxAuctions = 16
 // the moment or too many auctions are under way; the next plan asks for the auction again.
 // Otherwise the caller has to end the auction with EndAuction.
 func (c *Core) BeginAuction(a Auction, now time.Time) (bidding.Lot, bool) {
-	j := c.index.jobs[a.Job]
+	j := c.index.Jobs[a.Job]
 	job, ok := c.cfg.Around.Get(record.JobKey(a.Job))
 	if len(c.auctions) >= maxAuctions || j == nil || !ok || j.Stamp.Compare(job.Stamp) != 0 {
 		return bidding.Lot{}, false
@@ -30,11 +31,11 @@ func (c *Core) BeginAuction(a Auction, now time.Time) (bidding.Lot, bool) {
 	for _, i := range a.Slots {
 		reason := a.Reason
 		if !a.Move {
-			reason = w.WhyUnserved(j, c.index.slot(j.Slot(i))).String()
+			reason = w.WhyUnserved(j, c.index.Slot(j.Slot(i))).String()
 		}
 		lot.Slots = append(lot.Slots, c.lotSlot(w, j, i, holders, reason))
 	}
-	own(c.index.owned, &c.auctions)[a.Job] = true
+	index.Own(c.index.Owned, &c.auctions)[a.Job] = true
 	return lot, true
 }
 
@@ -47,7 +48,7 @@ func (c *Core) emptyLot(w *World, j *record.Job, a Auction) bidding.Lot {
 	}
 	call.Job.Ports = j.Spec.HostPorts() // the others take nothing of a node
 	for i := range w.Wanted(j) {
-		s := c.index.slot(j.Slot(i))
+		s := c.index.Slot(j.Slot(i))
 		if s == nil || !s.State.Live() || slices.Contains(a.Slots, i) {
 			continue
 		}
@@ -91,7 +92,7 @@ func (c *Core) emptyLot(w *World, j *record.Job, a Auction) bidding.Lot {
 
 func (c *Core) lotSlot(w *World, j *record.Job, i int, holders []api.NodeID, reason string) bidding.LotSlot {
 	k := j.Slot(i)
-	a := c.index.slot(k)
+	a := c.index.Slot(k)
 	s := bidding.LotSlot{Slot: i, Epoch: max(w.memory(k).Unanswered+1, c.nextEpoch(j, a)), Reason: reason, Barred: w.otherHolders(j, k, holders)}
 	if r, ok := c.cfg.Around.Get(k.Pin().Record()); ok {
 		s.Home = record.Marshal(r)
@@ -112,8 +113,8 @@ func (c *Core) lotSlot(w *World, j *record.Job, i int, holders []api.NodeID, rea
 // if there are no such slots.
 func (c *Core) EndAuction(a Auction, id string, result bidding.Result, now time.Time) *Flow {
 	releases := c.releases(a, result)
-	delete(own(c.index.owned, &c.auctions), a.Job)
-	j := c.index.jobs[a.Job]
+	delete(index.Own(c.index.Owned, &c.auctions), a.Job)
+	j := c.index.Jobs[a.Job]
 	slot := func(i int) record.SlotKey { return record.SlotKey{Job: a.Job, Incarnation: a.Life, Slot: i} }
 	silent := map[int]bool{}
 	for _, u := range result.Unanswered {
@@ -121,7 +122,7 @@ func (c *Core) EndAuction(a Auction, id string, result bidding.Result, now time.
 		m.Unanswered, silent[u.Slot] = max(m.Unanswered, u.Epoch), true
 	}
 	for _, placed := range result.Placed { // the node that accepted may have failed since, and its record with it
-		if a := c.index.slot(slot(placed.Slot)); a == nil || a.Epoch() < placed.Epoch {
+		if a := c.index.Slot(slot(placed.Slot)); a == nil || a.Epoch() < placed.Epoch {
 			m := c.memoryOf(slot(placed.Slot))
 			m.Unanswered = max(m.Unanswered, placed.Epoch)
 		}
@@ -250,7 +251,7 @@ func (c *Core) Outcomes(from api.NodeID, aw bidding.Award, ans bidding.Answer, n
 		}
 		o := bidding.Outcome{Slot: s.Slot, Refusal: bySlot[s.Slot].Refusal}
 		if _, a := answered(bySlot[s.Slot]); a != nil {
-			n, j := nodes[a.Owner()], c.index.jobs[a.Key.Job]
+			n, j := nodes[a.Owner()], c.index.Jobs[a.Key.Job]
 			o.Epoch = a.Epoch()
 			o.Accepted = a.Epoch() == s.Epoch && a.Owner() == from // even if it has failed by now: the plan waits before the next attempt
 			frozen := j != nil && j.Spec.Frozen()                  // then the owner may only be out of reach, and still run the task

@@ -52,7 +52,7 @@ func (c *Core) bidder(w *World, j api.Job, life int64, hash string, slots []int)
 	}
 	// A node with the data of a slot takes it even if it takes no other tasks, since no other node
 	// can. It stops doing so when the deadline of its drain has passed.
-	only := !c.drainExpired(w.Now) && slices.Contains(w.keepersOf(c.index.jobs[j.Name], slots), c.cfg.ID)
+	only := !c.drainExpired(w.Now) && slices.Contains(w.keepersOf(c.index.Jobs[j.Name], slots), c.cfg.ID)
 	b.NotAccepting = c.closed(only)
 	b.MaxPerNode, b.Misfit = j.MaxPerNode, c.misfit(j)
 	if b.RecentFailures, b.Excluded = c.excluded(j.Name, hash, w.Now); only {
@@ -70,9 +70,9 @@ func (c *Core) bidder(w *World, j api.Job, life int64, hash string, slots []int)
 	asked := map[int]bool{}
 	for _, i := range slots {
 		asked[i] = true
-		switch a := c.index.slot(record.SlotKey{Job: j.Name, Incarnation: life, Slot: i}); {
+		switch a := c.index.Slot(record.SlotKey{Job: j.Name, Incarnation: life, Slot: i}); {
 		case a == nil || !a.Accepted():
-		case a.State != api.Stopped && a.State != api.Failed && record.IsExclusive(j), c.index.jobs[j.Name].Lifecycle().AtMostOnce:
+		case a.State != api.Stopped && a.State != api.Failed && record.IsExclusive(j), c.index.Jobs[j.Name].Lifecycle().AtMostOnce:
 			b.Taken[i] = a.Epoch()
 		}
 	}
@@ -90,7 +90,7 @@ func (c *Core) bidder(w *World, j api.Job, life int64, hash string, slots []int)
 // usingGPUs counts the tasks of this node that use its GPUs.
 func (c *Core) usingGPUs() (count int) {
 	for _, h := range c.listing.Held {
-		if j := c.index.jobs[h.Labels.Job]; j != nil && !j.Spec.GPUs.IsZero() && h.State != runtime.Exited {
+		if j := c.index.Jobs[h.Labels.Job]; j != nil && !j.Spec.GPUs.IsZero() && h.State != runtime.Exited {
 			count++
 		}
 	}
@@ -99,7 +99,7 @@ func (c *Core) usingGPUs() (count int) {
 
 // closed returns why this node takes no tasks, or nil. Only means that no other node can take them.
 func (c *Core) closed(only bool) *api.Refusal {
-	switch m, state := c.index.members[c.cfg.ID], c.state(); {
+	switch m, state := c.index.Members[c.cfg.ID], c.state(); {
 	case !c.acts():
 		return &api.Refusal{Code: codeNotReady, Retry: bidding.RetryAfter, After: api.Duration(time.Second), Reason: c.notReady.String()}
 	case c.DiskFull():

@@ -87,7 +87,7 @@ func (w *World) loadOf(first record.SlotKey) (l record.VolumeGroup) {
 	add(first)
 	for i := 0; i < len(l.Slots); i++ { // the list grows
 		k := l.Slots[i]
-		j := w.index.jobs[k.Job]
+		j := w.index.Jobs[k.Job]
 		if j == nil {
 			continue
 		}
@@ -96,11 +96,11 @@ func (w *World) loadOf(first record.SlotKey) (l record.VolumeGroup) {
 				continue
 			}
 			l.Volumes = append(l.Volumes, name)
-			for _, k := range w.index.mounting(name) {
+			for _, k := range w.index.SlotsMounting(name) {
 				add(k)
 			}
 		}
-		if lender := w.index.jobs[j.Spec.NetworkOf()]; lender != nil {
+		if lender := w.index.Jobs[j.Spec.NetworkOf()]; lender != nil {
 			add(lender.NetworkSlot(k.Slot))
 		}
 		for _, guest := range w.guests(j, k) {
@@ -120,55 +120,16 @@ func (w *World) loadOf(first record.SlotKey) (l record.VolumeGroup) {
 	return l
 }
 
-// leading returns the slot of a load that advice should name. A job with a schedule has no task between its runs.
-func (x *index) leading(l record.VolumeGroup) record.SlotKey {
-	i := slices.IndexFunc(l.Slots, func(k record.SlotKey) bool { j := x.jobs[k.Job]; return j != nil && !j.Lifecycle().Scheduled })
-	return l.Slots[max(i, 0)]
-}
-
 // isMade reports whether there are data of a volume that tasks are to go on with.
 func (w *World) isMade(name string) bool {
 	used := w.copyOf(name)
 	if used == nil {
 		return w.homeless(name)
 	}
-	return !used.MayBeEmpty || slices.ContainsFunc(w.index.mounting(name), func(k record.SlotKey) bool {
-		a := w.index.slot(k)
+	return !used.MayBeEmpty || slices.ContainsFunc(w.index.SlotsMounting(name), func(k record.SlotKey) bool {
+		a := w.index.Slot(k)
 		return a != nil && a.State == api.Running && w.Node(a.Owner()).Engine() == used.Key.Engine
 	})
-}
-
-// mounting lists the slots that a volume binds, also those of stopped jobs. Slots that cannot run, since their volumes have different
-// homes, are left out unless there are no others: they must not keep the others from being copied and moved.
-func (x *index) mounting(volume string) (out []record.SlotKey) {
-	for _, name := range x.jobsWith(volume) {
-		j := x.jobs[name]
-		for i := range j.Spec.Replicas {
-			if slices.Contains(j.Spec.BindingVolumes(i), volume) {
-				out = append(out, j.Slot(i))
-			}
-		}
-	}
-	if together := slices.DeleteFunc(slices.Clone(out), x.apart); len(together) > 0 {
-		return together
-	}
-	return out
-}
-
-// apart reports whether the volumes of slot k have data at different homes, or one of them has only copies.
-func (x *index) apart(k record.SlotKey) bool {
-	engine := ""
-	for _, name := range x.jobs[k.Job].Spec.BindingVolumes(k.Slot) {
-		if record.LacksPrimary(x.volumes[name]) {
-			return true
-		}
-		if used := record.PrimaryOf(x.volumes[name]); used != nil && !used.MayBeEmpty {
-			if engine = cmp.Or(engine, used.Key.Engine); engine != used.Key.Engine {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // carry says which volumes of this node have to go elsewhere, and calls off what is not wanted any more.
@@ -229,12 +190,12 @@ func (m *Manager) toCarry(w *World) (out []Carry) {
 	if m.engine == "" {
 		return nil
 	}
-	for _, name := range slices.Sorted(maps.Keys(m.index.volumes)) {
-		used := record.PrimaryOf(m.index.volumes[name])
+	for _, name := range slices.Sorted(maps.Keys(m.index.Volumes)) {
+		used := record.PrimaryOf(m.index.Volumes[name])
 		if used == nil || used.MigrateTo == "" || used.Key.Engine != m.engine || w.firstWith(used) != m.self {
 			continue
 		}
-		for _, k := range m.index.mounting(name) {
+		for _, k := range m.index.SlotsMounting(name) {
 			if l := w.loadOf(k); len(l.Volumes) > 0 {
 				out = append(out, Carry{l, used.MigrateTo})
 				break
@@ -244,8 +205,8 @@ func (m *Manager) toCarry(w *World) (out []Carry) {
 	if !w.Node(m.self).Moving() || m.host.AbandonsTasks(w.Now) {
 		return out
 	}
-	for _, k := range m.index.ownSlots() {
-		j, a := m.index.jobs[k.Job], m.index.slot(k)
+	for _, k := range m.index.OwnSlots() {
+		j, a := m.index.Jobs[k.Job], m.index.Slot(k)
 		h := w.dataHolders(j, k)
 		if h == nil || len(j.Spec.BindingVolumes(k.Slot)) == 0 || !slices.Contains(w.takers(h), m.self) || !w.Wants(j, k.Slot) || !a.State.Live() || w.whyNotCarried(j, k) != nil {
 			continue
@@ -266,17 +227,6 @@ func (w *World) firstWith(v *record.Volume) api.NodeID {
 	return with[0]
 }
 
-// ownSlots lists the slots that this node has, in a fixed order.
-func (x *index) ownSlots() (out []record.SlotKey) {
-	for k, a := range x.mine {
-		if j := x.jobs[k.Job]; a.Owner() == x.self && j != nil && !j.Removed && j.Incarnation() == k.Incarnation {
-			out = append(out, k)
-		}
-	}
-	slices.SortFunc(out, record.SlotKey.Compare)
-	return out
-}
-
 // Send says that a user moves a slot to another node, and that its volumes can be copied there.
 type Send struct {
 	From    api.NodeID // which has the volumes
@@ -288,7 +238,7 @@ type Send struct {
 
 // Sends returns how the volumes of slot k can follow it to a node, or nil if a person has to see to the data.
 func (w *World) Sends(k record.SlotKey, to api.NodeID) *Send {
-	j := w.index.jobs[k.Job]
+	j := w.index.Jobs[k.Job]
 	s := &Send{To: to, All: w.loadOf(k).Volumes}
 	if j == nil || j.Incarnation() != k.Incarnation || !w.Node(to).carries() || w.whyNotCarried(j, k) != nil {
 		return nil
@@ -320,7 +270,7 @@ func (w *World) Sends(k record.SlotKey, to api.NodeID) *Send {
 func (m *Manager) SendTo(s *Send, now time.Time) ([]gossip.Record, error) {
 	var out []*record.Volume
 	for _, name := range s.Volumes {
-		used := record.PrimaryOf(m.index.volumes[name])
+		used := record.PrimaryOf(m.index.Volumes[name])
 		if used == nil {
 			return nil, volumeNotFound(name)
 		}
@@ -363,7 +313,7 @@ func (w *World) whyNotSent(j *record.Job, a *record.Assignment) *reason.Reason {
 // takerLot returns the lot of an auction that awards nothing, and asks which node would take all slots of a load. Why says
 // why there is none to ask.
 func (m *Manager) takerLot(a Carry, now time.Time) (lot bidding.Lot, why *reason.Reason) {
-	j, slot := m.index.together(a.Slots)
+	j, slot := m.index.CombinedJob(a.Slots)
 	lot, some := m.host.DryLot(j, slot, "to move it with its data", now, func(n *Node) bool {
 		return (a.To == "" || a.To == n.ID) && n.carries() && n.Engine() != m.engine && !m.carrying[a.Volumes[0]].not[n.ID]
 	})
@@ -374,24 +324,4 @@ func (m *Manager) takerLot(a Carry, now time.Time) (lot bidding.Lot, why *reason
 		return lot, reason.New(reason.TargetAway, m.host.World(now).NameOf(a.To))
 	}
 	return lot, reason.New(reason.NoTarget)
-}
-
-// together returns a job with one task that takes as much as all the slots.
-func (x *index) together(slots []record.SlotKey) (*record.Job, int) {
-	first := *x.jobs[slots[0].Job]
-	first.Spec.Volumes, first.Spec.Ports, first.Spec.Resources, first.Spec.NetworkMode = nil, nil, api.Resources{}, ""
-	for _, k := range slots {
-		j := x.jobs[k.Job]
-		if !j.Wants(k.Slot) {
-			continue
-		}
-		first.Spec.Ports = append(first.Spec.Ports, j.Spec.HostPorts()...)
-		first.Spec.Resources = first.Spec.Resources.Add(j.Spec.Resources)
-		for _, rule := range j.Spec.Constraints {
-			if !slices.Contains(first.Spec.Constraints, rule) {
-				first.Spec.Constraints = append(slices.Clip(first.Spec.Constraints), rule)
-			}
-		}
-	}
-	return &first, slots[0].Slot
 }

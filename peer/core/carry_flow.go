@@ -44,7 +44,7 @@ func (m *Manager) flowOfCarry(a Carry) *Flow {
 // noteCarry has the records of the tasks say how far their data are copied to another node, or why they are not.
 func (m *Manager) noteCarry(l record.VolumeGroup, carried, not string, now time.Time) {
 	for _, k := range l.Slots {
-		if s := m.index.slot(k); s != nil {
+		if s := m.index.Slot(k); s != nil {
 			m.host.UpdateSlot(k, s.Epoch(), now, func(s *record.Assignment) {
 				s.Migration, s.MigrationError = reason.Cut(carried, maxCarried), reason.Cut(not, maxCarried)
 			})
@@ -72,7 +72,7 @@ func (f *volumeFlow) bring(a Carry, t *carriage) error {
 		return reason.New(reason.DiskHoldsTask, m.name).Err()
 	}
 	if mounts := reason.List(found.AllMounts()); len(mounts) > 0 && a.To == "" {
-		return reason.New(reason.MountsStay, mounts, m.index.leading(a.VolumeGroup), "NODE").Err()
+		return reason.New(reason.MountsStay, mounts, m.index.LeadingSlot(a.VolumeGroup), "NODE").Err()
 	}
 	to, err := f.taker(a)
 	if err != nil {
@@ -82,7 +82,7 @@ func (f *volumeFlow) bring(a Carry, t *carriage) error {
 	f.tell = func(_ api.TaskState, detail string) { m.noteCarry(a.VolumeGroup, "to "+name+": "+detail, "", f.now) }
 	f.tell("", "first it gets what the task needs")
 	if err := f.do(e); e.Newer {
-		return f.fallBack(a, t, m.host.World(f.now).whyBehind(m.index.leading(a.VolumeGroup), to), []api.NodeID{to}, nil)
+		return f.fallBack(a, t, m.host.World(f.now).whyBehind(m.index.LeadingSlot(a.VolumeGroup), to), []api.NodeID{to}, nil)
 	} else if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -109,11 +109,11 @@ func (m *Manager) copyVolumes(l record.VolumeGroup, volumes []string, to api.Nod
 	w := m.host.World(now)
 	e, engine := &CopyVolumes{Volumes: map[string]int64{}, To: to, Outdated: w.Outdated(l.Slots[0], to)}, w.Node(to).Engine()
 	for _, name := range volumes {
-		e.Volumes[name] = m.index.newVolume(record.VolumeKey{Name: name, Engine: engine}, now)
+		e.Volumes[name] = m.index.NextIncarnation(record.VolumeKey{Name: name, Engine: engine}, now)
 	}
-	e.Copied = !slices.ContainsFunc(volumes, func(name string) bool { return !m.index.hasCopy(name, engine) })
+	e.Copied = !slices.ContainsFunc(volumes, func(name string) bool { return !m.index.HasReplica(name, engine) })
 	for _, k := range l.Slots {
-		if j := m.index.jobs[k.Job]; j != nil && j.Wants(k.Slot) && !slices.Contains(e.Jobs, k.Job) {
+		if j := m.index.Jobs[k.Job]; j != nil && j.Wants(k.Slot) && !slices.Contains(e.Jobs, k.Job) {
 			e.Jobs = append(e.Jobs, k.Job)
 		}
 	}
@@ -139,7 +139,7 @@ func (m *Manager) carriedVolume(w *World, used *record.Volume, to api.Node, e *C
 func (m *Manager) loadStays(l record.VolumeGroup, now time.Time) error {
 	w := m.host.World(now)
 	for _, k := range l.Slots {
-		j, s := m.index.jobs[k.Job], m.index.slot(k)
+		j, s := m.index.Jobs[k.Job], m.index.Slot(k)
 		if why := w.whyNotCarried(j, k); why != nil {
 			return reason.New(reason.MigratesWith, k, why).Err()
 		}
@@ -173,7 +173,7 @@ func (f *volumeFlow) handOver(a Carry, t *carriage, to api.NodeID, give func() e
 		return errors.New("it is not wanted any more")
 	}
 	for _, name := range a.Volumes {
-		if home := record.PrimaryOf(m.index.volumes[name]); home != nil && home.Quorum.Fences() {
+		if home := record.PrimaryOf(m.index.Volumes[name]); home != nil && home.Quorum.Fences() {
 			t.guards[name] = home.Quorum
 		}
 	}
@@ -253,13 +253,13 @@ func (f *volumeFlow) give(a Carry, id api.NodeID, moved func(*World, *record.Vol
 	}
 	_, err := f.storeVolumes(recs...)
 	if slices.ContainsFunc(a.Volumes, func(name string) bool {
-		used := record.PrimaryOf(m.index.volumes[name])
+		used := record.PrimaryOf(m.index.Volumes[name])
 		return used != nil && used.Key.Engine == m.engine
 	}) {
 		return errors.Join(errors.New("the new place of the volumes could not be recorded"), err)
 	}
 	for _, k := range a.Slots {
-		if s := m.index.slot(k); s != nil {
+		if s := m.index.Slot(k); s != nil {
 			m.host.Report(Report{Key: k, Epoch: s.Epoch(), State: api.Stopped, Reason: reason.New(reason.HasMoved, to.Name).String()}, f.now)
 		}
 	}

@@ -191,7 +191,7 @@ func StopJob(name string, o api.WriteOptions) Change {
 
 // anyOver reports whether a task of j has ended, and does not start again in its present form.
 func (e *Editor) anyOver(j *record.Job) bool {
-	for k, a := range e.Index.slots[j.Spec.Name] {
+	for k, a := range e.Index.Slots[j.Spec.Name] {
 		if k.Incarnation == j.Incarnation() && a.IsOver(j) {
 			return true
 		}
@@ -250,14 +250,14 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 		return nil, err
 	}
 	if ch.Options.Key != "" {
-		if done, err := e.Index.done(ch.Name, ch.key); done || err != nil {
+		if done, err := e.Index.WasDone(ch.Name, ch.key); done || err != nil {
 			return nil, err
 		}
 	}
-	if !e.Index.canRead(ch.Name) {
+	if !e.Index.CanRead(ch.Name) {
 		return nil, e.World(now).Readable(ch.Name)
 	}
-	old := e.Index.jobs[ch.Name]
+	old := e.Index.Jobs[ch.Name]
 	if err := e.permitted(ch, old, ch.asked(old)); err != nil { // before any error that tells of what others have
 		return nil, err
 	}
@@ -309,7 +309,7 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 
 // Done reports whether a change with an idempotency key has been carried out.
 func (e *Editor) Done(ch Change) bool {
-	return ch.Options.Key != "" && e.Index.jobs[ch.Name].HasKey(ch.key)
+	return ch.Options.Key != "" && e.Index.Jobs[ch.Name].HasKey(ch.key)
 }
 
 // mayCreate returns an error if the clock of this node is so far off that it must not create anything.
@@ -382,18 +382,18 @@ func (e *Editor) stale(j *record.Job, now time.Time) error {
 
 // Readable returns an error if there is a record of the job that this node cannot read.
 func (w *World) Readable(name string) error {
-	u, ok := w.index.unread[name]
+	u, ok := w.index.Unreadable[name]
 	if !ok {
 		return nil
 	}
-	return api.Errorf(api.NewerRelease, "node %s cannot read job %s, which node %s wrote: %v", w.name, name, w.writerOf(u.stamp), u.why).
+	return api.Errorf(api.NewerRelease, "node %s cannot read job %s, which node %s wrote: %v", w.name, name, w.writerOf(u.Stamp), u.Why).
 		WithHint("ask a node of the release that wrote it, or upgrade this one")
 }
 
 // Unreadable says which jobs this node cannot read, and why.
 func (w *World) Unreadable() (why []string) {
-	for name, u := range w.index.unread {
-		why = append(why, fmt.Sprintf("cannot read job %s, which node %s wrote, and leaves it and its tasks alone: %v", name, w.writerOf(u.stamp), u.why))
+	for name, u := range w.index.Unreadable {
+		why = append(why, fmt.Sprintf("cannot read job %s, which node %s wrote, and leaves it and its tasks alone: %v", name, w.writerOf(u.Stamp), u.Why))
 	}
 	return why
 }
@@ -407,7 +407,7 @@ func (e *Editor) newerRelease(j *record.Job, now time.Time) error {
 
 // writerOf returns the name of the node that wrote a record, with its release if that is known.
 func (w *World) writerOf(s gossip.Stamp) string {
-	name := w.index.writerOf(s)
+	name := w.index.WriterOf(s)
 	if version := w.Node(record.WriterID(s)).Version; version != "" {
 		name += " (orch " + version + ")"
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rights"
 )
@@ -34,12 +35,12 @@ func confineOfJobRecord(j *record.Job, ch Change, old *record.Job) {
 }
 
 // mayJoin returns an error if the network that a task of j borrows has more than the maker of j allows.
-func (x *index) mayJoin(j *record.Job) (err error) {
-	who, lender := j.Creator(), x.jobs[j.Spec.NetworkOf()]
+func mayJoin(x *index.Index, j *record.Job) (err error) {
+	who, lender := j.Creator(), x.Jobs[j.Spec.NetworkOf()]
 	if who == nil || lender == nil {
 		return nil
 	}
-	for _, life := range x.livesOf(lender) {
+	for _, life := range x.IncarnationsOf(lender) {
 		for _, form := range life.Forms {
 			err = cmp.Or(err, who.MayUse(*form))
 		}
@@ -51,11 +52,11 @@ func (x *index) mayJoin(j *record.Job) (err error) {
 }
 
 // mayMount returns an error if the volume that the engine has for a task of j has more than the maker of j allows. J may be nil.
-func (x *index) mayMount(j *record.Job, m Made, engine string) error {
+func mayMount(x *index.Index, j *record.Job, m Made, engine string) error {
 	if j == nil || j.Creator() == nil {
 		return nil
 	}
-	old := x.volume(record.VolumeKey{Name: m.Source, Engine: engine})
+	old := x.Volume(record.VolumeKey{Name: m.Source, Engine: engine})
 	known := m.Find || old != nil && !old.Removed && !old.MayBeEmpty
 	v := rights.Volume{Foreign: m.Made == 0 && !known, As: []api.Volume{{Type: "volume", Driver: m.Driver, Options: m.Options}}}
 	return v.Permit(*j.Creator(), m.Source)

@@ -56,10 +56,10 @@ func (c *Core) nodes(now time.Time) map[api.NodeID]*Node {
 	out := map[api.NodeID]*Node{}
 	for id, m := range members.Newest(c.cfg.Around.Members()) {
 		n := c.gossiped(api.NodeID(id), m, now)
-		n.Member = !c.index.forgotten[n.ID] // its record may be on its way
+		n.Member = !c.index.Forgotten[n.ID] // its record may be on its way
 		out[n.ID] = n
 	}
-	for id, r := range c.index.members {
+	for id, r := range c.index.Members {
 		n := out[id]
 		if n == nil {
 			if r.Removed {

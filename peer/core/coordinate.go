@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -16,15 +17,15 @@ const askTime = patienceMin
 // coordinator. Without the last rule, two nodes could take over at once and both place the same
 // slots. Only lower ranks ask, so nodes never wait for each other in a circle.
 func (c *Core) TakesCare(job string, life int64, now time.Time) bool {
-	j := c.index.jobs[job]
-	if !c.acts() || j == nil || j.Incarnation() != life || !c.index.canRead(job) {
+	j := c.index.Jobs[job]
+	if !c.acts() || j == nil || j.Incarnation() != life || !c.index.CanRead(job) {
 		return false
 	}
 	return c.auctions[job] || c.world(now).Coordinator(j) == c.cfg.ID || c.takingOver(j)
 }
 
 func (c *Core) takingOver(j *record.Job) bool {
-	for i := range c.index.possibleSlots(j) {
+	for i := range c.index.PossibleSlots(j) {
 		if m := c.memory[j.Slot(i)]; m != nil && m.Vacancy != nil && (m.Vacancy.Asking || m.Vacancy.TakeOver) {
 			return true
 		}
@@ -70,6 +71,6 @@ func (c *Core) vacancyOf(a Ask, slot int) *Vacancy {
 // Hold keeps the plan from touching a job, as an auction does, until the returned function is
 // called.
 func (c *Core) Hold(job string) (done func()) {
-	own(c.index.owned, &c.auctions)[job] = true
-	return func() { delete(own(c.index.owned, &c.auctions), job) }
+	index.Own(c.index.Owned, &c.auctions)[job] = true
+	return func() { delete(index.Own(c.index.Owned, &c.auctions), job) }
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -58,7 +57,7 @@ type upkeep struct {
 // wishOf returns what the jobs of a load want of its copies.
 func (m *Manager) wishOf(l record.VolumeGroup) (all wish) {
 	for _, k := range l.Slots {
-		spec := m.index.jobs[k.Job].Spec
+		spec := m.index.Jobs[k.Job].Spec
 		if spec.Copies == 0 {
 			continue
 		}
@@ -83,8 +82,8 @@ func (m *Manager) lookAfterCopies(w *World) []Action {
 // keepCopies lists the loads of this node whose copies are due, or are not as many as wanted.
 func (m *Manager) keepCopies(w *World) (out []Action) {
 	kept := map[string]bool{}
-	for _, name := range m.index.withCopies() {
-		used, slots := record.PrimaryOf(m.index.volumes[name]), m.index.mounting(name)
+	for _, name := range m.index.Replicated() {
+		used, slots := record.PrimaryOf(m.index.Volumes[name]), m.index.SlotsMounting(name)
 		if kept[name] || used == nil || used.Unused || w.homeless(name) || !w.isMade(name) || used.Key.Engine != m.engine || w.firstWith(used) != m.self || len(slots) == 0 {
 			continue // without a job, the copies stay as they are until somebody removes the volume
 		}
@@ -107,27 +106,6 @@ func (m *Manager) keepCopies(w *World) (out []Action) {
 	}
 	maps.DeleteFunc(m.upkeeps, func(name string, t *upkeep) bool { return !kept[name] && t.flow == nil })
 	return out
-}
-
-// withCopies lists the volumes that have copies, or that some job wants to have them, by name.
-func (x *index) withCopies() []string {
-	some := map[string]bool{}
-	for _, j := range x.jobs {
-		if j.Removed || j.Spec.Copies == 0 {
-			continue
-		}
-		for i := range j.Spec.Replicas {
-			for _, name := range j.Spec.BindingVolumes(i) {
-				some[name] = true
-			}
-		}
-	}
-	for name, copies := range x.volumes {
-		if slices.ContainsFunc(copies, func(v *record.Volume) bool { return v.Replica }) {
-			some[name] = true
-		}
-	}
-	return slices.Sorted(maps.Keys(some))
 }
 
 // copying lists the loads with one of the volumes whose copies are being worked on.
@@ -154,7 +132,7 @@ func (m *Manager) stopCopying(volumes []string) bool {
 // with the newest copies and the longest history. Usable is how many could.
 func (m *Manager) copyEngines(w *World, t *upkeep) (engines []string, usable int) {
 	for _, name := range t.Volumes {
-		for _, v := range m.index.volumes[name] {
+		for _, v := range m.index.Volumes[name] {
 			if v.Replica && !slices.Contains(engines, v.Key.Engine) {
 				engines = append(engines, v.Key.Engine)
 			}
@@ -170,34 +148,20 @@ func (m *Manager) copyEngines(w *World, t *upkeep) (engines []string, usable int
 		if can[a] != can[b] {
 			return map[bool]int{true: -1, false: 1}[can[a]]
 		}
-		return cmp.Or(t.shows[b].Compare(t.shows[a]), cmp.Compare(m.index.since(t.Volumes[0], a), m.index.since(t.Volumes[0], b)), strings.Compare(a, b))
+		return cmp.Or(t.shows[b].Compare(t.shows[a]), cmp.Compare(m.index.CreatedAt(t.Volumes[0], a), m.index.CreatedAt(t.Volumes[0], b)), strings.Compare(a, b))
 	})
 	return engines, len(can)
-}
-
-// since returns when an engine made a volume, in Unix ms.
-func (x *index) since(volume, engine string) uint64 {
-	if v := x.volume(record.VolumeKey{Name: volume, Engine: engine}); v != nil {
-		return v.Stamp.Major
-	}
-	return math.MaxUint64
-}
-
-// hasCopy reports whether an engine has a copy of a volume for the case that its home is lost.
-func (x *index) hasCopy(volume, engine string) bool {
-	v := x.volume(record.VolumeKey{Name: volume, Engine: engine})
-	return v != nil && !v.Removed && v.Replica
 }
 
 // TakesCopy reports whether this node is to have a copy of a volume that another one sends, and what its engine should note with
 // a volume that it makes for that. Otherwise a message that comes late could make a removed copy again, or an earlier home could
 // replace newer data.
 func (m *Manager) TakesCopy(volume string, from api.NodeID, now time.Time) (life int64, ok bool) {
-	own, used := m.index.volume(record.VolumeKey{Name: volume, Engine: m.engine}), record.PrimaryOf(m.index.volumes[volume])
+	own, used := m.index.Volume(record.VolumeKey{Name: volume, Engine: m.engine}), record.PrimaryOf(m.index.Volumes[volume])
 	if m.bug.AcceptsAnyReplica() {
 		return 1, true
 	}
-	if used == nil || !m.index.hasCopy(volume, m.engine) || m.host.World(now).Node(from).Engine() != used.Key.Engine {
+	if used == nil || !m.index.HasReplica(volume, m.engine) || m.host.World(now).Node(from).Engine() != used.Key.Engine {
 		return 0, false
 	}
 	return own.Incarnation, true
@@ -205,12 +169,12 @@ func (m *Manager) TakesCopy(volume string, from api.NodeID, now time.Time) (life
 
 // OwnRecord returns what the table says of a volume on the engine of this node, or nil. It must not be changed.
 func (m *Manager) OwnRecord(volume string) *record.Volume {
-	return m.index.volume(record.VolumeKey{Name: volume, Engine: m.engine})
+	return m.index.Volume(record.VolumeKey{Name: volume, Engine: m.engine})
 }
 
 // Tenure names the decision by which the home of a volume became that. It is another one after each move and failover.
 func (m *Manager) Tenure(volume string) string {
-	used := record.PrimaryOf(m.index.volumes[volume])
+	used := record.PrimaryOf(m.index.Volumes[volume])
 	if used == nil {
 		return ""
 	}
@@ -235,7 +199,7 @@ func (m *Manager) canHaveCopy(w *World, l record.VolumeGroup, n *Node) bool {
 		return false
 	}
 	return !slices.ContainsFunc(l.Slots, func(k record.SlotKey) bool {
-		j := m.index.jobs[k.Job]
+		j := m.index.Jobs[k.Job]
 		return !slices.Contains(n.Drivers, j.Spec.Driver) && n.Up() || w.misfit(j, n) != nil
 	})
 }
@@ -243,17 +207,17 @@ func (m *Manager) canHaveCopy(w *World, l record.VolumeGroup, n *Node) bool {
 // copyOn returns the record by which an engine has a copy of a volume, and whether it has to be written.
 func (m *Manager) copyOn(name string, on *Node, now time.Time) (v *record.Volume, news bool) {
 	key := record.VolumeKey{Name: name, Engine: on.Engine()}
-	old := m.index.volume(key)
+	old := m.index.Volume(key)
 	if old != nil && !old.Removed && old.Replica {
 		return old, false
 	}
-	life := m.index.newVolume(key, now)
+	life := m.index.NextIncarnation(key, now)
 	next := record.Volume{Node: on.ID, NodeName: on.Name, Driver: "local", Incarnation: life, Key: key, Stamp: m.writer.First(uint64(life))}
 	if old != nil && !old.Removed { // its tasks have left that
 		next = *old
 		next.Stamp = m.writer.Next(old.Stamp)
 	}
-	if used := record.PrimaryOf(m.index.volumes[name]); used != nil {
+	if used := record.PrimaryOf(m.index.Volumes[name]); used != nil {
 		next.Options = used.Options
 	}
 	next.Replica, next.Unused, next.MayBeEmpty, next.Priority, next.AwaitsDemotion, next.Quorum = true, true, false, record.GivenUp, false, nil
@@ -287,7 +251,7 @@ func (w *World) whyApart(k record.SlotKey) *reason.Reason {
 func (m *Manager) whyUncopied(w *World, t *upkeep, lacks *reason.Reason) *reason.Reason {
 	engines, usable := m.copyEngines(w, t)
 	if newer := m.newerCopies(t.VolumeGroup, w.Now); len(newer) > 0 {
-		return w.whyBehind(m.index.leading(t.VolumeGroup), newer[0])
+		return w.whyBehind(m.index.LeadingSlot(t.VolumeGroup), newer[0])
 	}
 	if usable < t.count && lacks != nil {
 		return reason.New(reason.FewReplicas, usable, t.count, lacks)

@@ -13,7 +13,7 @@ import (
 // askedOf returns which job of a load asks for the most copies now, or nil if none wants any.
 func (m *Manager) askedOf(l record.VolumeGroup) (most *record.ReplicaDemand) {
 	for _, k := range l.Slots {
-		if j := m.index.jobs[k.Job]; j != nil && j.Spec.Copies > 0 && (most == nil || j.Spec.Copies > most.Count) {
+		if j := m.index.Jobs[k.Job]; j != nil && j.Spec.Copies > 0 && (most == nil || j.Spec.Copies > most.Count) {
 			most = &record.ReplicaDemand{Job: k.Job, Incarnation: j.Incarnation(), Count: j.Spec.Copies}
 		}
 	}
@@ -23,11 +23,11 @@ func (m *Manager) askedOf(l record.VolumeGroup) (most *record.ReplicaDemand) {
 // lowered reports whether a person has changed the job that asked for the copies of a load, so that fewer are wanted.
 func (m *Manager) lowered(t *upkeep) bool {
 	return slices.ContainsFunc(t.Volumes, func(name string) bool {
-		home := record.PrimaryOf(m.index.volumes[name])
+		home := record.PrimaryOf(m.index.Volumes[name])
 		if home == nil || home.Demand == nil || home.Demand.Count <= t.count {
 			return false
 		}
-		j := m.index.jobs[home.Demand.Job]
+		j := m.index.Jobs[home.Demand.Job]
 		return j != nil && !j.Removed && j.Incarnation() == home.Demand.Incarnation && j.Rollback == nil && j.Spec.Copies < home.Demand.Count
 	})
 }
@@ -84,7 +84,7 @@ func (m *Manager) noteHomes(l record.VolumeGroup, now time.Time, change func(*re
 		return
 	}
 	for _, name := range l.Volumes {
-		home := record.PrimaryOf(m.index.volumes[name])
+		home := record.PrimaryOf(m.index.Volumes[name])
 		next := *home
 		if change(&next); !reflect.DeepEqual(&next, home) {
 			next.Stamp = m.writer.Next(home.Stamp)
@@ -97,8 +97,8 @@ func (m *Manager) noteHomes(l record.VolumeGroup, now time.Time, change func(*re
 func (w *World) Remark(all []api.VolumeCopy) {
 	for i := range all {
 		shown := &all[i]
-		v := w.index.volume(record.VolumeKey{Name: shown.Name, Engine: shown.Engine})
-		if v == nil || v.Removed || !slices.ContainsFunc(w.index.volumes[shown.Name], func(v *record.Volume) bool { return v.Replica }) {
+		v := w.index.Volume(record.VolumeKey{Name: shown.Name, Engine: shown.Engine})
+		if v == nil || v.Removed || !slices.ContainsFunc(w.index.Volumes[shown.Name], func(v *record.Volume) bool { return v.Replica }) {
 			continue
 		}
 		shown.Reason = reason.Join(shown.Reason, w.whySpare(v, shown.NodeName).String())
@@ -111,7 +111,7 @@ func (w *World) Remark(all []api.VolumeCopy) {
 // whySpare says that the jobs of a volume ask for fewer copies than there are, if v is one of the youngest. It returns nil otherwise,
 // and while anything is wrong with the home or the copies: then v may have data that no other machine has.
 func (w *World) whySpare(v *record.Volume, on string) *reason.Reason {
-	slots := w.index.mounting(v.Key.Name)
+	slots := w.index.SlotsMounting(v.Key.Name)
 	if !v.Replica || len(slots) == 0 || w.homeless(v.Key.Name) {
 		return nil
 	}
@@ -123,9 +123,9 @@ func (w *World) whySpare(v *record.Volume, on string) *reason.Reason {
 		if a := w.Slots(k); a != nil && a.ReplicationError != "" {
 			return nil
 		}
-		wanted = max(wanted, w.index.jobs[k.Job].Spec.Copies)
+		wanted = max(wanted, w.index.Jobs[k.Job].Spec.Copies)
 	}
-	for _, o := range w.index.volumes[v.Key.Name] {
+	for _, o := range w.index.Volumes[v.Key.Name] {
 		if o.Replica && record.PrimaryFirst(o, v) < 0 && w.anyOn(o) {
 			older++
 		}
@@ -142,7 +142,7 @@ func (w *World) whySpare(v *record.Volume, on string) *reason.Reason {
 // whyUpgrade names a node of the third release that is the home of the data of slot k or has a copy of them, or returns nil.
 func (w *World) whyUpgrade(k record.SlotKey) *reason.Reason {
 	for _, name := range w.loadOf(k).Volumes {
-		for _, v := range w.index.volumes[name] {
+		for _, v := range w.index.Volumes[name] {
 			if n := w.Node(w.firstWith(v)); (v.Replica || v == w.copyOf(name)) && n.Up() && !n.Keeps {
 				return reason.New(reason.UpgradeNode, w.NameOf(n.ID))
 			}

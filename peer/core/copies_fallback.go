@@ -15,7 +15,7 @@ import (
 // WarnedOfDamage reports whether the pending move of slot k to a node has failed, and says that the copy there is damaged.
 func (w *World) WarnedOfDamage(k record.SlotKey, to api.NodeID) bool {
 	return slices.ContainsFunc(w.loadOf(k).Slots, func(k record.SlotKey) bool {
-		a, j := w.Slots(k), w.index.jobs[k.Job]
+		a, j := w.Slots(k), w.index.Jobs[k.Job]
 		return a != nil && j != nil && w.movesTo(j, k) == to && strings.HasPrefix(a.MigrationError, reason.NoWholeCopy)
 	})
 }
@@ -31,7 +31,7 @@ type source struct {
 // copies of these nodes count. Lost are the volumes that this node cannot send. A drain waits for a person.
 func (f *volumeFlow) fallBack(a Carry, t *carriage, why *reason.Reason, among []api.NodeID, lost []string) error {
 	m := f.m
-	copies := m.host.World(f.now).CopiesOf(m.index.leading(a.VolumeGroup))
+	copies := m.host.World(f.now).CopiesOf(m.index.LeadingSlot(a.VolumeGroup))
 	if a.To == "" || copies == nil {
 		return why.Err()
 	}
@@ -66,7 +66,7 @@ func (f *volumeFlow) fallBack(a Carry, t *carriage, why *reason.Reason, among []
 			if !slices.Contains(from.volumes, used.Key.Name) {
 				return m.carriedVolume(w, used, on, rest)
 			}
-			own, then := cmp.Or(m.index.volume(record.VolumeKey{Name: used.Key.Name, Engine: w.Node(from.on).Engine()}), used), a.To
+			own, then := cmp.Or(m.index.Volume(record.VolumeKey{Name: used.Key.Name, Engine: w.Node(from.on).Engine()}), used), a.To
 			if from.on == a.To {
 				then = ""
 			}
@@ -77,7 +77,7 @@ func (f *volumeFlow) fallBack(a Carry, t *carriage, why *reason.Reason, among []
 
 // findSource returns the best of the copies that have the lost volumes. It is a damaged one only if the person has been told so.
 func (f *volumeFlow) findSource(a Carry, copies *Copies, lost []string) (source, error) {
-	m, k := f.m, f.m.index.leading(a.VolumeGroup)
+	m, k := f.m, f.m.index.LeadingSlot(a.VolumeGroup)
 	find := &FindCopies{Volumes: a.Volumes, At: copies.Nodes}
 	if err := f.do(find); err != nil {
 		return source{}, err

@@ -24,7 +24,7 @@ func (m *Manager) flowOfCopy(a Copy) *Flow {
 			return
 		}
 		for _, k := range t.Slots {
-			if s := m.index.slot(k); s != nil {
+			if s := m.index.Slot(k); s != nil {
 				m.host.UpdateSlot(k, s.Epoch(), f.now, func(s *record.Assignment) { s.ReplicationError = reason.Cut(why.String(), maxCarried) })
 			}
 		}
@@ -84,7 +84,7 @@ func (m *Manager) dropped(t *upkeep, engine string, without func(*record.Volume)
 	delete(t.newer, engine)
 	delete(t.faults, engine)
 	for _, name := range t.Volumes {
-		v := m.index.volume(record.VolumeKey{Name: name, Engine: engine})
+		v := m.index.Volume(record.VolumeKey{Name: name, Engine: engine})
 		if v == nil || v.Removed || !v.Replica {
 			continue
 		}
@@ -161,7 +161,7 @@ func refusalOf(r bidding.Result) string {
 func (m *Manager) copyLot(t *upkeep, have []string, room bool, now time.Time) (lot bidding.Lot, why *reason.Reason) {
 	w := m.host.World(now)
 	engines := append([]string{m.engine}, have...)
-	j, slot := m.index.together(t.Slots)
+	j, slot := m.index.CombinedJob(t.Slots)
 	if !room {
 		j.Spec.Resources, j.Spec.Ports = api.Resources{}, nil
 	}
@@ -182,7 +182,7 @@ func (m *Manager) copyLot(t *upkeep, have []string, room bool, now time.Time) (l
 			return false
 		}
 		return !slices.ContainsFunc(t.Volumes, func(name string) bool {
-			v := m.index.volume(record.VolumeKey{Name: name, Engine: n.Engine()})
+			v := m.index.Volume(record.VolumeKey{Name: name, Engine: n.Engine()})
 			if v != nil && !v.Removed && !v.Replica && v.Incarnation != 0 && v.LeftAt.IsZero() {
 				why = reason.New(reason.OwnInTheWay, w.NameOf(n.ID), name)
 			} else if v != nil && !v.Removed && v.AwaitsDemotion {
@@ -251,7 +251,7 @@ func (f *volumeFlow) updateCopies(t *upkeep) error {
 // with each volume: it may have had one of that name, which is not deleted to make a new one. Current says that its copies are up to date.
 func (m *Manager) corrected(engine string, made map[string]int64, current bool) (recs []*record.Volume) {
 	for _, name := range slices.Sorted(maps.Keys(made)) {
-		if v := m.index.volume(record.VolumeKey{Name: name, Engine: engine}); m.index.hasCopy(name, engine) && (v.Incarnation != made[name] && made[name] != 0 || v.Damaged && current) {
+		if v := m.index.Volume(record.VolumeKey{Name: name, Engine: engine}); m.index.HasReplica(name, engine) && (v.Incarnation != made[name] && made[name] != 0 || v.Damaged && current) {
 			next := *v
 			next.Incarnation, next.Damaged, next.Stamp = cmp.Or(made[name], v.Incarnation), v.Damaged && !current, m.writer.Next(v.Stamp)
 			recs = append(recs, &next)

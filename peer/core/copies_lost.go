@@ -1,7 +1,6 @@
 package core
 
 import (
-	"slices"
 	"strings"
 	"time"
 
@@ -18,23 +17,18 @@ func (a Date) String() string { return "date the copies of " + strings.Join(a.Vo
 
 // dateCopies lists the loads whose home is away, and whose copies on this node have not been dated since.
 func (m *Manager) dateCopies(w *World) (out []Action) {
-	for _, name := range m.index.withCopies() {
-		used, slots := record.PrimaryOf(m.index.volumes[name]), m.index.mounting(name)
-		if len(slots) == 0 || !m.index.hasCopy(name, m.engine) || !w.homeless(name) && (used == nil || w.anyOn(used)) {
+	for _, name := range m.index.Replicated() {
+		used, slots := record.PrimaryOf(m.index.Volumes[name]), m.index.SlotsMounting(name)
+		if len(slots) == 0 || !m.index.HasReplica(name, m.engine) || !w.homeless(name) && (used == nil || w.anyOn(used)) {
 			delete(m.dated, name)
 			continue
 		}
-		if l := w.loadOf(slots[0]); m.index.haveCopies(l, m.engine) && l.Volumes[0] == name && !m.dated[name] {
+		if l := w.loadOf(slots[0]); m.index.HasReplicas(l, m.engine) && l.Volumes[0] == name && !m.dated[name] {
 			m.dated[name] = true
 			out = append(out, Date{l})
 		}
 	}
 	return out
-}
-
-// haveCopies reports whether an engine has copies of all volumes of a load.
-func (x *index) haveCopies(l record.VolumeGroup, engine string) bool {
-	return len(l.Volumes) > 0 && !slices.ContainsFunc(l.Volumes, func(name string) bool { return !x.hasCopy(name, engine) })
 }
 
 func (f *volumeFlow) date(a Date) {
@@ -46,7 +40,7 @@ func (f *volumeFlow) date(a Date) {
 	}
 	var recs []*record.Volume
 	for _, name := range a.Volumes {
-		v := m.index.volume(record.VolumeKey{Name: name, Engine: m.engine})
+		v := m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine})
 		if v == nil || v.Removed || !v.Replica || v.SnapshotTime.Equal(e.Moment) && v.Damaged == e.Damaged {
 			continue
 		}
@@ -60,12 +54,12 @@ func (f *volumeFlow) date(a Date) {
 // OwnCopies lists the volumes of which this node has copies, together those that show one moment.
 func (w *World) OwnCopies() (out [][]string) {
 	seen := map[string]bool{}
-	for _, name := range w.index.withCopies() {
-		if seen[name] || !w.index.hasCopy(name, w.engine) {
+	for _, name := range w.index.Replicated() {
+		if seen[name] || !w.index.HasReplica(name, w.engine) {
 			continue
 		}
 		names := []string{name}
-		if slots := w.index.mounting(name); len(slots) > 0 && w.isMade(name) && !w.index.apart(slots[0]) {
+		if slots := w.index.SlotsMounting(name); len(slots) > 0 && w.isMade(name) && !w.index.IsSplit(slots[0]) {
 			names = w.loadOf(slots[0]).Volumes
 		}
 		for _, name := range names {

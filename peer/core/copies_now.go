@@ -27,7 +27,7 @@ func (m *Manager) CopyNow(volume string, on api.NodeID, now time.Time) (kept, bu
 
 // HomeOf returns the node that brings the copies of a volume up to date, or "" if tasks use the volume nowhere.
 func (w *World) HomeOf(volume string) api.NodeID {
-	used := record.PrimaryOf(w.index.volumes[volume])
+	used := record.PrimaryOf(w.index.Volumes[volume])
 	if used == nil || used.Unused {
 		return ""
 	}

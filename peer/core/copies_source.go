@@ -49,7 +49,7 @@ func (f *volumeFlow) inspectHome(l record.VolumeGroup) (*InspectVolumes, error) 
 
 // whyLost says that this node does not have the data of a load now, and what a person can do, or returns nil.
 func (m *Manager) whyLost(l record.VolumeGroup, found *InspectVolumes, now time.Time) *reason.Reason {
-	w, k := m.host.World(now), m.index.leading(l)
+	w, k := m.host.World(now), m.index.LeadingSlot(l)
 	self := w.NameOf(w.Self)
 	if point := m.missingDiskOf(l); point != "" {
 		return reason.New(reason.PrimaryNoDisk, point, self)
@@ -63,14 +63,14 @@ func (m *Manager) whyLost(l record.VolumeGroup, found *InspectVolumes, now time.
 // unsendable lists the volumes of a load that this node has lost, or that may be on a disk which is not mounted.
 func (m *Manager) unsendable(l record.VolumeGroup, found *InspectVolumes) []string {
 	return slices.DeleteFunc(slices.Clone(l.Volumes), func(name string) bool {
-		home := record.PrimaryOf(m.index.volumes[name])
+		home := record.PrimaryOf(m.index.Volumes[name])
 		return !slices.Contains(found.Lost, name) && (home == nil || len(home.Options) == 0 || m.missingDiskOf(l) == "")
 	})
 }
 
 // hasLost says that a node has lost a volume of slot k, and what a person can do: first what keeps the data.
 func (w *World) hasLost(k record.SlotKey, node, volume string) *reason.Reason {
-	way := cmp.Or(w.wayWithCopy(k), w.oldElsewhere(w.index.jobs[k.Job], k, ""))
+	way := cmp.Or(w.wayWithCopy(k), w.oldElsewhere(w.index.Jobs[k.Job], k, ""))
 	if way == nil {
 		return reason.New(reason.OfTask, node, reason.New(reason.VolumeLost, volume, k, node))
 	}
@@ -95,7 +95,7 @@ func (w *World) whyHomeLost(j *record.Job, k record.SlotKey) *reason.Reason {
 func (m *Manager) whyNoSource(l record.VolumeGroup, found *InspectVolumes, now time.Time) *reason.Reason {
 	why := m.whyLost(l, found, now)
 	if newer := m.newerCopies(l, now); why == nil && len(newer) > 0 {
-		return m.host.World(now).whyBehind(m.index.leading(l), newer[0])
+		return m.host.World(now).whyBehind(m.index.LeadingSlot(l), newer[0])
 	}
 	return why
 }
@@ -116,7 +116,7 @@ func (m *Manager) newerCopies(l record.VolumeGroup, now time.Time) (out []api.No
 	}
 	w := m.host.World(now)
 	for engine, newer := range t.newer {
-		if n := w.on(engine); newer && n != nil && m.index.hasCopy(l.Volumes[0], engine) {
+		if n := w.on(engine); newer && n != nil && m.index.HasReplica(l.Volumes[0], engine) {
 			out = append(out, n.ID)
 		}
 	}

@@ -55,7 +55,7 @@ func (w *World) Outdated(k record.SlotKey, node api.NodeID) (names []string) {
 		return nil
 	}
 	for _, name := range copies.Volumes {
-		if v := w.index.volume(record.VolumeKey{Name: name, Engine: n.Engine()}); v != nil && !v.Removed && !v.Replica && (!v.LeftAt.IsZero() || v.Priority == record.GivenUp) {
+		if v := w.index.Volume(record.VolumeKey{Name: name, Engine: n.Engine()}); v != nil && !v.Removed && !v.Replica && (!v.LeftAt.IsZero() || v.Priority == record.GivenUp) {
 			names = append(names, name)
 		}
 	}
@@ -65,7 +65,7 @@ func (w *World) Outdated(k record.SlotKey, node api.NodeID) (names []string) {
 // LeftBehind says which volumes of slot k stay on their home, although that is up, if the task moves to a node without its data.
 // It returns "" if there are none.
 func (w *World) LeftBehind(k record.SlotKey, node api.NodeID) string {
-	j := w.index.jobs[k.Job]
+	j := w.index.Jobs[k.Job]
 	if j == nil || node == "" {
 		return ""
 	}
@@ -85,8 +85,8 @@ func (w *World) WhyDirectoryLeft(j *record.Job) *reason.Reason {
 		return nil
 	}
 	for _, path := range j.Spec.Data() {
-		for _, name := range slices.Sorted(maps.Keys(w.index.volumes)) {
-			own := w.index.volume(record.VolumeKey{Name: name, Engine: w.engine})
+		for _, name := range slices.Sorted(maps.Keys(w.index.Volumes)) {
+			own := w.index.Volume(record.VolumeKey{Name: name, Engine: w.engine})
 			if own == nil || own.Removed || !own.Replica && own.LeftAt.IsZero() {
 				continue
 			}
@@ -124,7 +124,7 @@ func (w *World) PickCopy(k record.SlotKey, c *Copies, found map[api.NodeID]Copie
 			best = id
 		}
 	}
-	names, without := strings.Join(c.Volumes, ", "), w.wayWithout(w.index.jobs[k.Job], k).String()
+	names, without := strings.Join(c.Volumes, ", "), w.wayWithout(w.index.Jobs[k.Job], k).String()
 	switch {
 	case best != "":
 		return best, nil
@@ -153,7 +153,7 @@ func (w *World) OnEngineOf(node api.NodeID, nodes ...api.NodeID) bool {
 
 // NodeWithout returns a node on which slot k would start with empty volumes, or an error that says how to get one.
 func (w *World) NodeWithout(k record.SlotKey) (api.NodeID, error) {
-	j := w.index.jobs[k.Job]
+	j := w.index.Jobs[k.Job]
 	if free := w.nodeWithout(j, k, w.oldCopies(j, k)); free != "" {
 		return free, nil
 	}
@@ -220,7 +220,7 @@ func (w *World) wayWithout(j *record.Job, k record.SlotKey) *reason.Reason {
 func (m *Manager) StayWith(volumes []string, now time.Time) ([]gossip.Record, error) {
 	var out []*record.Volume
 	for _, name := range volumes {
-		if used := record.PrimaryOf(m.index.volumes[name]); used != nil {
+		if used := record.PrimaryOf(m.index.Volumes[name]); used != nil {
 			next := *used
 			next.Priority, next.Stamp = used.Priority+1, m.writer.Next(used.Stamp)
 			out = append(out, &next)

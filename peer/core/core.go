@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -105,7 +106,7 @@ type Core struct {
 	meddling Meddling
 
 	// The table, and the work that follows from it.
-	index   *index
+	index   *index.Index
 	outbox  []gossip.Record // records that are in the index, but not yet in the table
 	ended   bool            // an incarnation of a job has ended since the last tick
 	loss    *Loss           // nil unless the table was damaged or lost
@@ -153,7 +154,7 @@ func New(cfg Config) *Core {
 	cfg.Drivers, cfg.Forget = slices.Sorted(slices.Values(cfg.Drivers)), cmp.Or(cfg.Forget, forgetAfter)
 	cfg.Leftover = cmp.Or(cfg.Leftover, leftoverAfter)
 	c := &Core{
-		cfg: cfg, log: cfg.Log, writer: NewWriter(cfg.ID, cfg.Boot), index: newIndex(cfg.ID, cfg.Started, cfg.Zones, cfg.Log),
+		cfg: cfg, log: cfg.Log, writer: NewWriter(cfg.ID, cfg.Boot), index: index.New(cfg.ID, cfg.Started, cfg.Zones, cfg.Log),
 		notReady: reason.New(reason.Starting), homesAt: cfg.Started,
 		contacts: map[api.NodeID]*contact{}, memory: map[record.SlotKey]*Memory{}, auctions: map[string]bool{},
 		awards: bidding.NewLatestSeq(awardedSlots), callers: map[caller]time.Time{},
@@ -167,7 +168,7 @@ func New(cfg Config) *Core {
 }
 
 // Load puts a record from this node's disk into the index, before anything else happens.
-func (c *Core) Load(r gossip.Record) { c.index.apply(r, time.Time{}) }
+func (c *Core) Load(r gossip.Record) { c.index.Apply(r, time.Time{}) }
 
 // Take follows the table: it is told which records have changed, and which keys have left the
 // table.
@@ -183,7 +184,7 @@ func (c *Core) Take(now time.Time, changed []gossip.Record, dropped []string) {
 // note puts one record into the index.
 func (c *Core) note(r gossip.Record, now time.Time) {
 	before := c.entry(r.Key)
-	if !c.index.apply(r, now) {
+	if !c.index.Apply(r, now) {
 		return
 	}
 	after := c.entry(r.Key)
@@ -197,7 +198,7 @@ func (c *Core) note(r gossip.Record, now time.Time) {
 			delete(c.failures, is.Spec.Name)
 		}
 		if written || is.Hash != was.Hash || !is.Spec.SamePlacement(was.Spec) { // a node may take the slots now, although none took them before
-			for i := range c.index.possibleSlots(was) {
+			for i := range c.index.PossibleSlots(was) {
 				if c.memory[is.Slot(i)] != nil {
 					m := c.memoryOf(is.Slot(i))
 					m.MoveAt, m.Stay = time.Time{}, Stay{}
@@ -219,7 +220,7 @@ func (c *Core) drop(key string, now time.Time) {
 		return
 	}
 	before := c.entry(key)
-	c.index.drop(key)
+	c.index.Drop(key)
 	c.ended = true
 	if c.cfg.Changed != nil {
 		c.cfg.Changed(Changed{Key: key, Before: before, Written: now, Now: now})
@@ -231,19 +232,19 @@ func (c *Core) entry(key string) Entry {
 	kind, name, _ := strings.Cut(key, "/")
 	switch kind + "/" {
 	case record.JobPrefix:
-		return Entry{Job: c.index.jobs[name]}
+		return Entry{Job: c.index.Jobs[name]}
 	case "m/":
-		return Entry{Member: c.index.members[api.NodeID(name)]}
+		return Entry{Member: c.index.Members[api.NodeID(name)]}
 	case record.VolumePrefix:
 		name, engine, _ := strings.Cut(name, "/")
-		return Entry{Volume: c.index.volume(record.VolumeKey{Name: name, Engine: engine})}
+		return Entry{Volume: c.index.Volume(record.VolumeKey{Name: name, Engine: engine})}
 	case record.SecretPrefix:
-		return Entry{Secret: c.index.secrets[name]}
+		return Entry{Secret: c.index.Secrets[name]}
 	case record.TokenPrefix:
-		return Entry{Token: c.index.tokens[name]}
+		return Entry{Token: c.index.Tokens[name]}
 	}
 	if k, err := record.ParseSlotKey(key); err == nil {
-		return Entry{Slot: c.index.slot(k)}
+		return Entry{Slot: c.index.Slot(k)}
 	}
 	return Entry{}
 }
@@ -255,9 +256,9 @@ func (c *Core) Correct(key string) {
 	if a := c.entry(key).Slot; a != nil {
 		changed = a.SeenAt
 	}
-	c.index.drop(key)
+	c.index.Drop(key)
 	if r, ok := c.cfg.Around.Get(key); ok {
-		c.index.apply(r, changed)
+		c.index.Apply(r, changed)
 	}
 }
 
@@ -281,13 +282,13 @@ func (c *Core) Outbox() []gossip.Record {
 }
 
 // Job returns what the node knows of a job, or nil. It must not be changed.
-func (c *Core) Job(name string) *record.Job { return c.index.jobs[name] }
+func (c *Core) Job(name string) *record.Job { return c.index.Jobs[name] }
 
 // Slot returns what the node knows of a slot, or nil. It must not be changed.
-func (c *Core) Slot(k record.SlotKey) *record.Assignment { return c.index.slot(k) }
+func (c *Core) Slot(k record.SlotKey) *record.Assignment { return c.index.Slot(k) }
 
 // Member returns what the node knows of a member, or nil. It must not be changed.
-func (c *Core) Member(id api.NodeID) *record.Member { return c.index.members[id] }
+func (c *Core) Member(id api.NodeID) *record.Member { return c.index.Members[id] }
 
 // Meddling breaks rules of the design, to show that they are needed. Each function changes what a
 // node is about to look at, or to do. A nil function changes nothing.

@@ -22,7 +22,7 @@ func (a Demote) String() string { return "make copies of " + strings.Join(a.Volu
 // demote lists the volumes that tasks have left for a copy, together those of one load.
 func (m *Manager) demote(w *World) (out []Action) {
 	var due []string
-	for k, v := range m.index.copies {
+	for k, v := range m.index.Records {
 		if k.Engine == m.engine && m.awaitsDemotion(k.Name) && w.firstWith(v) == m.self && !w.Now.Before(m.demoteAt[k.Name]) {
 			due = append(due, k.Name)
 		}
@@ -30,7 +30,7 @@ func (m *Manager) demote(w *World) (out []Action) {
 	slices.Sort(due)
 	for _, name := range due {
 		l := record.VolumeGroup{Volumes: []string{name}}
-		if slots := m.index.mounting(name); len(slots) > 0 && w.isMade(name) && !m.index.apart(slots[0]) {
+		if slots := m.index.SlotsMounting(name); len(slots) > 0 && w.isMade(name) && !m.index.IsSplit(slots[0]) {
 			l = w.loadOf(slots[0])
 		}
 		names := slices.DeleteFunc(slices.Clone(l.Volumes), func(name string) bool { return !slices.Contains(due, name) })
@@ -43,14 +43,14 @@ func (m *Manager) demote(w *World) (out []Action) {
 
 // awaitsDemotion reports whether tasks have left a volume of this node for a copy, and it is still as they left it.
 func (m *Manager) awaitsDemotion(name string) bool {
-	v, home := m.index.volume(record.VolumeKey{Name: name, Engine: m.engine}), record.PrimaryOf(m.index.volumes[name])
+	v, home := m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine}), record.PrimaryOf(m.index.Volumes[name])
 	return v != nil && v.AwaitsDemotion && !v.Removed && home != nil && home.Key != v.Key && home.LeftAt.IsZero()
 }
 
 // usesVolume reports whether a container of this node may still write to a volume.
 func (m *Manager) usesVolume(name string) bool {
 	return slices.ContainsFunc(m.host.Listing().Held, func(h Held) bool {
-		j := m.index.jobs[h.Labels.Job]
+		j := m.index.Jobs[h.Labels.Job]
 		return h.State != runtime.Exited && (j == nil || slices.Contains(j.Spec.BindingVolumes(h.Labels.Slot), name))
 	})
 }
@@ -76,9 +76,9 @@ func (f *volumeFlow) demote(a Demote) error {
 	if slices.ContainsFunc(a.Volumes, func(name string) bool { return !m.awaitsDemotion(name) }) {
 		return errors.New("somebody has moved it meanwhile")
 	}
-	own := m.index.volume(record.VolumeKey{Name: a.Volumes[0], Engine: m.engine})
+	own := m.index.Volume(record.VolumeKey{Name: a.Volumes[0], Engine: m.engine})
 	e := &DemoteVolumes{Volumes: a.Volumes, Left: own.LeftAt, Sent: own.SnapshotTime}
-	if slots := m.index.mounting(a.Volumes[0]); len(slots) > 0 && m.wishOf(w.loadOf(slots[0])).count > 0 {
+	if slots := m.index.SlotsMounting(a.Volumes[0]); len(slots) > 0 && m.wishOf(w.loadOf(slots[0])).count > 0 {
 		if err := f.do(e); err != nil {
 			return err
 		}
@@ -87,7 +87,7 @@ func (f *volumeFlow) demote(a Demote) error {
 	for _, name := range slices.DeleteFunc(slices.Clone(a.Volumes), func(name string) bool { return !m.awaitsDemotion(name) }) {
 		v, _ := m.copyOn(name, w.Node(m.self), f.now)
 		if !slices.Contains(e.Demoted, name) {
-			left := *m.index.volume(v.Key)
+			left := *m.index.Volume(v.Key)
 			left.Stamp, v = v.Stamp, &left
 		}
 		if v.AwaitsDemotion, v.SnapshotTime = false, (time.Time{}); v.Replica && v.Incarnation == 0 {

@@ -45,20 +45,20 @@ func (a Discard) String() string { return "delete volume " + a.Volume.Name }
 // discard lists the removed volumes that the engine may still have.
 func (m *Manager) discard(now time.Time) (out []Action) {
 	var late []*record.Volume
-	for k, v := range m.index.copies {
+	for k, v := range m.index.Records {
 		d := m.discards[k]
 		deleted := d != nil && d.made == v.Incarnation && d.retryAt.IsZero()
 		switch {
 		case k.Engine != m.engine || v.Incarnation == 0:
 		case !v.Removed && deleted: // another node took it back, and did not know yet that it is gone
 			late = append(late, v)
-		case !v.Removed, deleted, d != nil && d.made == v.Incarnation && now.Before(d.retryAt), m.index.missedBy(v) != nil:
+		case !v.Removed, deleted, d != nil && d.made == v.Incarnation && now.Before(d.retryAt), m.index.MissedBy(v) != nil:
 		default:
 			m.discards[k] = &discard{v.Incarnation, now.Add(discardPause)}
 			out = append(out, discardOf(v))
 		}
 	}
-	maps.DeleteFunc(m.discards, func(k record.VolumeKey, _ *discard) bool { return m.index.copies[k] == nil })
+	maps.DeleteFunc(m.discards, func(k record.VolumeKey, _ *discard) bool { return m.index.Records[k] == nil })
 	slices.SortFunc(late, record.PrimaryFirst)
 	for _, v := range late {
 		m.host.Put(m.writer.Deleted(v).Record, now)
@@ -67,26 +67,11 @@ func (m *Manager) discard(now time.Time) (out []Action) {
 	return out
 }
 
-// missedBy returns a job that mounts a removed volume, and that the node which removed it did not know. It
-// returns nil if there is none.
-func (x *index) missedBy(v *record.Volume) *record.Job {
-	if !v.Removed || v.Incarnation == 0 || v.Unused || v.Replica {
-		return nil
-	}
-	var first *record.Job
-	for _, j := range x.jobs {
-		if !j.Removed && (first == nil || j.Spec.Name < first.Spec.Name) && j.Spec.Mounts(v.Key.Name) && !slices.Contains(j.RemovedVolumes, v.Incarnation) {
-			first = j
-		}
-	}
-	return first
-}
-
 // takeBack undoes the removals of volumes whose jobs this node coordinates, if they did not know of these jobs.
 func (m *Manager) takeBack(w *World) {
 	var missed []*record.Volume
-	for _, v := range m.index.copies {
-		if j := m.index.missedBy(v); j != nil && w.Coordinator(j) == m.self {
+	for _, v := range m.index.Records {
+		if j := m.index.MissedBy(v); j != nil && w.Coordinator(j) == m.self {
 			missed = append(missed, v)
 		}
 	}
@@ -94,10 +79,10 @@ func (m *Manager) takeBack(w *World) {
 	for _, v := range missed {
 		next := *v
 		next.Removed, next.Unfinished, next.Stamp = false, false, m.writer.First(v.Stamp.Major+1)
-		if len(m.index.volumes[v.Key.Name]) > 0 && !m.index.othersMount(record.SlotKey{}, v.Key) {
-			next.Stamp.Major = uint64(m.index.newVolume(v.Key, w.Now)) // tasks go on with the other copy
+		if len(m.index.Volumes[v.Key.Name]) > 0 && !m.index.OthersMount(record.SlotKey{}, v.Key) {
+			next.Stamp.Major = uint64(m.index.NextIncarnation(v.Key, w.Now)) // tasks go on with the other copy
 		}
-		m.log.WithField("volume", v.Key.Name).WithField("job", m.index.missedBy(v).Spec.Name).Warn("a volume was removed on a node that did not know of its job: keeping it")
+		m.log.WithField("volume", v.Key.Name).WithField("job", m.index.MissedBy(v).Spec.Name).Warn("a volume was removed on a node that did not know of its job: keeping it")
 		m.host.Put(next.Record, w.Now)
 	}
 }
@@ -105,8 +90,8 @@ func (m *Manager) takeBack(w *World) {
 // Undeleted lists the removed volumes that the engine may still have, also those that it refused to
 // delete a moment ago.
 func (m *Manager) Undeleted() (out []Discard) {
-	for k, v := range m.index.copies {
-		if !v.Removed || k.Engine != m.engine || v.Incarnation == 0 || m.index.missedBy(v) != nil {
+	for k, v := range m.index.Records {
+		if !v.Removed || k.Engine != m.engine || v.Incarnation == 0 || m.index.MissedBy(v) != nil {
 			continue
 		}
 		if d := m.discards[k]; d == nil || d.made != v.Incarnation || !d.retryAt.IsZero() {
@@ -121,7 +106,7 @@ func (m *Manager) noteDiscarded(a Discard, now time.Time) {
 	if d := m.discards[a.Volume]; d != nil && d.made == a.Made {
 		d.retryAt = time.Time{}
 	}
-	if v := m.index.volume(a.Volume); v != nil && v.Removed && v.Incarnation == a.Made {
+	if v := m.index.Volume(a.Volume); v != nil && v.Removed && v.Incarnation == a.Made {
 		m.host.Put(m.writer.Deleted(v).Record, now)
 	}
 }
@@ -129,7 +114,7 @@ func (m *Manager) noteDiscarded(a Discard, now time.Time) {
 // WithdrawVolume returns the records that remove a volume which orch has made in vain. Whole data in it are set aside.
 func (m *Manager) WithdrawVolume(name string, now time.Time) ([]gossip.Record, error) {
 	var out []*record.Volume
-	for _, v := range m.index.volumes[name] {
+	for _, v := range m.index.Volumes[name] {
 		out = append(out, m.writer.Withdraw(v))
 	}
 	return record.EncodeVolumes(out, now)
@@ -138,17 +123,17 @@ func (m *Manager) WithdrawVolume(name string, now time.Time) ([]gossip.Record, e
 // RemoveVolume returns the records that remove a named volume from the node, or from all nodes if
 // that is "". A copy that jobs use stays until they are removed.
 func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]gossip.Record, error) {
-	if len(m.index.unread) > 0 {
+	if len(m.index.Unreadable) > 0 {
 		return nil, api.Errorf(api.NewerRelease, "node %s cannot read all jobs, and one of them may use volume %s", m.name, name).
 			WithHint("ask a node of the latest release, or upgrade this one")
 	}
-	w, by := m.host.World(now), m.index.jobsWith(name)
+	w, by := m.host.World(now), m.index.JobsMounting(name)
 	var out []*record.Volume
-	for _, v := range m.index.volumes[name] {
+	for _, v := range m.index.Volumes[name] {
 		if node != "" && !slices.Contains(w.nodesWith(v), node) {
 			continue
 		}
-		if len(by) > 0 && (v.Shared || v == w.copyOf(name) || m.index.onEachNode(name)) {
+		if len(by) > 0 && (v.Shared || v == w.copyOf(name) || m.index.OnEachNode(name)) {
 			return nil, api.Errorf(api.VolumeInUse, "volume %s is used by %s", name, strings.Join(by, ", ")).
 				WithHint(reason.TryRemoveJob)
 		}

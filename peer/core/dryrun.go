@@ -18,7 +18,7 @@ func (c *Core) DryRun(ch Change, now time.Time) (api.Job, bidding.Lot, error) {
 	if err != nil {
 		return api.Job{}, bidding.Lot{}, err
 	}
-	old, plan := c.index.jobs[ch.Name], &api.Plan{Action: "update", Slots: []api.PlanSlot{}}
+	old, plan := c.index.Jobs[ch.Name], &api.Plan{Action: "update", Slots: []api.PlanSlot{}}
 	switch {
 	case next == nil:
 		next, plan.Action = old, "unchanged"
@@ -61,7 +61,7 @@ func (c *Core) DryRun(ch Change, now time.Time) (api.Job, bidding.Lot, error) {
 // stopped lists the slots that run and that j does not want.
 func (w *World) stopped(j *record.Job) []api.PlanSlot {
 	var out []api.PlanSlot
-	for k, a := range w.index.slots[j.Spec.Name] {
+	for k, a := range w.index.Slots[j.Spec.Name] {
 		if !a.State.Final() && (k.Incarnation != j.Incarnation() || !w.Wants(j, k.Slot)) && w.Node(a.Owner()).Alive {
 			out = append(out, api.PlanSlot{Task: k.String(), Action: "stop", From: a.Owner(), FromName: w.NameOf(a.Owner())})
 		}

@@ -149,7 +149,7 @@ func (l *Local) startEarlier(k record.SlotKey, a *record.Assignment, held []Held
 
 // serve carries out a Serve.
 func (c *Core) serve(s Serve, now time.Time) {
-	old := c.index.slot(s.Key)
+	old := c.index.Slot(s.Key)
 	if old == nil || old.Epoch() != s.Epoch || !old.State.Final() {
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -17,7 +18,7 @@ type Editor struct {
 	OwnPorts []int  // on which the agent listens, so that no job may have them
 	Writer   record.Writer
 	Zones    record.Zones
-	Index    *index
+	Index    *index.Index
 
 	NotReady error         // why the node accepts no writes yet; nil if it does
 	ClockOff time.Duration // how far the node's clock is from those of the others

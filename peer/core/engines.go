@@ -92,7 +92,7 @@ func (c *Core) ToCompare(now time.Time) *Comparison {
 
 // anySharer is a quick test for ToCompare, which is called often.
 func (c *Core) anySharer() bool {
-	for id, m := range c.index.members {
+	for id, m := range c.index.Members {
 		if id != c.cfg.ID && !m.Removed && m.Engine == c.engine && c.engine != "" {
 			return true
 		}
@@ -102,7 +102,7 @@ func (c *Core) anySharer() bool {
 
 // volumesOf lists the records of the volumes of an engine, by name.
 func (c *Core) volumesOf(engine string) (out []*record.Volume) {
-	for k, v := range c.index.copies {
+	for k, v := range c.index.Records {
 		if k.Engine == engine && !v.Removed {
 			out = append(out, v)
 		}
@@ -113,7 +113,7 @@ func (c *Core) volumesOf(engine string) (out []*record.Volume) {
 
 // whyUncompared says that a node that is new on its engine does not know yet whose volumes it has, or nil.
 func (c *Core) whyUncompared(now time.Time) *reason.Reason {
-	if own := c.index.members[c.cfg.ID]; own != nil && !own.Removed && own.Engine == c.engine || now.Sub(c.cfg.Started) >= compareWait {
+	if own := c.index.Members[c.cfg.ID]; own != nil && !own.Removed && own.Engine == c.engine || now.Sub(c.cfg.Started) >= compareWait {
 		return nil
 	}
 	if due := c.ToCompare(now); due != nil {
@@ -149,7 +149,7 @@ func (c *Core) Compared(done *Comparison) (id string, keeper api.NodeID) {
 // readsCopies reports whether a task here reads a copy. What it sees is stored with the id of the engine, and would go with that.
 func (c *Core) readsCopies() bool {
 	return slices.ContainsFunc(c.listing.Held, func(h Held) bool {
-		j := c.index.jobs[h.Labels.Job]
+		j := c.index.Jobs[h.Labels.Job]
 		return h.State != runtime.Exited && j != nil && len(j.Spec.CopiesRead(h.Labels.Slot)) > 0
 	})
 }
@@ -174,7 +174,7 @@ func (c *Core) SplitEngine(done *Comparison, id string, now time.Time) (s Split,
 		there := done.holder(v.Key.Name)
 		own := *v
 		own.Node, own.NodeName, own.Key.Engine = c.cfg.ID, c.cfg.Name, id
-		own.Stamp = c.writer.First(uint64(c.index.newVolume(own.Key, now)))
+		own.Stamp = c.writer.First(uint64(c.index.NextIncarnation(own.Key, now)))
 		if !c.goesAlong(done, v) {
 			if here && !v.Replica {
 				own.Incarnation = made
@@ -182,7 +182,7 @@ func (c *Core) SplitEngine(done *Comparison, id string, now time.Time) (s Split,
 			}
 			continue
 		}
-		if v == record.PrimaryOf(c.index.volumes[v.Key.Name]) {
+		if v == record.PrimaryOf(c.index.Volumes[v.Key.Name]) {
 			own.Priority++ // it comes first while both records are there
 		}
 		if here {
@@ -226,8 +226,8 @@ func (c *Core) goesAlong(done *Comparison, v *record.Volume) bool {
 	made, here := done.Here[v.Key.Name]
 	switch there := done.holder(v.Key.Name) != ""; {
 	case here && there:
-		for _, k := range c.index.mounting(v.Key.Name) { // a task may have gone from one machine to the other
-			if a := c.index.slot(k); a != nil && !v.Replica && !a.StartedAt.IsZero() && (a.Owner() == c.cfg.ID || slices.Contains(done.With, a.Owner())) {
+		for _, k := range c.index.SlotsMounting(v.Key.Name) { // a task may have gone from one machine to the other
+			if a := c.index.Slot(k); a != nil && !v.Replica && !a.StartedAt.IsZero() && (a.Owner() == c.cfg.ID || slices.Contains(done.With, a.Owner())) {
 				return ours(a.Owner())
 			}
 		}

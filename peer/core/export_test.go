@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -56,40 +57,40 @@ const (
 )
 
 // Index has the decoded records of the table.
-type Index struct{ x *index }
+type Index struct{ x *index.Index }
 
 // NewIndex returns an empty index.
 func NewIndex(log logrus.FieldLogger) Index {
-	return Index{newIndex("", time.Time{}, time.LoadLocation, log)}
+	return Index{index.New("", time.Time{}, time.LoadLocation, log)}
 }
 
 // Apply takes in one record and reports whether it is news.
-func (x Index) Apply(r gossip.Record) bool { return x.x.apply(r, time.Time{}) }
+func (x Index) Apply(r gossip.Record) bool { return x.x.Apply(r, time.Time{}) }
 
 // Drop forgets a key.
-func (x Index) Drop(key string) { x.x.drop(key) }
+func (x Index) Drop(key string) { x.x.Drop(key) }
 
 // Job is what the index has of a job, or nil.
-func (x Index) Job(name string) *record.Job { return x.x.jobs[name] }
+func (x Index) Job(name string) *record.Job { return x.x.Jobs[name] }
 
 // Unread reports whether the job's latest record cannot be read.
-func (x Index) Unread(name string) bool { return !x.x.canRead(name) }
+func (x Index) Unread(name string) bool { return !x.x.CanRead(name) }
 
 // Slot is what the index has of a slot, or nil.
-func (x Index) Slot(k record.SlotKey) *record.Assignment { return x.x.slot(k) }
+func (x Index) Slot(k record.SlotKey) *record.Assignment { return x.x.Slot(k) }
 
 // Home is what the index has of where the data of a slot is, or nil.
-func (x Index) Home(k record.PinKey) *record.Pin { return x.x.home(k) }
+func (x Index) Home(k record.PinKey) *record.Pin { return x.x.Pin(k) }
 
 // Member is what the index has of a member, or nil.
-func (x Index) Member(id api.NodeID) *record.Member { return x.x.members[id] }
+func (x Index) Member(id api.NodeID) *record.Member { return x.x.Members[id] }
 
 // Jobs lists the jobs that are not removed, by name.
-func (x Index) Jobs() []*record.Job { return x.x.sortedJobs() }
+func (x Index) Jobs() []*record.Job { return x.x.SortedJobs() }
 
 // Sizes counts jobs, names with slots, and members.
 func (x Index) Sizes() (jobs, slots, members int) {
-	return len(x.x.jobs), len(x.x.slots), len(x.x.members)
+	return len(x.x.Jobs), len(x.x.Slots), len(x.x.Members)
 }
 
 // ClockOff returns how far a clock is off if those of the other nodes are so far ahead of it.

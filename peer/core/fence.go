@@ -29,7 +29,7 @@ func (c *Core) liftFences(l *Local, now time.Time) {
 	if len(l.Unlisted) > 0 {
 		return // an engine may have containers that it has not listed
 	}
-	for k, h := range c.index.homes {
+	for k, h := range c.index.Pins {
 		if h.Node != c.cfg.ID || !slices.ContainsFunc(h.Sources, func(s string) bool { return !record.IsPath(s) }) || c.runsAt(k, h) {
 			continue
 		}
@@ -45,8 +45,8 @@ func (c *Core) liftFences(l *Local, now time.Time) {
 
 // runsAt reports whether the job of a home goes on, or a container of it is left here or may be on its way.
 func (c *Core) runsAt(k record.PinKey, h *record.Pin) bool {
-	j := c.index.jobs[k.Job]
-	if !c.index.canRead(k.Job) || j != nil && !j.Removed && h.OfIncarnation(j.Slot(k.Slot)) {
+	j := c.index.Jobs[k.Job]
+	if !c.index.CanRead(k.Job) || j != nil && !j.Removed && h.OfIncarnation(j.Slot(k.Slot)) {
 		return true
 	}
 	for slot, m := range c.slots {

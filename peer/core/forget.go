@@ -20,9 +20,9 @@ func (c *Core) forgetHomes(w *World) {
 	}
 	c.homesAt = w.Now
 	var out []*record.Pin
-	for k, h := range c.index.homes {
-		next := h.Expire(c.index.jobs[k.Job], c.cfg.Forget, w.Now)
-		if next == nil || !c.index.canRead(k.Job) || w.mayBeFenced(h) || slices.Index(Ranks(k.Job, api.FormatTwo, w.Nodes), c.cfg.ID) != 0 {
+	for k, h := range c.index.Pins {
+		next := h.Expire(c.index.Jobs[k.Job], c.cfg.Forget, w.Now)
+		if next == nil || !c.index.CanRead(k.Job) || w.mayBeFenced(h) || slices.Index(Ranks(k.Job, api.FormatTwo, w.Nodes), c.cfg.ID) != 0 {
 			continue
 		}
 		next.Stamp = c.writer.Next(h.Stamp)

@@ -97,33 +97,14 @@ func ofOwnNode(left bidding.UnplacedSlot) bidding.UnplacedSlot {
 func (c *Core) unwantedHere(w *World) map[string]bool {
 	runs, out := map[string]bool{}, map[string]bool{}
 	for _, h := range c.listing.Held {
-		if j := c.index.jobs[h.Labels.Job]; j != nil && h.Key() == j.Slot(api.NodeIndex(c.cfg.ID)) && h.State != runtime.Exited {
+		if j := c.index.Jobs[h.Labels.Job]; j != nil && h.Key() == j.Slot(api.NodeIndex(c.cfg.ID)) && h.State != runtime.Exited {
 			runs[h.Labels.Job] = true
 		}
 	}
-	for name, j := range c.index.jobs {
+	for name, j := range c.index.Jobs {
 		if j.Lifecycle().Global && !w.wantsOn(j, w.Node(c.cfg.ID), runs[name]) {
 			out[name] = true
 		}
 	}
 	return out
-}
-
-// possibleSlots yields every slot that j may have on a node that is known.
-func (x *index) possibleSlots(j *record.Job) iter.Seq[int] {
-	return func(yield func(int) bool) {
-		if !j.Lifecycle().Global {
-			for i := range j.Spec.Replicas {
-				if !yield(i) {
-					return
-				}
-			}
-			return
-		}
-		for id := range x.members {
-			if !yield(api.NodeIndex(id)) {
-				return
-			}
-		}
-	}
 }

@@ -42,7 +42,7 @@ func (m *Manager) Promise(from api.NodeID, pleas []Plea, now time.Time) (out []s
 	maps.DeleteFunc(m.promised, func(_ string, p promise) bool { return !now.Before(p.until) })
 	engine := w.Node(from).Engine()
 	for _, p := range pleas {
-		home := record.PrimaryOf(m.index.volumes[p.Volume])
+		home := record.PrimaryOf(m.index.Volumes[p.Volume])
 		if engine == "" || home == nil || home.Quorum == nil || home.Stamp != p.Stamp || !m.mayPromise(w, engine, home, p.Takes) {
 			continue
 		}
@@ -81,7 +81,7 @@ type vow struct {
 
 // guarded lists the volumes of this node that have a Guard, by name.
 func (m *Manager) guarded() (out []*record.Volume) {
-	for _, copies := range m.index.volumes {
+	for _, copies := range m.index.Volumes {
 		if home := record.PrimaryOf(copies); home != nil && home.Quorum != nil && m.engine != "" && home.Key.Engine == m.engine {
 			out = append(out, home)
 		}
@@ -102,7 +102,7 @@ func (m *Manager) heldUntil(w *World, home *record.Volume) time.Time {
 // over, or be about to, and must find the copies as they are.
 func (m *Manager) holds(w *World, volumes []string) bool {
 	return !slices.ContainsFunc(volumes, func(name string) bool {
-		home := record.PrimaryOf(m.index.volumes[name])
+		home := record.PrimaryOf(m.index.Volumes[name])
 		return home == nil || home.Key.Engine != m.engine || home.Quorum != nil && !m.heldUntil(w, home).After(w.Now)
 	})
 }
@@ -114,7 +114,7 @@ func (m *Manager) agreedUntil(w *World, home *record.Volume, voters []api.NodeID
 	for _, id := range voters {
 		v, end := m.vows[home.Key.Name][id], time.Time{}
 		switch {
-		case m.index.isGone(id):
+		case m.index.IsRemoved(id):
 			continue
 		case id == m.self && m.mayPromise(w, m.engine, home, false):
 			end = w.Now.Add(lasts)
@@ -137,12 +137,6 @@ func enough(voters, left int, takes bool) int {
 		return min(voters/2+1, left)
 	}
 	return min((voters+1)/2, left)
-}
-
-// isGone reports whether a node was removed from the cluster.
-func (x *index) isGone(id api.NodeID) bool {
-	m := x.members[id]
-	return x.forgotten[id] || m != nil && m.Removed
 }
 
 // Renew asks the members to promise this node its volumes for longer.

@@ -20,14 +20,14 @@ const graceShare = 8 // tasks go on for this share of a promise until an agent t
 // keepGuards keeps the guards of this node's volumes as they should be.
 func (m *Manager) keepGuards(w *World) {
 	m.dropLeftGuards(w)
-	copied := m.index.withCopies()
+	copied := m.index.Replicated()
 	names := slices.Clone(copied)
 	for _, home := range m.guarded() {
 		names = append(names, home.Key.Name)
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		home := record.PrimaryOf(m.index.volumes[name])
+		home := record.PrimaryOf(m.index.Volumes[name])
 		if home == nil || m.engine == "" || home.Key.Engine != m.engine || w.firstWith(home) != m.self {
 			continue
 		}
@@ -51,14 +51,14 @@ func (m *Manager) dropLeftGuards(w *World) {
 		return
 	}
 	var names []string
-	for k, v := range m.index.copies {
-		if k.Engine == m.engine && v.Quorum != nil && !v.Removed && !v.LeftAt.IsZero() && v != record.PrimaryOf(m.index.volumes[k.Name]) && w.firstWith(v) == m.self {
+	for k, v := range m.index.Records {
+		if k.Engine == m.engine && v.Quorum != nil && !v.Removed && !v.LeftAt.IsZero() && v != record.PrimaryOf(m.index.Volumes[k.Name]) && w.firstWith(v) == m.self {
 			names = append(names, k.Name)
 		}
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		if m.usesVolume(name) || slices.ContainsFunc(m.index.mounting(name), m.host.Busy) {
+		if m.usesVolume(name) || slices.ContainsFunc(m.index.SlotsMounting(name), m.host.Busy) {
 			continue
 		}
 		next := *m.OwnRecord(name)
@@ -70,7 +70,7 @@ func (m *Manager) dropLeftGuards(w *World) {
 // mayFailOver reports whether another node may take a volume over without a person. Copies that no job asks for get old, and none
 // has what is mounted below the volume.
 func (m *Manager) mayFailOver(w *World, home *record.Volume) bool {
-	slots := m.index.mounting(home.Key.Name)
+	slots := m.index.SlotsMounting(home.Key.Name)
 	return len(home.Mounts) == 0 && (len(slots) == 0 || m.wishOf(w.loadOf(slots[0])).count > 0)
 }
 
@@ -112,7 +112,7 @@ func (m *Manager) nextGuard(w *World, home *record.Volume, copied bool) (next *r
 func (m *Manager) votersOf(w *World, now *record.Quorum) []api.NodeID {
 	out := []api.NodeID{m.self}
 	if now != nil { // those that are away stay
-		out = slices.DeleteFunc(slices.Clone(now.Voters), m.index.isGone)
+		out = slices.DeleteFunc(slices.Clone(now.Voters), m.index.IsRemoved)
 	}
 	for _, n := range w.byAge() {
 		if !slices.Contains(out, n.ID) && len(out) < mostVoters && n.Member && n.Coordinates() && n.canRead(api.FormatThree) {
@@ -143,8 +143,8 @@ func (m *Manager) promiseTime(home *record.Volume) (out api.Duration) {
 		out = home.Quorum.LeaseTime
 	}
 	longest := api.Duration(0)
-	for _, name := range m.index.jobsWith(home.Key.Name) {
-		if j := m.index.jobs[name]; j.Spec.Copies > 0 {
+	for _, name := range m.index.JobsMounting(home.Key.Name) {
+		if j := m.index.Jobs[name]; j.Spec.Copies > 0 {
 			longest = max(longest, j.Spec.FailoverAfter)
 		}
 	}
@@ -153,12 +153,12 @@ func (m *Manager) promiseTime(home *record.Volume) (out api.Duration) {
 
 // guardsOf lists the volumes with a guard that tasks of a slot write to on this node.
 func (m *Manager) guardsOf(k record.SlotKey) (out []*record.Volume) {
-	j, a := m.index.jobs[k.Job], m.index.slot(k)
+	j, a := m.index.Jobs[k.Job], m.index.Slot(k)
 	if j == nil || a == nil || m.engine == "" {
 		return nil
 	}
 	for _, name := range j.SpecFor(a).BindingVolumes(k.Slot) {
-		if home := record.PrimaryOf(m.index.volumes[name]); home != nil && home.Quorum != nil && home.Key.Engine == m.engine {
+		if home := record.PrimaryOf(m.index.Volumes[name]); home != nil && home.Quorum != nil && home.Key.Engine == m.engine {
 			out = append(out, home)
 		}
 	}
@@ -186,7 +186,7 @@ func (m *Manager) handingOver(name string) bool {
 func (f *volumeFlow) unguard(l record.VolumeGroup) error {
 	m := f.m
 	held := func(name string) bool {
-		home := record.PrimaryOf(m.index.volumes[name])
+		home := record.PrimaryOf(m.index.Volumes[name])
 		return home != nil && home.Quorum != nil
 	}
 	for until := f.now.Add(holdWait); slices.ContainsFunc(l.Volumes, held); {

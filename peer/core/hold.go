@@ -33,7 +33,7 @@ func (f *nodeFlow) holdData(job *api.Job, spec *runtime.Spec) error {
 
 // keep records that this node has the data of a task that runs.
 func (f *nodeFlow) keep(a Keep) {
-	driver := f.core.index.jobs[a.Key.Job].Spec.Driver
+	driver := f.core.index.Jobs[a.Key.Job].Spec.Driver
 	if !f.core.hasDriver(driver) {
 		return
 	}
@@ -96,7 +96,7 @@ func (f *nodeFlow) makeVolumes(driver string, k record.SlotKey, needed func() ([
 		if err != nil {
 			return fmt.Errorf("volume %s: %w", v.Source, err)
 		}
-		if err := c.index.mayMount(f.job, Made{v, m}, c.engine); err != nil {
+		if err := mayMount(c.index, f.job, Made{v, m}, c.engine); err != nil {
 			return err
 		}
 		made = append(made, Made{v, m})

@@ -16,14 +16,14 @@ func (w *World) Images() ([]string, error) {
 		return nil, err
 	}
 	var all []string
-	for _, j := range w.index.sortedJobs() {
+	for _, j := range w.index.SortedJobs() {
 		all = append(all, j.Spec.Images()...)
 		if j.Previous != nil {
 			all = append(all, j.Previous.Images()...)
 		}
 	}
-	for name, u := range w.index.unread {
-		images, err := imagesIn(u.value)
+	for name, u := range w.index.Unreadable {
+		images, err := imagesIn(u.Value)
 		if err != nil {
 			return nil, fmt.Errorf("it is not known which image job %s needs: %w", name, err)
 		}
@@ -60,7 +60,7 @@ func imagesIn(record []byte) ([]string, error) {
 // have its image.
 func (w *World) Runners(job string) []api.NodeID {
 	var nodes []api.NodeID
-	for _, a := range w.index.slots[job] {
+	for _, a := range w.index.Slots[job] {
 		nodes = append(nodes, a.Owner())
 	}
 	slices.Sort(nodes)

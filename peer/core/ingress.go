@@ -1,7 +1,6 @@
 package core
 
 import (
-	"fmt"
 	"net/netip"
 	"slices"
 
@@ -28,7 +27,7 @@ func (e *Editor) takesPort(old, next *record.Job) error {
 		if slices.Contains(e.OwnPorts, p.Published) && next.Rollback == nil && (old == nil || old.Removed || !old.Spec.HasIngress(p.Published)) {
 			return api.Errorf(api.PortTaken, "job %s cannot have port %d of all nodes: it is one of orch itself", next.Spec.Name, p.Published).WithHint("choose another port")
 		}
-		if holder := e.Index.holderOf(p, old, next); holder != nil {
+		if holder := e.Index.PortOwner(p, old, next); holder != nil {
 			return api.PortHeld(next.Spec.Name, p.Published, holder.Spec.Name)
 		}
 	}
@@ -40,32 +39,4 @@ func (e *Editor) takesPort(old, next *record.Job) error {
 func (e *Editor) hidesOwnPort(p api.Port) bool {
 	ip, err := netip.ParseAddr(p.HostIP)
 	return p.Protocol != "udp" && slices.Contains(e.OwnPorts, p.Published) && (err != nil || ip.IsUnspecified() || ip.Unmap().IsLoopback())
-}
-
-// holderOf returns the job from which next, the version after old, would take its port p, or nil.
-func (x *index) holderOf(p api.Port, old, next *record.Job) *record.Job {
-	if !p.Ingress() || !next.ShouldRun() || old != nil && old.ShouldRun() && old.Spec.HasIngress(p.Published) {
-		return nil
-	}
-	var others []*record.Job
-	for _, j := range x.jobs {
-		if j.Spec.HasIngress(p.Published) {
-			others = append(others, j)
-		}
-	}
-	slices.SortFunc(others, record.ByName)
-	return record.IngressOwners(others)[p.Published]
-}
-
-// leaveTaken takes from next, with which a job goes back by itself from old, the ports of all nodes that others have by now.
-// Nobody could be told of a refusal, and the earlier form is of use without them. It returns words for what it has left out.
-func (x *index) leaveTaken(old, next *record.Job) (said string) {
-	next.Spec.Ports = slices.DeleteFunc(slices.Clone(next.Spec.Ports), func(p api.Port) bool {
-		holder := x.holderOf(p, old, next)
-		if holder != nil {
-			said = fmt.Sprintf("; port %d stays with %s", p.Published, holder.Spec.Name)
-		}
-		return holder != nil
-	})
-	return said
 }

@@ -74,11 +74,11 @@ func toKeep(j *record.Job, a *record.Assignment, h *record.Pin, self api.NodeID)
 // unless the record of its home has them all. It fails if another node has the data. If the attempt is no longer this node's, it
 // lists none.
 func (c *Core) toKeep(k record.SlotKey, epoch uint64) ([]string, error) {
-	a, j := c.index.slot(k), c.index.jobs[k.Job]
+	a, j := c.index.Slot(k), c.index.Jobs[k.Job]
 	if a == nil || j == nil || j.Incarnation() != k.Incarnation || a.Owner() != c.cfg.ID || a.Epoch() != epoch {
 		return nil, nil
 	}
-	return toKeep(j, a, c.index.homes[k.Pin()], c.cfg.ID)
+	return toKeep(j, a, c.index.Pins[k.Pin()], c.cfg.ID)
 }
 
 // homeRecord returns the record that makes this node the home of a slot. Local are the volumes of toKeep, and the paths that only
@@ -87,7 +87,7 @@ func (c *Core) toKeep(k record.SlotKey, epoch uint64) ([]string, error) {
 func (c *Core) homeRecord(k record.SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
 	h := &record.Pin{Node: c.cfg.ID, NodeName: c.cfg.Name, Sources: local, Shared: shared, Unused: true, Key: k.Pin()}
 	h.Stamp = gossip.Stamp{Major: uint64(k.Incarnation), Mid: record.PinMid(k, epoch), Minor: 1, Writer: string(c.writer)} // above all records that were forgotten
-	if old := c.index.homes[h.Key]; old != nil {
+	if old := c.index.Pins[h.Key]; old != nil {
 		again := old.Stamp.Mid == h.Stamp.Mid
 		h.Unused, h.Left = old.Node != c.cfg.ID || old.Unused, record.WithoutNode(old.Left, c.cfg.ID)
 		if h.Stamp.Major = old.Stamp.Major; again {

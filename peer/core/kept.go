@@ -82,8 +82,8 @@ func (c *Core) continued(j *record.Job, a *record.Assignment, s Start) string {
 // TemplateOf returns the template hash of the task that a container of this node runs. Its labels have an earlier one if it
 // was started again for another attempt.
 func (w *World) TemplateOf(h *runtime.Container) string {
-	if j := w.index.jobs[h.Labels.Job]; j != nil && j.Incarnation() == h.Labels.Life {
-		if a := w.index.slot(j.Slot(h.Labels.Slot)); a != nil && a.Owner() == w.Self && a.ReusedContainer == h.ID {
+	if j := w.index.Jobs[h.Labels.Job]; j != nil && j.Incarnation() == h.Labels.Life {
+		if a := w.index.Slot(j.Slot(h.Labels.Slot)); a != nil && a.Owner() == w.Self && a.ReusedContainer == h.ID {
 			return a.Hash
 		}
 	}

@@ -59,7 +59,7 @@ func (m *Manager) FirstLease(l runtime.Labels, now time.Time) (time.Time, error)
 // extend says which leases have to change. It gives no lease that would be over already, as it is after a restart of
 // the agent until the members have answered.
 func (m *Manager) extend(w *World) []Action {
-	if m.leasing || w.Now.Before(m.leaseAt) || len(m.index.volumes) == 0 && len(m.leases) == 0 {
+	if m.leasing || w.Now.Before(m.leaseAt) || len(m.index.Volumes) == 0 && len(m.leases) == 0 {
 		return nil
 	}
 	var a Extend
@@ -108,7 +108,7 @@ func (m *Manager) flowOfExtend(a Extend) *Flow {
 
 // leased reports whether all containers that write to a volume here are known to have a lease.
 func (m *Manager) leased(volume string) bool {
-	slots := m.index.mounting(volume)
+	slots := m.index.SlotsMounting(volume)
 	return m.bug.OpensFailoverEarly() || !slices.ContainsFunc(slots, m.host.Busy) && !slices.ContainsFunc(m.host.Listing().Held, func(h Held) bool {
 		return h.State != runtime.Exited && m.leases[h.ID].IsZero() && slices.Contains(slots, h.Key()) && len(m.guardsOf(h.Key())) > 0
 	})
@@ -117,7 +117,7 @@ func (m *Manager) leased(volume string) bool {
 // awaitGuard waits a moment until other nodes could take over the volumes of a load. Users who see the first copy expect that.
 func (f *volumeFlow) awaitGuard(l record.VolumeGroup) error {
 	waits := func(name string) bool {
-		home := record.PrimaryOf(f.m.index.volumes[name])
+		home := record.PrimaryOf(f.m.index.Volumes[name])
 		return home != nil && home.Quorum != nil && home.Quorum.OpensFailover()
 	}
 	for until := f.now.Add(guardWait); slices.ContainsFunc(l.Volumes, waits) && f.now.Before(until); {

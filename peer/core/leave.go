@@ -59,7 +59,7 @@ func (c *Core) noteLeaving(w *World) {
 		c.departure.leftAt = w.Now
 	}
 	c.departure.awaitsVolumes = false
-	for name, copies := range c.index.volumes {
+	for name, copies := range c.index.Volumes {
 		if home := record.PrimaryOf(copies); home != nil && c.engine != "" && !c.meddling.Bug.LeavesEarly() {
 			c.departure.awaitsVolumes = c.departure.awaitsVolumes || c.isComing(w, name, home, w.Now.Sub(c.departure.leftAt))
 		}
@@ -71,8 +71,8 @@ func (c *Core) isComing(w *World, name string, home *record.Volume, waited time.
 	if home.Key.Engine != c.engine {
 		return waited < comingWait && (home.MigrateTo == c.cfg.ID || slices.ContainsFunc(w.nodesWith(home), func(id api.NodeID) bool { return w.Node(id).Moving() }))
 	}
-	return waited < cameWait && slices.ContainsFunc(c.index.mounting(name), func(k record.SlotKey) bool {
-		j, a := c.index.jobs[k.Job], c.index.slot(k)
+	return waited < cameWait && slices.ContainsFunc(c.index.SlotsMounting(name), func(k record.SlotKey) bool {
+		j, a := c.index.Jobs[k.Job], c.index.Slot(k)
 		return a != nil && w.Node(a.Owner()).Engine() != c.engine && w.Wants(j, k.Slot) && w.Condition(j, k) != Done && w.Condition(j, k) != Spent
 	})
 }

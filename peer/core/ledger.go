@@ -20,7 +20,7 @@ type committed struct {
 // say it has, the containers that exist, and the starts under way. Where these differ, the larger
 // counts until the engine says that the container is gone.
 func (c *Core) Ledger() (bidding.Ledger, int) {
-	if c.committed == nil || c.committed.promises != c.index.promises {
+	if c.committed == nil || c.committed.promises != c.index.Commitments {
 		c.committed = c.count()
 	}
 	return c.committed.ledger, c.committed.tasks
@@ -39,11 +39,11 @@ func (n *committed) add(claim *bidding.Claim, promises uint64) {
 }
 
 func (c *Core) count() *committed {
-	claims := make([]bidding.Claim, 0, len(c.index.mine))
+	claims := make([]bidding.Claim, 0, len(c.index.Mine))
 	counted := map[record.SlotKey]uint64{} // the epoch of the container that was counted together with the record
 	bySlot := heldBySlot(c.listing.Held)
 	starting := 0
-	for k, a := range c.index.mine {
+	for k, a := range c.index.Mine {
 		if e := a.Earlier; e != nil && e.Node == c.cfg.ID && !a.Good() {
 			claims = append(claims, c.claimOfEarlier(k, e)...) // it may just be between two starts
 		}
@@ -53,7 +53,7 @@ func (c *Core) count() *committed {
 		if a.State.Live() && a.State != api.Running && !a.RestartPending() {
 			starting++
 		}
-		j := c.index.jobs[k.Job]
+		j := c.index.Jobs[k.Job]
 		if j == nil || j.Incarnation() != k.Incarnation {
 			continue
 		}
@@ -77,13 +77,13 @@ func (c *Core) count() *committed {
 			claims = append(claims, *m.work.claim) // the ledger counts an attempt only once, even if the claims have it already
 		}
 	}
-	return &committed{bidding.NewLedger(c.cfg.Capacity, claims), tasks, starting, c.index.promises}
+	return &committed{bidding.NewLedger(c.cfg.Capacity, claims), tasks, starting, c.index.Commitments}
 }
 
 // claimOfEarlier returns what the copy takes that serves slot k until the next one is good, or nothing if it
 // cannot be started again.
 func (c *Core) claimOfEarlier(k record.SlotKey, e *record.Earlier) []bidding.Claim {
-	j := c.index.jobs[k.Job]
+	j := c.index.Jobs[k.Job]
 	if !j.Wants(k.Slot) || j.Incarnation() != k.Incarnation || j.SpecOf(e.Hash) == nil {
 		return nil
 	}

@@ -59,14 +59,14 @@ func (o Leftover) WhyEnd() *reason.Reason {
 // WhyLeftover says why a container of another node on this machine is to be ended, or nil.
 func (c *Core) WhyLeftover(h runtime.Container, now time.Time) *reason.Reason {
 	l := h.Labels
-	if !c.acts() || !c.longDead(l.Node, now) || !c.index.canRead(l.Job) { // a node that can read the job may want it
+	if !c.acts() || !c.longDead(l.Node, now) || !c.index.CanRead(l.Job) { // a node that can read the job may want it
 		return nil
 	}
 	o := Leftover{
-		Container: h, Job: c.index.jobs[l.Job], Slot: c.index.slot(record.SlotKey{Job: l.Job, Incarnation: l.Life, Slot: l.Slot}),
+		Container: h, Job: c.index.Jobs[l.Job], Slot: c.index.Slot(record.SlotKey{Job: l.Job, Incarnation: l.Life, Slot: l.Slot}),
 		LivesKnown: c.livesKnown(c.world(now)), Now: now,
 	}
-	m := c.index.members[l.Node]
+	m := c.index.Members[l.Node]
 	o.Gone = m == nil && o.LivesKnown || m != nil && m.Removed
 	return o.WhyEnd()
 }
@@ -96,7 +96,7 @@ func (c *Core) AnyLeftovers(now time.Time) bool {
 			return true
 		}
 	}
-	for _, m := range c.index.members {
+	for _, m := range c.index.Members {
 		if m.Removed {
 			return true
 		}

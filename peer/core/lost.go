@@ -54,7 +54,7 @@ func (c *Core) TableIsBack(now time.Time) bool {
 
 // unknown reports whether the table knows nothing of the job of a container.
 func (c *Core) unknown(h Held) bool {
-	j := c.index.jobs[h.Labels.Job]
+	j := c.index.Jobs[h.Labels.Job]
 	return j == nil || j.Incarnation() < h.Labels.Life
 }
 
@@ -77,7 +77,7 @@ func (c *Core) unsureOfVolumes() bool {
 	if c.loss == nil {
 		return false
 	}
-	for id, m := range c.index.members {
+	for id, m := range c.index.Members {
 		if id != c.cfg.ID && !m.Removed && m.Engine != c.engine {
 			return true
 		}
@@ -87,7 +87,7 @@ func (c *Core) unsureOfVolumes() bool {
 
 // MayBeElsewhere lists the named volumes of slots that this node must not make, since the lost table may have had them on another node.
 func (c *Core) MayBeElsewhere(job string, slots []int) []string {
-	j := c.index.jobs[job]
+	j := c.index.Jobs[job]
 	if j == nil || !c.unsureOfVolumes() {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -58,7 +59,7 @@ type ManagerConfig struct {
 	Name    string    // of the node
 	Started time.Time // when this boot began
 	Writer  record.Writer
-	Index   *index // the node's own, which the Manager only reads
+	Index   *index.Index // the node's own, which the Manager only reads
 	Log     logrus.FieldLogger
 }
 
@@ -70,7 +71,7 @@ type Manager struct {
 	name    string
 	started time.Time
 	writer  record.Writer
-	index   *index
+	index   *index.Index
 	log     logrus.FieldLogger
 	engine  string // the id of the node's container engine; "" while it is not known
 	bug     planted.Bug

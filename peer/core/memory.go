@@ -4,6 +4,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -60,11 +61,11 @@ type LetGo struct {
 
 // memoryOf returns what is remembered of a slot, to be changed.
 func (c *Core) memoryOf(k record.SlotKey) *Memory {
-	all := own(c.index.owned, &c.memory)
+	all := index.Own(c.index.Owned, &c.memory)
 	switch m := all[k]; {
 	case m == nil:
 		all[k] = &Memory{}
-	case !c.index.owned[k]:
+	case !c.index.Owned[k]:
 		next := *m
 		if m.Vacancy != nil {
 			vacancy := *m.Vacancy
@@ -72,19 +73,19 @@ func (c *Core) memoryOf(k record.SlotKey) *Memory {
 		}
 		all[k] = &next
 	}
-	c.index.owned[k] = true
+	c.index.Owned[k] = true
 	return all[k]
 }
 
 // forgetSlots forgets slots that have left the table, unless their job still has that incarnation or a flow works on them.
 func (c *Core) forgetSlots() {
 	gone := func(k record.SlotKey) bool {
-		j := c.index.jobs[k.Job]
-		return !c.worksOn(k) && c.index.slot(k) == nil && (j == nil || j.Incarnation() != k.Incarnation || j.Removed)
+		j := c.index.Jobs[k.Job]
+		return !c.worksOn(k) && c.index.Slot(k) == nil && (j == nil || j.Incarnation() != k.Incarnation || j.Removed)
 	}
 	for k := range c.memory {
 		if gone(k) {
-			delete(own(c.index.owned, &c.memory), k)
+			delete(index.Own(c.index.Owned, &c.memory), k)
 		}
 	}
 	maps.DeleteFunc(c.slots, func(k record.SlotKey, _ *slotState) bool { return gone(k) })

@@ -27,7 +27,7 @@ func (c *Core) Mounted() map[string]Mounted { return c.mounts.noted }
 
 // dataOf lists the directories to which an attempt of this node writes.
 func (c *Core) dataOf(k record.SlotKey) []string {
-	a, j := c.index.slot(k), c.index.jobs[k.Job]
+	a, j := c.index.Slot(k), c.index.Jobs[k.Job]
 	if a == nil || j == nil || j.Incarnation() != k.Incarnation {
 		return nil
 	}
@@ -45,7 +45,7 @@ func (c *Core) dataOf(k record.SlotKey) []string {
 // It reports whether that is news, which has to be stored.
 func (c *Core) noteMounted(k record.SlotKey, at map[string]string) bool {
 	c.stateOf(k).mounted = true
-	key, home := k.Pin().Record(), c.index.homes[k.Pin()]
+	key, home := k.Pin().Record(), c.index.Pins[k.Pin()]
 	was, now := c.mounts.noted[key], Mounted{At: map[string]string{}}
 	if home != nil {
 		now.Moves = home.Stamp.Major
@@ -75,7 +75,7 @@ func (c *Core) noteMounted(k record.SlotKey, at map[string]string) bool {
 // missing reports whether the file system that had a directory of a slot is not mounted. It does not count if
 // a user has moved the slot here since.
 func (c *Core) missing(k record.SlotKey, dir string) bool {
-	was, home := c.mounts.noted[k.Pin().Record()], c.index.homes[k.Pin()]
+	was, home := c.mounts.noted[k.Pin().Record()], c.index.Pins[k.Pin()]
 	point := was.At[dir]
 	return point != "" && (home == nil || home.Stamp.Major <= was.Moves) && slices.Contains(c.mounts.unmounted, point)
 }
@@ -96,8 +96,8 @@ func (c *Core) awaitedDisk(k record.SlotKey) string {
 	if point == "" {
 		return ""
 	}
-	for _, name := range c.index.jobs[k.Job].SpecFor(c.index.slot(k)).BindingVolumes(k.Slot) {
-		if home := record.PrimaryOf(c.index.volumes[name]); home != nil && c.engine != "" && home.Key.Engine != c.engine {
+	for _, name := range c.index.Jobs[k.Job].SpecFor(c.index.Slot(k)).BindingVolumes(k.Slot) {
+		if home := record.PrimaryOf(c.index.Volumes[name]); home != nil && c.engine != "" && home.Key.Engine != c.engine {
 			return ""
 		}
 	}

@@ -140,7 +140,7 @@ type Taken struct {
 
 // MoveToCopy is Move for a node that has put copies in the place of its volumes. Only those count as copies that were taken.
 func (m *Manager) MoveToCopy(k record.SlotKey, to api.Node, taken Taken, now time.Time) ([]gossip.Record, error) {
-	w, j := m.host.World(now), m.index.jobs[k.Job]
+	w, j := m.host.World(now), m.index.Jobs[k.Job]
 	if w.AwaitsDisk(k, to.ID) {
 		return m.moveHere(k, w.Slots(k), to, now)
 	}
@@ -212,8 +212,8 @@ func (m *Manager) moveVolumes(w *World, j *record.Job, k record.SlotKey, to api.
 		if chosen, again := taken.Written[name]; again && used != nil && used.Key.Engine == engine && used.Priority >= chosen {
 			continue
 		}
-		if moment, ok := taken.Moments[name]; ok && m.index.hasCopy(name, engine) {
-			next = append(next, m.movedToCopy(w, used, m.index.volume(record.VolumeKey{Name: name, Engine: engine}), to, moment, taken.Then)...)
+		if moment, ok := taken.Moments[name]; ok && m.index.HasReplica(name, engine) {
+			next = append(next, m.movedToCopy(w, used, m.index.Volume(record.VolumeKey{Name: name, Engine: engine}), to, moment, taken.Then)...)
 		} else {
 			next = append(next, m.movedVolume(w, name, used, to, notCarried)...)
 		}
@@ -285,8 +285,8 @@ func (m *Manager) movedToCopy(w *World, home, own *record.Volume, to api.Node, m
 
 // chosenCopy returns the record by which tasks use the volume of a node from now on. The engine may not have it.
 func (m *Manager) chosenCopy(key record.VolumeKey, on api.Node, chosen int, now time.Time) *record.Volume {
-	next := record.Volume{Node: on.ID, NodeName: on.Name, Project: m.index.projectOfVolume(key.Name), Key: key, Stamp: m.writer.First(uint64(m.index.newVolume(key, now)))}
-	if old := m.index.volume(key); old != nil && !old.Removed {
+	next := record.Volume{Node: on.ID, NodeName: on.Name, Project: m.index.ProjectOfVolume(key.Name), Key: key, Stamp: m.writer.First(uint64(m.index.NextIncarnation(key, now)))}
+	if old := m.index.Volume(key); old != nil && !old.Removed {
 		next = *old
 		next.Stamp = m.writer.Next(old.Stamp)
 	}
@@ -299,7 +299,7 @@ func (m *Manager) chosenCopy(key record.VolumeKey, on api.Node, chosen int, now 
 // moveHere returns the record by which a slot that waits for a disk starts on its node with what is there.
 func (m *Manager) moveHere(k record.SlotKey, a *record.Assignment, to api.Node, now time.Time) ([]gossip.Record, error) {
 	next := &record.Pin{Node: to.ID, NodeName: to.Name, Key: k.Pin()}
-	if old := m.index.homes[k.Pin()]; old != nil {
+	if old := m.index.Pins[k.Pin()]; old != nil {
 		*next = *old
 	}
 	next.Stamp = gossip.Stamp{Major: next.Stamp.Major + 1, Mid: record.PinMid(k, a.Epoch()), Minor: 1, Writer: string(m.writer)}

@@ -142,7 +142,7 @@ func (c *Core) networkFor(spec *api.Job, i int) string {
 	if spec.NetworkOf() == "" {
 		return ""
 	}
-	if _, running := lendersOf(spec, i, c.index.jobs, c.listing.Held); len(running) > 0 {
+	if _, running := lendersOf(spec, i, c.index.Jobs, c.listing.Held); len(running) > 0 {
 		return running[len(running)-1].ID
 	}
 	return ""

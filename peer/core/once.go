@@ -87,7 +87,7 @@ func (w *World) takerRemains(j *record.Job) bool {
 // taker returns the Taker by which this node awards the tasks of a job.
 func (e *Editor) taker(after uint64) *record.Awarder {
 	t := &record.Awarder{Node: e.Self, After: after}
-	if m := e.Index.members[e.Self]; m != nil {
+	if m := e.Index.Members[e.Self]; m != nil {
 		t.Joined = int64(m.Stamp.Major)
 	}
 	return t
@@ -142,7 +142,7 @@ func (c *Core) awardsOnce(aw bidding.Award) (*record.Job, bool) {
 	if err != nil {
 		return nil, false
 	}
-	j := c.index.jobs[strings.TrimPrefix(job.Key, record.JobPrefix)]
+	j := c.index.Jobs[strings.TrimPrefix(job.Key, record.JobPrefix)]
 	return j, j.Lifecycle().AtMostOnce && j.Incarnation() == int64(job.Stamp.Major)
 }
 
@@ -157,7 +157,7 @@ func (c *Core) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) (biddin
 	}
 	slots, keys := slices.Clone(aw.Slots), make([]string, len(aw.Slots))
 	for i, s := range slots {
-		k, a := j.Slot(s.Slot), c.index.slot(j.Slot(s.Slot))
+		k, a := j.Slot(s.Slot), c.index.Slot(j.Slot(s.Slot))
 		if a != nil && a.Epoch() >= s.Epoch && a.State != record.Awarded {
 			return aw, nil, &api.Refusal{Code: bidding.CodeStaleAward, Retry: bidding.RetryAfter, After: api.Duration(time.Second), Reason: "the award was decided meanwhile"}
 		}
@@ -168,7 +168,7 @@ func (c *Core) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) (biddin
 			}
 			c.put(note.Record, now)
 		}
-		r, err := c.index.slot(k).Record(now)
+		r, err := c.index.Slot(k).Record(now)
 		if err != nil {
 			return aw, nil, malformed(err)
 		}
@@ -182,7 +182,7 @@ func (c *Core) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) (biddin
 // the slot that is known here. While that is only the note, the outcome is not known.
 func (c *Core) outcomeOnce(from api.NodeID, k record.SlotKey, s bidding.AwardSlot, refusal *api.Refusal) bidding.Outcome {
 	o := bidding.Outcome{Slot: s.Slot, Refusal: refusal, Epoch: s.Epoch}
-	if a := c.index.slot(k); a != nil {
+	if a := c.index.Slot(k); a != nil {
 		o.Epoch, o.Unserved = max(a.Epoch(), s.Epoch), a.Declined
 		o.Accepted = a.Epoch() == s.Epoch && a.Owner() == from && a.Accepted()
 	}
@@ -192,7 +192,7 @@ func (c *Core) outcomeOnce(from api.NodeID, k record.SlotKey, s bidding.AwardSlo
 // decline returns the record by which this node refuses a noted award, unless it has decided about
 // the award before. It has started nothing for that award.
 func (c *Core) decline(k record.SlotKey, epoch uint64, why string, now time.Time) (gossip.Record, bool) {
-	a := c.index.slot(k)
+	a := c.index.Slot(k)
 	if a == nil || a.State != record.Awarded || a.Owner() != c.cfg.ID || a.Epoch() != epoch {
 		return gossip.Record{}, false
 	}

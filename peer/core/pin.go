@@ -23,7 +23,7 @@ func (e *AskRegistry) Error() string {
 // on with the image that they have: its digest if the name is the same, or else what the tag means on each
 // node.
 func (e *Editor) pin(ch Change, spec, old *api.Job) error {
-	spec.Secrets = record.CurrentSecrets(spec.Secrets, e.Index.secret)
+	spec.Secrets = record.CurrentSecrets(spec.Secrets, e.Index.Secret)
 	same := old != nil && spec.Image == old.Image && spec.Driver == old.Driver
 	switch {
 	case !spec.CanPin():

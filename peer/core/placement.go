@@ -28,7 +28,7 @@ func (n *Node) traits() (t api.Traits, known bool) {
 
 // ownLabels returns the labels of this node.
 func (c *Core) ownLabels() map[string]string {
-	if m := c.index.members[c.cfg.ID]; m != nil && !m.Removed {
+	if m := c.index.Members[c.cfg.ID]; m != nil && !m.Removed {
 		return c.labels(m.Given)
 	}
 	return c.labels(nil)

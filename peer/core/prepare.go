@@ -46,7 +46,7 @@ func (c *Core) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *Flow
 	w := c.world(now)
 	for _, s := range aw.Slots {
 		k, valid := awardKey(job, s.Slot)
-		j := c.index.jobs[k.Job]
+		j := c.index.Jobs[k.Job]
 		if !valid || j == nil || j.Spec.Image == "" || j.Incarnation() != k.Incarnation || !c.hasDriver(j.Spec.Driver) || !c.stopsFor(w, j, k, s.StopFirst) {
 			continue
 		}
@@ -79,7 +79,7 @@ func (c *Core) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *Flow
 // PrepareJob returns the flow that fetches what the tasks of a job need, or nil if this node cannot run them. At its end, the
 // flow calls done.
 func (c *Core) PrepareJob(job string, done func(error)) *Flow {
-	j := c.index.jobs[job]
+	j := c.index.Jobs[job]
 	if j == nil || j.Removed || !c.hasDriver(j.Spec.Driver) {
 		return nil
 	}
@@ -104,7 +104,7 @@ func (f *nodeFlow) fetchFor(j *record.Job) error {
 // stopsFor reports whether a copy of k would have to stop for a new one on this node. Allowed
 // means that the award lets the node stop its own copy first.
 func (c *Core) stopsFor(w *World, j *record.Job, k record.SlotKey, allowed bool) bool {
-	if a := c.index.slot(k); j.Spec.StopFirst() && a != nil && a.Owner() != c.cfg.ID && (a.State.Live() || a.State == api.Stopping) && w.Node(a.Owner()).Up() {
+	if a := c.index.Slot(k); j.Spec.StopFirst() && a != nil && a.Owner() != c.cfg.ID && (a.State.Live() || a.State == api.Stopping) && w.Node(a.Owner()).Up() {
 		return true
 	}
 	return (allowed || j.Spec.StopFirst()) && slices.ContainsFunc(c.listing.Held, func(h Held) bool {

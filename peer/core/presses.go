@@ -22,7 +22,7 @@ func (c *Core) Presses(r gossip.Record) bool {
 	switch e := c.entry(r.Key); {
 	case e.Job != nil:
 		j, last := e.Job, World{Nodes: c.lastNodes}
-		return j.Removed || j.Version() > 1 || len(c.index.slots[j.Spec.Name]) > 0 || last.Coordinator(j) == c.cfg.ID
+		return j.Removed || j.Version() > 1 || len(c.index.Slots[j.Spec.Name]) > 0 || last.Coordinator(j) == c.cfg.ID
 	case e.Slot != nil:
 		return e.Slot.Involves(c.cfg.ID) || !e.Slot.IsFirst()
 	}

@@ -58,8 +58,8 @@ func (w *World) whyNoCopy(j *record.Job, k record.SlotKey) *reason.Reason {
 		return nil
 	}
 	for _, name := range j.Spec.CopiesRead(k.Slot) {
-		on, by := w.copiesOn(name), w.index.jobsWith(name)
-		copied := slices.IndexFunc(by, func(job string) bool { return w.index.jobs[job].Spec.Copies > 0 })
+		on, by := w.copiesOn(name), w.index.JobsMounting(name)
+		copied := slices.IndexFunc(by, func(job string) bool { return w.index.Jobs[job].Spec.Copies > 0 })
 		switch up := slices.ContainsFunc(on, (*Node).Up); {
 		case up:
 		case len(on) > 0:
@@ -87,7 +87,7 @@ func notWhole(name string) *api.Refusal {
 
 // CanRead returns nil if this node has the copies that one of its tasks reads.
 func (w *World) CanRead(k record.SlotKey) error {
-	if why := w.lacksCopies(w.index.jobs[k.Job], k, w.Self); why != nil {
+	if why := w.lacksCopies(w.index.Jobs[k.Job], k, w.Self); why != nil {
 		return ElsewhereError{why}
 	}
 	return nil
@@ -97,7 +97,7 @@ func (w *World) CanRead(k record.SlotKey) error {
 // have to end before other tasks write to the volumes.
 func (c *Core) EndReaders(volumes []string, now time.Time) (ends []Held) {
 	for _, h := range c.listing.Held {
-		j := c.index.jobs[h.Labels.Job]
+		j := c.index.Jobs[h.Labels.Job]
 		if h.State == runtime.Exited || j == nil {
 			continue
 		}
@@ -107,7 +107,7 @@ func (c *Core) EndReaders(volumes []string, now time.Time) (ends []Held) {
 			continue
 		}
 		ends = append(ends, h)
-		if a := c.index.slot(k); a != nil && a.Ran() == h.Labels.Epoch {
+		if a := c.index.Slot(k); a != nil && a.Ran() == h.Labels.Epoch {
 			c.report(Report{Key: k, Epoch: a.Epoch(), State: api.Failed, Failed: true, Reason: reason.New(reason.ReplicaPromoted, c.cfg.Name, read[0]).String()}, now)
 		}
 	}

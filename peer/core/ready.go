@@ -49,7 +49,7 @@ func (c *Core) Begin(now time.Time, stored error) {
 		return
 	}
 	c.actsSince, c.notReady = now, nil
-	clear(c.index.displaced) // no agent has looked after these tasks, and their replacements have served
+	clear(c.index.Displaced) // no agent has looked after these tasks, and their replacements have served
 	c.log.WithField("after", now.Sub(c.cfg.Started).Round(time.Millisecond)).Info("ready")
 }
 
@@ -80,9 +80,9 @@ func (c *Core) whyNotReady(now time.Time) *reason.Reason {
 		return nil
 	case tooFar != nil: // alone it would take nodes for dead that only speak another version
 		return tooFar
-	case len(c.index.members) == 0 && c.loss != nil:
+	case len(c.index.Members) == 0 && c.loss != nil:
 		return reason.New(reason.TableAwaited, c.loss.Dir)
-	case len(c.index.members) == 0:
+	case len(c.index.Members) == 0:
 		return reason.New(reason.ReachedNobody)
 	case len(c.Alive()) > 0:
 		return reason.New(reason.NotCompared)
@@ -97,8 +97,8 @@ func (c *Core) whyNotReady(now time.Time) *reason.Reason {
 // the table is only left out, and so is one that came when nodes of this release acted already.
 func (c *Core) outdated(now time.Time) *reason.Reason {
 	for _, a := range c.cfg.Around.Apart() {
-		m := c.index.members[api.NodeID(a.Node.ID)]
-		member := m != nil && !m.Removed || len(c.index.members) == 0 // without a table, this node is about to join
+		m := c.index.Members[api.NodeID(a.Node.ID)]
+		member := m != nil && !m.Removed || len(c.index.Members) == 0 // without a table, this node is about to join
 		if !a.Outdated() || !member {
 			continue
 		}
@@ -142,7 +142,7 @@ func (c *Core) acts() bool { return c.notReady == nil }
 
 // state returns the state that this node gossips about itself.
 func (c *Core) state() string {
-	switch m := c.index.members[c.cfg.ID]; {
+	switch m := c.index.Members[c.cfg.ID]; {
 	case !c.acts():
 		return StateStarting
 	case c.departure.leaving:
@@ -164,11 +164,11 @@ func (c *Core) Joined() { c.joined = true }
 
 // Alone reports whether the table names no other member. It has to name this node, unless it was lost.
 func (c *Core) Alone() bool {
-	own := c.index.members[c.cfg.ID]
+	own := c.index.Members[c.cfg.ID]
 	if own == nil && c.loss == nil || own != nil && own.Removed {
 		return false
 	}
-	for id, m := range c.index.members {
+	for id, m := range c.index.Members {
 		if id != c.cfg.ID && !m.Removed {
 			return false
 		}
@@ -180,7 +180,7 @@ func (c *Core) Alone() bool {
 // fewer. A node that is here and ready counts even if its member record has not arrived yet.
 func (c *Core) Disks(now time.Time) int {
 	n := 0
-	for _, m := range c.index.members {
+	for _, m := range c.index.Members {
 		if !m.Removed {
 			n++
 		}
@@ -189,7 +189,7 @@ func (c *Core) Disks(now time.Time) int {
 		return durableDisks
 	}
 	for id, v := range c.nodes(now) {
-		if c.index.members[id] == nil && v.Coordinates() {
+		if c.index.Members[id] == nil && v.Coordinates() {
 			n++
 		}
 	}
@@ -205,7 +205,7 @@ func (c *Core) Members(heard map[string]int64, now time.Time) []gossip.Member {
 		nodes = c.nodes(now)
 	}
 	var out []gossip.Member
-	for id, m := range c.index.members {
+	for id, m := range c.index.Members {
 		if m.Removed {
 			continue
 		}

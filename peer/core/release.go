@@ -24,7 +24,7 @@ const maxRelays = 3
 func (c *Core) releases(a Auction, result bidding.Result) (out []Release) {
 	for _, left := range result.Unplaced {
 		k := record.SlotKey{Job: a.Job, Incarnation: a.Life, Slot: left.Slot}
-		old, j := c.index.slot(k), c.index.jobs[a.Job]
+		old, j := c.index.Slot(k), c.index.Jobs[a.Job]
 		if left.Refused(bidding.CodeAfterStop) && old != nil && j != nil && old.State.Live() {
 			out = append(out, Release{Key: k, Epoch: old.Epoch(), Owner: old.Owner(), Job: j.Stamp, Via: c.relays(old.Owner())})
 		}
@@ -60,7 +60,7 @@ func (c *Core) relays(to api.NodeID) (out []api.NodeID) {
 // Release ends this node's copy of a slot, if its record is what the coordinator thinks it is
 // and the coordinator knows the job as well as this node does.
 func (c *Core) Release(r Release, now time.Time) {
-	a, j := c.index.slot(r.Key), c.index.jobs[r.Key.Job]
+	a, j := c.index.Slot(r.Key), c.index.Jobs[r.Key.Job]
 	if a != nil && j != nil && a.Owner() == c.cfg.ID && a.Epoch() == r.Epoch && a.State.Live() && j.Stamp.Compare(r.Job) <= 0 {
 		c.update(r.Key, r.Epoch, now, func(a *record.Assignment) {
 			if !j.Lifecycle().Batch {

@@ -34,17 +34,6 @@ type retakes struct {
 	at    time.Time
 }
 
-// noteDisplaced remembers the record of a task that runs on this node, if next takes its place. It does not if next names that task as
-// the earlier copy: then the slot is moved on purpose.
-func (x *index) noteDisplaced(old, next *record.Assignment) {
-	switch {
-	case next.Involves(x.self):
-		delete(x.displaced, next.Key)
-	case old != nil && old.Owner() == x.self && old.Good():
-		x.displaced[next.Key] = old
-	}
-}
-
 // retake decides once about each record in l.Displaced, and takes the slots again whose tasks are to stay. L then has the new records.
 func (c *Core) retake(w *World, l *Local) {
 	guest := func(k record.SlotKey) int { // a guest stays only if its lender does, so that comes first
@@ -60,7 +49,7 @@ func (c *Core) retake(w *World, l *Local) {
 			continue // and nothing is stopped meanwhile
 		}
 		mine, other := l.Displaced[k], l.Slots[k]
-		delete(c.index.displaced, k)
+		delete(c.index.Displaced, k)
 		if other == nil || !l.outlasts(mine, other) || !c.meddling.Bug.ReclaimsAnySlot() && !w.mayRetake(l.Jobs[k.Job], mine) {
 			continue
 		}
@@ -77,7 +66,7 @@ func (c *Core) retake(w *World, l *Local) {
 		a.Since, a.ReusedContainer, a.AcceptedAt, a.Restarts, a.StopFirst = mine.OwnedSince(), mine.ContainerID, l.Now, 0, false
 		a.AuctionReason, a.Reason, a.WinReason = reason.New(reason.RanAllAlong, w.NameOf(other.Owner())).String(), "", ""
 		c.put(a.Record, l.Now)
-		l.Slots[k], w.surpluses = c.index.slot(k), nil
+		l.Slots[k], w.surpluses = c.index.Slot(k), nil
 	}
 }
 
@@ -104,7 +93,7 @@ func (l *Local) outlasts(mine, other *record.Assignment) bool {
 // records that say so may come later than that of the slot, so they are not asked.
 func (w *World) mayRetake(j *record.Job, mine *record.Assignment) bool {
 	k := mine.Key
-	if j.Lifecycle().AtMostOnce || j.Spec.Frozen() || !w.index.canRead(k.Job) || !w.sharesAllData(j, k) || w.bound(j, k) != nil {
+	if j.Lifecycle().AtMostOnce || j.Spec.Frozen() || !w.index.CanRead(k.Job) || !w.sharesAllData(j, k) || w.bound(j, k) != nil {
 		return false
 	}
 	then := *w

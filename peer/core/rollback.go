@@ -46,7 +46,7 @@ func (e *Editor) keepsPrevious(old, next *record.Job) bool {
 	if last == "" || last == old.Hash || last == next.Hash {
 		return false
 	}
-	for k, a := range e.Index.slots[old.Spec.Name] {
+	for k, a := range e.Index.Slots[old.Spec.Name] {
 		if k.Incarnation != old.Incarnation() || !old.Wants(k.Slot) {
 			continue
 		}
@@ -112,7 +112,7 @@ func rollBack(a RollBack) Change {
 		}
 		next := e.nextOf(old, now)
 		next.Spec, next.Previous = old.Previous.Spec(), old.AsRead()
-		next.Rollback = &record.Rollback{From: old.Version(), Why: reason.Cut(a.Why, 300) + e.Index.leaveTaken(old, next)}
+		next.Rollback = &record.Rollback{From: old.Version(), Why: reason.Cut(a.Why, 300) + e.Index.DropTakenPorts(old, next)}
 		next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer
 		return next, nil
 	}

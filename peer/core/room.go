@@ -58,7 +58,7 @@ func (c *Core) noteRoom(w *World) {
 	}
 	fits := map[string]bool{} // by job, or by slot
 	for k, m := range c.memory {
-		v, j := m.Vacancy, c.index.jobs[k.Job]
+		v, j := m.Vacancy, c.index.Jobs[k.Job]
 		waits := v != nil && w.Now.Before(v.RetryAt)
 		if j == nil || !waits && !w.Now.Before(m.MoveAt) {
 			continue

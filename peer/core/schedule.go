@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -184,7 +185,7 @@ func (e *Editor) runAgain(ch Change, old *record.Job, at, now time.Time) (*recor
 	next := e.lifeAfter(old.Spec, old, now)
 	if old.Lifecycle().Scheduled {
 		next.Stamp.Major, next.Stamp.Minor = max(uint64(at.UnixMilli()), old.Stamp.Major+1), old.Version()+1
-		next.Spec.Secrets = record.CurrentSecrets(old.Spec.Secrets, e.Index.secret)
+		next.Spec.Secrets = record.CurrentSecrets(old.Spec.Secrets, e.Index.Secret)
 		next.Previous, next.Timer = old.Previous, record.Timer{}
 	}
 	next.EarlierRuns = e.runsBefore(next, old, now)
@@ -193,9 +194,9 @@ func (e *Editor) runAgain(ch Change, old *record.Job, at, now time.Time) (*recor
 
 // repeatWrites repeats the writes of users that runs have overruled.
 func (c *Core) repeatWrites(now time.Time) {
-	for _, name := range slices.Sorted(maps.Keys(c.index.overruled)) {
-		lost, run := c.index.overruled[name], c.index.jobs[name]
-		delete(own(c.index.owned, &c.index.overruled), name)
+	for _, name := range slices.Sorted(maps.Keys(c.index.Overruled)) {
+		lost, run := c.index.Overruled[name], c.index.Jobs[name]
+		delete(index.Own(c.index.Owned, &c.index.Overruled), name)
 		if run == nil || !run.Overrules(lost) {
 			continue // another node was faster, or the user has written again
 		}

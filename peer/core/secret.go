@@ -1,7 +1,6 @@
 package core
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -12,32 +11,12 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-func (x *index) applySecret(r gossip.Record) (news bool, err error) {
-	s, err := record.DecodeSecret(r)
-	if err != nil {
-		return false, err
-	}
-	if old := x.secrets[s.Name]; old != nil && old.Stamp.Compare(s.Stamp) >= 0 {
-		return false, nil
-	}
-	own(x.owned, &x.secrets)[s.Name] = s
-	return true, nil
-}
-
-// secret returns a secret that is not removed, or nil.
-func (x *index) secret(name string) *record.Secret {
-	if s := x.secrets[name]; s != nil && !s.Removed {
-		return s
-	}
-	return nil
-}
-
 // SetSecret returns the record that gives a secret a value, or nil if it has that already.
 func (e *Editor) SetSecret(name string, v record.SealedValue, now time.Time) (*gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err
 	}
-	old := e.Index.secrets[name]
+	old := e.Index.Secrets[name]
 	if old.Version() == v.Version {
 		return nil, nil
 	}
@@ -45,12 +24,12 @@ func (e *Editor) SetSecret(name string, v record.SealedValue, now time.Time) (*g
 	next := &record.Secret{Name: name, UpdatedAt: now.UTC(), Values: []record.SealedValue{v}}
 	if old != nil && !old.Removed {
 		next.Project, next.Stamp = old.Project, e.Writer.Next(old.Stamp)
-		return next.With(e.Index.inUse(old), now)
+		return next.With(e.Index.InUse(old), now)
 	}
 	if err := e.mayCreate(); err != nil {
 		return nil, err
 	}
-	if count := len(e.Index.secretNames()); count >= api.MaxSecrets {
+	if count := len(e.Index.SecretNames()); count >= api.MaxSecrets {
 		return nil, api.Errorf(api.TableFull, "there are %d secrets already (at most %d)", count, api.MaxSecrets).
 			WithHint(reason.TryFewSecrets)
 	}
@@ -64,7 +43,7 @@ func (e *Editor) SetSecret(name string, v record.SealedValue, now time.Time) (*g
 
 // SealedValues returns the values of a secret. The slice must not be changed.
 func (c *Core) SealedValues(name string) []record.SealedValue {
-	if s := c.index.secret(name); s != nil {
+	if s := c.index.Secret(name); s != nil {
 		return s.Values
 	}
 	return nil
@@ -73,7 +52,7 @@ func (c *Core) SealedValues(name string) []record.SealedValue {
 // SealAgain returns the record in which the values of a secret are sealed with another key, or nil if no value needs
 // that. Seal returns such a value, or false if the given one can stay.
 func (e *Editor) SealAgain(name string, seal func(record.SealedValue) (record.SealedValue, bool), now time.Time) (*gossip.Record, error) {
-	old := e.Index.secret(name)
+	old := e.Index.Secret(name)
 	if old == nil {
 		return nil, nil
 	}
@@ -93,31 +72,20 @@ func (e *Editor) SealAgain(name string, seal func(record.SealedValue) (record.Se
 	return &r, err
 }
 
-// inUse returns the values of a secret that some job uses.
-func (x *index) inUse(s *record.Secret) []record.SealedValue {
-	used := map[string]bool{}
-	for _, j := range x.sortedJobs() {
-		for _, f := range j.Spec.Secrets {
-			used[f.Version] = used[f.Version] || f.Secret == s.Name
-		}
-	}
-	return slices.DeleteFunc(slices.Clone(s.Values), func(v record.SealedValue) bool { return !used[v.Version] })
-}
-
 // RemoveSecret returns the record that removes a secret. It has no value any more.
 func (e *Editor) RemoveSecret(name string, now time.Time) (*gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err
 	}
-	if len(e.Index.unread) > 0 {
+	if len(e.Index.Unreadable) > 0 {
 		return nil, api.Errorf(api.NewerRelease, "node %s cannot read all jobs, and one of them may use secret %s", e.Name, name).
 			WithHint("ask a node of the latest release, or upgrade this one")
 	}
-	old := e.Index.secret(name)
+	old := e.Index.Secret(name)
 	if old == nil {
 		return nil, secretNotFound(name)
 	}
-	if by := e.Index.jobsWithSecret(name); len(by) > 0 {
+	if by := e.Index.JobsWithSecret(name); len(by) > 0 {
 		return nil, api.Errorf(api.SecretInUse, "secret %s is used by %s", name, strings.Join(by, ", ")).
 			WithHint(reason.TryOtherSecret)
 	}
@@ -129,35 +97,20 @@ func (e *Editor) RemoveSecret(name string, now time.Time) (*gossip.Record, error
 // ShowSecrets lists the secrets or, with a name, that one, as users see them.
 func (w *World) ShowSecrets(name string) ([]api.Secret, error) {
 	out := []api.Secret{}
-	for _, named := range w.index.secretNames() {
+	for _, named := range w.index.SecretNames() {
 		if name != "" && named != name {
 			continue
 		}
-		s := w.index.secrets[named]
+		s := w.index.Secrets[named]
 		out = append(out, api.Secret{
 			Name: named, Version: s.Version(), Size: s.Values[0].Size, CreatedAt: time.UnixMilli(int64(s.Stamp.Major)).UTC(), UpdatedAt: s.UpdatedAt,
-			Jobs: append([]string{}, w.index.jobsWithSecret(named)...),
+			Jobs: append([]string{}, w.index.JobsWithSecret(named)...),
 		})
 	}
 	if name != "" && len(out) == 0 {
 		return nil, secretNotFound(name)
 	}
 	return out, nil
-}
-
-// secretNames lists the secrets that are not removed.
-func (x *index) secretNames() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(x.secrets)), func(name string) bool { return x.secrets[name].Removed })
-}
-
-// jobsWithSecret lists the jobs that use a secret, by name.
-func (x *index) jobsWithSecret(name string) (out []string) {
-	for _, j := range x.sortedJobs() {
-		if j.Spec.UsesSecret(name) {
-			out = append(out, j.Spec.Name)
-		}
-	}
-	return out
 }
 
 func secretNotFound(name string) error {

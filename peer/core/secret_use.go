@@ -85,7 +85,7 @@ func followSecrets(a Follow) Change {
 			return nil, nil // somebody has changed the job since
 		}
 		next := e.nextOf(old, now)
-		next.Spec.Secrets = record.CurrentSecrets(old.Spec.Secrets, e.Index.secret)
+		next.Spec.Secrets = record.CurrentSecrets(old.Spec.Secrets, e.Index.Secret)
 		next.Previous = old.AsRead()
 		next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer
 		return next, nil
@@ -95,7 +95,7 @@ func followSecrets(a Follow) Change {
 
 // secretFiles returns the files with secrets of the attempt that the record of the slot is about.
 func (c *Core) secretFiles(k record.SlotKey) []api.SecretFile {
-	return c.index.jobs[k.Job].SpecFor(c.index.slot(k)).Secrets
+	return c.index.Jobs[k.Job].SpecFor(c.index.Slot(k)).Secrets
 }
 
 // SecretsOf returns what a task needs of the secrets in the files of its job, in the same order. If the
@@ -104,7 +104,7 @@ func (c *Core) secretFiles(k record.SlotKey) []api.SecretFile {
 func (c *Core) SecretsOf(files []api.SecretFile) (values []record.SealedValue, all bool) {
 	all = true
 	for _, f := range files {
-		s := c.index.secret(f.Secret)
+		s := c.index.Secret(f.Secret)
 		v := s.Value(f.Version)
 		if v == nil {
 			all = all && f.Version == "" && s != nil

@@ -16,7 +16,7 @@ import (
 // Services lists the services of the cluster by project and name: every job that is kept running, and
 // which of its tasks take connections. The lists in it are never nil.
 func (w *World) Services() []api.NamedService {
-	jobs := slices.DeleteFunc(w.index.sortedJobs(), func(j *record.Job) bool { return j.Lifecycle().Batch })
+	jobs := slices.DeleteFunc(w.index.SortedJobs(), func(j *record.Job) bool { return j.Lifecycle().Batch })
 	ingress := record.IngressOwners(jobs)
 	type name struct{ project, job string }
 	taken := make(map[name]bool, len(jobs))
@@ -188,7 +188,7 @@ func (c *Core) ingressTaken(spec api.Job) *api.Refusal {
 	if len(own) == 0 {
 		return nil
 	}
-	ingress := record.IngressOwners(c.index.sortedJobs())
+	ingress := record.IngressOwners(c.index.SortedJobs())
 	for _, p := range own {
 		j := ingress[p.Published]
 		if j != nil && j.Spec.Name != spec.Name && slices.ContainsFunc(j.Spec.Ports, func(q api.Port) bool { return q.Ingress() && q.Collides(p) }) {

@@ -13,11 +13,11 @@ import (
 )
 
 // CurrentJobs lists the jobs that are not removed, by name.
-func (w *World) CurrentJobs() []*record.Job { return w.index.sortedJobs() }
+func (w *World) CurrentJobs() []*record.Job { return w.index.SortedJobs() }
 
 // AllJobs lists the jobs that the table has, also those that are removed, by name.
 func (w *World) AllJobs() []*record.Job {
-	return slices.SortedFunc(maps.Values(w.index.jobs), record.ByName)
+	return slices.SortedFunc(maps.Values(w.index.Jobs), record.ByName)
 }
 
 // ShowJob returns a job as users see it now.
@@ -39,7 +39,7 @@ func (w *World) SlotsToShow(j *record.Job, all bool) []record.SlotKey {
 	for i := range w.Wanted(j) {
 		out = append(out, j.Slot(i))
 	}
-	for k, a := range w.index.slots[j.Spec.Name] {
+	for k, a := range w.index.Slots[j.Spec.Name] {
 		if n := w.Nodes[a.Owner()]; k.Incarnation == j.Incarnation() && !w.Wants(j, k.Slot) && (all || !a.State.Final() && n != nil && !n.Left) {
 			out = append(out, k)
 		}

@@ -19,7 +19,7 @@ const (
 func (c *Core) flowOfStart(s Start, body func(*nodeFlow, *runtime.Spec)) *nodeFlow {
 	spec, limit := c.specToRun(s)
 	f := c.flowOn(s.Key, func(f *nodeFlow) { body(f, &spec) })
-	f.start, f.job, f.secrets, f.limit = s, c.index.jobs[s.Key.Job], c.secretFiles(s.Key), limit
+	f.start, f.job, f.secrets, f.limit = s, c.index.Jobs[s.Key.Job], c.secretFiles(s.Key), limit
 	c.noteStart(f)
 	return f
 }
@@ -57,7 +57,7 @@ func (f *nodeFlow) launch(spec *runtime.Spec) {
 
 // equip provides all that a task needs before its container can run.
 func (f *nodeFlow) equip(job *api.Job, spec *runtime.Spec) error {
-	if err := f.core.index.mayJoin(f.job); err != nil {
+	if err := mayJoin(f.core.index, f.job); err != nil {
 		return err
 	}
 	if err := f.holdData(job, spec); err != nil {

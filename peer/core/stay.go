@@ -19,7 +19,7 @@ const stayPause = time.Minute
 // not stay.
 func (c *Core) stays(k record.SlotKey, m *Memory, left bidding.UnplacedSlot, now time.Time) {
 	m.MoveAt = now.Add(bidding.Backoff(3, c.cfg.Random()))
-	a, j := c.index.slot(k), c.index.jobs[k.Job]
+	a, j := c.index.Slot(k), c.index.Jobs[k.Job]
 	if a == nil || j == nil {
 		return
 	}
@@ -114,7 +114,7 @@ func (p Pending) Of(task string) string {
 // that stay where they should not.
 func (w *World) Pending(job string, life int64) map[int]Pending {
 	out := map[int]Pending{}
-	j := w.index.jobs[job]
+	j := w.index.Jobs[job]
 	if j == nil || j.Incarnation() != life {
 		return out
 	}

@@ -73,7 +73,7 @@ func (w *World) whyDeployedElsewhere(j *record.Job) *reason.Reason {
 		return nil
 	case w.successor(w.NameOf(id)) != "":
 		return reason.New(reason.HeldToEarlier, w.NameOf(id))
-	case n.Left || w.index != nil && w.index.forgotten[id]:
+	case n.Left || w.index != nil && w.index.Forgotten[id]:
 		return reason.New(reason.HeldToLeft)
 	}
 	return nil

@@ -43,8 +43,8 @@ func (m *Manager) takeOver(w *World) (out []Action) {
 		return nil
 	}
 	var away []string
-	for name, copies := range m.index.volumes {
-		if m.index.hasCopy(name, m.engine) && w.isAway(record.PrimaryOf(copies)) {
+	for name, copies := range m.index.Volumes {
+		if m.index.HasReplica(name, m.engine) && w.isAway(record.PrimaryOf(copies)) {
 			away = append(away, name)
 		}
 	}
@@ -54,7 +54,7 @@ func (m *Manager) takeOver(w *World) (out []Action) {
 		if seen[name] {
 			continue
 		}
-		for _, k := range m.index.mounting(name)[:min(1, len(m.index.mounting(name)))] {
+		for _, k := range m.index.SlotsMounting(name)[:min(1, len(m.index.SlotsMounting(name)))] {
 			l := w.loadOf(k)
 			for _, name := range l.Volumes {
 				seen[name] = true
@@ -77,9 +77,9 @@ func (w *World) isAway(home *record.Volume) bool {
 // canTake reports whether this node has copies of all volumes of a load whose home is away, and whether anybody wants the tasks.
 func (m *Manager) canTake(w *World, l record.VolumeGroup) bool {
 	return len(l.Volumes) > 0 && !slices.ContainsFunc(l.Volumes, func(name string) bool {
-		return !w.isAway(record.PrimaryOf(m.index.volumes[name])) || !m.index.hasCopy(name, m.engine)
+		return !w.isAway(record.PrimaryOf(m.index.Volumes[name])) || !m.index.HasReplica(name, m.engine)
 	}) && m.wishOf(l).count > 0 && len(w.mountsOf(l)) == 0 &&
-		slices.ContainsFunc(l.Slots, func(k record.SlotKey) bool { return m.index.jobs[k.Job].Wants(k.Slot) })
+		slices.ContainsFunc(l.Slots, func(k record.SlotKey) bool { return m.index.Jobs[k.Job].Wants(k.Slot) })
 }
 
 // flowOfTakeOver returns the flow that takes volumes over.
@@ -134,7 +134,7 @@ func (f *volumeFlow) takeOver(a TakeOver) error {
 func (f *volumeFlow) isNewest(a TakeOver, t *candidacy) error {
 	m, find, here := f.m, &FindCopies{Volumes: a.Volumes}, &FindMoment{Volumes: a.Volumes}
 	w := m.host.World(f.now)
-	for _, v := range m.index.volumes[a.Volumes[0]] {
+	for _, v := range m.index.Volumes[a.Volumes[0]] {
 		if v.Replica && v.Key.Engine != m.engine {
 			find.At = append(find.At, w.firstWith(v))
 		}
@@ -185,11 +185,11 @@ func (m *Manager) Taking(volumes []string, now time.Time) bool {
 // HasRoom reports whether this node takes tasks, and has room for those that use the volumes.
 func (m *Manager) HasRoom(volumes []string, now time.Time) bool {
 	w := m.host.World(now)
-	slots := m.index.mounting(volumes[0])
+	slots := m.index.SlotsMounting(volumes[0])
 	if len(slots) == 0 || w.Node(m.self).Moving() || w.Node(m.self).Cordoned() {
 		return false
 	}
-	j, _ := m.index.together(w.loadOf(slots[0]).Slots)
+	j, _ := m.index.CombinedJob(w.loadOf(slots[0]).Slots)
 	return j.Spec.Resources.Fits(m.host.Free())
 }
 
@@ -197,7 +197,7 @@ func (m *Manager) HasRoom(volumes []string, now time.Time) bool {
 func (f *volumeFlow) agree(a TakeOver) (agreed, of int, err error) {
 	m, w, ask, homes := f.m, f.m.host.World(f.now), &AskMembers{}, []*record.Volume{}
 	for _, name := range a.Volumes {
-		home := record.PrimaryOf(m.index.volumes[name])
+		home := record.PrimaryOf(m.index.Volumes[name])
 		if home == nil || home.Quorum == nil {
 			return 0, 0, errors.New("somebody has moved it meanwhile")
 		}
@@ -230,7 +230,7 @@ func (f *volumeFlow) agree(a TakeOver) (agreed, of int, err error) {
 // agreeing returns how many of the members that decide have promised a volume to a node that takes over, and how many are needed.
 func (m *Manager) agreeing(g *record.Quorum, promised func(api.NodeID) bool) (got, need int) {
 	for _, voters := range [][]api.NodeID{g.OldVoters, g.Voters} {
-		left := slices.DeleteFunc(slices.Clone(voters), m.index.isGone)
+		left := slices.DeleteFunc(slices.Clone(voters), m.index.IsRemoved)
 		need = enough(len(voters), len(left), !m.bug.PromotesWithHalf())
 		got = len(slices.DeleteFunc(left, func(id api.NodeID) bool { return !promised(id) }))
 		if got < need {
@@ -250,7 +250,7 @@ func (m *Manager) takenOver(a TakeOver, moment time.Time, agreed, of int, now ti
 	})
 	out = m.movedUnmade(w, record.VolumeGroup{Unmade: unmade}, self)
 	for _, name := range a.Volumes {
-		home, own := record.PrimaryOf(m.index.volumes[name]), m.index.volume(record.VolumeKey{Name: name, Engine: m.engine})
+		home, own := record.PrimaryOf(m.index.Volumes[name]), m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine})
 		for _, v := range m.movedToCopy(w, home, own, self, moment, "") {
 			if v.Key == own.Key {
 				v.Quorum = &record.Quorum{Voters: home.Quorum.Voters, OldVoters: home.Quorum.OldVoters, LeaseTime: home.Quorum.LeaseTime, Unconfirmed: true}

@@ -2,38 +2,15 @@ package core
 
 import (
 	"encoding/hex"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
-
-// applyToken takes in the record of a token. One that cannot be read replaces the version before, which may allow what
-// the present one does not. The token does not work then.
-func (x *index) applyToken(r gossip.Record) (news bool, err error) {
-	t := &record.Token{Name: strings.TrimPrefix(r.Key, record.TokenPrefix), Stamp: r.Stamp, Removed: r.Removed, By: record.SignerOf(r)}
-	if !api.ValidTokenName(t.Name) {
-		return false, fmt.Errorf("%.80q is not the key of a token", r.Key)
-	}
-	if old := x.tokens[t.Name]; old != nil && old.Stamp.Compare(t.Stamp) >= 0 {
-		return false, nil
-	}
-	if !r.Removed {
-		read := *t
-		if err = wire.Unmarshal(r.Value, &read); err == nil {
-			t = &read
-		}
-	}
-	own(x.owned, &x.tokens)[t.Name] = t
-	return true, err
-}
 
 // showOfTokenRecord returns the token as users see it.
 func showOfTokenRecord(t *record.Token, now time.Time) api.Token {
@@ -46,8 +23,8 @@ func showOfTokenRecord(t *record.Token, now time.Time) api.Token {
 // Tokens lists the tokens by name.
 func (w *World) Tokens() []api.Token {
 	out := []api.Token{}
-	for _, name := range slices.Sorted(maps.Keys(w.index.tokens)) {
-		if t := w.index.tokens[name]; !t.Removed {
+	for _, name := range slices.Sorted(maps.Keys(w.index.Tokens)) {
+		if t := w.index.Tokens[name]; !t.Removed {
 			out = append(out, showOfTokenRecord(t, w.Now))
 		}
 	}
@@ -57,7 +34,7 @@ func (w *World) Tokens() []api.Token {
 // TokenOf returns the token with that hash. It returns false if there is none that works now.
 func (c *Core) TokenOf(hash [32]byte, now time.Time) (api.Token, bool) {
 	text := hex.EncodeToString(hash[:])
-	for _, t := range c.index.tokens {
+	for _, t := range c.index.Tokens {
 		if t.Hash == text && !t.Removed && !t.Expired(now) {
 			return showOfTokenRecord(t, now), true
 		}
@@ -73,7 +50,7 @@ func (e *Editor) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (
 	if err := e.mayCreate(); err != nil {
 		return nil, err
 	}
-	old := e.Index.tokens[r.Name]
+	old := e.Index.Tokens[r.Name]
 	if old != nil && !old.Removed && !old.Expired(now) {
 		return nil, api.Errorf(api.TokenExists, "there is a token %s", r.Name).WithHint(reason.TryOtherToken, r.Name)
 	}
@@ -97,7 +74,7 @@ func (e *Editor) RemoveToken(name string, now time.Time) (*gossip.Record, error)
 	if err := e.NotReady; err != nil {
 		return nil, err
 	}
-	old := e.Index.tokens[name]
+	old := e.Index.Tokens[name]
 	if old == nil || old.Removed {
 		return nil, api.Errorf(api.TokenNotFound, "no token is named %.80q", name).WithHint(reason.TryTokens)
 	}

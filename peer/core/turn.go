@@ -29,7 +29,7 @@ func (c *Core) Turn(now time.Time) (*World, []Action) {
 	c.volumes.takeBack(w)
 	c.forgetHomes(w)
 	c.forgetRuns(w)
-	w.Jobs = slices.DeleteFunc(c.index.sortedJobs(), func(j *record.Job) bool { return !c.index.canRead(j.Spec.Name) }) // nodes that can read the others plan for them
+	w.Jobs = slices.DeleteFunc(c.index.SortedJobs(), func(j *record.Job) bool { return !c.index.CanRead(j.Spec.Name) }) // nodes that can read the others plan for them
 	c.noteRoom(w)
 	c.volumes.keepGuards(w)
 	c.noteLeaving(w)
@@ -97,11 +97,11 @@ func (c *Core) local(w *World) *Local {
 	nodes := w.Nodes
 	ledger, _ := c.Ledger()
 	l := &Local{
-		Self: c.cfg.ID, Name: c.cfg.Name, MissingDisk: c.awaitedDisk, MayWrite: func(k record.SlotKey, runs bool) bool { return c.volumes.mayWrite(w, k, runs) }, NewDisks: c.newDisks, Boot: c.cfg.Boot, Started: c.cfg.Started, Now: w.Now, Jobs: c.index.jobs, Slots: maps.Clone(c.index.mine), Displaced: c.index.displaced, Homes: c.index.home, Volumes: c.index.copiesOf,
-		Containers: c.listing.Held, Unlisted: c.listing.Unlisted, Busy: map[record.SlotKey]bool{}, Again: map[record.SlotKey]Again{}, StopAsked: map[string]time.Time{}, Changed: c.index.changedAt,
+		Self: c.cfg.ID, Name: c.cfg.Name, MissingDisk: c.awaitedDisk, MayWrite: func(k record.SlotKey, runs bool) bool { return c.volumes.mayWrite(w, k, runs) }, NewDisks: c.newDisks, Boot: c.cfg.Boot, Started: c.cfg.Started, Now: w.Now, Jobs: c.index.Jobs, Slots: maps.Clone(c.index.Mine), Displaced: c.index.Displaced, Homes: c.index.Pin, Volumes: c.index.VolumesNamed,
+		Containers: c.listing.Held, Unlisted: c.listing.Unlisted, Busy: map[record.SlotKey]bool{}, Again: map[record.SlotKey]Again{}, StopAsked: map[string]time.Time{}, Changed: c.index.ChangedAt,
 		Trusted:      func(id api.NodeID) bool { n := nodes[id]; return n != nil && n.trusted(w.Now) },
 		LivesKnown:   c.livesKnown(w),
-		EarlierRun:   func(job string, life int64) bool { return c.index.isRun(job, life, w.Now) },
+		EarlierRun:   func(job string, life int64) bool { return c.index.IsRun(job, life, w.Now) },
 		Unwanted:     c.unwantedHere(w),
 		DrainExpired: c.drainExpired(w.Now),
 		ClockInDoubt: !c.trustsDates(w),
@@ -109,8 +109,8 @@ func (c *Core) local(w *World) *Local {
 		ListAge:      w.Now.Sub(c.listing.At),
 		Overfull:     !ledger.Used().Fits(ledger.Capacity()),
 		Unread: func(job string) (int64, bool) {
-			u, ok := c.index.unread[job]
-			return int64(u.stamp.Major), ok
+			u, ok := c.index.Unreadable[job]
+			return int64(u.Stamp.Major), ok
 		},
 	}
 	for k, m := range c.slots {
@@ -123,7 +123,7 @@ func (c *Core) local(w *World) *Local {
 	}
 	for i := range c.listing.Held {
 		h := &c.listing.Held[i]
-		if a := c.index.slots[h.Labels.Job][h.Key()]; a != nil {
+		if a := c.index.Slots[h.Labels.Job][h.Key()]; a != nil {
 			l.Slots[a.Key] = a
 		}
 		if at, ok := c.stopAsked[h.ID]; ok {

@@ -13,12 +13,12 @@ import (
 
 // unusedData returns the records of a slot's data on this node that no task has used yet.
 func (c *Core) unusedData(a *record.Assignment) (home *record.Pin, volumes []*record.Volume) {
-	if h := c.index.homes[a.Key.Pin()]; h != nil && h.Unused && h.Node == c.cfg.ID {
+	if h := c.index.Pins[a.Key.Pin()]; h != nil && h.Unused && h.Node == c.cfg.ID {
 		home = h
 	}
-	if j := c.index.jobs[a.Key.Job]; j != nil {
+	if j := c.index.Jobs[a.Key.Job]; j != nil {
 		for _, name := range j.SpecFor(a).BindingVolumes(a.Key.Slot) {
-			if v := c.index.volume(record.VolumeKey{Name: name, Engine: c.engine}); v != nil && v.Unused && !v.Replica && !v.Removed {
+			if v := c.index.Volume(record.VolumeKey{Name: name, Engine: c.engine}); v != nil && v.Unused && !v.Replica && !v.Removed {
 				volumes = append(volumes, v)
 			}
 		}
@@ -49,7 +49,7 @@ func (c *Core) settleData(a *record.Assignment, now time.Time) {
 		switch {
 		case ran:
 			c.put(next.Record, now)
-		case c.index.othersMount(a.Key, v.Key):
+		case c.index.OthersMount(a.Key, v.Key):
 		case int64(v.Stamp.Major) < c.cfg.Started.UnixMilli(): // a task may have written to it before an earlier agent could record that
 			c.put(c.writer.Withdraw(v).Record, now)
 		default: // it has at most what the engine has copied from the image

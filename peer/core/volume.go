@@ -82,7 +82,7 @@ type ToMake struct {
 // this node needs. It fails if other nodes have one of them. If the attempt is no longer this
 // node's, it lists none.
 func (c *Core) volumesToMake(k record.SlotKey, epoch uint64, now time.Time) ([]ToMake, error) {
-	a, j := c.index.slot(k), c.index.jobs[k.Job]
+	a, j := c.index.Slot(k), c.index.Jobs[k.Job]
 	if a == nil || j == nil || j.Incarnation() != k.Incarnation || a.Owner() != c.cfg.ID || a.Epoch() != epoch {
 		return nil, nil
 	}
@@ -97,8 +97,8 @@ func (c *Core) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake, er
 		if c.engine == "" {
 			return nil, fmt.Errorf("volume %s: the container engine has not answered yet", v.Source)
 		}
-		key, copies := record.VolumeKey{Name: v.Source, Engine: c.engine}, c.index.volumes[v.Source]
-		own, used := c.index.volume(key), record.PrimaryOf(copies)
+		key, copies := record.VolumeKey{Name: v.Source, Engine: c.engine}, c.index.Volumes[v.Source]
+		own, used := c.index.Volume(key), record.PrimaryOf(copies)
 		had := false
 		if slices.Contains(binding, v.Source) && used != nil {
 			if used.Key != key {
@@ -108,11 +108,11 @@ func (c *Core) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake, er
 				continue
 			}
 		}
-		m := ToMake{Volume: v, Project: spec.Project(), Life: c.index.newVolume(key, now)}
+		m := ToMake{Volume: v, Project: spec.Project(), Life: c.index.NextIncarnation(key, now)}
 		m.Find = had || !v.Anywhere() && len(copies) > 0 && copies[0].Shared && !spec.StaysOnNode(v.Source)
 		switch {
 		case own == nil:
-		case own.Removed && c.index.missedBy(own) == nil:
+		case own.Removed && c.index.MissedBy(own) == nil:
 			m.Discard = discardOf(own)
 		case own.Removed: // it is about to be taken back
 		default:
@@ -121,15 +121,6 @@ func (c *Core) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake, er
 		out = append(out, m)
 	}
 	return out, nil
-}
-
-// newVolume returns the life of a new copy.
-func (x *index) newVolume(k record.VolumeKey, now time.Time) int64 {
-	life := now.UnixMilli()
-	if old := x.volume(k); old != nil {
-		life = max(life, int64(old.Stamp.Major)+1)
-	}
-	return life
 }
 
 // Made is what an engine says of a volume that it was asked to make.
@@ -146,8 +137,8 @@ func (c *Core) recordVolumes(made []Made) (out []*record.Volume) {
 		if v.Driver != "local" && len(v.Options) == 0 {
 			v.Options = m.ToMake.Options // Docker does not know how its plugins made volumes from other machines
 		}
-		v.Project, v.Stamp = cmp.Or(c.index.projectOfVolume(m.Source), m.Project), c.writer.First(uint64(m.Life))
-		if old := c.index.volume(v.Key); old == nil || old.Removed {
+		v.Project, v.Stamp = cmp.Or(c.index.ProjectOfVolume(m.Source), m.Project), c.writer.First(uint64(m.Life))
+		if old := c.index.Volume(v.Key); old == nil || old.Removed {
 			v.Unused = m.Made == m.Life // else the engine had it already
 		} else {
 			if !old.MayBeEmpty && old.Priority != record.GivenUp && old.Driver != "" && old.Shared == v.Shared {
@@ -165,14 +156,14 @@ func (c *Core) recordVolumes(made []Made) (out []*record.Volume) {
 // the others here. It keeps those that another task here may use.
 func (c *Core) withdrawVolumes(k record.SlotKey, made []Made) (out []*record.Volume) {
 	if !slices.ContainsFunc(made, func(m Made) bool {
-		used := record.PrimaryOf(c.index.volumes[m.Source])
+		used := record.PrimaryOf(c.index.Volumes[m.Source])
 		return used != nil && used.Key.Engine != c.engine
 	}) {
 		return nil
 	}
 	for _, m := range made {
-		v := c.index.volume(record.VolumeKey{Name: m.Source, Engine: c.engine})
-		if v == nil || v.Removed || m.Made != m.Life || int64(v.Stamp.Major) != m.Life || c.index.othersMount(k, v.Key) {
+		v := c.index.Volume(record.VolumeKey{Name: m.Source, Engine: c.engine})
+		if v == nil || v.Removed || m.Made != m.Life || int64(v.Stamp.Major) != m.Life || c.index.OthersMount(k, v.Key) {
 			continue
 		}
 		out = append(out, c.writer.Withdraw(v))
@@ -180,28 +171,15 @@ func (c *Core) withdrawVolumes(k record.SlotKey, made []Made) (out []*record.Vol
 	return out
 }
 
-// othersMount reports whether a node on the engine of a volume has another slot than k that mounts it.
-func (x *index) othersMount(k record.SlotKey, v record.VolumeKey) bool {
-	for _, j := range x.jobs {
-		for i, a := range x.slots[j.Spec.Name] {
-			owner := x.members[a.Owner()]
-			if i != k && slices.Contains(j.SpecFor(a).BindingVolumes(i.Slot), v.Name) && owner != nil && owner.Engine == v.Engine && !a.State.Final() {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // VolumesHere lists the named volumes that the engine of this node must have for slots of a job.
 func (c *Core) VolumesHere(job string, slots []int) (names []string) {
-	j := c.index.jobs[job]
+	j := c.index.Jobs[job]
 	if j == nil || c.engine == "" {
 		return nil
 	}
 	for _, i := range slots {
 		for _, name := range j.Spec.BindingVolumes(i) {
-			if used := record.PrimaryOf(c.index.volumes[name]); used != nil && used.Key.Engine == c.engine && !used.MayBeEmpty && !slices.Contains(names, name) {
+			if used := record.PrimaryOf(c.index.Volumes[name]); used != nil && used.Key.Engine == c.engine && !used.MayBeEmpty && !slices.Contains(names, name) {
 				names = append(names, name)
 			}
 		}
@@ -214,7 +192,7 @@ func (c *Core) VolumesHere(job string, slots []int) (names []string) {
 func (c *Core) NewVolumes(call bidding.Call) (names []string) {
 	for _, i := range call.Slots {
 		for _, name := range call.Job.BindingVolumes(i) {
-			if len(c.index.volumes[name]) == 0 && !slices.Contains(names, name) {
+			if len(c.index.Volumes[name]) == 0 && !slices.Contains(names, name) {
 				names = append(names, name)
 			}
 		}

@@ -13,7 +13,7 @@ import (
 
 // AsideName returns a name that no volume has for data of one that this node sets aside, such as "pgdata.n1-20261222-120410".
 func (m *Manager) AsideName(volume string, now time.Time) string {
-	for m.index.volume(record.VolumeKey{Name: asideName(volume, m.name, now), Engine: m.engine}) != nil {
+	for m.index.Volume(record.VolumeKey{Name: asideName(volume, m.name, now), Engine: m.engine}) != nil {
 		now = now.Add(time.Second)
 	}
 	return asideName(volume, m.name, now)
@@ -28,8 +28,8 @@ func asideName(volume, node string, at time.Time) string {
 // with it.
 func (m *Manager) NoteAside(v api.Volume, made int64, of record.Aside, now time.Time) ([]gossip.Record, error) {
 	key := record.VolumeKey{Name: v.Source, Engine: m.engine}
-	next := &record.Volume{Node: m.self, NodeName: m.name, Driver: "local", Options: v.Options, Incarnation: made, Key: key, Stamp: m.writer.First(uint64(m.index.newVolume(key, now)))}
-	if old := m.index.volume(key); old != nil && !old.Removed {
+	next := &record.Volume{Node: m.self, NodeName: m.name, Driver: "local", Options: v.Options, Incarnation: made, Key: key, Stamp: m.writer.First(uint64(m.index.NextIncarnation(key, now)))}
+	if old := m.index.Volume(key); old != nil && !old.Removed {
 		*next = *old
 		next.Stamp = m.writer.Next(old.Stamp)
 	}
@@ -40,14 +40,14 @@ func (m *Manager) NoteAside(v api.Volume, made int64, of record.Aside, now time.
 
 // IsAside reports whether an entry of a list of volumes keeps data that were set aside.
 func (w *World) IsAside(shown api.VolumeCopy) bool {
-	v := w.index.volume(record.VolumeKey{Name: shown.Name, Engine: shown.Engine})
+	v := w.index.Volume(record.VolumeKey{Name: shown.Name, Engine: shown.Engine})
 	return v != nil && v.Aside != nil
 }
 
 // OwnAsides lists the volumes in which the engine of this node keeps data that were set aside, by name.
 func (w *World) OwnAsides() (out []*record.Volume) {
-	for _, name := range slices.Sorted(maps.Keys(w.index.volumes)) {
-		if v := w.index.volume(record.VolumeKey{Name: name, Engine: w.engine}); v != nil && !v.Removed && v.Aside != nil {
+	for _, name := range slices.Sorted(maps.Keys(w.index.Volumes)) {
+		if v := w.index.Volume(record.VolumeKey{Name: name, Engine: w.engine}); v != nil && !v.Removed && v.Aside != nil {
 			out = append(out, v)
 		}
 	}
@@ -59,8 +59,8 @@ func (w *World) keptSince(volume string, came *record.Failover) string {
 	if name := asideName(volume, w.NameOf(came.Node), came.At); len(w.Volumes(name)) > 0 { // as the third release names it
 		return name
 	}
-	for _, name := range slices.Sorted(maps.Keys(w.index.volumes)) {
-		for _, v := range w.index.volumes[name] {
+	for _, name := range slices.Sorted(maps.Keys(w.index.Volumes)) {
+		for _, v := range w.index.Volumes[name] {
 			if v.Aside != nil && v.Aside.Filled && v.Aside.Volume == volume && v.Key.Engine == came.Engine && int64(v.Stamp.Major) >= came.At.UnixMilli() {
 				return name
 			}

@@ -20,7 +20,7 @@ func (e *Editor) changesVolume(spec, old *api.Job) error {
 			continue
 		}
 		only := api.Job{Volumes: []api.Volume{v}}
-		for _, name := range slices.Sorted(maps.Keys(e.Index.volumes)) {
+		for _, name := range slices.Sorted(maps.Keys(e.Index.Volumes)) {
 			if !only.Mounts(name) {
 				continue
 			}
@@ -47,7 +47,7 @@ func volumeIn(j *api.Job, v api.Volume) *api.Volume {
 // unlikeCopies says how the copies of a volume differ from v, or "". What a record of an earlier release does not
 // say is as in was, if that is not nil.
 func (e *Editor) unlikeCopies(v api.Volume, was *api.Volume, name string) string {
-	for _, has := range e.Index.volumes[name] {
+	for _, has := range e.Index.Volumes[name] {
 		made := api.Volume{Driver: has.Driver, Options: has.Options}
 		if has.Driver == "" && was != nil {
 			made = *was
@@ -65,7 +65,7 @@ func (e *Editor) removedBefore(old, next *record.Job) (made []int64) {
 	if next.Removed || !slices.ContainsFunc(next.Spec.Volumes, api.Volume.Named) {
 		return nil
 	}
-	for k, v := range e.Index.copies {
+	for k, v := range e.Index.Records {
 		switch {
 		case !v.Removed || v.Incarnation == 0 || v.Unused || !next.Spec.Mounts(k.Name):
 		case old == nil || old.Removed || !old.Spec.Mounts(k.Name) || slices.Contains(old.RemovedVolumes, v.Incarnation):

@@ -18,7 +18,7 @@ func (f *nodeFlow) createVolume(driver string, v api.Volume, project string) err
 	if err != nil {
 		return err
 	}
-	made := f.core.index.volume(record.VolumeKey{Name: v.Source, Engine: f.core.engine})
+	made := f.core.index.Volume(record.VolumeKey{Name: v.Source, Engine: f.core.engine})
 	if made == nil || !made.Unused {
 		return nil
 	}

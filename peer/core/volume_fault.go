@@ -14,7 +14,7 @@ import (
 
 // NoteFault notes what this node keeps failing to do with a volume. An empty text says that it has succeeded.
 func (m *Manager) NoteFault(volume, text string, now time.Time) {
-	own := m.index.volume(record.VolumeKey{Name: volume, Engine: m.engine})
+	own := m.index.Volume(record.VolumeKey{Name: volume, Engine: m.engine})
 	if text = reason.Cut(text, maxCarried); own == nil || own.Removed || own.Fault == text {
 		return
 	}
@@ -31,7 +31,7 @@ func (w *World) faultOf(v *record.Volume) string {
 	if v.Fault == "" || !w.Node(w.firstWith(v)).Up() || !v.AwaitsDemotion && v != w.copyOf(v.Key.Name) {
 		return ""
 	}
-	if !slices.ContainsFunc(w.index.jobsWith(v.Key.Name), func(job string) bool { return w.index.jobs[job].Spec.Copies > 0 }) {
+	if !slices.ContainsFunc(w.index.JobsMounting(v.Key.Name), func(job string) bool { return w.index.Jobs[job].Spec.Copies > 0 }) {
 		return ""
 	}
 	return v.Fault
@@ -40,7 +40,7 @@ func (w *World) faultOf(v *record.Volume) string {
 // whyFaulty returns the first fault that a node has with a volume of slot k of j, or nil.
 func (w *World) whyFaulty(j *record.Job, k record.SlotKey) *reason.Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		for _, v := range w.index.volumes[name] {
+		for _, v := range w.index.Volumes[name] {
 			if fault := w.faultOf(v); fault != "" {
 				return reason.New(reason.VolumeFault, name, cmp.Or(v.NodeName, v.Node.Short()), fault)
 			}

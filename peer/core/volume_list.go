@@ -17,12 +17,12 @@ import (
 // them: by name, and first that which tasks use.
 func (w *World) VolumeCopies(name string) ([]api.VolumeCopy, error) {
 	out := []api.VolumeCopy{}
-	for _, named := range slices.Sorted(maps.Keys(w.index.volumes)) {
+	for _, named := range slices.Sorted(maps.Keys(w.index.Volumes)) {
 		if name != "" && named != name {
 			continue
 		}
-		jobs := append([]string{}, w.index.jobsWith(named)...)
-		for _, v := range w.index.volumes[named] {
+		jobs := append([]string{}, w.index.JobsMounting(named)...)
+		for _, v := range w.index.Volumes[named] {
 			out = append(out, w.showVolume(v, jobs))
 		}
 	}
@@ -40,7 +40,7 @@ func (w *World) showVolume(v *record.Volume, jobs []string) api.VolumeCopy {
 	}
 	out := api.VolumeCopy{
 		Name: v.Key.Name, Node: n.ID, NodeName: w.NameOf(n.ID), Engine: v.Key.Engine, CreatedAt: time.UnixMilli(int64(v.Stamp.Major)).UTC(),
-		Used: v == used || v.Shared || w.index.onEachNode(v.Key.Name), Shared: v.Shared, Adopted: v.Incarnation == 0, Jobs: jobs, Copy: v.Replica,
+		Used: v == used || v.Shared || w.index.OnEachNode(v.Key.Name), Shared: v.Shared, Adopted: v.Incarnation == 0, Jobs: jobs, Copy: v.Replica,
 	}
 	if !n.Member && n.Name == "" {
 		out.NodeName = cmp.Or(v.NodeName, out.NodeName)
@@ -49,7 +49,7 @@ func (w *World) showVolume(v *record.Volume, jobs []string) api.VolumeCopy {
 	case v.Replica && n.Up():
 	case v.Aside != nil && len(jobs) == 0 && n.Up():
 		out.Reason = v.WhyAside(v.Aside.Filled).String()
-	case n.Up() && !v.Shared && w.index.isScratch(v.Key.Name, jobs):
+	case n.Up() && !v.Shared && w.index.IsScratch(v.Key.Name, jobs):
 		out.Reason = reason.New(reason.OnlyScratch).String()
 	case v.Priority == record.GivenUp && !v.Replica:
 		out.Reason = "given up: tasks start without it"
@@ -64,7 +64,7 @@ func (w *World) showVolume(v *record.Volume, jobs []string) api.VolumeCopy {
 	default:
 		out.Reason = "its node has been away since " + n.AbsentSince.UTC().Format(time.RFC3339)
 	}
-	if slots := w.index.mounting(v.Key.Name); v == used && v.Lost && out.Reason == "" && len(slots) > 0 {
+	if slots := w.index.SlotsMounting(v.Key.Name); v == used && v.Lost && out.Reason == "" && len(slots) > 0 {
 		out.Reason = w.hasLost(slots[0], out.NodeName, v.Key.Name).String()
 	}
 	if v == used && out.Reason == "" {
@@ -74,25 +74,15 @@ func (w *World) showVolume(v *record.Volume, jobs []string) api.VolumeCopy {
 	return out
 }
 
-// isScratch reports whether all jobs that mount a volume, of which there are some, may lose its data.
-func (x *index) isScratch(name string, jobs []string) bool {
-	return len(jobs) > 0 && !slices.ContainsFunc(jobs, func(job string) bool {
-		spec := x.jobs[job].Spec
-		binding := spec.BindingVolumes(0)
-		spec.Volumes = slices.DeleteFunc(slices.Clone(spec.Volumes), func(v api.Volume) bool { return !v.Anywhere() && !slices.Contains(binding, v.For(0).Source) })
-		return x.jobs[job].Lifecycle().Global || spec.Mounts(name)
-	})
-}
-
 // notCopied says what is wrong with the copies of a volume, as the records of the tasks that use it on its home have it, or returns "".
 func (w *World) notCopied(name string) string {
 	x, used := w.index, w.copyOf(name)
-	for _, job := range x.jobsWith(name) {
-		if x.jobs[job].Spec.Copies == 0 {
+	for _, job := range x.JobsMounting(name) {
+		if x.Jobs[job].Spec.Copies == 0 {
 			continue
 		}
-		for k, a := range x.slots[job] {
-			if a.ReplicationError != "" && used != nil && slices.Contains(w.nodesWith(used), a.Owner()) && slices.Contains(x.jobs[job].Spec.BindingVolumes(k.Slot), name) {
+		for k, a := range x.Slots[job] {
+			if a.ReplicationError != "" && used != nil && slices.Contains(w.nodesWith(used), a.Owner()) && slices.Contains(x.Jobs[job].Spec.BindingVolumes(k.Slot), name) {
 				return a.ReplicationError
 			}
 		}
@@ -104,28 +94,13 @@ func volumeNotFound(name string) error {
 	return api.Errorf(api.VolumeNotFound, "no volume is named %.80q", name).WithHint(reason.TryVolumes)
 }
 
-// onEachNode reports whether a global job mounts a named volume, so that each node uses its own copy.
-func (x *index) onEachNode(name string) bool {
-	return slices.ContainsFunc(x.jobsWith(name), func(job string) bool { return x.jobs[job].Lifecycle().Global })
-}
-
-// jobsWith lists the jobs that mount a named volume, by name.
-func (x *index) jobsWith(name string) (out []string) {
-	for _, j := range x.sortedJobs() {
-		if j.Spec.Mounts(name) {
-			out = append(out, j.Spec.Name)
-		}
-	}
-	return out
-}
-
 // ShowTaskVolume returns an unnamed volume of a task of this node as users see it. It is used as long as the next attempt
 // would find it.
 func (w *World) ShowTaskVolume(v runtime.TaskVolume) api.VolumeCopy {
 	k := record.SlotKey{Job: v.Job, Incarnation: v.Life, Slot: v.Slot}
 	out := api.VolumeCopy{Name: v.Name, Node: w.Self, NodeName: w.name, Engine: w.engine, CreatedAt: v.Made.UTC(), Jobs: []string{}, Path: v.Path}
 	out.Reason = fmt.Sprintf("%s of %s", v.Path, k)
-	j, a := w.index.jobs[v.Job], w.index.slot(k)
+	j, a := w.index.Jobs[v.Job], w.index.Slot(k)
 	switch {
 	case j == nil || j.Removed || j.Incarnation() != v.Life:
 		out.Reason += ", whose job was removed"

@@ -41,8 +41,8 @@ func (c *Core) Listing() Listing { return c.listing }
 // node kept when it was awarded the slot again, as after a failed update.
 func (c *Core) Runs(id api.TaskID) *Held {
 	kept := ""
-	if j := c.index.jobs[id.Job]; j != nil {
-		if a := c.index.slot(j.Slot(id.Index)); a != nil && a.Owner() == c.cfg.ID && a.Ran() == id.Epoch {
+	if j := c.index.Jobs[id.Job]; j != nil {
+		if a := c.index.Slot(j.Slot(id.Index)); a != nil && a.Owner() == c.cfg.ID && a.Ran() == id.Epoch {
 			kept = a.ContainerID
 		}
 	}
@@ -75,7 +75,7 @@ func (c *Core) noteStart(f *nodeFlow) {
 		return
 	}
 	k, w := f.start.Key, c.stateOf(f.start.Key).work
-	if a, j := c.index.slot(k), c.index.jobs[k.Job]; a != nil && j != nil {
+	if a, j := c.index.Slot(k), c.index.Jobs[k.Job]; a != nil && j != nil {
 		claim := c.claimOf(j, a)
 		claim.Epoch = f.start.Epoch
 		w.claim = &claim
@@ -90,7 +90,7 @@ func (c *Core) endWork(k record.SlotKey) {
 	m := c.stateOf(k)
 	if m.work.count--; m.work.count == 0 {
 		m.work, c.committed = nil, nil
-		c.ended = c.ended || c.index.slot(k) == nil
+		c.ended = c.ended || c.index.Slot(k) == nil
 	}
 }
 
@@ -110,9 +110,9 @@ func (c *Core) watchFlows(l *Local) {
 
 func (c *Core) watchStart(f *nodeFlow, l *Local) {
 	k := f.start.Key
-	a := c.index.slot(k)
+	a := c.index.Slot(k)
 	own := a != nil && a.Owner() == c.cfg.ID && a.Epoch() == f.start.Epoch && a.State.Live()
-	if c.index.canRead(k.Job) && (!l.wanted(k) || !own && !c.isEarlier(a, f.start.Epoch)) {
+	if c.index.CanRead(k.Job) && (!l.wanted(k) || !own && !c.isEarlier(a, f.start.Epoch)) {
 		f.unwanted = true
 		f.Cancel()
 	}
@@ -133,7 +133,7 @@ func (c *Core) noteStopAsked(id string, now time.Time) {
 // progress.
 func (c *Core) specToRun(s Start) (runtime.Spec, time.Duration) {
 	k := s.Key
-	j, a := c.index.jobs[k.Job], c.index.slot(k)
+	j, a := c.index.Jobs[k.Job], c.index.Slot(k)
 	hash := a.Hash
 	if c.isEarlier(a, s.Epoch) {
 		hash = a.Earlier.Hash
@@ -194,7 +194,7 @@ func starting(a *record.Assignment, s Start) {
 // RestartTask returns the flow that restarts a task of this node, and says in its record that it does.
 func (c *Core) RestartTask(k record.SlotKey, epoch uint64, now time.Time) (*Flow, error) {
 	id := api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}
-	a, j := c.index.slot(k), c.index.jobs[k.Job]
+	a, j := c.index.Slot(k), c.index.Jobs[k.Job]
 	refuse := func(format string, args ...any) (*Flow, error) {
 		return nil, api.Errorf(api.NotRunning, format, args...)
 	}
@@ -272,7 +272,7 @@ func (c *Core) report(r Report, now time.Time) {
 		}
 		switch {
 		case r.NoPlatform:
-			if j := c.index.jobs[r.Key.Job]; j != nil {
+			if j := c.index.Jobs[r.Key.Job]; j != nil {
 				c.noteAbsent(j.SpecFor(a).PinnedImage(), now)
 				if j.Lifecycle().Global && a.Replaces == "" { // the job wants no task here, unless an earlier version had one
 					a.State, a.Declined = api.Stopped, true
@@ -291,7 +291,7 @@ func (c *Core) report(r Report, now time.Time) {
 // failed counts a failed attempt. Steady means that the task had run for long, so that earlier
 // failures do not count any more.
 func (c *Core) failed(a *record.Assignment, steady bool, now time.Time) {
-	if j := c.index.jobs[a.Key.Job]; c.cfg.Failed != nil && j != nil && c.hasDriver(j.Spec.Driver) {
+	if j := c.index.Jobs[a.Key.Job]; c.cfg.Failed != nil && j != nil && c.hasDriver(j.Spec.Driver) {
 		c.cfg.Failed(j.Spec.Driver)
 	}
 	if steady {
@@ -317,7 +317,7 @@ func (c *Core) adopt(ad Adopt, now time.Time) {
 // update changes this node's record of an attempt. If the slot has had another attempt since, or
 // this one has ended, it does nothing: final states are final.
 func (c *Core) update(k record.SlotKey, epoch uint64, now time.Time, change func(*record.Assignment)) {
-	old := c.index.slot(k)
+	old := c.index.Slot(k)
 	if old == nil || old.Owner() != c.cfg.ID || old.Epoch() != epoch || old.State.Final() {
 		return
 	}
@@ -353,7 +353,7 @@ func (c *Core) portsHere(spec *api.Job) []api.Port {
 // publishedOn returns the address to which a container's ports are bound if they have none in the
 // specification; "" is all addresses. The node may have been started with another address since.
 func (c *Core) publishedOn(a *record.Assignment, held []api.Port) string {
-	j := c.index.jobs[a.Key.Job]
+	j := c.index.Jobs[a.Key.Job]
 	if j == nil {
 		return ""
 	}

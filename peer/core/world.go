@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -36,7 +37,7 @@ type World struct {
 	engine    string                       // the id of its container engine
 	loss      *Loss                        // of its table, or nil
 	clones    []members.Member             // see Core.SetClones
-	index     *index                       // nil in tests of the plan
+	index     *index.Index                 // nil in tests of the plan
 	surpluses map[*record.Job]map[int]bool // what surplus has returned
 	owners    map[int]api.NodeID           // the nodes of the slots of global jobs; nil until indexes is called
 	order     []int                        // the keys of owners, sorted
@@ -57,7 +58,7 @@ func (c *Core) world(now time.Time) *World {
 
 // keep returns w as it can be handed out.
 func (c *Core) keep(w *World) *World {
-	clear(c.index.owned)
+	clear(c.index.Owned)
 	now := *c.index
 	c.read(w, &now)
 	w.orders, w.surpluses = nil, nil // what the plan has worked out
@@ -65,9 +66,9 @@ func (c *Core) keep(w *World) *World {
 }
 
 // read makes w show what x and the memory of c have.
-func (c *Core) read(w *World, x *index) {
-	w.index, w.Slots, w.Homes, w.Volumes, w.Secrets, w.Job, w.Guests = x, x.slot, x.home, x.copiesOf, x.secret, x.job, x.guestsOf
-	w.Changed, w.Memory, w.Auctions, w.bug = x.changedAt, c.memory, c.auctions, c.meddling.Bug
+func (c *Core) read(w *World, x *index.Index) {
+	w.index, w.Slots, w.Homes, w.Volumes, w.Secrets, w.Job, w.Guests = x, x.Slot, x.Pin, x.VolumesNamed, x.Secret, x.Job, x.SidecarsOf
+	w.Changed, w.Memory, w.Auctions, w.bug = x.ChangedAt, c.memory, c.auctions, c.meddling.Bug
 }
 
 // Node returns what is known of a node. It is never nil.
@@ -77,8 +78,8 @@ func (w *World) Node(id api.NodeID) *Node {
 	}
 	n := w.Unseen
 	n.ID = id
-	if w.index != nil && w.index.members[id] != nil {
-		n.Left = w.index.members[id].Removed
+	if w.index != nil && w.index.Members[id] != nil {
+		n.Left = w.index.Members[id].Removed
 	}
 	return &n
 }
@@ -88,8 +89,8 @@ func (w *World) NameOf(id api.NodeID) string {
 	if n := w.Nodes[id]; n != nil && n.Name != "" {
 		return n.Name
 	}
-	if w.index != nil && w.index.members[id] != nil {
-		return cmp.Or(w.index.members[id].Name, id.Short())
+	if w.index != nil && w.index.Members[id] != nil {
+		return cmp.Or(w.index.Members[id].Name, id.Short())
 	}
 	return id.Short()
 }

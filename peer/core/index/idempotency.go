@@ -1,4 +1,4 @@
-package core
+package index
 
 import (
 	"slices"
@@ -7,13 +7,13 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// done reports whether a request was carried out before. It returns an error if its key was used
+// WasDone reports whether a request was carried out before. It returns an error if its key was used
 // for another request, whatever the job.
-func (x *index) done(name string, k record.UsedKey) (bool, error) {
-	if x.jobs[name].HasKey(k) {
+func (x *Index) WasDone(name string, k record.UsedKey) (bool, error) {
+	if x.Jobs[name].HasKey(k) {
 		return true, nil
 	}
-	for _, j := range x.jobs {
+	for _, j := range x.Jobs {
 		if slices.ContainsFunc(j.Keys, func(u record.UsedKey) bool { return u.Key == k.Key }) {
 			return false, api.Errorf(api.KeyReused, "the idempotency key was used for another request, which changed job %s", j.Spec.Name).
 				WithHint("use a new key for every request; the same only to repeat one")

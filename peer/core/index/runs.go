@@ -1,0 +1,68 @@
+package index
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// runsLate is how long after the write of a job a node waits for the record of its earlier runs. It allows for clocks that differ.
+const runsLate = 2 * record.ClockLimit
+
+// applyRuns takes in the record of the earlier runs of a job.
+func (x *Index) applyRuns(rec gossip.Record) (news bool, err error) {
+	r := &record.Runs{Job: strings.TrimPrefix(rec.Key, record.RunsPrefix), Stamp: rec.Stamp, Removed: rec.Removed}
+	if old := x.Runs[r.Job]; old != nil && old.Stamp.Compare(r.Stamp) >= 0 {
+		return false, nil
+	}
+	if err := wire.Unmarshal(rec.Value, r); err != nil {
+		return false, fmt.Errorf("decode %s: %w", rec.Key, err)
+	}
+	for i := range r.Runs {
+		for n := range r.Runs[i].Tasks {
+			t := &r.Runs[i].Tasks[n]
+			t.Ended.Key, t.Ended.Stamp = record.SlotKey{Job: r.Job, Incarnation: r.Runs[i].Incarnation, Slot: t.Slot}, t.Stamp
+		}
+	}
+	Own(x.Owned, &x.Runs)[r.Job] = r
+	return true, nil
+}
+
+// AwaitsRuns reports whether the record of the earlier runs of a job may still be on its way. It is written together with
+// the job, but an award brings the job alone, and may arrive first.
+func (x *Index) AwaitsRuns(job string, now time.Time) bool {
+	j, r := x.Jobs[job], x.Runs[job]
+	if j == nil || j.Removed || !j.Lifecycle().AtMostOnce && !j.Lifecycle().Scheduled {
+		return false
+	}
+	return (r == nil || int64(r.Stamp.Major) < j.Incarnation()) && now.Sub(j.UpdatedAt).Abs() < runsLate
+}
+
+// IsRun reports whether that life of a job was an earlier run of it, or may still turn out to be one.
+func (x *Index) IsRun(job string, life int64, now time.Time) bool {
+	if x.AwaitsRuns(job, now) {
+		return true
+	}
+	r := x.Runs[job]
+	return r != nil && !r.Removed && (life == int64(r.Stamp.Major) || slices.ContainsFunc(r.Runs, func(run record.EarlierRun) bool { return run.Incarnation == life }))
+}
+
+// ofRun returns how slot k ended in an earlier run, or nil.
+func (x *Index) ofRun(k record.SlotKey) *record.Assignment {
+	r := x.Runs[k.Job]
+	if r == nil || r.Removed {
+		return nil
+	}
+	for i := range r.Runs {
+		tasks := r.Runs[i].Tasks
+		if at := slices.IndexFunc(tasks, func(t record.RunTask) bool { return t.Slot == k.Slot }); at >= 0 && r.Runs[i].Incarnation == k.Incarnation {
+			return &tasks[at].Ended
+		}
+	}
+	return nil
+}

@@ -1,0 +1,55 @@
+package index
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+func (x *Index) applySecret(r gossip.Record) (news bool, err error) {
+	s, err := record.DecodeSecret(r)
+	if err != nil {
+		return false, err
+	}
+	if old := x.Secrets[s.Name]; old != nil && old.Stamp.Compare(s.Stamp) >= 0 {
+		return false, nil
+	}
+	Own(x.Owned, &x.Secrets)[s.Name] = s
+	return true, nil
+}
+
+// Secret returns a secret that is not removed, or nil.
+func (x *Index) Secret(name string) *record.Secret {
+	if s := x.Secrets[name]; s != nil && !s.Removed {
+		return s
+	}
+	return nil
+}
+
+// InUse returns the values of a secret that some job uses.
+func (x *Index) InUse(s *record.Secret) []record.SealedValue {
+	used := map[string]bool{}
+	for _, j := range x.SortedJobs() {
+		for _, f := range j.Spec.Secrets {
+			used[f.Version] = used[f.Version] || f.Secret == s.Name
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(s.Values), func(v record.SealedValue) bool { return !used[v.Version] })
+}
+
+// SecretNames lists the secrets that are not removed.
+func (x *Index) SecretNames() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(x.Secrets)), func(name string) bool { return x.Secrets[name].Removed })
+}
+
+// JobsWithSecret lists the jobs that use a secret, by name.
+func (x *Index) JobsWithSecret(name string) (out []string) {
+	for _, j := range x.SortedJobs() {
+		if j.Spec.UsesSecret(name) {
+			out = append(out, j.Spec.Name)
+		}
+	}
+	return out
+}
