@@ -121,7 +121,7 @@ func (c *Core) standing(w *World, k record.SlotKey, award gossip.Record) bidding
 			}
 		}
 	}
-	for _, h := range c.listing.Held {
+	for _, h := range c.listing.Containers {
 		if h.Key() != k {
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -17,8 +18,8 @@ import (
 const killed = 128 + 9
 
 // own decides about an attempt of this node. Held are the containers of the slot.
-func (l *Local) own(k record.SlotKey, a *record.Assignment, held []Held) []Action {
-	h := containerOf(a, held)
+func (l *Local) own(k record.SlotKey, a *record.Assignment, held []action.Container) []action.Action {
+	h := action.ContainerOf(a, held)
 	switch {
 	case a.State.Final():
 		return l.final(k, a, h)
@@ -38,9 +39,9 @@ func (l *Local) own(k record.SlotKey, a *record.Assignment, held []Held) []Actio
 		out = l.exited(k, a, h)
 	}
 	if a.AwaitsQuorum() {
-		out = []Action{Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts}}
+		out = []action.Action{action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts}}
 	}
-	switch start := slices.ContainsFunc(out, func(action Action) bool { _, ok := action.(Start); return ok }); {
+	switch start := slices.ContainsFunc(out, func(act action.Action) bool { _, ok := act.(action.Start); return ok }); {
 	case start && l.mustWait(k, a, held):
 		return nil
 	case start && !l.mayWrite(k, false):
@@ -50,16 +51,16 @@ func (l *Local) own(k record.SlotKey, a *record.Assignment, held []Held) []Actio
 	case (start || h == nil && a.State != api.Running) && l.MissingDisk != nil && l.MissingDisk(k) != "":
 		return l.awaitDisk(k, a, l.MissingDisk(k))
 	case start && l.Jobs[k.Job].SpecOf(a.Hash) == nil:
-		return []Action{givenBack(k, a, held, "its job has changed, and this node no longer has the specification that it was started with")}
+		return []action.Action{givenBack(k, a, held, "its job has changed, and this node no longer has the specification that it was started with")}
 	}
 	return out
 }
 
 // givenBack ends an attempt that cannot be started here. If an older copy still runs, the attempt counts as
 // failed and not as stopped, so that the copy stays until the next attempt runs.
-func givenBack(k record.SlotKey, a *record.Assignment, held []Held, why string) Report {
-	r := Report{Key: k, Epoch: a.Epoch(), State: api.Stopped, Reason: why}
-	if slices.ContainsFunc(held, func(h Held) bool { return h.State != runtime.Exited }) {
+func givenBack(k record.SlotKey, a *record.Assignment, held []action.Container, why string) action.Report {
+	r := action.Report{Key: k, Epoch: a.Epoch(), State: api.Stopped, Reason: why}
+	if slices.ContainsFunc(held, func(h action.Container) bool { return h.State != runtime.Exited }) {
 		r.State = api.Failed
 	}
 	return r
@@ -67,34 +68,34 @@ func givenBack(k record.SlotKey, a *record.Assignment, held []Held, why string) 
 
 // mustWait reports whether nothing can be started yet: an old copy, which Reconcile stops, has to
 // be gone first, or a copy is about to be adopted.
-func (l *Local) mustWait(k record.SlotKey, a *record.Assignment, held []Held) bool {
+func (l *Local) mustWait(k record.SlotKey, a *record.Assignment, held []action.Container) bool {
 	stopFirst := a.StopFirst || l.Jobs[k.Job].Spec.StopFirst()
-	return l.dataInUse(k) || slices.ContainsFunc(held, func(h Held) bool {
+	return l.dataInUse(k) || slices.ContainsFunc(held, func(h action.Container) bool {
 		return (stopFirst || len(h.Kept) > 0) && h.State != runtime.Exited || l.outranks(&h, a)
 	})
 }
 
 // final decides about an attempt that has ended. It is never started again: a container that still
 // runs is stopped, and an exited one is removed when its logs have been kept long enough.
-func (l *Local) final(k record.SlotKey, a *record.Assignment, h *Held) []Action {
+func (l *Local) final(k record.SlotKey, a *record.Assignment, h *action.Container) []action.Action {
 	switch {
 	case h == nil:
 		return nil
 	case h.State != runtime.Exited:
-		return []Action{Stop{Held: *h, Grace: l.grace(h), Why: reason.New(reason.AttemptEnded, a.State)}}
+		return []action.Action{action.Stop{Container: *h, Grace: l.grace(h), Why: reason.New(reason.AttemptEnded, a.State)}}
 	case l.Jobs[k.Job].Removed, l.logsExpired(h):
-		return []Action{Remove{Held: *h}}
+		return []action.Action{action.Remove{Container: *h}}
 	}
 	return nil
 }
 
 // end stops an attempt whose slot is not wanted, or not on this node. The record says stopped only
 // once no container of the slot is left.
-func (l *Local) end(k record.SlotKey, a *record.Assignment, held []Held) []Action {
-	if h := containerOf(a, held); h != nil && l.finished(k, a, h) {
+func (l *Local) end(k record.SlotKey, a *record.Assignment, held []action.Container) []action.Action {
+	if h := action.ContainerOf(a, held); h != nil && l.finished(k, a, h) {
 		return l.exited(k, a, h)
 	}
-	var out []Action
+	var out []action.Action
 	why := reason.New(reason.NotWanted)
 	switch {
 	case !l.wanted(k):
@@ -105,7 +106,7 @@ func (l *Local) end(k record.SlotKey, a *record.Assignment, held []Held) []Actio
 	}
 	for _, h := range held {
 		if h.State != runtime.Exited {
-			out = append(out, Stop{Held: h, Grace: l.grace(&h), Why: why})
+			out = append(out, action.Stop{Container: h, Grace: l.grace(&h), Why: why})
 		}
 	}
 	switch {
@@ -113,24 +114,24 @@ func (l *Local) end(k record.SlotKey, a *record.Assignment, held []Held) []Actio
 	case l.Unlisted[l.Jobs[k.Job].Spec.Driver]:
 		return nil // the engine may have started it since the last list
 	default:
-		return []Action{Report{Key: k, Epoch: a.Epoch(), State: api.Stopped, Reason: why.String()}}
+		return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: api.Stopped, Reason: why.String()}}
 	}
 	if a.State != api.Stopping {
-		out = append(out, Report{Key: k, Epoch: a.Epoch(), State: api.Stopping, Reason: why.String()})
+		out = append(out, action.Report{Key: k, Epoch: a.Epoch(), State: api.Stopping, Reason: why.String()})
 	}
 	return out
 }
 
 // finished reports whether a batch task was complete before this node told it to end. A task
 // that obeys the order to end may exit with the same code.
-func (l *Local) finished(k record.SlotKey, a *record.Assignment, h *Held) bool {
+func (l *Local) finished(k record.SlotKey, a *record.Assignment, h *action.Container) bool {
 	at, asked := l.StopAsked[h.ID]
 	return l.wanted(k) && l.Jobs[k.Job].Lifecycle().Batch && h.State == runtime.Exited && h.ExitCode == 0 && !h.Interrupted &&
 		!a.StartedAt.IsZero() && h.ID == a.ContainerID && l.sawStart(h) && (!asked || h.FinishedAt.Before(at))
 }
 
 // absent decides about an attempt that has no container.
-func (l *Local) absent(k record.SlotKey, a *record.Assignment) []Action {
+func (l *Local) absent(k record.SlotKey, a *record.Assignment) []action.Action {
 	if l.Jobs[k.Job].Lifecycle().AtMostOnce && a.State != api.Accepted {
 		return l.vanished(k, a)
 	}
@@ -138,12 +139,12 @@ func (l *Local) absent(k record.SlotKey, a *record.Assignment) []Action {
 		return l.after(k, a, -1, a.FinishedAt, "its container is gone")
 	}
 	if l.overdue(k, a) {
-		return []Action{Report{Key: k, Epoch: a.Epoch(), State: api.Failed, Failed: true, Reason: "not running within its start timeout"}}
+		return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: api.Failed, Failed: true, Reason: "not running within its start timeout"}}
 	}
 	if a.State == api.Running {
 		return l.after(k, a, -1, l.Now, "its container is gone")
 	}
-	return []Action{Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts}}
+	return []action.Action{action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts}}
 }
 
 // overdue reports whether the task took too long to start. The time counts from the last change
@@ -153,7 +154,7 @@ func (l *Local) overdue(k record.SlotKey, a *record.Assignment) bool {
 }
 
 // exited decides about an attempt whose container has ended by itself.
-func (l *Local) exited(k record.SlotKey, a *record.Assignment, h *Held) []Action {
+func (l *Local) exited(k record.SlotKey, a *record.Assignment, h *action.Container) []action.Action {
 	why := h.Reason
 	if why == "" {
 		why = fmt.Sprintf("exited with code %d", h.ExitCode)
@@ -165,7 +166,7 @@ func (l *Local) exited(k record.SlotKey, a *record.Assignment, h *Held) []Action
 	at, asked := l.StopAsked[h.ID]
 	if asked && !h.FinishedAt.Before(at) && spec.NetworkOf() != "" && !h.StartedAt.IsZero() && !l.endedUnhealthy(a, h) { // see lostNetwork
 		slot, _ := lendersOf(&spec, k.Slot, l.Jobs, nil)
-		return []Action{Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: reason.New(reason.NewNetwork, slot).String()}}
+		return []action.Action{action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: reason.New(reason.NewNetwork, slot).String()}}
 	}
 	alone := a.State == api.Running && !asked // nobody has ended it
 	crashed := !asked                         // also before the record said that it runs
@@ -177,11 +178,11 @@ func (l *Local) exited(k record.SlotKey, a *record.Assignment, h *Held) []Action
 	} else if l.endedUnhealthy(a, h) {
 		code, alone, crashed, why = -1, false, false, reason.New(reason.Unhealthy, a.HealthReport).String()
 	} else if h.Interrupted && (record.LifecycleOf(&spec).Batch || spec.Restart.Policy != "always") {
-		return []Action{l.interrupted(k, a, h)}
+		return []action.Action{l.interrupted(k, a, h)}
 	}
 	out := l.after(k, a, code, h.FinishedAt, why)
 	for i := range out {
-		if r, ok := out[i].(Report); ok {
+		if r, ok := out[i].(action.Report); ok {
 			r.Container = &h.Container
 			if alone {
 				l.rest(a, &r)
@@ -197,14 +198,14 @@ func (l *Local) exited(k record.SlotKey, a *record.Assignment, h *Held) []Action
 
 // rest completes the report that a program has ended by itself: it says if the task is not to start again, since
 // its restart policy says so.
-func (l *Local) rest(a *record.Assignment, r *Report) {
+func (l *Local) rest(a *record.Assignment, r *action.Report) {
 	spec := &l.Jobs[a.Key.Job].Spec
 	r.Over = !record.LifecycleOf(spec).Batch && (r.State == api.Stopped || r.State == api.Failed && spec.Restart.Policy == "no")
 }
 
 // restAfterUpdate completes the report of a crash: the task is not to start again if an update has failed, and
 // now the earlier form fails too. The update may have changed data so that neither works, and only a person can tell.
-func (l *Local) restAfterUpdate(a *record.Assignment, r *Report) {
+func (l *Local) restAfterUpdate(a *record.Assignment, r *action.Report) {
 	j := l.Jobs[a.Key.Job]
 	if !r.Over && r.State == api.Failed && !j.Lifecycle().Batch && j.Rollback != nil && a.Replaces != "" {
 		r.Over = true
@@ -214,23 +215,23 @@ func (l *Local) restAfterUpdate(a *record.Assignment, r *Report) {
 
 // interrupted decides about a task that ended because its machine or engine restarted. Its
 // exit code does not say whether its work is done, and such an end does not count as a failure.
-func (l *Local) interrupted(k record.SlotKey, a *record.Assignment, h *Held) Action {
+func (l *Local) interrupted(k record.SlotKey, a *record.Assignment, h *action.Container) action.Action {
 	const reason = "interrupted when its machine restarted"
 	if v := runtime.AfterInterruption(l.Jobs[k.Job].Spec); v.State != api.Running {
-		return Report{Key: k, Epoch: a.Epoch(), State: v.State, Reason: reason + "; it may not have finished its work", Container: &h.Container}
+		return action.Report{Key: k, Epoch: a.Epoch(), State: v.State, Reason: reason + "; it may not have finished its work", Container: &h.Container}
 	}
-	return Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: reason}
+	return action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: reason}
 }
 
 // after applies the restart policy to a task that ended at the given time. If the task is to be
 // started again after a pause, the record says so during the pause.
-func (l *Local) after(k record.SlotKey, a *record.Assignment, exitCode int, ended time.Time, reason string) []Action {
+func (l *Local) after(k record.SlotKey, a *record.Assignment, exitCode int, ended time.Time, reason string) []action.Action {
 	restarts := a.Restarts
 	if a.SteadyAt(ended) {
 		restarts = 0
 	}
 	v := runtime.AfterExit(l.Jobs[k.Job].Spec, exitCode, restarts)
-	r := Report{Key: k, Epoch: a.Epoch(), State: v.State, Reason: reason}
+	r := action.Report{Key: k, Epoch: a.Epoch(), State: v.State, Reason: reason}
 	wait := ended.Add(v.Delay).Sub(l.Now)
 	if wait > 2*v.Delay {
 		wait = 0 // the clock was set back, and may take hours to reach that time again
@@ -243,20 +244,20 @@ func (l *Local) after(k record.SlotKey, a *record.Assignment, exitCode int, ende
 			return nil // the record says so already
 		}
 	case v.State == api.Running:
-		return []Action{Start{Key: k, Epoch: a.Epoch(), Restarts: restarts + 1, Why: reason}}
+		return []action.Action{action.Start{Key: k, Epoch: a.Epoch(), Restarts: restarts + 1, Why: reason}}
 	case v.State == api.Failed:
 		r.Failed = true
 	}
-	return []Action{r}
+	return []action.Action{r}
 }
 
 // running decides about an attempt whose container has not ended. A paused container serves its
 // slot, since a user paused it on purpose. One that is not healthy any more is stopped once the record says so.
-func (l *Local) running(k record.SlotKey, a *record.Assignment, h *Held) []Action {
+func (l *Local) running(k record.SlotKey, a *record.Assignment, h *action.Container) []action.Action {
 	if h.State == runtime.Created {
-		return []Action{Stop{Held: *h, Why: reason.New(reason.HalfStarted)}}
+		return []action.Action{action.Stop{Container: *h, Why: reason.New(reason.HalfStarted)}}
 	}
-	r := Report{Key: k, Epoch: a.Epoch(), State: api.Running, Container: &h.Container}
+	r := action.Report{Key: k, Epoch: a.Epoch(), State: api.Running, Container: &h.Container}
 	if h.Reason == runtime.Paused {
 		r.Reason = h.Reason
 	}
@@ -264,18 +265,18 @@ func (l *Local) running(k record.SlotKey, a *record.Assignment, h *Held) []Actio
 	lost := l.lostNetwork(k, a, h)
 	switch {
 	case r.Proven, a.State != api.Running, a.ContainerID != h.ID, a.PID != h.PID, (a.Reason == runtime.Paused) != (r.Reason != ""), a.HealthChanged(&h.Container), a.Listens != a.ListensOn(&h.Container), a.AnonymousVolumes != a.AnonymousVolumesOf(&h.Container):
-		return []Action{r}
+		return []action.Action{r}
 	case lost != nil:
-		return []Action{Stop{Held: *h, Grace: l.grace(h), Why: lost}}
+		return []action.Action{action.Stop{Container: *h, Grace: l.grace(h), Why: lost}}
 	case h.Health == runtime.Unhealthy && a.TurnedUnhealthy() && h.Reason != runtime.Paused && !l.staysEnded(k):
-		return []Action{Stop{Held: *h, Grace: l.grace(h), Why: reason.New(reason.Unhealthy, a.HealthReport)}}
+		return []action.Action{action.Stop{Container: *h, Grace: l.grace(h), Why: reason.New(reason.Unhealthy, a.HealthReport)}}
 	}
 	if why := l.whyNotInTime(a, h); why != nil {
 		r.State, r.Failed, r.Reason = api.Failed, true, why.String()
-		return []Action{r}
+		return []action.Action{r}
 	}
 	if l.proves(a, h, 0) { // unless it has ended since the last list
-		return []Action{Relist{k}}
+		return []action.Action{action.Relist{Key: k}}
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -18,7 +19,7 @@ const maxAuctions = 16
 // BeginAuction begins the auction a and returns its lot. It returns false if the job is changing at
 // the moment or too many auctions are under way; the next plan asks for the auction again.
 // Otherwise the caller has to end the auction with EndAuction.
-func (c *Core) BeginAuction(a Auction, now time.Time) (bidding.Lot, bool) {
+func (c *Core) BeginAuction(a action.Auction, now time.Time) (bidding.Lot, bool) {
 	j := c.index.Jobs[a.Job]
 	job, ok := c.cfg.Around.Get(record.JobKey(a.Job))
 	if len(c.auctions) >= maxAuctions || j == nil || !ok || j.Stamp.Compare(job.Stamp) != 0 {
@@ -41,9 +42,9 @@ func (c *Core) BeginAuction(a Auction, now time.Time) (bidding.Lot, bool) {
 
 // emptyLot returns the lot for an auction of slots of j, without the slots: it says which nodes to
 // ask, and what to ask them. The table need not have j.
-func (c *Core) emptyLot(w *World, j *record.Job, a Auction) bidding.Lot {
+func (c *Core) emptyLot(w *World, j *record.Job, a action.Auction) bidding.Lot {
 	call := bidding.Call{
-		Wire: wire.MaxVersion, Auction: c.cfg.NewID(), Job: j.Spec, Life: a.Life, TemplateHash: j.Hash, Slots: a.Slots,
+		Wire: wire.MaxVersion, Auction: c.cfg.NewID(), Job: j.Spec, Life: a.Incarnation, TemplateHash: j.Hash, Slots: a.Slots,
 		Siblings: map[api.NodeID]int{}, Zones: map[string]int{},
 	}
 	call.Job.Ports = j.Spec.HostPorts() // the others take nothing of a node
@@ -111,11 +112,11 @@ func (c *Core) lotSlot(w *World, j *record.Job, i int, holders []api.NodeID, rea
 
 // EndAuction notes how an auction ended. ID is that of the lot. It returns the flow that asks owners to release slots, or nil
 // if there are no such slots.
-func (c *Core) EndAuction(a Auction, id string, result bidding.Result, now time.Time) *Flow {
+func (c *Core) EndAuction(a action.Auction, id string, result bidding.Result, now time.Time) *Flow {
 	releases := c.releases(a, result)
 	delete(index.Own(c.index.Owned, &c.auctions), a.Job)
 	j := c.index.Jobs[a.Job]
-	slot := func(i int) record.SlotKey { return record.SlotKey{Job: a.Job, Incarnation: a.Life, Slot: i} }
+	slot := func(i int) record.SlotKey { return record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: i} }
 	silent := map[int]bool{}
 	for _, u := range result.Unanswered {
 		m := c.memoryOf(slot(u.Slot))
@@ -277,7 +278,7 @@ func (c *Core) dryLot(j *record.Job, slot int, reason string, now time.Time, may
 	}
 	w.Nodes, w.Guests, w.Homes, w.Volumes = nodes, nil, nil, nil
 	w.Slots = func(record.SlotKey) *record.Assignment { return nil } // no node has them yet
-	lot = c.emptyLot(w, j, Auction{Job: j.Spec.Name, Life: j.Incarnation(), Slots: []int{slot}, Reason: reason})
+	lot = c.emptyLot(w, j, action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: []int{slot}, Reason: reason})
 	lot.Dry = true
 	lot.Slots = []bidding.LotSlot{{Slot: slot, Epoch: bidding.MaxEpoch, Reason: lot.Reason}}
 	return lot, true

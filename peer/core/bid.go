@@ -76,7 +76,7 @@ func (c *Core) bidder(w *World, j api.Job, life int64, hash string, slots []int)
 			b.Taken[i] = a.Epoch()
 		}
 	}
-	for _, h := range c.listing.Held {
+	for _, h := range c.listing.Containers {
 		if l := h.Labels; l.Job == j.Name && l.Life == life && asked[l.Slot] && h.State != runtime.Exited {
 			b.OldCopies[l.Slot] = l.Epoch
 		}
@@ -89,7 +89,7 @@ func (c *Core) bidder(w *World, j api.Job, life int64, hash string, slots []int)
 
 // usingGPUs counts the tasks of this node that use its GPUs.
 func (c *Core) usingGPUs() (count int) {
-	for _, h := range c.listing.Held {
+	for _, h := range c.listing.Containers {
 		if j := c.index.Jobs[h.Labels.Job]; j != nil && !j.Spec.GPUs.IsZero() && h.State != runtime.Exited {
 			count++
 		}

@@ -1,16 +1,14 @@
 package core
 
 import (
-	"cmp"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -27,16 +25,6 @@ const (
 	carryPause    = 5 * time.Second // after the first failure; it doubles with each further one
 	carryPauseMax = time.Minute
 )
-
-// Carry brings the volumes of tasks to another node, and has the tasks follow.
-type Carry struct {
-	record.VolumeGroup
-	To api.NodeID // "" is any node that takes the tasks
-}
-
-func (a Carry) String() string {
-	return fmt.Sprintf("carry %s to %s", strings.Join(a.Volumes, ", "), cmp.Or(a.To.Short(), "any node"))
-}
 
 // carriage is what a node remembers of a load that it is to carry. All volumes of the load share it.
 type carriage struct {
@@ -133,7 +121,7 @@ func (w *World) isMade(name string) bool {
 }
 
 // carry says which volumes of this node have to go elsewhere, and calls off what is not wanted any more.
-func (m *Manager) carry(w *World) (out []Action) {
+func (m *Manager) carry(w *World) (out []action.Action) {
 	wanted := map[string]bool{}
 	for _, a := range m.toCarry(w) {
 		if slices.ContainsFunc(a.Volumes, func(name string) bool { return wanted[name] }) {
@@ -169,7 +157,7 @@ func (m *Manager) carry(w *World) (out []Action) {
 	return out
 }
 
-func (t *carriage) same(a Carry) bool {
+func (t *carriage) same(a action.Migrate) bool {
 	return t.to == a.To && slices.Equal(t.Slots, a.Slots) && slices.Equal(t.Volumes, a.Volumes)
 }
 
@@ -186,7 +174,7 @@ func (m *Manager) underWay(volumes []string) (some bool) {
 }
 
 // toCarry lists the loads that have to leave this node: first those that a user moves.
-func (m *Manager) toCarry(w *World) (out []Carry) {
+func (m *Manager) toCarry(w *World) (out []action.Migrate) {
 	if m.engine == "" {
 		return nil
 	}
@@ -197,7 +185,7 @@ func (m *Manager) toCarry(w *World) (out []Carry) {
 		}
 		for _, k := range m.index.SlotsMounting(name) {
 			if l := w.loadOf(k); len(l.Volumes) > 0 {
-				out = append(out, Carry{l, used.MigrateTo})
+				out = append(out, action.Migrate{VolumeGroup: l, To: used.MigrateTo})
 				break
 			}
 		}
@@ -212,7 +200,7 @@ func (m *Manager) toCarry(w *World) (out []Carry) {
 			continue
 		}
 		if l := w.loadOf(k); len(l.Volumes) > 0 {
-			out = append(out, Carry{l, ""})
+			out = append(out, action.Migrate{VolumeGroup: l, To: ""})
 		}
 	}
 	return out
@@ -312,7 +300,7 @@ func (w *World) whyNotSent(j *record.Job, a *record.Assignment) *reason.Reason {
 
 // takerLot returns the lot of an auction that awards nothing, and asks which node would take all slots of a load. Why says
 // why there is none to ask.
-func (m *Manager) takerLot(a Carry, now time.Time) (lot bidding.Lot, why *reason.Reason) {
+func (m *Manager) takerLot(a action.Migrate, now time.Time) (lot bidding.Lot, why *reason.Reason) {
 	j, slot := m.index.CombinedJob(a.Slots)
 	lot, some := m.host.DryLot(j, slot, "to move it with its data", now, func(n *Node) bool {
 		return (a.To == "" || a.To == n.ID) && n.carries() && n.Engine() != m.engine && !m.carrying[a.Volumes[0]].not[n.ID]

@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -20,7 +21,7 @@ const (
 )
 
 // flowOfCarry returns the flow that carries a load.
-func (m *Manager) flowOfCarry(a Carry) *Flow {
+func (m *Manager) flowOfCarry(a action.Migrate) *Flow {
 	t := m.carrying[a.Volumes[0]]
 	f := m.flow(func(f *volumeFlow) {
 		err := f.bring(a, t)
@@ -56,7 +57,7 @@ func (m *Manager) noteCarry(l record.VolumeGroup, carried, not string, now time.
 const maxCarried = 600
 
 // bring copies volumes to another node, stops the tasks, copies the rest, and gives the volumes to the other node.
-func (f *volumeFlow) bring(a Carry, t *carriage) error {
+func (f *volumeFlow) bring(a action.Migrate, t *carriage) error {
 	m := f.m
 	if err := m.loadStays(a.VolumeGroup, f.now); err != nil {
 		return err
@@ -90,7 +91,7 @@ func (f *volumeFlow) bring(a Carry, t *carriage) error {
 		t.not[to] = true
 		return reason.New(reason.TargetHasVolume, name, e.There[0]).Err()
 	}
-	if _, err := f.taker(Carry{a.VolumeGroup, to}); err != nil { // much may have changed since
+	if _, err := f.taker(action.Migrate{VolumeGroup: a.VolumeGroup, To: to}); err != nil { // much may have changed since
 		return err
 	}
 	return f.handOver(a, t, to, func() error {
@@ -151,7 +152,7 @@ func (m *Manager) loadStays(l record.VolumeGroup, now time.Time) error {
 }
 
 // taker returns a node that has room for a load.
-func (f *volumeFlow) taker(a Carry) (api.NodeID, error) {
+func (f *volumeFlow) taker(a action.Migrate) (api.NodeID, error) {
 	lot, why := f.m.takerLot(a, f.now)
 	if why != nil {
 		return "", why.Err()
@@ -167,7 +168,7 @@ func (f *volumeFlow) taker(a Carry) (api.NodeID, error) {
 }
 
 // handOver stops the tasks of a load, and gives its volumes to another node by calling give while none runs.
-func (f *volumeFlow) handOver(a Carry, t *carriage, to api.NodeID, give func() error) error {
+func (f *volumeFlow) handOver(a action.Migrate, t *carriage, to api.NodeID, give func() error) error {
 	m := f.m
 	if m.carrying[a.Volumes[0]] != t {
 		return errors.New("it is not wanted any more")
@@ -222,7 +223,7 @@ func (f *volumeFlow) stopAll(slots []record.SlotKey) error {
 	if err := f.do(List{}); err != nil {
 		return err
 	}
-	for _, h := range slices.Clone(f.m.host.Listing().Held) {
+	for _, h := range slices.Clone(f.m.host.Listing().Containers) {
 		if h.State == runtime.Exited || !slices.Contains(slots, h.Key()) {
 			continue
 		}
@@ -236,7 +237,7 @@ func (f *volumeFlow) stopAll(slots []record.SlotKey) error {
 
 // give records that another node has the volumes of a load, and that the tasks here have ended. Moved returns the records of
 // one volume, that of the other node last.
-func (f *volumeFlow) give(a Carry, id api.NodeID, moved func(*World, *record.Volume, api.Node) []*record.Volume) error {
+func (f *volumeFlow) give(a action.Migrate, id api.NodeID, moved func(*World, *record.Volume, api.Node) []*record.Volume) error {
 	m, w := f.m, f.m.host.World(f.now)
 	to := api.Node{ID: id, Name: w.NameOf(id)}
 	if n := w.Node(id); (n.Left || !n.Member || n.State == StateLeaving) && !m.bug.MigratesToLeaver() { // it may be gone before it hears of the volumes
@@ -260,7 +261,7 @@ func (f *volumeFlow) give(a Carry, id api.NodeID, moved func(*World, *record.Vol
 	}
 	for _, k := range a.Slots {
 		if s := m.index.Slot(k); s != nil {
-			m.host.Report(Report{Key: k, Epoch: s.Epoch(), State: api.Stopped, Reason: reason.New(reason.HasMoved, to.Name).String()}, f.now)
+			m.host.Report(action.Report{Key: k, Epoch: s.Epoch(), State: api.Stopped, Reason: reason.New(reason.HasMoved, to.Name).String()}, f.now)
 		}
 	}
 	return nil

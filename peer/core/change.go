@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -233,14 +234,14 @@ func RestartJob(name string, o api.WriteOptions) Change {
 }
 
 // inherit returns the change that makes this node the awarder of a job whose tasks run at most once.
-func inherit(a Inherit) Change {
+func inherit(a action.BecomeAwarder) Change {
 	return edited(newChange("inherit", a.Job, api.WriteOptions{}, nil), func(e *Editor, j *record.Job) (bool, error) {
 		after := uint64(1)
 		if j.Awarder != nil {
 			after += j.Awarder.After
 		}
 		j.Awarder = e.taker(after)
-		return j.Incarnation() == a.Life, nil
+		return j.Incarnation() == a.Incarnation, nil
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -212,11 +213,11 @@ func (c *Core) addressToRecord(old string) string {
 }
 
 // MustStop lists the containers that run although this agent is a clone, or is on other hardware and may be one.
-func (c *Core) MustStop() (out []Held) {
+func (c *Core) MustStop() (out []action.Container) {
 	if s := c.stands; s.is != members.Clone && (s.is != members.Checking || !s.Foreign) {
 		return nil
 	}
-	for _, h := range c.listing.Held {
+	for _, h := range c.listing.Containers {
 		if h.State != runtime.Exited {
 			out = append(out, h)
 		}

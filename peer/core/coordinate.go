@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -35,7 +36,7 @@ func (c *Core) takingOver(j *record.Job) bool {
 
 // askHigher asks the nodes that rank higher, the highest first, whether they take care of slots. If none does, this
 // node takes over.
-func (f *nodeFlow) askHigher(a Ask) {
+func (f *nodeFlow) askHigher(a action.AskHigher) {
 	c, until, cared := f.core, f.now.Add(askTime), false
 	slots := slices.DeleteFunc(slices.Clone(a.Slots), func(i int) bool { return c.vacancyOf(a, i) == nil })
 	for _, i := range slots {
@@ -44,7 +45,7 @@ func (f *nodeFlow) askHigher(a Ask) {
 	}
 	for _, id := range a.Higher {
 		if left := until.Sub(f.now); !cared && left > 0 {
-			e := &AskCare{Node: id, Job: a.Job, Life: a.Life, Within: left}
+			e := &AskCare{Node: id, Job: a.Job, Life: a.Incarnation, Within: left}
 			cared = f.do(e) == nil && e.Cares
 		}
 	}
@@ -60,8 +61,8 @@ func (f *nodeFlow) askHigher(a Ask) {
 }
 
 // vacancyOf returns what is remembered of a slot that this node asks about, to be changed, or nil if it is served.
-func (c *Core) vacancyOf(a Ask, slot int) *Vacancy {
-	k := record.SlotKey{Job: a.Job, Incarnation: a.Life, Slot: slot}
+func (c *Core) vacancyOf(a action.AskHigher, slot int) *Vacancy {
+	k := record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: slot}
 	if m := c.memory[k]; m == nil || m.Vacancy == nil {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -25,11 +26,6 @@ const (
 	firstPause  = 10 * time.Second // between two looks at a copy that is not whole yet
 	copyLate    = time.Minute      // a copy may miss a turn, and that much more, before users are told
 )
-
-// Copy brings the copies of a load up to date, and sees to it that there are as many as its jobs want.
-type Copy struct{ record.VolumeGroup }
-
-func (a Copy) String() string { return "copy " + strings.Join(a.Volumes, ", ") }
 
 // wish is what the jobs of a load want of its copies.
 type wish struct {
@@ -71,7 +67,7 @@ func (m *Manager) wishOf(l record.VolumeGroup) (all wish) {
 }
 
 // lookAfterCopies says what this node has to do about copies, now and then.
-func (m *Manager) lookAfterCopies(w *World) []Action {
+func (m *Manager) lookAfterCopies(w *World) []action.Action {
 	if m.engine == "" || w.Now.Before(m.copiesAt) {
 		return nil
 	}
@@ -80,7 +76,7 @@ func (m *Manager) lookAfterCopies(w *World) []Action {
 }
 
 // keepCopies lists the loads of this node whose copies are due, or are not as many as wanted.
-func (m *Manager) keepCopies(w *World) (out []Action) {
+func (m *Manager) keepCopies(w *World) (out []action.Action) {
 	kept := map[string]bool{}
 	for _, name := range m.index.Replicated() {
 		used, slots := record.PrimaryOf(m.index.Volumes[name]), m.index.SlotsMounting(name)
@@ -101,7 +97,7 @@ func (m *Manager) keepCopies(w *World) (out []Action) {
 		}
 		if next := m.wishOf(l); next != t.wish || !w.Now.Before(t.due) {
 			t.VolumeGroup, t.wish = l, next
-			out = append(out, Copy{l})
+			out = append(out, action.Replicate{VolumeGroup: l})
 		}
 	}
 	maps.DeleteFunc(m.upkeeps, func(name string, t *upkeep) bool { return !kept[name] && t.flow == nil })

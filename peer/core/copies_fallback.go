@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -29,7 +30,7 @@ type source struct {
 
 // fallBack has the tasks of a load go on with a copy, since this node is no source for that reason. Unless among is empty, only the
 // copies of these nodes count. Lost are the volumes that this node cannot send. A drain waits for a person.
-func (f *volumeFlow) fallBack(a Carry, t *carriage, why *reason.Reason, among []api.NodeID, lost []string) error {
+func (f *volumeFlow) fallBack(a action.Migrate, t *carriage, why *reason.Reason, among []api.NodeID, lost []string) error {
 	m := f.m
 	copies := m.host.World(f.now).CopiesOf(m.index.LeadingSlot(a.VolumeGroup))
 	if a.To == "" || copies == nil {
@@ -76,7 +77,7 @@ func (f *volumeFlow) fallBack(a Carry, t *carriage, why *reason.Reason, among []
 }
 
 // findSource returns the best of the copies that have the lost volumes. It is a damaged one only if the person has been told so.
-func (f *volumeFlow) findSource(a Carry, copies *Copies, lost []string) (source, error) {
+func (f *volumeFlow) findSource(a action.Migrate, copies *Copies, lost []string) (source, error) {
 	m, k := f.m, f.m.index.LeadingSlot(a.VolumeGroup)
 	find := &FindCopies{Volumes: a.Volumes, At: copies.Nodes}
 	if err := f.do(find); err != nil {

@@ -9,12 +9,13 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // flowOfCopy returns the flow that sees to the copies of a load.
-func (m *Manager) flowOfCopy(a Copy) *Flow {
+func (m *Manager) flowOfCopy(a action.Replicate) *Flow {
 	t := m.upkeeps[a.Volumes[0]]
 	f := m.flow(func(f *volumeFlow) {
 		t.due, t.stopped = f.now.Add(t.every), false

@@ -4,19 +4,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// When the home of a load is away, the nodes with copies note in the table which moment these show. So every node can tell a
-// user what `orch move` would start the tasks with.
-
-// Date notes which moment the copies of a load on this node show.
-type Date struct{ record.VolumeGroup }
-
-func (a Date) String() string { return "date the copies of " + strings.Join(a.Volumes, ", ") }
-
 // dateCopies lists the loads whose home is away, and whose copies on this node have not been dated since.
-func (m *Manager) dateCopies(w *World) (out []Action) {
+func (m *Manager) dateCopies(w *World) (out []action.Action) {
 	for _, name := range m.index.Replicated() {
 		used, slots := record.PrimaryOf(m.index.Volumes[name]), m.index.SlotsMounting(name)
 		if len(slots) == 0 || !m.index.HasReplica(name, m.engine) || !w.homeless(name) && (used == nil || w.anyOn(used)) {
@@ -25,13 +18,13 @@ func (m *Manager) dateCopies(w *World) (out []Action) {
 		}
 		if l := w.loadOf(slots[0]); m.index.HasReplicas(l, m.engine) && l.Volumes[0] == name && !m.dated[name] {
 			m.dated[name] = true
-			out = append(out, Date{l})
+			out = append(out, action.RecordSnapshotTime{VolumeGroup: l})
 		}
 	}
 	return out
 }
 
-func (f *volumeFlow) date(a Date) {
+func (f *volumeFlow) date(a action.RecordSnapshotTime) {
 	m, e := f.m, &FindMoment{Volumes: a.Volumes}
 	if err := f.do(e); err != nil {
 		m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).Debug("it is not known which moment the copies here show")

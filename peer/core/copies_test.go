@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -76,7 +77,7 @@ func newCopying(t *testing.T, copies int, reads string, change func(*api.Job)) *
 	v.slot = v.Job("db").Slot(0)
 	v.award(1)
 	v.make(t, 1)
-	c.Report(core.Report{Key: v.slot, Epoch: 1, State: api.Running, Container: &runtime.Container{ID: "x", State: runtime.Running, StartedAt: c.now}}, c.now)
+	c.Report(action.Report{Key: v.slot, Epoch: 1, State: api.Running, Container: &runtime.Container{ID: "x", State: runtime.Running, StartedAt: c.now}}, c.now)
 	c.take(c.Outbox()...)
 	return c
 }
@@ -90,7 +91,7 @@ func (c *copying) pass(d time.Duration) {
 	for end := c.now.Add(d); c.now.Before(end); {
 		c.now = c.now.Add(5 * time.Second)
 		for _, a := range turn(c.Core, c.now) {
-			if _, ok := a.(core.Copy); ok {
+			if _, ok := a.(action.Replicate); ok {
 				c.carryOut(c.Flow(a))
 			}
 		}
@@ -235,7 +236,7 @@ func TestReportsLeaveCopiesAlone(t *testing.T) {
 	r.Value, r.Stamp.Minor, r.Stamp.Writer = []byte(`{"node":"`+string(nodeID("n1"))+`","name":"n1","chosen":-1,"unused":true,"made":7,"copy":true}`), 99, "other"
 	c.take(r)
 	for _, state := range []api.TaskState{api.Running, api.Stopped} {
-		c.Report(core.Report{Key: c.Job("db").Slot(0), Epoch: 1, State: state, Reason: "late"}, c.now)
+		c.Report(action.Report{Key: c.Job("db").Slot(0), Epoch: 1, State: state, Reason: "late"}, c.now)
 		c.take(c.Outbox()...)
 		if now, _ := c.table.Get(key); now.Stamp != r.Stamp {
 			t.Errorf("after a report that the task is %s, the copy is %s", state, now.Value)

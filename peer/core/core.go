@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
@@ -137,7 +138,7 @@ type Core struct {
 
 	// This node's machine and tasks.
 	slots     map[record.SlotKey]*slotState
-	listing   Listing
+	listing   action.Listing
 	stopAsked map[string]time.Time  // by container: when this boot first told it to end
 	committed *committed            // the resources that tasks have; nil if they have to be counted again
 	faults    map[string]string     // by driver: why it cannot be used, or ""
@@ -295,7 +296,7 @@ func (c *Core) Member(id api.NodeID) *record.Member { return c.index.Members[id]
 type Meddling struct {
 	World    func(*World)
 	Local    func(*Local)
-	Actions  func([]Action, *Local) []Action
+	Actions  func([]action.Action, *Local) []action.Action
 	Bidder   func(*bidding.Bidder)
 	Standing func(*bidding.SlotView)
 

@@ -6,21 +6,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// When tasks have gone on with a copy of their volumes, the volumes of the earlier home become a copy where they lie. That takes a
-// moment and loses nothing. Before the new home changes that copy, whatever only the copy has is set aside, see volume_aside.go. If no job
-// asks for copies, the volumes stay as they are.
-
-// Demote makes copies of volumes whose home this node was.
-type Demote struct{ Volumes []string }
-
-func (a Demote) String() string { return "make copies of " + strings.Join(a.Volumes, ", ") }
-
 // demote lists the volumes that tasks have left for a copy, together those of one load.
-func (m *Manager) demote(w *World) (out []Action) {
+func (m *Manager) demote(w *World) (out []action.Action) {
 	var due []string
 	for k, v := range m.index.Records {
 		if k.Engine == m.engine && m.awaitsDemotion(k.Name) && w.firstWith(v) == m.self && !w.Now.Before(m.demoteAt[k.Name]) {
@@ -35,7 +27,7 @@ func (m *Manager) demote(w *World) (out []Action) {
 		}
 		names := slices.DeleteFunc(slices.Clone(l.Volumes), func(name string) bool { return !slices.Contains(due, name) })
 		if names[0] == name && !slices.ContainsFunc(names, m.usesVolume) && m.missingDiskOf(l) == "" {
-			out = append(out, Demote{names})
+			out = append(out, action.Demote{Volumes: names})
 		}
 	}
 	return out
@@ -49,14 +41,14 @@ func (m *Manager) awaitsDemotion(name string) bool {
 
 // usesVolume reports whether a container of this node may still write to a volume.
 func (m *Manager) usesVolume(name string) bool {
-	return slices.ContainsFunc(m.host.Listing().Held, func(h Held) bool {
+	return slices.ContainsFunc(m.host.Listing().Containers, func(h action.Container) bool {
 		j := m.index.Jobs[h.Labels.Job]
 		return h.State != runtime.Exited && (j == nil || slices.Contains(j.Spec.BindingVolumes(h.Labels.Slot), name))
 	})
 }
 
 // flowOfDemote returns the flow that makes copies of volumes.
-func (m *Manager) flowOfDemote(a Demote) *Flow {
+func (m *Manager) flowOfDemote(a action.Demote) *Flow {
 	return m.flow(func(f *volumeFlow) {
 		wait := func(pause time.Duration) {
 			for _, name := range a.Volumes {
@@ -71,7 +63,7 @@ func (m *Manager) flowOfDemote(a Demote) *Flow {
 	})
 }
 
-func (f *volumeFlow) demote(a Demote) error {
+func (f *volumeFlow) demote(a action.Demote) error {
 	m, w := f.m, f.m.host.World(f.now)
 	if slices.ContainsFunc(a.Volumes, func(name string) bool { return !m.awaitsDemotion(name) }) {
 		return errors.New("somebody has moved it meanwhile")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -29,21 +30,12 @@ type discard struct {
 	retryAt time.Time // zero if the engine does not have it any more
 }
 
-// Discard deletes a removed volume with its data, if the engine still has it.
-type Discard struct {
-	Volume     record.VolumeKey
-	Made       int64 // as in Volume: the engine may have another volume of that name by now
-	Unfinished bool  // as in Volume
+func effectOfDiscard(a action.Discard) DeleteVolume {
+	return DeleteVolume{a.Volume.Name, a.Incarnation, a.Unfinished}
 }
 
-func discardOf(v *record.Volume) Discard { return Discard{v.Key, v.Incarnation, v.Unfinished} }
-
-func (a Discard) effect() DeleteVolume { return DeleteVolume{a.Volume.Name, a.Made, a.Unfinished} }
-
-func (a Discard) String() string { return "delete volume " + a.Volume.Name }
-
 // discard lists the removed volumes that the engine may still have.
-func (m *Manager) discard(now time.Time) (out []Action) {
+func (m *Manager) discard(now time.Time) (out []action.Action) {
 	var late []*record.Volume
 	for k, v := range m.index.Records {
 		d := m.discards[k]
@@ -55,7 +47,7 @@ func (m *Manager) discard(now time.Time) (out []Action) {
 		case !v.Removed, deleted, d != nil && d.made == v.Incarnation && now.Before(d.retryAt), m.index.MissedBy(v) != nil:
 		default:
 			m.discards[k] = &discard{v.Incarnation, now.Add(discardPause)}
-			out = append(out, discardOf(v))
+			out = append(out, action.DiscardOf(v))
 		}
 	}
 	maps.DeleteFunc(m.discards, func(k record.VolumeKey, _ *discard) bool { return m.index.Records[k] == nil })
@@ -63,7 +55,7 @@ func (m *Manager) discard(now time.Time) (out []Action) {
 	for _, v := range late {
 		m.host.Put(m.writer.Deleted(v).Record, now)
 	}
-	slices.SortFunc(out, func(a, b Action) int { return cmp.Compare(a.String(), b.String()) })
+	slices.SortFunc(out, func(a, b action.Action) int { return cmp.Compare(a.String(), b.String()) })
 	return out
 }
 
@@ -89,24 +81,24 @@ func (m *Manager) takeBack(w *World) {
 
 // Undeleted lists the removed volumes that the engine may still have, also those that it refused to
 // delete a moment ago.
-func (m *Manager) Undeleted() (out []Discard) {
+func (m *Manager) Undeleted() (out []action.Discard) {
 	for k, v := range m.index.Records {
 		if !v.Removed || k.Engine != m.engine || v.Incarnation == 0 || m.index.MissedBy(v) != nil {
 			continue
 		}
 		if d := m.discards[k]; d == nil || d.made != v.Incarnation || !d.retryAt.IsZero() {
-			out = append(out, discardOf(v))
+			out = append(out, action.DiscardOf(v))
 		}
 	}
 	return out
 }
 
 // noteDiscarded notes that the engine does not have a removed volume any more.
-func (m *Manager) noteDiscarded(a Discard, now time.Time) {
-	if d := m.discards[a.Volume]; d != nil && d.made == a.Made {
+func (m *Manager) noteDiscarded(a action.Discard, now time.Time) {
+	if d := m.discards[a.Volume]; d != nil && d.made == a.Incarnation {
 		d.retryAt = time.Time{}
 	}
-	if v := m.index.Volume(a.Volume); v != nil && v.Removed && v.Incarnation == a.Made {
+	if v := m.index.Volume(a.Volume); v != nil && v.Removed && v.Incarnation == a.Incarnation {
 		m.host.Put(m.writer.Deleted(v).Record, now)
 	}
 }
@@ -148,8 +140,8 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 }
 
 // discard deletes a removed volume.
-func (f *volumeFlow) discard(a Discard) {
-	if err := f.do(a.effect()); err != nil {
+func (f *volumeFlow) discard(a action.Discard) {
+	if err := f.do(effectOfDiscard(a)); err != nil {
 		f.m.log.WithError(err).WithField("volume", a.Volume.Name).Debug("a removed volume cannot be deleted yet, trying again")
 		return
 	}

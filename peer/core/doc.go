@@ -13,7 +13,7 @@
 //   - [Reconcile] looks at this node's own records and containers, and says what to start, to stop
 //     and to report.
 //
-// Both take a value and return a list of [Action] values. They look at how things are, not at what
+// Both take a value and return a list of [action.Action] values. They look at how things are, not at what
 // happened before. So there is no code for the death of a node, for a drain, an update, or two
 // copies of a task after a partition. In each of these cases a slot is not as wanted, and the same
 // auction puts it right.
@@ -95,7 +95,7 @@
 //     higher epoch, and the replacement stops. Otherwise a machine that loses its link for a moment would
 //     come back with all tasks of the cluster. That never undoes a failover, a move or a complete run.
 //   - If the tasks of a new version fail, the coordinator gives the job the version again that worked
-//     last, see [RollBack]. If a user changes the job at the same moment, the user's change wins.
+//     last, see [action.RollBack]. If a user changes the job at the same moment, the user's change wins.
 //   - A task that is not healthy any more ends like one that has crashed. Its record says why before it
 //     is stopped, since its exit code does not. One that is not healthy yet may be loading its data, and
 //     goes on.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -42,7 +43,7 @@ func (c *Core) DryRun(ch Change, now time.Time) (api.Job, bidding.Lot, error) {
 	if old != nil && !old.Removed {
 		job.ETag = old.ETag
 	}
-	a := Auction{Job: ch.Name, Life: next.Incarnation(), Reason: "dry run"}
+	a := action.Auction{Job: ch.Name, Incarnation: next.Incarnation(), Reason: "dry run"}
 	for _, s := range plan.Slots {
 		if s.Action == "create" || s.Action == "move" {
 			id, _ := api.ParseTaskID(s.Task) // planned made the id

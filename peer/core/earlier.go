@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -58,7 +59,7 @@ func (w *World) showCopy(k record.SlotKey, e *record.Earlier) *api.Copy {
 // good. The record names the copy that serves the slot, and that one is cared for like any task: if it
 // is not healthy any more it is stopped, and if it has ended it is started again. Once a has ended, the record also
 // follows the copy. If two nodes have a copy, it names the first to write.
-func (l *Local) serves(k record.SlotKey, a *record.Assignment, held []Held) []Action {
+func (l *Local) serves(k record.SlotKey, a *record.Assignment, held []action.Container) []action.Action {
 	e := a.Earlier
 	if a.State == api.Complete || a.Good() || !l.wanted(k) || l.Unlisted[l.Jobs[k.Job].Spec.Driver] || e != nil && e.Node != l.Self || e == nil && !a.State.Final() {
 		return nil
@@ -70,16 +71,16 @@ func (l *Local) serves(k record.SlotKey, a *record.Assignment, held []Held) []Ac
 	case h == nil:
 		return l.startEarlier(k, a, held)
 	case a.State.Final() && (e == nil || e.ContainerID != h.ID || h.StartedAt.After(e.StartedAt) || e.HealthyAt.IsZero() && h.Health == runtime.Healthy):
-		return []Action{Serve{Key: k, Epoch: a.Epoch(), Held: h}}
+		return []action.Action{action.Serve{Key: k, Epoch: a.Epoch(), Container: h}}
 	case h.ID == e.ContainerID && !h.StartedAt.After(e.StartedAt) && !e.HealthyAt.IsZero() && h.Health == runtime.Unhealthy && h.Reason != runtime.Paused:
-		return []Action{Stop{Held: *h, Grace: l.grace(h), Why: reason.New(reason.Unhealthy, h.HealthReport)}}
+		return []action.Action{action.Stop{Container: *h, Grace: l.grace(h), Why: reason.New(reason.Unhealthy, h.HealthReport)}}
 	}
 	return nil
 }
 
 // earlierCopy returns the earlier copy on this node that serves a slot, or nil.
-func (l *Local) earlierCopy(k record.SlotKey, a *record.Assignment, held []Held) (serving *Held) {
-	e, own := a.Earlier, containerOf(a, held)
+func (l *Local) earlierCopy(k record.SlotKey, a *record.Assignment, held []action.Container) (serving *action.Container) {
+	e, own := a.Earlier, action.ContainerOf(a, held)
 	for i := range held {
 		h := &held[i]
 		if h == own && a.Owner() == l.Self || h.State != runtime.Running || h.Labels.Epoch >= a.Epoch() || l.whyStop(k, a, h) != nil {
@@ -105,7 +106,7 @@ type Again struct {
 
 // startEarlier decides about an earlier copy that has ended. It is started again as the restart policy
 // says.
-func (l *Local) startEarlier(k record.SlotKey, a *record.Assignment, held []Held) []Action {
+func (l *Local) startEarlier(k record.SlotKey, a *record.Assignment, held []action.Container) []action.Action {
 	e, again, code, ended := a.Earlier, l.Again[k], -1, time.Time{}
 	if again.Epoch != e.Epoch {
 		again = Again{}
@@ -125,11 +126,11 @@ func (l *Local) startEarlier(k record.SlotKey, a *record.Assignment, held []Held
 	if again.At.After(ended) {
 		ended = again.At
 	}
-	ends := func(again bool) []Action {
+	ends := func(again bool) []action.Action {
 		if !a.State.Final() {
 			return nil // only the owner of the attempt writes its record
 		}
-		return []Action{Serve{Key: k, Epoch: a.Epoch(), Again: again}}
+		return []action.Action{action.Serve{Key: k, Epoch: a.Epoch(), Restart: again}}
 	}
 	spec := l.Jobs[k.Job].SpecOf(e.Hash)
 	if spec == nil || l.DrainExpired {
@@ -144,23 +145,23 @@ func (l *Local) startEarlier(k record.SlotKey, a *record.Assignment, held []Held
 	case wait > 0 && wait <= v.Delay, l.Overfull: // or the clock was set back
 		return nil
 	}
-	return []Action{Start{Key: k, Epoch: e.Epoch, Restarts: again.Count + 1, Earlier: true}}
+	return []action.Action{action.Start{Key: k, Epoch: e.Epoch, Restarts: again.Count + 1, Earlier: true}}
 }
 
 // serve carries out a Serve.
-func (c *Core) serve(s Serve, now time.Time) {
+func (c *Core) serve(s action.Serve, now time.Time) {
 	old := c.index.Slot(s.Key)
 	if old == nil || old.Epoch() != s.Epoch || !old.State.Final() {
 		return
 	}
 	a := *old
 	a.Earlier = nil
-	if h := s.Held; h != nil {
+	if h := s.Container; h != nil {
 		a.Earlier = &record.Earlier{Epoch: h.Labels.Epoch, Node: c.cfg.ID, Hash: h.Labels.TemplateHash, ContainerID: h.ID, StartedAt: h.StartedAt, Listens: a.ListensOn(&h.Container)}
 		if h.Health == runtime.Healthy {
 			a.Earlier.HealthyAt = now
 		}
-	} else if s.Again && old.Earlier != nil {
+	} else if s.Restart && old.Earlier != nil {
 		e := *old.Earlier
 		e.StartedAt, a.Earlier = time.Time{}, &e
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -26,9 +27,9 @@ func TestEarlierCopyGoesOn(t *testing.T) {
 		Earlier: &record.Earlier{Epoch: 1, Node: "a", Hash: good, ContainerID: "c1", StartedAt: since, HealthyAt: since},
 	}
 	learn(t, s.Core, s.table, &failed, s.now)
-	r := put(t, s.Core, s.table, core.ChangeOf(core.RollBack{Job: "web", ETag: s.Job("web").ETag, Why: "it crashed"}), s.now)
+	r := put(t, s.Core, s.table, core.ChangeOf(action.RollBack{Job: "web", ETag: s.Job("web").ETag, Why: "it crashed"}), s.now)
 	award := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 3}}}
-	s.SetContainers([]core.Held{{Driver: "fake", Container: runtime.Container{
+	s.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
 		ID: "c1", State: runtime.Running, StartedAt: since, Health: runtime.Healthy,
 		Labels: runtime.Labels{Job: "web", Life: s.Job("web").Incarnation(), Epoch: 1, Node: "a", Boot: "b1", TemplateHash: good},
 	}}}, nil, s.now)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -28,17 +29,17 @@ type Editor struct {
 }
 
 // ChangeOf returns the change that an action of the node makes to its job.
-func ChangeOf(a Rewrite) Change {
+func ChangeOf(a action.Rewrite) Change {
 	switch a := a.(type) {
-	case Inherit:
+	case action.BecomeAwarder:
 		return inherit(a)
-	case RollBack:
+	case action.RollBack:
 		return rollBack(a)
-	case BeginRun:
+	case action.BeginRun:
 		return beginRun(a)
-	case ResetTimer:
+	case action.ResetTimer:
 		return resetTimer(a)
-	case Follow:
+	case action.FollowSecrets:
 		return followSecrets(a)
 	}
 	panic(fmt.Sprintf("no change for the action %T", a))

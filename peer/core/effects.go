@@ -5,6 +5,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -52,12 +53,12 @@ type (
 
 	// End stops a container, and kills it after Grace.
 	End struct {
-		Held  Held
+		Held  action.Container
 		Grace time.Duration
 	}
 
 	// Delete removes an exited container.
-	Delete struct{ Held Held }
+	Delete struct{ Held action.Container }
 
 	// List updates the list of containers, see [Core.SetContainers].
 	List struct{}
@@ -132,7 +133,7 @@ type (
 	// AskRelease tells a node to let a slot go or, if another one owns that, to pass this on.
 	AskRelease struct {
 		Node api.NodeID
-		Release
+		action.Release
 	}
 
 	// Pause waits.

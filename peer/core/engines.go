@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -148,7 +149,7 @@ func (c *Core) Compared(done *Comparison) (id string, keeper api.NodeID) {
 
 // readsCopies reports whether a task here reads a copy. What it sees is stored with the id of the engine, and would go with that.
 func (c *Core) readsCopies() bool {
-	return slices.ContainsFunc(c.listing.Held, func(h Held) bool {
+	return slices.ContainsFunc(c.listing.Containers, func(h action.Container) bool {
 		j := c.index.Jobs[h.Labels.Job]
 		return h.State != runtime.Exited && j != nil && len(j.Spec.CopiesRead(h.Labels.Slot)) > 0
 	})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -23,9 +24,9 @@ var (
 
 // Steps of flows and turns that tests take one by one.
 
-func (c *Core) Report(r Report, now time.Time)     { c.report(r, now) }
-func (c *Core) Starting(s Start, now time.Time)    { c.noteStarting(s, now) }
-func (c *Core) Discarded(a Discard, now time.Time) { c.volumes.noteDiscarded(a, now) }
+func (c *Core) Report(r action.Report, now time.Time)     { c.report(r, now) }
+func (c *Core) Starting(s action.Start, now time.Time)    { c.noteStarting(s, now) }
+func (c *Core) Discarded(a action.Discard, now time.Time) { c.volumes.noteDiscarded(a, now) }
 
 func (c *Core) Keep(k record.SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
 	return c.homeRecord(k, epoch, local, shared, now)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -54,5 +55,5 @@ func (c *Core) runsAt(k record.PinKey, h *record.Pin) bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(c.listing.Held, func(held Held) bool { return held.Key().Pin() == k && held.State != runtime.Exited })
+	return slices.ContainsFunc(c.listing.Containers, func(held action.Container) bool { return held.Key().Pin() == k && held.State != runtime.Exited })
 }

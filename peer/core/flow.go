@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -41,7 +42,7 @@ type nodeFlow struct {
 	core *Core
 
 	// These are for a flow that starts a task.
-	start    Start
+	start    action.Start
 	job      *record.Job      // as it was when the flow began: it can leave the table meanwhile; nil for other flows
 	secrets  []api.SecretFile // likewise
 	slowAt   time.Time        // when the other nodes are told that the task starts; zero is never
@@ -127,17 +128,17 @@ func (c *Core) StopFlows() {
 }
 
 // Flow returns the flow that executes an action, or nil if the action needs none.
-func (c *Core) Flow(a Action) *Flow {
+func (c *Core) Flow(a action.Action) *Flow {
 	switch a := a.(type) {
-	case Start:
+	case action.Start:
 		return c.flowOfStart(a, func(f *nodeFlow, spec *runtime.Spec) { f.launch(spec) }).Flow
-	case Stop:
-		return c.flowOn(a.Held.Key(), func(f *nodeFlow) { f.end(a) }).Flow
-	case Remove:
-		return c.flowOn(a.Held.Key(), func(f *nodeFlow) { f.remove(a) }).Flow
-	case Keep:
+	case action.Stop:
+		return c.flowOn(a.Container.Key(), func(f *nodeFlow) { f.end(a) }).Flow
+	case action.Remove:
+		return c.flowOn(a.Container.Key(), func(f *nodeFlow) { f.remove(a) }).Flow
+	case action.RecordData:
 		return c.flowOn(a.Key, func(f *nodeFlow) { f.keep(a) }).Flow
-	case Ask:
+	case action.AskHigher:
 		return c.flow(func(f *nodeFlow) { f.askHigher(a) }).Flow
 	}
 	return c.volumes.Flow(a)

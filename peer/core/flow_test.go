@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -30,7 +30,7 @@ func TestStartWithoutItsJob(t *testing.T) {
 	}
 	c.Load(r)
 
-	f := c.Flow(core.Start{Key: k, Epoch: 1})
+	f := c.Flow(action.Start{Key: k, Epoch: 1})
 	f.Cancel = func() {}
 	var got []string
 	for e := f.Resume(nil, now); e != nil; e = f.Resume(nil, now) {

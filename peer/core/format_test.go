@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 )
 
 // mounting returns job web, whose tasks write to a directory of their node.
@@ -124,7 +125,7 @@ func TestOnlyNodesThatReadAJobServeIt(t *testing.T) {
 			if got := strings.Contains(strings.Join(acts, "\n"), "place web[0]"); got == tt.asked {
 				t.Errorf("node a places the slot: %v, want %v (its actions are %q)", got, !tt.asked, acts)
 			}
-			lot, ok := c.BeginAuction(core.Auction{Job: "web", Life: int64(next.Stamp.Major), Slots: []int{0}}, now)
+			lot, ok := c.BeginAuction(action.Auction{Job: "web", Incarnation: int64(next.Stamp.Major), Slots: []int{0}}, now)
 			if !ok {
 				t.Fatal("node a does not begin an auction")
 			}

@@ -96,7 +96,7 @@ func ofOwnNode(left bidding.UnplacedSlot) bidding.UnplacedSlot {
 // unwantedHere returns the global jobs that want no task on this node.
 func (c *Core) unwantedHere(w *World) map[string]bool {
 	runs, out := map[string]bool{}, map[string]bool{}
-	for _, h := range c.listing.Held {
+	for _, h := range c.listing.Containers {
 		if j := c.index.Jobs[h.Labels.Job]; j != nil && h.Key() == j.Slot(api.NodeIndex(c.cfg.ID)) && h.State != runtime.Exited {
 			runs[h.Labels.Job] = true
 		}

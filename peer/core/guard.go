@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -139,14 +140,9 @@ func enough(voters, left int, takes bool) int {
 	return min((voters+1)/2, left)
 }
 
-// Renew asks the members to promise this node its volumes for longer.
-type Renew struct{ Volumes []string }
-
-func (a Renew) String() string { return "ask the members for " + strings.Join(a.Volumes, ", ") }
-
 // renew asks the members about all volumes as soon as that is due for one of them.
-func (m *Manager) renew(w *World) []Action {
-	var a Renew
+func (m *Manager) renew(w *World) []action.Action {
+	var a action.RenewLeases
 	due := false
 	for _, home := range m.guarded() {
 		lasts := time.Duration(home.Quorum.LeaseTime)
@@ -160,7 +156,7 @@ func (m *Manager) renew(w *World) []Action {
 	if !due || m.asking {
 		return nil
 	}
-	return []Action{a}
+	return []action.Action{a}
 }
 
 // flowOfRenew returns the flow that asks the members.

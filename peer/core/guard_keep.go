@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -47,7 +48,7 @@ func (m *Manager) keepGuards(w *World) {
 // dropLeftGuards takes the guards from volumes of this node that tasks have left, once no container writes to them. That tells the
 // new home that it need not wait for their leases.
 func (m *Manager) dropLeftGuards(w *World) {
-	if !m.host.Listing().complete() {
+	if !m.host.Listing().Complete() {
 		return
 	}
 	var names []string
@@ -206,17 +207,17 @@ func (l *Local) mayWrite(k record.SlotKey, runs bool) bool {
 }
 
 // awaitMembers has an attempt wait until its node reaches enough other members. H is its container if that still runs.
-func (l *Local) awaitMembers(k record.SlotKey, a *record.Assignment, h *Held) (out []Action) {
+func (l *Local) awaitMembers(k record.SlotKey, a *record.Assignment, h *action.Container) (out []action.Action) {
 	why := reason.New(reason.NoQuorum, l.Name).String()
 	if !a.AwaitsQuorum() {
 		state := a.State
 		if state == api.Running {
 			state = api.Starting
 		}
-		out = append(out, Report{Key: k, Epoch: a.Epoch(), State: state, Reason: why})
+		out = append(out, action.Report{Key: k, Epoch: a.Epoch(), State: state, Reason: why})
 	}
 	if h != nil && h.State != runtime.Exited {
-		out = append(out, Stop{Held: *h, Grace: l.grace(h), Why: reason.FromText(why)})
+		out = append(out, action.Stop{Container: *h, Grace: l.grace(h), Why: reason.FromText(why)})
 	}
 	return out
 }

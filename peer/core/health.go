@@ -2,6 +2,7 @@ package core
 
 import (
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -9,7 +10,7 @@ import (
 // endedUnhealthy reports whether the container of the attempt was stopped for being unhealthy. It may
 // also have ended by itself just before that. Of a container that an earlier agent started, nobody
 // knows that.
-func (l *Local) endedUnhealthy(a *record.Assignment, h *Held) bool {
+func (l *Local) endedUnhealthy(a *record.Assignment, h *action.Container) bool {
 	at, asked := l.StopAsked[h.ID]
 	alone := l.sawStart(h) && (!asked || h.FinishedAt.Before(at))
 	return a.TurnedUnhealthy() && a.ContainerID == h.ID && !alone

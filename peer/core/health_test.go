@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -16,7 +17,7 @@ import (
 // TestReconcileHealth tests what a node does about the health of its own tasks.
 func TestReconcileHealth(t *testing.T) {
 	// runs has the task run with that health in the record, and that one by its last check.
-	runs := func(w *localWorld, recorded, checked runtime.Health) (*record.Assignment, *core.Held) {
+	runs := func(w *localWorld, recorded, checked runtime.Health) (*record.Assignment, *action.Container) {
 		a, h := w.running(2, "c2"), w.held("c2", 2, runtime.Running)
 		a.Health, h.Health = recorded, checked
 		if a.HealthyAt = w.Now.Add(-30 * time.Second); recorded == runtime.Unhealthy {
@@ -137,7 +138,7 @@ func TestHealthIsRecorded(t *testing.T) {
 	} {
 		before := c.Slot(k).Stamp.Minor
 		container.ID, container.Health, container.HealthReport = step.id, step.health, step.report
-		c.Report(core.Report{Key: k, Epoch: 1, State: api.Running, Container: &container}, now.Add(time.Duration(i)*time.Second))
+		c.Report(action.Report{Key: k, Epoch: 1, State: api.Running, Container: &container}, now.Add(time.Duration(i)*time.Second))
 		var healthy time.Time
 		if step.healthyAt >= 0 {
 			healthy = now.Add(time.Duration(step.healthyAt) * time.Second)
@@ -147,7 +148,7 @@ func TestHealthIsRecorded(t *testing.T) {
 			t.Errorf("step %d: got %s (%s) since %s after %d writes, want %+v", i, a.Health, a.HealthReport, a.HealthyAt, a.Stamp.Minor-before, step)
 		}
 	}
-	c.Starting(core.Start{Key: k, Epoch: 1, Restarts: 1}, now)
+	c.Starting(action.Start{Key: k, Epoch: 1, Restarts: 1}, now)
 	if a := c.Slot(k); a.Health != "" || !a.HealthyAt.IsZero() {
 		t.Errorf("while it starts again, it is %s since %s, want no health", a.Health, a.HealthyAt)
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -32,14 +33,14 @@ func (f *nodeFlow) holdData(job *api.Job, spec *runtime.Spec) error {
 }
 
 // keep records that this node has the data of a task that runs.
-func (f *nodeFlow) keep(a Keep) {
+func (f *nodeFlow) keep(a action.RecordData) {
 	driver := f.core.index.Jobs[a.Key.Job].Spec.Driver
 	if !f.core.hasDriver(driver) {
 		return
 	}
 	err := f.record(driver, a.Key, a.Epoch)
 	f.noteMounts(driver, a.Key)
-	if err != nil && !errors.As(err, new(ElsewhereError)) {
+	if err != nil && !errors.As(err, new(action.ElsewhereError)) {
 		f.core.log.WithField("task", a.Key.String()).WithError(err).Warn("this node could not be recorded as the one with the task's data, trying again")
 	}
 }
@@ -108,7 +109,7 @@ func (f *nodeFlow) makeVolumes(driver string, k record.SlotKey, needed func() ([
 	if _, err := f.storeVolumes(recs...); err != nil {
 		return err
 	}
-	if _, err = needed(); errors.As(err, new(ElsewhereError)) {
+	if _, err = needed(); errors.As(err, new(action.ElsewhereError)) {
 		if _, fault := f.storeVolumes(c.withdrawVolumes(k, made)...); fault != nil {
 			return fault
 		}
@@ -117,8 +118,8 @@ func (f *nodeFlow) makeVolumes(driver string, k record.SlotKey, needed func() ([
 }
 
 func (f *nodeFlow) makeVolume(driver string, v ToMake) (runtime.Volume, error) {
-	if v.Discard.Made != 0 {
-		if err := f.do(v.Discard.effect()); err != nil {
+	if v.Discard.Incarnation != 0 {
+		if err := f.do(effectOfDiscard(v.Discard)); err != nil {
 			return runtime.Volume{}, fmt.Errorf("an earlier one of that name was removed, and is still there: %w", err)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -24,13 +25,13 @@ func TestDataOfTheFirstReleaseIsClaimed(t *testing.T) {
 	r.Stamp.Minor++
 	c.Take(now, table.Load(now, r).Changed, nil)
 	j := c.Job("web")
-	c.SetContainers([]core.Held{{Driver: "fake", Container: runtime.Container{
+	c.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
 		ID: "x", State: runtime.Running, StartedAt: now,
 		Labels: runtime.Labels{Cluster: "c", Job: "web", Life: j.Incarnation(), Epoch: 1, Node: "a", Boot: "b0", TemplateHash: j.Hash},
 	}}}, nil, now)
 	for range 3 {
 		now = now.Add(time.Second)
-		if slices.ContainsFunc(turn(c, now), func(a core.Action) bool { _, ok := a.(core.Keep); return ok }) {
+		if slices.ContainsFunc(turn(c, now), func(a action.Action) bool { _, ok := a.(action.RecordData); return ok }) {
 			return
 		}
 		c.Take(now, table.Load(now, c.Outbox()...).Changed, nil)

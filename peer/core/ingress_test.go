@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 )
 
 func withIngress(ports ...int) func(*api.Job) {
@@ -59,7 +60,7 @@ func TestRollBackLeavesAPortWithItsHolder(t *testing.T) {
 	wiki.Command, wiki.Ports = []string{"new"}, nil
 	put(t, s.core, s.table, core.Replace(wiki, api.WriteOptions{}), s.now)
 	s.job("proxy", "", withIngress(443))
-	put(t, s.core, s.table, core.ChangeOf(core.RollBack{Job: "wiki", ETag: s.core.Job("wiki").ETag, Why: "it failed"}), s.now)
+	put(t, s.core, s.table, core.ChangeOf(action.RollBack{Job: "wiki", ETag: s.core.Job("wiki").ETag, Why: "it failed"}), s.now)
 	got := s.core.Job("wiki")
 	if len(got.Spec.Command) > 0 || !got.Spec.HasIngress(80) || got.Spec.HasIngress(443) || got.Rollback.Why != "it failed; port 443 stays with proxy" {
 		t.Errorf("wiki has gone back to %q with the ports %v, since %q; want its earlier form with only port 80", got.Spec.Command, got.Spec.Ports, got.Rollback.Why)

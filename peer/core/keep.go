@@ -6,7 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -18,13 +18,8 @@ import (
 // keepPause is the pause before a node tries again to record that.
 const keepPause = 5 * time.Second
 
-// ElsewhereError says that an attempt was not started, since another node has the data of its slot.
-type ElsewhereError struct{ why *reason.Reason }
-
-func (e ElsewhereError) Error() string { return e.why.String() }
-
 // keep records that this node has the data of a task that runs here, if no record says so.
-func (l *Local) keep(k record.SlotKey, a *record.Assignment) []Action {
+func (l *Local) keep(k record.SlotKey, a *record.Assignment) []action.Action {
 	if l.Homes == nil || l.Volumes == nil {
 		return nil
 	}
@@ -35,7 +30,7 @@ func (l *Local) keep(k record.SlotKey, a *record.Assignment) []Action {
 	if err != nil || len(paths) == 0 && !unrecorded && (l.NewDisks == nil || !l.NewDisks(k)) {
 		return nil // if another node has the data, the coordinator moves the task
 	}
-	return []Action{Keep{Key: k, Epoch: a.Epoch()}}
+	return []action.Action{action.RecordData{Key: k, Epoch: a.Epoch()}}
 }
 
 // lacksDriver reports whether this node wrote the record of a volume when it ran an earlier release, which did not
@@ -47,7 +42,7 @@ func (l *Local) lacksDriver(v *record.Volume) bool {
 // dataInUse reports whether a task of an earlier job of that name, which is being stopped, still
 // writes to the data of slot k.
 func (l *Local) dataInUse(k record.SlotKey) bool {
-	return l.Jobs[k.Job].Spec.Writes() && slices.ContainsFunc(l.Containers, func(h Held) bool {
+	return l.Jobs[k.Job].Spec.Writes() && slices.ContainsFunc(l.Containers, func(h action.Container) bool {
 		return h.Key().Pin() == k.Pin() && h.Labels.Life != k.Incarnation && h.State != runtime.Exited
 	})
 }
@@ -63,7 +58,7 @@ func toKeep(j *record.Job, a *record.Assignment, h *record.Pin, self api.NodeID)
 	case h == nil || h.Node == "":
 		return paths, nil
 	case h.Node != self && len(h.Holds(spec)) > 0:
-		return nil, ElsewhereError{h.Describe(spec)}
+		return nil, action.ElsewhereError{Why: h.Describe(spec)}
 	case h.Node != self || len(paths) > len(spec.Data()) && !h.OfIncarnation(a.Key) || slices.ContainsFunc(paths, func(path string) bool { return !slices.Contains(h.Sources, path) && !slices.Contains(h.Shared, path) }):
 		return paths, nil
 	}

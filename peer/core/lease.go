@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -19,17 +20,6 @@ const (
 	leaseRetry = time.Second      // after a lease could not be given
 	guardWait  = 5 * time.Second  // the first copy waits this long at most, see awaitGuard
 )
-
-// Extend gives containers the leases that they should have now.
-type Extend struct{ Leases []Lease }
-
-func (Extend) String() string { return "give containers their leases" }
-
-// Lease is an effect. It says until when containers may run unless this agent renews the lease.
-type Lease struct {
-	Containers []string
-	Until      time.Time // zero if they may run for ever
-}
 
 // leaseOf returns until when the containers of a slot may run without this agent, or the zero time if there is no limit.
 func (m *Manager) leaseOf(w *World, k record.SlotKey) (until time.Time) {
@@ -58,13 +48,13 @@ func (m *Manager) FirstLease(l runtime.Labels, now time.Time) (time.Time, error)
 
 // extend says which leases have to change. It gives no lease that would be over already, as it is after a restart of
 // the agent until the members have answered.
-func (m *Manager) extend(w *World) []Action {
+func (m *Manager) extend(w *World) []action.Action {
 	if m.leasing || w.Now.Before(m.leaseAt) || len(m.index.Volumes) == 0 && len(m.leases) == 0 {
 		return nil
 	}
-	var a Extend
-	listed := make(map[string]bool, len(m.host.Listing().Held))
-	for _, h := range m.host.Listing().Held {
+	var a action.ExtendLeases
+	listed := make(map[string]bool, len(m.host.Listing().Containers))
+	for _, h := range m.host.Listing().Containers {
 		listed[h.ID] = true
 		last, known := m.leases[h.ID] // an unknown container may have a lease from its start, or from an earlier agent
 		until := m.leaseOf(w, h.Key())
@@ -75,9 +65,9 @@ func (m *Manager) extend(w *World) []Action {
 		if !until.IsZero() && !until.After(w.Now) || known && last.IsZero() == until.IsZero() && until.Sub(last).Abs() < leasePause {
 			continue
 		}
-		i := slices.IndexFunc(a.Leases, func(l Lease) bool { return l.Until.Equal(until) })
+		i := slices.IndexFunc(a.Leases, func(l action.Lease) bool { return l.Until.Equal(until) })
 		if i < 0 {
-			i, a.Leases = len(a.Leases), append(a.Leases, Lease{Until: until})
+			i, a.Leases = len(a.Leases), append(a.Leases, action.Lease{Until: until})
 		}
 		a.Leases[i].Containers = append(a.Leases[i].Containers, h.ID)
 	}
@@ -85,11 +75,11 @@ func (m *Manager) extend(w *World) []Action {
 	if len(a.Leases) == 0 {
 		return nil
 	}
-	return []Action{a}
+	return []action.Action{a}
 }
 
 // flowOfExtend returns the flow that gives leases. There is one at a time, so that an earlier lease never replaces a later one.
-func (m *Manager) flowOfExtend(a Extend) *Flow {
+func (m *Manager) flowOfExtend(a action.ExtendLeases) *Flow {
 	m.leasing = true
 	return m.flow(func(f *volumeFlow) {
 		for _, l := range a.Leases {
@@ -109,7 +99,7 @@ func (m *Manager) flowOfExtend(a Extend) *Flow {
 // leased reports whether all containers that write to a volume here are known to have a lease.
 func (m *Manager) leased(volume string) bool {
 	slots := m.index.SlotsMounting(volume)
-	return m.bug.OpensFailoverEarly() || !slices.ContainsFunc(slots, m.host.Busy) && !slices.ContainsFunc(m.host.Listing().Held, func(h Held) bool {
+	return m.bug.OpensFailoverEarly() || !slices.ContainsFunc(slots, m.host.Busy) && !slices.ContainsFunc(m.host.Listing().Containers, func(h action.Container) bool {
 		return h.State != runtime.Exited && m.leases[h.ID].IsZero() && slices.Contains(slots, h.Key()) && len(m.guardsOf(h.Key())) > 0
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -45,7 +46,7 @@ func (c *Core) HasLeft() bool {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(c.listing.Held, func(h Held) bool { return h.State != runtime.Exited })
+	return !slices.ContainsFunc(c.listing.Containers, func(h action.Container) bool { return h.State != runtime.Exited })
 }
 
 // noteLeaving notes whether a node that leaves has to stay for a volume that is on its way to it. Its task is not here yet, so
@@ -82,7 +83,7 @@ func (c *Core) isComing(w *World, name string, home *record.Volume, waited time.
 func (c *Core) Depart() *Flow {
 	return c.flow(func(f *nodeFlow) {
 		_ = f.do(List{}) // a container may have started since the last list
-		if err := f.do(EndAll{c.listing.Held}); err != nil {
+		if err := f.do(EndAll{c.listing.Containers}); err != nil {
 			c.log.WithError(err).Error("containers could not be stopped, and are left behind")
 		}
 		_ = f.do(List{})
@@ -93,7 +94,7 @@ func (c *Core) Depart() *Flow {
 			c.log.WithError(err).Warn("this node has not left cleanly")
 		}
 		for _, a := range c.volumes.Undeleted() { // no task has them any more
-			if err := f.do(a.effect()); err != nil {
+			if err := f.do(effectOfDiscard(a)); err != nil {
 				c.log.WithError(err).Error(reason.New(reason.VolumeLeft, a.Volume.Name).String())
 			}
 		}
@@ -117,7 +118,7 @@ func (f *nodeFlow) storeRemoval() error {
 // The effects of leaving.
 type (
 	// EndAll stops containers all at once, each within its own stop timeout, and removes them.
-	EndAll struct{ Held []Held }
+	EndAll struct{ Held []action.Container }
 
 	// Withdraw leaves gossip, and removes what the engine has of the node itself, such as its network.
 	Withdraw struct{}

@@ -3,6 +3,7 @@ package core
 import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -41,7 +42,7 @@ func (n *committed) add(claim *bidding.Claim, promises uint64) {
 func (c *Core) count() *committed {
 	claims := make([]bidding.Claim, 0, len(c.index.Mine))
 	counted := map[record.SlotKey]uint64{} // the epoch of the container that was counted together with the record
-	bySlot := heldBySlot(c.listing.Held)
+	bySlot := action.BySlot(c.listing.Containers)
 	starting := 0
 	for k, a := range c.index.Mine {
 		if e := a.Earlier; e != nil && e.Node == c.cfg.ID && !a.Good() {
@@ -58,13 +59,13 @@ func (c *Core) count() *committed {
 			continue
 		}
 		claim := c.claimOf(j, a)
-		if h := containerOf(a, bySlot[k]); h != nil {
+		if h := action.ContainerOf(a, bySlot[k]); h != nil {
 			counted[k] = h.Labels.Epoch
 			claim.Resources, claim.Ports = claim.Resources.Max(h.Labels.Resources), h.Labels.Ports
 		}
 		claims = append(claims, claim)
 	}
-	for _, h := range c.listing.Held {
+	for _, h := range c.listing.Containers {
 		l := h.Labels
 		if h.State == runtime.Exited || counted[h.Key()] == l.Epoch {
 			continue

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -94,7 +95,7 @@ func mixedCore(t *testing.T, seed uint64, jobs int) *core.Core {
 	turn(c, now)
 	for i := range jobs { // each job had an auction, to place or to move its tasks, and no node took any
 		j := c.Job(fmt.Sprintf("job-%d", i))
-		of := core.Auction{Job: j.Spec.Name, Life: j.Incarnation(), Move: oneIn(2)}
+		of := action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation(), Move: oneIn(2)}
 		var left bidding.Result
 		for slot := range 5 {
 			left.Unplaced = append(left.Unplaced, bidding.UnplacedSlot{Slot: slot, Why: "no node has room"})
@@ -145,7 +146,7 @@ func TestAWorldStaysAsItIs(t *testing.T) {
 			}
 		}
 		for _, j := range c.World(now).AllJobs() {
-			c.EndAuction(core.Auction{Job: j.Spec.Name, Life: j.Incarnation()}, "sheet-3", bidding.Result{Unplaced: []bidding.UnplacedSlot{{Slot: 0, Why: "no node answers"}}}, now)
+			c.EndAuction(action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation()}, "sheet-3", bidding.Result{Unplaced: []bidding.UnplacedSlot{{Slot: 0, Why: "no node answers"}}}, now)
 			for i := range 5 {
 				if a := c.Slot(j.Slot(i)); a != nil {
 					next := *a

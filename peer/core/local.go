@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -29,7 +30,7 @@ type Local struct {
 	MissingDisk  func(record.SlotKey) string            // the mount point of data of the slot, if nothing is mounted there, or ""; may be nil
 	MayWrite     func(k record.SlotKey, runs bool) bool // whether enough members have promised the volumes of the slot to this node, for a task that starts or runs; may be nil
 	NewDisks     func(record.SlotKey) bool              // whether it is still to be noted on which file systems the data of the slot are; may be nil
-	Containers   []Held
+	Containers   []action.Container
 	ListAge      time.Duration                     // how long ago the drivers were asked for them
 	Unlisted     map[string]bool                   // drivers that did not answer: their containers are those of the last list
 	Busy         map[record.SlotKey]bool           // something is being done to the containers of the slot
@@ -46,37 +47,13 @@ type Local struct {
 	Changed      func(record.SlotKey) time.Time
 }
 
-// Held is a container of this node, and the driver that has it.
-type Held struct {
-	Driver string
-	runtime.Container
-}
-
-// Key returns the slot that the container belongs to.
-func (h Held) Key() record.SlotKey {
-	return record.SlotKey{Job: h.Labels.Job, Incarnation: h.Labels.Life, Slot: h.Labels.Slot}
-}
-
-// heldBySlot groups containers by their slots. The lists must not be changed: most are parts of all.
-func heldBySlot(all []Held) map[record.SlotKey][]Held {
-	out := make(map[record.SlotKey][]Held, len(all))
-	for i := range all {
-		if k := all[i].Key(); out[k] == nil {
-			out[k] = all[i : i+1 : i+1]
-		} else {
-			out[k] = append(out[k], all[i])
-		}
-	}
-	return out
-}
-
 // Reconcile says what a node should do about its own tasks: start what it has accepted, report
 // what it sees, and stop what is not wanted or has been replaced. An old copy is kept until the
 // one that replaces it runs, unless there must never be two. Like Plan, it only looks at how
 // things are.
-func Reconcile(l *Local) []Action {
-	var out []Action
-	bySlot := heldBySlot(l.Containers)
+func Reconcile(l *Local) []action.Action {
+	var out []action.Action
+	bySlot := action.BySlot(l.Containers)
 	for k, held := range bySlot {
 		if !l.Busy[k] {
 			out = append(out, l.others(k, held)...)
@@ -86,7 +63,7 @@ func Reconcile(l *Local) []Action {
 		if l.Busy[k] || !l.current(k) {
 			continue
 		}
-		var own []Action
+		var own []action.Action
 		if a.Owner() == l.Self {
 			own = l.own(k, a, bySlot[k])
 		}
@@ -96,19 +73,19 @@ func Reconcile(l *Local) []Action {
 		out = append(out, own...)
 	}
 	out = slices.DeleteFunc(out, l.tooSoon)
-	slices.SortStableFunc(out, func(a, b Action) int { return strings.Compare(a.String(), b.String()) })
+	slices.SortStableFunc(out, func(a, b action.Action) int { return strings.Compare(a.String(), b.String()) })
 	return out
 }
 
 // labelStamp returns the stamp of the record that the labels of a container stand for. It is the
 // lowest of its epoch, since everything that the owner wrote later is newer.
-func (l *Local) labelStamp(h *Held) gossip.Stamp {
+func (l *Local) labelStamp(h *action.Container) gossip.Stamp {
 	return gossip.Stamp{Major: h.Labels.Epoch, Mid: string(l.Self), Writer: string(l.Self) + "." + h.Labels.Boot}
 }
 
 // outranks reports whether the labels of a container are newer than a, the record of its slot, or
 // there is no record.
-func (l *Local) outranks(h *Held, a *record.Assignment) bool {
+func (l *Local) outranks(h *action.Container, a *record.Assignment) bool {
 	return a == nil || l.labelStamp(h).Compare(a.Stamp) > 0
 }
 
@@ -134,28 +111,8 @@ func (l *Local) wanted(k record.SlotKey) bool {
 
 // sawStart reports whether this run of the agent has started a container, or started it again. Then it knows
 // whether anybody has told the container to end. The labels only name the run that started it first.
-func (l *Local) sawStart(h *Held) bool {
+func (l *Local) sawStart(h *action.Container) bool {
 	return h.Labels.Boot == l.Boot || !l.Started.IsZero() && h.StartedAt.After(l.Started)
-}
-
-// containerOf returns the container that the record is about: that of its epoch or, if the node
-// already ran an up-to-date copy when it was awarded the slot, that copy. The attempt then ends as
-// the copy ends.
-func containerOf(a *record.Assignment, held []Held) *Held {
-	var kept *Held
-	for i := range held {
-		h := &held[i]
-		if h.Labels.Epoch == a.Ran() || h.ID == a.ReusedContainer {
-			return h
-		}
-		if a.StopFirst || h.Labels.Epoch > a.Epoch() || h.Labels.TemplateHash != a.Hash {
-			continue
-		}
-		if h.ID == a.ContainerID || h.State == runtime.Running && (kept == nil || kept.ID != a.ContainerID) {
-			kept = h
-		}
-	}
-	return kept
 }
 
 // ends reports whether this node is ending its attempt at slot k, whose record is a. Then all
@@ -165,13 +122,13 @@ func (l *Local) ends(k record.SlotKey, a *record.Assignment) bool {
 }
 
 // others decides about the containers of one slot that no record of this node is about.
-func (l *Local) others(k record.SlotKey, held []Held) []Action {
+func (l *Local) others(k record.SlotKey, held []action.Container) []action.Action {
 	a := l.Slots[k]
-	var own *Held
+	var own *action.Container
 	if a != nil && a.Owner() == l.Self && l.current(k) {
-		own = containerOf(a, held)
+		own = action.ContainerOf(a, held)
 	}
-	var out []Action
+	var out []action.Action
 	surplus := surplus(held)
 	for i := range held {
 		h := &held[i]
@@ -180,20 +137,20 @@ func (l *Local) others(k record.SlotKey, held []Held) []Action {
 		}
 		switch why := l.whyStop(k, a, h); {
 		case h.State == runtime.Exited && (surplus[h.ID] || l.useless(k, h)):
-			out = append(out, Remove{Held: *h})
+			out = append(out, action.Remove{Container: *h})
 		case l.ends(k, a):
 			// end stops all that is left of the slot.
 		case l.wanted(k) && l.outranks(h, a):
-			out = append(out, Adopt{Held: *h}) // an exited one too: how it ended is all there is to know
+			out = append(out, action.Adopt{Container: *h}) // an exited one too: how it ended is all there is to know
 		case why != nil && h.State != runtime.Exited:
-			out = append(out, Stop{Held: *h, Grace: l.grace(h), Why: why})
+			out = append(out, action.Stop{Container: *h, Grace: l.grace(h), Why: why})
 		}
 	}
 	return out
 }
 
 // grace is how long a container is given to end by itself.
-func (l *Local) grace(h *Held) time.Duration {
+func (l *Local) grace(h *action.Container) time.Duration {
 	if j := l.Jobs[h.Labels.Job]; j != nil && j.Removed && j.Forced && j.Incarnation() == h.Labels.Life {
 		return 0
 	}
@@ -201,7 +158,7 @@ func (l *Local) grace(h *Held) time.Duration {
 }
 
 // whyStop says why a container that no record of this node is about should stop, or nil.
-func (l *Local) whyStop(k record.SlotKey, a *record.Assignment, h *Held) *reason.Reason {
+func (l *Local) whyStop(k record.SlotKey, a *record.Assignment, h *action.Container) *reason.Reason {
 	j := l.Jobs[k.Job]
 	switch {
 	case l.unread(k):
@@ -235,12 +192,12 @@ func (l *Local) whyStop(k record.SlotKey, a *record.Assignment, h *Held) *reason
 }
 
 // surplus returns the ids of the exited containers of a slot that are too many to be kept.
-func surplus(held []Held) map[string]bool {
-	exited := slices.DeleteFunc(slices.Clone(held), func(h Held) bool { return h.State != runtime.Exited })
+func surplus(held []action.Container) map[string]bool {
+	exited := slices.DeleteFunc(slices.Clone(held), func(h action.Container) bool { return h.State != runtime.Exited })
 	if len(exited) <= record.ExitedKept {
 		return nil
 	}
-	slices.SortFunc(exited, func(a, b Held) int {
+	slices.SortFunc(exited, func(a, b action.Container) int {
 		return cmp.Or(cmp.Compare(b.Labels.Epoch, a.Labels.Epoch), b.FinishedAt.Compare(a.FinishedAt), strings.Compare(a.ID, b.ID))
 	})
 	out := map[string]bool{}
@@ -251,7 +208,7 @@ func surplus(held []Held) map[string]bool {
 }
 
 // useless reports whether an exited container that no record is about need not be kept.
-func (l *Local) useless(k record.SlotKey, h *Held) bool {
+func (l *Local) useless(k record.SlotKey, h *action.Container) bool {
 	j := l.Jobs[k.Job]
 	switch {
 	case l.unread(k):
@@ -268,6 +225,6 @@ func (l *Local) useless(k record.SlotKey, h *Held) bool {
 }
 
 // logsExpired reports whether the logs of an exited container have been kept for long enough.
-func (l *Local) logsExpired(h *Held) bool {
+func (l *Local) logsExpired(h *action.Container) bool {
 	return !l.ClockInDoubt && l.Now.Sub(h.FinishedAt) > record.LogsKept
 }

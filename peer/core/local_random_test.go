@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -110,54 +111,54 @@ func TestReconcileProperties(t *testing.T) {
 			t.Fatalf("Reconcile returned %q, then %q for the same state", words(actions), words(again))
 		}
 		starts, reports, about := map[record.SlotKey]int{}, map[record.SlotKey]int{}, map[string]int{}
-		for _, action := range actions {
+		for _, act := range actions {
 			var k record.SlotKey
-			switch a := action.(type) {
-			case core.Start:
+			switch a := act.(type) {
+			case action.Start:
 				k = a.Key
 				checkStart(t, w, a)
 				starts[k]++
-			case core.Report:
+			case action.Report:
 				k = a.Key
 				rec := w.Slots[k]
 				if rec == nil || rec.Owner() != me || rec.Epoch() != a.Epoch || rec.State.Final() {
 					t.Fatalf("%s: the node has no such attempt: the record is %+v", a, rec)
 				}
-				if a.State == api.Stopped && slices.ContainsFunc(w.Containers, func(h core.Held) bool { return h.Key() == k && h.State != runtime.Exited }) {
+				if a.State == api.Stopped && slices.ContainsFunc(w.Containers, func(h action.Container) bool { return h.Key() == k && h.State != runtime.Exited }) {
 					t.Fatalf("%s: a container of the slot has not exited", a)
 				}
 				reports[k]++
-			case core.Stop:
-				k = a.Held.Key()
+			case action.Stop:
+				k = a.Container.Key()
 				checkStop(t, w, a)
-				about[a.Held.ID]++
-			case core.Remove:
-				k = a.Held.Key()
-				if a.Held.State != runtime.Exited {
-					t.Fatalf("%s: the container is %s", a, a.Held.State)
+				about[a.Container.ID]++
+			case action.Remove:
+				k = a.Container.Key()
+				if a.Container.State != runtime.Exited {
+					t.Fatalf("%s: the container is %s", a, a.Container.State)
 				}
-				about[a.Held.ID]++
-			case core.Adopt:
-				k = a.Held.Key()
-				if rec := w.Slots[k]; rec != nil && core.LabelStamp(&w.Local, &a.Held).Compare(rec.Stamp) <= 0 {
+				about[a.Container.ID]++
+			case action.Adopt:
+				k = a.Container.Key()
+				if rec := w.Slots[k]; rec != nil && core.LabelStamp(&w.Local, &a.Container).Compare(rec.Stamp) <= 0 {
 					t.Fatalf("%s: the record wins over the label: its stamp is %+v", a, rec.Stamp)
 				}
-				about[a.Held.ID]++
-			case core.Serve:
+				about[a.Container.ID]++
+			case action.Serve:
 				k = a.Key
-				if rec := w.Slots[k]; rec == nil || rec.Epoch() != a.Epoch || !rec.State.Final() || a.Held == nil && rec.Earlier == nil {
+				if rec := w.Slots[k]; rec == nil || rec.Epoch() != a.Epoch || !rec.State.Final() || a.Container == nil && rec.Earlier == nil {
 					t.Fatalf("%s: the record does not call for that: %+v", a, rec)
 				}
-				if a.Held != nil {
-					about[a.Held.ID]++
+				if a.Container != nil {
+					about[a.Container.ID]++
 				}
 			default:
-				t.Fatalf("unexpected action %T", action)
+				t.Fatalf("unexpected action %T", act)
 			}
 			if w.Busy[k] {
-				t.Fatalf("%s: the slot is busy", action)
+				t.Fatalf("%s: the slot is busy", act)
 			}
-			if s := action.String(); s == "" || strings.ContainsAny(s, "\n%") {
+			if s := act.String(); s == "" || strings.ContainsAny(s, "\n%") {
 				t.Fatalf("the action prints as %q", s)
 			}
 		}
@@ -176,7 +177,7 @@ func TestReconcileProperties(t *testing.T) {
 
 // checkStart checks that a node starts only what it has accepted and the job wants, and never a
 // second copy where there must be only one.
-func checkStart(t *rapid.T, w *localWorld, s core.Start) {
+func checkStart(t *rapid.T, w *localWorld, s action.Start) {
 	a, j := w.Slots[s.Key], w.Jobs[s.Key.Job]
 	switch {
 	case s.Earlier && a != nil && a.Earlier != nil && a.Earlier.Node == me && a.Earlier.Epoch == s.Epoch:
@@ -196,21 +197,21 @@ func checkStart(t *rapid.T, w *localWorld, s core.Start) {
 }
 
 // checkStop checks that a node does not stop a container that still serves a wanted slot.
-func checkStop(t *rapid.T, w *localWorld, s core.Stop) {
-	a, j := w.Slots[s.Held.Key()], w.Jobs["web"]
-	if s.Held.State == runtime.Exited {
+func checkStop(t *rapid.T, w *localWorld, s action.Stop) {
+	a, j := w.Slots[s.Container.Key()], w.Jobs["web"]
+	if s.Container.State == runtime.Exited {
 		t.Fatalf("%s: the container has exited", s)
 	}
 	if j == nil && !w.LivesKnown {
 		t.Fatalf("%s: other nodes may know the job", s)
 	}
-	if a == nil || j == nil || j.Incarnation() != s.Held.Labels.Life || !j.Wants(s.Held.Labels.Slot) || s.Held.State == runtime.Created {
+	if a == nil || j == nil || j.Incarnation() != s.Container.Labels.Life || !j.Wants(s.Container.Labels.Slot) || s.Container.State == runtime.Created {
 		return
 	}
-	if a.Owner() == me && a.State.Live() && a.Epoch() == s.Held.Labels.Epoch && (s.Held.Health != runtime.Unhealthy || a.Health != runtime.Unhealthy) {
+	if a.Owner() == me && a.State.Live() && a.Epoch() == s.Container.Labels.Epoch && (s.Container.Health != runtime.Unhealthy || a.Health != runtime.Unhealthy) {
 		t.Fatalf("%s: by the record, the task is %s on this node", s, a.State)
 	}
-	unhealthy := s.Held.Health == runtime.Unhealthy && (s.Held.ID == a.ContainerID || a.Earlier != nil && s.Held.ID == a.Earlier.ContainerID)
+	unhealthy := s.Container.Health == runtime.Unhealthy && (s.Container.ID == a.ContainerID || a.Earlier != nil && s.Container.ID == a.Earlier.ContainerID)
 	followed := a.State == api.Running && w.alive[a.Owner()] || a.Owner() == me && (a.StopFirst || a.State == api.Stopping)
 	ended := a.State.Final() && a.Owner() == me || a.State == api.Complete
 	if !unhealthy && !followed && !ended && !j.Spec.StopFirst() {
@@ -219,16 +220,16 @@ func checkStop(t *rapid.T, w *localWorld, s core.Stop) {
 }
 
 // carryOut carries out actions as a node would, but at once.
-func (w *localWorld) carryOut(actions []core.Action) {
-	find := func(id string) *core.Held {
-		return &w.Containers[slices.IndexFunc(w.Containers, func(h core.Held) bool { return h.ID == id })]
+func (w *localWorld) carryOut(actions []action.Action) {
+	find := func(id string) *action.Container {
+		return &w.Containers[slices.IndexFunc(w.Containers, func(h action.Container) bool { return h.ID == id })]
 	}
 	drop := func(id string) {
-		w.Containers = slices.DeleteFunc(w.Containers, func(h core.Held) bool { return h.ID == id })
+		w.Containers = slices.DeleteFunc(w.Containers, func(h action.Container) bool { return h.ID == id })
 	}
-	for _, action := range actions {
-		switch a := action.(type) {
-		case core.Start:
+	for _, act := range actions {
+		switch a := act.(type) {
+		case action.Start:
 			id := fmt.Sprintf("c%d.%d", a.Key.Slot, a.Epoch)
 			drop(id)
 			h := w.held(id, a.Epoch, runtime.Running)
@@ -241,31 +242,31 @@ func (w *localWorld) carryOut(actions []core.Action) {
 			w.write(a.Key, func(rec *record.Assignment) {
 				rec.State, rec.Restarts, rec.FinishedAt, rec.Health = api.Starting, a.Restarts, time.Time{}, ""
 			})
-		case core.Stop:
-			h := find(a.Held.ID)
+		case action.Stop:
+			h := find(a.Container.ID)
 			h.State, h.PID, h.FinishedAt, h.ExitCode, h.Health = runtime.Exited, 0, w.Now, 143, ""
-		case core.Remove:
-			drop(a.Held.ID)
-		case core.Adopt:
-			l := a.Held.Labels
-			w.changed[a.Held.Key()] = w.Now
-			w.Slots[a.Held.Key()] = &record.Assignment{
-				State: api.Running, Hash: l.TemplateHash, ContainerID: a.Held.ID, PID: a.Held.PID, StartedAt: a.Held.StartedAt,
-				Key: a.Held.Key(), Stamp: core.LabelStamp(&w.Local, &a.Held),
+		case action.Remove:
+			drop(a.Container.ID)
+		case action.Adopt:
+			l := a.Container.Labels
+			w.changed[a.Container.Key()] = w.Now
+			w.Slots[a.Container.Key()] = &record.Assignment{
+				State: api.Running, Hash: l.TemplateHash, ContainerID: a.Container.ID, PID: a.Container.PID, StartedAt: a.Container.StartedAt,
+				Key: a.Container.Key(), Stamp: core.LabelStamp(&w.Local, &a.Container),
 			}
-		case core.Serve:
+		case action.Serve:
 			w.write(a.Key, func(rec *record.Assignment) {
 				old := rec.Earlier
-				if rec.Earlier = nil; a.Held != nil {
-					rec.Earlier = &record.Earlier{Epoch: a.Held.Labels.Epoch, Node: me, Hash: a.Held.Labels.TemplateHash, ContainerID: a.Held.ID, StartedAt: a.Held.StartedAt}
-					if a.Held.Health == runtime.Healthy {
+				if rec.Earlier = nil; a.Container != nil {
+					rec.Earlier = &record.Earlier{Epoch: a.Container.Labels.Epoch, Node: me, Hash: a.Container.Labels.TemplateHash, ContainerID: a.Container.ID, StartedAt: a.Container.StartedAt}
+					if a.Container.Health == runtime.Healthy {
 						rec.Earlier.HealthyAt = w.Now
 					}
-				} else if a.Again {
+				} else if a.Restart {
 					rec.Earlier = &record.Earlier{Epoch: old.Epoch, Node: me, Hash: old.Hash, ContainerID: old.ContainerID}
 				}
 			})
-		case core.Report:
+		case action.Report:
 			w.write(a.Key, func(rec *record.Assignment) {
 				rec.State, rec.Reason = a.State, a.Reason
 				if a.Proven {
@@ -301,7 +302,7 @@ func TestReconcileComesToRest(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawLocal(t)
 		clear(w.Busy)
-		var last []core.Action
+		var last []action.Action
 		for range 40 { // the longest pause before a restart is eight seconds
 			last = core.Reconcile(&w.Local)
 			w.carryOut(last)
@@ -319,7 +320,7 @@ func TestReconcileComesToRest(t *testing.T) {
 // checkRest checks a slot of a node that has nothing left to do.
 func checkRest(t *rapid.T, w *localWorld, k record.SlotKey) {
 	a, j := w.Slots[k], w.Jobs[k.Job]
-	up := map[string]core.Held{}
+	up := map[string]action.Container{}
 	for _, h := range w.Containers {
 		if h.Key() == k && h.State != runtime.Exited {
 			up[h.ID] = h

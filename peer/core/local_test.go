@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -84,8 +85,8 @@ func (w *localWorld) change() {
 }
 
 // held adds a container of slot 0, made from the current specification.
-func (w *localWorld) held(id string, epoch uint64, state runtime.State) *core.Held {
-	h := core.Held{Driver: "fake", Container: runtime.Container{
+func (w *localWorld) held(id string, epoch uint64, state runtime.State) *action.Container {
+	h := action.Container{Driver: "fake", Container: runtime.Container{
 		ID: id, State: state, PID: 5, StartedAt: w.Now.Add(-time.Minute),
 		Labels: runtime.Labels{Job: "web", Life: 7, Epoch: epoch, Node: me, Boot: "old", TemplateHash: w.job.Hash, StopTimeout: api.Duration(4 * time.Second)},
 	}}
@@ -97,11 +98,11 @@ func (w *localWorld) held(id string, epoch uint64, state runtime.State) *core.He
 }
 
 // say returns the String of an action, and what that leaves out.
-func say(a core.Action) string {
+func say(a action.Action) string {
 	switch a := a.(type) {
-	case core.Start:
+	case action.Start:
 		return fmt.Sprintf("%s (restarts %d)", a, a.Restarts)
-	case core.Report:
+	case action.Report:
 		s := a.String()
 		if a.Container != nil {
 			s += " [" + a.Container.ID + "]"
@@ -113,12 +114,12 @@ func say(a core.Action) string {
 			s += " (over)"
 		}
 		return s
-	case core.Stop:
-		return fmt.Sprintf("%s [%s] (grace %s)", a, a.Held.ID, a.Grace)
-	case core.Remove:
-		return fmt.Sprintf("%s [%s]", a, a.Held.ID)
-	case core.Adopt:
-		return fmt.Sprintf("%s [%s]", a, a.Held.ID)
+	case action.Stop:
+		return fmt.Sprintf("%s [%s] (grace %s)", a, a.Container.ID, a.Grace)
+	case action.Remove:
+		return fmt.Sprintf("%s [%s]", a, a.Container.ID)
+	case action.Adopt:
+		return fmt.Sprintf("%s [%s]", a, a.Container.ID)
 	}
 	return a.String()
 }

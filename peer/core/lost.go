@@ -5,6 +5,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
@@ -31,14 +32,14 @@ func (c *Core) Loss() *Loss { return c.loss }
 // TableIsBack reports whether this node has compared its lost table with one that knows what became of its jobs. That is the
 // table of a node that has not lost its own, and that was a member before the loss and before each container of an unknown job.
 func (c *Core) TableIsBack(now time.Time) bool {
-	if c.loss == nil || !c.listing.complete() {
+	if c.loss == nil || !c.listing.Complete() {
 		return false
 	}
 	before := c.cfg.Started.UnixMilli()
 	if !c.loss.At.IsZero() {
 		before = c.loss.At.UnixMilli()
 	}
-	for _, h := range c.listing.Held {
+	for _, h := range c.listing.Containers {
 		if c.unknown(h) {
 			before = min(before, max(h.Labels.Life, h.StartedAt.UnixMilli()))
 		}
@@ -53,7 +54,7 @@ func (c *Core) TableIsBack(now time.Time) bool {
 }
 
 // unknown reports whether the table knows nothing of the job of a container.
-func (c *Core) unknown(h Held) bool {
+func (c *Core) unknown(h action.Container) bool {
 	j := c.index.Jobs[h.Labels.Job]
 	return j == nil || j.Incarnation() < h.Labels.Life
 }

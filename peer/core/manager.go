@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -20,7 +21,7 @@ type Host interface {
 	// World returns what the node knows now. The result is valid until the next write.
 	World(now time.Time) *World
 	// Listing returns the node's last list of its containers.
-	Listing() Listing
+	Listing() action.Listing
 	// Free returns the resources of the node that no task has.
 	Free() api.Resources
 	// DiskFull reports whether the disk with the node's data directory counts as full.
@@ -35,7 +36,7 @@ type Host interface {
 	// UpdateSlot changes the node's own record of the attempt with that epoch, unless the attempt has ended.
 	UpdateSlot(k record.SlotKey, epoch uint64, now time.Time, change func(*record.Assignment))
 	// Report writes the state of one of the node's attempts.
-	Report(r Report, now time.Time)
+	Report(r action.Report, now time.Time)
 
 	// NewFlow returns a flow that runs body, and that the node stops when it ends itself.
 	NewFlow(body func(*Flow)) *Flow
@@ -121,28 +122,28 @@ func (m *Manager) NoteStall(now time.Time) {
 
 // Reconcile returns what the node should do about its volumes now. Each action has to be executed by the flow that [Manager.Flow]
 // returns for it, before the next call.
-func (m *Manager) Reconcile(w *World) []Action {
+func (m *Manager) Reconcile(w *World) []action.Action {
 	return slices.Concat(m.discard(w.Now), m.carry(w), m.lookAfterCopies(w), m.renew(w), m.extend(w), m.takeOver(w), m.demote(w))
 }
 
 // Flow returns the flow that executes an action of Reconcile, or nil for any other action.
-func (m *Manager) Flow(a Action) *Flow {
+func (m *Manager) Flow(a action.Action) *Flow {
 	switch a := a.(type) {
-	case Carry:
+	case action.Migrate:
 		return m.flowOfCarry(a)
-	case Copy:
+	case action.Replicate:
 		return m.flowOfCopy(a)
-	case Date:
+	case action.RecordSnapshotTime:
 		return m.flow(func(f *volumeFlow) { f.date(a) })
-	case Renew:
+	case action.RenewLeases:
 		return m.flowOfRenew()
-	case Extend:
+	case action.ExtendLeases:
 		return m.flowOfExtend(a)
-	case Demote:
+	case action.Demote:
 		return m.flowOfDemote(a)
-	case TakeOver:
+	case action.Promote:
 		return m.flowOfTakeOver(a)
-	case Discard:
+	case action.Discard:
 		return m.flow(func(f *volumeFlow) { f.discard(a) })
 	}
 	return nil

@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -69,7 +70,7 @@ func coreOf(t testing.TB, id api.NodeID, now time.Time, others *[]members.Member
 }
 
 // turn lets the node look at everything once, and returns what it decides to do.
-func turn(c *core.Core, now time.Time) []core.Action {
+func turn(c *core.Core, now time.Time) []action.Action {
 	if c.Wake(now) {
 		c.Begin(now, nil)
 	}
@@ -124,7 +125,7 @@ func learn(t testing.TB, c *core.Core, table *gossip.Table, v interface {
 func TestNextAwardIsAboveWhatWasAccepted(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c, _, r := aCore(t, now, new([]members.Member))
-	of := core.Auction{Job: "web", Life: int64(r.Stamp.Major), Slots: []int{0}}
+	of := action.Auction{Job: "web", Incarnation: int64(r.Stamp.Major), Slots: []int{0}}
 	for want := uint64(1); want < 4; want++ {
 		lot, ok := c.BeginAuction(of, now)
 		if !ok || len(lot.Slots) != 1 || lot.Slots[0].Epoch != want {
@@ -219,7 +220,7 @@ func TestRoomThatIsLeftIsFound(t *testing.T) {
 		c, _, r := aCore(t, now, &others)
 		auctions := func() (n int) {
 			for _, a := range turn(c, now) {
-				if _, ok := a.(core.Auction); ok {
+				if _, ok := a.(action.Auction); ok {
 					n++
 				}
 			}
@@ -233,7 +234,7 @@ func TestRoomThatIsLeftIsFound(t *testing.T) {
 			return n
 		}
 		looks(60) // until the node does not count as new any more
-		of := core.Auction{Job: "web", Life: int64(r.Stamp.Major), Slots: []int{0}}
+		of := action.Auction{Job: "web", Incarnation: int64(r.Stamp.Major), Slots: []int{0}}
 		for range 8 { // then the next pause would be two minutes
 			auctions()
 			lot, _ := c.BeginAuction(of, now)
@@ -283,7 +284,7 @@ func TestMuteCoordinatorIsPassedOver(t *testing.T) {
 	moves := func(looks int) (after int) {
 		for i := range looks {
 			now = now.Add(time.Second)
-			if slices.ContainsFunc(turn(c, now), func(a core.Action) bool { au, ok := a.(core.Auction); return ok && au.Move }) {
+			if slices.ContainsFunc(turn(c, now), func(a action.Action) bool { au, ok := a.(action.Auction); return ok && au.Move }) {
 				return i + 1
 			}
 		}
@@ -312,7 +313,7 @@ func TestWhoFailedLastIsNotNext(t *testing.T) {
 	}
 	c.Take(now, table.Load(now, recs...).Changed, nil)
 	life := int64(r.Stamp.Major)
-	c.Report(core.Report{Key: record.SlotKey{Job: "web", Incarnation: life}, Epoch: 5, State: api.Failed, Failed: true}, now)
+	c.Report(action.Report{Key: record.SlotKey{Job: "web", Incarnation: life}, Epoch: 5, State: api.Failed, Failed: true}, now)
 	spec := c.Job("web")
 	bid := c.Bid("x", bidding.Call{Wire: wire.MaxVersion, Job: spec.Spec, Life: life, TemplateHash: spec.Hash, Slots: []int{0}}, core.Here{}, now.Add(bidding.Backoff(before+1, 1)))
 	if bid.Refusal == nil || bid.Refusal.Code != bidding.CodeExcluded {
@@ -336,12 +337,12 @@ func TestOneTakesOver(t *testing.T) {
 			t.Errorf("%s: takes care of the job: %v, want %v", when, got, want)
 		}
 	}
-	var ask core.Ask
+	var ask action.AskHigher
 	for range 30 {
 		takesCare(false, "while the node waits for the coordinator")
 		now = now.Add(time.Second)
-		for _, action := range turn(c, now) {
-			if a, ok := action.(core.Ask); ok {
+		for _, act := range turn(c, now) {
+			if a, ok := act.(action.AskHigher); ok {
 				ask = a
 			}
 		}
@@ -451,7 +452,7 @@ func TestBidsTellWhatIsTaken(t *testing.T) {
 			if got := c.Bid("b", bidding.Call{Wire: wire.MaxVersion, Job: spec, Life: life, Slots: []int{0, 1}}, core.Here{}, now).Taken; !maps.Equal(got, want) {
 				t.Errorf("%s, %s: the bid says that slots %v are taken, want %v", kind, state, got, want)
 			}
-			if lot, ok := c.BeginAuction(core.Auction{Job: "once", Life: life, Slots: []int{0}}, now); !ok || lot.Deadline != wait {
+			if lot, ok := c.BeginAuction(action.Auction{Job: "once", Incarnation: life, Slots: []int{0}}, now); !ok || lot.Deadline != wait {
 				t.Errorf("%s: the auction waits for %s, want %s", kind, lot.Deadline, wait)
 			}
 		}
@@ -490,7 +491,7 @@ func TestWhoIsOutrankedWaits(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c, _, r := aCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}})
 	turn(c, now)
-	of := core.Auction{Job: "web", Life: int64(r.Stamp.Major), Slots: []int{0}}
+	of := action.Auction{Job: "web", Incarnation: int64(r.Stamp.Major), Slots: []int{0}}
 	lot, ok := c.BeginAuction(of, now)
 	if !ok {
 		t.Fatal("the node does not begin an auction")
@@ -499,7 +500,7 @@ func TestWhoIsOutrankedWaits(t *testing.T) {
 	c.EndAuction(of, lot.ID, bidding.Result{Unplaced: []bidding.UnplacedSlot{{Refusals: []bidding.NodeRefusal{rival}}}}, now)
 	for _, after := range []time.Duration{4 * time.Second, 6 * time.Second} {
 		want := after > 5*time.Second
-		got := slices.ContainsFunc(turn(c, now.Add(after)), func(a core.Action) bool { _, ok := a.(core.Auction); return ok })
+		got := slices.ContainsFunc(turn(c, now.Add(after)), func(a action.Action) bool { _, ok := a.(action.Auction); return ok })
 		if got != want {
 			t.Errorf("%s later: auctions the slot again: %v, want %v", after, got, want)
 		}

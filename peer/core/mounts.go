@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -130,7 +131,7 @@ func (c *Core) newDisks(k record.SlotKey) bool {
 }
 
 // awaitDisk has an attempt wait until a file system is mounted.
-func (l *Local) awaitDisk(k record.SlotKey, a *record.Assignment, point string) []Action {
+func (l *Local) awaitDisk(k record.SlotKey, a *record.Assignment, point string) []action.Action {
 	why := reason.New(reason.DiskMissing, point, k, l.Name).String()
 	state := a.State
 	if state == api.Running {
@@ -139,7 +140,7 @@ func (l *Local) awaitDisk(k record.SlotKey, a *record.Assignment, point string) 
 	if a.State == state && a.Reason == why {
 		return nil
 	}
-	return []Action{Report{Key: k, Epoch: a.Epoch(), State: state, Reason: why}}
+	return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: state, Reason: why}}
 }
 
 // mountState is what a node knows about the file systems with the data of its tasks.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -23,7 +24,7 @@ func TestATaskWaitsForItsDisk(t *testing.T) {
 	if len(got) != 1 {
 		t.Fatalf("got %v, want a report", got)
 	}
-	r, ok := got[0].(core.Report)
+	r, ok := got[0].(action.Report)
 	if !ok || r.State != api.Starting || !strings.Contains(r.Reason, "nothing is mounted at /mnt/data") || !strings.Contains(r.Reason, "orch move web.0 n1") {
 		t.Fatalf("got %+v, want a report that names the disk, and what to do", got)
 	}
@@ -34,7 +35,7 @@ func TestATaskWaitsForItsDisk(t *testing.T) {
 	point = ""
 	if got = core.Reconcile(&w.Local); len(got) != 1 {
 		t.Fatalf("with the disk, got %v, want a start", got)
-	} else if _, ok := got[0].(core.Start); !ok {
+	} else if _, ok := got[0].(action.Start); !ok {
 		t.Errorf("with the disk, got %v, want a start", got)
 	}
 }

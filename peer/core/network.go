@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -122,7 +123,7 @@ func (w *World) notMovable(j *record.Job, k record.SlotKey) *api.Error {
 
 // lendersOf returns the slot that lends its network to slot i of a job with that specification, and its running
 // containers among those of this node, the newest last.
-func lendersOf(spec *api.Job, i int, jobs map[string]*record.Job, held []Held) (slot record.SlotKey, running []Held) {
+func lendersOf(spec *api.Job, i int, jobs map[string]*record.Job, held []action.Container) (slot record.SlotKey, running []action.Container) {
 	lender := jobs[spec.NetworkOf()]
 	if lender == nil {
 		return record.SlotKey{Job: spec.NetworkOf()}, nil
@@ -133,7 +134,7 @@ func lendersOf(spec *api.Job, i int, jobs map[string]*record.Job, held []Held) (
 			running = append(running, h)
 		}
 	}
-	slices.SortFunc(running, func(a, b Held) int { return cmp.Compare(a.Labels.Epoch, b.Labels.Epoch) })
+	slices.SortFunc(running, func(a, b action.Container) int { return cmp.Compare(a.Labels.Epoch, b.Labels.Epoch) })
 	return slot, running
 }
 
@@ -142,7 +143,7 @@ func (c *Core) networkFor(spec *api.Job, i int) string {
 	if spec.NetworkOf() == "" {
 		return ""
 	}
-	if _, running := lendersOf(spec, i, c.index.Jobs, c.listing.Held); len(running) > 0 {
+	if _, running := lendersOf(spec, i, c.index.Jobs, c.listing.Containers); len(running) > 0 {
 		return running[len(running)-1].ID
 	}
 	return ""
@@ -159,45 +160,33 @@ func (l *Local) lacksNetwork(k record.SlotKey, a *record.Assignment) bool {
 }
 
 // awaitNetwork has an attempt wait for its lender, or ends it if that is not to run here any more.
-func (l *Local) awaitNetwork(k record.SlotKey, a *record.Assignment, held []Held) []Action {
+func (l *Local) awaitNetwork(k record.SlotKey, a *record.Assignment, held []action.Container) []action.Action {
 	slot, _ := lendersOf(l.Jobs[k.Job].SpecFor(a), k.Slot, l.Jobs, nil)
 	b := l.Slots[slot]
 	if b == nil || (b.Owner() != l.Self || b.State.Final()) && (b.Earlier == nil || b.Earlier.Node != l.Self) {
 		r := givenBack(k, a, held, fmt.Sprintf("%s, whose network it uses, does not run here any more", slot))
 		r.Declined = a.State == api.Accepted && l.Jobs[k.Job].Lifecycle().AtMostOnce // it has not run
-		return []Action{r}
+		return []action.Action{r}
 	}
-	r := Report{Key: k, Epoch: a.Epoch(), State: a.State, Reason: api.AwaitsNetwork + slot.String()}
+	r := action.Report{Key: k, Epoch: a.Epoch(), State: a.State, Reason: api.AwaitsNetwork + slot.String()}
 	if r.State == api.Running {
 		r.State = api.Starting
 	}
 	if a.State == r.State && a.Reason == r.Reason {
 		return nil
 	}
-	return []Action{r}
+	return []action.Action{r}
 }
 
 // lostNetwork says that a guest runs in a network that is gone, and that its lender has another one now, or nil.
-func (l *Local) lostNetwork(k record.SlotKey, a *record.Assignment, h *Held) *reason.Reason {
+func (l *Local) lostNetwork(k record.SlotKey, a *record.Assignment, h *action.Container) *reason.Reason {
 	j := l.Jobs[k.Job]
 	if j.SpecFor(a).NetworkOf() == "" || j.Lifecycle().AtMostOnce {
 		return nil
 	}
 	slot, running := lendersOf(j.SpecFor(a), k.Slot, l.Jobs, l.Containers)
-	if len(running) == 0 || slices.ContainsFunc(running, func(lender Held) bool { return !h.apartFrom(&lender) }) {
+	if len(running) == 0 || slices.ContainsFunc(running, func(lender action.Container) bool { return !h.LeftNetworkOf(&lender) }) {
 		return nil
 	}
 	return reason.New(reason.NewNetwork, slot)
-}
-
-// apartFrom reports whether a guest does not use the network that a lender has now. If the driver does not say, it does
-// not if it started before.
-func (h *Held) apartFrom(lender *Held) bool {
-	switch {
-	case h.Network != "" && lender.Network != "":
-		return h.Network != lender.Network
-	case h.PID == 0 || lender.PID == 0:
-		return false // an engine that is busy does not say either when they started
-	}
-	return h.StartedAt.Before(lender.StartedAt)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/wire"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -93,7 +93,7 @@ func TestGuests(t *testing.T) {
 func TestReconcileGuest(t *testing.T) {
 	vpn := planJob("vpn", 1)
 	lender := func(w *localWorld, id string, state runtime.State, network string) {
-		h := core.Held{Driver: "process", Container: runtime.Container{ID: id, State: state, PID: 7, StartedAt: w.Now, Network: network, Labels: runtime.Labels{Job: "vpn", Life: 7, Epoch: 1, TemplateHash: vpn.Hash}}}
+		h := action.Container{Driver: "process", Container: runtime.Container{ID: id, State: state, PID: 7, StartedAt: w.Now, Network: network, Labels: runtime.Labels{Job: "vpn", Life: 7, Epoch: 1, TemplateHash: vpn.Hash}}}
 		w.Containers = append(w.Containers, h)
 		w.Slots[vpn.Slot(0)] = &record.Assignment{State: api.Running, Hash: vpn.Hash, ContainerID: id, PID: 7, StartedAt: w.Now, Key: vpn.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: string(me), Minor: 1}}
 		w.Busy[vpn.Slot(0)] = true // it is not what this test is about
@@ -104,7 +104,7 @@ func TestReconcileGuest(t *testing.T) {
 			then(w)
 		}
 	}
-	runs := func(w *localWorld, network string) *core.Held {
+	runs := func(w *localWorld, network string) *action.Container {
 		w.running(2, "c2")
 		h := w.held("c2", 2, runtime.Running)
 		h.Network = network
@@ -160,7 +160,7 @@ func TestGuestMakesRoom(t *testing.T) {
 		r := create(t, c, table, app, now)
 		runs(c.Job("vpn"), c.Job("vpn").Hash)
 		runs(c.Job("app"), "old")
-		c.SetContainers([]core.Held{{Driver: "fake", Container: runtime.Container{
+		c.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
 			ID: "app", State: runtime.Running, StartedAt: now,
 			Labels: runtime.Labels{Job: "app", Life: c.Job("app").Incarnation(), Epoch: 1, Node: "a", Boot: "b1", TemplateHash: "old"},
 		}}}, nil, now)

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -208,19 +209,19 @@ func (c *Core) decline(k record.SlotKey, epoch uint64, why string, now time.Time
 }
 
 // undecided decides about an award to this node of which only the note has arrived.
-func (l *Local) undecided(k record.SlotKey, a *record.Assignment) []Action {
+func (l *Local) undecided(k record.SlotKey, a *record.Assignment) []action.Action {
 	if l.wanted(k) && l.Now.Sub(l.Changed(k)) < answerWait {
 		return nil
 	}
-	return []Action{Report{Key: k, Epoch: a.Epoch(), State: api.Stopped, Reason: "the award did not arrive", Declined: true}}
+	return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: api.Stopped, Reason: "the award did not arrive", Declined: true}}
 }
 
 // vanished decides about a task that runs at most once, was about to start, and has no
 // container. It may have run. An engine may also be about to start it for an earlier run of the
 // agent.
-func (l *Local) vanished(k record.SlotKey, a *record.Assignment) []Action {
+func (l *Local) vanished(k record.SlotKey, a *record.Assignment) []action.Action {
 	if l.Now.Sub(l.Changed(k)) < answerWait {
 		return nil
 	}
-	return []Action{Report{Key: k, Epoch: a.Epoch(), State: api.Failed, Reason: "its container is gone; it may have run"}}
+	return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: api.Failed, Reason: "its container is gone; it may have run"}}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -211,11 +212,11 @@ func TestJobOfTheFirstReleaseIsTakenOver(t *testing.T) {
 	}
 	c.Take(now, table.Load(now, old...).Changed, nil)
 	now = now.Add(time.Hour)
-	i := slices.IndexFunc(turn(c, now), func(a core.Action) bool { return a.String() == "take over import" })
+	i := slices.IndexFunc(turn(c, now), func(a action.Action) bool { return a.String() == "take over import" })
 	if i < 0 {
 		t.Fatal("the node does not take the job over")
 	}
-	r, err := write(c, core.ChangeOf(core.Inherit{Job: "import", Life: int64(life)}), now)
+	r, err := write(c, core.ChangeOf(action.BecomeAwarder{Job: "import", Incarnation: int64(life)}), now)
 	if err != nil || r == nil {
 		t.Fatalf("take the job over: %v, %v", r, err)
 	}
@@ -224,7 +225,7 @@ func TestJobOfTheFirstReleaseIsTakenOver(t *testing.T) {
 		t.Errorf("the job has format %d and life %d, want 2 and %d", got, r.Stamp.Major, life)
 	}
 	for _, a := range turn(c, now.Add(time.Hour)) {
-		if auction, ok := a.(core.Auction); ok && auction.Job == "import" {
+		if auction, ok := a.(action.Auction); ok && auction.Job == "import" {
 			t.Errorf("the task is run again: %s", a)
 		}
 	}

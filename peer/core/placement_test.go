@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -90,7 +91,7 @@ func placed(t *testing.T, now time.Time, change func(*api.Job)) (*core.Core, gos
 func TestConstraintsDecideWhoIsAsked(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c, r := placed(t, now, func(j *api.Job) { j.Constraints = []string{"node.labels.rack==r1"} })
-	lot, ok := c.BeginAuction(core.Auction{Job: "web", Life: int64(r.Stamp.Major), Slots: []int{0}}, now)
+	lot, ok := c.BeginAuction(action.Auction{Job: "web", Incarnation: int64(r.Stamp.Major), Slots: []int{0}}, now)
 	if !ok {
 		t.Fatal("no auction begins")
 	}
@@ -124,7 +125,7 @@ func TestCallCountsCopiesByLabel(t *testing.T) {
 	c, r := placed(t, now, func(j *api.Job) { j.SpreadOver = "rack" })
 	slot := gossip.Record{Key: c.Job("web").Slot(1).Record(), Value: []byte(`{"state":"running"}`), Stamp: gossip.Stamp{Major: 1, Mid: string(there), Minor: 1, Writer: string(there) + ".b2"}, Time: now.UnixMilli()}
 	c.Take(now, []gossip.Record{slot}, nil)
-	lot, _ := c.BeginAuction(core.Auction{Job: "web", Life: int64(r.Stamp.Major), Slots: []int{0}}, now)
+	lot, _ := c.BeginAuction(action.Auction{Job: "web", Incarnation: int64(r.Stamp.Major), Slots: []int{0}}, now)
 	if got := lot.Call.Zones; len(got) != 2 || got["r2"] != 1 || got[""] != 0 {
 		t.Errorf("copies by rack are %v, want one in r2 and none on nodes without a rack", got)
 	}
@@ -158,7 +159,7 @@ func TestDataWinsOverConstraints(t *testing.T) {
 	if got := w.ShowTask(j, j.Slot(0)).Stays; !strings.HasPrefix(got, want) {
 		t.Errorf("users are told %q, want %q", got, want)
 	}
-	lot, _ := c.BeginAuction(core.Auction{Job: "web", Life: j.Incarnation(), Slots: []int{0}, Move: true}, now)
+	lot, _ := c.BeginAuction(action.Auction{Job: "web", Incarnation: j.Incarnation(), Slots: []int{0}, Move: true}, now)
 	if len(lot.Candidates) != 1 || lot.Candidates[0].ID != here {
 		t.Fatalf("asked are %+v, want only a", lot.Candidates)
 	}
@@ -198,11 +199,11 @@ func TestPendingTasksFollowLabels(t *testing.T) {
 	} {
 		now := now
 		c, r := placed(t, now, func(j *api.Job) { j.Constraints = []string{"node.labels.rack==r1"} })
-		of := core.Auction{Job: "web", Life: int64(r.Stamp.Major), Slots: []int{0, 1}}
+		of := action.Auction{Job: "web", Incarnation: int64(r.Stamp.Major), Slots: []int{0, 1}}
 		auctions := func() (n int) {
 			now = now.Add(time.Second)
 			for _, a := range turn(c, now) {
-				if _, ok := a.(core.Auction); ok {
+				if _, ok := a.(action.Auction); ok {
 					n++
 				}
 			}
@@ -238,11 +239,11 @@ func TestImageForOtherPlatforms(t *testing.T) {
 	if accepted, refusals := c.Accept(there, bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, r, nil, now); len(accepted) != 1 {
 		t.Fatalf("the node does not accept the slot: %+v", refusals[0])
 	}
-	c.Report(core.Report{Key: k, Epoch: 1, State: api.Failed, Failed: true, NoPlatform: true, Reason: "x"}, now)
+	c.Report(action.Report{Key: k, Epoch: 1, State: api.Failed, Failed: true, NoPlatform: true, Reason: "x"}, now)
 	if a := c.Slot(k); a.State != api.Failed || a.Failures != 0 {
 		t.Errorf("the task is %s after %d failures, want failed and none", a.State, a.Failures)
 	}
-	lot, _ := c.BeginAuction(core.Auction{Job: "web", Life: j.Incarnation(), Slots: []int{0}}, now)
+	lot, _ := c.BeginAuction(action.Auction{Job: "web", Incarnation: j.Incarnation(), Slots: []int{0}}, now)
 	lot.Call.Wire = wire.MaxVersion
 	bid := func(after time.Duration) string {
 		if refusal := c.Bid(here, lot.Call, core.Here{}, now.Add(after)).Refusal; refusal != nil {
@@ -258,7 +259,7 @@ func TestImageForOtherPlatforms(t *testing.T) {
 		t.Errorf("after an hour it refuses: %q", got)
 	}
 	old := runtime.Labels{Job: "web", Life: j.Incarnation(), Slot: 1, Epoch: 1, Node: here, TemplateHash: "old"}
-	c.SetContainers([]core.Held{{Driver: "fake", Container: runtime.Container{ID: "x", State: runtime.Running, Labels: old}}}, nil, now)
+	c.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{ID: "x", State: runtime.Running, Labels: old}}}, nil, now)
 	f := c.Prepare(bidding.Award{Slots: []bidding.AwardSlot{{Slot: 1, Epoch: 2, StopFirst: true}}}, r, now.Add(time.Hour))
 	if f == nil {
 		t.Fatal("the node does not pull the image before it stops the old copy")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -35,14 +36,14 @@ const DriverGrace = time.Minute
 // The plan only looks at how things are, not at what made them so: called again in the same
 // world, it says the same. First placement, repair, drain and update are one rule: whatever is
 // not as wanted is auctioned.
-func Plan(w *World) []Action {
-	var out []Action
+func Plan(w *World) []action.Action {
+	var out []action.Action
 	for _, j := range w.Jobs {
 		if j.Stopped || j.Spec.Replicas == 0 || w.Auctions[j.Spec.Name] {
 			continue
 		}
 		if w.inherits(j) {
-			out = append(out, Inherit{Job: j.Spec.Name, Life: j.Incarnation()})
+			out = append(out, action.BecomeAwarder{Job: j.Spec.Name, Incarnation: j.Incarnation()})
 			continue
 		}
 		r := &rank{w: w, j: j}
@@ -69,14 +70,14 @@ type tally struct {
 }
 
 // planJob plans for one job, in which this node has the rank r.
-func (w *World) planJob(j *record.Job, r *rank) []Action {
+func (w *World) planJob(j *record.Job, r *rank) []action.Action {
 	t := w.tally(j, r)
 	if back := w.rollBack(j, t); back != nil && len(r.higher()) == 0 {
-		return []Action{*back}
+		return []action.Action{*back}
 	}
-	var out []Action
+	var out []action.Action
 	auction := func(slots []int, why string, move bool) {
-		out = append(out, Auction{Job: j.Spec.Name, Life: j.Incarnation(), Slots: slots, Reason: why, Move: move})
+		out = append(out, action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: slots, Reason: why, Move: move})
 	}
 	open, move, update := w.auctionedTogether(j, t.open), w.auctionedTogether(j, t.move), w.auctionedTogether(j, t.update)
 	room := j.Spec.MaxParallel - t.inMotion
@@ -88,7 +89,7 @@ func (w *World) planJob(j *record.Job, r *rank) []Action {
 		auction(due, "the job has changed", true)
 	}
 	if len(t.ask) > 0 {
-		out = append(out, Ask{Job: j.Spec.Name, Life: j.Incarnation(), Slots: t.ask, Higher: r.higher()})
+		out = append(out, action.AskHigher{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: t.ask, Higher: r.higher()})
 	}
 	return out
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -136,29 +137,29 @@ func TestPlanProperties(t *testing.T) {
 			t.Fatalf("Plan returned %q, then %q for the same world", words(actions), words(again))
 		}
 		inAction := map[record.SlotKey]int{}
-		for _, action := range actions {
-			switch a := action.(type) {
-			case core.Auction:
+		for _, act := range actions {
+			switch a := act.(type) {
+			case action.Auction:
 				checkAuction(t, w, a)
 				for _, i := range a.Slots {
-					inAction[record.SlotKey{Job: a.Job, Incarnation: a.Life, Slot: i}]++
+					inAction[record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: i}]++
 				}
-			case core.Ask:
+			case action.AskHigher:
 				ranks := core.Ranks(a.Job, api.FormatOne, w.Nodes)
 				if at := slices.Index(ranks, w.Self); at <= 0 || !slices.Equal(a.Higher, ranks[:at]) {
 					t.Fatalf("%s asks %v, want all nodes above it in %v", w.Self, a.Higher, ranks)
 				}
 				for _, i := range a.Slots {
-					k := record.SlotKey{Job: a.Job, Incarnation: a.Life, Slot: i}
+					k := record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: i}
 					inAction[k]++
 					if got := w.Condition(planned(w, a.Job), k); got != core.Unserved {
 						t.Fatalf("the node asks about slot %d, which has condition %d", i, got)
 					}
 				}
 			default:
-				t.Fatalf("unexpected action %T", action)
+				t.Fatalf("unexpected action %T", act)
 			}
-			if s := action.String(); s == "" || len(s) > 500 || strings.ContainsAny(s, "\n%") {
+			if s := act.String(); s == "" || len(s) > 500 || strings.ContainsAny(s, "\n%") {
 				t.Fatalf("the action prints as %q", s)
 			}
 		}
@@ -182,10 +183,10 @@ func planned(w *planWorld, name string) *record.Job {
 
 // checkAuction checks that a node auctions only slots that are due, and only those that it is in
 // charge of.
-func checkAuction(t *rapid.T, w *planWorld, a core.Auction) {
+func checkAuction(t *rapid.T, w *planWorld, a action.Auction) {
 	j := planned(w, a.Job)
 	switch {
-	case j == nil || j.Incarnation() != a.Life || j.Stopped || w.Auctions[a.Job]:
+	case j == nil || j.Incarnation() != a.Incarnation || j.Stopped || w.Auctions[a.Job]:
 		t.Fatalf("%s: the job is not known, stopped, or has an auction already", a)
 	case len(a.Slots) == 0 || !slices.IsSorted(a.Slots) || a.Slots[0] < 0 || a.Slots[len(a.Slots)-1] >= j.Spec.Replicas:
 		t.Fatalf("%s: want sorted slots of a job with %d replicas", a, j.Spec.Replicas)

@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -103,7 +104,7 @@ func (w *planWorld) die(i int) {
 
 func half() float64 { return 0.5 }
 
-func (w *planWorld) plan() []core.Action {
+func (w *planWorld) plan() []action.Action {
 	observe(&w.World)
 	return core.Plan(&w.World)
 }
@@ -119,7 +120,7 @@ func observe(w *core.World) {
 	}
 }
 
-func words(actions []core.Action) []string {
+func words(actions []action.Action) []string {
 	out := make([]string, len(actions))
 	for i, a := range actions {
 		out[i] = a.String()
@@ -457,7 +458,7 @@ func TestPlanOfOthers(t *testing.T) {
 	expect("before the node has waited long enough")
 	w.Now = w.Now.Add(1)
 	expect("when it has waited long enough", "ask 2 higher ranks about web[0]")
-	if got, want := w.plan()[0], (core.Ask{Job: "web", Life: 7, Slots: []int{0}, Higher: higher}); !reflect.DeepEqual(got, want) {
+	if got, want := w.plan()[0], (action.AskHigher{Job: "web", Incarnation: 7, Slots: []int{0}, Higher: higher}); !reflect.DeepEqual(got, want) {
 		t.Fatalf("got %+v, want %+v", got, want)
 	}
 	m.AskAt, m.Asked = w.Now.Add(5*time.Second), 1 // a higher rank takes care of it

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -107,7 +108,7 @@ func (c *Core) stopsFor(w *World, j *record.Job, k record.SlotKey, allowed bool)
 	if a := c.index.Slot(k); j.Spec.StopFirst() && a != nil && a.Owner() != c.cfg.ID && (a.State.Live() || a.State == api.Stopping) && w.Node(a.Owner()).Up() {
 		return true
 	}
-	return (allowed || j.Spec.StopFirst()) && slices.ContainsFunc(c.listing.Held, func(h Held) bool {
+	return (allowed || j.Spec.StopFirst()) && slices.ContainsFunc(c.listing.Containers, func(h action.Container) bool {
 		kept := h.State == runtime.Running && h.Labels.TemplateHash == j.Hash
 		return h.Key() == k && h.State != runtime.Exited && !kept
 	})

@@ -8,7 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -23,8 +23,8 @@ func TestPressesForNewJobs(t *testing.T) {
 		spec := api.NewJob()
 		spec.Name, spec.Driver = fmt.Sprint("new-", i), "fake"
 		got := f.Presses(create(t, f.Core, f.table, spec, f.now))
-		want := slices.ContainsFunc(turn(f.Core, f.now), func(a core.Action) bool {
-			auction, ok := a.(core.Auction)
+		want := slices.ContainsFunc(turn(f.Core, f.now), func(a action.Action) bool {
+			auction, ok := a.(action.Auction)
 			return ok && auction.Job == spec.Name
 		})
 		if got != want {

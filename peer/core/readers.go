@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -88,15 +89,15 @@ func notWhole(name string) *api.Refusal {
 // CanRead returns nil if this node has the copies that one of its tasks reads.
 func (w *World) CanRead(k record.SlotKey) error {
 	if why := w.lacksCopies(w.index.Jobs[k.Job], k, w.Self); why != nil {
-		return ElsewhereError{why}
+		return action.ElsewhereError{Why: why}
 	}
 	return nil
 }
 
 // EndReaders notes that the tasks of this node have failed that read copies of the volumes. It returns their containers, which
 // have to end before other tasks write to the volumes.
-func (c *Core) EndReaders(volumes []string, now time.Time) (ends []Held) {
-	for _, h := range c.listing.Held {
+func (c *Core) EndReaders(volumes []string, now time.Time) (ends []action.Container) {
+	for _, h := range c.listing.Containers {
 		j := c.index.Jobs[h.Labels.Job]
 		if h.State == runtime.Exited || j == nil {
 			continue
@@ -108,7 +109,7 @@ func (c *Core) EndReaders(volumes []string, now time.Time) (ends []Held) {
 		}
 		ends = append(ends, h)
 		if a := c.index.Slot(k); a != nil && a.Ran() == h.Labels.Epoch {
-			c.report(Report{Key: k, Epoch: a.Epoch(), State: api.Failed, Failed: true, Reason: reason.New(reason.ReplicaPromoted, c.cfg.Name, read[0]).String()}, now)
+			c.report(action.Report{Key: k, Epoch: a.Epoch(), State: api.Failed, Failed: true, Reason: reason.New(reason.ReplicaPromoted, c.cfg.Name, read[0]).String()}, now)
 		}
 	}
 	return ends

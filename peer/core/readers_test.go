@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -35,7 +36,7 @@ func (c *copying) waits() string {
 func (c *copying) asks() (asked []string, not string) {
 	c.t.Helper()
 	j := c.Job("backup")
-	lot, ok := c.BeginAuction(core.Auction{Job: "backup", Life: j.Incarnation(), Slots: []int{0}}, c.now)
+	lot, ok := c.BeginAuction(action.Auction{Job: "backup", Incarnation: j.Incarnation(), Slots: []int{0}}, c.now)
 	if !ok {
 		c.t.Fatal("there is no auction")
 	}
@@ -57,7 +58,7 @@ func TestReaderWaitsForACopy(t *testing.T) {
 			t.Errorf("it waits, since %q, want %q", got, want)
 		}
 	}
-	if asked := turn(c.Core, c.now.Add(time.Minute)); slices.ContainsFunc(asked, func(a core.Action) bool { _, ok := a.(core.Auction); return ok }) {
+	if asked := turn(c.Core, c.now.Add(time.Minute)); slices.ContainsFunc(asked, func(a action.Action) bool { _, ok := a.(action.Auction); return ok }) {
 		t.Errorf("nodes are asked although there is no copy: %v", asked)
 	}
 
@@ -91,8 +92,8 @@ func TestReadersEnd(t *testing.T) {
 	job, _ := c.table.Get(record.JobKey("backup"))
 	v := &vault{Core: c.Core, table: c.table, job: job, slot: c.Job("backup").Slot(0), now: c.now}
 	v.award(1)
-	held := core.Held{Driver: "fake", Container: runtime.Container{ID: "r", State: runtime.Running, StartedAt: c.now, Labels: runtime.Labels{Job: "backup", Life: v.slot.Incarnation, Epoch: 1, Node: nodeID("n1")}}}
-	c.SetContainers([]core.Held{held}, nil, c.now)
+	held := action.Container{Driver: "fake", Container: runtime.Container{ID: "r", State: runtime.Running, StartedAt: c.now, Labels: runtime.Labels{Job: "backup", Life: v.slot.Incarnation, Epoch: 1, Node: nodeID("n1")}}}
+	c.SetContainers([]action.Container{held}, nil, c.now)
 	if got := c.EndReaders([]string{"other"}, c.now); len(got) != 0 {
 		t.Errorf("%v ends for a volume that it does not read", got)
 	}

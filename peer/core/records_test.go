@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -223,7 +224,7 @@ func TestLabelStamp(t *testing.T) {
 		epoch := rapid.Uint64Range(2, bidding.MaxEpoch-1).Draw(t, "epoch")
 		boot := rapid.StringMatching(`[a-z2-7]{8}`)
 		l := &core.Local{Self: me}
-		h := &core.Held{Container: runtime.Container{Labels: runtime.Labels{Epoch: epoch, Boot: boot.Draw(t, "boot")}}}
+		h := &action.Container{Container: runtime.Container{Labels: runtime.Labels{Epoch: epoch, Boot: boot.Draw(t, "boot")}}}
 		label := core.LabelStamp(l, h)
 		written := gossip.Stamp{Major: epoch, Mid: string(me), Minor: rapid.Uint64Range(1, math.MaxUint64).Draw(t, "n"), Writer: string(me) + "." + boot.Draw(t, "later boot")}
 		if label.Compare(written) >= 0 {
@@ -507,12 +508,12 @@ func TestUnreadableRecords(t *testing.T) {
 // If a node cannot read the record of a job, it leaves the containers of that job alone. It ends
 // only containers of jobs that nobody knows, and of earlier lives.
 func TestContainersOfAnUnreadableJob(t *testing.T) {
-	held := core.Held{Driver: "process", Container: runtime.Container{ID: "c", State: runtime.Running,
+	held := action.Container{Driver: "process", Container: runtime.Container{ID: "c", State: runtime.Running,
 		Labels: runtime.Labels{Job: "web", Life: 7, Slot: 0, Epoch: 2, Node: "me"}}}
 	ended := held
 	ended.ID, ended.State = "d", runtime.Exited
 	unread := false
-	l := &core.Local{Self: "me", Now: planNow, Jobs: map[string]*record.Job{}, Slots: map[record.SlotKey]*record.Assignment{}, Containers: []core.Held{held, ended},
+	l := &core.Local{Self: "me", Now: planNow, Jobs: map[string]*record.Job{}, Slots: map[record.SlotKey]*record.Assignment{}, Containers: []action.Container{held, ended},
 		Unread: func(string) (int64, bool) { return 7, unread }, Trusted: func(api.NodeID) bool { return true }, LivesKnown: true, Changed: func(record.SlotKey) time.Time { return planNow }}
 	if got := words(core.Reconcile(l)); len(got) != 2 {
 		t.Errorf("job that nobody knows: got %q, want one container stopped and the other removed", got)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -21,19 +22,19 @@ import (
 const maxRelays = 3
 
 // releases returns the slots of an auction that some node would take if they were free.
-func (c *Core) releases(a Auction, result bidding.Result) (out []Release) {
+func (c *Core) releases(a action.Auction, result bidding.Result) (out []action.Release) {
 	for _, left := range result.Unplaced {
-		k := record.SlotKey{Job: a.Job, Incarnation: a.Life, Slot: left.Slot}
+		k := record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: left.Slot}
 		old, j := c.index.Slot(k), c.index.Jobs[a.Job]
 		if left.Refused(bidding.CodeAfterStop) && old != nil && j != nil && old.State.Live() {
-			out = append(out, Release{Key: k, Epoch: old.Epoch(), Owner: old.Owner(), Job: j.Stamp, Via: c.relays(old.Owner())})
+			out = append(out, action.Release{Key: k, Epoch: old.Epoch(), Owner: old.Owner(), Job: j.Stamp, Via: c.relays(old.Owner())})
 		}
 	}
 	return out
 }
 
 // askRelease asks the owner of a slot to release it. If that does not answer, others pass the question on.
-func (f *nodeFlow) askRelease(r Release) {
+func (f *nodeFlow) askRelease(r action.Release) {
 	err := f.do(AskRelease{r.Owner, r})
 	for i := 0; err != nil && i < len(r.Via); i++ {
 		err = f.do(AskRelease{r.Via[i], r})
@@ -59,7 +60,7 @@ func (c *Core) relays(to api.NodeID) (out []api.NodeID) {
 
 // Release ends this node's copy of a slot, if its record is what the coordinator thinks it is
 // and the coordinator knows the job as well as this node does.
-func (c *Core) Release(r Release, now time.Time) {
+func (c *Core) Release(r action.Release, now time.Time) {
 	a, j := c.index.Slot(r.Key), c.index.Jobs[r.Key.Job]
 	if a != nil && j != nil && a.Owner() == c.cfg.ID && a.Epoch() == r.Epoch && a.State.Live() && j.Stamp.Compare(r.Job) <= 0 {
 		c.update(r.Key, r.Epoch, now, func(a *record.Assignment) {

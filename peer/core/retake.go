@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -83,7 +84,7 @@ func (l *Local) outlasts(mine, other *record.Assignment) bool {
 		return false
 	}
 	_, asked := l.StopAsked[mine.ContainerID]
-	return !asked && slices.ContainsFunc(l.Containers, func(h Held) bool {
+	return !asked && slices.ContainsFunc(l.Containers, func(h action.Container) bool {
 		return h.ID == mine.ContainerID && h.State == runtime.Running && h.Reason != runtime.Paused && h.Health != runtime.Unhealthy
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -17,7 +18,7 @@ import (
 type healing struct {
 	*safe
 	spec        api.Job
-	held        core.Held
+	held        action.Container
 	mine, other record.Assignment
 	before      func() // is called when the node has its own record
 }
@@ -31,7 +32,7 @@ func newHealing(t *testing.T) *healing {
 	tags["synced"] = "yes"
 	all = []members.Member{{ID: string(here), Boot: "b1", Status: members.Alive, Tags: tags}, {ID: string(there), Boot: "b2", Status: members.Alive, Tags: tags}}
 	h.spec.Name, h.spec.Driver = "app", "fake"
-	h.held = core.Held{Driver: "fake", Container: runtime.Container{ID: "c2", State: runtime.Running, PID: 5, StartedAt: h.now}}
+	h.held = action.Container{Driver: "fake", Container: runtime.Container{ID: "c2", State: runtime.Running, PID: 5, StartedAt: h.now}}
 	h.mine = record.Assignment{State: api.Running, ContainerID: "c2", PID: 5, StartedAt: h.now, Since: 2, Stamp: gossip.Stamp{Major: 2, Mid: string(here), Minor: 3, Writer: "w"}}
 	h.other = record.Assignment{State: api.Running, ContainerID: "c3", Since: 3, Stamp: gossip.Stamp{Major: 3, Mid: string(there), Minor: 3, Writer: "w"}}
 	return h
@@ -48,7 +49,7 @@ func (h *healing) heal() bool {
 		}
 	}
 	h.held.Labels = runtime.Labels{Job: "app", Life: j.Incarnation(), Epoch: 2, Node: h.mine.Owner(), Boot: "b1", TemplateHash: h.mine.Hash}
-	h.SetContainers([]core.Held{h.held}, nil, h.now)
+	h.SetContainers([]action.Container{h.held}, nil, h.now)
 	learn(h.t, h.Core, h.table, &h.mine, h.now)
 	h.before()
 	return h.displace()
@@ -58,7 +59,7 @@ func (h *healing) heal() bool {
 func (h *healing) displace() bool {
 	h.t.Helper()
 	learn(h.t, h.Core, h.table, &h.other, h.now)
-	var actions []core.Action
+	var actions []action.Action
 	for range 2 {
 		h.now = h.now.Add(2 * time.Second)
 		actions = append(actions, turn(h.Core, h.now)...)
@@ -71,10 +72,10 @@ func (h *healing) displace() bool {
 	if a.Epoch() != h.other.Epoch()+1 || a.State != api.Running || a.ContainerID != "c2" || a.Since != h.mine.Since {
 		h.t.Errorf("the new record is %+v, want the next epoch, with the container and Since as before", a)
 	}
-	for _, action := range actions {
-		switch action.(type) {
-		case core.Start, core.Stop:
-			h.t.Errorf("the node takes the slot again, and does this: %v", action)
+	for _, act := range actions {
+		switch act.(type) {
+		case action.Start, action.Stop:
+			h.t.Errorf("the node takes the slot again, and does this: %v", act)
 		}
 	}
 	return true

@@ -6,21 +6,13 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// RollBack gives a job its previous version again, since a task of the present one has failed.
-type RollBack struct {
-	Job  string
-	ETag string // of the version that failed
-	Why  string
-}
-
-func (a RollBack) String() string { return "roll back " + a.Job }
-
 // rollBack returns the RollBack of a job, or nil if there is none to make.
-func (w *World) rollBack(j *record.Job, t tally) *RollBack {
+func (w *World) rollBack(j *record.Job, t tally) *action.RollBack {
 	if len(t.failed) <= j.Spec.MayFail(t.wanted) || !j.MayRollBack() || !w.seesMost() && !w.seesAllOf(j) {
 		return nil
 	}
@@ -32,7 +24,7 @@ func (w *World) rollBack(j *record.Job, t tally) *RollBack {
 		return nil
 	}
 	failed := t.failed[i]
-	return &RollBack{j.Spec.Name, j.ETag, fmt.Sprintf("%s: %s", failed.Key, failed.Reason)}
+	return &action.RollBack{Job: j.Spec.Name, ETag: j.ETag, Why: fmt.Sprintf("%s: %s", failed.Key, failed.Reason)}
 }
 
 // keepsPrevious reports whether the version after old has the same previous version as old has. So it is
@@ -104,7 +96,7 @@ func (w *World) whyNotBack(j *record.Job, a *record.Assignment) *reason.Reason {
 }
 
 // rollBack returns the change that gives a job its previous version again.
-func rollBack(a RollBack) Change {
+func rollBack(a action.RollBack) Change {
 	ch := newChange("roll back", a.Job, api.WriteOptions{}, nil)
 	ch.next = func(e *Editor, _ Change, old *record.Job, now time.Time) (*record.Job, error) {
 		if old == nil || old.Removed || old.ETag != a.ETag || old.Previous == nil {

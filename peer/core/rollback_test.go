@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -162,7 +163,7 @@ func TestWhatAJobGoesBackTo(t *testing.T) {
 		}
 		record(0, api.Failed, s.Job("web").Hash, good)
 		for _, a := range turn(s.Core, s.now) {
-			if back, ok := a.(core.RollBack); ok {
+			if back, ok := a.(action.RollBack); ok {
 				do(core.ChangeOf(back))
 			}
 		}

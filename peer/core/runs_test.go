@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -21,14 +22,14 @@ func TestEarlierRunsComeLate(t *testing.T) {
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Type, spec.Restart.Policy = "import", "fake", api.BatchJob, "no"
 	create(t, s.Core, s.table, spec, s.now)
-	var held []core.Held
+	var held []action.Container
 	check := func(when string, pass time.Duration, want int) {
 		t.Helper()
 		s.now = s.now.Add(pass)
 		s.SetContainers(held, nil, s.now)
 		got := 0
 		for _, a := range turn(s.Core, s.now) {
-			if _, ok := a.(core.Remove); ok {
+			if _, ok := a.(action.Remove); ok {
 				got++
 			}
 		}
@@ -42,7 +43,7 @@ func TestEarlierRunsComeLate(t *testing.T) {
 		}
 	}
 	for run := range 3 {
-		held = append(held, core.Held{Driver: "fake", Container: runtime.Container{
+		held = append(held, action.Container{Driver: "fake", Container: runtime.Container{
 			ID: fmt.Sprint("c", run), State: runtime.Exited, FinishedAt: s.now,
 			Labels: runtime.Labels{Job: "import", Life: s.Job("import").Incarnation(), Epoch: 1, Node: "a", Boot: "b1"},
 		}})

@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -47,7 +48,7 @@ func newFleet(t testing.TB, nodes, jobs, waiting int) *fleet {
 	}
 	f.now = f.now.Add(time.Hour)
 	f.Wake(f.now)
-	var held []core.Held
+	var held []action.Container
 	for i := range jobs {
 		spec := api.NewJob()
 		if spec.Name, spec.Driver = fmt.Sprintf("job-%d", i), "fake"; i >= jobs-waiting {
@@ -64,7 +65,7 @@ func newFleet(t testing.TB, nodes, jobs, waiting int) *fleet {
 		}
 		learn(t, f.Core, f.table, &a, f.now)
 		if owner == ids[0] {
-			held = append(held, core.Held{Driver: "fake", Container: runtime.Container{
+			held = append(held, action.Container{Driver: "fake", Container: runtime.Container{
 				ID: spec.Name, State: runtime.Running, StartedAt: f.now,
 				Labels: runtime.Labels{Job: spec.Name, Life: j.Incarnation(), Epoch: 1, Node: owner, Boot: "b1", TemplateHash: j.Hash, Resources: spec.Resources},
 			}})
@@ -94,7 +95,7 @@ func idOf(t testing.TB, i int) api.NodeID {
 func (f *fleet) look() (auctions int) {
 	f.now = f.now.Add(time.Second)
 	for _, a := range turn(f.Core, f.now) {
-		auction, ok := a.(core.Auction)
+		auction, ok := a.(action.Auction)
 		if !ok {
 			continue
 		}

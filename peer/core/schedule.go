@@ -1,13 +1,13 @@
 package core
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -30,33 +30,6 @@ const (
 	standInRanks = 4
 )
 
-// BeginRun begins the run of a job that is due.
-type BeginRun struct {
-	Job  string
-	ETag string // of the version that has run before
-	Due  time.Time
-	Skip bool // leave this one out, since the run before still goes on
-}
-
-func (a BeginRun) String() string {
-	verb := "run"
-	if a.Skip {
-		verb = "skip"
-	}
-	return fmt.Sprintf("on schedule: %s %s of %s", verb, a.Job, a.Due.Format(time.RFC3339))
-}
-
-// ResetTimer makes the next run of a job the first one after a time. It begins none.
-type ResetTimer struct {
-	Job  string
-	ETag string // of the version whose timer is wrong
-	From time.Time
-}
-
-func (a ResetTimer) String() string {
-	return fmt.Sprintf("on schedule: run %s next after %s", a.Job, a.From.Format(time.RFC3339))
-}
-
 // dueFor says since when a node has seen that one version of a job is due.
 type dueFor struct {
 	etag  string
@@ -64,7 +37,7 @@ type dueFor struct {
 }
 
 // dueRuns lists what this node has to do about schedules. Of several runs that were missed, the last is made.
-func (c *Core) dueRuns(w *World) (out []Action) {
+func (c *Core) dueRuns(w *World) (out []action.Action) {
 	for _, j := range w.Jobs {
 		if !w.isDue(j) || w.Auctions[j.Spec.Name] || !w.Clock.usable() {
 			continue
@@ -74,11 +47,11 @@ func (c *Core) dueRuns(w *World) (out []Action) {
 			continue
 		}
 		if record.InFuture(j.LastRun(), w.Now) {
-			out = append(out, ResetTimer{j.Spec.Name, j.ETag, w.Now.UTC()})
+			out = append(out, action.ResetTimer{Job: j.Spec.Name, ETag: j.ETag, From: w.Now.UTC()})
 		} else if due := j.Schedule.Last(j.Due, w.Now); j.HasRun(due, w.Now) {
-			out = append(out, ResetTimer{j.Spec.Name, j.ETag, due})
+			out = append(out, action.ResetTimer{Job: j.Spec.Name, ETag: j.ETag, From: due})
 		} else {
-			out = append(out, BeginRun{j.Spec.Name, j.ETag, due, goes})
+			out = append(out, action.BeginRun{Job: j.Spec.Name, ETag: j.ETag, Due: due, Skip: goes})
 		}
 	}
 	return out
@@ -140,7 +113,7 @@ func (e *Editor) settleTimer(j *record.Job, now time.Time) error {
 }
 
 // beginRun returns the change that begins or skips a scheduled run.
-func beginRun(a BeginRun) Change {
+func beginRun(a action.BeginRun) Change {
 	return onSchedule(a.Job, a.ETag, a.Due, func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
 		if !a.Skip {
 			return e.runAgain(ch, old, a.Due, now)
@@ -152,7 +125,7 @@ func beginRun(a BeginRun) Change {
 }
 
 // resetTimer returns the change that sets the time that the next scheduled run follows.
-func resetTimer(a ResetTimer) Change {
+func resetTimer(a action.ResetTimer) Change {
 	return onSchedule(a.Job, a.ETag, a.From, func(e *Editor, _ Change, old *record.Job, now time.Time) (*record.Job, error) {
 		next := e.nextOf(old, now)
 		if record.InFuture(next.Timer.Skipped, now) {

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -44,10 +45,10 @@ func (s timed) want(what string, by time.Duration, want ...string) {
 	var got []string
 	for range 2 { // a timer may have to be reset first
 		for _, a := range turn(s.Core, s.now) {
-			if r, ok := a.(core.Rewrite); ok {
+			if r, ok := a.(action.Rewrite); ok {
 				put(s.t, s.Core, s.table, core.ChangeOf(r), s.now)
 			}
-			if run, ok := a.(core.BeginRun); ok {
+			if run, ok := a.(action.BeginRun); ok {
 				got = append(got, run.Due.Format("15:04"))
 			}
 		}
@@ -124,10 +125,10 @@ func TestTimesInTheFutureDoNotCount(t *testing.T) {
 	}
 	wrongs := map[string]func(timed) []core.Change{
 		"a run": func(s timed) []core.Change {
-			return []core.Change{core.ChangeOf(core.BeginRun{Job: s.spec.Name, ETag: s.Job(s.spec.Name).ETag, Due: s.now})}
+			return []core.Change{core.ChangeOf(action.BeginRun{Job: s.spec.Name, ETag: s.Job(s.spec.Name).ETag, Due: s.now})}
 		},
 		"a skipped run": func(s timed) []core.Change {
-			return []core.Change{core.ChangeOf(core.BeginRun{Job: s.spec.Name, ETag: s.Job(s.spec.Name).ETag, Due: s.now, Skip: true})}
+			return []core.Change{core.ChangeOf(action.BeginRun{Job: s.spec.Name, ETag: s.Job(s.spec.Name).ETag, Due: s.now, Skip: true})}
 		},
 		"a change": func(s timed) []core.Change { return []core.Change{changed(s, "0-59/10 * * * *")} },
 		"a new job": func(s timed) []core.Change {

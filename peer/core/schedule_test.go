@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -15,7 +16,7 @@ func (s *safe) due(pass time.Duration) (runs []string) {
 	s.t.Helper()
 	s.now = s.now.Add(pass)
 	for _, a := range turn(s.Core, s.now) {
-		if run, ok := a.(core.BeginRun); ok {
+		if run, ok := a.(action.BeginRun); ok {
 			put(s.t, s.Core, s.table, core.ChangeOf(run), s.now)
 			runs = append(runs, run.Due.Format("15:04"))
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -68,7 +69,7 @@ func (s *safe) follow() (jobs []string) {
 	s.t.Helper()
 	s.now = s.now.Add(time.Second)
 	for _, a := range turn(s.Core, s.now) {
-		if f, ok := a.(core.Follow); ok {
+		if f, ok := a.(action.FollowSecrets); ok {
 			put(s.t, s.Core, s.table, core.ChangeOf(f), s.now)
 			jobs = append(jobs, f.Job)
 		}
@@ -130,7 +131,7 @@ func TestAJobGoesBackToAnEarlierValue(t *testing.T) {
 	s.run("db", "pin")
 	s.set("pin", "b", 1)
 	s.follow()
-	put(t, s.Core, s.table, core.ChangeOf(core.RollBack{Job: "db", ETag: s.Job("db").ETag, Why: "it crashed"}), s.now)
+	put(t, s.Core, s.table, core.ChangeOf(action.RollBack{Job: "db", ETag: s.Job("db").ETag, Why: "it crashed"}), s.now)
 	if jobs := s.follow(); len(jobs) > 0 {
 		t.Errorf("%q take the bad value again", jobs)
 	}
@@ -160,7 +161,7 @@ func TestAGoodValueOutlivesABadVersion(t *testing.T) {
 	learn(t, s.Core, s.table, &failed, s.now)
 	s.set("pin", "b", 1)
 	s.follow()
-	put(t, s.Core, s.table, core.ChangeOf(core.RollBack{Job: "db", ETag: s.Job("db").ETag, Why: "it crashed"}), s.now)
+	put(t, s.Core, s.table, core.ChangeOf(action.RollBack{Job: "db", ETag: s.Job("db").ETag, Why: "it crashed"}), s.now)
 	s.follow()
 	if want, _ := s.versions("db"); want[0] != "b" || len(s.Job("db").Spec.Command) > 0 {
 		t.Errorf("the tasks run %q with the value %q, want the first version with the new value", s.Job("db").Spec.Command, want)

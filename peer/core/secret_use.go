@@ -6,25 +6,14 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// A job says which version of each of its secrets the tasks have. When a secret gets another value, the
-// job's coordinator writes the new version into the job, and the tasks are replaced like after any other
-// change. So there is no second way to update tasks, and a job that has missed a change gets it later.
-
-// Follow makes a job use the present values of its secrets.
-type Follow struct {
-	Job  string
-	ETag string // of the version that uses others
-}
-
-func (a Follow) String() string { return "follow the secrets of " + a.Job }
-
 // follow lists the jobs that this node coordinates and that do not use the present values of their
 // secrets.
-func (w *World) follow() (out []Action) {
+func (w *World) follow() (out []action.Action) {
 	if w.Secrets == nil {
 		return nil
 	}
@@ -33,7 +22,7 @@ func (w *World) follow() (out []Action) {
 			continue
 		}
 		if ranks := w.ranks(j); len(ranks) > 0 && ranks[0] == w.Self {
-			out = append(out, Follow{j.Spec.Name, j.ETag})
+			out = append(out, action.FollowSecrets{Job: j.Spec.Name, ETag: j.ETag})
 		}
 	}
 	return out
@@ -78,7 +67,7 @@ func (w *World) whyNoSecret(j *record.Job) *reason.Reason {
 }
 
 // followSecrets returns the change that makes a job use the present values of its secrets.
-func followSecrets(a Follow) Change {
+func followSecrets(a action.FollowSecrets) Change {
 	ch := newChange("follow", a.Job, api.WriteOptions{}, nil)
 	ch.next = func(e *Editor, _ Change, old *record.Job, now time.Time) (*record.Job, error) {
 		if old == nil || old.Removed || old.ETag != a.ETag {

@@ -3,6 +3,7 @@ package core
 import (
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -10,12 +11,12 @@ const headStart = time.Second // how long before a task ends other nodes hear of
 
 // tooSoon reports whether action stops a task to which other nodes may still send connections that
 // another task could serve. The wait is part of no grace period, but never longer than that.
-func (l *Local) tooSoon(action Action) bool {
-	s, ok := action.(Stop)
-	if !ok || s.Held.State != runtime.Running || s.Held.Reason == runtime.Paused || s.Held.Health == runtime.Unhealthy {
+func (l *Local) tooSoon(act action.Action) bool {
+	s, ok := act.(action.Stop)
+	if !ok || s.Container.State != runtime.Running || s.Container.Reason == runtime.Paused || s.Container.Health == runtime.Unhealthy {
 		return false
 	}
-	h, k := s.Held, s.Held.Key()
+	h, k := s.Container, s.Container.Key()
 	j, a := l.Jobs[k.Job], l.Slots[k]
 	if a == nil || !l.current(k) || j.Removed || j.Stopped || j.Lifecycle().Batch || a.ListensOn(&h.Container) == "" && len(j.Spec.UDPPorts()) == 0 {
 		return false

@@ -8,12 +8,13 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 // listening adds a container of slot 0 that others connect to.
-func (w *localWorld) listening(id string, epoch uint64) *core.Held {
+func (w *localWorld) listening(id string, epoch uint64) *action.Container {
 	h := w.held(id, epoch, runtime.Running)
 	w.HeadStart = time.Second
 	h.Address, h.Listens = netip.MustParseAddr("10.0.0.2"), []uint16{80}
@@ -22,7 +23,7 @@ func (w *localWorld) listening(id string, epoch uint64) *core.Held {
 
 // Other nodes hear that a task gets no more connections before it is asked to end.
 func TestNodesHearOfAnEndBeforeIt(t *testing.T) {
-	replaced := func(ago time.Duration, change func(*localWorld, *core.Held)) func(*localWorld) {
+	replaced := func(ago time.Duration, change func(*localWorld, *action.Container)) func(*localWorld) {
 		return func(w *localWorld) {
 			w.record(3, "other", api.Running)
 			h := w.listening("c2", 2)
@@ -46,15 +47,15 @@ func TestNodesHearOfAnEndBeforeIt(t *testing.T) {
 		{"the next copy is good since now", replaced(0, nil), nil},
 		{"it is good for a second", replaced(time.Second, nil), []string{stop}},
 		{"the clock was set back", replaced(-time.Hour, nil), []string{stop}},
-		{"nobody connects to it", replaced(0, func(_ *localWorld, h *core.Held) { h.Listens = []uint16{} }), []string{stop}},
-		{"it gets datagrams", replaced(0, func(w *localWorld, h *core.Held) {
+		{"nobody connects to it", replaced(0, func(_ *localWorld, h *action.Container) { h.Listens = []uint16{} }), []string{stop}},
+		{"it gets datagrams", replaced(0, func(w *localWorld, h *action.Container) {
 			h.Listens, w.job.Spec.Ports = []uint16{}, []api.Port{{Published: 514, Target: 514, Protocol: "udp"}}
 		}), nil},
-		{"it is not healthy yet", replaced(0, func(_ *localWorld, h *core.Held) { h.Health = runtime.HealthStarting }), nil},
-		{"it is ill", replaced(0, func(_ *localWorld, h *core.Held) { h.Health = runtime.Unhealthy }), []string{stop}},
-		{"a short grace", replaced(300*time.Millisecond, func(_ *localWorld, h *core.Held) { h.Labels.StopTimeout = api.Duration(200 * time.Millisecond) }),
+		{"it is not healthy yet", replaced(0, func(_ *localWorld, h *action.Container) { h.Health = runtime.HealthStarting }), nil},
+		{"it is ill", replaced(0, func(_ *localWorld, h *action.Container) { h.Health = runtime.Unhealthy }), []string{stop}},
+		{"a short grace", replaced(300*time.Millisecond, func(_ *localWorld, h *action.Container) { h.Labels.StopTimeout = api.Duration(200 * time.Millisecond) }),
 			[]string{"stop web.0@2: the attempt that follows it runs [c2] (grace 200ms)"}},
-		{"the job is stopped", replaced(0, func(w *localWorld, _ *core.Held) { w.job.Stopped = true }), []string{"stop web.0@2: not wanted [c2] (grace 4s)"}},
+		{"the job is stopped", replaced(0, func(w *localWorld, _ *action.Container) { w.job.Stopped = true }), []string{"stop web.0@2: not wanted [c2] (grace 4s)"}},
 		{"it leaves, and others serve", leaves(0, 2), nil},
 		{"it left a second ago", leaves(time.Second, 2), []string{end}},
 		{"it leaves, and nobody else serves", leaves(0, 1), []string{end}},
@@ -93,7 +94,7 @@ func TestEarlierCopyGoesOnUntilTheNextListens(t *testing.T) {
 		a.Listens, a.Earlier = tt.listens, &record.Earlier{Epoch: 2, Node: "other", ContainerID: "c2", Hash: a.Hash, Listens: "80"}
 		h := w.held("c3", 3, runtime.Running)
 		h.StartedAt, h.Address = w.Now.Add(-tt.ran), netip.MustParseAddr("10.0.0.2") // the driver has not looked yet
-		got := slices.ContainsFunc(core.Reconcile(&w.Local), func(a core.Action) bool { r, ok := a.(core.Report); return ok && r.Proven })
+		got := slices.ContainsFunc(core.Reconcile(&w.Local), func(a action.Action) bool { r, ok := a.(action.Report); return ok && r.Proven })
 		if got != tt.want {
 			t.Errorf("after %s, with the ports %q: the node says that the task is good: %v, want %v", tt.ran, tt.listens, got, tt.want)
 		}
@@ -123,11 +124,11 @@ func TestRecordSaysWhereATaskListens(t *testing.T) {
 		s := newServices(t)
 		j := s.core.Job("web")
 		s.runs(j, "a", func(a *record.Assignment) { a.ContainerID, a.PID, a.Listens, a.StartedAt = "c2", 5, "7", now })
-		h := core.Held{Driver: "fake", Container: runtime.Container{
+		h := action.Container{Driver: "fake", Container: runtime.Container{
 			ID: "c2", State: runtime.Running, PID: 5, StartedAt: now, Labels: runtime.Labels{Job: "web", Life: j.Incarnation(), Epoch: 2, Node: "a", TemplateHash: j.Hash},
 		}}
 		tt.change(&h.Container)
-		s.core.SetContainers([]core.Held{h}, nil, now)
+		s.core.SetContainers([]action.Container{h}, nil, now)
 		before := s.core.Slot(j.Slot(0)).Stamp
 		turn(s.core, s.now)
 		a := s.core.Slot(j.Slot(0))

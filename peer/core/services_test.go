@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -290,10 +291,10 @@ func TestContainerOfAnAttempt(t *testing.T) {
 	s := newServices(t)
 	j := s.core.Job("web")
 	s.runs(j, "a", func(a *record.Assignment) { a.Stamp.Major, a.ContainerID = 3, "c1" })
-	held := func(id string, epoch uint64, state runtime.State) core.Held {
-		return core.Held{Driver: "fake", Container: runtime.Container{ID: id, State: state, Labels: runtime.Labels{Job: "web", Life: j.Incarnation(), Epoch: epoch, Node: "a"}}}
+	held := func(id string, epoch uint64, state runtime.State) action.Container {
+		return action.Container{Driver: "fake", Container: runtime.Container{ID: id, State: state, Labels: runtime.Labels{Job: "web", Life: j.Incarnation(), Epoch: epoch, Node: "a"}}}
 	}
-	s.core.SetContainers([]core.Held{held("c0", 0, runtime.Exited), held("c1", 1, runtime.Running), held("c2", 2, runtime.Exited)}, nil, s.now)
+	s.core.SetContainers([]action.Container{held("c0", 0, runtime.Exited), held("c1", 1, runtime.Running), held("c2", 2, runtime.Exited)}, nil, s.now)
 	for epoch, want := range []string{"", "c1", "", "c1"} {
 		got := ""
 		if h := s.core.Runs(api.TaskID{Job: "web", Epoch: uint64(epoch)}); h != nil {

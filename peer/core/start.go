@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -16,7 +17,7 @@ const (
 )
 
 // flowOfStart returns a flow that starts an attempt. Body is told what the driver has to run.
-func (c *Core) flowOfStart(s Start, body func(*nodeFlow, *runtime.Spec)) *nodeFlow {
+func (c *Core) flowOfStart(s action.Start, body func(*nodeFlow, *runtime.Spec)) *nodeFlow {
 	spec, limit := c.specToRun(s)
 	f := c.flowOn(s.Key, func(f *nodeFlow) { body(f, &spec) })
 	f.start, f.job, f.secrets, f.limit = s, c.index.Jobs[s.Key.Job], c.secretFiles(s.Key), limit
@@ -36,7 +37,7 @@ func (f *nodeFlow) launch(spec *runtime.Spec) {
 	}
 	f.overdue, f.slowAt = f.now.Add(f.limit), f.now.Add(startQuick)
 	f.tell = func(state api.TaskState, detail string) {
-		c.report(Report{Key: s.Key, Epoch: s.Epoch, State: state, Reason: detail}, f.now)
+		c.report(action.Report{Key: s.Key, Epoch: s.Epoch, State: state, Reason: detail}, f.now)
 	}
 	if s.Restarts > 0 || job.Lifecycle().AtMostOnce {
 		f.slowAt = time.Time{}
@@ -73,13 +74,13 @@ func (f *nodeFlow) equip(job *api.Job, spec *runtime.Spec) error {
 
 // report writes how a start has ended.
 func (f *nodeFlow) report(c *runtime.Container, err error) {
-	r := Report{Key: f.start.Key, Epoch: f.start.Epoch, State: api.Failed, Failed: true}
+	r := action.Report{Key: f.start.Key, Epoch: f.start.Epoch, State: api.Failed, Failed: true}
 	switch {
 	case err == nil:
 		r.State, r.Failed, r.Container = api.Running, false, c
 	case errors.Is(err, runtime.ErrBusy), errors.Is(err, runtime.ErrNoLender), errors.Is(err, runtime.ErrNoLease), f.unwanted:
 		return // the next look says what the task waits for, or nobody asks how it went
-	case errors.As(err, new(ElsewhereError)):
+	case errors.As(err, new(action.ElsewhereError)):
 		r.State, r.Failed, r.Reason = api.Stopped, false, err.Error()
 	case f.late:
 		r.Reason = "not running within its start timeout"
@@ -91,7 +92,7 @@ func (f *nodeFlow) report(c *runtime.Container, err error) {
 
 // restart stops a task and starts it again. The task goes on if the next one could not start, since its
 // image is missing.
-func (f *nodeFlow) restart(old Held, spec *runtime.Spec) {
+func (f *nodeFlow) restart(old action.Container, spec *runtime.Spec) {
 	c := f.core
 	if err := f.fetch(Fetch{Driver: old.Driver, Job: f.start.Key.Job, Spec: *spec}); err != nil {
 		c.notRestarted(f.start, err, f.now)
@@ -142,17 +143,17 @@ func (f *nodeFlow) openSecrets() ([]runtime.SecretFile, error) {
 }
 
 // end stops a container.
-func (f *nodeFlow) end(s Stop) {
-	log := f.core.log.WithField("task", s.Held.Labels.Task())
+func (f *nodeFlow) end(s action.Stop) {
+	log := f.core.log.WithField("task", s.Container.Labels.Task())
 	log.WithField("why", s.Why.String()).Info("stopping")
-	if err := f.do(End{s.Held, s.Grace}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
+	if err := f.do(End{s.Container, s.Grace}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		log.WithError(err).Warn("stop failed, trying again")
 	}
 }
 
 // remove removes an exited container.
-func (f *nodeFlow) remove(r Remove) {
-	if err := f.do(Delete(r)); err != nil && !errors.Is(err, runtime.ErrNotFound) {
-		f.core.log.WithField("task", r.Held.Labels.Task()).WithError(err).Warn("remove failed, trying again")
+func (f *nodeFlow) remove(r action.Remove) {
+	if err := f.do(Delete{r.Container}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
+		f.core.log.WithField("task", r.Container.Labels.Task()).WithError(err).Warn("remove failed, trying again")
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -32,13 +33,8 @@ type candidacy struct {
 	best    bool      // it has no such node to wait for, and only the members keep it from taking over
 }
 
-// TakeOver makes this node the home of volumes of which it has copies.
-type TakeOver struct{ record.VolumeGroup }
-
-func (a TakeOver) String() string { return "take over " + strings.Join(a.Volumes, ", ") }
-
 // takeOver says which volumes this node should take over, if it has the newest copies.
-func (m *Manager) takeOver(w *World) (out []Action) {
+func (m *Manager) takeOver(w *World) (out []action.Action) {
 	if m.engine == "" || w.Node(m.self).Moving() {
 		return nil
 	}
@@ -60,7 +56,7 @@ func (m *Manager) takeOver(w *World) (out []Action) {
 				seen[name] = true
 			}
 			if m.canTake(w, l) && !w.Now.Before(m.candidacies[name].retryAt) {
-				out = append(out, TakeOver{l})
+				out = append(out, action.Promote{VolumeGroup: l})
 			}
 		}
 	}
@@ -83,7 +79,7 @@ func (m *Manager) canTake(w *World, l record.VolumeGroup) bool {
 }
 
 // flowOfTakeOver returns the flow that takes volumes over.
-func (m *Manager) flowOfTakeOver(a TakeOver) *Flow {
+func (m *Manager) flowOfTakeOver(a action.Promote) *Flow {
 	return m.flow(func(f *volumeFlow) {
 		t := m.candidacies[a.Volumes[0]]
 		if f.now.Sub(t.triedAt) > takeWait { // that was after another loss
@@ -111,7 +107,7 @@ func (m *Manager) flowOfTakeOver(a TakeOver) *Flow {
 
 var errUnusable = errors.New("the copies here cannot be used")
 
-func (f *volumeFlow) takeOver(a TakeOver) error {
+func (f *volumeFlow) takeOver(a action.Promote) error {
 	m := f.m
 	if _, _, err := f.agree(a); err != nil {
 		return err
@@ -131,7 +127,7 @@ func (f *volumeFlow) takeOver(a TakeOver) error {
 
 // isNewest returns nil if no other node has newer copies of a load, or the same and more room. A node that is silent, or does not get on
 // with its better copies, is waited for only so long.
-func (f *volumeFlow) isNewest(a TakeOver, t *candidacy) error {
+func (f *volumeFlow) isNewest(a action.Promote, t *candidacy) error {
 	m, find, here := f.m, &FindCopies{Volumes: a.Volumes}, &FindMoment{Volumes: a.Volumes}
 	w := m.host.World(f.now)
 	for _, v := range m.index.Volumes[a.Volumes[0]] {
@@ -194,7 +190,7 @@ func (m *Manager) HasRoom(volumes []string, now time.Time) bool {
 }
 
 // agree asks the members to promise volumes to this node. It returns how many of how many have, and fails if these are too few.
-func (f *volumeFlow) agree(a TakeOver) (agreed, of int, err error) {
+func (f *volumeFlow) agree(a action.Promote) (agreed, of int, err error) {
 	m, w, ask, homes := f.m, f.m.host.World(f.now), &AskMembers{}, []*record.Volume{}
 	for _, name := range a.Volumes {
 		home := record.PrimaryOf(m.index.Volumes[name])
@@ -241,7 +237,7 @@ func (m *Manager) agreeing(g *record.Quorum, promised func(api.NodeID) bool) (go
 }
 
 // takenOver returns the records by which this node is the home of volumes whose data are of that moment.
-func (m *Manager) takenOver(a TakeOver, moment time.Time, agreed, of int, now time.Time) (out []*record.Volume) {
+func (m *Manager) takenOver(a action.Promote, moment time.Time, agreed, of int, now time.Time) (out []*record.Volume) {
 	w, self := m.host.World(now), api.Node{ID: m.self, Name: m.name}
 	// A volume that no task has used yet follows the others, unless its home is alive: a task may be starting with it there.
 	unmade := slices.DeleteFunc(slices.Clone(a.Unmade), func(name string) bool {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -20,7 +21,7 @@ import (
 // proves reports whether a new copy had shown that it is good, age ago. If it does not listen where the copy before it
 // does, it may have no reason to, as when it opens a port at random. Such a copy is good after ListenWait or,
 // if clients would miss the port, after its start timeout.
-func (l *Local) proves(a *record.Assignment, h *Held, age time.Duration) bool {
+func (l *Local) proves(a *record.Assignment, h *action.Container, age time.Duration) bool {
 	since := h.StartedAt
 	switch h.Health {
 	case "":
@@ -51,7 +52,7 @@ func (l *Local) proves(a *record.Assignment, h *Held, age time.Duration) bool {
 
 // whyNotInTime says what a task in a new form has not managed within its start timeout, or returns nil. Where
 // both copies would write to the same data, the new one is given all the time that it needs.
-func (l *Local) whyNotInTime(a *record.Assignment, h *Held) *reason.Reason {
+func (l *Local) whyNotInTime(a *record.Assignment, h *action.Container) *reason.Reason {
 	spec := &l.Jobs[a.Key.Job].Spec
 	if a.Replaces == "" || a.Replaces == a.Hash || spec.StopFirst() || h.Reason == runtime.Paused || l.Now.Sub(a.StartedAt) <= time.Duration(spec.StartTimeout) {
 		return nil

@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // Turn looks at the cluster once. It returns what it sees, and what this node should do. The
 // records that it writes are in the outbox. If the node does not act yet, Turn returns nil for
 // both.
-func (c *Core) Turn(now time.Time) (*World, []Action) {
+func (c *Core) Turn(now time.Time) (*World, []action.Action) {
 	if !c.acts() {
 		return nil, nil
 	}
@@ -42,7 +43,7 @@ func (c *Core) Turn(now time.Time) (*World, []Action) {
 
 // decide plans for the cluster and for this node's own tasks. It carries out the actions that only
 // write records, and returns the others.
-func (c *Core) decide(w *World, now time.Time) (do []Action) {
+func (c *Core) decide(w *World, now time.Time) (do []action.Action) {
 	l := c.local(w)
 	w.Memory = c.memory // the Core may have made copies since
 	if c.meddling.World != nil {
@@ -64,21 +65,21 @@ func (c *Core) decide(w *World, now time.Time) (do []Action) {
 	}
 	for _, a := range actions {
 		switch a := a.(type) {
-		case Report:
+		case action.Report:
 			c.report(a, now)
-		case Adopt:
+		case action.Adopt:
 			c.adopt(a, now)
-		case Serve:
+		case action.Serve:
 			c.serve(a, now)
-		case Stop:
-			c.noteStopAsked(a.Held.ID, now)
+		case action.Stop:
+			c.noteStopAsked(a.Container.ID, now)
 			do = append(do, a)
-		case Start:
+		case action.Start:
 			if a.Earlier {
 				c.stateOf(a.Key).again = Again{a.Epoch, a.Restarts, now}
 			}
 			do = append(do, a)
-		case Keep:
+		case action.RecordData:
 			if m := c.stateOf(a.Key); !now.Before(m.keepAt) {
 				m.keepAt = now.Add(keepPause)
 				do = append(do, a)
@@ -98,7 +99,7 @@ func (c *Core) local(w *World) *Local {
 	ledger, _ := c.Ledger()
 	l := &Local{
 		Self: c.cfg.ID, Name: c.cfg.Name, MissingDisk: c.awaitedDisk, MayWrite: func(k record.SlotKey, runs bool) bool { return c.volumes.mayWrite(w, k, runs) }, NewDisks: c.newDisks, Boot: c.cfg.Boot, Started: c.cfg.Started, Now: w.Now, Jobs: c.index.Jobs, Slots: maps.Clone(c.index.Mine), Displaced: c.index.Displaced, Homes: c.index.Pin, Volumes: c.index.VolumesNamed,
-		Containers: c.listing.Held, Unlisted: c.listing.Unlisted, Busy: map[record.SlotKey]bool{}, Again: map[record.SlotKey]Again{}, StopAsked: map[string]time.Time{}, Changed: c.index.ChangedAt,
+		Containers: c.listing.Containers, Unlisted: c.listing.Unlisted, Busy: map[record.SlotKey]bool{}, Again: map[record.SlotKey]Again{}, StopAsked: map[string]time.Time{}, Changed: c.index.ChangedAt,
 		Trusted:      func(id api.NodeID) bool { n := nodes[id]; return n != nil && n.trusted(w.Now) },
 		LivesKnown:   c.livesKnown(w),
 		EarlierRun:   func(job string, life int64) bool { return c.index.IsRun(job, life, w.Now) },
@@ -121,8 +122,8 @@ func (c *Core) local(w *World) *Local {
 			l.Again[k] = m.again
 		}
 	}
-	for i := range c.listing.Held {
-		h := &c.listing.Held[i]
+	for i := range c.listing.Containers {
+		h := &c.listing.Containers[i]
 		if a := c.index.Slots[h.Labels.Job][h.Key()]; a != nil {
 			l.Slots[a.Key] = a
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -29,7 +30,7 @@ func (c *Core) unusedData(a *record.Assignment) (home *record.Pin, volumes []*re
 // settleData is called for each report about an attempt of this node. It records that a task has used the data
 // here or, if the attempt has ended and never ran, gives up what no task has used.
 func (c *Core) settleData(a *record.Assignment, now time.Time) {
-	ran := !a.StartedAt.IsZero() || slices.ContainsFunc(c.listing.Held, func(h Held) bool { return h.Key() == a.Key && !h.StartedAt.IsZero() })
+	ran := !a.StartedAt.IsZero() || slices.ContainsFunc(c.listing.Containers, func(h action.Container) bool { return h.Key() == a.Key && !h.StartedAt.IsZero() })
 	if !ran && !a.State.Final() {
 		return
 	}

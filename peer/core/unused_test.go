@@ -6,7 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 )
 
 // An agent that has restarted cannot know that no task has written to a volume, so the contents are set aside.
@@ -22,7 +22,7 @@ func TestVolumeOfAFailedStartIsDeletedOnlyByTheAgentThatMadeIt(t *testing.T) {
 		v.slot = v.Job("db").Slot(0)
 		v.award(1)
 		v.make(t, 1)
-		c.Report(core.Report{Key: v.slot, Epoch: 1, State: api.Failed}, started.Add(time.Hour))
+		c.Report(action.Report{Key: v.slot, Epoch: 1, State: api.Failed}, started.Add(time.Hour))
 		c.Take(started, table.Load(started, c.Outbox()...).Changed, nil)
 		if got := c.Volumes().OwnRecord("data"); got == nil || !got.Removed || got.Unfinished != setAside {
 			t.Errorf("a volume made %s after the agent started has the record %+v, want it removed, and its contents set aside: %t", after, got, setAside)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -72,10 +73,10 @@ func (c *Core) SetEngine(id string) {
 // ToMake is a named volume that a node has to make before it starts a task.
 type ToMake struct {
 	api.Volume
-	Project string  // of the job
-	Life    int64   // of the copy, in Unix ms; the engine notes it with a new volume
-	Find    bool    // the engine must have the volume, since it had it before or others have it on the network
-	Discard Discard // of a removed copy that the engine may still have; its Made is 0 if there is none
+	Project string         // of the job
+	Life    int64          // of the copy, in Unix ms; the engine notes it with a new volume
+	Find    bool           // the engine must have the volume, since it had it before or others have it on the network
+	Discard action.Discard // of a removed copy that the engine may still have; its Made is 0 if there is none
 }
 
 // volumesToMake lists the named volumes that the engine may not have yet, and that an attempt of
@@ -102,7 +103,7 @@ func (c *Core) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake, er
 		had := false
 		if slices.Contains(binding, v.Source) && used != nil {
 			if used.Key != key {
-				return nil, ElsewhereError{c.world(now).hasVolume(used)}
+				return nil, action.ElsewhereError{Why: c.world(now).hasVolume(used)}
 			}
 			if had = !used.MayBeEmpty; had && used.Driver != "" {
 				continue
@@ -113,7 +114,7 @@ func (c *Core) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake, er
 		switch {
 		case own == nil:
 		case own.Removed && c.index.MissedBy(own) == nil:
-			m.Discard = discardOf(own)
+			m.Discard = action.DiscardOf(own)
 		case own.Removed: // it is about to be taken back
 		default:
 			m.Life = int64(own.Stamp.Major)

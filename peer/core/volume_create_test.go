@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -37,7 +38,7 @@ func TestCreateVolume(t *testing.T) {
 	if refused := v.award(1); refused != nil {
 		t.Fatalf("the node with the volume refuses the task: %v", refused)
 	}
-	v.Report(core.Report{Key: v.slot, Epoch: 1, State: api.Failed, Reason: "its port is taken"}, v.now)
+	v.Report(action.Report{Key: v.slot, Epoch: 1, State: api.Failed, Reason: "its port is taken"}, v.now)
 	v.take(v.Outbox()...)
 	if all, err := v.World(v.now).VolumeCopies("data"); err != nil || len(all) != 1 || !all[0].Used {
 		t.Errorf("after a task that did not start, the volume is %+v, %v", all, err)
@@ -51,7 +52,7 @@ func TestCreateVolumeElsewhere(t *testing.T) {
 	v := newVault(t)
 	other := record.VolumeKey{Name: "data", Engine: "engineOfB"}
 	v.take(gossip.Record{Key: other.Record(), Value: []byte(`{"node":"b","name":"b","driver":"local"}`), Stamp: gossip.Stamp{Major: 5, Minor: 1, Writer: "b"}, Time: v.now.UnixMilli()})
-	if err := v.create(t); !errors.As(err, new(core.ElsewhereError)) {
+	if err := v.create(t); !errors.As(err, new(action.ElsewhereError)) {
 		t.Errorf("with a volume of that name on another node: %v", err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -16,14 +17,14 @@ func (c *Core) Volumes() *Manager { return c.volumes }
 // volumeHost is the core as its volume manager sees it. It is a type of its own, so that Core need not export these methods.
 type volumeHost struct{ c *Core }
 
-func (h volumeHost) World(now time.Time) *World          { return h.c.world(now) }
-func (h volumeHost) Listing() Listing                    { return h.c.listing }
-func (h volumeHost) DiskFull() bool                      { return h.c.DiskFull() }
-func (h volumeHost) MissingDisk(k record.SlotKey) string { return h.c.missingDisk(k) }
-func (h volumeHost) Report(r Report, now time.Time)      { h.c.report(r, now) }
-func (h volumeHost) Busy(k record.SlotKey) bool          { return h.c.worksOn(k) }
-func (h volumeHost) BeginWork(k record.SlotKey)          { h.c.beginWork(k) }
-func (h volumeHost) EndWork(k record.SlotKey)            { h.c.endWork(k) }
+func (h volumeHost) World(now time.Time) *World            { return h.c.world(now) }
+func (h volumeHost) Listing() action.Listing               { return h.c.listing }
+func (h volumeHost) DiskFull() bool                        { return h.c.DiskFull() }
+func (h volumeHost) MissingDisk(k record.SlotKey) string   { return h.c.missingDisk(k) }
+func (h volumeHost) Report(r action.Report, now time.Time) { h.c.report(r, now) }
+func (h volumeHost) Busy(k record.SlotKey) bool            { return h.c.worksOn(k) }
+func (h volumeHost) BeginWork(k record.SlotKey)            { h.c.beginWork(k) }
+func (h volumeHost) EndWork(k record.SlotKey)              { h.c.endWork(k) }
 
 func (h volumeHost) NoteStopAsked(container string, now time.Time) { h.c.noteStopAsked(container, now) }
 

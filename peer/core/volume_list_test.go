@@ -7,7 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -33,13 +33,13 @@ func TestHomeFollowsADirectoryThatHasMoved(t *testing.T) {
 	value := `{"node":"` + string(nodeID("n2")) + `","name":"n2","sources":["/srv/data"]}`
 	c.take(gossip.Record{Key: "h/db/0", Value: []byte(value), Stamp: gossip.Stamp{Major: 5, Minor: 1, Writer: "b"}, Time: c.now.UnixMilli()})
 	j := c.Job("db")
-	c.SetContainers([]core.Held{{Driver: "fake", Container: runtime.Container{
+	c.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
 		ID: "x", State: runtime.Running, StartedAt: c.now, Labels: runtime.Labels{Cluster: "c", Job: "db", Life: j.Incarnation(), Epoch: 1, Node: nodeID("n1"), TemplateHash: j.Hash},
 	}}}, nil, c.now)
 	for range 3 {
 		c.now = c.now.Add(10 * time.Second)
 		for _, a := range turn(c.Core, c.now) {
-			if _, ok := a.(core.Keep); ok {
+			if _, ok := a.(action.RecordData); ok {
 				c.carryOut(c.Flow(a))
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -82,20 +83,20 @@ func TestOnlyUsedVolumesBind(t *testing.T) {
 		v := newVault(t)
 		v.award(1)
 		v.make(t, 1)
-		report := func(r core.Report) {
+		report := func(r action.Report) {
 			r.Key = v.slot
 			v.Report(r, v.now)
 			v.take(v.Outbox()...)
 		}
 		if tt.ran {
-			report(core.Report{Epoch: 1, State: api.Running, Container: &runtime.Container{ID: "x", State: runtime.Running, StartedAt: v.now}})
+			report(action.Report{Epoch: 1, State: api.Running, Container: &runtime.Container{ID: "x", State: runtime.Running, StartedAt: v.now}})
 		}
-		report(core.Report{Epoch: 1, State: api.Failed, Failed: true, Reason: "its port is taken"})
+		report(action.Report{Epoch: 1, State: api.Failed, Failed: true, Reason: "its port is taken"})
 		v.award(2)
 		v.make(t, 2)
 		v.take(onOtherEngine(1 << 50)) // so that the list is not empty
 		if !tt.ran {
-			report(core.Report{Epoch: 2, State: api.Failed, Failed: true, Reason: "its port is taken"})
+			report(action.Report{Epoch: 2, State: api.Failed, Failed: true, Reason: "its port is taken"})
 		}
 		copies, err := v.World(v.now).VolumeCopies("data")
 		if got := len(copies) == 2; err != nil || got != tt.binds {
@@ -115,7 +116,7 @@ func TestAJobWinsOverARemoval(t *testing.T) {
 		v := newVault(t)
 		v.award(1)
 		v.make(t, 1)
-		v.Report(core.Report{Key: v.slot, Epoch: 1, State: api.Running, Container: &runtime.Container{ID: "x", State: runtime.Running, StartedAt: v.now}}, v.now)
+		v.Report(action.Report{Key: v.slot, Epoch: 1, State: api.Running, Container: &runtime.Container{ID: "x", State: runtime.Running, StartedAt: v.now}}, v.now)
 		v.take(v.Outbox()...)
 		gone, _ := v.table.Get("v/data/" + ownEngine)
 		gone.Stamp.Mid, gone.Stamp.Writer, gone.Removed = "removed", "b.b2", true
@@ -133,7 +134,7 @@ func TestAJobWinsOverARemoval(t *testing.T) {
 		for range 3 {
 			v.now = v.now.Add(10 * time.Second)
 			for _, a := range turn(v.Core, v.now) {
-				if _, ok := a.(core.Discard); ok {
+				if _, ok := a.(action.Discard); ok {
 					discards++
 				}
 			}
@@ -178,7 +179,7 @@ func TestTheOlderVolumeIsUsed(t *testing.T) {
 		v.award(1)
 		made := v.make(t, 1)
 		v.take(onOtherEngine(tt.major))
-		if _, err := v.VolumesToMake(v.slot, 1, v.now); errors.As(err, new(core.ElsewhereError)) != tt.elsewhere {
+		if _, err := v.VolumesToMake(v.slot, 1, v.now); errors.As(err, new(action.ElsewhereError)) != tt.elsewhere {
 			t.Errorf("%s: the attempt is stopped because of %v", name, err)
 		}
 		if got := v.Withdraw(v.slot, made, v.now); (len(got) == 1) != tt.elsewhere {
@@ -284,7 +285,7 @@ func TestOldCopiesAreNamed(t *testing.T) {
 			}
 			v.take(home)
 		}
-		v.Report(core.Report{Key: v.slot, Epoch: 1, State: api.Running, Container: &runtime.Container{ID: "x", State: runtime.Running, StartedAt: v.now}}, v.now)
+		v.Report(action.Report{Key: v.slot, Epoch: 1, State: api.Running, Container: &runtime.Container{ID: "x", State: runtime.Running, StartedAt: v.now}}, v.now)
 		v.take(v.Outbox()...)
 		move := func(to api.Node) error {
 			recs, err := v.Volumes().Move(v.slot, to, v.now)
@@ -314,10 +315,10 @@ func TestRemovedVolumesAreDeleted(t *testing.T) {
 		t.Fatal(err)
 	}
 	v.take(recs...)
-	discards := func() (out []core.Discard) {
+	discards := func() (out []action.Discard) {
 		v.now = v.now.Add(10 * time.Second)
 		for _, a := range turn(v.Core, v.now) {
-			if d, ok := a.(core.Discard); ok {
+			if d, ok := a.(action.Discard); ok {
 				out = append(out, d)
 			}
 		}

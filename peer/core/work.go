@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -22,32 +23,25 @@ type work struct {
 	claim *bidding.Claim // of the one that starts a task: it may still run, although another node has the slot by now
 }
 
-// Listing is what the drivers have said about the containers of a node. It never changes.
-type Listing struct {
-	Held     []Held
-	Unlisted map[string]bool // the drivers that did not answer: their containers are those of the list before
-	At       time.Time       // when the drivers were asked; zero before the first list
-}
-
 // SetContainers says which containers there are.
-func (c *Core) SetContainers(held []Held, unlisted map[string]bool, at time.Time) {
-	c.listing, c.committed = Listing{held, unlisted, at}, nil
+func (c *Core) SetContainers(held []action.Container, unlisted map[string]bool, at time.Time) {
+	c.listing, c.committed = action.Listing{Containers: held, Unlisted: unlisted, At: at}, nil
 }
 
 // Listing returns the last list of containers.
-func (c *Core) Listing() Listing { return c.listing }
+func (c *Core) Listing() action.Listing { return c.listing }
 
 // Runs returns the running container of an attempt of this node, or nil. That may be an earlier copy which the
 // node kept when it was awarded the slot again, as after a failed update.
-func (c *Core) Runs(id api.TaskID) *Held {
+func (c *Core) Runs(id api.TaskID) *action.Container {
 	kept := ""
 	if j := c.index.Jobs[id.Job]; j != nil {
 		if a := c.index.Slot(j.Slot(id.Index)); a != nil && a.Owner() == c.cfg.ID && a.Ran() == id.Epoch {
 			kept = a.ContainerID
 		}
 	}
-	for i := range c.listing.Held {
-		if h := &c.listing.Held[i]; h.State == runtime.Running && (h.Labels.Task() == id || h.ID == kept) {
+	for i := range c.listing.Containers {
+		if h := &c.listing.Containers[i]; h.State == runtime.Running && (h.Labels.Task() == id || h.ID == kept) {
 			return h
 		}
 	}
@@ -131,7 +125,7 @@ func (c *Core) noteStopAsked(id string, now time.Time) {
 
 // specToRun returns what the driver is told to run for a start, and how long that may take without
 // progress.
-func (c *Core) specToRun(s Start) (runtime.Spec, time.Duration) {
+func (c *Core) specToRun(s action.Start) (runtime.Spec, time.Duration) {
 	k := s.Key
 	j, a := c.index.Jobs[k.Job], c.index.Slot(k)
 	hash := a.Hash
@@ -164,16 +158,16 @@ func (c *Core) specToRun(s Start) (runtime.Spec, time.Duration) {
 
 // containerIn returns the id of the container that slot k has of that epoch, or "".
 func (c *Core) containerIn(k record.SlotKey, epoch uint64) string {
-	i := slices.IndexFunc(c.listing.Held, func(h Held) bool { return h.Key() == k && h.Labels.Epoch == epoch })
+	i := slices.IndexFunc(c.listing.Containers, func(h action.Container) bool { return h.Key() == k && h.Labels.Epoch == epoch })
 	if i < 0 {
 		return ""
 	}
-	return c.listing.Held[i].ID
+	return c.listing.Containers[i].ID
 }
 
 // noteStarting records that an attempt is being started, unless the record says more by now. Nobody has told its
 // container to end since, even if that is one that was told so before.
-func (c *Core) noteStarting(s Start, now time.Time) {
+func (c *Core) noteStarting(s action.Start, now time.Time) {
 	delete(c.stopAsked, c.containerIn(s.Key, s.Epoch))
 	c.update(s.Key, s.Epoch, now, func(a *record.Assignment) {
 		if s.Restarts > 0 || a.State == api.Accepted {
@@ -183,7 +177,7 @@ func (c *Core) noteStarting(s Start, now time.Time) {
 }
 
 // starting sets a to say that its attempt is being started.
-func starting(a *record.Assignment, s Start) {
+func starting(a *record.Assignment, s action.Start) {
 	a.State, a.Restarts, a.Reason, a.ExitCode, a.FinishedAt = api.Starting, s.Restarts, "", nil, time.Time{}
 	a.Health, a.HealthReport, a.HealthyAt = "", "", time.Time{}
 	if s.Restarts > 0 {
@@ -212,25 +206,25 @@ func (c *Core) RestartTask(k record.SlotKey, epoch uint64, now time.Time) (*Flow
 	case c.worksOn(k):
 		return refuse("task %s is being started or stopped already", id)
 	}
-	i := slices.IndexFunc(c.listing.Held, func(h Held) bool { return h.Key() == k && h.ID == a.ContainerID })
+	i := slices.IndexFunc(c.listing.Containers, func(h action.Container) bool { return h.Key() == k && h.ID == a.ContainerID })
 	if i < 0 || !c.hasDriver(j.Spec.Driver) {
 		return refuse("task %s has just started, or just ended", id)
 	}
-	s := Start{Key: k, Epoch: epoch, Restarts: a.Restarts + 1, Why: "asked to"}
-	old := c.listing.Held[i]
+	s := action.Start{Key: k, Epoch: epoch, Restarts: a.Restarts + 1, Why: "asked to"}
+	old := c.listing.Containers[i]
 	c.update(k, epoch, now, func(a *record.Assignment) { starting(a, s) })
 	return c.flowOfStart(s, func(f *nodeFlow, spec *runtime.Spec) { f.restart(old, spec) }).Flow, nil
 }
 
 // notRestarted undoes a RestartTask: the task goes on, since the next one could not be started.
-func (c *Core) notRestarted(s Start, why error, now time.Time) {
+func (c *Core) notRestarted(s action.Start, why error, now time.Time) {
 	c.update(s.Key, s.Epoch, now, func(a *record.Assignment) {
 		a.State, a.Restarts, a.Reason = api.Running, a.Restarts-1, api.NotRestarted+why.Error()
 	})
 }
 
 // report writes what this node observes of a slot of its own.
-func (c *Core) report(r Report, now time.Time) {
+func (c *Core) report(r action.Report, now time.Time) {
 	c.update(r.Key, r.Epoch, now, func(a *record.Assignment) {
 		steady := a.SteadyAt(now)
 		inPlace := r.State == api.Running && a.State == api.Starting && a.Restarts > 0 // why it ended before is still of interest
@@ -302,11 +296,11 @@ func (c *Core) failed(a *record.Assignment, steady bool, now time.Time) {
 }
 
 // adopt writes the record of a slot from a container's labels.
-func (c *Core) adopt(ad Adopt, now time.Time) {
-	l := ad.Held.Labels
+func (c *Core) adopt(ad action.Adopt, now time.Time) {
+	l := ad.Container.Labels
 	a := &record.Assignment{
-		State: api.Running, Hash: l.TemplateHash, Reason: "found running", ContainerID: ad.Held.ID, PID: ad.Held.PID,
-		AcceptedAt: ad.Held.StartedAt, StartedAt: ad.Held.StartedAt, Key: ad.Held.Key(),
+		State: api.Running, Hash: l.TemplateHash, Reason: "found running", ContainerID: ad.Container.ID, PID: ad.Container.PID,
+		AcceptedAt: ad.Container.StartedAt, StartedAt: ad.Container.StartedAt, Key: ad.Container.Key(),
 	}
 	a.Stamp.Major, a.Stamp.Mid, a.Stamp.Writer = l.Epoch, string(c.cfg.ID), string(c.cfg.ID)+"."+l.Boot
 	c.log.WithField("task", l.Task()).Info("wrote the record of a task from the labels of its container")
@@ -364,6 +358,3 @@ func (c *Core) publishedOn(a *record.Assignment, held []api.Port) string {
 	}
 	return ""
 }
-
-// complete reports whether all drivers have listed their containers.
-func (l Listing) complete() bool { return !l.At.IsZero() && len(l.Unlisted) == 0 }

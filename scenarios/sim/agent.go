@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -43,7 +44,7 @@ type agent struct {
 	looking  bool                           // whether lookSoon waits
 	departs  bool                           // it takes the last steps of leaving, and no more turns
 	writing  time.Duration                  // when the last write will be on disk
-	held     []core.Held                    // the last list of containers
+	held     []action.Container             // the last list of containers
 }
 
 // link is what an agent knows about its connection to another node.
@@ -217,16 +218,16 @@ func (a *agent) look() {
 	_, actions := a.core.Turn(a.now())
 	a.flush()
 	a.checkEarlier()
-	for _, action := range actions {
-		switch action := action.(type) {
-		case core.Auction:
+	for _, act := range actions {
+		switch action := act.(type) {
+		case action.Auction:
 			a.beginAuction(action)
-		case core.Rewrite:
+		case action.Rewrite:
 			a.sim.write(a.host, action.String(), core.ChangeOf(action))
-		case core.Relist:
+		case action.Relist:
 			a.relist()
-		case core.Stop:
-			a.sim.unwanted[action.Held.ID] = action.Why.Is(reason.NotWanted)
+		case action.Stop:
+			a.sim.unwanted[action.Container.ID] = action.Why.Is(reason.NotWanted)
 			a.carryOut(a.core.Flow(action))
 		default:
 			a.carryOut(a.core.Flow(action))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -94,6 +95,6 @@ func (s *Sim) carryTo(at *host, st Step) {
 }
 
 // leaveData makes a node keep its volumes, whoever wants them elsewhere.
-func leaveData(actions []core.Action, _ *core.Local) []core.Action {
-	return slices.DeleteFunc(actions, func(a core.Action) bool { _, ok := a.(core.Carry); return ok })
+func leaveData(actions []action.Action, _ *core.Local) []action.Action {
+	return slices.DeleteFunc(actions, func(a action.Action) bool { _, ok := a.(action.Migrate); return ok })
 }

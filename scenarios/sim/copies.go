@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -181,9 +182,9 @@ func copiesStay(r, old gossip.Record) gossip.Record {
 // copiedOnce makes a node bring copies up to date only twice.
 func copiedOnce(*core.Core) core.Meddling {
 	times := 0
-	return core.Meddling{Actions: func(actions []core.Action, _ *core.Local) []core.Action {
-		return slices.DeleteFunc(actions, func(a core.Action) bool {
-			_, copies := a.(core.Copy)
+	return core.Meddling{Actions: func(actions []action.Action, _ *core.Local) []action.Action {
+		return slices.DeleteFunc(actions, func(a action.Action) bool {
+			_, copies := a.(action.Replicate)
 			if copies {
 				times++
 			}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -46,6 +47,6 @@ func (h *host) revives(l runtime.Labels) bool {
 }
 
 // neverEnds keeps a node from writing that an earlier copy has ended.
-func neverEnds(actions []core.Action, _ *core.Local) []core.Action {
-	return slices.DeleteFunc(actions, func(a core.Action) bool { s, ok := a.(core.Serve); return ok && s.Held == nil })
+func neverEnds(actions []action.Action, _ *core.Local) []action.Action {
+	return slices.DeleteFunc(actions, func(a action.Action) bool { s, ok := a.(action.Serve); return ok && s.Container == nil })
 }

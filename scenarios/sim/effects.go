@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -120,7 +121,7 @@ func (w *worker) do(e core.Effect, done func(error)) {
 		w.findMoment(e, done)
 	case *core.AskMembers:
 		w.askMembers(e, done)
-	case core.Lease:
+	case action.Lease:
 		w.lease(e, done)
 	case *core.FindCopies:
 		w.findCopies(e, done)
@@ -182,7 +183,7 @@ func (w *worker) run(e *core.Run, done func(error)) {
 				finish(context.Canceled)
 			}
 		case fails, len(engine.lostVolumes(volumesOf(e.Spec))) > 0:
-			w.sim.failed(core.Held{Container: runtime.Container{Labels: e.Spec.Labels}}.Key())
+			w.sim.failed(action.Container{Container: runtime.Container{Labels: e.Spec.Labels}}.Key())
 			finish(errors.New("the engine cannot start it"))
 		case !w.lives() && w.sim.chance(0.5):
 		default:

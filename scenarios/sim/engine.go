@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -34,10 +34,10 @@ type engine struct {
 }
 
 // list returns the containers of the node with that id.
-func (e *engine) list(id api.NodeID) (held []core.Held) {
+func (e *engine) list(id api.NodeID) (held []action.Container) {
 	for _, c := range e.containers {
 		if c.Labels.Node == id {
-			held = append(held, core.Held{Driver: driverName, Container: *c})
+			held = append(held, action.Container{Driver: driverName, Container: *c})
 		}
 	}
 	return held

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -19,11 +20,11 @@ const (
 const jobStubborn = "stubborn"
 
 // neverCure keeps a node from stopping an unhealthy copy that serves a slot beside a later attempt.
-func neverCure(actions []core.Action, l *core.Local) []core.Action {
-	return slices.DeleteFunc(actions, func(a core.Action) bool {
-		s, ok := a.(core.Stop)
-		rec := l.Slots[s.Held.Key()]
-		return ok && rec != nil && s.Held.Labels.Epoch < rec.Epoch() && s.Held.Health == runtime.Unhealthy
+func neverCure(actions []action.Action, l *core.Local) []action.Action {
+	return slices.DeleteFunc(actions, func(a action.Action) bool {
+		s, ok := a.(action.Stop)
+		rec := l.Slots[s.Container.Key()]
+		return ok && rec != nil && s.Container.Labels.Epoch < rec.Epoch() && s.Container.Health == runtime.Unhealthy
 	})
 }
 
@@ -59,7 +60,7 @@ func (s *Sim) works(copies []*runtime.Container) bool {
 
 // allWork makes a node believe that all its tasks work.
 func allWork(l *core.Local) {
-	held := make([]core.Held, len(l.Containers))
+	held := make([]action.Container, len(l.Containers))
 	for i, h := range l.Containers {
 		if h.Health == runtime.Unhealthy {
 			h.Health = runtime.Healthy

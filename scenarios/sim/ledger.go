@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -184,7 +185,7 @@ func (s *Sim) checkLedger(h *host, c *runtime.Container) {
 }
 
 // lease gives containers a lease, which takes a moment.
-func (w *worker) lease(e core.Lease, done func(error)) {
+func (w *worker) lease(e action.Lease, done func(error)) {
 	takes := time.Duration(0)
 	if !e.Until.IsZero() {
 		takes = w.sim.between(time.Millisecond, 300*time.Millisecond) + w.sim.upTo(w.host.engine.slow)

@@ -10,20 +10,21 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // auction is an auction that this agent holds.
 type auction struct {
 	*bidding.Auction
-	of core.Auction
+	of action.Auction
 	id string
 
 	over func(bidding.Result) // of one that awards nothing: gets the result
 }
 
 // beginAuction begins an auction.
-func (a *agent) beginAuction(of core.Auction) {
+func (a *agent) beginAuction(of action.Auction) {
 	lot, ok := a.core.BeginAuction(of, a.now())
 	if !ok {
 		return
@@ -98,7 +99,7 @@ func (a *agent) askRelease(e core.AskRelease, done func(error)) {
 }
 
 // sendRelease sends the owner of a slot the request to let it go.
-func (a *agent) sendRelease(r core.Release, heard func(), fail func(error)) {
+func (a *agent) sendRelease(r action.Release, heard func(), fail func(error)) {
 	a.ask(r.Owner, func(dst *agent, answer func(func())) {
 		dst.core.Release(r, dst.now())
 		dst.flush()

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -50,19 +51,19 @@ func nodesAs(w *core.World, change func(n *core.Node)) {
 	change(&w.Unseen)
 }
 
-func stopSuperseded(actions []core.Action, l *core.Local) []core.Action {
+func stopSuperseded(actions []action.Action, l *core.Local) []action.Action {
 	for _, h := range l.Containers {
 		k := h.Key()
 		if a := l.Slots[k]; a != nil && h.State == runtime.Running && a.Epoch() > h.Labels.Epoch && a.Owner() != l.Self && !l.Busy[k] {
-			actions = append(actions, core.Stop{Held: h})
+			actions = append(actions, action.Stop{Container: h})
 		}
 	}
 	return actions
 }
 
-func neverStopSuperseded(actions []core.Action, _ *core.Local) []core.Action {
-	return slices.DeleteFunc(actions, func(a core.Action) bool {
-		s, ok := a.(core.Stop)
+func neverStopSuperseded(actions []action.Action, _ *core.Local) []action.Action {
+	return slices.DeleteFunc(actions, func(a action.Action) bool {
+		s, ok := a.(action.Stop)
 		return ok && s.Why.Is(reason.Followed)
 	})
 }
@@ -77,8 +78,8 @@ func neverPaused(w *core.World) {
 	nodesAs(w, func(n *core.Node) { n.New = n.New && n.ID != w.Self })
 }
 
-func dropAsks(actions []core.Action, _ *core.Local) []core.Action {
-	return slices.DeleteFunc(actions, func(a core.Action) bool { _, ok := a.(core.Ask); return ok })
+func dropAsks(actions []action.Action, _ *core.Local) []action.Action {
+	return slices.DeleteFunc(actions, func(a action.Action) bool { _, ok := a.(action.AskHigher); return ok })
 }
 
 func neverTakeOver(w *core.World) {
@@ -115,8 +116,8 @@ func ignoreTemplate(w *core.World) {
 	slotsAs(w, func(a *record.Assignment) { a.Hash = hashes[a.Key.Job] })
 }
 
-func neverAdopt(actions []core.Action, _ *core.Local) []core.Action {
-	return slices.DeleteFunc(actions, func(a core.Action) bool { _, ok := a.(core.Adopt); return ok })
+func neverAdopt(actions []action.Action, _ *core.Local) []action.Action {
+	return slices.DeleteFunc(actions, func(a action.Action) bool { _, ok := a.(action.Adopt); return ok })
 }
 
 func noStartTimeout(w *core.World) { w.Changed = func(record.SlotKey) time.Time { return w.Now } }
@@ -141,9 +142,9 @@ func noPause(w *core.World) {
 	}
 }
 
-func keepUnwanted(actions []core.Action, _ *core.Local) []core.Action {
-	return slices.DeleteFunc(actions, func(a core.Action) bool {
-		s, ok := a.(core.Stop)
+func keepUnwanted(actions []action.Action, _ *core.Local) []action.Action {
+	return slices.DeleteFunc(actions, func(a action.Action) bool {
+		s, ok := a.(action.Stop)
 		return ok && (s.Why.Is(reason.NotWanted) || s.Why.Is(reason.JobRemoved))
 	})
 }
@@ -176,15 +177,15 @@ func restartFailed(l *core.Local) {
 	}
 }
 
-func reportStoppedEarly(actions []core.Action, l *core.Local) []core.Action {
+func reportStoppedEarly(actions []action.Action, l *core.Local) []action.Action {
 	for _, a := range actions {
-		s, ok := a.(core.Stop)
+		s, ok := a.(action.Stop)
 		if !ok {
 			continue
 		}
-		k := s.Held.Key()
-		if rec := l.Slots[k]; rec != nil && rec.Owner() == l.Self && rec.Epoch() == s.Held.Labels.Epoch {
-			actions = append(actions, core.Report{Key: k, Epoch: rec.Epoch(), State: api.Stopped, Reason: "planted"})
+		k := s.Container.Key()
+		if rec := l.Slots[k]; rec != nil && rec.Owner() == l.Self && rec.Epoch() == s.Container.Labels.Epoch {
+			actions = append(actions, action.Report{Key: k, Epoch: rec.Epoch(), State: api.Stopped, Reason: "planted"})
 		}
 	}
 	return actions
@@ -204,16 +205,16 @@ func completeIsServed(*core.Core) core.Meddling {
 }
 
 // leaveRecords keeps a node from correcting records that another run of its agent wrote.
-func leaveRecords(actions []core.Action, l *core.Local) []core.Action {
+func leaveRecords(actions []action.Action, l *core.Local) []action.Action {
 	foreign := func(k record.SlotKey) bool {
 		a := l.Slots[k]
 		return a != nil && !strings.HasSuffix(a.Stamp.Writer, "."+l.Boot)
 	}
-	return slices.DeleteFunc(actions, func(a core.Action) bool {
+	return slices.DeleteFunc(actions, func(a action.Action) bool {
 		switch a := a.(type) {
-		case core.Start:
+		case action.Start:
 			return foreign(a.Key)
-		case core.Report:
+		case action.Report:
 			return foreign(a.Key)
 		}
 		return false

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 )
 
 // jobNames are the jobs that the operator uses. specOf says what kind of job each is.
@@ -121,7 +122,7 @@ func (s *Sim) store(at *host, what string, r gossip.Record, with ...gossip.Recor
 		return
 	}
 	s.note("write", at.name, what)
-	if !strings.HasPrefix(what, core.RollBack{}.String()) && !strings.HasPrefix(what, core.Follow{}.String()) && !strings.HasPrefix(what, "on schedule: ") {
+	if !strings.HasPrefix(what, action.RollBack{}.String()) && !strings.HasPrefix(what, action.FollowSecrets{}.String()) && !strings.HasPrefix(what, "on schedule: ") {
 		s.wrote[r.Key] = r.Stamp
 	}
 	if r.Removed {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 )
 
 // This script starts the coordinator of a job with a schedule with a wrong clock, before the run is due. Among three nodes or
@@ -90,6 +91,6 @@ func overlookClock(overlooked core.ClockState) func(*core.World) {
 }
 
 // noReset makes a node leave every timer as it is.
-func noReset(actions []core.Action, _ *core.Local) []core.Action {
-	return slices.DeleteFunc(actions, func(a core.Action) bool { _, is := a.(core.ResetTimer); return is })
+func noReset(actions []action.Action, _ *core.Local) []action.Action {
+	return slices.DeleteFunc(actions, func(a action.Action) bool { _, is := a.(action.ResetTimer); return is })
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -43,8 +44,8 @@ func outdated(agents []*agent) string {
 }
 
 // neverFollow makes a coordinator leave a job with an earlier value of a secret.
-func neverFollow(actions []core.Action, _ *core.Local) []core.Action {
-	return slices.DeleteFunc(actions, func(a core.Action) bool { _, ok := a.(core.Follow); return ok })
+func neverFollow(actions []action.Action, _ *core.Local) []action.Action {
+	return slices.DeleteFunc(actions, func(a action.Action) bool { _, ok := a.(action.FollowSecrets); return ok })
 }
 
 // pinFile is the file of the job "keeper".

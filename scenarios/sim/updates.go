@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -90,7 +91,7 @@ func backByMost(*core.Core) core.Meddling {
 			}
 			few = 2*up < all
 		},
-		Actions: func(actions []core.Action, l *core.Local) []core.Action {
+		Actions: func(actions []action.Action, l *core.Local) []action.Action {
 			if few {
 				return neverBack(actions, l)
 			}
@@ -118,8 +119,8 @@ func (s *Sim) overruled(t *gossip.Table) string {
 }
 
 // neverBack makes a coordinator leave a job in a form that fails.
-func neverBack(actions []core.Action, _ *core.Local) []core.Action {
-	return slices.DeleteFunc(actions, func(a core.Action) bool { _, ok := a.(core.RollBack); return ok })
+func neverBack(actions []action.Action, _ *core.Local) []action.Action {
+	return slices.DeleteFunc(actions, func(a action.Action) bool { _, ok := a.(action.RollBack); return ok })
 }
 
 // justBefore makes a node keep only the version of a job before the present one, whether it worked or not.

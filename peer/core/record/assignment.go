@@ -11,7 +11,7 @@ import (
 )
 
 // Assignment is the record of a slot: which node has it, and how the attempt stands. Only that
-// node, the owner, writes it, with two exceptions: [Awarded] and [core.Serve].
+// node, the owner, writes it, with two exceptions: [Awarded] and [action.Serve].
 type Assignment struct {
 	State         api.TaskState `json:"state"`
 	Hash          string        `json:"template_hash"`

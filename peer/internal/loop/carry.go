@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/peer/volume/aside"
@@ -57,7 +58,7 @@ func (p *Loop) prepareJob(ctx context.Context, job string) error {
 func (p *Loop) isRemoved(name string) bool {
 	p.Lock()
 	defer p.Unlock()
-	return slices.ContainsFunc(p.Core.Volumes().Undeleted(), func(d core.Discard) bool { return d.Volume.Name == name })
+	return slices.ContainsFunc(p.Core.Volumes().Undeleted(), func(d action.Discard) bool { return d.Volume.Name == name })
 }
 
 // carrying are the volumes that one flow copies to another node, by name.

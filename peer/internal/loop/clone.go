@@ -11,7 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/internal/events"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
@@ -118,7 +118,7 @@ func (p *Loop) stopCloned(ctx context.Context) {
 
 // ofOriginal reports whether a container was started from another data directory that this machine has. Then only the directory
 // was copied, and the container is the original's own.
-func (p *Loop) ofOriginal(h core.Held) bool {
+func (p *Loop) ofOriginal(h action.Container) bool {
 	theirs, err := os.Stat(h.Labels.LockFile)
 	if err != nil {
 		return !errors.Is(err, fs.ErrNotExist)

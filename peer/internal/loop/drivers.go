@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
@@ -61,7 +61,7 @@ func (p *Loop) list(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
 	}
-	var all []core.Held
+	var all []action.Container
 	unlisted := map[string]bool{}
 	for i, name := range names {
 		p.noteList(name, errs[i])
@@ -76,7 +76,7 @@ func (p *Loop) list(ctx context.Context) {
 		}
 		all = slices.Grow(all, len(lists[i]))
 		for _, c := range p.Claim(name, lists[i]) {
-			all = append(all, core.Held{Driver: name, Container: c})
+			all = append(all, action.Container{Driver: name, Container: c})
 		}
 	}
 	p.Lock()
@@ -114,11 +114,11 @@ func (p *Loop) noteList(driver string, err error) {
 
 // heldBy returns the containers of one driver in the last list. It returns false if there is no
 // list yet.
-func (p *Loop) heldBy(driver string) ([]core.Held, bool) {
+func (p *Loop) heldBy(driver string) ([]action.Container, bool) {
 	p.Lock()
 	defer p.Unlock()
 	last := p.Core.Listing()
-	return slices.DeleteFunc(slices.Clone(last.Held), func(h core.Held) bool { return h.Driver != driver }), !last.At.IsZero()
+	return slices.DeleteFunc(slices.Clone(last.Containers), func(h action.Container) bool { return h.Driver != driver }), !last.At.IsZero()
 }
 
 // watchContainers keeps the list of containers and the health of the drivers up to date until ctx

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/runtime"
@@ -98,7 +99,7 @@ func (w *worker) do(ctx context.Context, e core.Effect) error {
 		return w.copyVolumes(ctx, e)
 	case *core.AskMembers:
 		return w.askMembers(ctx, e)
-	case core.Lease:
+	case action.Lease:
 		return w.lease(ctx, e)
 	case *core.FindCopies:
 		return w.findCopies(ctx, e)

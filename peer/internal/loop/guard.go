@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -67,7 +68,7 @@ func (p *Loop) promise(ctx context.Context, from api.NodeID, pleas []core.Plea) 
 }
 
 // lease gives containers a lease: they end at its time, even if this agent is dead by then.
-func (p *Loop) lease(ctx context.Context, e core.Lease) error {
+func (p *Loop) lease(ctx context.Context, e action.Lease) error {
 	if d := state.DriverWith[runtime.Leaser](p.State); d != nil {
 		return d.Lease(ctx, e.Containers, e.Until)
 	}

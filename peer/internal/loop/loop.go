@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
@@ -108,16 +109,16 @@ func (p *Loop) turn(ctx context.Context, now time.Time) {
 
 // begin turns actions into functions that run beside the loop, and notes what they work on. They follow from w.
 // Lock held.
-func (p *Loop) begin(w *core.World, actions []core.Action) []func(context.Context) {
+func (p *Loop) begin(w *core.World, actions []action.Action) []func(context.Context) {
 	var out []func(context.Context)
 	for _, a := range actions {
 		var f func(context.Context)
 		switch a := a.(type) {
-		case core.Auction:
+		case action.Auction:
 			f = p.beginAuction(w, a)
-		case core.Rewrite:
+		case action.Rewrite:
 			f = p.beginRewrite(a)
-		case core.Relist:
+		case action.Relist:
 			state.Poke(p.relist)
 		default:
 			if flow := p.Core.Flow(a); flow != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -45,7 +46,7 @@ func (p *Loop) wireOf(id api.NodeID) wire.Versions {
 }
 
 // beginAuction prepares an auction of slots. Lock held.
-func (p *Loop) beginAuction(w *core.World, a core.Auction) func(context.Context) {
+func (p *Loop) beginAuction(w *core.World, a action.Auction) func(context.Context) {
 	lot, ok := p.Core.BeginAuction(a, w.Now)
 	if !ok {
 		return nil // the next look asks again
@@ -66,7 +67,7 @@ func (p *Loop) beginAuction(w *core.World, a core.Auction) func(context.Context)
 }
 
 // release releases a slot of this node, see [core.Core.Release].
-func (p *Loop) release(r core.Release) {
+func (p *Loop) release(r action.Release) {
 	p.Lock()
 	p.Core.Release(r, time.Now())
 	p.UnlockAndPut()
@@ -74,7 +75,7 @@ func (p *Loop) release(r core.Release) {
 }
 
 // beginRewrite prepares to change a job. Lock held.
-func (p *Loop) beginRewrite(a core.Rewrite) func(context.Context) {
+func (p *Loop) beginRewrite(a action.Rewrite) func(context.Context) {
 	ch := core.ChangeOf(a)
 	done := p.Core.Hold(ch.Name)
 	return func(ctx context.Context) {

@@ -19,7 +19,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/tunnel"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/events"
@@ -66,7 +66,7 @@ func (p *Loop) followServices(ctx context.Context) {
 		p.Lock()
 		w := p.Core.World(began)
 		projects := map[string]bool{}
-		for _, h := range p.Core.Listing().Held {
+		for _, h := range p.Core.Listing().Containers {
 			if j := p.Core.Job(h.Labels.Job); j != nil && h.State != runtime.Exited {
 				projects[j.Spec.Project()] = true
 			}
@@ -83,7 +83,7 @@ func (p *Loop) followServices(ctx context.Context) {
 // nameTasks tells the names which containers ask. Lock held.
 func (p *Loop) nameTasks() {
 	var tasks []mesh.Task
-	for _, h := range p.Core.Listing().Held {
+	for _, h := range p.Core.Listing().Containers {
 		if j := p.Core.Job(h.Labels.Job); j != nil && h.State == runtime.Running && h.Address.IsValid() {
 			tasks = append(tasks, mesh.Task{
 				ID: h.Labels.Task().String(), Job: j.Spec.Name, Only: j.Spec.Replicas == 1 && !j.Lifecycle().Global,
@@ -194,17 +194,17 @@ func (p *Loop) dialOwn(ctx context.Context, client netip.AddrPort, network, task
 }
 
 // runningTask returns the container of an attempt ("db.0@2") of this node.
-func (p *Loop) runningTask(task string) (core.Held, error) {
+func (p *Loop) runningTask(task string) (action.Container, error) {
 	id, err := api.ParseTaskID(task)
 	if err != nil {
-		return core.Held{}, err
+		return action.Container{}, err
 	}
 	p.Lock()
 	defer p.Unlock()
 	if h := p.Core.Runs(id); h != nil {
 		return *h, nil
 	}
-	return core.Held{}, fmt.Errorf("%w: %s does not run here", tunnel.NoTask, task)
+	return action.Container{}, fmt.Errorf("%w: %s does not run here", tunnel.NoTask, task)
 }
 
 // serviceAlarms returns an alarm for each service to which this node cannot carry connections.

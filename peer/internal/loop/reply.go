@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
@@ -27,7 +27,7 @@ func (p *Loop) Reply(ctx context.Context, from api.NodeID, q rpc.Question) (a rp
 			q.Owner = ""
 			a.Error = rpc.AsError(p.Tell(ctx, to, q))
 		} else {
-			p.release(core.Release{Key: slot, Epoch: q.Epoch, Job: q.Stamp})
+			p.release(action.Release{Key: slot, Epoch: q.Epoch, Job: q.Stamp})
 		}
 	case "restart":
 		t, err := p.restart(slot, q.Epoch)

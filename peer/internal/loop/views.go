@@ -75,7 +75,7 @@ func (p *Loop) dropViews(ctx context.Context) {
 	list := p.Core.Listing()
 	p.Unlock()
 	read := map[string]bool{}
-	for _, h := range list.Held {
+	for _, h := range list.Containers {
 		read[viewOf(h.Labels)] = h.State != runtime.Exited
 	}
 	p.views.mu.Lock()

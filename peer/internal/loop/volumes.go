@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/peer/volume/erase"
@@ -78,7 +79,7 @@ func (p *Loop) createVolume(ctx context.Context, q rpc.Question) rpc.Answer {
 	switch {
 	case ctx.Err() != nil:
 		err = ctx.Err()
-	case errors.As(err, new(core.ElsewhereError)):
+	case errors.As(err, new(action.ElsewhereError)):
 		err = api.Errorf(api.VolumeDiffers, "%v", err).WithHint("orch volume ls lists the volumes and their nodes")
 	case err != nil:
 		err = api.Errorf(api.Invalid, "node %s cannot have volume %s: %v", p.Config.Name, q.Volume.Source, err)

@@ -326,7 +326,7 @@ func (p *Requests) logContainer(k record.SlotKey, epoch uint64) (driver, contain
 			driver, container = j.Spec.Driver, e.ContainerID
 		}
 	}
-	for _, h := range p.Core.Listing().Held {
+	for _, h := range p.Core.Listing().Containers {
 		if h.Key() == k && (h.ID == container || container == "" && h.Labels.Epoch == epoch) {
 			return h.Driver, h.ID
 		}

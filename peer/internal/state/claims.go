@@ -9,7 +9,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
@@ -84,7 +84,7 @@ func SplitClaimed(list []runtime.Container, noted []string, named func(runtime.C
 
 // named reports whether a record of this node names the container. Lock held.
 func (p *State) named(c runtime.Container) bool {
-	a := p.Core.Slot(core.Held{Container: c}.Key())
+	a := p.Core.Slot(action.Container{Container: c}.Key())
 	return a != nil && a.Owner() == p.ID && a.ContainerID == c.ID
 }
 

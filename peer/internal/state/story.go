@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/events"
 )
@@ -112,9 +113,9 @@ func (p *State) Attempts(w *core.World, k record.SlotKey, lost bool) []api.Attem
 
 // TimeRepairs begins to time the repair of slots that are auctioned because their owner is dead.
 // Lock held.
-func (p *State) TimeRepairs(w *core.World, a core.Auction) {
+func (p *State) TimeRepairs(w *core.World, a action.Auction) {
 	for _, i := range a.Slots {
-		k := record.SlotKey{Job: a.Job, Incarnation: a.Life, Slot: i}
+		k := record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: i}
 		old := w.Slots(k)
 		if old == nil || old.State.Final() {
 			continue

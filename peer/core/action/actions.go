@@ -1,4 +1,4 @@
-package core
+package action
 
 import (
 	"fmt"
@@ -24,19 +24,23 @@ type Rewrite interface {
 	rewritesJob()
 }
 
-func (Inherit) rewritesJob()    {}
-func (RollBack) rewritesJob()   {}
-func (BeginRun) rewritesJob()   {}
+func (BecomeAwarder) rewritesJob() {}
+
+func (RollBack) rewritesJob() {}
+
+func (BeginRun) rewritesJob() {}
+
 func (ResetTimer) rewritesJob() {}
-func (Follow) rewritesJob()     {}
+
+func (FollowSecrets) rewritesJob() {}
 
 // Auction asks for an auction of slots of one job.
 type Auction struct {
-	Job    string
-	Life   int64
-	Slots  []int // ascending
-	Reason string
-	Move   bool // the slots are served, and should be served elsewhere or in a new form
+	Job         string
+	Incarnation int64
+	Slots       []int // ascending
+	Reason      string
+	Move        bool // the slots are served, and should be served elsewhere or in a new form
 }
 
 func (a Auction) String() string {
@@ -47,25 +51,25 @@ func (a Auction) String() string {
 	return fmt.Sprintf("%s %s%v: %s", verb, a.Job, a.Slots, a.Reason)
 }
 
-// Ask asks the nodes that rank higher whether they take care of slots.
-type Ask struct {
-	Job    string
-	Life   int64
-	Slots  []int
-	Higher []api.NodeID // the coordinator first
+// AskHigher asks the nodes that rank higher whether they take care of slots.
+type AskHigher struct {
+	Job         string
+	Incarnation int64
+	Slots       []int
+	Higher      []api.NodeID // the coordinator first
 }
 
-func (a Ask) String() string {
+func (a AskHigher) String() string {
 	return fmt.Sprintf("ask %d higher ranks about %s%v", len(a.Higher), a.Job, a.Slots)
 }
 
-// Inherit makes this node the one that awards the tasks of a job whose tasks run at most once.
-type Inherit struct {
-	Job  string
-	Life int64
+// BecomeAwarder makes this node the one that awards the tasks of a job whose tasks run at most once.
+type BecomeAwarder struct {
+	Job         string
+	Incarnation int64
 }
 
-func (a Inherit) String() string { return "take over " + a.Job }
+func (a BecomeAwarder) String() string { return "take over " + a.Job }
 
 // Release asks the owner of a slot to stop its task, so that the slot can be placed again. The
 // owner does so if its record still has that epoch and it knows no later version of the job.
@@ -90,25 +94,25 @@ func (a Start) String() string { return fmt.Sprintf("start %s@%d", a.Key, a.Epoc
 
 // Stop ends a container.
 type Stop struct {
-	Held  Held
-	Grace time.Duration // how long the task has to end by itself
-	Why   *reason.Reason
+	Container Container
+	Grace     time.Duration // how long the task has to end by itself
+	Why       *reason.Reason
 }
 
-func (a Stop) String() string { return fmt.Sprintf("stop %s: %s", a.Held.Labels.Task(), a.Why) }
+func (a Stop) String() string { return fmt.Sprintf("stop %s: %s", a.Container.Labels.Task(), a.Why) }
 
 // Remove removes an exited container.
-type Remove struct{ Held Held }
+type Remove struct{ Container Container }
 
-func (a Remove) String() string { return "remove " + a.Held.Labels.Task().String() }
+func (a Remove) String() string { return "remove " + a.Container.Labels.Task().String() }
 
-// Keep records that this node is the home of a slot that it runs.
-type Keep struct {
+// RecordData records that this node is the home of a slot that it runs.
+type RecordData struct {
 	Key   record.SlotKey
 	Epoch uint64
 }
 
-func (a Keep) String() string { return "keep the data of " + a.Key.String() }
+func (a RecordData) String() string { return "keep the data of " + a.Key.String() }
 
 // Report writes what this node observes of one of its attempts into the record of the slot. The
 // fields after Reason change nothing if they are zero.
@@ -135,20 +139,20 @@ func (a Report) String() string {
 // Serve records which earlier copy on this node serves a slot whose last attempt has ended, or that
 // none does any more.
 type Serve struct {
-	Key   record.SlotKey
-	Epoch uint64 // of the attempt that has ended
-	Held  *Held  // nil: none
-	Again bool   // the one that did has ended, and is to be started again
+	Key       record.SlotKey
+	Epoch     uint64     // of the attempt that has ended
+	Container *Container // nil: none
+	Restart   bool       // the one that did has ended, and is to be started again
 }
 
 func (a Serve) String() string {
 	switch {
-	case a.Again:
+	case a.Restart:
 		return fmt.Sprintf("nothing serves %s@%d for a moment", a.Key, a.Epoch)
-	case a.Held == nil:
+	case a.Container == nil:
 		return fmt.Sprintf("nothing serves %s@%d", a.Key, a.Epoch)
 	}
-	return fmt.Sprintf("serve %s@%d by %s", a.Key, a.Epoch, a.Held.Labels.Task())
+	return fmt.Sprintf("serve %s@%d by %s", a.Key, a.Epoch, a.Container.Labels.Task())
 }
 
 // Relist asks the drivers for the containers again, since the last list is too old to decide about a task.
@@ -158,6 +162,6 @@ func (a Relist) String() string { return "list again for " + a.Key.String() }
 
 // Adopt writes the record of a slot from the labels of its container. The table has an older record
 // or none, so this node's disk or its last writes were lost.
-type Adopt struct{ Held Held }
+type Adopt struct{ Container Container }
 
-func (a Adopt) String() string { return "adopt " + a.Held.Labels.Task().String() }
+func (a Adopt) String() string { return "adopt " + a.Container.Labels.Task().String() }
