@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -87,9 +87,9 @@ func (f *volumeFlow) bring(a action.Migrate, t *carriage) error {
 	} else if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	if len(e.There) > 0 && a.To == "" {
+	if len(e.Existing) > 0 && a.To == "" {
 		t.not[to] = true
-		return reason.New(reason.TargetHasVolume, name, e.There[0]).Err()
+		return reason.New(reason.TargetHasVolume, name, e.Existing[0]).Err()
 	}
 	if _, err := f.taker(action.Migrate{VolumeGroup: a.VolumeGroup, To: to}); err != nil { // much may have changed since
 		return err
@@ -106,13 +106,13 @@ func (f *volumeFlow) bring(a action.Migrate, t *carriage) error {
 }
 
 // copyVolumes returns the effect that copies volumes of a load to a node.
-func (m *Manager) copyVolumes(l record.VolumeGroup, volumes []string, to api.NodeID, now time.Time) *CopyVolumes {
+func (m *Manager) copyVolumes(l record.VolumeGroup, volumes []string, to api.NodeID, now time.Time) *effect.MigrateVolumes {
 	w := m.host.World(now)
-	e, engine := &CopyVolumes{Volumes: map[string]int64{}, To: to, Outdated: w.Outdated(l.Slots[0], to)}, w.Node(to).Engine()
+	e, engine := &effect.MigrateVolumes{Volumes: map[string]int64{}, To: to, Outdated: w.Outdated(l.Slots[0], to)}, w.Node(to).Engine()
 	for _, name := range volumes {
 		e.Volumes[name] = m.index.NextIncarnation(record.VolumeKey{Name: name, Engine: engine}, now)
 	}
-	e.Copied = !slices.ContainsFunc(volumes, func(name string) bool { return !m.index.HasReplica(name, engine) })
+	e.HasReplicas = !slices.ContainsFunc(volumes, func(name string) bool { return !m.index.HasReplica(name, engine) })
 	for _, k := range l.Slots {
 		if j := m.index.Jobs[k.Job]; j != nil && j.Wants(k.Slot) && !slices.Contains(e.Jobs, k.Job) {
 			e.Jobs = append(e.Jobs, k.Job)
@@ -122,15 +122,15 @@ func (m *Manager) copyVolumes(l record.VolumeGroup, volumes []string, to api.Nod
 }
 
 // carriedVolume returns the records by which tasks use what e has brought to a node.
-func (m *Manager) carriedVolume(w *World, used *record.Volume, to api.Node, e *CopyVolumes) []*record.Volume {
-	made, carried := e.Made[used.Key.Name]
+func (m *Manager) carriedVolume(w *World, used *record.Volume, to api.Node, e *effect.MigrateVolumes) []*record.Volume {
+	made, carried := e.Incarnations[used.Key.Name]
 	if !carried {
 		made = notCarried
 	}
 	recs := m.movedVolume(w, used.Key.Name, used, to, made)
 	for _, v := range recs {
-		if v.Key == used.Key && e.Copied { // the two nodes change places
-			v.AwaitsDemotion, v.SnapshotTime = true, e.Moment
+		if v.Key == used.Key && e.HasReplicas { // the two nodes change places
+			v.AwaitsDemotion, v.SnapshotTime = true, e.SnapshotTime
 		}
 	}
 	return recs
@@ -157,7 +157,7 @@ func (f *volumeFlow) taker(a action.Migrate) (api.NodeID, error) {
 	if why != nil {
 		return "", why.Err()
 	}
-	ask := &AskTakers{Lot: lot}
+	ask := &effect.DryAuction{Lot: lot}
 	if err := f.do(ask); err != nil {
 		return "", err
 	}
@@ -191,7 +191,7 @@ func (f *volumeFlow) handOver(a action.Migrate, t *carriage, to api.NodeID, give
 	if err == nil {
 		err = give()
 	}
-	_ = f.do(List{}) // the next decision has to know what was done
+	_ = f.do(effect.List{}) // the next decision has to know what was done
 	for _, k := range a.Slots {
 		m.host.EndWork(k)
 	}
@@ -205,7 +205,7 @@ func (f *volumeFlow) hold(slots []record.SlotKey) error {
 		if !f.now.Before(until) {
 			return errors.New("its tasks are being started or stopped")
 		}
-		if err := f.do(Pause{holdPause}); err != nil {
+		if err := f.do(effect.Pause{For: holdPause}); err != nil {
 			return err
 		}
 	}
@@ -220,7 +220,7 @@ func (f *volumeFlow) stopAll(slots []record.SlotKey) error {
 	if f.m.bug.MigratesRunning() {
 		return nil
 	}
-	if err := f.do(List{}); err != nil {
+	if err := f.do(effect.List{}); err != nil {
 		return err
 	}
 	for _, h := range slices.Clone(f.m.host.Listing().Containers) {
@@ -228,7 +228,7 @@ func (f *volumeFlow) stopAll(slots []record.SlotKey) error {
 			continue
 		}
 		f.m.host.NoteStopAsked(h.ID, f.now)
-		if err := f.do(End{h, time.Duration(h.Labels.StopTimeout)}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
+		if err := f.do(effect.End{Container: h, Grace: time.Duration(h.Labels.StopTimeout)}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
 			return fmt.Errorf("%s does not stop: %w", h.Labels.Task(), err)
 		}
 	}
@@ -278,29 +278,3 @@ func (m *Manager) passGuard(home *record.Volume, on api.NodeID) {
 		home.Quorum = &record.Quorum{Voters: g.Voters, LeaseTime: g.LeaseTime}
 	}
 }
-
-// The effects of moving volumes.
-type (
-	// AskTakers holds an auction that awards nothing.
-	AskTakers struct {
-		Lot bidding.Lot
-
-		Result bidding.Result
-	}
-
-	// CopyVolumes copies named volumes of this node to another one. A second one for the same volumes sends what has
-	// changed since.
-	CopyVolumes struct {
-		Volumes  map[string]int64 // the life of each, if the other node has yet to make it
-		Jobs     []string         // whose tasks come with them: the other node gets what they need
-		To       api.NodeID
-		Outdated []string // see [World.Outdated]
-		Copied   bool     // the other node has copies of them all, so that it needs only what has changed since
-		Last     bool     // nothing writes to the volumes any more, and afterwards the other node has them whole
-
-		Made   map[string]int64 // the life that each has there
-		There  []string         // volumes of these names that the other node had already, and that stay as they are
-		Moment time.Time        // of the data that the other node has, if Copied and Last
-		Newer  bool             // its copies have data that this node never sent, and were left alone; also after an error
-	}
-)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -45,8 +46,8 @@ func (f *nodeFlow) askHigher(a action.AskHigher) {
 	}
 	for _, id := range a.Higher {
 		if left := until.Sub(f.now); !cared && left > 0 {
-			e := &AskCare{Node: id, Job: a.Job, Life: a.Incarnation, Within: left}
-			cared = f.do(e) == nil && e.Cares
+			e := &effect.AskCoordinates{Node: id, Job: a.Job, Incarnation: a.Incarnation, Within: left}
+			cared = f.do(e) == nil && e.Coordinates
 		}
 	}
 	for _, i := range slots {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -65,17 +66,11 @@ func (f *volumeFlow) dropCopies(t *upkeep) error {
 
 // intact reports whether the copies of a load on engines match their checksums.
 func (f *volumeFlow) intact(t *upkeep, engines []string) bool {
-	e := VerifyCopies{Volumes: t.Volumes}
+	e := effect.VerifyReplicas{Volumes: t.Volumes}
 	for _, engine := range engines {
 		e.On = append(e.On, f.m.host.World(f.now).on(engine).ID)
 	}
 	return f.do(e) == nil
-}
-
-// VerifyCopies has nodes read their copies of volumes against the checksums. It fails if one is damaged.
-type VerifyCopies struct {
-	Volumes []string
-	On      []api.NodeID
 }
 
 // noteHomes changes the records of the volumes of a load, if this node is their home still.

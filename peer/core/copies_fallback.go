@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -44,7 +45,7 @@ func (f *volumeFlow) fallBack(a action.Migrate, t *carriage, why *reason.Reason,
 		return err
 	}
 	rest := m.copyVolumes(a.VolumeGroup, slices.DeleteFunc(slices.Clone(a.Volumes), func(name string) bool { return slices.Contains(from.volumes, name) }), from.on, f.now)
-	rest.Copied = false
+	rest.HasReplicas = false
 	send := func() error {
 		if len(rest.Volumes) == 0 {
 			return nil
@@ -55,7 +56,7 @@ func (f *volumeFlow) fallBack(a action.Migrate, t *carriage, why *reason.Reason,
 		return fmt.Errorf("%s: %w", m.host.World(f.now).NameOf(from.on), err)
 	}
 	return f.handOver(a, t, from.on, func() error {
-		take := &TakeCopies{Volumes: from.volumes, On: from.on, Damaged: from.damaged}
+		take := &effect.PromoteReplicas{Volumes: from.volumes, On: from.on, Damaged: from.damaged}
 		rest.Last = true
 		if err := send(); err != nil {
 			return err
@@ -71,7 +72,7 @@ func (f *volumeFlow) fallBack(a action.Migrate, t *carriage, why *reason.Reason,
 			if from.on == a.To {
 				then = ""
 			}
-			return m.movedToCopy(w, used, own, on, take.Moment, then)
+			return m.movedToCopy(w, used, own, on, take.SnapshotTime, then)
 		})
 	})
 }
@@ -79,7 +80,7 @@ func (f *volumeFlow) fallBack(a action.Migrate, t *carriage, why *reason.Reason,
 // findSource returns the best of the copies that have the lost volumes. It is a damaged one only if the person has been told so.
 func (f *volumeFlow) findSource(a action.Migrate, copies *Copies, lost []string) (source, error) {
 	m, k := f.m, f.m.index.LeadingSlot(a.VolumeGroup)
-	find := &FindCopies{Volumes: a.Volumes, At: copies.Nodes}
+	find := &effect.AskReplicas{Volumes: a.Volumes, At: copies.Nodes}
 	if err := f.do(find); err != nil {
 		return source{}, err
 	}
@@ -107,10 +108,10 @@ func (f *volumeFlow) findSource(a action.Migrate, copies *Copies, lost []string)
 
 // findParts asks nodes about each volume alone. For each node, it returns the volumes whose copies show its newest moment, and how
 // good these are. They count as not whole unless the lost ones are among them.
-func (f *volumeFlow) findParts(volumes []string, nodes []api.NodeID, lost []string) (map[api.NodeID][]string, map[api.NodeID]Copied, error) {
-	parts, found := map[api.NodeID][]string{}, map[api.NodeID]Copied{}
+func (f *volumeFlow) findParts(volumes []string, nodes []api.NodeID, lost []string) (map[api.NodeID][]string, map[api.NodeID]effect.ReplicaState, error) {
+	parts, found := map[api.NodeID][]string{}, map[api.NodeID]effect.ReplicaState{}
 	for _, name := range volumes {
-		find := &FindCopies{Volumes: []string{name}, At: nodes}
+		find := &effect.AskReplicas{Volumes: []string{name}, At: nodes}
 		if err := f.do(find); err != nil {
 			return nil, nil, err
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -134,7 +135,7 @@ func (f *volumeFlow) nodeForCopy(t *upkeep, have []string) (to api.NodeID, why *
 		if why != nil {
 			return "", why
 		}
-		ask := &AskTakers{Lot: lot}
+		ask := &effect.DryAuction{Lot: lot}
 		if err := f.do(ask); err != nil {
 			return "", reason.FromText(err.Error())
 		}
@@ -207,7 +208,7 @@ func (m *Manager) copyLot(t *upkeep, have []string, room bool, now time.Time) (l
 func (f *volumeFlow) updateCopies(t *upkeep) error {
 	m := f.m
 	w := m.host.World(f.now)
-	e := &UpdateCopies{Volumes: t.Volumes, MaxPause: t.pause}
+	e := &effect.UpdateReplicas{Volumes: t.Volumes, MaxPause: t.pause}
 	engines, _ := m.copyEngines(w, t)
 	engineOf := map[api.NodeID]string{}
 	for _, engine := range engines {
@@ -232,7 +233,7 @@ func (f *volumeFlow) updateCopies(t *upkeep) error {
 	for _, id := range e.To {
 		engine := engineOf[id]
 		if t.faults[engine] = e.Failed[id]; e.Failed[id] == "" {
-			t.shows[engine] = e.Moment
+			t.shows[engine] = e.SnapshotTime
 		} else if t.shows[engine].IsZero() {
 			t.due = f.now.Add(firstPause)
 		}
@@ -241,7 +242,7 @@ func (f *volumeFlow) updateCopies(t *upkeep) error {
 			t.not[engine], recs = f.now.Add(refusedFor), append(recs, m.dropped(t, engine, m.refusedCopy)...)
 			t.faults[engine] = e.Failed[id]
 		} else {
-			recs = append(recs, m.corrected(engine, e.Made[id], e.Failed[id] == "")...)
+			recs = append(recs, m.corrected(engine, e.Incarnations[id], e.Failed[id] == "")...)
 		}
 	}
 	_, err := f.storeCopies(t, recs)
@@ -259,18 +260,4 @@ func (m *Manager) corrected(engine string, made map[string]int64, current bool) 
 		}
 	}
 	return recs
-}
-
-// UpdateCopies has the copies of volumes of this node on others show the present moment.
-type UpdateCopies struct {
-	Volumes  []string // of a load
-	Jobs     []string // whose tasks may start there: the nodes get their images
-	To       []api.NodeID
-	MaxPause time.Duration // the longest time for which tasks may stand still
-
-	Moment  time.Time
-	Failed  map[api.NodeID]string           // why the copies of a node are older
-	Refused []api.NodeID                    // nodes without a whole copy that have no room for one, or data of somebody else in such a volume
-	Newer   []api.NodeID                    // nodes whose copies have data that this node never sent, and were left alone
-	Made    map[api.NodeID]map[string]int64 // what their engines have noted with the volumes, by name
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -121,23 +122,23 @@ func TestMoveToACopyWaitsForTheLease(t *testing.T) {
 func TestPickCopy(t *testing.T) {
 	c := newCopying(t, 2, "3", nil)
 	c.pass(time.Minute)
-	old, fresh := core.Copied{Moment: c.now.Add(-time.Hour)}, core.Copied{Moment: c.now}
-	damaged := core.Copied{Moment: c.now, Damaged: true}
+	old, fresh := effect.ReplicaState{Moment: c.now.Add(-time.Hour)}, effect.ReplicaState{Moment: c.now}
+	damaged := effect.ReplicaState{Moment: c.now, Damaged: true}
 	for _, tt := range []struct {
 		name     string
-		found    map[string]core.Copied
+		found    map[string]effect.ReplicaState
 		to, want string // want is a node, or a part of the hint
 	}{
-		{"any node gets the newest", map[string]core.Copied{"n2": old, "n3": fresh}, "", "n3"},
-		{"a node without a copy gets the newest", map[string]core.Copied{"n2": fresh, "n3": old}, "n4", "n2"},
-		{"a node with a copy uses its own", map[string]core.Copied{"n2": old, "n3": fresh}, "n2", "n2"},
-		{"a whole copy comes before a damaged one", map[string]core.Copied{"n2": damaged, "n3": old}, "n2", "n3"},
-		{"a silent node may have a whole one", map[string]core.Copied{"n2": damaged}, "n2", "bring n3 back"},
-		{"a damaged copy has to be named", map[string]core.Copied{"n2": damaged, "n3": {}}, "n4", "orch move db.0 n2 starts it with what is left"},
-		{"a damaged copy that is named", map[string]core.Copied{"n2": damaged, "n3": damaged}, "n3", "n3"},
-		{"none is whole", map[string]core.Copied{"n2": {}, "n3": {}}, "n2", "--without-data"},
+		{"any node gets the newest", map[string]effect.ReplicaState{"n2": old, "n3": fresh}, "", "n3"},
+		{"a node without a copy gets the newest", map[string]effect.ReplicaState{"n2": fresh, "n3": old}, "n4", "n2"},
+		{"a node with a copy uses its own", map[string]effect.ReplicaState{"n2": old, "n3": fresh}, "n2", "n2"},
+		{"a whole copy comes before a damaged one", map[string]effect.ReplicaState{"n2": damaged, "n3": old}, "n2", "n3"},
+		{"a silent node may have a whole one", map[string]effect.ReplicaState{"n2": damaged}, "n2", "bring n3 back"},
+		{"a damaged copy has to be named", map[string]effect.ReplicaState{"n2": damaged, "n3": {}}, "n4", "orch move db.0 n2 starts it with what is left"},
+		{"a damaged copy that is named", map[string]effect.ReplicaState{"n2": damaged, "n3": damaged}, "n3", "n3"},
+		{"none is whole", map[string]effect.ReplicaState{"n2": {}, "n3": {}}, "n2", "--without-data"},
 	} {
-		w, k, found := c.World(c.now), c.Job("db").Slot(0), map[api.NodeID]core.Copied{}
+		w, k, found := c.World(c.now), c.Job("db").Slot(0), map[api.NodeID]effect.ReplicaState{}
 		for name, has := range tt.found {
 			found[nodeID(name)] = has
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -25,7 +26,7 @@ func (m *Manager) dateCopies(w *World) (out []action.Action) {
 }
 
 func (f *volumeFlow) date(a action.RecordSnapshotTime) {
-	m, e := f.m, &FindMoment{Volumes: a.Volumes}
+	m, e := f.m, &effect.ReadSnapshotTime{Volumes: a.Volumes}
 	if err := f.do(e); err != nil {
 		m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).Debug("it is not known which moment the copies here show")
 		delete(m.dated, a.Volumes[0])
@@ -34,11 +35,11 @@ func (f *volumeFlow) date(a action.RecordSnapshotTime) {
 	var recs []*record.Volume
 	for _, name := range a.Volumes {
 		v := m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine})
-		if v == nil || v.Removed || !v.Replica || v.SnapshotTime.Equal(e.Moment) && v.Damaged == e.Damaged {
+		if v == nil || v.Removed || !v.Replica || v.SnapshotTime.Equal(e.SnapshotTime) && v.Damaged == e.Damaged {
 			continue
 		}
 		next := *v
-		next.SnapshotTime, next.Damaged, next.Stamp = e.Moment.UTC(), e.Damaged, m.writer.Next(v.Stamp)
+		next.SnapshotTime, next.Damaged, next.Stamp = e.SnapshotTime.UTC(), e.Damaged, m.writer.Next(v.Stamp)
 		recs = append(recs, &next)
 	}
 	_, _ = f.storeVolumes(recs...) // if too few disks have them, they are in the table of this node all the same
@@ -65,11 +66,3 @@ func (w *World) OwnCopies() (out [][]string) {
 
 // TakeLimit is how long a node may take to make its copies plain volumes.
 const TakeLimit = 5 * time.Minute
-
-// FindMoment finds out which moment the copies of a load on this node show.
-type FindMoment struct {
-	Volumes []string
-
-	Moment  time.Time // zero if one of them is not whole
-	Damaged bool      // files of one are missing, or known to differ from their checksums
-}

@@ -2,38 +2,19 @@ package core
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// A home that has lost its data is no source for copies or for a move: a volume is gone, its disk is not mounted, or it was set back
-// to an earlier state. It sends nothing then. If a person moves its tasks, it stops them and hands over to a copy.
-
-// InspectVolumes looks at volumes of this node.
-type InspectVolumes struct {
-	Volumes []string
-
-	Lost   []string            // those that the engine does not have
-	Mounts map[string][]string // the mount points below each of the others, sorted; nil for one that has none
-}
-
-// AllMounts lists the mount points below all volumes.
-func (e *InspectVolumes) AllMounts() (all []string) {
-	for _, name := range slices.Sorted(maps.Keys(e.Mounts)) {
-		all = append(all, e.Mounts[name]...)
-	}
-	return all
-}
-
 // inspectHome looks at the volumes of a load, and notes in the table what other nodes have to know of them.
-func (f *volumeFlow) inspectHome(l record.VolumeGroup) (*InspectVolumes, error) {
-	m, found := f.m, &InspectVolumes{Volumes: l.Volumes}
+func (f *volumeFlow) inspectHome(l record.VolumeGroup) (*effect.InspectVolumes, error) {
+	m, found := f.m, &effect.InspectVolumes{Volumes: l.Volumes}
 	if err := f.do(found); err != nil || m.missingDiskOf(l) != "" {
 		return found, err
 	}
@@ -48,7 +29,7 @@ func (f *volumeFlow) inspectHome(l record.VolumeGroup) (*InspectVolumes, error) 
 }
 
 // whyLost says that this node does not have the data of a load now, and what a person can do, or returns nil.
-func (m *Manager) whyLost(l record.VolumeGroup, found *InspectVolumes, now time.Time) *reason.Reason {
+func (m *Manager) whyLost(l record.VolumeGroup, found *effect.InspectVolumes, now time.Time) *reason.Reason {
 	w, k := m.host.World(now), m.index.LeadingSlot(l)
 	self := w.NameOf(w.Self)
 	if point := m.missingDiskOf(l); point != "" {
@@ -61,7 +42,7 @@ func (m *Manager) whyLost(l record.VolumeGroup, found *InspectVolumes, now time.
 }
 
 // unsendable lists the volumes of a load that this node has lost, or that may be on a disk which is not mounted.
-func (m *Manager) unsendable(l record.VolumeGroup, found *InspectVolumes) []string {
+func (m *Manager) unsendable(l record.VolumeGroup, found *effect.InspectVolumes) []string {
 	return slices.DeleteFunc(slices.Clone(l.Volumes), func(name string) bool {
 		home := record.PrimaryOf(m.index.Volumes[name])
 		return !slices.Contains(found.Lost, name) && (home == nil || len(home.Options) == 0 || m.missingDiskOf(l) == "")
@@ -92,7 +73,7 @@ func (w *World) whyHomeLost(j *record.Job, k record.SlotKey) *reason.Reason {
 }
 
 // whyNoSource is whyLost, and also says that copies have newer data than this node.
-func (m *Manager) whyNoSource(l record.VolumeGroup, found *InspectVolumes, now time.Time) *reason.Reason {
+func (m *Manager) whyNoSource(l record.VolumeGroup, found *effect.InspectVolumes, now time.Time) *reason.Reason {
 	why := m.whyLost(l, found, now)
 	if newer := m.newerCopies(l, now); why == nil && len(newer) > 0 {
 		return m.host.World(now).whyBehind(m.index.LeadingSlot(l), newer[0])

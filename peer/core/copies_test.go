@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -23,11 +24,11 @@ type copying struct {
 	table   *gossip.Table
 	others  []members.Member
 	now     time.Time
-	failed  map[string]string   // by node: why it takes no difference
-	asked   [][]string          // the nodes of each auction
-	zones   map[string]int      // as the last auction has them
-	found   core.InspectVolumes // what the node finds of its volume
-	updates int                 // how often it has sent to its copies
+	failed  map[string]string     // by node: why it takes no difference
+	asked   [][]string            // the nodes of each auction
+	zones   map[string]int        // as the last auction has them
+	found   effect.InspectVolumes // what the node finds of its volume
+	updates int                   // how often it has sent to its copies
 }
 
 // names of the nodes, by id; the first one is the node itself.
@@ -103,17 +104,17 @@ func (c *copying) carryOut(f *core.Flow) {
 	f.Cancel = func() {}
 	for e := f.Resume(nil, c.now); e != nil; e = f.Resume(nil, c.now) {
 		switch e := e.(type) {
-		case *core.AskTakers:
+		case *effect.DryAuction:
 			c.auction(e)
-		case *core.Store:
+		case *effect.Store:
 			c.take(e.Records...)
-		case core.Pause:
+		case effect.Pause:
 			c.now = c.now.Add(e.For)
-		case *core.InspectVolumes:
+		case *effect.InspectVolumes:
 			e.Lost, e.Mounts = c.found.Lost, c.found.Mounts
-		case *core.UpdateCopies:
+		case *effect.UpdateReplicas:
 			c.updates++
-			e.Moment, e.Failed = c.now, map[api.NodeID]string{}
+			e.SnapshotTime, e.Failed = c.now, map[api.NodeID]string{}
 			for _, id := range e.To {
 				if why := c.failed[nodeNames[id]]; why != "" {
 					e.Failed[id] = why
@@ -125,7 +126,7 @@ func (c *copying) carryOut(f *core.Flow) {
 }
 
 // auction lets the first node by name win.
-func (c *copying) auction(e *core.AskTakers) {
+func (c *copying) auction(e *effect.DryAuction) {
 	names := []string{}
 	for _, n := range e.Lot.Candidates {
 		names = append(names, n.Name)

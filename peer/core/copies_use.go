@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -107,7 +108,7 @@ func (w *World) homeless(name string) bool {
 // PickCopy returns the node with whose copies slot k goes on if a person moves it to the node `to`, which may be "". Found has the
 // answers of the nodes in c. Whole copies come first, and of these those of `to`, and then the newest. Damaged ones are used only if
 // the person has named their node, and no other can be whole.
-func (w *World) PickCopy(k record.SlotKey, c *Copies, found map[api.NodeID]Copied, to api.NodeID) (api.NodeID, error) {
+func (w *World) PickCopy(k record.SlotKey, c *Copies, found map[api.NodeID]effect.ReplicaState, to api.NodeID) (api.NodeID, error) {
 	var best, silent, damaged api.NodeID
 	for _, id := range c.Nodes {
 		has, answered := found[id]
@@ -120,7 +121,7 @@ func (w *World) PickCopy(k record.SlotKey, c *Copies, found map[api.NodeID]Copie
 		case has.Damaged:
 		case w.sameEngine(id, to):
 			return to, nil
-		case best == "" || has.compare(found[best]) > 0:
+		case best == "" || has.Compare(found[best]) > 0:
 			best = id
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -69,7 +70,7 @@ func (f *volumeFlow) demote(a action.Demote) error {
 		return errors.New("somebody has moved it meanwhile")
 	}
 	own := m.index.Volume(record.VolumeKey{Name: a.Volumes[0], Engine: m.engine})
-	e := &DemoteVolumes{Volumes: a.Volumes, Left: own.LeftAt, Sent: own.SnapshotTime}
+	e := &effect.DemoteVolumes{Volumes: a.Volumes, Left: own.LeftAt, Sent: own.SnapshotTime}
 	if slots := m.index.SlotsMounting(a.Volumes[0]); len(slots) > 0 && m.wishOf(w.loadOf(slots[0])).count > 0 {
 		if err := f.do(e); err != nil {
 			return err
@@ -90,13 +91,4 @@ func (f *volumeFlow) demote(a action.Demote) error {
 	}
 	_, _ = f.storeVolumes(next...) // if too few disks have them, they are in the table of this node all the same
 	return nil
-}
-
-// DemoteVolumes makes copies of volumes of this node where they lie. It can be repeated.
-type DemoteVolumes struct {
-	Volumes []string
-	Left    time.Time // when the tasks left them
-	Sent    time.Time // the moment that this node handed over after the tasks had stopped; zero if another node took over
-
-	Demoted []string // without those that are lost or have to stay as they are
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -28,10 +29,6 @@ const discardPause = 5 * time.Second
 type discard struct {
 	made    int64     // as in Volume
 	retryAt time.Time // zero if the engine does not have it any more
-}
-
-func effectOfDiscard(a action.Discard) DeleteVolume {
-	return DeleteVolume{a.Volume.Name, a.Incarnation, a.Unfinished}
 }
 
 // discard lists the removed volumes that the engine may still have.
@@ -141,7 +138,7 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 
 // discard deletes a removed volume.
 func (f *volumeFlow) discard(a action.Discard) {
-	if err := f.do(effectOfDiscard(a)); err != nil {
+	if err := f.do(effect.DeleteOf(a)); err != nil {
 		f.m.log.WithError(err).WithField("volume", a.Volume.Name).Debug("a removed volume cannot be deleted yet, trying again")
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -15,7 +16,7 @@ import (
 const tellPause = 10 * time.Second // between two records about how far an effect is
 
 // A Flow is work that takes several steps, such as to start a task. It is written once, as straight
-// code that has one effect after the other carried out; see [Effect]. It runs as a coroutine: a node
+// code that has one effect after the other carried out; see [effect.Effect]. It runs as a coroutine: a node
 // resumes it under its lock, and the simulator does so in virtual time. Only the effects run beside
 // that, so what a flow reads of the core is never older than its last effect.
 type Flow struct {
@@ -25,8 +26,8 @@ type Flow struct {
 
 	now   time.Time // when the flow was resumed last
 	err   error     // how its last effect ended
-	yield func(Effect) bool
-	next  func() (Effect, bool)
+	yield func(effect.Effect) bool
+	next  func() (effect.Effect, bool)
 	stop  func()
 
 	tell    func(api.TaskState, string) // is told how far the effect under way is; may be nil
@@ -55,7 +56,7 @@ type stopped struct{}
 // newFlow returns a flow that does what body says. Nothing of body runs before the first Resume.
 func newFlow(body func(*Flow)) *Flow {
 	f := &Flow{}
-	f.next, f.stop = iter.Pull(func(yield func(Effect) bool) {
+	f.next, f.stop = iter.Pull(func(yield func(effect.Effect) bool) {
 		defer func() {
 			if r := recover(); r != nil && r != any(stopped{}) {
 				panic(r)
@@ -87,13 +88,13 @@ func (c *Core) flowOn(k record.SlotKey, body func(*nodeFlow)) *nodeFlow {
 	c.beginWork(k)
 	return c.flow(func(f *nodeFlow) {
 		body(f)
-		_ = f.do(List{}) // the next decision has to know what was done
+		_ = f.do(effect.List{}) // the next decision has to know what was done
 		c.endWork(k)
 	})
 }
 
 // do has an effect carried out, and returns its error.
-func (f *Flow) do(e Effect) error {
+func (f *Flow) do(e effect.Effect) error {
 	if !f.yield(e) {
 		panic(stopped{})
 	}
@@ -102,7 +103,7 @@ func (f *Flow) do(e Effect) error {
 
 // Resume goes on with a flow whose last effect has ended with err. It returns the next effect, or nil
 // if the flow is over.
-func (f *Flow) Resume(err error, now time.Time) Effect {
+func (f *Flow) Resume(err error, now time.Time) effect.Effect {
 	f.err, f.now = err, now
 	e, _ := f.next()
 	return e
@@ -147,7 +148,7 @@ func (c *Core) Flow(a action.Action) *Flow {
 // store writes records that say where data are. Greater means that other nodes have written, too, so that
 // the caller has to look again.
 func (f *Flow) store(recs ...gossip.Record) (greater bool, err error) {
-	s := &Store{Records: recs}
+	s := &effect.Store{Records: recs}
 	err = f.do(s)
 	return len(s.Greater) > 0, err
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -20,13 +21,6 @@ const renewSoon = time.Second // the same while it needs promises soon
 
 const renewShare = 12 // of the time of a promise is between two questions
 
-// Plea asks a member to promise a volume.
-type Plea struct {
-	Volume string       `json:"volume"`
-	Stamp  gossip.Stamp `json:"stamp"`           // of the record of the home
-	Takes  bool         `json:"takes,omitempty"` // the node that asks has a copy, and wants to become the home
-}
-
 // promise is what a member remembers of a volume that it has promised.
 type promise struct {
 	engine string // of the node
@@ -35,7 +29,7 @@ type promise struct {
 }
 
 // Promise lists those volumes that this member promises to the node that asks. Their records have to be on disk before it is told.
-func (m *Manager) Promise(from api.NodeID, pleas []Plea, now time.Time) (out []string) {
+func (m *Manager) Promise(from api.NodeID, pleas []effect.LeaseRequest, now time.Time) (out []string) {
 	w := m.host.World(now)
 	if w.NotReady != nil {
 		return nil // its table may be an old one
@@ -44,14 +38,14 @@ func (m *Manager) Promise(from api.NodeID, pleas []Plea, now time.Time) (out []s
 	engine := w.Node(from).Engine()
 	for _, p := range pleas {
 		home := record.PrimaryOf(m.index.Volumes[p.Volume])
-		if engine == "" || home == nil || home.Quorum == nil || home.Stamp != p.Stamp || !m.mayPromise(w, engine, home, p.Takes) {
+		if engine == "" || home == nil || home.Quorum == nil || home.Stamp != p.Stamp || !m.mayPromise(w, engine, home, p.Failover) {
 			continue
 		}
 		until := now.Add(time.Duration(home.Quorum.LeaseTime))
-		if p.Takes {
+		if p.Failover {
 			until = now.Add(home.Quorum.Margin())
 		}
-		m.promised[p.Volume] = promise{engine, until, p.Takes}
+		m.promised[p.Volume] = promise{engine, until, p.Failover}
 		out = append(out, p.Volume)
 	}
 	return out
@@ -163,9 +157,9 @@ func (m *Manager) renew(w *World) []action.Action {
 func (m *Manager) flowOfRenew() *Flow {
 	m.asking = true
 	return m.flow(func(f *volumeFlow) {
-		w, homes, ask := m.host.World(f.now), m.guarded(), &AskMembers{}
+		w, homes, ask := m.host.World(f.now), m.guarded(), &effect.RequestLeases{}
 		for _, home := range homes {
-			ask.Pleas = append(ask.Pleas, Plea{Volume: home.Key.Name, Stamp: home.Stamp})
+			ask.Requests = append(ask.Requests, effect.LeaseRequest{Volume: home.Key.Name, Stamp: home.Stamp})
 			ask.To = append(ask.To, m.others(w, home.Quorum)...)
 		}
 		slices.Sort(ask.To)
@@ -174,7 +168,7 @@ func (m *Manager) flowOfRenew() *Flow {
 		m.askedAt = asked
 		_ = f.do(ask) // who does not answer promises nothing
 		m.asking = false
-		for id, names := range ask.Promised {
+		for id, names := range ask.Granted {
 			for _, home := range homes {
 				if slices.Contains(names, home.Key.Name) {
 					m.noteVow(home, id, asked)
@@ -195,12 +189,4 @@ func (m *Manager) noteVow(home *record.Volume, by api.NodeID, asked time.Time) {
 		m.vows[home.Key.Name] = map[api.NodeID]vow{}
 	}
 	m.vows[home.Key.Name][by] = vow{asked, time.Duration(home.Quorum.LeaseTime), home.Stamp}
-}
-
-// AskMembers asks other nodes to promise volumes to this one, see [Core.Promise].
-type AskMembers struct {
-	To    []api.NodeID
-	Pleas []Plea
-
-	Promised map[api.NodeID][]string // the volumes that each has promised
 }

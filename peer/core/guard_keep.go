@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -194,7 +195,7 @@ func (f *volumeFlow) unguard(l record.VolumeGroup) error {
 		if !f.now.Before(until) {
 			return errors.New("too few members answer")
 		}
-		if err := f.do(Pause{holdPause}); err != nil {
+		if err := f.do(effect.Pause{For: holdPause}); err != nil {
 			return err
 		}
 	}

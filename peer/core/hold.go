@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -25,7 +26,7 @@ func (f *nodeFlow) holdData(job *api.Job, spec *runtime.Spec) error {
 	if err := cmp.Or(err, fault); err != nil || len(paths)+len(volumes) == 0 {
 		return err
 	}
-	if err := f.do(Fetch{job.Driver, job.Name, *spec}); err != nil {
+	if err := f.do(effect.Fetch{Driver: job.Driver, Job: job.Name, Spec: *spec}); err != nil {
 		return err
 	}
 	spec.Pull = PulledAs(spec.Pull)
@@ -61,7 +62,7 @@ func (f *nodeFlow) claimHome(driver string, k record.SlotKey, epoch uint64) erro
 			return err
 		}
 		dirs := slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return !filepath.IsAbs(path) }) // the others are volumes
-		found := &Locate{Driver: driver, Paths: dirs}
+		found := &effect.Locate{Driver: driver, Paths: dirs}
 		if err := f.do(found); err != nil {
 			return err
 		}
@@ -84,7 +85,7 @@ func (f *nodeFlow) makeVolumes(driver string, k record.SlotKey, needed func() ([
 	if todo, err := needed(); err != nil || len(todo) == 0 {
 		return err
 	}
-	if err := f.do(AskEngine{driver}); err != nil {
+	if err := f.do(effect.AskEngine{Driver: driver}); err != nil {
 		return err
 	}
 	todo, err := needed()
@@ -119,12 +120,12 @@ func (f *nodeFlow) makeVolumes(driver string, k record.SlotKey, needed func() ([
 
 func (f *nodeFlow) makeVolume(driver string, v ToMake) (runtime.Volume, error) {
 	if v.Discard.Incarnation != 0 {
-		if err := f.do(effectOfDiscard(v.Discard)); err != nil {
+		if err := f.do(effect.DeleteOf(v.Discard)); err != nil {
 			return runtime.Volume{}, fmt.Errorf("an earlier one of that name was removed, and is still there: %w", err)
 		}
 	}
 	if v.Find {
-		find := &FindVolumes{Driver: driver, Names: []string{v.Source}}
+		find := &effect.FindVolumes{Driver: driver, Names: []string{v.Source}}
 		if err := f.do(find); err != nil {
 			return runtime.Volume{}, err
 		}
@@ -132,7 +133,7 @@ func (f *nodeFlow) makeVolume(driver string, v ToMake) (runtime.Volume, error) {
 			return runtime.Volume{}, errors.New("this node does not have it: if its data is on the network, make it here too, with docker volume create")
 		}
 	}
-	m := &MakeVolume{Driver: driver, Volume: v.Volume, Life: v.Life}
+	m := &effect.MakeVolume{Driver: driver, Volume: v.Volume, Incarnation: v.Life}
 	err := f.do(m)
 	return m.Made, err
 }
@@ -143,8 +144,8 @@ func (f *nodeFlow) noteMounts(driver string, k record.SlotKey) {
 	if len(dirs) == 0 {
 		return
 	}
-	find := &FindMounts{Driver: driver, Dirs: dirs}
+	find := &effect.FindMounts{Driver: driver, Dirs: dirs}
 	if f.do(find) == nil && f.core.noteMounted(k, find.At) {
-		_ = f.do(SaveMounts{}) // a failure is logged, and means that a missing disk is not noticed after a restart
+		_ = f.do(effect.SaveMounts{}) // a failure is logged, and means that a missing disk is not noticed after a restart
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -111,7 +112,7 @@ func (f *volumeFlow) awaitGuard(l record.VolumeGroup) error {
 		return home != nil && home.Quorum != nil && home.Quorum.OpensFailover()
 	}
 	for until := f.now.Add(guardWait); slices.ContainsFunc(l.Volumes, waits) && f.now.Before(until); {
-		if err := f.do(Pause{holdPause}); err != nil {
+		if err := f.do(effect.Pause{For: holdPause}); err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -82,19 +83,19 @@ func (c *Core) isComing(w *World, name string, home *record.Volume, waited time.
 // ends in any case.
 func (c *Core) Depart() *Flow {
 	return c.flow(func(f *nodeFlow) {
-		_ = f.do(List{}) // a container may have started since the last list
-		if err := f.do(EndAll{c.listing.Containers}); err != nil {
+		_ = f.do(effect.List{}) // a container may have started since the last list
+		if err := f.do(effect.EndAll{Containers: c.listing.Containers}); err != nil {
 			c.log.WithError(err).Error("containers could not be stopped, and are left behind")
 		}
-		_ = f.do(List{})
+		_ = f.do(effect.List{})
 		if err := f.storeRemoval(); err != nil {
 			c.log.WithError(err).Warn(reason.New(reason.StillMember).String())
 		}
-		if err := f.do(Withdraw{}); err != nil {
+		if err := f.do(effect.Withdraw{}); err != nil {
 			c.log.WithError(err).Warn("this node has not left cleanly")
 		}
 		for _, a := range c.volumes.Undeleted() { // no task has them any more
-			if err := f.do(effectOfDiscard(a)); err != nil {
+			if err := f.do(effect.DeleteOf(a)); err != nil {
 				c.log.WithError(err).Error(reason.New(reason.VolumeLeft, a.Volume.Name).String())
 			}
 		}
@@ -114,15 +115,6 @@ func (f *nodeFlow) storeRemoval() error {
 	}
 	return errors.New("others keep changing the record of this node")
 }
-
-// The effects of leaving.
-type (
-	// EndAll stops containers all at once, each within its own stop timeout, and removes them.
-	EndAll struct{ Held []action.Container }
-
-	// Withdraw leaves gossip, and removes what the engine has of the node itself, such as its network.
-	Withdraw struct{}
-)
 
 // departure is how far a node is with leaving its cluster.
 type departure struct {

@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -351,12 +352,12 @@ func TestOneTakesOver(t *testing.T) {
 		}
 	}
 	f := c.Flow(ask)
-	e, ok := f.Resume(nil, now).(*core.AskCare)
+	e, ok := f.Resume(nil, now).(*effect.AskCoordinates)
 	if !ok || e.Node != ask.Higher[0] {
 		t.Fatalf("the node begins with %+v, want to ask %s", e, ask.Higher[0])
 	}
 	takesCare(true, "while the node asks the coordinator")
-	e.Cares = true
+	e.Coordinates = true
 	f.Resume(nil, now)
 	takesCare(false, "when the coordinator takes care of it")
 	f = c.Flow(ask)

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -264,7 +265,7 @@ func TestImageForOtherPlatforms(t *testing.T) {
 	if f == nil {
 		t.Fatal("the node does not pull the image before it stops the old copy")
 	}
-	if e, ok := f.Resume(nil, now.Add(time.Hour)).(core.Fetch); !ok || e.Spec.Image != "web:arm" {
+	if e, ok := f.Resume(nil, now.Add(time.Hour)).(effect.Fetch); !ok || e.Spec.Image != "web:arm" {
 		t.Errorf("it begins with %+v, want to fetch web:arm", e)
 	}
 	f.Resume(fmt.Errorf("pull: %w", runtime.ErrNoPlatform), now.Add(time.Hour))

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -97,7 +98,7 @@ func (c *Core) PrepareJob(job string, done func(error)) *Flow {
 func (f *nodeFlow) fetchFor(j *record.Job) error {
 	image, pull := imageOf(&j.Spec)
 	f.limit = time.Duration(j.Spec.StartTimeout)
-	return f.fetch(Fetch{Driver: j.Spec.Driver, Job: j.Spec.Name, Spec: runtime.Spec{
+	return f.fetch(effect.Fetch{Driver: j.Spec.Driver, Job: j.Spec.Name, Spec: runtime.Spec{
 		Labels: runtime.Labels{TemplateHash: j.Hash}, Image: image, Pull: pull, Access: j.Spec.Access(),
 	}})
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -32,7 +33,7 @@ func (f *nodeFlow) launch(spec *runtime.Spec) {
 		f.report(nil, errors.New("node has no driver "+job.Spec.Driver))
 		return
 	}
-	if f.do(Queue{}) != nil {
+	if f.do(effect.Queue{}) != nil {
 		return
 	}
 	f.overdue, f.slowAt = f.now.Add(f.limit), f.now.Add(startQuick)
@@ -43,10 +44,10 @@ func (f *nodeFlow) launch(spec *runtime.Spec) {
 		f.slowAt = time.Time{}
 		c.noteStarting(s, f.now) // how often it was started must not be forgotten
 	}
-	if job.Lifecycle().AtMostOnce && f.do(Sync{s.Key.Record()}) != nil {
+	if job.Lifecycle().AtMostOnce && f.do(effect.Sync{Key: s.Key.Record()}) != nil {
 		return
 	}
-	run := &Run{Driver: job.Spec.Driver, Job: job.Spec.Name}
+	run := &effect.Run{Driver: job.Spec.Driver, Job: job.Spec.Name}
 	err := f.equip(&job.Spec, spec)
 	if err == nil {
 		run.Spec = *spec
@@ -65,7 +66,7 @@ func (f *nodeFlow) equip(job *api.Job, spec *runtime.Spec) error {
 		return err
 	}
 	f.noteMounts(job.Driver, f.start.Key)
-	err := f.do(Join{*job, spec})
+	err := f.do(effect.Join{Job: *job, Spec: spec})
 	if err == nil {
 		spec.Secrets, err = f.openSecrets()
 	}
@@ -94,13 +95,13 @@ func (f *nodeFlow) report(c *runtime.Container, err error) {
 // image is missing.
 func (f *nodeFlow) restart(old action.Container, spec *runtime.Spec) {
 	c := f.core
-	if err := f.fetch(Fetch{Driver: old.Driver, Job: f.start.Key.Job, Spec: *spec}); err != nil {
+	if err := f.fetch(effect.Fetch{Driver: old.Driver, Job: f.start.Key.Job, Spec: *spec}); err != nil {
 		c.notRestarted(f.start, err, f.now)
 		return
 	}
 	spec.Pull = PulledAs(spec.Pull)
 	c.noteStopAsked(old.ID, f.now)
-	if err := f.do(End{old, time.Duration(old.Labels.StopTimeout)}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
+	if err := f.do(effect.End{Container: old, Grace: time.Duration(old.Labels.StopTimeout)}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		// The task still runs, and its record will say so.
 		c.log.WithField("task", old.Labels.Task()).WithError(err).Warn("restart: stop failed")
 		return
@@ -109,7 +110,7 @@ func (f *nodeFlow) restart(old action.Container, spec *runtime.Spec) {
 }
 
 // fetch gets images, unless that makes no progress for too long.
-func (f *nodeFlow) fetch(e Fetch) error {
+func (f *nodeFlow) fetch(e effect.Fetch) error {
 	f.overdue = f.now.Add(f.limit)
 	err := f.do(e)
 	f.overdue = time.Time{}
@@ -127,7 +128,7 @@ func (f *nodeFlow) openSecrets() ([]runtime.SecretFile, error) {
 	}
 	sealed, all := f.core.SecretsOf(files)
 	for until := f.now.Add(secretWait); !all && f.now.Before(until); sealed, all = f.core.SecretsOf(files) {
-		if err := f.do(Pause{secretPause}); err != nil {
+		if err := f.do(effect.Pause{For: secretPause}); err != nil {
 			return nil, err
 		}
 	}
@@ -137,7 +138,7 @@ func (f *nodeFlow) openSecrets() ([]runtime.SecretFile, error) {
 			return nil, errors.New("secret " + files[i].Secret + " does not exist")
 		}
 	}
-	u := &Unseal{Files: files, Sealed: sealed}
+	u := &effect.Unseal{Files: files, Sealed: sealed}
 	err := f.do(u)
 	return u.Opened, err
 }
@@ -146,14 +147,14 @@ func (f *nodeFlow) openSecrets() ([]runtime.SecretFile, error) {
 func (f *nodeFlow) end(s action.Stop) {
 	log := f.core.log.WithField("task", s.Container.Labels.Task())
 	log.WithField("why", s.Why.String()).Info("stopping")
-	if err := f.do(End{s.Container, s.Grace}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
+	if err := f.do(effect.End{Container: s.Container, Grace: s.Grace}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		log.WithError(err).Warn("stop failed, trying again")
 	}
 }
 
 // remove removes an exited container.
 func (f *nodeFlow) remove(r action.Remove) {
-	if err := f.do(Delete{r.Container}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
+	if err := f.do(effect.Delete{Container: r.Container}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		f.core.log.WithField("task", r.Container.Labels.Task()).WithError(err).Warn("remove failed, trying again")
 	}
 }

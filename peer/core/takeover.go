@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -112,7 +113,7 @@ func (f *volumeFlow) takeOver(a action.Promote) error {
 	if _, _, err := f.agree(a); err != nil {
 		return err
 	}
-	take := &TakeCopies{Volumes: a.Volumes}
+	take := &effect.PromoteReplicas{Volumes: a.Volumes}
 	if err := f.do(take); err != nil {
 		delete(m.dated, a.Volumes[0]) // they may have turned out to be damaged
 		return fmt.Errorf("%w: %w", errUnusable, err)
@@ -121,14 +122,14 @@ func (f *volumeFlow) takeOver(a action.Promote) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.storeVolumes(m.takenOver(a, take.Moment, agreed, of, f.now)...)
+	_, err = f.storeVolumes(m.takenOver(a, take.SnapshotTime, agreed, of, f.now)...)
 	return err
 }
 
 // isNewest returns nil if no other node has newer copies of a load, or the same and more room. A node that is silent, or does not get on
 // with its better copies, is waited for only so long.
 func (f *volumeFlow) isNewest(a action.Promote, t *candidacy) error {
-	m, find, here := f.m, &FindCopies{Volumes: a.Volumes}, &FindMoment{Volumes: a.Volumes}
+	m, find, here := f.m, &effect.AskReplicas{Volumes: a.Volumes}, &effect.ReadSnapshotTime{Volumes: a.Volumes}
 	w := m.host.World(f.now)
 	for _, v := range m.index.Volumes[a.Volumes[0]] {
 		if v.Replica && v.Key.Engine != m.engine {
@@ -144,7 +145,7 @@ func (f *volumeFlow) isNewest(a action.Promote, t *candidacy) error {
 	if m.bug.PromotesAnyReplica() {
 		return nil
 	}
-	own := Copied{Moment: here.Moment, Room: m.HasRoom(a.Volumes, f.now)}
+	own := effect.ReplicaState{Moment: here.SnapshotTime, Room: m.HasRoom(a.Volumes, f.now)}
 	if own.Moment.IsZero() || here.Damaged {
 		return errors.New("the copies here are not whole")
 	}
@@ -155,7 +156,7 @@ func (f *volumeFlow) isNewest(a action.Promote, t *candidacy) error {
 		switch {
 		case !answered && w.Node(id).Up():
 			before = append(before, reason.New(reason.ReplicaSilent, w.NameOf(id)))
-		case !answered, other.Damaged, cmp.Or(other.compare(own), cmp.Compare(m.self, id)) < 0:
+		case !answered, other.Damaged, cmp.Or(other.Compare(own), cmp.Compare(m.self, id)) < 0:
 		case other.Taking:
 			t.waits = time.Time{}
 			return reason.New(reason.ReplicaNewer, w.NameOf(id)).Err()
@@ -191,25 +192,25 @@ func (m *Manager) HasRoom(volumes []string, now time.Time) bool {
 
 // agree asks the members to promise volumes to this node. It returns how many of how many have, and fails if these are too few.
 func (f *volumeFlow) agree(a action.Promote) (agreed, of int, err error) {
-	m, w, ask, homes := f.m, f.m.host.World(f.now), &AskMembers{}, []*record.Volume{}
+	m, w, ask, homes := f.m, f.m.host.World(f.now), &effect.RequestLeases{}, []*record.Volume{}
 	for _, name := range a.Volumes {
 		home := record.PrimaryOf(m.index.Volumes[name])
 		if home == nil || home.Quorum == nil {
 			return 0, 0, errors.New("somebody has moved it meanwhile")
 		}
 		homes = append(homes, home)
-		ask.Pleas = append(ask.Pleas, Plea{Volume: name, Stamp: home.Stamp, Takes: true})
+		ask.Requests = append(ask.Requests, effect.LeaseRequest{Volume: name, Stamp: home.Stamp, Failover: true})
 		ask.To = append(ask.To, m.others(w, home.Quorum)...)
 	}
 	slices.Sort(ask.To)
 	ask.To = slices.Compact(ask.To)
-	own, asked := m.Promise(m.self, ask.Pleas, f.now), f.now
+	own, asked := m.Promise(m.self, ask.Requests, f.now), f.now
 	if err := f.do(ask); err != nil {
 		return 0, 0, err
 	}
 	for _, home := range homes {
 		promised := func(id api.NodeID) bool {
-			return id == m.self && slices.Contains(own, home.Key.Name) || slices.Contains(ask.Promised[id], home.Key.Name)
+			return id == m.self && slices.Contains(own, home.Key.Name) || slices.Contains(ask.Granted[id], home.Key.Name)
 		}
 		got, need := m.agreeing(home.Quorum, promised)
 		if got < need {
@@ -257,36 +258,3 @@ func (m *Manager) takenOver(a action.Promote, moment time.Time, agreed, of int, 
 	}
 	return out
 }
-
-// Copied says how good the copies of a node are.
-type Copied struct {
-	Moment  time.Time // that they show, of which only the ms count; zero if one of them is not whole
-	Room    bool      // the node has room for the tasks
-	Damaged bool      // files are missing, or known to differ from their checksums
-	Taking  bool      // see [Core.Taking]
-}
-
-func (a Copied) compare(b Copied) int {
-	room := map[bool]int{true: 1}
-	return cmp.Or(cmp.Compare(a.Moment.UnixMilli(), b.Moment.UnixMilli()), room[a.Room]-room[b.Room])
-}
-
-// The effects of taking over.
-type (
-	// FindCopies finds out how good the copies of volumes are at other nodes.
-	FindCopies struct {
-		Volumes []string
-		At      []api.NodeID
-
-		Found map[api.NodeID]Copied // without nodes that do not answer
-	}
-
-	// TakeCopies makes the copies of volumes plain volumes, unless they are damaged. It can be repeated.
-	TakeCopies struct {
-		Volumes []string
-		On      api.NodeID // "" for this node
-		Damaged bool       // a person wants them even so
-
-		Moment time.Time // that they show
-	}
-)

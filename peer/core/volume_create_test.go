@@ -6,8 +6,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -18,9 +18,9 @@ func (v *vault) create(t *testing.T) (err error) {
 	f := v.CreateVolume("fake", v.job0().Volumes[0], "", func(fault error) { err = fault })
 	for e := f.Resume(nil, v.now); e != nil; e = f.Resume(nil, v.now) {
 		switch e := e.(type) {
-		case *core.MakeVolume:
-			e.Made = runtime.Volume{Made: e.Life}
-		case *core.Store:
+		case *effect.MakeVolume:
+			e.Made = runtime.Volume{Made: e.Incarnation}
+		case *effect.Store:
 			v.take(e.Records...)
 		}
 	}

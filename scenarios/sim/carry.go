@@ -7,11 +7,12 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 // askTakers holds an auction that awards nothing.
-func (w *worker) askTakers(e *core.AskTakers, done func(error)) {
+func (w *worker) askTakers(e *effect.DryAuction, done func(error)) {
 	e.Lot.Boot = w.boot
 	au := &auction{Auction: bidding.NewAuction(e.Lot, &w.seq), id: e.Lot.ID, over: func(r bidding.Result) {
 		e.Result = r
@@ -23,8 +24,8 @@ func (w *worker) askTakers(e *core.AskTakers, done func(error)) {
 }
 
 // copyVolumes copies volumes to another host. What is copied while a task writes is of no use there.
-func (w *worker) copyVolumes(e *core.CopyVolumes, done func(error)) {
-	e.Made, e.There = map[string]int64{}, nil
+func (w *worker) copyVolumes(e *effect.MigrateVolumes, done func(error)) {
+	e.Incarnations, e.Existing = map[string]int64{}, nil
 	takes, from := w.sim.between(500*time.Millisecond, 5*time.Second), &w.host.engine
 	if e.Last {
 		takes = w.sim.between(50*time.Millisecond, 500*time.Millisecond)
@@ -41,7 +42,7 @@ func (w *worker) copyVolumes(e *core.CopyVolumes, done func(error)) {
 				}
 				if !ok {
 					v = volume{made: e.Volumes[name], left: true} // empty
-					if life, takes := dst.core.Volumes().TakesCopy(name, w.id, dst.now()); takes && e.Copied {
+					if life, takes := dst.core.Volumes().TakesCopy(name, w.id, dst.now()); takes && e.HasReplicas {
 						v.made = life
 					}
 				}
@@ -51,7 +52,7 @@ func (w *worker) copyVolumes(e *core.CopyVolumes, done func(error)) {
 				to.volumes[name], made[name] = v, v.made
 			}
 			answer(func() {
-				e.Made, e.There, e.Moment = made, there, w.now()
+				e.Incarnations, e.Existing, e.SnapshotTime = made, there, w.now()
 				for name := range made {
 					if v := from.volumes[name]; e.Last {
 						v.left = true

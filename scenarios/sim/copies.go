@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -26,9 +27,9 @@ func shelfSpec(j *api.Job, version int) {
 }
 
 // updateCopies has copies on other hosts show what the volumes have now.
-func (w *worker) updateCopies(e *core.UpdateCopies, done func(error)) {
+func (w *worker) updateCopies(e *effect.UpdateReplicas, done func(error)) {
 	from, left := &w.host.engine, len(e.To)
-	e.Moment, e.Failed, e.Refused, e.Made = w.now(), map[api.NodeID]string{}, nil, map[api.NodeID]map[string]int64{}
+	e.SnapshotTime, e.Failed, e.Refused, e.Incarnations = w.now(), map[api.NodeID]string{}, nil, map[api.NodeID]map[string]int64{}
 	moment, data := w.sim.now, map[string]int{}
 	for _, name := range e.Volumes {
 		data[name] = from.volumes[name].data
@@ -66,7 +67,7 @@ func (w *worker) updateCopies(e *core.UpdateCopies, done func(error)) {
 					to.volumes[name] = v
 				}
 				answer(func() {
-					e.Made[id] = made
+					e.Incarnations[id] = made
 					over()
 				})
 			}, func(err error) {
@@ -152,8 +153,8 @@ func (s *Sim) checkNamed(h *host, name string) {
 }
 
 // findMoment finds out which moment the copies of volumes here show.
-func (w *worker) findMoment(e *core.FindMoment, done func(error)) {
-	e.Moment = w.host.engine.moment(e.Volumes)
+func (w *worker) findMoment(e *effect.ReadSnapshotTime, done func(error)) {
+	e.SnapshotTime = w.host.engine.moment(e.Volumes)
 	done(nil)
 }
 

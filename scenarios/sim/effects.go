@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -38,7 +39,7 @@ func (a *agent) carryOut(f *core.Flow) {
 func (w *worker) resume(err error) {
 	e := w.flow.Resume(err, w.now())
 	w.early = nil
-	if _, ok := e.(core.Sync); ok && w.sim.bug.StartUnmarked {
+	if _, ok := e.(effect.Sync); ok && w.sim.bug.StartUnmarked {
 		w.core.Outbox() // the record that is to be on disk is never written
 	}
 	w.flush()
@@ -50,91 +51,91 @@ func (w *worker) resume(err error) {
 }
 
 // do carries out one effect, and calls done at its end unless the agent has ended by then.
-func (w *worker) do(e core.Effect, done func(error)) {
+func (w *worker) do(e effect.Effect, done func(error)) {
 	engine := &w.host.engine
-	if _, ok := e.(core.List); !ok && w.cancelled {
+	if _, ok := e.(effect.List); !ok && w.cancelled {
 		done(context.Canceled)
 		return
 	}
 	switch e := e.(type) {
-	case core.Queue, core.Join, core.AskEngine, *core.Unseal, *core.Locate:
+	case effect.Queue, effect.Join, effect.AskEngine, *effect.Unseal, *effect.Locate:
 		done(nil)
-	case core.List:
+	case effect.List:
 		w.relist()
 		done(nil)
-	case core.Sync:
+	case effect.Sync:
 		w.durable(func() { done(nil) })
-	case core.Pause:
+	case effect.Pause:
 		w.after(e.For, func() { done(nil) })
-	case core.Fetch:
+	case effect.Fetch:
 		w.fetch(e, done)
-	case *core.Run:
+	case *effect.Run:
 		w.run(e, done)
-	case core.End:
+	case effect.End:
 		w.whenUp(func() {
-			engine.ending[e.Held.ID] = true
+			engine.ending[e.Container.ID] = true
 			w.sim.after(w.sim.between(10*time.Millisecond, 300*time.Millisecond), func() {
-				engine.exit(e.Held.ID, 143)
+				engine.exit(e.Container.ID, 143)
 				w.whenAwake(func() { done(nil) })
 			})
 		})
-	case core.EndAll:
-		for _, h := range e.Held { // none runs, since nobody forces a node to leave
+	case effect.EndAll:
+		for _, h := range e.Containers { // none runs, since nobody forces a node to leave
 			engine.remove(h.ID)
 		}
 		done(nil)
-	case core.Withdraw:
+	case effect.Withdraw:
 		w.withdraw()
 		done(nil)
-	case core.Delete:
+	case effect.Delete:
 		w.whenUp(func() {
-			engine.remove(e.Held.ID)
+			engine.remove(e.Container.ID)
 			done(nil)
 		})
-	case *core.Store:
+	case *effect.Store:
 		w.storeAll(e, done)
-	case *core.FindMounts:
+	case *effect.FindMounts:
 		e.At = w.mountsOf(e.Dirs)
 		done(nil)
-	case core.SaveMounts:
+	case effect.SaveMounts:
 		if w.sim.plan.disks {
 			w.host.mounts = w.core.Mounted()
 		}
 		done(nil)
-	case *core.FindVolumes:
+	case *effect.FindVolumes:
 		e.Lost = engine.lostVolumes(slices.Clone(e.Names))
 		done(nil)
-	case *core.MakeVolume:
-		e.Made = engine.makeVolume(e.Volume, e.Life)
+	case *effect.MakeVolume:
+		e.Made = engine.makeVolume(e.Volume, e.Incarnation)
 		done(nil)
-	case *core.AskCare:
+	case *effect.AskCoordinates:
 		w.askCare(e, done)
-	case core.AskRelease:
+	case effect.AskRelease:
 		w.askRelease(e, done)
-	case *core.AskTakers:
+	case *effect.DryAuction:
 		w.askTakers(e, done)
-	case *core.CopyVolumes:
+	case *effect.MigrateVolumes:
 		w.copyVolumes(e, done)
-	case *core.UpdateCopies:
+	case *effect.UpdateReplicas:
 		w.updateCopies(e, done)
-	case *core.FindMoment:
+	case *effect.ReadSnapshotTime:
 		w.findMoment(e, done)
-	case *core.AskMembers:
+	case *effect.RequestLeases:
 		w.askMembers(e, done)
 	case action.Lease:
 		w.lease(e, done)
-	case *core.FindCopies:
+	case *effect.AskReplicas:
 		w.findCopies(e, done)
-	case *core.DemoteVolumes:
+	case *effect.DemoteVolumes:
 		w.demote(e, done)
-	case core.VerifyCopies:
+	case effect.VerifyReplicas:
 		done(nil)
-	case *core.InspectVolumes:
+	case *effect.InspectVolumes:
 		e.Lost = engine.lostVolumes(slices.Clone(e.Volumes))
 		done(nil)
-	case *core.TakeCopies:
+	case *effect.PromoteReplicas:
 		w.takeCopies(e, done)
-	case core.DeleteVolume:
+	case effect.DeleteVolume:
 		w.whenUp(func() { done(engine.deleteVolume(e)) })
 	default:
 		panic(fmt.Sprintf("the simulator does not know the effect %T", e))
@@ -142,7 +143,7 @@ func (w *worker) do(e core.Effect, done func(error)) {
 }
 
 // fetch gets the image of a task, which takes a moment.
-func (w *worker) fetch(e core.Fetch, done func(error)) {
+func (w *worker) fetch(e effect.Fetch, done func(error)) {
 	image, takes := e.Spec.Labels.TemplateHash, w.sim.between(time.Millisecond, 400*time.Millisecond)
 	w.after(takes, func() {
 		if !w.host.engine.fetch(image) {
@@ -154,7 +155,7 @@ func (w *worker) fetch(e core.Fetch, done func(error)) {
 }
 
 // run starts a container. The engine finishes that even if the agent has ended.
-func (w *worker) run(e *core.Run, done func(error)) {
+func (w *worker) run(e *effect.Run, done func(error)) {
 	engine := &w.host.engine
 	lease, err := w.core.Volumes().FirstLease(e.Spec.Labels, w.now())
 	if err != nil {
@@ -213,7 +214,7 @@ func (w *worker) run(e *core.Run, done func(error)) {
 }
 
 // storeAll has records written to as many disks as make them safe, or waits for a while.
-func (w *worker) storeAll(e *core.Store, done func(error)) {
+func (w *worker) storeAll(e *effect.Store, done func(error)) {
 	bug := w.sim.bug
 	recs := slices.DeleteFunc(slices.Clone(e.Records), func(r gossip.Record) bool {
 		return bug.NoHomes && strings.HasPrefix(r.Key, "h/") || bug.NoVolumeRecords && strings.HasPrefix(r.Key, record.VolumePrefix)

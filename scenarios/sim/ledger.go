@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -26,19 +26,19 @@ func ledgerSpec(j *api.Job) {
 }
 
 // askMembers asks other nodes to promise volumes to this one.
-func (w *worker) askMembers(e *core.AskMembers, done func(error)) {
-	e.Promised = map[api.NodeID][]string{}
+func (w *worker) askMembers(e *effect.RequestLeases, done func(error)) {
+	e.Granted = map[api.NodeID][]string{}
 	w.askEach(e.To, func(id api.NodeID, dst *agent, answer func(func())) {
-		names := dst.core.Volumes().Promise(w.id, e.Pleas, dst.now())
-		dst.durable(func() { answer(func() { e.Promised[id] = names }) })
+		names := dst.core.Volumes().Promise(w.id, e.Requests, dst.now())
+		dst.durable(func() { answer(func() { e.Granted[id] = names }) })
 	}, done)
 }
 
 // findCopies asks which moment copies show, here and at other nodes.
-func (w *worker) findCopies(e *core.FindCopies, done func(error)) {
-	e.Found = map[api.NodeID]core.Copied{}
+func (w *worker) findCopies(e *effect.AskReplicas, done func(error)) {
+	e.Found = map[api.NodeID]effect.ReplicaState{}
 	w.askEach(e.At, func(id api.NodeID, dst *agent, answer func(func())) {
-		found := core.Copied{Moment: dst.host.engine.moment(e.Volumes), Room: dst.core.Volumes().HasRoom(e.Volumes, dst.now()), Taking: dst.core.Volumes().Taking(e.Volumes, dst.now())}
+		found := effect.ReplicaState{Moment: dst.host.engine.moment(e.Volumes), Room: dst.core.Volumes().HasRoom(e.Volumes, dst.now()), Taking: dst.core.Volumes().Taking(e.Volumes, dst.now())}
 		answer(func() { e.Found[id] = found })
 	}, done)
 }
@@ -80,10 +80,10 @@ func (e *engine) moment(names []string) (at time.Time) {
 }
 
 // takeCopies makes copies plain volumes.
-func (w *worker) takeCopies(e *core.TakeCopies, done func(error)) {
+func (w *worker) takeCopies(e *effect.PromoteReplicas, done func(error)) {
 	engine := &w.host.engine
 	w.after(w.sim.between(50*time.Millisecond, 2*time.Second), func() {
-		if e.Moment = engine.moment(e.Volumes); e.Moment.IsZero() {
+		if e.SnapshotTime = engine.moment(e.Volumes); e.SnapshotTime.IsZero() {
 			done(errors.New("there is no copy"))
 			return
 		}
@@ -146,7 +146,7 @@ func (s *Sim) forgotten() string {
 }
 
 // demote makes copies of the volumes of an earlier home. Their later data go to other volumes.
-func (w *worker) demote(e *core.DemoteVolumes, done func(error)) {
+func (w *worker) demote(e *effect.DemoteVolumes, done func(error)) {
 	w.whenUp(func() {
 		volumes := w.host.engine.volumes
 		for _, name := range e.Volumes {

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -85,7 +86,7 @@ func (a *agent) apply(au *auction, effects []bidding.Effect) {
 }
 
 // askRelease asks the owner of a slot to let it go, or another node to pass that on.
-func (a *agent) askRelease(e core.AskRelease, done func(error)) {
+func (a *agent) askRelease(e effect.AskRelease, done func(error)) {
 	switch {
 	case e.Node == e.Owner:
 		a.sendRelease(e.Release, func() { done(nil) }, done)
@@ -222,11 +223,11 @@ func (a *agent) taken(recs []gossip.Record) []gossip.Record {
 }
 
 // askCare asks a node that ranks higher for a job whether it takes care of that.
-func (a *agent) askCare(e *core.AskCare, done func(error)) {
+func (a *agent) askCare(e *effect.AskCoordinates, done func(error)) {
 	a.askFor(careWait, e.Node, func(dst *agent, answer func(func())) {
-		on := dst.core.TakesCare(e.Job, e.Life, dst.now())
+		on := dst.core.TakesCare(e.Job, e.Incarnation, dst.now())
 		answer(func() {
-			e.Cares = on && !a.sim.bug.TakeOverAnyway
+			e.Coordinates = on && !a.sim.bug.TakeOverAnyway
 			done(nil)
 		})
 	}, done)

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -76,11 +77,11 @@ func volumesOf(spec runtime.Spec) (names []string) {
 }
 
 // deleteVolume deletes a volume of that life, unless a container has it.
-func (e *engine) deleteVolume(d core.DeleteVolume) error {
+func (e *engine) deleteVolume(d effect.DeleteVolume) error {
 	if e.inUse(d.Name) {
 		return errors.New("volume " + d.Name + " is in use")
 	}
-	if e.volumes[d.Name].made == d.Life {
+	if e.volumes[d.Name].made == d.Incarnation {
 		if e.volumes[d.Name].copied {
 			e.host.sim.checkNamed(e.host, d.Name)
 		}

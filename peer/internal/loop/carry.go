@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/peer/volume/aside"
@@ -71,7 +71,7 @@ func (s carrying) close() {
 }
 
 // copyVolumes sends volumes to another node, and what has changed in them since the last time.
-func (w *worker) copyVolumes(ctx context.Context, e *core.CopyVolumes) error {
+func (w *worker) copyVolumes(ctx context.Context, e *effect.MigrateVolumes) error {
 	if w.carry == nil {
 		return errNoVolumes
 	}
@@ -82,11 +82,11 @@ func (w *worker) copyVolumes(ctx context.Context, e *core.CopyVolumes) error {
 	if w.sending == nil {
 		w.sending = carrying{}
 	}
-	if e.Copied {
+	if e.HasReplicas {
 		return w.moveCopied(ctx, e, to)
 	}
 	tell := w.progress()
-	e.Made, e.There = map[string]int64{}, nil
+	e.Incarnations, e.Existing = map[string]int64{}, nil
 	for _, name := range slices.Sorted(maps.Keys(e.Volumes)) {
 		s := w.sending[name]
 		if s == nil {
@@ -96,10 +96,10 @@ func (w *worker) copyVolumes(ctx context.Context, e *core.CopyVolumes) error {
 			w.sending[name] = s
 		}
 		if s.Foreign {
-			e.There = append(e.There, name)
+			e.Existing = append(e.Existing, name)
 			continue
 		}
-		e.Made[name] = s.Made
+		e.Incarnations[name] = s.Made
 		if e.Last {
 			err = s.Finish(ctx)
 		} else {
@@ -113,7 +113,7 @@ func (w *worker) copyVolumes(ctx context.Context, e *core.CopyVolumes) error {
 }
 
 // askTakers holds an auction that awards nothing.
-func (p *Loop) askTakers(ctx context.Context, e *core.AskTakers) error {
+func (p *Loop) askTakers(ctx context.Context, e *effect.DryAuction) error {
 	e.Result, _ = p.Auctioneer.Hold(ctx, e.Lot)
 	return ctx.Err()
 }
@@ -139,7 +139,7 @@ func (p *Loop) ownVolumes(ctx context.Context, q rpc.Question) rpc.Answer {
 	}
 	a := rpc.Answer{Volumes: out}
 	if q.On {
-		found := &core.InspectVolumes{Volumes: q.Names}
+		found := &effect.InspectVolumes{Volumes: q.Names}
 		a.Error, a.Names = rpc.AsError(p.inspectVolumes(ctx, found)), found.AllMounts()
 		for _, name := range slices.DeleteFunc(found.Lost, func(name string) bool { return slices.Contains(names, name) }) {
 			a.Volumes = append(a.Volumes, api.VolumeCopy{Name: name, Node: p.ID, NodeName: p.Config.Name})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -47,7 +48,7 @@ func (p *Loop) knownOf(volume string) replicate.Known {
 }
 
 // inspectVolumes looks at volumes of this node.
-func (p *Loop) inspectVolumes(ctx context.Context, e *core.InspectVolumes) (err error) {
+func (p *Loop) inspectVolumes(ctx context.Context, e *effect.InspectVolumes) (err error) {
 	if p.copies == nil {
 		return errNoVolumes
 	}
@@ -72,7 +73,7 @@ func (p *Loop) revive(ctx context.Context, volume string) error {
 }
 
 // updateCopies has copies on other nodes show the present moment.
-func (w *worker) updateCopies(ctx context.Context, e *core.UpdateCopies) error {
+func (w *worker) updateCopies(ctx context.Context, e *effect.UpdateReplicas) error {
 	if w.copies == nil {
 		return errNoVolumes
 	}
@@ -85,10 +86,10 @@ func (w *worker) updateCopies(ctx context.Context, e *core.UpdateCopies) error {
 		u.To = append(u.To, to)
 	}
 	updated, err := w.copies.Update(ctx, u)
-	e.Moment, e.Failed, e.Refused = updated.At, map[api.NodeID]string{}, nil
-	e.Made, e.Newer = map[api.NodeID]map[string]int64{}, nil
+	e.SnapshotTime, e.Failed, e.Refused = updated.At, map[api.NodeID]string{}, nil
+	e.Incarnations, e.Newer = map[api.NodeID]map[string]int64{}, nil
 	for i, id := range e.To {
-		e.Made[id] = updated.Made[u.To[i]]
+		e.Incarnations[id] = updated.Made[u.To[i]]
 		why := cmp.Or(updated.Failed[u.To[i]], err)
 		if errors.Is(why, replicate.ErrNewer) {
 			e.Newer = append(e.Newer, id)
@@ -104,7 +105,7 @@ func (w *worker) updateCopies(ctx context.Context, e *core.UpdateCopies) error {
 }
 
 // verifyCopies fails if a copy of the volumes on one of the nodes differs from its checksums.
-func (w *worker) verifyCopies(ctx context.Context, e core.VerifyCopies) error {
+func (w *worker) verifyCopies(ctx context.Context, e effect.VerifyReplicas) error {
 	for _, node := range e.On {
 		for _, volume := range e.Volumes {
 			found, err := w.verifyAt(ctx, node, volume, func(string) {})
@@ -120,7 +121,7 @@ func (w *worker) verifyCopies(ctx context.Context, e core.VerifyCopies) error {
 }
 
 // moveCopied brings the copies of volumes on another node up to date. In the end, that node uses them as its own.
-func (w *worker) moveCopied(ctx context.Context, e *core.CopyVolumes, to peer.ID) error {
+func (w *worker) moveCopied(ctx context.Context, e *effect.MigrateVolumes, to peer.ID) error {
 	tell := w.progress()
 	u := replicate.Update{Volumes: slices.Sorted(maps.Keys(e.Volumes)), Jobs: e.Jobs, To: []peer.ID{to}, MaxPause: movePause, Last: e.Last, Tell: func(detail string) { tell(api.Running, detail) }}
 	if !e.Last {
@@ -137,7 +138,7 @@ func (w *worker) moveCopied(ctx context.Context, e *core.CopyVolumes, to peer.ID
 	if err == nil && at.Before(updated.At) {
 		err = errors.New("its copy is an older one")
 	}
-	e.Made, e.Moment = updated.Made[to], updated.At
+	e.Incarnations, e.SnapshotTime = updated.Made[to], updated.At
 	return err
 }
 
@@ -195,9 +196,9 @@ func (p *Loop) ownCopies(ctx context.Context, q rpc.Question) rpc.Answer {
 
 // describeCopies says which moment the copies of volumes on this node show together, or why none. The result has no Name.
 func (p *Loop) describeCopies(ctx context.Context, names []string) api.VolumeCopy {
-	found := &core.FindMoment{Volumes: names}
+	found := &effect.ReadSnapshotTime{Volumes: names}
 	err := p.findMoment(ctx, found)
-	if err == nil && found.Moment.IsZero() {
+	if err == nil && found.SnapshotTime.IsZero() {
 		err = p.copies.Hidden(ctx, names)
 	}
 	v := api.VolumeCopy{Node: p.ID, NodeName: p.Config.Name, Copy: true}
@@ -205,11 +206,11 @@ func (p *Loop) describeCopies(ctx context.Context, names []string) api.VolumeCop
 	case err != nil:
 		v.Reason = err.Error()
 	case found.Damaged:
-		v.Shows, v.Reason = record.TimeOrNil(found.Moment), "damaged: files are missing or differ from their checksums, and are fetched again when its home is there"
-	case found.Moment.IsZero():
+		v.Shows, v.Reason = record.TimeOrNil(found.SnapshotTime), "damaged: files are missing or differ from their checksums, and are fetched again when its home is there"
+	case found.SnapshotTime.IsZero():
 		v.Reason = "not whole yet"
 	default:
-		v.Shows = record.TimeOrNil(found.Moment)
+		v.Shows = record.TimeOrNil(found.SnapshotTime)
 	}
 	return v
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/runtime"
@@ -42,7 +43,7 @@ func (p *Loop) carryOutIn(life context.Context, f *core.Flow) func(context.Conte
 		defer func() { w.sending.close() }()
 		for e != nil {
 			var err error
-			if _, ok := e.(core.List); ok {
+			if _, ok := e.(effect.List); ok {
 				p.list(loop) // also if the flow was called off
 			} else {
 				err = w.do(ctx, e)
@@ -60,86 +61,86 @@ func (p *Loop) carryOutIn(life context.Context, f *core.Flow) func(context.Conte
 }
 
 // do carries out one effect.
-func (w *worker) do(ctx context.Context, e core.Effect) error {
+func (w *worker) do(ctx context.Context, e effect.Effect) error {
 	switch e := e.(type) {
-	case core.Queue:
+	case effect.Queue:
 		return w.awaitTurn(ctx)
-	case core.Fetch:
+	case effect.Fetch:
 		return w.fetch(ctx, e)
-	case core.Join:
+	case effect.Join:
 		return w.join(ctx, e.Job, e.Spec)
-	case *core.Unseal:
+	case *effect.Unseal:
 		return w.unseal(e)
-	case *core.Run:
+	case *effect.Run:
 		return w.run(ctx, e)
-	case core.End:
+	case effect.End:
 		return w.end(ctx, e)
-	case core.EndAll:
+	case effect.EndAll:
 		return w.endAll(ctx, e)
-	case core.Withdraw:
+	case effect.Withdraw:
 		return w.withdraw(ctx)
-	case core.Delete:
-		return w.Drivers[e.Held.Driver].Remove(ctx, e.Held.ID)
-	case *core.Store:
+	case effect.Delete:
+		return w.Drivers[e.Container.Driver].Remove(ctx, e.Container.ID)
+	case *effect.Store:
 		var err error
 		e.Greater, err = w.StoreData(ctx, e.Records...)
 		return err
-	case core.Sync:
+	case effect.Sync:
 		_, err := w.Replica.CountDisks(ctx, 1, e.Key)
 		return err
-	case *core.Locate:
+	case *effect.Locate:
 		d := w.Drivers[e.Driver]
 		e.Shared = slices.DeleteFunc(slices.Clone(e.Paths), func(path string) bool { return d.Local(ctx, path) })
 		return ctx.Err()
-	case *core.FindMounts:
+	case *effect.FindMounts:
 		return w.findMounts(ctx, e)
-	case core.SaveMounts:
+	case effect.SaveMounts:
 		return w.saveMounts()
-	case *core.CopyVolumes:
+	case *effect.MigrateVolumes:
 		return w.copyVolumes(ctx, e)
-	case *core.AskMembers:
+	case *effect.RequestLeases:
 		return w.askMembers(ctx, e)
 	case action.Lease:
 		return w.lease(ctx, e)
-	case *core.FindCopies:
+	case *effect.AskReplicas:
 		return w.findCopies(ctx, e)
-	case *core.TakeCopies:
+	case *effect.PromoteReplicas:
 		return w.takeCopies(ctx, e)
-	case *core.DemoteVolumes:
+	case *effect.DemoteVolumes:
 		return w.demote(ctx, e)
-	case core.VerifyCopies:
+	case effect.VerifyReplicas:
 		return w.verifyCopies(ctx, e)
-	case *core.InspectVolumes:
+	case *effect.InspectVolumes:
 		return w.inspectVolumes(ctx, e)
-	case *core.UpdateCopies:
+	case *effect.UpdateReplicas:
 		return w.updateCopies(ctx, e)
-	case *core.FindMoment:
+	case *effect.ReadSnapshotTime:
 		return w.findMoment(ctx, e)
-	case *core.AskTakers:
+	case *effect.DryAuction:
 		return w.askTakers(ctx, e)
-	case *core.AskCare:
+	case *effect.AskCoordinates:
 		return w.askCare(ctx, e)
-	case core.AskRelease:
+	case effect.AskRelease:
 		return w.askRelease(ctx, e)
-	case core.Pause:
+	case effect.Pause:
 		pause(ctx, e.For)
 		return ctx.Err()
-	case core.AskEngine, *core.FindVolumes, *core.MakeVolume, core.DeleteVolume:
+	case effect.AskEngine, *effect.FindVolumes, *effect.MakeVolume, effect.DeleteVolume:
 		return w.doVolume(ctx, e)
 	}
 	return fmt.Errorf("this node does not know the effect %T", e)
 }
 
-func (w *worker) askCare(ctx context.Context, e *core.AskCare) error {
+func (w *worker) askCare(ctx context.Context, e *effect.AskCoordinates) error {
 	ctx, cancel := context.WithTimeout(ctx, e.Within)
 	defer cancel()
-	return w.Ask(ctx, e.Node, rpc.Question{Op: "on", Job: e.Job, Life: e.Life}, func(a rpc.Answer) error {
-		e.Cares = a.On
+	return w.Ask(ctx, e.Node, rpc.Question{Op: "on", Job: e.Job, Life: e.Incarnation}, func(a rpc.Answer) error {
+		e.Coordinates = a.On
 		return nil
 	})
 }
 
-func (w *worker) askRelease(ctx context.Context, e core.AskRelease) error {
+func (w *worker) askRelease(ctx context.Context, e effect.AskRelease) error {
 	q := rpc.Question{Op: "release", Job: e.Key.Job, Life: e.Key.Incarnation, Slot: e.Key.Slot, Epoch: e.Epoch, Stamp: e.Job}
 	if e.Node != e.Owner {
 		q.Owner = e.Owner
@@ -181,7 +182,7 @@ func (w *worker) progress() func(api.TaskState, string) {
 	}
 }
 
-func (w *worker) run(ctx context.Context, e *core.Run) error {
+func (w *worker) run(ctx context.Context, e *effect.Run) error {
 	defer w.endTurn()
 	if err := w.dataRecorded(e.Spec); err != nil {
 		return err
@@ -220,15 +221,15 @@ func (w *worker) dataRecorded(spec runtime.Spec) error {
 	return nil
 }
 
-func (w *worker) end(ctx context.Context, e core.End) error {
-	err := w.Drivers[e.Held.Driver].Stop(ctx, e.Held.ID, e.Grace)
+func (w *worker) end(ctx context.Context, e effect.End) error {
+	err := w.Drivers[e.Container.Driver].Stop(ctx, e.Container.ID, e.Grace)
 	if err == nil {
-		w.Metrics.Stops.WithLabelValues(e.Held.Driver).Inc()
+		w.Metrics.Stops.WithLabelValues(e.Container.Driver).Inc()
 	}
 	return err
 }
 
-func (w *worker) fetch(ctx context.Context, e core.Fetch) error {
+func (w *worker) fetch(ctx context.Context, e effect.Fetch) error {
 	d, tell := w.Drivers[e.Driver], w.progress()
 	if err := w.fetchImages(ctx, d, e.Job, e.Spec, tell); err != nil {
 		return err

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -21,9 +21,9 @@ import (
 const promiseWait = 2 * time.Second
 
 // askMembers asks other nodes to promise volumes to this one.
-func (p *Loop) askMembers(ctx context.Context, e *core.AskMembers) error {
-	e.Promised = map[api.NodeID][]string{}
-	p.askEach(ctx, e.To, rpc.Question{Op: "promise", Pleas: e.Pleas}, func(from api.NodeID, a rpc.Answer) { e.Promised[from] = a.Names })
+func (p *Loop) askMembers(ctx context.Context, e *effect.RequestLeases) error {
+	e.Granted = map[api.NodeID][]string{}
+	p.askEach(ctx, e.To, rpc.Question{Op: "promise", Pleas: e.Requests}, func(from api.NodeID, a rpc.Answer) { e.Granted[from] = a.Names })
 	return ctx.Err()
 }
 
@@ -55,7 +55,7 @@ func (p *Loop) askEach(ctx context.Context, ids []api.NodeID, q rpc.Question, ta
 // promise answers the question whether this node promises volumes to another one. The answer is sent when the records by which it
 // was decided are on disk, so that this node still has them if it restarts. If the disk is full, only volumes whose records it has
 // are promised.
-func (p *Loop) promise(ctx context.Context, from api.NodeID, pleas []core.Plea) rpc.Answer {
+func (p *Loop) promise(ctx context.Context, from api.NodeID, pleas []effect.LeaseRequest) rpc.Answer {
 	p.Lock()
 	names := p.Core.Volumes().Promise(from, pleas, time.Now())
 	p.Unlock()

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
@@ -25,10 +25,10 @@ func (p *Loop) Depart() {
 	run(context.Background())
 }
 
-func (w *worker) endAll(ctx context.Context, e core.EndAll) error {
-	errs := make([]error, len(e.Held))
+func (w *worker) endAll(ctx context.Context, e effect.EndAll) error {
+	errs := make([]error, len(e.Containers))
 	var ending sync.WaitGroup
-	for i, h := range e.Held {
+	for i, h := range e.Containers {
 		ending.Go(func() {
 			d, grace := w.Drivers[h.Driver], time.Duration(h.Labels.StopTimeout)
 			ctx, cancel := context.WithTimeout(ctx, grace+state.EngineWait)

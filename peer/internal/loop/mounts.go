@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
@@ -33,7 +34,7 @@ func (p *Loop) loadMounts() {
 }
 
 // findMounts asks a driver on which file systems directories are.
-func (p *Loop) findMounts(ctx context.Context, e *core.FindMounts) error {
+func (p *Loop) findMounts(ctx context.Context, e *effect.FindMounts) error {
 	e.At = map[string]string{}
 	if d, ok := p.Drivers[e.Driver].(runtime.MountDriver); ok {
 		for _, dir := range e.Dirs {

@@ -4,12 +4,12 @@ import (
 	"encoding/json"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 // unseal decrypts the secrets that a task gets.
-func (p *Loop) unseal(e *core.Unseal) error {
+func (p *Loop) unseal(e *effect.Unseal) error {
 	for i, f := range e.Files {
 		value, err := p.OpenSealed(f.Secret, e.Sealed[i])
 		if err != nil {

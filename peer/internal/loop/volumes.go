@@ -7,8 +7,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/peer/volume/erase"
@@ -37,21 +37,21 @@ func (p *Loop) noteEngine(ctx context.Context, d runtime.VolumeDriver) error {
 }
 
 // doVolume carries out an effect about named volumes.
-func (p *Loop) doVolume(ctx context.Context, e core.Effect) (err error) {
+func (p *Loop) doVolume(ctx context.Context, e effect.Effect) (err error) {
 	d := state.DriverWith[runtime.VolumeDriver](p.State)
 	if d == nil {
 		return errNoVolumes
 	}
 	switch e := e.(type) {
-	case core.AskEngine:
+	case effect.AskEngine:
 		err = p.noteEngine(ctx, d)
-	case *core.FindVolumes:
+	case *effect.FindVolumes:
 		e.Lost, err = d.LostVolumes(ctx, e.Names)
-	case *core.MakeVolume:
-		if e.Made, err = d.MakeVolume(ctx, e.Volume, e.Life); err == nil {
+	case *effect.MakeVolume:
+		if e.Made, err = d.MakeVolume(ctx, e.Volume, e.Incarnation); err == nil {
 			err = p.revive(ctx, e.Volume.Source)
 		}
-	case core.DeleteVolume:
+	case effect.DeleteVolume:
 		asking, cancel := context.WithTimeout(ctx, state.EngineWait) // the engine goes on with a large one
 		defer cancel()
 		why := erase.Named
@@ -59,9 +59,9 @@ func (p *Loop) doVolume(ctx context.Context, e core.Effect) (err error) {
 			why = erase.Unfinished
 		}
 		if p.copies == nil { // the driver does not show the files
-			return erase.Do(why, e.Name, func() error { return d.RemoveVolume(asking, e.Name, e.Life) })
+			return erase.Do(why, e.Name, func() error { return d.RemoveVolume(asking, e.Name, e.Incarnation) })
 		}
-		err = p.copies.Delete(asking, e.Name, e.Life, why)
+		err = p.copies.Delete(asking, e.Name, e.Incarnation, why)
 	}
 	return err
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -188,8 +189,8 @@ func (p *Requests) findCopy(ctx context.Context, k record.SlotKey, lost []string
 }
 
 // findCopies asks nodes how good their copies of volumes are. Those that do not answer are left out.
-func (p *Requests) findCopies(ctx context.Context, nodes []api.NodeID, volumes []string) map[api.NodeID]core.Copied {
-	found, w := map[api.NodeID]core.Copied{}, p.World()
+func (p *Requests) findCopies(ctx context.Context, nodes []api.NodeID, volumes []string) map[api.NodeID]effect.ReplicaState {
+	found, w := map[api.NodeID]effect.ReplicaState{}, p.World()
 	for _, id := range nodes {
 		if !w.Node(id).Up() {
 			continue

@@ -6,6 +6,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 )
 
 // The questions for logs. Nodes of the second release do not know the one for lines with a text, and say
@@ -59,7 +60,7 @@ type Question struct {
 	// Event has happened to a volume of the asking node, and no record shows it.
 	Event *api.Event `json:"event,omitempty"`
 	// Pleas say which volumes the asked node should promise.
-	Pleas []core.Plea `json:"pleas,omitempty"`
+	Pleas []effect.LeaseRequest `json:"pleas,omitempty"`
 	// Boot is the id of the asking node's run.
 	Boot string `json:"boot,omitempty"`
 	// By is the name of the token with which a user asks for a change.
@@ -116,7 +117,7 @@ type Answer struct {
 }
 
 // CopiedAnswer returns the answer to the question how good the copies of volumes on a node are.
-func CopiedAnswer(c core.Copied) Answer {
+func CopiedAnswer(c effect.ReplicaState) Answer {
 	a := Answer{On: c.Room, Damaged: c.Damaged, Taking: c.Taking}
 	if !c.Moment.IsZero() {
 		a.Time = c.Moment.UnixMilli()
@@ -125,8 +126,8 @@ func CopiedAnswer(c core.Copied) Answer {
 }
 
 // Copied returns what CopiedAnswer was told.
-func (a Answer) Copied() core.Copied {
-	c := core.Copied{Room: a.On, Damaged: a.Damaged, Taking: a.Taking}
+func (a Answer) Copied() effect.ReplicaState {
+	c := effect.ReplicaState{Room: a.On, Damaged: a.Damaged, Taking: a.Taking}
 	if a.Time != 0 {
 		c.Moment = time.UnixMilli(a.Time)
 	}

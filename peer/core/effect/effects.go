@@ -1,4 +1,4 @@
-package core
+package effect
 
 import (
 	"time"
@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// An Effect is one thing that a [Flow] has carried out. The fields after a blank line are results, which
+// An Effect is one thing that a [core.Flow] has carried out. The fields after a blank line are results, which
 // are valid if there was no error. Whoever carries out an effect decides nothing, and returns an error for
 // one that he does not know.
 //
@@ -53,14 +53,14 @@ type (
 
 	// End stops a container, and kills it after Grace.
 	End struct {
-		Held  action.Container
-		Grace time.Duration
+		Container action.Container
+		Grace     time.Duration
 	}
 
 	// Delete removes an exited container.
-	Delete struct{ Held action.Container }
+	Delete struct{ Container action.Container }
 
-	// List updates the list of containers, see [Core.SetContainers].
+	// List updates the list of containers, see [core.Core.SetContainers].
 	List struct{}
 
 	// Store writes records to as many disks as make them safe, or as can be reached.
@@ -89,10 +89,10 @@ type (
 		At map[string]string // the mount point of each directory
 	}
 
-	// SaveMounts stores what [Core.Mounted] returns on this machine.
+	// SaveMounts stores what [core.Core.Mounted] returns on this machine.
 	SaveMounts struct{}
 
-	// AskEngine finds out which container engine the node has, see [Core.SetEngine].
+	// AskEngine finds out which container engine the node has, see [core.Core.SetEngine].
 	AskEngine struct{ Driver string }
 
 	// FindVolumes looks for named volumes.
@@ -105,29 +105,29 @@ type (
 
 	// MakeVolume makes a named volume, unless the engine has it.
 	MakeVolume struct {
-		Driver string
-		Volume api.Volume
-		Life   int64 // that the engine notes with a new volume
+		Driver      string
+		Volume      api.Volume
+		Incarnation int64 // that the engine notes with a new volume
 
 		Made runtime.Volume
 	}
 
 	// DeleteVolume deletes a named volume with its copy and history, if it is of that life.
 	DeleteVolume struct {
-		Name string
-		Life int64
+		Name        string
+		Incarnation int64
 		// Unfinished says that no person has named the volume. If it has whole data after all, these are set aside.
 		Unfinished bool
 	}
 
-	// AskCare asks a node whether it takes care of a job, see [Core.TakesCare].
-	AskCare struct {
-		Node   api.NodeID
-		Job    string
-		Life   int64
-		Within time.Duration // for the answer
+	// AskCoordinates asks a node whether it takes care of a job, see [core.Core.TakesCare].
+	AskCoordinates struct {
+		Node        api.NodeID
+		Job         string
+		Incarnation int64
+		Within      time.Duration // for the answer
 
-		Cares bool
+		Coordinates bool
 	}
 
 	// AskRelease tells a node to let a slot go or, if another one owns that, to pass this on.
