@@ -60,11 +60,12 @@ var arrows = map[string][]string{
 		"peer/internal/mesh", "peer/internal/requests", "peer/internal/rpc", "peer/internal/state", "runtime", "runtime/disk",
 	},
 	"peer/core": {
-		"api", "bidding", "gossip", "gossip/members", "gossip/wire", "peer/core/action", "peer/core/effect", "peer/core/index",
-		"peer/core/planted", "peer/core/reason", "peer/core/record", "peer/internal/rights", "runtime",
+		"api", "bidding", "gossip", "gossip/members", "gossip/wire", "peer/core/action", "peer/core/effect", "peer/core/flow",
+		"peer/core/index", "peer/core/planted", "peer/core/reason", "peer/core/record", "peer/internal/rights", "runtime",
 	},
 	"peer/core/action":  {"api", "gossip", "peer/core/reason", "peer/core/record", "runtime"},
 	"peer/core/effect":  {"api", "bidding", "gossip", "peer/core/action", "peer/core/record", "runtime"},
+	"peer/core/flow":    {"api", "gossip", "peer/core/effect", "peer/core/record"},
 	"peer/core/index":   {"api", "gossip", "gossip/wire", "peer/core/record", "peer/internal/rights"},
 	"peer/core/planted": {},
 	"peer/core/reason":  {"api"},
@@ -78,10 +79,10 @@ var arrows = map[string][]string{
 	"peer/internal/images": {"api", "gossip/p2p", "gossip/tunnel", "gossip/wire", "runtime", "runtime/disk"},
 	"peer/internal/loop": {
 		"api", "bidding", "bidding/auctions", "gossip", "gossip/members", "gossip/p2p", "gossip/tunnel", "gossip/wire", "peer/core",
-		"peer/core/action", "peer/core/effect", "peer/core/reason", "peer/core/record", "peer/identity", "peer/internal/events",
-		"peer/internal/images", "peer/internal/mesh", "peer/internal/rpc", "peer/internal/state", "peer/volume/aside",
-		"peer/volume/erase", "peer/volume/migrate", "peer/volume/paths", "peer/volume/replicate", "peer/volume/scrub",
-		"peer/volume/snapshot", "runtime", "runtime/atomicfile",
+		"peer/core/action", "peer/core/effect", "peer/core/flow", "peer/core/reason", "peer/core/record", "peer/identity",
+		"peer/internal/events", "peer/internal/images", "peer/internal/mesh", "peer/internal/rpc", "peer/internal/state",
+		"peer/volume/aside", "peer/volume/erase", "peer/volume/migrate", "peer/volume/paths", "peer/volume/replicate",
+		"peer/volume/scrub", "peer/volume/snapshot", "runtime", "runtime/atomicfile",
 	},
 	"peer/internal/mesh": {"api", "gossip/fairlimit", "runtime", "runtime/atomicfile"},
 	"peer/internal/requests": {
@@ -158,7 +159,7 @@ var arrows = map[string][]string{
 	"scenarios/memnet":              {"gossip/p2p"},
 	"scenarios/sim": {
 		"api", "bidding", "gossip", "gossip/members", "gossip/wire", "peer/core", "peer/core/action", "peer/core/effect",
-		"peer/core/planted", "peer/core/reason", "peer/core/record", "runtime",
+		"peer/core/flow", "peer/core/planted", "peer/core/reason", "peer/core/record", "runtime",
 	},
 	"scenarios/sim/run": {"scenarios/sim"},
 	"scenarios/trace":   {"api", "bidding", "gossip/wire"},

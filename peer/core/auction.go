@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -112,7 +113,7 @@ func (c *Core) lotSlot(w *World, j *record.Job, i int, holders []api.NodeID, rea
 
 // EndAuction notes how an auction ended. ID is that of the lot. It returns the flow that asks owners to release slots, or nil
 // if there are no such slots.
-func (c *Core) EndAuction(a action.Auction, id string, result bidding.Result, now time.Time) *Flow {
+func (c *Core) EndAuction(a action.Auction, id string, result bidding.Result, now time.Time) *flow.Flow {
 	releases := c.releases(a, result)
 	delete(index.Own(c.index.Owned, &c.auctions), a.Job)
 	j := c.index.Jobs[a.Job]

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -30,10 +31,10 @@ const (
 type carriage struct {
 	record.VolumeGroup
 	to      api.NodeID
-	flow    *Flow // nil while none is under way
-	alone   bool  // only this node is to decide about the volumes now, see Guard
-	settled bool  // the tasks are being stopped, and it is too late to call it off
-	tries   int   // that failed, one after the other
+	flow    *flow.Flow // nil while none is under way
+	alone   bool       // only this node is to decide about the volumes now, see Guard
+	settled bool       // the tasks are being stopped, and it is too late to call it off
+	tries   int        // that failed, one after the other
 	retryAt time.Time
 	not     map[api.NodeID]bool       // nodes with volumes of their own of these names
 	guards  map[string]*record.Quorum // that the volumes had before this node alone decided, by name

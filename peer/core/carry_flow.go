@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -21,7 +22,7 @@ const (
 )
 
 // flowOfCarry returns the flow that carries a load.
-func (m *Manager) flowOfCarry(a action.Migrate) *Flow {
+func (m *Manager) flowOfCarry(a action.Migrate) *flow.Flow {
 	t := m.carrying[a.Volumes[0]]
 	f := m.flow(func(f *volumeFlow) {
 		err := f.bring(a, t)
@@ -30,13 +31,13 @@ func (m *Manager) flowOfCarry(a action.Migrate) *Flow {
 			return
 		}
 		t.tries++
-		t.retryAt = f.now.Add(min(carryPause<<min(t.tries-1, 10), carryPauseMax))
+		t.retryAt = f.Now.Add(min(carryPause<<min(t.tries-1, 10), carryPauseMax))
 		m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).Warn("volumes were not copied to another node, trying again")
 		why := ""
 		if t.tries > 1 { // the first failure may only be that of a moment
 			why = err.Error()
 		}
-		m.noteCarry(a.VolumeGroup, "", why, f.now)
+		m.noteCarry(a.VolumeGroup, "", why, f.Now)
 	})
 	t.flow = f
 	return f
@@ -59,15 +60,15 @@ const maxCarried = 600
 // bring copies volumes to another node, stops the tasks, copies the rest, and gives the volumes to the other node.
 func (f *volumeFlow) bring(a action.Migrate, t *carriage) error {
 	m := f.m
-	if err := m.loadStays(a.VolumeGroup, f.now); err != nil {
+	if err := m.loadStays(a.VolumeGroup, f.Now); err != nil {
 		return err
 	}
 	found, err := f.inspectHome(a.VolumeGroup)
 	if err != nil {
 		return err
 	}
-	if why := m.whyNoSource(a.VolumeGroup, found, f.now); why != nil {
-		return f.fallBack(a, t, why, m.newerCopies(a.VolumeGroup, f.now), m.unsendable(a.VolumeGroup, found))
+	if why := m.whyNoSource(a.VolumeGroup, found, f.Now); why != nil {
+		return f.fallBack(a, t, why, m.newerCopies(a.VolumeGroup, f.Now), m.unsendable(a.VolumeGroup, found))
 	}
 	if m.host.DiskFull() { // Docker then lists a container that it has stopped as running, and cannot start it again
 		return reason.New(reason.DiskHoldsTask, m.name).Err()
@@ -79,11 +80,11 @@ func (f *volumeFlow) bring(a action.Migrate, t *carriage) error {
 	if err != nil {
 		return err
 	}
-	name, e := m.host.World(f.now).NameOf(to), m.copyVolumes(a.VolumeGroup, a.Volumes, to, f.now)
-	f.tell = func(_ api.TaskState, detail string) { m.noteCarry(a.VolumeGroup, "to "+name+": "+detail, "", f.now) }
-	f.tell("", "first it gets what the task needs")
-	if err := f.do(e); e.Newer {
-		return f.fallBack(a, t, m.host.World(f.now).whyBehind(m.index.LeadingSlot(a.VolumeGroup), to), []api.NodeID{to}, nil)
+	name, e := m.host.World(f.Now).NameOf(to), m.copyVolumes(a.VolumeGroup, a.Volumes, to, f.Now)
+	f.OnProgress = func(_ api.TaskState, detail string) { m.noteCarry(a.VolumeGroup, "to "+name+": "+detail, "", f.Now) }
+	f.OnProgress("", "first it gets what the task needs")
+	if err := f.Do(e); e.Newer {
+		return f.fallBack(a, t, m.host.World(f.Now).whyBehind(m.index.LeadingSlot(a.VolumeGroup), to), []api.NodeID{to}, nil)
 	} else if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -96,7 +97,7 @@ func (f *volumeFlow) bring(a action.Migrate, t *carriage) error {
 	}
 	return f.handOver(a, t, to, func() error {
 		e.Last = true
-		if err := f.do(e); err != nil && !m.bug.MigratesHalf() {
+		if err := f.Do(e); err != nil && !m.bug.MigratesHalf() {
 			return err
 		}
 		return f.give(a, to, func(w *World, used *record.Volume, on api.Node) []*record.Volume {
@@ -153,12 +154,12 @@ func (m *Manager) loadStays(l record.VolumeGroup, now time.Time) error {
 
 // taker returns a node that has room for a load.
 func (f *volumeFlow) taker(a action.Migrate) (api.NodeID, error) {
-	lot, why := f.m.takerLot(a, f.now)
+	lot, why := f.m.takerLot(a, f.Now)
 	if why != nil {
 		return "", why.Err()
 	}
 	ask := &effect.DryAuction{Lot: lot}
-	if err := f.do(ask); err != nil {
+	if err := f.Do(ask); err != nil {
 		return "", err
 	}
 	if len(ask.Result.Placed) > 0 {
@@ -183,7 +184,7 @@ func (f *volumeFlow) handOver(a action.Migrate, t *carriage, to api.NodeID, give
 		return err
 	}
 	t.settled = true
-	m.noteCarry(a.VolumeGroup, "to "+m.host.World(f.now).NameOf(to)+": stops, to go on there", "", f.now)
+	m.noteCarry(a.VolumeGroup, "to "+m.host.World(f.Now).NameOf(to)+": stops, to go on there", "", f.Now)
 	if err := f.hold(a.Slots); err != nil {
 		return err
 	}
@@ -191,7 +192,7 @@ func (f *volumeFlow) handOver(a action.Migrate, t *carriage, to api.NodeID, give
 	if err == nil {
 		err = give()
 	}
-	_ = f.do(effect.List{}) // the next decision has to know what was done
+	_ = f.Do(effect.List{}) // the next decision has to know what was done
 	for _, k := range a.Slots {
 		m.host.EndWork(k)
 	}
@@ -201,11 +202,11 @@ func (f *volumeFlow) handOver(a action.Migrate, t *carriage, to api.NodeID, give
 // hold has nothing else done to the containers of slots until endWork is called for each.
 func (f *volumeFlow) hold(slots []record.SlotKey) error {
 	m := f.m
-	for until := f.now.Add(holdWait); slices.ContainsFunc(slots, m.host.Busy); {
-		if !f.now.Before(until) {
+	for until := f.Now.Add(holdWait); slices.ContainsFunc(slots, m.host.Busy); {
+		if !f.Now.Before(until) {
 			return errors.New("its tasks are being started or stopped")
 		}
-		if err := f.do(effect.Pause{For: holdPause}); err != nil {
+		if err := f.Do(effect.Pause{For: holdPause}); err != nil {
 			return err
 		}
 	}
@@ -220,15 +221,15 @@ func (f *volumeFlow) stopAll(slots []record.SlotKey) error {
 	if f.m.bug.MigratesRunning() {
 		return nil
 	}
-	if err := f.do(effect.List{}); err != nil {
+	if err := f.Do(effect.List{}); err != nil {
 		return err
 	}
 	for _, h := range slices.Clone(f.m.host.Listing().Containers) {
 		if h.State == runtime.Exited || !slices.Contains(slots, h.Key()) {
 			continue
 		}
-		f.m.host.NoteStopAsked(h.ID, f.now)
-		if err := f.do(effect.End{Container: h, Grace: time.Duration(h.Labels.StopTimeout)}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
+		f.m.host.NoteStopAsked(h.ID, f.Now)
+		if err := f.Do(effect.End{Container: h, Grace: time.Duration(h.Labels.StopTimeout)}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
 			return fmt.Errorf("%s does not stop: %w", h.Labels.Task(), err)
 		}
 	}
@@ -238,7 +239,7 @@ func (f *volumeFlow) stopAll(slots []record.SlotKey) error {
 // give records that another node has the volumes of a load, and that the tasks here have ended. Moved returns the records of
 // one volume, that of the other node last.
 func (f *volumeFlow) give(a action.Migrate, id api.NodeID, moved func(*World, *record.Volume, api.Node) []*record.Volume) error {
-	m, w := f.m, f.m.host.World(f.now)
+	m, w := f.m, f.m.host.World(f.Now)
 	to := api.Node{ID: id, Name: w.NameOf(id)}
 	if n := w.Node(id); (n.Left || !n.Member || n.State == StateLeaving) && !m.bug.MigratesToLeaver() { // it may be gone before it hears of the volumes
 		return fmt.Errorf("%s leaves the cluster", to.Name)
@@ -252,7 +253,7 @@ func (f *volumeFlow) give(a action.Migrate, id api.NodeID, moved func(*World, *r
 		recs = append(recs, moved(w, used, to)...)
 		m.passGuard(recs[len(recs)-1], id)
 	}
-	_, err := f.storeVolumes(recs...)
+	_, err := f.StoreVolumes(recs...)
 	if slices.ContainsFunc(a.Volumes, func(name string) bool {
 		used := record.PrimaryOf(m.index.Volumes[name])
 		return used != nil && used.Key.Engine == m.engine
@@ -261,7 +262,7 @@ func (f *volumeFlow) give(a action.Migrate, id api.NodeID, moved func(*World, *r
 	}
 	for _, k := range a.Slots {
 		if s := m.index.Slot(k); s != nil {
-			m.host.Report(action.Report{Key: k, Epoch: s.Epoch(), State: api.Stopped, Reason: reason.New(reason.HasMoved, to.Name).String()}, f.now)
+			m.host.Report(action.Report{Key: k, Epoch: s.Epoch(), State: api.Stopped, Reason: reason.New(reason.HasMoved, to.Name).String()}, f.Now)
 		}
 	}
 	return nil

@@ -38,16 +38,16 @@ func (c *Core) takingOver(j *record.Job) bool {
 // askHigher asks the nodes that rank higher, the highest first, whether they take care of slots. If none does, this
 // node takes over.
 func (f *nodeFlow) askHigher(a action.AskHigher) {
-	c, until, cared := f.core, f.now.Add(askTime), false
+	c, until, cared := f.core, f.Now.Add(askTime), false
 	slots := slices.DeleteFunc(slices.Clone(a.Slots), func(i int) bool { return c.vacancyOf(a, i) == nil })
 	for _, i := range slots {
 		v := c.vacancyOf(a, i)
-		v.AskAt, v.Asking = f.now.Add(min(patienceMin<<min(v.Asked, 10), askMax)), true
+		v.AskAt, v.Asking = f.Now.Add(min(patienceMin<<min(v.Asked, 10), askMax)), true
 	}
 	for _, id := range a.Higher {
-		if left := until.Sub(f.now); !cared && left > 0 {
+		if left := until.Sub(f.Now); !cared && left > 0 {
 			e := &effect.AskCoordinates{Node: id, Job: a.Job, Incarnation: a.Incarnation, Within: left}
-			cared = f.do(e) == nil && e.Coordinates
+			cared = f.Do(e) == nil && e.Coordinates
 		}
 	}
 	for _, i := range slots {

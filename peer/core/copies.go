@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -37,8 +38,8 @@ type wish struct {
 type upkeep struct {
 	record.VolumeGroup
 	wish
-	flow    *Flow // nil while none is under way
-	stopped bool  // the flow was called off
+	flow    *flow.Flow // nil while none is under way
+	stopped bool       // the flow was called off
 	began   time.Time
 	due     time.Time
 

@@ -37,8 +37,8 @@ func (m *Manager) lowered(t *upkeep) bool {
 func (f *volumeFlow) dropCopies(t *upkeep) error {
 	m := f.m
 	if m.lowered(t) || m.bug.DropsReplicas() {
-		engines, usable := m.copyEngines(m.host.World(f.now), t)
-		if t.count > 0 && len(engines) > t.count && (usable < t.count || t.shows[engines[t.count-1]].IsZero() || len(m.newerCopies(t.VolumeGroup, f.now)) > 0) {
+		engines, usable := m.copyEngines(m.host.World(f.Now), t)
+		if t.count > 0 && len(engines) > t.count && (usable < t.count || t.shows[engines[t.count-1]].IsZero() || len(m.newerCopies(t.VolumeGroup, f.Now)) > 0) {
 			return nil
 		}
 		if t.count > 0 && len(engines) > t.count && !f.intact(t, engines[:t.count]) {
@@ -59,7 +59,7 @@ func (f *volumeFlow) dropCopies(t *upkeep) error {
 		}
 	}
 	if asked := m.askedOf(t.VolumeGroup); m.wishOf(t.VolumeGroup).count == t.count { // else the next look comes first
-		m.noteHomes(t.VolumeGroup, f.now, func(v *record.Volume) { v.Demand = asked })
+		m.noteHomes(t.VolumeGroup, f.Now, func(v *record.Volume) { v.Demand = asked })
 	}
 	return nil
 }
@@ -68,9 +68,9 @@ func (f *volumeFlow) dropCopies(t *upkeep) error {
 func (f *volumeFlow) intact(t *upkeep, engines []string) bool {
 	e := effect.VerifyReplicas{Volumes: t.Volumes}
 	for _, engine := range engines {
-		e.On = append(e.On, f.m.host.World(f.now).on(engine).ID)
+		e.On = append(e.On, f.m.host.World(f.Now).on(engine).ID)
 	}
-	return f.do(e) == nil
+	return f.Do(e) == nil
 }
 
 // noteHomes changes the records of the volumes of a load, if this node is their home still.

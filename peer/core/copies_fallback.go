@@ -33,7 +33,7 @@ type source struct {
 // copies of these nodes count. Lost are the volumes that this node cannot send. A drain waits for a person.
 func (f *volumeFlow) fallBack(a action.Migrate, t *carriage, why *reason.Reason, among []api.NodeID, lost []string) error {
 	m := f.m
-	copies := m.host.World(f.now).CopiesOf(m.index.LeadingSlot(a.VolumeGroup))
+	copies := m.host.World(f.Now).CopiesOf(m.index.LeadingSlot(a.VolumeGroup))
 	if a.To == "" || copies == nil {
 		return why.Err()
 	}
@@ -44,16 +44,16 @@ func (f *volumeFlow) fallBack(a action.Migrate, t *carriage, why *reason.Reason,
 	if err != nil {
 		return err
 	}
-	rest := m.copyVolumes(a.VolumeGroup, slices.DeleteFunc(slices.Clone(a.Volumes), func(name string) bool { return slices.Contains(from.volumes, name) }), from.on, f.now)
+	rest := m.copyVolumes(a.VolumeGroup, slices.DeleteFunc(slices.Clone(a.Volumes), func(name string) bool { return slices.Contains(from.volumes, name) }), from.on, f.Now)
 	rest.HasReplicas = false
 	send := func() error {
 		if len(rest.Volumes) == 0 {
 			return nil
 		}
-		return f.do(rest)
+		return f.Do(rest)
 	}
 	if err := send(); err != nil {
-		return fmt.Errorf("%s: %w", m.host.World(f.now).NameOf(from.on), err)
+		return fmt.Errorf("%s: %w", m.host.World(f.Now).NameOf(from.on), err)
 	}
 	return f.handOver(a, t, from.on, func() error {
 		take := &effect.PromoteReplicas{Volumes: from.volumes, On: from.on, Damaged: from.damaged}
@@ -61,7 +61,7 @@ func (f *volumeFlow) fallBack(a action.Migrate, t *carriage, why *reason.Reason,
 		if err := send(); err != nil {
 			return err
 		}
-		if err := f.do(take); err != nil {
+		if err := f.Do(take); err != nil {
 			return err
 		}
 		return f.give(a, from.on, func(w *World, used *record.Volume, on api.Node) []*record.Volume {
@@ -81,24 +81,24 @@ func (f *volumeFlow) fallBack(a action.Migrate, t *carriage, why *reason.Reason,
 func (f *volumeFlow) findSource(a action.Migrate, copies *Copies, lost []string) (source, error) {
 	m, k := f.m, f.m.index.LeadingSlot(a.VolumeGroup)
 	find := &effect.AskReplicas{Volumes: a.Volumes, At: copies.Nodes}
-	if err := f.do(find); err != nil {
+	if err := f.Do(find); err != nil {
 		return source{}, err
 	}
-	id, err := m.host.World(f.now).PickCopy(k, copies, find.Found, a.To)
+	id, err := m.host.World(f.Now).PickCopy(k, copies, find.Found, a.To)
 	volumes := a.Volumes
 	if err != nil && len(a.Volumes) > 1 {
 		parts, found, fault := f.findParts(a.Volumes, copies.Nodes, lost)
 		if fault != nil {
 			return source{}, fault
 		}
-		if id, fault = m.host.World(f.now).PickCopy(k, copies, found, a.To); fault == nil {
+		if id, fault = m.host.World(f.Now).PickCopy(k, copies, found, a.To); fault == nil {
 			volumes, find.Found, err = parts[id], found, nil
 		}
 	}
 	if err != nil {
 		return source{}, err
 	}
-	w, damaged := m.host.World(f.now), find.Found[id].Damaged
+	w, damaged := m.host.World(f.Now), find.Found[id].Damaged
 	if damaged && !slices.ContainsFunc(a.Volumes, func(name string) bool { home := w.copyOf(name); return home != nil && home.AcceptDamaged }) {
 		names := strings.Join(volumes, ", ")
 		return source{}, reason.New(reason.NoneWhole, names, reason.New(reason.ReplicaDamaged, w.NameOf(id), names, k)).Err()
@@ -112,7 +112,7 @@ func (f *volumeFlow) findParts(volumes []string, nodes []api.NodeID, lost []stri
 	parts, found := map[api.NodeID][]string{}, map[api.NodeID]effect.ReplicaState{}
 	for _, name := range volumes {
 		find := &effect.AskReplicas{Volumes: []string{name}, At: nodes}
-		if err := f.do(find); err != nil {
+		if err := f.Do(find); err != nil {
 			return nil, nil, err
 		}
 		for id, has := range find.Found {

@@ -11,15 +11,16 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // flowOfCopy returns the flow that sees to the copies of a load.
-func (m *Manager) flowOfCopy(a action.Replicate) *Flow {
+func (m *Manager) flowOfCopy(a action.Replicate) *flow.Flow {
 	t := m.upkeeps[a.Volumes[0]]
 	f := m.flow(func(f *volumeFlow) {
-		t.due, t.stopped = f.now.Add(t.every), false
+		t.due, t.stopped = f.Now.Add(t.every), false
 		why := f.copy(t)
 		if t.flow = nil; t.stopped {
 			t.due = time.Time{}
@@ -27,7 +28,7 @@ func (m *Manager) flowOfCopy(a action.Replicate) *Flow {
 		}
 		for _, k := range t.Slots {
 			if s := m.index.Slot(k); s != nil {
-				m.host.UpdateSlot(k, s.Epoch(), f.now, func(s *record.Assignment) { s.ReplicationError = reason.Cut(why.String(), maxCarried) })
+				m.host.UpdateSlot(k, s.Epoch(), f.Now, func(s *record.Assignment) { s.ReplicationError = reason.Cut(why.String(), maxCarried) })
 			}
 		}
 	})
@@ -38,13 +39,13 @@ func (m *Manager) flowOfCopy(a action.Replicate) *Flow {
 // copy brings the copies of a load up to date. It returns what is wrong with them, or nil.
 func (f *volumeFlow) copy(t *upkeep) *reason.Reason {
 	m := f.m
-	stays := m.loadStays(t.VolumeGroup, f.now)
+	stays := m.loadStays(t.VolumeGroup, f.Now)
 	if stays == nil { // first, since a person who wants fewer copies does not mean the only data
 		found, err := f.inspectHome(t.VolumeGroup)
 		if err != nil {
 			return reason.New(reason.FewReplicas, 0, t.count, err)
 		}
-		if why := m.whyLost(t.VolumeGroup, found, f.now); why != nil {
+		if why := m.whyLost(t.VolumeGroup, found, f.Now); why != nil {
 			return why
 		}
 	}
@@ -68,16 +69,16 @@ func (f *volumeFlow) copy(t *upkeep) *reason.Reason {
 			t.faults[engine] = err.Error()
 		}
 	}
-	return m.whyUncopied(m.host.World(f.now), t, lacks)
+	return m.whyUncopied(m.host.World(f.Now), t, lacks)
 }
 
 // storeCopies writes records of copies, if this node is the home of the load still. Much may have changed since its last look: another node
 // may have taken over, and its data must not be removed.
 func (f *volumeFlow) storeCopies(t *upkeep, recs []*record.Volume) (greater bool, err error) {
-	if len(recs) > 0 && !f.m.holds(f.m.host.World(f.now), t.Volumes) {
+	if len(recs) > 0 && !f.m.holds(f.m.host.World(f.Now), t.Volumes) {
 		return false, errors.New("too few other machines answer")
 	}
-	return f.storeVolumes(recs...)
+	return f.StoreVolumes(recs...)
 }
 
 // dropped returns the records by which an engine has no copies of a load any more.
@@ -99,7 +100,7 @@ func (m *Manager) dropped(t *upkeep, engine string, without func(*record.Volume)
 func (f *volumeFlow) addCopies(t *upkeep) *reason.Reason {
 	m := f.m
 	for range t.count {
-		w := m.host.World(f.now)
+		w := m.host.World(f.Now)
 		engines, usable := m.copyEngines(w, t)
 		var on []*Node
 		for _, engine := range engines[:min(usable, t.count)] { // the load may have got another volume
@@ -110,12 +111,12 @@ func (f *volumeFlow) addCopies(t *upkeep) *reason.Reason {
 			if why != nil {
 				return why
 			}
-			on = append(on, m.host.World(f.now).Node(to))
+			on = append(on, m.host.World(f.Now).Node(to))
 		}
 		var recs []*record.Volume
 		for _, n := range on {
 			for _, name := range t.Volumes {
-				if v, news := m.copyOn(name, n, f.now); news {
+				if v, news := m.copyOn(name, n, f.Now); news {
 					recs = append(recs, v)
 				}
 			}
@@ -131,12 +132,12 @@ func (f *volumeFlow) addCopies(t *upkeep) *reason.Reason {
 // better.
 func (f *volumeFlow) nodeForCopy(t *upkeep, have []string) (to api.NodeID, why *reason.Reason) {
 	for _, room := range []bool{true, false} {
-		lot, why := f.m.copyLot(t, have, room, f.now)
+		lot, why := f.m.copyLot(t, have, room, f.Now)
 		if why != nil {
 			return "", why
 		}
 		ask := &effect.DryAuction{Lot: lot}
-		if err := f.do(ask); err != nil {
+		if err := f.Do(ask); err != nil {
 			return "", reason.FromText(err.Error())
 		}
 		if len(ask.Result.Placed) > 0 {
@@ -207,7 +208,7 @@ func (m *Manager) copyLot(t *upkeep, have []string, room bool, now time.Time) (l
 // updateCopies has the copies of a load shown another moment.
 func (f *volumeFlow) updateCopies(t *upkeep) error {
 	m := f.m
-	w := m.host.World(f.now)
+	w := m.host.World(f.Now)
 	e := &effect.UpdateReplicas{Volumes: t.Volumes, MaxPause: t.pause}
 	engines, _ := m.copyEngines(w, t)
 	engineOf := map[api.NodeID]string{}
@@ -226,7 +227,7 @@ func (f *volumeFlow) updateCopies(t *upkeep) error {
 			e.Jobs = append(e.Jobs, k.Job)
 		}
 	}
-	if err := f.do(e); err != nil {
+	if err := f.Do(e); err != nil {
 		return err
 	}
 	var recs []*record.Volume
@@ -235,11 +236,11 @@ func (f *volumeFlow) updateCopies(t *upkeep) error {
 		if t.faults[engine] = e.Failed[id]; e.Failed[id] == "" {
 			t.shows[engine] = e.SnapshotTime
 		} else if t.shows[engine].IsZero() {
-			t.due = f.now.Add(firstPause)
+			t.due = f.Now.Add(firstPause)
 		}
 		t.newer[engine] = slices.Contains(e.Newer, id) || t.newer[engine] && e.Failed[id] != ""
 		if slices.Contains(e.Refused, id) {
-			t.not[engine], recs = f.now.Add(refusedFor), append(recs, m.dropped(t, engine, m.refusedCopy)...)
+			t.not[engine], recs = f.Now.Add(refusedFor), append(recs, m.dropped(t, engine, m.refusedCopy)...)
 			t.faults[engine] = e.Failed[id]
 		} else {
 			recs = append(recs, m.corrected(engine, e.Incarnations[id], e.Failed[id] == "")...)

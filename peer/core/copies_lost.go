@@ -27,7 +27,7 @@ func (m *Manager) dateCopies(w *World) (out []action.Action) {
 
 func (f *volumeFlow) date(a action.RecordSnapshotTime) {
 	m, e := f.m, &effect.ReadSnapshotTime{Volumes: a.Volumes}
-	if err := f.do(e); err != nil {
+	if err := f.Do(e); err != nil {
 		m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).Debug("it is not known which moment the copies here show")
 		delete(m.dated, a.Volumes[0])
 		return
@@ -42,7 +42,7 @@ func (f *volumeFlow) date(a action.RecordSnapshotTime) {
 		next.SnapshotTime, next.Damaged, next.Stamp = e.SnapshotTime.UTC(), e.Damaged, m.writer.Next(v.Stamp)
 		recs = append(recs, &next)
 	}
-	_, _ = f.storeVolumes(recs...) // if too few disks have them, they are in the table of this node all the same
+	_, _ = f.StoreVolumes(recs...) // if too few disks have them, they are in the table of this node all the same
 }
 
 // OwnCopies lists the volumes of which this node has copies, together those that show one moment.

@@ -15,10 +15,10 @@ import (
 // inspectHome looks at the volumes of a load, and notes in the table what other nodes have to know of them.
 func (f *volumeFlow) inspectHome(l record.VolumeGroup) (*effect.InspectVolumes, error) {
 	m, found := f.m, &effect.InspectVolumes{Volumes: l.Volumes}
-	if err := f.do(found); err != nil || m.missingDiskOf(l) != "" {
+	if err := f.Do(found); err != nil || m.missingDiskOf(l) != "" {
 		return found, err
 	}
-	m.noteHomes(l, f.now, func(v *record.Volume) {
+	m.noteHomes(l, f.Now, func(v *record.Volume) {
 		v.Lost, v.Mounts = slices.Contains(found.Lost, v.Key.Name), found.Mounts[v.Key.Name]
 		v.MayBeEmpty = v.MayBeEmpty && v.Lost // a task uses it, so a move to this node is no leave to start empty later
 		if !v.Lost {                          // tasks may have come back to it, since a person has removed the volume for which they had left it

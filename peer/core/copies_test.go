@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -100,7 +101,7 @@ func (c *copying) pass(d time.Duration) {
 	}
 }
 
-func (c *copying) carryOut(f *core.Flow) {
+func (c *copying) carryOut(f *flow.Flow) {
 	f.Cancel = func() {}
 	for e := f.Resume(nil, c.now); e != nil; e = f.Resume(nil, c.now) {
 		switch e := e.(type) {

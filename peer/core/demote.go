@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -49,11 +50,11 @@ func (m *Manager) usesVolume(name string) bool {
 }
 
 // flowOfDemote returns the flow that makes copies of volumes.
-func (m *Manager) flowOfDemote(a action.Demote) *Flow {
+func (m *Manager) flowOfDemote(a action.Demote) *flow.Flow {
 	return m.flow(func(f *volumeFlow) {
 		wait := func(pause time.Duration) {
 			for _, name := range a.Volumes {
-				m.demoteAt[name] = f.now.Add(pause)
+				m.demoteAt[name] = f.Now.Add(pause)
 			}
 		}
 		wait(takeMost)
@@ -65,20 +66,20 @@ func (m *Manager) flowOfDemote(a action.Demote) *Flow {
 }
 
 func (f *volumeFlow) demote(a action.Demote) error {
-	m, w := f.m, f.m.host.World(f.now)
+	m, w := f.m, f.m.host.World(f.Now)
 	if slices.ContainsFunc(a.Volumes, func(name string) bool { return !m.awaitsDemotion(name) }) {
 		return errors.New("somebody has moved it meanwhile")
 	}
 	own := m.index.Volume(record.VolumeKey{Name: a.Volumes[0], Engine: m.engine})
 	e := &effect.DemoteVolumes{Volumes: a.Volumes, Left: own.LeftAt, Sent: own.SnapshotTime}
 	if slots := m.index.SlotsMounting(a.Volumes[0]); len(slots) > 0 && m.wishOf(w.loadOf(slots[0])).count > 0 {
-		if err := f.do(e); err != nil {
+		if err := f.Do(e); err != nil {
 			return err
 		}
 	}
 	var next []*record.Volume
 	for _, name := range slices.DeleteFunc(slices.Clone(a.Volumes), func(name string) bool { return !m.awaitsDemotion(name) }) {
-		v, _ := m.copyOn(name, w.Node(m.self), f.now)
+		v, _ := m.copyOn(name, w.Node(m.self), f.Now)
 		if !slices.Contains(e.Demoted, name) {
 			left := *m.index.Volume(v.Key)
 			left.Stamp, v = v.Stamp, &left
@@ -89,6 +90,6 @@ func (f *volumeFlow) demote(a action.Demote) error {
 		v.Diverged = v.Replica && e.Sent.IsZero()
 		next = append(next, v)
 	}
-	_, _ = f.storeVolumes(next...) // if too few disks have them, they are in the table of this node all the same
+	_, _ = f.StoreVolumes(next...) // if too few disks have them, they are in the table of this node all the same
 	return nil
 }

@@ -138,9 +138,9 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 
 // discard deletes a removed volume.
 func (f *volumeFlow) discard(a action.Discard) {
-	if err := f.do(effect.DeleteOf(a)); err != nil {
+	if err := f.Do(effect.DeleteOf(a)); err != nil {
 		f.m.log.WithError(err).WithField("volume", a.Volume.Name).Debug("a removed volume cannot be deleted yet, trying again")
 		return
 	}
-	f.m.noteDiscarded(a, f.now)
+	f.m.noteDiscarded(a, f.Now)
 }

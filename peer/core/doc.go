@@ -27,7 +27,7 @@
 // # What takes several steps
 //
 // To start a task, a node fetches its image, records where its data is, makes its volumes, opens its
-// secrets, and runs its container. Such work is a [Flow]: straight code that asks for one [effect.Effect] after
+// secrets, and runs its container. Such work is a [flow.Flow]: straight code that asks for one [effect.Effect] after
 // the other. A node carries out the effects with its drivers, the simulator with engines that it plays,
 // and both run the same flow. To fetch an image for an award, to copy volumes, to ask other nodes about a slot,
 // and to leave the cluster are flows too.

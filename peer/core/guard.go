@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -154,19 +155,19 @@ func (m *Manager) renew(w *World) []action.Action {
 }
 
 // flowOfRenew returns the flow that asks the members.
-func (m *Manager) flowOfRenew() *Flow {
+func (m *Manager) flowOfRenew() *flow.Flow {
 	m.asking = true
 	return m.flow(func(f *volumeFlow) {
-		w, homes, ask := m.host.World(f.now), m.guarded(), &effect.RequestLeases{}
+		w, homes, ask := m.host.World(f.Now), m.guarded(), &effect.RequestLeases{}
 		for _, home := range homes {
 			ask.Requests = append(ask.Requests, effect.LeaseRequest{Volume: home.Key.Name, Stamp: home.Stamp})
 			ask.To = append(ask.To, m.others(w, home.Quorum)...)
 		}
 		slices.Sort(ask.To)
 		ask.To = slices.Compact(ask.To)
-		asked := f.now
+		asked := f.Now
 		m.askedAt = asked
-		_ = f.do(ask) // who does not answer promises nothing
+		_ = f.Do(ask) // who does not answer promises nothing
 		m.asking = false
 		for id, names := range ask.Granted {
 			for _, home := range homes {

@@ -191,11 +191,11 @@ func (f *volumeFlow) unguard(l record.VolumeGroup) error {
 		home := record.PrimaryOf(m.index.Volumes[name])
 		return home != nil && home.Quorum != nil
 	}
-	for until := f.now.Add(holdWait); slices.ContainsFunc(l.Volumes, held); {
-		if !f.now.Before(until) {
+	for until := f.Now.Add(holdWait); slices.ContainsFunc(l.Volumes, held); {
+		if !f.Now.Before(until) {
 			return errors.New("too few members answer")
 		}
-		if err := f.do(effect.Pause{For: holdPause}); err != nil {
+		if err := f.Do(effect.Pause{For: holdPause}); err != nil {
 			return err
 		}
 	}

@@ -22,11 +22,11 @@ const maxClaims = 10
 func (f *nodeFlow) holdData(job *api.Job, spec *runtime.Spec) error {
 	k, epoch := f.start.Key, f.start.Epoch
 	paths, err := f.core.toKeep(k, epoch)
-	volumes, fault := f.core.volumesToMake(k, epoch, f.now)
+	volumes, fault := f.core.volumesToMake(k, epoch, f.Now)
 	if err := cmp.Or(err, fault); err != nil || len(paths)+len(volumes) == 0 {
 		return err
 	}
-	if err := f.do(effect.Fetch{Driver: job.Driver, Job: job.Name, Spec: *spec}); err != nil {
+	if err := f.Do(effect.Fetch{Driver: job.Driver, Job: job.Name, Spec: *spec}); err != nil {
 		return err
 	}
 	spec.Pull = PulledAs(spec.Pull)
@@ -51,7 +51,7 @@ func (f *nodeFlow) record(driver string, k record.SlotKey, epoch uint64) error {
 	if err := f.claimHome(driver, k, epoch); err != nil {
 		return err
 	}
-	return f.makeVolumes(driver, k, func() ([]ToMake, error) { return f.core.volumesToMake(k, epoch, f.now) })
+	return f.makeVolumes(driver, k, func() ([]ToMake, error) { return f.core.volumesToMake(k, epoch, f.Now) })
 }
 
 // claimHome records this node as the home of a slot.
@@ -63,15 +63,15 @@ func (f *nodeFlow) claimHome(driver string, k record.SlotKey, epoch uint64) erro
 		}
 		dirs := slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return !filepath.IsAbs(path) }) // the others are volumes
 		found := &effect.Locate{Driver: driver, Paths: dirs}
-		if err := f.do(found); err != nil {
+		if err := f.Do(found); err != nil {
 			return err
 		}
 		local := slices.DeleteFunc(paths, func(path string) bool { return slices.Contains(found.Shared, path) })
-		r, err := f.core.homeRecord(k, epoch, local, found.Shared, f.now)
+		r, err := f.core.homeRecord(k, epoch, local, found.Shared, f.Now)
 		if err != nil {
 			return err
 		}
-		if greater, err := f.store(r); err != nil || !greater {
+		if greater, err := f.Store(r); err != nil || !greater {
 			return err
 		}
 	}
@@ -85,7 +85,7 @@ func (f *nodeFlow) makeVolumes(driver string, k record.SlotKey, needed func() ([
 	if todo, err := needed(); err != nil || len(todo) == 0 {
 		return err
 	}
-	if err := f.do(effect.AskEngine{Driver: driver}); err != nil {
+	if err := f.Do(effect.AskEngine{Driver: driver}); err != nil {
 		return err
 	}
 	todo, err := needed()
@@ -107,11 +107,11 @@ func (f *nodeFlow) makeVolumes(driver string, k record.SlotKey, needed func() ([
 	if len(recs) == 0 {
 		return nil
 	}
-	if _, err := f.storeVolumes(recs...); err != nil {
+	if _, err := f.StoreVolumes(recs...); err != nil {
 		return err
 	}
 	if _, err = needed(); errors.As(err, new(action.ElsewhereError)) {
-		if _, fault := f.storeVolumes(c.withdrawVolumes(k, made)...); fault != nil {
+		if _, fault := f.StoreVolumes(c.withdrawVolumes(k, made)...); fault != nil {
 			return fault
 		}
 	}
@@ -120,13 +120,13 @@ func (f *nodeFlow) makeVolumes(driver string, k record.SlotKey, needed func() ([
 
 func (f *nodeFlow) makeVolume(driver string, v ToMake) (runtime.Volume, error) {
 	if v.Discard.Incarnation != 0 {
-		if err := f.do(effect.DeleteOf(v.Discard)); err != nil {
+		if err := f.Do(effect.DeleteOf(v.Discard)); err != nil {
 			return runtime.Volume{}, fmt.Errorf("an earlier one of that name was removed, and is still there: %w", err)
 		}
 	}
 	if v.Find {
 		find := &effect.FindVolumes{Driver: driver, Names: []string{v.Source}}
-		if err := f.do(find); err != nil {
+		if err := f.Do(find); err != nil {
 			return runtime.Volume{}, err
 		}
 		if len(find.Lost) > 0 {
@@ -134,7 +134,7 @@ func (f *nodeFlow) makeVolume(driver string, v ToMake) (runtime.Volume, error) {
 		}
 	}
 	m := &effect.MakeVolume{Driver: driver, Volume: v.Volume, Incarnation: v.Life}
-	err := f.do(m)
+	err := f.Do(m)
 	return m.Made, err
 }
 
@@ -145,7 +145,7 @@ func (f *nodeFlow) noteMounts(driver string, k record.SlotKey) {
 		return
 	}
 	find := &effect.FindMounts{Driver: driver, Dirs: dirs}
-	if f.do(find) == nil && f.core.noteMounted(k, find.At) {
-		_ = f.do(effect.SaveMounts{}) // a failure is logged, and means that a missing disk is not noticed after a restart
+	if f.Do(find) == nil && f.core.noteMounted(k, find.At) {
+		_ = f.Do(effect.SaveMounts{}) // a failure is logged, and means that a missing disk is not noticed after a restart
 	}
 }

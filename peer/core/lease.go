@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -80,12 +81,12 @@ func (m *Manager) extend(w *World) []action.Action {
 }
 
 // flowOfExtend returns the flow that gives leases. There is one at a time, so that an earlier lease never replaces a later one.
-func (m *Manager) flowOfExtend(a action.ExtendLeases) *Flow {
+func (m *Manager) flowOfExtend(a action.ExtendLeases) *flow.Flow {
 	m.leasing = true
 	return m.flow(func(f *volumeFlow) {
 		for _, l := range a.Leases {
-			if err := f.do(l); err != nil {
-				m.leaseAt = f.now.Add(leaseRetry)
+			if err := f.Do(l); err != nil {
+				m.leaseAt = f.Now.Add(leaseRetry)
 				m.log.WithError(err).Warn("tasks whose data have copies could not be given a lease, trying again")
 				continue
 			}
@@ -111,8 +112,8 @@ func (f *volumeFlow) awaitGuard(l record.VolumeGroup) error {
 		home := record.PrimaryOf(f.m.index.Volumes[name])
 		return home != nil && home.Quorum != nil && home.Quorum.OpensFailover()
 	}
-	for until := f.now.Add(guardWait); slices.ContainsFunc(l.Volumes, waits) && f.now.Before(until); {
-		if err := f.do(effect.Pause{For: holdPause}); err != nil {
+	for until := f.Now.Add(guardWait); slices.ContainsFunc(l.Volumes, waits) && f.Now.Before(until); {
+		if err := f.Do(effect.Pause{For: holdPause}); err != nil {
 			return err
 		}
 	}

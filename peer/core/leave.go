@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -81,21 +82,21 @@ func (c *Core) isComing(w *World, name string, home *record.Volume, waited time.
 
 // Depart returns the flow with the last steps of leaving. A step that fails is logged, and the next one follows: the node
 // ends in any case.
-func (c *Core) Depart() *Flow {
+func (c *Core) Depart() *flow.Flow {
 	return c.flow(func(f *nodeFlow) {
-		_ = f.do(effect.List{}) // a container may have started since the last list
-		if err := f.do(effect.EndAll{Containers: c.listing.Containers}); err != nil {
+		_ = f.Do(effect.List{}) // a container may have started since the last list
+		if err := f.Do(effect.EndAll{Containers: c.listing.Containers}); err != nil {
 			c.log.WithError(err).Error("containers could not be stopped, and are left behind")
 		}
-		_ = f.do(effect.List{})
+		_ = f.Do(effect.List{})
 		if err := f.storeRemoval(); err != nil {
 			c.log.WithError(err).Warn(reason.New(reason.StillMember).String())
 		}
-		if err := f.do(effect.Withdraw{}); err != nil {
+		if err := f.Do(effect.Withdraw{}); err != nil {
 			c.log.WithError(err).Warn("this node has not left cleanly")
 		}
 		for _, a := range c.volumes.Undeleted() { // no task has them any more
-			if err := f.do(effect.DeleteOf(a)); err != nil {
+			if err := f.Do(effect.DeleteOf(a)); err != nil {
 				c.log.WithError(err).Error(reason.New(reason.VolumeLeft, a.Volume.Name).String())
 			}
 		}
@@ -105,11 +106,11 @@ func (c *Core) Depart() *Flow {
 // storeRemoval takes this node out of the members.
 func (f *nodeFlow) storeRemoval() error {
 	for range removalTries {
-		r, err := f.core.Removal(f.core.cfg.ID, f.now)
+		r, err := f.core.Removal(f.core.cfg.ID, f.Now)
 		if r == nil || err != nil {
 			return err
 		}
-		if greater, err := f.store(*r); !greater {
+		if greater, err := f.Store(*r); !greater {
 			return err
 		}
 	}

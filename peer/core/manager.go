@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -39,7 +40,7 @@ type Host interface {
 	Report(r action.Report, now time.Time)
 
 	// NewFlow returns a flow that runs body, and that the node stops when it ends itself.
-	NewFlow(body func(*Flow)) *Flow
+	NewFlow(body func(*flow.Flow)) *flow.Flow
 	// DryLot returns an auction that awards nothing, and asks the nodes for which may is true whether they would take a slot of j.
 	// Some is false if there is no such node.
 	DryLot(j *record.Job, slot int, reason string, now time.Time, may func(*Node) bool) (lot bidding.Lot, some bool)
@@ -127,7 +128,7 @@ func (m *Manager) Reconcile(w *World) []action.Action {
 }
 
 // Flow returns the flow that executes an action of Reconcile, or nil for any other action.
-func (m *Manager) Flow(a action.Action) *Flow {
+func (m *Manager) Flow(a action.Action) *flow.Flow {
 	switch a := a.(type) {
 	case action.Migrate:
 		return m.flowOfCarry(a)
@@ -151,11 +152,11 @@ func (m *Manager) Flow(a action.Action) *Flow {
 
 // A volumeFlow is a flow of a Manager.
 type volumeFlow struct {
-	*Flow
+	*flow.Flow
 	m *Manager
 }
 
 // flow returns a flow that does what body says.
-func (m *Manager) flow(body func(*volumeFlow)) *Flow {
-	return m.host.NewFlow(func(f *Flow) { body(&volumeFlow{f, m}) })
+func (m *Manager) flow(body func(*volumeFlow)) *flow.Flow {
+	return m.host.NewFlow(func(f *flow.Flow) { body(&volumeFlow{f, m}) })
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -44,7 +45,7 @@ func PulledAs(pull string) string {
 
 // Prepare returns the flow that fetches what a slot of the award needs before it can be accepted. It
 // returns nil if nothing has to be fetched, or if that is under way.
-func (c *Core) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *Flow {
+func (c *Core) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *flow.Flow {
 	w := c.world(now)
 	for _, s := range aw.Slots {
 		k, valid := awardKey(job, s.Slot)
@@ -62,16 +63,16 @@ func (c *Core) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *Flow
 		}
 		p.begun, p.over, p.ready = now, time.Time{}, false
 		return c.flow(func(f *nodeFlow) {
-			f.tell = func(_ api.TaskState, detail string) {
-				p.progress, f.tellAt = detail, time.Time{} // only this node remembers it, so it can be told at any time
+			f.OnProgress = func(_ api.TaskState, detail string) {
+				p.progress, f.ProgressAt = detail, time.Time{} // only this node remembers it, so it can be told at any time
 			}
 			err := f.fetchFor(j)
-			p.over, p.ready, p.fault, p.progress = f.now, err == nil, "", ""
+			p.over, p.ready, p.fault, p.progress = f.Now, err == nil, "", ""
 			if err != nil {
 				p.fault = err.Error()
 			}
 			if errors.Is(err, runtime.ErrNoPlatform) {
-				c.noteAbsent(j.Spec.PinnedImage(), f.now)
+				c.noteAbsent(j.Spec.PinnedImage(), f.Now)
 			}
 		}).Flow
 	}
@@ -80,7 +81,7 @@ func (c *Core) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *Flow
 
 // PrepareJob returns the flow that fetches what the tasks of a job need, or nil if this node cannot run them. At its end, the
 // flow calls done.
-func (c *Core) PrepareJob(job string, done func(error)) *Flow {
+func (c *Core) PrepareJob(job string, done func(error)) *flow.Flow {
 	j := c.index.Jobs[job]
 	if j == nil || j.Removed || !c.hasDriver(j.Spec.Driver) {
 		return nil
@@ -97,7 +98,7 @@ func (c *Core) PrepareJob(job string, done func(error)) *Flow {
 // fetchFor gets what the tasks of a job need.
 func (f *nodeFlow) fetchFor(j *record.Job) error {
 	image, pull := imageOf(&j.Spec)
-	f.limit = time.Duration(j.Spec.StartTimeout)
+	f.Timeout = time.Duration(j.Spec.StartTimeout)
 	return f.fetch(effect.Fetch{Driver: j.Spec.Driver, Job: j.Spec.Name, Spec: runtime.Spec{
 		Labels: runtime.Labels{TemplateHash: j.Hash}, Image: image, Pull: pull, Access: j.Spec.Access(),
 	}})

@@ -36,9 +36,9 @@ func (c *Core) releases(a action.Auction, result bidding.Result) (out []action.R
 
 // askRelease asks the owner of a slot to release it. If that does not answer, others pass the question on.
 func (f *nodeFlow) askRelease(r action.Release) {
-	err := f.do(effect.AskRelease{Node: r.Owner, Release: r})
+	err := f.Do(effect.AskRelease{Node: r.Owner, Release: r})
 	for i := 0; err != nil && i < len(r.Via); i++ {
-		err = f.do(effect.AskRelease{Node: r.Via[i], Release: r})
+		err = f.Do(effect.AskRelease{Node: r.Via[i], Release: r})
 	}
 	if err != nil {
 		f.core.log.WithError(err).WithField("task", r.Key.String()).Debug("the owner of a slot could not be asked to release it")

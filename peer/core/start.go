@@ -21,7 +21,7 @@ const (
 func (c *Core) flowOfStart(s action.Start, body func(*nodeFlow, *runtime.Spec)) *nodeFlow {
 	spec, limit := c.specToRun(s)
 	f := c.flowOn(s.Key, func(f *nodeFlow) { body(f, &spec) })
-	f.start, f.job, f.secrets, f.limit = s, c.index.Jobs[s.Key.Job], c.secretFiles(s.Key), limit
+	f.start, f.job, f.secrets, f.Timeout = s, c.index.Jobs[s.Key.Job], c.secretFiles(s.Key), limit
 	c.noteStart(f)
 	return f
 }
@@ -33,27 +33,27 @@ func (f *nodeFlow) launch(spec *runtime.Spec) {
 		f.report(nil, errors.New("node has no driver "+job.Spec.Driver))
 		return
 	}
-	if f.do(effect.Queue{}) != nil {
+	if f.Do(effect.Queue{}) != nil {
 		return
 	}
-	f.overdue, f.slowAt = f.now.Add(f.limit), f.now.Add(startQuick)
-	f.tell = func(state api.TaskState, detail string) {
-		c.report(action.Report{Key: s.Key, Epoch: s.Epoch, State: state, Reason: detail}, f.now)
+	f.Deadline, f.slowAt = f.Now.Add(f.Timeout), f.Now.Add(startQuick)
+	f.OnProgress = func(state api.TaskState, detail string) {
+		c.report(action.Report{Key: s.Key, Epoch: s.Epoch, State: state, Reason: detail}, f.Now)
 	}
 	if s.Restarts > 0 || job.Lifecycle().AtMostOnce {
 		f.slowAt = time.Time{}
-		c.noteStarting(s, f.now) // how often it was started must not be forgotten
+		c.noteStarting(s, f.Now) // how often it was started must not be forgotten
 	}
-	if job.Lifecycle().AtMostOnce && f.do(effect.Sync{Key: s.Key.Record()}) != nil {
+	if job.Lifecycle().AtMostOnce && f.Do(effect.Sync{Key: s.Key.Record()}) != nil {
 		return
 	}
 	run := &effect.Run{Driver: job.Spec.Driver, Job: job.Spec.Name}
 	err := f.equip(&job.Spec, spec)
 	if err == nil {
 		run.Spec = *spec
-		err = f.do(run)
+		err = f.Do(run)
 	}
-	f.overdue, f.slowAt, f.tell = time.Time{}, time.Time{}, nil
+	f.Deadline, f.slowAt, f.OnProgress = time.Time{}, time.Time{}, nil
 	f.report(&run.Container, err)
 }
 
@@ -66,7 +66,7 @@ func (f *nodeFlow) equip(job *api.Job, spec *runtime.Spec) error {
 		return err
 	}
 	f.noteMounts(job.Driver, f.start.Key)
-	err := f.do(effect.Join{Job: *job, Spec: spec})
+	err := f.Do(effect.Join{Job: *job, Spec: spec})
 	if err == nil {
 		spec.Secrets, err = f.openSecrets()
 	}
@@ -83,12 +83,12 @@ func (f *nodeFlow) report(c *runtime.Container, err error) {
 		return // the next look says what the task waits for, or nobody asks how it went
 	case errors.As(err, new(action.ElsewhereError)):
 		r.State, r.Failed, r.Reason = api.Stopped, false, err.Error()
-	case f.late:
+	case f.TimedOut:
 		r.Reason = "not running within its start timeout"
 	default:
 		r.Reason, r.NoPlatform = err.Error(), errors.Is(err, runtime.ErrNoPlatform)
 	}
-	f.core.report(r, f.now)
+	f.core.report(r, f.Now)
 }
 
 // restart stops a task and starts it again. The task goes on if the next one could not start, since its
@@ -96,12 +96,12 @@ func (f *nodeFlow) report(c *runtime.Container, err error) {
 func (f *nodeFlow) restart(old action.Container, spec *runtime.Spec) {
 	c := f.core
 	if err := f.fetch(effect.Fetch{Driver: old.Driver, Job: f.start.Key.Job, Spec: *spec}); err != nil {
-		c.notRestarted(f.start, err, f.now)
+		c.notRestarted(f.start, err, f.Now)
 		return
 	}
 	spec.Pull = PulledAs(spec.Pull)
-	c.noteStopAsked(old.ID, f.now)
-	if err := f.do(effect.End{Container: old, Grace: time.Duration(old.Labels.StopTimeout)}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
+	c.noteStopAsked(old.ID, f.Now)
+	if err := f.Do(effect.End{Container: old, Grace: time.Duration(old.Labels.StopTimeout)}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		// The task still runs, and its record will say so.
 		c.log.WithField("task", old.Labels.Task()).WithError(err).Warn("restart: stop failed")
 		return
@@ -111,10 +111,10 @@ func (f *nodeFlow) restart(old action.Container, spec *runtime.Spec) {
 
 // fetch gets images, unless that makes no progress for too long.
 func (f *nodeFlow) fetch(e effect.Fetch) error {
-	f.overdue = f.now.Add(f.limit)
-	err := f.do(e)
-	f.overdue = time.Time{}
-	if err != nil && f.late {
+	f.Deadline = f.Now.Add(f.Timeout)
+	err := f.Do(e)
+	f.Deadline = time.Time{}
+	if err != nil && f.TimedOut {
 		return fmt.Errorf("image %s was not fetched within its start timeout", e.Spec.Image)
 	}
 	return err
@@ -127,8 +127,8 @@ func (f *nodeFlow) openSecrets() ([]runtime.SecretFile, error) {
 		return nil, nil
 	}
 	sealed, all := f.core.SecretsOf(files)
-	for until := f.now.Add(secretWait); !all && f.now.Before(until); sealed, all = f.core.SecretsOf(files) {
-		if err := f.do(effect.Pause{For: secretPause}); err != nil {
+	for until := f.Now.Add(secretWait); !all && f.Now.Before(until); sealed, all = f.core.SecretsOf(files) {
+		if err := f.Do(effect.Pause{For: secretPause}); err != nil {
 			return nil, err
 		}
 	}
@@ -139,7 +139,7 @@ func (f *nodeFlow) openSecrets() ([]runtime.SecretFile, error) {
 		}
 	}
 	u := &effect.Unseal{Files: files, Sealed: sealed}
-	err := f.do(u)
+	err := f.Do(u)
 	return u.Opened, err
 }
 
@@ -147,14 +147,14 @@ func (f *nodeFlow) openSecrets() ([]runtime.SecretFile, error) {
 func (f *nodeFlow) end(s action.Stop) {
 	log := f.core.log.WithField("task", s.Container.Labels.Task())
 	log.WithField("why", s.Why.String()).Info("stopping")
-	if err := f.do(effect.End{Container: s.Container, Grace: s.Grace}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
+	if err := f.Do(effect.End{Container: s.Container, Grace: s.Grace}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		log.WithError(err).Warn("stop failed, trying again")
 	}
 }
 
 // remove removes an exited container.
 func (f *nodeFlow) remove(r action.Remove) {
-	if err := f.do(effect.Delete{Container: r.Container}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
+	if err := f.Do(effect.Delete{Container: r.Container}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		f.core.log.WithField("task", r.Container.Labels.Task()).WithError(err).Warn("remove failed, trying again")
 	}
 }

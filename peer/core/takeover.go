@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -80,14 +81,14 @@ func (m *Manager) canTake(w *World, l record.VolumeGroup) bool {
 }
 
 // flowOfTakeOver returns the flow that takes volumes over.
-func (m *Manager) flowOfTakeOver(a action.Promote) *Flow {
+func (m *Manager) flowOfTakeOver(a action.Promote) *flow.Flow {
 	return m.flow(func(f *volumeFlow) {
 		t := m.candidacies[a.Volumes[0]]
-		if f.now.Sub(t.triedAt) > takeWait { // that was after another loss
+		if f.Now.Sub(t.triedAt) > takeWait { // that was after another loss
 			t = candidacy{}
 		}
 		note := func(pause time.Duration) {
-			t.triedAt, t.retryAt = f.now, f.now.Add(pause)
+			t.triedAt, t.retryAt = f.Now, f.Now.Add(pause)
 			for _, name := range a.Volumes {
 				m.candidacies[name] = t
 			}
@@ -114,7 +115,7 @@ func (f *volumeFlow) takeOver(a action.Promote) error {
 		return err
 	}
 	take := &effect.PromoteReplicas{Volumes: a.Volumes}
-	if err := f.do(take); err != nil {
+	if err := f.Do(take); err != nil {
 		delete(m.dated, a.Volumes[0]) // they may have turned out to be damaged
 		return fmt.Errorf("%w: %w", errUnusable, err)
 	}
@@ -122,7 +123,7 @@ func (f *volumeFlow) takeOver(a action.Promote) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.storeVolumes(m.takenOver(a, take.SnapshotTime, agreed, of, f.now)...)
+	_, err = f.StoreVolumes(m.takenOver(a, take.SnapshotTime, agreed, of, f.Now)...)
 	return err
 }
 
@@ -130,26 +131,26 @@ func (f *volumeFlow) takeOver(a action.Promote) error {
 // with its better copies, is waited for only so long.
 func (f *volumeFlow) isNewest(a action.Promote, t *candidacy) error {
 	m, find, here := f.m, &effect.AskReplicas{Volumes: a.Volumes}, &effect.ReadSnapshotTime{Volumes: a.Volumes}
-	w := m.host.World(f.now)
+	w := m.host.World(f.Now)
 	for _, v := range m.index.Volumes[a.Volumes[0]] {
 		if v.Replica && v.Key.Engine != m.engine {
 			find.At = append(find.At, w.firstWith(v))
 		}
 	}
-	if err := f.do(find); err != nil {
+	if err := f.Do(find); err != nil {
 		return err
 	}
-	if err := f.do(here); err != nil {
+	if err := f.Do(here); err != nil {
 		return err
 	}
 	if m.bug.PromotesAnyReplica() {
 		return nil
 	}
-	own := effect.ReplicaState{Moment: here.SnapshotTime, Room: m.HasRoom(a.Volumes, f.now)}
+	own := effect.ReplicaState{Moment: here.SnapshotTime, Room: m.HasRoom(a.Volumes, f.Now)}
 	if own.Moment.IsZero() || here.Damaged {
 		return errors.New("the copies here are not whole")
 	}
-	w = m.host.World(f.now)
+	w = m.host.World(f.Now)
 	var before []*reason.Reason
 	for _, id := range find.At {
 		other, answered := find.Found[id]
@@ -165,9 +166,9 @@ func (f *volumeFlow) isNewest(a action.Promote, t *candidacy) error {
 		}
 	}
 	if t.waits.IsZero() || len(before) == 0 {
-		t.waits = f.now
+		t.waits = f.Now
 	}
-	if f.now.Sub(t.waits) < time.Duration(len(before))*takeWait {
+	if f.Now.Sub(t.waits) < time.Duration(len(before))*takeWait {
 		return before[0].Err()
 	}
 	return nil
@@ -192,7 +193,7 @@ func (m *Manager) HasRoom(volumes []string, now time.Time) bool {
 
 // agree asks the members to promise volumes to this node. It returns how many of how many have, and fails if these are too few.
 func (f *volumeFlow) agree(a action.Promote) (agreed, of int, err error) {
-	m, w, ask, homes := f.m, f.m.host.World(f.now), &effect.RequestLeases{}, []*record.Volume{}
+	m, w, ask, homes := f.m, f.m.host.World(f.Now), &effect.RequestLeases{}, []*record.Volume{}
 	for _, name := range a.Volumes {
 		home := record.PrimaryOf(m.index.Volumes[name])
 		if home == nil || home.Quorum == nil {
@@ -204,8 +205,8 @@ func (f *volumeFlow) agree(a action.Promote) (agreed, of int, err error) {
 	}
 	slices.Sort(ask.To)
 	ask.To = slices.Compact(ask.To)
-	own, asked := m.Promise(m.self, ask.Requests, f.now), f.now
-	if err := f.do(ask); err != nil {
+	own, asked := m.Promise(m.self, ask.Requests, f.Now), f.Now
+	if err := f.Do(ask); err != nil {
 		return 0, 0, err
 	}
 	for _, home := range homes {
@@ -216,7 +217,7 @@ func (f *volumeFlow) agree(a action.Promote) (agreed, of int, err error) {
 		if got < need {
 			return got, need, reason.New(reason.TooFewAgree, got, need, home.Key.Name).Err()
 		}
-		if f.now.Sub(asked) > home.Quorum.Margin()/2 {
+		if f.Now.Sub(asked) > home.Quorum.Margin()/2 {
 			return got, need, errors.New("the members have answered too late")
 		}
 		agreed, of = got, len(home.Quorum.Voters)

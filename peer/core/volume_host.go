@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -45,7 +46,7 @@ func (h volumeHost) UpdateSlot(k record.SlotKey, epoch uint64, now time.Time, ch
 	h.c.update(k, epoch, now, change)
 }
 
-func (h volumeHost) NewFlow(body func(*Flow)) *Flow {
+func (h volumeHost) NewFlow(body func(*flow.Flow)) *flow.Flow {
 	return h.c.flow(func(f *nodeFlow) { body(f.Flow) }).Flow
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -95,8 +96,8 @@ func (c *Core) watchFlows(l *Local) {
 		if f.job != nil && !c.meddling.Bug.ForgetsStarts() {
 			c.watchStart(f, l)
 		}
-		if !f.overdue.IsZero() && !l.Now.Before(f.overdue) {
-			f.late = true
+		if !f.Deadline.IsZero() && !l.Now.Before(f.Deadline) {
+			f.TimedOut = true
 			f.Cancel()
 		}
 	}
@@ -186,10 +187,10 @@ func starting(a *record.Assignment, s action.Start) {
 }
 
 // RestartTask returns the flow that restarts a task of this node, and says in its record that it does.
-func (c *Core) RestartTask(k record.SlotKey, epoch uint64, now time.Time) (*Flow, error) {
+func (c *Core) RestartTask(k record.SlotKey, epoch uint64, now time.Time) (*flow.Flow, error) {
 	id := api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}
 	a, j := c.index.Slot(k), c.index.Jobs[k.Job]
-	refuse := func(format string, args ...any) (*Flow, error) {
+	refuse := func(format string, args ...any) (*flow.Flow, error) {
 		return nil, api.Errorf(api.NotRunning, format, args...)
 	}
 	switch {

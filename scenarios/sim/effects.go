@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -19,13 +19,13 @@ import (
 // worker carries out the effects of one flow of an agent, as a real node does with its drivers.
 type worker struct {
 	*agent
-	flow      *core.Flow
+	flow      *flow.Flow
 	cancelled bool
 	early     func() // ends the effect under way before its time, if it is not too late; may be nil
 }
 
 // carryOut carries out a flow.
-func (a *agent) carryOut(f *core.Flow) {
+func (a *agent) carryOut(f *flow.Flow) {
 	w := &worker{agent: a, flow: f}
 	f.Cancel = func() {
 		if !w.cancelled && w.early != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// An Effect is one thing that a [core.Flow] has carried out. The fields after a blank line are results, which
+// An Effect is one thing that a [flow.Flow] has carried out. The fields after a blank line are results, which
 // are valid if there was no error. Whoever carries out an effect decides nothing, and returns an error for
 // one that he does not know.
 //

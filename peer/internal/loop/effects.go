@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/runtime"
@@ -21,7 +21,7 @@ const progressPause = time.Second
 // worker carries out the effects of one flow, one after the other.
 type worker struct {
 	*Loop
-	flow *core.Flow
+	flow *flow.Flow
 	turn bool // it takes one of startSlots
 
 	sending carrying // volumes on their way to another node
@@ -29,10 +29,10 @@ type worker struct {
 
 // carryOut returns a function that carries out the effects of a flow. Lock held; the function runs without
 // it. If the node ends, so does the flow, once the effect under way has.
-func (p *Loop) carryOut(f *core.Flow) func(context.Context) { return p.carryOutIn(p.Ctx, f) }
+func (p *Loop) carryOut(f *flow.Flow) func(context.Context) { return p.carryOutIn(p.Ctx, f) }
 
 // carryOutIn is carryOut for a flow that ends with life.
-func (p *Loop) carryOutIn(life context.Context, f *core.Flow) func(context.Context) {
+func (p *Loop) carryOutIn(life context.Context, f *flow.Flow) func(context.Context) {
 	ctx, cancel := context.WithCancel(life)
 	f.Cancel = cancel
 	e := f.Resume(nil, time.Now())
