@@ -32,5 +32,5 @@ func (p *Peer) DropAddress(lost netip.Addr) {
 	closing.Wait()
 }
 
-// Images returns the images that the cluster's jobs need, see [core.World.Images].
+// Images returns the images that the cluster's jobs need, see [world.World.Images].
 func (p *Peer) Images() ([]string, error) { return p.World().Images() }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // Each side of a partition runs all tasks. After the partition each task runs once, and none had to
@@ -204,11 +204,11 @@ func (c *cluster) nameFor(n *node) string {
 // ranked returns the nodes in the order in which they coordinate a job: each takes over if those
 // before it cannot.
 func (c *cluster) ranked(job string) (out []*node) {
-	nodes := map[api.NodeID]*core.Node{}
+	nodes := map[api.NodeID]*world.Node{}
 	for _, m := range c.nodes {
-		nodes[m.id] = &core.Node{ID: m.id, Alive: true, State: "ready"}
+		nodes[m.id] = &world.Node{ID: m.id, Alive: true, State: "ready"}
 	}
-	for _, id := range core.Ranks(job, api.FormatOne, nodes) {
+	for _, id := range world.Ranks(job, api.FormatOne, nodes) {
 		out = append(out, c.nodes[slices.IndexFunc(c.nodes, func(n *node) bool { return n.id == id })])
 	}
 	return out

@@ -56,12 +56,14 @@ var arrows = map[string][]string{
 	"gossip/tunnel":              {"gossip/fairlimit", "gossip/p2p", "gossip/wire"},
 	"gossip/wire":                {},
 	"peer": {
-		"api", "gossip/discover", "gossip/p2p", "gossip/presence", "gossip/tunnel", "peer/core/record", "peer/internal/loop",
-		"peer/internal/mesh", "peer/internal/requests", "peer/internal/rpc", "peer/internal/state", "runtime", "runtime/disk",
+		"api", "gossip/discover", "gossip/p2p", "gossip/presence", "gossip/tunnel", "peer/core", "peer/core/record",
+		"peer/internal/loop", "peer/internal/mesh", "peer/internal/requests", "peer/internal/rpc", "peer/internal/state", "runtime",
+		"runtime/disk",
 	},
 	"peer/core": {
 		"api", "bidding", "gossip", "gossip/members", "gossip/wire", "peer/core/action", "peer/core/effect", "peer/core/flow",
-		"peer/core/index", "peer/core/planted", "peer/core/reason", "peer/core/record", "peer/internal/rights", "runtime",
+		"peer/core/index", "peer/core/planted", "peer/core/reason", "peer/core/record", "peer/core/world", "peer/internal/rights",
+		"runtime",
 	},
 	"peer/core/action":  {"api", "gossip", "peer/core/reason", "peer/core/record", "runtime"},
 	"peer/core/effect":  {"api", "bidding", "gossip", "peer/core/action", "peer/core/record", "runtime"},
@@ -70,6 +72,10 @@ var arrows = map[string][]string{
 	"peer/core/planted": {},
 	"peer/core/reason":  {"api"},
 	"peer/core/record":  {"api", "gossip", "gossip/wire", "peer/core/reason", "runtime"},
+	"peer/core/world": {
+		"api", "bidding", "gossip", "gossip/members", "peer/core/action", "peer/core/index", "peer/core/planted", "peer/core/reason",
+		"peer/core/record", "peer/internal/rights", "runtime",
+	},
 	"peer/identity": {
 		"api", "api/certs", "gossip", "gossip/presence", "gossip/replica", "peer/core/record", "runtime/atomicfile",
 	},
@@ -79,17 +85,17 @@ var arrows = map[string][]string{
 	"peer/internal/images": {"api", "gossip/p2p", "gossip/tunnel", "gossip/wire", "runtime", "runtime/disk"},
 	"peer/internal/loop": {
 		"api", "bidding", "bidding/auctions", "gossip", "gossip/members", "gossip/p2p", "gossip/tunnel", "gossip/wire", "peer/core",
-		"peer/core/action", "peer/core/effect", "peer/core/flow", "peer/core/reason", "peer/core/record", "peer/identity",
-		"peer/internal/events", "peer/internal/images", "peer/internal/mesh", "peer/internal/rpc", "peer/internal/state",
-		"peer/volume/aside", "peer/volume/erase", "peer/volume/migrate", "peer/volume/paths", "peer/volume/replicate",
-		"peer/volume/scrub", "peer/volume/snapshot", "runtime", "runtime/atomicfile",
+		"peer/core/action", "peer/core/effect", "peer/core/flow", "peer/core/reason", "peer/core/record", "peer/core/world",
+		"peer/identity", "peer/internal/events", "peer/internal/images", "peer/internal/mesh", "peer/internal/rpc",
+		"peer/internal/state", "peer/volume/aside", "peer/volume/erase", "peer/volume/migrate", "peer/volume/paths",
+		"peer/volume/replicate", "peer/volume/scrub", "peer/volume/snapshot", "runtime", "runtime/atomicfile",
 	},
 	"peer/internal/mesh": {"api", "gossip/fairlimit", "runtime", "runtime/atomicfile"},
 	"peer/internal/requests": {
 		"api", "api/attach", "bidding", "bidding/auctions", "gossip", "gossip/members", "gossip/p2p", "gossip/presence",
-		"gossip/replica", "gossip/wire", "peer/core", "peer/core/effect", "peer/core/reason", "peer/core/record", "peer/identity",
-		"peer/internal/images", "peer/internal/mesh", "peer/internal/rights", "peer/internal/rpc", "peer/internal/state", "runtime",
-		"runtime/atomicfile",
+		"gossip/replica", "gossip/wire", "peer/core", "peer/core/effect", "peer/core/reason", "peer/core/record", "peer/core/world",
+		"peer/identity", "peer/internal/images", "peer/internal/mesh", "peer/internal/rights", "peer/internal/rpc",
+		"peer/internal/state", "runtime", "runtime/atomicfile",
 	},
 	"peer/internal/rights": {"api"},
 	"peer/internal/rpc": {
@@ -97,8 +103,8 @@ var arrows = map[string][]string{
 	},
 	"peer/internal/state": {
 		"api", "bidding", "gossip", "gossip/members", "gossip/p2p", "gossip/presence", "gossip/replica", "peer/core",
-		"peer/core/action", "peer/core/reason", "peer/core/record", "peer/identity", "peer/internal/events", "peer/internal/rpc",
-		"runtime", "runtime/atomicfile", "runtime/disk",
+		"peer/core/action", "peer/core/reason", "peer/core/record", "peer/core/world", "peer/identity", "peer/internal/events",
+		"peer/internal/rpc", "runtime", "runtime/atomicfile", "runtime/disk",
 	},
 	"peer/volume/aside":             {"api", "peer/volume/paths", "runtime"},
 	"peer/volume/erase":             {"peer/volume/mounts"},
@@ -159,7 +165,7 @@ var arrows = map[string][]string{
 	"scenarios/memnet":              {"gossip/p2p"},
 	"scenarios/sim": {
 		"api", "bidding", "gossip", "gossip/members", "gossip/wire", "peer/core", "peer/core/action", "peer/core/effect",
-		"peer/core/flow", "peer/core/planted", "peer/core/reason", "peer/core/record", "runtime",
+		"peer/core/flow", "peer/core/planted", "peer/core/reason", "peer/core/record", "peer/core/world", "runtime",
 	},
 	"scenarios/sim/run": {"scenarios/sim"},
 	"scenarios/trace":   {"api", "bidding", "gossip/wire"},

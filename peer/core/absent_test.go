@@ -99,7 +99,7 @@ func TestGoodbyesAreBounded(t *testing.T) {
 	}
 	c.Goodbye("b", "b2", time.Hour, now)
 	others[1].Status = members.Failed
-	if n := c.World(now.Add(time.Minute)).Node("b"); n.Status() != api.NodeRestarting {
-		t.Errorf("a real node that said goodbye is %s, want restarting", n.Status())
+	if n := c.World(now.Add(time.Minute)).Node("b"); core.StatusOfNode(n) != api.NodeRestarting {
+		t.Errorf("a real node that said goodbye is %s, want restarting", core.StatusOfNode(n))
 	}
 }

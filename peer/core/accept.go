@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -29,7 +30,7 @@ func (c *Core) Accept(from api.NodeID, aw bidding.Award, job gossip.Record, lost
 			continue
 		}
 		st := c.standing(w, k, job)
-		if lost := w.dataLost(c.index.Jobs[k.Job], k, lost); lost != nil && c.missingDisk(k) == "" { // then the attempt waits, and names the disk
+		if lost := w.DataLost(c.index.Jobs[k.Job], k, lost); lost != nil && c.missingDisk(k) == "" { // then the attempt waits, and names the disk
 			st.DataElsewhere = lost
 		}
 		st.LastSeq = c.awards.Note(bidding.SeqKey{Auctioneer: from, Boot: aw.Boot, Job: k.Job, Life: k.Incarnation, Slot: k.Slot}, aw.Seq)
@@ -64,7 +65,7 @@ func (c *Core) Accept(from api.NodeID, aw bidding.Award, job gossip.Record, lost
 }
 
 // accepted returns the record by which this node accepts slot k of j.
-func (c *Core) accepted(w *World, j *record.Job, k record.SlotKey, from api.NodeID, aw bidding.Award, s bidding.AwardSlot, stopFirst bool) (gossip.Record, error) {
+func (c *Core) accepted(w *world.World, j *record.Job, k record.SlotKey, from api.NodeID, aw bidding.Award, s bidding.AwardSlot, stopFirst bool) (gossip.Record, error) {
 	a := &record.Assignment{
 		State: api.Accepted, Hash: j.Hash, Failures: s.Failures, StopFirst: stopFirst, Auction: aw.Auction, Auctioneer: from,
 		AuctionReason: s.Reason, WinReason: reason.Cut(s.Won, 100), Reason: s.Reason, AcceptedAt: w.Now, Key: k, Prepared: c.isPrepared(j),
@@ -79,7 +80,7 @@ func (c *Core) accepted(w *World, j *record.Job, k record.SlotKey, from api.Node
 			a.RequiredPorts = answeredBefore(j, old)
 		}
 		if !stopFirst {
-			a.Earlier = w.earlierOf(old)
+			a.Earlier = w.EarlierOf(old)
 		}
 	}
 	a.Replaces = replaces(j, old, a.RequiredPorts)
@@ -101,14 +102,14 @@ func replaces(j *record.Job, old *record.Assignment, answered string) string {
 }
 
 // standing returns what this node knows of a slot that it is awarded.
-func (c *Core) standing(w *World, k record.SlotKey, award gossip.Record) bidding.SlotView {
+func (c *Core) standing(w *world.World, k record.SlotKey, award gossip.Record) bidding.SlotView {
 	j := c.index.Jobs[k.Job]
 	st := bidding.SlotView{Life: k.Incarnation}
 	if j != nil {
 		st.Job = c.withAddresses(j.Spec)
 		st.SameJob = j.Stamp.Compare(award.Stamp) == 0 && c.index.CanRead(k.Job) // if the latest record cannot be read, j is an older version
 		st.Wanted = j.Incarnation() == k.Incarnation && w.Wants(j, k.Slot)
-		st.DataElsewhere, st.NotPrepared = w.dataElsewhere(j, k), c.unprepared(j, w.Now)
+		st.DataElsewhere, st.NotPrepared = w.DataElsewhere(j, k), c.unprepared(j, w.Now)
 	}
 	a := c.index.Slot(k)
 	if a != nil {

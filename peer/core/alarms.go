@@ -1,16 +1,19 @@
 package core
 
-import "github.com/exitae337/orchestergo/api"
+import (
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
 
-// Alarms returns what a person has to decide about a node, with the steps.
-func (w *World) Alarms(n *Node) (out []api.Alarm) {
-	if why := w.cloneAlarm(n); why != nil {
+// AlarmsOfWorld returns what a person has to decide about a node, with the steps.
+func AlarmsOfWorld(w *world.World, n *world.Node) (out []api.Alarm) {
+	if why := cloneAlarmOfWorld(w, n); why != nil {
 		out = append(out, api.Alarm{Code: api.AlarmClone, Detail: why.String()})
 	}
-	if why := w.lossAlarm(n); why != nil {
+	if why := lossAlarmOfWorld(w, n); why != nil {
 		out = append(out, api.Alarm{Code: api.AlarmTableLost, Detail: why.String()})
 	}
-	if why := w.diskAlarm(n); why != nil {
+	if why := diskAlarmOfWorld(w, n); why != nil {
 		out = append(out, api.Alarm{Code: api.AlarmDiskFull, Detail: why.String()})
 	}
 	if n.Alive && n.Snap {

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // maxAuctions is how many auctions one node may hold at a time.
@@ -29,7 +30,7 @@ func (c *Core) BeginAuction(a action.Auction, now time.Time) (bidding.Lot, bool)
 	w := c.world(now)
 	lot := c.emptyLot(w, j, a)
 	lot.JobRecord = record.Marshal(job)
-	holders := w.keepersOf(j, a.Slots)
+	holders := w.PreferredNodesOf(j, a.Slots)
 	for _, i := range a.Slots {
 		reason := a.Reason
 		if !a.Move {
@@ -43,7 +44,7 @@ func (c *Core) BeginAuction(a action.Auction, now time.Time) (bidding.Lot, bool)
 
 // emptyLot returns the lot for an auction of slots of j, without the slots: it says which nodes to
 // ask, and what to ask them. The table need not have j.
-func (c *Core) emptyLot(w *World, j *record.Job, a action.Auction) bidding.Lot {
+func (c *Core) emptyLot(w *world.World, j *record.Job, a action.Auction) bidding.Lot {
 	call := bidding.Call{
 		Wire: wire.MaxVersion, Auction: c.cfg.NewID(), Job: j.Spec, Life: a.Incarnation, TemplateHash: j.Hash, Slots: a.Slots,
 		Siblings: map[api.NodeID]int{}, Zones: map[string]int{},
@@ -56,23 +57,23 @@ func (c *Core) emptyLot(w *World, j *record.Job, a action.Auction) bidding.Lot {
 		}
 		if n := w.Nodes[s.Owner()]; n != nil && n.Alive {
 			call.Siblings[s.Owner()]++
-			call.Zones[n.zoneOf(j)]++
+			call.Zones[n.ZoneOf(j)]++
 		}
 	}
 	for _, n := range w.Nodes {
 		if n.Alive {
-			call.Zones[n.zoneOf(j)] += 0 // so that all zones are there
+			call.Zones[n.ZoneOf(j)] += 0 // so that all zones are there
 		}
 	}
 	if j.Spec.SpreadOver == "" {
 		delete(call.Zones, "")
 	}
-	all, holders := candidates(w.Nodes, j.Format), w.keepersOf(j, a.Slots)
-	able, lacking := w.onlyHolders(j, a.Slots, holders, all)
+	all, holders := candidates(w.Nodes, j.Format), w.PreferredNodesOf(j, a.Slots)
+	able, lacking := w.OnlyHolders(j, a.Slots, holders, all)
 	var ask, more []bidding.Candidate
 	var notAsked []api.NotAsked
 	if len(holders) == 0 {
-		w.place(j, a.Slots, able)
+		w.AnnotateCandidates(j, a.Slots, able)
 		ask, notAsked, more = bidding.Shortlist(call, able, c.cfg.Random)
 	}
 	for some := range slices.Chunk(able, bidding.ShortlistBest) { // all are asked, since no other node can take what one has
@@ -92,10 +93,10 @@ func (c *Core) emptyLot(w *World, j *record.Job, a action.Auction) bidding.Lot {
 	return lot
 }
 
-func (c *Core) lotSlot(w *World, j *record.Job, i int, holders []api.NodeID, reason string) bidding.LotSlot {
+func (c *Core) lotSlot(w *world.World, j *record.Job, i int, holders []api.NodeID, reason string) bidding.LotSlot {
 	k := j.Slot(i)
 	a := c.index.Slot(k)
-	s := bidding.LotSlot{Slot: i, Epoch: max(w.memory(k).Unanswered+1, c.nextEpoch(j, a)), Reason: reason, Barred: w.otherHolders(j, k, holders)}
+	s := bidding.LotSlot{Slot: i, Epoch: max(w.MemoryOf(k).Unanswered+1, c.nextEpoch(j, a)), Reason: reason, Barred: w.OtherHolders(j, k, holders)}
 	if r, ok := c.cfg.Around.Get(k.Pin().Record()); ok {
 		s.Home = record.Marshal(r)
 	}
@@ -138,7 +139,7 @@ func (c *Core) EndAuction(a action.Auction, id string, result bidding.Result, no
 			c.stays(slot(left.Slot), m, left, now)
 		} else if m.Vacancy != nil { // nil if the slot is served by now
 			mayHave := silent[left.Slot] && j != nil && j.Spec.Frozen() || left.Refused(bidding.CodeRival)
-			m.Vacancy.retry(left, id, mayHave, c.cfg.Random(), now)
+			retry(m.Vacancy, left, id, mayHave, c.cfg.Random(), now)
 			if c.cfg.Retried != nil {
 				c.cfg.Retried(a.Job)
 			}
@@ -156,9 +157,9 @@ func (c *Core) EndAuction(a action.Auction, id string, result bidding.Result, no
 
 // retry notes that an auction found no taker for the slot, and sets when to hold the next one.
 // MayHave says that another node may have the slot: its record may be on its way.
-func (v *Vacancy) retry(left bidding.UnplacedSlot, auction string, mayHave bool, random float64, now time.Time) {
+func retry(v *world.Vacancy, left bidding.UnplacedSlot, auction string, mayHave bool, random float64, now time.Time) {
 	v.Tries++
-	v.RetryAt, v.Why, v.Sheet, v.TakeOver = now.Add(bidding.Backoff(v.Tries, random)), left.Why, auction, false
+	v.RetryAt, v.Why, v.AuctionID, v.StepIn = now.Add(bidding.Backoff(v.Tries, random)), left.Why, auction, false
 	if back, some := sitsOut(left); some && now.Add(back).Before(v.RetryAt) {
 		v.RetryAt = now.Add(back)
 	}
@@ -267,8 +268,8 @@ func (c *Core) Outcomes(from api.NodeID, aw bidding.Award, ans bidding.Answer, n
 
 // dryLot returns the lot of an auction that awards nothing: it asks those nodes that may take a slot of j whether they would.
 // Some says that there are any.
-func (c *Core) dryLot(j *record.Job, slot int, reason string, now time.Time, may func(*Node) bool) (lot bidding.Lot, some bool) {
-	w, nodes := c.world(now), map[api.NodeID]*Node{}
+func (c *Core) dryLot(j *record.Job, slot int, reason string, now time.Time, may func(*world.Node) bool) (lot bidding.Lot, some bool) {
+	w, nodes := c.world(now), map[api.NodeID]*world.Node{}
 	for id, n := range w.Nodes {
 		if may(n) {
 			nodes[id] = n
@@ -277,7 +278,7 @@ func (c *Core) dryLot(j *record.Job, slot int, reason string, now time.Time, may
 	if len(nodes) == 0 {
 		return lot, false
 	}
-	w.Nodes, w.Guests, w.Homes, w.Volumes = nodes, nil, nil, nil
+	w.Nodes, w.Sidecars, w.Pins, w.Volumes = nodes, nil, nil, nil
 	w.Slots = func(record.SlotKey) *record.Assignment { return nil } // no node has them yet
 	lot = c.emptyLot(w, j, action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: []int{slot}, Reason: reason})
 	lot.Dry = true

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -41,7 +42,7 @@ func (c *Core) Bid(from api.NodeID, call bidding.Call, here Here, now time.Time)
 }
 
 // bidder returns the state of this node that decides its bids for slots of a job.
-func (c *Core) bidder(w *World, j api.Job, life int64, hash string, slots []int) bidding.Bidder {
+func (c *Core) bidder(w *world.World, j api.Job, life int64, hash string, slots []int) bidding.Bidder {
 	ledger, _ := c.Ledger()
 	b := bidding.Bidder{
 		ID: c.cfg.ID, Name: c.cfg.Name, Drivers: map[string]string{}, Zone: c.zone(),
@@ -52,7 +53,7 @@ func (c *Core) bidder(w *World, j api.Job, life int64, hash string, slots []int)
 	}
 	// A node with the data of a slot takes it even if it takes no other tasks, since no other node
 	// can. It stops doing so when the deadline of its drain has passed.
-	only := !c.drainExpired(w.Now) && slices.Contains(w.keepersOf(c.index.Jobs[j.Name], slots), c.cfg.ID)
+	only := !c.drainExpired(w.Now) && slices.Contains(w.PreferredNodesOf(c.index.Jobs[j.Name], slots), c.cfg.ID)
 	b.NotAccepting = c.closed(only)
 	b.MaxPerNode, b.Misfit = j.MaxPerNode, c.misfit(j)
 	if b.RecentFailures, b.Excluded = c.excluded(j.Name, hash, w.Now); only {
@@ -106,7 +107,7 @@ func (c *Core) closed(only bool) *api.Refusal {
 		return c.refuseIfFull()
 	case only:
 		return nil
-	case state == StateDraining || state == StateLeaving:
+	case state == world.StateDraining || state == world.StateLeaving:
 		return &api.Refusal{Code: codeDraining, Retry: bidding.RetryNever, Reason: "is " + state}
 	case m != nil && m.Cordoned:
 		return &api.Refusal{Code: codeCordoned, Retry: bidding.RetryNever, Reason: "is cordoned"}

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // When a task with named volumes has to leave its node, the node copies the volumes to another one while the task runs.
@@ -40,89 +41,8 @@ type carriage struct {
 	guards  map[string]*record.Quorum // that the volumes had before this node alone decided, by name
 }
 
-// carries reports whether a node can send and receive volumes. Those of the second release cannot.
-func (n *Node) carries() bool { return n.Up() && n.Engine() != "" && n.canRead(api.FormatThree) }
-
-// whyNotCarried says why the volumes of slot k of j cannot be copied to another node, as far as the table tells, or nil.
-func (w *World) whyNotCarried(j *record.Job, k record.SlotKey) *reason.Reason {
-	if j.Lifecycle().AtMostOnce {
-		return reason.New(reason.MigratesNoAtMostOnce)
-	}
-	if w.home(j, k) != nil {
-		return reason.New(reason.MigratesNoDirectories)
-	}
-	for _, v := range j.Spec.NamedVolumes(k.Slot) {
-		c := w.copyOf(v.Source)
-		if c == nil {
-			continue
-		}
-		if !(api.Volume{Type: "volume", Driver: c.Driver, Options: c.Options}).CanCopy() || !v.CanCopy() {
-			return reason.New(reason.MigratesOnlyLocal)
-		}
-		if with := w.nodesWith(c); !slices.ContainsFunc(with, func(id api.NodeID) bool { return w.Node(id).carries() }) {
-			return reason.New(reason.ReleaseCannotMigrate, w.NameOf(with[0]))
-		}
-	}
-	return nil
-}
-
-// loadOf returns what moves with a slot: other slots that mount its volumes or share its network, and so on.
-func (w *World) loadOf(first record.SlotKey) (l record.VolumeGroup) {
-	add := func(k record.SlotKey) {
-		if !slices.Contains(l.Slots, k) {
-			l.Slots = append(l.Slots, k)
-		}
-	}
-	add(first)
-	for i := 0; i < len(l.Slots); i++ { // the list grows
-		k := l.Slots[i]
-		j := w.index.Jobs[k.Job]
-		if j == nil {
-			continue
-		}
-		for _, name := range j.Spec.BindingVolumes(k.Slot) {
-			if slices.Contains(l.Volumes, name) {
-				continue
-			}
-			l.Volumes = append(l.Volumes, name)
-			for _, k := range w.index.SlotsMounting(name) {
-				add(k)
-			}
-		}
-		if lender := w.index.Jobs[j.Spec.NetworkOf()]; lender != nil {
-			add(lender.NetworkSlot(k.Slot))
-		}
-		for _, guest := range w.guests(j, k) {
-			add(guest)
-		}
-	}
-	slices.SortFunc(l.Slots, record.SlotKey.Compare)
-	all := slices.Sorted(slices.Values(l.Volumes))
-	l.Volumes = nil
-	for _, name := range all {
-		if w.isMade(name) {
-			l.Volumes = append(l.Volumes, name)
-		} else {
-			l.Unmade = append(l.Unmade, name)
-		}
-	}
-	return l
-}
-
-// isMade reports whether there are data of a volume that tasks are to go on with.
-func (w *World) isMade(name string) bool {
-	used := w.copyOf(name)
-	if used == nil {
-		return w.homeless(name)
-	}
-	return !used.MayBeEmpty || slices.ContainsFunc(w.index.SlotsMounting(name), func(k record.SlotKey) bool {
-		a := w.index.Slot(k)
-		return a != nil && a.State == api.Running && w.Node(a.Owner()).Engine() == used.Key.Engine
-	})
-}
-
 // carry says which volumes of this node have to go elsewhere, and calls off what is not wanted any more.
-func (m *Manager) carry(w *World) (out []action.Action) {
+func (m *Manager) carry(w *world.World) (out []action.Action) {
 	wanted := map[string]bool{}
 	for _, a := range m.toCarry(w) {
 		if slices.ContainsFunc(a.Volumes, func(name string) bool { return wanted[name] }) {
@@ -175,17 +95,17 @@ func (m *Manager) underWay(volumes []string) (some bool) {
 }
 
 // toCarry lists the loads that have to leave this node: first those that a user moves.
-func (m *Manager) toCarry(w *World) (out []action.Migrate) {
+func (m *Manager) toCarry(w *world.World) (out []action.Migrate) {
 	if m.engine == "" {
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.index.Volumes)) {
 		used := record.PrimaryOf(m.index.Volumes[name])
-		if used == nil || used.MigrateTo == "" || used.Key.Engine != m.engine || w.firstWith(used) != m.self {
+		if used == nil || used.MigrateTo == "" || used.Key.Engine != m.engine || w.NodeOfVolume(used) != m.self {
 			continue
 		}
 		for _, k := range m.index.SlotsMounting(name) {
-			if l := w.loadOf(k); len(l.Volumes) > 0 {
+			if l := w.GroupOf(k); len(l.Volumes) > 0 {
 				out = append(out, action.Migrate{VolumeGroup: l, To: used.MigrateTo})
 				break
 			}
@@ -196,24 +116,15 @@ func (m *Manager) toCarry(w *World) (out []action.Migrate) {
 	}
 	for _, k := range m.index.OwnSlots() {
 		j, a := m.index.Jobs[k.Job], m.index.Slot(k)
-		h := w.dataHolders(j, k)
-		if h == nil || len(j.Spec.BindingVolumes(k.Slot)) == 0 || !slices.Contains(w.takers(h), m.self) || !w.Wants(j, k.Slot) || !a.State.Live() || w.whyNotCarried(j, k) != nil {
+		h := w.DataHolders(j, k)
+		if h == nil || len(j.Spec.BindingVolumes(k.Slot)) == 0 || !slices.Contains(w.Candidates(h), m.self) || !w.Wants(j, k.Slot) || !a.State.Live() || w.WhyNotMigratable(j, k) != nil {
 			continue
 		}
-		if l := w.loadOf(k); len(l.Volumes) > 0 {
+		if l := w.GroupOf(k); len(l.Volumes) > 0 {
 			out = append(out, action.Migrate{VolumeGroup: l, To: ""})
 		}
 	}
 	return out
-}
-
-// firstWith returns the node that looks after a copy, if several share an engine.
-func (w *World) firstWith(v *record.Volume) api.NodeID {
-	with := w.nodesWith(v)
-	if i := slices.IndexFunc(with, func(id api.NodeID) bool { return w.Node(id).Up() }); i >= 0 {
-		return with[i]
-	}
-	return with[0]
 }
 
 // Send says that a user moves a slot to another node, and that its volumes can be copied there.
@@ -225,31 +136,31 @@ type Send struct {
 	Damaged bool     // see [record.Volume.AcceptDamaged]
 }
 
-// Sends returns how the volumes of slot k can follow it to a node, or nil if a person has to see to the data.
-func (w *World) Sends(k record.SlotKey, to api.NodeID) *Send {
-	j := w.index.Jobs[k.Job]
-	s := &Send{To: to, All: w.loadOf(k).Volumes}
-	if j == nil || j.Incarnation() != k.Incarnation || !w.Node(to).carries() || w.whyNotCarried(j, k) != nil {
+// SendsOfWorld returns how the volumes of slot k can follow it to a node, or nil if a person has to see to the data.
+func SendsOfWorld(w *world.World, k record.SlotKey, to api.NodeID) *Send {
+	j := w.Index.Jobs[k.Job]
+	s := &Send{To: to, All: w.GroupOf(k).Volumes}
+	if j == nil || j.Incarnation() != k.Incarnation || !w.Node(to).CanMigrate() || w.WhyNotMigratable(j, k) != nil {
 		return nil
 	}
-	if from := w.movesFrom(j, k); from != "" && w.Node(from).Engine() == w.Node(to).Engine() {
+	if from := movesFromOfWorld(w, j, k); from != "" && w.Node(from).Engine() == w.Node(to).Engine() {
 		s.To = ""
 	}
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		used := w.copyOf(name)
+		used := w.PrimaryOf(name)
 		if used != nil && s.To == "" {
 			s.Volumes = append(s.Volumes, name)
 			continue
 		}
-		if used == nil || used.Unused && len(j.Spec.BindingVolumes(k.Slot)) == 1 || !w.isMade(name) {
+		if used == nil || used.Unused && len(j.Spec.BindingVolumes(k.Slot)) == 1 || !w.HasData(name) {
 			continue // it must not keep the data of the others from moving
 		}
-		if used.Key.Engine == w.Node(to).Engine() || s.From != "" && s.From != w.firstWith(used) {
+		if used.Key.Engine == w.Node(to).Engine() || s.From != "" && s.From != w.NodeOfVolume(used) {
 			return nil
 		}
-		s.From, s.Volumes = w.firstWith(used), append(s.Volumes, name)
+		s.From, s.Volumes = w.NodeOfVolume(used), append(s.Volumes, name)
 	}
-	if s.To != "" && (s.From == "" || !w.Node(s.From).carries()) {
+	if s.To != "" && (s.From == "" || !w.Node(s.From).CanMigrate()) {
 		return nil
 	}
 	return s
@@ -261,7 +172,7 @@ func (m *Manager) SendTo(s *Send, now time.Time) ([]gossip.Record, error) {
 	for _, name := range s.Volumes {
 		used := record.PrimaryOf(m.index.Volumes[name])
 		if used == nil {
-			return nil, volumeNotFound(name)
+			return nil, world.VolumeNotFound(name)
 		}
 		next := *used
 		next.MigrateTo, next.AcceptDamaged, next.Stamp = s.To, s.Damaged, m.writer.Next(used.Stamp)
@@ -270,29 +181,19 @@ func (m *Manager) SendTo(s *Send, now time.Time) ([]gossip.Record, error) {
 	return record.EncodeVolumes(out, now)
 }
 
-// movesTo returns the node to which a user moves slot k of j with its volumes, or "".
-func (w *World) movesTo(j *record.Job, k record.SlotKey) api.NodeID {
+// movesFromOfWorld returns the node from which a user moves slot k of j with its volumes, or "".
+func movesFromOfWorld(w *world.World, j *record.Job, k record.SlotKey) api.NodeID {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if used := w.copyOf(name); used != nil && used.MigrateTo != "" {
-			return used.MigrateTo
+		if used := w.PrimaryOf(name); used != nil && used.MigrateTo != "" {
+			return w.NodeOfVolume(used)
 		}
 	}
 	return ""
 }
 
-// movesFrom returns the node from which a user moves slot k of j with its volumes, or "".
-func (w *World) movesFrom(j *record.Job, k record.SlotKey) api.NodeID {
-	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if used := w.copyOf(name); used != nil && used.MigrateTo != "" {
-			return w.firstWith(used)
-		}
-	}
-	return ""
-}
-
-// whyNotSent says why a slot has not moved to the node that a user has named, or nil.
-func (w *World) whyNotSent(j *record.Job, a *record.Assignment) *reason.Reason {
-	to := w.movesTo(j, a.Key)
+// whyNotSentOfWorld says why a slot has not moved to the node that a user has named, or nil.
+func whyNotSentOfWorld(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
+	to := w.MovesTo(j, a.Key)
 	if to == "" || a.MigrationError == "" {
 		return nil
 	}
@@ -303,8 +204,8 @@ func (w *World) whyNotSent(j *record.Job, a *record.Assignment) *reason.Reason {
 // why there is none to ask.
 func (m *Manager) takerLot(a action.Migrate, now time.Time) (lot bidding.Lot, why *reason.Reason) {
 	j, slot := m.index.CombinedJob(a.Slots)
-	lot, some := m.host.DryLot(j, slot, "to move it with its data", now, func(n *Node) bool {
-		return (a.To == "" || a.To == n.ID) && n.carries() && n.Engine() != m.engine && !m.carrying[a.Volumes[0]].not[n.ID]
+	lot, some := m.host.DryLot(j, slot, "to move it with its data", now, func(n *world.Node) bool {
+		return (a.To == "" || a.To == n.ID) && n.CanMigrate() && n.Engine() != m.engine && !m.carrying[a.Volumes[0]].not[n.ID]
 	})
 	switch {
 	case some:

@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -84,7 +85,7 @@ func (f *volumeFlow) bring(a action.Migrate, t *carriage) error {
 	f.OnProgress = func(_ api.TaskState, detail string) { m.noteCarry(a.VolumeGroup, "to "+name+": "+detail, "", f.Now) }
 	f.OnProgress("", "first it gets what the task needs")
 	if err := f.Do(e); e.Newer {
-		return f.fallBack(a, t, m.host.World(f.Now).whyBehind(m.index.LeadingSlot(a.VolumeGroup), to), []api.NodeID{to}, nil)
+		return f.fallBack(a, t, whyBehindOfWorld(m.host.World(f.Now), m.index.LeadingSlot(a.VolumeGroup), to), []api.NodeID{to}, nil)
 	} else if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -100,7 +101,7 @@ func (f *volumeFlow) bring(a action.Migrate, t *carriage) error {
 		if err := f.Do(e); err != nil && !m.bug.MigratesHalf() {
 			return err
 		}
-		return f.give(a, to, func(w *World, used *record.Volume, on api.Node) []*record.Volume {
+		return f.give(a, to, func(w *world.World, used *record.Volume, on api.Node) []*record.Volume {
 			return m.carriedVolume(w, used, on, e)
 		})
 	})
@@ -109,7 +110,7 @@ func (f *volumeFlow) bring(a action.Migrate, t *carriage) error {
 // copyVolumes returns the effect that copies volumes of a load to a node.
 func (m *Manager) copyVolumes(l record.VolumeGroup, volumes []string, to api.NodeID, now time.Time) *effect.MigrateVolumes {
 	w := m.host.World(now)
-	e, engine := &effect.MigrateVolumes{Volumes: map[string]int64{}, To: to, Outdated: w.Outdated(l.Slots[0], to)}, w.Node(to).Engine()
+	e, engine := &effect.MigrateVolumes{Volumes: map[string]int64{}, To: to, Outdated: OutdatedOfWorld(w, l.Slots[0], to)}, w.Node(to).Engine()
 	for _, name := range volumes {
 		e.Volumes[name] = m.index.NextIncarnation(record.VolumeKey{Name: name, Engine: engine}, now)
 	}
@@ -123,7 +124,7 @@ func (m *Manager) copyVolumes(l record.VolumeGroup, volumes []string, to api.Nod
 }
 
 // carriedVolume returns the records by which tasks use what e has brought to a node.
-func (m *Manager) carriedVolume(w *World, used *record.Volume, to api.Node, e *effect.MigrateVolumes) []*record.Volume {
+func (m *Manager) carriedVolume(w *world.World, used *record.Volume, to api.Node, e *effect.MigrateVolumes) []*record.Volume {
 	made, carried := e.Incarnations[used.Key.Name]
 	if !carried {
 		made = notCarried
@@ -142,7 +143,7 @@ func (m *Manager) loadStays(l record.VolumeGroup, now time.Time) error {
 	w := m.host.World(now)
 	for _, k := range l.Slots {
 		j, s := m.index.Jobs[k.Job], m.index.Slot(k)
-		if why := w.whyNotCarried(j, k); why != nil {
+		if why := w.WhyNotMigratable(j, k); why != nil {
 			return reason.New(reason.MigratesWith, k, why).Err()
 		}
 		if s != nil && s.Owner() != m.self && !s.State.Final() && w.Node(s.Owner()).Engine() == m.engine {
@@ -238,15 +239,15 @@ func (f *volumeFlow) stopAll(slots []record.SlotKey) error {
 
 // give records that another node has the volumes of a load, and that the tasks here have ended. Moved returns the records of
 // one volume, that of the other node last.
-func (f *volumeFlow) give(a action.Migrate, id api.NodeID, moved func(*World, *record.Volume, api.Node) []*record.Volume) error {
+func (f *volumeFlow) give(a action.Migrate, id api.NodeID, moved func(*world.World, *record.Volume, api.Node) []*record.Volume) error {
 	m, w := f.m, f.m.host.World(f.Now)
 	to := api.Node{ID: id, Name: w.NameOf(id)}
-	if n := w.Node(id); (n.Left || !n.Member || n.State == StateLeaving) && !m.bug.MigratesToLeaver() { // it may be gone before it hears of the volumes
+	if n := w.Node(id); (n.Left || !n.Member || n.State == world.StateLeaving) && !m.bug.MigratesToLeaver() { // it may be gone before it hears of the volumes
 		return fmt.Errorf("%s leaves the cluster", to.Name)
 	}
 	recs := m.movedUnmade(w, a.VolumeGroup, to)
 	for _, name := range a.Volumes {
-		used := w.copyOf(name)
+		used := w.PrimaryOf(name)
 		if used == nil || used.Key.Engine != m.engine {
 			return errors.New("somebody has moved it meanwhile")
 		}

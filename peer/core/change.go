@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // A Change is one write to one job.
@@ -23,7 +24,7 @@ type Change struct {
 	CanAsk bool
 	// Digest is the answer of the registry, or "" if there is none.
 	Digest string
-	// Found has those of [World.UnknownVolumes] that some engine has.
+	// Found has those of [world.World.UnknownVolumes] that some engine has.
 	Found []string
 
 	key   record.UsedKey // of the request; the zero value if it has none
@@ -143,7 +144,7 @@ func Restore(r api.Restoring, aside *record.Job, o api.WriteOptions) Change {
 func edited(ch Change, edit func(e *Editor, j *record.Job) (changed bool, err error)) Change {
 	ch.next = func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
 		if old == nil || old.Removed {
-			return nil, JobNotFound(ch.Name)
+			return nil, world.JobNotFound(ch.Name)
 		}
 		next := e.nextOf(old, now)
 		if changed, err := edit(e, next); err != nil || !changed {
@@ -256,7 +257,7 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 		}
 	}
 	if !e.Index.CanRead(ch.Name) {
-		return nil, e.World(now).Readable(ch.Name)
+		return nil, ReadableOfWorld(e.World(now), ch.Name)
 	}
 	old := e.Index.Jobs[ch.Name]
 	if err := e.permitted(ch, old, ch.asked(old)); err != nil { // before any error that tells of what others have
@@ -354,14 +355,9 @@ func (e *Editor) nextOf(old *record.Job, now time.Time) *record.Job {
 	return &next
 }
 
-// JobNotFound returns the error that there is no job of that name.
-func JobNotFound(name string) *api.Error {
-	return api.Errorf(api.JobNotFound, "no job is named %.80q", name).WithHint(reason.TryJobs)
-}
-
 // nameTaken returns the error that the job to be created exists already.
 func (e *Editor) nameTaken(old *record.Job, now time.Time) error {
-	job := e.World(now).ShowJob(old)
+	job := ShowJobOfWorld(e.World(now), old)
 	return &api.Error{
 		Code: api.JobExists, Detail: fmt.Sprintf("the name %s is taken (generation %d)", old.Spec.Name, old.Version()), Current: &job, Hint: TakenHint(old.Spec.Name),
 	}
@@ -374,27 +370,27 @@ func TakenHint(name string) string {
 
 // stale returns the error that a job does not meet the condition of a write.
 func (e *Editor) stale(j *record.Job, now time.Time) error {
-	job := e.World(now).ShowJob(j)
+	job := ShowJobOfWorld(e.World(now), j)
 	err := api.Errorf(api.Stale, "job %s does not meet the condition of the request: it is at generation %d, ETag %s", j.Spec.Name, j.Version(), j.ETag).
 		WithHint("look at it again, and repeat what is still wanted")
 	err.Current = &job
 	return err
 }
 
-// Readable returns an error if there is a record of the job that this node cannot read.
-func (w *World) Readable(name string) error {
-	u, ok := w.index.Unreadable[name]
+// ReadableOfWorld returns an error if there is a record of the job that this node cannot read.
+func ReadableOfWorld(w *world.World, name string) error {
+	u, ok := w.Index.Unreadable[name]
 	if !ok {
 		return nil
 	}
-	return api.Errorf(api.NewerRelease, "node %s cannot read job %s, which node %s wrote: %v", w.name, name, w.writerOf(u.Stamp), u.Why).
+	return api.Errorf(api.NewerRelease, "node %s cannot read job %s, which node %s wrote: %v", w.NodeName, name, w.DescribeWriter(u.Stamp), u.Why).
 		WithHint("ask a node of the release that wrote it, or upgrade this one")
 }
 
-// Unreadable says which jobs this node cannot read, and why.
-func (w *World) Unreadable() (why []string) {
-	for name, u := range w.index.Unreadable {
-		why = append(why, fmt.Sprintf("cannot read job %s, which node %s wrote, and leaves it and its tasks alone: %v", name, w.writerOf(u.Stamp), u.Why))
+// UnreadableOfWorld says which jobs this node cannot read, and why.
+func UnreadableOfWorld(w *world.World) (why []string) {
+	for name, u := range w.Index.Unreadable {
+		why = append(why, fmt.Sprintf("cannot read job %s, which node %s wrote, and leaves it and its tasks alone: %v", name, w.DescribeWriter(u.Stamp), u.Why))
 	}
 	return why
 }
@@ -402,15 +398,6 @@ func (w *World) Unreadable() (why []string) {
 // newerRelease returns the error that a write would lose a field that this release does not know.
 func (e *Editor) newerRelease(j *record.Job, now time.Time) error {
 	return api.Errorf(api.NewerRelease, "job %s has the field %.80s, which this node (%s, orch %s) does not know and would lose; node %s wrote it",
-		j.Spec.Name, j.Unknown, e.Name, e.Version, e.World(now).writerOf(j.Stamp)).
+		j.Spec.Name, j.Unknown, e.Name, e.Version, e.World(now).DescribeWriter(j.Stamp)).
 		WithHint("ask a node of the release that wrote it, or upgrade this one")
-}
-
-// writerOf returns the name of the node that wrote a record, with its release if that is known.
-func (w *World) writerOf(s gossip.Stamp) string {
-	name := w.index.WriterOf(s)
-	if version := w.Node(record.WriterID(s)).Version; version != "" {
-		name += " (orch " + version + ")"
-	}
-	return name
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // A node compares its clock with those of a few others. What it does because a date has come cannot be undone: it begins a
@@ -16,20 +17,6 @@ const clocksEvery = time.Minute // between two comparisons, while the clock is r
 const clocksValid = 3 * clocksEvery // how long a comparison counts
 
 const clocksPatience = 30 * time.Second // how long a node waits for other nodes to tell their time
-
-// ClockState says what the other nodes make of the clock of this one.
-type ClockState int
-
-// The states of a clock.
-const (
-	ClockUnconfirmed ClockState = iota // no majority says either: the node is alone, the clocks fall into halves, or nobody answers
-	ClockRight                         // a majority agrees with it
-	ClockWrong                         // a majority does not
-	ClockUnchecked                     // the node has just started, or its clock was set, and it is about to ask
-)
-
-// usable reports whether a node may act because of what its clock says.
-func (s ClockState) usable() bool { return s == ClockRight || s == ClockUnconfirmed }
 
 // SetClocks notes how far the clocks of other nodes were ahead of this one when it showed the time at.
 func (c *Core) SetClocks(ahead []time.Duration, at time.Time) {
@@ -59,7 +46,7 @@ func (c *Core) ClockOff() time.Duration {
 }
 
 // comparedClock returns what the last comparison says of this node's clock.
-func (c *Core) comparedClock(nodes map[api.NodeID]*Node, now time.Time) ClockState {
+func (c *Core) comparedClock(nodes map[api.NodeID]*world.Node, now time.Time) world.ClockState {
 	others, differ := 0, 0
 	for id, n := range nodes {
 		if id != c.cfg.ID && n.Alive {
@@ -74,29 +61,29 @@ func (c *Core) comparedClock(nodes map[api.NodeID]*Node, now time.Time) ClockSta
 	valid := len(c.clock.ahead) > 0 && c.comparedWithin(clocksValid, now)
 	switch {
 	case valid && c.ClockOff() <= record.ClockLimit:
-		return ClockRight
+		return world.ClockRight
 	case others < 2:
-		return ClockUnconfirmed
+		return world.ClockUnconfirmed
 	case !valid || len(c.clock.ahead) < 2:
-		return ClockUnchecked
+		return world.ClockUnchecked
 	case 2*differ > len(c.clock.ahead)+1:
-		return ClockWrong
+		return world.ClockWrong
 	}
-	return ClockUnconfirmed
+	return world.ClockUnconfirmed
 }
 
 // clockState is comparedClock for a node that does not wait for ever for an answer.
-func (c *Core) clockState(nodes map[api.NodeID]*Node, now time.Time) ClockState {
+func (c *Core) clockState(nodes map[api.NodeID]*world.Node, now time.Time) world.ClockState {
 	s := c.comparedClock(nodes, now)
-	if s == ClockUnchecked && !c.clock.unsureAt.IsZero() && now.Sub(c.clock.unsureAt) >= clocksPatience {
-		return ClockUnconfirmed
+	if s == world.ClockUnchecked && !c.clock.unsureAt.IsZero() && now.Sub(c.clock.unsureAt) >= clocksPatience {
+		return world.ClockUnconfirmed
 	}
 	return s
 }
 
 // noteClock notes since when this node waits for a comparison.
-func (c *Core) noteClock(w *World) {
-	if c.comparedClock(w.Nodes, w.Now) != ClockUnchecked {
+func (c *Core) noteClock(w *world.World) {
+	if c.comparedClock(w.Nodes, w.Now) != world.ClockUnchecked {
 		c.clock.unsureAt = time.Time{}
 	} else if c.clock.unsureAt.IsZero() {
 		c.clock.unsureAt = w.Now
@@ -105,8 +92,8 @@ func (c *Core) noteClock(w *World) {
 
 // trustsDates reports whether this node may delete something because it is old. That can wait, so one other clock that
 // differs is enough to put it off.
-func (c *Core) trustsDates(w *World) bool {
-	return w.Clock.usable() && c.ClockOff() <= record.ClockLimit
+func (c *Core) trustsDates(w *world.World) bool {
+	return w.Clock.Usable() && c.ClockOff() <= record.ClockLimit
 }
 
 // clockCheck is what a node knows about its clock from the last comparison with other nodes.

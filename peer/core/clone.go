@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -142,7 +143,7 @@ func (c *Core) yieldsTo(t members.Member, now time.Time) bool {
 	if t.Standing == members.Unsaid { // a clone of an earlier release records its own address
 		return s.moved || c.recorded() == ""
 	}
-	acts := t.Tags[tagState] != StateStarting
+	acts := t.Tags[world.TagState] != world.StateStarting
 	first := acts && !c.acts() || acts == c.acts() && c.startedAfter(t)
 	switch c.recorded() {
 	case t.GossipAddr().String():
@@ -228,13 +229,13 @@ func (c *Core) MustStop() (out []action.Container) {
 // SetClones says which other agents gossip knows to be clones. The list must not be changed afterwards.
 func (c *Core) SetClones(all []members.Member) { c.clones = all }
 
-// cloneAlarm names the clones of a node and says how to go on, or returns nil.
-func (w *World) cloneAlarm(n *Node) *reason.Reason {
+// cloneAlarmOfWorld names the clones of a node and says how to go on, or returns nil.
+func cloneAlarmOfWorld(w *world.World, n *world.Node) *reason.Reason {
 	if n.ID == w.Self && w.NotReady.Is(reason.IsClone) {
 		return w.NotReady
 	}
 	var all []string
-	for _, m := range w.clones {
+	for _, m := range w.Clones {
 		switch {
 		case m.ID != string(n.ID):
 		case m.Standing == members.Rival:

@@ -1,42 +1,27 @@
 package core
 
 import (
-	"maps"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// This file makes the view of each node, a [Node], from gossip, the table, and what this node remembers of earlier looks.
+// This file makes the view of each node, a [world.Node], from gossip, the table, and what this node remembers of earlier looks.
 
 // maxContacts is how many nodes this one remembers before it ignores the goodbyes of nodes that it
 // has never seen.
 const maxContacts = 1024
 
-// contact is what a node remembers of another one between two turns.
-type contact struct {
-	seen         bool      // it was alive since this node started
-	actingBoot   string    // the run of its agent that was last seen to act
-	actingSince  time.Time // when that was first seen
-	metAt        time.Time // when the two were last known to have compared tables
-	absentSince  time.Time // when it was first seen to be away; zero while it is alive
-	goodbyeBoot  string    // the run of its agent that said it would be back
-	goodbyeUntil time.Time // until when it is waited for
-
-	drivers map[string]time.Time // those it has had, and since when each does not work; zero while it does. The map never changes
-	offer   *offer               // nil while it is away
-}
-
-func (c *Core) contact(id api.NodeID) *contact {
+func (c *Core) contact(id api.NodeID) *world.Contact {
 	known := c.contacts[id]
 	if known == nil {
-		known = &contact{}
+		known = &world.Contact{}
 		c.contacts[id] = known
 	}
 	return known
@@ -44,16 +29,16 @@ func (c *Core) contact(id api.NodeID) *contact {
 
 // notice remembers what a look has shown of the nodes. Only a turn of this node does so: whoever asks in
 // between changes nothing.
-func (c *Core) notice(nodes map[api.NodeID]*Node) {
+func (c *Core) notice(nodes map[api.NodeID]*world.Node) {
 	for id, n := range nodes {
-		*c.contact(id) = n.known
+		*c.contact(id) = n.Contact
 	}
 }
 
 // nodes returns this node's view of all nodes, itself included: those that gossip names, alive or
 // not, and members that it has not seen at all.
-func (c *Core) nodes(now time.Time) map[api.NodeID]*Node {
-	out := map[api.NodeID]*Node{}
+func (c *Core) nodes(now time.Time) map[api.NodeID]*world.Node {
+	out := map[api.NodeID]*world.Node{}
 	for id, m := range members.Newest(c.cfg.Around.Members()) {
 		n := c.gossiped(api.NodeID(id), m, now)
 		n.Member = !c.index.Forgotten[n.ID] // its record may be on its way
@@ -70,8 +55,8 @@ func (c *Core) nodes(now time.Time) map[api.NodeID]*Node {
 			n.ID, n.Name, n.Reason, n.Since = id, r.Name, "not seen since this node started", c.cfg.Started
 			out[id] = n
 			if known := c.contacts[id]; known != nil {
-				n.known = *known
-				n.known.drivers = nil
+				n.Contact = *known
+				n.Contact.Drivers = nil
 			}
 		}
 		n.Record, n.Member, n.Joined = r, !r.Removed, int64(r.Stamp.Major)
@@ -87,9 +72,9 @@ func (c *Core) nodes(now time.Time) map[api.NodeID]*Node {
 
 // othersBegin reports whether another node began to act a moment ago, or is about to. When many
 // nodes start at once they hear of each other late, and two could coordinate the same job.
-func othersBegin(self api.NodeID, nodes map[api.NodeID]*Node) bool {
+func othersBegin(self api.NodeID, nodes map[api.NodeID]*world.Node) bool {
 	for id, n := range nodes {
-		if id != self && n.Alive && n.Back {
+		if id != self && n.Alive && n.JustReturned {
 			return true
 		}
 	}
@@ -97,25 +82,25 @@ func othersBegin(self api.NodeID, nodes map[api.NodeID]*Node) bool {
 }
 
 // unseen returns the view of a node that was never seen since this one started.
-func (c *Core) unseen() Node {
-	return Node{AbsentSince: c.cfg.Started, UnknownUntil: c.cfg.Started.Add(bootGrace)}
+func (c *Core) unseen() world.Node {
+	return world.Node{AbsentSince: c.cfg.Started, UnknownUntil: c.cfg.Started.Add(bootGrace)}
 }
 
 // gossiped returns the view of a node that gossip names.
-func (c *Core) gossiped(id api.NodeID, m members.Member, now time.Time) *Node {
-	n := &Node{
+func (c *Core) gossiped(id api.NodeID, m members.Member, now time.Time) *world.Node {
+	n := &world.Node{
 		ID: id, Boot: m.Boot, Alive: m.Status == members.Alive, Left: m.Status == members.Left, Since: m.Since, AbsentSince: m.Since,
 		Address: netip.AddrPortFrom(m.Addr, uint16(m.GossipPort)),
 	}
-	n.readTags(m.Tags)
+	n.ReadTags(m.Tags)
 	if known := c.contacts[id]; known != nil {
-		n.known = *known
+		n.Contact = *known
 	}
 	if id == c.cfg.ID {
-		n.Alive, n.Left, n.State, n.New, n.Reads, n.Keeps = true, false, c.state(), now.Sub(c.actsSince) < NewFor, record.Format, true
+		n.Alive, n.Left, n.State, n.New, n.Reads, n.SetsAside = true, false, c.state(), now.Sub(c.actsSince) < NewFor, record.Format, true
 		ledger, tasks := c.Ledger()
 		n.Free, n.Tasks = ledger.Free(), tasks
-		n.noteDrivers(now)
+		n.NoteDrivers(now)
 		return n
 	}
 	if n.Alive {
@@ -134,74 +119,36 @@ func (c *Core) gossiped(id api.NodeID, m members.Member, now time.Time) *Node {
 }
 
 // meet completes the view of a live node. Started is when its agent started, in Unix ms by its own clock.
-func (c *Core) meet(n *Node, started int64, now time.Time) {
-	known := &n.known
-	known.seen, known.absentSince = true, time.Time{}
-	if n.Coordinates() && known.actingBoot != n.Boot {
-		known.actingBoot, known.actingSince, known.metAt = n.Boot, now, time.Time{}
+func (c *Core) meet(n *world.Node, started int64, now time.Time) {
+	known := &n.Contact
+	known.Seen, known.AbsentSince = true, time.Time{}
+	if n.Coordinates() && known.ActingBoot != n.Boot {
+		known.ActingBoot, known.ActingSince, known.MetAt = n.Boot, now, time.Time{}
 	}
 	if n.Unsynced = !c.cfg.Around.Synced(n.ID); !n.Unsynced {
-		known.metAt = now
+		known.MetAt = now
 	}
-	n.GossipOnly = now.Sub(n.Since) > gossipOnlyAfter && now.Sub(known.metAt) > gossipOnlyAfter
-	n.Back = known.actingBoot != n.Boot || now.Sub(known.actingSince) < backFor
-	n.New = n.Back && now.UnixMilli()-started < NewFor.Milliseconds() // after that it acts, however late this node saw it
-	n.noteDrivers(now)
+	n.GossipOnly = now.Sub(n.Since) > gossipOnlyAfter && now.Sub(known.MetAt) > gossipOnlyAfter
+	n.JustReturned = known.ActingBoot != n.Boot || now.Sub(known.ActingSince) < backFor
+	n.New = n.JustReturned && now.UnixMilli()-started < NewFor.Milliseconds() // after that it acts, however late this node saw it
+	n.NoteDrivers(now)
 }
 
 // miss completes the view of a node that is not alive.
-func (c *Core) miss(n *Node, now time.Time) {
+func (c *Core) miss(n *world.Node, now time.Time) {
 	n.State = ""
-	known := &n.known
-	known.drivers = nil
-	if !known.absentSince.IsZero() && known.absentSince.Before(n.AbsentSince) {
-		n.AbsentSince = known.absentSince // gossip confirms a death seconds after it was found
+	known := &n.Contact
+	known.Drivers = nil
+	if !known.AbsentSince.IsZero() && known.AbsentSince.Before(n.AbsentSince) {
+		n.AbsentSince = known.AbsentSince // gossip confirms a death seconds after it was found
 	}
-	known.absentSince = n.AbsentSince
-	if !known.seen && !n.Left {
+	known.AbsentSince = n.AbsentSince
+	if !known.Seen && !n.Left {
 		n.UnknownUntil = c.cfg.Started.Add(bootGrace)
 	}
-	if known.goodbyeBoot == n.Boot && known.goodbyeUntil.After(n.UnknownUntil) && known.goodbyeUntil.After(now) {
-		n.UnknownUntil, n.Restart, n.Reason = known.goodbyeUntil, true, "restarting"
+	if known.GoodbyeBoot == n.Boot && known.GoodbyeUntil.After(n.UnknownUntil) && known.GoodbyeUntil.After(now) {
+		n.UnknownUntil, n.Restart, n.Reason = known.GoodbyeUntil, true, "restarting"
 	}
-}
-
-// noteDrivers sets which drivers a live node had and cannot use any more. An agent that starts may have
-// other drivers than the one before, but it also has those that it says do not work: without them it
-// cannot look after its tasks, and does not get ready.
-func (n *Node) noteDrivers(now time.Time) {
-	had := slices.Collect(maps.Keys(n.known.drivers))
-	if n.State == StateStarting {
-		had = n.blamed()
-	}
-	drivers := make(map[string]time.Time, len(n.Drivers))
-	for _, d := range n.Drivers {
-		drivers[d] = time.Time{}
-	}
-	for _, d := range had {
-		if slices.Contains(n.Drivers, d) {
-			continue
-		}
-		since := n.known.drivers[d]
-		if since.IsZero() {
-			since = now
-		}
-		if n.Lost == nil {
-			n.Lost = map[string]time.Time{}
-		}
-		drivers[d], n.Lost[d] = since, since
-	}
-	n.known.drivers = drivers
-}
-
-// blamed lists the drivers that the node says it cannot use.
-func (n *Node) blamed() (drivers []string) {
-	for _, fault := range strings.Split(n.Fault, "; ") {
-		if driver, _, ok := strings.Cut(fault, ": "); ok && !strings.Contains(driver, " ") {
-			drivers = append(drivers, driver)
-		}
-	}
-	return drivers
 }
 
 // Goodbye remembers that a node stops and means to be back within that time. The connection has
@@ -211,7 +158,7 @@ func (c *Core) Goodbye(from api.NodeID, boot string, within time.Duration, now t
 		return
 	}
 	known := c.contact(from)
-	known.goodbyeBoot, known.goodbyeUntil = boot, now.Add(min(within, 10*time.Minute))
+	known.GoodbyeBoot, known.GoodbyeUntil = boot, now.Add(min(within, 10*time.Minute))
 }
 
 // Alive lists the ids of the other nodes that are alive, in order. Unlike the other methods it may

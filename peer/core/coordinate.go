@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // askTime is how long a node may take to ask the higher ranks. It asks all of them if need be,
@@ -28,7 +29,7 @@ func (c *Core) TakesCare(job string, life int64, now time.Time) bool {
 
 func (c *Core) takingOver(j *record.Job) bool {
 	for i := range c.index.PossibleSlots(j) {
-		if m := c.memory[j.Slot(i)]; m != nil && m.Vacancy != nil && (m.Vacancy.Asking || m.Vacancy.TakeOver) {
+		if m := c.memory[j.Slot(i)]; m != nil && m.Vacancy != nil && (m.Vacancy.Asking || m.Vacancy.StepIn) {
 			return true
 		}
 	}
@@ -53,7 +54,7 @@ func (f *nodeFlow) askHigher(a action.AskHigher) {
 	for _, i := range slots {
 		if v := c.vacancyOf(a, i); v != nil {
 			v.Asked++
-			v.Asking, v.TakeOver = false, !cared
+			v.Asking, v.StepIn = false, !cared
 		}
 	}
 	if !cared {
@@ -62,7 +63,7 @@ func (f *nodeFlow) askHigher(a action.AskHigher) {
 }
 
 // vacancyOf returns what is remembered of a slot that this node asks about, to be changed, or nil if it is served.
-func (c *Core) vacancyOf(a action.AskHigher, slot int) *Vacancy {
+func (c *Core) vacancyOf(a action.AskHigher, slot int) *world.Vacancy {
 	k := record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: slot}
 	if m := c.memory[k]; m == nil || m.Vacancy == nil {
 		return nil

@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // A job can want copies of its named volumes on other nodes. The home of the volumes, which is the node whose engine has
@@ -68,7 +69,7 @@ func (m *Manager) wishOf(l record.VolumeGroup) (all wish) {
 }
 
 // lookAfterCopies says what this node has to do about copies, now and then.
-func (m *Manager) lookAfterCopies(w *World) []action.Action {
+func (m *Manager) lookAfterCopies(w *world.World) []action.Action {
 	if m.engine == "" || w.Now.Before(m.copiesAt) {
 		return nil
 	}
@@ -77,14 +78,14 @@ func (m *Manager) lookAfterCopies(w *World) []action.Action {
 }
 
 // keepCopies lists the loads of this node whose copies are due, or are not as many as wanted.
-func (m *Manager) keepCopies(w *World) (out []action.Action) {
+func (m *Manager) keepCopies(w *world.World) (out []action.Action) {
 	kept := map[string]bool{}
 	for _, name := range m.index.Replicated() {
 		used, slots := record.PrimaryOf(m.index.Volumes[name]), m.index.SlotsMounting(name)
-		if kept[name] || used == nil || used.Unused || w.homeless(name) || !w.isMade(name) || used.Key.Engine != m.engine || w.firstWith(used) != m.self || len(slots) == 0 {
+		if kept[name] || used == nil || used.Unused || w.LacksPrimary(name) || !w.HasData(name) || used.Key.Engine != m.engine || w.NodeOfVolume(used) != m.self || len(slots) == 0 {
 			continue // without a job, the copies stay as they are until somebody removes the volume
 		}
-		l := w.loadOf(slots[0])
+		l := w.GroupOf(slots[0])
 		for _, name := range l.Volumes {
 			kept[name] = true
 		}
@@ -127,7 +128,7 @@ func (m *Manager) stopCopying(volumes []string) bool {
 
 // copyEngines lists the engines with copies of a load: first those whose nodes could run its tasks, and of these first those
 // with the newest copies and the longest history. Usable is how many could.
-func (m *Manager) copyEngines(w *World, t *upkeep) (engines []string, usable int) {
+func (m *Manager) copyEngines(w *world.World, t *upkeep) (engines []string, usable int) {
 	for _, name := range t.Volumes {
 		for _, v := range m.index.Volumes[name] {
 			if v.Replica && !slices.Contains(engines, v.Key.Engine) {
@@ -137,7 +138,7 @@ func (m *Manager) copyEngines(w *World, t *upkeep) (engines []string, usable int
 	}
 	can := map[string]bool{}
 	for _, engine := range engines {
-		if n := w.on(engine); n != nil && m.canHaveCopy(w, t.VolumeGroup, n) {
+		if n := w.NodeOfEngine(engine); n != nil && m.canHaveCopy(w, t.VolumeGroup, n) {
 			can[engine] = true
 		}
 	}
@@ -178,31 +179,19 @@ func (m *Manager) Tenure(volume string) string {
 	return fmt.Sprintf("%s/%d/%d", used.Key.Engine, used.Stamp.Major, used.Priority)
 }
 
-// on returns the node that looks after an engine, or nil if none has it any more.
-func (w *World) on(engine string) *Node {
-	with := w.nodesWith(&record.Volume{Key: record.VolumeKey{Engine: engine}})
-	if with[0] == "" {
-		return nil
-	}
-	if i := slices.IndexFunc(with, func(id api.NodeID) bool { return w.Node(id).Up() }); i >= 0 {
-		return w.Node(with[i])
-	}
-	return w.Node(with[0])
-}
-
 // canHaveCopy reports whether a node could run the tasks of a load if its home were lost, and is not away for long.
-func (m *Manager) canHaveCopy(w *World, l record.VolumeGroup, n *Node) bool {
-	if n.Left || !n.Member || n.State == StateLeaving || !n.Up() && w.Now.Sub(n.AbsentSince) >= copyAway {
+func (m *Manager) canHaveCopy(w *world.World, l record.VolumeGroup, n *world.Node) bool {
+	if n.Left || !n.Member || n.State == world.StateLeaving || !n.Up() && w.Now.Sub(n.AbsentSince) >= copyAway {
 		return false
 	}
 	return !slices.ContainsFunc(l.Slots, func(k record.SlotKey) bool {
 		j := m.index.Jobs[k.Job]
-		return !slices.Contains(n.Drivers, j.Spec.Driver) && n.Up() || w.misfit(j, n) != nil
+		return !slices.Contains(n.Drivers, j.Spec.Driver) && n.Up() || w.Misfit(j, n) != nil
 	})
 }
 
 // copyOn returns the record by which an engine has a copy of a volume, and whether it has to be written.
-func (m *Manager) copyOn(name string, on *Node, now time.Time) (v *record.Volume, news bool) {
+func (m *Manager) copyOn(name string, on *world.Node, now time.Time) (v *record.Volume, news bool) {
 	key := record.VolumeKey{Name: name, Engine: on.Engine()}
 	old := m.index.Volume(key)
 	if old != nil && !old.Removed && old.Replica {
@@ -231,31 +220,31 @@ func (m *Manager) refusedCopy(v *record.Volume) *record.Volume {
 	return &next
 }
 
-// whyApart says that the volumes which are copied with those of slot k have different homes, so that none sees to their copies. It
+// whyApartOfWorld says that the volumes which are copied with those of slot k have different homes, so that none sees to their copies. It
 // returns nil if they have one.
-func (w *World) whyApart(k record.SlotKey) *reason.Reason {
+func whyApartOfWorld(w *world.World, k record.SlotKey) *reason.Reason {
 	var first *record.Volume
-	for _, name := range w.loadOf(k).Volumes {
-		used := w.copyOf(name)
+	for _, name := range w.GroupOf(k).Volumes {
+		used := w.PrimaryOf(name)
 		if first = cmp.Or(first, used); used != nil && used.Key.Engine != first.Key.Engine {
-			return reason.New(reason.GroupSplit, w.hasVolume(first), w.hasVolume(used))
+			return reason.New(reason.GroupSplit, w.DescribeVolume(first), w.DescribeVolume(used))
 		}
 	}
 	return nil
 }
 
 // whyUncopied says what is wrong with the copies of a load, or nil.
-func (m *Manager) whyUncopied(w *World, t *upkeep, lacks *reason.Reason) *reason.Reason {
+func (m *Manager) whyUncopied(w *world.World, t *upkeep, lacks *reason.Reason) *reason.Reason {
 	engines, usable := m.copyEngines(w, t)
 	if newer := m.newerCopies(t.VolumeGroup, w.Now); len(newer) > 0 {
-		return w.whyBehind(m.index.LeadingSlot(t.VolumeGroup), newer[0])
+		return whyBehindOfWorld(w, m.index.LeadingSlot(t.VolumeGroup), newer[0])
 	}
 	if usable < t.count && lacks != nil {
 		return reason.New(reason.FewReplicas, usable, t.count, lacks)
 	}
 	late := w.Now.Add(-2*t.every - copyLate)
 	for _, engine := range engines[:min(len(engines), t.count)] {
-		n, at := w.on(engine), t.shows[engine]
+		n, at := w.NodeOfEngine(engine), t.shows[engine]
 		if n == nil || at.After(late) || t.began.After(late) {
 			continue
 		}
@@ -268,7 +257,7 @@ func (m *Manager) whyUncopied(w *World, t *upkeep, lacks *reason.Reason) *reason
 		}
 		return reason.New(reason.StaleReplica, w.NameOf(n.ID), at.UTC().Format(time.RFC3339), why)
 	}
-	if mounts := w.mountsOf(t.VolumeGroup); len(mounts) > 0 {
+	if mounts := mountsOfOfWorld(w, t.VolumeGroup); len(mounts) > 0 {
 		return reason.New(reason.MountsNotReplicated, mounts)
 	}
 	return nil

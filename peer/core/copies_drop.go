@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // askedOf returns which job of a load asks for the most copies now, or nil if none wants any.
@@ -68,7 +69,7 @@ func (f *volumeFlow) dropCopies(t *upkeep) error {
 func (f *volumeFlow) intact(t *upkeep, engines []string) bool {
 	e := effect.VerifyReplicas{Volumes: t.Volumes}
 	for _, engine := range engines {
-		e.On = append(e.On, f.m.host.World(f.Now).on(engine).ID)
+		e.On = append(e.On, f.m.host.World(f.Now).NodeOfEngine(engine).ID)
 	}
 	return f.Do(e) == nil
 }
@@ -88,40 +89,40 @@ func (m *Manager) noteHomes(l record.VolumeGroup, now time.Time, change func(*re
 	}
 }
 
-// Remark adds to each entry of a list of volumes what a person may want to do about it.
-func (w *World) Remark(all []api.VolumeCopy) {
+// RemarkOfWorld adds to each entry of a list of volumes what a person may want to do about it.
+func RemarkOfWorld(w *world.World, all []api.VolumeCopy) {
 	for i := range all {
 		shown := &all[i]
-		v := w.index.Volume(record.VolumeKey{Name: shown.Name, Engine: shown.Engine})
-		if v == nil || v.Removed || !slices.ContainsFunc(w.index.Volumes[shown.Name], func(v *record.Volume) bool { return v.Replica }) {
+		v := w.Index.Volume(record.VolumeKey{Name: shown.Name, Engine: shown.Engine})
+		if v == nil || v.Removed || !slices.ContainsFunc(w.Index.Volumes[shown.Name], func(v *record.Volume) bool { return v.Replica }) {
 			continue
 		}
-		shown.Reason = reason.Join(shown.Reason, w.whySpare(v, shown.NodeName).String())
-		if n := w.Node(shown.Node); n.Up() && !n.Keeps && (shown.Used || shown.Copy) {
+		shown.Reason = reason.Join(shown.Reason, whySpareOfWorld(w, v, shown.NodeName).String())
+		if n := w.Node(shown.Node); n.Up() && !n.SetsAside && (shown.Used || shown.Copy) {
 			shown.Reason = reason.Join(shown.Reason, reason.New(reason.UpgradeNode, shown.NodeName).String())
 		}
 	}
 }
 
-// whySpare says that the jobs of a volume ask for fewer copies than there are, if v is one of the youngest. It returns nil otherwise,
+// whySpareOfWorld says that the jobs of a volume ask for fewer copies than there are, if v is one of the youngest. It returns nil otherwise,
 // and while anything is wrong with the home or the copies: then v may have data that no other machine has.
-func (w *World) whySpare(v *record.Volume, on string) *reason.Reason {
-	slots := w.index.SlotsMounting(v.Key.Name)
-	if !v.Replica || len(slots) == 0 || w.homeless(v.Key.Name) {
+func whySpareOfWorld(w *world.World, v *record.Volume, on string) *reason.Reason {
+	slots := w.Index.SlotsMounting(v.Key.Name)
+	if !v.Replica || len(slots) == 0 || w.LacksPrimary(v.Key.Name) {
 		return nil
 	}
-	if home := w.copyOf(v.Key.Name); home == nil || home.Lost || !w.anyOn(home) {
+	if home := w.PrimaryOf(v.Key.Name); home == nil || home.Lost || !w.IsReachable(home) {
 		return nil
 	}
 	wanted, older := 0, 0
-	for _, k := range w.loadOf(slots[0]).Slots {
+	for _, k := range w.GroupOf(slots[0]).Slots {
 		if a := w.Slots(k); a != nil && a.ReplicationError != "" {
 			return nil
 		}
-		wanted = max(wanted, w.index.Jobs[k.Job].Spec.Copies)
+		wanted = max(wanted, w.Index.Jobs[k.Job].Spec.Copies)
 	}
-	for _, o := range w.index.Volumes[v.Key.Name] {
-		if o.Replica && record.PrimaryFirst(o, v) < 0 && w.anyOn(o) {
+	for _, o := range w.Index.Volumes[v.Key.Name] {
+		if o.Replica && record.PrimaryFirst(o, v) < 0 && w.IsReachable(o) {
 			older++
 		}
 	}
@@ -134,11 +135,11 @@ func (w *World) whySpare(v *record.Volume, on string) *reason.Reason {
 	return nil
 }
 
-// whyUpgrade names a node of the third release that is the home of the data of slot k or has a copy of them, or returns nil.
-func (w *World) whyUpgrade(k record.SlotKey) *reason.Reason {
-	for _, name := range w.loadOf(k).Volumes {
-		for _, v := range w.index.Volumes[name] {
-			if n := w.Node(w.firstWith(v)); (v.Replica || v == w.copyOf(name)) && n.Up() && !n.Keeps {
+// whyUpgradeOfWorld names a node of the third release that is the home of the data of slot k or has a copy of them, or returns nil.
+func whyUpgradeOfWorld(w *world.World, k record.SlotKey) *reason.Reason {
+	for _, name := range w.GroupOf(k).Volumes {
+		for _, v := range w.Index.Volumes[name] {
+			if n := w.Node(w.NodeOfVolume(v)); (v.Replica || v == w.PrimaryOf(name)) && n.Up() && !n.SetsAside {
 				return reason.New(reason.UpgradeNode, w.NameOf(n.ID))
 			}
 		}

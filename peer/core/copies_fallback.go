@@ -12,13 +12,14 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// WarnedOfDamage reports whether the pending move of slot k to a node has failed, and says that the copy there is damaged.
-func (w *World) WarnedOfDamage(k record.SlotKey, to api.NodeID) bool {
-	return slices.ContainsFunc(w.loadOf(k).Slots, func(k record.SlotKey) bool {
-		a, j := w.Slots(k), w.index.Jobs[k.Job]
-		return a != nil && j != nil && w.movesTo(j, k) == to && strings.HasPrefix(a.MigrationError, reason.NoWholeCopy)
+// WarnedOfDamageOfWorld reports whether the pending move of slot k to a node has failed, and says that the copy there is damaged.
+func WarnedOfDamageOfWorld(w *world.World, k record.SlotKey, to api.NodeID) bool {
+	return slices.ContainsFunc(w.GroupOf(k).Slots, func(k record.SlotKey) bool {
+		a, j := w.Slots(k), w.Index.Jobs[k.Job]
+		return a != nil && j != nil && w.MovesTo(j, k) == to && strings.HasPrefix(a.MigrationError, reason.NoWholeCopy)
 	})
 }
 
@@ -33,7 +34,7 @@ type source struct {
 // copies of these nodes count. Lost are the volumes that this node cannot send. A drain waits for a person.
 func (f *volumeFlow) fallBack(a action.Migrate, t *carriage, why *reason.Reason, among []api.NodeID, lost []string) error {
 	m := f.m
-	copies := m.host.World(f.Now).CopiesOf(m.index.LeadingSlot(a.VolumeGroup))
+	copies := m.host.World(f.Now).ReplicasOf(m.index.LeadingSlot(a.VolumeGroup))
 	if a.To == "" || copies == nil {
 		return why.Err()
 	}
@@ -64,7 +65,7 @@ func (f *volumeFlow) fallBack(a action.Migrate, t *carriage, why *reason.Reason,
 		if err := f.Do(take); err != nil {
 			return err
 		}
-		return f.give(a, from.on, func(w *World, used *record.Volume, on api.Node) []*record.Volume {
+		return f.give(a, from.on, func(w *world.World, used *record.Volume, on api.Node) []*record.Volume {
 			if !slices.Contains(from.volumes, used.Key.Name) {
 				return m.carriedVolume(w, used, on, rest)
 			}
@@ -78,20 +79,20 @@ func (f *volumeFlow) fallBack(a action.Migrate, t *carriage, why *reason.Reason,
 }
 
 // findSource returns the best of the copies that have the lost volumes. It is a damaged one only if the person has been told so.
-func (f *volumeFlow) findSource(a action.Migrate, copies *Copies, lost []string) (source, error) {
+func (f *volumeFlow) findSource(a action.Migrate, copies *world.Replicas, lost []string) (source, error) {
 	m, k := f.m, f.m.index.LeadingSlot(a.VolumeGroup)
 	find := &effect.AskReplicas{Volumes: a.Volumes, At: copies.Nodes}
 	if err := f.Do(find); err != nil {
 		return source{}, err
 	}
-	id, err := m.host.World(f.Now).PickCopy(k, copies, find.Found, a.To)
+	id, err := PickCopyOfWorld(m.host.World(f.Now), k, copies, find.Found, a.To)
 	volumes := a.Volumes
 	if err != nil && len(a.Volumes) > 1 {
 		parts, found, fault := f.findParts(a.Volumes, copies.Nodes, lost)
 		if fault != nil {
 			return source{}, fault
 		}
-		if id, fault = m.host.World(f.Now).PickCopy(k, copies, found, a.To); fault == nil {
+		if id, fault = PickCopyOfWorld(m.host.World(f.Now), k, copies, found, a.To); fault == nil {
 			volumes, find.Found, err = parts[id], found, nil
 		}
 	}
@@ -99,7 +100,7 @@ func (f *volumeFlow) findSource(a action.Migrate, copies *Copies, lost []string)
 		return source{}, err
 	}
 	w, damaged := m.host.World(f.Now), find.Found[id].Damaged
-	if damaged && !slices.ContainsFunc(a.Volumes, func(name string) bool { home := w.copyOf(name); return home != nil && home.AcceptDamaged }) {
+	if damaged && !slices.ContainsFunc(a.Volumes, func(name string) bool { home := w.PrimaryOf(name); return home != nil && home.AcceptDamaged }) {
 		names := strings.Join(volumes, ", ")
 		return source{}, reason.New(reason.NoneWhole, names, reason.New(reason.ReplicaDamaged, w.NameOf(id), names, k)).Err()
 	}

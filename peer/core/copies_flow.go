@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // flowOfCopy returns the flow that sees to the copies of a load.
@@ -102,9 +103,9 @@ func (f *volumeFlow) addCopies(t *upkeep) *reason.Reason {
 	for range t.count {
 		w := m.host.World(f.Now)
 		engines, usable := m.copyEngines(w, t)
-		var on []*Node
+		var on []*world.Node
 		for _, engine := range engines[:min(usable, t.count)] { // the load may have got another volume
-			on = append(on, w.on(engine))
+			on = append(on, w.NodeOfEngine(engine))
 		}
 		if usable < t.count {
 			to, why := f.nodeForCopy(t, engines[:usable])
@@ -169,11 +170,11 @@ func (m *Manager) copyLot(t *upkeep, have []string, room bool, now time.Time) (l
 		j.Spec.Resources, j.Spec.Ports = api.Resources{}, nil
 	}
 	why = reason.New(reason.NoTarget)
-	lot, some := m.host.DryLot(j, slot, "to copy its data", now, func(n *Node) bool {
+	lot, some := m.host.DryLot(j, slot, "to copy its data", now, func(n *world.Node) bool {
 		if n.Engine() == "" || !n.Up() || slices.Contains(engines, n.Engine()) {
 			return false
 		}
-		if !n.carries() {
+		if !n.CanMigrate() {
 			why = reason.New(reason.ReleaseCannotMigrate, w.NameOf(n.ID))
 			return false
 		}
@@ -198,8 +199,8 @@ func (m *Manager) copyLot(t *upkeep, have []string, room bool, now time.Time) (l
 		return lot, why
 	}
 	for _, engine := range engines {
-		if n := w.on(engine); n != nil && n.zoneOf(j) != "" {
-			lot.Call.Zones[n.zoneOf(j)]++
+		if n := w.NodeOfEngine(engine); n != nil && n.ZoneOf(j) != "" {
+			lot.Call.Zones[n.ZoneOf(j)]++
 		}
 	}
 	return lot, nil
@@ -213,7 +214,7 @@ func (f *volumeFlow) updateCopies(t *upkeep) error {
 	engines, _ := m.copyEngines(w, t)
 	engineOf := map[api.NodeID]string{}
 	for _, engine := range engines {
-		n := w.on(engine)
+		n := w.NodeOfEngine(engine)
 		if n == nil || !n.Up() {
 			continue
 		}

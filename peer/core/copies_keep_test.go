@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // change has a person change the job of the node.
@@ -27,8 +28,8 @@ func (c *copying) change(how func(*api.Job)) {
 // remarks returns what the list of volumes says of the copy on each node.
 func (c *copying) remarks() map[string]string {
 	w := c.World(c.now)
-	all, _ := w.VolumeCopies("data")
-	w.Remark(all)
+	all, _ := core.VolumeCopiesOfWorld(w, "data")
+	core.RemarkOfWorld(w, all)
 	out := map[string]string{}
 	for _, v := range all {
 		out[v.NodeName] = v.Reason
@@ -80,7 +81,7 @@ func TestMountsKeepAFailoverWaiting(t *testing.T) {
 	if want := "no copy has what is mounted at /srv/data/archive, so no other node takes over by itself"; c.why() != want {
 		t.Errorf("it says %q, want %q", c.why(), want)
 	}
-	if got, want := c.World(c.now).LeftOutOf(c.Job("db").Slot(0)), "leaves out what is mounted at /srv/data/archive, which stays on n1"; got != want {
+	if got, want := core.LeftOutOfOfWorld(c.World(c.now), c.Job("db").Slot(0)), "leaves out what is mounted at /srv/data/archive, which stays on n1"; got != want {
 		t.Errorf("a move says %q, want %q", got, want)
 	}
 }
@@ -105,7 +106,7 @@ func TestMoveToACopyWaitsForTheLease(t *testing.T) {
 	for away, waits := range map[time.Duration]bool{time.Minute: true, 11 * time.Minute: false} {
 		c := newCopying(t, 0, "3", nil)
 		w, j := c.World(c.now), c.Job("db")
-		*w.Nodes[nodeID("n1")] = core.Node{ID: nodeID("n1"), Left: true, AbsentSince: c.now.Add(-away)}
+		*w.Nodes[nodeID("n1")] = world.Node{ID: nodeID("n1"), Left: true, AbsentSince: c.now.Add(-away)}
 		guard := &record.Quorum{Voters: []api.NodeID{nodeID("n1"), nodeID("n2"), nodeID("n3")}, LeaseTime: api.Duration(10 * time.Minute)}
 		w.Volumes = func(string) []*record.Volume {
 			return []*record.Volume{
@@ -113,7 +114,7 @@ func TestMoveToACopyWaitsForTheLease(t *testing.T) {
 				{Key: record.VolumeKey{Name: "data", Engine: "engineofn1"}, Node: nodeID("n1"), NodeName: "n1", AwaitsDemotion: true, Quorum: guard},
 			}
 		}
-		if got := w.WhyWaits(j, j.Slot(0)).String(); strings.Contains(got, "starts on n2 once n1 has been away for 10m0s") != waits {
+		if got := core.WhyWaitsOfWorld(w, j, j.Slot(0)).String(); strings.Contains(got, "starts on n2 once n1 has been away for 10m0s") != waits {
 			t.Errorf("after %s it says %q, want that it waits: %t", away, got, waits)
 		}
 	}
@@ -142,7 +143,7 @@ func TestPickCopy(t *testing.T) {
 		for name, has := range tt.found {
 			found[nodeID(name)] = has
 		}
-		id, err := w.PickCopy(k, w.CopiesOf(k), found, nodeID(tt.to))
+		id, err := core.PickCopyOfWorld(w, k, w.ReplicasOf(k), found, nodeID(tt.to))
 		var refusal *api.Error
 		if errors.As(err, &refusal) && len(tt.want) > 2 && strings.Contains(refusal.Hint, tt.want) {
 			continue

@@ -7,17 +7,18 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // dateCopies lists the loads whose home is away, and whose copies on this node have not been dated since.
-func (m *Manager) dateCopies(w *World) (out []action.Action) {
+func (m *Manager) dateCopies(w *world.World) (out []action.Action) {
 	for _, name := range m.index.Replicated() {
 		used, slots := record.PrimaryOf(m.index.Volumes[name]), m.index.SlotsMounting(name)
-		if len(slots) == 0 || !m.index.HasReplica(name, m.engine) || !w.homeless(name) && (used == nil || w.anyOn(used)) {
+		if len(slots) == 0 || !m.index.HasReplica(name, m.engine) || !w.LacksPrimary(name) && (used == nil || w.IsReachable(used)) {
 			delete(m.dated, name)
 			continue
 		}
-		if l := w.loadOf(slots[0]); m.index.HasReplicas(l, m.engine) && l.Volumes[0] == name && !m.dated[name] {
+		if l := w.GroupOf(slots[0]); m.index.HasReplicas(l, m.engine) && l.Volumes[0] == name && !m.dated[name] {
 			m.dated[name] = true
 			out = append(out, action.RecordSnapshotTime{VolumeGroup: l})
 		}
@@ -45,16 +46,16 @@ func (f *volumeFlow) date(a action.RecordSnapshotTime) {
 	_, _ = f.StoreVolumes(recs...) // if too few disks have them, they are in the table of this node all the same
 }
 
-// OwnCopies lists the volumes of which this node has copies, together those that show one moment.
-func (w *World) OwnCopies() (out [][]string) {
+// OwnCopiesOfWorld lists the volumes of which this node has copies, together those that show one moment.
+func OwnCopiesOfWorld(w *world.World) (out [][]string) {
 	seen := map[string]bool{}
-	for _, name := range w.index.Replicated() {
-		if seen[name] || !w.index.HasReplica(name, w.engine) {
+	for _, name := range w.Index.Replicated() {
+		if seen[name] || !w.Index.HasReplica(name, w.Engine) {
 			continue
 		}
 		names := []string{name}
-		if slots := w.index.SlotsMounting(name); len(slots) > 0 && w.isMade(name) && !w.index.IsSplit(slots[0]) {
-			names = w.loadOf(slots[0]).Volumes
+		if slots := w.Index.SlotsMounting(name); len(slots) > 0 && w.HasData(name) && !w.Index.IsSplit(slots[0]) {
+			names = w.GroupOf(slots[0]).Volumes
 		}
 		for _, name := range names {
 			seen[name] = true

@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // CopyNow has the copies of a volume brought up to date at the next look, and not at their turn: a node has found its copy
@@ -25,11 +26,11 @@ func (m *Manager) CopyNow(volume string, on api.NodeID, now time.Time) (kept, bu
 	return kept, busy, fault
 }
 
-// HomeOf returns the node that brings the copies of a volume up to date, or "" if tasks use the volume nowhere.
-func (w *World) HomeOf(volume string) api.NodeID {
-	used := record.PrimaryOf(w.index.Volumes[volume])
+// HomeOfOfWorld returns the node that brings the copies of a volume up to date, or "" if tasks use the volume nowhere.
+func HomeOfOfWorld(w *world.World, volume string) api.NodeID {
+	used := record.PrimaryOf(w.Index.Volumes[volume])
 	if used == nil || used.Unused {
 		return ""
 	}
-	return w.firstWith(used)
+	return w.NodeOfVolume(used)
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // A damaged copy does not wait for its turn, which can be a day away.
@@ -22,7 +23,7 @@ func TestCopyNow(t *testing.T) {
 	if kept, _, _ := c.Volumes().CopyNow("other", nodeID("n2"), c.now); kept {
 		t.Error("the node says that it keeps copies of a volume that it does not have")
 	}
-	if got := c.World(c.now).HomeOf("data"); got != nodeID("n1") {
+	if got := core.HomeOfOfWorld(c.World(c.now), "data"); got != nodeID("n1") {
 		t.Errorf("the home is %s, want n1", nodeNames[got])
 	}
 }

@@ -1,15 +1,14 @@
 package core
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // inspectHome looks at the volumes of a load, and notes in the table what other nodes have to know of them.
@@ -38,7 +37,7 @@ func (m *Manager) whyLost(l record.VolumeGroup, found *effect.InspectVolumes, no
 	if len(found.Lost) == 0 {
 		return nil
 	}
-	return w.hasLost(k, self, found.Lost[0])
+	return w.WhyVolumeLost(k, self, found.Lost[0])
 }
 
 // unsendable lists the volumes of a load that this node has lost, or that may be on a disk which is not mounted.
@@ -49,24 +48,11 @@ func (m *Manager) unsendable(l record.VolumeGroup, found *effect.InspectVolumes)
 	})
 }
 
-// hasLost says that a node has lost a volume of slot k, and what a person can do: first what keeps the data.
-func (w *World) hasLost(k record.SlotKey, node, volume string) *reason.Reason {
-	way := cmp.Or(w.wayWithCopy(k), w.oldElsewhere(w.index.Jobs[k.Job], k, ""))
-	if way == nil {
-		return reason.New(reason.OfTask, node, reason.New(reason.VolumeLost, volume, k, node))
-	}
-	lost := reason.New(reason.PrimaryLost, node, volume)
-	if others := slices.DeleteFunc(w.loadOf(k).Volumes, func(name string) bool { return name == volume }); len(others) > 0 && w.CopiesOf(k) != nil {
-		lost = reason.New(reason.OneAndOther, lost, reason.New(reason.OthersInDoubt, strings.Join(others, ", ")))
-	}
-	return reason.New(reason.OneAndOther, lost, reason.New(reason.OneAndOther, way, reason.New(reason.StartsEmpty, k, node)))
-}
-
-// whyHomeLost is hasLost for what the home of slot k has noted. It returns nil if that has all its volumes, or is away.
-func (w *World) whyHomeLost(j *record.Job, k record.SlotKey) *reason.Reason {
+// whyHomeLostOfWorld is WhyVolumeLost for what the home of slot k has noted. It returns nil if that has all its volumes, or is away.
+func whyHomeLostOfWorld(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if home := w.copyOf(name); home != nil && home.Lost && w.anyOn(home) {
-			return w.hasLost(k, w.NameOf(w.firstWith(home)), name)
+		if home := w.PrimaryOf(name); home != nil && home.Lost && w.IsReachable(home) {
+			return w.WhyVolumeLost(k, w.NameOf(w.NodeOfVolume(home)), name)
 		}
 	}
 	return nil
@@ -76,14 +62,14 @@ func (w *World) whyHomeLost(j *record.Job, k record.SlotKey) *reason.Reason {
 func (m *Manager) whyNoSource(l record.VolumeGroup, found *effect.InspectVolumes, now time.Time) *reason.Reason {
 	why := m.whyLost(l, found, now)
 	if newer := m.newerCopies(l, now); why == nil && len(newer) > 0 {
-		return m.host.World(now).whyBehind(m.index.LeadingSlot(l), newer[0])
+		return whyBehindOfWorld(m.host.World(now), m.index.LeadingSlot(l), newer[0])
 	}
 	return why
 }
 
-// whyBehind says that the copy on a node has data of slot k that this node lacks, and what a person can do.
-func (w *World) whyBehind(k record.SlotKey, newer api.NodeID) *reason.Reason {
-	if n := w.Node(newer); n.Up() && !n.Keeps {
+// whyBehindOfWorld says that the copy on a node has data of slot k that this node lacks, and what a person can do.
+func whyBehindOfWorld(w *world.World, k record.SlotKey, newer api.NodeID) *reason.Reason {
+	if n := w.Node(newer); n.Up() && !n.SetsAside {
 		return reason.New(reason.NewerOnOld, w.NameOf(newer))
 	}
 	return reason.New(reason.PrimaryBehind, w.NameOf(newer), w.NameOf(w.Self), k)
@@ -97,7 +83,7 @@ func (m *Manager) newerCopies(l record.VolumeGroup, now time.Time) (out []api.No
 	}
 	w := m.host.World(now)
 	for engine, newer := range t.newer {
-		if n := w.on(engine); newer && n != nil && m.index.HasReplica(l.Volumes[0], engine) {
+		if n := w.NodeOfEngine(engine); newer && n != nil && m.index.HasReplica(l.Volumes[0], engine) {
 			out = append(out, n.ID)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -53,7 +54,7 @@ func newCopying(t *testing.T, copies int, reads string, change func(*api.Job)) *
 	t.Helper()
 	c := &copying{t: t, now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), failed: map[string]string{}}
 	for _, name := range []string{"n1", "n2", "n3", "n4"} {
-		tags := map[string]string{"n": name, "s": core.StateReady, "d": "fake", "v": "0.1.0", "c": "8000/8192", "f": "8000/8192", "synced": "yes", "r": "3"}
+		tags := map[string]string{"n": name, "s": world.StateReady, "d": "fake", "v": "0.1.0", "c": "8000/8192", "f": "8000/8192", "synced": "yes", "r": "3"}
 		if name == "n4" {
 			tags["r"] = reads
 		}
@@ -139,7 +140,7 @@ func (c *copying) auction(e *effect.DryAuction) {
 
 // copies lists the nodes with copies.
 func (c *copying) copies() string {
-	all, err := c.World(c.now).VolumeCopies("data")
+	all, err := core.VolumeCopiesOfWorld(c.World(c.now), "data")
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -253,15 +254,15 @@ func TestMovedToCopyWaitsForNobody(t *testing.T) {
 		name    string
 		moved   bool
 		without []string
-		want    core.Condition
+		want    world.Condition
 	}{
-		{"two members", true, []string{"n3", "n4"}, core.Unserved},
-		{"three members", true, []string{"n4"}, core.Undecided},
-		{"nobody has moved it", false, []string{"n3", "n4"}, core.Undecided},
+		{"two members", true, []string{"n3", "n4"}, world.Unserved},
+		{"three members", true, []string{"n4"}, world.Undecided},
+		{"nobody has moved it", false, []string{"n3", "n4"}, world.Undecided},
 	} {
 		c := newCopying(t, 1, "3", func(j *api.Job) { j.FailoverAfter = api.Duration(2 * time.Minute) })
 		w, j := c.World(c.now), c.Job("db")
-		*w.Nodes[nodeID("n1")] = core.Node{Member: true, AbsentSince: c.now}
+		*w.Nodes[nodeID("n1")] = world.Node{Member: true, AbsentSince: c.now}
 		for _, name := range tt.without {
 			delete(w.Nodes, nodeID(name))
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // awardedSlots is the number of slots of which a node remembers the latest award that it received.
@@ -108,10 +109,10 @@ type Core struct {
 
 	// The table, and the work that follows from it.
 	index   *index.Index
-	outbox  []gossip.Record // records that are in the index, but not yet in the table
-	ended   bool            // an incarnation of a job has ended since the last tick
-	loss    *Loss           // nil unless the table was damaged or lost
-	flows   []*nodeFlow     // those under way, oldest first
+	outbox  []gossip.Record  // records that are in the index, but not yet in the table
+	ended   bool             // an incarnation of a job has ended since the last tick
+	loss    *world.TableLoss // nil unless the table was damaged or lost
+	flows   []*nodeFlow      // those under way, oldest first
 	volumes *Manager
 
 	// This node as a member.
@@ -125,16 +126,16 @@ type Core struct {
 	clones    []members.Member // other agents that gossip knows to be clones
 
 	// The other nodes, and auctions.
-	contacts  map[api.NodeID]*contact
-	lastNodes map[api.NodeID]*Node       // as they were at the last tick
-	orders    orders                     // a cache of the order in which nodes coordinate each job
-	memory    map[record.SlotKey]*Memory // what auctions have shown about each slot; shared with Worlds until it is written
-	auctions  map[string]bool            // jobs with an auction of this node under way; shared like memory
-	awards    *bidding.LatestSeq         // the latest awards that this node has received
-	callers   map[caller]time.Time       // when each auctioneer last called for bids for a job that must not run twice
-	preparing map[string]*preparation    // by job: the fetch of its image before an award
-	failures  map[string]*fault          // by job: its tasks that failed here lately
-	absent    map[string]time.Time       // images that do not exist for this machine's platform, and when that was found out
+	contacts  map[api.NodeID]*world.Contact
+	lastNodes map[api.NodeID]*world.Node       // as they were at the last tick
+	orders    world.RankCache                  // a cache of the order in which nodes coordinate each job
+	memory    map[record.SlotKey]*world.Memory // what auctions have shown about each slot; shared with Worlds until it is written
+	auctions  map[string]bool                  // jobs with an auction of this node under way; shared like memory
+	awards    *bidding.LatestSeq               // the latest awards that this node has received
+	callers   map[caller]time.Time             // when each auctioneer last called for bids for a job that must not run twice
+	preparing map[string]*preparation          // by job: the fetch of its image before an award
+	failures  map[string]*fault                // by job: its tasks that failed here lately
+	absent    map[string]time.Time             // images that do not exist for this machine's platform, and when that was found out
 
 	// This node's machine and tasks.
 	slots     map[record.SlotKey]*slotState
@@ -157,7 +158,7 @@ func New(cfg Config) *Core {
 	c := &Core{
 		cfg: cfg, log: cfg.Log, writer: NewWriter(cfg.ID, cfg.Boot), index: index.New(cfg.ID, cfg.Started, cfg.Zones, cfg.Log),
 		notReady: reason.New(reason.Starting), homesAt: cfg.Started,
-		contacts: map[api.NodeID]*contact{}, memory: map[record.SlotKey]*Memory{}, auctions: map[string]bool{},
+		contacts: map[api.NodeID]*world.Contact{}, memory: map[record.SlotKey]*world.Memory{}, auctions: map[string]bool{},
 		awards: bidding.NewLatestSeq(awardedSlots), callers: map[caller]time.Time{},
 		preparing: map[string]*preparation{}, failures: map[string]*fault{}, absent: map[string]time.Time{},
 		slots: map[record.SlotKey]*slotState{}, stopAsked: map[string]time.Time{}, faults: map[string]string{},
@@ -202,7 +203,7 @@ func (c *Core) note(r gossip.Record, now time.Time) {
 			for i := range c.index.PossibleSlots(was) {
 				if c.memory[is.Slot(i)] != nil {
 					m := c.memoryOf(is.Slot(i))
-					m.MoveAt, m.Stay = time.Time{}, Stay{}
+					m.MoveAt, m.Stay = time.Time{}, world.Stay{}
 					if m.Vacancy != nil {
 						m.Vacancy.RetryAt = time.Time{}
 					}
@@ -294,7 +295,7 @@ func (c *Core) Member(id api.NodeID) *record.Member { return c.index.Members[id]
 // Meddling breaks rules of the design, to show that they are needed. Each function changes what a
 // node is about to look at, or to do. A nil function changes nothing.
 type Meddling struct {
-	World    func(*World)
+	World    func(*world.World)
 	Local    func(*Local)
 	Actions  func([]action.Action, *Local) []action.Action
 	Bidder   func(*bidding.Bidder)

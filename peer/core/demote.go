@@ -10,22 +10,23 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 // demote lists the volumes that tasks have left for a copy, together those of one load.
-func (m *Manager) demote(w *World) (out []action.Action) {
+func (m *Manager) demote(w *world.World) (out []action.Action) {
 	var due []string
 	for k, v := range m.index.Records {
-		if k.Engine == m.engine && m.awaitsDemotion(k.Name) && w.firstWith(v) == m.self && !w.Now.Before(m.demoteAt[k.Name]) {
+		if k.Engine == m.engine && m.awaitsDemotion(k.Name) && w.NodeOfVolume(v) == m.self && !w.Now.Before(m.demoteAt[k.Name]) {
 			due = append(due, k.Name)
 		}
 	}
 	slices.Sort(due)
 	for _, name := range due {
 		l := record.VolumeGroup{Volumes: []string{name}}
-		if slots := m.index.SlotsMounting(name); len(slots) > 0 && w.isMade(name) && !m.index.IsSplit(slots[0]) {
-			l = w.loadOf(slots[0])
+		if slots := m.index.SlotsMounting(name); len(slots) > 0 && w.HasData(name) && !m.index.IsSplit(slots[0]) {
+			l = w.GroupOf(slots[0])
 		}
 		names := slices.DeleteFunc(slices.Clone(l.Volumes), func(name string) bool { return !slices.Contains(due, name) })
 		if names[0] == name && !slices.ContainsFunc(names, m.usesVolume) && m.missingDiskOf(l) == "" {
@@ -72,7 +73,7 @@ func (f *volumeFlow) demote(a action.Demote) error {
 	}
 	own := m.index.Volume(record.VolumeKey{Name: a.Volumes[0], Engine: m.engine})
 	e := &effect.DemoteVolumes{Volumes: a.Volumes, Left: own.LeftAt, Sent: own.SnapshotTime}
-	if slots := m.index.SlotsMounting(a.Volumes[0]); len(slots) > 0 && m.wishOf(w.loadOf(slots[0])).count > 0 {
+	if slots := m.index.SlotsMounting(a.Volumes[0]); len(slots) > 0 && m.wishOf(w.GroupOf(slots[0])).count > 0 {
 		if err := f.Do(e); err != nil {
 			return err
 		}

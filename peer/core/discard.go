@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // When a user removes a named volume, its record is removed first. The nodes on its engine see that
@@ -57,7 +58,7 @@ func (m *Manager) discard(now time.Time) (out []action.Action) {
 }
 
 // takeBack undoes the removals of volumes whose jobs this node coordinates, if they did not know of these jobs.
-func (m *Manager) takeBack(w *World) {
+func (m *Manager) takeBack(w *world.World) {
 	var missed []*record.Volume
 	for _, v := range m.index.Records {
 		if j := m.index.MissedBy(v); j != nil && w.Coordinator(j) == m.self {
@@ -119,10 +120,10 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 	w, by := m.host.World(now), m.index.JobsMounting(name)
 	var out []*record.Volume
 	for _, v := range m.index.Volumes[name] {
-		if node != "" && !slices.Contains(w.nodesWith(v), node) {
+		if node != "" && !slices.Contains(w.NodesWith(v), node) {
 			continue
 		}
-		if len(by) > 0 && (v.Shared || v == w.copyOf(name) || m.index.OnEachNode(name)) {
+		if len(by) > 0 && (v.Shared || v == w.PrimaryOf(name) || m.index.OnEachNode(name)) {
 			return nil, api.Errorf(api.VolumeInUse, "volume %s is used by %s", name, strings.Join(by, ", ")).
 				WithHint(reason.TryRemoveJob)
 		}
@@ -131,7 +132,7 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 		out = append(out, gone)
 	}
 	if len(out) == 0 {
-		return nil, volumeNotFound(name)
+		return nil, world.VolumeNotFound(name)
 	}
 	return record.EncodeVolumes(out, now)
 }

@@ -18,7 +18,7 @@
 // copies of a task after a partition. In each of these cases a slot is not as wanted, and the same
 // auction puts it right.
 //
-// Users and events are told what a [World] says, as the plan is. A World never changes, so it can be read while
+// Users and events are told what a [world.World] says, as the plan is. A World never changes, so it can be read while
 // the node goes on. The Core itself answers what is asked too often for that, such as where a connection goes.
 //
 // What says why, returns a [reason.Reason]: a code with the facts. The node decides by the code, and words.go has
@@ -67,7 +67,7 @@
 //     on the other side of a partition. To get the job back, create it again.
 //   - No clock orders two records, and no record is refused for its time. A node with a wrong clock
 //     would otherwise overwrite the others, or be ignored. Only lives come from clocks, so a node
-//     whose clock is far off does not create jobs, and leaves scheduled runs to others: see [ClockState].
+//     whose clock is far off does not create jobs, and leaves scheduled runs to others: see [world.ClockState].
 //   - The writer is one run of an agent, not a node. A node that starts on an old copy of its disk
 //     would otherwise give two different records the same stamp.
 //   - While an attempt lasts, only the owner writes the record of its slot. If a node dies, nobody
@@ -77,7 +77,7 @@
 //
 // # Slots
 //
-// Each award of a slot has a higher epoch than all before it. [World.Condition] says how a slot
+// Each award of a slot has a higher epoch than all before it. [world.World.Condition] says how a slot
 // stands. A slot is served while a live node has it in a live state. Each of these rules prevents
 // something that went wrong without it:
 //
@@ -110,11 +110,11 @@
 //
 // A global job has one task on each node that may run it. Its slots are not numbered: each belongs to
 // a node, and only that node takes it, see [api.NodeIndex]. Which slots the job wants follows from the
-// nodes that are there, see [World.Wants].
+// nodes that are there, see [world.World.Wants].
 //
 // # Who auctions a job
 //
-// The coordinator of a job is the live node with the highest hash of job and node, see [Ranks].
+// The coordinator of a job is the live node with the highest hash of job and node, see [world.Ranks].
 // Nobody elects it. Nodes that see different members may compute different coordinators, and both
 // may act. The epochs of their awards decide which copy stays. If the coordinator does nothing, the
 // next ranks ask it, and each other, whether anybody takes care of the slot, and take over if

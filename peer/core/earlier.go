@@ -7,34 +7,12 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// earlierOf returns the attempt that serves a slot when another one is accepted, or nil. The record
-// of the slot is a, or nil.
-func (w *World) earlierOf(a *record.Assignment) *record.Earlier {
-	switch {
-	case a == nil || a.Unreadable:
-		return nil
-	case a.State != api.Running, a.Replaces != "" && a.Earlier != nil:
-		return a.Earlier
-	case !w.Node(a.Owner()).Up():
-		return nil
-	}
-	return &record.Earlier{Epoch: a.Ran(), Node: a.Owner(), Hash: a.Hash, ContainerID: a.ContainerID, StartedAt: a.StartedAt, Listens: a.Listens, HealthyAt: a.HealthyAt}
-}
-
-// Earlier returns the attempt that serves slot k of j beside the last one, or nil.
-func (w *World) Earlier(j *record.Job, k record.SlotKey) *record.Earlier {
-	a := w.Slots(k)
-	if a == nil || a.Earlier == nil || a.Earlier.StartedAt.IsZero() || !w.Wants(j, k.Slot) || w.Node(a.Earlier.Node).At(w.Now, time.Duration(j.Spec.FailoverAfter)) == Gone {
-		return nil
-	}
-	return a.Earlier
-}
-
-// whyUnproven says what an attempt still has to show, or returns nil.
-func (w *World) whyUnproven(j *record.Job, a *record.Assignment) *reason.Reason {
+// whyUnprovenOfWorld says what an attempt still has to show, or returns nil.
+func whyUnprovenOfWorld(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
 	if !a.Unproven() {
 		return nil
 	}
@@ -44,8 +22,8 @@ func (w *World) whyUnproven(j *record.Job, a *record.Assignment) *reason.Reason 
 	return reason.New(reason.AwaitsTime, api.Duration(j.Spec.Monitor()))
 }
 
-// showCopy returns e as users see it.
-func (w *World) showCopy(k record.SlotKey, e *record.Earlier) *api.Copy {
+// showCopyOfWorld returns e as users see it.
+func showCopyOfWorld(w *world.World, k record.SlotKey, e *record.Earlier) *api.Copy {
 	if e == nil {
 		return nil
 	}

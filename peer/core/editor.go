@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // An Editor makes the records for writes to jobs, secrets and tokens. It writes nothing itself. It is a view of one node at one
@@ -25,7 +26,7 @@ type Editor struct {
 	ClockOff time.Duration // how far the node's clock is from those of the others
 
 	// World returns what the node knows. It is a function, since that is costly and few writes need it.
-	World func(now time.Time) *World
+	World func(now time.Time) *world.World
 }
 
 // ChangeOf returns the change that an action of the node makes to its job.

@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -28,7 +29,7 @@ const compareWait = 20 * time.Second
 func (c *Core) CompareEngines() { c.compared = map[api.NodeID]string{} }
 
 // sharers lists the other live nodes that have the id of this node's engine, in the order in which they joined.
-func (c *Core) sharers(w *World) (out []*Node) {
+func (c *Core) sharers(w *world.World) (out []*world.Node) {
 	for id, n := range w.Nodes {
 		if id != c.cfg.ID && n.Alive && c.engine != "" && n.Engine() == c.engine {
 			out = append(out, n)
@@ -39,7 +40,7 @@ func (c *Core) sharers(w *World) (out []*Node) {
 }
 
 // byJoining orders nodes by when they became members. One that has no record yet comes last.
-func byJoining(a, b *Node) int {
+func byJoining(a, b *world.Node) int {
 	if (a.Record == nil) != (b.Record == nil) {
 		return cmp.Compare(b.Joined, a.Joined)
 	}

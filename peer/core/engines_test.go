@@ -101,7 +101,7 @@ func TestEngineIsSplit(t *testing.T) {
 			split, err := c.SplitEngine(due, id, now)
 			testkit.Must(t, err)
 			listed := func() (nodes []string) {
-				all, err := c.World(now).VolumeCopies("data")
+				all, err := core.VolumeCopiesOfWorld(c.World(now), "data")
 				testkit.Must(t, err)
 				for i, v := range all {
 					if nodes = append(nodes, v.NodeName); v.Used != (i == 0) {

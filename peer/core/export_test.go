@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // Unexported functions that tests call.
@@ -18,8 +19,8 @@ var (
 	RanAs           = record.PinMid
 	SameMember      = (*record.Member).Same
 	LabelStamp      = (*Local).labelStamp
-	EncodeResources = encodeResources
-	DecodeResources = decodeResources
+	EncodeResources = world.EncodeResources
+	DecodeResources = world.DecodeResources
 )
 
 // Steps of flows and turns that tests take one by one.

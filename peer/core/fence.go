@@ -9,22 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// fence returns the home of slot k if a task of an earlier job of that name may still write there to a volume of
-// the slot, and nil otherwise.
-func (w *World) fence(j *record.Job, k record.SlotKey) *record.Pin {
-	if w.Homes == nil || !j.Spec.Frozen() {
-		return nil
-	}
-	h := w.Homes(k.Pin())
-	if h == nil || h.Node == "" || h.OfIncarnation(k) || !slices.ContainsFunc(record.FencedVolumes(&j.Spec, k.Slot), func(name string) bool { return slices.Contains(h.Sources, name) }) {
-		return nil
-	}
-	if n := w.Node(h.Node); n.Left || !n.Member {
-		return nil
-	}
-	return h
-}
-
 // liftFences says of removed jobs that none of their containers is left on this node.
 func (c *Core) liftFences(l *Local, now time.Time) {
 	if len(l.Unlisted) > 0 {

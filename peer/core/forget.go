@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 const homeLooks = 1000 // a node looks for homes to be forgotten so often in that time
@@ -14,7 +15,7 @@ const homesAtOnce = 500 // and writes so many records each time
 
 // forgetHomes notes for jobs that this node would coordinate since when they are removed, and removes their homes
 // when it is time.
-func (c *Core) forgetHomes(w *World) {
+func (c *Core) forgetHomes(w *world.World) {
 	if w.Now.Sub(c.homesAt) < c.cfg.Forget/homeLooks || !c.livesKnown(w) || !c.trustsDates(w) {
 		return
 	}
@@ -22,7 +23,7 @@ func (c *Core) forgetHomes(w *World) {
 	var out []*record.Pin
 	for k, h := range c.index.Pins {
 		next := h.Expire(c.index.Jobs[k.Job], c.cfg.Forget, w.Now)
-		if next == nil || !c.index.CanRead(k.Job) || w.mayBeFenced(h) || slices.Index(Ranks(k.Job, api.FormatTwo, w.Nodes), c.cfg.ID) != 0 {
+		if next == nil || !c.index.CanRead(k.Job) || w.MayBeFenced(h) || slices.Index(world.Ranks(k.Job, api.FormatTwo, w.Nodes), c.cfg.ID) != 0 {
 			continue
 		}
 		next.Stamp = c.writer.Next(h.Stamp)
@@ -32,10 +33,4 @@ func (c *Core) forgetHomes(w *World) {
 	for _, h := range out[:min(len(out), homesAtOnce)] {
 		c.put(h.Record, w.Now)
 	}
-}
-
-// mayBeFenced reports whether a home may still keep a second copy of a task from its volumes, see fence.
-func (w *World) mayBeFenced(h *record.Pin) bool {
-	n := w.Node(h.Node)
-	return h.Node != "" && !n.Left && n.Member && slices.ContainsFunc(h.Sources, func(source string) bool { return !record.IsPath(source) })
 }

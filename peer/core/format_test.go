@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // mounting returns job web, whose tasks write to a directory of their node.
@@ -97,8 +98,8 @@ func TestOnlyNodesThatReadAJobServeIt(t *testing.T) {
 	old := ""
 	for i := 0; old == ""; i++ { // find an id that ranks above node a
 		id := api.NodeID(fmt.Sprintf("b%d", i))
-		alive := func(id api.NodeID) *core.Node { return &core.Node{ID: id, Alive: true, State: core.StateReady} }
-		if core.Ranks("web", api.FormatOne, map[api.NodeID]*core.Node{"a": alive("a"), id: alive(id)})[0] == id {
+		alive := func(id api.NodeID) *world.Node { return &world.Node{ID: id, Alive: true, State: world.StateReady} }
+		if world.Ranks("web", api.FormatOne, map[api.NodeID]*world.Node{"a": alive("a"), id: alive(id)})[0] == id {
 			old = string(id)
 		}
 	}
@@ -108,7 +109,7 @@ func TestOnlyNodesThatReadAJobServeIt(t *testing.T) {
 		asked bool
 	}{{"of the second release", "2", false}, {"of this release", "3", true}} {
 		t.Run(tt.name, func(t *testing.T) {
-			tags := map[string]string{"s": core.StateReady, "d": "fake", "v": "0.1.0", "c": "8000/8192", "f": "8000/8192", "a": "host-mounts", "synced": "yes", "r": tt.reads}
+			tags := map[string]string{"s": world.StateReady, "d": "fake", "v": "0.1.0", "c": "8000/8192", "f": "8000/8192", "a": "host-mounts", "synced": "yes", "r": tt.reads}
 			others := []members.Member{{ID: "a", Boot: "b1", Status: members.Alive}, {ID: old, Boot: "b2", Status: members.Alive, Tags: tags}}
 			c, table, _ := aCore(t, now, &others)
 			spec := api.NewJob()

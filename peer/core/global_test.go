@@ -6,41 +6,41 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // A global job wants a task on each node that may run it.
 func TestGlobalJobWants(t *testing.T) {
 	const id = api.NodeID("12D3KooW8Qm3vT4kabc")
-	dies := func(n *core.Node) { n.Alive, n.State, n.AbsentSince = false, "", planNow.Add(-time.Minute) }
-	cordon := func(n *core.Node) { n.Record = &record.Member{Cordoned: true} }
+	dies := func(n *world.Node) { n.Alive, n.State, n.AbsentSince = false, "", planNow.Add(-time.Minute) }
+	cordon := func(n *world.Node) { n.Record = &record.Member{Cordoned: true} }
 	for _, tt := range []struct {
 		name   string
-		node   func(*core.Node)
+		node   func(*world.Node)
 		record api.TaskState // of the node's task; "" if it has none
 		want   bool
 	}{
-		{"a new node", func(*core.Node) {}, "", true},
-		{"it runs there", func(*core.Node) {}, api.Running, true},
+		{"a new node", func(*world.Node) {}, "", true},
+		{"it runs there", func(*world.Node) {}, api.Running, true},
 		{"the node is dead", dies, api.Running, false},
-		{"the node may come back", func(n *core.Node) { dies(n); n.UnknownUntil = planNow.Add(time.Second) }, api.Running, true},
-		{"the node drains", func(n *core.Node) { n.State = core.StateDraining }, api.Running, false},
-		{"the node leaves", func(n *core.Node) { n.State = core.StateLeaving }, api.Running, false},
-		{"the node was drained, and is back", func(*core.Node) {}, api.Stopped, true},
+		{"the node may come back", func(n *world.Node) { dies(n); n.UnknownUntil = planNow.Add(time.Second) }, api.Running, true},
+		{"the node drains", func(n *world.Node) { n.State = world.StateDraining }, api.Running, false},
+		{"the node leaves", func(n *world.Node) { n.State = world.StateLeaving }, api.Running, false},
+		{"the node was drained, and is back", func(*world.Node) {}, api.Stopped, true},
 		{"a cordoned node has a task", cordon, api.Running, true},
 		{"a cordoned node has none", cordon, "", false},
 		{"a task failed on a cordoned node", cordon, api.Failed, true},
-		{"the node does not have the driver", func(n *core.Node) { n.Drivers = nil }, "", false},
-		{"the node cannot use the driver any more", func(n *core.Node) { n.Drivers = nil }, api.Running, true},
-		{"the node does not meet a constraint", func(n *core.Node) { n.Record = &record.Member{Labels: map[string]string{"zone": "us"}} }, api.Running, false},
-		{"the node does not read the job", func(n *core.Node) { n.Reads = 0 }, "", false},
-		{"the node is starting", func(n *core.Node) { n.State = core.StateStarting }, "", false},
+		{"the node does not have the driver", func(n *world.Node) { n.Drivers = nil }, "", false},
+		{"the node cannot use the driver any more", func(n *world.Node) { n.Drivers = nil }, api.Running, true},
+		{"the node does not meet a constraint", func(n *world.Node) { n.Record = &record.Member{Labels: map[string]string{"zone": "us"}} }, api.Running, false},
+		{"the node does not read the job", func(n *world.Node) { n.Reads = 0 }, "", false},
+		{"the node is starting", func(n *world.Node) { n.State = world.StateStarting }, "", false},
 	} {
 		w := newPlanWorld()
 		w.job.Spec.Type, w.job.Spec.Replicas, w.job.Format = api.GlobalJob, 1, api.FormatThree
 		w.job.Spec.Constraints = []string{"node.labels.zone!=us"}
-		n := &core.Node{ID: id, Alive: true, State: core.StateReady, Member: true, Reads: api.FormatThree, Drivers: []string{"process"}}
+		n := &world.Node{ID: id, Alive: true, State: world.StateReady, Member: true, Reads: api.FormatThree, Drivers: []string{"process"}}
 		tt.node(n)
 		w.Nodes[id] = n
 		if tt.record != "" {

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 const mostVoters = 15 // more members would only mean more questions
@@ -53,19 +54,14 @@ func (m *Manager) Promise(from api.NodeID, pleas []effect.LeaseRequest, now time
 }
 
 // mayPromise reports whether this member may promise a volume to a node on an engine.
-func (m *Manager) mayPromise(w *World, engine string, home *record.Volume, takes bool) bool {
+func (m *Manager) mayPromise(w *world.World, engine string, home *record.Volume, takes bool) bool {
 	last := m.promised[home.Key.Name]
 	elsewhere := last.engine != engine && w.Now.Before(last.until) && !m.bug.GrantsTwice()
 	forgot := w.Now.Sub(m.started) < time.Duration(home.Quorum.LeaseTime) && !m.bug.GrantsAfterRestart()
 	if takes {
-		return home.Key.Engine != engine && !w.anyOn(home) && !elsewhere && !forgot
+		return home.Key.Engine != engine && !w.IsReachable(home) && !elsewhere && !forgot
 	}
 	return home.Key.Engine == engine && (!home.Quorum.Unconfirmed || !elsewhere && !forgot) && !(elsewhere && last.takes)
-}
-
-// anyOn reports whether a node that has a copy is alive.
-func (w *World) anyOn(v *record.Volume) bool {
-	return slices.ContainsFunc(w.nodesWith(v), func(id api.NodeID) bool { return w.Node(id).Up() })
 }
 
 // vow is the promise of a member to this node.
@@ -87,7 +83,7 @@ func (m *Manager) guarded() (out []*record.Volume) {
 }
 
 // heldUntil returns the time until which enough members have promised a volume to this node.
-func (m *Manager) heldUntil(w *World, home *record.Volume) time.Time {
+func (m *Manager) heldUntil(w *world.World, home *record.Volume) time.Time {
 	if home.Quorum.OldVoters != nil {
 		return m.agreedUntil(w, home, home.Quorum.OldVoters, home.Quorum.Unconfirmed)
 	}
@@ -96,7 +92,7 @@ func (m *Manager) heldUntil(w *World, home *record.Volume) time.Time {
 
 // holds reports whether this node is the home of volumes, and enough members have promised them. Otherwise another one may have taken
 // over, or be about to, and must find the copies as they are.
-func (m *Manager) holds(w *World, volumes []string) bool {
+func (m *Manager) holds(w *world.World, volumes []string) bool {
 	return !slices.ContainsFunc(volumes, func(name string) bool {
 		home := record.PrimaryOf(m.index.Volumes[name])
 		return home == nil || home.Key.Engine != m.engine || home.Quorum != nil && !m.heldUntil(w, home).After(w.Now)
@@ -105,7 +101,7 @@ func (m *Manager) holds(w *World, volumes []string) bool {
 
 // agreedUntil returns the time until which enough of the voters have promised a volume to this node. With anew, only promises
 // count that were made with the present record.
-func (m *Manager) agreedUntil(w *World, home *record.Volume, voters []api.NodeID, anew bool) time.Time {
+func (m *Manager) agreedUntil(w *world.World, home *record.Volume, voters []api.NodeID, anew bool) time.Time {
 	lasts, ends := time.Duration(home.Quorum.LeaseTime), []time.Time{}
 	for _, id := range voters {
 		v, end := m.vows[home.Key.Name][id], time.Time{}
@@ -120,23 +116,14 @@ func (m *Manager) agreedUntil(w *World, home *record.Volume, voters []api.NodeID
 		ends = append(ends, end)
 	}
 	slices.SortFunc(ends, func(a, b time.Time) int { return b.Compare(a) })
-	if need := enough(len(voters), len(ends), home.Quorum.Unconfirmed && !m.bug.PromotesWithHalf()); need > 0 {
+	if need := world.QuorumSize(len(voters), len(ends), home.Quorum.Unconfirmed && !m.bug.PromotesWithHalf()); need > 0 {
 		return ends[need-1]
 	}
 	return w.Now.Add(lasts)
 }
 
-// enough returns how many of the voters have to promise a volume, if so many are left: half for a home, more than half for a node
-// that takes over, or all that are left.
-func enough(voters, left int, takes bool) int {
-	if takes {
-		return min(voters/2+1, left)
-	}
-	return min((voters+1)/2, left)
-}
-
 // renew asks the members about all volumes as soon as that is due for one of them.
-func (m *Manager) renew(w *World) []action.Action {
+func (m *Manager) renew(w *world.World) []action.Action {
 	var a action.RenewLeases
 	due := false
 	for _, home := range m.guarded() {
@@ -180,7 +167,7 @@ func (m *Manager) flowOfRenew() *flow.Flow {
 }
 
 // others lists the other members whose promises count, and that are alive.
-func (m *Manager) others(w *World, g *record.Quorum) []api.NodeID {
+func (m *Manager) others(w *world.World, g *record.Quorum) []api.NodeID {
 	return slices.DeleteFunc(slices.Concat(g.Voters, g.OldVoters), func(id api.NodeID) bool { return id == m.self || !w.Node(id).Alive })
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -20,7 +21,7 @@ import (
 const graceShare = 8 // tasks go on for this share of a promise until an agent that has just started has asked the members
 
 // keepGuards keeps the guards of this node's volumes as they should be.
-func (m *Manager) keepGuards(w *World) {
+func (m *Manager) keepGuards(w *world.World) {
 	m.dropLeftGuards(w)
 	copied := m.index.Replicated()
 	names := slices.Clone(copied)
@@ -30,7 +31,7 @@ func (m *Manager) keepGuards(w *World) {
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
 		home := record.PrimaryOf(m.index.Volumes[name])
-		if home == nil || m.engine == "" || home.Key.Engine != m.engine || w.firstWith(home) != m.self {
+		if home == nil || m.engine == "" || home.Key.Engine != m.engine || w.NodeOfVolume(home) != m.self {
 			continue
 		}
 		guard, confirmed := m.nextGuard(w, home, slices.Contains(copied, name) && m.mayFailOver(w, home) && !m.handingOver(name))
@@ -48,13 +49,13 @@ func (m *Manager) keepGuards(w *World) {
 
 // dropLeftGuards takes the guards from volumes of this node that tasks have left, once no container writes to them. That tells the
 // new home that it need not wait for their leases.
-func (m *Manager) dropLeftGuards(w *World) {
+func (m *Manager) dropLeftGuards(w *world.World) {
 	if !m.host.Listing().Complete() {
 		return
 	}
 	var names []string
 	for k, v := range m.index.Records {
-		if k.Engine == m.engine && v.Quorum != nil && !v.Removed && !v.LeftAt.IsZero() && v != record.PrimaryOf(m.index.Volumes[k.Name]) && w.firstWith(v) == m.self {
+		if k.Engine == m.engine && v.Quorum != nil && !v.Removed && !v.LeftAt.IsZero() && v != record.PrimaryOf(m.index.Volumes[k.Name]) && w.NodeOfVolume(v) == m.self {
 			names = append(names, k.Name)
 		}
 	}
@@ -71,14 +72,14 @@ func (m *Manager) dropLeftGuards(w *World) {
 
 // mayFailOver reports whether another node may take a volume over without a person. Copies that no job asks for get old, and none
 // has what is mounted below the volume.
-func (m *Manager) mayFailOver(w *World, home *record.Volume) bool {
+func (m *Manager) mayFailOver(w *world.World, home *record.Volume) bool {
 	slots := m.index.SlotsMounting(home.Key.Name)
-	return len(home.Mounts) == 0 && (len(slots) == 0 || m.wishOf(w.loadOf(slots[0])).count > 0)
+	return len(home.Mounts) == 0 && (len(slots) == 0 || m.wishOf(w.GroupOf(slots[0])).count > 0)
 }
 
 // nextGuard returns the guard that a volume of this node should have now, which is the present one if nothing changes. Copied says that
 // there are copies, or soon will be. Confirmed means that a home which has taken over may write from now on.
-func (m *Manager) nextGuard(w *World, home *record.Volume, copied bool) (next *record.Quorum, confirmed bool) {
+func (m *Manager) nextGuard(w *world.World, home *record.Volume, copied bool) (next *record.Quorum, confirmed bool) {
 	g, alone := home.Quorum, []api.NodeID{m.self}
 	voters, lasts := alone, m.promiseTime(home)
 	if copied {
@@ -111,13 +112,13 @@ func (m *Manager) nextGuard(w *World, home *record.Volume, copied bool) (next *r
 
 // votersOf lists the members that should decide about a volume of this node with copies. Nodes of the second release do not know the
 // question, and do not count.
-func (m *Manager) votersOf(w *World, now *record.Quorum) []api.NodeID {
+func (m *Manager) votersOf(w *world.World, now *record.Quorum) []api.NodeID {
 	out := []api.NodeID{m.self}
 	if now != nil { // those that are away stay
 		out = slices.DeleteFunc(slices.Clone(now.Voters), m.index.IsRemoved)
 	}
-	for _, n := range w.byAge() {
-		if !slices.Contains(out, n.ID) && len(out) < mostVoters && n.Member && n.Coordinates() && n.canRead(api.FormatThree) {
+	for _, n := range byAgeOfWorld(w) {
+		if !slices.Contains(out, n.ID) && len(out) < mostVoters && n.Member && n.Coordinates() && n.CanRead(api.FormatThree) {
 			out = append(out, n.ID)
 		}
 	}
@@ -125,12 +126,12 @@ func (m *Manager) votersOf(w *World, now *record.Quorum) []api.NodeID {
 	return out
 }
 
-// byAge lists the nodes, the member of longest standing first.
-func (w *World) byAge() (out []*Node) {
+// byAgeOfWorld lists the nodes, the member of longest standing first.
+func byAgeOfWorld(w *world.World) (out []*world.Node) {
 	for _, n := range w.Nodes {
 		out = append(out, n)
 	}
-	slices.SortFunc(out, func(a, b *Node) int {
+	slices.SortFunc(out, func(a, b *world.Node) int {
 		if a.Joined != b.Joined {
 			return int(min(max(a.Joined-b.Joined, -1), 1))
 		}
@@ -168,7 +169,7 @@ func (m *Manager) guardsOf(k record.SlotKey) (out []*record.Volume) {
 }
 
 // mayWrite reports whether tasks of a slot may write to its volumes. Runs says that they do so already.
-func (m *Manager) mayWrite(w *World, k record.SlotKey, runs bool) bool {
+func (m *Manager) mayWrite(w *world.World, k record.SlotKey, runs bool) bool {
 	for _, home := range m.guardsOf(k) {
 		grace := m.trusts.Add(time.Duration(home.Quorum.LeaseTime) / graceShare)
 		if !m.heldUntil(w, home).Add(-home.Quorum.Margin()).After(w.Now) && !(runs && grace.After(w.Now)) && !m.bug.WritesWithoutLease() {

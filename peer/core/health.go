@@ -4,6 +4,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -16,10 +17,10 @@ func (l *Local) endedUnhealthy(a *record.Assignment, h *action.Container) bool {
 	return a.TurnedUnhealthy() && a.ContainerID == h.ID && !alone
 }
 
-// CountHealth counts the running tasks of a job that have health checks, by their health.
-func (w *World) CountHealth(j *record.Job, health map[runtime.Health]int) {
+// CountHealthOfWorld counts the running tasks of a job that have health checks, by their health.
+func CountHealthOfWorld(w *world.World, j *record.Job, health map[runtime.Health]int) {
 	for i := range w.Wanted(j) {
-		if k := j.Slot(i); w.TaskState(j, k) == api.Running {
+		if k := j.Slot(i); TaskStateOfWorld(w, j, k) == api.Running {
 			if a := w.Slots(k); a.Health != "" {
 				health[a.Health]++
 			}

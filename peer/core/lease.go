@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -24,7 +25,7 @@ const (
 )
 
 // leaseOf returns until when the containers of a slot may run without this agent, or the zero time if there is no limit.
-func (m *Manager) leaseOf(w *World, k record.SlotKey) (until time.Time) {
+func (m *Manager) leaseOf(w *world.World, k record.SlotKey) (until time.Time) {
 	for _, home := range m.guardsOf(k) {
 		end := m.heldUntil(w, home).Add(-home.Quorum.Margin() / 2) // the agent comes first, if it lives
 		if home.Quorum.AllowsFailover() && (until.IsZero() || end.Before(until)) {
@@ -50,7 +51,7 @@ func (m *Manager) FirstLease(l runtime.Labels, now time.Time) (time.Time, error)
 
 // extend says which leases have to change. It gives no lease that would be over already, as it is after a restart of
 // the agent until the members have answered.
-func (m *Manager) extend(w *World) []action.Action {
+func (m *Manager) extend(w *world.World) []action.Action {
 	if m.leasing || w.Now.Before(m.leaseAt) || len(m.index.Volumes) == 0 && len(m.leases) == 0 {
 		return nil
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -53,7 +54,7 @@ func (c *Core) HasLeft() bool {
 
 // noteLeaving notes whether a node that leaves has to stay for a volume that is on its way to it. Its task is not here yet, so
 // nothing else would hold the node, and the data would leave the cluster with it.
-func (c *Core) noteLeaving(w *World) {
+func (c *Core) noteLeaving(w *world.World) {
 	if !c.departure.leaving {
 		c.departure.leftAt, c.departure.awaitsVolumes = time.Time{}, false
 		return
@@ -70,13 +71,13 @@ func (c *Core) noteLeaving(w *World) {
 }
 
 // isComing reports whether a volume may be on its way to this node, or has come ahead of its task.
-func (c *Core) isComing(w *World, name string, home *record.Volume, waited time.Duration) bool {
+func (c *Core) isComing(w *world.World, name string, home *record.Volume, waited time.Duration) bool {
 	if home.Key.Engine != c.engine {
-		return waited < comingWait && (home.MigrateTo == c.cfg.ID || slices.ContainsFunc(w.nodesWith(home), func(id api.NodeID) bool { return w.Node(id).Moving() }))
+		return waited < comingWait && (home.MigrateTo == c.cfg.ID || slices.ContainsFunc(w.NodesWith(home), func(id api.NodeID) bool { return w.Node(id).Moving() }))
 	}
 	return waited < cameWait && slices.ContainsFunc(c.index.SlotsMounting(name), func(k record.SlotKey) bool {
 		j, a := c.index.Jobs[k.Job], c.index.Slot(k)
-		return a != nil && w.Node(a.Owner()).Engine() != c.engine && w.Wants(j, k.Slot) && w.Condition(j, k) != Done && w.Condition(j, k) != Spent
+		return a != nil && w.Node(a.Owner()).Engine() != c.engine && w.Wants(j, k.Slot) && w.Condition(j, k) != world.Done && w.Condition(j, k) != world.Spent
 	})
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // mixedCore returns a node that knows of many jobs in random states, and of nodes that are alive,
@@ -29,12 +30,12 @@ func mixedCore(t *testing.T, seed uint64, jobs int) *core.Core {
 	member := func(id string, status members.Status, state string, ago time.Duration) {
 		others = append(others, members.Member{ID: id, Boot: "b2", Status: status, Since: now.Add(-ago), Tags: map[string]string{"n": "node-" + id, "s": state, "r": "2", "synced": "yes"}})
 	}
-	member("b", members.Alive, core.StateReady, time.Hour)
-	member("c", members.Alive, core.StateReady, time.Hour)
-	member("d", members.Alive, core.StateDraining, time.Hour)
-	member("e", members.Failed, core.StateReady, time.Hour)
-	member("f", members.Failed, core.StateReady, 2*time.Second)
-	member("g", members.Left, core.StateReady, time.Hour)
+	member("b", members.Alive, world.StateReady, time.Hour)
+	member("c", members.Alive, world.StateReady, time.Hour)
+	member("d", members.Alive, world.StateDraining, time.Hour)
+	member("e", members.Failed, world.StateReady, time.Hour)
+	member("f", members.Failed, world.StateReady, 2*time.Second)
+	member("g", members.Left, world.StateReady, time.Hour)
 	owners := []string{"a", "b", "b", "c", "c", "d", "e", "f", "g", "h"}
 	oneIn := func(n int) bool { return random.IntN(n) == 0 }
 	take := func(r gossip.Record, err error) {
@@ -118,13 +119,13 @@ func asJSON(t *testing.T, v any) string {
 func TestAWorldStaysAsItIs(t *testing.T) {
 	for seed := range uint64(5) {
 		c, now, states := mixedCore(t, seed, 60), time.Now(), map[string]int{}
-		all := func(w *core.World) (shown []string) {
+		all := func(w *world.World) (shown []string) {
 			for _, j := range w.AllJobs() {
-				job := w.ShowJob(j)
+				job := core.ShowJobOfWorld(w, j)
 				states[string(job.Status.State)]++
-				shown = append(shown, asJSON(t, job), asJSON(t, w.History(j)), asJSON(t, w.Pending(job.Name, j.Incarnation())), asJSON(t, w.Runners(job.Name)))
-				for _, k := range w.SlotsToShow(j, true) {
-					task := w.ShowTask(j, k)
+				shown = append(shown, asJSON(t, job), asJSON(t, core.HistoryOfWorld(w, j)), asJSON(t, core.PendingOfWorld(w, job.Name, j.Incarnation())), asJSON(t, w.Runners(job.Name)))
+				for _, k := range core.SlotsToShowOfWorld(w, j, true) {
+					task := core.ShowTaskOfWorld(w, j, k)
 					states[string(task.State)]++
 					if task.Stays != "" {
 						states["stays"]++
@@ -176,7 +177,7 @@ func running(b *testing.B, jobs int) *core.Core {
 	now := time.Now()
 	var others []members.Member
 	for i := range 30 {
-		others = append(others, members.Member{ID: fmt.Sprintf("12D3KooW%044d", i), Boot: "b2", Status: members.Alive, Since: now, Tags: map[string]string{"s": core.StateReady, "r": "2"}})
+		others = append(others, members.Member{ID: fmt.Sprintf("12D3KooW%044d", i), Boot: "b2", Status: members.Alive, Since: now, Tags: map[string]string{"s": world.StateReady, "r": "2"}})
 	}
 	c, table, _ := aCore(b, now, &others)
 	for i := range jobs {
@@ -202,16 +203,16 @@ func running(b *testing.B, jobs int) *core.Core {
 // how long the longer list keeps the lock of the node.
 func BenchmarkLists(b *testing.B) {
 	few, many := running(b, 200), running(b, 2000)
-	lists := map[string]func(*core.World, []*record.Job){
-		"jobs": func(w *core.World, jobs []*record.Job) {
+	lists := map[string]func(*world.World, []*record.Job){
+		"jobs": func(w *world.World, jobs []*record.Job) {
 			for _, j := range jobs {
-				w.ShowJob(j)
+				core.ShowJobOfWorld(w, j)
 			}
 		},
-		"tasks": func(w *core.World, jobs []*record.Job) {
+		"tasks": func(w *world.World, jobs []*record.Job) {
 			for _, j := range jobs {
-				for _, k := range w.SlotsToShow(j, false) {
-					w.ShowTask(j, k)
+				for _, k := range core.SlotsToShowOfWorld(w, j, false) {
+					core.ShowTaskOfWorld(w, j, k)
 				}
 			}
 		},

@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // A node stops the containers of jobs that the table does not have, since they must have been removed. That does not follow if
@@ -16,18 +17,11 @@ import (
 // codeTableLost is the code of the refusal of a job whose volumes may be on another node.
 const codeTableLost = "table_lost"
 
-// A Loss says that the table of this node was damaged or lost.
-type Loss struct {
-	At      time.Time // when that was found out; zero if that is not known
-	Dir     string    // the data directory
-	Damaged string    // the path under which the damaged file is kept, or ""
-}
-
 // SetLoss says that the table is damaged or lost, or with nil that it is not any more.
-func (c *Core) SetLoss(l *Loss) { c.loss = l }
+func (c *Core) SetLoss(l *world.TableLoss) { c.loss = l }
 
 // Loss returns what SetLoss has set.
-func (c *Core) Loss() *Loss { return c.loss }
+func (c *Core) Loss() *world.TableLoss { return c.loss }
 
 // TableIsBack reports whether this node has compared its lost table with one that knows what became of its jobs. That is the
 // table of a node that has not lost its own, and that was a member before the loss and before each container of an unknown job.
@@ -59,17 +53,17 @@ func (c *Core) unknown(h action.Container) bool {
 	return j == nil || j.Incarnation() < h.Labels.Life
 }
 
-// lossAlarm says that the table of a node is lost and how to go on, or nil.
-func (w *World) lossAlarm(n *Node) *reason.Reason {
-	switch l := w.loss; {
+// lossAlarmOfWorld says that the table of a node is lost and how to go on, or nil.
+func lossAlarmOfWorld(w *world.World, n *world.Node) *reason.Reason {
+	switch l := w.Loss; {
 	case n.ID != w.Self && n.Alive && n.TableLost:
 		return reason.New(reason.OtherTableLost, w.NameOf(n.ID))
 	case n.ID != w.Self || l == nil:
 		return nil
 	case l.Damaged != "":
-		return reason.New(reason.TableLost, w.name, reason.New(reason.TableDamaged, l.Damaged), l.Dir)
+		return reason.New(reason.TableLost, w.NodeName, reason.New(reason.TableDamaged, l.Damaged), l.Dir)
 	default:
-		return reason.New(reason.TableLost, w.name, reason.New(reason.TableMissing), l.Dir)
+		return reason.New(reason.TableLost, w.NodeName, reason.New(reason.TableMissing), l.Dir)
 	}
 }
 

@@ -14,13 +14,14 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // Host is what a [Manager] needs of the node that it belongs to. Its methods are called only while the node calls the Manager or
 // resumes one of its flows.
 type Host interface {
 	// World returns what the node knows now. The result is valid until the next write.
-	World(now time.Time) *World
+	World(now time.Time) *world.World
 	// Listing returns the node's last list of its containers.
 	Listing() action.Listing
 	// Free returns the resources of the node that no task has.
@@ -43,7 +44,7 @@ type Host interface {
 	NewFlow(body func(*flow.Flow)) *flow.Flow
 	// DryLot returns an auction that awards nothing, and asks the nodes for which may is true whether they would take a slot of j.
 	// Some is false if there is no such node.
-	DryLot(j *record.Job, slot int, reason string, now time.Time, may func(*Node) bool) (lot bidding.Lot, some bool)
+	DryLot(j *record.Job, slot int, reason string, now time.Time, may func(*world.Node) bool) (lot bidding.Lot, some bool)
 
 	// Busy reports whether a flow works on the containers of a slot.
 	Busy(k record.SlotKey) bool
@@ -123,7 +124,7 @@ func (m *Manager) NoteStall(now time.Time) {
 
 // Reconcile returns what the node should do about its volumes now. Each action has to be executed by the flow that [Manager.Flow]
 // returns for it, before the next call.
-func (m *Manager) Reconcile(w *World) []action.Action {
+func (m *Manager) Reconcile(w *world.World) []action.Action {
 	return slices.Concat(m.discard(w.Now), m.carry(w), m.lookAfterCopies(w), m.renew(w), m.extend(w), m.takeOver(w), m.demote(w))
 }
 

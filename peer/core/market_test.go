@@ -19,6 +19,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // lone is what surrounds a node that no other node talks to: its table, and the members that
@@ -200,8 +201,8 @@ func below() string { return ranked(1) }
 // ranked returns the id of a node that has the given rank for job web in a cluster with node a.
 func ranked(rank int) string {
 	for id := 'b'; ; id++ {
-		alive := func(id api.NodeID) *core.Node { return &core.Node{ID: id, Alive: true, State: core.StateReady} }
-		if core.Ranks("web", api.FormatOne, map[api.NodeID]*core.Node{"a": alive("a"), api.NodeID(id): alive(api.NodeID(id))})[rank] == api.NodeID(id) {
+		alive := func(id api.NodeID) *world.Node { return &world.Node{ID: id, Alive: true, State: world.StateReady} }
+		if world.Ranks("web", api.FormatOne, map[api.NodeID]*world.Node{"a": alive("a"), api.NodeID(id): alive(api.NodeID(id))})[rank] == api.NodeID(id) {
 			return string(id)
 		}
 	}
@@ -217,7 +218,7 @@ func TestRoomThatIsLeftIsFound(t *testing.T) {
 		want bool
 	}{{"1000/1024", bidding.CodeNoRoom, true}, {"0/0", bidding.CodeNoRoom, false}, {"1000/1024", bidding.CodePortTaken, false}, {"1000/1024", bidding.CodeExcluded, false}} {
 		now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-		others := []members.Member{{ID: "a", Boot: "b1"}, {ID: below(), Boot: "b2", Status: members.Alive, Tags: map[string]string{"s": core.StateReady, "d": "fake", "c": "1000/1024", "f": tt.free}}}
+		others := []members.Member{{ID: "a", Boot: "b1"}, {ID: below(), Boot: "b2", Status: members.Alive, Tags: map[string]string{"s": world.StateReady, "d": "fake", "c": "1000/1024", "f": tt.free}}}
 		c, _, r := aCore(t, now, &others)
 		auctions := func() (n int) {
 			for _, a := range turn(c, now) {
@@ -254,7 +255,7 @@ func TestRoomThatIsLeftIsFound(t *testing.T) {
 // it acts all the same.
 func TestWhoWasStoppedWaits(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	others := []members.Member{{ID: "a", Boot: "b1"}, {ID: below(), Boot: "b2", Status: members.Alive, Tags: map[string]string{"s": core.StateReady, "d": "fake", "c": "1000/1024", "f": "1000/1024"}}}
+	others := []members.Member{{ID: "a", Boot: "b1"}, {ID: below(), Boot: "b2", Status: members.Alive, Tags: map[string]string{"s": world.StateReady, "d": "fake", "c": "1000/1024", "f": "1000/1024"}}}
 	c, _, _ := aCore(t, now, &others)
 	acts := func(pause time.Duration) bool {
 		now = now.Add(pause)
@@ -278,7 +279,7 @@ func TestWhoWasStoppedWaits(t *testing.T) {
 func TestMuteCoordinatorIsPassedOver(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	first := ranked(0)
-	tags := map[string]string{"s": core.StateReady, "d": "fake", "synced": "yes"}
+	tags := map[string]string{"s": world.StateReady, "d": "fake", "synced": "yes"}
 	c, table, r := aCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}, {ID: first, Boot: "b2", Status: members.Alive, Since: now, Tags: tags}})
 	old := gossip.Record{Key: fmt.Sprintf("a/web/%d/0", r.Stamp.Major), Value: []byte(`{"state":"running"}`), Stamp: gossip.Stamp{Major: 1, Mid: first, Minor: 1, Writer: first + ".b2"}, Time: now.UnixMilli()}
 	c.Take(now, table.Load(now, old).Changed, nil)
@@ -327,10 +328,10 @@ func TestWhoFailedLastIsNotNext(t *testing.T) {
 func TestOneTakesOver(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	first := "b"
-	for ; core.Ranks("web", api.FormatOne, map[api.NodeID]*core.Node{"a": {ID: "a", Alive: true, State: core.StateReady}, api.NodeID(first): {ID: api.NodeID(first), Alive: true, State: core.StateReady}})[0] == "a"; first += "b" {
+	for ; world.Ranks("web", api.FormatOne, map[api.NodeID]*world.Node{"a": {ID: "a", Alive: true, State: world.StateReady}, api.NodeID(first): {ID: api.NodeID(first), Alive: true, State: world.StateReady}})[0] == "a"; first += "b" {
 	}
 	c, _, r := aCore(t, now, &[]members.Member{
-		{ID: "a", Boot: "b1"}, {ID: first, Boot: "b2", Status: members.Alive, Tags: map[string]string{"s": core.StateReady, "synced": "yes"}},
+		{ID: "a", Boot: "b1"}, {ID: first, Boot: "b2", Status: members.Alive, Tags: map[string]string{"s": world.StateReady, "synced": "yes"}},
 	})
 	takesCare := func(want bool, when string) {
 		t.Helper()
@@ -370,11 +371,11 @@ func TestOneTakesOver(t *testing.T) {
 // its answer after a while. Otherwise a batch task that was awarded to it would never run.
 func TestWaitForSilentNodeEnds(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	ready := map[string]string{"s": core.StateReady}
+	ready := map[string]string{"s": world.StateReady}
 	c, _, _ := aCore(t, now, &[]members.Member{
 		{ID: "a", Boot: "b1"},
 		{ID: "b", Boot: "b2", Status: members.Alive, Since: now, Tags: ready},
-		{ID: "c", Boot: "b3", Status: members.Alive, Since: now, Tags: map[string]string{"s": core.StateReady, "synced": "yes"}},
+		{ID: "c", Boot: "b3", Status: members.Alive, Since: now, Tags: map[string]string{"s": world.StateReady, "synced": "yes"}},
 	})
 	if !c.Answers("b", now.Add(5*time.Second)) {
 		t.Error("the auctioneer does not wait for a node that has just joined")
@@ -398,9 +399,9 @@ func TestSilentOwnerLosesBatchTask(t *testing.T) {
 		task  api.TaskState
 		want  string
 	}{
-		{core.StateStarting, api.Running, ""},
-		{core.StateReady, api.Running, bidding.CodeAfterStop},
-		{core.StateReady, api.Accepted, ""},
+		{world.StateStarting, api.Running, ""},
+		{world.StateReady, api.Running, bidding.CodeAfterStop},
+		{world.StateReady, api.Accepted, ""},
 	} {
 		now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 		c, table, _ := aCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}, {ID: other, Boot: "b2", Status: members.Alive, Since: now, Tags: map[string]string{"s": tt.owner}}})

@@ -105,12 +105,6 @@ func (c *Core) awaitedDisk(k record.SlotKey) string {
 	return point
 }
 
-// AwaitsDisk reports whether slot k waits on a node for the disk of its data.
-func (w *World) AwaitsDisk(k record.SlotKey, node api.NodeID) bool {
-	a := w.Slots(k)
-	return a != nil && a.AwaitsDisk() && a.Owner() == node
-}
-
 // whyNoDisk says that this node has had a volume of j on a disk that is not mounted, or returns nil. Data that it took now would lie
 // below the mount point, and vanish when the disk is back.
 func (c *Core) whyNoDisk(j *record.Job) *reason.Reason {

@@ -3,14 +3,13 @@ package core
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // When a user moves a task with data, what it had stays on the old node. From then on that is an old copy. A
@@ -19,107 +18,6 @@ import (
 
 // maxLeft is how many nodes with older data of a slot are remembered.
 const maxLeft = 16
-
-// oldCopy is data of a slot on one node that its tasks do not use any more.
-type oldCopy struct {
-	node   api.NodeID
-	on     string // the name of the node
-	volume string // its name; "" if the data is in directories
-	paths  string // those directories
-	until  time.Time
-	shows  bool          // it is a copy that another node has kept up to date until then
-	age    time.Duration // since then
-}
-
-// oldCopies lists the copies of the data of slot k that its tasks do not use, the newest first.
-func (w *World) oldCopies(j *record.Job, k record.SlotKey) (out []oldCopy) {
-	if w.Homes == nil || w.Volumes == nil || j == nil || j.Lifecycle().Global {
-		return nil
-	}
-	add := func(node api.NodeID, volume, paths string, until time.Time, shows bool) {
-		out = append(out, oldCopy{node, w.NameOf(node), volume, paths, until, shows, w.Now.Sub(until)})
-	}
-	if h := w.Homes(k.Pin()); h != nil {
-		for _, l := range h.Left {
-			paths := slices.DeleteFunc(j.Spec.Data(), func(path string) bool { return !slices.Contains(l.Sources, path) })
-			if len(paths) > 0 {
-				add(l.Node, "", strings.Join(paths, ", "), l.Until, false)
-			}
-		}
-	}
-	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		used := w.copyFor(j, k, name)
-		for _, v := range w.Volumes(name) {
-			if v == used || v.Shared || v.Unused && !v.Replica || v.Replica && v.SnapshotTime.IsZero() {
-				continue
-			}
-			until := v.LeftAt
-			if v.Replica {
-				until = v.SnapshotTime
-			}
-			if until.IsZero() { // the second release does not note that; then the tasks left when the other copy was made
-				until = time.UnixMilli(int64(v.Stamp.Major))
-				if used != nil && used.Stamp.Major > v.Stamp.Major {
-					until = time.UnixMilli(int64(used.Stamp.Major))
-				}
-			}
-			for _, id := range w.nodesWith(v) {
-				add(id, name, "", until, v.Replica)
-			}
-		}
-	}
-	slices.SortStableFunc(out, func(a, b oldCopy) int { return b.until.Compare(a.until) })
-	return out
-}
-
-// onlyOldCopy returns the refusal of a slot of which this node has only an old copy, or nil.
-func (w *World) onlyOldCopy(j *record.Job, k record.SlotKey) *api.Refusal {
-	old := w.oldCopies(j, k)
-	i := slices.IndexFunc(old, func(o oldCopy) bool { return o.node == w.Self })
-	if i < 0 {
-		return nil
-	}
-	return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryNever, Reason: reason.New(reason.OnlyOldData, old[i], k, old[i].on).String()}
-}
-
-// onlyOld returns the old copy of slot k that a live node has, and what a user can do about it, or nil.
-func (w *World) onlyOld(j *record.Job, k record.SlotKey, old []oldCopy) (o oldCopy, hint *reason.Reason) {
-	i := slices.IndexFunc(old, func(o oldCopy) bool { return w.Node(o.node).Up() })
-	if i < 0 {
-		return o, nil
-	}
-	o = old[i]
-	instead := reason.New(reason.DeletePaths, o.paths, o.on)
-	if free := w.nodeWithout(j, k, old); free != "" {
-		instead = reason.New(reason.StartsFree, k, w.NameOf(free))
-	} else if o.volume != "" {
-		instead = reason.New(reason.DeleteVolume, o.volume, o.on)
-	}
-	return o, reason.New(reason.StartsOld, k, o.on, instead)
-}
-
-// oldElsewhere says how a person starts slot k of j with the newest old copy that a live node other than its home has, or returns nil.
-func (w *World) oldElsewhere(j *record.Job, k record.SlotKey, home api.NodeID) *reason.Reason {
-	for _, o := range w.oldCopies(j, k) {
-		if o.node != home && w.Node(o.node).Up() {
-			return reason.New(reason.OnlyOldData, o, k, o.on)
-		}
-	}
-	return nil
-}
-
-// nodeWithout returns a node that could run slot k of j and has no copy of its data, or "". Of several it is the first by name.
-func (w *World) nodeWithout(j *record.Job, k record.SlotKey, old []oldCopy) (first api.NodeID) {
-	copies := w.CopiesOf(k)
-	for id, n := range w.Nodes {
-		if n.Up() && !n.Moving() && !n.Cordoned() && slices.Contains(n.Drivers, j.Spec.Driver) && w.misfit(j, n) == nil &&
-			!slices.ContainsFunc(old, func(o oldCopy) bool { return o.node == id }) && (copies == nil || !slices.Contains(copies.Nodes, id)) &&
-			(first == "" || w.NameOf(id) < w.NameOf(first)) {
-			first = id
-		}
-	}
-	return first
-}
 
 // Move returns the records that move the data of a slot to the node `to`, or to any node if that is
 // the zero Node. It moves no bytes: the task starts with what the named node has, or else without data. Move
@@ -144,8 +42,8 @@ func (m *Manager) MoveToCopy(k record.SlotKey, to api.Node, taken Taken, now tim
 	if w.AwaitsDisk(k, to.ID) {
 		return m.moveHere(k, w.Slots(k), to, now)
 	}
-	h, old := w.bound(j, k), w.oldCopies(j, k)
-	if refused := w.notMovable(j, k); refused != nil && len(old) == 0 {
+	h, old := w.Bound(j, k), w.OldDataOf(j, k)
+	if refused := notMovableOfWorld(w, j, k); refused != nil && len(old) == 0 {
 		return nil, refused
 	}
 	switch {
@@ -155,11 +53,11 @@ func (m *Manager) MoveToCopy(k record.SlotKey, to api.Node, taken Taken, now tim
 	case h == nil && len(old) == 0:
 		return nil, api.Errorf(api.NotMovable, "no node has data of %s that would keep it there", k).
 			WithHint(reason.TryCordon)
-	case to.ID == "" && h != nil && w.anyUp(h):
-		return nil, api.Errorf(api.NotMovable, "%s, and is up: to start %s without the data, name a node", h.has, k).
+	case to.ID == "" && h != nil && w.AnyUp(h):
+		return nil, api.Errorf(api.NotMovable, "%s, and is up: to start %s without the data, name a node", h.Why, k).
 			WithHint(reason.TryCopyData, k)
 	case to.ID == "":
-		if o, hint := w.onlyOld(j, k, old); hint != nil {
+		if o, hint := w.LiveOldData(j, k, old); hint != nil {
 			return nil, api.Errorf(api.NotMovable, "%s", o).WithHint("%s", hint)
 		}
 	}
@@ -173,12 +71,12 @@ func (m *Manager) MoveToCopy(k record.SlotKey, to api.Node, taken Taken, now tim
 }
 
 // movedHome returns the home that a move gives to slot k, or nil if that stays as it is.
-func (m *Manager) movedHome(w *World, j *record.Job, k record.SlotKey, to api.Node) *record.Pin {
-	old := w.Homes(k.Pin())
+func (m *Manager) movedHome(w *world.World, j *record.Job, k record.SlotKey, to api.Node) *record.Pin {
+	old := w.Pins(k.Pin())
 	switch {
 	case old == nil || old.Node == to.ID:
 		return nil
-	case old.Node == "" && len(j.Spec.Data()) == 0, old.Node != "" && cmp.Or(w.fence(j, k), w.home(j, k)) == nil:
+	case old.Node == "" && len(j.Spec.Data()) == 0, old.Node != "" && cmp.Or(w.FencingPin(j, k), w.Pin(j, k)) == nil:
 		return nil
 	}
 	next := &record.Pin{Node: to.ID, NodeName: to.Name, Left: record.WithoutNode(old.Left, to.ID), Key: old.Key, Stamp: m.writer.First(old.Stamp.Major + 1)}
@@ -195,14 +93,14 @@ func (m *Manager) movedHome(w *World, j *record.Job, k record.SlotKey, to api.No
 
 // moveVolumes returns the records by which slot k uses the volumes of the node `to` from now on. If
 // that is the zero Node, it gives up all copies.
-func (m *Manager) moveVolumes(w *World, j *record.Job, k record.SlotKey, to api.Node, taken Taken, now time.Time) ([]gossip.Record, error) {
+func (m *Manager) moveVolumes(w *world.World, j *record.Job, k record.SlotKey, to api.Node, taken Taken, now time.Time) ([]gossip.Record, error) {
 	var next []*record.Volume
 	names, engine := j.Spec.BindingVolumes(k.Slot), w.Node(to.ID).Engine()
-	if l := w.loadOf(k); len(taken.Moments) > 0 { // they show one moment
+	if l := w.GroupOf(k); len(taken.Moments) > 0 { // they show one moment
 		names = slices.Concat(l.Volumes, l.Unmade)
 	}
 	for _, name := range names {
-		used, copies := w.copyFor(j, k, name), w.Volumes(name)
+		used, copies := w.PrimaryFor(j, k, name), w.Volumes(name)
 		if used == nil && !slices.ContainsFunc(copies, func(v *record.Volume) bool { return v.Priority == record.GivenUp }) {
 			continue
 		}
@@ -229,7 +127,7 @@ const notCarried = -1
 
 // movedVolume returns the copies of a volume that change when tasks leave the one that they used for that of the node
 // `to`. If that is the zero Node, all are given up. Made is the life of the new copy, or notCarried.
-func (m *Manager) movedVolume(w *World, name string, used *record.Volume, to api.Node, made int64) (next []*record.Volume) {
+func (m *Manager) movedVolume(w *world.World, name string, used *record.Volume, to api.Node, made int64) (next []*record.Volume) {
 	key, copies := record.VolumeKey{Name: name, Engine: w.Node(to.ID).Engine()}, w.Volumes(name)
 	for _, v := range copies {
 		left := *v
@@ -258,9 +156,9 @@ func (m *Manager) movedVolume(w *World, name string, used *record.Volume, to api
 }
 
 // movedUnmade returns the records by which those volumes of a load follow the others that a node was chosen for, and has not made.
-func (m *Manager) movedUnmade(w *World, l record.VolumeGroup, to api.Node) (next []*record.Volume) {
+func (m *Manager) movedUnmade(w *world.World, l record.VolumeGroup, to api.Node) (next []*record.Volume) {
 	for _, name := range l.Unmade {
-		if used := w.copyOf(name); used != nil {
+		if used := w.PrimaryOf(name); used != nil {
 			next = append(next, m.movedVolume(w, name, used, to, notCarried)...)
 		}
 	}
@@ -269,13 +167,13 @@ func (m *Manager) movedUnmade(w *World, l record.VolumeGroup, to api.Node) (next
 
 // movedToCopy is movedVolume for a copy that its node has made a plain volume, with the data of that moment. Home is nil if the
 // volume has none. Unless then is "", the volume goes on to that node.
-func (m *Manager) movedToCopy(w *World, home, own *record.Volume, to api.Node, moment time.Time, then api.NodeID) []*record.Volume {
+func (m *Manager) movedToCopy(w *world.World, home, own *record.Volume, to api.Node, moment time.Time, then api.NodeID) []*record.Volume {
 	next := m.movedVolume(w, own.Key.Name, home, to, own.Incarnation)
 	chosen := next[len(next)-1]
 	if chosen.MigrateTo = then; home == nil {
 		return next
 	}
-	last := w.Node(w.nodesWith(home)[0])
+	last := w.Node(w.NodesWith(home)[0])
 	chosen.Failover = &record.Failover{Engine: home.Key.Engine, Node: last.ID, SnapshotTime: moment, Seen: last.AbsentSince, At: w.Now.UTC()}
 	for _, v := range next {
 		v.AwaitsDemotion = v.Key == home.Key

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -63,10 +64,10 @@ func TestGuests(t *testing.T) {
 			clear(w.slots)
 			w.put(w.job, 0, 1, "b", api.Running)
 			w.Jobs = append(w.Jobs, w.app)
-			w.Homes = func(k record.PinKey) *record.Pin { return w.homes[k] }
+			w.Pins = func(k record.PinKey) *record.Pin { return w.homes[k] }
 			w.Volumes = func(string) []*record.Volume { return nil }
 			w.Job = func(name string) *record.Job { return map[string]*record.Job{"web": w.job, "app": w.app}[name] }
-			w.Guests = func(name string) []*record.Job {
+			w.Sidecars = func(name string) []*record.Job {
 				if w.app.Spec.NetworkOf() == name {
 					return []*record.Job{w.app}
 				}
@@ -82,7 +83,7 @@ func TestGuests(t *testing.T) {
 			if got := strings.Join(plan, "; "); got != tt.plan {
 				t.Errorf("the plan is %q, want %q", got, tt.plan)
 			}
-			if got := w.WhyWaits(w.app, w.app.Slot(0)).String(); got != tt.why {
+			if got := core.WhyWaitsOfWorld(&w.planWorld.World, w.app, w.app.Slot(0)).String(); got != tt.why {
 				t.Errorf("app.0 waits since %q, want %q", got, tt.why)
 			}
 		})

@@ -12,52 +12,23 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // answerWait is how long a node leaves the note of an award to itself undecided. Then it
 // declines, since the award may have been lost, and refuses the award if it still arrives.
 const answerWait = 15 * time.Second
 
-// memberSpread is how long after the last write to a job the member record of the writer may
-// still be unknown to some nodes. Two clocks may differ by ClockLimit.
-const memberSpread = 2 * record.ClockLimit
-
 // heirGap is how many epochs a node skips when it has taken a job over. The node before it may
 // have noted awards that it never sent and that nobody has heard of. Those must not win over
 // the record of a task that has run.
 const heirGap = 1000
 
-// conditionAtMostOnce is [World.Condition] for a slot that runs at most once and has the record a.
-func (w *World) conditionAtMostOnce(j *record.Job, a *record.Assignment) Condition {
-	switch {
-	case a.Declined:
-		return Unserved
-	case a.State == api.Complete:
-		return Done
-	case a.State.Final():
-		return Spent
-	}
-	switch w.Node(a.Owner()).At(w.Now, time.Duration(j.Spec.FailoverAfter)) {
-	case Gone:
-		return Spent
-	case Unknown:
-		return Undecided
-	}
-	if a.State == record.Awarded || a.State == api.Stopping {
-		return Undecided
-	}
-	return Served
-}
-
-// takes reports whether n, which j.Taker names, is still the same member and can award the tasks of
-// j.
-func (n *Node) takes(j *record.Job) bool { return n.Joined == j.Awarder.Joined && n.Coordinates() }
-
-// inherits reports whether this node is to take j over: the node that awarded its open tasks is
+// inheritsOfWorld reports whether this node is to take j over: the node that awarded its open tasks is
 // no member any more, and this one has been a member for the longest. Any member may have the
 // note of an earlier award, so this node has to have compared tables with all of them.
-func (w *World) inherits(j *record.Job) bool {
-	if once := j.Lifecycle().AtMostOnce; !once && !j.Spec.Once() || once && w.takerRemains(j) {
+func inheritsOfWorld(w *world.World, j *record.Job) bool {
+	if once := j.Lifecycle().AtMostOnce; !once && !j.Spec.Once() || once && w.AwarderRemains(j) {
 		return false
 	}
 	self := w.Node(w.Self)
@@ -69,20 +40,11 @@ func (w *World) inherits(j *record.Job) bool {
 		}
 	}
 	for i := range w.Wanted(j) {
-		if w.Condition(j, j.Slot(i)) == Unserved {
+		if w.Condition(j, j.Slot(i)) == world.Unserved {
 			return true
 		}
 	}
-	return w.isDue(j)
-}
-
-// takerRemains reports whether the node that awards the tasks of j is still the member it was.
-func (w *World) takerRemains(j *record.Job) bool {
-	n := w.Node(j.Awarder.Node)
-	if n.Joined == 0 {
-		return w.Now.Sub(j.UpdatedAt).Abs() < memberSpread // its record may be on its way
-	}
-	return n.Member && !n.Left && n.Joined == j.Awarder.Joined
+	return w.IsDue(j)
 }
 
 // taker returns the Taker by which this node awards the tasks of a job.
@@ -106,20 +68,20 @@ func (c *Core) nextEpoch(j *record.Job, a *record.Assignment) uint64 {
 	return epoch
 }
 
-// whyAtMostOnce says why a slot does not run, if the reason is that it runs at most once, or nil.
-func (w *World) whyAtMostOnce(j *record.Job, k record.SlotKey) *reason.Reason {
+// whyAtMostOnceOfWorld says why a slot does not run, if the reason is that it runs at most once, or nil.
+func whyAtMostOnceOfWorld(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	if !j.Lifecycle().AtMostOnce {
 		return nil
 	}
 	a, taker := w.Slots(k), w.Node(j.Awarder.Node)
 	switch condition := w.Condition(j, k); {
-	case condition == Unserved && !w.takerRemains(j):
+	case condition == world.Unserved && !w.AwarderRemains(j):
 		return reason.New(reason.AwarderLeft)
-	case condition == Unserved && !taker.takes(j):
-		return reason.New(reason.AwarderAway, taker.label(j.Awarder.Node.Short()))
-	case condition == Undecided && a.State == record.Awarded:
+	case condition == world.Unserved && !taker.IsAwarderOf(j):
+		return reason.New(reason.AwarderAway, taker.NameOr(j.Awarder.Node.Short()))
+	case condition == world.Undecided && a.State == record.Awarded:
 		return reason.New(reason.NotDecided, w.NameOf(a.Owner()))
-	case condition == Spent && !a.State.Final():
+	case condition == world.Spent && !a.State.Final():
 		ran := reason.MayHaveRun
 		if a.State == api.Running {
 			ran = reason.RanOnce

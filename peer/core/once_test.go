@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -60,7 +61,7 @@ func TestPlanOnce(t *testing.T) {
 		{"the task was stopped by force", func(w *planWorld) { w.put(w.job, 0, 1, w.owner[0], api.Stopped) }, nil},
 		{"its node died", func(w *planWorld) { w.die(0) }, nil},
 		{"its node was removed", func(w *planWorld) { gone(w, w.owner[0]) }, nil},
-		{"its node drains", func(w *planWorld) { w.node(0, func(n *core.Node) { n.State = core.StateDraining }) }, nil},
+		{"its node drains", func(w *planWorld) { w.node(0, func(n *world.Node) { n.State = world.StateDraining }) }, nil},
 		{"awarded, and not answered yet", func(w *planWorld) { w.put(w.job, 0, 1, w.owner[0], "awarded") }, nil},
 		{"awarded, and its node died", func(w *planWorld) { w.put(w.job, 0, 1, w.owner[0], "awarded"); w.die(0) }, nil},
 		{"its award was declined", func(w *planWorld) {
@@ -73,12 +74,12 @@ func TestPlanOnce(t *testing.T) {
 		{"the node that awards the tasks was removed", heir, []string{"take over web"}},
 		{"the node that awards the tasks was removed, and has joined again", func(w *planWorld) {
 			heir(w)
-			w.Nodes["a"] = &core.Node{ID: "a", Alive: true, State: core.StateReady, Member: true, Joined: 9}
+			w.Nodes["a"] = &world.Node{ID: "a", Alive: true, State: world.StateReady, Member: true, Joined: 9}
 		}, []string{"take over web"}},
 		{"the node that awards the tasks was removed, and another one joined before this one", func(w *planWorld) { heir(w); w.Self = "c" }, nil},
 		{"the node that awards the tasks was removed, and a node that may know of more awards is away", func(w *planWorld) {
 			heir(w)
-			w.Nodes["d"] = &core.Node{ID: "d", Member: true, Joined: 4}
+			w.Nodes["d"] = &world.Node{ID: "d", Member: true, Joined: 4}
 		}, nil},
 		{"the node that awards the tasks was removed, and no slot is to be placed", func(w *planWorld) {
 			heir(w)

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -70,11 +70,11 @@ func TestPlanOfWhatHasEnded(t *testing.T) {
 			t.Errorf("%s: got %q, want that it stays so", state, got)
 		}
 		w.die(0)
-		if got := w.Condition(w.job, a.Key); got != core.Spent {
+		if got := w.Condition(w.job, a.Key); got != world.Spent {
 			t.Errorf("%s: once its node is dead, its condition is %d, want that it stays so", state, got)
 		}
 		w.job.Hash = "changed"
-		if got := w.Condition(w.job, a.Key); got != core.Unserved {
+		if got := w.Condition(w.job, a.Key); got != world.Unserved {
 			t.Errorf("%s: in a new form, its condition is %d, want that it is placed", state, got)
 		}
 	}

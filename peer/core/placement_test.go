@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -23,7 +24,7 @@ import (
 func TestPlanMovesMisplacedTasks(t *testing.T) {
 	label := func(w *planWorld, zones ...string) {
 		for i, zone := range zones {
-			w.node(i, func(n *core.Node) {
+			w.node(i, func(n *world.Node) {
 				n.Name, n.Record = "n"+string(rune('0'+i)), &record.Member{Labels: map[string]string{"zone": zone}}
 			})
 		}
@@ -72,8 +73,8 @@ const (
 // in rack r2.
 func placed(t *testing.T, now time.Time, change func(*api.Job)) (*core.Core, gossip.Record) {
 	t.Helper()
-	tags := map[string]string{members.TagName: "vps2", "s": core.StateReady, "d": "fake", "r": "2", "c": "8000/8192", "f": "8000/8192", "a": "host-mounts", "synced": "yes"}
-	own := map[string]string{members.TagName: "a", "s": core.StateReady, "d": "fake", "c": "8000/8192", "a": "host-mounts"}
+	tags := map[string]string{members.TagName: "vps2", "s": world.StateReady, "d": "fake", "r": "2", "c": "8000/8192", "f": "8000/8192", "a": "host-mounts", "synced": "yes"}
+	own := map[string]string{members.TagName: "a", "s": world.StateReady, "d": "fake", "c": "8000/8192", "a": "host-mounts"}
 	c, table, _ := coreOf(t, here, now, &[]members.Member{{ID: string(here), Boot: "b1", Status: members.Alive, Tags: own}, {ID: string(there), Boot: "b2", Status: members.Alive, Tags: tags}})
 	member := gossip.Record{Key: record.MemberKey(there), Value: []byte(`{"name":"vps2","labels":{"rack":"r2"}}`), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}, Time: now.UnixMilli()}
 	spec := api.NewJob()
@@ -153,11 +154,11 @@ func TestDataWinsOverConstraints(t *testing.T) {
 	slot := gossip.Record{Key: j.Slot(0).Record(), Value: []byte(`{"state":"running","template_hash":"` + j.Hash + `"}`), Stamp: gossip.Stamp{Major: 1, Mid: string(here), Minor: 1, Writer: string(here) + ".b1"}, Time: now.UnixMilli()}
 	c.Take(now, []gossip.Record{home, slot}, nil)
 	w := c.World(now)
-	if w.ShouldGo(j, j.Slot(0)) {
+	if core.ShouldGoOfWorld(w, j, j.Slot(0)) {
 		t.Error("the task should leave its data")
 	}
 	const want = "stays, since a has its data (/srv), although a does not meet the constraint node.labels.rack==r2 (has no label rack)"
-	if got := w.ShowTask(j, j.Slot(0)).Stays; !strings.HasPrefix(got, want) {
+	if got := core.ShowTaskOfWorld(w, j, j.Slot(0)).Stays; !strings.HasPrefix(got, want) {
 		t.Errorf("users are told %q, want %q", got, want)
 	}
 	lot, _ := c.BeginAuction(action.Auction{Job: "web", Incarnation: j.Incarnation(), Slots: []int{0}, Move: true}, now)

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 const patienceMin = 5 * time.Second // how long a slot is left to a silent coordinator, at least
@@ -26,9 +27,6 @@ const spreadTime = 5 * time.Second // how long a record may take to be known eve
 
 const stoppedAfter = patienceMin // if two looks are further apart, others may have acted in place of this node
 
-// DriverGrace is how long tasks stay on a node whose driver stopped working.
-const DriverGrace = time.Minute
-
 // Plan says what this node should do about the slots of all jobs. As the coordinator of a job
 // it auctions the slots that are unserved or have to move; as any other node it asks about
 // slots that nobody has served for too long.
@@ -36,18 +34,18 @@ const DriverGrace = time.Minute
 // The plan only looks at how things are, not at what made them so: called again in the same
 // world, it says the same. First placement, repair, drain and update are one rule: whatever is
 // not as wanted is auctioned.
-func Plan(w *World) []action.Action {
+func Plan(w *world.World) []action.Action {
 	var out []action.Action
 	for _, j := range w.Jobs {
 		if j.Stopped || j.Spec.Replicas == 0 || w.Auctions[j.Spec.Name] {
 			continue
 		}
-		if w.inherits(j) {
+		if inheritsOfWorld(w, j) {
 			out = append(out, action.BecomeAwarder{Job: j.Spec.Name, Incarnation: j.Incarnation()})
 			continue
 		}
 		r := &rank{w: w, j: j}
-		if todo := w.planJob(j, r); len(todo) > 0 && r.plans() {
+		if todo := planJobOfWorld(w, j, r); len(todo) > 0 && r.plans() {
 			out = append(out, todo...)
 		}
 	}
@@ -69,23 +67,23 @@ type tally struct {
 	failed   []*record.Assignment // tasks that have failed, and were never good in the present form
 }
 
-// planJob plans for one job, in which this node has the rank r.
-func (w *World) planJob(j *record.Job, r *rank) []action.Action {
-	t := w.tally(j, r)
-	if back := w.rollBack(j, t); back != nil && len(r.higher()) == 0 {
+// planJobOfWorld plans for one job, in which this node has the rank r.
+func planJobOfWorld(w *world.World, j *record.Job, r *rank) []action.Action {
+	t := tallyOfWorld(w, j, r)
+	if back := rollBackOfWorld(w, j, t); back != nil && len(r.higher()) == 0 {
 		return []action.Action{*back}
 	}
 	var out []action.Action
 	auction := func(slots []int, why string, move bool) {
 		out = append(out, action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: slots, Reason: why, Move: move})
 	}
-	open, move, update := w.auctionedTogether(j, t.open), w.auctionedTogether(j, t.move), w.auctionedTogether(j, t.update)
+	open, move, update := auctionedTogetherOfWorld(w, j, t.open), auctionedTogetherOfWorld(w, j, t.move), auctionedTogetherOfWorld(w, j, t.update)
 	room := j.Spec.MaxParallel - t.inMotion
 	if len(open) > 0 {
-		auction(open, w.whyOpen(j, open), false)
-	} else if due := w.dueMoves(j, move, room); len(due) > 0 {
+		auction(open, whyOpenOfWorld(w, j, open), false)
+	} else if due := dueMovesOfWorld(w, j, move, room); len(due) > 0 {
 		auction(due, t.moving.String(), true)
-	} else if due := w.dueMoves(j, update, room-max(0, t.broken-j.Spec.MayFail(t.wanted))-t.unproven); len(due) > 0 && !j.Spec.Update.Paused && w.whyNoSecret(j) == nil {
+	} else if due := dueMovesOfWorld(w, j, update, room-max(0, t.broken-j.Spec.MayFail(t.wanted))-t.unproven); len(due) > 0 && !j.Spec.Update.Paused && w.WhyNoSecret(j) == nil {
 		auction(due, "the job has changed", true)
 	}
 	if len(t.ask) > 0 {
@@ -94,8 +92,8 @@ func (w *World) planJob(j *record.Job, r *rank) []action.Action {
 	return out
 }
 
-// tally looks at the slots of a job.
-func (w *World) tally(j *record.Job, r *rank) tally {
+// tallyOfWorld looks at the slots of a job.
+func tallyOfWorld(w *world.World, j *record.Job, r *rank) tally {
 	t := tally{}
 	var failed []*record.Assignment
 	for i := range w.Wanted(j) {
@@ -103,25 +101,25 @@ func (w *World) tally(j *record.Job, r *rank) tally {
 		k := j.Slot(i)
 		a := w.Slots(k)
 		switch w.Condition(j, k) {
-		case Unserved:
+		case world.Unserved:
 			if a != nil && a.State == api.Failed && a.Hash == j.Hash {
 				failed = append(failed, a)
 			}
-			v := w.vacancy(k)
-			if v == nil || w.Now.Before(w.due(j, a, v)) || w.whyNoSecret(j) != nil || w.whyNoCopy(j, k) != nil || w.dataAway(j, k) != nil {
+			v := w.VacancyOf(k)
+			if v == nil || w.Now.Before(dueOfWorld(w, j, a, v)) || w.WhyNoSecret(j) != nil || w.WhyNoReplica(j, k) != nil || w.DataAway(j, k) != nil {
 				continue
 			}
-			if higher := r.higher(); len(higher) == 0 || w.takesOver(v, higher) || a != nil && a.State.Live() && w.standsIn(higher) {
+			if higher := r.higher(); len(higher) == 0 || takesOverOfWorld(w, v, higher) || a != nil && a.State.Live() && standsInOfWorld(w, higher) {
 				t.open = append(t.open, i)
 			} else if w.Now.Sub(v.Since) >= v.Patience && !w.Now.Before(v.AskAt) {
 				t.ask = append(t.ask, i)
 			}
-		case Undecided:
+		case world.Undecided:
 			if a.State == api.Stopping {
 				t.inMotion++ // it makes room for the next attempt
 			}
-		case Served:
-			w.tallyServed(&t, j, a, r)
+		case world.Served:
+			tallyServedOfWorld(w, &t, j, a, r)
 		}
 	}
 	if j.Lifecycle().Global {
@@ -142,8 +140,8 @@ func withoutLoneNode(failed []*record.Assignment) []*record.Assignment {
 	return failed
 }
 
-// tallyServed adds a slot that is served to a tally.
-func (w *World) tallyServed(t *tally, j *record.Job, a *record.Assignment, r *rank) {
+// tallyServedOfWorld adds a slot that is served to a tally.
+func tallyServedOfWorld(w *world.World, t *tally, j *record.Job, a *record.Assignment, r *rank) {
 	pausing := a.RestartPending()
 	if pausing && a.Hash == j.Hash {
 		t.broken++
@@ -151,52 +149,52 @@ func (w *World) tallyServed(t *tally, j *record.Job, a *record.Assignment, r *ra
 	if a.Hash == j.Hash && a.Unproven() {
 		t.unproven++
 	}
-	asked := w.memory(a.Key).LetGo
-	if a.State != api.Running && !pausing && w.whyDriverLost(j, a) == nil || asked.epoch == a.Epoch() && w.Now.Before(asked.until) {
+	asked := w.MemoryOf(a.Key).Release
+	if a.State != api.Running && !pausing && w.WhyDriverLost(j, a) == nil || asked.Epoch == a.Epoch() && w.Now.Before(asked.Until) {
 		t.inMotion++
 	} else if j.Lifecycle().AtMostOnce {
 		return
 	} else if a.Hash != j.Hash && !a.Unreadable {
-		if w.moves(r.higher()) {
+		if movesOfWorld(w, r.higher()) {
 			t.update = append(t.update, a.Key.Slot)
 		}
-	} else if why := w.whyMove(j, a); why != nil && w.moves(r.higher()) {
+	} else if why := w.WhyMove(j, a); why != nil && movesOfWorld(w, r.higher()) {
 		t.move, t.moving = append(t.move, a.Key.Slot), why
 	}
 }
 
-// takesOver reports whether this node places a slot although others rank higher, since none of them
+// takesOverOfWorld reports whether this node places a slot although others rank higher, since none of them
 // says that it takes care of the slot. A higher rank that is connected may only be slow, and about
 // to place the slot. If both did, a node that is late already would get twice the work, so it is
 // asked for a while longer.
-func (w *World) takesOver(v *Vacancy, higher []api.NodeID) bool {
-	return v.TakeOver && (w.Now.Sub(v.Silent) >= slowest || !slices.ContainsFunc(higher, func(id api.NodeID) bool { return !w.Node(id).Unsynced }))
+func takesOverOfWorld(w *world.World, v *world.Vacancy, higher []api.NodeID) bool {
+	return v.StepIn && (w.Now.Sub(v.Silent) >= slowest || !slices.ContainsFunc(higher, func(id api.NodeID) bool { return !w.Node(id).Unsynced }))
 }
 
-// standsIn reports whether all nodes that rank higher are so new that they do not act yet. Then
+// standsInOfWorld reports whether all nodes that rank higher are so new that they do not act yet. Then
 // this node repairs at once what a death left unserved: if both act in the end, a task runs
 // twice for a moment. Slots that never ran wait for the new nodes, since many may join while a
 // job is placed.
-func (w *World) standsIn(higher []api.NodeID) bool {
+func standsInOfWorld(w *world.World, higher []api.NodeID) bool {
 	return len(higher) > 0 && !w.Node(w.Self).New && !slices.ContainsFunc(higher, func(id api.NodeID) bool { return !w.Node(id).New })
 }
 
-// moves reports whether this node moves slots that are served, but not as they should be. That is
+// movesOfWorld reports whether this node moves slots that are served, but not as they should be. That is
 // up to the coordinator, and since it need not hurry, nobody asks whether it does. But a
 // coordinator that only gossip reaches is passed over, since its other links may be broken for
 // good. If two nodes move a slot, there are two copies for a moment.
-func (w *World) moves(higher []api.NodeID) bool {
+func movesOfWorld(w *world.World, higher []api.NodeID) bool {
 	return !slices.ContainsFunc(higher, func(id api.NodeID) bool { return !w.Node(id).GossipOnly })
 }
 
-// due returns when an unserved slot may be auctioned. The pause grows with the attempts that failed
+// dueOfWorld returns when an unserved slot may be auctioned. The pause grows with the attempts that failed
 // in a row, and with the auctions that found no taker.
-func (w *World) due(j *record.Job, a *record.Assignment, v *Vacancy) time.Time {
+func dueOfWorld(w *world.World, j *record.Job, a *record.Assignment, v *world.Vacancy) time.Time {
 	at := v.RetryAt
 	if v.HeardAt.After(at) {
 		at = v.HeardAt
 	}
-	if a != nil && a.State == api.Failed && a.Failures > 0 && !w.changedSince(j, a) {
+	if a != nil && a.State == api.Failed && a.Failures > 0 && !changedSinceOfWorld(w, j, a) {
 		if t := w.Changed(a.Key).Add(bidding.Backoff(a.Failures, 0.5)); t.After(at) {
 			at = t
 		}
@@ -204,90 +202,34 @@ func (w *World) due(j *record.Job, a *record.Assignment, v *Vacancy) time.Time {
 	return at
 }
 
-// changedSince reports whether j was written after the attempt a ended. Whoever did that may have removed the cause of
+// changedSinceOfWorld reports whether j was written after the attempt a ended. Whoever did that may have removed the cause of
 // a failure, and should not have to wait for minutes to learn whether that helped. A write in the future does not
 // count, or a wrong clock would end all pauses.
-func (w *World) changedSince(j *record.Job, a *record.Assignment) bool {
+func changedSinceOfWorld(w *world.World, j *record.Job, a *record.Assignment) bool {
 	return a.Hash != j.Hash || j.UpdatedAt.After(w.Changed(a.Key)) && !j.UpdatedAt.After(w.Now)
 }
 
-// whyMove says why a slot that runs as wanted should run on another node, or nil. A slot with data
-// runs where they are, whatever becomes of the node.
-func (w *World) whyMove(j *record.Job, a *record.Assignment) *reason.Reason {
-	h := w.holders(j, a.Key)
-	if h != nil {
-		switch has := slices.Contains(h.nodes, a.Owner()); {
-		case !has && w.anyUp(h):
-			return h.has
-		case !has, slices.Contains(w.takers(h), a.Owner()):
-			return nil
-		}
-	}
-	if n := w.Node(a.Owner()); n.Moving() {
-		return reason.New(reason.NodeMoving, n.label("node"), n.State)
-	}
-	if why := w.whyDriverLost(j, a); why != nil || h != nil {
-		return why
-	}
-	return w.whyMisplaced(j, a)
-}
-
-// whyDriverLost says that the owner of a slot has long been unable to use its driver, or nil.
-// Then a task that runs has to go elsewhere, and one that is starting will not come to run.
-func (w *World) whyDriverLost(j *record.Job, a *record.Assignment) *reason.Reason {
-	since, lost := w.Node(a.Owner()).Lost[j.Spec.Driver]
-	if !lost || w.Now.Sub(since) < DriverGrace {
-		return nil
-	}
-	return reason.New(reason.DriverLost, j.Spec.Driver)
-}
-
-// dueMoves picks the slots to move, at most room of them. It passes over those whose last try found
+// dueMovesOfWorld picks the slots to move, at most room of them. It passes over those whose last try found
 // no taker a short while ago.
-func (w *World) dueMoves(j *record.Job, slots []int, room int) []int {
+func dueMovesOfWorld(w *world.World, j *record.Job, slots []int, room int) []int {
 	var out []int
 	for _, i := range slots {
 		if len(out) >= room {
 			break
 		}
-		if !w.Now.Before(w.memory(j.Slot(i)).MoveAt) {
+		if !w.Now.Before(w.MemoryOf(j.Slot(i)).MoveAt) {
 			out = append(out, i)
 		}
 	}
 	return out
 }
 
-// whyOpen sums up why slots are unserved.
-func (w *World) whyOpen(j *record.Job, slots []int) string {
+// whyOpenOfWorld sums up why slots are unserved.
+func whyOpenOfWorld(w *world.World, j *record.Job, slots []int) string {
 	words := make([]string, len(slots))
 	for n, i := range slots {
 		words[n] = w.WhyUnserved(j, w.Slots(j.Slot(i))).String()
 	}
 	slices.Sort(words)
 	return strings.Join(slices.Compact(words), "; ")
-}
-
-// WhyUnserved says why a slot is unserved; a is its record, or nil.
-func (w *World) WhyUnserved(j *record.Job, a *record.Assignment) *reason.Reason {
-	switch {
-	case a == nil:
-		return reason.FromText(reason.FirstPlacement)
-	case a.Declined:
-		return reason.New(reason.AwardDeclined, a.Reason)
-	case a.State == api.Failed:
-		return reason.New(reason.AttemptFailed, a.Ran(), a.Reason)
-	case !a.State.Live():
-		return reason.New(reason.TaskWas, a.State)
-	}
-	n := w.Node(a.Owner())
-	who := n.label("node " + n.ID.Short())
-	switch {
-	case n.Left:
-		return reason.New(reason.OwnerLeft, who)
-	case n.At(w.Now, time.Duration(j.Spec.FailoverAfter)) != Gone:
-		return reason.New(reason.OwnerLate, who)
-	case n.Reason == "":
-		return reason.New(reason.OwnerFailed, who)
-	}
-	return reason.New(reason.OwnerFailedAs, who, n.Reason, n.AbsentSince.UTC().Format("15:04:05.000Z"))
 }

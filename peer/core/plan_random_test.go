@@ -14,24 +14,25 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 func TestRanksProperties(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		job := rapid.StringMatching(`[a-z][a-z0-9]{0,8}`).Draw(t, "job")
 		ids := rapid.SliceOfNDistinct(rapid.StringMatching(`[A-Za-z0-9]{1,6}`), 1, 12, rapid.ID).Draw(t, "ids")
-		nodes := map[api.NodeID]*core.Node{}
+		nodes := map[api.NodeID]*world.Node{}
 		may := map[api.NodeID]bool{}
 		for _, s := range ids {
 			id := api.NodeID(s)
-			n := &core.Node{ID: id, Alive: rapid.Bool().Draw(t, "alive"),
-				State: rapid.SampledFrom([]string{"", core.StateStarting, core.StateReady, core.StateReady, core.StateDraining, core.StateLeaving}).Draw(t, "state")}
+			n := &world.Node{ID: id, Alive: rapid.Bool().Draw(t, "alive"),
+				State: rapid.SampledFrom([]string{"", world.StateStarting, world.StateReady, world.StateReady, world.StateDraining, world.StateLeaving}).Draw(t, "state")}
 			nodes[id] = n
-			if n.Alive && (n.State == core.StateReady || n.State == core.StateDraining) {
+			if n.Alive && (n.State == world.StateReady || n.State == world.StateDraining) {
 				may[id] = true
 			}
 		}
-		ranks := core.Ranks(job, api.FormatOne, nodes)
+		ranks := world.Ranks(job, api.FormatOne, nodes)
 		if len(ranks) != len(may) || slices.ContainsFunc(ranks, func(id api.NodeID) bool { return !may[id] }) {
 			t.Fatalf("got ranks %v, want the nodes %v", ranks, may)
 		}
@@ -39,20 +40,20 @@ func TestRanksProperties(t *testing.T) {
 			return
 		}
 		// The order of the map does not matter, nor do nodes that have no rank.
-		again := map[api.NodeID]*core.Node{}
+		again := map[api.NodeID]*world.Node{}
 		for _, s := range slices.Backward(ids) {
 			if may[api.NodeID(s)] {
 				again[api.NodeID(s)] = nodes[api.NodeID(s)]
 			}
 		}
-		if got := core.Ranks(job, api.FormatOne, again); !slices.Equal(got, ranks) {
+		if got := world.Ranks(job, api.FormatOne, again); !slices.Equal(got, ranks) {
 			t.Fatalf("the same nodes rank as %v, then as %v", ranks, got)
 		}
 		// When a node dies, the others keep their order.
 		dead := rapid.SampledFrom(ranks).Draw(t, "dead")
 		delete(again, dead)
 		want := slices.DeleteFunc(slices.Clone(ranks), func(id api.NodeID) bool { return id == dead })
-		if got := core.Ranks(job, api.FormatOne, again); !slices.Equal(got, want) {
+		if got := world.Ranks(job, api.FormatOne, again); !slices.Equal(got, want) {
 			t.Fatalf("without %s: got %v, want %v", dead, got, want)
 		}
 	})
@@ -67,9 +68,9 @@ func drawWorld(t *rapid.T) *planWorld {
 	ids := []api.NodeID{"a", "b", "c", "d"}
 	w.Self = rapid.SampledFrom(ids).Draw(t, "self")
 	for _, id := range ids {
-		n := &core.Node{ID: id, Alive: rapid.Bool().Draw(t, "alive"), Member: rapid.IntRange(0, 5).Draw(t, "member") > 0}
+		n := &world.Node{ID: id, Alive: rapid.Bool().Draw(t, "alive"), Member: rapid.IntRange(0, 5).Draw(t, "member") > 0}
 		if n.Alive {
-			n.State = rapid.SampledFrom([]string{core.StateReady, core.StateReady, core.StateReady, core.StateDraining, core.StateLeaving, core.StateStarting}).Draw(t, "state")
+			n.State = rapid.SampledFrom([]string{world.StateReady, world.StateReady, world.StateReady, world.StateDraining, world.StateLeaving, world.StateStarting}).Draw(t, "state")
 			n.New = rapid.IntRange(0, 3).Draw(t, "new") == 0
 		} else {
 			n.Left = rapid.IntRange(0, 3).Draw(t, "left") == 0
@@ -119,8 +120,8 @@ func drawSlot(t *rapid.T, w *planWorld, j *record.Job, i int, ids []api.NodeID) 
 		w.changed[k] = w.Now.Add(-drawAge(t, "changed"))
 	}
 	if rapid.IntRange(0, 2).Draw(t, "remembered") == 0 {
-		w.Memory[k] = vacant(core.Vacancy{
-			Since: w.Now.Add(-drawAge(t, "since")), Patience: core.PatienceMin, TakeOver: rapid.Bool().Draw(t, "take over"), Silent: w.Now.Add(-drawAge(t, "silent")),
+		w.Memory[k] = vacant(world.Vacancy{
+			Since: w.Now.Add(-drawAge(t, "since")), Patience: core.PatienceMin, StepIn: rapid.Bool().Draw(t, "take over"), Silent: w.Now.Add(-drawAge(t, "silent")),
 			RetryAt: w.Now.Add(time.Duration(rapid.IntRange(-1, 1).Draw(t, "retry"))), AskAt: w.Now.Add(time.Duration(rapid.IntRange(-1, 1).Draw(t, "ask"))),
 		})
 	}
@@ -145,14 +146,14 @@ func TestPlanProperties(t *testing.T) {
 					inAction[record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: i}]++
 				}
 			case action.AskHigher:
-				ranks := core.Ranks(a.Job, api.FormatOne, w.Nodes)
+				ranks := world.Ranks(a.Job, api.FormatOne, w.Nodes)
 				if at := slices.Index(ranks, w.Self); at <= 0 || !slices.Equal(a.Higher, ranks[:at]) {
 					t.Fatalf("%s asks %v, want all nodes above it in %v", w.Self, a.Higher, ranks)
 				}
 				for _, i := range a.Slots {
 					k := record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: i}
 					inAction[k]++
-					if got := w.Condition(planned(w, a.Job), k); got != core.Unserved {
+					if got := w.Condition(planned(w, a.Job), k); got != world.Unserved {
 						t.Fatalf("the node asks about slot %d, which has condition %d", i, got)
 					}
 				}
@@ -193,20 +194,20 @@ func checkAuction(t *rapid.T, w *planWorld, a action.Auction) {
 	case !w.Nodes[w.Self].Coordinates():
 		t.Fatalf("%s: a node in state %s must not hold auctions", a, w.Nodes[w.Self].State)
 	}
-	ranks := core.Ranks(a.Job, api.FormatOne, w.Nodes)
+	ranks := world.Ranks(a.Job, api.FormatOne, w.Nodes)
 	coordinator := ranks[0] == w.Self
 	oldest := slices.IndexFunc(ranks, func(id api.NodeID) bool { return !w.Nodes[id].New }) // makes repairs for the new nodes that rank above it
 	for _, i := range a.Slots {
 		k := j.Slot(i)
 		rec := w.slots[k]
 		switch c := w.Condition(j, k); {
-		case c == core.Undecided, c == core.Done:
+		case c == world.Undecided, c == world.Done:
 			t.Fatalf("%s: slot %d must not be auctioned in condition %d", a, i, c)
-		case c == core.Unserved && (a.Move || !coordinator && !w.Memory[k].Vacancy.TakeOver && !(rec != nil && oldest >= 0 && ranks[oldest] == w.Self) || w.Now.Before(w.Memory[k].Vacancy.RetryAt)):
+		case c == world.Unserved && (a.Move || !coordinator && !w.Memory[k].Vacancy.StepIn && !(rec != nil && oldest >= 0 && ranks[oldest] == w.Self) || w.Now.Before(w.Memory[k].Vacancy.RetryAt)):
 			t.Fatalf("%s: this node must not place slot %d now: it is coordinator: %v, and remembers %+v", a, i, coordinator, w.Memory[k])
-		case c == core.Served && (!a.Move || !coordinator || rec.State != api.Running || w.Memory[k] != nil && w.Now.Before(w.Memory[k].MoveAt)):
+		case c == world.Served && (!a.Move || !coordinator || rec.State != api.Running || w.Memory[k] != nil && w.Now.Before(w.Memory[k].MoveAt)):
 			t.Fatalf("%s: this node must not move slot %d now: the task is %s, and the node is coordinator: %v", a, i, rec.State, coordinator)
-		case c == core.Served && rec.Hash == j.Hash && !w.Nodes[rec.Owner()].Moving():
+		case c == world.Served && rec.Hash == j.Hash && !w.Nodes[rec.Owner()].Moving():
 			t.Fatalf("%s: slot %d need not move", a, i)
 		}
 	}
@@ -215,7 +216,7 @@ func checkAuction(t *rapid.T, w *planWorld, a action.Auction) {
 	}
 	moving := len(a.Slots)
 	for i := range j.Spec.Replicas {
-		if k := j.Slot(i); w.Condition(j, k) == core.Served && w.slots[k].State != api.Running {
+		if k := j.Slot(i); w.Condition(j, k) == world.Served && w.slots[k].State != api.Running {
 			moving++
 		}
 	}
@@ -227,13 +228,13 @@ func checkAuction(t *rapid.T, w *planWorld, a action.Auction) {
 // checkNoneMissed checks that a coordinator auctions all slots that are due.
 func checkNoneMissed(t *rapid.T, w *planWorld, inAction map[record.SlotKey]int) {
 	for _, j := range w.Jobs {
-		ranks := core.Ranks(j.Spec.Name, api.FormatOne, w.Nodes)
+		ranks := world.Ranks(j.Spec.Name, api.FormatOne, w.Nodes)
 		if len(ranks) == 0 || ranks[0] != w.Self || w.Auctions[j.Spec.Name] || len(ranks) > 1 && w.Nodes[w.Self].New {
 			continue
 		}
 		for i := range j.Spec.Replicas {
 			k := j.Slot(i)
-			if !j.Wants(i) || w.Condition(j, k) != core.Unserved || w.Now.Before(w.Memory[k].Vacancy.RetryAt) {
+			if !j.Wants(i) || w.Condition(j, k) != world.Unserved || w.Now.Before(w.Memory[k].Vacancy.RetryAt) {
 				continue
 			}
 			a := w.slots[k]

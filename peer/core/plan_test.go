@@ -15,11 +15,12 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 var planNow = time.Unix(1_700_000_000, 0)
 
-// planJob returns version 1 of a job of life 7.
+// planJobOfWorld returns version 1 of a job of life 7.
 func planJob(name string, replicas int) *record.Job {
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Command, spec.Replicas = name, "process", []string{"sleep", "1d"}, replicas
@@ -28,7 +29,7 @@ func planJob(name string, replicas int) *record.Job {
 
 // planWorld is what a node knows about the cluster. Tests change it, and look at the plan.
 type planWorld struct {
-	core.World
+	world.World
 	job     *record.Job // the first of Jobs
 	slots   map[record.SlotKey]*record.Assignment
 	changed map[record.SlotKey]time.Time
@@ -39,16 +40,16 @@ type planWorld struct {
 // node. The fourth node is the coordinator, and the one that plans.
 func newPlanWorld() *planWorld {
 	w := &planWorld{job: planJob("web", 3), slots: map[record.SlotKey]*record.Assignment{}, changed: map[record.SlotKey]time.Time{}}
-	w.World = core.World{
-		Now: planNow, Jobs: []*record.Job{w.job}, Nodes: map[api.NodeID]*core.Node{},
+	w.World = world.World{
+		Now: planNow, Jobs: []*record.Job{w.job}, Nodes: map[api.NodeID]*world.Node{},
 		Slots:   func(k record.SlotKey) *record.Assignment { return w.slots[k] },
 		Changed: func(k record.SlotKey) time.Time { return w.changed[k] },
-		Memory:  map[record.SlotKey]*core.Memory{}, Auctions: map[string]bool{},
+		Memory:  map[record.SlotKey]*world.Memory{}, Auctions: map[string]bool{},
 	}
 	for _, id := range []api.NodeID{"a", "b", "c", "d"} {
-		w.Nodes[id] = &core.Node{ID: id, Alive: true, State: core.StateReady, Member: true}
+		w.Nodes[id] = &world.Node{ID: id, Alive: true, State: world.StateReady, Member: true}
 	}
-	ranks := core.Ranks("web", api.FormatOne, w.Nodes)
+	ranks := world.Ranks("web", api.FormatOne, w.Nodes)
 	w.Self, w.owner = ranks[0], ranks[1:]
 	for i, id := range w.owner {
 		w.put(w.job, i, 1, id, api.Running)
@@ -68,18 +69,18 @@ func (w *planWorld) put(j *record.Job, slot int, epoch uint64, owner api.NodeID,
 func (w *planWorld) slot(i int) *record.Assignment { return w.slots[w.job.Slot(i)] }
 
 // node changes what is known about the owner of slot i.
-func (w *planWorld) node(i int, change func(*core.Node)) { change(w.Nodes[w.owner[i]]) }
+func (w *planWorld) node(i int, change func(*world.Node)) { change(w.Nodes[w.owner[i]]) }
 
 // moveAt notes that no node took the slot when it was last to be moved, and when to try again.
 func (w *planWorld) moveAt(k record.SlotKey, at time.Time) {
 	if w.Memory[k] == nil {
-		w.Memory[k] = &core.Memory{}
+		w.Memory[k] = &world.Memory{}
 	}
 	w.Memory[k].MoveAt = at
 }
 
 // vacant returns what the node remembers about an unserved slot.
-func vacant(v core.Vacancy) *core.Memory { return &core.Memory{Vacancy: &v} }
+func vacant(v world.Vacancy) *world.Memory { return &world.Memory{Vacancy: &v} }
 
 // vacancies lists the slots that the node remembers as unserved.
 func (w *planWorld) vacancies() (out []record.SlotKey) {
@@ -99,7 +100,7 @@ func (w *planWorld) renew(ids ...api.NodeID) {
 }
 
 func (w *planWorld) die(i int) {
-	w.node(i, func(n *core.Node) { n.Alive, n.State, n.AbsentSince = false, "", w.Now.Add(-time.Second) })
+	w.node(i, func(n *world.Node) { n.Alive, n.State, n.AbsentSince = false, "", w.Now.Add(-time.Second) })
 }
 
 func half() float64 { return 0.5 }
@@ -110,12 +111,12 @@ func (w *planWorld) plan() []action.Action {
 }
 
 // observe has w remember the vacancies that there are, as a Core does at each look.
-func observe(w *core.World) {
+func observe(w *world.World) {
 	for k, v := range core.Observe(w, half) {
 		if m := w.Memory[k]; m != nil && m.Vacancy != nil && v != nil {
 			*m.Vacancy = *v // tests change it further
 		} else {
-			w.Memory[k] = &core.Memory{Vacancy: v}
+			w.Memory[k] = &world.Memory{Vacancy: v}
 		}
 	}
 }
@@ -151,55 +152,55 @@ func TestPlan(t *testing.T) {
 
 		{"owner died", func(w *planWorld) { w.die(0) }, []string{"place web[0]: node $0 failed"}},
 		{"owner is starting, and only gossip reaches it", func(w *planWorld) {
-			w.node(0, func(n *core.Node) { n.State, n.GossipOnly = core.StateStarting, true })
+			w.node(0, func(n *world.Node) { n.State, n.GossipOnly = world.StateStarting, true })
 		}, []string{"place web[0]: node $0 failed"}},
 		{"two died", func(w *planWorld) { w.die(0); w.die(2) }, []string{"place web[0 2]: node $0 failed; node $2 failed"}},
 		{"owner is not known at all", func(w *planWorld) { delete(w.Nodes, w.owner[0]) }, []string{"place web[0]: node $0 failed"}},
 		{"owner not seen yet since this node started", func(w *planWorld) {
 			delete(w.Nodes, w.owner[0])
-			w.Unseen = core.Node{AbsentSince: w.Now.Add(-29 * time.Second), UnknownUntil: w.Now.Add(time.Second)}
+			w.Unseen = world.Node{AbsentSince: w.Now.Add(-29 * time.Second), UnknownUntil: w.Now.Add(time.Second)}
 		}, nil},
 		{"owner not seen for 30 seconds since this node started", func(w *planWorld) {
 			delete(w.Nodes, w.owner[0])
-			w.Unseen = core.Node{AbsentSince: w.Now.Add(-30 * time.Second), UnknownUntil: w.Now}
+			w.Unseen = world.Node{AbsentSince: w.Now.Add(-30 * time.Second), UnknownUntil: w.Now}
 		}, []string{"place web[0]: node $0 failed"}},
 		{"owner is restarting, as it announced", func(w *planWorld) {
 			w.die(0)
-			w.node(0, func(n *core.Node) { n.UnknownUntil = w.Now.Add(time.Nanosecond) })
+			w.node(0, func(n *world.Node) { n.UnknownUntil = w.Now.Add(time.Nanosecond) })
 		}, nil},
 		{"owner announced a restart, and did not come back in time", func(w *planWorld) {
 			w.die(0)
-			w.node(0, func(n *core.Node) { n.UnknownUntil = w.Now })
+			w.node(0, func(n *world.Node) { n.UnknownUntil = w.Now })
 		}, []string{"place web[0]: node $0 failed"}},
 		{"owner died, and failover_after has not passed", func(w *planWorld) { w.job.Spec.FailoverAfter = api.Duration(time.Second + 1); w.die(0) }, nil},
 		{"owner died, and failover_after has passed", func(w *planWorld) { w.job.Spec.FailoverAfter = api.Duration(time.Second); w.die(0) },
 			[]string{"place web[0]: node $0 failed"}},
 		{"owner died, and its name and the reason are known", func(w *planWorld) {
 			w.die(0)
-			w.node(0, func(n *core.Node) { n.Name, n.Reason = "vps2", "connection refused" })
+			w.node(0, func(n *world.Node) { n.Name, n.Reason = "vps2", "connection refused" })
 		}, []string{"place web[0]: vps2 failed (connection refused at $t)"}},
 		{"owner left: no deadline counts", func(w *planWorld) {
 			w.job.Spec.FailoverAfter = api.Duration(time.Hour)
 			w.die(0)
-			w.node(0, func(n *core.Node) { n.Left, n.UnknownUntil = true, w.Now.Add(time.Hour) })
+			w.node(0, func(n *world.Node) { n.Left, n.UnknownUntil = true, w.Now.Add(time.Hour) })
 		}, []string{"place web[0]: node $0 left"}},
 
 		{"freeze: owner died", func(w *planWorld) { w.job.Spec.OnPartition = "freeze"; w.die(0) }, nil},
 		{"freeze: owner left", func(w *planWorld) {
 			w.job.Spec.OnPartition = "freeze"
 			w.die(0)
-			w.node(0, func(n *core.Node) { n.Left = true })
+			w.node(0, func(n *world.Node) { n.Left = true })
 		}, []string{"place web[0]: node $0 left"}},
 		{"freeze: owner drains, and may know of a later attempt", func(w *planWorld) {
 			w.job.Spec.OnPartition = "freeze"
-			w.node(0, func(n *core.Node) { n.State, n.Unsynced = core.StateDraining, true })
+			w.node(0, func(n *world.Node) { n.State, n.Unsynced = world.StateDraining, true })
 		}, nil},
 		{"freeze: owner was removed", func(w *planWorld) { w.job.Spec.OnPartition = "freeze"; delete(w.Nodes, w.owner[0]) },
 			[]string{"place web[0]: node $0 failed"}},
 		{"freeze: owner was removed long ago, and only gossip still knows it", func(w *planWorld) {
 			w.job.Spec.OnPartition = "freeze"
 			w.die(0)
-			w.node(0, func(n *core.Node) { n.Member = false })
+			w.node(0, func(n *world.Node) { n.Member = false })
 		}, []string{"place web[0]: node $0 failed"}},
 		{"freeze: the task failed by itself", func(w *planWorld) { w.job.Spec.OnPartition = "freeze"; failed(w, 1, time.Minute) },
 			[]string{"place web[0]: attempt @2 failed: exited with code 1"}},
@@ -213,15 +214,15 @@ func TestPlan(t *testing.T) {
 			[]string{"place web[0]: attempt @2 failed: exited with code 1"}},
 		{"the last auction found no taker: the pause lasts", func(w *planWorld) {
 			w.die(0)
-			w.Memory[w.job.Slot(0)] = vacant(core.Vacancy{RetryAt: w.Now.Add(1)})
+			w.Memory[w.job.Slot(0)] = vacant(world.Vacancy{RetryAt: w.Now.Add(1)})
 		}, nil},
 		{"the last auction found no taker: the pause is over", func(w *planWorld) {
 			w.die(0)
-			w.Memory[w.job.Slot(0)] = vacant(core.Vacancy{RetryAt: w.Now})
+			w.Memory[w.job.Slot(0)] = vacant(world.Vacancy{RetryAt: w.Now})
 		}, []string{"place web[0]: node $0 failed"}},
 		{"failed, and the last auction found no taker: the longer pause counts", func(w *planWorld) {
 			failed(w, 3, 0)
-			w.Memory[w.job.Slot(0)] = vacant(core.Vacancy{RetryAt: w.Now})
+			w.Memory[w.job.Slot(0)] = vacant(world.Vacancy{RetryAt: w.Now})
 		}, nil},
 		{"the task was stopped, and is wanted again", func(w *planWorld) { w.slot(0).State = api.Stopped }, []string{"place web[0]: it was stopped"}},
 		{"the task is stopping, and is wanted again", func(w *planWorld) { w.slot(0).State = api.Stopping }, []string{"place web[0]: it was stopping"}},
@@ -248,11 +249,11 @@ func TestPlan(t *testing.T) {
 		}, []string{"place web[0]: node $0 did not get it running in time"}},
 		{"about to be restarted, and its owner drains", func(w *planWorld) {
 			w.waits(0, 0)
-			w.node(0, func(n *core.Node) { n.State = core.StateDraining })
+			w.node(0, func(n *world.Node) { n.State = world.StateDraining })
 		}, []string{"move web[0]: node is draining"}},
 		{"about to be restarted, and the owner of another slot drains", func(w *planWorld) {
 			w.waits(0, 0)
-			w.node(1, func(n *core.Node) { n.State = core.StateDraining })
+			w.node(1, func(n *world.Node) { n.State = world.StateDraining })
 		}, []string{"move web[1]: node is draining"}},
 		{"update: an old task is about to be restarted", func(w *planWorld) { w.waits(0, 0); w.job.Hash = "new" }, []string{"move web[0]: the job has changed"}},
 		{"update: a new task exits, so the old ones stay", func(w *planWorld) {
@@ -265,12 +266,12 @@ func TestPlan(t *testing.T) {
 		{"complete, and its owner left", func(w *planWorld) {
 			batch(w)
 			w.slot(0).State = api.Complete
-			w.node(0, func(n *core.Node) { n.Alive, n.Left = false, true })
+			w.node(0, func(n *world.Node) { n.Alive, n.Left = false, true })
 		}, nil},
 		{"complete, and its owner drains", func(w *planWorld) {
 			batch(w)
 			w.slot(0).State = api.Complete
-			w.node(0, func(n *core.Node) { n.State = core.StateDraining })
+			w.node(0, func(n *world.Node) { n.State = world.StateDraining })
 		}, nil},
 		{"complete, and the job has changed since", func(w *planWorld) { batch(w); w.slot(0).State, w.slot(0).Hash = api.Complete, "old" }, nil},
 		{"a batch task is stopping: the next attempt waits for its end", func(w *planWorld) { batch(w); w.slot(0).State = api.Stopping }, nil},
@@ -278,7 +279,7 @@ func TestPlan(t *testing.T) {
 			batch(w)
 			w.slot(0).State = api.Stopping
 			w.die(0)
-			w.node(0, func(n *core.Node) { n.UnknownUntil = w.Now.Add(time.Second) })
+			w.node(0, func(n *world.Node) { n.UnknownUntil = w.Now.Add(time.Second) })
 		}, nil},
 		{"a batch task was stopping when its owner died", func(w *planWorld) { batch(w); w.slot(0).State = api.Stopping; w.die(0) },
 			[]string{"place web[0]: it was stopping"}},
@@ -310,34 +311,34 @@ func TestPlan(t *testing.T) {
 		{"a task fails, and the owner of another drains", func(w *planWorld) {
 			w.slot(0).State, w.slot(0).Failures = api.Failed, 9
 			w.recent(0)
-			w.node(1, func(n *core.Node) { n.State = core.StateDraining })
+			w.node(1, func(n *world.Node) { n.State = world.StateDraining })
 		}, []string{"move web[1]: node is draining"}},
 		{"the driver stopped working on its node less than a minute ago", func(w *planWorld) {
-			w.node(1, func(n *core.Node) {
-				n.Lost = map[string]time.Time{w.job.Spec.Driver: w.Now.Add(-59 * time.Second)}
+			w.node(1, func(n *world.Node) {
+				n.LostDrivers = map[string]time.Time{w.job.Spec.Driver: w.Now.Add(-59 * time.Second)}
 			})
 		}, nil},
 		{"the driver stopped working on its node a minute ago", func(w *planWorld) {
-			w.node(1, func(n *core.Node) { n.Lost = map[string]time.Time{w.job.Spec.Driver: w.Now.Add(-time.Minute)} })
+			w.node(1, func(n *world.Node) { n.LostDrivers = map[string]time.Time{w.job.Spec.Driver: w.Now.Add(-time.Minute)} })
 		}, []string{"move web[1]: driver " + planJob("web", 1).Spec.Driver + " of its node does not work any more"}},
 		{"the driver stopped working on its node a minute ago, while the task was starting", func(w *planWorld) {
 			w.slot(0).State = api.Starting
 			w.recent(0)
-			w.node(0, func(n *core.Node) { n.Lost = map[string]time.Time{w.job.Spec.Driver: w.Now.Add(-time.Minute)} })
+			w.node(0, func(n *world.Node) { n.LostDrivers = map[string]time.Time{w.job.Spec.Driver: w.Now.Add(-time.Minute)} })
 		}, []string{"move web[0]: driver " + planJob("web", 1).Spec.Driver + " of its node does not work any more"}},
 		{"another driver stopped working on its node", func(w *planWorld) {
-			w.node(1, func(n *core.Node) { n.Lost = map[string]time.Time{"other": w.Now.Add(-time.Hour)} })
+			w.node(1, func(n *world.Node) { n.LostDrivers = map[string]time.Time{"other": w.Now.Add(-time.Hour)} })
 		}, nil},
 		{"owner died, but the slot's record has changed since: a partition is healing", func(w *planWorld) {
-			w.node(0, func(n *core.Node) { n.Alive, n.State, n.AbsentSince = false, "", w.Now.Add(-time.Minute) })
+			w.node(0, func(n *world.Node) { n.Alive, n.State, n.AbsentSince = false, "", w.Now.Add(-time.Minute) })
 			w.changed[w.job.Slot(0)] = w.Now.Add(-time.Second)
 		}, nil},
 		{"owner died, the slot's record has changed since, but the owner did not come back", func(w *planWorld) {
-			w.node(0, func(n *core.Node) { n.Alive, n.State, n.AbsentSince = false, "", w.Now.Add(-time.Minute) })
+			w.node(0, func(n *world.Node) { n.Alive, n.State, n.AbsentSince = false, "", w.Now.Add(-time.Minute) })
 			w.changed[w.job.Slot(0)] = w.Now.Add(-10 * time.Second)
 		}, []string{"place web[0]: node $0 failed"}},
 		{"owner died, and the slot's record changed right after", func(w *planWorld) {
-			w.node(0, func(n *core.Node) { n.Alive, n.State, n.AbsentSince = false, "", w.Now.Add(-5*time.Second) })
+			w.node(0, func(n *world.Node) { n.Alive, n.State, n.AbsentSince = false, "", w.Now.Add(-5*time.Second) })
 			w.changed[w.job.Slot(0)] = w.Now.Add(-time.Second)
 		}, []string{"place web[0]: node $0 failed"}},
 		{"update: no node takes the first, so the next is tried", func(w *planWorld) { w.job.Hash = "new"; w.moveAt(w.job.Slot(0), w.Now.Add(1)) },
@@ -347,14 +348,14 @@ func TestPlan(t *testing.T) {
 		{"update: a slot that cannot be moved from a draining node does not hold it up", func(w *planWorld) {
 			w.job.Hash = "new"
 			w.slot(1).Hash = "new"
-			w.node(1, func(n *core.Node) { n.State = core.StateDraining })
+			w.node(1, func(n *world.Node) { n.State = world.StateDraining })
 			w.moveAt(w.job.Slot(1), w.Now.Add(1))
 		}, []string{"move web[0]: the job has changed"}},
 		{"a batch task is being moved: the others wait, though their owners drain", func(w *planWorld) {
 			batch(w)
 			w.slot(0).State = api.Stopping
 			for i := range 2 {
-				w.node(i, func(n *core.Node) { n.State = core.StateDraining })
+				w.node(i, func(n *world.Node) { n.State = world.StateDraining })
 			}
 		}, nil},
 		{"update: no node takes any", func(w *planWorld) {
@@ -367,25 +368,25 @@ func TestPlan(t *testing.T) {
 		{"update: a slot that cannot be placed does not hold it up", func(w *planWorld) {
 			w.job.Hash = "new"
 			w.die(1)
-			w.Memory[w.job.Slot(1)] = vacant(core.Vacancy{RetryAt: w.Now.Add(1)})
+			w.Memory[w.job.Slot(1)] = vacant(world.Vacancy{RetryAt: w.Now.Add(1)})
 		}, []string{"move web[0]: the job has changed"}},
-		{"owner drains", func(w *planWorld) { w.node(1, func(n *core.Node) { n.State = core.StateDraining }) }, []string{"move web[1]: node is draining"}},
-		{"owner is about to leave", func(w *planWorld) { w.node(1, func(n *core.Node) { n.State = core.StateLeaving }) },
+		{"owner drains", func(w *planWorld) { w.node(1, func(n *world.Node) { n.State = world.StateDraining }) }, []string{"move web[1]: node is draining"}},
+		{"owner is about to leave", func(w *planWorld) { w.node(1, func(n *world.Node) { n.State = world.StateLeaving }) },
 			[]string{"move web[1]: node is leaving"}},
 		{"owner of a batch task drains", func(w *planWorld) {
 			batch(w)
-			w.node(1, func(n *core.Node) { n.State = core.StateDraining })
+			w.node(1, func(n *world.Node) { n.State = world.StateDraining })
 		}, []string{"move web[1]: node is draining"}},
 		{"this node drains: it still coordinates", func(w *planWorld) {
-			w.Nodes[w.Self] = &core.Node{ID: w.Self, Alive: true, State: core.StateDraining}
+			w.Nodes[w.Self] = &world.Node{ID: w.Self, Alive: true, State: world.StateDraining}
 			w.die(0)
 		}, []string{"place web[0]: node $0 failed"}},
 		{"this node is starting: it does nothing", func(w *planWorld) {
-			w.Nodes[w.Self] = &core.Node{ID: w.Self, Alive: true, State: core.StateStarting}
+			w.Nodes[w.Self] = &world.Node{ID: w.Self, Alive: true, State: world.StateStarting}
 			w.die(0)
 		}, nil},
 		{"this node is leaving: it does nothing", func(w *planWorld) {
-			w.Nodes[w.Self] = &core.Node{ID: w.Self, Alive: true, State: core.StateLeaving}
+			w.Nodes[w.Self] = &world.Node{ID: w.Self, Alive: true, State: world.StateLeaving}
 			w.die(0)
 		}, nil},
 		{"this node is the coordinator, but new: it leaves repairs to others", func(w *planWorld) { w.renew(w.Self); w.die(0) }, nil},
@@ -438,7 +439,7 @@ func TestPlanOfOthers(t *testing.T) {
 	w.job.Hash = "new"  // only the coordinator moves tasks
 	w.slot(2).Hash = "new"
 	w.die(0)
-	higher := core.Ranks("web", api.FormatOne, w.Nodes)[:2] // the dead node has no rank
+	higher := world.Ranks("web", api.FormatOne, w.Nodes)[:2] // the dead node has no rank
 	expect := func(what string, want ...string) {
 		t.Helper()
 		if got := words(w.plan()); !slices.Equal(got, want) {
@@ -465,7 +466,7 @@ func TestPlanOfOthers(t *testing.T) {
 	expect("when a higher rank takes care of the slot")
 	w.Now = w.Now.Add(5 * time.Second)
 	expect("when the slot is still unserved after that", "ask 2 higher ranks about web[0]")
-	m.TakeOver, m.AskAt = true, w.Now.Add(time.Hour)
+	m.StepIn, m.AskAt = true, w.Now.Add(time.Hour)
 	expect("when the higher ranks do not answer, but are connected")
 	for _, id := range higher {
 		w.Nodes[id].Unsynced = true
@@ -478,7 +479,7 @@ func TestPlanOfOthers(t *testing.T) {
 	expect("when the higher ranks have not answered for long", "place web[0]: node "+w.owner[0].Short()+" failed")
 	m.RetryAt = w.Now.Add(time.Second)
 	expect("when the pause after an auction without a taker lasts")
-	w.Nodes[w.owner[0]] = &core.Node{ID: w.owner[0], Alive: true, State: core.StateReady}
+	w.Nodes[w.owner[0]] = &world.Node{ID: w.owner[0], Alive: true, State: world.StateReady}
 	expect("when the slot is served again")
 	if got := w.vacancies(); len(got) != 0 {
 		t.Errorf("slots %v are served, but still remembered as unserved", got)
@@ -488,7 +489,7 @@ func TestPlanOfOthers(t *testing.T) {
 // Running tasks are moved by the highest-ranked node that is reached by more than gossip.
 func TestMovesOfSilentCoordinators(t *testing.T) {
 	w := newPlanWorld()
-	ranks := core.Ranks("web", api.FormatOne, w.Nodes)
+	ranks := world.Ranks("web", api.FormatOne, w.Nodes)
 	w.Self, w.job.Hash = ranks[2], "new"
 	for silent, want := range [][]string{nil, nil, {"move web[0]: the job has changed"}} {
 		if silent > 0 {
@@ -506,7 +507,7 @@ func TestObserve(t *testing.T) {
 	stopped.Stopped = true
 	w.Jobs = append(w.Jobs, stopped)
 	gone := record.SlotKey{Job: "gone", Incarnation: 1, Slot: 0}
-	w.Memory[gone] = vacant(core.Vacancy{})
+	w.Memory[gone] = vacant(world.Vacancy{})
 	w.die(0)
 	observe(&w.World)
 	k := w.job.Slot(0)
@@ -519,7 +520,7 @@ func TestObserve(t *testing.T) {
 	if got := *w.Memory[k].Vacancy; got != first {
 		t.Errorf("a second look changed what is remembered: got %+v, want %+v", got, first)
 	}
-	w.node(0, func(n *core.Node) { n.UnknownUntil = w.Now.Add(1) })
+	w.node(0, func(n *world.Node) { n.UnknownUntil = w.Now.Add(1) })
 	observe(&w.World)
 	if len(w.vacancies()) != 0 {
 		t.Errorf("the slot is remembered as unserved, although its owner may come back")
@@ -529,18 +530,18 @@ func TestObserve(t *testing.T) {
 func TestPresence(t *testing.T) {
 	now := planNow
 	for what, test := range map[string]struct {
-		node     core.Node
+		node     world.Node
 		failover time.Duration
-		want     core.Presence
+		want     world.Presence
 	}{
-		"alive":                     {core.Node{Alive: true, Left: true, UnknownUntil: now.Add(1)}, time.Hour, core.Alive},
-		"dead":                      {core.Node{AbsentSince: now}, 0, core.Gone},
-		"never seen":                {core.Node{}, 0, core.Gone},
-		"failover_after lasts":      {core.Node{AbsentSince: now.Add(-9)}, 10, core.Unknown},
-		"failover_after has passed": {core.Node{AbsentSince: now.Add(-10)}, 10, core.Gone},
-		"restarting":                {core.Node{AbsentSince: now.Add(-10), UnknownUntil: now.Add(1)}, 0, core.Unknown},
-		"the later deadline counts": {core.Node{AbsentSince: now.Add(-9), UnknownUntil: now.Add(-1)}, 10, core.Unknown},
-		"left":                      {core.Node{AbsentSince: now, UnknownUntil: now.Add(1), Left: true}, time.Hour, core.Gone},
+		"alive":                     {world.Node{Alive: true, Left: true, UnknownUntil: now.Add(1)}, time.Hour, world.Alive},
+		"dead":                      {world.Node{AbsentSince: now}, 0, world.Gone},
+		"never seen":                {world.Node{}, 0, world.Gone},
+		"failover_after lasts":      {world.Node{AbsentSince: now.Add(-9)}, 10, world.Unknown},
+		"failover_after has passed": {world.Node{AbsentSince: now.Add(-10)}, 10, world.Gone},
+		"restarting":                {world.Node{AbsentSince: now.Add(-10), UnknownUntil: now.Add(1)}, 0, world.Unknown},
+		"the later deadline counts": {world.Node{AbsentSince: now.Add(-9), UnknownUntil: now.Add(-1)}, 10, world.Unknown},
+		"left":                      {world.Node{AbsentSince: now, UnknownUntil: now.Add(1), Left: true}, time.Hour, world.Gone},
 	} {
 		if got := test.node.At(now, test.failover); got != test.want {
 			t.Errorf("%s: got presence %d, want %d", what, got, test.want)
@@ -549,15 +550,15 @@ func TestPresence(t *testing.T) {
 }
 
 func TestRanks(t *testing.T) {
-	nodes := map[api.NodeID]*core.Node{}
+	nodes := map[api.NodeID]*world.Node{}
 	const n, jobs = 10, 5000
 	for i := range n {
 		id := api.NodeID(fmt.Sprintf("12D3KooWnode%02d", i))
-		nodes[id] = &core.Node{ID: id, Alive: true, State: core.StateReady}
+		nodes[id] = &world.Node{ID: id, Alive: true, State: world.StateReady}
 	}
 	first := map[api.NodeID]int{}
 	for i := range jobs {
-		first[core.Ranks(fmt.Sprintf("job-%d", i), api.FormatOne, nodes)[0]]++
+		first[world.Ranks(fmt.Sprintf("job-%d", i), api.FormatOne, nodes)[0]]++
 	}
 	for id := range nodes { // the standard deviation is 21
 		if got := first[id]; got < jobs/n*8/10 || got > jobs/n*12/10 {

@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -106,7 +107,7 @@ func (f *nodeFlow) fetchFor(j *record.Job) error {
 
 // stopsFor reports whether a copy of k would have to stop for a new one on this node. Allowed
 // means that the award lets the node stop its own copy first.
-func (c *Core) stopsFor(w *World, j *record.Job, k record.SlotKey, allowed bool) bool {
+func (c *Core) stopsFor(w *world.World, j *record.Job, k record.SlotKey, allowed bool) bool {
 	if a := c.index.Slot(k); j.Spec.StopFirst() && a != nil && a.Owner() != c.cfg.ID && (a.State.Live() || a.State == api.Stopping) && w.Node(a.Owner()).Up() {
 		return true
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // This file says which news are urgent: for this node to look at, and for the other nodes to get.
@@ -21,7 +22,7 @@ const (
 func (c *Core) Presses(r gossip.Record) bool {
 	switch e := c.entry(r.Key); {
 	case e.Job != nil:
-		j, last := e.Job, World{Nodes: c.lastNodes}
+		j, last := e.Job, world.World{Nodes: c.lastNodes}
 		return j.Removed || j.Version() > 1 || len(c.index.Slots[j.Spec.Name]) > 0 || last.Coordinator(j) == c.cfg.ID
 	case e.Slot != nil:
 		return e.Slot.Involves(c.cfg.ID) || !e.Slot.IsFirst()

@@ -29,7 +29,7 @@ func (c *copying) reader(volume string) {
 // waits returns why the task that reads a copy is not placed.
 func (c *copying) waits() string {
 	j := c.Job("backup")
-	return c.World(c.now).WhyWaits(j, j.Slot(0)).String()
+	return core.WhyWaitsOfWorld(c.World(c.now), j, j.Slot(0)).String()
 }
 
 // asks returns which nodes are asked to take that task, and why the others are not.

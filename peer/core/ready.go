@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // durableDisks is how many disks make a write safe, where there are as many members.
@@ -103,7 +104,7 @@ func (c *Core) outdated(now time.Time) *reason.Reason {
 			continue
 		}
 		for id, n := range c.nodes(now) {
-			if id != c.cfg.ID && n.Coordinates() && n.canRead(record.Format) {
+			if id != c.cfg.ID && n.Coordinates() && n.CanRead(record.Format) {
 				return nil
 			}
 		}
@@ -123,19 +124,7 @@ func (c *Core) tooFar() *reason.Reason {
 }
 
 // Ready returns nil once this node acts, and until then an error that says why it does not.
-func (c *Core) Ready() error { return notReady(c.cfg.Name, c.notReady) }
-
-// Ready is like [Core.Ready].
-func (w *World) Ready() error { return notReady(w.name, w.NotReady) }
-
-func notReady(node string, why *reason.Reason) error {
-	if why == nil {
-		return nil
-	}
-	e := api.Errorf(api.NotReady, "node %s is not ready: %s", node, why)
-	e.RetryAfter = time.Second
-	return e
-}
+func (c *Core) Ready() error { return world.NotReadyError(c.cfg.Name, c.notReady) }
 
 // acts reports whether the node is ready. From then on it stays so, unless it turns out to be a clone.
 func (c *Core) acts() bool { return c.notReady == nil }
@@ -144,13 +133,13 @@ func (c *Core) acts() bool { return c.notReady == nil }
 func (c *Core) state() string {
 	switch m := c.index.Members[c.cfg.ID]; {
 	case !c.acts():
-		return StateStarting
+		return world.StateStarting
 	case c.departure.leaving:
-		return StateLeaving
+		return world.StateLeaving
 	case m != nil && m.Draining:
-		return StateDraining
+		return world.StateDraining
 	}
-	return StateReady
+	return world.StateReady
 }
 
 // WaitForNobody lets the node act without having seen others, as the first of a new cluster does.
@@ -200,7 +189,7 @@ func (c *Core) Disks(now time.Time) int {
 // left, and with whom a node of the cluster has compared tables in the last week. Heard says when that
 // was, as [gossip.Meta] does, so it does not matter how often this node restarts.
 func (c *Core) Members(heard map[string]int64, now time.Time) []gossip.Member {
-	var nodes map[api.NodeID]*Node
+	var nodes map[api.NodeID]*world.Node
 	if now.Sub(c.cfg.Started) > c.cfg.Forget/returnShare { // before that, this node has missed nobody for so long
 		nodes = c.nodes(now)
 	}

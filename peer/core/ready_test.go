@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // besideOld is what surrounds a node that has compared tables with others, and sees a live node of the first
@@ -32,7 +33,7 @@ func TestMemberOfTheFirstRelease(t *testing.T) {
 	removed := rec(somebody, "")
 	removed.Removed = true
 	acts := func(reads string) []members.Member {
-		return []members.Member{{ID: "b", Boot: "b2", Status: members.Alive, Tags: map[string]string{"s": core.StateReady, "r": reads}}}
+		return []members.Member{{ID: "b", Boot: "b2", Status: members.Alive, Tags: map[string]string{"s": world.StateReady, "r": reads}}}
 	}
 	for _, tt := range []struct {
 		name   string

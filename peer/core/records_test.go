@@ -19,6 +19,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -353,10 +354,10 @@ func TestWants(t *testing.T) {
 // planAround plans and reconciles with the records in x. They come from other nodes, so whatever
 // they say must not cause a panic.
 func planAround(x core.Index, now time.Time) {
-	w := core.World{
+	w := world.World{
 		Self: "n", Now: now, Jobs: x.Jobs(), Slots: x.Slot, Changed: func(record.SlotKey) time.Time { return now.Add(-time.Hour) },
-		Nodes:  map[api.NodeID]*core.Node{"n": {ID: "n", Alive: true, State: core.StateReady}},
-		Memory: map[record.SlotKey]*core.Memory{}, Auctions: map[string]bool{},
+		Nodes:  map[api.NodeID]*world.Node{"n": {ID: "n", Alive: true, State: world.StateReady}},
+		Memory: map[record.SlotKey]*world.Memory{}, Auctions: map[string]bool{},
 	}
 	observe(&w)
 	_ = words(core.Plan(&w))

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -36,7 +37,7 @@ type retakes struct {
 }
 
 // retake decides once about each record in l.Displaced, and takes the slots again whose tasks are to stay. L then has the new records.
-func (c *Core) retake(w *World, l *Local) {
+func (c *Core) retake(w *world.World, l *Local) {
 	guest := func(k record.SlotKey) int { // a guest stays only if its lender does, so that comes first
 		if j := l.Jobs[k.Job]; j != nil && j.Spec.NetworkOf() != "" {
 			return 1
@@ -51,7 +52,7 @@ func (c *Core) retake(w *World, l *Local) {
 		}
 		mine, other := l.Displaced[k], l.Slots[k]
 		delete(c.index.Displaced, k)
-		if other == nil || !l.outlasts(mine, other) || !c.meddling.Bug.ReclaimsAnySlot() && !w.mayRetake(l.Jobs[k.Job], mine) {
+		if other == nil || !l.outlasts(mine, other) || !c.meddling.Bug.ReclaimsAnySlot() && !w.MayReclaim(l.Jobs[k.Job], mine) {
 			continue
 		}
 		m := c.stateOf(k)
@@ -67,7 +68,7 @@ func (c *Core) retake(w *World, l *Local) {
 		a.Since, a.ReusedContainer, a.AcceptedAt, a.Restarts, a.StopFirst = mine.OwnedSince(), mine.ContainerID, l.Now, 0, false
 		a.AuctionReason, a.Reason, a.WinReason = reason.New(reason.RanAllAlong, w.NameOf(other.Owner())).String(), "", ""
 		c.put(a.Record, l.Now)
-		l.Slots[k], w.surpluses = c.index.Slot(k), nil
+		l.Slots[k], w.Surpluses = c.index.Slot(k), nil
 	}
 }
 
@@ -87,32 +88,4 @@ func (l *Local) outlasts(mine, other *record.Assignment) bool {
 	return !asked && slices.ContainsFunc(l.Containers, func(h action.Container) bool {
 		return h.ID == mine.ContainerID && h.State == runtime.Running && h.Reason != runtime.Paused && h.Health != runtime.Unhealthy
 	})
-}
-
-// mayRetake reports whether the plan would leave the attempt mine where it is. A slot that is frozen, runs at most once or has data on
-// its node is not replaced merely because that node is out of reach: a person or a failover has moved it, and it stays moved. The
-// records that say so may come later than that of the slot, so they are not asked.
-func (w *World) mayRetake(j *record.Job, mine *record.Assignment) bool {
-	k := mine.Key
-	if j.Lifecycle().AtMostOnce || j.Spec.Frozen() || !w.index.CanRead(k.Job) || !w.sharesAllData(j, k) || w.bound(j, k) != nil {
-		return false
-	}
-	then := *w
-	then.surpluses, then.Slots = nil, func(of record.SlotKey) *record.Assignment {
-		if of == k {
-			return mine
-		}
-		return w.Slots(of)
-	}
-	return then.whyMove(j, mine) == nil && then.whyCutOff(j, mine) == nil
-}
-
-// sharesAllData reports whether all data of slot k, if it has any, are known to be on the network.
-func (w *World) sharesAllData(j *record.Job, k record.SlotKey) bool {
-	home := w.Homes(k.Pin())
-	return !slices.ContainsFunc(j.Spec.Data(), func(path string) bool { return home == nil || !slices.Contains(home.Shared, path) }) &&
-		!slices.ContainsFunc(j.Spec.BindingVolumes(k.Slot), func(name string) bool {
-			copies := w.Volumes(name)
-			return len(copies) == 0 || slices.ContainsFunc(copies, func(v *record.Volume) bool { return !v.Shared })
-		})
 }

@@ -9,11 +9,12 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// rollBack returns the RollBack of a job, or nil if there is none to make.
-func (w *World) rollBack(j *record.Job, t tally) *action.RollBack {
-	if len(t.failed) <= j.Spec.MayFail(t.wanted) || !j.MayRollBack() || !w.seesMost() && !w.seesAllOf(j) {
+// rollBackOfWorld returns the RollBack of a job, or nil if there is none to make.
+func rollBackOfWorld(w *world.World, j *record.Job, t tally) *action.RollBack {
+	if len(t.failed) <= j.Spec.MayFail(t.wanted) || !j.MayRollBack() || !w.SeesMost() && !w.SeesAllOf(j) {
 		return nil
 	}
 	i := slices.IndexFunc(t.failed, func(a *record.Assignment) bool {
@@ -51,47 +52,13 @@ func (e *Editor) keepsPrevious(old, next *record.Job) bool {
 	return still
 }
 
-// seesMost reports whether at least half of the members are alive. A node that sees fewer may be
-// the one that is cut off, and the tasks may fail because of that.
-func (w *World) seesMost() bool {
-	alive, all := w.membersAlive()
-	return 2*alive >= all
-}
-
-func (w *World) membersAlive() (alive, all int) {
-	for _, n := range w.Nodes {
-		if n.Member && !n.Left {
-			all++
-			if n.Up() {
-				alive++
-			}
-		}
-	}
-	return alive, all
-}
-
-// seesAllOf reports whether all tasks of j have data, and all of that is on nodes that are alive. Then no task
-// of j can do well on the other side of a partition, however many members are away.
-func (w *World) seesAllOf(j *record.Job) bool {
-	if j.Lifecycle().Global {
-		return false
-	}
-	for i := range w.Wanted(j) {
-		h := w.bound(j, j.Slot(i))
-		if h == nil || len(h.nodes) == 0 || slices.ContainsFunc(h.nodes, func(id api.NodeID) bool { return !w.Node(id).Up() }) {
-			return false
-		}
-	}
-	return true
-}
-
-// whyNotBack says why a job keeps a version that fails, if that is because too many members are away, or nil.
+// whyNotBackOfWorld says why a job keeps a version that fails, if that is because too many members are away, or nil.
 // A is a task of it.
-func (w *World) whyNotBack(j *record.Job, a *record.Assignment) *reason.Reason {
-	if a.State != api.Failed || a.Hash != j.Hash || a.Replaces == "" || !j.MayRollBack() || w.seesMost() || w.seesAllOf(j) {
+func whyNotBackOfWorld(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
+	if a.State != api.Failed || a.Hash != j.Hash || a.Replaces == "" || !j.MayRollBack() || w.SeesMost() || w.SeesAllOf(j) {
 		return nil
 	}
-	alive, all := w.membersAlive()
+	alive, all := w.MembersAlive()
 	return reason.New(reason.NotRolledBack, alive, all, j.Spec.Name)
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -65,7 +66,7 @@ func TestPlanOfAGlobalUpdate(t *testing.T) {
 		before, old := w.job.AsRead(), w.job.Hash
 		nodes := []api.NodeID{}
 		for _, id := range []api.NodeID{"12D3KooWGXg32yrRxeESAyTxra3m9UgfqwbCn8ue9r2tieto12wW", "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN", "12D3KooWPjceQrSwdWXPyLLeABRXmuqt69Rg3sBYbU1Nft9HyQ6X"} {
-			w.Nodes[id] = &core.Node{ID: id, Alive: true, State: core.StateReady, Member: true, Drivers: []string{"fake"}, Reads: 2}
+			w.Nodes[id] = &world.Node{ID: id, Alive: true, State: world.StateReady, Member: true, Drivers: []string{"fake"}, Reads: 2}
 			w.put(w.job, api.NodeIndex(id), 1, id, api.Running)
 			nodes = append(nodes, id)
 		}
@@ -76,7 +77,7 @@ func TestPlanOfAGlobalUpdate(t *testing.T) {
 			a.Replaces, a.Failures = old, 8
 			w.changed[a.Key] = w.Now // it is tried again later
 		}
-		w.Self = core.Ranks("web", api.FormatOne, w.Nodes)[0]
+		w.Self = world.Ranks("web", api.FormatOne, w.Nodes)[0]
 		if got := words(w.plan()); len(got) != 1 || !strings.HasPrefix(got[0], want) {
 			t.Errorf("%d nodes cannot start their tasks: got %q, want %s", broken, got, want)
 		}

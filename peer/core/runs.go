@@ -7,14 +7,15 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // runsKept is how many earlier runs of a job are remembered.
 const runsKept = record.ExitedKept
 
-// EarlierRuns lists the slots of j in its earlier runs: slot i of each or, if i is negative, all.
-func (w *World) EarlierRuns(j *record.Job, i int) (out []record.SlotKey) {
-	r := w.index.Runs[j.Spec.Name]
+// EarlierRunsOfWorld lists the slots of j in its earlier runs: slot i of each or, if i is negative, all.
+func EarlierRunsOfWorld(w *world.World, j *record.Job, i int) (out []record.SlotKey) {
+	r := w.Index.Runs[j.Spec.Name]
 	if r == nil || r.Removed || j.Removed || int64(r.Stamp.Major) != j.Incarnation() {
 		return nil
 	}
@@ -54,7 +55,7 @@ func (e *Editor) runsBefore(next, old *record.Job, now time.Time) *record.Runs {
 }
 
 // forgetRuns removes the records of jobs that this node would coordinate, and that were removed since.
-func (c *Core) forgetRuns(w *World) {
+func (c *Core) forgetRuns(w *world.World) {
 	var gone []*record.Runs
 	for name, r := range c.index.Runs {
 		j := c.index.Jobs[name]
@@ -64,7 +65,7 @@ func (c *Core) forgetRuns(w *World) {
 		if c.index.AwaitsRuns(name, w.Now) {
 			continue
 		}
-		if ranks := Ranks(name, record.Format, w.Nodes); len(ranks) > 0 && ranks[0] == c.cfg.ID {
+		if ranks := world.Ranks(name, record.Format, w.Nodes); len(ranks) > 0 && ranks[0] == c.cfg.ID {
 			gone = append(gone, r)
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -43,7 +44,7 @@ func newFleet(t testing.TB, nodes, jobs, waiting int) *fleet {
 	f.Core, f.table, _ = coreOf(t, ids[0], f.now, &f.nodes)
 	for _, id := range ids {
 		tags := maps.Clone(f.Tags())
-		tags["synced"], tags["f"], tags["s"] = "yes", "1000/1000", core.StateReady
+		tags["synced"], tags["f"], tags["s"] = "yes", "1000/1000", world.StateReady
 		f.nodes = append(f.nodes, members.Member{ID: string(id), Boot: "b1", Status: members.Alive, Started: f.now.UnixMilli(), Since: f.now, Tags: tags})
 	}
 	f.now = f.now.Add(time.Hour)

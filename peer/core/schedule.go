@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // A job with a schedule is a batch job that its coordinator runs again whenever that is due. Each run is a new life
@@ -37,12 +38,12 @@ type dueFor struct {
 }
 
 // dueRuns lists what this node has to do about schedules. Of several runs that were missed, the last is made.
-func (c *Core) dueRuns(w *World) (out []action.Action) {
+func (c *Core) dueRuns(w *world.World) (out []action.Action) {
 	for _, j := range w.Jobs {
-		if !w.isDue(j) || w.Auctions[j.Spec.Name] || !w.Clock.usable() {
+		if !w.IsDue(j) || w.Auctions[j.Spec.Name] || !w.Clock.Usable() {
 			continue
 		}
-		goes, known := w.goesOn(j)
+		goes, known := w.StillRuns(j)
 		if !known || !c.beginsRuns(w, j) {
 			continue
 		}
@@ -59,9 +60,9 @@ func (c *Core) dueRuns(w *World) (out []action.Action) {
 
 // beginsRuns reports whether it is up to this node to act on j, which is due. The coordinator does so at once. It may have a wrong
 // clock, so the next ranks follow after a while. They need a majority for their own clocks, or two nodes would undo each other's timers.
-func (c *Core) beginsRuns(w *World, j *record.Job) bool {
-	rank := slices.Index(w.ranks(j), w.Self)
-	if rank <= 0 || w.Clock != ClockRight {
+func (c *Core) beginsRuns(w *world.World, j *record.Job) bool {
+	rank := slices.Index(w.Ranks(j), w.Self)
+	if rank <= 0 || w.Clock != world.ClockRight {
 		return rank == 0
 	}
 	m := c.stateOf(j.Slot(0))
@@ -69,29 +70,6 @@ func (c *Core) beginsRuns(w *World, j *record.Job) bool {
 		m.due = dueFor{j.ETag, w.Now}
 	}
 	return w.Now.Sub(m.due.since) >= time.Duration(min(rank, standInRanks))*standInAfter+c.ClockOff()
-}
-
-// isDue reports whether the next run of j should have begun, or its last run is in the future and does not count.
-func (w *World) isDue(j *record.Job) bool {
-	return !j.Due.IsZero() && !j.Stopped && (!w.Now.Before(j.Due) || record.InFuture(j.LastRun(), w.Now))
-}
-
-// goesOn reports whether a task of j has not ended, and whether that is known. A node that has just started may not have
-// said yet that its task has ended meanwhile. Tasks that have failed, or that no node has taken, are left to the next run.
-func (w *World) goesOn(j *record.Job) (goes, known bool) {
-	known = true
-	for i := range w.Wanted(j) {
-		switch k := j.Slot(i); w.Condition(j, k) {
-		case Served:
-			if !w.Node(w.Slots(k).Owner()).New {
-				return true, true
-			}
-			known = false
-		case Undecided:
-			known = false
-		}
-	}
-	return false, known
 }
 
 // settleTimer completes the timer of a version that is about to be written. If a user writes it, a last run in the future stops
@@ -189,17 +167,17 @@ func (c *Core) repeatWrites(now time.Time) {
 	}
 }
 
-// showRuns adds to the status of a job with a schedule what is known of its next run.
-func (w *World) showRuns(j *record.Job, s *api.Status) {
+// showRunsOfWorld adds to the status of a job with a schedule what is known of its next run.
+func showRunsOfWorld(w *world.World, j *record.Job, s *api.Status) {
 	if j.Removed || j.Stopped || j.Due.IsZero() {
 		return
 	}
 	s.NextRun, s.SkippedRun = record.TimeOrNil(j.Due), record.TimeOrNil(j.Timer.Skipped)
 	switch {
 	case !j.Lifecycle().AtMostOnce:
-	case w.isDue(j) && !w.Node(j.Awarder.Node).takes(j):
+	case w.IsDue(j) && !w.Node(j.Awarder.Node).IsAwarderOf(j):
 		s.Reason = reason.New(reason.RunsAwarderAway, w.NameOf(j.Awarder.Node)).String()
-	case j.Awarder.Node == w.Self && w.Clock == ClockWrong:
+	case j.Awarder.Node == w.Self && w.Clock == world.ClockWrong:
 		s.Reason = reason.New(reason.RunsClockWrong, w.NameOf(w.Self)).String()
 	}
 }

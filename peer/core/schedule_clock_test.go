@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -31,7 +32,7 @@ func newTimed(t *testing.T, schedule string, others, rank int) timed {
 		all = append(all, members.Member{ID: id, Boot: "b1", Status: members.Alive, Tags: s.Tags()})
 	}
 	s.spec.Name, s.spec.Driver, s.spec.Type, s.spec.Schedule = "r", "fake", api.BatchJob, schedule
-	for slices.Index(core.Ranks(s.spec.Name, api.FormatThree, s.World(s.now).Nodes), "a") != rank {
+	for slices.Index(world.Ranks(s.spec.Name, api.FormatThree, s.World(s.now).Nodes), "a") != rank {
 		s.spec.Name += "r"
 	}
 	create(t, s.Core, s.table, s.spec, s.now)

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // SetSecret returns the record that gives a secret a value, or nil if it has that already.
@@ -94,17 +95,17 @@ func (e *Editor) RemoveSecret(name string, now time.Time) (*gossip.Record, error
 	return &r, err
 }
 
-// ShowSecrets lists the secrets or, with a name, that one, as users see them.
-func (w *World) ShowSecrets(name string) ([]api.Secret, error) {
+// ShowSecretsOfWorld lists the secrets or, with a name, that one, as users see them.
+func ShowSecretsOfWorld(w *world.World, name string) ([]api.Secret, error) {
 	out := []api.Secret{}
-	for _, named := range w.index.SecretNames() {
+	for _, named := range w.Index.SecretNames() {
 		if name != "" && named != name {
 			continue
 		}
-		s := w.index.Secrets[named]
+		s := w.Index.Secrets[named]
 		out = append(out, api.Secret{
 			Name: named, Version: s.Version(), Size: s.Values[0].Size, CreatedAt: time.UnixMilli(int64(s.Stamp.Major)).UTC(), UpdatedAt: s.UpdatedAt,
-			Jobs: append([]string{}, w.index.JobsWithSecret(named)...),
+			Jobs: append([]string{}, w.Index.JobsWithSecret(named)...),
 		})
 	}
 	if name != "" && len(out) == 0 {

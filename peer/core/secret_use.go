@@ -2,36 +2,35 @@ package core
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// follow lists the jobs that this node coordinates and that do not use the present values of their
+// followOfWorld lists the jobs that this node coordinates and that do not use the present values of their
 // secrets.
-func (w *World) follow() (out []action.Action) {
+func followOfWorld(w *world.World) (out []action.Action) {
 	if w.Secrets == nil {
 		return nil
 	}
 	for _, j := range w.Jobs {
-		if len(j.Spec.Secrets) == 0 || w.Auctions[j.Spec.Name] || !w.behind(j) {
+		if len(j.Spec.Secrets) == 0 || w.Auctions[j.Spec.Name] || !behindOfWorld(w, j) {
 			continue
 		}
-		if ranks := w.ranks(j); len(ranks) > 0 && ranks[0] == w.Self {
+		if ranks := w.Ranks(j); len(ranks) > 0 && ranks[0] == w.Self {
 			out = append(out, action.FollowSecrets{Job: j.Spec.Name, ETag: j.ETag})
 		}
 	}
 	return out
 }
 
-// behind reports whether a job should get other values of its secrets. A batch job never changes, and a
+// behindOfWorld reports whether a job should get other values of its secrets. A batch job never changes, and a
 // job that went back to an earlier value since its tasks had failed keeps that until there is a third. If
 // more than the value had changed, that may not be to blame.
-func (w *World) behind(j *record.Job) bool {
+func behindOfWorld(w *world.World, j *record.Job) bool {
 	if j.Lifecycle().Batch {
 		return false
 	}
@@ -42,28 +41,6 @@ func (w *World) behind(j *record.Job) bool {
 	next := j.Spec
 	next.Secrets = now
 	return j.Rollback == nil || j.Previous == nil || next.TemplateHash(0) != j.Previous.TemplateHash(0)
-}
-
-// whyNoSecret says which secrets a job waits for, or nil.
-func (w *World) whyNoSecret(j *record.Job) *reason.Reason {
-	if w.Secrets == nil {
-		return nil
-	}
-	var missing []string
-	for _, f := range j.Spec.Secrets {
-		if w.Secrets(f.Secret) == nil && !slices.Contains(missing, f.Secret) {
-			missing = append(missing, f.Secret)
-		}
-	}
-	switch {
-	case len(missing) == 1:
-		return reason.New(reason.SecretMissing, missing[0])
-	case len(missing) > 1:
-		return reason.New(reason.SecretsMissing, strings.Join(missing, ", "))
-	case !j.Lifecycle().Batch && slices.ContainsFunc(j.Spec.Secrets, func(f api.SecretFile) bool { return f.Version == "" }):
-		return reason.New(reason.SecretsNew)
-	}
-	return nil
 }
 
 // followSecrets returns the change that makes a job use the present values of its secrets.

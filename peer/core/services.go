@@ -10,13 +10,14 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Services lists the services of the cluster by project and name: every job that is kept running, and
+// ServicesOfWorld lists the services of the cluster by project and name: every job that is kept running, and
 // which of its tasks take connections. The lists in it are never nil.
-func (w *World) Services() []api.NamedService {
-	jobs := slices.DeleteFunc(w.index.SortedJobs(), func(j *record.Job) bool { return j.Lifecycle().Batch })
+func ServicesOfWorld(w *world.World) []api.NamedService {
+	jobs := slices.DeleteFunc(w.Index.SortedJobs(), func(j *record.Job) bool { return j.Lifecycle().Batch })
 	ingress := record.IngressOwners(jobs)
 	type name struct{ project, job string }
 	taken := make(map[name]bool, len(jobs))
@@ -27,7 +28,7 @@ func (w *World) Services() []api.NamedService {
 	for _, j := range jobs {
 		s := api.NamedService{Name: j.Spec.NameInProject(), Project: j.Spec.Project(), Job: j.Spec.Name, Aliases: j.Spec.Aliases, Ports: []int{}, Ingress: []api.Port{}, CreatedAt: time.UnixMilli(j.Incarnation()).UTC()}
 		var whyFirst *reason.Reason
-		s.Tasks, whyFirst = w.serviceTasks(j)
+		s.Tasks, whyFirst = serviceTasksOfWorld(w, j)
 		switch host := j.Spec.Hostname; {
 		case strings.Contains(host, "."):
 			s.Hostname = host
@@ -54,7 +55,7 @@ func (w *World) Services() []api.NamedService {
 		s.Ports = slices.Compact(s.Ports)
 		for _, p := range j.Spec.Ports {
 			if owner := ingress[p.Published]; p.Ingress() && owner == j {
-				s.Ingress = append(s.Ingress, w.leadsTo(j, p, s.Ports))
+				s.Ingress = append(s.Ingress, leadsToOfWorld(w, j, p, s.Ports))
 			} else if p.Ingress() && owner != nil {
 				reasons = append(reasons, reason.New(reason.PortTaken, p.Published, owner.Spec.Name).String())
 			}
@@ -71,16 +72,16 @@ func (w *World) Services() []api.NamedService {
 	return out
 }
 
-// leadsTo returns the port p of all nodes with the port of the tasks to which it leads now. During an update that
+// leadsToOfWorld returns the port p of all nodes with the port of the tasks to which it leads now. During an update that
 // changes it, tasks in the earlier form still listen on the earlier one. Open are the ports of ready tasks.
-func (w *World) leadsTo(j *record.Job, p api.Port, open []int) api.Port {
+func leadsToOfWorld(w *world.World, j *record.Job, p api.Port, open []int) api.Port {
 	if slices.Contains(open, p.Target) || j.Previous == nil {
 		return p
 	}
 	earlier := slices.IndexFunc(j.Previous.Ports, func(q api.Port) bool {
 		return q.Ingress() && q.Published == p.Published && slices.Contains(open, q.Target)
 	})
-	updating := slices.ContainsFunc(w.SlotsToShow(j, false), func(k record.SlotKey) bool {
+	updating := slices.ContainsFunc(SlotsToShowOfWorld(w, j, false), func(k record.SlotKey) bool {
 		a := w.Slots(k)
 		return a != nil && (a.Hash != j.Hash || a.Earlier != nil && a.Earlier.Hash != j.Hash)
 	})
@@ -105,17 +106,17 @@ func whyNobody(j *record.Job, tasks []api.ServiceTask, first *reason.Reason) *re
 	return reason.New(reason.NobodyAnswers, tasks[0].Task, first)
 }
 
-// serviceTasks lists the tasks of a service that a node has, by index. An earlier copy of a task comes
+// serviceTasksOfWorld lists the tasks of a service that a node has, by index. An earlier copy of a task comes
 // before the one that is to replace it. Until that is good, only the earlier copy takes connections. If no
 // task is ready, those take connections that were never healthy: a check may need the name of its own service. WhyFirst is why the first one
 // takes none.
-func (w *World) serviceTasks(j *record.Job) (out []api.ServiceTask, whyFirst *reason.Reason) {
+func serviceTasksOfWorld(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirst *reason.Reason) {
 	ready, early := false, []int{}
 	out = []api.ServiceTask{}
 	named := j.Spec.UDPPorts()
 	add := func(k record.SlotKey, epoch uint64, node api.NodeID, listens string, why *reason.Reason) {
 		udp := named
-		if !w.Node(node).canRead(api.FormatThree) || j.Spec.NetworkOf() != "" { // the second release carries no datagrams
+		if !w.Node(node).CanRead(api.FormatThree) || j.Spec.NetworkOf() != "" { // the second release carries no datagrams
 			udp = nil
 		}
 		if n := w.Node(node); !n.Up() {
@@ -134,12 +135,12 @@ func (w *World) serviceTasks(j *record.Job) (out []api.ServiceTask, whyFirst *re
 			whyFirst = why
 		}
 	}
-	for _, k := range w.SlotsToShow(j, false) {
+	for _, k := range SlotsToShowOfWorld(w, j, false) {
 		a := w.Slots(k)
 		if a == nil {
 			continue
 		}
-		why := cmp.Or(w.whyClosed(j, a), a.WhyUnhealthy())
+		why := cmp.Or(whyClosedOfWorld(w, j, a), a.WhyUnhealthy())
 		if e := w.Earlier(j, k); e != nil && !a.Good() {
 			add(k, e.Epoch, e.Node, e.Listens, nil)
 			if out[len(out)-1].Ready {
@@ -147,7 +148,7 @@ func (w *World) serviceTasks(j *record.Job) (out []api.ServiceTask, whyFirst *re
 			}
 		}
 		if a.Accepted() && !a.State.Final() {
-			if w.opensEarly(j, a) {
+			if opensEarlyOfWorld(w, j, a) {
 				early = append(early, len(out))
 			}
 			add(k, a.Ran(), a.Owner(), a.Listens, why)
@@ -159,15 +160,15 @@ func (w *World) serviceTasks(j *record.Job) (out []api.ServiceTask, whyFirst *re
 	return out, whyFirst
 }
 
-// opensEarly reports whether an attempt gets connections as long as no task is ready. Checks that the node
+// opensEarlyOfWorld reports whether an attempt gets connections as long as no task is ready. Checks that the node
 // makes itself use no names, so with them a task waits until it is healthy.
-func (w *World) opensEarly(j *record.Job, a *record.Assignment) bool {
+func opensEarlyOfWorld(w *world.World, j *record.Job, a *record.Assignment) bool {
 	open := a.Listens != "" || len(j.Spec.UDPPorts()) > 0
-	return w.whyClosed(j, a) == nil && a.WhyUnhealthy() != nil && a.HealthyAt.IsZero() && open && w.Node(a.Owner()).Up() && !j.SpecFor(a).Healthcheck.ByNode()
+	return whyClosedOfWorld(w, j, a) == nil && a.WhyUnhealthy() != nil && a.HealthyAt.IsZero() && open && w.Node(a.Owner()).Up() && !j.SpecFor(a).Healthcheck.ByNode()
 }
 
-// whyClosed says why an attempt can get no connections although its node is alive, or nil.
-func (w *World) whyClosed(j *record.Job, a *record.Assignment) *reason.Reason {
+// whyClosedOfWorld says why an attempt can get no connections although its node is alive, or nil.
+func whyClosedOfWorld(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
 	switch {
 	case !j.Wants(a.Key.Slot), a.State == api.Stopping:
 		return reason.New(reason.Ending)

@@ -10,59 +10,52 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// CurrentJobs lists the jobs that are not removed, by name.
-func (w *World) CurrentJobs() []*record.Job { return w.index.SortedJobs() }
-
-// AllJobs lists the jobs that the table has, also those that are removed, by name.
-func (w *World) AllJobs() []*record.Job {
-	return slices.SortedFunc(maps.Values(w.index.Jobs), record.ByName)
-}
-
 // ShowJob returns a job as users see it now.
-func (c *Core) ShowJob(j *record.Job, now time.Time) api.Job { return c.world(now).ShowJob(j) }
+func (c *Core) ShowJob(j *record.Job, now time.Time) api.Job { return ShowJobOfWorld(c.world(now), j) }
 
-// ShowJob returns a job as users see it.
-func (w *World) ShowJob(j *record.Job) api.Job {
+// ShowJobOfWorld returns a job as users see it.
+func ShowJobOfWorld(w *world.World, j *record.Job) api.Job {
 	out := *j.AsRead()
 	out.Command, out.Env, out.Labels = slices.Clone(out.Command), maps.Clone(out.Env), maps.Clone(out.Labels) // now it shares nothing with j
 	out.Coordinator = w.Coordinator(j)
-	out.Status = w.status(j)
+	out.Status = statusOfWorld(w, j)
 	return out
 }
 
-// SlotsToShow lists the wanted slots of a job, and those that are not wanted but still live, unless
+// SlotsToShowOfWorld lists the wanted slots of a job, and those that are not wanted but still live, unless
 // their node was removed. With all it lists every slot that has a record, also those of earlier runs.
-func (w *World) SlotsToShow(j *record.Job, all bool) []record.SlotKey {
+func SlotsToShowOfWorld(w *world.World, j *record.Job, all bool) []record.SlotKey {
 	var out []record.SlotKey
 	for i := range w.Wanted(j) {
 		out = append(out, j.Slot(i))
 	}
-	for k, a := range w.index.Slots[j.Spec.Name] {
+	for k, a := range w.Index.Slots[j.Spec.Name] {
 		if n := w.Nodes[a.Owner()]; k.Incarnation == j.Incarnation() && !w.Wants(j, k.Slot) && (all || !a.State.Final() && n != nil && !n.Left) {
 			out = append(out, k)
 		}
 	}
 	if all {
-		out = append(out, w.EarlierRuns(j, -1)...)
+		out = append(out, EarlierRunsOfWorld(w, j, -1)...)
 	}
 	slices.SortFunc(out, func(a, b record.SlotKey) int { return cmp.Or(a.Slot-b.Slot, cmp.Compare(b.Incarnation, a.Incarnation)) })
 	return out
 }
 
-// ShowTask returns a slot as users see it.
-func (w *World) ShowTask(j *record.Job, k record.SlotKey) api.Task {
+// ShowTaskOfWorld returns a slot as users see it.
+func ShowTaskOfWorld(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 	t := api.Task{
 		ID: k.String(), Attempt: k.String(), Job: k.Job, Life: k.Incarnation, Index: k.Slot, State: api.Pending, TemplateHash: j.Hash,
 		Driver: j.Spec.Driver, Image: j.Spec.Image, Digest: j.Spec.Digest, Resources: j.Spec.Resources, Ports: slices.Clone(j.Spec.Ports),
-		Desired: "stopped", CreatedAt: j.UpdatedAt, Auction: w.Sheet(k),
+		Desired: "stopped", CreatedAt: j.UpdatedAt, Auction: SheetOfWorld(w, k),
 	}
 	if k.Incarnation != j.Incarnation() { // an earlier run
 		if a := w.Slots(k); a != nil {
 			t.Epoch, t.State = a.Ran(), a.State
 			t.Attempt = api.TaskID{Job: k.Job, Index: k.Slot, Epoch: t.Epoch}.String()
-			w.showAttempt(&t, j, a)
+			showAttemptOfWorld(w, &t, j, a)
 		}
 		return t
 	}
@@ -72,28 +65,28 @@ func (w *World) ShowTask(j *record.Job, k record.SlotKey) api.Task {
 			t.Desired = "complete"
 		}
 	}
-	if h := w.bound(j, k); h != nil && len(h.nodes) > 0 && !j.Lifecycle().Global {
-		t.Home = h.nodes[0]
+	if h := w.Bound(j, k); h != nil && len(h.Nodes) > 0 && !j.Lifecycle().Global {
+		t.Home = h.Nodes[0]
 	}
-	waits := w.WhyWaits(j, k)
-	t.Reason = cmp.Or(w.whyAtMostOnce(j, k), waits).String()
+	waits := WhyWaitsOfWorld(w, j, k)
+	t.Reason = cmp.Or(whyAtMostOnceOfWorld(w, j, k), waits).String()
 	a := w.Slots(k)
 	if a == nil {
 		return t
 	}
 	t.Epoch = a.Ran()
 	t.Attempt = api.TaskID{Job: k.Job, Index: k.Slot, Epoch: t.Epoch}.String()
-	t.Serving = w.showCopy(k, w.Earlier(j, k))
-	if t.State = w.TaskState(j, k); t.State == api.Pending {
+	t.Serving = showCopyOfWorld(w, k, w.Earlier(j, k))
+	if t.State = TaskStateOfWorld(w, j, k); t.State == api.Pending {
 		return t
 	}
-	w.showAttempt(&t, j, a)
+	showAttemptOfWorld(w, &t, j, a)
 	if t.State == api.Lost {
-		once := w.whyAtMostOnce(j, k)
+		once := whyAtMostOnceOfWorld(w, j, k)
 		if t.Reason = once.String(); once == nil {
 			t.Reason = reason.Join("node "+t.NodeName+" failed", waits.String())
 		}
-		t.Auction = cmp.Or(w.Sheet(k), t.Auction)
+		t.Auction = cmp.Or(SheetOfWorld(w, k), t.Auction)
 	}
 	if skipped := j.Timer.Skipped; !skipped.IsZero() && t.State.Live() {
 		t.Reason = reason.Join(t.Reason, reason.New(reason.RunSkipped, skipped.UTC().Format(time.RFC3339)).String())
@@ -104,10 +97,10 @@ func (w *World) ShowTask(j *record.Job, k record.SlotKey) api.Task {
 	return t
 }
 
-// showAttempt adds what the record of the slot says of its attempt.
-func (w *World) showAttempt(t *api.Task, j *record.Job, a *record.Assignment) {
+// showAttemptOfWorld adds what the record of the slot says of its attempt.
+func showAttemptOfWorld(w *world.World, t *api.Task, j *record.Job, a *record.Assignment) {
 	if a.Hash != j.Hash {
-		old := w.specBy(j, a.Hash)
+		old := specByOfWorld(w, j, a.Hash)
 		t.Driver, t.Image, t.Digest, t.Resources, t.Ports = old.Driver, old.Image, old.Digest, old.Resources, slices.Clone(old.Ports)
 	}
 	t.Ports = record.PortsOn(a.PublishedOn, t.Ports)
@@ -129,28 +122,28 @@ func (w *World) showAttempt(t *api.Task, j *record.Job, a *record.Assignment) {
 	if a.Migration != "" {
 		t.Reason = reason.New(reason.Migrating, a.Migration).String()
 	}
-	t.Reason = cmp.Or(w.whyReplacedSoon(j, a.Key), w.whyCutOff(j, a), w.whyUnproven(j, a), reason.FromText(t.Reason)).String()
-	t.Reason = reason.Join(t.Reason, w.whyNotBack(j, a).String())
-	t.NodeName, t.Stays = w.NameOf(a.Owner()), w.whyStays(j, a.Key).String()
-	t.Unknown = w.whyUnknown(j, a).String()
+	t.Reason = cmp.Or(whyReplacedSoonOfWorld(w, j, a.Key), w.WhyCutOff(j, a), whyUnprovenOfWorld(w, j, a), reason.FromText(t.Reason)).String()
+	t.Reason = reason.Join(t.Reason, whyNotBackOfWorld(w, j, a).String())
+	t.NodeName, t.Stays = w.NameOf(a.Owner()), whyStaysOfWorld(w, j, a.Key).String()
+	t.Unknown = whyUnknownOfWorld(w, j, a).String()
 	if t.State == api.Running {
-		t.Reason = reason.Join(t.Reason, w.whyEarlier(j, a.Key).String())
+		t.Reason = reason.Join(t.Reason, whyEarlierOfWorld(w, j, a.Key).String())
 	}
 	if t.State.Live() && j.Spec.Copies > 0 {
-		t.NotCopied = reason.Join(cmp.Or(w.whyApart(a.Key).String(), a.ReplicationError), w.whyFaulty(j, a.Key).String())
-		t.Reason = reason.Join(t.Reason, t.NotCopied, w.whyUpgrade(a.Key).String())
+		t.NotCopied = reason.Join(cmp.Or(whyApartOfWorld(w, a.Key).String(), a.ReplicationError), whyFaultyOfWorld(w, j, a.Key).String())
+		t.Reason = reason.Join(t.Reason, t.NotCopied, whyUpgradeOfWorld(w, a.Key).String())
 	}
 	if !t.State.Live() {
-		t.Reason = reason.Join(t.Reason, w.whyHomeLost(j, a.Key).String())
+		t.Reason = reason.Join(t.Reason, whyHomeLostOfWorld(w, j, a.Key).String())
 	}
 	if a.AwaitsDisk() {
-		t.Reason = reason.Join(t.Reason, w.wayWithCopy(a.Key).String())
+		t.Reason = reason.Join(t.Reason, w.AdviseReplica(a.Key).String())
 	}
 	switch n := w.Node(a.Owner()); {
 	case t.State == api.Running && !n.Up():
 		t.Reason = reason.New(reason.AsFarAsKnown, strings.TrimSuffix("node "+t.NodeName+" is away, "+n.Reason, ", ")).String()
-		if h := w.dataAway(j, a.Key); h != nil && h.has.Is(reason.OldPrimaryMayWrite) {
-			t.Reason = reason.Join(t.Reason, h.has.String())
+		if h := w.DataAway(j, a.Key); h != nil && h.Why.Is(reason.OldPrimaryMayWrite) {
+			t.Reason = reason.Join(t.Reason, h.Why.String())
 		}
 	case t.State == api.Running && t.Unknown != "":
 		t.Reason = reason.New(reason.AsFarAsKnown, t.Unknown).String()
@@ -159,17 +152,17 @@ func (w *World) showAttempt(t *api.Task, j *record.Job, a *record.Assignment) {
 	}
 }
 
-// ShouldGo reports whether a task is wanted, and should run on another node or in another form.
-func (w *World) ShouldGo(j *record.Job, k record.SlotKey) bool {
-	return w.Wants(j, k.Slot) && w.shouldGo(j, w.Slots(k))
+// ShouldGoOfWorld reports whether a task is wanted, and should run on another node or in another form.
+func ShouldGoOfWorld(w *world.World, j *record.Job, k record.SlotKey) bool {
+	return w.Wants(j, k.Slot) && shouldGoOfWorld(w, j, w.Slots(k))
 }
 
-// ShowNode returns a node as users see it, except for whether it is connected.
-func (w *World) ShowNode(n *Node) api.Node {
+// ShowNodeOfWorld returns a node as users see it, except for whether it is connected.
+func ShowNodeOfWorld(w *world.World, n *world.Node) api.Node {
 	out := api.Node{
-		ID: n.ID, ShortID: n.ID.Short(), Name: n.Name, Self: n.ID == w.Self, Address: n.GossipAddress(), Version: n.Version, Status: n.Status(),
+		ID: n.ID, ShortID: n.ID.Short(), Name: n.Name, Self: n.ID == w.Self, Address: n.GossipAddress(), Version: n.Version, Status: StatusOfNode(n),
 		Labels: map[string]string{}, Drivers: append([]string{}, n.Drivers...), Allow: append([]string{}, n.Allow...), Capacity: n.Capacity, Free: n.Free, Tasks: n.Tasks,
-		SeenAt: w.Now.UTC(), Reason: cmp.Or(n.Reason, w.fault(n)), Cordoned: n.Cordoned(), Unusable: slices.Sorted(maps.Keys(n.Lost)),
+		SeenAt: w.Now.UTC(), Reason: cmp.Or(n.Reason, faultOfWorld(w, n)), Cordoned: n.Cordoned(), Unusable: slices.Sorted(maps.Keys(n.LostDrivers)),
 	}
 	if n.Record != nil {
 		out.Labels, out.OS, out.Arch, out.GPUs = maps.Clone(n.Record.Labels), n.Record.OS, n.Record.Arch, n.Record.GPUs

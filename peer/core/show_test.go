@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // A task that runs well does not show any more why it was started again, or why the attempt before it ended.
@@ -29,7 +30,7 @@ func TestAnOldFailureIsNoReason(t *testing.T) {
 		"it stops, after a long run":   {api.Stopping, api.DefaultMonitor, "the job was stopped", "the job was stopped"},
 	} {
 		now := time.Now()
-		others := []members.Member{{ID: "b", Boot: "b2", Status: members.Alive, Since: now.Add(-time.Hour), Tags: map[string]string{"s": core.StateReady, "r": "2", "synced": "yes"}}}
+		others := []members.Member{{ID: "b", Boot: "b2", Status: members.Alive, Since: now.Add(-time.Hour), Tags: map[string]string{"s": world.StateReady, "r": "2", "synced": "yes"}}}
 		c, table, _ := aCore(t, now.Add(-time.Hour), &others)
 		j := c.Job("web")
 		a := &record.Assignment{
@@ -38,7 +39,7 @@ func TestAnOldFailureIsNoReason(t *testing.T) {
 		}
 		learn(t, c, table, a, now)
 		turn(c, now)
-		if got := c.World(now).ShowTask(j, j.Slot(0)); got.State != test.state || got.Reason != test.want {
+		if got := core.ShowTaskOfWorld(c.World(now), j, j.Slot(0)); got.State != test.state || got.Reason != test.want {
 			t.Errorf("%s: got %s, reason %q, want %s, %q", name, got.State, got.Reason, test.state, test.want)
 		}
 	}

@@ -7,18 +7,19 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// TaskState returns the state of slot k of j that users see, in tasks, lists, jobs and metrics
+// TaskStateOfWorld returns the state of slot k of j that users see, in tasks, lists, jobs and metrics
 // alike. A task on a node that is away has the state of its record until the node counts as dead;
 // then it is lost.
-func (w *World) TaskState(j *record.Job, k record.SlotKey) api.TaskState {
+func TaskStateOfWorld(w *world.World, j *record.Job, k record.SlotKey) api.TaskState {
 	a := w.Slots(k)
 	switch {
 	case a == nil:
 		return api.Pending
-	case !a.State.Final() && w.Node(a.Owner()).At(w.Now, time.Duration(j.Spec.FailoverAfter)) == Gone:
+	case !a.State.Final() && w.Node(a.Owner()).At(w.Now, time.Duration(j.Spec.FailoverAfter)) == world.Gone:
 		return api.Lost
 	case a.State == record.Awarded:
 		return api.Pending // its owner has not decided yet
@@ -30,23 +31,23 @@ func (w *World) TaskState(j *record.Job, k record.SlotKey) api.TaskState {
 	return a.State
 }
 
-// taskFor returns a task with only the fields that the status of its job depends on.
-func (w *World) taskFor(j *record.Job, k record.SlotKey) api.Task {
-	t := api.Task{State: w.TaskState(j, k), Serving: w.showCopy(k, w.Earlier(j, k))}
+// taskForOfWorld returns a task with only the fields that the status of its job depends on.
+func taskForOfWorld(w *world.World, j *record.Job, k record.SlotKey) api.Task {
+	t := api.Task{State: TaskStateOfWorld(w, j, k), Serving: showCopyOfWorld(w, k, w.Earlier(j, k))}
 	if a := w.Slots(k); a != nil {
 		t.TemplateHash, t.Unproven, t.Health, t.Over = a.Hash, a.Unproven(), string(a.Health), a.IsOver(j)
 		if t.State != api.Lost {
-			t.Unknown = w.whyUnknown(j, a).String()
+			t.Unknown = whyUnknownOfWorld(w, j, a).String()
 		}
 	}
 	return t
 }
 
-// Counts counts the wanted slots of a job by state. Slots that an earlier copy serves count as
+// CountsOfWorld counts the wanted slots of a job by state. Slots that an earlier copy serves count as
 // running.
-func (w *World) Counts(j *record.Job, states map[api.TaskState]int) {
+func CountsOfWorld(w *world.World, j *record.Job, states map[api.TaskState]int) {
 	for i := range w.Wanted(j) {
-		t := w.taskFor(j, j.Slot(i))
+		t := taskForOfWorld(w, j, j.Slot(i))
 		if t.Runs() {
 			t.State = api.Running
 		}
@@ -54,9 +55,9 @@ func (w *World) Counts(j *record.Job, states map[api.TaskState]int) {
 	}
 }
 
-// status returns what [api.Job.StatusOf] says of the tasks of j, and why j is not as wanted. If one
+// statusOfWorld returns what [api.Job.StatusOf] says of the tasks of j, and why j is not as wanted. If one
 // task has failed and another waits, the reason is that of the failure.
-func (w *World) status(j *record.Job) *api.Status {
+func statusOfWorld(w *world.World, j *record.Job) *api.Status {
 	switch {
 	case j.Removed:
 		return &api.Status{State: api.JobRemoving}
@@ -64,7 +65,7 @@ func (w *World) status(j *record.Job) *api.Status {
 		return &api.Status{State: api.JobStopped}
 	case j.Timer.Waits:
 		s := api.Status{State: api.JobScheduled}
-		w.showRuns(j, &s)
+		showRunsOfWorld(w, j, &s)
 		return &s
 	}
 	job := api.Job{Type: j.Spec.Type, Template: j.Hash}
@@ -75,11 +76,11 @@ func (w *World) status(j *record.Job) *api.Status {
 	s := job.StatusOf(func(yield func(api.Task) bool) {
 		for i := range w.Wanted(j) {
 			k := j.Slot(i)
-			t := w.taskFor(j, k)
+			t := taskForOfWorld(w, j, k)
 			if job.Fails(t) {
-				failed = cmp.Or(failed, w.whyNot(j, k, t.State))
+				failed = cmp.Or(failed, whyNotOfWorld(w, j, k, t.State))
 			} else if waits == nil {
-				waits = w.whyNot(j, k, t.State)
+				waits = whyNotOfWorld(w, j, k, t.State)
 			}
 			if !yield(t) {
 				return
@@ -87,19 +88,19 @@ func (w *World) status(j *record.Job) *api.Status {
 		}
 	})
 	s.Reason = cmp.Or(failed, waits).String()
-	w.showRuns(j, &s)
+	showRunsOfWorld(w, j, &s)
 	if j.Lifecycle().Global && s.Wanted == 0 {
 		s.State, s.Reason = api.JobPending, reason.New(reason.NobodyMay).String()
 	}
 	return &s
 }
 
-// whyNot says why a wanted slot in that state is not as j wants it, as far as this node knows, or
+// whyNotOfWorld says why a wanted slot in that state is not as j wants it, as far as this node knows, or
 // nil.
-func (w *World) whyNot(j *record.Job, k record.SlotKey, state api.TaskState) *reason.Reason {
+func whyNotOfWorld(w *world.World, j *record.Job, k record.SlotKey, state api.TaskState) *reason.Reason {
 	a := w.Slots(k)
 	var why *reason.Reason
-	switch unknown := w.whyUnknown(j, a); {
+	switch unknown := whyUnknownOfWorld(w, j, a); {
 	case state == api.Running && unknown != nil:
 		why = unknown
 	case state == api.Running && a.Health == runtime.HealthStarting:
@@ -107,17 +108,17 @@ func (w *World) whyNot(j *record.Job, k record.SlotKey, state api.TaskState) *re
 	case state == api.Complete, state == api.Running && a.Hash == j.Hash:
 		return nil
 	case state == api.Running:
-		if why = w.whyStays(j, k); why != nil {
+		if why = whyStaysOfWorld(w, j, k); why != nil {
 			return reason.New(reason.TaskIs, k, why)
 		}
-	case j.Lifecycle().AtMostOnce && w.Condition(j, k) == Spent:
-		why = cmp.Or(w.whyAtMostOnce(j, k), reason.FromText(a.Reason))
+	case j.Lifecycle().AtMostOnce && w.Condition(j, k) == world.Spent:
+		why = cmp.Or(whyAtMostOnceOfWorld(w, j, k), reason.FromText(a.Reason))
 	case state == api.Failed:
-		return reason.New(reason.TaskFailed, k, reason.Join(a.Reason, w.whyNotBack(j, a).String()))
+		return reason.New(reason.TaskFailed, k, reason.Join(a.Reason, whyNotBackOfWorld(w, j, a).String()))
 	case state == api.Starting && a.RestartPending():
 		why = reason.FromText(a.Reason)
 	default:
-		why = w.WhyWaits(j, k)
+		why = WhyWaitsOfWorld(w, j, k)
 	}
 	if why == nil {
 		return nil
@@ -125,22 +126,22 @@ func (w *World) whyNot(j *record.Job, k record.SlotKey, state api.TaskState) *re
 	return reason.New(reason.OfTask, k, why)
 }
 
-// WhyWaits says why a slot that nobody serves is not placed, as far as this node knows, or nil.
-func (w *World) WhyWaits(j *record.Job, k record.SlotKey) *reason.Reason {
+// WhyWaitsOfWorld says why a slot that nobody serves is not placed, as far as this node knows, or nil.
+func WhyWaitsOfWorld(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	if !w.Wants(j, k.Slot) {
 		return nil
 	}
-	if why := cmp.Or(w.whyAtMostOnce(j, k), w.whyDataAway(j, k)); why != nil {
+	if why := cmp.Or(whyAtMostOnceOfWorld(w, j, k), whyDataAwayOfWorld(w, j, k)); why != nil {
 		return why
 	}
-	if v := w.vacancy(k); v != nil {
+	if v := w.VacancyOf(k); v != nil {
 		return reason.FromText(v.Why)
 	}
 	return nil
 }
 
-// TasksOn counts the wanted slots that a node has.
-func (w *World) TasksOn(id api.NodeID) (count int) {
+// TasksOnOfWorld counts the wanted slots that a node has.
+func TasksOnOfWorld(w *world.World, id api.NodeID) (count int) {
 	for _, j := range w.Jobs {
 		for i := range w.Wanted(j) {
 			if a := w.Slots(j.Slot(i)); a != nil && a.Owner() == id && !a.State.Final() {

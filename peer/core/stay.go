@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // stayPause is the longest pause between two tries to move a slot, unless there is more room.
@@ -17,74 +18,74 @@ const stayPause = time.Minute
 // stays notes that no node takes a slot that should move, and puts off the next try. If a node
 // will take it after it has fetched the image, or after the old copy has stopped, the slot does
 // not stay.
-func (c *Core) stays(k record.SlotKey, m *Memory, left bidding.UnplacedSlot, now time.Time) {
+func (c *Core) stays(k record.SlotKey, m *world.Memory, left bidding.UnplacedSlot, now time.Time) {
 	m.MoveAt = now.Add(bidding.Backoff(3, c.cfg.Random()))
 	a, j := c.index.Slot(k), c.index.Jobs[k.Job]
 	if a == nil || j == nil {
 		return
 	}
 	if left.Refused(bidding.CodeAfterStop) {
-		m.LetGo = LetGo{a.Epoch(), m.MoveAt}
+		m.Release = world.ReleaseRequest{Epoch: a.Epoch(), Until: m.MoveAt}
 	}
-	s := Stay{epoch: a.Epoch(), hash: j.Hash}
+	s := world.Stay{Epoch: a.Epoch(), Hash: j.Hash}
 	if i := slices.IndexFunc(left.Refusals, func(r bidding.NodeRefusal) bool { return r.Refusal.Code == bidding.CodePreparing }); i >= 0 {
 		r := left.Refusals[i]
 		m.MoveAt = now.Add(max(time.Duration(r.Refusal.After), time.Second))
-		s.soon = c.world(now).NameOf(r.Node) + " " + r.Refusal.Reason
+		s.Soon = c.world(now).NameOf(r.Node) + " " + r.Refusal.Reason
 		m.Stay = s
 	} else if a.State.Live() && !left.Refused(bidding.CodeAfterStop) {
-		s.why, s.tries = left.Why, 1
-		if m.Stay.epoch == s.epoch && m.Stay.hash == s.hash {
-			s.tries += m.Stay.tries
+		s.Why, s.Tries = left.Why, 1
+		if m.Stay.Epoch == s.Epoch && m.Stay.Hash == s.Hash {
+			s.Tries += m.Stay.Tries
 		}
-		m.Stay, m.MoveAt = s, now.Add(min(stayPause, bidding.Backoff(2+s.tries, c.cfg.Random())))
+		m.Stay, m.MoveAt = s, now.Add(min(stayPause, bidding.Backoff(2+s.Tries, c.cfg.Random())))
 	}
 }
 
-// shouldGo reports whether a copy runs and is to be moved or replaced.
-func (w *World) shouldGo(j *record.Job, a *record.Assignment) bool {
-	return a != nil && a.State == api.Running && (a.Hash != j.Hash || w.whyMove(j, a) != nil)
+// shouldGoOfWorld reports whether a copy runs and is to be moved or replaced.
+func shouldGoOfWorld(w *world.World, j *record.Job, a *record.Assignment) bool {
+	return a != nil && a.State == api.Running && (a.Hash != j.Hash || w.WhyMove(j, a) != nil)
 }
 
-// whyStays says why a copy that should be moved or replaced still is where it is, as far as this
+// whyStaysOfWorld says why a copy that should be moved or replaced still is where it is, as far as this
 // node has tried, or nil.
-func (w *World) whyStays(j *record.Job, k record.SlotKey) *reason.Reason {
-	a, s := w.Slots(k), w.memory(k).Stay
-	if j.Lifecycle().AtMostOnce && w.Wants(j, k.Slot) && w.shouldGo(j, a) {
+func whyStaysOfWorld(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+	a, s := w.Slots(k), w.MemoryOf(k).Stay
+	if j.Lifecycle().AtMostOnce && w.Wants(j, k.Slot) && shouldGoOfWorld(w, j, a) {
 		return reason.New(reason.StaysOnce)
 	}
 	if a != nil && a.State.Live() && w.Wants(j, k.Slot) && a.Hash == j.Hash {
-		if why := cmp.Or(w.whyDataStays(j, a), w.whyMisplacedStays(j, a)); why != nil {
+		if why := cmp.Or(whyDataStaysOfWorld(w, j, a), whyMisplacedStaysOfWorld(w, j, a)); why != nil {
 			return why
 		}
 	}
 	if j.Spec.Update.Paused && a != nil && a.State.Live() && w.Wants(j, k.Slot) && a.Hash != j.Hash {
 		return reason.New(reason.UpdatePaused, j.Spec.Name)
 	}
-	if why := w.whyNoSecret(j); why != nil && a != nil && a.State.Live() && j.Wants(k.Slot) && a.Hash != j.Hash {
+	if why := w.WhyNoSecret(j); why != nil && a != nil && a.State.Live() && j.Wants(k.Slot) && a.Hash != j.Hash {
 		return reason.New(reason.NotReplaced, why)
 	}
-	if s.why == "" || !w.isStill(j, a, s) {
+	if s.Why == "" || !isStillOfWorld(w, j, a, s) {
 		return nil
 	}
 	if a.Hash != j.Hash {
-		return reason.New(reason.CannotReplace, s.why)
+		return reason.New(reason.CannotReplace, s.Why)
 	}
-	return reason.New(reason.CannotMove, s.why)
+	return reason.New(reason.CannotMove, s.Why)
 }
 
-// whyReplacedSoon says what is done before a copy is replaced or moved, if a node is doing it,
+// whyReplacedSoonOfWorld says what is done before a copy is replaced or moved, if a node is doing it,
 // or nil.
-func (w *World) whyReplacedSoon(j *record.Job, k record.SlotKey) *reason.Reason {
-	if s := w.memory(k).Stay; s.soon != "" && w.isStill(j, w.Slots(k), s) {
-		return reason.New(reason.ReplacedSoon, s.soon)
+func whyReplacedSoonOfWorld(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+	if s := w.MemoryOf(k).Stay; s.Soon != "" && isStillOfWorld(w, j, w.Slots(k), s) {
+		return reason.New(reason.ReplacedSoon, s.Soon)
 	}
 	return nil
 }
 
-// isStill reports whether s still holds: neither the copy nor the job has changed since.
-func (w *World) isStill(j *record.Job, a *record.Assignment, s Stay) bool {
-	return w.shouldGo(j, a) && w.Wants(j, a.Key.Slot) && a.Epoch() == s.epoch && j.Hash == s.hash
+// isStillOfWorld reports whether s still holds: neither the copy nor the job has changed since.
+func isStillOfWorld(w *world.World, j *record.Job, a *record.Assignment, s world.Stay) bool {
+	return shouldGoOfWorld(w, j, a) && w.Wants(j, a.Key.Slot) && a.Epoch() == s.Epoch && j.Hash == s.Hash
 }
 
 // maxPending bounds the slots that one answer of a coordinator is about.
@@ -110,11 +111,11 @@ func (p Pending) Of(task string) string {
 	return task + ": " + p.Why
 }
 
-// Pending returns what this node, as coordinator, knows of slots of a job that are unserved, or
+// PendingOfWorld returns what this node, as coordinator, knows of slots of a job that are unserved, or
 // that stay where they should not.
-func (w *World) Pending(job string, life int64) map[int]Pending {
+func PendingOfWorld(w *world.World, job string, life int64) map[int]Pending {
 	out := map[int]Pending{}
-	j := w.index.Jobs[job]
+	j := w.Index.Jobs[job]
 	if j == nil || j.Incarnation() != life {
 		return out
 	}
@@ -124,13 +125,13 @@ func (w *World) Pending(job string, life int64) map[int]Pending {
 		if m == nil || len(out) >= maxPending {
 			continue
 		}
-		if m.Vacancy != nil && m.Vacancy.Sheet != "" {
-			out[i] = Pending{Why: w.WhyWaits(j, k).String(), Sheet: m.Vacancy.Sheet}
-		} else if m.Stay == (Stay{}) {
+		if m.Vacancy != nil && m.Vacancy.AuctionID != "" {
+			out[i] = Pending{Why: WhyWaitsOfWorld(w, j, k).String(), Sheet: m.Vacancy.AuctionID}
+		} else if m.Stay == (world.Stay{}) {
 			continue
-		} else if why := w.whyStays(j, k); why != nil {
+		} else if why := whyStaysOfWorld(w, j, k); why != nil {
 			out[i] = Pending{Why: why.String(), Epoch: w.Slots(k).Epoch()}
-		} else if soon := w.whyReplacedSoon(j, k); soon != nil {
+		} else if soon := whyReplacedSoonOfWorld(w, j, k); soon != nil {
 			out[i] = Pending{Soon: soon.String(), Epoch: w.Slots(k).Epoch()}
 		}
 	}

@@ -7,13 +7,14 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // A machine that is installed anew has another key, so it is another node, also if it has the old name and the old data. Only a
 // person knows whether the data are back. So tasks wait for the earlier node, and their reasons say how to go on with the new one.
 
-// successor returns the name of a node that is away if exactly one live node has that name too, or "".
-func (w *World) successor(name string) string {
+// successorOfWorld returns the name of a node that is away if exactly one live node has that name too, or "".
+func successorOfWorld(w *world.World, name string) string {
 	count := 0
 	for _, n := range w.Nodes {
 		if n.Up() && n.Name == name {
@@ -26,24 +27,24 @@ func (w *World) successor(name string) string {
 	return name
 }
 
-// holderName returns the name of the node that has the data of slot k of j. The records of the data know it even after that
+// holderNameOfWorld returns the name of the node that has the data of slot k of j. The records of the data know it even after that
 // node was removed.
-func (w *World) holderName(j *record.Job, k record.SlotKey, id api.NodeID) string {
-	if h := w.home(j, k); h != nil && h.Node == id && h.NodeName != "" {
+func holderNameOfWorld(w *world.World, j *record.Job, k record.SlotKey, id api.NodeID) string {
+	if h := w.Pin(j, k); h != nil && h.Node == id && h.NodeName != "" {
 		return h.NodeName
 	}
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if c := w.copyFor(j, k, name); c != nil && c.Node == id && c.NodeName != "" {
+		if c := w.PrimaryFor(j, k, name); c != nil && c.Node == id && c.NodeName != "" {
 			return c.NodeName
 		}
 	}
 	return w.NameOf(id)
 }
 
-// wayPutBack says how a person starts slot k of j, whose holder is away, with data that were put back from a backup or a disk.
-func (w *World) wayPutBack(j *record.Job, k record.SlotKey, holder api.NodeID) *reason.Reason {
+// wayPutBackOfWorld says how a person starts slot k of j, whose holder is away, with data that were put back from a backup or a disk.
+func wayPutBackOfWorld(w *world.World, j *record.Job, k record.SlotKey, holder api.NodeID) *reason.Reason {
 	way := reason.New(reason.StartsRestored, k)
-	if name := w.successor(w.holderName(j, k, holder)); name != "" {
+	if name := successorOfWorld(w, holderNameOfWorld(w, j, k, holder)); name != "" {
 		way = reason.New(reason.StartsOnSuccessor, name, k)
 	}
 	if deployedOn(j) == holder {
@@ -62,8 +63,8 @@ func deployedOn(j *record.Job) api.NodeID {
 	return api.NodeID(strings.TrimPrefix(j.Spec.Constraints[i], prefix))
 }
 
-// whyDeployedElsewhere says that a service is held to a node that has left or has a successor, or returns nil.
-func (w *World) whyDeployedElsewhere(j *record.Job) *reason.Reason {
+// whyDeployedElsewhereOfWorld says that a service is held to a node that has left or has a successor, or returns nil.
+func whyDeployedElsewhereOfWorld(w *world.World, j *record.Job) *reason.Reason {
 	id := deployedOn(j)
 	if id == "" {
 		return nil
@@ -71,9 +72,9 @@ func (w *World) whyDeployedElsewhere(j *record.Job) *reason.Reason {
 	switch n := w.Node(id); {
 	case n.Up():
 		return nil
-	case w.successor(w.NameOf(id)) != "":
+	case successorOfWorld(w, w.NameOf(id)) != "":
 		return reason.New(reason.HeldToEarlier, w.NameOf(id))
-	case n.Left || w.index != nil && w.index.Forgotten[id]:
+	case n.Left || w.Index != nil && w.Index.Forgotten[id]:
 		return reason.New(reason.HeldToLeft)
 	}
 	return nil

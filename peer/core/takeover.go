@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // When the home of volumes has been away for as long as their [record.Quorum] says, the node with the newest copies takes over. It asks
@@ -36,13 +37,13 @@ type candidacy struct {
 }
 
 // takeOver says which volumes this node should take over, if it has the newest copies.
-func (m *Manager) takeOver(w *World) (out []action.Action) {
+func (m *Manager) takeOver(w *world.World) (out []action.Action) {
 	if m.engine == "" || w.Node(m.self).Moving() {
 		return nil
 	}
 	var away []string
 	for name, copies := range m.index.Volumes {
-		if m.index.HasReplica(name, m.engine) && w.isAway(record.PrimaryOf(copies)) {
+		if m.index.HasReplica(name, m.engine) && isAwayOfWorld(w, record.PrimaryOf(copies)) {
 			away = append(away, name)
 		}
 	}
@@ -53,7 +54,7 @@ func (m *Manager) takeOver(w *World) (out []action.Action) {
 			continue
 		}
 		for _, k := range m.index.SlotsMounting(name)[:min(1, len(m.index.SlotsMounting(name)))] {
-			l := w.loadOf(k)
+			l := w.GroupOf(k)
 			for _, name := range l.Volumes {
 				seen[name] = true
 			}
@@ -65,18 +66,18 @@ func (m *Manager) takeOver(w *World) (out []action.Action) {
 	return out
 }
 
-// isAway reports whether a home has been away for so long that another node may take over.
-func (w *World) isAway(home *record.Volume) bool {
-	return home != nil && home.Quorum != nil && !slices.ContainsFunc(w.nodesWith(home), func(id api.NodeID) bool {
-		return w.Node(id).At(w.Now, time.Duration(home.Quorum.LeaseTime)) != Gone
+// isAwayOfWorld reports whether a home has been away for so long that another node may take over.
+func isAwayOfWorld(w *world.World, home *record.Volume) bool {
+	return home != nil && home.Quorum != nil && !slices.ContainsFunc(w.NodesWith(home), func(id api.NodeID) bool {
+		return w.Node(id).At(w.Now, time.Duration(home.Quorum.LeaseTime)) != world.Gone
 	})
 }
 
 // canTake reports whether this node has copies of all volumes of a load whose home is away, and whether anybody wants the tasks.
-func (m *Manager) canTake(w *World, l record.VolumeGroup) bool {
+func (m *Manager) canTake(w *world.World, l record.VolumeGroup) bool {
 	return len(l.Volumes) > 0 && !slices.ContainsFunc(l.Volumes, func(name string) bool {
-		return !w.isAway(record.PrimaryOf(m.index.Volumes[name])) || !m.index.HasReplica(name, m.engine)
-	}) && m.wishOf(l).count > 0 && len(w.mountsOf(l)) == 0 &&
+		return !isAwayOfWorld(w, record.PrimaryOf(m.index.Volumes[name])) || !m.index.HasReplica(name, m.engine)
+	}) && m.wishOf(l).count > 0 && len(mountsOfOfWorld(w, l)) == 0 &&
 		slices.ContainsFunc(l.Slots, func(k record.SlotKey) bool { return m.index.Jobs[k.Job].Wants(k.Slot) })
 }
 
@@ -134,7 +135,7 @@ func (f *volumeFlow) isNewest(a action.Promote, t *candidacy) error {
 	w := m.host.World(f.Now)
 	for _, v := range m.index.Volumes[a.Volumes[0]] {
 		if v.Replica && v.Key.Engine != m.engine {
-			find.At = append(find.At, w.firstWith(v))
+			find.At = append(find.At, w.NodeOfVolume(v))
 		}
 	}
 	if err := f.Do(find); err != nil {
@@ -187,7 +188,7 @@ func (m *Manager) HasRoom(volumes []string, now time.Time) bool {
 	if len(slots) == 0 || w.Node(m.self).Moving() || w.Node(m.self).Cordoned() {
 		return false
 	}
-	j, _ := m.index.CombinedJob(w.loadOf(slots[0]).Slots)
+	j, _ := m.index.CombinedJob(w.GroupOf(slots[0]).Slots)
 	return j.Spec.Resources.Fits(m.host.Free())
 }
 
@@ -229,7 +230,7 @@ func (f *volumeFlow) agree(a action.Promote) (agreed, of int, err error) {
 func (m *Manager) agreeing(g *record.Quorum, promised func(api.NodeID) bool) (got, need int) {
 	for _, voters := range [][]api.NodeID{g.OldVoters, g.Voters} {
 		left := slices.DeleteFunc(slices.Clone(voters), m.index.IsRemoved)
-		need = enough(len(voters), len(left), !m.bug.PromotesWithHalf())
+		need = world.QuorumSize(len(voters), len(left), !m.bug.PromotesWithHalf())
 		got = len(slices.DeleteFunc(left, func(id api.NodeID) bool { return !promised(id) }))
 		if got < need {
 			break
@@ -243,8 +244,8 @@ func (m *Manager) takenOver(a action.Promote, moment time.Time, agreed, of int, 
 	w, self := m.host.World(now), api.Node{ID: m.self, Name: m.name}
 	// A volume that no task has used yet follows the others, unless its home is alive: a task may be starting with it there.
 	unmade := slices.DeleteFunc(slices.Clone(a.Unmade), func(name string) bool {
-		home := w.copyOf(name)
-		return home != nil && w.anyOn(home)
+		home := w.PrimaryOf(name)
+		return home != nil && w.IsReachable(home)
 	})
 	out = m.movedUnmade(w, record.VolumeGroup{Unmade: unmade}, self)
 	for _, name := range a.Volumes {

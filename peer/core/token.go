@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // showOfTokenRecord returns the token as users see it.
@@ -20,11 +21,11 @@ func showOfTokenRecord(t *record.Token, now time.Time) api.Token {
 	}
 }
 
-// Tokens lists the tokens by name.
-func (w *World) Tokens() []api.Token {
+// TokensOfWorld lists the tokens by name.
+func TokensOfWorld(w *world.World) []api.Token {
 	out := []api.Token{}
-	for _, name := range slices.Sorted(maps.Keys(w.index.Tokens)) {
-		if t := w.index.Tokens[name]; !t.Removed {
+	for _, name := range slices.Sorted(maps.Keys(w.Index.Tokens)) {
+		if t := w.Index.Tokens[name]; !t.Removed {
 			out = append(out, showOfTokenRecord(t, w.Now))
 		}
 	}
@@ -54,7 +55,7 @@ func (e *Editor) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (
 	if old != nil && !old.Removed && !old.Expired(now) {
 		return nil, api.Errorf(api.TokenExists, "there is a token %s", r.Name).WithHint(reason.TryOtherToken, r.Name)
 	}
-	if count := len(e.World(now).Tokens()); count >= api.MaxTokens {
+	if count := len(TokensOfWorld(e.World(now))); count >= api.MaxTokens {
 		return nil, api.Errorf(api.TableFull, "there are %d tokens already (at most %d)", count, api.MaxTokens).WithHint(reason.TryFewTokens)
 	}
 	t := &record.Token{Name: r.Name, Hash: hex.EncodeToString(hash[:]), Role: r.Role, Projects: r.Projects, Allow: r.Allow}

@@ -35,7 +35,7 @@ func TestTokens(t *testing.T) {
 	if _, ok := s.TokenOf(hash, s.now); ok {
 		t.Error("the token works although it has expired")
 	}
-	if all := s.World(s.now).Tokens(); len(all) != 1 || !all[0].Expired {
+	if all := core.TokensOfWorld(s.World(s.now)); len(all) != 1 || !all[0].Expired {
 		t.Errorf("the tokens are %+v, want ci, which has expired", all)
 	}
 	next := sha256.Sum256([]byte("c"))
@@ -51,7 +51,7 @@ func TestTokens(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.take(r)
-	if _, ok := s.TokenOf(next, s.now); ok || len(s.World(s.now).Tokens()) != 0 {
+	if _, ok := s.TokenOf(next, s.now); ok || len(core.TokensOfWorld(s.World(s.now))) != 0 {
 		t.Error("the token is still there after its removal")
 	}
 	if _, err := s.Editor().RemoveToken("ci", s.now); api.CodeOf(err) != api.TokenNotFound {
@@ -161,7 +161,7 @@ func TestHistoryNamesTheToken(t *testing.T) {
 		put(t, s.Core, s.table, ch, s.now)
 	}
 	var got []string
-	for _, g := range s.World(s.now).History(s.Job("shop-web")) {
+	for _, g := range core.HistoryOfWorld(s.World(s.now), s.Job("shop-web")) {
 		got = append(got, g.Token)
 	}
 	if want := []string{"ci", "boss", "", "ci", ""}; !slices.Equal(got, want) {

@@ -8,12 +8,13 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // Turn looks at the cluster once. It returns what it sees, and what this node should do. The
 // records that it writes are in the outbox. If the node does not act yet, Turn returns nil for
 // both.
-func (c *Core) Turn(now time.Time) (*World, []action.Action) {
+func (c *Core) Turn(now time.Time) (*world.World, []action.Action) {
 	if !c.acts() {
 		return nil, nil
 	}
@@ -43,7 +44,7 @@ func (c *Core) Turn(now time.Time) (*World, []action.Action) {
 
 // decide plans for the cluster and for this node's own tasks. It carries out the actions that only
 // write records, and returns the others.
-func (c *Core) decide(w *World, now time.Time) (do []action.Action) {
+func (c *Core) decide(w *world.World, now time.Time) (do []action.Action) {
 	l := c.local(w)
 	w.Memory = c.memory // the Core may have made copies since
 	if c.meddling.World != nil {
@@ -53,13 +54,13 @@ func (c *Core) decide(w *World, now time.Time) (do []action.Action) {
 		c.meddling.Local(l)
 	}
 	c.retake(w, l)
-	c.orders.look(w.Nodes)
-	w.orders = &c.orders
+	c.orders.Begin(w.Nodes)
+	w.RankCache = &c.orders
 	for k, v := range Observe(w, c.cfg.Random) {
 		c.memoryOf(k).Vacancy = v
 	}
 	w.Memory = c.memory
-	actions := slices.Concat(w.follow(), c.dueRuns(w), Plan(w), Reconcile(l), c.volumes.Reconcile(w))
+	actions := slices.Concat(followOfWorld(w), c.dueRuns(w), Plan(w), Reconcile(l), c.volumes.Reconcile(w))
 	if c.meddling.Actions != nil {
 		actions = c.meddling.Actions(actions, l)
 	}
@@ -94,13 +95,13 @@ func (c *Core) decide(w *World, now time.Time) (do []action.Action) {
 }
 
 // local returns what Reconcile looks at.
-func (c *Core) local(w *World) *Local {
+func (c *Core) local(w *world.World) *Local {
 	nodes := w.Nodes
 	ledger, _ := c.Ledger()
 	l := &Local{
 		Self: c.cfg.ID, Name: c.cfg.Name, MissingDisk: c.awaitedDisk, MayWrite: func(k record.SlotKey, runs bool) bool { return c.volumes.mayWrite(w, k, runs) }, NewDisks: c.newDisks, Boot: c.cfg.Boot, Started: c.cfg.Started, Now: w.Now, Jobs: c.index.Jobs, Slots: maps.Clone(c.index.Mine), Displaced: c.index.Displaced, Homes: c.index.Pin, Volumes: c.index.VolumesNamed,
 		Containers: c.listing.Containers, Unlisted: c.listing.Unlisted, Busy: map[record.SlotKey]bool{}, Again: map[record.SlotKey]Again{}, StopAsked: map[string]time.Time{}, Changed: c.index.ChangedAt,
-		Trusted:      func(id api.NodeID) bool { n := nodes[id]; return n != nil && n.trusted(w.Now) },
+		Trusted:      func(id api.NodeID) bool { n := nodes[id]; return n != nil && n.Trusted(w.Now) },
 		LivesKnown:   c.livesKnown(w),
 		EarlierRun:   func(job string, life int64) bool { return c.index.IsRun(job, life, w.Now) },
 		Unwanted:     c.unwantedHere(w),
@@ -139,7 +140,7 @@ func (c *Core) local(w *World) *Local {
 // node has been up for bootGrace and has compared tables with every live node and, if it knows any
 // others at all, with at least one. Nodes that only gossip has reached for long do not count: what
 // they know has come from other nodes. It is not so while the table is lost.
-func (c *Core) livesKnown(w *World) bool {
+func (c *Core) livesKnown(w *world.World) bool {
 	if w.Now.Sub(c.cfg.Started) < bootGrace || c.loss != nil && !c.meddling.Bug.TrustsLostTable() {
 		return false
 	}

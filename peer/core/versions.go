@@ -8,12 +8,13 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// versionsOf lists the known versions of a job that exists, newest first.
-func (w *World) versionsOf(cur *record.Job) []index.Version {
+// versionsOfOfWorld lists the known versions of a job that exists, newest first.
+func versionsOfOfWorld(w *world.World, cur *record.Job) []index.Version {
 	all := []index.Version{{Job: cur}}
-	for _, v := range w.index.Versions.Of[cur.Spec.Name] {
+	for _, v := range w.Index.Versions.Of[cur.Spec.Name] {
 		if v.ETag != cur.ETag {
 			all = append(all, v)
 		}
@@ -27,11 +28,11 @@ func (w *World) versionsOf(cur *record.Job) []index.Version {
 	return all
 }
 
-// specBy returns the specification of the tasks of j with that template hash, or the present one if
+// specByOfWorld returns the specification of the tasks of j with that template hash, or the present one if
 // none with that hash is known.
-func (w *World) specBy(j *record.Job, hash string) api.Job {
+func specByOfWorld(w *world.World, j *record.Job, hash string) api.Job {
 	if !j.Removed {
-		for _, v := range w.versionsOf(j) {
+		for _, v := range versionsOfOfWorld(w, j) {
 			if v.Hash == hash {
 				return v.Spec
 			}
@@ -40,9 +41,9 @@ func (w *World) specBy(j *record.Job, hash string) api.Job {
 	return j.Spec
 }
 
-// History lists the versions of a job, newest first.
-func (w *World) History(j *record.Job) []api.Generation {
-	all := w.versionsOf(j)
+// HistoryOfWorld lists the versions of a job, newest first.
+func HistoryOfWorld(w *world.World, j *record.Job) []api.Generation {
+	all := versionsOfOfWorld(w, j)
 	out := make([]api.Generation, 0, len(all))
 	for i, v := range all {
 		spec := v.AsRead()
@@ -93,9 +94,9 @@ func changed(a, b *record.Job) []string {
 	return out
 }
 
-// Generation returns the version of a job with that ETag or number, or nil if it is not known.
-func (w *World) Generation(j *record.Job, which string) *api.Job {
-	for _, v := range w.versionsOf(j) {
+// GenerationOfWorld returns the version of a job with that ETag or number, or nil if it is not known.
+func GenerationOfWorld(w *world.World, j *record.Job, which string) *api.Job {
+	for _, v := range versionsOfOfWorld(w, j) {
 		if which == v.ETag || which == strconv.FormatUint(v.Version(), 10) && !v.Void {
 			return v.AsRead()
 		}

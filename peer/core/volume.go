@@ -9,60 +9,9 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
-
-// copyOf returns the copy of a volume that tasks have to use, or nil if any node may start them.
-func (w *World) copyOf(name string) *record.Volume {
-	if w.Volumes == nil {
-		return nil
-	}
-	return record.PrimaryOf(w.Volumes(name))
-}
-
-// copyFor returns the copy of a volume that slot k of j has to use, or nil if any node may start it. Nodes of
-// the second release say of every driver but Docker's own that its data is on the network. If j says
-// otherwise, the data is where the task ran last.
-func (w *World) copyFor(j *record.Job, k record.SlotKey, name string) *record.Volume {
-	used := w.copyOf(name)
-	if used != nil || w.Volumes == nil || !j.Spec.StaysOnNode(name) {
-		return used
-	}
-	copies, last := w.Volumes(name), w.Slots(k)
-	if last == nil || len(copies) > 0 && copies[0].Priority == record.GivenUp {
-		return nil
-	}
-	on := w.Node(last.Owner())
-	if i := slices.IndexFunc(copies, func(c *record.Volume) bool { return !c.Replica && (c.Node == on.ID || c.Key.Engine == on.Engine()) }); i >= 0 {
-		return copies[i]
-	}
-	return nil
-}
-
-// nodesWith lists the nodes that have a copy: those on its engine or, if none is known, the one
-// that made it.
-func (w *World) nodesWith(c *record.Volume) (out []api.NodeID) {
-	for id, n := range w.Nodes {
-		if n.Engine() == c.Key.Engine && !n.Left {
-			out = append(out, id)
-		}
-	}
-	if len(out) == 0 {
-		return []api.NodeID{c.Node}
-	}
-	slices.Sort(out)
-	return out
-}
-
-func (w *World) hasVolume(c *record.Volume) *reason.Reason {
-	name := cmp.Or(c.NodeName, c.Node.Short())
-	if with := w.nodesWith(c); !slices.Contains(with, c.Node) {
-		name = w.NameOf(with[0]) // the engine has got another node since
-	}
-	return reason.New(reason.HasVolume, name, c.Key.Name)
-}
 
 // SetEngine says which id the container engine of this node has, or "" if that is not known yet.
 func (c *Core) SetEngine(id string) {
@@ -103,7 +52,7 @@ func (c *Core) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake, er
 		had := false
 		if slices.Contains(binding, v.Source) && used != nil {
 			if used.Key != key {
-				return nil, action.ElsewhereError{Why: c.world(now).hasVolume(used)}
+				return nil, action.ElsewhereError{Why: c.world(now).DescribeVolume(used)}
 			}
 			if had = !used.MayBeEmpty; had && used.Driver != "" {
 				continue
@@ -199,23 +148,4 @@ func (c *Core) NewVolumes(call bidding.Call) (names []string) {
 		}
 	}
 	return names
-}
-
-// dataLost returns the refusal of a slot that needs one of the lost volumes, or nil.
-func (w *World) dataLost(j *record.Job, k record.SlotKey, lost []string) *api.Refusal {
-	if j == nil || len(lost) == 0 {
-		return nil
-	}
-	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if slices.Contains(lost, name) {
-			why := reason.New(reason.VolumeLost, name, k, w.NameOf(w.Self))
-			if way := w.wayWithCopy(k); way != nil {
-				why = reason.New(reason.VolumeLostWithAdvice, name, way, reason.New(reason.StartsEmpty, k, w.NameOf(w.Self)))
-			} else if old := w.oldElsewhere(j, k, w.Self); old != nil {
-				why = reason.New(reason.VolumeLostWithAdvice, name, old, reason.New(reason.StartsEmpty, k, w.NameOf(w.Self)))
-			}
-			return &api.Refusal{Code: bidding.CodeDataLost, Retry: bidding.RetryNever, Reason: why.String()}
-		}
-	}
-	return nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -40,7 +41,7 @@ func TestCreateVolume(t *testing.T) {
 	}
 	v.Report(action.Report{Key: v.slot, Epoch: 1, State: api.Failed, Reason: "its port is taken"}, v.now)
 	v.take(v.Outbox()...)
-	if all, err := v.World(v.now).VolumeCopies("data"); err != nil || len(all) != 1 || !all[0].Used {
+	if all, err := core.VolumeCopiesOfWorld(v.World(v.now), "data"); err != nil || len(all) != 1 || !all[0].Used {
 		t.Errorf("after a task that did not start, the volume is %+v, %v", all, err)
 	}
 	if err := v.create(t); err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // A node can fail at something about a volume while its tasks and copies go on: it cannot note what the copies have, or cannot make a
@@ -26,22 +27,22 @@ func (m *Manager) NoteFault(volume, text string, now time.Time) {
 	m.host.Put(next.Record, now)
 }
 
-// faultOf returns what the node of a volume keeps failing to do with it, as long as it tries, or "".
-func (w *World) faultOf(v *record.Volume) string {
-	if v.Fault == "" || !w.Node(w.firstWith(v)).Up() || !v.AwaitsDemotion && v != w.copyOf(v.Key.Name) {
+// faultOfOfWorld returns what the node of a volume keeps failing to do with it, as long as it tries, or "".
+func faultOfOfWorld(w *world.World, v *record.Volume) string {
+	if v.Fault == "" || !w.Node(w.NodeOfVolume(v)).Up() || !v.AwaitsDemotion && v != w.PrimaryOf(v.Key.Name) {
 		return ""
 	}
-	if !slices.ContainsFunc(w.index.JobsMounting(v.Key.Name), func(job string) bool { return w.index.Jobs[job].Spec.Copies > 0 }) {
+	if !slices.ContainsFunc(w.Index.JobsMounting(v.Key.Name), func(job string) bool { return w.Index.Jobs[job].Spec.Copies > 0 }) {
 		return ""
 	}
 	return v.Fault
 }
 
-// whyFaulty returns the first fault that a node has with a volume of slot k of j, or nil.
-func (w *World) whyFaulty(j *record.Job, k record.SlotKey) *reason.Reason {
+// whyFaultyOfWorld returns the first fault that a node has with a volume of slot k of j, or nil.
+func whyFaultyOfWorld(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		for _, v := range w.index.Volumes[name] {
-			if fault := w.faultOf(v); fault != "" {
+		for _, v := range w.Index.Volumes[name] {
+			if fault := faultOfOfWorld(w, v); fault != "" {
 				return reason.New(reason.VolumeFault, name, cmp.Or(v.NodeName, v.Node.Short()), fault)
 			}
 		}

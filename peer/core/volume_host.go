@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // Volumes returns the part of the core that decides about named volumes. It shares the core's lock, and its writes go to
@@ -18,7 +19,7 @@ func (c *Core) Volumes() *Manager { return c.volumes }
 // volumeHost is the core as its volume manager sees it. It is a type of its own, so that Core need not export these methods.
 type volumeHost struct{ c *Core }
 
-func (h volumeHost) World(now time.Time) *World            { return h.c.world(now) }
+func (h volumeHost) World(now time.Time) *world.World      { return h.c.world(now) }
 func (h volumeHost) Listing() action.Listing               { return h.c.listing }
 func (h volumeHost) DiskFull() bool                        { return h.c.DiskFull() }
 func (h volumeHost) MissingDisk(k record.SlotKey) string   { return h.c.missingDisk(k) }
@@ -50,6 +51,6 @@ func (h volumeHost) NewFlow(body func(*flow.Flow)) *flow.Flow {
 	return h.c.flow(func(f *nodeFlow) { body(f.Flow) }).Flow
 }
 
-func (h volumeHost) DryLot(j *record.Job, slot int, reason string, now time.Time, may func(*Node) bool) (bidding.Lot, bool) {
+func (h volumeHost) DryLot(j *record.Job, slot int, reason string, now time.Time, may func(*world.Node) bool) (bidding.Lot, bool) {
 	return h.c.dryLot(j, slot, reason, now, may)
 }

@@ -10,37 +10,38 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// VolumeCopies lists the copies of all named volumes or, with a name, of that one, as users see
+// VolumeCopiesOfWorld lists the copies of all named volumes or, with a name, of that one, as users see
 // them: by name, and first that which tasks use.
-func (w *World) VolumeCopies(name string) ([]api.VolumeCopy, error) {
+func VolumeCopiesOfWorld(w *world.World, name string) ([]api.VolumeCopy, error) {
 	out := []api.VolumeCopy{}
-	for _, named := range slices.Sorted(maps.Keys(w.index.Volumes)) {
+	for _, named := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
 		if name != "" && named != name {
 			continue
 		}
-		jobs := append([]string{}, w.index.JobsMounting(named)...)
-		for _, v := range w.index.Volumes[named] {
-			out = append(out, w.showVolume(v, jobs))
+		jobs := append([]string{}, w.Index.JobsMounting(named)...)
+		for _, v := range w.Index.Volumes[named] {
+			out = append(out, showVolumeOfWorld(w, v, jobs))
 		}
 	}
 	if name != "" && len(out) == 0 {
-		return nil, volumeNotFound(name)
+		return nil, world.VolumeNotFound(name)
 	}
 	return out, nil
 }
 
-func (w *World) showVolume(v *record.Volume, jobs []string) api.VolumeCopy {
-	nodes, used := w.nodesWith(v), w.copyOf(v.Key.Name)
+func showVolumeOfWorld(w *world.World, v *record.Volume, jobs []string) api.VolumeCopy {
+	nodes, used := w.NodesWith(v), w.PrimaryOf(v.Key.Name)
 	n := w.Node(nodes[0])
 	if i := slices.IndexFunc(nodes, func(id api.NodeID) bool { return w.Node(id).Up() }); i >= 0 {
 		n = w.Node(nodes[i])
 	}
 	out := api.VolumeCopy{
 		Name: v.Key.Name, Node: n.ID, NodeName: w.NameOf(n.ID), Engine: v.Key.Engine, CreatedAt: time.UnixMilli(int64(v.Stamp.Major)).UTC(),
-		Used: v == used || v.Shared || w.index.OnEachNode(v.Key.Name), Shared: v.Shared, Adopted: v.Incarnation == 0, Jobs: jobs, Copy: v.Replica,
+		Used: v == used || v.Shared || w.Index.OnEachNode(v.Key.Name), Shared: v.Shared, Adopted: v.Incarnation == 0, Jobs: jobs, Copy: v.Replica,
 	}
 	if !n.Member && n.Name == "" {
 		out.NodeName = cmp.Or(v.NodeName, out.NodeName)
@@ -49,7 +50,7 @@ func (w *World) showVolume(v *record.Volume, jobs []string) api.VolumeCopy {
 	case v.Replica && n.Up():
 	case v.Aside != nil && len(jobs) == 0 && n.Up():
 		out.Reason = v.WhyAside(v.Aside.Filled).String()
-	case n.Up() && !v.Shared && w.index.IsScratch(v.Key.Name, jobs):
+	case n.Up() && !v.Shared && w.Index.IsScratch(v.Key.Name, jobs):
 		out.Reason = reason.New(reason.OnlyScratch).String()
 	case v.Priority == record.GivenUp && !v.Replica:
 		out.Reason = "given up: tasks start without it"
@@ -64,43 +65,23 @@ func (w *World) showVolume(v *record.Volume, jobs []string) api.VolumeCopy {
 	default:
 		out.Reason = "its node has been away since " + n.AbsentSince.UTC().Format(time.RFC3339)
 	}
-	if slots := w.index.SlotsMounting(v.Key.Name); v == used && v.Lost && out.Reason == "" && len(slots) > 0 {
-		out.Reason = w.hasLost(slots[0], out.NodeName, v.Key.Name).String()
+	if slots := w.Index.SlotsMounting(v.Key.Name); v == used && v.Lost && out.Reason == "" && len(slots) > 0 {
+		out.Reason = w.WhyVolumeLost(slots[0], out.NodeName, v.Key.Name).String()
 	}
 	if v == used && out.Reason == "" {
-		out.Reason = w.notCopied(v.Key.Name)
+		out.Reason = w.ReplicationError(v.Key.Name)
 	}
-	out.Reason = reason.Join(out.Reason, w.faultOf(v))
+	out.Reason = reason.Join(out.Reason, faultOfOfWorld(w, v))
 	return out
 }
 
-// notCopied says what is wrong with the copies of a volume, as the records of the tasks that use it on its home have it, or returns "".
-func (w *World) notCopied(name string) string {
-	x, used := w.index, w.copyOf(name)
-	for _, job := range x.JobsMounting(name) {
-		if x.Jobs[job].Spec.Copies == 0 {
-			continue
-		}
-		for k, a := range x.Slots[job] {
-			if a.ReplicationError != "" && used != nil && slices.Contains(w.nodesWith(used), a.Owner()) && slices.Contains(x.Jobs[job].Spec.BindingVolumes(k.Slot), name) {
-				return a.ReplicationError
-			}
-		}
-	}
-	return ""
-}
-
-func volumeNotFound(name string) error {
-	return api.Errorf(api.VolumeNotFound, "no volume is named %.80q", name).WithHint(reason.TryVolumes)
-}
-
-// ShowTaskVolume returns an unnamed volume of a task of this node as users see it. It is used as long as the next attempt
+// ShowTaskVolumeOfWorld returns an unnamed volume of a task of this node as users see it. It is used as long as the next attempt
 // would find it.
-func (w *World) ShowTaskVolume(v runtime.TaskVolume) api.VolumeCopy {
+func ShowTaskVolumeOfWorld(w *world.World, v runtime.TaskVolume) api.VolumeCopy {
 	k := record.SlotKey{Job: v.Job, Incarnation: v.Life, Slot: v.Slot}
-	out := api.VolumeCopy{Name: v.Name, Node: w.Self, NodeName: w.name, Engine: w.engine, CreatedAt: v.Made.UTC(), Jobs: []string{}, Path: v.Path}
+	out := api.VolumeCopy{Name: v.Name, Node: w.Self, NodeName: w.NodeName, Engine: w.Engine, CreatedAt: v.Made.UTC(), Jobs: []string{}, Path: v.Path}
 	out.Reason = fmt.Sprintf("%s of %s", v.Path, k)
-	j, a := w.index.Jobs[v.Job], w.index.Slot(k)
+	j, a := w.Index.Jobs[v.Job], w.Index.Slot(k)
 	switch {
 	case j == nil || j.Removed || j.Incarnation() != v.Life:
 		out.Reason += ", whose job was removed"

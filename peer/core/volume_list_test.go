@@ -45,7 +45,7 @@ func TestHomeFollowsADirectoryThatHasMoved(t *testing.T) {
 		}
 		c.take(c.Outbox()...)
 	}
-	if h := c.World(c.now).Homes(j.Slot(0).Pin()); h.Node != nodeID("n1") || strings.Join(h.Sources, " ") != "/srv/data" {
+	if h := c.World(c.now).Pins(j.Slot(0).Pin()); h.Node != nodeID("n1") || strings.Join(h.Sources, " ") != "/srv/data" {
 		t.Errorf("the home is %+v, want n1 with /srv/data", h)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // The tests in this file have something go wrong while a volume changes its home, or its tasks get another volume.
@@ -224,7 +224,7 @@ func TestNoMoveStopsATaskOnAFullDisk(t *testing.T) {
 		setFree := func(free int64) {
 			home.agent.Lock()
 			defer home.agent.Unlock()
-			home.agent.Core.SetDisk(core.Disk{Free: free, Size: 10 << 30})
+			home.agent.Core.SetDisk(world.Disk{Free: free, Size: 10 << 30})
 		}
 		setFree(0)
 		c.must(c.orch("move db.0 %s", next))

@@ -3,6 +3,7 @@ package sim
 import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // Bug takes away one rule of the design. The zero value takes away none.
@@ -19,7 +20,7 @@ type Bug struct {
 	// Written returns what a node writes instead of r, if its table has old. If nil, it writes r.
 	Written func(r, old gossip.Record) gossip.Record
 	// Visited changes what a node knows when it looks for tasks that take connections. It may be nil.
-	Visited func(*core.World)
+	Visited func(*world.World)
 
 	PushUnsynced        bool // nodes accept records before they have compared tables
 	AwardWithoutRecords bool // an award does not bring the records of its job and slots

@@ -82,7 +82,7 @@ func (s *Sim) carryTo(at *host, st Step) {
 	if !at.awake() || a.core.Ready() != nil || a.core.Job(st.Job) == nil {
 		return
 	}
-	send := a.core.World(a.now()).Sends(a.core.Job(st.Job).Slot(0), s.hosts[st.N].id)
+	send := core.SendsOfWorld(a.core.World(a.now()), a.core.Job(st.Job).Slot(0), s.hosts[st.N].id)
 	if send == nil {
 		return
 	}

@@ -95,8 +95,8 @@ func (s *Sim) uncopied(agents []*agent) string {
 			copies++
 		}
 	}
-	known, _ := agents[0].core.World(agents[0].now()).VolumeCopies(jobShelf)
-	agents[0].core.World(agents[0].now()).Remark(known)
+	known, _ := core.VolumeCopiesOfWorld(agents[0].core.World(agents[0].now()), jobShelf)
+	core.RemarkOfWorld(agents[0].core.World(agents[0].now()), known)
 	spare := len(slices.DeleteFunc(slices.Clone(known), func(v api.VolumeCopy) bool { return !strings.Contains(v.Reason, "orch volume rm") }))
 	switch wanted := j != nil && !j.Removed; {
 	case spare > 0 && !s.planned("remove") && !s.planned("boot"):

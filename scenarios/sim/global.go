@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -69,14 +70,14 @@ func (s *Sim) runsOld(j *record.Job, rec *record.Assignment, c *runtime.Containe
 func wantedAnyway(l *core.Local) { l.Unwanted = nil }
 
 // deadWanted makes a coordinator want the tasks of global jobs that dead nodes had.
-func deadWanted(w *core.World) {
+func deadWanted(w *world.World) {
 	dead := map[api.NodeID]bool{}
 	for id, n := range w.Nodes {
 		dead[id] = !n.Alive && !n.Left
 	}
-	nodesAs(w, func(n *core.Node) {
+	nodesAs(w, func(n *world.Node) {
 		if dead[n.ID] {
-			n.Alive, n.State, n.Reads = true, core.StateReady, 0 // it coordinates no global job
+			n.Alive, n.State, n.Reads = true, world.StateReady, 0 // it coordinates no global job
 		}
 	})
 	slotsAs(w, func(a *record.Assignment) {
@@ -87,8 +88,8 @@ func deadWanted(w *core.World) {
 }
 
 // noNewcomers makes a coordinator place tasks of global jobs only on nodes that were there before.
-func noNewcomers(w *core.World) {
-	nodesAs(w, func(n *core.Node) {
+func noNewcomers(w *world.World) {
+	nodesAs(w, func(n *world.Node) {
 		for _, j := range w.Jobs {
 			if j.Spec.Name == jobEach && n.Joined > j.Incarnation() {
 				n.Drivers = nil

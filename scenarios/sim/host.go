@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // host is a machine with its disk, engine and clock, and its agent, if one runs. A host that is
@@ -34,8 +35,8 @@ type host struct {
 	leaving  bool   // its agent was told to leave
 	left     bool   // it has left for good, and is not started again
 
-	loss    *core.Loss // notes that its table is lost; nil if it is not
-	amnesic bool       // all tables are lost, and no person has given up this one
+	loss    *world.TableLoss // notes that its table is lost; nil if it is not
+	amnesic bool             // all tables are lost, and no person has given up this one
 
 	unmounted bool                    // the disk with the data of tasks is not mounted
 	mounts    map[string]core.Mounted // what its agent remembers of that

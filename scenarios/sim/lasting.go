@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // It is easy for a cluster if all nodes take a broken one for dead. It is harder if gossip takes
@@ -120,4 +120,4 @@ func (s *Sim) fringe(agents []*agent) (out []*agent) {
 
 // nobodyMute leaves the moves of a job's slots to its coordinator for ever, even if only gossip
 // reaches it.
-func nobodyMute(w *core.World) { nodesAs(w, func(n *core.Node) { n.GossipOnly = false }) }
+func nobodyMute(w *world.World) { nodesAs(w, func(n *world.Node) { n.GossipOnly = false }) }

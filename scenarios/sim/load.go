@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // Slow machines. They are busy with other work, and let their agents run only for short moments.
@@ -109,19 +110,19 @@ func drawLate(rng *rand.Rand, most time.Duration) int {
 // had just started.
 func pauseWhenLate(*core.Core) core.Meddling {
 	var looked, woke time.Time
-	return core.Meddling{World: func(w *core.World) {
+	return core.Meddling{World: func(w *world.World) {
 		if w.Now.Sub(looked) > 1500*time.Millisecond && w.Now.Sub(woke) > 4*time.Second {
 			woke = w.Now
 		}
 		looked = w.Now
-		nodesAs(w, func(n *core.Node) { n.New = n.New || n.ID == w.Self && w.Now.Sub(woke) < 2*time.Second })
+		nodesAs(w, func(n *world.Node) { n.New = n.New || n.ID == w.Self && w.Now.Sub(woke) < 2*time.Second })
 	}}
 }
 
 // takeOverAtOnce makes a node take over from a coordinator that has failed to answer once.
-func takeOverAtOnce(w *core.World) {
+func takeOverAtOnce(w *world.World) {
 	for _, m := range w.Memory {
-		if m.Vacancy != nil && m.Vacancy.TakeOver {
+		if m.Vacancy != nil && m.Vacancy.StepIn {
 			m.Vacancy.Silent = w.Now.Add(-time.Hour)
 		}
 	}

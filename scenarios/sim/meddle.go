@@ -11,13 +11,14 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 // What the bugs change in what a node knows and in what it decides.
 
 // slotsAs changes how a plan sees the records of slots.
-func slotsAs(w *core.World, change func(a *record.Assignment)) {
+func slotsAs(w *world.World, change func(a *record.Assignment)) {
 	slots := w.Slots
 	w.Slots = func(k record.SlotKey) *record.Assignment {
 		a := slots(k)
@@ -31,7 +32,7 @@ func slotsAs(w *core.World, change func(a *record.Assignment)) {
 }
 
 // jobsAs changes how a plan sees the jobs.
-func jobsAs(w *core.World, change func(j *api.Job)) {
+func jobsAs(w *world.World, change func(j *api.Job)) {
 	for i, j := range w.Jobs {
 		c := *j
 		change(&c.Spec)
@@ -40,8 +41,8 @@ func jobsAs(w *core.World, change func(j *api.Job)) {
 }
 
 // nodesAs changes how a plan sees the nodes, including those that it has not seen.
-func nodesAs(w *core.World, change func(n *core.Node)) {
-	nodes := make(map[api.NodeID]*core.Node, len(w.Nodes)) // Reconcile needs w.Nodes unchanged
+func nodesAs(w *world.World, change func(n *world.Node)) {
+	nodes := make(map[api.NodeID]*world.Node, len(w.Nodes)) // Reconcile needs w.Nodes unchanged
 	for id, n := range w.Nodes {
 		changed := *n
 		change(&changed)
@@ -74,41 +75,41 @@ func trustNewcomers(c *core.Core) core.Meddling {
 	}}
 }
 
-func neverPaused(w *core.World) {
-	nodesAs(w, func(n *core.Node) { n.New = n.New && n.ID != w.Self })
+func neverPaused(w *world.World) {
+	nodesAs(w, func(n *world.Node) { n.New = n.New && n.ID != w.Self })
 }
 
 func dropAsks(actions []action.Action, _ *core.Local) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool { _, ok := a.(action.AskHigher); return ok })
 }
 
-func neverTakeOver(w *core.World) {
+func neverTakeOver(w *world.World) {
 	for _, m := range w.Memory {
 		if m.Vacancy != nil {
-			m.Vacancy.TakeOver = false
+			m.Vacancy.StepIn = false
 		}
 	}
 }
 
-func nobodyDies(w *core.World) {
-	nodesAs(w, func(n *core.Node) {
+func nobodyDies(w *world.World) {
+	nodesAs(w, func(n *world.Node) {
 		if !n.Alive && !n.Left {
 			n.UnknownUntil = w.Now.Add(time.Hour)
 		}
 	})
 }
 
-func noGrace(w *core.World) { nodesAs(w, func(n *core.Node) { n.UnknownUntil = time.Time{} }) }
+func noGrace(w *world.World) { nodesAs(w, func(n *world.Node) { n.UnknownUntil = time.Time{} }) }
 
-func noFreeze(w *core.World) { jobsAs(w, func(j *api.Job) { j.OnPartition = "replace" }) }
+func noFreeze(w *world.World) { jobsAs(w, func(j *api.Job) { j.OnPartition = "replace" }) }
 
-func nobodyLeaves(w *core.World) {
-	nodesAs(w, func(n *core.Node) { n.Left, n.Member = false, true })
+func nobodyLeaves(w *world.World) {
+	nodesAs(w, func(n *world.Node) { n.Left, n.Member = false, true })
 }
 
-func allSynced(w *core.World) { nodesAs(w, func(n *core.Node) { n.Unsynced = false }) }
+func allSynced(w *world.World) { nodesAs(w, func(n *world.Node) { n.Unsynced = false }) }
 
-func ignoreTemplate(w *core.World) {
+func ignoreTemplate(w *world.World) {
 	hashes := map[string]string{}
 	for _, j := range w.Jobs {
 		hashes[j.Spec.Name] = j.Hash
@@ -120,11 +121,11 @@ func neverAdopt(actions []action.Action, _ *core.Local) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool { _, ok := a.(action.Adopt); return ok })
 }
 
-func noStartTimeout(w *core.World) { w.Changed = func(record.SlotKey) time.Time { return w.Now } }
+func noStartTimeout(w *world.World) { w.Changed = func(record.SlotKey) time.Time { return w.Now } }
 
 func noStartTimeoutLocal(l *core.Local) { l.Changed = func(record.SlotKey) time.Time { return l.Now } }
 
-func noBackoff(w *core.World) {
+func noBackoff(w *world.World) {
 	changed := w.Changed
 	w.Changed = func(k record.SlotKey) time.Time {
 		if a := w.Slots(k); a != nil && a.State == api.Failed {
@@ -134,7 +135,7 @@ func noBackoff(w *core.World) {
 	}
 }
 
-func noPause(w *core.World) {
+func noPause(w *world.World) {
 	for _, m := range w.Memory {
 		if m.Vacancy != nil {
 			m.Vacancy.RetryAt = time.Time{}
@@ -149,7 +150,7 @@ func keepUnwanted(actions []action.Action, _ *core.Local) []action.Action {
 	})
 }
 
-func forgetComplete(w *core.World) {
+func forgetComplete(w *world.World) {
 	slots := w.Slots
 	w.Slots = func(k record.SlotKey) *record.Assignment {
 		if a := slots(k); a != nil && a.State != api.Complete {
@@ -159,7 +160,7 @@ func forgetComplete(w *core.World) {
 	}
 }
 
-func endedServe(w *core.World) {
+func endedServe(w *world.World) {
 	slotsAs(w, func(a *record.Assignment) {
 		if a.State == api.Stopped || a.State == api.Failed {
 			a.State = api.Running
@@ -193,7 +194,7 @@ func reportStoppedEarly(actions []action.Action, l *core.Local) []action.Action 
 
 func completeIsServed(*core.Core) core.Meddling {
 	return core.Meddling{
-		World: func(w *core.World) {
+		World: func(w *world.World) {
 			slotsAs(w, func(a *record.Assignment) {
 				if a.State == api.Complete {
 					a.State = api.Running
@@ -225,22 +226,22 @@ func allLivesKnown(l *core.Local) { l.LivesKnown = true }
 
 func noLivesKnown(l *core.Local) { l.LivesKnown = false }
 
-func noFailoverAfter(w *core.World) { jobsAs(w, func(j *api.Job) { j.FailoverAfter = 0 }) }
+func noFailoverAfter(w *world.World) { jobsAs(w, func(j *api.Job) { j.FailoverAfter = 0 }) }
 
-func allParallel(w *core.World) { jobsAs(w, func(j *api.Job) { j.MaxParallel = j.Replicas }) }
+func allParallel(w *world.World) { jobsAs(w, func(j *api.Job) { j.MaxParallel = j.Replicas }) }
 
-func allCoordinate(w *core.World) {
-	nodesAs(w, func(n *core.Node) {
-		if n.ID != w.Self && n.State == core.StateReady {
-			n.State = core.StateStarting
+func allCoordinate(w *world.World) {
+	nodesAs(w, func(n *world.Node) {
+		if n.ID != w.Self && n.State == world.StateReady {
+			n.State = world.StateStarting
 		}
 	})
 }
 
-func nobodyDrains(w *core.World) {
-	nodesAs(w, func(n *core.Node) {
-		if n.State == core.StateDraining {
-			n.State = core.StateReady
+func nobodyDrains(w *world.World) {
+	nodesAs(w, func(n *world.Node) {
+		if n.State == world.StateDraining {
+			n.State = world.StateReady
 		}
 	})
 }
@@ -256,7 +257,7 @@ func neverStopFirst(l *core.Local) {
 // deafToRoom makes a core wait until the end of each pause that it has begun.
 func deafToRoom(*core.Core) core.Meddling {
 	until := map[record.SlotKey]time.Time{}
-	return core.Meddling{World: func(w *core.World) {
+	return core.Meddling{World: func(w *world.World) {
 		for k, m := range w.Memory {
 			if m.Vacancy == nil {
 				continue
@@ -281,7 +282,7 @@ func provenAtOnce(l *core.Local) {
 }
 
 // forgetTrials is provenAtOnce for the plan.
-func forgetTrials(w *core.World) {
+func forgetTrials(w *world.World) {
 	slots := w.Slots
 	w.Slots = func(k record.SlotKey) *record.Assignment {
 		a := slots(k)

@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // split cuts the first n hosts off from the others.
@@ -19,7 +20,7 @@ func (p *Plan) split(at time.Duration, n int, d time.Duration) {
 }
 
 // onceAsAny makes a node treat tasks that run at most once like those of any other batch job.
-func onceAsAny(w *core.World) {
+func onceAsAny(w *world.World) {
 	for i, j := range w.Jobs {
 		if j.Awarder != nil {
 			c := *j
@@ -30,7 +31,7 @@ func onceAsAny(w *core.World) {
 }
 
 // allTakers makes each node believe that it is the one that took all jobs.
-func allTakers(w *core.World) {
+func allTakers(w *world.World) {
 	for i, j := range w.Jobs {
 		if j.Awarder != nil {
 			c := *j
@@ -41,7 +42,7 @@ func allTakers(w *core.World) {
 }
 
 // onlyLiving makes a node believe that only live nodes are members.
-func onlyLiving(w *core.World) { nodesAs(w, func(n *core.Node) { n.Member = n.Alive }) }
+func onlyLiving(w *world.World) { nodesAs(w, func(n *world.Node) { n.Member = n.Alive }) }
 
 // notesAreAccepted makes a node believe that it has accepted every award that was noted for it.
 func notesAreAccepted(l *core.Local) {

@@ -4,6 +4,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -49,7 +50,7 @@ func (s *Sim) undone(view *core.Core) string {
 }
 
 // forgetOver makes a coordinator forget that tasks have ended by themselves.
-func forgetOver(w *core.World) {
+func forgetOver(w *world.World) {
 	slotsAs(w, func(a *record.Assignment) { a.Over = false })
 }
 

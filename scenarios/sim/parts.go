@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -41,13 +41,13 @@ func (s *Sim) subjects(st Step) (out []*host) {
 
 // coordinator returns the host that coordinates a job, as a node that sees all others computes it.
 func (s *Sim) coordinator(job string) *host {
-	nodes := map[api.NodeID]*core.Node{}
+	nodes := map[api.NodeID]*world.Node{}
 	for _, h := range s.hosts {
 		if h.agent != nil && h.agent.core.Ready() == nil {
-			nodes[h.id] = &core.Node{ID: h.id, Alive: true, State: core.StateReady}
+			nodes[h.id] = &world.Node{ID: h.id, Alive: true, State: world.StateReady}
 		}
 	}
-	ranks := core.Ranks(job, api.FormatOne, nodes)
+	ranks := world.Ranks(job, api.FormatOne, nodes)
 	if len(ranks) == 0 {
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -112,6 +113,6 @@ func anywhere(b *bidding.Bidder) { b.Misfit = nil }
 
 func anyNumber(b *bidding.Bidder) { b.MaxPerNode = 0 }
 
-func staysAnywhere(w *core.World) { jobsAs(w, func(j *api.Job) { j.Constraints = nil }) }
+func staysAnywhere(w *world.World) { jobsAs(w, func(j *api.Job) { j.Constraints = nil }) }
 
-func staysCrowded(w *core.World) { jobsAs(w, func(j *api.Job) { j.MaxPerNode = 0 }) }
+func staysCrowded(w *world.World) { jobsAs(w, func(j *api.Job) { j.MaxPerNode = 0 }) }

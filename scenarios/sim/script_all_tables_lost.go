@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -41,7 +42,7 @@ func (h *host) loseTable() {
 	h.kill()
 	h.sim.lostDisk(h, disk{})
 	h.disk, h.old = disk{records: map[string]gossip.Record{}}, nil
-	h.loss, h.amnesic = &core.Loss{At: h.clock()}, true
+	h.loss, h.amnesic = &world.TableLoss{At: h.clock()}, true
 }
 
 // endLoss removes the note that the table is lost.

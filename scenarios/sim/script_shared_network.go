@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -47,7 +48,7 @@ var _ = register(Script{
 		"snap": func(_ *Sim, h *host, _ Step) { h.engine.snap() },
 	},
 	bugs: []Bug{
-		meddled("left-behind", "a task follows the one whose network it uses to another node", core.Meddling{World: func(w *core.World) { w.Job = nil }}).from(11),
+		meddled("left-behind", "a task follows the one whose network it uses to another node", core.Meddling{World: func(w *world.World) { w.Job = nil }}).from(11),
 		meddled("adrift", "a task starts again when the one whose network it uses does", core.Meddling{Local: oneNetwork}),
 	},
 })

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // This script starts the coordinator of a job with a schedule with a wrong clock, before the run is due. Among three nodes or
@@ -54,8 +55,8 @@ var _ = register(Script{
 		},
 	},
 	bugs: []Bug{
-		meddled("own-clock", "a node begins no run while a majority finds its clock wrong", core.Meddling{World: overlookClock(core.ClockWrong)}),
-		meddled("no-stand-in", "the next rank begins a run that the coordinator does not", core.Meddling{World: overlookClock(core.ClockRight)}),
+		meddled("own-clock", "a node begins no run while a majority finds its clock wrong", core.Meddling{World: overlookClock(world.ClockWrong)}),
+		meddled("no-stand-in", "the next rank begins a run that the coordinator does not", core.Meddling{World: overlookClock(world.ClockRight)}),
 		meddled("future-counts", "a last run in the future does not count", core.Meddling{Actions: noReset}),
 	},
 })
@@ -82,10 +83,10 @@ func (a *agent) compareClocks() {
 }
 
 // overlookClock makes a node overlook that its clock is in that state.
-func overlookClock(overlooked core.ClockState) func(*core.World) {
-	return func(w *core.World) {
+func overlookClock(overlooked world.ClockState) func(*world.World) {
+	return func(w *world.World) {
 		if w.Clock == overlooked {
-			w.Clock = core.ClockUnconfirmed
+			w.Clock = world.ClockUnconfirmed
 		}
 	}
 }

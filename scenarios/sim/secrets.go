@@ -36,7 +36,7 @@ func outdated(agents []*agent) string {
 		return ""
 	}
 	for _, f := range j.Spec.Secrets {
-		if now, err := agents[0].core.World(agents[0].now()).ShowSecrets(f.Secret); err == nil && now[0].Version != f.Version {
+		if now, err := core.ShowSecretsOfWorld(agents[0].core.World(agents[0].now()), f.Secret); err == nil && now[0].Version != f.Version {
 			return fmt.Sprintf("outdated: job keeper has value %q of its secret, and the present one is %q", f.Version, now[0].Version)
 		}
 	}

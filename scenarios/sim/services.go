@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -73,7 +74,7 @@ func (s *Sim) connect(h *host) {
 	if s.bug.Visited != nil {
 		s.bug.Visited(w)
 	}
-	all := w.Services()
+	all := core.ServicesOfWorld(w)
 	at := slices.IndexFunc(all, func(one api.NamedService) bool { return one.Job == jobSite })
 	if at < 0 || !slices.Contains(all[at].Ports, 80) {
 		s.violate("unanswered", "%s finds no task that takes connections to port 80", h.name)
@@ -114,7 +115,7 @@ func forgetPublished(l *core.Local) {
 func endAtOnce(l *core.Local) { l.HeadStart = 0 }
 
 // onlyHealthy makes a node believe that all its tasks have been healthy before.
-func onlyHealthy(w *core.World) {
+func onlyHealthy(w *world.World) {
 	slotsAs(w, func(a *record.Assignment) { a.HealthyAt = epoch })
 }
 

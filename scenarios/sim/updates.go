@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -70,9 +71,9 @@ func (s *Sim) checkPace(c *runtime.Container) {
 }
 
 // forgetAsked makes a coordinator forget which tasks it has asked nodes to stop.
-func forgetAsked(w *core.World) {
+func forgetAsked(w *world.World) {
 	for _, m := range w.Memory {
-		m.LetGo = core.LetGo{}
+		m.Release = world.ReleaseRequest{}
 	}
 }
 
@@ -80,7 +81,7 @@ func forgetAsked(w *core.World) {
 func backByMost(*core.Core) core.Meddling {
 	few := false
 	return core.Meddling{
-		World: func(w *core.World) {
+		World: func(w *world.World) {
 			up, all := 0, 0
 			for _, n := range w.Nodes {
 				if n.Member && !n.Left {
@@ -141,7 +142,7 @@ func justBefore(r, old gossip.Record) gossip.Record {
 }
 
 // forgetStopped makes a coordinator forget which tasks worked before they stopped for the next ones.
-func forgetStopped(w *core.World) {
+func forgetStopped(w *world.World) {
 	slotsAs(w, func(a *record.Assignment) {
 		if a.Key.Job == jobBrief {
 			a.Replaces = ""

@@ -9,9 +9,9 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -163,7 +163,7 @@ func (s *Sim) lostVolume(name string) bool {
 }
 
 // volumesMade makes a coordinator believe that volumes are there as soon as a node is to make them.
-func volumesMade(w *core.World) {
+func volumesMade(w *world.World) {
 	slotsAs(w, func(a *record.Assignment) {
 		if a.Key.Job == "vault" && a.State == api.Accepted {
 			a.State = api.Running
@@ -190,7 +190,7 @@ func (s *Sim) scattered(agents []*agent) string {
 }
 
 // leaveCopies makes a node leave tasks where they are if a volume has several copies.
-func leaveCopies(w *core.World) {
+func leaveCopies(w *world.World) {
 	all := w.Volumes
 	w.Volumes = func(name string) []*record.Volume {
 		if copies := all(name); len(copies) == 1 {

@@ -41,8 +41,8 @@ func (s *Sim) move(at *host, st Step) {
 	names, taken := a.core.Job(st.Job).Spec.BindingVolumes(0), core.Taken{Moments: map[string]time.Time{}}
 	if st.N >= 0 {
 		to = api.Node{ID: s.hosts[st.N].id, Name: s.hosts[st.N].name}
-		if c := a.core.World(a.now()).CopiesOf(k); c != nil && slices.Contains(c.Nodes, to.ID) {
-			if c.Home != "" {
+		if c := a.core.World(a.now()).ReplicasOf(k); c != nil && slices.Contains(c.Nodes, to.ID) {
+			if c.Primary != "" {
 				s.carryTo(at, st)
 				return
 			}

@@ -56,7 +56,7 @@ func (j *Job) Incarnation() int64 { return int64(j.Stamp.Major) }
 func (j *Job) Version() uint64 { return j.Stamp.Minor }
 
 // Wants reports whether the specification wants slot i to be running or complete. Of a global job, it
-// wants one on each node; which nodes that are now, [core.World.Wants] says.
+// wants one on each node; which nodes that are now, [world.World.Wants] says.
 func (j *Job) Wants(i int) bool {
 	return j != nil && !j.Removed && !j.Stopped && !j.Timer.Waits && (i < j.Spec.Replicas && !j.Lifecycle().Global || i >= api.MaxReplicas && j.Lifecycle().Global)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/events"
@@ -40,7 +41,7 @@ func (p *Loop) ownAsides(ctx context.Context) (a rpc.Answer) {
 	if p.copies == nil {
 		return a
 	}
-	for _, v := range p.World().OwnAsides() {
+	for _, v := range core.OwnAsidesOfWorld(p.World()) {
 		var why *reason.Reason
 		switch empty, err := p.copies.IsEmpty(ctx, v.Key.Name); {
 		case errors.Is(err, runtime.ErrNoVolume):

@@ -175,7 +175,7 @@ func (p *Loop) ownCopies(ctx context.Context, q rpc.Question) rpc.Answer {
 	}
 	loads := [][]string{q.Names}
 	if len(q.Names) == 0 {
-		loads = p.World().OwnCopies()
+		loads = core.OwnCopiesOfWorld(p.World())
 	}
 	out := []api.VolumeCopy{}
 	for _, names := range loads {

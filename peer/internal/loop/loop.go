@@ -5,8 +5,8 @@ import (
 	"maps"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
@@ -109,7 +109,7 @@ func (p *Loop) turn(ctx context.Context, now time.Time) {
 
 // begin turns actions into functions that run beside the loop, and notes what they work on. They follow from w.
 // Lock held.
-func (p *Loop) begin(w *core.World, actions []action.Action) []func(context.Context) {
+func (p *Loop) begin(w *world.World, actions []action.Action) []func(context.Context) {
 	var out []func(context.Context)
 	for _, a := range actions {
 		var f func(context.Context)

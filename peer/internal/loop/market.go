@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
@@ -46,7 +47,7 @@ func (p *Loop) wireOf(id api.NodeID) wire.Versions {
 }
 
 // beginAuction prepares an auction of slots. Lock held.
-func (p *Loop) beginAuction(w *core.World, a action.Auction) func(context.Context) {
+func (p *Loop) beginAuction(w *world.World, a action.Auction) func(context.Context) {
 	lot, ok := p.Core.BeginAuction(a, w.Now)
 	if !ok {
 		return nil // the next look asks again

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -15,7 +16,7 @@ func (p *Loop) restart(k record.SlotKey, epoch uint64) (t api.Task, err error) {
 	f, err := p.Core.RestartTask(k, epoch, now)
 	if err == nil {
 		p.queued = append(p.queued, p.carryOut(f))
-		t = p.Core.World(now).ShowTask(p.Core.Job(k.Job), k)
+		t = core.ShowTaskOfWorld(p.Core.World(now), p.Core.Job(k.Job), k)
 	}
 	p.UnlockAndPut()
 	p.Wake()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/volume/replicate"
@@ -23,7 +24,7 @@ func (p *Loop) openScrub() {
 		return
 	}
 	p.scrub = scrub.New(scrub.Config{
-		Volumes: func() []string { return slices.Concat(p.World().OwnCopies()...) },
+		Volumes: func() []string { return slices.Concat(core.OwnCopiesOfWorld(p.World())...) },
 		Verify:  p.copies.Verify, Verified: p.copies.Verified, Check: p.copies.Check, Update: p.askForUpdate, Log: p.Log,
 	})
 }
@@ -55,7 +56,7 @@ func (p *Loop) Verify(ctx context.Context, q rpc.Question, send func(rpc.Answer)
 // askForUpdate is scrub.Config.Update.
 func (p *Loop) askForUpdate(ctx context.Context, volume string) (says scrub.Home, err error) {
 	w := p.World()
-	home := w.HomeOf(volume)
+	home := core.HomeOfOfWorld(w, volume)
 	if home == "" {
 		return says, errors.New("no node has the volume itself, from which they could be fetched")
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -25,7 +26,7 @@ type sending struct {
 // to the data, as with nodes of earlier releases. Copied says that there are copies, with which a node that has lost the volumes goes on.
 func (p *Requests) sendTask(ctx context.Context, k record.SlotKey, to api.Node, copied bool) (out sending, err error) {
 	w := p.World()
-	s := w.Sends(k, to.ID)
+	s := core.SendsOfWorld(w, k, to.ID)
 	if s == nil {
 		return out, nil
 	}
@@ -33,7 +34,7 @@ func (p *Requests) sendTask(ctx context.Context, k record.SlotKey, to api.Node, 
 	if s.To != "" {
 		var lost, mounts []string
 		there, _, err := p.askVolumes(ctx, s.To, rpc.Question{Names: s.Volumes})
-		if outdated := w.Outdated(k, s.To); w.Node(s.From).Keeps {
+		if outdated := core.OutdatedOfWorld(w, k, s.To); w.Node(s.From).SetsAside {
 			there = slices.DeleteFunc(there, func(name string) bool { return slices.Contains(outdated, name) })
 		}
 		if err == nil && len(there) < len(s.Volumes) {
@@ -46,7 +47,7 @@ func (p *Requests) sendTask(ctx context.Context, k record.SlotKey, to api.Node, 
 			return out, err
 		case len(lost) > 0 && !copied:
 			return sending{}, nil
-		case len(lost) > 0 && !w.Node(s.From).Keeps:
+		case len(lost) > 0 && !w.Node(s.From).SetsAside:
 			return out, api.Errorf(api.NotMovable, "%s has lost its volume %s, and runs an earlier release", w.NameOf(s.From), lost[0]).
 				WithHint("upgrade %s: then the task goes on with a copy", w.NameOf(s.From))
 		case len(lost) > 0:
@@ -54,14 +55,14 @@ func (p *Requests) sendTask(ctx context.Context, k record.SlotKey, to api.Node, 
 				return out, err
 			}
 			out.note = "goes on with a copy of its data, since " + w.NameOf(s.From) + " has lost its volume " + strings.Join(lost, ", ")
-		case w.WarnedOfDamage(k, to.ID):
+		case core.WarnedOfDamageOfWorld(w, k, to.ID):
 			s.Damaged, out.note = true, "goes on with the copy on "+to.Name
 		case copied && w.AwaitsDisk(k, s.From):
 			out.note = "goes on with a copy of its data, since their disk is not mounted on " + w.NameOf(s.From)
 		case len(there) > 0:
 			out.note = to.Name + " has a volume " + strings.Join(there, ", ") + " already: the task uses that as it is"
 		default:
-			out.note = reason.Join("copies its data to "+to.Name, w.LeftOut(mounts, s.From), p.notVerified(ctx, s))
+			out.note = reason.Join("copies its data to "+to.Name, core.LeftOutOfWorld(w, mounts, s.From), p.notVerified(ctx, s))
 		}
 		if s.Damaged {
 			out.note = reason.Join(out.note, copyIsDamaged)

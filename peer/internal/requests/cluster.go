@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/identity"
 )
 
@@ -37,13 +38,13 @@ func (p *Requests) Cluster(context.Context) (api.Cluster, error) {
 	}
 	c.Alarms = append(c.Alarms, p.alarms(w)...)
 	for _, id := range slices.Sorted(maps.Keys(w.Nodes)) {
-		c.Alarms = append(c.Alarms, w.Alarms(w.Nodes[id])...)
+		c.Alarms = append(c.Alarms, core.AlarmsOfWorld(w, w.Nodes[id])...)
 	}
 	return c, nil
 }
 
 // alarms returns the alarms of this node itself.
-func (p *Requests) alarms(w *core.World) []api.Alarm {
+func (p *Requests) alarms(w *world.World) []api.Alarm {
 	p.Lock()
 	defer p.Unlock()
 	var out []api.Alarm
@@ -59,7 +60,7 @@ func (p *Requests) alarms(w *core.World) []api.Alarm {
 	for _, a := range p.Membership.VersionConflicts() {
 		raise("versions", "%v", a)
 	}
-	for _, why := range w.Unreadable() {
+	for _, why := range core.UnreadableOfWorld(w) {
 		raise("unreadable", "node %s %s", p.Config.Name, why)
 	}
 	if since := p.Replica.FullSince(); !since.IsZero() {

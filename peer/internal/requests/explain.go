@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
@@ -68,18 +69,18 @@ func (p *Requests) Explain(ctx context.Context, name string) (api.Explanation, e
 }
 
 // taskStory returns what the records say about a task, and how its node won it. Lock held.
-func (p *Requests) taskStory(w *core.World, t api.Task, sheet *api.Sheet) api.TaskStory {
+func (p *Requests) taskStory(w *world.World, t api.Task, sheet *api.Sheet) api.TaskStory {
 	k := record.SlotKey{Job: t.Job, Incarnation: t.Life, Slot: t.Index}
 	s := api.TaskStory{Task: t, History: p.Attempts(w, k, t.State == api.Lost)}
 	a, j := w.Slots(k), w.Job(t.Job)
 	switch {
-	case waits(t) && j != nil && w.Condition(j, k) != core.Spent:
+	case waits(t) && j != nil && w.Condition(j, k) != world.Spent:
 		s.Because = w.WhyUnserved(j, a).String()
 	case a != nil:
 		s.Because = a.AuctionReason
 	}
 	if j != nil && t.State == api.Running {
-		s.Because = reason.Join(s.Because, w.WhyTakenOver(j, k).String())
+		s.Because = reason.Join(s.Because, core.WhyTakenOverOfWorld(w, j, k).String())
 	}
 	if sheet == nil || t.Node == "" {
 		return s
@@ -180,7 +181,7 @@ func (p *Requests) lastSheet(ctx context.Context, t api.Task) (api.Sheet, error)
 	w, keeper := p.World(), p.ID
 	if a := w.Slots(k); a != nil && a.Auction == t.Auction {
 		keeper = a.Auctioneer
-	} else if first := w.Coordinator(w.Job(t.Job)); first != "" && w.Sheet(k) != t.Auction {
+	} else if first := w.Coordinator(w.Job(t.Job)); first != "" && core.SheetOfWorld(w, k) != t.Auction {
 		keeper = first
 	}
 	sheet, err := p.sheetAt(ctx, keeper, t.Auction, t.Index)

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -72,7 +73,7 @@ func (r *logReader) look(strict bool) ([]logTask, error) {
 					return nil, err
 				}
 			}
-			r.more = r.more || id.Epoch == 0 && w.Wants(j, k.Slot) && w.Condition(j, k) != core.Done
+			r.more = r.more || id.Epoch == 0 && w.Wants(j, k.Slot) && w.Condition(j, k) != world.Done
 			all := []logTask{t}
 			if e := w.Earlier(j, k); e != nil && id.Epoch == 0 {
 				if all = append(all, earlierLog(w, k, e)); t.run == "" {
@@ -103,7 +104,7 @@ func (t logTask) same(o logTask) bool { return o.id == t.id && o.life == t.life 
 // failedLogs returns the failed attempts at a slot that are read besides the last attempt. A search has all that this
 // node remembers. Otherwise it is only the latest, and only if the job has gone back to its earlier form: then what
 // runs does not show what went wrong. Lock held.
-func (p *Requests) failedLogs(w *core.World, j *record.Job, k record.SlotKey, o api.LogOptions) (out []logTask) {
+func (p *Requests) failedLogs(w *world.World, j *record.Job, k record.SlotKey, o api.LogOptions) (out []logTask) {
 	a := w.Slots(k)
 	if a == nil || o.Tail == 0 || o.Grep == "" && j.Rollback == nil {
 		return nil
@@ -131,7 +132,7 @@ func (p *Requests) failedLogs(w *core.World, j *record.Job, k record.SlotKey, o 
 }
 
 // jobsOf returns the jobs of a project, by name.
-func jobsOf(w *core.World, project string) (all []api.TaskID) {
+func jobsOf(w *world.World, project string) (all []api.TaskID) {
 	for _, j := range w.CurrentJobs() {
 		if j.Spec.Labels[api.LabelProject] == project {
 			all = append(all, api.TaskID{Job: j.Spec.Name, Index: -1})
@@ -141,13 +142,13 @@ func jobsOf(w *core.World, project string) (all []api.TaskID) {
 }
 
 // namedSlots returns all slots of a job if the index of id is negative, or else one.
-func namedSlots(w *core.World, id api.TaskID) (*record.Job, []record.SlotKey, error) {
+func namedSlots(w *world.World, id api.TaskID) (*record.Job, []record.SlotKey, error) {
 	if id.Index < 0 {
 		j := w.Job(id.Job)
 		if j == nil || j.Removed {
-			return nil, nil, core.JobNotFound(id.Job)
+			return nil, nil, world.JobNotFound(id.Job)
 		}
-		return j, w.SlotsToShow(j, true), nil
+		return j, core.SlotsToShowOfWorld(w, j, true), nil
 	}
 	j, k, err := findSlot(w, id, id.String())
 	if err != nil {
@@ -155,14 +156,14 @@ func namedSlots(w *core.World, id api.TaskID) (*record.Job, []record.SlotKey, er
 	}
 	keys := []record.SlotKey{k}
 	if id.Epoch == 0 {
-		keys = append(keys, w.EarlierRuns(j, id.Index)...)
+		keys = append(keys, core.EarlierRunsOfWorld(w, j, id.Index)...)
 	}
 	return j, keys, nil
 }
 
 // logTask returns the last attempt at a slot or, if epoch is not 0, the one of that epoch. Lock
 // held.
-func (p *Requests) logTask(w *core.World, j *record.Job, k record.SlotKey, epoch uint64) (logTask, error) {
+func (p *Requests) logTask(w *world.World, j *record.Job, k record.SlotKey, epoch uint64) (logTask, error) {
 	t := logTask{id: api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}, life: k.Incarnation, state: api.Pending, spare: epoch == 0 && !w.Wants(j, k.Slot)}
 	a := w.Slots(k)
 	switch {
@@ -187,10 +188,10 @@ func (p *Requests) logTask(w *core.World, j *record.Job, k record.SlotKey, epoch
 
 // logTaskBefore returns the attempt before t, which has not run yet. What a task wrote before it crashed can so be
 // read at any time. If there was none, it returns t. Lock held.
-func (p *Requests) logTaskBefore(w *core.World, j *record.Job, k record.SlotKey, t logTask) (logTask, error) {
+func (p *Requests) logTaskBefore(w *world.World, j *record.Job, k record.SlotKey, t logTask) (logTask, error) {
 	a := w.Slots(k)
 	if a == nil {
-		t.soon = w.Wants(j, k.Slot) && w.WhyWaits(j, k) == nil
+		t.soon = w.Wants(j, k.Slot) && core.WhyWaitsOfWorld(w, j, k) == nil
 		return t, nil
 	}
 	last := a.Ran() - 1
@@ -207,7 +208,7 @@ func (p *Requests) logTaskBefore(w *core.World, j *record.Job, k record.SlotKey,
 }
 
 // earlierLog returns the earlier attempt that still serves a slot.
-func earlierLog(w *core.World, k record.SlotKey, e *record.Earlier) logTask {
+func earlierLog(w *world.World, k record.SlotKey, e *record.Earlier) logTask {
 	return logTask{
 		id: api.TaskID{Job: k.Job, Index: k.Slot, Epoch: e.Epoch}, life: k.Incarnation, state: api.Running,
 		run: runOf(e.Node, e.ContainerID, e.StartedAt), log: logOf(e.Node, e.ContainerID), started: e.StartedAt,
@@ -225,7 +226,7 @@ func logOf(node api.NodeID, container string) string { return fmt.Sprint(node, "
 
 // whoHad returns the node of an earlier attempt or, if this node does not remember it, every live
 // node. Lock held.
-func (p *Requests) whoHad(w *core.World, k record.SlotKey, epoch uint64) []api.NodeID {
+func (p *Requests) whoHad(w *world.World, k record.SlotKey, epoch uint64) []api.NodeID {
 	for _, a := range p.EarlierAttempts(k) {
 		if a.Epoch == epoch {
 			return []api.NodeID{a.Node}

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/images"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
@@ -64,7 +64,7 @@ func (p *Requests) MissingImages(ctx context.Context) ([]api.MissingImage, error
 }
 
 // withDriver returns the other nodes that are alive and can use a driver, each with its processor.
-func (p *Requests) withDriver(w *core.World, driver string) map[peer.ID]string {
+func (p *Requests) withDriver(w *world.World, driver string) map[peer.ID]string {
 	out := map[peer.ID]string{}
 	for id, n := range w.Nodes {
 		if pid, err := p.PeerID(id); err == nil && id != p.ID && n.Alive && n.Record != nil && slices.Contains(n.Drivers, driver) {

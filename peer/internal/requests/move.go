@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
@@ -63,13 +64,13 @@ type move struct {
 
 func (m *move) run(ctx context.Context) error {
 	w := m.World()
-	copies := w.CopiesOf(m.slot)
+	copies := w.ReplicasOf(m.slot)
 	switch {
-	case w.AwaitsDisk(m.slot, m.to.ID), copies == nil && m.withoutData, copies != nil && copies.Home != "" && m.to.ID == "":
+	case w.AwaitsDisk(m.slot, m.to.ID), copies == nil && m.withoutData, copies != nil && copies.Primary != "" && m.to.ID == "":
 		return m.record(ctx, m.to, core.Taken{})
-	case m.withoutData && (copies.Home == "" || !w.OnEngineOf(m.to.ID, copies.Nodes...) || m.homeHasLost(ctx, copies)):
+	case m.withoutData && (copies.Primary == "" || !core.OnEngineOfOfWorld(w, m.to.ID, copies.Nodes...) || m.homeHasLost(ctx, copies)):
 		return m.startWithout(ctx, copies)
-	case copies != nil && copies.Home == "":
+	case copies != nil && copies.Primary == "":
 		return m.startWithCopy(ctx, copies)
 	}
 	s, err := m.sendTask(ctx, m.slot, m.to, copies != nil)
@@ -77,9 +78,9 @@ func (m *move) run(ctx context.Context) error {
 	case err != nil || s.sent:
 		return err
 	case copies == nil || s.byHand:
-		m.note = cmp.Or(m.note, w.LeftBehind(m.slot, m.to.ID))
+		m.note = cmp.Or(m.note, core.LeftBehindOfWorld(w, m.slot, m.to.ID))
 		return m.record(ctx, m.to, core.Taken{})
-	case w.OnEngineOf(m.to.ID, copies.Home):
+	case core.OnEngineOfOfWorld(w, m.to.ID, copies.Primary):
 		return m.stay(ctx, copies)
 	}
 	return api.Errorf(api.NotMovable, "the data of %s cannot be copied to %s", m.slot, m.to.Name).
@@ -87,8 +88,8 @@ func (m *move) run(ctx context.Context) error {
 }
 
 // homeHasLost reports whether the home of volumes says that it has lost one of them.
-func (m *move) homeHasLost(ctx context.Context, copies *core.Copies) bool {
-	lost, _, err := m.askVolumes(ctx, copies.Home, rpc.Question{Names: copies.Volumes, On: true})
+func (m *move) homeHasLost(ctx context.Context, copies *world.Replicas) bool {
+	lost, _, err := m.askVolumes(ctx, copies.Primary, rpc.Question{Names: copies.Volumes, On: true})
 	return err == nil && len(lost) > 0
 }
 
@@ -102,13 +103,13 @@ func (m *move) record(ctx context.Context, on api.Node, taken core.Taken) error 
 }
 
 // stay has the task go on with what its home has now, whatever the copies have.
-func (m *move) stay(ctx context.Context, copies *core.Copies) error {
-	lost, _, err := m.askVolumes(ctx, copies.Home, rpc.Question{Names: copies.Volumes, On: true})
+func (m *move) stay(ctx context.Context, copies *world.Replicas) error {
+	lost, _, err := m.askVolumes(ctx, copies.Primary, rpc.Question{Names: copies.Volumes, On: true})
 	if err != nil {
 		return err
 	}
 	if len(lost) > 0 {
-		return m.World().LostAtHome(m.slot, copies.Home, lost)
+		return core.LostAtHomeOfWorld(m.World(), m.slot, copies.Primary, lost)
 	}
 	m.note = "stays on " + m.to.Name + " with the data that are there; a copy with other data sets these aside"
 	_, err = m.WriteData(ctx, "the volumes of "+m.slot.String(), func(now time.Time) ([]gossip.Record, error) { return m.Core.Volumes().StayWith(copies.Volumes, now) })
@@ -116,10 +117,10 @@ func (m *move) stay(ctx context.Context, copies *core.Copies) error {
 }
 
 // startWithCopy has the task go on with the best copy of its data, whose home is away.
-func (m *move) startWithCopy(ctx context.Context, copies *core.Copies) error {
+func (m *move) startWithCopy(ctx context.Context, copies *world.Replicas) error {
 	found := m.findCopies(ctx, copies.Nodes, copies.Volumes)
 	w := m.World()
-	id, err := w.PickCopy(m.slot, copies, found, m.to.ID)
+	id, err := core.PickCopyOfWorld(w, m.slot, copies, found, m.to.ID)
 	if err != nil {
 		return err
 	}
@@ -137,22 +138,22 @@ func (m *move) startWithCopy(ctx context.Context, copies *core.Copies) error {
 	if found[id].Damaged {
 		m.note = reason.Join(m.note, copyIsDamaged)
 	}
-	m.note = reason.Join(m.note, w.LeftOutOf(m.slot))
+	m.note = reason.Join(m.note, core.LeftOutOfOfWorld(w, m.slot))
 	return m.record(ctx, on, taken)
 }
 
 // startWithout has the task start with those copies that its new node has, and with empty volumes for the rest.
-func (m *move) startWithout(ctx context.Context, copies *core.Copies) error {
+func (m *move) startWithout(ctx context.Context, copies *world.Replicas) error {
 	w, on, taken := m.World(), m.to, core.Taken{Moments: map[string]time.Time{}}
 	if on.ID == "" {
-		id, err := w.NodeWithout(m.slot)
+		id, err := core.NodeWithoutOfWorld(w, m.slot)
 		if err != nil {
 			return err
 		}
 		on = api.Node{ID: id, Name: w.NameOf(id)}
 	}
 	m.note = "starts with what " + on.Name + " has, or with empty volumes; the data of the copies are set aside"
-	if !w.OnEngineOf(on.ID, copies.Nodes...) {
+	if !core.OnEngineOfOfWorld(w, on.ID, copies.Nodes...) {
 		return m.record(ctx, on, taken)
 	}
 	damaged := false
@@ -178,13 +179,13 @@ func (m *move) startWithout(ctx context.Context, copies *core.Copies) error {
 // findCopy fails if there are copies of the data of slot k, and it could go on with none of those of the lost volumes on the node `to`.
 // It reports whether the best of them is damaged.
 func (p *Requests) findCopy(ctx context.Context, k record.SlotKey, lost []string, to api.NodeID) (damaged bool, err error) {
-	copies := p.World().CopiesOf(k)
+	copies := p.World().ReplicasOf(k)
 	if copies == nil {
 		return false, nil
 	}
 	copies.Volumes = lost
 	found := p.findCopies(ctx, copies.Nodes, lost)
-	id, err := p.World().PickCopy(k, copies, found, to)
+	id, err := core.PickCopyOfWorld(p.World(), k, copies, found, to)
 	return found[id].Damaged, err
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // Nodes lists the nodes, see api.Service.
@@ -27,9 +28,9 @@ func (p *Requests) Nodes(context.Context) ([]api.Node, error) {
 }
 
 // showNode returns a node as users see it.
-func (p *Requests) showNode(w *core.World, n *core.Node) api.Node {
-	out := w.ShowNode(n)
-	out.Alarms, out.Disk = w.Alarms(n), n.ShowDisk()
+func (p *Requests) showNode(w *world.World, n *world.Node) api.Node {
+	out := core.ShowNodeOfWorld(w, n)
+	out.Alarms, out.Disk = core.AlarmsOfWorld(w, n), core.ShowDiskOfNode(n)
 	if out.Self {
 		out.Reachable = true
 		if w.NotReady != nil {
@@ -45,20 +46,20 @@ func (p *Requests) showNode(w *core.World, n *core.Node) api.Node {
 // node's id, a member over a node that has left or was removed, and a live node over a dead one, as
 // after a machine was installed anew.
 func (p *Requests) Node(_ context.Context, id string) (api.Node, error) {
-	return p.findNode(id, func(n *core.Node) bool { return n.Alive })
+	return p.findNode(id, func(n *world.Node) bool { return n.Alive })
 }
 
 // onlyNode is like Node, but fails if a live and a dead member have the name. It is for requests that
 // can mean either, and do harm to the wrong one.
 func (p *Requests) onlyNode(id string) (api.Node, error) {
-	return p.findNode(id, func(*core.Node) bool { return true })
+	return p.findNode(id, func(*world.Node) bool { return true })
 }
 
 // findNode returns the node that id names. If several members have that very name, only those count
 // that are meant, unless none is.
-func (p *Requests) findNode(id string, meant func(*core.Node) bool) (api.Node, error) {
+func (p *Requests) findNode(id string, meant func(*world.Node) bool) (api.Node, error) {
 	w := p.World()
-	var exact, begins []*core.Node
+	var exact, begins []*world.Node
 	for _, n := range w.Nodes {
 		switch {
 		case core.NamesExactly(id, n.ID, n.Name), id == "self" && n.ID == p.ID:
@@ -67,7 +68,7 @@ func (p *Requests) findNode(id string, meant func(*core.Node) bool) (api.Node, e
 			begins = append(begins, n)
 		}
 	}
-	isMember := func(n *core.Node) bool { return !n.Left }
+	isMember := func(n *world.Node) bool { return !n.Left }
 	if exact = prefer(prefer(exact, isMember), meant); len(exact) == 0 {
 		exact = prefer(begins, isMember)
 	}
@@ -87,8 +88,8 @@ func (p *Requests) findNode(id string, meant func(*core.Node) bool) (api.Node, e
 }
 
 // prefer returns those of nodes that are wanted, or all if none is.
-func prefer(nodes []*core.Node, wanted func(*core.Node) bool) []*core.Node {
-	if some := slices.DeleteFunc(slices.Clone(nodes), func(n *core.Node) bool { return !wanted(n) }); len(some) > 0 {
+func prefer(nodes []*world.Node, wanted func(*world.Node) bool) []*world.Node {
+	if some := slices.DeleteFunc(slices.Clone(nodes), func(n *world.Node) bool { return !wanted(n) }); len(some) > 0 {
 		return some
 	}
 	return nodes
@@ -96,7 +97,7 @@ func prefer(nodes []*core.Node, wanted func(*core.Node) bool) []*core.Node {
 
 // RemoveNode forgets a dead node, see api.Service.
 func (p *Requests) RemoveNode(ctx context.Context, id string) (api.Node, error) {
-	n, err := p.findNode(id, func(n *core.Node) bool { return !n.Alive })
+	n, err := p.findNode(id, func(n *world.Node) bool { return !n.Alive })
 	if err != nil {
 		return n, err
 	}
@@ -117,7 +118,7 @@ func (p *Requests) RemoveNode(ctx context.Context, id string) (api.Node, error) 
 // View returns how much of the cluster this node sees.
 func (p *Requests) View() api.View { return p.viewOf(p.World()) }
 
-func (p *Requests) viewOf(w *core.World) api.View {
+func (p *Requests) viewOf(w *world.World) api.View {
 	v := api.View{Node: p.ID, Name: p.Config.Name}
 	for _, n := range w.Nodes {
 		if n.Alive {

@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
@@ -21,7 +22,7 @@ func (p *Requests) Version(context.Context) (api.Version, error) { return p.Conf
 func (p *Requests) Jobs(ctx context.Context) ([]api.Job, error) {
 	w, out := p.World(), []api.Job{}
 	for _, j := range w.CurrentJobs() {
-		out = append(out, w.ShowJob(j))
+		out = append(out, core.ShowJobOfWorld(w, j))
 	}
 	p.explainJobs(ctx, out)
 	return out, nil
@@ -34,19 +35,19 @@ func (p *Requests) Job(ctx context.Context, name string) (api.Job, error) {
 	if err != nil {
 		return api.Job{}, err
 	}
-	one := []api.Job{w.ShowJob(j)}
+	one := []api.Job{core.ShowJobOfWorld(w, j)}
 	p.explainJobs(ctx, one)
 	return one[0], nil
 }
 
 // findJob returns the job that a user has named. Only with removed it also finds one that was removed.
-func findJob(w *core.World, name string, removed bool) (*record.Job, error) {
-	if err := w.Readable(name); err != nil {
+func findJob(w *world.World, name string, removed bool) (*record.Job, error) {
+	if err := core.ReadableOfWorld(w, name); err != nil {
 		return nil, err
 	}
 	j := w.Job(name)
 	if j == nil || j.Removed && !removed {
-		return nil, core.JobNotFound(name)
+		return nil, world.JobNotFound(name)
 	}
 	return j, nil
 }
@@ -81,8 +82,8 @@ func (p *Requests) Tasks(ctx context.Context, f api.TaskFilter) ([]api.Task, err
 	}
 	tasks, shouldGo, coordinators := []api.Task{}, map[string]bool{}, map[string]api.NodeID{}
 	for _, j := range jobs {
-		for _, k := range w.SlotsToShow(j, f.All) {
-			t := w.ShowTask(j, k)
+		for _, k := range core.SlotsToShowOfWorld(w, j, f.All) {
+			t := core.ShowTaskOfWorld(w, j, k)
 			if f.State != "" && t.State != f.State || f.Node != "" && !core.NamesNode(f.Node, t.Node, t.NodeName) {
 				continue
 			}
@@ -90,7 +91,7 @@ func (p *Requests) Tasks(ctx context.Context, f api.TaskFilter) ([]api.Task, err
 			if k.Incarnation != j.Incarnation() {
 				continue // it has the id of the task that runs now
 			}
-			if shouldGo[t.ID] = w.ShouldGo(j, k); shouldGo[t.ID] || waits(t) {
+			if shouldGo[t.ID] = core.ShouldGoOfWorld(w, j, k); shouldGo[t.ID] || waits(t) {
 				coordinators[j.Spec.Name] = ""
 			}
 		}
@@ -103,7 +104,7 @@ func (p *Requests) Tasks(ctx context.Context, f api.TaskFilter) ([]api.Task, err
 }
 
 // jobsFor lists the jobs whose tasks are asked for, by name.
-func jobsFor(w *core.World, f api.TaskFilter) ([]*record.Job, error) {
+func jobsFor(w *world.World, f api.TaskFilter) ([]*record.Job, error) {
 	if f.Job == "" {
 		return w.AllJobs(), nil
 	}
@@ -122,8 +123,8 @@ func (p *Requests) Task(ctx context.Context, id string) (api.Task, error) {
 	if err != nil {
 		return api.Task{}, err
 	}
-	one := []api.Task{w.ShowTask(j, k)}
-	shouldGo, coordinators := map[string]bool{one[0].ID: w.ShouldGo(j, k)}, map[string]api.NodeID{tid.Job: w.Coordinator(j)}
+	one := []api.Task{core.ShowTaskOfWorld(w, j, k)}
+	shouldGo, coordinators := map[string]bool{one[0].ID: core.ShouldGoOfWorld(w, j, k)}, map[string]api.NodeID{tid.Job: w.Coordinator(j)}
 	if tid.Epoch != 0 && tid.Epoch != one[0].Epoch {
 		return api.Task{}, api.Errorf(api.TaskNotFound, "attempt %s is not known; the last is %s", id, one[0].Attempt)
 	}
@@ -132,7 +133,7 @@ func (p *Requests) Task(ctx context.Context, id string) (api.Task, error) {
 }
 
 // findSlot returns the slot of a task, and its job. Typed is the id as the user has written it.
-func findSlot(w *core.World, id api.TaskID, typed string) (j *record.Job, k record.SlotKey, err error) {
+func findSlot(w *world.World, id api.TaskID, typed string) (j *record.Job, k record.SlotKey, err error) {
 	switch j = w.Job(id.Job); {
 	case j == nil:
 		err = api.Errorf(api.TaskNotFound, "no task %s: no job is named %s", typed, id.Job)
@@ -205,9 +206,9 @@ func (p *Requests) History(_ context.Context, name string) ([]api.Generation, er
 	w := p.World()
 	j := w.Job(name)
 	if j == nil || j.Removed {
-		return nil, core.JobNotFound(name)
+		return nil, world.JobNotFound(name)
 	}
-	return w.History(j), nil
+	return core.HistoryOfWorld(w, j), nil
 }
 
 // Generation returns one version of a job, see api.Service.
@@ -215,9 +216,9 @@ func (p *Requests) Generation(_ context.Context, name, which string) (api.Job, e
 	w := p.World()
 	j := w.Job(name)
 	if j == nil || j.Removed {
-		return api.Job{}, core.JobNotFound(name)
+		return api.Job{}, world.JobNotFound(name)
 	}
-	spec := w.Generation(j, which)
+	spec := core.GenerationOfWorld(w, j, which)
 	if spec == nil {
 		return api.Job{}, api.Errorf(api.JobNotFound, "generation %.80q of job %s is not known to node %s", which, name, p.Config.Name).
 			WithHint("orch history %s lists those that are; other nodes may know others", name)

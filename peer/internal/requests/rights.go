@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rights"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -13,7 +14,7 @@ import (
 )
 
 // may asks a question of package rights about the caller and a name, unless the caller is an admin.
-func may(ctx context.Context, world func() *core.World, question func(*rights.Cluster, api.Token, string) error, name string) error {
+func may(ctx context.Context, world func() *world.World, question func(*rights.Cluster, api.Token, string) error, name string) error {
 	who := api.CallerOf(ctx)
 	if who.Role == api.AdminRole {
 		return nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -30,10 +31,10 @@ func (p *Requests) volumes(ctx context.Context, name string) ([]api.VolumeCopy, 
 		return nil, err
 	}
 	unnamed := p.taskVolumes(ctx, name)
-	named, err := p.World().VolumeCopies(name)
+	named, err := core.VolumeCopiesOfWorld(p.World(), name)
 	p.dateCopies(ctx, named)
 	p.findAsides(ctx, named)
-	p.World().Remark(named)
+	core.RemarkOfWorld(p.World(), named)
 	if name != "" {
 		p.askPast(ctx, name, named)
 	}
@@ -125,7 +126,7 @@ func (p *Requests) dateCopies(ctx context.Context, all []api.VolumeCopy) {
 
 // findAsides asks the nodes whether they still have the volumes in which they have set data aside.
 func (p *Requests) findAsides(ctx context.Context, all []api.VolumeCopy) {
-	if w := p.World(); !slices.ContainsFunc(all, func(v api.VolumeCopy) bool { return w.IsAside(v) }) {
+	if w := p.World(); !slices.ContainsFunc(all, func(v api.VolumeCopy) bool { return core.IsAsideOfWorld(w, v) }) {
 		return
 	}
 	for _, told := range listFromAll(ctx, p, rpc.Question{Op: "aside"}, func(a rpc.Answer) []api.VolumeCopy { return a.Volumes }) {

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // waitPerTen is the pause between two looks at a job, for every ten of its tasks. A large job changes all the time while it starts, and
@@ -26,7 +26,7 @@ func (p *Requests) WaitJob(ctx context.Context, name string, goal api.Goal) (job
 		}
 		switch {
 		case !there && goal != api.GoalGone:
-			return job, false, core.JobNotFound(name)
+			return job, false, world.JobNotFound(name)
 		case !there:
 			reached = !p.hasTasks(ctx, name)
 		case goal == api.GoalComplete && !record.LifecycleOf(&job).Batch && job.Restart.Policy == "always":

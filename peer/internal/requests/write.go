@@ -94,7 +94,7 @@ func (p *Requests) Plan(ctx context.Context, spec api.Job, create bool, o api.Wr
 		return job, err
 	}
 	result, _ := p.auctioneer.Hold(ctx, lot)
-	p.World().FillIn(job, result)
+	core.FillInOfWorld(p.World(), job, result)
 	return job, nil
 }
 

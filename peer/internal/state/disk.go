@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime/disk"
 )
 
@@ -50,8 +50,8 @@ func (p *State) WatchDisk(ctx context.Context) error {
 // lookAtDisk tells the core how much room the disk has, and logs when it becomes full or has room again.
 func (p *State) lookAtDisk() {
 	r := p.room()
-	d := core.Disk{Free: r.Free, Size: r.Size, FreeInodes: r.FreeInodes, Inodes: r.Inodes, Unwritten: p.Replica.DiskFull() != nil}
-	if d == (core.Disk{}) && !p.full.Load() {
+	d := world.Disk{Free: r.Free, Size: r.Size, FreeInodes: r.FreeInodes, Inodes: r.Inodes, Unwritten: p.Replica.DiskFull() != nil}
+	if d == (world.Disk{}) && !p.full.Load() {
 		return
 	}
 	p.Lock()

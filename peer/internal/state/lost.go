@@ -4,20 +4,20 @@ import (
 	"context"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // lossEvery is how often a node whose table is lost looks whether that is over.
 const lossEvery = time.Second
 
 // loss returns what the data directory says about a lost table, or nil.
-func (p *State) loss() *core.Loss {
+func (p *State) loss() *world.TableLoss {
 	dir := p.Config.Dir
 	at, lost := dir.Lost()
 	if !lost {
 		return nil
 	}
-	l := &core.Loss{At: at, Dir: dir.Path}
+	l := &world.TableLoss{At: at, Dir: dir.Path}
 	if kept := dir.DamagedTables(); len(kept) > 0 {
 		l.Damaged = dir.File(kept[len(kept)-1])
 	}

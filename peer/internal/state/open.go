@@ -22,6 +22,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/runtime"
@@ -57,7 +58,7 @@ func (p *State) OpenGossip(ctx context.Context) (err error) {
 		Key: p.Config.Secret.GossipKey(), Profile: p.Config.Profile, Tags: p.Core.Tags(),
 		BookPath: p.Config.Dir.File(identity.Peers), Seeds: p.Config.Seeds,
 		Standing: p.firstStanding(), Recorded: p.recorded,
-		Outdated: core.Outdated, HasLeft: p.leftForGood, OnChange: p.Wake, Transport: p.Config.Transport, Dial: p.Config.Dial, Host: p.Host, Log: p.Log,
+		Outdated: world.IsFirstRelease, HasLeft: p.leftForGood, OnChange: p.Wake, Transport: p.Config.Transport, Dial: p.Config.Dial, Host: p.Host, Log: p.Log,
 	}); err != nil {
 		return fmt.Errorf("open gossip: %w", err)
 	}

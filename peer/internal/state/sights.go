@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/events"
 )
 
@@ -74,14 +75,14 @@ func (p *State) changed(ch core.Changed) {
 
 // See compares what there is with the last look, and adds the events that follow. Alarms are those of this moment beside
 // the ones that it finds itself. Their keys stay the same while they last. Lock held.
-func (p *State) See(w *core.World, alarms map[string]events.Alarm) {
+func (p *State) See(w *world.World, alarms map[string]events.Alarm) {
 	p.addNodeEvents(w, alarms)
 	p.addUnservedEvents(w)
 }
 
 // addNodeEvents adds the events about nodes and alarms since the last look. There are none about
 // how nodes were when this node began to act. Lock held.
-func (p *State) addNodeEvents(w *core.World, alarms map[string]events.Alarm) {
+func (p *State) addNodeEvents(w *world.World, alarms map[string]events.Alarm) {
 	first, sights := p.told.nodes == nil, make(map[api.NodeID]sight, len(w.Nodes))
 	changed := len(w.Nodes) != len(p.told.nodes)
 	var out []api.Event
@@ -95,7 +96,7 @@ func (p *State) addNodeEvents(w *core.World, alarms map[string]events.Alarm) {
 			before = p.firstSight(next.Node)
 		}
 		if next.Status == api.NodeFailed && before != nil && before.Status != next.Status {
-			next.Why += tasksToMove(w.TasksOn(id))
+			next.Why += tasksToMove(core.TasksOnOfWorld(w, id))
 		}
 		some, seen := next.Changed(before, w.Now)
 		next.Node = seen
@@ -127,9 +128,9 @@ func (p *State) firstSight(n events.Node) *events.Node {
 }
 
 // sight returns a node as it is now. Lock held.
-func (p *State) sight(w *core.World, n *core.Node) sight {
+func (p *State) sight(w *world.World, n *world.Node) sight {
 	s := sight{
-		Node:    events.Node{ID: n.ID, Name: n.Name, Boot: n.Boot, Status: n.Status(), Why: n.Reason, Since: n.Since},
+		Node:    events.Node{ID: n.ID, Name: n.Name, Boot: n.Boot, Status: core.StatusOfNode(n), Why: n.Reason, Since: n.Since},
 		figures: figures{tasks: n.Tasks, free: n.Free, capacity: n.Capacity, drivers: strings.Join(n.Drivers, ","), name: n.Name, why: n.Reason},
 	}
 	if n.Alive {
@@ -170,7 +171,7 @@ func tasksToMove(count int) string {
 	return fmt.Sprintf("; %d tasks to move", count)
 }
 
-// decisions has the kind and the end of each alarm of [core.World.Alarms], by its code.
+// decisions has the kind and the end of each alarm of [core.AlarmsOfWorld], by its code.
 var decisions = map[string]events.Alarm{
 	api.AlarmClone:     {Kind: api.EventAlarmClone, Over: "its clone is not seen any more"},
 	api.AlarmTableLost: {Kind: api.EventAlarmTableLost, Over: "its table does not count as lost any more"},
@@ -179,17 +180,17 @@ var decisions = map[string]events.Alarm{
 }
 
 // addAlarms adds the alarms of this moment. Lock held.
-func (p *State) addAlarms(w *core.World, out map[string]events.Alarm) {
+func (p *State) addAlarms(w *world.World, out map[string]events.Alarm) {
 	for id, n := range w.Nodes {
-		for _, a := range w.Alarms(n) {
+		for _, a := range core.AlarmsOfWorld(w, n) {
 			e := decisions[a.Code]
 			e.Node, e.Name, e.Since, e.What = id, w.NameOf(id), w.Now, a.Detail
 			out[a.Code+"/"+string(id)] = e
 		}
-		for driver, since := range n.Lost {
+		for driver, since := range n.LostDrivers {
 			out["driver/"+string(id)+"/"+driver] = events.Alarm{
 				Kind: api.EventAlarmDriver, Node: id, Name: p.NameOf(id), Since: since,
-				What: "driver " + reason.Cut(driver, 64) + " does not work any more; its tasks move after " + core.DriverGrace.String(),
+				What: "driver " + reason.Cut(driver, 64) + " does not work any more; its tasks move after " + world.DriverGrace.String(),
 				Over: "driver " + reason.Cut(driver, 64) + " works again, or its node has gone",
 			}
 		}
@@ -231,7 +232,7 @@ func (p *State) addAsideEvents(a replica.Aside) {
 
 // addUnservedEvents adds the events about slots that no node serves, and about lost ones that are
 // back. Lock held.
-func (p *State) addUnservedEvents(w *core.World) {
+func (p *State) addUnservedEvents(w *world.World) {
 	t := p.teller()
 	var out []api.Event
 	for k, m := range w.Memory {
@@ -263,15 +264,15 @@ func (p *State) addUnservedEvents(w *core.World) {
 }
 
 // openSlot describes a slot that no node serves. Lock held.
-func (p *State) openSlot(w *core.World, k record.SlotKey, v *core.Vacancy) events.OpenSlot {
+func (p *State) openSlot(w *world.World, k record.SlotKey, v *world.Vacancy) events.OpenSlot {
 	o := events.OpenSlot{Key: k, Record: w.Slots(k), Since: v.Since}
 	j := p.Core.Job(k.Job)
 	if j == nil {
 		return o
 	}
-	o.Version, o.Why = j.Version(), w.WhyWaits(j, k).String()
+	o.Version, o.Why = j.Version(), core.WhyWaitsOfWorld(w, j, k).String()
 	if a := o.Record; a != nil && !a.State.Final() {
-		if o.OwnerFlaps = p.told.nodes[a.Owner()].Flaps; w.TaskState(j, k) == api.Lost {
+		if o.OwnerFlaps = p.told.nodes[a.Owner()].Flaps; core.TaskStateOfWorld(w, j, k) == api.Lost {
 			o.Gone, o.Why = true, "its node failed: "+w.Node(a.Owner()).Reason
 		}
 	}

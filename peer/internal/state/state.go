@@ -15,16 +15,18 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/events"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/sirupsen/logrus"
 )
 
 // WriteWait is how long a write may take to reach the disks of other nodes.
@@ -125,7 +127,7 @@ func (g *guard) TryLock() bool { return g.mu.TryLock() }
 func (g *guard) Unlock() { g.mu.Unlock() }
 
 // World returns what this node knows now. It can be read without the lock.
-func (p *State) World() *core.World {
+func (p *State) World() *world.World {
 	p.Lock()
 	defer p.Unlock()
 	return p.Core.World(time.Now())

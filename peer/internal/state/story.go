@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/events"
 )
 
@@ -96,7 +96,7 @@ func (p *State) EarlierAttempts(k record.SlotKey) []api.Attempt {
 }
 
 // Attempts returns the history of a slot, its last attempt included. Lock held.
-func (p *State) Attempts(w *core.World, k record.SlotKey, lost bool) []api.Attempt {
+func (p *State) Attempts(w *world.World, k record.SlotKey, lost bool) []api.Attempt {
 	out := append([]api.Attempt{}, p.EarlierAttempts(k)...)
 	if a := w.Slots(k); a != nil {
 		last := attemptOf(a)
@@ -113,7 +113,7 @@ func (p *State) Attempts(w *core.World, k record.SlotKey, lost bool) []api.Attem
 
 // TimeRepairs begins to time the repair of slots that are auctioned because their owner is dead.
 // Lock held.
-func (p *State) TimeRepairs(w *core.World, a action.Auction) {
+func (p *State) TimeRepairs(w *world.World, a action.Auction) {
 	for _, i := range a.Slots {
 		k := record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: i}
 		old := w.Slots(k)

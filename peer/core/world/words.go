@@ -1,4 +1,4 @@
-package core
+package world
 
 import (
 	"fmt"
@@ -7,7 +7,7 @@ import (
 )
 
 // String describes an old copy: "n1 has an old copy of its volume data, last used 112 days ago (2026-09-01)".
-func (o oldCopy) String() string {
+func (o OldData) String() string {
 	if o.shows {
 		return fmt.Sprintf("%s has a copy of its volume %s, of %s", o.on, o.volume, o.until.UTC().Format(time.RFC3339))
 	}

@@ -1,4 +1,4 @@
-package core
+package world
 
 import (
 	"encoding/json"
@@ -16,13 +16,13 @@ func (w *World) Images() ([]string, error) {
 		return nil, err
 	}
 	var all []string
-	for _, j := range w.index.SortedJobs() {
+	for _, j := range w.Index.SortedJobs() {
 		all = append(all, j.Spec.Images()...)
 		if j.Previous != nil {
 			all = append(all, j.Previous.Images()...)
 		}
 	}
-	for name, u := range w.index.Unreadable {
+	for name, u := range w.Index.Unreadable {
 		images, err := imagesIn(u.Value)
 		if err != nil {
 			return nil, fmt.Errorf("it is not known which image job %s needs: %w", name, err)
@@ -60,7 +60,7 @@ func imagesIn(record []byte) ([]string, error) {
 // have its image.
 func (w *World) Runners(job string) []api.NodeID {
 	var nodes []api.NodeID
-	for _, a := range w.index.Slots[job] {
+	for _, a := range w.Index.Slots[job] {
 		nodes = append(nodes, a.Owner())
 	}
 	slices.Sort(nodes)
