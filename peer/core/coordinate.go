@@ -7,13 +7,14 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // askTime is how long a node may take to ask the higher ranks. It asks all of them if need be,
 // since any of them may be about to take over as well.
-const askTime = patienceMin
+const askTime = plan.PatienceMin
 
 // TakesCare reports whether this node takes care of a job, so that lower ranks need not: it would
 // itself be the coordinator, is auctioning slots of the job, or is taking over from a silent
@@ -43,7 +44,7 @@ func (f *nodeFlow) askHigher(a action.AskHigher) {
 	slots := slices.DeleteFunc(slices.Clone(a.Slots), func(i int) bool { return c.vacancyOf(a, i) == nil })
 	for _, i := range slots {
 		v := c.vacancyOf(a, i)
-		v.AskAt, v.Asking = f.Now.Add(min(patienceMin<<min(v.Asked, 10), askMax)), true
+		v.AskAt, v.Asking = f.Now.Add(min(plan.PatienceMin<<min(v.Asked, 10), askMax)), true
 	}
 	for _, id := range a.Higher {
 		if left := until.Sub(f.Now); !cared && left > 0 {

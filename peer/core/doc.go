@@ -8,7 +8,7 @@
 //
 // Once a second, and soon after every change, the node looks at everything it knows:
 //
-//   - [Plan] looks at the slots of all jobs. A slot that is not as its job wants it is put up for
+//   - [plan.Plan] looks at the slots of all jobs. A slot that is not as its job wants it is put up for
 //     auction.
 //   - [Reconcile] looks at this node's own records and containers, and says what to start, to stop
 //     and to report.

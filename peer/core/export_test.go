@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -54,8 +55,8 @@ const (
 	LogsKept    = record.LogsKept
 	ExitedKept  = record.ExitedKept
 	Steady      = record.SteadyAfter
-	PatienceMin = patienceMin
-	PatienceVar = patienceVar
+	PatienceMin = plan.PatienceMin
+	PatienceVar = plan.PatienceVar
 )
 
 // Index has the decoded records of the table.

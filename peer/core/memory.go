@@ -49,37 +49,6 @@ func SheetOfWorld(w *world.World, k record.SlotKey) string {
 	return ""
 }
 
-// Observe returns how the vacancies in w.Memory have to change: those of slots that are wanted and unserved, and nil for
-// slots that are not any more. Random returns numbers in [0,1).
-func Observe(w *world.World, random func() float64) map[record.SlotKey]*world.Vacancy {
-	vacant, changed := map[record.SlotKey]bool{}, map[record.SlotKey]*world.Vacancy{}
-	for _, j := range w.Jobs {
-		for i := range w.Wanted(j) {
-			k := j.Slot(i)
-			if w.Condition(j, k) != world.Unserved {
-				continue
-			}
-			vacant[k] = true
-			before := w.VacancyOf(k)
-			if before == nil {
-				changed[k] = &world.Vacancy{Since: w.Now, Patience: patienceMin + time.Duration(random()*float64(patienceVar))}
-			} else if before.StepIn == before.Silent.IsZero() {
-				next := *before
-				if next.Silent = (time.Time{}); next.StepIn {
-					next.Silent = w.Now
-				}
-				changed[k] = &next
-			}
-		}
-	}
-	for k, m := range w.Memory {
-		if m.Vacancy != nil && !vacant[k] {
-			changed[k] = nil
-		}
-	}
-	return changed
-}
-
 // slotState is what a node remembers of a slot for its own use. Unlike a Memory, it is no part of a World.
 type slotState struct {
 	keepAt  time.Time // no Keep before this time, since the last one may have failed

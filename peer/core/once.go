@@ -1,7 +1,6 @@
 package core
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -23,29 +22,6 @@ const answerWait = 15 * time.Second
 // have noted awards that it never sent and that nobody has heard of. Those must not win over
 // the record of a task that has run.
 const heirGap = 1000
-
-// inheritsOfWorld reports whether this node is to take j over: the node that awarded its open tasks is
-// no member any more, and this one has been a member for the longest. Any member may have the
-// note of an earlier award, so this node has to have compared tables with all of them.
-func inheritsOfWorld(w *world.World, j *record.Job) bool {
-	if once := j.Lifecycle().AtMostOnce; !once && !j.Spec.Once() || once && w.AwarderRemains(j) {
-		return false
-	}
-	self := w.Node(w.Self)
-	for id, n := range w.Nodes {
-		older := cmp.Or(cmp.Compare(n.Joined, self.Joined), cmp.Compare(id, w.Self)) < 0
-		knowsMore := id != w.Self && (!n.Alive || n.Unsynced)
-		if n.Member && !n.Left && (n.Joined == 0 || knowsMore || older) {
-			return false
-		}
-	}
-	for i := range w.Wanted(j) {
-		if w.Condition(j, j.Slot(i)) == world.Unserved {
-			return true
-		}
-	}
-	return w.IsDue(j)
-}
 
 // taker returns the Taker by which this node awards the tasks of a job.
 func (e *Editor) taker(after uint64) *record.Awarder {

@@ -14,13 +14,14 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 var planNow = time.Unix(1_700_000_000, 0)
 
-// planJobOfWorld returns version 1 of a job of life 7.
+// planJob returns version 1 of a job of life 7.
 func planJob(name string, replicas int) *record.Job {
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Command, spec.Replicas = name, "process", []string{"sleep", "1d"}, replicas
@@ -107,12 +108,12 @@ func half() float64 { return 0.5 }
 
 func (w *planWorld) plan() []action.Action {
 	observe(&w.World)
-	return core.Plan(&w.World)
+	return plan.Plan(&w.World)
 }
 
 // observe has w remember the vacancies that there are, as a Core does at each look.
 func observe(w *world.World) {
-	for k, v := range core.Observe(w, half) {
+	for k, v := range plan.Observe(w, half) {
 		if m := w.Memory[k]; m != nil && m.Vacancy != nil && v != nil {
 			*m.Vacancy = *v // tests change it further
 		} else {

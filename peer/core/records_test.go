@@ -18,6 +18,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
@@ -360,7 +361,7 @@ func planAround(x core.Index, now time.Time) {
 		Memory: map[record.SlotKey]*world.Memory{}, Auctions: map[string]bool{},
 	}
 	observe(&w)
-	_ = words(core.Plan(&w))
+	_ = words(plan.Plan(&w))
 	l := core.Local{
 		Self: "n", Now: now, Jobs: map[string]*record.Job{}, Slots: map[record.SlotKey]*record.Assignment{}, Busy: map[record.SlotKey]bool{}, LivesKnown: true,
 		Trusted: func(api.NodeID) bool { return true }, Changed: w.Changed,

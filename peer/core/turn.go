@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -56,11 +57,11 @@ func (c *Core) decide(w *world.World, now time.Time) (do []action.Action) {
 	c.retake(w, l)
 	c.orders.Begin(w.Nodes)
 	w.RankCache = &c.orders
-	for k, v := range Observe(w, c.cfg.Random) {
+	for k, v := range plan.Observe(w, c.cfg.Random) {
 		c.memoryOf(k).Vacancy = v
 	}
 	w.Memory = c.memory
-	actions := slices.Concat(followOfWorld(w), c.dueRuns(w), Plan(w), Reconcile(l), c.volumes.Reconcile(w))
+	actions := slices.Concat(plan.FollowSecrets(w), c.dueRuns(w), plan.Plan(w), Reconcile(l), c.volumes.Reconcile(w))
 	if c.meddling.Actions != nil {
 		actions = c.meddling.Actions(actions, l)
 	}

@@ -1,0 +1,39 @@
+package plan
+
+import (
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// Observe returns how the vacancies in w.Memory have to change: those of slots that are wanted and unserved, and nil for
+// slots that are not any more. Random returns numbers in [0,1).
+func Observe(w *world.World, random func() float64) map[record.SlotKey]*world.Vacancy {
+	vacant, changed := map[record.SlotKey]bool{}, map[record.SlotKey]*world.Vacancy{}
+	for _, j := range w.Jobs {
+		for i := range w.Wanted(j) {
+			k := j.Slot(i)
+			if w.Condition(j, k) != world.Unserved {
+				continue
+			}
+			vacant[k] = true
+			before := w.VacancyOf(k)
+			if before == nil {
+				changed[k] = &world.Vacancy{Since: w.Now, Patience: PatienceMin + time.Duration(random()*float64(PatienceVar))}
+			} else if before.StepIn == before.Silent.IsZero() {
+				next := *before
+				if next.Silent = (time.Time{}); next.StepIn {
+					next.Silent = w.Now
+				}
+				changed[k] = &next
+			}
+		}
+	}
+	for k, m := range w.Memory {
+		if m.Vacancy != nil && !vacant[k] {
+			changed[k] = nil
+		}
+	}
+	return changed
+}
