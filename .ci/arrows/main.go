@@ -62,8 +62,8 @@ var arrows = map[string][]string{
 	},
 	"peer/core": {
 		"api", "bidding", "gossip", "gossip/members", "gossip/wire", "peer/core/action", "peer/core/effect", "peer/core/flow",
-		"peer/core/index", "peer/core/plan", "peer/core/planted", "peer/core/reason", "peer/core/record", "peer/core/world",
-		"peer/internal/rights", "runtime",
+		"peer/core/index", "peer/core/plan", "peer/core/planted", "peer/core/reason", "peer/core/reconcile", "peer/core/record",
+		"peer/core/world", "peer/internal/rights", "runtime",
 	},
 	"peer/core/action": {"api", "gossip", "peer/core/reason", "peer/core/record", "runtime"},
 	"peer/core/effect": {"api", "bidding", "gossip", "peer/core/action", "peer/core/record", "runtime"},
@@ -74,7 +74,10 @@ var arrows = map[string][]string{
 	},
 	"peer/core/planted": {},
 	"peer/core/reason":  {"api"},
-	"peer/core/record":  {"api", "gossip", "gossip/wire", "peer/core/reason", "runtime"},
+	"peer/core/reconcile": {
+		"api", "bidding", "gossip", "peer/core/action", "peer/core/reason", "peer/core/record", "runtime",
+	},
+	"peer/core/record": {"api", "gossip", "gossip/wire", "peer/core/reason", "runtime"},
 	"peer/core/world": {
 		"api", "bidding", "gossip", "gossip/members", "peer/core/action", "peer/core/index", "peer/core/planted", "peer/core/reason",
 		"peer/core/record", "peer/internal/rights", "runtime",
@@ -168,7 +171,8 @@ var arrows = map[string][]string{
 	"scenarios/memnet":              {"gossip/p2p"},
 	"scenarios/sim": {
 		"api", "bidding", "gossip", "gossip/members", "gossip/wire", "peer/core", "peer/core/action", "peer/core/effect",
-		"peer/core/flow", "peer/core/planted", "peer/core/reason", "peer/core/record", "peer/core/world", "runtime",
+		"peer/core/flow", "peer/core/planted", "peer/core/reason", "peer/core/reconcile", "peer/core/record", "peer/core/world",
+		"runtime",
 	},
 	"scenarios/sim/run": {"scenarios/sim"},
 	"scenarios/trace":   {"api", "bidding", "gossip/wire"},

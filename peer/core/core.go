@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -296,8 +297,8 @@ func (c *Core) Member(id api.NodeID) *record.Member { return c.index.Members[id]
 // node is about to look at, or to do. A nil function changes nothing.
 type Meddling struct {
 	World    func(*world.World)
-	Local    func(*Local)
-	Actions  func([]action.Action, *Local) []action.Action
+	Local    func(*reconcile.State)
+	Actions  func([]action.Action, *reconcile.State) []action.Action
 	Bidder   func(*bidding.Bidder)
 	Standing func(*bidding.SlotView)
 

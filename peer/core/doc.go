@@ -10,7 +10,7 @@
 //
 //   - [plan.Plan] looks at the slots of all jobs. A slot that is not as its job wants it is put up for
 //     auction.
-//   - [Reconcile] looks at this node's own records and containers, and says what to start, to stop
+//   - [reconcile.Reconcile] looks at this node's own records and containers, and says what to start, to stop
 //     and to report.
 //
 // Both take a value and return a list of [action.Action] values. They look at how things are, not at what

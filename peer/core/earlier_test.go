@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -64,7 +65,7 @@ func TestReconcileServes(t *testing.T) {
 	mine, others := &record.Earlier{Epoch: 2, Node: me, ContainerID: "c2", StartedAt: planNow}, &record.Earlier{Epoch: 1, Node: "third", ContainerID: "c1"}
 	known := func(w *localWorld, runs bool, restarts int) *record.Earlier { // its specification is known
 		e := &record.Earlier{Epoch: 2, Node: me, ContainerID: "c2", Hash: w.job.Hash}
-		w.Again[w.job.Slot(0)] = core.Again{Epoch: 2, Count: restarts, At: w.Now.Add(-time.Second)}
+		w.EarlierRestarts[w.job.Slot(0)] = reconcile.Restarts{Epoch: 2, Count: restarts, At: w.Now.Add(-time.Second)}
 		if runs {
 			e.StartedAt = planNow
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/plan"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -19,7 +20,7 @@ var (
 	ETag            = record.Etag
 	RanAs           = record.PinMid
 	SameMember      = (*record.Member).Same
-	LabelStamp      = (*Local).labelStamp
+	LabelStamp      = (*reconcile.State).LabelStamp
 	EncodeResources = world.EncodeResources
 	DecodeResources = world.DecodeResources
 )

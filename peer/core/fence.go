@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 // liftFences says of removed jobs that none of their containers is left on this node.
-func (c *Core) liftFences(l *Local, now time.Time) {
+func (c *Core) liftFences(l *reconcile.State, now time.Time) {
 	if len(l.Unlisted) > 0 {
 		return // an engine may have containers that it has not listed
 	}

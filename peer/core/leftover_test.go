@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -70,7 +71,7 @@ func TestLeftover(t *testing.T) {
 		{"running, and the node is gone for good", container(0), job(7, false, false), accepted("other", 4), true, true, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			o := core.Leftover{Container: tt.c, Job: tt.job, Slot: tt.slot, Gone: tt.gone, LivesKnown: tt.known, Now: now}
+			o := reconcile.Leftover{Container: tt.c, Job: tt.job, Slot: tt.slot, Gone: tt.gone, IncarnationsKnown: tt.known, Now: now}
 			if got := o.WhyEnd().String(); got != tt.want {
 				t.Errorf("WhyEnd() = %q, want %q", got, tt.want)
 			}

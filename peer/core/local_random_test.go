@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -31,7 +32,7 @@ func drawLocal(t *rapid.T) *localWorld {
 	if rapid.IntRange(0, 2).Draw(t, "batch") == 0 {
 		j.Spec.Type = api.BatchJob
 	}
-	w.LivesKnown = rapid.Bool().Draw(t, "lives known")
+	w.IncarnationsKnown = rapid.Bool().Draw(t, "lives known")
 	w.alive["other"] = rapid.Bool().Draw(t, "other alive")
 	switch rapid.IntRange(0, 9).Draw(t, "job") {
 	case 0:
@@ -106,8 +107,8 @@ func drawHeld(t *rapid.T, w *localWorld, k record.SlotKey, epoch uint64) {
 func TestReconcileProperties(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawLocal(t)
-		actions := core.Reconcile(&w.Local)
-		if again := core.Reconcile(&w.Local); !reflect.DeepEqual(actions, again) {
+		actions := reconcile.Reconcile(&w.State)
+		if again := reconcile.Reconcile(&w.State); !reflect.DeepEqual(actions, again) {
 			t.Fatalf("Reconcile returned %q, then %q for the same state", words(actions), words(again))
 		}
 		starts, reports, about := map[record.SlotKey]int{}, map[record.SlotKey]int{}, map[string]int{}
@@ -140,7 +141,7 @@ func TestReconcileProperties(t *testing.T) {
 				about[a.Container.ID]++
 			case action.Adopt:
 				k = a.Container.Key()
-				if rec := w.Slots[k]; rec != nil && core.LabelStamp(&w.Local, &a.Container).Compare(rec.Stamp) <= 0 {
+				if rec := w.Slots[k]; rec != nil && core.LabelStamp(&w.State, &a.Container).Compare(rec.Stamp) <= 0 {
 					t.Fatalf("%s: the record wins over the label: its stamp is %+v", a, rec.Stamp)
 				}
 				about[a.Container.ID]++
@@ -202,7 +203,7 @@ func checkStop(t *rapid.T, w *localWorld, s action.Stop) {
 	if s.Container.State == runtime.Exited {
 		t.Fatalf("%s: the container has exited", s)
 	}
-	if j == nil && !w.LivesKnown {
+	if j == nil && !w.IncarnationsKnown {
 		t.Fatalf("%s: other nodes may know the job", s)
 	}
 	if a == nil || j == nil || j.Incarnation() != s.Container.Labels.Life || !j.Wants(s.Container.Labels.Slot) || s.Container.State == runtime.Created {
@@ -236,7 +237,7 @@ func (w *localWorld) carryOut(actions []action.Action) {
 			h.Labels.Slot, h.Labels.TemplateHash, h.StartedAt = a.Key.Slot, w.Slots[a.Key].Hash, w.Now
 			if a.Earlier {
 				h.Labels.TemplateHash = w.Slots[a.Key].Earlier.Hash
-				w.Again[a.Key] = core.Again{Epoch: a.Epoch, Count: a.Restarts, At: w.Now}
+				w.EarlierRestarts[a.Key] = reconcile.Restarts{Epoch: a.Epoch, Count: a.Restarts, At: w.Now}
 				continue
 			}
 			w.write(a.Key, func(rec *record.Assignment) {
@@ -252,7 +253,7 @@ func (w *localWorld) carryOut(actions []action.Action) {
 			w.changed[a.Container.Key()] = w.Now
 			w.Slots[a.Container.Key()] = &record.Assignment{
 				State: api.Running, Hash: l.TemplateHash, ContainerID: a.Container.ID, PID: a.Container.PID, StartedAt: a.Container.StartedAt,
-				Key: a.Container.Key(), Stamp: core.LabelStamp(&w.Local, &a.Container),
+				Key: a.Container.Key(), Stamp: core.LabelStamp(&w.State, &a.Container),
 			}
 		case action.Serve:
 			w.write(a.Key, func(rec *record.Assignment) {
@@ -304,7 +305,7 @@ func TestReconcileComesToRest(t *testing.T) {
 		clear(w.Busy)
 		var last []action.Action
 		for range 40 { // the longest pause before a restart is eight seconds
-			last = core.Reconcile(&w.Local)
+			last = reconcile.Reconcile(&w.State)
 			w.carryOut(last)
 			w.Now = w.Now.Add(time.Second)
 		}
@@ -330,7 +331,7 @@ func checkRest(t *rapid.T, w *localWorld, k record.SlotKey) {
 	good := a != nil && a.Replaces == "" && (a.Health == "" || a.Health == runtime.Healthy) // else earlier copies go on
 	switch {
 	case j == nil:
-		if w.LivesKnown && len(up) > 0 {
+		if w.IncarnationsKnown && len(up) > 0 {
 			t.Fatalf("%s: nobody knows its job, but containers %v run", k, ids)
 		}
 	case j.Incarnation() != k.Incarnation || !j.Wants(k.Slot):

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -21,7 +22,7 @@ const me = api.NodeID("me")
 // replicas. There are two other nodes: if two records have the same epoch, that of "other" wins
 // over that of "me", and that of "aaa" loses.
 type localWorld struct {
-	core.Local
+	reconcile.State
 	job     *record.Job
 	changed map[record.SlotKey]time.Time
 	alive   map[api.NodeID]bool
@@ -29,9 +30,9 @@ type localWorld struct {
 
 func newLocalWorld() *localWorld {
 	w := &localWorld{job: planJob("web", 2), changed: map[record.SlotKey]time.Time{}, alive: map[api.NodeID]bool{me: true, "other": true, "aaa": true}}
-	w.Local = core.Local{
+	w.State = reconcile.State{
 		Self: me, Boot: "boot", Now: planNow, Jobs: map[string]*record.Job{"web": w.job}, Slots: map[record.SlotKey]*record.Assignment{},
-		Busy: map[record.SlotKey]bool{}, Again: map[record.SlotKey]core.Again{}, LivesKnown: true,
+		Busy: map[record.SlotKey]bool{}, EarlierRestarts: map[record.SlotKey]reconcile.Restarts{}, IncarnationsKnown: true,
 		Trusted: func(id api.NodeID) bool { return w.alive[id] },
 		Changed: func(k record.SlotKey) time.Time { return w.changed[k] },
 	}
@@ -137,7 +138,7 @@ func runLocal(t *testing.T, tests []localTest) {
 			w := newLocalWorld()
 			test.change(w)
 			var got []string
-			for _, a := range core.Reconcile(&w.Local) {
+			for _, a := range reconcile.Reconcile(&w.State) {
 				got = append(got, say(a))
 			}
 			if !slices.Equal(got, test.want) {
@@ -539,29 +540,41 @@ func TestReconcileLabels(t *testing.T) {
 
 		{"nobody knows its job", func(w *localWorld) { w.held("c2", 2, runtime.Running); clear(w.Jobs) },
 			[]string{"stop web.0@2: nobody knows its job [c2] (grace 4s)"}},
-		{"this node does not know its job, but others may", func(w *localWorld) { w.held("c2", 2, runtime.Running); clear(w.Jobs); w.LivesKnown = false }, nil},
+		{"this node does not know its job, but others may", func(w *localWorld) { w.held("c2", 2, runtime.Running); clear(w.Jobs); w.IncarnationsKnown = false }, nil},
 		{"nobody knows its life of the job", func(w *localWorld) { w.held("c2", 2, runtime.Running); w.job.Stamp.Major = 6 },
 			[]string{"stop web.0@2: nobody knows its job [c2] (grace 4s)"}},
-		{"this node does not know its life of the job, but others may", func(w *localWorld) { w.held("c2", 2, runtime.Running); w.job.Stamp.Major = 6; w.LivesKnown = false }, nil},
-		{"its job was removed and created again", func(w *localWorld) { w.held("c2", 2, runtime.Running); w.job.Stamp.Major = 8; w.LivesKnown = false },
+		{"this node does not know its life of the job, but others may", func(w *localWorld) {
+			w.held("c2", 2, runtime.Running)
+			w.job.Stamp.Major = 6
+			w.IncarnationsKnown = false
+		}, nil},
+		{"its job was removed and created again", func(w *localWorld) {
+			w.held("c2", 2, runtime.Running)
+			w.job.Stamp.Major = 8
+			w.IncarnationsKnown = false
+		},
 			[]string{"stop web.0@2: its job was removed [c2] (grace 4s)"}},
 		{"its job was removed and created again, and the old record is still here", func(w *localWorld) {
 			w.held("c2", 2, runtime.Running)
 			w.running(2, "c2")
 			w.job.Stamp.Major = 8
 		}, []string{"stop web.0@2: its job was removed [c2] (grace 4s)"}},
-		{"its job was removed", func(w *localWorld) { w.held("c2", 2, runtime.Running); w.job.Removed = true; w.LivesKnown = false },
+		{"its job was removed", func(w *localWorld) {
+			w.held("c2", 2, runtime.Running)
+			w.job.Removed = true
+			w.IncarnationsKnown = false
+		},
 			[]string{"stop web.0@2: its job was removed [c2] (grace 4s)"}},
 		{"a later life of its job was removed", func(w *localWorld) {
 			w.held("c2", 2, runtime.Running)
-			w.job.Removed, w.job.Stamp.Major, w.LivesKnown = true, 8, false
+			w.job.Removed, w.job.Stamp.Major, w.IncarnationsKnown = true, 8, false
 		}, []string{"stop web.0@2: its job was removed [c2] (grace 4s)"}},
 		{"an earlier life of its job was removed", func(w *localWorld) {
 			w.held("c2", 2, runtime.Running)
-			w.job.Removed, w.job.Stamp.Major, w.LivesKnown = true, 6, false
+			w.job.Removed, w.job.Stamp.Major, w.IncarnationsKnown = true, 6, false
 		}, nil},
 		{"exited: its job was removed", func(w *localWorld) { w.held("c2", 2, runtime.Exited); w.job.Removed = true }, []string{"remove web.0@2 [c2]"}},
 		{"exited: nobody knows its job", func(w *localWorld) { w.held("c2", 2, runtime.Exited); clear(w.Jobs) }, []string{"remove web.0@2 [c2]"}},
-		{"exited: this node does not know its job, but others may", func(w *localWorld) { w.held("c2", 2, runtime.Exited); clear(w.Jobs); w.LivesKnown = false }, nil},
+		{"exited: this node does not know its job, but others may", func(w *localWorld) { w.held("c2", 2, runtime.Exited); clear(w.Jobs); w.IncarnationsKnown = false }, nil},
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -51,12 +52,12 @@ func SheetOfWorld(w *world.World, k record.SlotKey) string {
 
 // slotState is what a node remembers of a slot for its own use. Unlike a Memory, it is no part of a World.
 type slotState struct {
-	keepAt  time.Time // no Keep before this time, since the last one may have failed
-	again   Again     // starts of an earlier instance on this node
-	retakes retakes   // how often this node has reclaimed the slot
-	due     dueFor    // since when a scheduled run is due; only for the first slot of a job
-	work    *work     // what is being done to the slot's containers; nil if nothing is
-	mounted bool      // this boot has noted on which file systems the slot's data are
+	keepAt  time.Time          // no Keep before this time, since the last one may have failed
+	again   reconcile.Restarts // starts of an earlier instance on this node
+	retakes retakes            // how often this node has reclaimed the slot
+	due     dueFor             // since when a scheduled run is due; only for the first slot of a job
+	work    *work              // what is being done to the slot's containers; nil if nothing is
+	mounted bool               // this boot has noted on which file systems the slot's data are
 }
 
 // stateOf returns the state of a slot, to be changed.

@@ -4,8 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -122,19 +120,6 @@ func (c *Core) whyNoDisk(j *record.Job) *reason.Reason {
 // newDisks reports whether this run of the agent has yet to note on which file systems the data of a slot are.
 func (c *Core) newDisks(k record.SlotKey) bool {
 	return c.cfg.ChecksMounts && (c.slots[k] == nil || !c.slots[k].mounted) && len(c.dataOf(k)) > 0
-}
-
-// awaitDisk has an attempt wait until a file system is mounted.
-func (l *Local) awaitDisk(k record.SlotKey, a *record.Assignment, point string) []action.Action {
-	why := reason.New(reason.DiskMissing, point, k, l.Name).String()
-	state := a.State
-	if state == api.Running {
-		state = api.Starting
-	}
-	if a.State == state && a.Reason == why {
-		return nil
-	}
-	return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: state, Reason: why}}
 }
 
 // mountState is what a node knows about the file systems with the data of its tasks.

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -20,7 +20,7 @@ func TestATaskWaitsForItsDisk(t *testing.T) {
 	a := w.running(1, "c1")
 	h := w.held("c1", 1, runtime.Exited)
 	h.Interrupted, h.FinishedAt = true, w.Now.Add(-3600e9)
-	got := core.Reconcile(&w.Local)
+	got := reconcile.Reconcile(&w.State)
 	if len(got) != 1 {
 		t.Fatalf("got %v, want a report", got)
 	}
@@ -29,11 +29,11 @@ func TestATaskWaitsForItsDisk(t *testing.T) {
 		t.Fatalf("got %+v, want a report that names the disk, and what to do", got)
 	}
 	a.State, a.Reason = r.State, r.Reason
-	if got = core.Reconcile(&w.Local); len(got) != 0 {
+	if got = reconcile.Reconcile(&w.State); len(got) != 0 {
 		t.Errorf("once the record says so, got %v", got)
 	}
 	point = ""
-	if got = core.Reconcile(&w.Local); len(got) != 1 {
+	if got = reconcile.Reconcile(&w.State); len(got) != 1 {
 		t.Fatalf("with the disk, got %v, want a start", got)
 	} else if _, ok := got[0].(action.Start); !ok {
 		t.Errorf("with the disk, got %v, want a start", got)

@@ -8,15 +8,10 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
-
-// answerWait is how long a node leaves the note of an award to itself undecided. Then it
-// declines, since the award may have been lost, and refuses the award if it still arrives.
-const answerWait = 15 * time.Second
 
 // heirGap is how many epochs a node skips when it has taken a job over. The node before it may
 // have noted awards that it never sent and that nobody has heard of. Those must not win over
@@ -144,22 +139,4 @@ func (c *Core) decline(k record.SlotKey, epoch uint64, why string, now time.Time
 	}
 	c.note(r, now)
 	return r, true
-}
-
-// undecided decides about an award to this node of which only the note has arrived.
-func (l *Local) undecided(k record.SlotKey, a *record.Assignment) []action.Action {
-	if l.wanted(k) && l.Now.Sub(l.Changed(k)) < answerWait {
-		return nil
-	}
-	return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: api.Stopped, Reason: "the award did not arrive", Declined: true}}
-}
-
-// vanished decides about a task that runs at most once, was about to start, and has no
-// container. It may have run. An engine may also be about to start it for an earlier run of the
-// agent.
-func (l *Local) vanished(k record.SlotKey, a *record.Assignment) []action.Action {
-	if l.Now.Sub(l.Changed(k)) < answerWait {
-		return nil
-	}
-	return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: api.Failed, Reason: "its container is gone; it may have run"}}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/plan"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
@@ -225,7 +226,7 @@ func TestLabelStamp(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		epoch := rapid.Uint64Range(2, bidding.MaxEpoch-1).Draw(t, "epoch")
 		boot := rapid.StringMatching(`[a-z2-7]{8}`)
-		l := &core.Local{Self: me}
+		l := &reconcile.State{Self: me}
 		h := &action.Container{Container: runtime.Container{Labels: runtime.Labels{Epoch: epoch, Boot: boot.Draw(t, "boot")}}}
 		label := core.LabelStamp(l, h)
 		written := gossip.Stamp{Major: epoch, Mid: string(me), Minor: rapid.Uint64Range(1, math.MaxUint64).Draw(t, "n"), Writer: string(me) + "." + boot.Draw(t, "later boot")}
@@ -362,8 +363,8 @@ func planAround(x core.Index, now time.Time) {
 	}
 	observe(&w)
 	_ = words(plan.Plan(&w))
-	l := core.Local{
-		Self: "n", Now: now, Jobs: map[string]*record.Job{}, Slots: map[record.SlotKey]*record.Assignment{}, Busy: map[record.SlotKey]bool{}, LivesKnown: true,
+	l := reconcile.State{
+		Self: "n", Now: now, Jobs: map[string]*record.Job{}, Slots: map[record.SlotKey]*record.Assignment{}, Busy: map[record.SlotKey]bool{}, IncarnationsKnown: true,
 		Trusted: func(api.NodeID) bool { return true }, Changed: w.Changed,
 	}
 	for _, j := range w.Jobs {
@@ -374,7 +375,7 @@ func planAround(x core.Index, now time.Time) {
 			}
 		}
 	}
-	_ = words(core.Reconcile(&l))
+	_ = words(reconcile.Reconcile(&l))
 }
 
 func FuzzDecodeJob(f *testing.F) {
@@ -515,17 +516,17 @@ func TestContainersOfAnUnreadableJob(t *testing.T) {
 	ended := held
 	ended.ID, ended.State = "d", runtime.Exited
 	unread := false
-	l := &core.Local{Self: "me", Now: planNow, Jobs: map[string]*record.Job{}, Slots: map[record.SlotKey]*record.Assignment{}, Containers: []action.Container{held, ended},
-		Unread: func(string) (int64, bool) { return 7, unread }, Trusted: func(api.NodeID) bool { return true }, LivesKnown: true, Changed: func(record.SlotKey) time.Time { return planNow }}
-	if got := words(core.Reconcile(l)); len(got) != 2 {
+	l := &reconcile.State{Self: "me", Now: planNow, Jobs: map[string]*record.Job{}, Slots: map[record.SlotKey]*record.Assignment{}, Containers: []action.Container{held, ended},
+		Unreadable: func(string) (int64, bool) { return 7, unread }, Trusted: func(api.NodeID) bool { return true }, IncarnationsKnown: true, Changed: func(record.SlotKey) time.Time { return planNow }}
+	if got := words(reconcile.Reconcile(l)); len(got) != 2 {
 		t.Errorf("job that nobody knows: got %q, want one container stopped and the other removed", got)
 	}
 	unread = true
-	if got := words(core.Reconcile(l)); len(got) != 0 {
+	if got := words(reconcile.Reconcile(l)); len(got) != 0 {
 		t.Errorf("job that cannot be read: got %q, want nothing", got)
 	}
-	l.Unread = func(string) (int64, bool) { return 8, true }
-	if got := words(core.Reconcile(l)); len(got) != 2 {
+	l.Unreadable = func(string) (int64, bool) { return 8, true }
+	if got := words(reconcile.Reconcile(l)); len(got) != 2 {
 		t.Errorf("earlier life of a job that cannot be read: got %q, want one container stopped and the other removed", got)
 	}
 }

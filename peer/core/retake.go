@@ -6,13 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/runtime"
 )
 
 // In a partition each side replaces the tasks of the other. The replacements have higher epochs, so their records win when the
@@ -37,7 +35,7 @@ type retakes struct {
 }
 
 // retake decides once about each record in l.Displaced, and takes the slots again whose tasks are to stay. L then has the new records.
-func (c *Core) retake(w *world.World, l *Local) {
+func (c *Core) retake(w *world.World, l *reconcile.State) {
 	guest := func(k record.SlotKey) int { // a guest stays only if its lender does, so that comes first
 		if j := l.Jobs[k.Job]; j != nil && j.Spec.NetworkOf() != "" {
 			return 1
@@ -52,7 +50,7 @@ func (c *Core) retake(w *world.World, l *Local) {
 		}
 		mine, other := l.Displaced[k], l.Slots[k]
 		delete(c.index.Displaced, k)
-		if other == nil || !l.outlasts(mine, other) || !c.meddling.Bug.ReclaimsAnySlot() && !w.MayReclaim(l.Jobs[k.Job], mine) {
+		if other == nil || !l.Outlasts(mine, other) || !c.meddling.Bug.ReclaimsAnySlot() && !w.MayReclaim(l.Jobs[k.Job], mine) {
 			continue
 		}
 		m := c.stateOf(k)
@@ -70,22 +68,4 @@ func (c *Core) retake(w *world.World, l *Local) {
 		c.put(a.Record, l.Now)
 		l.Slots[k], w.Surpluses = c.index.Slot(k), nil
 	}
-}
-
-// outlasts reports whether mine, a record of this node, is of an older attempt than other, which has taken its place, and whether its
-// task still is healthy and in the wanted form. Nothing outlasts a task that has run to its end.
-func (l *Local) outlasts(mine, other *record.Assignment) bool {
-	k := mine.Key
-	if !l.wanted(k) || other.Unreadable || other.Over || other.Epoch() >= bidding.MaxEpoch-1 || mine.OwnedSince() >= other.OwnedSince() {
-		return false
-	}
-	j := l.Jobs[k.Job]
-	outdated := mine.Hash != j.Hash || j.SpecOf(other.Hash) == nil // the job may have changed on the other side
-	if outdated || l.Unlisted[j.Spec.Driver] {
-		return false
-	}
-	_, asked := l.StopAsked[mine.ContainerID]
-	return !asked && slices.ContainsFunc(l.Containers, func(h action.Container) bool {
-		return h.ID == mine.ContainerID && h.State == runtime.Running && h.Reason != runtime.Paused && h.Health != runtime.Unhealthy
-	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
@@ -244,7 +245,7 @@ func TestWrongClockDeletesNoLogs(t *testing.T) {
 	w.Now = w.Now.Add(year)
 	for doubt, want := range map[bool]int{true: 0, false: 2} {
 		w.ClockInDoubt = doubt
-		if got := core.Reconcile(&w.Local); len(got) != want {
+		if got := reconcile.Reconcile(&w.State); len(got) != want {
 			t.Errorf("with ClockInDoubt = %v the node does %v, want %d removals", doubt, got, want)
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -94,7 +94,7 @@ func TestEarlierCopyGoesOnUntilTheNextListens(t *testing.T) {
 		a.Listens, a.Earlier = tt.listens, &record.Earlier{Epoch: 2, Node: "other", ContainerID: "c2", Hash: a.Hash, Listens: "80"}
 		h := w.held("c3", 3, runtime.Running)
 		h.StartedAt, h.Address = w.Now.Add(-tt.ran), netip.MustParseAddr("10.0.0.2") // the driver has not looked yet
-		got := slices.ContainsFunc(core.Reconcile(&w.Local), func(a action.Action) bool { r, ok := a.(action.Report); return ok && r.Proven })
+		got := slices.ContainsFunc(reconcile.Reconcile(&w.State), func(a action.Action) bool { r, ok := a.(action.Report); return ok && r.Proven })
 		if got != tt.want {
 			t.Errorf("after %s, with the ports %q: the node says that the task is good: %v, want %v", tt.ran, tt.listens, got, tt.want)
 		}

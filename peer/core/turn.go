@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/plan"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -61,7 +62,7 @@ func (c *Core) decide(w *world.World, now time.Time) (do []action.Action) {
 		c.memoryOf(k).Vacancy = v
 	}
 	w.Memory = c.memory
-	actions := slices.Concat(plan.FollowSecrets(w), c.dueRuns(w), plan.Plan(w), Reconcile(l), c.volumes.Reconcile(w))
+	actions := slices.Concat(plan.FollowSecrets(w), c.dueRuns(w), plan.Plan(w), reconcile.Reconcile(l), c.volumes.Reconcile(w))
 	if c.meddling.Actions != nil {
 		actions = c.meddling.Actions(actions, l)
 	}
@@ -78,7 +79,7 @@ func (c *Core) decide(w *world.World, now time.Time) (do []action.Action) {
 			do = append(do, a)
 		case action.Start:
 			if a.Earlier {
-				c.stateOf(a.Key).again = Again{a.Epoch, a.Restarts, now}
+				c.stateOf(a.Key).again = reconcile.Restarts{Epoch: a.Epoch, Count: a.Restarts, At: now}
 			}
 			do = append(do, a)
 		case action.RecordData:
@@ -96,22 +97,22 @@ func (c *Core) decide(w *world.World, now time.Time) (do []action.Action) {
 }
 
 // local returns what Reconcile looks at.
-func (c *Core) local(w *world.World) *Local {
+func (c *Core) local(w *world.World) *reconcile.State {
 	nodes := w.Nodes
 	ledger, _ := c.Ledger()
-	l := &Local{
-		Self: c.cfg.ID, Name: c.cfg.Name, MissingDisk: c.awaitedDisk, MayWrite: func(k record.SlotKey, runs bool) bool { return c.volumes.mayWrite(w, k, runs) }, NewDisks: c.newDisks, Boot: c.cfg.Boot, Started: c.cfg.Started, Now: w.Now, Jobs: c.index.Jobs, Slots: maps.Clone(c.index.Mine), Displaced: c.index.Displaced, Homes: c.index.Pin, Volumes: c.index.VolumesNamed,
-		Containers: c.listing.Containers, Unlisted: c.listing.Unlisted, Busy: map[record.SlotKey]bool{}, Again: map[record.SlotKey]Again{}, StopAsked: map[string]time.Time{}, Changed: c.index.ChangedAt,
-		Trusted:      func(id api.NodeID) bool { n := nodes[id]; return n != nil && n.Trusted(w.Now) },
-		LivesKnown:   c.livesKnown(w),
-		EarlierRun:   func(job string, life int64) bool { return c.index.IsRun(job, life, w.Now) },
-		Unwanted:     c.unwantedHere(w),
-		DrainExpired: c.drainExpired(w.Now),
-		ClockInDoubt: !c.trustsDates(w),
-		HeadStart:    headStart,
-		ListAge:      w.Now.Sub(c.listing.At),
-		Overfull:     !ledger.Used().Fits(ledger.Capacity()),
-		Unread: func(job string) (int64, bool) {
+	l := &reconcile.State{
+		Self: c.cfg.ID, Name: c.cfg.Name, MissingDisk: c.awaitedDisk, MayWrite: func(k record.SlotKey, runs bool) bool { return c.volumes.mayWrite(w, k, runs) }, NewDisks: c.newDisks, Boot: c.cfg.Boot, Started: c.cfg.Started, Now: w.Now, Jobs: c.index.Jobs, Slots: maps.Clone(c.index.Mine), Displaced: c.index.Displaced, Pins: c.index.Pin, Volumes: c.index.VolumesNamed,
+		Containers: c.listing.Containers, Unlisted: c.listing.Unlisted, Busy: map[record.SlotKey]bool{}, EarlierRestarts: map[record.SlotKey]reconcile.Restarts{}, StopAsked: map[string]time.Time{}, Changed: c.index.ChangedAt,
+		Trusted:           func(id api.NodeID) bool { n := nodes[id]; return n != nil && n.Trusted(w.Now) },
+		IncarnationsKnown: c.livesKnown(w),
+		EarlierRun:        func(job string, life int64) bool { return c.index.IsRun(job, life, w.Now) },
+		Unwanted:          c.unwantedHere(w),
+		DrainExpired:      c.drainExpired(w.Now),
+		ClockInDoubt:      !c.trustsDates(w),
+		HeadStart:         headStart,
+		ListAge:           w.Now.Sub(c.listing.At),
+		Overfull:          !ledger.Used().Fits(ledger.Capacity()),
+		Unreadable: func(job string) (int64, bool) {
 			u, ok := c.index.Unreadable[job]
 			return int64(u.Stamp.Major), ok
 		},
@@ -121,7 +122,7 @@ func (c *Core) local(w *world.World) *Local {
 			l.Busy[k] = true
 		}
 		if m.again.Count > 0 {
-			l.Again[k] = m.again
+			l.EarlierRestarts[k] = m.again
 		}
 	}
 	for i := range c.listing.Containers {

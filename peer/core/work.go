@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -91,7 +92,7 @@ func (c *Core) endWork(k record.SlotKey) {
 
 // watchFlows looks after the flows under way. It tells the other nodes of slow starts, and calls off those that
 // nobody wants any more. It also calls off what gets no further.
-func (c *Core) watchFlows(l *Local) {
+func (c *Core) watchFlows(l *reconcile.State) {
 	for _, f := range c.flows {
 		if f.job != nil && !c.meddling.Bug.ForgetsStarts() {
 			c.watchStart(f, l)
@@ -103,11 +104,11 @@ func (c *Core) watchFlows(l *Local) {
 	}
 }
 
-func (c *Core) watchStart(f *nodeFlow, l *Local) {
+func (c *Core) watchStart(f *nodeFlow, l *reconcile.State) {
 	k := f.start.Key
 	a := c.index.Slot(k)
 	own := a != nil && a.Owner() == c.cfg.ID && a.Epoch() == f.start.Epoch && a.State.Live()
-	if c.index.CanRead(k.Job) && (!l.wanted(k) || !own && !c.isEarlier(a, f.start.Epoch)) {
+	if c.index.CanRead(k.Job) && (!l.Wanted(k) || !own && !c.isEarlier(a, f.start.Epoch)) {
 		f.unwanted = true
 		f.Cancel()
 	}

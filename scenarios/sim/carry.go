@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -96,6 +97,6 @@ func (s *Sim) carryTo(at *host, st Step) {
 }
 
 // leaveData makes a node keep its volumes, whoever wants them elsewhere.
-func leaveData(actions []action.Action, _ *core.Local) []action.Action {
+func leaveData(actions []action.Action, _ *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool { _, ok := a.(action.Migrate); return ok })
 }

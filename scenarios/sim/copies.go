@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -183,7 +184,7 @@ func copiesStay(r, old gossip.Record) gossip.Record {
 // copiedOnce makes a node bring copies up to date only twice.
 func copiedOnce(*core.Core) core.Meddling {
 	times := 0
-	return core.Meddling{Actions: func(actions []action.Action, _ *core.Local) []action.Action {
+	return core.Meddling{Actions: func(actions []action.Action, _ *reconcile.State) []action.Action {
 		return slices.DeleteFunc(actions, func(a action.Action) bool {
 			_, copies := a.(action.Replicate)
 			if copies {

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -47,6 +47,6 @@ func (h *host) revives(l runtime.Labels) bool {
 }
 
 // neverEnds keeps a node from writing that an earlier copy has ended.
-func neverEnds(actions []action.Action, _ *core.Local) []action.Action {
+func neverEnds(actions []action.Action, _ *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool { s, ok := a.(action.Serve); return ok && s.Container == nil })
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
@@ -67,7 +67,7 @@ func (s *Sim) runsOld(j *record.Job, rec *record.Assignment, c *runtime.Containe
 }
 
 // wantedAnyway makes a node keep its tasks of global jobs, whether it may run them or not.
-func wantedAnyway(l *core.Local) { l.Unwanted = nil }
+func wantedAnyway(l *reconcile.State) { l.Unwanted = nil }
 
 // deadWanted makes a coordinator want the tasks of global jobs that dead nodes had.
 func deadWanted(w *world.World) {

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -20,7 +20,7 @@ const (
 const jobStubborn = "stubborn"
 
 // neverCure keeps a node from stopping an unhealthy copy that serves a slot beside a later attempt.
-func neverCure(actions []action.Action, l *core.Local) []action.Action {
+func neverCure(actions []action.Action, l *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool {
 		s, ok := a.(action.Stop)
 		rec := l.Slots[s.Container.Key()]
@@ -59,7 +59,7 @@ func (s *Sim) works(copies []*runtime.Container) bool {
 }
 
 // allWork makes a node believe that all its tasks work.
-func allWork(l *core.Local) {
+func allWork(l *reconcile.State) {
 	held := make([]action.Container, len(l.Containers))
 	for i, h := range l.Containers {
 		if h.Health == runtime.Unhealthy {
@@ -71,7 +71,7 @@ func allWork(l *core.Local) {
 }
 
 // healthyOnce makes a node believe that all its tasks have been healthy.
-func healthyOnce(l *core.Local) {
+func healthyOnce(l *reconcile.State) {
 	for k, a := range l.Slots {
 		c := *a
 		c.HealthyAt = c.StartedAt
@@ -80,7 +80,7 @@ func healthyOnce(l *core.Local) {
 }
 
 // forgetRestarts makes a node believe that it has not restarted any task.
-func forgetRestarts(l *core.Local) {
+func forgetRestarts(l *reconcile.State) {
 	for k, a := range l.Slots {
 		c := *a
 		c.Restarts = 0

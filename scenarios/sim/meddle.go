@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
@@ -52,7 +53,7 @@ func nodesAs(w *world.World, change func(n *world.Node)) {
 	change(&w.Unseen)
 }
 
-func stopSuperseded(actions []action.Action, l *core.Local) []action.Action {
+func stopSuperseded(actions []action.Action, l *reconcile.State) []action.Action {
 	for _, h := range l.Containers {
 		k := h.Key()
 		if a := l.Slots[k]; a != nil && h.State == runtime.Running && a.Epoch() > h.Labels.Epoch && a.Owner() != l.Self && !l.Busy[k] {
@@ -62,7 +63,7 @@ func stopSuperseded(actions []action.Action, l *core.Local) []action.Action {
 	return actions
 }
 
-func neverStopSuperseded(actions []action.Action, _ *core.Local) []action.Action {
+func neverStopSuperseded(actions []action.Action, _ *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool {
 		s, ok := a.(action.Stop)
 		return ok && s.Why.Is(reason.Followed)
@@ -70,7 +71,7 @@ func neverStopSuperseded(actions []action.Action, _ *core.Local) []action.Action
 }
 
 func trustNewcomers(c *core.Core) core.Meddling {
-	return core.Meddling{Local: func(l *core.Local) {
+	return core.Meddling{Local: func(l *reconcile.State) {
 		l.Trusted = func(id api.NodeID) bool { return id == l.Self || slices.Contains(c.Alive(), string(id)) }
 	}}
 }
@@ -79,7 +80,7 @@ func neverPaused(w *world.World) {
 	nodesAs(w, func(n *world.Node) { n.New = n.New && n.ID != w.Self })
 }
 
-func dropAsks(actions []action.Action, _ *core.Local) []action.Action {
+func dropAsks(actions []action.Action, _ *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool { _, ok := a.(action.AskHigher); return ok })
 }
 
@@ -117,13 +118,15 @@ func ignoreTemplate(w *world.World) {
 	slotsAs(w, func(a *record.Assignment) { a.Hash = hashes[a.Key.Job] })
 }
 
-func neverAdopt(actions []action.Action, _ *core.Local) []action.Action {
+func neverAdopt(actions []action.Action, _ *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool { _, ok := a.(action.Adopt); return ok })
 }
 
 func noStartTimeout(w *world.World) { w.Changed = func(record.SlotKey) time.Time { return w.Now } }
 
-func noStartTimeoutLocal(l *core.Local) { l.Changed = func(record.SlotKey) time.Time { return l.Now } }
+func noStartTimeoutLocal(l *reconcile.State) {
+	l.Changed = func(record.SlotKey) time.Time { return l.Now }
+}
 
 func noBackoff(w *world.World) {
 	changed := w.Changed
@@ -143,7 +146,7 @@ func noPause(w *world.World) {
 	}
 }
 
-func keepUnwanted(actions []action.Action, _ *core.Local) []action.Action {
+func keepUnwanted(actions []action.Action, _ *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool {
 		s, ok := a.(action.Stop)
 		return ok && (s.Why.Is(reason.NotWanted) || s.Why.Is(reason.JobRemoved))
@@ -168,7 +171,7 @@ func endedServe(w *world.World) {
 	})
 }
 
-func restartFailed(l *core.Local) {
+func restartFailed(l *reconcile.State) {
 	for k, a := range l.Slots {
 		if a.Owner() == l.Self && a.State == api.Failed {
 			c := *a
@@ -178,7 +181,7 @@ func restartFailed(l *core.Local) {
 	}
 }
 
-func reportStoppedEarly(actions []action.Action, l *core.Local) []action.Action {
+func reportStoppedEarly(actions []action.Action, l *reconcile.State) []action.Action {
 	for _, a := range actions {
 		s, ok := a.(action.Stop)
 		if !ok {
@@ -206,7 +209,7 @@ func completeIsServed(*core.Core) core.Meddling {
 }
 
 // leaveRecords keeps a node from correcting records that another run of its agent wrote.
-func leaveRecords(actions []action.Action, l *core.Local) []action.Action {
+func leaveRecords(actions []action.Action, l *reconcile.State) []action.Action {
 	foreign := func(k record.SlotKey) bool {
 		a := l.Slots[k]
 		return a != nil && !strings.HasSuffix(a.Stamp.Writer, "."+l.Boot)
@@ -222,9 +225,9 @@ func leaveRecords(actions []action.Action, l *core.Local) []action.Action {
 	})
 }
 
-func allLivesKnown(l *core.Local) { l.LivesKnown = true }
+func allLivesKnown(l *reconcile.State) { l.IncarnationsKnown = true }
 
-func noLivesKnown(l *core.Local) { l.LivesKnown = false }
+func noLivesKnown(l *reconcile.State) { l.IncarnationsKnown = false }
 
 func noFailoverAfter(w *world.World) { jobsAs(w, func(j *api.Job) { j.FailoverAfter = 0 }) }
 
@@ -246,7 +249,7 @@ func nobodyDrains(w *world.World) {
 	})
 }
 
-func neverStopFirst(l *core.Local) {
+func neverStopFirst(l *reconcile.State) {
 	for k, a := range l.Slots {
 		c := *a
 		c.StopFirst = false
@@ -271,7 +274,7 @@ func deafToRoom(*core.Core) core.Meddling {
 }
 
 // provenAtOnce makes a node take each attempt for good as soon as it runs.
-func provenAtOnce(l *core.Local) {
+func provenAtOnce(l *reconcile.State) {
 	for k, a := range l.Slots {
 		if a.Replaces != "" {
 			c := *a
@@ -296,7 +299,7 @@ func forgetTrials(w *world.World) {
 }
 
 // ignoreVolumes makes a node treat its tasks as if they had no volumes.
-func ignoreVolumes(l *core.Local) {
+func ignoreVolumes(l *reconcile.State) {
 	jobs := map[string]*record.Job{}
 	for name, j := range l.Jobs {
 		c := *j

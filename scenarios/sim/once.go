@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -45,7 +45,7 @@ func allTakers(w *world.World) {
 func onlyLiving(w *world.World) { nodesAs(w, func(n *world.Node) { n.Member = n.Alive }) }
 
 // notesAreAccepted makes a node believe that it has accepted every award that was noted for it.
-func notesAreAccepted(l *core.Local) {
+func notesAreAccepted(l *reconcile.State) {
 	for k, a := range l.Slots {
 		if c := *a; a.State == "awarded" {
 			c.State = api.Accepted
@@ -55,7 +55,7 @@ func notesAreAccepted(l *core.Local) {
 }
 
 // neverInterrupted makes a node believe that every task which exits with 0 has done its work.
-func neverInterrupted(l *core.Local) {
+func neverInterrupted(l *reconcile.State) {
 	l.Containers = slices.Clone(l.Containers)
 	for i := range l.Containers {
 		l.Containers[i].Interrupted = false

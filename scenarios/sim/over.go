@@ -3,6 +3,7 @@ package sim
 import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
@@ -55,7 +56,7 @@ func forgetOver(w *world.World) {
 }
 
 // alwaysAgain makes a node restart tasks that have ended well.
-func alwaysAgain(l *core.Local) {
+func alwaysAgain(l *reconcile.State) {
 	for name, j := range l.Jobs {
 		if j.Spec.Restart.Policy == "on-failure" {
 			c := *j

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -70,4 +71,4 @@ func (s *Sim) checkDisk(h *host, c *runtime.Container) {
 }
 
 // mountedAnyway makes a node take every disk for mounted.
-func mountedAnyway(l *core.Local) { l.MissingDisk = nil }
+func mountedAnyway(l *reconcile.State) { l.MissingDisk = nil }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -114,7 +115,7 @@ func tetheredSpec(j *api.Job) {
 }
 
 // oneNetwork makes a node believe that all of its containers have the same network.
-func oneNetwork(l *core.Local) {
+func oneNetwork(l *reconcile.State) {
 	l.Containers = slices.Clone(l.Containers)
 	for i := range l.Containers {
 		l.Containers[i].Network = ""

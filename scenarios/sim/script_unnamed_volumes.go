@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -43,7 +44,7 @@ func (s *Sim) kept(spec runtime.Spec) []string {
 }
 
 // startsBeside makes a node start a task beside the one whose unnamed volumes it takes over.
-func startsBeside(l *core.Local) {
+func startsBeside(l *reconcile.State) {
 	l.Containers = slices.Clone(l.Containers)
 	for i := range l.Containers {
 		l.Containers[i].Kept = nil

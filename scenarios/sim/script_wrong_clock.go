@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -92,6 +93,6 @@ func overlookClock(overlooked world.ClockState) func(*world.World) {
 }
 
 // noReset makes a node leave every timer as it is.
-func noReset(actions []action.Action, _ *core.Local) []action.Action {
+func noReset(actions []action.Action, _ *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool { _, is := a.(action.ResetTimer); return is })
 }

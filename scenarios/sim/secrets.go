@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -44,7 +45,7 @@ func outdated(agents []*agent) string {
 }
 
 // neverFollow makes a coordinator leave a job with an earlier value of a secret.
-func neverFollow(actions []action.Action, _ *core.Local) []action.Action {
+func neverFollow(actions []action.Action, _ *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool { _, ok := a.(action.FollowSecrets); return ok })
 }
 

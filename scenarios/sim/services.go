@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
@@ -103,7 +104,7 @@ func (s *Sim) answers(t api.ServiceTask) bool {
 }
 
 // forgetPublished makes a node forget on which published ports earlier copies answer.
-func forgetPublished(l *core.Local) {
+func forgetPublished(l *reconcile.State) {
 	for k, a := range l.Slots {
 		c := *a
 		c.RequiredPorts = ""
@@ -112,7 +113,7 @@ func forgetPublished(l *core.Local) {
 }
 
 // endAtOnce makes a node end tasks before others have heard of it.
-func endAtOnce(l *core.Local) { l.HeadStart = 0 }
+func endAtOnce(l *reconcile.State) { l.HeadStart = 0 }
 
 // onlyHealthy makes a node believe that all its tasks have been healthy before.
 func onlyHealthy(w *world.World) {
@@ -120,7 +121,7 @@ func onlyHealthy(w *world.World) {
 }
 
 // forgetPorts makes a node forget where its earlier copies of tasks listen.
-func forgetPorts(l *core.Local) {
+func forgetPorts(l *reconcile.State) {
 	for k, a := range l.Slots {
 		if a.Earlier != nil {
 			c, e := *a, *a.Earlier

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
@@ -92,7 +93,7 @@ func backByMost(*core.Core) core.Meddling {
 			}
 			few = 2*up < all
 		},
-		Actions: func(actions []action.Action, l *core.Local) []action.Action {
+		Actions: func(actions []action.Action, l *reconcile.State) []action.Action {
 			if few {
 				return neverBack(actions, l)
 			}
@@ -120,7 +121,7 @@ func (s *Sim) overruled(t *gossip.Table) string {
 }
 
 // neverBack makes a coordinator leave a job in a form that fails.
-func neverBack(actions []action.Action, _ *core.Local) []action.Action {
+func neverBack(actions []action.Action, _ *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool { _, ok := a.(action.RollBack); return ok })
 }
 

@@ -9,7 +9,7 @@ import (
 //
 //   - An earlier copy goes on until the next one listens too, see [Assignment.MissesPorts].
 //   - A task is asked to end only a moment after its record says that it gets no more connections, see
-//     [core.Local.tooSoon]. Until then, nodes that have not heard of it may still send some.
+//     [reconcile.State.tooSoon]. Until then, nodes that have not heard of it may still send some.
 
 const ListenWait = 30 * time.Second // how long a task may take to listen as the copy before it does
 

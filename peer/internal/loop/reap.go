@@ -14,7 +14,7 @@ import (
 const reapEvery = 10 * time.Second
 
 // watchSiblings ends the containers that dead nodes left on this machine, until ctx ends.
-// [core.Leftover] says which these are.
+// [reconcile.Leftover] says which these are.
 func (p *Loop) watchSiblings(ctx context.Context) error {
 	for pause(ctx, reapEvery+rand.N(reapEvery)) { // not all nodes of the machine at once
 		p.Lock()

@@ -1,4 +1,4 @@
-package core
+package reconcile
 
 import (
 	"fmt"
@@ -18,7 +18,7 @@ import (
 const killed = 128 + 9
 
 // own decides about an attempt of this node. Held are the containers of the slot.
-func (l *Local) own(k record.SlotKey, a *record.Assignment, held []action.Container) []action.Action {
+func (l *State) own(k record.SlotKey, a *record.Assignment, held []action.Container) []action.Action {
 	h := action.ContainerOf(a, held)
 	switch {
 	case a.State.Final():
@@ -68,7 +68,7 @@ func givenBack(k record.SlotKey, a *record.Assignment, held []action.Container, 
 
 // mustWait reports whether nothing can be started yet: an old copy, which Reconcile stops, has to
 // be gone first, or a copy is about to be adopted.
-func (l *Local) mustWait(k record.SlotKey, a *record.Assignment, held []action.Container) bool {
+func (l *State) mustWait(k record.SlotKey, a *record.Assignment, held []action.Container) bool {
 	stopFirst := a.StopFirst || l.Jobs[k.Job].Spec.StopFirst()
 	return l.dataInUse(k) || slices.ContainsFunc(held, func(h action.Container) bool {
 		return (stopFirst || len(h.Kept) > 0) && h.State != runtime.Exited || l.outranks(&h, a)
@@ -77,7 +77,7 @@ func (l *Local) mustWait(k record.SlotKey, a *record.Assignment, held []action.C
 
 // final decides about an attempt that has ended. It is never started again: a container that still
 // runs is stopped, and an exited one is removed when its logs have been kept long enough.
-func (l *Local) final(k record.SlotKey, a *record.Assignment, h *action.Container) []action.Action {
+func (l *State) final(k record.SlotKey, a *record.Assignment, h *action.Container) []action.Action {
 	switch {
 	case h == nil:
 		return nil
@@ -91,14 +91,14 @@ func (l *Local) final(k record.SlotKey, a *record.Assignment, h *action.Containe
 
 // end stops an attempt whose slot is not wanted, or not on this node. The record says stopped only
 // once no container of the slot is left.
-func (l *Local) end(k record.SlotKey, a *record.Assignment, held []action.Container) []action.Action {
+func (l *State) end(k record.SlotKey, a *record.Assignment, held []action.Container) []action.Action {
 	if h := action.ContainerOf(a, held); h != nil && l.finished(k, a, h) {
 		return l.exited(k, a, h)
 	}
 	var out []action.Action
 	why := reason.New(reason.NotWanted)
 	switch {
-	case !l.wanted(k):
+	case !l.Wanted(k):
 	case a.State == api.Stopping:
 		why = reason.FromText(a.Reason) // why it was told to end, whatever is wanted by now
 	default:
@@ -124,14 +124,14 @@ func (l *Local) end(k record.SlotKey, a *record.Assignment, held []action.Contai
 
 // finished reports whether a batch task was complete before this node told it to end. A task
 // that obeys the order to end may exit with the same code.
-func (l *Local) finished(k record.SlotKey, a *record.Assignment, h *action.Container) bool {
+func (l *State) finished(k record.SlotKey, a *record.Assignment, h *action.Container) bool {
 	at, asked := l.StopAsked[h.ID]
-	return l.wanted(k) && l.Jobs[k.Job].Lifecycle().Batch && h.State == runtime.Exited && h.ExitCode == 0 && !h.Interrupted &&
+	return l.Wanted(k) && l.Jobs[k.Job].Lifecycle().Batch && h.State == runtime.Exited && h.ExitCode == 0 && !h.Interrupted &&
 		!a.StartedAt.IsZero() && h.ID == a.ContainerID && l.sawStart(h) && (!asked || h.FinishedAt.Before(at))
 }
 
 // absent decides about an attempt that has no container.
-func (l *Local) absent(k record.SlotKey, a *record.Assignment) []action.Action {
+func (l *State) absent(k record.SlotKey, a *record.Assignment) []action.Action {
 	if l.Jobs[k.Job].Lifecycle().AtMostOnce && a.State != api.Accepted {
 		return l.vanished(k, a)
 	}
@@ -149,12 +149,12 @@ func (l *Local) absent(k record.SlotKey, a *record.Assignment) []action.Action {
 
 // overdue reports whether the task took too long to start. The time counts from the last change
 // of the record, so the progress of a pull puts it off.
-func (l *Local) overdue(k record.SlotKey, a *record.Assignment) bool {
+func (l *State) overdue(k record.SlotKey, a *record.Assignment) bool {
 	return a.State != api.Running && !a.AwaitsNetwork() && l.Now.Sub(l.Changed(k)) > time.Duration(l.Jobs[k.Job].Spec.StartTimeout)
 }
 
 // exited decides about an attempt whose container has ended by itself.
-func (l *Local) exited(k record.SlotKey, a *record.Assignment, h *action.Container) []action.Action {
+func (l *State) exited(k record.SlotKey, a *record.Assignment, h *action.Container) []action.Action {
 	why := h.Reason
 	if why == "" {
 		why = fmt.Sprintf("exited with code %d", h.ExitCode)
@@ -165,7 +165,7 @@ func (l *Local) exited(k record.SlotKey, a *record.Assignment, h *action.Contain
 	code, spec := h.ExitCode, l.Jobs[k.Job].Spec
 	at, asked := l.StopAsked[h.ID]
 	if asked && !h.FinishedAt.Before(at) && spec.NetworkOf() != "" && !h.StartedAt.IsZero() && !l.endedUnhealthy(a, h) { // see lostNetwork
-		slot, _ := lendersOf(&spec, k.Slot, l.Jobs, nil)
+		slot, _ := NetworkOwners(&spec, k.Slot, l.Jobs, nil)
 		return []action.Action{action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: reason.New(reason.NewNetwork, slot).String()}}
 	}
 	alone := a.State == api.Running && !asked // nobody has ended it
@@ -198,14 +198,14 @@ func (l *Local) exited(k record.SlotKey, a *record.Assignment, h *action.Contain
 
 // rest completes the report that a program has ended by itself: it says if the task is not to start again, since
 // its restart policy says so.
-func (l *Local) rest(a *record.Assignment, r *action.Report) {
+func (l *State) rest(a *record.Assignment, r *action.Report) {
 	spec := &l.Jobs[a.Key.Job].Spec
 	r.Over = !record.LifecycleOf(spec).Batch && (r.State == api.Stopped || r.State == api.Failed && spec.Restart.Policy == "no")
 }
 
 // restAfterUpdate completes the report of a crash: the task is not to start again if an update has failed, and
 // now the earlier form fails too. The update may have changed data so that neither works, and only a person can tell.
-func (l *Local) restAfterUpdate(a *record.Assignment, r *action.Report) {
+func (l *State) restAfterUpdate(a *record.Assignment, r *action.Report) {
 	j := l.Jobs[a.Key.Job]
 	if !r.Over && r.State == api.Failed && !j.Lifecycle().Batch && j.Rollback != nil && a.Replaces != "" {
 		r.Over = true
@@ -215,7 +215,7 @@ func (l *Local) restAfterUpdate(a *record.Assignment, r *action.Report) {
 
 // interrupted decides about a task that ended because its machine or engine restarted. Its
 // exit code does not say whether its work is done, and such an end does not count as a failure.
-func (l *Local) interrupted(k record.SlotKey, a *record.Assignment, h *action.Container) action.Action {
+func (l *State) interrupted(k record.SlotKey, a *record.Assignment, h *action.Container) action.Action {
 	const reason = "interrupted when its machine restarted"
 	if v := runtime.AfterInterruption(l.Jobs[k.Job].Spec); v.State != api.Running {
 		return action.Report{Key: k, Epoch: a.Epoch(), State: v.State, Reason: reason + "; it may not have finished its work", Container: &h.Container}
@@ -225,7 +225,7 @@ func (l *Local) interrupted(k record.SlotKey, a *record.Assignment, h *action.Co
 
 // after applies the restart policy to a task that ended at the given time. If the task is to be
 // started again after a pause, the record says so during the pause.
-func (l *Local) after(k record.SlotKey, a *record.Assignment, exitCode int, ended time.Time, reason string) []action.Action {
+func (l *State) after(k record.SlotKey, a *record.Assignment, exitCode int, ended time.Time, reason string) []action.Action {
 	restarts := a.Restarts
 	if a.SteadyAt(ended) {
 		restarts = 0
@@ -253,7 +253,7 @@ func (l *Local) after(k record.SlotKey, a *record.Assignment, exitCode int, ende
 
 // running decides about an attempt whose container has not ended. A paused container serves its
 // slot, since a user paused it on purpose. One that is not healthy any more is stopped once the record says so.
-func (l *Local) running(k record.SlotKey, a *record.Assignment, h *action.Container) []action.Action {
+func (l *State) running(k record.SlotKey, a *record.Assignment, h *action.Container) []action.Action {
 	if h.State == runtime.Created {
 		return []action.Action{action.Stop{Container: *h, Why: reason.New(reason.HalfStarted)}}
 	}
@@ -282,7 +282,7 @@ func (l *Local) running(k record.SlotKey, a *record.Assignment, h *action.Contai
 }
 
 // staysEnded reports whether the task of a service is never restarted. Then it is not stopped for its health.
-func (l *Local) staysEnded(k record.SlotKey) bool {
+func (l *State) staysEnded(k record.SlotKey) bool {
 	spec := l.Jobs[k.Job].Spec
 	return !record.LifecycleOf(&spec).Batch && spec.Restart.Policy == "no"
 }

@@ -1,4 +1,4 @@
-package core
+package reconcile
 
 import (
 	"cmp"
@@ -14,44 +14,44 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Local is all that a node looks at to decide about its own tasks.
-type Local struct {
-	Self         api.NodeID
-	Name         string // of this node
-	Boot         string
-	Started      time.Time // when this run of the agent began
-	Now          time.Time
-	Jobs         map[string]*record.Job
-	Unread       func(job string) (life int64, ok bool) // whether the latest record of the job cannot be read; may be nil
-	Slots        map[record.SlotKey]*record.Assignment  // the records that are about this node or its containers
-	Displaced    map[record.SlotKey]*record.Assignment  // records of its running tasks that have just lost to those of other nodes, see retake
-	Homes        func(record.PinKey) *record.Pin        // as in World; may be nil
-	Volumes      func(string) []*record.Volume          // as in World; may be nil
-	MissingDisk  func(record.SlotKey) string            // the mount point of data of the slot, if nothing is mounted there, or ""; may be nil
-	MayWrite     func(k record.SlotKey, runs bool) bool // whether enough members have promised the volumes of the slot to this node, for a task that starts or runs; may be nil
-	NewDisks     func(record.SlotKey) bool              // whether it is still to be noted on which file systems the data of the slot are; may be nil
-	Containers   []action.Container
-	ListAge      time.Duration                     // how long ago the drivers were asked for them
-	Unlisted     map[string]bool                   // drivers that did not answer: their containers are those of the last list
-	Busy         map[record.SlotKey]bool           // something is being done to the containers of the slot
-	Again        map[record.SlotKey]Again          // starts of earlier copies
-	StopAsked    map[string]time.Time              // when this run of the agent first told a container to end, by its id
-	Trusted      func(api.NodeID) bool             // whether to believe a node that says it runs a task
-	LivesKnown   bool                              // a life that the table does not have was removed
-	EarlierRun   func(job string, life int64) bool // whether the life was an earlier run of the job; may be nil
-	Unwanted     map[string]bool                   // global jobs that want no task on this node
-	DrainExpired bool                              // the deadline of its drain has passed: the tasks it still has are stopped
-	Overfull     bool                              // more is promised than the node has
-	ClockInDoubt bool                              // its clock may be wrong, so no logs are deleted for their age
-	HeadStart    time.Duration                     // how long before a task ends other nodes hear that it gets no more connections
-	Changed      func(record.SlotKey) time.Time
+// State is all that a node looks at to decide about its own tasks.
+type State struct {
+	Self              api.NodeID
+	Name              string // of this node
+	Boot              string
+	Started           time.Time // when this run of the agent began
+	Now               time.Time
+	Jobs              map[string]*record.Job
+	Unreadable        func(job string) (life int64, ok bool) // whether the latest record of the job cannot be read; may be nil
+	Slots             map[record.SlotKey]*record.Assignment  // the records that are about this node or its containers
+	Displaced         map[record.SlotKey]*record.Assignment  // records of its running tasks that have just lost to those of other nodes, see retake
+	Pins              func(record.PinKey) *record.Pin        // as in World; may be nil
+	Volumes           func(string) []*record.Volume          // as in World; may be nil
+	MissingDisk       func(record.SlotKey) string            // the mount point of data of the slot, if nothing is mounted there, or ""; may be nil
+	MayWrite          func(k record.SlotKey, runs bool) bool // whether enough members have promised the volumes of the slot to this node, for a task that starts or runs; may be nil
+	NewDisks          func(record.SlotKey) bool              // whether it is still to be noted on which file systems the data of the slot are; may be nil
+	Containers        []action.Container
+	ListAge           time.Duration                     // how long ago the drivers were asked for them
+	Unlisted          map[string]bool                   // drivers that did not answer: their containers are those of the last list
+	Busy              map[record.SlotKey]bool           // something is being done to the containers of the slot
+	EarlierRestarts   map[record.SlotKey]Restarts       // starts of earlier copies
+	StopAsked         map[string]time.Time              // when this run of the agent first told a container to end, by its id
+	Trusted           func(api.NodeID) bool             // whether to believe a node that says it runs a task
+	IncarnationsKnown bool                              // a life that the table does not have was removed
+	EarlierRun        func(job string, life int64) bool // whether the life was an earlier run of the job; may be nil
+	Unwanted          map[string]bool                   // global jobs that want no task on this node
+	DrainExpired      bool                              // the deadline of its drain has passed: the tasks it still has are stopped
+	Overfull          bool                              // more is promised than the node has
+	ClockInDoubt      bool                              // its clock may be wrong, so no logs are deleted for their age
+	HeadStart         time.Duration                     // how long before a task ends other nodes hear that it gets no more connections
+	Changed           func(record.SlotKey) time.Time
 }
 
 // Reconcile says what a node should do about its own tasks: start what it has accepted, report
 // what it sees, and stop what is not wanted or has been replaced. An old copy is kept until the
 // one that replaces it runs, unless there must never be two. Like Plan, it only looks at how
 // things are.
-func Reconcile(l *Local) []action.Action {
+func Reconcile(l *State) []action.Action {
 	var out []action.Action
 	bySlot := action.BySlot(l.Containers)
 	for k, held := range bySlot {
@@ -77,52 +77,52 @@ func Reconcile(l *Local) []action.Action {
 	return out
 }
 
-// labelStamp returns the stamp of the record that the labels of a container stand for. It is the
+// LabelStamp returns the stamp of the record that the labels of a container stand for. It is the
 // lowest of its epoch, since everything that the owner wrote later is newer.
-func (l *Local) labelStamp(h *action.Container) gossip.Stamp {
+func (l *State) LabelStamp(h *action.Container) gossip.Stamp {
 	return gossip.Stamp{Major: h.Labels.Epoch, Mid: string(l.Self), Writer: string(l.Self) + "." + h.Labels.Boot}
 }
 
 // outranks reports whether the labels of a container are newer than a, the record of its slot, or
 // there is no record.
-func (l *Local) outranks(h *action.Container, a *record.Assignment) bool {
-	return a == nil || l.labelStamp(h).Compare(a.Stamp) > 0
+func (l *State) outranks(h *action.Container, a *record.Assignment) bool {
+	return a == nil || l.LabelStamp(h).Compare(a.Stamp) > 0
 }
 
 // current reports whether k belongs to the life that the table has of the job.
-func (l *Local) current(k record.SlotKey) bool {
+func (l *State) current(k record.SlotKey) bool {
 	j := l.Jobs[k.Job]
 	return j != nil && j.Incarnation() == k.Incarnation
 }
 
 // unread reports whether this node knows only that the job of the slot exists. Then the containers
 // of the slot stay.
-func (l *Local) unread(k record.SlotKey) bool {
-	if l.Unread == nil || l.current(k) {
+func (l *State) unread(k record.SlotKey) bool {
+	if l.Unreadable == nil || l.current(k) {
 		return false
 	}
-	life, ok := l.Unread(k.Job)
+	life, ok := l.Unreadable(k.Job)
 	return ok && k.Incarnation >= life
 }
 
-func (l *Local) wanted(k record.SlotKey) bool {
+func (l *State) Wanted(k record.SlotKey) bool {
 	return l.current(k) && l.Jobs[k.Job].Wants(k.Slot) && !l.Unwanted[k.Job]
 }
 
 // sawStart reports whether this run of the agent has started a container, or started it again. Then it knows
 // whether anybody has told the container to end. The labels only name the run that started it first.
-func (l *Local) sawStart(h *action.Container) bool {
+func (l *State) sawStart(h *action.Container) bool {
 	return h.Labels.Boot == l.Boot || !l.Started.IsZero() && h.StartedAt.After(l.Started)
 }
 
 // ends reports whether this node is ending its attempt at slot k, whose record is a. Then all
 // containers of the slot are stopped.
-func (l *Local) ends(k record.SlotKey, a *record.Assignment) bool {
-	return a != nil && a.Owner() == l.Self && l.current(k) && !a.State.Final() && (a.State == api.Stopping || l.DrainExpired || !l.wanted(k))
+func (l *State) ends(k record.SlotKey, a *record.Assignment) bool {
+	return a != nil && a.Owner() == l.Self && l.current(k) && !a.State.Final() && (a.State == api.Stopping || l.DrainExpired || !l.Wanted(k))
 }
 
 // others decides about the containers of one slot that no record of this node is about.
-func (l *Local) others(k record.SlotKey, held []action.Container) []action.Action {
+func (l *State) others(k record.SlotKey, held []action.Container) []action.Action {
 	a := l.Slots[k]
 	var own *action.Container
 	if a != nil && a.Owner() == l.Self && l.current(k) {
@@ -140,7 +140,7 @@ func (l *Local) others(k record.SlotKey, held []action.Container) []action.Actio
 			out = append(out, action.Remove{Container: *h})
 		case l.ends(k, a):
 			// end stops all that is left of the slot.
-		case l.wanted(k) && l.outranks(h, a):
+		case l.Wanted(k) && l.outranks(h, a):
 			out = append(out, action.Adopt{Container: *h}) // an exited one too: how it ended is all there is to know
 		case why != nil && h.State != runtime.Exited:
 			out = append(out, action.Stop{Container: *h, Grace: l.grace(h), Why: why})
@@ -150,7 +150,7 @@ func (l *Local) others(k record.SlotKey, held []action.Container) []action.Actio
 }
 
 // grace is how long a container is given to end by itself.
-func (l *Local) grace(h *action.Container) time.Duration {
+func (l *State) grace(h *action.Container) time.Duration {
 	if j := l.Jobs[h.Labels.Job]; j != nil && j.Removed && j.Forced && j.Incarnation() == h.Labels.Life {
 		return 0
 	}
@@ -158,22 +158,22 @@ func (l *Local) grace(h *action.Container) time.Duration {
 }
 
 // whyStop says why a container that no record of this node is about should stop, or nil.
-func (l *Local) whyStop(k record.SlotKey, a *record.Assignment, h *action.Container) *reason.Reason {
+func (l *State) whyStop(k record.SlotKey, a *record.Assignment, h *action.Container) *reason.Reason {
 	j := l.Jobs[k.Job]
 	switch {
 	case l.unread(k):
 		return nil
-	case j == nil && l.LivesKnown:
+	case j == nil && l.IncarnationsKnown:
 		return reason.New(reason.UnknownJob)
 	case j == nil:
 		return nil
 	case j.Incarnation() > k.Incarnation || j.Removed && j.Incarnation() == k.Incarnation:
 		return reason.New(reason.JobRemoved)
-	case j.Incarnation() < k.Incarnation && l.LivesKnown:
+	case j.Incarnation() < k.Incarnation && l.IncarnationsKnown:
 		return reason.New(reason.UnknownJob)
 	case j.Incarnation() < k.Incarnation:
 		return nil
-	case !l.wanted(k):
+	case !l.Wanted(k):
 		return reason.New(reason.NotWanted)
 	case a == nil || l.outranks(h, a):
 		return nil // the container will be adopted
@@ -208,16 +208,16 @@ func surplus(held []action.Container) map[string]bool {
 }
 
 // useless reports whether an exited container that no record is about need not be kept.
-func (l *Local) useless(k record.SlotKey, h *action.Container) bool {
+func (l *State) useless(k record.SlotKey, h *action.Container) bool {
 	j := l.Jobs[k.Job]
 	switch {
 	case l.unread(k):
 		return false
 	case j == nil:
-		return l.LivesKnown
+		return l.IncarnationsKnown
 	case j.Incarnation() > k.Incarnation && !j.Removed && l.EarlierRun != nil && l.EarlierRun(k.Job, k.Incarnation):
 	case j.Incarnation() != k.Incarnation:
-		return j.Incarnation() > k.Incarnation || l.LivesKnown
+		return j.Incarnation() > k.Incarnation || l.IncarnationsKnown
 	case j.Removed:
 		return true
 	}
@@ -225,6 +225,6 @@ func (l *Local) useless(k record.SlotKey, h *action.Container) bool {
 }
 
 // logsExpired reports whether the logs of an exited container have been kept for long enough.
-func (l *Local) logsExpired(h *action.Container) bool {
+func (l *State) logsExpired(h *action.Container) bool {
 	return !l.ClockInDoubt && l.Now.Sub(h.FinishedAt) > record.LogsKept
 }
