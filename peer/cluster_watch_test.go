@@ -8,8 +8,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
 
@@ -233,7 +233,7 @@ func (a *agent) completed() (out []record.SlotKey) {
 	defer a.Unlock()
 	w := a.Core.World(time.Now())
 	for _, j := range a.Core.World(time.Now()).AllJobs() {
-		for _, k := range core.SlotsToShowOfWorld(w, j, true) {
+		for _, k := range status.SlotsToShow(w, j, true) {
 			if r := w.Slots(k); r != nil && r.State == api.Complete {
 				out = append(out, k)
 			}

@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -33,8 +33,8 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	w := p.World()
 	jobs := w.CurrentJobs()
 	for _, j := range jobs {
-		core.CountsOfWorld(w, j, states)
-		core.CountHealthOfWorld(w, j, health)
+		status.Counts(w, j, states)
+		status.CountHealth(w, j, health)
 	}
 	free, capacity := w.Node(p.ID).Free, p.Config.Capacity
 	send := func(kind prometheus.ValueType, v float64, name, help string, labels prometheus.Labels) {

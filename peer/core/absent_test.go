@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
 // The table keeps the removal of a job while a member is away, since that member may come back with
@@ -99,7 +100,7 @@ func TestGoodbyesAreBounded(t *testing.T) {
 	}
 	c.Goodbye("b", "b2", time.Hour, now)
 	others[1].Status = members.Failed
-	if n := c.World(now.Add(time.Minute)).Node("b"); core.StatusOfNode(n) != api.NodeRestarting {
-		t.Errorf("a real node that said goodbye is %s, want restarting", core.StatusOfNode(n))
+	if n := c.World(now.Add(time.Minute)).Node("b"); status.OfNode(n) != api.NodeRestarting {
+		t.Errorf("a real node that said goodbye is %s, want restarting", status.OfNode(n))
 	}
 }

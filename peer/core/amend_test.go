@@ -6,7 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
 // A node that dies right after it has joined leaves no member record. Gossip still names it as
@@ -17,7 +17,7 @@ func TestRemoveANodeWithoutARecord(t *testing.T) {
 	c, table, _ := aCore(t, now, &others)
 	now = now.Add(time.Minute)
 	turn(c, now)
-	if n := c.World(now).Nodes[somebody]; n == nil || core.StatusOfNode(n) != api.NodeFailed {
+	if n := c.World(now).Nodes[somebody]; n == nil || status.OfNode(n) != api.NodeFailed {
 		t.Fatalf("the dead node is %+v, want failed", n)
 	}
 	r, err := c.Removal(somebody, now)
@@ -26,7 +26,7 @@ func TestRemoveANodeWithoutARecord(t *testing.T) {
 	}
 	c.Take(now, table.Load(now, *r).Changed, nil)
 	if n := c.World(now).Nodes[somebody]; n != nil && !n.Left {
-		t.Errorf("after its removal the node is %s, want left", core.StatusOfNode(n))
+		t.Errorf("after its removal the node is %s, want left", status.OfNode(n))
 	}
 	for _, id := range []api.NodeID{somebody, "nobody"} {
 		if r, err := c.Removal(id, now); err != nil || r != nil {

@@ -191,15 +191,6 @@ func movesFromOfWorld(w *world.World, j *record.Job, k record.SlotKey) api.NodeI
 	return ""
 }
 
-// whyNotSentOfWorld says why a slot has not moved to the node that a user has named, or nil.
-func whyNotSentOfWorld(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
-	to := w.MovesTo(j, a.Key)
-	if to == "" || a.MigrationError == "" {
-		return nil
-	}
-	return reason.New(reason.NotMigratedYet, w.NameOf(to), a.MigrationError, a.Key, w.NameOf(a.Owner()))
-}
-
 // takerLot returns the lot of an auction that awards nothing, and asks which node would take all slots of a load. Why says
 // why there is none to ask.
 func (m *Manager) takerLot(a action.Migrate, now time.Time) (lot bidding.Lot, why *reason.Reason) {

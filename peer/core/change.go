@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -257,7 +258,7 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 		}
 	}
 	if !e.Index.CanRead(ch.Name) {
-		return nil, ReadableOfWorld(e.World(now), ch.Name)
+		return nil, status.Readable(e.World(now), ch.Name)
 	}
 	old := e.Index.Jobs[ch.Name]
 	if err := e.permitted(ch, old, ch.asked(old)); err != nil { // before any error that tells of what others have
@@ -357,7 +358,7 @@ func (e *Editor) nextOf(old *record.Job, now time.Time) *record.Job {
 
 // nameTaken returns the error that the job to be created exists already.
 func (e *Editor) nameTaken(old *record.Job, now time.Time) error {
-	job := ShowJobOfWorld(e.World(now), old)
+	job := status.Job(e.World(now), old)
 	return &api.Error{
 		Code: api.JobExists, Detail: fmt.Sprintf("the name %s is taken (generation %d)", old.Spec.Name, old.Version()), Current: &job, Hint: TakenHint(old.Spec.Name),
 	}
@@ -370,29 +371,11 @@ func TakenHint(name string) string {
 
 // stale returns the error that a job does not meet the condition of a write.
 func (e *Editor) stale(j *record.Job, now time.Time) error {
-	job := ShowJobOfWorld(e.World(now), j)
+	job := status.Job(e.World(now), j)
 	err := api.Errorf(api.Stale, "job %s does not meet the condition of the request: it is at generation %d, ETag %s", j.Spec.Name, j.Version(), j.ETag).
 		WithHint("look at it again, and repeat what is still wanted")
 	err.Current = &job
 	return err
-}
-
-// ReadableOfWorld returns an error if there is a record of the job that this node cannot read.
-func ReadableOfWorld(w *world.World, name string) error {
-	u, ok := w.Index.Unreadable[name]
-	if !ok {
-		return nil
-	}
-	return api.Errorf(api.NewerRelease, "node %s cannot read job %s, which node %s wrote: %v", w.NodeName, name, w.DescribeWriter(u.Stamp), u.Why).
-		WithHint("ask a node of the release that wrote it, or upgrade this one")
-}
-
-// UnreadableOfWorld says which jobs this node cannot read, and why.
-func UnreadableOfWorld(w *world.World) (why []string) {
-	for name, u := range w.Index.Unreadable {
-		why = append(why, fmt.Sprintf("cannot read job %s, which node %s wrote, and leaves it and its tasks alone: %v", name, w.DescribeWriter(u.Stamp), u.Why))
-	}
-	return why
 }
 
 // newerRelease returns the error that a write would lose a field that this release does not know.

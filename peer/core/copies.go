@@ -220,19 +220,6 @@ func (m *Manager) refusedCopy(v *record.Volume) *record.Volume {
 	return &next
 }
 
-// whyApartOfWorld says that the volumes which are copied with those of slot k have different homes, so that none sees to their copies. It
-// returns nil if they have one.
-func whyApartOfWorld(w *world.World, k record.SlotKey) *reason.Reason {
-	var first *record.Volume
-	for _, name := range w.GroupOf(k).Volumes {
-		used := w.PrimaryOf(name)
-		if first = cmp.Or(first, used); used != nil && used.Key.Engine != first.Key.Engine {
-			return reason.New(reason.GroupSplit, w.DescribeVolume(first), w.DescribeVolume(used))
-		}
-	}
-	return nil
-}
-
 // whyUncopied says what is wrong with the copies of a load, or nil.
 func (m *Manager) whyUncopied(w *world.World, t *upkeep, lacks *reason.Reason) *reason.Reason {
 	engines, usable := m.copyEngines(w, t)

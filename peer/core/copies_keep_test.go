@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -28,8 +29,8 @@ func (c *copying) change(how func(*api.Job)) {
 // remarks returns what the list of volumes says of the copy on each node.
 func (c *copying) remarks() map[string]string {
 	w := c.World(c.now)
-	all, _ := core.VolumeCopiesOfWorld(w, "data")
-	core.RemarkOfWorld(w, all)
+	all, _ := status.Volumes(w, "data")
+	status.Remark(w, all)
 	out := map[string]string{}
 	for _, v := range all {
 		out[v.NodeName] = v.Reason
@@ -114,7 +115,7 @@ func TestMoveToACopyWaitsForTheLease(t *testing.T) {
 				{Key: record.VolumeKey{Name: "data", Engine: "engineofn1"}, Node: nodeID("n1"), NodeName: "n1", AwaitsDemotion: true, Quorum: guard},
 			}
 		}
-		if got := core.WhyWaitsOfWorld(w, j, j.Slot(0)).String(); strings.Contains(got, "starts on n2 once n1 has been away for 10m0s") != waits {
+		if got := status.WhyWaits(w, j, j.Slot(0)).String(); strings.Contains(got, "starts on n2 once n1 has been away for 10m0s") != waits {
 			t.Errorf("after %s it says %q, want that it waits: %t", away, got, waits)
 		}
 	}

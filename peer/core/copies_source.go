@@ -48,16 +48,6 @@ func (m *Manager) unsendable(l record.VolumeGroup, found *effect.InspectVolumes)
 	})
 }
 
-// whyHomeLostOfWorld is WhyVolumeLost for what the home of slot k has noted. It returns nil if that has all its volumes, or is away.
-func whyHomeLostOfWorld(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
-	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if home := w.PrimaryOf(name); home != nil && home.Lost && w.IsReachable(home) {
-			return w.WhyVolumeLost(k, w.NameOf(w.NodeOfVolume(home)), name)
-		}
-	}
-	return nil
-}
-
 // whyNoSource is whyLost, and also says that copies have newer data than this node.
 func (m *Manager) whyNoSource(l record.VolumeGroup, found *effect.InspectVolumes, now time.Time) *reason.Reason {
 	why := m.whyLost(l, found, now)

@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -140,7 +141,7 @@ func (c *copying) auction(e *effect.DryAuction) {
 
 // copies lists the nodes with copies.
 func (c *copying) copies() string {
-	all, err := core.VolumeCopiesOfWorld(c.World(c.now), "data")
+	all, err := status.Volumes(c.World(c.now), "data")
 	if err != nil {
 		c.t.Fatal(err)
 	}

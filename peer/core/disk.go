@@ -26,29 +26,6 @@ func (c *Core) refuseIfFull() *api.Refusal {
 	return &api.Refusal{Code: codeDiskFull, Retry: bidding.RetryAfter, After: api.Duration(2 * time.Second), Reason: reason.New(reason.DiskFullRefuse).String()}
 }
 
-// diskAlarmOfWorld says that the disk of a node is full and what to do, or nil.
-func diskAlarmOfWorld(w *world.World, n *world.Node) *reason.Reason {
-	if !n.Alive || n.Shortage == "" {
-		return nil
-	}
-	how := reason.New(reason.DiskHasBytes, n.DiskFree, n.DiskSize)
-	switch n.Shortage {
-	case world.NoInodes:
-		how = reason.New(reason.DiskNoInodes)
-	case world.Unwritten:
-		how = reason.New(reason.DiskUnwritten)
-	}
-	return reason.New(reason.DiskFull, w.NameOf(n.ID), how)
-}
-
-// ShowDiskOfNode returns the disk of a node as users see it, or nil if the node is not alive or does not say.
-func ShowDiskOfNode(n *world.Node) *api.Disk {
-	if !n.Alive || n.DiskSize == 0 && n.Shortage == "" {
-		return nil
-	}
-	return &api.Disk{Size: n.DiskSize, Free: n.DiskFree, Full: n.Shortage != ""}
-}
-
 // diskState is the disk of this node, and what it lacks.
 type diskState struct {
 	world.Disk

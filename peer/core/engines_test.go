@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
 // Nodes with one engine id: the first has joined before this one, and the third is away.
@@ -101,7 +102,7 @@ func TestEngineIsSplit(t *testing.T) {
 			split, err := c.SplitEngine(due, id, now)
 			testkit.Must(t, err)
 			listed := func() (nodes []string) {
-				all, err := core.VolumeCopiesOfWorld(c.World(now), "data")
+				all, err := status.Volumes(c.World(now), "data")
 				testkit.Must(t, err)
 				for i, v := range all {
 					if nodes = append(nodes, v.NodeName); v.Used != (i == 0) {

@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -121,11 +122,11 @@ func TestAWorldStaysAsItIs(t *testing.T) {
 		c, now, states := mixedCore(t, seed, 60), time.Now(), map[string]int{}
 		all := func(w *world.World) (shown []string) {
 			for _, j := range w.AllJobs() {
-				job := core.ShowJobOfWorld(w, j)
+				job := status.Job(w, j)
 				states[string(job.Status.State)]++
-				shown = append(shown, asJSON(t, job), asJSON(t, core.HistoryOfWorld(w, j)), asJSON(t, core.PendingOfWorld(w, job.Name, j.Incarnation())), asJSON(t, w.Runners(job.Name)))
-				for _, k := range core.SlotsToShowOfWorld(w, j, true) {
-					task := core.ShowTaskOfWorld(w, j, k)
+				shown = append(shown, asJSON(t, job), asJSON(t, status.History(w, j)), asJSON(t, status.PendingOf(w, job.Name, j.Incarnation())), asJSON(t, w.Runners(job.Name)))
+				for _, k := range status.SlotsToShow(w, j, true) {
+					task := status.Task(w, j, k)
 					states[string(task.State)]++
 					if task.Stays != "" {
 						states["stays"]++
@@ -206,13 +207,13 @@ func BenchmarkLists(b *testing.B) {
 	lists := map[string]func(*world.World, []*record.Job){
 		"jobs": func(w *world.World, jobs []*record.Job) {
 			for _, j := range jobs {
-				core.ShowJobOfWorld(w, j)
+				status.Job(w, j)
 			}
 		},
 		"tasks": func(w *world.World, jobs []*record.Job) {
 			for _, j := range jobs {
-				for _, k := range core.SlotsToShowOfWorld(w, j, false) {
-					core.ShowTaskOfWorld(w, j, k)
+				for _, k := range status.SlotsToShow(w, j, false) {
+					status.Task(w, j, k)
 				}
 			}
 		},

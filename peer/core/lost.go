@@ -53,20 +53,6 @@ func (c *Core) unknown(h action.Container) bool {
 	return j == nil || j.Incarnation() < h.Labels.Life
 }
 
-// lossAlarmOfWorld says that the table of a node is lost and how to go on, or nil.
-func lossAlarmOfWorld(w *world.World, n *world.Node) *reason.Reason {
-	switch l := w.Loss; {
-	case n.ID != w.Self && n.Alive && n.TableLost:
-		return reason.New(reason.OtherTableLost, w.NameOf(n.ID))
-	case n.ID != w.Self || l == nil:
-		return nil
-	case l.Damaged != "":
-		return reason.New(reason.TableLost, w.NodeName, reason.New(reason.TableDamaged, l.Damaged), l.Dir)
-	default:
-		return reason.New(reason.TableLost, w.NodeName, reason.New(reason.TableMissing), l.Dir)
-	}
-}
-
 // unsureOfVolumes reports whether another machine may have a volume of which the table has no record.
 func (c *Core) unsureOfVolumes() bool {
 	if c.loss == nil {

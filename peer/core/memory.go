@@ -42,14 +42,6 @@ func (c *Core) forgetSlots() {
 	maps.DeleteFunc(c.slots, func(k record.SlotKey, _ *slotState) bool { return gone(k) })
 }
 
-// SheetOfWorld returns the id of the last auction of an unserved slot that found no taker, or "".
-func SheetOfWorld(w *world.World, k record.SlotKey) string {
-	if v := w.VacancyOf(k); v != nil {
-		return v.AuctionID
-	}
-	return ""
-}
-
 // slotState is what a node remembers of a slot for its own use. Unlike a Memory, it is no part of a World.
 type slotState struct {
 	keepAt  time.Time          // no Keep before this time, since the last one may have failed

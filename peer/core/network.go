@@ -2,24 +2,10 @@ package core
 
 import (
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
-
-// whyGuestStaysOfWorld says that a guest stays on a node that drains or leaves, since its lender does, or nil.
-func whyGuestStaysOfWorld(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
-	lender := w.Job(j.Spec.NetworkOf())
-	if lender == nil || lender.Spec.NetworkOf() != "" {
-		return nil
-	}
-	slot := lender.NetworkSlot(a.Key.Slot)
-	if b := w.Slots(slot); b == nil || b.Owner() != a.Owner() || whyDataStaysOfWorld(w, lender, b) == nil {
-		return nil
-	}
-	return reason.New(reason.SidecarStays, slot)
-}
 
 // notMovableOfWorld returns the error for a slot that orch move cannot move, since it runs where another one has to.
 func notMovableOfWorld(w *world.World, j *record.Job, k record.SlotKey) *api.Error {

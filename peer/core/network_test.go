@@ -11,9 +11,9 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/wire"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -83,7 +83,7 @@ func TestGuests(t *testing.T) {
 			if got := strings.Join(plan, "; "); got != tt.plan {
 				t.Errorf("the plan is %q, want %q", got, tt.plan)
 			}
-			if got := core.WhyWaitsOfWorld(&w.planWorld.World, w.app, w.app.Slot(0)).String(); got != tt.why {
+			if got := status.WhyWaits(&w.planWorld.World, w.app, w.app.Slot(0)).String(); got != tt.why {
 				t.Errorf("app.0 waits since %q, want %q", got, tt.why)
 			}
 		})

@@ -20,23 +20,6 @@ const backFor = NewFor / 2 // after a node began to act, others still repair its
 
 const gossipOnlyAfter = time.Minute // a node that only gossip reaches is given up as coordinator
 
-// StatusOfNode returns the status of the node that users see.
-func StatusOfNode(n *world.Node) api.NodeStatus {
-	switch {
-	case n.Left:
-		return api.NodeLeft
-	case n.Alive && n.Moving() && n.Tasks == 0:
-		return api.NodeDrained
-	case n.Alive && n.Moving():
-		return api.NodeDraining
-	case n.Alive:
-		return api.NodeStatus(n.State)
-	case n.Restart:
-		return api.NodeRestarting
-	}
-	return api.NodeFailed
-}
-
 // candidates returns the nodes that an auction of a job whose record has that format could ask.
 func candidates(nodes map[api.NodeID]*world.Node, format int) []bidding.Candidate {
 	out := make([]bidding.Candidate, 0, len(nodes))

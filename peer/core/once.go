@@ -10,7 +10,6 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // heirGap is how many epochs a node skips when it has taken a job over. The node before it may
@@ -37,29 +36,6 @@ func (c *Core) nextEpoch(j *record.Job, a *record.Assignment) uint64 {
 		epoch += heirGap * j.Awarder.After
 	}
 	return epoch
-}
-
-// whyAtMostOnceOfWorld says why a slot does not run, if the reason is that it runs at most once, or nil.
-func whyAtMostOnceOfWorld(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
-	if !j.Lifecycle().AtMostOnce {
-		return nil
-	}
-	a, taker := w.Slots(k), w.Node(j.Awarder.Node)
-	switch condition := w.Condition(j, k); {
-	case condition == world.Unserved && !w.AwarderRemains(j):
-		return reason.New(reason.AwarderLeft)
-	case condition == world.Unserved && !taker.IsAwarderOf(j):
-		return reason.New(reason.AwarderAway, taker.NameOr(j.Awarder.Node.Short()))
-	case condition == world.Undecided && a.State == record.Awarded:
-		return reason.New(reason.NotDecided, w.NameOf(a.Owner()))
-	case condition == world.Spent && !a.State.Final():
-		ran := reason.MayHaveRun
-		if a.State == api.Running {
-			ran = reason.RanOnce
-		}
-		return reason.New(ran, w.NameOf(a.Owner()), k.Job)
-	}
-	return nil
 }
 
 // AwardsOnce returns the name of the job of an award, and whether its tasks run at most once.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
 func TestPastAt(t *testing.T) {
@@ -23,7 +23,7 @@ func TestPastAt(t *testing.T) {
 		if tt.want < 0 {
 			asked = nil
 		}
-		node, moment, oldest := core.PastAt(copies, asked)
+		node, moment, oldest := status.PastAt(copies, asked)
 		if node != tt.node || !moment.Equal(tt.moment) || !oldest.Equal(at(10)) {
 			t.Errorf("at minute %d: %s has %v, and the oldest is %v; want %s, %v", tt.want, node, moment, oldest, tt.node, tt.moment)
 		}

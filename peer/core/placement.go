@@ -2,13 +2,10 @@ package core
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/peer/core/reason"
-	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -54,21 +51,5 @@ func (c *Core) absentImage(image string, now time.Time) *api.Refusal {
 	return &api.Refusal{
 		Code: bidding.CodeNoPlatform, Retry: bidding.RetryAfter, After: api.Duration(left.Round(time.Second)),
 		Reason: fmt.Sprintf("image %s does not exist for %s/%s", image, c.cfg.OS, c.cfg.Arch),
-	}
-}
-
-// whyMisplacedStaysOfWorld says why a slot stays on a node that may not run it, or nil.
-func whyMisplacedStaysOfWorld(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
-	h := w.Holders(j, a.Key)
-	if h == nil || !slices.Contains(h.Nodes, a.Owner()) {
-		return nil
-	}
-	switch why := w.WhyMisplaced(j, a); {
-	case why == nil:
-		return nil
-	case h.Sidecar:
-		return reason.New(reason.MisplacedSidecar, h.Why, why)
-	default:
-		return reason.New(reason.MisplacedHolder, h.Why, why)
 	}
 }

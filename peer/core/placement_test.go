@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -154,11 +155,11 @@ func TestDataWinsOverConstraints(t *testing.T) {
 	slot := gossip.Record{Key: j.Slot(0).Record(), Value: []byte(`{"state":"running","template_hash":"` + j.Hash + `"}`), Stamp: gossip.Stamp{Major: 1, Mid: string(here), Minor: 1, Writer: string(here) + ".b1"}, Time: now.UnixMilli()}
 	c.Take(now, []gossip.Record{home, slot}, nil)
 	w := c.World(now)
-	if core.ShouldGoOfWorld(w, j, j.Slot(0)) {
+	if status.ShouldGo(w, j, j.Slot(0)) {
 		t.Error("the task should leave its data")
 	}
 	const want = "stays, since a has its data (/srv), although a does not meet the constraint node.labels.rack==r2 (has no label rack)"
-	if got := core.ShowTaskOfWorld(w, j, j.Slot(0)).Stays; !strings.HasPrefix(got, want) {
+	if got := status.Task(w, j, j.Slot(0)).Stays; !strings.HasPrefix(got, want) {
 		t.Errorf("users are told %q, want %q", got, want)
 	}
 	lot, _ := c.BeginAuction(action.Auction{Job: "web", Incarnation: j.Incarnation(), Slots: []int{0}, Move: true}, now)

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -29,7 +30,7 @@ func (c *copying) reader(volume string) {
 // waits returns why the task that reads a copy is not placed.
 func (c *copying) waits() string {
 	j := c.Job("backup")
-	return core.WhyWaitsOfWorld(c.World(c.now), j, j.Slot(0)).String()
+	return status.WhyWaits(c.World(c.now), j, j.Slot(0)).String()
 }
 
 // asks returns which nodes are asked to take that task, and why the others are not.

@@ -7,7 +7,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // keepsPrevious reports whether the version after old has the same previous version as old has. So it is
@@ -32,16 +31,6 @@ func (e *Editor) keepsPrevious(old, next *record.Job) bool {
 		still = still || good == last
 	}
 	return still
-}
-
-// whyNotBackOfWorld says why a job keeps a version that fails, if that is because too many members are away, or nil.
-// A is a task of it.
-func whyNotBackOfWorld(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
-	if a.State != api.Failed || a.Hash != j.Hash || a.Replaces == "" || !j.MayRollBack() || w.SeesMost() || w.SeesAllOf(j) {
-		return nil
-	}
-	alive, all := w.MembersAlive()
-	return reason.New(reason.NotRolledBack, alive, all, j.Spec.Name)
 }
 
 // rollBack returns the change that gives a job its previous version again.

@@ -13,22 +13,6 @@ import (
 // runsKept is how many earlier runs of a job are remembered.
 const runsKept = record.ExitedKept
 
-// EarlierRunsOfWorld lists the slots of j in its earlier runs: slot i of each or, if i is negative, all.
-func EarlierRunsOfWorld(w *world.World, j *record.Job, i int) (out []record.SlotKey) {
-	r := w.Index.Runs[j.Spec.Name]
-	if r == nil || r.Removed || j.Removed || int64(r.Stamp.Major) != j.Incarnation() {
-		return nil
-	}
-	for _, run := range r.Runs {
-		for _, t := range run.Tasks {
-			if i < 0 || t.Slot == i {
-				out = append(out, t.Ended.Key)
-			}
-		}
-	}
-	return out
-}
-
 // runsBefore returns the earlier runs of next, which runs old again. They have to be written together with next.
 func (e *Editor) runsBefore(next, old *record.Job, now time.Time) *record.Runs {
 	r := &record.Runs{Job: old.Spec.Name, Stamp: e.Writer.First(next.Stamp.Major)}

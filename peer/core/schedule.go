@@ -9,7 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -164,20 +163,5 @@ func (c *Core) repeatWrites(now time.Time) {
 		}
 		next.Rehash(run)
 		c.put(next.Record, now)
-	}
-}
-
-// showRunsOfWorld adds to the status of a job with a schedule what is known of its next run.
-func showRunsOfWorld(w *world.World, j *record.Job, s *api.Status) {
-	if j.Removed || j.Stopped || j.Due.IsZero() {
-		return
-	}
-	s.NextRun, s.SkippedRun = record.TimeOrNil(j.Due), record.TimeOrNil(j.Timer.Skipped)
-	switch {
-	case !j.Lifecycle().AtMostOnce:
-	case w.IsDue(j) && !w.Node(j.Awarder.Node).IsAwarderOf(j):
-		s.Reason = reason.New(reason.RunsAwarderAway, w.NameOf(j.Awarder.Node)).String()
-	case j.Awarder.Node == w.Self && w.Clock == world.ClockWrong:
-		s.Reason = reason.New(reason.RunsClockWrong, w.NameOf(w.Self)).String()
 	}
 }

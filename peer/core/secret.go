@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
 // SetSecret returns the record that gives a secret a value, or nil if it has that already.
@@ -84,7 +84,7 @@ func (e *Editor) RemoveSecret(name string, now time.Time) (*gossip.Record, error
 	}
 	old := e.Index.Secret(name)
 	if old == nil {
-		return nil, secretNotFound(name)
+		return nil, status.SecretNotFound(name)
 	}
 	if by := e.Index.JobsWithSecret(name); len(by) > 0 {
 		return nil, api.Errorf(api.SecretInUse, "secret %s is used by %s", name, strings.Join(by, ", ")).
@@ -93,27 +93,4 @@ func (e *Editor) RemoveSecret(name string, now time.Time) (*gossip.Record, error
 	gone := &record.Secret{Name: name, UpdatedAt: now.UTC(), Removed: true, Stamp: e.Writer.Last(old.Stamp)}
 	r, err := gone.Record(now)
 	return &r, err
-}
-
-// ShowSecretsOfWorld lists the secrets or, with a name, that one, as users see them.
-func ShowSecretsOfWorld(w *world.World, name string) ([]api.Secret, error) {
-	out := []api.Secret{}
-	for _, named := range w.Index.SecretNames() {
-		if name != "" && named != name {
-			continue
-		}
-		s := w.Index.Secrets[named]
-		out = append(out, api.Secret{
-			Name: named, Version: s.Version(), Size: s.Values[0].Size, CreatedAt: time.UnixMilli(int64(s.Stamp.Major)).UTC(), UpdatedAt: s.UpdatedAt,
-			Jobs: append([]string{}, w.Index.JobsWithSecret(named)...),
-		})
-	}
-	if name != "" && len(out) == 0 {
-		return nil, secretNotFound(name)
-	}
-	return out, nil
-}
-
-func secretNotFound(name string) error {
-	return api.Errorf(api.SecretNotFound, "no secret is named %.80q", name).WithHint(reason.TrySecrets)
 }

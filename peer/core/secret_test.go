@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
 // safe is a node that keeps secrets.
@@ -90,7 +91,7 @@ func (s *safe) versions(job string) (want, got []string) {
 func TestJobsFollowTheirSecrets(t *testing.T) {
 	s := newSafe(t)
 	s.run("db", "pin", "conf")
-	waits := func() string { return core.WhyWaitsOfWorld(s.World(s.now), s.Job("db"), s.Job("db").Slot(0)).String() }
+	waits := func() string { return status.WhyWaits(s.World(s.now), s.Job("db"), s.Job("db").Slot(0)).String() }
 	if why := waits(); !strings.Contains(why, "secrets pin, conf do not exist") {
 		t.Errorf("without its secrets, the job waits: %q", why)
 	}
@@ -182,14 +183,14 @@ func TestRemovedSecretsAreGone(t *testing.T) {
 	}
 	s.take(r)
 	s.take(first) // from a node that was away
-	if list, err := core.ShowSecretsOfWorld(s.World(s.now), ""); err != nil || len(list) != 0 {
+	if list, err := status.Secrets(s.World(s.now), ""); err != nil || len(list) != 0 {
 		t.Errorf("after the removal, there are %v, %v", list, err)
 	}
 	if _, err := s.Editor().RemoveSecret("pin", s.now); api.CodeOf(err) != api.SecretNotFound {
 		t.Errorf("removing it again: %v, want %s", err, api.SecretNotFound)
 	}
 	again := s.set("pin", "secretvalue", 3) // in the same millisecond
-	if list, err := core.ShowSecretsOfWorld(s.World(s.now), "pin"); err != nil || len(list) != 1 || again.Stamp.Major <= r.Stamp.Major {
+	if list, err := status.Secrets(s.World(s.now), "pin"); err != nil || len(list) != 1 || again.Stamp.Major <= r.Stamp.Major {
 		t.Errorf("a new secret of that name is listed as %v, %v", list, err)
 	}
 }
@@ -200,7 +201,7 @@ func TestLimitsOfSecrets(t *testing.T) {
 	const seal = 64 // bytes that sealing adds, at most
 	for _, version := range []string{"a", "b"} {
 		s.set("big", version, api.MaxSecretSize+seal)
-		if list, err := core.ShowSecretsOfWorld(s.World(s.now), "big"); err != nil || list[0].Version != version {
+		if list, err := status.Secrets(s.World(s.now), "big"); err != nil || list[0].Version != version {
 			t.Errorf("the value %s is listed as %v, %v", version, list, err)
 		}
 	}
@@ -225,11 +226,11 @@ func TestBrokenSecrets(t *testing.T) {
 		s := newSafe(t)
 		r.Stamp = gossip.Stamp{Major: 5, Writer: "w"}
 		s.take(&r)
-		if list, err := core.ShowSecretsOfWorld(s.World(s.now), ""); err != nil || len(list) != 0 {
+		if list, err := status.Secrets(s.World(s.now), ""); err != nil || len(list) != 0 {
 			t.Errorf("%s: it is listed as %v, %v", name, list, err)
 		}
 		s.set("x", "a", 1)
-		if list, err := core.ShowSecretsOfWorld(s.World(s.now), "x"); err != nil || len(list) != 1 {
+		if list, err := status.Secrets(s.World(s.now), "x"); err != nil || len(list) != 1 {
 			t.Errorf("%s: a new one is listed as %v, %v", name, list, err)
 		}
 	}

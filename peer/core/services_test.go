@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -70,7 +71,7 @@ func (s *services) runs(j *record.Job, on string, change func(*record.Assignment
 // find returns the service of a job.
 func (s *services) find(job string) api.NamedService {
 	s.t.Helper()
-	all := core.ServicesOfWorld(s.core.World(s.now))
+	all := status.Services(s.core.World(s.now))
 	at := slices.IndexFunc(all, func(one api.NamedService) bool { return one.Job == job })
 	if at < 0 {
 		s.t.Fatalf("there is no service of job %s: %+v", job, all)
@@ -205,7 +206,7 @@ func TestNamesOfServices(t *testing.T) {
 	s.job("lone", api.DefaultProject, nil)
 	s.job("nightly", "shop", func(j *api.Job) { j.Type = api.BatchJob })
 	var got []string
-	for _, one := range core.ServicesOfWorld(s.core.World(s.now)) {
+	for _, one := range status.Services(s.core.World(s.now)) {
 		got = append(got, one.Job+"="+one.FullName())
 	}
 	want := []string{"default-api=api.default", "lone=lone.default", "web=web.default", "cache=cache.shop", "shop-db=db.shop", "other-db=other-db.shop", "shop-cache=shop-cache.shop"}

@@ -7,8 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -39,7 +39,7 @@ func TestAnOldFailureIsNoReason(t *testing.T) {
 		}
 		learn(t, c, table, a, now)
 		turn(c, now)
-		if got := core.ShowTaskOfWorld(c.World(now), j, j.Slot(0)); got.State != test.state || got.Reason != test.want {
+		if got := status.Task(c.World(now), j, j.Slot(0)); got.State != test.state || got.Reason != test.want {
 			t.Errorf("%s: got %s, reason %q, want %s, %q", name, got.State, got.Reason, test.state, test.want)
 		}
 	}

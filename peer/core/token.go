@@ -2,42 +2,21 @@ package core
 
 import (
 	"encoding/hex"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/core/status"
 )
-
-// showOfTokenRecord returns the token as users see it.
-func showOfTokenRecord(t *record.Token, now time.Time) api.Token {
-	return api.Token{
-		Name: t.Name, Role: t.Role, Projects: slices.Clone(t.Projects), Allow: slices.Clone(t.Allow),
-		CreatedAt: time.UnixMilli(int64(t.Stamp.Major)).UTC(), ExpiresAt: record.TimeOrNil(t.ExpiresAt), Expired: t.Expired(now),
-	}
-}
-
-// TokensOfWorld lists the tokens by name.
-func TokensOfWorld(w *world.World) []api.Token {
-	out := []api.Token{}
-	for _, name := range slices.Sorted(maps.Keys(w.Index.Tokens)) {
-		if t := w.Index.Tokens[name]; !t.Removed {
-			out = append(out, showOfTokenRecord(t, w.Now))
-		}
-	}
-	return out
-}
 
 // TokenOf returns the token with that hash. It returns false if there is none that works now.
 func (c *Core) TokenOf(hash [32]byte, now time.Time) (api.Token, bool) {
 	text := hex.EncodeToString(hash[:])
 	for _, t := range c.index.Tokens {
 		if t.Hash == text && !t.Removed && !t.Expired(now) {
-			return showOfTokenRecord(t, now), true
+			return status.Token(t, now), true
 		}
 	}
 	return api.Token{}, false
@@ -55,7 +34,7 @@ func (e *Editor) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (
 	if old != nil && !old.Removed && !old.Expired(now) {
 		return nil, api.Errorf(api.TokenExists, "there is a token %s", r.Name).WithHint(reason.TryOtherToken, r.Name)
 	}
-	if count := len(TokensOfWorld(e.World(now))); count >= api.MaxTokens {
+	if count := len(status.Tokens(e.World(now))); count >= api.MaxTokens {
 		return nil, api.Errorf(api.TableFull, "there are %d tokens already (at most %d)", count, api.MaxTokens).WithHint(reason.TryFewTokens)
 	}
 	t := &record.Token{Name: r.Name, Hash: hex.EncodeToString(hash[:]), Role: r.Role, Projects: r.Projects, Allow: r.Allow}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
 func TestTokens(t *testing.T) {
@@ -35,7 +36,7 @@ func TestTokens(t *testing.T) {
 	if _, ok := s.TokenOf(hash, s.now); ok {
 		t.Error("the token works although it has expired")
 	}
-	if all := core.TokensOfWorld(s.World(s.now)); len(all) != 1 || !all[0].Expired {
+	if all := status.Tokens(s.World(s.now)); len(all) != 1 || !all[0].Expired {
 		t.Errorf("the tokens are %+v, want ci, which has expired", all)
 	}
 	next := sha256.Sum256([]byte("c"))
@@ -51,7 +52,7 @@ func TestTokens(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.take(r)
-	if _, ok := s.TokenOf(next, s.now); ok || len(core.TokensOfWorld(s.World(s.now))) != 0 {
+	if _, ok := s.TokenOf(next, s.now); ok || len(status.Tokens(s.World(s.now))) != 0 {
 		t.Error("the token is still there after its removal")
 	}
 	if _, err := s.Editor().RemoveToken("ci", s.now); api.CodeOf(err) != api.TokenNotFound {
@@ -161,7 +162,7 @@ func TestHistoryNamesTheToken(t *testing.T) {
 		put(t, s.Core, s.table, ch, s.now)
 	}
 	var got []string
-	for _, g := range core.HistoryOfWorld(s.World(s.now), s.Job("shop-web")) {
+	for _, g := range status.History(s.World(s.now), s.Job("shop-web")) {
 		got = append(got, g.Token)
 	}
 	if want := []string{"ci", "boss", "", "ci", ""}; !slices.Equal(got, want) {

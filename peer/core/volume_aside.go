@@ -34,12 +34,6 @@ func (m *Manager) NoteAside(v api.Volume, made int64, of record.Aside, now time.
 	return record.EncodeVolumes([]*record.Volume{next}, now)
 }
 
-// IsAsideOfWorld reports whether an entry of a list of volumes keeps data that were set aside.
-func IsAsideOfWorld(w *world.World, shown api.VolumeCopy) bool {
-	v := w.Index.Volume(record.VolumeKey{Name: shown.Name, Engine: shown.Engine})
-	return v != nil && v.Aside != nil
-}
-
 // OwnAsidesOfWorld lists the volumes in which the engine of this node keeps data that were set aside, by name.
 func OwnAsidesOfWorld(w *world.World) (out []*record.Volume) {
 	for _, name := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
@@ -48,19 +42,4 @@ func OwnAsidesOfWorld(w *world.World) (out []*record.Volume) {
 		}
 	}
 	return out
-}
-
-// keptSinceOfWorld returns the volume in which the earlier home of a volume has set aside its data since another one took over, or "".
-func keptSinceOfWorld(w *world.World, volume string, came *record.Failover) string {
-	if name := world.AsideName(volume, w.NameOf(came.Node), came.At); len(w.Volumes(name)) > 0 { // as the third release names it
-		return name
-	}
-	for _, name := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
-		for _, v := range w.Index.Volumes[name] {
-			if v.Aside != nil && v.Aside.Filled && v.Aside.Volume == volume && v.Key.Engine == came.Engine && int64(v.Stamp.Major) >= came.At.UnixMilli() {
-				return name
-			}
-		}
-	}
-	return ""
 }

@@ -6,10 +6,10 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -41,7 +41,7 @@ func TestCreateVolume(t *testing.T) {
 	}
 	v.Report(action.Report{Key: v.slot, Epoch: 1, State: api.Failed, Reason: "its port is taken"}, v.now)
 	v.take(v.Outbox()...)
-	if all, err := core.VolumeCopiesOfWorld(v.World(v.now), "data"); err != nil || len(all) != 1 || !all[0].Used {
+	if all, err := status.Volumes(v.World(v.now), "data"); err != nil || len(all) != 1 || !all[0].Used {
 		t.Errorf("after a task that did not start, the volume is %+v, %v", all, err)
 	}
 	if err := v.create(t); err != nil {

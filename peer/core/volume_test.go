@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -99,7 +100,7 @@ func TestOnlyUsedVolumesBind(t *testing.T) {
 		if !tt.ran {
 			report(action.Report{Epoch: 2, State: api.Failed, Failed: true, Reason: "its port is taken"})
 		}
-		copies, err := core.VolumeCopiesOfWorld(v.World(v.now), "data")
+		copies, err := status.Volumes(v.World(v.now), "data")
 		if got := len(copies) == 2; err != nil || got != tt.binds {
 			t.Errorf("%s: the copies are %+v, %v; want one on this node: %v", tt.name, copies, err, tt.binds)
 		}
@@ -141,7 +142,7 @@ func TestAJobWinsOverARemoval(t *testing.T) {
 			}
 			v.take(v.Outbox()...)
 		}
-		if copies, err := core.VolumeCopiesOfWorld(v.World(v.now), "data"); (len(copies) == 1) != tt.volume || (discards == 0) != tt.volume {
+		if copies, err := status.Volumes(v.World(v.now), "data"); (len(copies) == 1) != tt.volume || (discards == 0) != tt.volume {
 			t.Errorf("%s: the node deletes the volume %d times, and lists %+v, %v; want it to stay: %v", tt.name, discards, copies, err, tt.volume)
 		}
 	}
@@ -186,7 +187,7 @@ func TestTheOlderVolumeIsUsed(t *testing.T) {
 		if got := v.Withdraw(v.slot, made, v.now); (len(got) == 1) != tt.elsewhere {
 			t.Errorf("%s: it withdraws %v", name, got)
 		}
-		copies, err := core.VolumeCopiesOfWorld(v.World(v.now), "data")
+		copies, err := status.Volumes(v.World(v.now), "data")
 		if err != nil || len(copies) != 2 || !copies[0].Used || copies[1].Used || (copies[0].Engine == ownEngine) == tt.elsewhere {
 			t.Errorf("%s: the copies are %+v, %v", name, copies, err)
 		}
@@ -205,7 +206,7 @@ func TestVolumesAreWithdrawnTogether(t *testing.T) {
 	made := v.make(t, 1)
 	v.take(onOtherEngine(1))
 	v.take(v.Withdraw(v.slot, made, v.now)...)
-	if copies, err := core.VolumeCopiesOfWorld(v.World(v.now), ""); len(made) != 2 || len(copies) != 1 || copies[0].Engine != "engineOfB" {
+	if copies, err := status.Volumes(v.World(v.now), ""); len(made) != 2 || len(copies) != 1 || copies[0].Engine != "engineOfB" {
 		t.Errorf("of %d volumes that the node has made, these are left: %+v, %v; want only that of the other node", len(made), copies, err)
 	}
 }
@@ -247,7 +248,7 @@ func TestVolumesMove(t *testing.T) {
 		t.Fatal(err)
 	}
 	v.take(recs...)
-	if copies, _ := core.VolumeCopiesOfWorld(v.World(v.now), "data"); len(copies) != 2 || copies[0].NodeName != "n2" || !copies[0].Used || copies[1].Reason != "tasks use the copy on n2" {
+	if copies, _ := status.Volumes(v.World(v.now), "data"); len(copies) != 2 || copies[0].NodeName != "n2" || !copies[0].Used || copies[1].Reason != "tasks use the copy on n2" {
 		t.Errorf("after the move, the copies are %+v, want that of n2 first", copies)
 	}
 	if refusal := v.award(2); refusal == nil || refusal.Code != bidding.CodeDataElsewhere {
@@ -335,7 +336,7 @@ func TestRemovedVolumesAreDeleted(t *testing.T) {
 	if v.Discarded(again[0], v.now); len(discards()) != 0 || len(v.Volumes().Undeleted()) != 0 {
 		t.Error("the node deletes a volume again that is gone")
 	}
-	if _, err := core.VolumeCopiesOfWorld(v.World(v.now), "data"); api.CodeOf(err) != api.VolumeNotFound {
+	if _, err := status.Volumes(v.World(v.now), "data"); api.CodeOf(err) != api.VolumeNotFound {
 		t.Errorf("the removed volume is listed: %v", err)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
 // jobShelf has a volume of which other hosts have copies.
@@ -96,8 +97,8 @@ func (s *Sim) uncopied(agents []*agent) string {
 			copies++
 		}
 	}
-	known, _ := core.VolumeCopiesOfWorld(agents[0].core.World(agents[0].now()), jobShelf)
-	core.RemarkOfWorld(agents[0].core.World(agents[0].now()), known)
+	known, _ := status.Volumes(agents[0].core.World(agents[0].now()), jobShelf)
+	status.Remark(agents[0].core.World(agents[0].now()), known)
 	spare := len(slices.DeleteFunc(slices.Clone(known), func(v api.VolumeCopy) bool { return !strings.Contains(v.Reason, "orch volume rm") }))
 	switch wanted := j != nil && !j.Removed; {
 	case spare > 0 && !s.planned("remove") && !s.planned("boot"):

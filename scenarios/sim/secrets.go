@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
 // The job "keeper" uses the secret "pin".
@@ -37,7 +37,7 @@ func outdated(agents []*agent) string {
 		return ""
 	}
 	for _, f := range j.Spec.Secrets {
-		if now, err := core.ShowSecretsOfWorld(agents[0].core.World(agents[0].now()), f.Secret); err == nil && now[0].Version != f.Version {
+		if now, err := status.Secrets(agents[0].core.World(agents[0].now()), f.Secret); err == nil && now[0].Version != f.Version {
 			return fmt.Sprintf("outdated: job keeper has value %q of its secret, and the present one is %q", f.Version, now[0].Version)
 		}
 	}

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -75,7 +75,7 @@ func (s *Sim) connect(h *host) {
 	if s.bug.Visited != nil {
 		s.bug.Visited(w)
 	}
-	all := core.ServicesOfWorld(w)
+	all := status.Services(w)
 	at := slices.IndexFunc(all, func(one api.NamedService) bool { return one.Job == jobSite })
 	if at < 0 || !slices.Contains(all[at].Ports, 80) {
 		s.violate("unanswered", "%s finds no task that takes connections to port 80", h.name)

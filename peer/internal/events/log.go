@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
 // Limits of what is kept of events.
@@ -143,7 +143,7 @@ func selector(f api.EventFilter) func(*api.Event) bool {
 		case !f.Until.IsZero() && (e.Time.Before(f.Since) || e.Time.After(f.Until)):
 			return false
 		}
-		return f.Node == "" || core.NamesNode(f.Node, e.Node, e.NodeName)
+		return f.Node == "" || status.NamesNode(f.Node, e.Node, e.NodeName)
 	}
 }
 

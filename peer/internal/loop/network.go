@@ -19,9 +19,9 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/tunnel"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/events"
 	"github.com/exitae337/orchestergo/peer/internal/mesh"
@@ -74,7 +74,7 @@ func (p *Loop) followServices(ctx context.Context) {
 		}
 		p.nameTasks()
 		p.Unlock()
-		p.Names.Set(core.ServicesOfWorld(w), slices.Collect(maps.Keys(projects)))
+		p.Names.Set(status.Services(w), slices.Collect(maps.Keys(projects)))
 		if pause(ctx, serviceWait+serviceShare*time.Since(began)+p.crowdPause()) {
 			p.Revisions.Next(ctx, "", seen)
 		}

@@ -14,8 +14,8 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/presence"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/identity"
 )
@@ -38,7 +38,7 @@ func (p *Requests) Cluster(context.Context) (api.Cluster, error) {
 	}
 	c.Alarms = append(c.Alarms, p.alarms(w)...)
 	for _, id := range slices.Sorted(maps.Keys(w.Nodes)) {
-		c.Alarms = append(c.Alarms, core.AlarmsOfWorld(w, w.Nodes[id])...)
+		c.Alarms = append(c.Alarms, status.Alarms(w, w.Nodes[id])...)
 	}
 	return c, nil
 }
@@ -60,7 +60,7 @@ func (p *Requests) alarms(w *world.World) []api.Alarm {
 	for _, a := range p.Membership.VersionConflicts() {
 		raise("versions", "%v", a)
 	}
-	for _, why := range core.UnreadableOfWorld(w) {
+	for _, why := range status.Unreadable(w) {
 		raise("unreadable", "node %s %s", p.Config.Name, why)
 	}
 	if since := p.Replica.FullSince(); !since.IsZero() {

@@ -9,9 +9,9 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
@@ -80,7 +80,7 @@ func (p *Requests) taskStory(w *world.World, t api.Task, sheet *api.Sheet) api.T
 		s.Because = a.AuctionReason
 	}
 	if j != nil && t.State == api.Running {
-		s.Because = reason.Join(s.Because, core.WhyTakenOverOfWorld(w, j, k).String())
+		s.Because = reason.Join(s.Because, status.WhyFailedOver(w, j, k).String())
 	}
 	if sheet == nil || t.Node == "" {
 		return s
@@ -181,7 +181,7 @@ func (p *Requests) lastSheet(ctx context.Context, t api.Task) (api.Sheet, error)
 	w, keeper := p.World(), p.ID
 	if a := w.Slots(k); a != nil && a.Auction == t.Auction {
 		keeper = a.Auctioneer
-	} else if first := w.Coordinator(w.Job(t.Job)); first != "" && core.SheetOfWorld(w, k) != t.Auction {
+	} else if first := w.Coordinator(w.Job(t.Job)); first != "" && status.AuctionID(w, k) != t.Auction {
 		keeper = first
 	}
 	sheet, err := p.sheetAt(ctx, keeper, t.Auction, t.Index)

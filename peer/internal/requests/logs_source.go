@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/runtime"
@@ -148,7 +148,7 @@ func namedSlots(w *world.World, id api.TaskID) (*record.Job, []record.SlotKey, e
 		if j == nil || j.Removed {
 			return nil, nil, world.JobNotFound(id.Job)
 		}
-		return j, core.SlotsToShowOfWorld(w, j, true), nil
+		return j, status.SlotsToShow(w, j, true), nil
 	}
 	j, k, err := findSlot(w, id, id.String())
 	if err != nil {
@@ -156,7 +156,7 @@ func namedSlots(w *world.World, id api.TaskID) (*record.Job, []record.SlotKey, e
 	}
 	keys := []record.SlotKey{k}
 	if id.Epoch == 0 {
-		keys = append(keys, core.EarlierRunsOfWorld(w, j, id.Index)...)
+		keys = append(keys, status.EarlierRuns(w, j, id.Index)...)
 	}
 	return j, keys, nil
 }
@@ -191,7 +191,7 @@ func (p *Requests) logTask(w *world.World, j *record.Job, k record.SlotKey, epoc
 func (p *Requests) logTaskBefore(w *world.World, j *record.Job, k record.SlotKey, t logTask) (logTask, error) {
 	a := w.Slots(k)
 	if a == nil {
-		t.soon = w.Wants(j, k.Slot) && core.WhyWaitsOfWorld(w, j, k) == nil
+		t.soon = w.Wants(j, k.Slot) && status.WhyWaits(w, j, k) == nil
 		return t, nil
 	}
 	last := a.Ran() - 1

@@ -8,7 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -29,8 +29,8 @@ func (p *Requests) Nodes(context.Context) ([]api.Node, error) {
 
 // showNode returns a node as users see it.
 func (p *Requests) showNode(w *world.World, n *world.Node) api.Node {
-	out := core.ShowNodeOfWorld(w, n)
-	out.Alarms, out.Disk = core.AlarmsOfWorld(w, n), core.ShowDiskOfNode(n)
+	out := status.Node(w, n)
+	out.Alarms, out.Disk = status.Alarms(w, n), status.Disk(n)
 	if out.Self {
 		out.Reachable = true
 		if w.NotReady != nil {
@@ -62,9 +62,9 @@ func (p *Requests) findNode(id string, meant func(*world.Node) bool) (api.Node, 
 	var exact, begins []*world.Node
 	for _, n := range w.Nodes {
 		switch {
-		case core.NamesExactly(id, n.ID, n.Name), id == "self" && n.ID == p.ID:
+		case status.NamesExactly(id, n.ID, n.Name), id == "self" && n.ID == p.ID:
 			exact = append(exact, n)
-		case core.NamesNode(id, n.ID, n.Name):
+		case status.NamesNode(id, n.ID, n.Name):
 			begins = append(begins, n)
 		}
 	}

@@ -5,8 +5,8 @@ import (
 	"context"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
@@ -22,7 +22,7 @@ func (p *Requests) Version(context.Context) (api.Version, error) { return p.Conf
 func (p *Requests) Jobs(ctx context.Context) ([]api.Job, error) {
 	w, out := p.World(), []api.Job{}
 	for _, j := range w.CurrentJobs() {
-		out = append(out, core.ShowJobOfWorld(w, j))
+		out = append(out, status.Job(w, j))
 	}
 	p.explainJobs(ctx, out)
 	return out, nil
@@ -35,14 +35,14 @@ func (p *Requests) Job(ctx context.Context, name string) (api.Job, error) {
 	if err != nil {
 		return api.Job{}, err
 	}
-	one := []api.Job{core.ShowJobOfWorld(w, j)}
+	one := []api.Job{status.Job(w, j)}
 	p.explainJobs(ctx, one)
 	return one[0], nil
 }
 
 // findJob returns the job that a user has named. Only with removed it also finds one that was removed.
 func findJob(w *world.World, name string, removed bool) (*record.Job, error) {
-	if err := core.ReadableOfWorld(w, name); err != nil {
+	if err := status.Readable(w, name); err != nil {
 		return nil, err
 	}
 	j := w.Job(name)
@@ -67,7 +67,7 @@ func (p *Requests) explainJobs(ctx context.Context, jobs []api.Job) {
 			return
 		}
 		_ = p.Ask(ctx, j.Coordinator, rpc.Question{Op: "pending", Job: j.Name, Life: j.CreatedAt.UnixMilli()}, func(a rpc.Answer) error {
-			s.Reason = core.TaskReason(j.Name, a.Pending)
+			s.Reason = status.TaskReason(j.Name, a.Pending)
 			return nil
 		}) // without an answer, only the reasons are missing
 	}
@@ -82,16 +82,16 @@ func (p *Requests) Tasks(ctx context.Context, f api.TaskFilter) ([]api.Task, err
 	}
 	tasks, shouldGo, coordinators := []api.Task{}, map[string]bool{}, map[string]api.NodeID{}
 	for _, j := range jobs {
-		for _, k := range core.SlotsToShowOfWorld(w, j, f.All) {
-			t := core.ShowTaskOfWorld(w, j, k)
-			if f.State != "" && t.State != f.State || f.Node != "" && !core.NamesNode(f.Node, t.Node, t.NodeName) {
+		for _, k := range status.SlotsToShow(w, j, f.All) {
+			t := status.Task(w, j, k)
+			if f.State != "" && t.State != f.State || f.Node != "" && !status.NamesNode(f.Node, t.Node, t.NodeName) {
 				continue
 			}
 			tasks = append(tasks, t)
 			if k.Incarnation != j.Incarnation() {
 				continue // it has the id of the task that runs now
 			}
-			if shouldGo[t.ID] = core.ShouldGoOfWorld(w, j, k); shouldGo[t.ID] || waits(t) {
+			if shouldGo[t.ID] = status.ShouldGo(w, j, k); shouldGo[t.ID] || waits(t) {
 				coordinators[j.Spec.Name] = ""
 			}
 		}
@@ -123,8 +123,8 @@ func (p *Requests) Task(ctx context.Context, id string) (api.Task, error) {
 	if err != nil {
 		return api.Task{}, err
 	}
-	one := []api.Task{core.ShowTaskOfWorld(w, j, k)}
-	shouldGo, coordinators := map[string]bool{one[0].ID: core.ShouldGoOfWorld(w, j, k)}, map[string]api.NodeID{tid.Job: w.Coordinator(j)}
+	one := []api.Task{status.Task(w, j, k)}
+	shouldGo, coordinators := map[string]bool{one[0].ID: status.ShouldGo(w, j, k)}, map[string]api.NodeID{tid.Job: w.Coordinator(j)}
 	if tid.Epoch != 0 && tid.Epoch != one[0].Epoch {
 		return api.Task{}, api.Errorf(api.TaskNotFound, "attempt %s is not known; the last is %s", id, one[0].Attempt)
 	}
@@ -188,7 +188,7 @@ func (p *Requests) explainTasks(ctx context.Context, tasks []api.Task, shouldGo 
 }
 
 // explain adds to a task what its job's coordinator says.
-func explain(t *api.Task, known core.Pending) {
+func explain(t *api.Task, known status.Pending) {
 	switch {
 	case known.Epoch != 0 && known.Epoch != t.Epoch: // about another copy
 	case known.Epoch != 0:
@@ -197,7 +197,7 @@ func explain(t *api.Task, known core.Pending) {
 		if t.State == api.Pending || t.Reason == "" {
 			t.Reason = known.Why
 		}
-		t.Auction = known.Sheet
+		t.Auction = known.AuctionID
 	}
 }
 
@@ -208,7 +208,7 @@ func (p *Requests) History(_ context.Context, name string) ([]api.Generation, er
 	if j == nil || j.Removed {
 		return nil, world.JobNotFound(name)
 	}
-	return core.HistoryOfWorld(w, j), nil
+	return status.History(w, j), nil
 }
 
 // Generation returns one version of a job, see api.Service.
@@ -218,7 +218,7 @@ func (p *Requests) Generation(_ context.Context, name, which string) (api.Job, e
 	if j == nil || j.Removed {
 		return api.Job{}, world.JobNotFound(name)
 	}
-	spec := core.GenerationOfWorld(w, j, which)
+	spec := status.Version(w, j, which)
 	if spec == nil {
 		return api.Job{}, api.Errorf(api.JobNotFound, "generation %.80q of job %s is not known to node %s", which, name, p.Config.Name).
 			WithHint("orch history %s lists those that are; other nodes may know others", name)

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
@@ -40,7 +40,7 @@ func (p *Requests) Reply(ctx context.Context, q rpc.Question, send func(rpc.Answ
 		u, err := p.ownUsage()
 		return rpc.Answer{Usage: u, Error: rpc.AsError(err)}
 	case "pending":
-		return rpc.Answer{Pending: core.PendingOfWorld(p.World(), q.Job, q.Life)}
+		return rpc.Answer{Pending: status.PendingOf(p.World(), q.Job, q.Life)}
 	case "sheet":
 		return p.serveSheet(q)
 	case "auctions":

@@ -7,7 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
@@ -50,7 +50,7 @@ func (p *Requests) restoreVolume(ctx context.Context, v api.VolumeCreation) ([]a
 		}
 		copies = slices.DeleteFunc(copies, func(c api.VolumeCopy) bool { return c.Node != on.ID })
 	}
-	from, at, oldest := core.PastAt(copies, v.At)
+	from, at, oldest := status.PastAt(copies, v.At)
 	if from == "" {
 		return nil, noPast(v, copies, oldest)
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/internal/rights"
 )
 
@@ -30,7 +30,7 @@ func (p *Requests) secrets(ctx context.Context, name string) ([]api.Secret, erro
 	if err := p.Ready(ctx); err != nil {
 		return nil, err
 	}
-	return core.ShowSecretsOfWorld(p.World(), name)
+	return status.Secrets(p.World(), name)
 }
 
 // SetSecret gives a secret a value, see api.Service.

@@ -10,21 +10,21 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
 // Services lists the services, see api.Service.
 func (p *Requests) Services(ctx context.Context) ([]api.NamedService, error) {
-	all := core.ServicesOfWorld(p.World())
+	all := status.Services(p.World())
 	p.addFaults(ctx, all)
 	return all, nil
 }
 
 // NamedService returns one service, see api.Service.
 func (p *Requests) NamedService(ctx context.Context, name string) (api.NamedService, error) {
-	s, err := api.FindService(core.ServicesOfWorld(p.World()), name)
+	s, err := api.FindService(status.Services(p.World()), name)
 	if err != nil {
 		return s, err
 	}
@@ -33,7 +33,7 @@ func (p *Requests) NamedService(ctx context.Context, name string) (api.NamedServ
 
 // serviceOf returns how others reach a job, or nil if it is no service.
 func (p *Requests) serviceOf(ctx context.Context, job string) *api.NamedService {
-	all := core.ServicesOfWorld(p.World())
+	all := status.Services(p.World())
 	if at := slices.IndexFunc(all, func(s api.NamedService) bool { return s.Job == job }); at >= 0 {
 		return p.withFaults(ctx, all[at])
 	}

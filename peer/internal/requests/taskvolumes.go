@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
@@ -40,7 +40,7 @@ func (p *Requests) ownTaskVolumes(ctx context.Context) rpc.Answer {
 	}
 	w, out := p.World(), []api.VolumeCopy{}
 	for _, v := range all {
-		out = append(out, core.ShowTaskVolumeOfWorld(w, v))
+		out = append(out, status.TaskVolume(w, v))
 	}
 	return rpc.Answer{Volumes: out}
 }

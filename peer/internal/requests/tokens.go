@@ -8,7 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
 // TokenOf returns the token for the API that has this value. It returns false if there is none that works now. It does
@@ -26,7 +26,7 @@ func (p *Requests) Tokens(context.Context) ([]api.Token, error) {
 	if err := w.Ready(); err != nil {
 		return nil, err
 	}
-	return core.TokensOfWorld(w), nil
+	return status.Tokens(w), nil
 }
 
 // CreateToken creates a token for the API, see api.Service.
@@ -54,7 +54,7 @@ func (p *Requests) CreateToken(ctx context.Context, r api.TokenRequest) (api.New
 // RemoveToken removes a token for the API, see api.Service.
 func (p *Requests) RemoveToken(ctx context.Context, name string) (was api.Token, err error) {
 	_, err = p.WriteOne(ctx, "token "+name, func(now time.Time) (*gossip.Record, error) {
-		for _, t := range core.TokensOfWorld(p.Core.World(now)) {
+		for _, t := range status.Tokens(p.Core.World(now)) {
 			if t.Name == name {
 				was = t
 			}

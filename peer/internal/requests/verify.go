@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
@@ -44,7 +45,7 @@ func (p *Requests) copiesToVerify(ctx context.Context, name, node string) ([]api
 	if err := may(ctx, p.World, ownsVolume, name); err != nil {
 		return nil, err
 	}
-	all, err := core.VolumeCopiesOfWorld(p.World(), name)
+	all, err := status.Volumes(p.World(), name)
 	if err != nil {
 		return nil, err
 	}
@@ -99,7 +100,7 @@ func (p *Requests) verifyCopy(ctx context.Context, c api.VolumeCopy, tell func(a
 // notVerified returns what a user should know if a move from one node to the copy on another one goes without verification, since
 // one of them runs an earlier release. Otherwise it returns "".
 func (p *Requests) notVerified(ctx context.Context, s *core.Send) string {
-	all, _ := core.VolumeCopiesOfWorld(p.World(), s.Volumes[0]) // without the volume, there is no copy either
+	all, _ := status.Volumes(p.World(), s.Volumes[0]) // without the volume, there is no copy either
 	if !slices.ContainsFunc(all, func(c api.VolumeCopy) bool { return c.Copy && c.Engine == p.World().Node(s.To).Engine() }) {
 		return ""
 	}

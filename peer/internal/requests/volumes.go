@@ -8,9 +8,9 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
@@ -31,10 +31,10 @@ func (p *Requests) volumes(ctx context.Context, name string) ([]api.VolumeCopy, 
 		return nil, err
 	}
 	unnamed := p.taskVolumes(ctx, name)
-	named, err := core.VolumeCopiesOfWorld(p.World(), name)
+	named, err := status.Volumes(p.World(), name)
 	p.dateCopies(ctx, named)
 	p.findAsides(ctx, named)
-	core.RemarkOfWorld(p.World(), named)
+	status.Remark(p.World(), named)
 	if name != "" {
 		p.askPast(ctx, name, named)
 	}
@@ -126,7 +126,7 @@ func (p *Requests) dateCopies(ctx context.Context, all []api.VolumeCopy) {
 
 // findAsides asks the nodes whether they still have the volumes in which they have set data aside.
 func (p *Requests) findAsides(ctx context.Context, all []api.VolumeCopy) {
-	if w := p.World(); !slices.ContainsFunc(all, func(v api.VolumeCopy) bool { return core.IsAsideOfWorld(w, v) }) {
+	if w := p.World(); !slices.ContainsFunc(all, func(v api.VolumeCopy) bool { return status.IsAside(w, v) }) {
 		return
 	}
 	for _, told := range listFromAll(ctx, p, rpc.Question{Op: "aside"}, func(a rpc.Answer) []api.VolumeCopy { return a.Volumes }) {

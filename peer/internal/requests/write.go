@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
 // Submit creates a job, see api.Service.
@@ -94,7 +95,7 @@ func (p *Requests) Plan(ctx context.Context, spec api.Job, create bool, o api.Wr
 		return job, err
 	}
 	result, _ := p.auctioneer.Hold(ctx, lot)
-	core.FillInOfWorld(p.World(), job, result)
+	status.FillIn(p.World(), job, result)
 	return job, nil
 }
 

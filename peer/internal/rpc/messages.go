@@ -5,8 +5,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
 // The questions for logs. Nodes of the second release do not know the one for lines with a text, and say
@@ -88,7 +88,7 @@ type Answer struct {
 	Last    bool                   `json:"last,omitempty"`
 	Line    *api.LogLine           `json:"line,omitempty"`
 	Sheet   *api.Sheet             `json:"sheet,omitempty"`
-	Pending map[int]core.Pending   `json:"pending,omitempty"`
+	Pending map[int]status.Pending `json:"pending,omitempty"`
 	On      bool                   `json:"on,omitempty"`
 	Time    int64                  `json:"time,omitempty"` // unix ms
 	Held    []api.Container        `json:"held,omitempty"`

@@ -22,6 +22,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -37,7 +38,7 @@ func (p *State) newCore(now time.Time) *core.Core {
 	engine := DriverWith[runtime.SnapDriver](p)
 	snap := engine != nil && engine.FromSnap()
 	if snap {
-		p.Log.Warn(core.SnapWarning(p.Config.Name))
+		p.Log.Warn(status.SnapWarning(p.Config.Name))
 	}
 	return core.New(core.Config{
 		ID: p.ID, Boot: p.Boot, Cluster: p.Config.Secret.ClusterID(), Lock: p.Config.Dir.LockPath(), Name: p.Config.Name, OS: p.Config.OS, Arch: p.Config.Arch, GPUs: p.Config.GPUs,

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
 // sealPause is how long a node waits at least before it seals secrets again. It waits up to twice as long.
@@ -37,7 +37,7 @@ func (p *State) SealAgain(ctx context.Context) error {
 			return nil
 		case <-time.After(sealPause + rand.N(sealPause)):
 		}
-		all, err := core.ShowSecretsOfWorld(p.World(), "")
+		all, err := status.Secrets(p.World(), "")
 		for _, s := range all {
 			_, failed := p.WriteOne(ctx, "secret "+s.Name, func(now time.Time) (*gossip.Record, error) {
 				return p.Core.Editor().SealAgain(s.Name, func(v record.SealedValue) (record.SealedValue, bool) { return p.renewed(s.Name, v) }, now)

@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/events"
 )
@@ -96,7 +97,7 @@ func (p *State) addNodeEvents(w *world.World, alarms map[string]events.Alarm) {
 			before = p.firstSight(next.Node)
 		}
 		if next.Status == api.NodeFailed && before != nil && before.Status != next.Status {
-			next.Why += tasksToMove(core.TasksOnOfWorld(w, id))
+			next.Why += tasksToMove(status.TasksOn(w, id))
 		}
 		some, seen := next.Changed(before, w.Now)
 		next.Node = seen
@@ -130,7 +131,7 @@ func (p *State) firstSight(n events.Node) *events.Node {
 // sight returns a node as it is now. Lock held.
 func (p *State) sight(w *world.World, n *world.Node) sight {
 	s := sight{
-		Node:    events.Node{ID: n.ID, Name: n.Name, Boot: n.Boot, Status: core.StatusOfNode(n), Why: n.Reason, Since: n.Since},
+		Node:    events.Node{ID: n.ID, Name: n.Name, Boot: n.Boot, Status: status.OfNode(n), Why: n.Reason, Since: n.Since},
 		figures: figures{tasks: n.Tasks, free: n.Free, capacity: n.Capacity, drivers: strings.Join(n.Drivers, ","), name: n.Name, why: n.Reason},
 	}
 	if n.Alive {
@@ -171,7 +172,7 @@ func tasksToMove(count int) string {
 	return fmt.Sprintf("; %d tasks to move", count)
 }
 
-// decisions has the kind and the end of each alarm of [core.AlarmsOfWorld], by its code.
+// decisions has the kind and the end of each alarm of [status.Alarms], by its code.
 var decisions = map[string]events.Alarm{
 	api.AlarmClone:     {Kind: api.EventAlarmClone, Over: "its clone is not seen any more"},
 	api.AlarmTableLost: {Kind: api.EventAlarmTableLost, Over: "its table does not count as lost any more"},
@@ -182,7 +183,7 @@ var decisions = map[string]events.Alarm{
 // addAlarms adds the alarms of this moment. Lock held.
 func (p *State) addAlarms(w *world.World, out map[string]events.Alarm) {
 	for id, n := range w.Nodes {
-		for _, a := range core.AlarmsOfWorld(w, n) {
+		for _, a := range status.Alarms(w, n) {
 			e := decisions[a.Code]
 			e.Node, e.Name, e.Since, e.What = id, w.NameOf(id), w.Now, a.Detail
 			out[a.Code+"/"+string(id)] = e
@@ -270,9 +271,9 @@ func (p *State) openSlot(w *world.World, k record.SlotKey, v *world.Vacancy) eve
 	if j == nil {
 		return o
 	}
-	o.Version, o.Why = j.Version(), core.WhyWaitsOfWorld(w, j, k).String()
+	o.Version, o.Why = j.Version(), status.WhyWaits(w, j, k).String()
 	if a := o.Record; a != nil && !a.State.Final() {
-		if o.OwnerFlaps = p.told.nodes[a.Owner()].Flaps; core.TaskStateOfWorld(w, j, k) == api.Lost {
+		if o.OwnerFlaps = p.told.nodes[a.Owner()].Flaps; status.TaskState(w, j, k) == api.Lost {
 			o.Gone, o.Why = true, "its node failed: "+w.Node(a.Owner()).Reason
 		}
 	}

@@ -1,4 +1,4 @@
-package core
+package status
 
 import (
 	"slices"
@@ -13,8 +13,8 @@ import (
 // A machine that is installed anew has another key, so it is another node, also if it has the old name and the old data. Only a
 // person knows whether the data are back. So tasks wait for the earlier node, and their reasons say how to go on with the new one.
 
-// successorOfWorld returns the name of a node that is away if exactly one live node has that name too, or "".
-func successorOfWorld(w *world.World, name string) string {
+// successor returns the name of a node that is away if exactly one live node has that name too, or "".
+func successor(w *world.World, name string) string {
 	count := 0
 	for _, n := range w.Nodes {
 		if n.Up() && n.Name == name {
@@ -27,9 +27,9 @@ func successorOfWorld(w *world.World, name string) string {
 	return name
 }
 
-// holderNameOfWorld returns the name of the node that has the data of slot k of j. The records of the data know it even after that
+// holderName returns the name of the node that has the data of slot k of j. The records of the data know it even after that
 // node was removed.
-func holderNameOfWorld(w *world.World, j *record.Job, k record.SlotKey, id api.NodeID) string {
+func holderName(w *world.World, j *record.Job, k record.SlotKey, id api.NodeID) string {
 	if h := w.Pin(j, k); h != nil && h.Node == id && h.NodeName != "" {
 		return h.NodeName
 	}
@@ -41,10 +41,10 @@ func holderNameOfWorld(w *world.World, j *record.Job, k record.SlotKey, id api.N
 	return w.NameOf(id)
 }
 
-// wayPutBackOfWorld says how a person starts slot k of j, whose holder is away, with data that were put back from a backup or a disk.
-func wayPutBackOfWorld(w *world.World, j *record.Job, k record.SlotKey, holder api.NodeID) *reason.Reason {
+// wayPutBack says how a person starts slot k of j, whose holder is away, with data that were put back from a backup or a disk.
+func wayPutBack(w *world.World, j *record.Job, k record.SlotKey, holder api.NodeID) *reason.Reason {
 	way := reason.New(reason.StartsRestored, k)
-	if name := successorOfWorld(w, holderNameOfWorld(w, j, k, holder)); name != "" {
+	if name := successor(w, holderName(w, j, k, holder)); name != "" {
 		way = reason.New(reason.StartsOnSuccessor, name, k)
 	}
 	if deployedOn(j) == holder {
@@ -63,8 +63,8 @@ func deployedOn(j *record.Job) api.NodeID {
 	return api.NodeID(strings.TrimPrefix(j.Spec.Constraints[i], prefix))
 }
 
-// whyDeployedElsewhereOfWorld says that a service is held to a node that has left or has a successor, or returns nil.
-func whyDeployedElsewhereOfWorld(w *world.World, j *record.Job) *reason.Reason {
+// whyDeployedElsewhere says that a service is held to a node that has left or has a successor, or returns nil.
+func whyDeployedElsewhere(w *world.World, j *record.Job) *reason.Reason {
 	id := deployedOn(j)
 	if id == "" {
 		return nil
@@ -72,7 +72,7 @@ func whyDeployedElsewhereOfWorld(w *world.World, j *record.Job) *reason.Reason {
 	switch n := w.Node(id); {
 	case n.Up():
 		return nil
-	case successorOfWorld(w, w.NameOf(id)) != "":
+	case successor(w, w.NameOf(id)) != "":
 		return reason.New(reason.HeldToEarlier, w.NameOf(id))
 	case n.Left || w.Index != nil && w.Index.Forgotten[id]:
 		return reason.New(reason.HeldToLeft)

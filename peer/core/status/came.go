@@ -1,4 +1,4 @@
-package core
+package status
 
 import (
 	"time"
@@ -8,9 +8,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// whyUnfencedOfWorld says that a volume of slot k of j is meant to have copies, and that its home is away without a lease. A person who moves the
+// whyUnfenced says that a volume of slot k of j is meant to have copies, and that its home is away without a lease. A person who moves the
 // task then has to see to it that the two do not run at once. It returns nil if there is no such home.
-func whyUnfencedOfWorld(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+func whyUnfenced(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		home := w.PrimaryOf(name)
 		if home == nil || home.MayBeEmpty && !w.HasData(name) || home.Quorum.Fences() || w.IsReachable(home) || j.Spec.Copies == 0 && w.ReplicasOf(k) == nil {
@@ -23,14 +23,14 @@ func whyUnfencedOfWorld(w *world.World, j *record.Job, k record.SlotKey) *reason
 	return nil
 }
 
-// whyEarlierOfWorld says that a task works with a copy of its data, and what is on its earlier node, or nil.
-func whyEarlierOfWorld(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+// whyEarlier says that a task works with a copy of its data, and what is on its earlier node, or nil.
+func whyEarlier(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	home := w.PromotedVolume(j, k)
 	if home == nil {
 		return nil
 	}
 	came, from := home.Failover, w.NameOf(home.Failover.Node)
-	if kept := keptSinceOfWorld(w, home.Key.Name, came); kept != "" {
+	if kept := keptSince(w, home.Key.Name, came); kept != "" {
 		return reason.New(reason.LaterKept, came.SnapshotTime.UTC().Format(time.RFC3339), from, kept)
 	}
 	for _, v := range w.Volumes(home.Key.Name) {
@@ -41,8 +41,8 @@ func whyEarlierOfWorld(w *world.World, j *record.Job, k record.SlotKey) *reason.
 	return nil
 }
 
-// WhyTakenOverOfWorld says why slot k of j runs where it does, if that node has taken its data over from another one, or nil.
-func WhyTakenOverOfWorld(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+// WhyFailedOver says why slot k of j runs where it does, if that node has taken its data over from another one, or nil.
+func WhyFailedOver(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	home := w.PromotedVolume(j, k)
 	if home == nil || home.Failover.Agreed == 0 {
 		return nil
@@ -50,9 +50,9 @@ func WhyTakenOverOfWorld(w *world.World, j *record.Job, k record.SlotKey) *reaso
 	return reason.New(reason.FailedOver, w.NameOf(w.NodesWith(home)[0]), home.Failover.Agreed, home.Failover.Of, w.NameOf(home.Failover.Node))
 }
 
-// whyNotTakenOfWorld says when another node will start slot k of j with a copy of its data, whose home is away, or why none will. It returns nil
+// whyNotTaken says when another node will start slot k of j with a copy of its data, whose home is away, or why none will. It returns nil
 // if there are no copies.
-func whyNotTakenOfWorld(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+func whyNotTaken(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	if w.ReplicasOf(k) == nil {
 		return nil
 	}

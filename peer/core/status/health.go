@@ -1,4 +1,4 @@
-package core
+package status
 
 import (
 	"github.com/exitae337/orchestergo/api"
@@ -7,10 +7,10 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// CountHealthOfWorld counts the running tasks of a job that have health checks, by their health.
-func CountHealthOfWorld(w *world.World, j *record.Job, health map[runtime.Health]int) {
+// CountHealth counts the running tasks of a job that have health checks, by their health.
+func CountHealth(w *world.World, j *record.Job, health map[runtime.Health]int) {
 	for i := range w.Wanted(j) {
-		if k := j.Slot(i); TaskStateOfWorld(w, j, k) == api.Running {
+		if k := j.Slot(i); TaskState(w, j, k) == api.Running {
 			if a := w.Slots(k); a.Health != "" {
 				health[a.Health]++
 			}

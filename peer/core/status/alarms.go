@@ -1,19 +1,19 @@
-package core
+package status
 
 import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// AlarmsOfWorld returns what a person has to decide about a node, with the steps.
-func AlarmsOfWorld(w *world.World, n *world.Node) (out []api.Alarm) {
-	if why := cloneAlarmOfWorld(w, n); why != nil {
+// Alarms returns what a person has to decide about a node, with the steps.
+func Alarms(w *world.World, n *world.Node) (out []api.Alarm) {
+	if why := cloneAlarm(w, n); why != nil {
 		out = append(out, api.Alarm{Code: api.AlarmClone, Detail: why.String()})
 	}
-	if why := lossAlarmOfWorld(w, n); why != nil {
+	if why := lossAlarm(w, n); why != nil {
 		out = append(out, api.Alarm{Code: api.AlarmTableLost, Detail: why.String()})
 	}
-	if why := diskAlarmOfWorld(w, n); why != nil {
+	if why := diskAlarm(w, n); why != nil {
 		out = append(out, api.Alarm{Code: api.AlarmDiskFull, Detail: why.String()})
 	}
 	if n.Alive && n.Snap {

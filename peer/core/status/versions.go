@@ -1,4 +1,4 @@
-package core
+package status
 
 import (
 	"fmt"
@@ -11,8 +11,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// versionsOfOfWorld lists the known versions of a job that exists, newest first.
-func versionsOfOfWorld(w *world.World, cur *record.Job) []index.Version {
+// versionsOf lists the known versions of a job that exists, newest first.
+func versionsOf(w *world.World, cur *record.Job) []index.Version {
 	all := []index.Version{{Job: cur}}
 	for _, v := range w.Index.Versions.Of[cur.Spec.Name] {
 		if v.ETag != cur.ETag {
@@ -28,11 +28,11 @@ func versionsOfOfWorld(w *world.World, cur *record.Job) []index.Version {
 	return all
 }
 
-// specByOfWorld returns the specification of the tasks of j with that template hash, or the present one if
+// specBy returns the specification of the tasks of j with that template hash, or the present one if
 // none with that hash is known.
-func specByOfWorld(w *world.World, j *record.Job, hash string) api.Job {
+func specBy(w *world.World, j *record.Job, hash string) api.Job {
 	if !j.Removed {
-		for _, v := range versionsOfOfWorld(w, j) {
+		for _, v := range versionsOf(w, j) {
 			if v.Hash == hash {
 				return v.Spec
 			}
@@ -41,9 +41,9 @@ func specByOfWorld(w *world.World, j *record.Job, hash string) api.Job {
 	return j.Spec
 }
 
-// HistoryOfWorld lists the versions of a job, newest first.
-func HistoryOfWorld(w *world.World, j *record.Job) []api.Generation {
-	all := versionsOfOfWorld(w, j)
+// History lists the versions of a job, newest first.
+func History(w *world.World, j *record.Job) []api.Generation {
+	all := versionsOf(w, j)
 	out := make([]api.Generation, 0, len(all))
 	for i, v := range all {
 		spec := v.AsRead()
@@ -94,9 +94,9 @@ func changed(a, b *record.Job) []string {
 	return out
 }
 
-// GenerationOfWorld returns the version of a job with that ETag or number, or nil if it is not known.
-func GenerationOfWorld(w *world.World, j *record.Job, which string) *api.Job {
-	for _, v := range versionsOfOfWorld(w, j) {
+// Version returns the version of a job with that ETag or number, or nil if it is not known.
+func Version(w *world.World, j *record.Job, which string) *api.Job {
+	for _, v := range versionsOf(w, j) {
 		if which == v.ETag || which == strconv.FormatUint(v.Version(), 10) && !v.Void {
 			return v.AsRead()
 		}

@@ -1,4 +1,4 @@
-package core
+package status
 
 import (
 	"cmp"
@@ -14,9 +14,9 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// VolumeCopiesOfWorld lists the copies of all named volumes or, with a name, of that one, as users see
+// Volumes lists the copies of all named volumes or, with a name, of that one, as users see
 // them: by name, and first that which tasks use.
-func VolumeCopiesOfWorld(w *world.World, name string) ([]api.VolumeCopy, error) {
+func Volumes(w *world.World, name string) ([]api.VolumeCopy, error) {
 	out := []api.VolumeCopy{}
 	for _, named := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
 		if name != "" && named != name {
@@ -24,7 +24,7 @@ func VolumeCopiesOfWorld(w *world.World, name string) ([]api.VolumeCopy, error) 
 		}
 		jobs := append([]string{}, w.Index.JobsMounting(named)...)
 		for _, v := range w.Index.Volumes[named] {
-			out = append(out, showVolumeOfWorld(w, v, jobs))
+			out = append(out, showVolume(w, v, jobs))
 		}
 	}
 	if name != "" && len(out) == 0 {
@@ -33,7 +33,7 @@ func VolumeCopiesOfWorld(w *world.World, name string) ([]api.VolumeCopy, error) 
 	return out, nil
 }
 
-func showVolumeOfWorld(w *world.World, v *record.Volume, jobs []string) api.VolumeCopy {
+func showVolume(w *world.World, v *record.Volume, jobs []string) api.VolumeCopy {
 	nodes, used := w.NodesWith(v), w.PrimaryOf(v.Key.Name)
 	n := w.Node(nodes[0])
 	if i := slices.IndexFunc(nodes, func(id api.NodeID) bool { return w.Node(id).Up() }); i >= 0 {
@@ -71,13 +71,13 @@ func showVolumeOfWorld(w *world.World, v *record.Volume, jobs []string) api.Volu
 	if v == used && out.Reason == "" {
 		out.Reason = w.ReplicationError(v.Key.Name)
 	}
-	out.Reason = reason.Join(out.Reason, faultOfOfWorld(w, v))
+	out.Reason = reason.Join(out.Reason, faultOf(w, v))
 	return out
 }
 
-// ShowTaskVolumeOfWorld returns an unnamed volume of a task of this node as users see it. It is used as long as the next attempt
+// TaskVolume returns an unnamed volume of a task of this node as users see it. It is used as long as the next attempt
 // would find it.
-func ShowTaskVolumeOfWorld(w *world.World, v runtime.TaskVolume) api.VolumeCopy {
+func TaskVolume(w *world.World, v runtime.TaskVolume) api.VolumeCopy {
 	k := record.SlotKey{Job: v.Job, Incarnation: v.Life, Slot: v.Slot}
 	out := api.VolumeCopy{Name: v.Name, Node: w.Self, NodeName: w.NodeName, Engine: w.Engine, CreatedAt: v.Made.UTC(), Jobs: []string{}, Path: v.Path}
 	out.Reason = fmt.Sprintf("%s of %s", v.Path, k)

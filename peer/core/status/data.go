@@ -1,4 +1,4 @@
-package core
+package status
 
 import (
 	"cmp"
@@ -11,16 +11,16 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// whyDataAwayOfWorld says that a slot waits for a secret, for a copy that it reads, or for the node that has its data or on which it
+// whyDataAway says that a slot waits for a secret, for a copy that it reads, or for the node that has its data or on which it
 // was deployed, and how to start it elsewhere. It returns nil if the slot does not wait for that.
-func whyDataAwayOfWorld(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+func whyDataAway(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	if why := cmp.Or(w.WhyNoSecret(j), w.WhyNoReplica(j, k)); why != nil {
 		return why
 	}
 	h := w.DataAway(j, k)
 	switch {
 	case h == nil && w.Holders(j, k) == nil:
-		return whyDeployedElsewhereOfWorld(w, j)
+		return whyDeployedElsewhere(w, j)
 	case h == nil:
 		return nil
 	case h.Sidecar, h.Why.Is(reason.OldPrimaryMayWrite), h.Why.Is(reason.OldPrimaryStops):
@@ -35,7 +35,7 @@ func whyDataAwayOfWorld(w *world.World, j *record.Job, k record.SlotKey) *reason
 	if h.Why.Is(reason.OnlyReplicas) && way != nil {
 		return reason.New(reason.OneAndOther, h.Why, way)
 	}
-	warning := whyUnfencedOfWorld(w, j, k)
+	warning := whyUnfenced(w, j, k)
 	if len(h.Nodes) == 0 && warning != nil {
 		return reason.New(reason.OneAndOther, reason.New(reason.DataApart, h.Why, k), warning)
 	}
@@ -50,12 +50,12 @@ func whyDataAwayOfWorld(w *world.World, j *record.Job, k record.SlotKey) *reason
 		how = reason.New(reason.OneAndOther, old, hint)
 	}
 	if !h.Fenced && way == nil && !j.Lifecycle().Global {
-		how = reason.New(reason.OneAndOther, wayPutBackOfWorld(w, j, k, h.Nodes[0]), how)
+		how = reason.New(reason.OneAndOther, wayPutBack(w, j, k, h.Nodes[0]), how)
 	}
 	if warning != nil {
 		how = reason.New(reason.OneAndOther, warning, how)
 	}
-	if soon := whyNotTakenOfWorld(w, j, k); soon != nil && !(soon.Is(reason.FailsOver) && w.AdviseReplica(k).Is(reason.ReplicaDamaged)) {
+	if soon := whyNotTaken(w, j, k); soon != nil && !(soon.Is(reason.FailsOver) && w.AdviseReplica(k).Is(reason.ReplicaDamaged)) {
 		how = reason.New(reason.OneAndOther, soon, how)
 	}
 	last := w.Node(h.Nodes[0])
@@ -70,9 +70,9 @@ func whyDataAwayOfWorld(w *world.World, j *record.Job, k record.SlotKey) *reason
 	return reason.New(reason.DataGone, h.Why, last.AbsentSince.UTC().Format(time.RFC3339), how)
 }
 
-// whyDataStaysOfWorld says why a slot stays on its node although that drains or leaves, or nil.
-func whyDataStaysOfWorld(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
-	if why := whyNotSentOfWorld(w, j, a); why != nil {
+// whyDataStays says why a slot stays on its node although that drains or leaves, or nil.
+func whyDataStays(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
+	if why := whyNotSent(w, j, a); why != nil {
 		return why
 	}
 	h := w.Holders(j, a.Key)
@@ -80,10 +80,10 @@ func whyDataStaysOfWorld(w *world.World, j *record.Job, a *record.Assignment) *r
 		return nil
 	}
 	if h.Sidecar {
-		return whyGuestStaysOfWorld(w, j, a)
+		return whyGuestStays(w, j, a)
 	}
 	of := cmp.Or(h.Of, a.Key)
-	why := cmp.Or(w.WhyNotMigratable(jobOfOfWorld(w, j, of), of), reason.FromText(a.MigrationError))
+	why := cmp.Or(w.WhyNotMigratable(jobOf(w, j, of), of), reason.FromText(a.MigrationError))
 	if why == nil {
 		return nil // its node copies the data, and it follows them
 	}
@@ -93,8 +93,8 @@ func whyDataStaysOfWorld(w *world.World, j *record.Job, a *record.Assignment) *r
 	return reason.New(reason.DataStays, h.Why, why, of.Job, of)
 }
 
-// jobOfOfWorld returns the job of slot k, which is j or shares a network with it.
-func jobOfOfWorld(w *world.World, j *record.Job, k record.SlotKey) *record.Job {
+// jobOf returns the job of slot k, which is j or shares a network with it.
+func jobOf(w *world.World, j *record.Job, k record.SlotKey) *record.Job {
 	if k.Job == j.Spec.Name {
 		return j
 	}

@@ -1,4 +1,4 @@
-package core
+package status
 
 import (
 	"cmp"
@@ -11,10 +11,10 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// TaskStateOfWorld returns the state of slot k of j that users see, in tasks, lists, jobs and metrics
+// TaskState returns the state of slot k of j that users see, in tasks, lists, jobs and metrics
 // alike. A task on a node that is away has the state of its record until the node counts as dead;
 // then it is lost.
-func TaskStateOfWorld(w *world.World, j *record.Job, k record.SlotKey) api.TaskState {
+func TaskState(w *world.World, j *record.Job, k record.SlotKey) api.TaskState {
 	a := w.Slots(k)
 	switch {
 	case a == nil:
@@ -31,23 +31,23 @@ func TaskStateOfWorld(w *world.World, j *record.Job, k record.SlotKey) api.TaskS
 	return a.State
 }
 
-// taskForOfWorld returns a task with only the fields that the status of its job depends on.
-func taskForOfWorld(w *world.World, j *record.Job, k record.SlotKey) api.Task {
-	t := api.Task{State: TaskStateOfWorld(w, j, k), Serving: showCopyOfWorld(w, k, w.Earlier(j, k))}
+// taskFor returns a task with only the fields that the status of its job depends on.
+func taskFor(w *world.World, j *record.Job, k record.SlotKey) api.Task {
+	t := api.Task{State: TaskState(w, j, k), Serving: showCopy(w, k, w.Earlier(j, k))}
 	if a := w.Slots(k); a != nil {
 		t.TemplateHash, t.Unproven, t.Health, t.Over = a.Hash, a.Unproven(), string(a.Health), a.IsOver(j)
 		if t.State != api.Lost {
-			t.Unknown = whyUnknownOfWorld(w, j, a).String()
+			t.Unknown = whyUnknown(w, j, a).String()
 		}
 	}
 	return t
 }
 
-// CountsOfWorld counts the wanted slots of a job by state. Slots that an earlier copy serves count as
+// Counts counts the wanted slots of a job by state. Slots that an earlier copy serves count as
 // running.
-func CountsOfWorld(w *world.World, j *record.Job, states map[api.TaskState]int) {
+func Counts(w *world.World, j *record.Job, states map[api.TaskState]int) {
 	for i := range w.Wanted(j) {
-		t := taskForOfWorld(w, j, j.Slot(i))
+		t := taskFor(w, j, j.Slot(i))
 		if t.Runs() {
 			t.State = api.Running
 		}
@@ -55,9 +55,9 @@ func CountsOfWorld(w *world.World, j *record.Job, states map[api.TaskState]int) 
 	}
 }
 
-// statusOfWorld returns what [api.Job.StatusOf] says of the tasks of j, and why j is not as wanted. If one
+// OfJob returns what [api.Job.StatusOf] says of the tasks of j, and why j is not as wanted. If one
 // task has failed and another waits, the reason is that of the failure.
-func statusOfWorld(w *world.World, j *record.Job) *api.Status {
+func OfJob(w *world.World, j *record.Job) *api.Status {
 	switch {
 	case j.Removed:
 		return &api.Status{State: api.JobRemoving}
@@ -65,7 +65,7 @@ func statusOfWorld(w *world.World, j *record.Job) *api.Status {
 		return &api.Status{State: api.JobStopped}
 	case j.Timer.Waits:
 		s := api.Status{State: api.JobScheduled}
-		showRunsOfWorld(w, j, &s)
+		showRuns(w, j, &s)
 		return &s
 	}
 	job := api.Job{Type: j.Spec.Type, Template: j.Hash}
@@ -76,11 +76,11 @@ func statusOfWorld(w *world.World, j *record.Job) *api.Status {
 	s := job.StatusOf(func(yield func(api.Task) bool) {
 		for i := range w.Wanted(j) {
 			k := j.Slot(i)
-			t := taskForOfWorld(w, j, k)
+			t := taskFor(w, j, k)
 			if job.Fails(t) {
-				failed = cmp.Or(failed, whyNotOfWorld(w, j, k, t.State))
+				failed = cmp.Or(failed, whyNot(w, j, k, t.State))
 			} else if waits == nil {
-				waits = whyNotOfWorld(w, j, k, t.State)
+				waits = whyNot(w, j, k, t.State)
 			}
 			if !yield(t) {
 				return
@@ -88,19 +88,19 @@ func statusOfWorld(w *world.World, j *record.Job) *api.Status {
 		}
 	})
 	s.Reason = cmp.Or(failed, waits).String()
-	showRunsOfWorld(w, j, &s)
+	showRuns(w, j, &s)
 	if j.Lifecycle().Global && s.Wanted == 0 {
 		s.State, s.Reason = api.JobPending, reason.New(reason.NobodyMay).String()
 	}
 	return &s
 }
 
-// whyNotOfWorld says why a wanted slot in that state is not as j wants it, as far as this node knows, or
+// whyNot says why a wanted slot in that state is not as j wants it, as far as this node knows, or
 // nil.
-func whyNotOfWorld(w *world.World, j *record.Job, k record.SlotKey, state api.TaskState) *reason.Reason {
+func whyNot(w *world.World, j *record.Job, k record.SlotKey, state api.TaskState) *reason.Reason {
 	a := w.Slots(k)
 	var why *reason.Reason
-	switch unknown := whyUnknownOfWorld(w, j, a); {
+	switch unknown := whyUnknown(w, j, a); {
 	case state == api.Running && unknown != nil:
 		why = unknown
 	case state == api.Running && a.Health == runtime.HealthStarting:
@@ -108,17 +108,17 @@ func whyNotOfWorld(w *world.World, j *record.Job, k record.SlotKey, state api.Ta
 	case state == api.Complete, state == api.Running && a.Hash == j.Hash:
 		return nil
 	case state == api.Running:
-		if why = whyStaysOfWorld(w, j, k); why != nil {
+		if why = whyStays(w, j, k); why != nil {
 			return reason.New(reason.TaskIs, k, why)
 		}
 	case j.Lifecycle().AtMostOnce && w.Condition(j, k) == world.Spent:
-		why = cmp.Or(whyAtMostOnceOfWorld(w, j, k), reason.FromText(a.Reason))
+		why = cmp.Or(whyAtMostOnce(w, j, k), reason.FromText(a.Reason))
 	case state == api.Failed:
-		return reason.New(reason.TaskFailed, k, reason.Join(a.Reason, whyNotBackOfWorld(w, j, a).String()))
+		return reason.New(reason.TaskFailed, k, reason.Join(a.Reason, whyNotBack(w, j, a).String()))
 	case state == api.Starting && a.RestartPending():
 		why = reason.FromText(a.Reason)
 	default:
-		why = WhyWaitsOfWorld(w, j, k)
+		why = WhyWaits(w, j, k)
 	}
 	if why == nil {
 		return nil
@@ -126,12 +126,12 @@ func whyNotOfWorld(w *world.World, j *record.Job, k record.SlotKey, state api.Ta
 	return reason.New(reason.OfTask, k, why)
 }
 
-// WhyWaitsOfWorld says why a slot that nobody serves is not placed, as far as this node knows, or nil.
-func WhyWaitsOfWorld(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+// WhyWaits says why a slot that nobody serves is not placed, as far as this node knows, or nil.
+func WhyWaits(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	if !w.Wants(j, k.Slot) {
 		return nil
 	}
-	if why := cmp.Or(whyAtMostOnceOfWorld(w, j, k), whyDataAwayOfWorld(w, j, k)); why != nil {
+	if why := cmp.Or(whyAtMostOnce(w, j, k), whyDataAway(w, j, k)); why != nil {
 		return why
 	}
 	if v := w.VacancyOf(k); v != nil {
@@ -140,8 +140,8 @@ func WhyWaitsOfWorld(w *world.World, j *record.Job, k record.SlotKey) *reason.Re
 	return nil
 }
 
-// TasksOnOfWorld counts the wanted slots that a node has.
-func TasksOnOfWorld(w *world.World, id api.NodeID) (count int) {
+// TasksOn counts the wanted slots that a node has.
+func TasksOn(w *world.World, id api.NodeID) (count int) {
 	for _, j := range w.Jobs {
 		for i := range w.Wanted(j) {
 			if a := w.Slots(j.Slot(i)); a != nil && a.Owner() == id && !a.State.Final() {

@@ -1,4 +1,4 @@
-package core
+package status
 
 import (
 	"cmp"
@@ -17,20 +17,20 @@ import (
 // users are told that nobody knows more. After [world.DriverGrace], tasks start elsewhere. Those with data do not: a
 // second writer would be worse than a pause.
 
-// whyUnknownOfWorld says why nobody knows how an attempt stands, or returns nil: its engine does not answer, or its node
+// whyUnknown says why nobody knows how an attempt stands, or returns nil: its engine does not answer, or its node
 // does not keep its record up to date.
-func whyUnknownOfWorld(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
+func whyUnknown(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
 	if a == nil || a.State.Final() || a.State == record.Awarded {
 		return nil
 	}
-	return cmp.Or(whyEngineSilentOfWorld(w, j, a), whyOwnerSilentOfWorld(w, j, a))
+	return cmp.Or(whyEngineSilent(w, j, a), whyOwnerSilent(w, j, a))
 }
 
-// whyOwnerSilentOfWorld says that the node of a wanted task is away, but does not count as dead yet, or that it is back and
+// whyOwnerSilent says that the node of a wanted task is away, but does not count as dead yet, or that it is back and
 // has yet to look at its containers. Its machine may have been switched off since it wrote the record.
-func whyOwnerSilentOfWorld(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
+func whyOwnerSilent(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
 	switch n := w.Node(a.Owner()); {
-	case n.Alive && n.State != world.StateStarting, !w.Wants(j, a.Key.Slot), TaskStateOfWorld(w, j, a.Key) == api.Lost:
+	case n.Alive && n.State != world.StateStarting, !w.Wants(j, a.Key.Slot), TaskState(w, j, a.Key) == api.Lost:
 		return nil
 	case n.Alive:
 		return reason.FromText("node " + w.NameOf(n.ID) + " is starting")
@@ -39,13 +39,13 @@ func whyOwnerSilentOfWorld(w *world.World, j *record.Job, a *record.Assignment) 
 	}
 }
 
-// whyEngineSilentOfWorld says that the engine which has an attempt does not answer, or returns nil.
-func whyEngineSilentOfWorld(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
+// whyEngineSilent says that the engine which has an attempt does not answer, or returns nil.
+func whyEngineSilent(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
 	n := w.Node(a.Owner())
 	if len(n.LostDrivers) == 0 {
 		return nil
 	}
-	driver := specByOfWorld(w, j, a.Hash).Driver
+	driver := specBy(w, j, a.Hash).Driver
 	since, lost := n.LostDrivers[driver]
 	if !lost {
 		return nil
@@ -58,8 +58,8 @@ func whyEngineSilentOfWorld(w *world.World, j *record.Job, a *record.Assignment)
 	return reason.New(code, engine, w.NameOf(n.ID), reason.Silence(w.Now.Sub(since)))
 }
 
-// faultOfWorld says which drivers of a node do not work, why, and since when.
-func faultOfWorld(w *world.World, n *world.Node) string {
+// driverFault says which drivers of a node do not work, why, and since when.
+func driverFault(w *world.World, n *world.Node) string {
 	var first time.Time
 	for _, since := range n.LostDrivers {
 		if first.IsZero() || since.Before(first) {

@@ -1,0 +1,67 @@
+package status
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// SlotsToStop lists the slots that run and that j does not want.
+func SlotsToStop(w *world.World, j *record.Job) []api.PlanSlot {
+	var out []api.PlanSlot
+	for k, a := range w.Index.Slots[j.Spec.Name] {
+		if !a.State.Final() && (k.Incarnation != j.Incarnation() || !w.Wants(j, k.Slot)) && w.Node(a.Owner()).Alive {
+			out = append(out, api.PlanSlot{Task: k.String(), Action: "stop", From: a.Owner(), FromName: w.NameOf(a.Owner())})
+		}
+	}
+	slices.SortFunc(out, func(a, b api.PlanSlot) int {
+		return cmp.Or(cmp.Compare(len(a.Task), len(b.Task)), cmp.Compare(a.Task, b.Task))
+	})
+	return out
+}
+
+// PlannedSlots lists the slots that j wants, and what would happen to each.
+func PlannedSlots(w *world.World, j *record.Job) []api.PlanSlot {
+	var out []api.PlanSlot
+	for i := range w.Wanted(j) {
+		k := j.Slot(i)
+		s := api.PlanSlot{Task: k.String(), Action: "keep"}
+		condition := w.Condition(j, k)
+		if a := w.Slots(k); condition != world.Unserved {
+			s.From, s.FromName = a.Owner(), w.NameOf(a.Owner())
+			if condition == world.Served && a.Hash != j.Hash {
+				s.Action, s.Reason = "move", "the job has changed"
+			} else if why := w.WhyMove(j, a); condition == world.Served && why != nil {
+				s.Action, s.Reason = "move", why.String()
+			} else {
+				s.Node, s.NodeName = s.From, s.FromName
+			}
+		} else {
+			s.Action = "create"
+		}
+		out = append(out, s)
+	}
+	return out
+}
+
+// FillIn adds to the plan of a dry run which nodes would take its tasks, or why none does.
+func FillIn(w *world.World, job api.Job, result bidding.Result) {
+	bySlot := map[string]*api.PlanSlot{}
+	for i := range job.Plan.Slots {
+		if s := &job.Plan.Slots[i]; s.Action == "create" || s.Action == "move" {
+			bySlot[s.Task] = s
+		}
+	}
+	name := func(slot int) string { return record.SlotKey{Job: job.Name, Slot: slot}.String() }
+	for _, placed := range result.Placed {
+		s := bySlot[name(placed.Slot)]
+		s.Node, s.NodeName, s.Score, s.StopFirst = placed.Node, w.NameOf(placed.Node), placed.Score, placed.StopFirst
+	}
+	for _, left := range result.Unplaced {
+		bySlot[name(left.Slot)].Reason = left.Why
+	}
+}

@@ -1,0 +1,182 @@
+package status
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// Services lists the services of the cluster by project and name: every job that is kept running, and
+// which of its tasks take connections. The lists in it are never nil.
+func Services(w *world.World) []api.NamedService {
+	jobs := slices.DeleteFunc(w.Index.SortedJobs(), func(j *record.Job) bool { return j.Lifecycle().Batch })
+	ingress := record.IngressOwners(jobs)
+	type name struct{ project, job string }
+	taken := make(map[name]bool, len(jobs))
+	for _, j := range jobs {
+		taken[name{j.Spec.Project(), j.Spec.Name}] = true
+	}
+	out := make([]api.NamedService, 0, len(jobs))
+	for _, j := range jobs {
+		s := api.NamedService{Name: j.Spec.NameInProject(), Project: j.Spec.Project(), Job: j.Spec.Name, Aliases: j.Spec.Aliases, Ports: []int{}, Ingress: []api.Port{}, CreatedAt: time.UnixMilli(j.Incarnation()).UTC()}
+		var whyFirst *reason.Reason
+		s.Tasks, whyFirst = serviceTasks(w, j)
+		switch host := j.Spec.Hostname; {
+		case strings.Contains(host, "."):
+			s.Hostname = host
+		case host != "" && host != s.Name: // as Docker has it
+			s.Aliases = append(slices.Clip(s.Aliases), host)
+		}
+		if j.ShouldRun() {
+			s.Networks = j.Spec.Networks()
+		}
+		var reasons []string
+		if s.Name != s.Job && taken[name{s.Project, s.Name}] {
+			reasons = append(reasons, reason.New(reason.NameTaken, s.Name).String())
+			s.Name = s.Job
+		}
+		for _, t := range s.Tasks {
+			if t.Ready {
+				s.Ports = append(s.Ports, t.Ports...)
+				if len(t.UDPPorts) > 0 {
+					s.UDPPorts = t.UDPPorts // all that get datagrams have the same
+				}
+			}
+		}
+		slices.Sort(s.Ports)
+		s.Ports = slices.Compact(s.Ports)
+		for _, p := range j.Spec.Ports {
+			if owner := ingress[p.Published]; p.Ingress() && owner == j {
+				s.Ingress = append(s.Ingress, leadsTo(w, j, p, s.Ports))
+			} else if p.Ingress() && owner != nil {
+				reasons = append(reasons, reason.New(reason.PortTaken, p.Published, owner.Spec.Name).String())
+			}
+		}
+		if !slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Ready }) {
+			reasons = append([]string{whyNobody(j, s.Tasks, whyFirst).String()}, reasons...)
+		}
+		s.Reason = strings.Join(reasons, "; ")
+		out = append(out, s)
+	}
+	slices.SortFunc(out, func(a, b api.NamedService) int {
+		return cmp.Or(strings.Compare(a.Project, b.Project), strings.Compare(a.Name, b.Name))
+	})
+	return out
+}
+
+// leadsTo returns the port p of all nodes with the port of the tasks to which it leads now. During an update that
+// changes it, tasks in the earlier form still listen on the earlier one. Open are the ports of ready tasks.
+func leadsTo(w *world.World, j *record.Job, p api.Port, open []int) api.Port {
+	if slices.Contains(open, p.Target) || j.Previous == nil {
+		return p
+	}
+	earlier := slices.IndexFunc(j.Previous.Ports, func(q api.Port) bool {
+		return q.Ingress() && q.Published == p.Published && slices.Contains(open, q.Target)
+	})
+	updating := slices.ContainsFunc(SlotsToShow(w, j, false), func(k record.SlotKey) bool {
+		a := w.Slots(k)
+		return a != nil && (a.Hash != j.Hash || a.Earlier != nil && a.Earlier.Hash != j.Hash)
+	})
+	if earlier < 0 || !updating {
+		return p
+	}
+	return j.Previous.Ports[earlier]
+}
+
+// whyNobody says why no task of a service takes connections. First is the reason of the first task.
+func whyNobody(j *record.Job, tasks []api.ServiceTask, first *reason.Reason) *reason.Reason {
+	switch {
+	case j.Stopped:
+		return reason.New(reason.JobStopped)
+	case j.Spec.Replicas == 0:
+		return reason.New(reason.NoTasks)
+	case len(tasks) == 0:
+		return reason.New(reason.NoneRuns)
+	case first.Is(reason.NotListening), first.Is(reason.NetworkOwnerPorts):
+		return first // as programs that only ask others do
+	}
+	return reason.New(reason.NobodyAnswers, tasks[0].Task, first)
+}
+
+// serviceTasks lists the tasks of a service that a node has, by index. An earlier copy of a task comes
+// before the one that is to replace it. Until that is good, only the earlier copy takes connections. If no
+// task is ready, those take connections that were never healthy: a check may need the name of its own service. WhyFirst is why the first one
+// takes none.
+func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirst *reason.Reason) {
+	ready, early := false, []int{}
+	out = []api.ServiceTask{}
+	named := j.Spec.UDPPorts()
+	add := func(k record.SlotKey, epoch uint64, node api.NodeID, listens string, why *reason.Reason) {
+		udp := named
+		if !w.Node(node).CanRead(api.FormatThree) || j.Spec.NetworkOf() != "" { // the second release carries no datagrams
+			udp = nil
+		}
+		if n := w.Node(node); !n.Up() {
+			why = reason.New(reason.NodeSilent, n.Reason)
+		} else if why == nil && listens == "" && len(udp) == 0 {
+			switch why = reason.New(reason.NotListening); {
+			case j.Spec.NetworkOf() != "":
+				why = reason.New(reason.NetworkOwnerPorts, j.Spec.NetworkOf())
+			case j.Spec.Driver == "process":
+				why = reason.New(reason.NoPorts)
+			}
+		}
+		id := api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}
+		out = append(out, api.ServiceTask{Task: id.String(), Node: node, NodeName: w.NameOf(node), Ports: record.ParsePorts(listens), UDPPorts: udp, Ready: why == nil, Reason: why.String()})
+		if ready = ready || why == nil; len(out) == 1 {
+			whyFirst = why
+		}
+	}
+	for _, k := range SlotsToShow(w, j, false) {
+		a := w.Slots(k)
+		if a == nil {
+			continue
+		}
+		why := cmp.Or(whyClosed(w, j, a), a.WhyUnhealthy())
+		if e := w.Earlier(j, k); e != nil && !a.Good() {
+			add(k, e.Epoch, e.Node, e.Listens, nil)
+			if out[len(out)-1].Ready {
+				why = cmp.Or(why, reason.New(reason.NotProved))
+			}
+		}
+		if a.Accepted() && !a.State.Final() {
+			if opensEarly(w, j, a) {
+				early = append(early, len(out))
+			}
+			add(k, a.Ran(), a.Owner(), a.Listens, why)
+		}
+	}
+	for _, i := range early {
+		out[i].Ready = !ready
+	}
+	return out, whyFirst
+}
+
+// opensEarly reports whether an attempt gets connections as long as no task is ready. Checks that the node
+// makes itself use no names, so with them a task waits until it is healthy.
+func opensEarly(w *world.World, j *record.Job, a *record.Assignment) bool {
+	open := a.Listens != "" || len(j.Spec.UDPPorts()) > 0
+	return whyClosed(w, j, a) == nil && a.WhyUnhealthy() != nil && a.HealthyAt.IsZero() && open && w.Node(a.Owner()).Up() && !j.SpecFor(a).Healthcheck.ByNode()
+}
+
+// whyClosed says why an attempt can get no connections although its node is alive, or nil.
+func whyClosed(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
+	switch {
+	case !j.Wants(a.Key.Slot), a.State == api.Stopping:
+		return reason.New(reason.Ending)
+	case a.RestartPending():
+		return reason.New(reason.HasEnded, a.Reason)
+	case a.State != api.Running:
+		return reason.New(reason.NotRunning, a.State)
+	case a.Reason == runtime.Paused:
+		return reason.New(reason.OfHealth, "paused")
+	}
+	return nil
+}
