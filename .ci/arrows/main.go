@@ -63,7 +63,7 @@ var arrows = map[string][]string{
 	"peer/core": {
 		"api", "bidding", "gossip", "gossip/members", "gossip/wire", "peer/core/action", "peer/core/effect", "peer/core/flow",
 		"peer/core/index", "peer/core/plan", "peer/core/planted", "peer/core/reason", "peer/core/reconcile", "peer/core/record",
-		"peer/core/status", "peer/core/world", "peer/internal/rights", "runtime",
+		"peer/core/status", "peer/core/volumes", "peer/core/world", "peer/internal/rights", "runtime",
 	},
 	"peer/core/action": {"api", "gossip", "peer/core/reason", "peer/core/record", "runtime"},
 	"peer/core/effect": {"api", "bidding", "gossip", "peer/core/action", "peer/core/record", "runtime"},
@@ -81,6 +81,10 @@ var arrows = map[string][]string{
 	"peer/core/status": {
 		"api", "bidding", "gossip/members", "peer/core/index", "peer/core/reason", "peer/core/record", "peer/core/world", "runtime",
 	},
+	"peer/core/volumes": {
+		"api", "bidding", "gossip", "peer/core/action", "peer/core/effect", "peer/core/flow", "peer/core/index", "peer/core/planted",
+		"peer/core/reason", "peer/core/record", "peer/core/world", "runtime",
+	},
 	"peer/core/world": {
 		"api", "bidding", "gossip", "gossip/members", "peer/core/action", "peer/core/index", "peer/core/planted", "peer/core/reason",
 		"peer/core/record", "peer/internal/rights", "runtime",
@@ -95,16 +99,16 @@ var arrows = map[string][]string{
 	"peer/internal/loop": {
 		"api", "bidding", "bidding/auctions", "gossip", "gossip/members", "gossip/p2p", "gossip/tunnel", "gossip/wire", "peer/core",
 		"peer/core/action", "peer/core/effect", "peer/core/flow", "peer/core/reason", "peer/core/record", "peer/core/status",
-		"peer/core/world", "peer/identity", "peer/internal/events", "peer/internal/images", "peer/internal/mesh", "peer/internal/rpc",
-		"peer/internal/state", "peer/volume/aside", "peer/volume/erase", "peer/volume/migrate", "peer/volume/paths",
-		"peer/volume/replicate", "peer/volume/scrub", "peer/volume/snapshot", "runtime", "runtime/atomicfile",
+		"peer/core/volumes", "peer/core/world", "peer/identity", "peer/internal/events", "peer/internal/images", "peer/internal/mesh",
+		"peer/internal/rpc", "peer/internal/state", "peer/volume/aside", "peer/volume/erase", "peer/volume/migrate",
+		"peer/volume/paths", "peer/volume/replicate", "peer/volume/scrub", "peer/volume/snapshot", "runtime", "runtime/atomicfile",
 	},
 	"peer/internal/mesh": {"api", "gossip/fairlimit", "runtime", "runtime/atomicfile"},
 	"peer/internal/requests": {
 		"api", "api/attach", "bidding", "bidding/auctions", "gossip", "gossip/members", "gossip/p2p", "gossip/presence",
 		"gossip/replica", "gossip/wire", "peer/core", "peer/core/effect", "peer/core/reason", "peer/core/record", "peer/core/status",
-		"peer/core/world", "peer/identity", "peer/internal/images", "peer/internal/mesh", "peer/internal/rights", "peer/internal/rpc",
-		"peer/internal/state", "runtime", "runtime/atomicfile",
+		"peer/core/volumes", "peer/core/world", "peer/identity", "peer/internal/images", "peer/internal/mesh", "peer/internal/rights",
+		"peer/internal/rpc", "peer/internal/state", "runtime", "runtime/atomicfile",
 	},
 	"peer/internal/rights": {"api"},
 	"peer/internal/rpc": {
@@ -175,7 +179,7 @@ var arrows = map[string][]string{
 	"scenarios/sim": {
 		"api", "bidding", "gossip", "gossip/members", "gossip/wire", "peer/core", "peer/core/action", "peer/core/effect",
 		"peer/core/flow", "peer/core/planted", "peer/core/reason", "peer/core/reconcile", "peer/core/record", "peer/core/status",
-		"peer/core/world", "runtime",
+		"peer/core/volumes", "peer/core/world", "runtime",
 	},
 	"scenarios/sim/run": {"scenarios/sim"},
 	"scenarios/trace":   {"api", "bidding", "gossip/wire"},

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -82,7 +83,7 @@ func TestMountsKeepAFailoverWaiting(t *testing.T) {
 	if want := "no copy has what is mounted at /srv/data/archive, so no other node takes over by itself"; c.why() != want {
 		t.Errorf("it says %q, want %q", c.why(), want)
 	}
-	if got, want := core.LeftOutOfOfWorld(c.World(c.now), c.Job("db").Slot(0)), "leaves out what is mounted at /srv/data/archive, which stays on n1"; got != want {
+	if got, want := volumes.LeftOutOf(c.World(c.now), c.Job("db").Slot(0)), "leaves out what is mounted at /srv/data/archive, which stays on n1"; got != want {
 		t.Errorf("a move says %q, want %q", got, want)
 	}
 }
@@ -144,7 +145,7 @@ func TestPickCopy(t *testing.T) {
 		for name, has := range tt.found {
 			found[nodeID(name)] = has
 		}
-		id, err := core.PickCopyOfWorld(w, k, w.ReplicasOf(k), found, nodeID(tt.to))
+		id, err := volumes.PickReplica(w, k, w.ReplicasOf(k), found, nodeID(tt.to))
 		var refusal *api.Error
 		if errors.As(err, &refusal) && len(tt.want) > 2 && strings.Contains(refusal.Hint, tt.want) {
 			continue
@@ -160,9 +161,9 @@ func TestMoveThatIsWrittenAgainIsOneMove(t *testing.T) {
 	c.pass(time.Minute)
 	c.away("n1")
 	k, to := c.Job("db").Slot(0), api.Node{ID: nodeID("n2"), Name: "n2"}
-	taken := core.Taken{Moments: map[string]time.Time{"data": c.now}, Written: map[string]int{}}
+	taken := volumes.Promoted{SnapshotTimes: map[string]time.Time{"data": c.now}, Written: map[string]int{}}
 	for _, want := range []int{2, 0} {
-		recs, err := c.Volumes().MoveToCopy(k, to, taken, c.now)
+		recs, err := c.Volumes().MoveToReplica(k, to, taken, c.now)
 		if err != nil || len(recs) != want {
 			t.Fatalf("got %d records, %v; want %d", len(recs), err, want)
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -114,7 +115,7 @@ type Core struct {
 	ended   bool             // an incarnation of a job has ended since the last tick
 	loss    *world.TableLoss // nil unless the table was damaged or lost
 	flows   []*nodeFlow      // those under way, oldest first
-	volumes *Manager
+	volumes *volumes.Manager
 
 	// This node as a member.
 	notReady  *reason.Reason // why the node does not act yet; nil once it does
@@ -164,7 +165,7 @@ func New(cfg Config) *Core {
 		preparing: map[string]*preparation{}, failures: map[string]*fault{}, absent: map[string]time.Time{},
 		slots: map[record.SlotKey]*slotState{}, stopAsked: map[string]time.Time{}, faults: map[string]string{},
 	}
-	c.volumes = NewManager(ManagerConfig{
+	c.volumes = volumes.New(volumes.Config{
 		Self: cfg.ID, Name: cfg.Name, Started: cfg.Started, Writer: c.writer, Index: c.index, Log: cfg.Log,
 	}, volumeHost{c})
 	return c

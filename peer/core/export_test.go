@@ -29,7 +29,7 @@ var (
 
 func (c *Core) Report(r action.Report, now time.Time)     { c.report(r, now) }
 func (c *Core) Starting(s action.Start, now time.Time)    { c.noteStarting(s, now) }
-func (c *Core) Discarded(a action.Discard, now time.Time) { c.volumes.noteDiscarded(a, now) }
+func (c *Core) Discarded(a action.Discard, now time.Time) { c.volumes.NoteDiscarded(a, now) }
 
 func (c *Core) Keep(k record.SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
 	return c.homeRecord(k, epoch, local, shared, now)

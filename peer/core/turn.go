@@ -30,12 +30,12 @@ func (c *Core) Turn(now time.Time) (*world.World, []action.Action) {
 	c.notice(w.Nodes)
 	c.noteClock(w)
 	c.lastNodes = w.Nodes
-	c.volumes.takeBack(w)
+	c.volumes.RestoreRemoved(w)
 	c.forgetHomes(w)
 	c.forgetRuns(w)
 	w.Jobs = slices.DeleteFunc(c.index.SortedJobs(), func(j *record.Job) bool { return !c.index.CanRead(j.Spec.Name) }) // nodes that can read the others plan for them
 	c.noteRoom(w)
-	c.volumes.keepGuards(w)
+	c.volumes.UpdateQuorums(w)
 	c.noteLeaving(w)
 	actions := c.decide(w, now)
 	if enroll {
@@ -101,7 +101,7 @@ func (c *Core) local(w *world.World) *reconcile.State {
 	nodes := w.Nodes
 	ledger, _ := c.Ledger()
 	l := &reconcile.State{
-		Self: c.cfg.ID, Name: c.cfg.Name, MissingDisk: c.awaitedDisk, MayWrite: func(k record.SlotKey, runs bool) bool { return c.volumes.mayWrite(w, k, runs) }, NewDisks: c.newDisks, Boot: c.cfg.Boot, Started: c.cfg.Started, Now: w.Now, Jobs: c.index.Jobs, Slots: maps.Clone(c.index.Mine), Displaced: c.index.Displaced, Pins: c.index.Pin, Volumes: c.index.VolumesNamed,
+		Self: c.cfg.ID, Name: c.cfg.Name, MissingDisk: c.awaitedDisk, MayWrite: func(k record.SlotKey, runs bool) bool { return c.volumes.MayWrite(w, k, runs) }, NewDisks: c.newDisks, Boot: c.cfg.Boot, Started: c.cfg.Started, Now: w.Now, Jobs: c.index.Jobs, Slots: maps.Clone(c.index.Mine), Displaced: c.index.Displaced, Pins: c.index.Pin, Volumes: c.index.VolumesNamed,
 		Containers: c.listing.Containers, Unlisted: c.listing.Unlisted, Busy: map[record.SlotKey]bool{}, EarlierRestarts: map[record.SlotKey]reconcile.Restarts{}, StopAsked: map[string]time.Time{}, Changed: c.index.ChangedAt,
 		Trusted:           func(id api.NodeID) bool { n := nodes[id]; return n != nil && n.Trusted(w.Now) },
 		IncarnationsKnown: c.livesKnown(w),

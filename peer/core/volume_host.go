@@ -9,12 +9,13 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // Volumes returns the part of the core that decides about named volumes. It shares the core's lock, and its writes go to
 // [Core.Outbox].
-func (c *Core) Volumes() *Manager { return c.volumes }
+func (c *Core) Volumes() *volumes.Manager { return c.volumes }
 
 // volumeHost is the core as its volume manager sees it. It is a type of its own, so that Core need not export these methods.
 type volumeHost struct{ c *Core }

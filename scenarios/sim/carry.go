@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -43,7 +43,7 @@ func (w *worker) copyVolumes(e *effect.MigrateVolumes, done func(error)) {
 				}
 				if !ok {
 					v = volume{made: e.Volumes[name], left: true} // empty
-					if life, takes := dst.core.Volumes().TakesCopy(name, w.id, dst.now()); takes && e.HasReplicas {
+					if life, takes := dst.core.Volumes().AcceptsReplica(name, w.id, dst.now()); takes && e.HasReplicas {
 						v.made = life
 					}
 				}
@@ -83,11 +83,11 @@ func (s *Sim) carryTo(at *host, st Step) {
 	if !at.awake() || a.core.Ready() != nil || a.core.Job(st.Job) == nil {
 		return
 	}
-	send := core.SendsOfWorld(a.core.World(a.now()), a.core.Job(st.Job).Slot(0), s.hosts[st.N].id)
+	send := volumes.MigrationOf(a.core.World(a.now()), a.core.Job(st.Job).Slot(0), s.hosts[st.N].id)
 	if send == nil {
 		return
 	}
-	recs, err := a.core.Volumes().SendTo(send, a.now())
+	recs, err := a.core.Volumes().Migrate(send, a.now())
 	if err != nil {
 		return
 	}

@@ -48,7 +48,7 @@ func (w *worker) updateCopies(e *effect.UpdateReplicas, done func(error)) {
 				for _, name := range e.Volumes {
 					v, ok := to.volumes[name]
 					foreign := ok && !v.left && !v.copied
-					if life, takes := dst.core.Volumes().TakesCopy(name, w.id, dst.now()); !foreign && takes {
+					if life, takes := dst.core.Volumes().AcceptsReplica(name, w.id, dst.now()); !foreign && takes {
 						lives = append(lives, life)
 						continue
 					}

@@ -29,7 +29,7 @@ func ledgerSpec(j *api.Job) {
 func (w *worker) askMembers(e *effect.RequestLeases, done func(error)) {
 	e.Granted = map[api.NodeID][]string{}
 	w.askEach(e.To, func(id api.NodeID, dst *agent, answer func(func())) {
-		names := dst.core.Volumes().Promise(w.id, e.Requests, dst.now())
+		names := dst.core.Volumes().Grant(w.id, e.Requests, dst.now())
 		dst.durable(func() { answer(func() { e.Granted[id] = names }) })
 	}, done)
 }
@@ -38,7 +38,7 @@ func (w *worker) askMembers(e *effect.RequestLeases, done func(error)) {
 func (w *worker) findCopies(e *effect.AskReplicas, done func(error)) {
 	e.Found = map[api.NodeID]effect.ReplicaState{}
 	w.askEach(e.At, func(id api.NodeID, dst *agent, answer func(func())) {
-		found := effect.ReplicaState{Moment: dst.host.engine.moment(e.Volumes), Room: dst.core.Volumes().HasRoom(e.Volumes, dst.now()), Taking: dst.core.Volumes().Taking(e.Volumes, dst.now())}
+		found := effect.ReplicaState{Moment: dst.host.engine.moment(e.Volumes), Room: dst.core.Volumes().HasRoom(e.Volumes, dst.now()), Taking: dst.core.Volumes().Promoting(e.Volumes, dst.now())}
 		answer(func() { e.Found[id] = found })
 	}, done)
 }

@@ -8,8 +8,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
 )
 
 // abandoned says which data of a volume no task may find any more, since a user has given them up: those made until
@@ -38,7 +38,7 @@ func (s *Sim) move(at *host, st Step) {
 		return
 	}
 	k, to := a.core.Job(st.Job).Slot(0), api.Node{}
-	names, taken := a.core.Job(st.Job).Spec.BindingVolumes(0), core.Taken{Moments: map[string]time.Time{}}
+	names, taken := a.core.Job(st.Job).Spec.BindingVolumes(0), volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
 	if st.N >= 0 {
 		to = api.Node{ID: s.hosts[st.N].id, Name: s.hosts[st.N].name}
 		if c := a.core.World(a.now()).ReplicasOf(k); c != nil && slices.Contains(c.Nodes, to.ID) {
@@ -47,12 +47,12 @@ func (s *Sim) move(at *host, st Step) {
 				return
 			}
 			for _, name := range c.Volumes {
-				taken.Moments[name] = s.hosts[st.N].engine.moment(c.Volumes)
+				taken.SnapshotTimes[name] = s.hosts[st.N].engine.moment(c.Volumes)
 			}
 			s.useCopies(s.hosts[st.N], c.Volumes)
 		}
 	}
-	recs, err := a.core.Volumes().MoveToCopy(k, to, taken, a.now())
+	recs, err := a.core.Volumes().MoveToReplica(k, to, taken, a.now())
 	if err != nil {
 		i := slices.IndexFunc(s.hosts, func(h *host) bool {
 			return h.agent != nil && len(h.engine.lostVolumes(slices.Clone(names))) == len(names)

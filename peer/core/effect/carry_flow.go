@@ -22,7 +22,7 @@ type (
 		Volumes     map[string]int64 // the life of each, if the other node has yet to make it
 		Jobs        []string         // whose tasks come with them: the other node gets what they need
 		To          api.NodeID
-		Outdated    []string // see [core.OutdatedOfWorld]
+		Outdated    []string // see [volumes.Outdated]
 		HasReplicas bool     // the other node has copies of them all, so that it needs only what has changed since
 		Last        bool     // nothing writes to the volumes any more, and afterwards the other node has them whole
 

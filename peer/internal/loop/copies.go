@@ -12,10 +12,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/volume/replicate"
 	"github.com/exitae337/orchestergo/peer/volume/snapshot"
@@ -33,7 +33,7 @@ var errNoVolumes = errors.New("no driver of this node has named volumes")
 func (p *Loop) takesCopy(volume string, home peer.ID) (life int64, ok bool) {
 	p.Lock()
 	defer p.Unlock()
-	return p.Core.Volumes().TakesCopy(volume, api.NodeID(home.String()), time.Now())
+	return p.Core.Volumes().AcceptsReplica(volume, api.NodeID(home.String()), time.Now())
 }
 
 // knownOf is copies.Config.Known.
@@ -144,7 +144,7 @@ func (w *worker) moveCopied(ctx context.Context, e *effect.MigrateVolumes, to pe
 
 // takeAt has a node use its copies of volumes as its own, see takeOwnCopies, and returns the moment that they show.
 func (p *Loop) takeAt(ctx context.Context, node api.NodeID, q rpc.Question) (at time.Time, err error) {
-	q.Op, q.Work = "take copies", core.TakeLimit
+	q.Op, q.Work = "take copies", volumes.PromoteLimit
 	err = p.Ask(ctx, node, q, func(a rpc.Answer) error {
 		for _, v := range a.Volumes {
 			at = *v.Shows
@@ -175,7 +175,7 @@ func (p *Loop) ownCopies(ctx context.Context, q rpc.Question) rpc.Answer {
 	}
 	loads := [][]string{q.Names}
 	if len(q.Names) == 0 {
-		loads = core.OwnCopiesOfWorld(p.World())
+		loads = volumes.OwnReplicas(p.World())
 	}
 	out := []api.VolumeCopy{}
 	for _, names := range loads {

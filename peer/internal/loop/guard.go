@@ -57,7 +57,7 @@ func (p *Loop) askEach(ctx context.Context, ids []api.NodeID, q rpc.Question, ta
 // are promised.
 func (p *Loop) promise(ctx context.Context, from api.NodeID, pleas []effect.LeaseRequest) rpc.Answer {
 	p.Lock()
-	names := p.Core.Volumes().Promise(from, pleas, time.Now())
+	names := p.Core.Volumes().Grant(from, pleas, time.Now())
 	p.Unlock()
 	err := p.Replica.Flush(ctx)
 	if err != nil && p.Replica.DiskFull() != nil {

@@ -50,7 +50,7 @@ func (p *Loop) copied(ctx context.Context, volumes []string) rpc.Answer {
 	p.Lock()
 	defer p.Unlock()
 	now := time.Now()
-	return rpc.CopiedAnswer(effect.ReplicaState{Moment: e.SnapshotTime, Damaged: e.Damaged, Room: p.Core.Volumes().HasRoom(volumes, now), Taking: p.Core.Volumes().Taking(volumes, now)})
+	return rpc.CopiedAnswer(effect.ReplicaState{Moment: e.SnapshotTime, Damaged: e.Damaged, Room: p.Core.Volumes().HasRoom(volumes, now), Taking: p.Core.Volumes().Promoting(volumes, now)})
 }
 
 // takeCopies has this node or another one make its copies of volumes plain volumes.

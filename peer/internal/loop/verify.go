@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/volume/replicate"
 	"github.com/exitae337/orchestergo/peer/volume/scrub"
@@ -24,7 +24,7 @@ func (p *Loop) openScrub() {
 		return
 	}
 	p.scrub = scrub.New(scrub.Config{
-		Volumes: func() []string { return slices.Concat(core.OwnCopiesOfWorld(p.World())...) },
+		Volumes: func() []string { return slices.Concat(volumes.OwnReplicas(p.World())...) },
 		Verify:  p.copies.Verify, Verified: p.copies.Verified, Check: p.copies.Check, Update: p.askForUpdate, Log: p.Log,
 	})
 }
@@ -56,7 +56,7 @@ func (p *Loop) Verify(ctx context.Context, q rpc.Question, send func(rpc.Answer)
 // askForUpdate is scrub.Config.Update.
 func (p *Loop) askForUpdate(ctx context.Context, volume string) (says scrub.Home, err error) {
 	w := p.World()
-	home := core.HomeOfOfWorld(w, volume)
+	home := volumes.PrimaryNode(w, volume)
 	if home == "" {
 		return says, errors.New("no node has the volume itself, from which they could be fetched")
 	}
@@ -76,7 +76,7 @@ func (p *Loop) copyNow(from api.NodeID, q rpc.Question) rpc.Answer {
 		return rpc.Answer{Error: api.Errorf(api.Invalid, "the question is about one volume")}
 	}
 	p.Lock()
-	kept, busy, fault := p.Core.Volumes().CopyNow(q.Names[0], from, time.Now())
+	kept, busy, fault := p.Core.Volumes().ReplicateNow(q.Names[0], from, time.Now())
 	p.Unlock()
 	if !kept {
 		return rpc.Answer{Error: api.Errorf(api.NotReady, "%s, which has the volume, does not update its copies now: that takes a job with --copies that is not being moved", p.Config.Name)}

@@ -8,9 +8,9 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
@@ -26,7 +26,7 @@ type sending struct {
 // to the data, as with nodes of earlier releases. Copied says that there are copies, with which a node that has lost the volumes goes on.
 func (p *Requests) sendTask(ctx context.Context, k record.SlotKey, to api.Node, copied bool) (out sending, err error) {
 	w := p.World()
-	s := core.SendsOfWorld(w, k, to.ID)
+	s := volumes.MigrationOf(w, k, to.ID)
 	if s == nil {
 		return out, nil
 	}
@@ -34,7 +34,7 @@ func (p *Requests) sendTask(ctx context.Context, k record.SlotKey, to api.Node, 
 	if s.To != "" {
 		var lost, mounts []string
 		there, _, err := p.askVolumes(ctx, s.To, rpc.Question{Names: s.Volumes})
-		if outdated := core.OutdatedOfWorld(w, k, s.To); w.Node(s.From).SetsAside {
+		if outdated := volumes.Outdated(w, k, s.To); w.Node(s.From).SetsAside {
 			there = slices.DeleteFunc(there, func(name string) bool { return slices.Contains(outdated, name) })
 		}
 		if err == nil && len(there) < len(s.Volumes) {
@@ -55,14 +55,14 @@ func (p *Requests) sendTask(ctx context.Context, k record.SlotKey, to api.Node, 
 				return out, err
 			}
 			out.note = "goes on with a copy of its data, since " + w.NameOf(s.From) + " has lost its volume " + strings.Join(lost, ", ")
-		case core.WarnedOfDamageOfWorld(w, k, to.ID):
+		case volumes.WarnedOfDamage(w, k, to.ID):
 			s.Damaged, out.note = true, "goes on with the copy on "+to.Name
 		case copied && w.AwaitsDisk(k, s.From):
 			out.note = "goes on with a copy of its data, since their disk is not mounted on " + w.NameOf(s.From)
 		case len(there) > 0:
 			out.note = to.Name + " has a volume " + strings.Join(there, ", ") + " already: the task uses that as it is"
 		default:
-			out.note = reason.Join("copies its data to "+to.Name, core.LeftOutOfWorld(w, mounts, s.From), p.notVerified(ctx, s))
+			out.note = reason.Join("copies its data to "+to.Name, volumes.LeftOut(w, mounts, s.From), p.notVerified(ctx, s))
 		}
 		if s.Damaged {
 			out.note = reason.Join(out.note, copyIsDamaged)
@@ -71,7 +71,7 @@ func (p *Requests) sendTask(ctx context.Context, k record.SlotKey, to api.Node, 
 			return out, nil
 		}
 	}
-	_, err = p.WriteData(ctx, "the volumes of "+k.String(), func(now time.Time) ([]gossip.Record, error) { return p.Core.Volumes().SendTo(s, now) })
+	_, err = p.WriteData(ctx, "the volumes of "+k.String(), func(now time.Time) ([]gossip.Record, error) { return p.Core.Volumes().Migrate(s, now) })
 	out.sent = err == nil
 	return out, err
 }

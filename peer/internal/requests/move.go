@@ -8,10 +8,10 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -67,8 +67,8 @@ func (m *move) run(ctx context.Context) error {
 	copies := w.ReplicasOf(m.slot)
 	switch {
 	case w.AwaitsDisk(m.slot, m.to.ID), copies == nil && m.withoutData, copies != nil && copies.Primary != "" && m.to.ID == "":
-		return m.record(ctx, m.to, core.Taken{})
-	case m.withoutData && (copies.Primary == "" || !core.OnEngineOfOfWorld(w, m.to.ID, copies.Nodes...) || m.homeHasLost(ctx, copies)):
+		return m.record(ctx, m.to, volumes.Promoted{})
+	case m.withoutData && (copies.Primary == "" || !volumes.OnEngineOf(w, m.to.ID, copies.Nodes...) || m.homeHasLost(ctx, copies)):
 		return m.startWithout(ctx, copies)
 	case copies != nil && copies.Primary == "":
 		return m.startWithCopy(ctx, copies)
@@ -78,9 +78,9 @@ func (m *move) run(ctx context.Context) error {
 	case err != nil || s.sent:
 		return err
 	case copies == nil || s.byHand:
-		m.note = cmp.Or(m.note, core.LeftBehindOfWorld(w, m.slot, m.to.ID))
-		return m.record(ctx, m.to, core.Taken{})
-	case core.OnEngineOfOfWorld(w, m.to.ID, copies.Primary):
+		m.note = cmp.Or(m.note, volumes.LeftBehind(w, m.slot, m.to.ID))
+		return m.record(ctx, m.to, volumes.Promoted{})
+	case volumes.OnEngineOf(w, m.to.ID, copies.Primary):
 		return m.stay(ctx, copies)
 	}
 	return api.Errorf(api.NotMovable, "the data of %s cannot be copied to %s", m.slot, m.to.Name).
@@ -94,10 +94,10 @@ func (m *move) homeHasLost(ctx context.Context, copies *world.Replicas) bool {
 }
 
 // record has the task use what a node has.
-func (m *move) record(ctx context.Context, on api.Node, taken core.Taken) error {
+func (m *move) record(ctx context.Context, on api.Node, taken volumes.Promoted) error {
 	taken.Written = map[string]int{}
 	_, err := m.WriteData(ctx, "the home of "+m.slot.String(), func(now time.Time) ([]gossip.Record, error) {
-		return m.Core.Volumes().MoveToCopy(m.slot, on, taken, now)
+		return m.Core.Volumes().MoveToReplica(m.slot, on, taken, now)
 	})
 	return err
 }
@@ -109,7 +109,7 @@ func (m *move) stay(ctx context.Context, copies *world.Replicas) error {
 		return err
 	}
 	if len(lost) > 0 {
-		return core.LostAtHomeOfWorld(m.World(), m.slot, copies.Primary, lost)
+		return volumes.LostAtPrimary(m.World(), m.slot, copies.Primary, lost)
 	}
 	m.note = "stays on " + m.to.Name + " with the data that are there; a copy with other data sets these aside"
 	_, err = m.WriteData(ctx, "the volumes of "+m.slot.String(), func(now time.Time) ([]gossip.Record, error) { return m.Core.Volumes().StayWith(copies.Volumes, now) })
@@ -120,11 +120,11 @@ func (m *move) stay(ctx context.Context, copies *world.Replicas) error {
 func (m *move) startWithCopy(ctx context.Context, copies *world.Replicas) error {
 	found := m.findCopies(ctx, copies.Nodes, copies.Volumes)
 	w := m.World()
-	id, err := core.PickCopyOfWorld(w, m.slot, copies, found, m.to.ID)
+	id, err := volumes.PickReplica(w, m.slot, copies, found, m.to.ID)
 	if err != nil {
 		return err
 	}
-	on, taken := api.Node{ID: id, Name: w.NameOf(id)}, core.Taken{Moments: map[string]time.Time{}}
+	on, taken := api.Node{ID: id, Name: w.NameOf(id)}, volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
 	if err := m.take(ctx, on, copies.Volumes, found[id].Damaged, taken); err != nil {
 		return err
 	}
@@ -138,22 +138,22 @@ func (m *move) startWithCopy(ctx context.Context, copies *world.Replicas) error 
 	if found[id].Damaged {
 		m.note = reason.Join(m.note, copyIsDamaged)
 	}
-	m.note = reason.Join(m.note, core.LeftOutOfOfWorld(w, m.slot))
+	m.note = reason.Join(m.note, volumes.LeftOutOf(w, m.slot))
 	return m.record(ctx, on, taken)
 }
 
 // startWithout has the task start with those copies that its new node has, and with empty volumes for the rest.
 func (m *move) startWithout(ctx context.Context, copies *world.Replicas) error {
-	w, on, taken := m.World(), m.to, core.Taken{Moments: map[string]time.Time{}}
+	w, on, taken := m.World(), m.to, volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
 	if on.ID == "" {
-		id, err := core.NodeWithoutOfWorld(w, m.slot)
+		id, err := volumes.NodeWithout(w, m.slot)
 		if err != nil {
 			return err
 		}
 		on = api.Node{ID: id, Name: w.NameOf(id)}
 	}
 	m.note = "starts with what " + on.Name + " has, or with empty volumes; the data of the copies are set aside"
-	if !core.OnEngineOfOfWorld(w, on.ID, copies.Nodes...) {
+	if !volumes.OnEngineOf(w, on.ID, copies.Nodes...) {
 		return m.record(ctx, on, taken)
 	}
 	damaged := false
@@ -185,7 +185,7 @@ func (p *Requests) findCopy(ctx context.Context, k record.SlotKey, lost []string
 	}
 	copies.Volumes = lost
 	found := p.findCopies(ctx, copies.Nodes, lost)
-	id, err := core.PickCopyOfWorld(p.World(), k, copies, found, to)
+	id, err := volumes.PickReplica(p.World(), k, copies, found, to)
 	return found[id].Damaged, err
 }
 
@@ -209,11 +209,11 @@ func (p *Requests) findCopies(ctx context.Context, nodes []api.NodeID, volumes [
 }
 
 // take has a node use its copies of volumes as its own, and adds their moment to taken.
-func (m *move) take(ctx context.Context, on api.Node, volumes []string, damaged bool, taken core.Taken) error {
-	return m.Ask(ctx, on.ID, rpc.Question{Op: "take copies", Names: volumes, Damaged: damaged, Work: core.TakeLimit}, func(a rpc.Answer) error {
+func (m *move) take(ctx context.Context, on api.Node, names []string, damaged bool, taken volumes.Promoted) error {
+	return m.Ask(ctx, on.ID, rpc.Question{Op: "take copies", Names: names, Damaged: damaged, Work: volumes.PromoteLimit}, func(a rpc.Answer) error {
 		for _, v := range a.Volumes {
-			for _, name := range volumes {
-				taken.Moments[name] = *v.Shows
+			for _, name := range names {
+				taken.SnapshotTimes[name] = *v.Shows
 			}
 			m.note = "starts with the data of " + v.Shows.Format(time.RFC3339) + ", of which " + on.Name + " has a copy"
 		}

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
@@ -99,7 +99,7 @@ func (p *Requests) verifyCopy(ctx context.Context, c api.VolumeCopy, tell func(a
 
 // notVerified returns what a user should know if a move from one node to the copy on another one goes without verification, since
 // one of them runs an earlier release. Otherwise it returns "".
-func (p *Requests) notVerified(ctx context.Context, s *core.Send) string {
+func (p *Requests) notVerified(ctx context.Context, s *volumes.Migration) string {
 	all, _ := status.Volumes(p.World(), s.Volumes[0]) // without the volume, there is no copy either
 	if !slices.ContainsFunc(all, func(c api.VolumeCopy) bool { return c.Copy && c.Engine == p.World().Node(s.To).Engine() }) {
 		return ""

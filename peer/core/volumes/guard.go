@@ -1,4 +1,4 @@
-package core
+package volumes
 
 import (
 	"maps"
@@ -30,8 +30,8 @@ type promise struct {
 	takes  bool // the node was not the home yet
 }
 
-// Promise lists those volumes that this member promises to the node that asks. Their records have to be on disk before it is told.
-func (m *Manager) Promise(from api.NodeID, pleas []effect.LeaseRequest, now time.Time) (out []string) {
+// Grant lists those volumes that this member promises to the node that asks. Their records have to be on disk before it is told.
+func (m *Manager) Grant(from api.NodeID, pleas []effect.LeaseRequest, now time.Time) (out []string) {
 	w := m.host.World(now)
 	if w.NotReady != nil {
 		return nil // its table may be an old one

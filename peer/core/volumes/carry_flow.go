@@ -1,4 +1,4 @@
-package core
+package volumes
 
 import (
 	"errors"
@@ -85,7 +85,7 @@ func (f *volumeFlow) bring(a action.Migrate, t *carriage) error {
 	f.OnProgress = func(_ api.TaskState, detail string) { m.noteCarry(a.VolumeGroup, "to "+name+": "+detail, "", f.Now) }
 	f.OnProgress("", "first it gets what the task needs")
 	if err := f.Do(e); e.Newer {
-		return f.fallBack(a, t, whyBehindOfWorld(m.host.World(f.Now), m.index.LeadingSlot(a.VolumeGroup), to), []api.NodeID{to}, nil)
+		return f.fallBack(a, t, whyBehind(m.host.World(f.Now), m.index.LeadingSlot(a.VolumeGroup), to), []api.NodeID{to}, nil)
 	} else if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -110,7 +110,7 @@ func (f *volumeFlow) bring(a action.Migrate, t *carriage) error {
 // copyVolumes returns the effect that copies volumes of a load to a node.
 func (m *Manager) copyVolumes(l record.VolumeGroup, volumes []string, to api.NodeID, now time.Time) *effect.MigrateVolumes {
 	w := m.host.World(now)
-	e, engine := &effect.MigrateVolumes{Volumes: map[string]int64{}, To: to, Outdated: OutdatedOfWorld(w, l.Slots[0], to)}, w.Node(to).Engine()
+	e, engine := &effect.MigrateVolumes{Volumes: map[string]int64{}, To: to, Outdated: Outdated(w, l.Slots[0], to)}, w.Node(to).Engine()
 	for _, name := range volumes {
 		e.Volumes[name] = m.index.NextIncarnation(record.VolumeKey{Name: name, Engine: engine}, now)
 	}

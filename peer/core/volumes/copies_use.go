@@ -1,4 +1,4 @@
-package core
+package volumes
 
 import (
 	"slices"
@@ -13,9 +13,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// OutdatedOfWorld lists the volumes with copies that tasks of slot k have left on a node, or that were given up there. A move there sets them aside, also if they have
+// Outdated lists the volumes with copies that tasks of slot k have left on a node, or that were given up there. A move there sets them aside, also if they have
 // changed since: for a job with copies, nobody brings data by hand.
-func OutdatedOfWorld(w *world.World, k record.SlotKey, node api.NodeID) (names []string) {
+func Outdated(w *world.World, k record.SlotKey, node api.NodeID) (names []string) {
 	copies, n := w.ReplicasOf(k), w.Node(node)
 	if copies == nil || !n.SetsAside {
 		return nil
@@ -28,9 +28,9 @@ func OutdatedOfWorld(w *world.World, k record.SlotKey, node api.NodeID) (names [
 	return names
 }
 
-// LeftBehindOfWorld says which volumes of slot k stay on their home, although that is up, if the task moves to a node without its data.
+// LeftBehind says which volumes of slot k stay on their home, although that is up, if the task moves to a node without its data.
 // It returns "" if there are none.
-func LeftBehindOfWorld(w *world.World, k record.SlotKey, node api.NodeID) string {
+func LeftBehind(w *world.World, k record.SlotKey, node api.NodeID) string {
 	j := w.Index.Jobs[k.Job]
 	if j == nil || node == "" {
 		return ""
@@ -44,10 +44,10 @@ func LeftBehindOfWorld(w *world.World, k record.SlotKey, node api.NodeID) string
 	return reason.Join(all...)
 }
 
-// PickCopyOfWorld returns the node with whose copies slot k goes on if a person moves it to the node `to`, which may be "". Found has the
+// PickReplica returns the node with whose copies slot k goes on if a person moves it to the node `to`, which may be "". Found has the
 // answers of the nodes in c. Whole copies come first, and of these those of `to`, and then the newest. Damaged ones are used only if
 // the person has named their node, and no other can be whole.
-func PickCopyOfWorld(w *world.World, k record.SlotKey, c *world.Replicas, found map[api.NodeID]effect.ReplicaState, to api.NodeID) (api.NodeID, error) {
+func PickReplica(w *world.World, k record.SlotKey, c *world.Replicas, found map[api.NodeID]effect.ReplicaState, to api.NodeID) (api.NodeID, error) {
 	var best, silent, damaged api.NodeID
 	for _, id := range c.Nodes {
 		has, answered := found[id]
@@ -55,10 +55,10 @@ func PickCopyOfWorld(w *world.World, k record.SlotKey, c *world.Replicas, found 
 		case !answered && !w.Node(id).Left:
 			silent = id
 		case has.Moment.IsZero():
-		case has.Damaged && (damaged == "" || sameEngineOfWorld(w, id, to)):
+		case has.Damaged && (damaged == "" || sameEngine(w, id, to)):
 			damaged = id
 		case has.Damaged:
-		case sameEngineOfWorld(w, id, to):
+		case sameEngine(w, id, to):
 			return to, nil
 		case best == "" || has.Compare(found[best]) > 0:
 			best = id
@@ -71,7 +71,7 @@ func PickCopyOfWorld(w *world.World, k record.SlotKey, c *world.Replicas, found 
 	case silent != "":
 		return "", api.Errorf(api.NotMovable, "%s has a copy of %s, and does not answer", w.NameOf(silent), names).
 			WithHint("%s", reason.Join("bring "+w.NameOf(silent)+" back, and move the task then", without))
-	case damaged != "" && sameEngineOfWorld(w, damaged, to):
+	case damaged != "" && sameEngine(w, damaged, to):
 		return to, nil
 	case damaged != "":
 		return "", api.Errorf(api.NotMovable, "no copy of %s is whole", names).
@@ -81,18 +81,18 @@ func PickCopyOfWorld(w *world.World, k record.SlotKey, c *world.Replicas, found 
 		WithHint(reason.TrySomeReplicas, k, w.NameOf(c.Nodes[0]))
 }
 
-// sameEngineOfWorld reports whether two nodes have the same volumes.
-func sameEngineOfWorld(w *world.World, a, b api.NodeID) bool {
+// sameEngine reports whether two nodes have the same volumes.
+func sameEngine(w *world.World, a, b api.NodeID) bool {
 	return a == b || w.Node(a).Engine() != "" && w.Node(a).Engine() == w.Node(b).Engine()
 }
 
-// OnEngineOfOfWorld reports whether one of the nodes has the same volumes as another one.
-func OnEngineOfOfWorld(w *world.World, node api.NodeID, nodes ...api.NodeID) bool {
-	return node != "" && slices.ContainsFunc(nodes, func(id api.NodeID) bool { return sameEngineOfWorld(w, id, node) })
+// OnEngineOf reports whether one of the nodes has the same volumes as another one.
+func OnEngineOf(w *world.World, node api.NodeID, nodes ...api.NodeID) bool {
+	return node != "" && slices.ContainsFunc(nodes, func(id api.NodeID) bool { return sameEngine(w, id, node) })
 }
 
-// NodeWithoutOfWorld returns a node on which slot k would start with empty volumes, or an error that says how to get one.
-func NodeWithoutOfWorld(w *world.World, k record.SlotKey) (api.NodeID, error) {
+// NodeWithout returns a node on which slot k would start with empty volumes, or an error that says how to get one.
+func NodeWithout(w *world.World, k record.SlotKey) (api.NodeID, error) {
 	j := w.Index.Jobs[k.Job]
 	if free := w.NodeWithout(j, k, w.OldDataOf(j, k)); free != "" {
 		return free, nil
@@ -114,35 +114,35 @@ func (m *Manager) StayWith(volumes []string, now time.Time) ([]gossip.Record, er
 	return record.EncodeVolumes(out, now)
 }
 
-// LostAtHomeOfWorld returns the error for a person who moves slot k to its home, which has lost these volumes.
-func LostAtHomeOfWorld(w *world.World, k record.SlotKey, home api.NodeID, lost []string) error {
+// LostAtPrimary returns the error for a person who moves slot k to its home, which has lost these volumes.
+func LostAtPrimary(w *world.World, k record.SlotKey, home api.NodeID, lost []string) error {
 	return api.Errorf(api.NotMovable, "%s has lost its volume %s", w.NameOf(home), strings.Join(lost, ", ")).
 		WithHint("%s; %s", w.AdviseReplica(k), reason.New(reason.StartsEmpty, k, w.NameOf(home)))
 }
 
-// LeftOutOfWorld says which mount points below the volumes of a task stay on a node when the task moves, or returns "".
-func LeftOutOfWorld(w *world.World, mounts []string, on api.NodeID) string {
+// LeftOut says which mount points below the volumes of a task stay on a node when the task moves, or returns "".
+func LeftOut(w *world.World, mounts []string, on api.NodeID) string {
 	if len(mounts) == 0 {
 		return ""
 	}
 	return reason.New(reason.MountsLeftOut, reason.List(mounts), w.NameOf(on)).String()
 }
 
-// LeftOutOfOfWorld is LeftOutOfWorld for the mount points that the home of slot k has noted.
-func LeftOutOfOfWorld(w *world.World, k record.SlotKey) string {
+// LeftOutOf is LeftOut for the mount points that the home of slot k has noted.
+func LeftOutOf(w *world.World, k record.SlotKey) string {
 	l := w.GroupOf(k)
-	if mounts := mountsOfOfWorld(w, l); len(mounts) > 0 {
+	if mounts := mountsOf(w, l); len(mounts) > 0 {
 		for _, name := range l.Volumes {
 			if used := w.PrimaryOf(name); used != nil {
-				return LeftOutOfWorld(w, mounts, w.NodeOfVolume(used))
+				return LeftOut(w, mounts, w.NodeOfVolume(used))
 			}
 		}
 	}
 	return ""
 }
 
-// mountsOfOfWorld lists the mount points below the volumes of a load, as their home has noted them.
-func mountsOfOfWorld(w *world.World, l record.VolumeGroup) (all reason.List) {
+// mountsOf lists the mount points below the volumes of a load, as their home has noted them.
+func mountsOf(w *world.World, l record.VolumeGroup) (all reason.List) {
 	for _, name := range l.Volumes {
 		if used := w.PrimaryOf(name); used != nil {
 			all = append(all, used.Mounts...)

@@ -1,4 +1,4 @@
-package core
+package volumes
 
 import (
 	"maps"
@@ -127,8 +127,8 @@ func (m *Manager) toCarry(w *world.World) (out []action.Migrate) {
 	return out
 }
 
-// Send says that a user moves a slot to another node, and that its volumes can be copied there.
-type Send struct {
+// Migration says that a user moves a slot to another node, and that its volumes can be copied there.
+type Migration struct {
 	From    api.NodeID // which has the volumes
 	To      api.NodeID // "" if they were about to go elsewhere, and are to stay
 	Volumes []string
@@ -136,14 +136,14 @@ type Send struct {
 	Damaged bool     // see [record.Volume.AcceptDamaged]
 }
 
-// SendsOfWorld returns how the volumes of slot k can follow it to a node, or nil if a person has to see to the data.
-func SendsOfWorld(w *world.World, k record.SlotKey, to api.NodeID) *Send {
+// MigrationOf returns how the volumes of slot k can follow it to a node, or nil if a person has to see to the data.
+func MigrationOf(w *world.World, k record.SlotKey, to api.NodeID) *Migration {
 	j := w.Index.Jobs[k.Job]
-	s := &Send{To: to, All: w.GroupOf(k).Volumes}
+	s := &Migration{To: to, All: w.GroupOf(k).Volumes}
 	if j == nil || j.Incarnation() != k.Incarnation || !w.Node(to).CanMigrate() || w.WhyNotMigratable(j, k) != nil {
 		return nil
 	}
-	if from := movesFromOfWorld(w, j, k); from != "" && w.Node(from).Engine() == w.Node(to).Engine() {
+	if from := movesFrom(w, j, k); from != "" && w.Node(from).Engine() == w.Node(to).Engine() {
 		s.To = ""
 	}
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
@@ -166,8 +166,8 @@ func SendsOfWorld(w *world.World, k record.SlotKey, to api.NodeID) *Send {
 	return s
 }
 
-// SendTo returns the records by which a node copies volumes to another one, and the tasks follow.
-func (m *Manager) SendTo(s *Send, now time.Time) ([]gossip.Record, error) {
+// Migrate returns the records by which a node copies volumes to another one, and the tasks follow.
+func (m *Manager) Migrate(s *Migration, now time.Time) ([]gossip.Record, error) {
 	var out []*record.Volume
 	for _, name := range s.Volumes {
 		used := record.PrimaryOf(m.index.Volumes[name])
@@ -181,8 +181,8 @@ func (m *Manager) SendTo(s *Send, now time.Time) ([]gossip.Record, error) {
 	return record.EncodeVolumes(out, now)
 }
 
-// movesFromOfWorld returns the node from which a user moves slot k of j with its volumes, or "".
-func movesFromOfWorld(w *world.World, j *record.Job, k record.SlotKey) api.NodeID {
+// movesFrom returns the node from which a user moves slot k of j with its volumes, or "".
+func movesFrom(w *world.World, j *record.Job, k record.SlotKey) api.NodeID {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		if used := w.PrimaryOf(name); used != nil && used.MigrateTo != "" {
 			return w.NodeOfVolume(used)

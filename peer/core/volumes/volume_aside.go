@@ -1,4 +1,4 @@
-package core
+package volumes
 
 import (
 	"maps"
@@ -34,8 +34,8 @@ func (m *Manager) NoteAside(v api.Volume, made int64, of record.Aside, now time.
 	return record.EncodeVolumes([]*record.Volume{next}, now)
 }
 
-// OwnAsidesOfWorld lists the volumes in which the engine of this node keeps data that were set aside, by name.
-func OwnAsidesOfWorld(w *world.World) (out []*record.Volume) {
+// OwnAsides lists the volumes in which the engine of this node keeps data that were set aside, by name.
+func OwnAsides(w *world.World) (out []*record.Volume) {
 	for _, name := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
 		if v := w.Index.Volume(record.VolumeKey{Name: name, Engine: w.Engine}); v != nil && !v.Removed && v.Aside != nil {
 			out = append(out, v)

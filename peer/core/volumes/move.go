@@ -1,4 +1,4 @@
-package core
+package volumes
 
 import (
 	"cmp"
@@ -23,27 +23,27 @@ const maxLeft = 16
 // the zero Node. It moves no bytes: the task starts with what the named node has, or else without data. Move
 // returns nothing if nothing changes.
 func (m *Manager) Move(k record.SlotKey, to api.Node, now time.Time) ([]gossip.Record, error) {
-	return m.MoveToCopy(k, to, Taken{}, now)
+	return m.MoveToReplica(k, to, Promoted{}, now)
 }
 
-// Taken says which copies a node has made plain volumes.
-type Taken struct {
-	Moments map[string]time.Time // that they show, by volume
-	Then    api.NodeID           // to which the volumes go on from there, or ""
+// Promoted says which copies a node has made plain volumes.
+type Promoted struct {
+	SnapshotTimes map[string]time.Time // that they show, by volume
+	Then          api.NodeID           // to which the volumes go on from there, or ""
 
-	// Written is filled by MoveToCopy unless it is nil. A write is repeated if the new home has changed its record meanwhile. With the
+	// Written is filled by MoveToReplica unless it is nil. A write is repeated if the new home has changed its record meanwhile. With the
 	// same map, that does not count as a second move, which would be leave to start with an empty volume.
 	Written map[string]int
 }
 
-// MoveToCopy is Move for a node that has put copies in the place of its volumes. Only those count as copies that were taken.
-func (m *Manager) MoveToCopy(k record.SlotKey, to api.Node, taken Taken, now time.Time) ([]gossip.Record, error) {
+// MoveToReplica is Move for a node that has put copies in the place of its volumes. Only those count as copies that were taken.
+func (m *Manager) MoveToReplica(k record.SlotKey, to api.Node, taken Promoted, now time.Time) ([]gossip.Record, error) {
 	w, j := m.host.World(now), m.index.Jobs[k.Job]
 	if w.AwaitsDisk(k, to.ID) {
 		return m.moveHere(k, w.Slots(k), to, now)
 	}
 	h, old := w.Bound(j, k), w.OldDataOf(j, k)
-	if refused := notMovableOfWorld(w, j, k); refused != nil && len(old) == 0 {
+	if refused := notMovable(w, j, k); refused != nil && len(old) == 0 {
 		return nil, refused
 	}
 	switch {
@@ -93,10 +93,10 @@ func (m *Manager) movedHome(w *world.World, j *record.Job, k record.SlotKey, to 
 
 // moveVolumes returns the records by which slot k uses the volumes of the node `to` from now on. If
 // that is the zero Node, it gives up all copies.
-func (m *Manager) moveVolumes(w *world.World, j *record.Job, k record.SlotKey, to api.Node, taken Taken, now time.Time) ([]gossip.Record, error) {
+func (m *Manager) moveVolumes(w *world.World, j *record.Job, k record.SlotKey, to api.Node, taken Promoted, now time.Time) ([]gossip.Record, error) {
 	var next []*record.Volume
 	names, engine := j.Spec.BindingVolumes(k.Slot), w.Node(to.ID).Engine()
-	if l := w.GroupOf(k); len(taken.Moments) > 0 { // they show one moment
+	if l := w.GroupOf(k); len(taken.SnapshotTimes) > 0 { // they show one moment
 		names = slices.Concat(l.Volumes, l.Unmade)
 	}
 	for _, name := range names {
@@ -110,7 +110,7 @@ func (m *Manager) moveVolumes(w *world.World, j *record.Job, k record.SlotKey, t
 		if chosen, again := taken.Written[name]; again && used != nil && used.Key.Engine == engine && used.Priority >= chosen {
 			continue
 		}
-		if moment, ok := taken.Moments[name]; ok && m.index.HasReplica(name, engine) {
+		if moment, ok := taken.SnapshotTimes[name]; ok && m.index.HasReplica(name, engine) {
 			next = append(next, m.movedToCopy(w, used, m.index.Volume(record.VolumeKey{Name: name, Engine: engine}), to, moment, taken.Then)...)
 		} else {
 			next = append(next, m.movedVolume(w, name, used, to, notCarried)...)

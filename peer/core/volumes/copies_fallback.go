@@ -1,4 +1,4 @@
-package core
+package volumes
 
 import (
 	"cmp"
@@ -15,8 +15,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// WarnedOfDamageOfWorld reports whether the pending move of slot k to a node has failed, and says that the copy there is damaged.
-func WarnedOfDamageOfWorld(w *world.World, k record.SlotKey, to api.NodeID) bool {
+// WarnedOfDamage reports whether the pending move of slot k to a node has failed, and says that the copy there is damaged.
+func WarnedOfDamage(w *world.World, k record.SlotKey, to api.NodeID) bool {
 	return slices.ContainsFunc(w.GroupOf(k).Slots, func(k record.SlotKey) bool {
 		a, j := w.Slots(k), w.Index.Jobs[k.Job]
 		return a != nil && j != nil && w.MovesTo(j, k) == to && strings.HasPrefix(a.MigrationError, reason.NoWholeCopy)
@@ -85,14 +85,14 @@ func (f *volumeFlow) findSource(a action.Migrate, copies *world.Replicas, lost [
 	if err := f.Do(find); err != nil {
 		return source{}, err
 	}
-	id, err := PickCopyOfWorld(m.host.World(f.Now), k, copies, find.Found, a.To)
+	id, err := PickReplica(m.host.World(f.Now), k, copies, find.Found, a.To)
 	volumes := a.Volumes
 	if err != nil && len(a.Volumes) > 1 {
 		parts, found, fault := f.findParts(a.Volumes, copies.Nodes, lost)
 		if fault != nil {
 			return source{}, fault
 		}
-		if id, fault = PickCopyOfWorld(m.host.World(f.Now), k, copies, found, a.To); fault == nil {
+		if id, fault = PickReplica(m.host.World(f.Now), k, copies, found, a.To); fault == nil {
 			volumes, find.Found, err = parts[id], found, nil
 		}
 	}

@@ -1,4 +1,4 @@
-package core
+package volumes
 
 import (
 	"slices"
@@ -52,13 +52,13 @@ func (m *Manager) unsendable(l record.VolumeGroup, found *effect.InspectVolumes)
 func (m *Manager) whyNoSource(l record.VolumeGroup, found *effect.InspectVolumes, now time.Time) *reason.Reason {
 	why := m.whyLost(l, found, now)
 	if newer := m.newerCopies(l, now); why == nil && len(newer) > 0 {
-		return whyBehindOfWorld(m.host.World(now), m.index.LeadingSlot(l), newer[0])
+		return whyBehind(m.host.World(now), m.index.LeadingSlot(l), newer[0])
 	}
 	return why
 }
 
-// whyBehindOfWorld says that the copy on a node has data of slot k that this node lacks, and what a person can do.
-func whyBehindOfWorld(w *world.World, k record.SlotKey, newer api.NodeID) *reason.Reason {
+// whyBehind says that the copy on a node has data of slot k that this node lacks, and what a person can do.
+func whyBehind(w *world.World, k record.SlotKey, newer api.NodeID) *reason.Reason {
 	if n := w.Node(newer); n.Up() && !n.SetsAside {
 		return reason.New(reason.NewerOnOld, w.NameOf(newer))
 	}

@@ -1,4 +1,4 @@
-package core
+package volumes
 
 import (
 	"cmp"
@@ -151,10 +151,10 @@ func (m *Manager) copyEngines(w *world.World, t *upkeep) (engines []string, usab
 	return engines, len(can)
 }
 
-// TakesCopy reports whether this node is to have a copy of a volume that another one sends, and what its engine should note with
+// AcceptsReplica reports whether this node is to have a copy of a volume that another one sends, and what its engine should note with
 // a volume that it makes for that. Otherwise a message that comes late could make a removed copy again, or an earlier home could
 // replace newer data.
-func (m *Manager) TakesCopy(volume string, from api.NodeID, now time.Time) (life int64, ok bool) {
+func (m *Manager) AcceptsReplica(volume string, from api.NodeID, now time.Time) (life int64, ok bool) {
 	own, used := m.index.Volume(record.VolumeKey{Name: volume, Engine: m.engine}), record.PrimaryOf(m.index.Volumes[volume])
 	if m.bug.AcceptsAnyReplica() {
 		return 1, true
@@ -224,7 +224,7 @@ func (m *Manager) refusedCopy(v *record.Volume) *record.Volume {
 func (m *Manager) whyUncopied(w *world.World, t *upkeep, lacks *reason.Reason) *reason.Reason {
 	engines, usable := m.copyEngines(w, t)
 	if newer := m.newerCopies(t.VolumeGroup, w.Now); len(newer) > 0 {
-		return whyBehindOfWorld(w, m.index.LeadingSlot(t.VolumeGroup), newer[0])
+		return whyBehind(w, m.index.LeadingSlot(t.VolumeGroup), newer[0])
 	}
 	if usable < t.count && lacks != nil {
 		return reason.New(reason.FewReplicas, usable, t.count, lacks)
@@ -244,7 +244,7 @@ func (m *Manager) whyUncopied(w *world.World, t *upkeep, lacks *reason.Reason) *
 		}
 		return reason.New(reason.StaleReplica, w.NameOf(n.ID), at.UTC().Format(time.RFC3339), why)
 	}
-	if mounts := mountsOfOfWorld(w, t.VolumeGroup); len(mounts) > 0 {
+	if mounts := mountsOf(w, t.VolumeGroup); len(mounts) > 0 {
 		return reason.New(reason.MountsNotReplicated, mounts)
 	}
 	return nil

@@ -1,4 +1,4 @@
-package core
+package volumes
 
 import (
 	"strings"
@@ -46,8 +46,8 @@ func (f *volumeFlow) date(a action.RecordSnapshotTime) {
 	_, _ = f.StoreVolumes(recs...) // if too few disks have them, they are in the table of this node all the same
 }
 
-// OwnCopiesOfWorld lists the volumes of which this node has copies, together those that show one moment.
-func OwnCopiesOfWorld(w *world.World) (out [][]string) {
+// OwnReplicas lists the volumes of which this node has copies, together those that show one moment.
+func OwnReplicas(w *world.World) (out [][]string) {
 	seen := map[string]bool{}
 	for _, name := range w.Index.Replicated() {
 		if seen[name] || !w.Index.HasReplica(name, w.Engine) {
@@ -65,5 +65,5 @@ func OwnCopiesOfWorld(w *world.World) (out [][]string) {
 	return out
 }
 
-// TakeLimit is how long a node may take to make its copies plain volumes.
-const TakeLimit = 5 * time.Minute
+// PromoteLimit is how long a node may take to make its copies plain volumes.
+const PromoteLimit = 5 * time.Minute

@@ -1,4 +1,4 @@
-package core
+package volumes
 
 import (
 	"slices"
@@ -9,10 +9,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// CopyNow has the copies of a volume brought up to date at the next look, and not at their turn: a node has found its copy
+// ReplicateNow has the copies of a volume brought up to date at the next look, and not at their turn: a node has found its copy
 // damaged. Busy says that an update is under way, and fault why the last one has not reached that node. Kept is false if this node
 // keeps no copies of the volume up to date now.
-func (m *Manager) CopyNow(volume string, on api.NodeID, now time.Time) (kept, busy bool, fault string) {
+func (m *Manager) ReplicateNow(volume string, on api.NodeID, now time.Time) (kept, busy bool, fault string) {
 	if m.carrying[volume] != nil { // a move repairs the copy that it needs, and the next home the others
 		return false, false, ""
 	}
@@ -26,8 +26,8 @@ func (m *Manager) CopyNow(volume string, on api.NodeID, now time.Time) (kept, bu
 	return kept, busy, fault
 }
 
-// HomeOfOfWorld returns the node that brings the copies of a volume up to date, or "" if tasks use the volume nowhere.
-func HomeOfOfWorld(w *world.World, volume string) api.NodeID {
+// PrimaryNode returns the node that brings the copies of a volume up to date, or "" if tasks use the volume nowhere.
+func PrimaryNode(w *world.World, volume string) api.NodeID {
 	used := record.PrimaryOf(w.Index.Volumes[volume])
 	if used == nil || used.Unused {
 		return ""

@@ -1,4 +1,4 @@
-package core
+package volumes
 
 import (
 	"cmp"
@@ -57,8 +57,8 @@ func (m *Manager) discard(now time.Time) (out []action.Action) {
 	return out
 }
 
-// takeBack undoes the removals of volumes whose jobs this node coordinates, if they did not know of these jobs.
-func (m *Manager) takeBack(w *world.World) {
+// RestoreRemoved undoes the removals of volumes whose jobs this node coordinates, if they did not know of these jobs.
+func (m *Manager) RestoreRemoved(w *world.World) {
 	var missed []*record.Volume
 	for _, v := range m.index.Records {
 		if j := m.index.MissedBy(v); j != nil && w.Coordinator(j) == m.self {
@@ -91,8 +91,8 @@ func (m *Manager) Undeleted() (out []action.Discard) {
 	return out
 }
 
-// noteDiscarded notes that the engine does not have a removed volume any more.
-func (m *Manager) noteDiscarded(a action.Discard, now time.Time) {
+// NoteDiscarded notes that the engine does not have a removed volume any more.
+func (m *Manager) NoteDiscarded(a action.Discard, now time.Time) {
 	if d := m.discards[a.Volume]; d != nil && d.made == a.Incarnation {
 		d.retryAt = time.Time{}
 	}
@@ -143,5 +143,5 @@ func (f *volumeFlow) discard(a action.Discard) {
 		f.m.log.WithError(err).WithField("volume", a.Volume.Name).Debug("a removed volume cannot be deleted yet, trying again")
 		return
 	}
-	f.m.noteDiscarded(a, f.Now)
+	f.m.NoteDiscarded(a, f.Now)
 }

@@ -1,4 +1,4 @@
-package core
+package volumes
 
 import (
 	"slices"
@@ -56,8 +56,8 @@ type Host interface {
 	NoteStopAsked(container string, now time.Time)
 }
 
-// ManagerConfig is the configuration of a [Manager].
-type ManagerConfig struct {
+// Config is the configuration of a [Manager].
+type Config struct {
 	Self    api.NodeID
 	Name    string    // of the node
 	Started time.Time // when this boot began
@@ -100,8 +100,8 @@ type Manager struct {
 	demoteAt    map[string]time.Time // by volume: this node does not try to demote it before that time
 }
 
-// NewManager returns the Manager of a node that has just started.
-func NewManager(cfg ManagerConfig, host Host) *Manager {
+// New returns the Manager of a node that has just started.
+func New(cfg Config, host Host) *Manager {
 	return &Manager{
 		host: host, self: cfg.Self, name: cfg.Name, started: cfg.Started, writer: cfg.Writer, index: cfg.Index, log: cfg.Log,
 		discards: map[record.VolumeKey]*discard{}, carrying: map[string]*carriage{}, upkeeps: map[string]*upkeep{}, dated: map[string]bool{},

@@ -1,4 +1,4 @@
-package core
+package volumes
 
 import (
 	"cmp"
@@ -43,7 +43,7 @@ func (m *Manager) takeOver(w *world.World) (out []action.Action) {
 	}
 	var away []string
 	for name, copies := range m.index.Volumes {
-		if m.index.HasReplica(name, m.engine) && isAwayOfWorld(w, record.PrimaryOf(copies)) {
+		if m.index.HasReplica(name, m.engine) && isAway(w, record.PrimaryOf(copies)) {
 			away = append(away, name)
 		}
 	}
@@ -66,8 +66,8 @@ func (m *Manager) takeOver(w *world.World) (out []action.Action) {
 	return out
 }
 
-// isAwayOfWorld reports whether a home has been away for so long that another node may take over.
-func isAwayOfWorld(w *world.World, home *record.Volume) bool {
+// isAway reports whether a home has been away for so long that another node may take over.
+func isAway(w *world.World, home *record.Volume) bool {
 	return home != nil && home.Quorum != nil && !slices.ContainsFunc(w.NodesWith(home), func(id api.NodeID) bool {
 		return w.Node(id).At(w.Now, time.Duration(home.Quorum.LeaseTime)) != world.Gone
 	})
@@ -76,8 +76,8 @@ func isAwayOfWorld(w *world.World, home *record.Volume) bool {
 // canTake reports whether this node has copies of all volumes of a load whose home is away, and whether anybody wants the tasks.
 func (m *Manager) canTake(w *world.World, l record.VolumeGroup) bool {
 	return len(l.Volumes) > 0 && !slices.ContainsFunc(l.Volumes, func(name string) bool {
-		return !isAwayOfWorld(w, record.PrimaryOf(m.index.Volumes[name])) || !m.index.HasReplica(name, m.engine)
-	}) && m.wishOf(l).count > 0 && len(mountsOfOfWorld(w, l)) == 0 &&
+		return !isAway(w, record.PrimaryOf(m.index.Volumes[name])) || !m.index.HasReplica(name, m.engine)
+	}) && m.wishOf(l).count > 0 && len(mountsOf(w, l)) == 0 &&
 		slices.ContainsFunc(l.Slots, func(k record.SlotKey) bool { return m.index.Jobs[k.Job].Wants(k.Slot) })
 }
 
@@ -175,10 +175,10 @@ func (f *volumeFlow) isNewest(a action.Promote, t *candidacy) error {
 	return nil
 }
 
-// Taking reports whether this node is about to take over volumes, so that one with older copies has to wait.
-func (m *Manager) Taking(volumes []string, now time.Time) bool {
+// Promoting reports whether this node is about to take over volumes, so that one with older copies has to wait.
+func (m *Manager) Promoting(volumes []string, now time.Time) bool {
 	t := m.candidacies[volumes[0]]
-	return t.best && now.Sub(t.triedAt) < TakeLimit && now.Before(t.retryAt.Add(takeWait/3))
+	return t.best && now.Sub(t.triedAt) < PromoteLimit && now.Before(t.retryAt.Add(takeWait/3))
 }
 
 // HasRoom reports whether this node takes tasks, and has room for those that use the volumes.
@@ -206,7 +206,7 @@ func (f *volumeFlow) agree(a action.Promote) (agreed, of int, err error) {
 	}
 	slices.Sort(ask.To)
 	ask.To = slices.Compact(ask.To)
-	own, asked := m.Promise(m.self, ask.Requests, f.Now), f.Now
+	own, asked := m.Grant(m.self, ask.Requests, f.Now), f.Now
 	if err := f.Do(ask); err != nil {
 		return 0, 0, err
 	}

@@ -1,4 +1,4 @@
-package core
+package volumes
 
 import (
 	"maps"
@@ -43,7 +43,7 @@ func (m *Manager) FirstLease(l runtime.Labels, now time.Time) (time.Time, error)
 		return time.Time{}, nil
 	}
 	w := m.host.World(now)
-	if !m.mayWrite(w, k, false) {
+	if !m.MayWrite(w, k, false) {
 		return time.Time{}, runtime.ErrNoLease
 	}
 	return m.leaseOf(w, k), nil

@@ -1,4 +1,4 @@
-package core
+package volumes
 
 import (
 	"cmp"
@@ -17,8 +17,8 @@ import (
 
 const graceShare = 8 // tasks go on for this share of a promise until an agent that has just started has asked the members
 
-// keepGuards keeps the guards of this node's volumes as they should be.
-func (m *Manager) keepGuards(w *world.World) {
+// UpdateQuorums keeps the guards of this node's volumes as they should be.
+func (m *Manager) UpdateQuorums(w *world.World) {
 	m.dropLeftGuards(w)
 	copied := m.index.Replicated()
 	names := slices.Clone(copied)
@@ -114,7 +114,7 @@ func (m *Manager) votersOf(w *world.World, now *record.Quorum) []api.NodeID {
 	if now != nil { // those that are away stay
 		out = slices.DeleteFunc(slices.Clone(now.Voters), m.index.IsRemoved)
 	}
-	for _, n := range byAgeOfWorld(w) {
+	for _, n := range byAge(w) {
 		if !slices.Contains(out, n.ID) && len(out) < mostVoters && n.Member && n.Coordinates() && n.CanRead(api.FormatThree) {
 			out = append(out, n.ID)
 		}
@@ -123,8 +123,8 @@ func (m *Manager) votersOf(w *world.World, now *record.Quorum) []api.NodeID {
 	return out
 }
 
-// byAgeOfWorld lists the nodes, the member of longest standing first.
-func byAgeOfWorld(w *world.World) (out []*world.Node) {
+// byAge lists the nodes, the member of longest standing first.
+func byAge(w *world.World) (out []*world.Node) {
 	for _, n := range w.Nodes {
 		out = append(out, n)
 	}
@@ -165,8 +165,8 @@ func (m *Manager) guardsOf(k record.SlotKey) (out []*record.Volume) {
 	return out
 }
 
-// mayWrite reports whether tasks of a slot may write to its volumes. Runs says that they do so already.
-func (m *Manager) mayWrite(w *world.World, k record.SlotKey, runs bool) bool {
+// MayWrite reports whether tasks of a slot may write to its volumes. Runs says that they do so already.
+func (m *Manager) MayWrite(w *world.World, k record.SlotKey, runs bool) bool {
 	for _, home := range m.guardsOf(k) {
 		grace := m.trusts.Add(time.Duration(home.Quorum.LeaseTime) / graceShare)
 		if !m.heldUntil(w, home).Add(-home.Quorum.Margin()).After(w.Now) && !(runs && grace.After(w.Now)) && !m.bug.WritesWithoutLease() {
