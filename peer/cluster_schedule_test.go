@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
@@ -197,7 +197,7 @@ func TestClusterScheduleAfterARunInTheFuture(t *testing.T) {
 		c.script(fake.Behaviour{Ends: true, RunFor: time.Second})
 		spec := nightly("report", "*/10 * * * *")
 		job := c.submit(c.nodes[0], spec)
-		c.did(c.nodes[0].agent.Write(t.Context(), core.ChangeOf(action.BeginRun{Job: "report", ETag: job.ETag, Due: job.Status.NextRun.AddDate(1, 0, 0)})))
+		c.did(c.nodes[0].agent.Write(t.Context(), change.Of(action.BeginRun{Job: "report", ETag: job.ETag, Due: job.Status.NextRun.AddDate(1, 0, 0)})))
 		c.pass(time.Minute)
 		begun := c.now()
 		c.pass(20 * time.Minute)

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
@@ -33,7 +34,7 @@ func TestAbsentMemberIsForgottenAfterAWeek(t *testing.T) {
 		c, table, _ := aCore(t, started, &tt.others)
 		member := gossip.Record{Key: "m/" + away, Value: []byte(`{"name":"b"}`), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}, Time: started.Add(-10 * week).UnixMilli()}
 		c.Take(started, table.Load(started, member).Changed, nil)
-		removal, err := write(c, core.RemoveJob("web", api.WriteOptions{}), started.Add(time.Hour))
+		removal, err := write(c, change.Remove("web", api.WriteOptions{}), started.Add(time.Hour))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/change"
 )
 
 // The first release stored jobs with less memory than a new job can have. They can still be scaled.
@@ -19,10 +19,10 @@ func TestScaleAStoredJob(t *testing.T) {
 		t.Fatal("a new job can have 512 bytes of memory")
 	}
 	create(t, c, table, spec, now)
-	if _, err := write(c, core.Scale("small", 3, api.WriteOptions{}), now); err != nil {
+	if _, err := write(c, change.Scale("small", 3, api.WriteOptions{}), now); err != nil {
 		t.Errorf("scale to 3: %v", err)
 	}
-	if _, err := write(c, core.Scale("small", -1, api.WriteOptions{}), now); err == nil {
+	if _, err := write(c, change.Scale("small", -1, api.WriteOptions{}), now); err == nil {
 		t.Error("scale to -1 is accepted")
 	}
 }

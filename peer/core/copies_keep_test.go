@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
@@ -20,7 +20,7 @@ func (c *copying) change(how func(*api.Job)) {
 	c.t.Helper()
 	spec := c.Job("db").Spec
 	how(&spec)
-	r, err := write(c.Core, core.Replace(spec.Spec(), api.WriteOptions{}), c.now)
+	r, err := write(c.Core, change.Replace(spec.Spec(), api.WriteOptions{}), c.now)
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -217,7 +218,7 @@ func TestOldCopySaysWhy(t *testing.T) {
 	}
 	spec := c.Job("db").Spec
 	spec.Copies = 0
-	r, err := write(c.Core, core.Replace(spec.Spec(), api.WriteOptions{}), c.now)
+	r, err := write(c.Core, change.Replace(spec.Spec(), api.WriteOptions{}), c.now)
 	if err != nil {
 		t.Fatal(err)
 	}

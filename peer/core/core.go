@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
@@ -316,8 +317,8 @@ func (c *Core) Meddle(m Meddling) {
 func (c *Core) SetRandom(random func() float64) { c.cfg.Random = random }
 
 // Editor returns what makes the records for users' writes. It must not be used after the next call that changes c.
-func (c *Core) Editor() *Editor {
-	return &Editor{
+func (c *Core) Editor() *change.Editor {
+	return &change.Editor{
 		Self: c.cfg.ID, Name: c.cfg.Name, Version: c.cfg.Version, OwnPorts: c.cfg.OwnPorts, Writer: c.writer, Zones: c.cfg.Zones,
 		Index: c.index, NotReady: c.Ready(), ClockOff: c.ClockOff(), World: c.world,
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -86,7 +86,7 @@ func TestScheduleIsChecked(t *testing.T) {
 		err := job.Validate()
 		if err == nil {
 			s := newSafe(t)
-			_, err = write(s.Core, core.Create(job, api.WriteOptions{}), s.now)
+			_, err = write(s.Core, change.Create(job, api.WriteOptions{}), s.now)
 		}
 		got := ""
 		if e := (*api.Error)(nil); errors.As(err, &e) && len(e.Fields) > 0 {
@@ -103,7 +103,7 @@ func TestSevenIsSunday(t *testing.T) {
 	for days, want := range map[string]string{"7": "0", "5-7": "5,6,0", "fri-7": "5,6,0", "1,7": "1,0", "1-7/2": "1,3,5,0", "2-7/2": "2,4,6", "*/7": "*/7", "1-5": "1-5"} {
 		j := jobOf("", "nightly")
 		j.Type, j.Schedule = api.BatchJob, "0 3 * * "+days
-		next, err := s.Editor().Next(core.Create(j, api.WriteOptions{}), s.now)
+		next, err := s.Editor().Next(change.Create(j, api.WriteOptions{}), s.now)
 		if err != nil || next.Spec.Schedule != "0 3 * * "+want {
 			t.Errorf("the days %s: got %+v, %v; want them stored as %s", days, next, err, want)
 		}
@@ -113,7 +113,7 @@ func TestSevenIsSunday(t *testing.T) {
 func TestLocaltimeIsNoZone(t *testing.T) {
 	s, j := newSafe(t), jobOf("", "nightly")
 	j.Type, j.Schedule, j.TimeZone = api.BatchJob, "@daily", "localtime"
-	if _, err := s.Editor().Next(core.Create(j, api.WriteOptions{}), s.now); api.CodeOf(err) != api.Invalid || !strings.Contains(err.Error(), "another zone on each node") {
+	if _, err := s.Editor().Next(change.Create(j, api.WriteOptions{}), s.now); api.CodeOf(err) != api.Invalid || !strings.Contains(err.Error(), "another zone on each node") {
 		t.Errorf("got %v, want a refusal", err)
 	}
 }

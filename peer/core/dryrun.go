@@ -6,13 +6,14 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
 // DryRun returns a job as a change would make it, with a plan of what would happen to its tasks,
 // and the lot of an auction that asks which nodes would take them. FillIn adds these nodes to the
 // plan.
-func (c *Core) DryRun(ch Change, now time.Time) (api.Job, bidding.Lot, error) {
+func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, error) {
 	next, err := c.Editor().Next(ch, now)
 	if err != nil {
 		return api.Job{}, bidding.Lot{}, err

@@ -8,8 +8,8 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -28,7 +28,7 @@ func TestEarlierCopyGoesOn(t *testing.T) {
 		Earlier: &record.Earlier{Epoch: 1, Node: "a", Hash: good, ContainerID: "c1", StartedAt: since, HealthyAt: since},
 	}
 	learn(t, s.Core, s.table, &failed, s.now)
-	r := put(t, s.Core, s.table, core.ChangeOf(action.RollBack{Job: "web", ETag: s.Job("web").ETag, Why: "it crashed"}), s.now)
+	r := put(t, s.Core, s.table, change.Of(action.RollBack{Job: "web", ETag: s.Job("web").ETag, Why: "it crashed"}), s.now)
 	award := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 3}}}
 	s.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
 		ID: "c1", State: runtime.Running, StartedAt: since, Health: runtime.Healthy,

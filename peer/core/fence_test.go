@@ -7,7 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/change"
 )
 
 // A database on a file server was removed and created again, and the container of the old one may live on.
@@ -26,7 +26,7 @@ func TestOnlyTheNodeThatMayStillWriteTakesTheSlot(t *testing.T) {
 		v := newVault(t)
 		spec := v.Job("db").Spec
 		spec.OnPartition, spec.Volumes = tt.partition, []api.Volume{cifs("10.0.0.1", "x")}
-		r, err := write(v.Core, core.Replace(spec, api.WriteOptions{Format: api.FormatThree}), v.now)
+		r, err := write(v.Core, change.Replace(spec, api.WriteOptions{Format: api.FormatThree}), v.now)
 		if err != nil {
 			t.Fatal(err)
 		}

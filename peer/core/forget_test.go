@@ -6,7 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/change"
 )
 
 // A new job of the name of a removed one finds its data for four weeks, and for one week if it was a batch job. A
@@ -35,7 +35,7 @@ func TestHomesOfRemovedJobsGo(t *testing.T) {
 		}
 		c.Take(now, table.Load(now, home).Changed, nil)
 		if tt.removed {
-			put(t, c, table, core.RemoveJob("pg", api.WriteOptions{}), now)
+			put(t, c, table, change.Remove("pg", api.WriteOptions{}), now)
 		}
 		there := func(after time.Duration) bool {
 			for range 2 {

@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -49,7 +49,7 @@ func TestRecordsSayTheFormatThatTheyNeed(t *testing.T) {
 		if got := formatOf(t, r); i == 0 && got != 2 {
 			t.Fatalf("a job that asks for nothing new has format %d, want 2", got)
 		}
-		next, err := write(c, core.Replace(step.spec, api.WriteOptions{}), now)
+		next, err := write(c, change.Replace(step.spec, api.WriteOptions{}), now)
 		if err != nil || next == nil {
 			t.Fatalf("step %d: replace the job: %v, %v", i, next, err)
 		}
@@ -68,7 +68,7 @@ func TestWhatAnOlderClientDoesNotKnowStays(t *testing.T) {
 	spec := mounting()
 	spec.Driver, spec.Volumes, spec.User, spec.Tmpfs = "docker", nil, "www", []string{"/data"}
 	put := func(spec api.Job, o api.WriteOptions) (*gossip.Record, error) {
-		r, err := write(c, core.Replace(spec.Spec(), o), now)
+		r, err := write(c, change.Replace(spec.Spec(), o), now)
 		if err == nil && r != nil {
 			c.Take(now, table.Load(now, *r).Changed, nil)
 		}
@@ -114,7 +114,7 @@ func TestOnlyNodesThatReadAJobServeIt(t *testing.T) {
 			c, table, _ := aCore(t, now, &others)
 			spec := api.NewJob()
 			spec.Name, spec.Driver, spec.Restart.Policy = "web", "fake", "no"
-			next := put(t, c, table, core.Replace(spec, api.WriteOptions{}), now)
+			next := put(t, c, table, change.Replace(spec, api.WriteOptions{}), now)
 			now := now.Add(time.Minute) // by now no node counts as new
 			var acts []string
 			for range 3 {

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -25,7 +26,7 @@ func TestImages(t *testing.T) {
 			t.Errorf("%s: Images = %q, %v, want %q", what, got, err, want)
 		}
 	}
-	change := func(ch core.Change) {
+	ch := func(ch change.Change) {
 		t.Helper()
 		put(t, c, table, ch, now)
 	}
@@ -39,17 +40,17 @@ func TestImages(t *testing.T) {
 	create(t, c, table, spec, now)
 	check("a new job", "pg:1")
 	spec.Image = "pg:2"
-	change(core.Replace(spec, api.WriteOptions{}))
+	ch(change.Replace(spec, api.WriteOptions{}))
 	check("the job has changed", "pg:1", "pg:2")
 	spec.Image = "pg:3"
 	spec.Volumes = []api.Volume{{Type: "image", Source: "seed:1", Target: "/seed"}}
-	change(core.Replace(spec, api.WriteOptions{}))
-	change(core.StopJob("db", api.WriteOptions{}))
+	ch(change.Replace(spec, api.WriteOptions{}))
+	ch(change.Stop("db", api.WriteOptions{}))
 	check("the job has changed again, and is stopped", "pg:2", "pg:3", "seed:1")
 
 	unreadable("new", `{"format":99,"spec":{"name":"new","image":"app:2","more":[1],"volumes":[{"type":"image","source":"site:1"}]},"previous":{"image":"app:1"}}`)
 	check("a job of a later format", "app:1", "app:2", "pg:2", "pg:3", "seed:1", "site:1")
-	change(core.RemoveJob("db", api.WriteOptions{}))
+	ch(change.Remove("db", api.WriteOptions{}))
 	check("a job is removed", "app:1", "app:2", "site:1")
 
 	for _, value := range []string{`{"format":99,"spec":{"images":["app:2"]}}`, `?`} {

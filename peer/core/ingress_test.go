@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 )
 
 func withIngress(ports ...int) func(*api.Job) {
@@ -22,9 +22,9 @@ func TestNoWriteTakesAnIngressPort(t *testing.T) {
 	s, o := newServices(t), api.WriteOptions{}
 	wiki := s.job("wiki", "", nil).Spec
 	s.job("stopped", "", withIngress(443))
-	put(t, s.core, s.table, core.StopJob("stopped", o), s.now)
+	put(t, s.core, s.table, change.Stop("stopped", o), s.now)
 	s.job("idle", "", withIngress(443))
-	put(t, s.core, s.table, core.Scale("idle", 0, o), s.now)
+	put(t, s.core, s.table, change.Scale("idle", 0, o), s.now)
 	proxy := s.job("proxy", "", withIngress(443)).Spec // neither of the two holds the port
 	as := func(j api.Job, name string, edit func(*api.Job)) api.Job {
 		j.Name = name
@@ -32,17 +32,17 @@ func TestNoWriteTakesAnIngressPort(t *testing.T) {
 		return j
 	}
 	for what, tt := range map[string]struct {
-		ch      core.Change
+		ch      change.Change
 		refused bool
 	}{
-		"an older job gains it":   {core.Replace(as(wiki, "wiki", withIngress(443)), o), true},
-		"a new job has two ports": {core.Create(as(wiki, "new", withIngress(8080, 443)), o), true},
-		"a stopped job starts":    {core.RestartJob("stopped", o), true},
-		"a job gets tasks again":  {core.Scale("idle", 1, o), true},
-		"a stopped job changes":   {core.Replace(as(wiki, "stopped", withIngress(443, 444)), o), false},
-		"the holder changes":      {core.Replace(as(proxy, "proxy", withIngress(80, 443)), o), false},
-		"the holder restarts":     {core.RestartJob("proxy", o), false},
-		"a port of the node":      {core.Create(as(wiki, "new", func(j *api.Job) { j.Ports = []api.Port{{Target: 80, Published: 443}} }), o), false},
+		"an older job gains it":   {change.Replace(as(wiki, "wiki", withIngress(443)), o), true},
+		"a new job has two ports": {change.Create(as(wiki, "new", withIngress(8080, 443)), o), true},
+		"a stopped job starts":    {change.Restart("stopped", o), true},
+		"a job gets tasks again":  {change.Scale("idle", 1, o), true},
+		"a stopped job changes":   {change.Replace(as(wiki, "stopped", withIngress(443, 444)), o), false},
+		"the holder changes":      {change.Replace(as(proxy, "proxy", withIngress(80, 443)), o), false},
+		"the holder restarts":     {change.Restart("proxy", o), false},
+		"a port of the node":      {change.Create(as(wiki, "new", func(j *api.Job) { j.Ports = []api.Port{{Target: 80, Published: 443}} }), o), false},
 	} {
 		_, err := s.core.Editor().Next(tt.ch, s.now)
 		_, _, dry := s.core.DryRun(tt.ch, s.now)
@@ -58,9 +58,9 @@ func TestRollBackLeavesAPortWithItsHolder(t *testing.T) {
 	s := newServices(t)
 	wiki := s.job("wiki", "", withIngress(80, 443)).Spec
 	wiki.Command, wiki.Ports = []string{"new"}, nil
-	put(t, s.core, s.table, core.Replace(wiki, api.WriteOptions{}), s.now)
+	put(t, s.core, s.table, change.Replace(wiki, api.WriteOptions{}), s.now)
 	s.job("proxy", "", withIngress(443))
-	put(t, s.core, s.table, core.ChangeOf(action.RollBack{Job: "wiki", ETag: s.core.Job("wiki").ETag, Why: "it failed"}), s.now)
+	put(t, s.core, s.table, change.Of(action.RollBack{Job: "wiki", ETag: s.core.Job("wiki").ETag, Why: "it failed"}), s.now)
 	got := s.core.Job("wiki")
 	if len(got.Spec.Command) > 0 || !got.Spec.HasIngress(80) || got.Spec.HasIngress(443) || got.Rollback.Why != "it failed; port 443 stays with proxy" {
 		t.Errorf("wiki has gone back to %q with the ports %v, since %q; want its earlier form with only port 80", got.Spec.Command, got.Spec.Ports, got.Rollback.Why)

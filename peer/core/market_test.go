@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -81,7 +82,7 @@ func turn(c *core.Core, now time.Time) []action.Action {
 }
 
 // write returns the record that carries out a change, or nil if there is nothing to change.
-func write(c *core.Core, ch core.Change, now time.Time) (*gossip.Record, error) {
+func write(c *core.Core, ch change.Change, now time.Time) (*gossip.Record, error) {
 	j, err := c.Editor().Next(ch, now)
 	if err != nil || j == nil {
 		return nil, err
@@ -91,7 +92,7 @@ func write(c *core.Core, ch core.Change, now time.Time) (*gossip.Record, error) 
 }
 
 // put carries out a change, which has to succeed, and returns the record of the job. It is empty if nothing changes.
-func put(t testing.TB, c *core.Core, table *gossip.Table, ch core.Change, now time.Time) (r gossip.Record) {
+func put(t testing.TB, c *core.Core, table *gossip.Table, ch change.Change, now time.Time) (r gossip.Record) {
 	t.Helper()
 	next, err := write(c, ch, now)
 	testkit.Must(t, err)
@@ -109,7 +110,7 @@ func put(t testing.TB, c *core.Core, table *gossip.Table, ch core.Change, now ti
 // create creates a job on the node.
 func create(t testing.TB, c *core.Core, table *gossip.Table, spec api.Job, now time.Time) gossip.Record {
 	t.Helper()
-	return put(t, c, table, core.Create(spec, api.WriteOptions{}), now)
+	return put(t, c, table, change.Create(spec, api.WriteOptions{}), now)
 }
 
 // learn tells the node of a record that another one has written.
@@ -172,7 +173,7 @@ func TestFrozenSlotOfAnotherIsLeftAlone(t *testing.T) {
 		c, table, r := aCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}, {ID: other, Boot: "b2", Status: members.Failed}})
 		spec := api.NewJob()
 		spec.Name, spec.Driver, spec.OnPartition = "web", "fake", tt.policy
-		if next, err := write(c, core.Replace(spec, api.WriteOptions{}), now); err != nil {
+		if next, err := write(c, change.Replace(spec, api.WriteOptions{}), now); err != nil {
 			t.Fatal(err)
 		} else if next != nil {
 			r = *next

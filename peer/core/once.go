@@ -17,15 +17,6 @@ import (
 // the record of a task that has run.
 const heirGap = 1000
 
-// taker returns the Taker by which this node awards the tasks of a job.
-func (e *Editor) taker(after uint64) *record.Awarder {
-	t := &record.Awarder{Node: e.Self, After: after}
-	if m := e.Index.Members[e.Self]; m != nil {
-		t.Joined = int64(m.Stamp.Major)
-	}
-	return t
-}
-
 // nextEpoch returns the epoch of the next award of a slot. Its record is a, or nil.
 func (c *Core) nextEpoch(j *record.Job, a *record.Assignment) uint64 {
 	epoch := uint64(1)

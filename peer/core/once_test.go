@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
@@ -217,7 +218,7 @@ func TestJobOfTheFirstReleaseIsTakenOver(t *testing.T) {
 	if i < 0 {
 		t.Fatal("the node does not take the job over")
 	}
-	r, err := write(c, core.ChangeOf(action.BecomeAwarder{Job: "import", Incarnation: int64(life)}), now)
+	r, err := write(c, change.Of(action.BecomeAwarder{Job: "import", Incarnation: int64(life)}), now)
 	if err != nil || r == nil {
 		t.Fatalf("take the job over: %v, %v", r, err)
 	}

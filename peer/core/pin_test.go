@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -27,10 +28,10 @@ func app(image, digest string) api.Job {
 
 // asked returns the job that follows a change. Asks are the images of which a registry was asked; it
 // answers with the digest.
-func asked(c *core.Core, ch core.Change, digest string, now time.Time) (next *record.Job, asks []string, err error) {
+func asked(c *core.Core, ch change.Change, digest string, now time.Time) (next *record.Job, asks []string, err error) {
 	ch.CanAsk = true
 	next, err = c.Editor().Next(ch, now)
-	var ask *core.AskRegistry
+	var ask *change.AskRegistry
 	if errors.As(err, &ask) {
 		ch.CanAsk, ch.Digest = false, digest
 		asks = append(asks, ask.Image)
@@ -75,7 +76,7 @@ func TestDigestOfAWrite(t *testing.T) {
 			if tt.silent {
 				answer = ""
 			}
-			next, asks, err := asked(c, core.Replace(tt.spec, tt.o), answer, now)
+			next, asks, err := asked(c, change.Replace(tt.spec, tt.o), answer, now)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -103,7 +104,7 @@ func TestRestartThatPulls(t *testing.T) {
 		spec := app("app:1", tt.old)
 		spec.Pull = tt.pull
 		create(t, c, table, spec, now)
-		next, asks, err := asked(c, core.RestartJob("app", api.WriteOptions{Older: true}), digestB, now)
+		next, asks, err := asked(c, change.Restart("app", api.WriteOptions{Older: true}), digestB, now)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -120,7 +121,7 @@ func TestRestartThatPulls(t *testing.T) {
 func TestDigestAndIdempotency(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c, table, _ := aCore(t, now, new([]members.Member))
-	ch := core.Create(app("app:1", ""), api.WriteOptions{Key: "k"})
+	ch := change.Create(app("app:1", ""), api.WriteOptions{Key: "k"})
 	j, _, err := asked(c, ch, digestA, now)
 	if err != nil {
 		t.Fatal(err)

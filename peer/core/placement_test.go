@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
@@ -72,7 +73,7 @@ const (
 
 // placed returns the node here, which knows the job web with that placement, and the live node there
 // in rack r2.
-func placed(t *testing.T, now time.Time, change func(*api.Job)) (*core.Core, gossip.Record) {
+func placed(t *testing.T, now time.Time, ch func(*api.Job)) (*core.Core, gossip.Record) {
 	t.Helper()
 	tags := map[string]string{members.TagName: "vps2", "s": world.StateReady, "d": "fake", "r": "2", "c": "8000/8192", "f": "8000/8192", "a": "host-mounts", "synced": "yes"}
 	own := map[string]string{members.TagName: "a", "s": world.StateReady, "d": "fake", "c": "8000/8192", "a": "host-mounts"}
@@ -80,8 +81,8 @@ func placed(t *testing.T, now time.Time, change func(*api.Job)) (*core.Core, gos
 	member := gossip.Record{Key: record.MemberKey(there), Value: []byte(`{"name":"vps2","labels":{"rack":"r2"}}`), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}, Time: now.UnixMilli()}
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Replicas = "web", "fake", 2
-	change(&spec)
-	next, err := write(c, core.Replace(spec, api.WriteOptions{}), now)
+	ch(&spec)
+	next, err := write(c, change.Replace(spec, api.WriteOptions{}), now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -193,7 +194,7 @@ func TestPendingTasksFollowLabels(t *testing.T) {
 		"the job": func(t *testing.T, c *core.Core) *gossip.Record {
 			spec := c.Job("web").Spec
 			spec.Constraints = nil
-			r, err := write(c, core.Replace(spec, api.WriteOptions{}), now)
+			r, err := write(c, change.Replace(spec, api.WriteOptions{}), now)
 			if err != nil {
 				t.Fatal(err)
 			}

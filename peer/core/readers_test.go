@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/runtime"
@@ -20,7 +20,7 @@ func (c *copying) reader(volume string) {
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Type = "backup", "fake", api.BatchJob
 	spec.Volumes = []api.Volume{{Type: "copy", Source: volume, Target: "/data", ReadOnly: true}}
-	r, err := write(c.Core, core.Replace(spec.Spec(), api.WriteOptions{}), c.now)
+	r, err := write(c.Core, change.Replace(spec.Spec(), api.WriteOptions{}), c.now)
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -41,7 +42,7 @@ func newHealing(t *testing.T) *healing {
 // heal lets the node hear of the replacement, and reports whether it takes the slot again.
 func (h *healing) heal() bool {
 	h.t.Helper()
-	put(h.t, h.Core, h.table, core.Replace(h.spec, api.WriteOptions{}), h.now)
+	put(h.t, h.Core, h.table, change.Replace(h.spec, api.WriteOptions{}), h.now)
 	j := h.Job("app")
 	for _, a := range []*record.Assignment{&h.mine, &h.other} {
 		if a.Key = j.Slot(0); a.Hash == "" {
@@ -122,7 +123,7 @@ func TestOlderAttemptStays(t *testing.T) {
 		{"an earlier form", func(h *healing) { h.mine.Hash = "earlier" }, false},
 		{"an update that the node has yet to hear of", func(h *healing) { h.other.Hash = "later" }, false},
 		{"a stopped job", func(h *healing) {
-			h.before = func() { put(h.t, h.Core, h.table, core.StopJob("app", api.WriteOptions{}), h.now) }
+			h.before = func() { put(h.t, h.Core, h.table, change.Stop("app", api.WriteOptions{}), h.now) }
 		}, false},
 		{"not healthy yet", func(h *healing) { h.mine.Health = runtime.HealthStarting }, false},
 		{"not healthy any more", func(h *healing) { h.mine.Health, h.held.Health = runtime.Healthy, runtime.Unhealthy }, false},

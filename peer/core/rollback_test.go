@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
@@ -118,20 +119,20 @@ func TestWhatAJobGoesBackTo(t *testing.T) {
 	for _, tt := range []struct {
 		name     string
 		works    bool // a task of the first update has proved itself
-		then     func(*core.Core) core.Change
+		then     func(*core.Core) change.Change
 		command  string
 		replicas int
 	}{
 		{"nothing else has changed", false, nil, "good", 2},
-		{"it was scaled", false, func(*core.Core) core.Change { return core.Scale("web", 3, api.WriteOptions{}) }, "good", 3},
+		{"it was scaled", false, func(*core.Core) change.Change { return change.Scale("web", 3, api.WriteOptions{}) }, "good", 3},
 		{"its update was paused", false, replacing(func(j *api.Job) { j.Update.Paused = true }), "good", 2},
 		{"it got a constraint and more replicas", false, replacing(func(j *api.Job) { j.Constraints, j.Replicas = []string{"node.os==linux"}, 3 }), "good", 3},
 		{"it was changed again", false, replacing(command("worse")), "good", 2},
-		{"it was restarted", false, func(*core.Core) core.Change { return core.RestartJob("web", api.WriteOptions{}) }, "good", 2},
+		{"it was restarted", false, func(*core.Core) change.Change { return change.Restart("web", api.WriteOptions{}) }, "good", 2},
 		{"it was changed again once it worked", true, replacing(command("worse")), "bad", 2},
 	} {
 		s := newSafe(t)
-		do := func(ch core.Change) {
+		do := func(ch change.Change) {
 			t.Helper()
 			s.now = s.now.Add(time.Second)
 			r, err := write(s.Core, ch, s.now)
@@ -165,7 +166,7 @@ func TestWhatAJobGoesBackTo(t *testing.T) {
 		record(0, api.Failed, s.Job("web").Hash, good)
 		for _, a := range turn(s.Core, s.now) {
 			if back, ok := a.(action.RollBack); ok {
-				do(core.ChangeOf(back))
+				do(change.Of(back))
 			}
 		}
 		j := s.Job("web")
@@ -179,10 +180,10 @@ func TestWhatAJobGoesBackTo(t *testing.T) {
 }
 
 // replacing returns the change of the job web that edit makes.
-func replacing(edit func(*api.Job)) func(*core.Core) core.Change {
-	return func(c *core.Core) core.Change {
+func replacing(edit func(*api.Job)) func(*core.Core) change.Change {
+	return func(c *core.Core) change.Change {
 		spec := c.Job("web").Spec.Spec()
 		edit(&spec)
-		return core.Replace(spec, api.WriteOptions{})
+		return change.Replace(spec, api.WriteOptions{})
 	}
 }

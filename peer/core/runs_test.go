@@ -8,8 +8,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -47,7 +47,7 @@ func TestEarlierRunsComeLate(t *testing.T) {
 			ID: fmt.Sprint("c", run), State: runtime.Exited, FinishedAt: s.now,
 			Labels: runtime.Labels{Job: "import", Life: s.Job("import").Incarnation(), Epoch: 1, Node: "a", Boot: "b1"},
 		}})
-		next, err := s.Editor().Next(core.RestartJob("import", api.WriteOptions{}), s.now)
+		next, err := s.Editor().Next(change.Restart("import", api.WriteOptions{}), s.now)
 		testkit.Must(t, err)
 		recs, err := next.Records(s.now)
 		testkit.Must(t, err)
@@ -68,7 +68,7 @@ func TestRunByHandIsNoConflict(t *testing.T) {
 	spec.Name, spec.Driver, spec.Type, spec.Schedule = "report", "fake", api.BatchJob, "0 3 * * *"
 	create(t, s.Core, s.table, spec, s.now)
 	before := s.Job("report")
-	put(t, s.Core, s.table, core.RestartJob("report", api.WriteOptions{}), s.now.Add(time.Minute))
+	put(t, s.Core, s.table, change.Restart("report", api.WriteOptions{}), s.now.Add(time.Minute))
 	if record.Conflicting(before, s.Job("report")) {
 		t.Error("the restart conflicts with the version that it was made from, want that it follows it")
 	}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -48,7 +48,7 @@ func (s timed) want(what string, by time.Duration, want ...string) {
 	for range 2 { // a timer may have to be reset first
 		for _, a := range turn(s.Core, s.now) {
 			if r, ok := a.(action.Rewrite); ok {
-				put(s.t, s.Core, s.table, core.ChangeOf(r), s.now)
+				put(s.t, s.Core, s.table, change.Of(r), s.now)
 			}
 			if run, ok := a.(action.BeginRun); ok {
 				got = append(got, run.Due.Format("15:04"))
@@ -120,27 +120,27 @@ func TestClockThatWasBehindRepeatsNoRun(t *testing.T) {
 // Whichever time of a job is in the future, the job runs again after whatever a user does, and without that.
 func TestTimesInTheFutureDoNotCount(t *testing.T) {
 	var none api.WriteOptions
-	changed := func(s timed, schedule string) core.Change {
+	changed := func(s timed, schedule string) change.Change {
 		spec := s.spec
 		spec.Schedule = schedule
-		return core.Replace(spec, none)
+		return change.Replace(spec, none)
 	}
-	wrongs := map[string]func(timed) []core.Change{
-		"a run": func(s timed) []core.Change {
-			return []core.Change{core.ChangeOf(action.BeginRun{Job: s.spec.Name, ETag: s.Job(s.spec.Name).ETag, Due: s.now})}
+	wrongs := map[string]func(timed) []change.Change{
+		"a run": func(s timed) []change.Change {
+			return []change.Change{change.Of(action.BeginRun{Job: s.spec.Name, ETag: s.Job(s.spec.Name).ETag, Due: s.now})}
 		},
-		"a skipped run": func(s timed) []core.Change {
-			return []core.Change{core.ChangeOf(action.BeginRun{Job: s.spec.Name, ETag: s.Job(s.spec.Name).ETag, Due: s.now, Skip: true})}
+		"a skipped run": func(s timed) []change.Change {
+			return []change.Change{change.Of(action.BeginRun{Job: s.spec.Name, ETag: s.Job(s.spec.Name).ETag, Due: s.now, Skip: true})}
 		},
-		"a change": func(s timed) []core.Change { return []core.Change{changed(s, "0-59/10 * * * *")} },
-		"a new job": func(s timed) []core.Change {
-			return []core.Change{core.RemoveJob(s.spec.Name, none), core.Create(s.spec, none)}
+		"a change": func(s timed) []change.Change { return []change.Change{changed(s, "0-59/10 * * * *")} },
+		"a new job": func(s timed) []change.Change {
+			return []change.Change{change.Remove(s.spec.Name, none), change.Create(s.spec, none)}
 		},
 	}
-	mends := map[string]func(timed) []core.Change{
-		"nothing":   func(timed) []core.Change { return nil },
-		"a restart": func(s timed) []core.Change { return []core.Change{core.RestartJob(s.spec.Name, none)} },
-		"a change":  func(s timed) []core.Change { return []core.Change{changed(s, "0,10,20 * * * *")} },
+	mends := map[string]func(timed) []change.Change{
+		"nothing":   func(timed) []change.Change { return nil },
+		"a restart": func(s timed) []change.Change { return []change.Change{change.Restart(s.spec.Name, none)} },
+		"a change":  func(s timed) []change.Change { return []change.Change{changed(s, "0,10,20 * * * *")} },
 		"a new job": wrongs["a new job"],
 	}
 	for wrong, wrongly := range wrongs {
@@ -220,7 +220,7 @@ func TestWrongClockForgetsNoHome(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.take(&home)
-	put(t, s.Core, s.table, core.RemoveJob("web", api.WriteOptions{}), s.now)
+	put(t, s.Core, s.table, change.Remove("web", api.WriteOptions{}), s.now)
 	goneAfter := func(d, others time.Duration) bool {
 		s.now = s.now.Add(d)
 		s.SetClocks([]time.Duration{others}, s.now)

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -17,7 +17,7 @@ func (s *safe) due(pass time.Duration) (runs []string) {
 	s.now = s.now.Add(pass)
 	for _, a := range turn(s.Core, s.now) {
 		if run, ok := a.(action.BeginRun); ok {
-			put(s.t, s.Core, s.table, core.ChangeOf(run), s.now)
+			put(s.t, s.Core, s.table, change.Of(run), s.now)
 			runs = append(runs, run.Due.Format("15:04"))
 		}
 	}
@@ -35,7 +35,7 @@ func TestRunsAreDue(t *testing.T) {
 			t.Errorf("%s: the runs of %q begin, want %q", what, got, want)
 		}
 	}
-	change := func(ch core.Change) {
+	ch := func(ch change.Change) {
 		t.Helper()
 		put(t, s.Core, s.table, ch, s.now)
 	}
@@ -49,18 +49,18 @@ func TestRunsAreDue(t *testing.T) {
 	check("when that was made", time.Second)
 
 	spec.Schedule = "0 * * * *"
-	change(core.Replace(spec, api.WriteOptions{}))
+	ch(change.Replace(spec, api.WriteOptions{}))
 	check("after a change, the runs that the new schedule would have had", time.Minute)
-	change(core.StopJob("report", api.WriteOptions{}))
+	ch(change.Stop("report", api.WriteOptions{}))
 	check("while it is stopped", 3*time.Hour)
-	change(core.RestartJob("report", api.WriteOptions{}))
+	ch(change.Restart("report", api.WriteOptions{}))
 	if j := s.Job("report"); j.Incarnation() != s.now.UnixMilli() || j.Stopped || !j.Wants(0) {
 		t.Errorf("a restart does not run the job now: it has the life %d", j.Incarnation())
 	}
 	check("after a restart", 50*time.Minute, "09:00")
 
 	spec.Schedule = ""
-	change(core.Replace(spec, api.WriteOptions{}))
+	ch(change.Replace(spec, api.WriteOptions{}))
 	if j := s.Job("report"); j.Timer != (record.Timer{}) {
 		t.Errorf("a job without a schedule has the timer %+v", j.Timer)
 	}

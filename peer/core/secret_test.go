@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
@@ -71,7 +72,7 @@ func (s *safe) follow() (jobs []string) {
 	s.now = s.now.Add(time.Second)
 	for _, a := range turn(s.Core, s.now) {
 		if f, ok := a.(action.FollowSecrets); ok {
-			put(s.t, s.Core, s.table, core.ChangeOf(f), s.now)
+			put(s.t, s.Core, s.table, change.Of(f), s.now)
 			jobs = append(jobs, f.Job)
 		}
 	}
@@ -119,7 +120,7 @@ func TestJobsFollowTheirSecrets(t *testing.T) {
 	// A person who sends back what they have read changes nothing.
 	spec := s.Job("db").Spec
 	spec.Secrets = []api.SecretFile{{Secret: "pin"}, {Secret: "conf", Version: "old"}}
-	if r, err := write(s.Core, core.Replace(spec.Spec(), api.WriteOptions{}), s.now); r != nil || err != nil {
+	if r, err := write(s.Core, change.Replace(spec.Spec(), api.WriteOptions{}), s.now); r != nil || err != nil {
 		t.Errorf("the same specification without versions is a change: %v, %v", r, err)
 	}
 }
@@ -132,7 +133,7 @@ func TestAJobGoesBackToAnEarlierValue(t *testing.T) {
 	s.run("db", "pin")
 	s.set("pin", "b", 1)
 	s.follow()
-	put(t, s.Core, s.table, core.ChangeOf(action.RollBack{Job: "db", ETag: s.Job("db").ETag, Why: "it crashed"}), s.now)
+	put(t, s.Core, s.table, change.Of(action.RollBack{Job: "db", ETag: s.Job("db").ETag, Why: "it crashed"}), s.now)
 	if jobs := s.follow(); len(jobs) > 0 {
 		t.Errorf("%q take the bad value again", jobs)
 	}
@@ -156,13 +157,13 @@ func TestAGoodValueOutlivesABadVersion(t *testing.T) {
 	s.run("db", "pin")
 	spec := s.Job("db").Spec
 	spec.Command = []string{"crash"}
-	put(t, s.Core, s.table, core.Replace(spec, api.WriteOptions{}), s.now)
+	put(t, s.Core, s.table, change.Replace(spec, api.WriteOptions{}), s.now)
 	j := s.Job("db")
 	failed := record.Assignment{State: api.Failed, Hash: j.Hash, Replaces: j.Previous.Template, Key: j.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: "a", Writer: "a.b1"}}
 	learn(t, s.Core, s.table, &failed, s.now)
 	s.set("pin", "b", 1)
 	s.follow()
-	put(t, s.Core, s.table, core.ChangeOf(action.RollBack{Job: "db", ETag: s.Job("db").ETag, Why: "it crashed"}), s.now)
+	put(t, s.Core, s.table, change.Of(action.RollBack{Job: "db", ETag: s.Job("db").ETag, Why: "it crashed"}), s.now)
 	s.follow()
 	if want, _ := s.versions("db"); want[0] != "b" || len(s.Job("db").Spec.Command) > 0 {
 		t.Errorf("the tasks run %q with the value %q, want the first version with the new value", s.Job("db").Spec.Command, want)
@@ -176,7 +177,7 @@ func TestRemovedSecretsAreGone(t *testing.T) {
 	if _, err := s.Editor().RemoveSecret("pin", s.now); api.CodeOf(err) != api.SecretInUse || !strings.Contains(err.Error(), "db") {
 		t.Errorf("removing a secret of a job: %v, want %s and the job", err, api.SecretInUse)
 	}
-	put(t, s.Core, s.table, core.RemoveJob("db", api.WriteOptions{}), s.now)
+	put(t, s.Core, s.table, change.Remove("db", api.WriteOptions{}), s.now)
 	r, err := s.Editor().RemoveSecret("pin", s.now)
 	if err != nil || bytes.Contains(r.Value, []byte("secretvalue")) {
 		t.Fatalf("the removal is %v, %v, want one without the value", r, err)

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -223,7 +224,7 @@ func TestHostNamesAndNetworks(t *testing.T) {
 	s := newServices(t)
 	s.job("one", "shop", func(j *api.Job) { j.Hostname, j.Aliases = "node1", []string{"first"} })
 	s.job("two", "shop", func(j *api.Job) { j.Hostname = "www.example.org"; j.SetNetworks([]string{"proxy"}) })
-	put(t, s.core, s.table, core.StopJob("one", api.WriteOptions{}), s.now)
+	put(t, s.core, s.table, change.Stop("one", api.WriteOptions{}), s.now)
 	one, two := s.find("one"), s.find("two")
 	if got, want := fmt.Sprintf("%q %q %q", one.Aliases, one.Hostname, one.Networks), `["first" "node1"] "" []`; got != want {
 		t.Errorf("the first has %s, want %s", got, want)
@@ -283,7 +284,7 @@ func TestOldestJobHasThePortOfAllNodes(t *testing.T) {
 			t.Errorf("a bid for %s: refusal %q, want %q", what, tt.got, tt.want)
 		}
 	}
-	put(t, s.core, s.table, core.StopJob("first", api.WriteOptions{}), s.now)
+	put(t, s.core, s.table, change.Stop("first", api.WriteOptions{}), s.now)
 	check("again", "first", "the job is stopped")
 }
 
@@ -327,7 +328,7 @@ func TestPortOfAllNodesDuringAnUpdate(t *testing.T) {
 		s.runs(j, "b", func(a *record.Assignment) { a.Listens = tt.listens })
 		spec := j.Spec.Spec()
 		spec.Command, spec.Ports = tt.command, []api.Port{{Target: 8080, Published: 80, Mode: api.PortIngress}}
-		put(t, s.core, s.table, core.Replace(spec, api.WriteOptions{}), s.now)
+		put(t, s.core, s.table, change.Replace(spec, api.WriteOptions{}), s.now)
 		if got := s.find("site").Ingress; len(got) != 1 || got[0].Target != tt.want {
 			t.Errorf("%s: port 80 of all nodes leads to %v, want %d", name, got, tt.want)
 		}

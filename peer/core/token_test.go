@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
@@ -112,38 +112,38 @@ func TestDeployersKeepToTheirProjects(t *testing.T) {
 	for _, test := range []struct {
 		what string
 		who  api.Token
-		ch   core.Change
+		ch   change.Change
 		want api.Code // "" if it is allowed
 	}{
-		{"a job of the project", ci, core.Create(with(func(*api.Job) {}), o), ""},
-		{"a job of another project", ci, core.Create(jobOf("blog", "x"), o), api.Forbidden},
-		{"a job without a project", ci, core.Create(jobOf("", "x"), o), api.Forbidden},
-		{"a job that reads", api.Token{Role: api.ReadRole}, core.Create(jobOf("shop", "x"), o), api.Forbidden},
-		{"a name that the other project would use", ci, core.Create(jobOf("shop", "blog-web"), o), api.Forbidden},
-		{"the name of a job of the other project", ci, core.Replace(jobOf("shop", "blog-db"), o), api.Forbidden},
-		{"the same, as a new job", ci, core.Create(jobOf("shop", "blog-db"), o), api.Forbidden},
-		{"a job that goes to another project", ci, core.Replace(jobOf("blog", "shop-web"), o), api.Forbidden},
-		{"stop its job", ci, core.StopJob("shop-web", o), ""},
-		{"stop another job", ci, core.StopJob("blog-db", o), api.Forbidden},
-		{"remove another job", ci, core.RemoveJob("lonely", o), api.Forbidden},
+		{"a job of the project", ci, change.Create(with(func(*api.Job) {}), o), ""},
+		{"a job of another project", ci, change.Create(jobOf("blog", "x"), o), api.Forbidden},
+		{"a job without a project", ci, change.Create(jobOf("", "x"), o), api.Forbidden},
+		{"a job that reads", api.Token{Role: api.ReadRole}, change.Create(jobOf("shop", "x"), o), api.Forbidden},
+		{"a name that the other project would use", ci, change.Create(jobOf("shop", "blog-web"), o), api.Forbidden},
+		{"the name of a job of the other project", ci, change.Replace(jobOf("shop", "blog-db"), o), api.Forbidden},
+		{"the same, as a new job", ci, change.Create(jobOf("shop", "blog-db"), o), api.Forbidden},
+		{"a job that goes to another project", ci, change.Replace(jobOf("blog", "shop-web"), o), api.Forbidden},
+		{"stop its job", ci, change.Stop("shop-web", o), ""},
+		{"stop another job", ci, change.Stop("blog-db", o), api.Forbidden},
+		{"remove another job", ci, change.Remove("lonely", o), api.Forbidden},
 
-		{"a volume of the project", ci, core.Create(with(mount(api.Volume{Type: "volume", Source: "shop_data"})), o), ""},
-		{"a volume that the project uses", ci, core.Create(with(mount(api.Volume{Type: "volume", Source: "old"})), o), ""},
-		{"a volume of another project", ci, core.Create(with(mount(api.Volume{Type: "volume", Source: "posts"})), o), api.Forbidden},
-		{"a volume of nobody", ci, core.Create(with(mount(api.Volume{Type: "volume", Source: "data"})), o), api.Forbidden},
-		{"a directory of the node", ci, core.Create(with(mount(api.Volume{Type: "bind", Source: "/etc"})), o), api.Forbidden},
-		{"a directory that the token allows", mounts, core.Create(with(mount(api.Volume{Type: "bind", Source: "/etc"})), o), ""},
-		{"the socket of the engine", mounts, core.Create(with(mount(api.Volume{Type: "bind", Source: "/run/docker.sock"})), o), api.Forbidden},
-		{"the network of the node", ci, core.Create(with(func(j *api.Job) { j.HostNamespaces = []string{"network"} }), o), api.Forbidden},
-		{"the network of another job", ci, core.Create(with(func(j *api.Job) { j.NetworkMode = "job:blog-db" }), o), api.Forbidden},
-		{"the network of one that may come", ci, core.Create(with(func(j *api.Job) { j.NetworkMode = "job:blog-vpn" }), o), api.Forbidden},
-		{"the network of its job", ci, core.Create(with(func(j *api.Job) { j.NetworkMode = "job:shop-web" }), o), ""},
-		{"a plain process", ci, core.Create(with(func(j *api.Job) { j.Driver, j.Image, j.Command = "process", "", []string{"sh"} }), o), api.Forbidden},
+		{"a volume of the project", ci, change.Create(with(mount(api.Volume{Type: "volume", Source: "shop_data"})), o), ""},
+		{"a volume that the project uses", ci, change.Create(with(mount(api.Volume{Type: "volume", Source: "old"})), o), ""},
+		{"a volume of another project", ci, change.Create(with(mount(api.Volume{Type: "volume", Source: "posts"})), o), api.Forbidden},
+		{"a volume of nobody", ci, change.Create(with(mount(api.Volume{Type: "volume", Source: "data"})), o), api.Forbidden},
+		{"a directory of the node", ci, change.Create(with(mount(api.Volume{Type: "bind", Source: "/etc"})), o), api.Forbidden},
+		{"a directory that the token allows", mounts, change.Create(with(mount(api.Volume{Type: "bind", Source: "/etc"})), o), ""},
+		{"the socket of the engine", mounts, change.Create(with(mount(api.Volume{Type: "bind", Source: "/run/docker.sock"})), o), api.Forbidden},
+		{"the network of the node", ci, change.Create(with(func(j *api.Job) { j.HostNamespaces = []string{"network"} }), o), api.Forbidden},
+		{"the network of another job", ci, change.Create(with(func(j *api.Job) { j.NetworkMode = "job:blog-db" }), o), api.Forbidden},
+		{"the network of one that may come", ci, change.Create(with(func(j *api.Job) { j.NetworkMode = "job:blog-vpn" }), o), api.Forbidden},
+		{"the network of its job", ci, change.Create(with(func(j *api.Job) { j.NetworkMode = "job:shop-web" }), o), ""},
+		{"a plain process", ci, change.Create(with(func(j *api.Job) { j.Driver, j.Image, j.Command = "process", "", []string{"sh"} }), o), api.Forbidden},
 
-		{"a secret of the project", ci, core.Create(with(secret("shop_key")), o), ""},
-		{"a secret that the project uses", ci, core.Create(with(secret("legacy")), o), ""},
-		{"a secret of another project", ci, core.Create(with(secret("shop_shared")), o), api.Forbidden},
-		{"a secret of nobody", ci, core.Create(with(secret("key")), o), api.Forbidden},
+		{"a secret of the project", ci, change.Create(with(secret("shop_key")), o), ""},
+		{"a secret that the project uses", ci, change.Create(with(secret("legacy")), o), ""},
+		{"a secret of another project", ci, change.Create(with(secret("shop_shared")), o), api.Forbidden},
+		{"a secret of nobody", ci, change.Create(with(secret("key")), o), api.Forbidden},
 	} {
 		test.ch.By = &test.who
 		next, err := s.Editor().Next(test.ch, s.now)
@@ -157,7 +157,7 @@ func TestHistoryNamesTheToken(t *testing.T) {
 	s := newSafe(t)
 	create(t, s.Core, s.table, jobOf("shop", "shop-web"), s.now)
 	for replicas, token := range []string{"ci", "", "boss", "ci"} {
-		ch := core.Scale("shop-web", replicas+2, api.WriteOptions{Key: string(rune('a' + replicas))})
+		ch := change.Scale("shop-web", replicas+2, api.WriteOptions{Key: string(rune('a' + replicas))})
 		ch.By = &api.Token{Name: token, Role: api.AdminRole}
 		put(t, s.Core, s.table, ch, s.now)
 	}

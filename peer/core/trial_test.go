@@ -8,7 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip/wire"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -81,7 +81,7 @@ func TestAcceptNotesPublishedPorts(t *testing.T) {
 		if spec.Command = []string{"new"}; tt.update != nil {
 			tt.update(&spec)
 		}
-		r := put(t, s.core, s.table, core.Replace(spec, api.WriteOptions{}), s.now)
+		r := put(t, s.core, s.table, change.Replace(spec, api.WriteOptions{}), s.now)
 		award := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 3}}}
 		if accepted, refusals := s.core.Accept("b", award, r, nil, s.now); len(accepted) != 1 {
 			t.Fatalf("%s: the node refuses the slot: %+v", name, refusals)

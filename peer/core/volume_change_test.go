@@ -7,7 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -41,7 +41,7 @@ func TestAVolumeThatExistsIsNotChanged(t *testing.T) {
 		v := newVault(t)
 		spec := v.Job("db").Spec
 		spec.Volumes = []api.Volume{cifs("10.0.0.1", "hush")}
-		r, err := write(v.Core, core.Replace(spec, api.WriteOptions{Format: api.FormatThree}), v.now)
+		r, err := write(v.Core, change.Replace(spec, api.WriteOptions{Format: api.FormatThree}), v.now)
 		if err != nil {
 			t.Fatal(err) // nobody has made the volume yet
 		}
@@ -49,12 +49,12 @@ func TestAVolumeThatExistsIsNotChanged(t *testing.T) {
 		v.take(gossip.Record{Key: "v/data/engineOfB", Stamp: gossip.Stamp{Major: 5, Minor: 1, Writer: "b.b2"},
 			Value: []byte(`{"node":"b","made":7,"shared":true,"driver":"local","options":{"type":"cifs","device":"//nas/db","o":"addr=10.0.0.1,username=me,password=hush"}}`)})
 		spec.Volumes = []api.Volume{tt.next}
-		change := core.Replace(spec, api.WriteOptions{Format: api.FormatThree})
+		ch := change.Replace(spec, api.WriteOptions{Format: api.FormatThree})
 		if tt.fresh {
 			spec.Name = "db2"
-			change = core.Create(spec, api.WriteOptions{})
+			ch = change.Create(spec, api.WriteOptions{})
 		}
-		_, err = write(v.Core, change, v.now)
+		_, err = write(v.Core, ch, v.now)
 		if (api.CodeOf(err) == api.VolumeDiffers) != (tt.want != nil) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -74,7 +74,7 @@ func TestADriverOfTheNodeHoldsItsTask(t *testing.T) {
 	v := newVault(t)
 	spec := v.Job("db").Spec
 	spec.Volumes = []api.Volume{{Type: "volume", Source: "data", Target: "/data", Driver: "local-persist"}}
-	r, err := write(v.Core, core.Replace(spec, api.WriteOptions{Format: api.FormatThree}), v.now)
+	r, err := write(v.Core, change.Replace(spec, api.WriteOptions{Format: api.FormatThree}), v.now)
 	if err != nil {
 		t.Fatal(err)
 	}

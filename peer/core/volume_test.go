@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -124,7 +125,7 @@ func TestAJobWinsOverARemoval(t *testing.T) {
 		gone.Stamp.Mid, gone.Stamp.Writer, gone.Removed = "removed", "b.b2", true
 		spec := v.Job("db").Spec
 		if tt.anew {
-			r, err := write(v.Core, core.RemoveJob("db", api.WriteOptions{}), v.now)
+			r, err := write(v.Core, change.Remove("db", api.WriteOptions{}), v.now)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -200,7 +201,7 @@ func TestVolumesAreWithdrawnTogether(t *testing.T) {
 	v := newVault(t)
 	spec := v.Job("db").Spec
 	spec.Volumes = append(spec.Volumes, api.Volume{Type: "volume", Source: "own-{{.Task.Slot}}", Target: "/own"})
-	r := put(t, v.Core, v.table, core.Replace(spec, api.WriteOptions{}), v.now)
+	r := put(t, v.Core, v.table, change.Replace(spec, api.WriteOptions{}), v.now)
 	v.job = r
 	v.award(1)
 	made := v.make(t, 1)
@@ -269,7 +270,7 @@ func TestOldCopiesAreNamed(t *testing.T) {
 		v := newVault(t)
 		spec := v.Job("db").Spec
 		spec.Volumes = []api.Volume{tt.volume}
-		r, err := write(v.Core, core.Replace(spec, api.WriteOptions{}), v.now)
+		r, err := write(v.Core, change.Replace(spec, api.WriteOptions{}), v.now)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -311,7 +312,7 @@ func TestRemovedVolumesAreDeleted(t *testing.T) {
 	if _, err := v.Volumes().RemoveVolume("data", "", v.now); api.CodeOf(err) != api.VolumeInUse {
 		t.Errorf("removing a volume of a job: %v, want %s", err, api.VolumeInUse)
 	}
-	put(t, v.Core, v.table, core.RemoveJob("db", api.WriteOptions{}), v.now)
+	put(t, v.Core, v.table, change.Remove("db", api.WriteOptions{}), v.now)
 	recs, err := v.Volumes().RemoveVolume("data", "", v.now)
 	if err != nil {
 		t.Fatal(err)

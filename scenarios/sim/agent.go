@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -223,7 +224,7 @@ func (a *agent) look() {
 		case action.Auction:
 			a.beginAuction(action)
 		case action.Rewrite:
-			a.sim.write(a.host, action.String(), core.ChangeOf(action))
+			a.sim.write(a.host, action.String(), change.Of(action))
 		case action.Relist:
 			a.relist()
 		case action.Stop:

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -22,18 +22,18 @@ func digestAt(t time.Duration) string { return fmt.Sprintf("sha256:%064x", int64
 
 // next returns the version of a job that a change makes. It answers for the registry, and remembers
 // the answer.
-func (s *Sim) next(a *agent, change core.Change) (*record.Job, error) {
-	change.CanAsk = true
-	next, err := a.core.Editor().Next(change, a.now())
-	if !errors.As(err, new(*core.AskRegistry)) {
+func (s *Sim) next(a *agent, ch change.Change) (*record.Job, error) {
+	ch.CanAsk = true
+	next, err := a.core.Editor().Next(ch, a.now())
+	if !errors.As(err, new(*change.AskRegistry)) {
 		if next != nil && next.Spec.Digest == "" { // not all nodes were known to read one
-			s.pinned[change.Name] = append(s.pinned[change.Name], "")
+			s.pinned[ch.Name] = append(s.pinned[ch.Name], "")
 		}
 		return next, err
 	}
-	change.CanAsk, change.Digest = false, digestAt(s.now)
-	s.pinned[change.Name] = append(s.pinned[change.Name], change.Digest)
-	return a.core.Editor().Next(change, a.now())
+	ch.CanAsk, ch.Digest = false, digestAt(s.now)
+	s.pinned[ch.Name] = append(s.pinned[ch.Name], ch.Digest)
+	return a.core.Editor().Next(ch, a.now())
 }
 
 // checkImage checks the image with which a task of a job starts.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 )
 
 // jobNames are the jobs that the operator uses. specOf says what kind of job each is.
@@ -74,7 +74,7 @@ func specOf(name string, replicas, version int) api.Job {
 
 // write has a node carry out a write, as its API does. The record goes to the node's own disk and
 // to other nodes. When it is on enough disks, the write is acknowledged.
-func (s *Sim) write(at *host, what string, change core.Change) {
+func (s *Sim) write(at *host, what string, change change.Change) {
 	a := at.agent
 	if a != nil && !at.awake() && at.load.until > 0 {
 		a.whenAwake(func() { s.write(at, what, change) })

@@ -6,6 +6,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -54,7 +55,7 @@ func (s *Sim) label(h *host, zone string) {
 func (s *Sim) thin(at *host) {
 	j := specOf(jobThinned, 3, 0)
 	j.MaxPerNode = 1
-	s.write(at, "thin "+jobThinned, core.Replace(j, api.WriteOptions{Older: true})) // the image stays as it is
+	s.write(at, "thin "+jobThinned, change.Replace(j, api.WriteOptions{Older: true})) // the image stays as it is
 }
 
 // on counts the running tasks of a job by what a function says of their hosts.

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/change"
 )
 
 // Step is one thing that is done to the cluster.
@@ -59,21 +60,21 @@ func (s *Sim) doAt(h *host, st Step) {
 	back := func(undo func()) { s.after(st.For, func() { s.endFault(undo) }) }
 	switch st.Do {
 	case "submit":
-		s.write(h, st.String(), core.Create(specOf(st.Job, st.N, 0), api.WriteOptions{}))
+		s.write(h, st.String(), change.Create(specOf(st.Job, st.N, 0), api.WriteOptions{}))
 	case "put":
-		s.write(h, st.String(), core.Replace(specOf(st.Job, st.N, int(st.At)), api.WriteOptions{}))
+		s.write(h, st.String(), change.Replace(specOf(st.Job, st.N, int(st.At)), api.WriteOptions{}))
 	case "spoil":
 		s.spoil(h, st, spoiled)
 	case "halt", "proceed":
 		s.halt(h, st)
 	case "scale":
-		s.write(h, st.String(), core.Scale(st.Job, st.N, api.WriteOptions{}))
+		s.write(h, st.String(), change.Scale(st.Job, st.N, api.WriteOptions{}))
 	case "stop":
-		s.write(h, st.String(), core.StopJob(st.Job, api.WriteOptions{}))
+		s.write(h, st.String(), change.Stop(st.Job, api.WriteOptions{}))
 	case "restart":
-		s.write(h, st.String(), core.RestartJob(st.Job, api.WriteOptions{}))
+		s.write(h, st.String(), change.Restart(st.Job, api.WriteOptions{}))
 	case "remove":
-		s.write(h, st.String(), core.RemoveJob(st.Job, api.WriteOptions{}))
+		s.write(h, st.String(), change.Remove(st.Job, api.WriteOptions{}))
 	case "carry":
 		s.carryTo(h, st)
 	case "move":

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -29,7 +30,7 @@ func (s *Sim) spoil(h *host, st Step, command []string) {
 	if j := h.agent.core.Job(st.Job); j != nil && !j.Removed {
 		spec := specOf(st.Job, j.Spec.Replicas, int(st.At))
 		spec.Command = command
-		s.write(h, st.String(), core.Replace(spec, api.WriteOptions{}))
+		s.write(h, st.String(), change.Replace(spec, api.WriteOptions{}))
 	}
 }
 
@@ -39,7 +40,7 @@ func (s *Sim) mend(h *host, st Step) {
 		return
 	}
 	if j := h.agent.core.Job(st.Job); j != nil && !j.Removed && (slices.Equal(j.Spec.Command, spoiled) || j.Spec.Update.Paused) {
-		s.write(h, st.String(), core.Replace(specOf(st.Job, j.Spec.Replicas, int(st.At)), api.WriteOptions{}))
+		s.write(h, st.String(), change.Replace(specOf(st.Job, j.Spec.Replicas, int(st.At)), api.WriteOptions{}))
 	}
 }
 
@@ -51,7 +52,7 @@ func (s *Sim) halt(h *host, st Step) {
 	if j := h.agent.core.Job(st.Job); j != nil && !j.Removed && j.Spec.Type != api.BatchJob {
 		spec := j.Spec.Spec()
 		spec.Update.Paused = st.Do == "halt"
-		s.write(h, st.String(), core.Replace(spec, api.WriteOptions{KeepDigest: true}))
+		s.write(h, st.String(), change.Replace(spec, api.WriteOptions{KeepDigest: true}))
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -77,7 +78,7 @@ func (p *Loop) release(r action.Release) {
 
 // beginRewrite prepares to change a job. Lock held.
 func (p *Loop) beginRewrite(a action.Rewrite) func(context.Context) {
-	ch := core.ChangeOf(a)
+	ch := change.Of(a)
 	done := p.Core.Hold(ch.Name)
 	return func(ctx context.Context) {
 		if _, err := p.Write(ctx, ch); err != nil {

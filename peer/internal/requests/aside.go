@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -205,7 +205,7 @@ func (p *Requests) restoreOwn(ctx context.Context, q rpc.Question) rpc.Answer {
 	if err != nil {
 		return rpc.Answer{Error: rpc.AsError(err)}
 	}
-	w, err := p.create(ctx, core.Restore(*q.Restoring, old, q.Options))
+	w, err := p.create(ctx, change.Restore(*q.Restoring, old, q.Options))
 	if err != nil {
 		return rpc.Answer{Error: rpc.AsError(err)}
 	}

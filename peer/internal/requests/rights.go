@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rights"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -24,7 +24,7 @@ func may(ctx context.Context, world func() *world.World, question func(*rights.C
 
 // withFound returns ch, which stores spec, with the volumes that engines have although the table does not know them. They
 // matter only for tokens that do not allow files of nodes.
-func (p *Requests) withFound(ctx context.Context, ch core.Change, spec api.Job) core.Change {
+func (p *Requests) withFound(ctx context.Context, ch change.Change, spec api.Job) change.Change {
 	who := api.CallerOf(ctx)
 	if who.Role == api.AdminRole || slices.Contains(who.Allow, api.AllowHostMounts) || !who.Has(spec) || p.Ready(ctx) != nil {
 		return ch

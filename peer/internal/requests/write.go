@@ -9,7 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
@@ -18,16 +18,16 @@ func (p *Requests) Submit(ctx context.Context, spec api.Job, o api.WriteOptions)
 	if err := spec.Validate(); err != nil {
 		return api.Written{}, err
 	}
-	return p.create(ctx, p.withFound(ctx, core.Create(spec.Spec(), o), spec))
+	return p.create(ctx, p.withFound(ctx, change.Create(spec.Spec(), o), spec))
 }
 
 // create writes a job that must not exist yet.
-func (p *Requests) create(ctx context.Context, ch core.Change) (api.Written, error) {
+func (p *Requests) create(ctx context.Context, ch change.Change) (api.Written, error) {
 	w, err := p.Write(ctx, ch)
 	var e *api.Error
 	if errors.As(err, &e) && e.Code == api.Stale && e.Current != nil && ch.Options.Meets(e.Current.ETag) {
 		return w, &api.Error{
-			Code: api.JobExists, Detail: fmt.Sprintf("job %s was created elsewhere at the same time", ch.Name), Current: e.Current, Hint: core.TakenHint(ch.Name),
+			Code: api.JobExists, Detail: fmt.Sprintf("job %s was created elsewhere at the same time", ch.Name), Current: e.Current, Hint: change.TakenHint(ch.Name),
 		}
 	}
 	return w, err
@@ -38,13 +38,13 @@ func (p *Requests) Put(ctx context.Context, spec api.Job, o api.WriteOptions) (a
 	if err := spec.Validate(); err != nil {
 		return api.Written{}, err
 	}
-	return p.Write(ctx, p.withFound(ctx, core.Replace(spec.Spec(), o), spec))
+	return p.Write(ctx, p.withFound(ctx, change.Replace(spec.Spec(), o), spec))
 }
 
 // Remove removes a job for good, see api.Service.
 func (p *Requests) Remove(ctx context.Context, name string, o api.WriteOptions) (api.Written, error) {
 	was := p.World().Job(name)
-	w, err := p.Write(ctx, core.RemoveJob(name, o))
+	w, err := p.Write(ctx, change.Remove(name, o))
 	if err == nil && was != nil && was.Incarnation() == w.Job.CreatedAt.UnixMilli() {
 		w.Job.Env = maps.Clone(was.Spec.Env) // the table does not have them any more
 	}
@@ -53,17 +53,17 @@ func (p *Requests) Remove(ctx context.Context, name string, o api.WriteOptions) 
 
 // Scale sets the number of replicas, see api.Service.
 func (p *Requests) Scale(ctx context.Context, name string, replicas int, o api.WriteOptions) (api.Written, error) {
-	return p.Write(ctx, core.Scale(name, replicas, o))
+	return p.Write(ctx, change.Scale(name, replicas, o))
 }
 
 // Stop stops the tasks of a job and keeps the job, see api.Service.
 func (p *Requests) Stop(ctx context.Context, name string, o api.WriteOptions) (api.Written, error) {
-	return p.Write(ctx, core.StopJob(name, o))
+	return p.Write(ctx, change.Stop(name, o))
 }
 
 // Restart starts a stopped job again, or replaces the tasks of a running one, see api.Service.
 func (p *Requests) Restart(ctx context.Context, name string, o api.WriteOptions) (api.Written, error) {
-	return p.Write(ctx, core.RestartJob(name, o))
+	return p.Write(ctx, change.Restart(name, o))
 }
 
 // Plan says what a write would do, see api.Service.
@@ -75,9 +75,9 @@ func (p *Requests) Plan(ctx context.Context, spec api.Job, create bool, o api.Wr
 		return api.Job{}, err
 	}
 	o.Key = "" // a plan writes nothing, so it cannot have been carried out before
-	ch := core.Replace(spec.Spec(), o)
+	ch := change.Replace(spec.Spec(), o)
 	if create {
-		ch = core.Create(spec.Spec(), o)
+		ch = change.Create(spec.Spec(), o)
 	}
 	ch = p.withFound(ctx, ch, spec)
 	who := api.CallerOf(ctx)

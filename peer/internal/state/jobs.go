@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -18,7 +18,7 @@ const maxTries = 100
 
 // Write makes and stores the next version of a job, unless its conditions do not hold, nothing
 // changes, or the request was carried out before.
-func (p *State) Write(ctx context.Context, ch core.Change) (w api.Written, err error) {
+func (p *State) Write(ctx context.Context, ch change.Change) (w api.Written, err error) {
 	refused := ""
 	defer func() { w.Refused = refused }()
 	if err := ch.Options.Validate(); err != nil {
@@ -62,7 +62,7 @@ func (p *State) Write(ctx context.Context, ch core.Change) (w api.Written, err e
 }
 
 // done reports whether the core knows that a request was carried out.
-func (p *State) done(ch core.Change) bool {
+func (p *State) done(ch change.Change) bool {
 	p.Lock()
 	defer p.Unlock()
 	return p.Core.Editor().Done(ch)

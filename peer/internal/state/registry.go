@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -15,8 +15,8 @@ const registryWait = 3 * time.Second
 // AskRegistry reports whether ch has to be tried again, since it has failed with err because the core
 // does not know what a registry has. Then it has asked the registry. If that refuses this
 // node, refused gets its words.
-func (p *State) AskRegistry(ctx context.Context, ch *core.Change, err error, refused *string) bool {
-	var ask *core.AskRegistry
+func (p *State) AskRegistry(ctx context.Context, ch *change.Change, err error, refused *string) bool {
+	var ask *change.AskRegistry
 	if !errors.As(err, &ask) {
 		return false
 	}

@@ -1,4 +1,4 @@
-package core
+package change
 
 import (
 	"fmt"
@@ -29,8 +29,8 @@ type Editor struct {
 	World func(now time.Time) *world.World
 }
 
-// ChangeOf returns the change that an action of the node makes to its job.
-func ChangeOf(a action.Rewrite) Change {
+// Of returns the change that an action of the node makes to its job.
+func Of(a action.Rewrite) Change {
 	switch a := a.(type) {
 	case action.BecomeAwarder:
 		return inherit(a)

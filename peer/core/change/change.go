@@ -1,4 +1,4 @@
-package core
+package change
 
 import (
 	"cmp"
@@ -159,8 +159,8 @@ func edited(ch Change, edit func(e *Editor, j *record.Job) (changed bool, err er
 	return ch
 }
 
-// RemoveJob removes a job for good.
-func RemoveJob(name string, o api.WriteOptions) Change {
+// Remove removes a job for good.
+func Remove(name string, o api.WriteOptions) Change {
 	return edited(newChange("remove", name, o, o.Force), func(_ *Editor, j *record.Job) (bool, error) {
 		j.Removed, j.Forced, j.Stamp.Mid = true, o.Force, record.RemovedMid
 		return true, nil
@@ -183,8 +183,8 @@ func Scale(name string, replicas int, o api.WriteOptions) Change {
 	})
 }
 
-// StopJob stops the tasks of a job, but keeps the job.
-func StopJob(name string, o api.WriteOptions) Change {
+// Stop stops the tasks of a job, but keeps the job.
+func Stop(name string, o api.WriteOptions) Change {
 	return edited(newChange("stop", name, o, nil), func(_ *Editor, j *record.Job) (bool, error) {
 		changed := !j.Stopped
 		j.Stopped = true
@@ -202,8 +202,8 @@ func (e *Editor) anyOver(j *record.Job) bool {
 	return false
 }
 
-// RestartJob starts a stopped job again, or replaces all tasks of one that is not stopped.
-func RestartJob(name string, o api.WriteOptions) Change {
+// Restart starts a stopped job again, or replaces all tasks of one that is not stopped.
+func Restart(name string, o api.WriteOptions) Change {
 	ch := edited(newChange("restart", name, o, nil), func(e *Editor, j *record.Job) (bool, error) {
 		if j.Stopped {
 			if j.Stopped = false; e.anyOver(j) {
@@ -242,7 +242,7 @@ func inherit(a action.BecomeAwarder) Change {
 		if j.Awarder != nil {
 			after += j.Awarder.After
 		}
-		j.Awarder = e.taker(after)
+		j.Awarder = e.awarder(after)
 		return j.Incarnation() == a.Incarnation, nil
 	})
 }
@@ -305,8 +305,8 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	if ch.Options.Key != "" {
 		next.Keys = record.WithKey(next.Keys, ch.key)
 	}
-	signOfJobRecord(next, ch.By)
-	confineOfJobRecord(next, ch, old)
+	sign(next, ch.By)
+	confine(next, ch, old)
 	return next, nil
 }
 
@@ -339,7 +339,7 @@ func (e *Editor) newLife(spec api.Job, old *record.Job, now time.Time) (*record.
 func (e *Editor) lifeAfter(spec api.Job, old *record.Job, now time.Time) *record.Job {
 	j := &record.Job{Spec: spec, Timer: record.Timer{Waits: record.LifecycleOf(&spec).Scheduled}, UpdatedAt: now.UTC(), Stamp: e.Writer.First(uint64(now.UnixMilli()))}
 	if spec.Once() {
-		j.Awarder = e.taker(0)
+		j.Awarder = e.awarder(0)
 	}
 	if old != nil {
 		j.Stamp.Major = max(j.Stamp.Major, old.Stamp.Major+1)

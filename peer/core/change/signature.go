@@ -1,4 +1,4 @@
-package core
+package change
 
 import (
 	"slices"
@@ -8,8 +8,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// signOfJobRecord notes who wrote j. The entry comes first, since [record.Conflicting] compares the last one.
-func signOfJobRecord(j *record.Job, who *api.Token) {
+// sign notes who wrote j. The entry comes first, since [record.Conflicting] compares the last one.
+func sign(j *record.Job, who *api.Token) {
 	j.Keys = slices.DeleteFunc(slices.Clone(j.Keys), func(k record.UsedKey) bool { return strings.HasPrefix(k.Key, record.SignaturePrefix) })
 	if who == nil || who.Name == "" {
 		return

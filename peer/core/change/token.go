@@ -1,0 +1,52 @@
+package change
+
+import (
+	"encoding/hex"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
+)
+
+// CreateToken returns the record of a new token with that hash.
+func (e *Editor) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (*gossip.Record, error) {
+	if err := e.NotReady; err != nil {
+		return nil, err
+	}
+	if err := e.mayCreate(); err != nil {
+		return nil, err
+	}
+	old := e.Index.Tokens[r.Name]
+	if old != nil && !old.Removed && !old.Expired(now) {
+		return nil, api.Errorf(api.TokenExists, "there is a token %s", r.Name).WithHint(reason.TryOtherToken, r.Name)
+	}
+	if count := len(status.Tokens(e.World(now))); count >= api.MaxTokens {
+		return nil, api.Errorf(api.TableFull, "there are %d tokens already (at most %d)", count, api.MaxTokens).WithHint(reason.TryFewTokens)
+	}
+	t := &record.Token{Name: r.Name, Hash: hex.EncodeToString(hash[:]), Role: r.Role, Projects: r.Projects, Allow: r.Allow}
+	if r.Expires > 0 {
+		t.ExpiresAt = now.Add(time.Duration(r.Expires)).UTC()
+	}
+	t.Stamp = e.Writer.First(uint64(now.UnixMilli()))
+	if old != nil {
+		t.Stamp.Major = max(t.Stamp.Major, old.Stamp.Major+1)
+	}
+	rec, err := record.Encode(record.TokenPrefix+t.Name, t, t.Stamp, false, now)
+	return &rec, err
+}
+
+// RemoveToken returns the record that removes a token.
+func (e *Editor) RemoveToken(name string, now time.Time) (*gossip.Record, error) {
+	if err := e.NotReady; err != nil {
+		return nil, err
+	}
+	old := e.Index.Tokens[name]
+	if old == nil || old.Removed {
+		return nil, api.Errorf(api.TokenNotFound, "no token is named %.80q", name).WithHint(reason.TryTokens)
+	}
+	r, err := record.Encode(record.TokenPrefix+name, &record.Token{}, e.Writer.Last(old.Stamp), true, now)
+	return &r, err
+}
