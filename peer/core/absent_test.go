@@ -33,18 +33,18 @@ func TestAbsentMemberIsForgottenAfterAWeek(t *testing.T) {
 	} {
 		c, table, _ := aCore(t, started, &tt.others)
 		member := gossip.Record{Key: "m/" + away, Value: []byte(`{"name":"b"}`), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}, Time: started.Add(-10 * week).UnixMilli()}
-		c.Take(started, table.Load(started, member).Changed, nil)
+		c.Apply(started, table.Load(started, member).Changed, nil)
 		removal, err := write(c, change.Remove("web", api.WriteOptions{}), started.Add(time.Hour))
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.Take(started, table.Load(started.Add(time.Hour), *removal).Changed, nil)
+		c.Apply(started, table.Load(started.Add(time.Hour), *removal).Changed, nil)
 
 		// waits reports whether the member counts, and whether the removal is still in the table.
 		waits := func(now time.Time) (counts, known bool) {
 			heard := map[string]int64{away: tt.since.UnixMilli()}
 			members := slices.DeleteFunc(c.Members(heard, now), func(p gossip.Member) bool { return p.ID == "a" })
-			c.Take(now, nil, table.Expire(now, members))
+			c.Apply(now, nil, table.Expire(now, members))
 			_, known = table.Get(removal.Key)
 			return len(members) == 1, known
 		}
@@ -70,7 +70,7 @@ func TestAbsenceOutlastsRestarts(t *testing.T) {
 	const away = "12D3KooWGXg32yrRxeESAyTxra3m9UgfqwbCn8ue9r2tieto12wW"
 	started := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c, table, _ := aCore(t, started, &[]members.Member{{ID: "a", Boot: "b1"}})
-	c.Take(started, table.Load(started, gossip.Record{Key: "m/" + away, Value: []byte(`{"name":"b"}`), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}}).Changed, nil)
+	c.Apply(started, table.Load(started, gossip.Record{Key: "m/" + away, Value: []byte(`{"name":"b"}`), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}}).Changed, nil)
 	for _, tt := range []struct {
 		up, ago time.Duration
 		counts  bool

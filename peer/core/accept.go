@@ -20,7 +20,7 @@ import (
 // accepted, and of noted awards that it declined: these have to be on disk before Answer is sent.
 // It also returns a refusal for each slot, which is nil if the slot was accepted.
 func (c *Core) Accept(from api.NodeID, aw bidding.Award, job gossip.Record, lost []string, now time.Time) ([]gossip.Record, []*api.Refusal) {
-	w := c.world(now)
+	w := c.view(now)
 	refusals := make([]*api.Refusal, len(aw.Slots))
 	var out []gossip.Record
 	for i, s := range aw.Slots {
@@ -35,8 +35,8 @@ func (c *Core) Accept(from api.NodeID, aw bidding.Award, job gossip.Record, lost
 		}
 		st.LastSeq = c.awards.Note(bidding.SeqKey{Auctioneer: from, Boot: aw.Boot, Job: k.Job, Life: k.Incarnation, Slot: k.Slot}, aw.Seq)
 		st.Rival = c.rival(from, k, now)
-		if c.meddling.Standing != nil {
-			c.meddling.Standing(&st)
+		if c.faults.Standing != nil {
+			c.faults.Standing(&st)
 		}
 		j := c.index.Jobs[k.Job]
 		v := bidding.Consider(aw, s, st, c.bidder(w, st.Job, k.Incarnation, hashOf(j), []int{s.Slot}))
@@ -156,13 +156,13 @@ func hashOf(j *record.Job) string {
 // slots. The auctioneer goes by the records, whatever became of the award.
 func (c *Core) Answer(aw bidding.Award, job gossip.Record, refusals []*api.Refusal) bidding.Answer {
 	ans := bidding.Answer{Wire: wire.MaxVersion}
-	if r, ok := c.cfg.Around.Get(job.Key); ok {
+	if r, ok := c.cfg.Cluster.Get(job.Key); ok {
 		ans.Job = record.Marshal(r)
 	}
 	for i, s := range aw.Slots {
 		as := bidding.AnswerSlot{Slot: s.Slot, Refusal: refusals[i]}
 		if k, ok := awardKey(job, s.Slot); ok {
-			if r, ok := c.cfg.Around.Get(k.Record()); ok {
+			if r, ok := c.cfg.Cluster.Get(k.Record()); ok {
 				as.Record = record.Marshal(r)
 			}
 		}

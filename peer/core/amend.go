@@ -93,7 +93,7 @@ func (c *Core) Amend(change Amendment, now time.Time) (next *record.Member, chan
 // enroll returns this node's member record, and whether the table has none or a different one. It
 // puts a new record into the index, but not into the outbox.
 func (c *Core) enroll(now time.Time) (gossip.Record, bool) {
-	m := &record.Member{ID: c.cfg.ID, Name: c.cfg.Name, Address: c.cfg.Around.Address(), Labels: c.labels(nil), OS: c.cfg.OS, Arch: c.cfg.Arch, Engine: c.engine, GPUs: c.cfg.GPUs}
+	m := &record.Member{ID: c.cfg.ID, Name: c.cfg.Name, Address: c.cfg.Cluster.Address(), Labels: c.labels(nil), OS: c.cfg.OS, Arch: c.cfg.Arch, Engine: c.engine, GPUs: c.cfg.GPUs}
 	old := c.index.Members[c.cfg.ID]
 	if old == nil || old.Removed {
 		m.Stamp.Major, m.Stamp.Minor = uint64(now.UnixMilli()), 1

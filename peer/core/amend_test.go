@@ -24,7 +24,7 @@ func TestRemoveANodeWithoutARecord(t *testing.T) {
 	if err != nil || r == nil {
 		t.Fatalf("Removal: %v, %v; want a record", r, err)
 	}
-	c.Take(now, table.Load(now, *r).Changed, nil)
+	c.Apply(now, table.Load(now, *r).Changed, nil)
 	if n := c.World(now).Nodes[somebody]; n != nil && !n.Left {
 		t.Errorf("after its removal the node is %s, want left", status.OfNode(n))
 	}

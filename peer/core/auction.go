@@ -23,11 +23,11 @@ const maxAuctions = 16
 // Otherwise the caller has to end the auction with EndAuction.
 func (c *Core) BeginAuction(a action.Auction, now time.Time) (bidding.Lot, bool) {
 	j := c.index.Jobs[a.Job]
-	job, ok := c.cfg.Around.Get(record.JobKey(a.Job))
+	job, ok := c.cfg.Cluster.Get(record.JobKey(a.Job))
 	if len(c.auctions) >= maxAuctions || j == nil || !ok || j.Stamp.Compare(job.Stamp) != 0 {
 		return bidding.Lot{}, false
 	}
-	w := c.world(now)
+	w := c.view(now)
 	lot := c.emptyLot(w, j, a)
 	lot.JobRecord = record.Marshal(job)
 	holders := w.PreferredNodesOf(j, a.Slots)
@@ -97,7 +97,7 @@ func (c *Core) lotSlot(w *world.World, j *record.Job, i int, holders []api.NodeI
 	k := j.Slot(i)
 	a := c.index.Slot(k)
 	s := bidding.LotSlot{Slot: i, Epoch: max(w.MemoryOf(k).Unanswered+1, c.nextEpoch(j, a)), Reason: reason, Barred: w.OtherHolders(j, k, holders)}
-	if r, ok := c.cfg.Around.Get(k.Pin().Record()); ok {
+	if r, ok := c.cfg.Cluster.Get(k.Pin().Record()); ok {
 		s.Home = record.Marshal(r)
 	}
 	if a == nil {
@@ -106,7 +106,7 @@ func (c *Core) lotSlot(w *world.World, j *record.Job, i int, holders []api.NodeI
 	if a.StartedAt.IsZero() || a.State == api.Failed || w.Now.Sub(a.StartedAt) < record.SteadyAfter {
 		s.Failures = a.Failures
 	}
-	if r, ok := c.cfg.Around.Get(k.Record()); ok {
+	if r, ok := c.cfg.Cluster.Get(k.Record()); ok {
 		s.Record = record.Marshal(r)
 	}
 	return s
@@ -200,10 +200,10 @@ func (c *Core) Sending(to api.NodeID, aw bidding.Award) (bidding.Award, *api.Ref
 	if err != nil {
 		return aw, malformed(err)
 	}
-	if cur, ok := c.cfg.Around.Get(job.Key); !ok || cur.Removed || cur.Stamp.Major != job.Stamp.Major {
+	if cur, ok := c.cfg.Cluster.Get(job.Key); !ok || cur.Removed || cur.Stamp.Major != job.Stamp.Major {
 		return aw, &api.Refusal{Code: bidding.CodeNotWanted, Retry: bidding.RetryNever, Reason: "the job has gone since the auction began"}
 	}
-	aw.Unsynced = to != c.cfg.ID && !c.cfg.Around.Synced(to)
+	aw.Unsynced = to != c.cfg.ID && !c.cfg.Cluster.Synced(to)
 	return aw, nil
 }
 
@@ -269,7 +269,7 @@ func (c *Core) Outcomes(from api.NodeID, aw bidding.Award, ans bidding.Answer, n
 // dryLot returns the lot of an auction that awards nothing: it asks those nodes that may take a slot of j whether they would.
 // Some says that there are any.
 func (c *Core) dryLot(j *record.Job, slot int, reason string, now time.Time, may func(*world.Node) bool) (lot bidding.Lot, some bool) {
-	w, nodes := c.world(now), map[api.NodeID]*world.Node{}
+	w, nodes := c.view(now), map[api.NodeID]*world.Node{}
 	for id, n := range w.Nodes {
 		if may(n) {
 			nodes[id] = n

@@ -21,21 +21,21 @@ const (
 	codeCordoned  = "cordoned"
 )
 
-// Here is what the machine has of what a job needs.
-type Here struct {
+// LocalFacts is what the machine has of what a job needs.
+type LocalFacts struct {
 	Image   bool
 	Volumes int    // how many of NewVolumes
 	Lacks   string // a volume whose copy a called slot reads, and of which there is no whole one; "" if all are there
 }
 
 // Bid answers a call for bids.
-func (c *Core) Bid(from api.NodeID, call bidding.Call, here Here, now time.Time) bidding.Bid {
+func (c *Core) Bid(from api.NodeID, call bidding.Call, here LocalFacts, now time.Time) bidding.Bid {
 	call.Job = c.withAddresses(call.Job)
 	if c.endsAnyFirst(call) {
 		call.Job.Update.Order = api.StopFirst
 	}
 	c.called(from, call, now)
-	b := c.bidder(c.world(now), call.Job, call.Life, call.TemplateHash, call.Slots)
+	b := c.bidder(c.view(now), call.Job, call.Life, call.TemplateHash, call.Slots)
 	b.Misfit = cmp.Or(b.Misfit, notWhole(here.Lacks), c.wouldStartEmpty(call, here))
 	b.HasImage, b.HasVolumes, b.NewVolumes = here.Image, here.Volumes, len(c.NewVolumes(call))
 	return bidding.MakeBid(call, b)
@@ -49,7 +49,7 @@ func (c *Core) bidder(w *world.World, j api.Job, life int64, hash string, slots 
 		Allow: c.cfg.Allow, Addresses: c.addresses, MaxStarts: c.cfg.MaxStarts, Starting: c.committed.starting, Ledger: ledger, OldCopies: map[int]uint64{}, Taken: map[int]uint64{},
 	}
 	for _, name := range c.cfg.Drivers {
-		b.Drivers[name] = c.faults[name]
+		b.Drivers[name] = c.driverFaults[name]
 	}
 	// A node with the data of a slot takes it even if it takes no other tasks, since no other node
 	// can. It stops doing so when the deadline of its drain has passed.
@@ -82,8 +82,8 @@ func (c *Core) bidder(w *world.World, j api.Job, life int64, hash string, slots 
 			b.OldCopies[l.Slot] = l.Epoch
 		}
 	}
-	if c.meddling.Bidder != nil {
-		c.meddling.Bidder(&b)
+	if c.faults.Bidder != nil {
+		c.faults.Bidder(&b)
 	}
 	return b
 }

@@ -95,15 +95,15 @@ func (c *Core) ToCall() []string {
 
 // recorded returns the address in this node's member record, or "". It asks the table, which the index may lag behind.
 func (c *Core) recorded() string {
-	return record.AddressIn(c.cfg.Around.Get(record.MemberKey(c.cfg.ID)))
+	return record.AddressIn(c.cfg.Cluster.Get(record.MemberKey(c.cfg.ID)))
 }
 
 // JudgeTwins decides how this agent stands, given the other agents with its key. Called is what ToCall returned, and the caller
 // has tried these addresses before it looked for twins.
 func (c *Core) JudgeTwins(twins []members.Twin, called []string, now time.Time) {
 	s := &c.stands
-	s.Address = c.cfg.Around.Address() // its port may have been chosen since
-	if s.moved && s.is == members.Original && c.cfg.Around.EverSynced() && c.recorded() == s.Address {
+	s.Address = c.cfg.Cluster.Address() // its port may have been chosen since
+	if s.moved && s.is == members.Original && c.cfg.Cluster.EverSynced() && c.recorded() == s.Address {
 		s.moved = false
 	}
 	twins = slices.DeleteFunc(slices.Clone(twins), func(t members.Twin) bool { return !t.Answers })
@@ -182,8 +182,8 @@ func (c *Core) CloneError(original string) error {
 // twin returns another agent with this node's key that gossip takes for alive. An earlier run at this node's own address, or one
 // that this process has ended, does not count: gossip has just not forgotten it yet.
 func (c *Core) twin() (members.Member, bool) {
-	for _, m := range c.cfg.Around.Members() {
-		if m.ID == string(c.cfg.ID) && m.Boot != c.cfg.Boot && m.Status == members.Alive && !slices.Contains(c.cfg.Ended, m.Boot) && m.GossipAddr().String() != c.cfg.Around.Address() {
+	for _, m := range c.cfg.Cluster.Members() {
+		if m.ID == string(c.cfg.ID) && m.Boot != c.cfg.Boot && m.Status == members.Alive && !slices.Contains(c.cfg.Ended, m.Boot) && m.GossipAddr().String() != c.cfg.Cluster.Address() {
 			return m, true
 		}
 	}
@@ -193,7 +193,7 @@ func (c *Core) twin() (members.Member, bool) {
 // whyTwinned says that this agent has to wait until it is decided whether it or another one is the node, or nil.
 func (c *Core) whyTwinned() *reason.Reason {
 	t, ok := c.twin()
-	if !ok || c.recorded() == c.cfg.Around.Address() && (c.cfg.Fresh || c.cfg.Around.EverSynced()) {
+	if !ok || c.recorded() == c.cfg.Cluster.Address() && (c.cfg.Fresh || c.cfg.Cluster.EverSynced()) {
 		return nil
 	}
 	return reason.New(reason.HasTwin, t.GossipAddr())
@@ -202,12 +202,12 @@ func (c *Core) whyTwinned() *reason.Reason {
 // addressToRecord returns the address for this node's member record, which has old now. A new one makes this agent the original.
 // So it is not recorded beside a twin, nor before another member was met: a clone that is cut off would win once it is back.
 func (c *Core) addressToRecord(old string) string {
-	own := c.cfg.Around.Address()
+	own := c.cfg.Cluster.Address()
 	if own == old {
 		return own
 	}
 	t, twinned := c.twin()
-	if twinned && (t.Standing != members.Unsaid || c.stands.moved) || c.stands.moved && !c.Alone() && !c.cfg.Around.EverSynced() {
+	if twinned && (t.Standing != members.Unsaid || c.stands.moved) || c.stands.moved && !c.Alone() && !c.cfg.Cluster.EverSynced() {
 		return old
 	}
 	return own

@@ -39,7 +39,7 @@ func (c *Core) notice(nodes map[api.NodeID]*world.Node) {
 // not, and members that it has not seen at all.
 func (c *Core) nodes(now time.Time) map[api.NodeID]*world.Node {
 	out := map[api.NodeID]*world.Node{}
-	for id, m := range members.Newest(c.cfg.Around.Members()) {
+	for id, m := range members.Newest(c.cfg.Cluster.Members()) {
 		n := c.gossiped(api.NodeID(id), m, now)
 		n.Member = !c.index.Forgotten[n.ID] // its record may be on its way
 		out[n.ID] = n
@@ -104,7 +104,7 @@ func (c *Core) gossiped(id api.NodeID, m members.Member, now time.Time) *world.N
 		return n
 	}
 	if n.Alive {
-		if dead, why, since := c.cfg.Around.Dead(string(id)); dead {
+		if dead, why, since := c.cfg.Cluster.Dead(string(id)); dead {
 			n.Alive, n.Reason, n.AbsentSince, n.Since = false, why, since, since
 		}
 	} else {
@@ -125,7 +125,7 @@ func (c *Core) meet(n *world.Node, started int64, now time.Time) {
 	if n.Coordinates() && known.ActingBoot != n.Boot {
 		known.ActingBoot, known.ActingSince, known.MetAt = n.Boot, now, time.Time{}
 	}
-	if n.Unsynced = !c.cfg.Around.Synced(n.ID); !n.Unsynced {
+	if n.Unsynced = !c.cfg.Cluster.Synced(n.ID); !n.Unsynced {
 		known.MetAt = now
 	}
 	n.GossipOnly = now.Sub(n.Since) > gossipOnlyAfter && now.Sub(known.MetAt) > gossipOnlyAfter
@@ -165,11 +165,11 @@ func (c *Core) Goodbye(from api.NodeID, boot string, within time.Duration, now t
 // be called at any time.
 func (c *Core) Alive() []string {
 	var out []string
-	for id, m := range members.Newest(c.cfg.Around.Members()) {
+	for id, m := range members.Newest(c.cfg.Cluster.Members()) {
 		if api.NodeID(id) == c.cfg.ID || m.Status != members.Alive {
 			continue
 		}
-		if dead, _, _ := c.cfg.Around.Dead(id); !dead {
+		if dead, _, _ := c.cfg.Cluster.Dead(id); !dead {
 			out = append(out, id)
 		}
 	}
@@ -179,8 +179,8 @@ func (c *Core) Alive() []string {
 
 // GoneSince returns when a node was seen to go, or zero while it is alive.
 func (c *Core) GoneSince(id api.NodeID) time.Time {
-	m, known := members.Newest(c.cfg.Around.Members())[string(id)]
-	dead, _, since := c.cfg.Around.Dead(string(id))
+	m, known := members.Newest(c.cfg.Cluster.Members())[string(id)]
+	dead, _, since := c.cfg.Cluster.Dead(string(id))
 	switch {
 	case id == c.cfg.ID:
 		return time.Time{}

@@ -16,16 +16,16 @@ import (
 // since any of them may be about to take over as well.
 const askTime = plan.PatienceMin
 
-// TakesCare reports whether this node takes care of a job, so that lower ranks need not: it would
+// Coordinates reports whether this node takes care of a job, so that lower ranks need not: it would
 // itself be the coordinator, is auctioning slots of the job, or is taking over from a silent
 // coordinator. Without the last rule, two nodes could take over at once and both place the same
 // slots. Only lower ranks ask, so nodes never wait for each other in a circle.
-func (c *Core) TakesCare(job string, life int64, now time.Time) bool {
+func (c *Core) Coordinates(job string, life int64, now time.Time) bool {
 	j := c.index.Jobs[job]
 	if !c.acts() || j == nil || j.Incarnation() != life || !c.index.CanRead(job) {
 		return false
 	}
-	return c.auctions[job] || c.world(now).Coordinator(j) == c.cfg.ID || c.takingOver(j)
+	return c.auctions[job] || c.view(now).Coordinator(j) == c.cfg.ID || c.takingOver(j)
 }
 
 func (c *Core) takingOver(j *record.Job) bool {
@@ -72,9 +72,9 @@ func (c *Core) vacancyOf(a action.AskHigher, slot int) *world.Vacancy {
 	return c.memoryOf(k).Vacancy
 }
 
-// Hold keeps the plan from touching a job, as an auction does, until the returned function is
+// HoldJob keeps the plan from touching a job, as an auction does, until the returned function is
 // called.
-func (c *Core) Hold(job string) (done func()) {
+func (c *Core) HoldJob(job string) (done func()) {
 	index.Own(c.index.Owned, &c.auctions)[job] = true
 	return func() { delete(index.Own(c.index.Owned, &c.auctions), job) }
 }

@@ -88,7 +88,7 @@ func newCopying(t *testing.T, copies int, reads string, change func(*api.Job)) *
 }
 
 func (c *copying) take(recs ...gossip.Record) {
-	c.Take(c.now, c.table.Load(c.now, recs...).Changed, nil)
+	c.Apply(c.now, c.table.Load(c.now, recs...).Changed, nil)
 }
 
 // pass lets time pass, and carries out what the node does about copies.

@@ -27,8 +27,8 @@ import (
 // awardedSlots is the number of slots of which a node remembers the latest award that it received.
 const awardedSlots = 4096
 
-// Surroundings is what a node sees beyond its own memory: its table and its gossip.
-type Surroundings interface {
+// Cluster is what a node sees beyond its own memory: its table and its gossip.
+type Cluster interface {
 	Members() []members.Member                               // every run of an agent that gossip knows
 	Dead(id string) (dead bool, why string, since time.Time) // a node may be found dead before gossip says so
 	Get(key string) (gossip.Record, bool)                    // the record in the table
@@ -42,7 +42,7 @@ type Surroundings interface {
 type Config struct {
 	ID        api.NodeID
 	Boot      string // the id of this run of the agent
-	Cluster   string // id
+	ClusterID string // id
 	Lock      string // the path of the file that the agent of this node locks while it runs
 	Name      string
 	OS, Arch  string
@@ -65,10 +65,10 @@ type Config struct {
 	Forget    time.Duration // how long a member can be absent before removals are forgotten without it; 0 is a week
 	Leftover  time.Duration // how long another node has to be dead before its containers on this machine are ended; 0 is a minute
 
-	Around Surroundings
-	Random func() float64 // in [0,1), to spread retries
-	NewID  func() string  // of an auction; never the same twice
-	Log    logrus.FieldLogger
+	Cluster Cluster
+	Random  func() float64 // in [0,1), to spread retries
+	NewID   func() string  // of an auction; never the same twice
+	Log     logrus.FieldLogger
 
 	Zones record.Zones // finds the time zones of schedules
 
@@ -105,10 +105,10 @@ type Entry struct {
 // and when it takes its turn (see Wake and Turn). A look at it changes nothing. The time passed to it never goes back,
 // except in tests of just that. A Core is not safe for concurrent use.
 type Core struct {
-	cfg      Config
-	log      logrus.FieldLogger
-	writer   record.Writer
-	meddling Meddling
+	cfg    Config
+	log    logrus.FieldLogger
+	writer record.Writer
+	faults Faults
 
 	// The table, and the work that follows from it.
 	index   *index.Index
@@ -141,17 +141,17 @@ type Core struct {
 	absent    map[string]time.Time             // images that do not exist for this machine's platform, and when that was found out
 
 	// This node's machine and tasks.
-	slots     map[record.SlotKey]*slotState
-	listing   action.Listing
-	stopAsked map[string]time.Time  // by container: when this boot first told it to end
-	committed *committed            // the resources that tasks have; nil if they have to be counted again
-	faults    map[string]string     // by driver: why it cannot be used, or ""
-	addresses []netip.Addr          // of the machine; nil if they are not known
-	engine    string                // the id of the container engine; "" while it is not known
-	compared  map[api.NodeID]string // the boots of other nodes whose engines were compared with this one; nil if none is
-	homesAt   time.Time             // when this node last looked for expired pins, or started
-	mounts    mountState
-	disk      diskState
+	slots        map[record.SlotKey]*slotState
+	listing      action.Listing
+	stopAsked    map[string]time.Time  // by container: when this boot first told it to end
+	committed    *committed            // the resources that tasks have; nil if they have to be counted again
+	driverFaults map[string]string     // by driver: why it cannot be used, or ""
+	addresses    []netip.Addr          // of the machine; nil if they are not known
+	engine       string                // the id of the container engine; "" while it is not known
+	compared     map[api.NodeID]string // the boots of other nodes whose engines were compared with this one; nil if none is
+	homesAt      time.Time             // when this node last looked for expired pins, or started
+	mounts       mountState
+	disk         diskState
 }
 
 // New returns the Core of a node that knows nothing yet.
@@ -164,7 +164,7 @@ func New(cfg Config) *Core {
 		contacts: map[api.NodeID]*world.Contact{}, memory: map[record.SlotKey]*world.Memory{}, auctions: map[string]bool{},
 		awards: bidding.NewLatestSeq(awardedSlots), callers: map[caller]time.Time{},
 		preparing: map[string]*preparation{}, failures: map[string]*fault{}, absent: map[string]time.Time{},
-		slots: map[record.SlotKey]*slotState{}, stopAsked: map[string]time.Time{}, faults: map[string]string{},
+		slots: map[record.SlotKey]*slotState{}, stopAsked: map[string]time.Time{}, driverFaults: map[string]string{},
 	}
 	c.volumes = volumes.New(volumes.Config{
 		Self: cfg.ID, Name: cfg.Name, Started: cfg.Started, Writer: c.writer, Index: c.index, Log: cfg.Log,
@@ -175,9 +175,9 @@ func New(cfg Config) *Core {
 // Load puts a record from this node's disk into the index, before anything else happens.
 func (c *Core) Load(r gossip.Record) { c.index.Apply(r, time.Time{}) }
 
-// Take follows the table: it is told which records have changed, and which keys have left the
+// Apply follows the table: it is told which records have changed, and which keys have left the
 // table.
-func (c *Core) Take(now time.Time, changed []gossip.Record, dropped []string) {
+func (c *Core) Apply(now time.Time, changed []gossip.Record, dropped []string) {
 	for _, r := range changed {
 		c.note(r, now)
 	}
@@ -221,7 +221,7 @@ func (c *Core) note(r gossip.Record, now time.Time) {
 
 // drop forgets what has left the table, unless it came back meanwhile.
 func (c *Core) drop(key string, now time.Time) {
-	if _, still := c.cfg.Around.Get(key); still {
+	if _, still := c.cfg.Cluster.Get(key); still {
 		return
 	}
 	before := c.entry(key)
@@ -262,7 +262,7 @@ func (c *Core) Correct(key string) {
 		changed = a.SeenAt
 	}
 	c.index.Drop(key)
-	if r, ok := c.cfg.Around.Get(key); ok {
+	if r, ok := c.cfg.Cluster.Get(key); ok {
 		c.index.Apply(r, changed)
 	}
 }
@@ -295,9 +295,9 @@ func (c *Core) Slot(k record.SlotKey) *record.Assignment { return c.index.Slot(k
 // Member returns what the node knows of a member, or nil. It must not be changed.
 func (c *Core) Member(id api.NodeID) *record.Member { return c.index.Members[id] }
 
-// Meddling breaks rules of the design, to show that they are needed. Each function changes what a
+// Faults breaks rules of the design, to show that they are needed. Each function changes what a
 // node is about to look at, or to do. A nil function changes nothing.
-type Meddling struct {
+type Faults struct {
 	World    func(*world.World)
 	Local    func(*reconcile.State)
 	Actions  func([]action.Action, *reconcile.State) []action.Action
@@ -307,9 +307,9 @@ type Meddling struct {
 	Bug planted.Bug // breaks a rule that none of the functions can reach
 }
 
-// Meddle sets what is meddled with. Only tests do that.
-func (c *Core) Meddle(m Meddling) {
-	c.meddling = m
+// Plant sets what is meddled with. Only tests do that.
+func (c *Core) Plant(m Faults) {
+	c.faults = m
 	c.volumes.Plant(m.Bug)
 }
 
@@ -320,6 +320,6 @@ func (c *Core) SetRandom(random func() float64) { c.cfg.Random = random }
 func (c *Core) Editor() *change.Editor {
 	return &change.Editor{
 		Self: c.cfg.ID, Name: c.cfg.Name, Version: c.cfg.Version, OwnPorts: c.cfg.OwnPorts, Writer: c.writer, Zones: c.cfg.Zones,
-		Index: c.index, NotReady: c.Ready(), ClockOff: c.ClockOff(), World: c.world,
+		Index: c.index, NotReady: c.Ready(), ClockOff: c.ClockOff(), World: c.view,
 	}
 }

@@ -27,7 +27,7 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 	case next.Incarnation() != old.Incarnation():
 		plan.Action = "replace"
 	}
-	w := c.world(now)
+	w := c.view(now)
 	var runs *api.Status
 	if next.Lifecycle().Scheduled {
 		runs = status.OfJob(w, next)

@@ -74,7 +74,7 @@ func (c *Core) ToCompare(now time.Time) *Comparison {
 	if c.compared == nil || c.stands.is.Apart() || !c.anySharer() {
 		return nil
 	}
-	w := c.world(now)
+	w := c.view(now)
 	self, all := w.Node(c.cfg.ID), c.sharers(w)
 	out := &Comparison{Engine: c.engine, Here: map[string]int64{}, Answers: map[api.NodeID]EngineView{}}
 	for _, n := range all {
@@ -119,7 +119,7 @@ func (c *Core) whyUncompared(now time.Time) *reason.Reason {
 		return nil
 	}
 	if due := c.ToCompare(now); due != nil {
-		return reason.New(reason.ComparesEngine, c.world(now).NameOf(due.With[0]))
+		return reason.New(reason.ComparesEngine, c.view(now).NameOf(due.With[0]))
 	}
 	return nil
 }
@@ -193,7 +193,7 @@ func (c *Core) SplitEngine(done *Comparison, id string, now time.Time) (s Split,
 		left := c.writer.Deleted(v) // its engine is to delete nothing
 		if there != "" && !v.Replica {
 			left = spare(*v, now)
-			left.Node, left.NodeName, left.Stamp = there, c.world(now).NameOf(there), c.writer.Next(v.Stamp)
+			left.Node, left.NodeName, left.Stamp = there, c.view(now).NameOf(there), c.writer.Next(v.Stamp)
 		}
 		before, after, s.Names = append(before, &own), append(after, left), append(s.Names, v.Key.Name)
 	}

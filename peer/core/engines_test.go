@@ -38,8 +38,8 @@ func sharingID(t *testing.T, now time.Time, writer api.NodeID, member bool) (*co
 	}
 	all := []members.Member{{ID: string(ownOfID), Boot: "b1", Status: members.Alive}, {ID: string(firstOfID), Boot: "b2", Status: members.Alive, Tags: map[string]string{"n": "first"}}}
 	table := gossip.NewTable(record.Rules())
-	c := core.New(core.Config{Zones: time.LoadLocation, ID: ownOfID, Boot: "b1", Name: "own", Fresh: true, Started: now, Around: lone{table, &all}, Log: testkit.Quiet()})
-	c.Take(now, table.Load(now, recs...).Changed, nil)
+	c := core.New(core.Config{Zones: time.LoadLocation, ID: ownOfID, Boot: "b1", Name: "own", Fresh: true, Started: now, Cluster: lone{table, &all}, Log: testkit.Quiet()})
+	c.Apply(now, table.Load(now, recs...).Changed, nil)
 	c.SetEngine(sharedID)
 	c.SetContainers(nil, nil, now)
 	c.CompareEngines()
@@ -111,14 +111,14 @@ func TestEngineIsSplit(t *testing.T) {
 				}
 				return nodes
 			}
-			c.Take(now, table.Load(now, split.Before...).Changed, nil)
+			c.Apply(now, table.Load(now, split.Before...).Changed, nil)
 			c.SetEngine(id)
 			c.SetRandom(func() float64 { return 0 })
 			turn(c, now)
 			if got := listed(); got[0] != tt.want[0] {
 				t.Errorf("halfway, tasks use the volume on %s, want on %s", got[0], tt.want[0])
 			}
-			c.Take(now, table.Load(now, split.After...).Changed, nil)
+			c.Apply(now, table.Load(now, split.After...).Changed, nil)
 			if got := listed(); !slices.Equal(got, tt.want) {
 				t.Errorf("the volume is listed on %v, want on %v", got, tt.want)
 			}

@@ -35,7 +35,7 @@ func TestStartWithoutItsJob(t *testing.T) {
 	var got []string
 	for e := f.Resume(nil, now); e != nil; e = f.Resume(nil, now) {
 		got = append(got, fmt.Sprintf("%T", e))
-		c.Take(now, nil, []string{record.JobPrefix + "shop"})
+		c.Apply(now, nil, []string{record.JobPrefix + "shop"})
 		if c.Job("shop") != nil {
 			t.Fatal("the job is still there")
 		}

@@ -33,14 +33,14 @@ func TestHomesOfRemovedJobsGo(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.Take(now, table.Load(now, home).Changed, nil)
+		c.Apply(now, table.Load(now, home).Changed, nil)
 		if tt.removed {
 			put(t, c, table, change.Remove("pg", api.WriteOptions{}), now)
 		}
 		there := func(after time.Duration) bool {
 			for range 2 {
 				turn(c, now.Add(after))
-				c.Take(now, table.Load(now, c.Outbox()...).Changed, nil)
+				c.Apply(now, table.Load(now, c.Outbox()...).Changed, nil)
 				after += time.Hour
 			}
 			r, ok := table.Get(home.Key)

@@ -53,7 +53,7 @@ func TestRecordsSayTheFormatThatTheyNeed(t *testing.T) {
 		if err != nil || next == nil {
 			t.Fatalf("step %d: replace the job: %v, %v", i, next, err)
 		}
-		c.Take(now, table.Load(now, *next).Changed, nil)
+		c.Apply(now, table.Load(now, *next).Changed, nil)
 		if got := formatOf(t, *next); got != step.want {
 			t.Errorf("step %d: format %d, want %d", i, got, step.want)
 		}
@@ -70,7 +70,7 @@ func TestWhatAnOlderClientDoesNotKnowStays(t *testing.T) {
 	put := func(spec api.Job, o api.WriteOptions) (*gossip.Record, error) {
 		r, err := write(c, change.Replace(spec.Spec(), o), now)
 		if err == nil && r != nil {
-			c.Take(now, table.Load(now, *r).Changed, nil)
+			c.Apply(now, table.Load(now, *r).Changed, nil)
 		}
 		return r, err
 	}

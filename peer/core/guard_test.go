@@ -55,7 +55,7 @@ func TestPromise(t *testing.T) {
 				t.Fatal(err)
 			}
 			recs = append(recs, gossip.Record{Key: record.VolumeKey{Name: "data", Engine: "engineOf0"}.Record(), Value: value, Stamp: home, Time: now.UnixMilli()})
-			c.Take(now, table.Load(now, recs...).Changed, nil)
+			c.Apply(now, table.Load(now, recs...).Changed, nil)
 			for i, q := range asks {
 				now = now.Add(q.after)
 				got := c.Volumes().Grant(ids[q.from], []effect.LeaseRequest{{Volume: "data", Stamp: home, Failover: q.takes}, {Volume: "other", Stamp: home}}, now)

@@ -133,7 +133,7 @@ func (f *nodeFlow) makeVolume(driver string, v ToMake) (runtime.Volume, error) {
 			return runtime.Volume{}, errors.New("this node does not have it: if its data is on the network, make it here too, with docker volume create")
 		}
 	}
-	m := &effect.MakeVolume{Driver: driver, Volume: v.Volume, Incarnation: v.Life}
+	m := &effect.MakeVolume{Driver: driver, Volume: v.Volume, Incarnation: v.Incarnation}
 	err := f.Do(m)
 	return m.Made, err
 }

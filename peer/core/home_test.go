@@ -23,7 +23,7 @@ func TestDataOfTheFirstReleaseIsClaimed(t *testing.T) {
 	c, table, r := aCore(t, now, new([]members.Member))
 	r.Value = []byte(`{"spec":{"name":"web","driver":"fake","image":"pg","volumes":[{"type":"bind","source":"/srv","target":"/data"}]},"updated_at":"2026-01-01T00:00:00Z"}`)
 	r.Stamp.Minor++
-	c.Take(now, table.Load(now, r).Changed, nil)
+	c.Apply(now, table.Load(now, r).Changed, nil)
 	j := c.Job("web")
 	c.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
 		ID: "x", State: runtime.Running, StartedAt: now,
@@ -34,7 +34,7 @@ func TestDataOfTheFirstReleaseIsClaimed(t *testing.T) {
 		if slices.ContainsFunc(turn(c, now), func(a action.Action) bool { _, ok := a.(action.RecordData); return ok }) {
 			return
 		}
-		c.Take(now, table.Load(now, c.Outbox()...).Changed, nil)
+		c.Apply(now, table.Load(now, c.Outbox()...).Changed, nil)
 	}
 	t.Error("the node does not record that it has the data")
 }

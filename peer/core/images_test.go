@@ -33,7 +33,7 @@ func TestImages(t *testing.T) {
 	unreadable := func(name, value string) {
 		stamp := web.Stamp
 		stamp.Minor++
-		c.Take(now, table.Load(now, gossip.Record{Key: record.JobKey(name), Value: []byte(value), Stamp: stamp}).Changed, nil)
+		c.Apply(now, table.Load(now, gossip.Record{Key: record.JobKey(name), Value: []byte(value), Stamp: stamp}).Changed, nil)
 	}
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Image = "db", "fake", "pg:1"
@@ -58,13 +58,13 @@ func TestImages(t *testing.T) {
 		if got, err := c.World(now).Images(); err == nil || !strings.Contains(err.Error(), "job odd") {
 			t.Errorf("a job with the record %s: Images = %q, %v, want an error that names the job", value, got, err)
 		}
-		c.Take(now, nil, []string{record.JobKey("odd")})
+		c.Apply(now, nil, []string{record.JobKey("odd")})
 	}
 }
 
 // A node that has not compared its table with others yet may lack jobs.
 func TestImagesOfANodeThatIsNotReady(t *testing.T) {
-	c := core.New(core.Config{Zones: time.LoadLocation, ID: "a", Name: "a", Around: lone{gossip.NewTable(record.Rules()), new([]members.Member)}, Log: testkit.Quiet()})
+	c := core.New(core.Config{Zones: time.LoadLocation, ID: "a", Name: "a", Cluster: lone{gossip.NewTable(record.Rules()), new([]members.Member)}, Log: testkit.Quiet()})
 	if got, err := c.World(time.Time{}).Images(); err == nil {
 		t.Errorf("Images = %q, want an error", got)
 	}

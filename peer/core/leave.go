@@ -64,7 +64,7 @@ func (c *Core) noteLeaving(w *world.World) {
 	}
 	c.departure.awaitsVolumes = false
 	for name, copies := range c.index.Volumes {
-		if home := record.PrimaryOf(copies); home != nil && c.engine != "" && !c.meddling.Bug.LeavesEarly() {
+		if home := record.PrimaryOf(copies); home != nil && c.engine != "" && !c.faults.Bug.LeavesEarly() {
 			c.departure.awaitsVolumes = c.departure.awaitsVolumes || c.isComing(w, name, home, w.Now.Sub(c.departure.leftAt))
 		}
 	}

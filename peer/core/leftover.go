@@ -29,7 +29,7 @@ func (c *Core) WhyLeftover(h runtime.Container, now time.Time) *reason.Reason {
 	}
 	o := reconcile.Leftover{
 		Container: h, Job: c.index.Jobs[l.Job], Slot: c.index.Slot(record.SlotKey{Job: l.Job, Incarnation: l.Life, Slot: l.Slot}),
-		IncarnationsKnown: c.livesKnown(c.world(now)), Now: now,
+		IncarnationsKnown: c.livesKnown(c.view(now)), Now: now,
 	}
 	m := c.index.Members[l.Node]
 	o.Gone = m == nil && o.IncarnationsKnown || m != nil && m.Removed
@@ -41,7 +41,7 @@ func (c *Core) WhyLeftover(h runtime.Container, now time.Time) *reason.Reason {
 // before this one started.
 func (c *Core) longDead(id api.NodeID, now time.Time) bool {
 	since := c.cfg.Started
-	if m, ok := members.Newest(c.cfg.Around.Members())[string(id)]; ok {
+	if m, ok := members.Newest(c.cfg.Cluster.Members())[string(id)]; ok {
 		if m.Status == members.Alive {
 			return false
 		}

@@ -44,7 +44,7 @@ func mixedCore(t *testing.T, seed uint64, jobs int) *core.Core {
 			t.Fatal(err)
 		}
 		at := now.Add(-time.Duration(random.IntN(int(started))) / time.Duration(1+random.IntN(1000)))
-		c.Take(at, table.Load(at, r).Changed, nil)
+		c.Apply(at, table.Load(at, r).Changed, nil)
 	}
 	for i := range jobs {
 		j := planJob(fmt.Sprintf("job-%d", i), random.IntN(5))
@@ -157,7 +157,7 @@ func TestAWorldStaysAsItIs(t *testing.T) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					c.Take(now, []gossip.Record{r}, nil)
+					c.Apply(now, []gossip.Record{r}, nil)
 				}
 			}
 		}
@@ -194,7 +194,7 @@ func running(b *testing.B, jobs int) *core.Core {
 		if err != nil {
 			b.Fatal(err)
 		}
-		c.Take(now, table.Load(now, recs...).Changed, nil)
+		c.Apply(now, table.Load(now, recs...).Changed, nil)
 	}
 	return c
 }

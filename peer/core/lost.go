@@ -40,7 +40,7 @@ func (c *Core) TableIsBack(now time.Time) bool {
 	}
 	for id, n := range c.nodes(now) {
 		witness := !n.TableLost && n.Record != nil && n.Joined <= before
-		if id != c.cfg.ID && n.Alive && !n.Unsynced && (witness || c.meddling.Bug.TrustsAnyTable()) {
+		if id != c.cfg.ID && n.Alive && !n.Unsynced && (witness || c.faults.Bug.TrustsAnyTable()) {
 			return true
 		}
 	}
@@ -76,7 +76,7 @@ func (c *Core) MayBeElsewhere(job string, slots []int) []string {
 }
 
 // wouldStartEmpty returns the refusal of a job of whose unrecorded volumes this node has none, if its table is lost, or nil.
-func (c *Core) wouldStartEmpty(call bidding.Call, here Here) *api.Refusal {
+func (c *Core) wouldStartEmpty(call bidding.Call, here LocalFacts) *api.Refusal {
 	if !c.unsureOfVolumes() || here.Volumes > 0 {
 		return nil
 	}

@@ -63,7 +63,7 @@ func coreOf(t testing.TB, id api.NodeID, now time.Time, others *[]members.Member
 	table := gossip.NewTable(record.Rules())
 	c := core.New(core.Config{
 		Zones: time.LoadLocation, ID: id, Boot: "b1", Name: "a", OS: "linux", Arch: "amd64", Capacity: api.Resources{CPUs: 8000, Memory: 8 << 30}, Drivers: []string{"fake"}, Allow: api.Allowances(), MaxStarts: 8, Fresh: true, Started: now,
-		Around: lone{table, others}, Random: func() float64 { return 0.5 }, NewID: func() string { return "x" }, Log: testkit.Quiet(),
+		Cluster: lone{table, others}, Random: func() float64 { return 0.5 }, NewID: func() string { return "x" }, Log: testkit.Quiet(),
 	})
 	c.SetContainers(nil, nil, now)
 	turn(c, now)
@@ -77,7 +77,7 @@ func turn(c *core.Core, now time.Time) []action.Action {
 	if c.Wake(now) {
 		c.Begin(now, nil)
 	}
-	_, actions := c.Turn(now)
+	_, actions := c.Tick(now)
 	return actions
 }
 
@@ -103,7 +103,7 @@ func put(t testing.TB, c *core.Core, table *gossip.Table, ch change.Change, now 
 	if len(m.Refused) > 0 {
 		t.Fatalf("the table refuses %v", m.Refused)
 	}
-	c.Take(now, m.Changed, nil)
+	c.Apply(now, m.Changed, nil)
 	return *next
 }
 
@@ -120,7 +120,7 @@ func learn(t testing.TB, c *core.Core, table *gossip.Table, v interface {
 	t.Helper()
 	r, err := v.Record(now)
 	testkit.Must(t, err)
-	c.Take(now, table.Load(now, r).Changed, nil)
+	c.Apply(now, table.Load(now, r).Changed, nil)
 }
 
 // A node may accept an award and die before any other node has its record. The record is still
@@ -148,9 +148,9 @@ func TestAwardOfOldVersionIsRefused(t *testing.T) {
 		next := old
 		next.Stamp.Minor++
 		next.Value = []byte(`{"spec":{"name":"web","driver":"fake"},"format":99}`)
-		c.Take(now, table.Load(now, next).Changed, nil)
+		c.Apply(now, table.Load(now, next).Changed, nil)
 		if !checks {
-			c.Meddle(core.Meddling{Standing: func(st *bidding.SlotView) { st.SameJob = true }})
+			c.Plant(core.Faults{Standing: func(st *bidding.SlotView) { st.SameJob = true }})
 		}
 		accepted, refusals := c.Accept("b", bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, old, nil, now)
 		if took := len(accepted) == 1; took == checks || checks && refusals[0].Code != bidding.CodeStaleJob {
@@ -184,7 +184,7 @@ func TestFrozenSlotOfAnotherIsLeftAlone(t *testing.T) {
 		if tt.unknown {
 			recs = recs[:2]
 		}
-		c.Take(now, table.Load(now, recs...).Changed, nil)
+		c.Apply(now, table.Load(now, recs...).Changed, nil)
 		told, err := json.Marshal(slot)
 		if err != nil {
 			t.Fatal(err)
@@ -283,7 +283,7 @@ func TestMuteCoordinatorIsPassedOver(t *testing.T) {
 	tags := map[string]string{"s": world.StateReady, "d": "fake", "synced": "yes"}
 	c, table, r := aCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}, {ID: first, Boot: "b2", Status: members.Alive, Since: now, Tags: tags}})
 	old := gossip.Record{Key: fmt.Sprintf("a/web/%d/0", r.Stamp.Major), Value: []byte(`{"state":"running"}`), Stamp: gossip.Stamp{Major: 1, Mid: first, Minor: 1, Writer: first + ".b2"}, Time: now.UnixMilli()}
-	c.Take(now, table.Load(now, old).Changed, nil)
+	c.Apply(now, table.Load(now, old).Changed, nil)
 	moves := func(looks int) (after int) {
 		for i := range looks {
 			now = now.Add(time.Second)
@@ -314,11 +314,11 @@ func TestWhoFailedLastIsNotNext(t *testing.T) {
 	if len(recs) != 1 {
 		t.Fatalf("the node refuses the slot: %+v", refusals[0])
 	}
-	c.Take(now, table.Load(now, recs...).Changed, nil)
+	c.Apply(now, table.Load(now, recs...).Changed, nil)
 	life := int64(r.Stamp.Major)
 	c.Report(action.Report{Key: record.SlotKey{Job: "web", Incarnation: life}, Epoch: 5, State: api.Failed, Failed: true}, now)
 	spec := c.Job("web")
-	bid := c.Bid("x", bidding.Call{Wire: wire.MaxVersion, Job: spec.Spec, Life: life, TemplateHash: spec.Hash, Slots: []int{0}}, core.Here{}, now.Add(bidding.Backoff(before+1, 1)))
+	bid := c.Bid("x", bidding.Call{Wire: wire.MaxVersion, Job: spec.Spec, Life: life, TemplateHash: spec.Hash, Slots: []int{0}}, core.LocalFacts{}, now.Add(bidding.Backoff(before+1, 1)))
 	if bid.Refusal == nil || bid.Refusal.Code != bidding.CodeExcluded {
 		t.Errorf("at the next auction the node bids %+v, want a refusal with code %s", bid, bidding.CodeExcluded)
 	}
@@ -336,7 +336,7 @@ func TestOneTakesOver(t *testing.T) {
 	})
 	takesCare := func(want bool, when string) {
 		t.Helper()
-		if got := c.TakesCare("web", int64(r.Stamp.Major), now); got != want {
+		if got := c.Coordinates("web", int64(r.Stamp.Major), now); got != want {
 			t.Errorf("%s: takes care of the job: %v, want %v", when, got, want)
 		}
 	}
@@ -411,7 +411,7 @@ func TestSilentOwnerLosesBatchTask(t *testing.T) {
 		spec.StartTimeout = api.Duration(30 * time.Second)
 		r := create(t, c, table, spec, now)
 		slot := gossip.Record{Key: fmt.Sprintf("a/once/%d/0", r.Stamp.Major), Value: fmt.Appendf(nil, `{"state":%q}`, tt.task), Stamp: gossip.Stamp{Major: 1, Mid: other, Minor: 1, Writer: other + ".b2"}, Time: now.UnixMilli()}
-		c.Take(now, table.Load(now, slot).Changed, nil)
+		c.Apply(now, table.Load(now, slot).Changed, nil)
 		for seq, after := range []time.Duration{5 * time.Second, 2 * time.Minute} {
 			now = now.Add(after)
 			recs, refusals := c.Accept("b", bidding.Award{Wire: wire.MaxVersion, Boot: "b3", Seq: uint64(seq + 1), Slots: []bidding.AwardSlot{{Epoch: 2}}}, r, nil, now)
@@ -443,7 +443,7 @@ func TestBidsTellWhatIsTaken(t *testing.T) {
 			change(&spec)
 			life := int64(create(t, c, table, spec, now).Stamp.Major)
 			slot := gossip.Record{Key: fmt.Sprintf("a/once/%d/0", life), Value: fmt.Appendf(nil, `{"state":%q}`, state), Stamp: gossip.Stamp{Major: 3, Mid: "b", Minor: 1, Writer: "b.b2"}, Time: now.UnixMilli()}
-			c.Take(now, table.Load(now, slot).Changed, nil)
+			c.Apply(now, table.Load(now, slot).Changed, nil)
 
 			want, wait := map[int]uint64{}, time.Duration(0)
 			if kind != "service" {
@@ -452,7 +452,7 @@ func TestBidsTellWhatIsTaken(t *testing.T) {
 					want[0] = 3
 				}
 			}
-			if got := c.Bid("b", bidding.Call{Wire: wire.MaxVersion, Job: spec, Life: life, Slots: []int{0, 1}}, core.Here{}, now).Taken; !maps.Equal(got, want) {
+			if got := c.Bid("b", bidding.Call{Wire: wire.MaxVersion, Job: spec, Life: life, Slots: []int{0, 1}}, core.LocalFacts{}, now).Taken; !maps.Equal(got, want) {
 				t.Errorf("%s, %s: the bid says that slots %v are taken, want %v", kind, state, got, want)
 			}
 			if lot, ok := c.BeginAuction(action.Auction{Job: "once", Incarnation: life, Slots: []int{0}}, now); !ok || lot.Deadline != wait {
@@ -474,7 +474,7 @@ func TestRivals(t *testing.T) {
 			spec.Name, spec.Driver, spec.Type = "once", "fake", api.BatchJob
 			r := create(t, c, table, spec, now)
 			for _, caller := range []api.NodeID{"b", "d"} {
-				c.Bid(caller, bidding.Call{Wire: wire.MaxVersion, Job: spec, Life: int64(r.Stamp.Major), Slots: []int{0}, Dry: dry}, core.Here{}, now)
+				c.Bid(caller, bidding.Call{Wire: wire.MaxVersion, Job: spec, Life: int64(r.Stamp.Major), Slots: []int{0}, Dry: dry}, core.LocalFacts{}, now)
 			}
 			_, refusals := c.Accept(from, bidding.Award{Wire: wire.MaxVersion, Boot: "b3", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, r, nil, now)
 			if refusals[0] != nil && refusals[0].Code == bidding.CodeRival {

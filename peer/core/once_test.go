@@ -212,7 +212,7 @@ func TestJobOfTheFirstReleaseIsTakenOver(t *testing.T) {
 		{Key: fmt.Sprintf("a/import/%d/0", life), Stamp: gossip.Stamp{Major: 6, Mid: "b", Minor: 3, Writer: "b.1"}, Value: []byte(
 			`{"state":"failed","template_hash":"x","failures":6,"exit_code":3}`)},
 	}
-	c.Take(now, table.Load(now, old...).Changed, nil)
+	c.Apply(now, table.Load(now, old...).Changed, nil)
 	now = now.Add(time.Hour)
 	i := slices.IndexFunc(turn(c, now), func(a action.Action) bool { return a.String() == "take over import" })
 	if i < 0 {
@@ -222,7 +222,7 @@ func TestJobOfTheFirstReleaseIsTakenOver(t *testing.T) {
 	if err != nil || r == nil {
 		t.Fatalf("take the job over: %v, %v", r, err)
 	}
-	c.Take(now, table.Load(now, *r).Changed, nil)
+	c.Apply(now, table.Load(now, *r).Changed, nil)
 	if got := formatOf(t, *r); got != api.FormatTwo || int64(r.Stamp.Major) != int64(life) {
 		t.Errorf("the job has format %d and life %d, want 2 and %d", got, r.Stamp.Major, life)
 	}

@@ -86,7 +86,7 @@ func placed(t *testing.T, now time.Time, ch func(*api.Job)) (*core.Core, gossip.
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.Take(now, table.Load(now, member, *next).Changed, nil)
+	c.Apply(now, table.Load(now, member, *next).Changed, nil)
 	return c, *next
 }
 
@@ -105,7 +105,7 @@ func TestConstraintsDecideWhoIsAsked(t *testing.T) {
 	}
 	const own = "does not meet the constraint node.labels.rack==r1 (has no label rack)"
 	lot.Call.Wire = wire.MaxVersion
-	if bid := c.Bid(here, lot.Call, core.Here{Image: true}, now); bid.Refusal == nil || bid.Refusal.Reason != own {
+	if bid := c.Bid(here, lot.Call, core.LocalFacts{Image: true}, now); bid.Refusal == nil || bid.Refusal.Reason != own {
 		t.Errorf("the node bids %v, refusal %+v; want %q", bid.Scores, bid.Refusal, own)
 	}
 	_, refusals := c.Accept(there, bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, r, nil, now)
@@ -128,7 +128,7 @@ func TestCallCountsCopiesByLabel(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c, r := placed(t, now, func(j *api.Job) { j.SpreadOver = "rack" })
 	slot := gossip.Record{Key: c.Job("web").Slot(1).Record(), Value: []byte(`{"state":"running"}`), Stamp: gossip.Stamp{Major: 1, Mid: string(there), Minor: 1, Writer: string(there) + ".b2"}, Time: now.UnixMilli()}
-	c.Take(now, []gossip.Record{slot}, nil)
+	c.Apply(now, []gossip.Record{slot}, nil)
 	lot, _ := c.BeginAuction(action.Auction{Job: "web", Incarnation: int64(r.Stamp.Major), Slots: []int{0}}, now)
 	if got := lot.Call.Zones; len(got) != 2 || got["r2"] != 1 || got[""] != 0 {
 		t.Errorf("copies by rack are %v, want one in r2 and none on nodes without a rack", got)
@@ -154,7 +154,7 @@ func TestDataWinsOverConstraints(t *testing.T) {
 		t.Fatal(err)
 	}
 	slot := gossip.Record{Key: j.Slot(0).Record(), Value: []byte(`{"state":"running","template_hash":"` + j.Hash + `"}`), Stamp: gossip.Stamp{Major: 1, Mid: string(here), Minor: 1, Writer: string(here) + ".b1"}, Time: now.UnixMilli()}
-	c.Take(now, []gossip.Record{home, slot}, nil)
+	c.Apply(now, []gossip.Record{home, slot}, nil)
 	w := c.World(now)
 	if status.ShouldGo(w, j, j.Slot(0)) {
 		t.Error("the task should leave its data")
@@ -168,7 +168,7 @@ func TestDataWinsOverConstraints(t *testing.T) {
 		t.Fatalf("asked are %+v, want only a", lot.Candidates)
 	}
 	lot.Call.Wire = wire.MaxVersion
-	if bid := c.Bid(here, lot.Call, core.Here{Image: true}, now); bid.Refusal != nil {
+	if bid := c.Bid(here, lot.Call, core.LocalFacts{Image: true}, now); bid.Refusal != nil {
 		t.Errorf("a refuses: %+v", bid.Refusal)
 	}
 }
@@ -225,7 +225,7 @@ func TestPendingTasksFollowLabels(t *testing.T) {
 		}
 		next := change(t, c)
 		if next != nil {
-			c.Take(now, []gossip.Record{*next}, nil)
+			c.Apply(now, []gossip.Record{*next}, nil)
 		}
 		if got, want := auctions() > 0, next != nil; got != want {
 			t.Errorf("%s: the slots are auctioned again: %v, want %v", name, got, want)
@@ -250,7 +250,7 @@ func TestImageForOtherPlatforms(t *testing.T) {
 	lot, _ := c.BeginAuction(action.Auction{Job: "web", Incarnation: j.Incarnation(), Slots: []int{0}}, now)
 	lot.Call.Wire = wire.MaxVersion
 	bid := func(after time.Duration) string {
-		if refusal := c.Bid(here, lot.Call, core.Here{}, now.Add(after)).Refusal; refusal != nil {
+		if refusal := c.Bid(here, lot.Call, core.LocalFacts{}, now.Add(after)).Refusal; refusal != nil {
 			return refusal.Code + ": " + refusal.Reason
 		}
 		return ""

@@ -47,7 +47,7 @@ func PulledAs(pull string) string {
 // Prepare returns the flow that fetches what a slot of the award needs before it can be accepted. It
 // returns nil if nothing has to be fetched, or if that is under way.
 func (c *Core) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *flow.Flow {
-	w := c.world(now)
+	w := c.view(now)
 	for _, s := range aw.Slots {
 		k, valid := awardKey(job, s.Slot)
 		j := c.index.Jobs[k.Job]

@@ -16,10 +16,10 @@ const (
 	crowdDelay    = 200 * time.Millisecond // while more tasks wait for their turn to start
 )
 
-// Presses reports whether this node should look at once after it has taken a record. It need not if the record only says that
+// IsUrgent reports whether this node should look at once after it has taken a record. It need not if the record only says that
 // other nodes are starting a new job, which is what most records of a busy cluster say. A wrong answer only costs time, since each
 // look sees all that has changed.
-func (c *Core) Presses(r gossip.Record) bool {
+func (c *Core) IsUrgent(r gossip.Record) bool {
 	switch e := c.entry(r.Key); {
 	case e.Job != nil:
 		j, last := e.Job, world.World{Nodes: c.lastNodes}

@@ -22,7 +22,7 @@ func TestPressesForNewJobs(t *testing.T) {
 	for i := range 30 {
 		spec := api.NewJob()
 		spec.Name, spec.Driver = fmt.Sprint("new-", i), "fake"
-		got := f.Presses(create(t, f.Core, f.table, spec, f.now))
+		got := f.IsUrgent(create(t, f.Core, f.table, spec, f.now))
 		want := slices.ContainsFunc(turn(f.Core, f.now), func(a action.Action) bool {
 			auction, ok := a.(action.Auction)
 			return ok && auction.Job == spec.Name
@@ -56,7 +56,7 @@ func TestPressesForTasks(t *testing.T) {
 		j, owner := f.Job("job-0"), f.nodes[tt.owner].ID
 		a := record.Assignment{State: tt.state, Hash: j.Hash, Key: j.Slot(0), Stamp: gossip.Stamp{Major: tt.epoch, Mid: owner, Minor: 1, Writer: owner + ".b1"}}
 		learn(t, f.Core, f.table, &a, f.now)
-		if got := f.Presses(gossip.Record{Key: a.Key.Record()}); got != tt.want {
+		if got := f.IsUrgent(gossip.Record{Key: a.Key.Record()}); got != tt.want {
 			t.Errorf("%s: got %t, want %t", tt.name, got, tt.want)
 		}
 	}

@@ -28,7 +28,7 @@ const returnShare = 168
 // A node may act when it has compared its table with that of another node, when it has waited
 // for other nodes in vain, or when it is the first of a new cluster.
 func (c *Core) Wake(now time.Time) (begin bool) {
-	c.noteNap(now)
+	c.noteStall(now)
 	if !c.acts() {
 		c.notice(c.nodes(now))
 	}
@@ -54,10 +54,10 @@ func (c *Core) Begin(now time.Time, stored error) {
 	c.log.WithField("after", now.Sub(c.cfg.Started).Round(time.Millisecond)).Info("ready")
 }
 
-// noteNap notes when the node looks. If it was stopped for a while, other nodes may have acted in
+// noteStall notes when the node looks. If it was stopped for a while, other nodes may have acted in
 // its place, and it has yet to hear of that. So it waits as if it had just begun to act. A node
 // that is late every time only waits once, or no node would act when all of them are slow.
-func (c *Core) noteNap(now time.Time) {
+func (c *Core) noteStall(now time.Time) {
 	wall := now.Round(0) // the monotonic clock stands still while a machine sleeps
 	late := wall.Sub(c.lastTick.at) > stoppedAfter
 	if c.acts() && late && !c.lastTick.late {
@@ -77,7 +77,7 @@ func (c *Core) whyNotReady(now time.Time) *reason.Reason {
 	switch tooFar := c.tooFar(); {
 	case c.cfg.Probation && !c.joined:
 		return reason.New(reason.Unreachable)
-	case c.cfg.Fresh || c.cfg.Around.EverSynced():
+	case c.cfg.Fresh || c.cfg.Cluster.EverSynced():
 		return nil
 	case tooFar != nil: // alone it would take nodes for dead that only speak another version
 		return tooFar
@@ -97,7 +97,7 @@ func (c *Core) whyNotReady(now time.Time) *reason.Reason {
 // compared tables with others: those of the second release still work with that member. A node that is not in
 // the table is only left out, and so is one that came when nodes of this release acted already.
 func (c *Core) outdated(now time.Time) *reason.Reason {
-	for _, a := range c.cfg.Around.Apart() {
+	for _, a := range c.cfg.Cluster.Apart() {
 		m := c.index.Members[api.NodeID(a.Node.ID)]
 		member := m != nil && !m.Removed || len(c.index.Members) == 0 // without a table, this node is about to join
 		if !a.Outdated() || !member {
@@ -115,7 +115,7 @@ func (c *Core) outdated(now time.Time) *reason.Reason {
 
 // tooFar says which node this one cannot talk to, since their releases are too far apart, or nil.
 func (c *Core) tooFar() *reason.Reason {
-	for _, a := range c.cfg.Around.Apart() {
+	for _, a := range c.cfg.Cluster.Apart() {
 		if a.Involves(string(c.cfg.ID)) && !a.Outdated() {
 			return reason.FromText(a.String())
 		}

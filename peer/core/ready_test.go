@@ -49,9 +49,9 @@ func TestMemberOfTheFirstRelease(t *testing.T) {
 		{"this node joins its cluster", nil, nil, false},
 	} {
 		table := gossip.NewTable(record.Rules())
-		c := core.New(core.Config{Zones: time.LoadLocation, ID: "a", Boot: "b1", Name: "a", Capacity: api.Resources{CPUs: 1000, Memory: 1 << 30}, Started: now, Around: besideOld{lone{table, &tt.others}}, Log: testkit.Quiet()})
+		c := core.New(core.Config{Zones: time.LoadLocation, ID: "a", Boot: "b1", Name: "a", Capacity: api.Resources{CPUs: 1000, Memory: 1 << 30}, Started: now, Cluster: besideOld{lone{table, &tt.others}}, Log: testkit.Quiet()})
 		c.SetContainers(nil, nil, now)
-		c.Take(now, table.Load(now, tt.table...).Changed, nil)
+		c.Apply(now, table.Load(now, tt.table...).Changed, nil)
 		if ready := c.Wake(now); ready != tt.ready {
 			t.Errorf("%s: ready is %v, want %v (%s)", tt.name, ready, tt.ready, c.World(now).NotReady.String())
 		}

@@ -48,7 +48,7 @@ func (f *nodeFlow) askRelease(r action.Release) {
 // relays picks some of the nodes that can pass something on to another, at random.
 func (c *Core) relays(to api.NodeID) (out []api.NodeID) {
 	for _, m := range c.Alive() {
-		if id := api.NodeID(m); id != to && id != c.cfg.ID && c.cfg.Around.Synced(id) {
+		if id := api.NodeID(m); id != to && id != c.cfg.ID && c.cfg.Cluster.Synced(id) {
 			out = append(out, id)
 		}
 	}

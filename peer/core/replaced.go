@@ -40,7 +40,7 @@ func (c *Core) LoadReplaced(job string, b []byte) (needed bool, err error) {
 	if err := wire.Unmarshal(b, &f); err != nil {
 		return false, err
 	}
-	if f.Cluster != c.cfg.Cluster {
+	if f.Cluster != c.cfg.ClusterID {
 		return false, nil
 	}
 	for _, line := range f.Versions {

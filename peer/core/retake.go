@@ -50,7 +50,7 @@ func (c *Core) retake(w *world.World, l *reconcile.State) {
 		}
 		mine, other := l.Displaced[k], l.Slots[k]
 		delete(c.index.Displaced, k)
-		if other == nil || !l.Outlasts(mine, other) || !c.meddling.Bug.ReclaimsAnySlot() && !w.MayReclaim(l.Jobs[k.Job], mine) {
+		if other == nil || !l.Outlasts(mine, other) || !c.faults.Bug.ReclaimsAnySlot() && !w.MayReclaim(l.Jobs[k.Job], mine) {
 			continue
 		}
 		m := c.stateOf(k)

@@ -64,7 +64,7 @@ func (h *healing) displace() bool {
 	for range 2 {
 		h.now = h.now.Add(2 * time.Second)
 		actions = append(actions, turn(h.Core, h.now)...)
-		h.Take(h.now, h.table.Load(h.now, h.Outbox()...).Changed, nil)
+		h.Apply(h.now, h.table.Load(h.now, h.Outbox()...).Changed, nil)
 	}
 	a := h.Slot(h.mine.Key)
 	if a.Owner() != h.mine.Owner() {

@@ -225,7 +225,7 @@ func TestWrongClockForgetsNoHome(t *testing.T) {
 		s.now = s.now.Add(d)
 		s.SetClocks([]time.Duration{others}, s.now)
 		turn(s.Core, s.now)
-		s.Take(s.now, s.table.Load(s.now, s.Outbox()...).Changed, nil)
+		s.Apply(s.now, s.table.Load(s.now, s.Outbox()...).Changed, nil)
 		r, _ := s.table.Get(home.Key)
 		return r.Removed
 	}

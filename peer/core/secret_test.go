@@ -42,7 +42,7 @@ func (s *safe) take(r *gossip.Record) {
 	if len(m.Refused) > 0 {
 		s.t.Fatalf("the table refuses %v", m.Refused)
 	}
-	s.Take(s.now, m.Changed, nil)
+	s.Apply(s.now, m.Changed, nil)
 }
 
 // set gives a secret a value of that size. The value stands for its sealed form too.

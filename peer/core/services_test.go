@@ -263,7 +263,7 @@ func TestOldestJobHasThePortOfAllNodes(t *testing.T) {
 	bid := func(job string, ports ...api.Port) string {
 		call := bidding.Call{Wire: 1, Job: s.core.Job("web").Spec, Life: 7, Slots: []int{0}}
 		call.Job.Name, call.Job.Ports = job, ports
-		if r := s.core.Bid("b", call, core.Here{Image: true}, s.now).Refusal; r != nil {
+		if r := s.core.Bid("b", call, core.LocalFacts{Image: true}, s.now).Refusal; r != nil {
 			return r.Code + ": " + r.Reason
 		}
 		return ""
@@ -300,7 +300,7 @@ func TestContainerOfAnAttempt(t *testing.T) {
 	s.core.SetContainers([]action.Container{held("c0", 0, runtime.Exited), held("c1", 1, runtime.Running), held("c2", 2, runtime.Exited)}, nil, s.now)
 	for epoch, want := range []string{"", "c1", "", "c1"} {
 		got := ""
-		if h := s.core.Runs(api.TaskID{Job: "web", Epoch: uint64(epoch)}); h != nil {
+		if h := s.core.RunningContainer(api.TaskID{Job: "web", Epoch: uint64(epoch)}); h != nil {
 			got = h.ID
 		}
 		if got != want {

@@ -9,4 +9,4 @@ import (
 )
 
 // ShowJob returns a job as users see it now.
-func (c *Core) ShowJob(j *record.Job, now time.Time) api.Job { return status.Job(c.world(now), j) }
+func (c *Core) ShowJob(j *record.Job, now time.Time) api.Job { return status.Job(c.view(now), j) }

@@ -28,7 +28,7 @@ func (c *Core) stays(k record.SlotKey, m *world.Memory, left bidding.UnplacedSlo
 	if i := slices.IndexFunc(left.Refusals, func(r bidding.NodeRefusal) bool { return r.Refusal.Code == bidding.CodePreparing }); i >= 0 {
 		r := left.Refusals[i]
 		m.MoveAt = now.Add(max(time.Duration(r.Refusal.After), time.Second))
-		s.Soon = c.world(now).NameOf(r.Node) + " " + r.Refusal.Reason
+		s.Soon = c.view(now).NameOf(r.Node) + " " + r.Refusal.Reason
 		m.Stay = s
 	} else if a.State.Live() && !left.Refused(bidding.CodeAfterStop) {
 		s.Why, s.Tries = left.Why, 1

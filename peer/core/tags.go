@@ -21,7 +21,7 @@ const (
 func (c *Core) Tags() map[string]string {
 	var drivers, faults []string
 	for _, name := range c.cfg.Drivers {
-		if why := c.faults[name]; why != "" {
+		if why := c.driverFaults[name]; why != "" {
 			faults = append(faults, name+": "+why)
 		} else {
 			drivers = append(drivers, name)
@@ -48,9 +48,9 @@ func (c *Core) Tags() map[string]string {
 	return tags
 }
 
-// Urgent reports whether new tags are worth gossiping at once: the free resources have changed by a
+// TagsAreUrgent reports whether new tags are worth gossiping at once: the free resources have changed by a
 // twentieth of the capacity, or anything else has, apart from the number of tasks and the free bytes of the disk.
-func (c *Core) Urgent(old, tags map[string]string) bool {
+func (c *Core) TagsAreUrgent(old, tags map[string]string) bool {
 	for k, v := range tags {
 		if k != world.TagFree && k != world.TagTasks && k != world.TagDisk && old[k] != v {
 			return true
@@ -67,9 +67,9 @@ func (c *Core) Urgent(old, tags map[string]string) bool {
 }
 
 // SetFault says why a driver cannot be used, or "" if it can.
-func (c *Core) SetFault(driver, why string) { c.faults[driver] = why }
+func (c *Core) SetFault(driver, why string) { c.driverFaults[driver] = why }
 
 // Fault returns why a driver cannot be used, or "".
-func (c *Core) Fault(driver string) string { return c.faults[driver] }
+func (c *Core) Fault(driver string) string { return c.driverFaults[driver] }
 
 func (c *Core) hasDriver(name string) bool { return slices.Contains(c.cfg.Drivers, name) }

@@ -13,10 +13,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Turn looks at the cluster once. It returns what it sees, and what this node should do. The
+// Tick looks at the cluster once. It returns what it sees, and what this node should do. The
 // records that it writes are in the outbox. If the node does not act yet, Turn returns nil for
 // both.
-func (c *Core) Turn(now time.Time) (*world.World, []action.Action) {
+func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
 	if !c.acts() {
 		return nil, nil
 	}
@@ -26,7 +26,7 @@ func (c *Core) Turn(now time.Time) (*world.World, []action.Action) {
 		c.forgetSlots()
 	}
 	c.repeatWrites(now)
-	w := c.world(now)
+	w := c.view(now)
 	c.notice(w.Nodes)
 	c.noteClock(w)
 	c.lastNodes = w.Nodes
@@ -41,7 +41,7 @@ func (c *Core) Turn(now time.Time) (*world.World, []action.Action) {
 	if enroll {
 		c.outbox = append(c.outbox, member)
 	}
-	return c.keep(w), actions
+	return c.snapshot(w), actions
 }
 
 // decide plans for the cluster and for this node's own tasks. It carries out the actions that only
@@ -49,11 +49,11 @@ func (c *Core) Turn(now time.Time) (*world.World, []action.Action) {
 func (c *Core) decide(w *world.World, now time.Time) (do []action.Action) {
 	l := c.local(w)
 	w.Memory = c.memory // the Core may have made copies since
-	if c.meddling.World != nil {
-		c.meddling.World(w)
+	if c.faults.World != nil {
+		c.faults.World(w)
 	}
-	if c.meddling.Local != nil {
-		c.meddling.Local(l)
+	if c.faults.Local != nil {
+		c.faults.Local(l)
 	}
 	c.retake(w, l)
 	c.orders.Begin(w.Nodes)
@@ -63,8 +63,8 @@ func (c *Core) decide(w *world.World, now time.Time) (do []action.Action) {
 	}
 	w.Memory = c.memory
 	actions := slices.Concat(plan.FollowSecrets(w), c.dueRuns(w), plan.Plan(w), reconcile.Reconcile(l), c.volumes.Reconcile(w))
-	if c.meddling.Actions != nil {
-		actions = c.meddling.Actions(actions, l)
+	if c.faults.Actions != nil {
+		actions = c.faults.Actions(actions, l)
 	}
 	for _, a := range actions {
 		switch a := a.(type) {
@@ -143,7 +143,7 @@ func (c *Core) local(w *world.World) *reconcile.State {
 // others at all, with at least one. Nodes that only gossip has reached for long do not count: what
 // they know has come from other nodes. It is not so while the table is lost.
 func (c *Core) livesKnown(w *world.World) bool {
-	if w.Now.Sub(c.cfg.Started) < bootGrace || c.loss != nil && !c.meddling.Bug.TrustsLostTable() {
+	if w.Now.Sub(c.cfg.Started) < bootGrace || c.loss != nil && !c.faults.Bug.TrustsLostTable() {
 		return false
 	}
 	others, synced := 0, 0
@@ -153,7 +153,7 @@ func (c *Core) livesKnown(w *world.World) bool {
 		}
 		others++
 		switch {
-		case c.cfg.Around.Synced(id):
+		case c.cfg.Cluster.Synced(id):
 			synced++
 		case n.Alive && !n.GossipOnly:
 			return false

@@ -23,7 +23,7 @@ func TestVolumeOfAFailedStartIsDeletedOnlyByTheAgentThatMadeIt(t *testing.T) {
 		v.award(1)
 		v.make(t, 1)
 		c.Report(action.Report{Key: v.slot, Epoch: 1, State: api.Failed}, started.Add(time.Hour))
-		c.Take(started, table.Load(started, c.Outbox()...).Changed, nil)
+		c.Apply(started, table.Load(started, c.Outbox()...).Changed, nil)
 		if got := c.Volumes().OwnRecord("data"); got == nil || !got.Removed || got.Unfinished != setAside {
 			t.Errorf("a volume made %s after the agent started has the record %+v, want it removed, and its contents set aside: %t", after, got, setAside)
 		}

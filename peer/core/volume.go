@@ -22,10 +22,10 @@ func (c *Core) SetEngine(id string) {
 // ToMake is a named volume that a node has to make before it starts a task.
 type ToMake struct {
 	api.Volume
-	Project string         // of the job
-	Life    int64          // of the copy, in Unix ms; the engine notes it with a new volume
-	Find    bool           // the engine must have the volume, since it had it before or others have it on the network
-	Discard action.Discard // of a removed copy that the engine may still have; its Made is 0 if there is none
+	Project     string         // of the job
+	Incarnation int64          // of the copy, in Unix ms; the engine notes it with a new volume
+	Find        bool           // the engine must have the volume, since it had it before or others have it on the network
+	Discard     action.Discard // of a removed copy that the engine may still have; its Made is 0 if there is none
 }
 
 // volumesToMake lists the named volumes that the engine may not have yet, and that an attempt of
@@ -52,13 +52,13 @@ func (c *Core) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake, er
 		had := false
 		if slices.Contains(binding, v.Source) && used != nil {
 			if used.Key != key {
-				return nil, action.ElsewhereError{Why: c.world(now).DescribeVolume(used)}
+				return nil, action.ElsewhereError{Why: c.view(now).DescribeVolume(used)}
 			}
 			if had = !used.MayBeEmpty; had && used.Driver != "" {
 				continue
 			}
 		}
-		m := ToMake{Volume: v, Project: spec.Project(), Life: c.index.NextIncarnation(key, now)}
+		m := ToMake{Volume: v, Project: spec.Project(), Incarnation: c.index.NextIncarnation(key, now)}
 		m.Find = had || !v.Anywhere() && len(copies) > 0 && copies[0].Shared && !spec.StaysOnNode(v.Source)
 		switch {
 		case own == nil:
@@ -66,7 +66,7 @@ func (c *Core) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake, er
 			m.Discard = action.DiscardOf(own)
 		case own.Removed: // it is about to be taken back
 		default:
-			m.Life = int64(own.Stamp.Major)
+			m.Incarnation = int64(own.Stamp.Major)
 		}
 		out = append(out, m)
 	}
@@ -87,9 +87,9 @@ func (c *Core) recordVolumes(made []Made) (out []*record.Volume) {
 		if v.Driver != "local" && len(v.Options) == 0 {
 			v.Options = m.ToMake.Options // Docker does not know how its plugins made volumes from other machines
 		}
-		v.Project, v.Stamp = cmp.Or(c.index.ProjectOfVolume(m.Source), m.Project), c.writer.First(uint64(m.Life))
+		v.Project, v.Stamp = cmp.Or(c.index.ProjectOfVolume(m.Source), m.Project), c.writer.First(uint64(m.Incarnation))
 		if old := c.index.Volume(v.Key); old == nil || old.Removed {
-			v.Unused = m.Made == m.Life // else the engine had it already
+			v.Unused = m.Made == m.Incarnation // else the engine had it already
 		} else {
 			if !old.MayBeEmpty && old.Priority != record.GivenUp && old.Driver != "" && old.Shared == v.Shared {
 				continue
@@ -113,7 +113,7 @@ func (c *Core) withdrawVolumes(k record.SlotKey, made []Made) (out []*record.Vol
 	}
 	for _, m := range made {
 		v := c.index.Volume(record.VolumeKey{Name: m.Source, Engine: c.engine})
-		if v == nil || v.Removed || m.Made != m.Life || int64(v.Stamp.Major) != m.Life || c.index.OthersMount(k, v.Key) {
+		if v == nil || v.Removed || m.Made != m.Incarnation || int64(v.Stamp.Major) != m.Incarnation || c.index.OthersMount(k, v.Key) {
 			continue
 		}
 		out = append(out, c.writer.Withdraw(v))

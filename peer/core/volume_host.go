@@ -20,7 +20,7 @@ func (c *Core) Volumes() *volumes.Manager { return c.volumes }
 // volumeHost is the core as its volume manager sees it. It is a type of its own, so that Core need not export these methods.
 type volumeHost struct{ c *Core }
 
-func (h volumeHost) World(now time.Time) *world.World      { return h.c.world(now) }
+func (h volumeHost) World(now time.Time) *world.World      { return h.c.view(now) }
 func (h volumeHost) Listing() action.Listing               { return h.c.listing }
 func (h volumeHost) DiskFull() bool                        { return h.c.DiskFull() }
 func (h volumeHost) MissingDisk(k record.SlotKey) string   { return h.c.missingDisk(k) }

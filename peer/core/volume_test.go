@@ -46,7 +46,9 @@ func newVault(t *testing.T) *vault {
 }
 
 // take puts records into the table of the node.
-func (v *vault) take(recs ...gossip.Record) { v.Take(v.now, v.table.Load(v.now, recs...).Changed, nil) }
+func (v *vault) take(recs ...gossip.Record) {
+	v.Apply(v.now, v.table.Load(v.now, recs...).Changed, nil)
+}
 
 // award gives the slot to the node, whose engine has lost some volumes, and returns the refusal.
 func (v *vault) award(epoch uint64, lost ...string) *api.Refusal {
@@ -65,7 +67,7 @@ func (v *vault) make(t *testing.T, epoch uint64) []core.Made {
 	}
 	var made []core.Made
 	for _, m := range todo {
-		made = append(made, core.Made{ToMake: m, Volume: runtime.Volume{Made: m.Life}})
+		made = append(made, core.Made{ToMake: m, Volume: runtime.Volume{Made: m.Incarnation}})
 	}
 	recs, err := v.RecordVolumes(made, v.now)
 	if err != nil {

@@ -33,9 +33,9 @@ func (c *Core) SetContainers(held []action.Container, unlisted map[string]bool, 
 // Listing returns the last list of containers.
 func (c *Core) Listing() action.Listing { return c.listing }
 
-// Runs returns the running container of an attempt of this node, or nil. That may be an earlier copy which the
+// RunningContainer returns the running container of an attempt of this node, or nil. That may be an earlier copy which the
 // node kept when it was awarded the slot again, as after a failed update.
-func (c *Core) Runs(id api.TaskID) *action.Container {
+func (c *Core) RunningContainer(id api.TaskID) *action.Container {
 	kept := ""
 	if j := c.index.Jobs[id.Job]; j != nil {
 		if a := c.index.Slot(j.Slot(id.Index)); a != nil && a.Owner() == c.cfg.ID && a.Ran() == id.Epoch {
@@ -67,7 +67,7 @@ func (c *Core) beginWork(k record.SlotKey) {
 
 // noteStart notes that a flow starts a task.
 func (c *Core) noteStart(f *nodeFlow) {
-	if c.meddling.Bug.ForgetsStarts() {
+	if c.faults.Bug.ForgetsStarts() {
 		return
 	}
 	k, w := f.start.Key, c.stateOf(f.start.Key).work
@@ -94,7 +94,7 @@ func (c *Core) endWork(k record.SlotKey) {
 // nobody wants any more. It also calls off what gets no further.
 func (c *Core) watchFlows(l *reconcile.State) {
 	for _, f := range c.flows {
-		if f.job != nil && !c.meddling.Bug.ForgetsStarts() {
+		if f.job != nil && !c.faults.Bug.ForgetsStarts() {
 			c.watchStart(f, l)
 		}
 		if !f.Deadline.IsZero() && !l.Now.Before(f.Deadline) {
@@ -147,7 +147,7 @@ func (c *Core) specToRun(s action.Start) (runtime.Spec, time.Duration) {
 	}
 	return runtime.Spec{
 		Labels: runtime.Labels{
-			Cluster: c.cfg.Cluster, Job: k.Job, Life: k.Incarnation, Slot: k.Slot, Epoch: s.Epoch,
+			Cluster: c.cfg.ClusterID, Job: k.Job, Life: k.Incarnation, Slot: k.Slot, Epoch: s.Epoch,
 			Node: c.cfg.ID, Boot: c.cfg.Boot, TemplateHash: hash, LockFile: c.cfg.Lock,
 			Resources: spec.Resources, Ports: spec.Ports, StopTimeout: spec.StopTimeout,
 		},

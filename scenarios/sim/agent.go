@@ -72,12 +72,12 @@ func newAgent(h *host, boot string) *agent {
 	}
 	a.started, a.table = a.now(), gossip.NewTable(a.rules())
 	a.core = core.New(core.Config{
-		ID: h.id, Boot: boot, Cluster: "sim", Name: h.name, Capacity: h.room, Drivers: []string{driverName}, Allow: api.Allowances(), MaxStarts: 4,
+		ID: h.id, Boot: boot, ClusterID: "sim", Name: h.name, Capacity: h.room, Drivers: []string{driverName}, Allow: api.Allowances(), MaxStarts: 4,
 		Started: a.now(), Fresh: h.index == 0 && h.boots == 1 || h.sim.bug.Unsettled, Settle: 10 * time.Second, Forget: h.sim.plan.forget,
-		Around: around{a}, Random: h.sim.rng.Float64, NewID: h.sim.newID, Log: quiet(), Zones: time.LoadLocation, ChecksMounts: h.sim.plan.disks,
+		Cluster: around{a}, Random: h.sim.rng.Float64, NewID: h.sim.newID, Log: quiet(), Zones: time.LoadLocation, ChecksMounts: h.sim.plan.disks,
 	})
 	if h.sim.bug.Meddle != nil {
-		a.core.Meddle(h.sim.bug.Meddle(a.core))
+		a.core.Plant(h.sim.bug.Meddle(a.core))
 	}
 	a.core.SetEngine(h.engine.id())
 	a.core.SetMounted(h.mounts)
@@ -93,7 +93,7 @@ func newAgent(h *host, boot string) *agent {
 		}
 		recs = append(recs, h.disk.records[key])
 	}
-	a.core.Take(a.now(), a.table.Load(a.now(), recs...).Changed, nil)
+	a.core.Apply(a.now(), a.table.Load(a.now(), recs...).Changed, nil)
 	a.members[a.id] = a.member(members.Alive, a)
 	a.relist()
 	a.every(time.Second, a.look)
@@ -216,7 +216,7 @@ func (a *agent) look() {
 	if a.core.Wake(a.now()) {
 		a.core.Begin(a.now(), nil)
 	}
-	_, actions := a.core.Turn(a.now())
+	_, actions := a.core.Tick(a.now())
 	a.flush()
 	a.checkEarlier()
 	for _, act := range actions {
@@ -261,9 +261,9 @@ func (a *agent) put(done func(), recs ...gossip.Record) bool {
 	if len(m.Changed) < len(recs) {
 		for _, r := range recs { // tell the core what the table has
 			if cur, ok := a.table.Get(r.Key); ok {
-				a.core.Take(a.now(), []gossip.Record{cur}, nil)
+				a.core.Apply(a.now(), []gossip.Record{cur}, nil)
 			} else {
-				a.core.Take(a.now(), nil, []string{r.Key})
+				a.core.Apply(a.now(), nil, []string{r.Key})
 			}
 		}
 	}
@@ -280,7 +280,7 @@ func (a *agent) took(m gossip.Merged, from api.NodeID) {
 	if len(m.Changed) == 0 && len(m.Dropped) == 0 {
 		return
 	}
-	a.core.Take(a.now(), m.Changed, m.Dropped)
+	a.core.Apply(a.now(), m.Changed, m.Dropped)
 	a.sim.heard(a, m.Changed)
 	a.commit(m.Changed, m.Dropped)
 	a.spread(m.Changed, from)
@@ -327,7 +327,7 @@ func (a *agent) expire() {
 	}
 	if gone := a.table.Expire(a.now(), counted); len(gone) > 0 {
 		a.sim.dropped(gone, members)
-		a.core.Take(a.now(), nil, gone)
+		a.core.Apply(a.now(), nil, gone)
 		a.commit(nil, gone)
 	}
 }

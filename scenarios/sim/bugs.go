@@ -16,7 +16,7 @@ type Bug struct {
 	Seed uint64
 
 	// Meddle returns what to change in a core. If nil, nothing changes.
-	Meddle func(*core.Core) core.Meddling
+	Meddle func(*core.Core) core.Faults
 	// Written returns what a node writes instead of r, if its table has old. If nil, it writes r.
 	Written func(r, old gossip.Record) gossip.Record
 	// Visited changes what a node knows when it looks for tasks that take connections. It may be nil.
@@ -65,8 +65,8 @@ type Bug struct {
 }
 
 // meddled returns a bug that changes every core in the same way.
-func meddled(name, rule string, m core.Meddling) Bug {
-	return Bug{Name: name, Rule: rule, Meddle: func(*core.Core) core.Meddling { return m }}
+func meddled(name, rule string, m core.Faults) Bug {
+	return Bug{Name: name, Rule: rule, Meddle: func(*core.Core) core.Faults { return m }}
 }
 
 // from sets the seed of a bug.

@@ -183,9 +183,9 @@ func copiesStay(r, old gossip.Record) gossip.Record {
 }
 
 // copiedOnce makes a node bring copies up to date only twice.
-func copiedOnce(*core.Core) core.Meddling {
+func copiedOnce(*core.Core) core.Faults {
 	times := 0
-	return core.Meddling{Actions: func(actions []action.Action, _ *reconcile.State) []action.Action {
+	return core.Faults{Actions: func(actions []action.Action, _ *reconcile.State) []action.Action {
 		return slices.DeleteFunc(actions, func(a action.Action) bool {
 			_, copies := a.(action.Replicate)
 			if copies {

@@ -108,9 +108,9 @@ func drawLate(rng *rand.Rand, most time.Duration) int {
 
 // pauseWhenLate makes a node that was late leave its jobs to the others for two seconds, as if it
 // had just started.
-func pauseWhenLate(*core.Core) core.Meddling {
+func pauseWhenLate(*core.Core) core.Faults {
 	var looked, woke time.Time
-	return core.Meddling{World: func(w *world.World) {
+	return core.Faults{World: func(w *world.World) {
 		if w.Now.Sub(looked) > 1500*time.Millisecond && w.Now.Sub(woke) > 4*time.Second {
 			woke = w.Now
 		}

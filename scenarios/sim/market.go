@@ -111,7 +111,7 @@ func (a *agent) sendRelease(r action.Release, heard func(), fail func(error)) {
 
 func (a *agent) callForBid(au *auction, to api.NodeID, call bidding.Call) {
 	a.ask(to, func(dst *agent, answer func(func())) {
-		bid := dst.core.Bid(a.id, call, core.Here{Volumes: dst.hasVolumes(call)}, dst.now())
+		bid := dst.core.Bid(a.id, call, core.LocalFacts{Volumes: dst.hasVolumes(call)}, dst.now())
 		bid.Wire = wire.MaxVersion
 		answer(func() { a.apply(au, au.Bid(to, bid, nil, a.now())) })
 	}, func(err error) { a.apply(au, au.Bid(to, bidding.Bid{}, err, a.now())) })
@@ -225,7 +225,7 @@ func (a *agent) taken(recs []gossip.Record) []gossip.Record {
 // askCare asks a node that ranks higher for a job whether it takes care of that.
 func (a *agent) askCare(e *effect.AskCoordinates, done func(error)) {
 	a.askFor(careWait, e.Node, func(dst *agent, answer func(func())) {
-		on := dst.core.TakesCare(e.Job, e.Incarnation, dst.now())
+		on := dst.core.Coordinates(e.Job, e.Incarnation, dst.now())
 		answer(func() {
 			e.Coordinates = on && !a.sim.bug.TakeOverAnyway
 			done(nil)

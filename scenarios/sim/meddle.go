@@ -70,8 +70,8 @@ func neverStopSuperseded(actions []action.Action, _ *reconcile.State) []action.A
 	})
 }
 
-func trustNewcomers(c *core.Core) core.Meddling {
-	return core.Meddling{Local: func(l *reconcile.State) {
+func trustNewcomers(c *core.Core) core.Faults {
+	return core.Faults{Local: func(l *reconcile.State) {
 		l.Trusted = func(id api.NodeID) bool { return id == l.Self || slices.Contains(c.Alive(), string(id)) }
 	}}
 }
@@ -195,8 +195,8 @@ func reportStoppedEarly(actions []action.Action, l *reconcile.State) []action.Ac
 	return actions
 }
 
-func completeIsServed(*core.Core) core.Meddling {
-	return core.Meddling{
+func completeIsServed(*core.Core) core.Faults {
+	return core.Faults{
 		World: func(w *world.World) {
 			slotsAs(w, func(a *record.Assignment) {
 				if a.State == api.Complete {
@@ -258,9 +258,9 @@ func neverStopFirst(l *reconcile.State) {
 }
 
 // deafToRoom makes a core wait until the end of each pause that it has begun.
-func deafToRoom(*core.Core) core.Meddling {
+func deafToRoom(*core.Core) core.Faults {
 	until := map[record.SlotKey]time.Time{}
-	return core.Meddling{World: func(w *world.World) {
+	return core.Faults{World: func(w *world.World) {
 		for k, m := range w.Memory {
 			if m.Vacancy == nil {
 				continue

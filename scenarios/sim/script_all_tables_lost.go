@@ -32,8 +32,8 @@ var _ = register(Script{
 		},
 	},
 	bugs: []Bug{
-		meddled("lost-table-trusted", "a node whose table is lost keeps the containers of jobs that it does not know", core.Meddling{Bug: planted.TrustsLostTable}),
-		meddled("any-table", "a lost table comes back only from a node that has had one all along", core.Meddling{Bug: planted.TrustsAnyTable}),
+		meddled("lost-table-trusted", "a node whose table is lost keeps the containers of jobs that it does not know", core.Faults{Bug: planted.TrustsLostTable}),
+		meddled("any-table", "a lost table comes back only from a node that has had one all along", core.Faults{Bug: planted.TrustsAnyTable}),
 	},
 })
 

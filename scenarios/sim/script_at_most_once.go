@@ -37,7 +37,7 @@ var _ = register(Script{
 		p.addWrite(at, taker, "submit", "once", 1+rng.IntN(3))
 	},
 	bugs: []Bug{
-		meddled("once-again", "a task that runs at most once does not run again if it may have run", core.Meddling{World: onceAsAny, Standing: func(st *bidding.SlotView) { st.MayHaveRun = false }}).from(1),
+		meddled("once-again", "a task that runs at most once does not run again if it may have run", core.Faults{World: onceAsAny, Standing: func(st *bidding.SlotView) { st.MayHaveRun = false }}).from(1),
 		{Name: "start-unmarked", Rule: "before a task that runs at most once starts, a record on disk says so", StartUnmarked: true, Seed: 101},
 	},
 })

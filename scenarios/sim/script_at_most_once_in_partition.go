@@ -22,7 +22,7 @@ var _ = register(Script{
 		p.split(at+4*time.Second, 3+rng.IntN(p.Nodes-5), 25*time.Second)
 	},
 	bugs: []Bug{
-		meddled("many-takers", "if the tasks of a job run at most once, only the node that took the job awards them", core.Meddling{World: allTakers}),
-		meddled("usurped", "no other node awards tasks that run at most once while the node that took the job is a member", core.Meddling{World: onlyLiving}),
+		meddled("many-takers", "if the tasks of a job run at most once, only the node that took the job awards them", core.Faults{World: allTakers}),
+		meddled("usurped", "no other node awards tasks that run at most once while the node that took the job is a member", core.Faults{World: onlyLiving}),
 	},
 })

@@ -18,6 +18,6 @@ var _ = register(Script{
 		p.addOf(at+7*time.Second, "other", "api", "submit", 0)
 	},
 	bugs: []Bug{
-		meddled("no-take-over", "other nodes take over from a coordinator that does not answer", core.Meddling{Actions: dropAsks, World: neverTakeOver}),
+		meddled("no-take-over", "other nodes take over from a coordinator that does not answer", core.Faults{Actions: dropAsks, World: neverTakeOver}),
 	},
 })

@@ -25,6 +25,6 @@ var _ = register(Script{
 		p.addWrite(at+10*time.Second, 2, "move", jobLedger, 2)
 	},
 	bugs: []Bug{
-		meddled("guard-stays-behind", "after a planned move, the new home needs the promises of the same members from the start", core.Meddling{Bug: planted.DropsQuorumOnMove}).from(6),
+		meddled("guard-stays-behind", "after a planned move, the new home needs the promises of the same members from the start", core.Faults{Bug: planted.DropsQuorumOnMove}).from(6),
 	},
 })

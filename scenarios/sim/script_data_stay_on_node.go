@@ -17,6 +17,6 @@ var _ = register(Script{
 	},
 	bugs: []Bug{
 		{Name: "homeless", Rule: "a node records that it has the data of a slot before the task writes any", NoHomes: true},
-		meddled("two-writers", "a task with data starts only when the copy before it has ended", core.Meddling{Local: ignoreVolumes}).from(1),
+		meddled("two-writers", "a task with data starts only when the copy before it has ended", core.Faults{Local: ignoreVolumes}).from(1),
 	},
 })

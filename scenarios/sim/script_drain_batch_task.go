@@ -25,12 +25,12 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("epoch-blind", "a node refuses an award whose epoch it knows already", core.Meddling{Standing: func(st *bidding.SlotView) { st.Known, st.Epoch, st.LabelEpoch = false, 0, 0 }}),
-		meddled("complete-again", "a complete task never runs again", core.Meddling{World: forgetComplete, Standing: func(st *bidding.SlotView) { st.Complete = false }}),
-		meddled("after-stop-blind", "a slot that must not run twice is not accepted while its owner has it", core.Meddling{Standing: func(st *bidding.SlotView) { st.Served, st.OwnerAlive = false, false }}),
-		meddled("stopped-early", "a node says stopped only when nothing is left of the task", core.Meddling{Actions: reportStoppedEarly}),
+		meddled("epoch-blind", "a node refuses an award whose epoch it knows already", core.Faults{Standing: func(st *bidding.SlotView) { st.Known, st.Epoch, st.LabelEpoch = false, 0, 0 }}),
+		meddled("complete-again", "a complete task never runs again", core.Faults{World: forgetComplete, Standing: func(st *bidding.SlotView) { st.Complete = false }}),
+		meddled("after-stop-blind", "a slot that must not run twice is not accepted while its owner has it", core.Faults{Standing: func(st *bidding.SlotView) { st.Served, st.OwnerAlive = false, false }}),
+		meddled("stopped-early", "a node says stopped only when nothing is left of the task", core.Faults{Actions: reportStoppedEarly}),
 		{Name: "complete-moved", Rule: "a complete task counts as served for ever", Meddle: completeIsServed, Written: completeAsRan, Seed: 3},
-		meddled("drain-stays", "tasks on a node that drains are moved", core.Meddling{World: nobodyDrains}),
+		meddled("drain-stays", "tasks on a node that drains are moved", core.Faults{World: nobodyDrains}),
 		{Name: "batch-in-place", Rule: "a batch job with a new specification gets a new life", Written: inPlace, Seed: 1},
 		{Name: "no-release", Rule: "the owner of a slot that must not run twice is asked to let it go", NoRelease: true},
 	},

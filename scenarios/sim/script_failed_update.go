@@ -27,9 +27,9 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("unproven", "an old copy goes on until the next one has run for a while", core.Meddling{Local: provenAtOnce, World: forgetTrials}),
-		meddled("no-way-back", "a job whose new version fails gets the earlier one again", core.Meddling{Actions: neverBack}),
+		meddled("unproven", "an old copy goes on until the next one has run for a while", core.Faults{Local: provenAtOnce, World: forgetTrials}),
+		meddled("no-way-back", "a job whose new version fails gets the earlier one again", core.Faults{Actions: neverBack}),
 		{Name: "just-before", Rule: "a job goes back to the version that worked last, whatever was changed since", Written: justBefore},
-		meddled("stopped-unproven", "a job also goes back if its tasks stop before the next ones start", core.Meddling{World: forgetStopped}).from(5),
+		meddled("stopped-unproven", "a job also goes back if its tasks stop before the next ones start", core.Faults{World: forgetStopped}).from(5),
 	},
 })

@@ -36,7 +36,7 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("writes-on", "a task on a volume with copies runs only while its node reaches enough members", core.Meddling{Bug: planted.WritesWithoutLease}).from(44),
+		meddled("writes-on", "a task on a volume with copies runs only while its node reaches enough members", core.Faults{Bug: planted.WritesWithoutLease}).from(44),
 		{Name: "no-leases", Rule: "such a task also ends if its agent cannot stop it", NoLeases: true, Seed: 2},
 		{Name: "later-lost", Rule: "what an earlier home has written last is kept", ForgetLater: true, Seed: 15},
 	},

@@ -19,6 +19,6 @@ var _ = register(Script{
 		p.addOf(at+20*time.Second, "owner", jobLedger, "crash", 0)
 	},
 	bugs: []Bug{
-		meddled("any-copy", "the newest copy takes over", core.Meddling{Bug: planted.PromotesAnyReplica}).from(1),
+		meddled("any-copy", "the newest copy takes over", core.Faults{Bug: planted.PromotesAnyReplica}).from(1),
 	},
 })

@@ -35,8 +35,8 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("promised-twice", "a member promises a volume to one node at a time", core.Meddling{Bug: planted.GrantsTwice}).from(11),
-		meddled("promised-anew", "a member that restarts promises nothing to a node that takes over", core.Meddling{Bug: planted.GrantsAfterRestart}).from(24),
-		meddled("few-promises", "a node that takes over needs more than half", core.Meddling{Bug: planted.PromotesWithHalf}),
+		meddled("promised-twice", "a member promises a volume to one node at a time", core.Faults{Bug: planted.GrantsTwice}).from(11),
+		meddled("promised-anew", "a member that restarts promises nothing to a node that takes over", core.Faults{Bug: planted.GrantsAfterRestart}).from(24),
+		meddled("few-promises", "a node that takes over needs more than half", core.Faults{Bug: planted.PromotesWithHalf}),
 	},
 })

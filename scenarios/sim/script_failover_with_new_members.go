@@ -29,6 +29,6 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("new-voters", "until enough members know whose promises count, those of before count too", core.Meddling{Bug: planted.SkipsJointQuorum}),
+		meddled("new-voters", "until enough members know whose promises count, those of before count too", core.Faults{Bug: planted.SkipsJointQuorum}),
 	},
 })

@@ -29,7 +29,7 @@ var _ = register(Script{
 		p.addOf(at+18*time.Second+time.Duration(rng.Int64N(int64(5*time.Second))), "owner", jobLedger, "kill", 0)
 	},
 	bugs: []Bug{
-		meddled("lease-after-start", "such a task gets its lease before it starts", core.Meddling{Bug: planted.StartsWithoutLease}).from(2),
-		meddled("lease-after-guard", "no node can take over before the tasks that run have their leases", core.Meddling{Bug: planted.OpensFailoverEarly}),
+		meddled("lease-after-start", "such a task gets its lease before it starts", core.Faults{Bug: planted.StartsWithoutLease}).from(2),
+		meddled("lease-after-guard", "no node can take over before the tasks that run have their leases", core.Faults{Bug: planted.OpensFailoverEarly}),
 	},
 })

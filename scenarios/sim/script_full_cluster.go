@@ -24,8 +24,8 @@ var _ = register(Script{
 		p.addWrite(at+30*time.Second, rng.IntN(p.Nodes), "scale", "web", p.Nodes)
 	},
 	bugs: []Bug{
-		meddled("never-first", "if there is no room for both copies, the old one stops first", core.Meddling{Bidder: func(b *bidding.Bidder) { b.OldCopies = nil }}).from(1),
-		meddled("beside-anyway", "a new copy that needs the room of the old one waits until the old one is gone", core.Meddling{Local: neverStopFirst}).from(1),
+		meddled("never-first", "if there is no room for both copies, the old one stops first", core.Faults{Bidder: func(b *bidding.Bidder) { b.OldCopies = nil }}).from(1),
+		meddled("beside-anyway", "a new copy that needs the room of the old one waits until the old one is gone", core.Faults{Local: neverStopFirst}).from(1),
 		{Name: "deaf-to-room", Rule: "a slot that waits for room is tried again when there is more", Meddle: deafToRoom},
 	},
 })

@@ -23,7 +23,7 @@ var _ = register(Script{
 		"late-disk": func(s *Sim, h *host, st Step) { s.lateDisk(h, st.For) },
 	},
 	bugs: []Bug{
-		meddled("below-mount", "a task waits until the disk with its data is mounted", core.Meddling{Local: mountedAnyway}),
+		meddled("below-mount", "a task waits until the disk with its data is mounted", core.Faults{Local: mountedAnyway}),
 	},
 })
 

@@ -24,7 +24,7 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("carried-away", "no node gets volumes while it leaves the cluster", core.Meddling{Bug: planted.MigratesToLeaver}).from(307),
-		meddled("left-early", "a node that leaves waits for volumes that are on their way to it", core.Meddling{Bug: planted.LeavesEarly}).from(21),
+		meddled("carried-away", "no node gets volumes while it leaves the cluster", core.Faults{Bug: planted.MigratesToLeaver}).from(307),
+		meddled("left-early", "a node that leaves waits for volumes that are on their way to it", core.Faults{Bug: planted.LeavesEarly}).from(21),
 	},
 })

@@ -27,6 +27,6 @@ var _ = register(Script{
 	},
 	steps: map[string]func(*Sim, *host, Step){"keep": keepTasks},
 	bugs: []Bug{
-		meddled("move-undone", "a node does not take a slot again that a person or a failover has moved", core.Meddling{Bug: planted.ReclaimsAnySlot}),
+		meddled("move-undone", "a node does not take a slot again that a person or a failover has moved", core.Faults{Bug: planted.ReclaimsAnySlot}),
 	},
 })

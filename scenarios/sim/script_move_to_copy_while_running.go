@@ -23,6 +23,6 @@ var _ = register(Script{
 		p.addWrite(at+6*time.Second+time.Duration(rng.Int64N(int64(8*time.Second))), 1, "move", jobLedger, 1+rng.IntN(2))
 	},
 	bugs: []Bug{
-		meddled("hasty-move", "among three members, a task that a person moves to a copy waits until its home has stopped it", core.Meddling{Bug: planted.SkipsOldLease}),
+		meddled("hasty-move", "among three members, a task that a person moves to a copy waits until its home has stopped it", core.Faults{Bug: planted.SkipsOldLease}),
 	},
 })

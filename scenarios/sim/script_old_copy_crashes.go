@@ -24,6 +24,6 @@ var _ = register(Script{
 		p.add(at+14*time.Second, host, "boot", 0)
 	},
 	bugs: []Bug{
-		meddled("serves-ever", "a node says when an earlier copy that served a slot has ended", core.Meddling{Actions: neverEnds}),
+		meddled("serves-ever", "a node says when an earlier copy that served a slot has ended", core.Faults{Actions: neverEnds}),
 	},
 })

@@ -27,7 +27,7 @@ var _ = register(Script{
 	},
 	steps: map[string]func(*Sim, *host, Step){"keep": keepTasks},
 	bugs: []Bug{
-		meddled("newer-stays", "when a partition heals, the task that ran all along stays", core.Meddling{Local: func(l *reconcile.State) { l.Displaced = nil }}),
+		meddled("newer-stays", "when a partition heals, the task that ran all along stays", core.Faults{Local: func(l *reconcile.State) { l.Displaced = nil }}),
 		{Name: "retake-as-new", Rule: "a node that takes a slot again says since when it has had it", Written: retakeAsNew},
 	},
 })

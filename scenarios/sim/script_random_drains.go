@@ -19,6 +19,6 @@ var _ = register(Script{
 		p.withGlobal()
 	},
 	bugs: []Bug{
-		meddled("break-before-make", "an old copy stops when the new one runs, and not before", core.Meddling{Actions: stopSuperseded}).from(1),
+		meddled("break-before-make", "an old copy stops when the new one runs, and not before", core.Faults{Actions: stopSuperseded}).from(1),
 	},
 })

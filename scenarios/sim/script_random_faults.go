@@ -17,10 +17,10 @@ var _ = register(Script{
 		p.withGlobal()
 	},
 	bugs: []Bug{
-		meddled("never-break", "an old copy stops when the new one runs", core.Meddling{Actions: neverStopSuperseded}).from(1),
-		meddled("old-spec-served", "a task of an old template is replaced", core.Meddling{World: ignoreTemplate}).from(20),
-		meddled("no-start-timeout", "a task that does not start in time has failed", core.Meddling{World: noStartTimeout, Local: noStartTimeoutLocal}).from(15),
-		meddled("unwanted-stay", "tasks that nobody wants are stopped", core.Meddling{Actions: keepUnwanted}).from(13),
+		meddled("never-break", "an old copy stops when the new one runs", core.Faults{Actions: neverStopSuperseded}).from(1),
+		meddled("old-spec-served", "a task of an old template is replaced", core.Faults{World: ignoreTemplate}).from(20),
+		meddled("no-start-timeout", "a task that does not start in time has failed", core.Faults{World: noStartTimeout, Local: noStartTimeoutLocal}).from(15),
+		meddled("unwanted-stay", "tasks that nobody wants are stopped", core.Faults{Actions: keepUnwanted}).from(13),
 		{Name: "tag-decides", Rule: "all tasks run the image that the registry had when their job was written", Written: unpinned},
 	},
 })

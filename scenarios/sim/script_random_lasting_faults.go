@@ -20,7 +20,7 @@ var _ = register(Script{
 		p.leaveBroken(rng)
 	},
 	bugs: []Bug{
-		meddled("dead-serve", "a dead node does not serve the slots that it had", core.Meddling{World: nobodyDies}).from(10),
-		meddled("wait-for-mute", "a coordinator that only gossip reaches does not hold up updates for ever", core.Meddling{World: nobodyMute}).from(23),
+		meddled("dead-serve", "a dead node does not serve the slots that it had", core.Faults{World: nobodyDies}).from(10),
+		meddled("wait-for-mute", "a coordinator that only gossip reaches does not hold up updates for ever", core.Faults{World: nobodyMute}).from(23),
 	},
 })

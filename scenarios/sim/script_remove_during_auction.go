@@ -22,6 +22,6 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("stale-job", "a node refuses a slot that its own record of the job does not want", core.Meddling{Standing: func(st *bidding.SlotView) { st.SameJob, st.Wanted = true, true }}),
+		meddled("stale-job", "a node refuses a slot that its own record of the job does not want", core.Faults{Standing: func(st *bidding.SlotView) { st.SameJob, st.Wanted = true, true }}),
 	},
 })

@@ -34,7 +34,7 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("lives-unknown", "containers of a removed life are stopped", core.Meddling{Local: noLivesKnown}).from(1),
+		meddled("lives-unknown", "containers of a removed life are stopped", core.Faults{Local: noLivesKnown}).from(1),
 		{Name: "no-lives", Rule: "a job that is created again has a later life", Written: sameLife},
 		{Name: "own-syncs", Rule: "a node that was away is not up to date because it met another one that was away", OwnSyncs: true},
 		{Name: "keep-orphans", Rule: "the records of slots are deleted with the life of their job", KeepOrphans: true},

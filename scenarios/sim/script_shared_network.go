@@ -49,8 +49,8 @@ var _ = register(Script{
 		"snap": func(_ *Sim, h *host, _ Step) { h.engine.snap() },
 	},
 	bugs: []Bug{
-		meddled("left-behind", "a task follows the one whose network it uses to another node", core.Meddling{World: func(w *world.World) { w.Job = nil }}).from(11),
-		meddled("adrift", "a task starts again when the one whose network it uses does", core.Meddling{Local: oneNetwork}),
+		meddled("left-behind", "a task follows the one whose network it uses to another node", core.Faults{World: func(w *world.World) { w.Job = nil }}).from(11),
+		meddled("adrift", "a task starts again when the one whose network it uses does", core.Faults{Local: oneNetwork}),
 	},
 })
 

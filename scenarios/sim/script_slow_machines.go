@@ -35,6 +35,6 @@ var _ = register(Script{
 		{Name: "impatient", Rule: "a node that has bid is given time to answer an award", Impatient: true},
 		{Name: "no-doubts", Rule: "a node that was late itself pings others before it takes them for dead", NoDoubts: true, Seed: 1},
 		{Name: "drowsy-when-late", Rule: "a node that was late leaves its jobs to the others only if they may have acted", Meddle: pauseWhenLate, Seed: 42},
-		meddled("hasty-heirs", "others ask a connected coordinator several times before they take over", core.Meddling{World: takeOverAtOnce}).from(85),
+		meddled("hasty-heirs", "others ask a connected coordinator several times before they take over", core.Faults{World: takeOverAtOnce}).from(85),
 	},
 })

@@ -28,6 +28,6 @@ var _ = register(Script{
 		},
 	},
 	bugs: []Bug{
-		meddled("never-cured", "an unhealthy copy that serves a slot since an update has failed is restarted", core.Meddling{Actions: neverCure}),
+		meddled("never-cured", "an unhealthy copy that serves a slot since an update has failed is restarted", core.Faults{Actions: neverCure}),
 	},
 })

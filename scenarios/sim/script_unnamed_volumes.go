@@ -28,7 +28,7 @@ var _ = register(Script{
 	},
 	bugs: []Bug{
 		{Name: "unkept", Rule: "a task starts where the one before it has left data in unnamed volumes", Unkept: true},
-		meddled("kept-beside", "a task takes over unnamed volumes only when the one before it has ended", core.Meddling{Local: startsBeside, Standing: besideAnyway}),
+		meddled("kept-beside", "a task takes over unnamed volumes only when the one before it has ended", core.Faults{Local: startsBeside, Standing: besideAnyway}),
 	},
 })
 

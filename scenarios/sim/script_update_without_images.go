@@ -22,6 +22,6 @@ var _ = register(Script{
 		p.addWrite(at+8*time.Second, rng.IntN(p.Nodes), "put", "web", 5*p.Nodes)
 	},
 	bugs: []Bug{
-		meddled("unfetched", "a copy is stopped only when the image of the next one was fetched", core.Meddling{Standing: func(st *bidding.SlotView) { st.NotPrepared = nil }}),
+		meddled("unfetched", "a copy is stopped only when the image of the next one was fetched", core.Faults{Standing: func(st *bidding.SlotView) { st.NotPrepared = nil }}),
 	},
 })

@@ -39,10 +39,10 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("copy-anyway", "a node takes a copy of a volume only if the table says that it is to have one", core.Meddling{Bug: planted.AcceptsAnyReplica}).from(8),
+		meddled("copy-anyway", "a node takes a copy of a volume only if the table says that it is to have one", core.Faults{Bug: planted.AcceptsAnyReplica}).from(8),
 		{Name: "copies-used", Rule: "no task starts on a copy that is kept for the case that its volume is lost", Written: copiesAsVolumes},
 		{Name: "copies-stay", Rule: "copies that no job wants any more are deleted", Written: copiesStay},
-		meddled("copies-dropped", "a copy is deleted only if a person asks for that", core.Meddling{Bug: planted.DropsReplicas}).from(7),
+		meddled("copies-dropped", "a copy is deleted only if a person asks for that", core.Faults{Bug: planted.DropsReplicas}).from(7),
 		{Name: "copied-once", Rule: "copies are brought up to date again and again", Meddle: copiedOnce},
 	},
 })

@@ -23,6 +23,6 @@ var _ = register(Script{
 		p.addWrite(at+later, p.other(rng, one), "submit", "annex", 1+rng.IntN(3))
 	},
 	bugs: []Bug{
-		meddled("many-copies", "if there are several copies of a named volume, all tasks use the oldest", core.Meddling{World: leaveCopies}).from(4),
+		meddled("many-copies", "if there are several copies of a named volume, all tasks use the oldest", core.Faults{World: leaveCopies}).from(4),
 	},
 })

@@ -56,9 +56,9 @@ var _ = register(Script{
 		},
 	},
 	bugs: []Bug{
-		meddled("own-clock", "a node begins no run while a majority finds its clock wrong", core.Meddling{World: overlookClock(world.ClockWrong)}),
-		meddled("no-stand-in", "the next rank begins a run that the coordinator does not", core.Meddling{World: overlookClock(world.ClockRight)}),
-		meddled("future-counts", "a last run in the future does not count", core.Meddling{Actions: noReset}),
+		meddled("own-clock", "a node begins no run while a majority finds its clock wrong", core.Faults{World: overlookClock(world.ClockWrong)}),
+		meddled("no-stand-in", "the next rank begins a run that the coordinator does not", core.Faults{World: overlookClock(world.ClockRight)}),
+		meddled("future-counts", "a last run in the future does not count", core.Faults{Actions: noReset}),
 	},
 })
 

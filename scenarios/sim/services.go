@@ -95,7 +95,7 @@ func (s *Sim) answers(t api.ServiceTask) bool {
 	if err != nil || h == nil || h.agent == nil {
 		return false
 	}
-	held := h.agent.core.Runs(id)
+	held := h.agent.core.RunningContainer(id)
 	if held == nil {
 		return false
 	}

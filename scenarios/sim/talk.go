@@ -248,7 +248,7 @@ func (c *conversation) step(side int, m gossip.SyncMessage) bool {
 			keys[i] = r.Key
 			a.sim.setAside(a, r)
 		}
-		a.core.Take(a.now(), nil, keys)
+		a.core.Apply(a.now(), nil, keys)
 		a.commit(nil, keys)
 	}
 	rest := func() {

@@ -80,9 +80,9 @@ func forgetAsked(w *world.World) {
 }
 
 // backByMost makes a coordinator that sees fewer than half of the members leave all jobs in a form that fails.
-func backByMost(*core.Core) core.Meddling {
+func backByMost(*core.Core) core.Faults {
 	few := false
-	return core.Meddling{
+	return core.Faults{
 		World: func(w *world.World) {
 			up, all := 0, 0
 			for _, n := range w.Nodes {

@@ -120,7 +120,7 @@ type (
 		Unfinished bool
 	}
 
-	// AskCoordinates asks a node whether it takes care of a job, see [core.Core.TakesCare].
+	// AskCoordinates asks a node whether it takes care of a job, see [core.Core.Coordinates].
 	AskCoordinates struct {
 		Node        api.NodeID
 		Job         string

@@ -85,7 +85,7 @@ func (p *Loop) turn(ctx context.Context, now time.Time) {
 	}
 	p.publish(now)
 	var begin []func(context.Context)
-	if w, actions := p.Core.Turn(now); w != nil {
+	if w, actions := p.Core.Tick(now); w != nil {
 		p.See(w, p.serviceAlarms(now))
 		begin = append(p.queued, p.begin(w, actions)...)
 		p.queued = nil
@@ -137,7 +137,7 @@ func (p *Loop) begin(w *world.World, actions []action.Action) []func(context.Con
 // not gossip without end. Lock held.
 func (p *Loop) publish(now time.Time) {
 	tags := p.Core.Tags()
-	if !p.Core.Urgent(p.published, tags) && (now.Before(p.publishAt) || maps.Equal(p.published, tags)) {
+	if !p.Core.TagsAreUrgent(p.published, tags) && (now.Before(p.publishAt) || maps.Equal(p.published, tags)) {
 		return
 	}
 	p.published, p.publishAt = tags, now.Add(figuresEvery)

@@ -79,7 +79,7 @@ func (p *Loop) release(r action.Release) {
 // beginRewrite prepares to change a job. Lock held.
 func (p *Loop) beginRewrite(a action.Rewrite) func(context.Context) {
 	ch := change.Of(a)
-	done := p.Core.Hold(ch.Name)
+	done := p.Core.HoldJob(ch.Name)
 	return func(ctx context.Context) {
 		if _, err := p.Write(ctx, ch); err != nil {
 			p.Log.WithError(err).WithField("action", a.String()).Warn("a job could not be changed, trying again")
@@ -104,7 +104,7 @@ func (p *Loop) takesCare(job string, life int64) bool {
 		<-again.C
 	}
 	defer p.Unlock()
-	return p.Core.TakesCare(job, life, time.Now())
+	return p.Core.Coordinates(job, life, time.Now())
 }
 
 // sending returns an award as it should be sent to a node now, or why it must not be sent. If its
@@ -161,7 +161,7 @@ func (p *Loop) bid(ctx context.Context, from api.NodeID, call bidding.Call) bidd
 	d := p.Drivers[call.Job.Driver]
 	// This may ask the engine, so the lock is not held.
 	lacks := func(image string) bool { return !d.HasImage(image) }
-	here := core.Here{Image: d != nil && !slices.ContainsFunc(call.Job.Images(), lacks), Volumes: p.hasVolumes(ctx, d, call), Lacks: p.lacksCopy(ctx, call)}
+	here := core.LocalFacts{Image: d != nil && !slices.ContainsFunc(call.Job.Images(), lacks), Volumes: p.hasVolumes(ctx, d, call), Lacks: p.lacksCopy(ctx, call)}
 	if len(call.Job.Ports) > 0 {
 		p.lookUpAddresses()
 	}

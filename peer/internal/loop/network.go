@@ -202,7 +202,7 @@ func (p *Loop) runningTask(task string) (action.Container, error) {
 	}
 	p.Lock()
 	defer p.Unlock()
-	if h := p.Core.Runs(id); h != nil {
+	if h := p.Core.RunningContainer(id); h != nil {
 		return *h, nil
 	}
 	return action.Container{}, fmt.Errorf("%w: %s does not run here", tunnel.NoTask, task)

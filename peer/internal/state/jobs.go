@@ -102,7 +102,7 @@ func (p *State) written(r gossip.Record, disks, wanted int) (api.Written, error)
 	now := time.Now()
 	p.Lock()
 	defer p.Unlock()
-	p.Core.Take(now, []gossip.Record{r}, nil)
+	p.Core.Apply(now, []gossip.Record{r}, nil)
 	if len(j.Spec.Secrets) > 0 {
 		p.Core.NoteSecrets(j.Spec, now)
 		p.Wake()

@@ -41,11 +41,11 @@ func (p *State) newCore(now time.Time) *core.Core {
 		p.Log.Warn(status.SnapWarning(p.Config.Name))
 	}
 	return core.New(core.Config{
-		ID: p.ID, Boot: p.Boot, Cluster: p.Config.Secret.ClusterID(), Lock: p.Config.Dir.LockPath(), Name: p.Config.Name, OS: p.Config.OS, Arch: p.Config.Arch, GPUs: p.Config.GPUs,
+		ID: p.ID, Boot: p.Boot, ClusterID: p.Config.Secret.ClusterID(), Lock: p.Config.Dir.LockPath(), Name: p.Config.Name, OS: p.Config.OS, Arch: p.Config.Arch, GPUs: p.Config.GPUs,
 		Version: p.Config.Version.Version, Capacity: p.Config.Capacity, Labels: p.Config.Labels, Drivers: slices.Collect(maps.Keys(p.Drivers)), Allow: p.Config.Allow,
 		OwnPorts:  append([]int{p.Config.GossipPort, p.Config.PeerPort}, p.Config.APIPorts...),
 		PublishOn: p.Config.PublishOn, Snap: snap, MaxStarts: MaxStarts(), Started: now, Fresh: p.Config.Fresh, Probation: p.Config.Probation, Ended: p.Config.Ended, Settle: settle, Leftover: leftover,
-		Around: around{p}, Random: rand.Float64, NewID: newBoot, Log: p.Log, Zones: Zone,
+		Cluster: around{p}, Random: rand.Float64, NewID: newBoot, Log: p.Log, Zones: Zone,
 		ChecksMounts: DriverWith[runtime.MountDriver](p) != nil,
 		Changed:      p.changed, Failed: func(driver string) { p.Metrics.Failures.WithLabelValues(driver).Inc() }, Retried: p.Revisions.Bump,
 	})

@@ -147,9 +147,9 @@ func Poke(c chan<- struct{}) {
 // tableChanged tells the core about changes of the table, in their order.
 func (p *State) tableChanged(changed []gossip.Record, dropped []string) {
 	p.Lock()
-	p.Core.Take(time.Now(), changed, dropped)
+	p.Core.Apply(time.Now(), changed, dropped)
 	wake := p.Nudged
-	if len(dropped) > 0 || slices.ContainsFunc(changed, p.Core.Presses) {
+	if len(dropped) > 0 || slices.ContainsFunc(changed, p.Core.IsUrgent) {
 		wake = p.Woken
 	}
 	p.Unlock()
@@ -161,7 +161,7 @@ func (p *State) tableChanged(changed []gossip.Record, dropped []string) {
 func (p *State) CatchUp(recs []gossip.Record) {
 	p.Lock()
 	defer p.Unlock()
-	p.Core.Take(time.Now(), p.Replica.Current(recs), nil)
+	p.Core.Apply(time.Now(), p.Replica.Current(recs), nil)
 }
 
 // UnlockAndPut unlocks the node, and then puts the records that the core has written into the
