@@ -40,7 +40,7 @@ func TestStartWithoutItsJob(t *testing.T) {
 			t.Fatal("the job is still there")
 		}
 	}
-	if want := []string{"core.Queue", "core.Join", "*core.Run", "core.List"}; !slices.Equal(got, want) {
+	if want := []string{"effect.Queue", "effect.Join", "*effect.Run", "effect.List"}; !slices.Equal(got, want) {
 		t.Errorf("the start has the effects %v, want %v", got, want)
 	}
 }
