@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
@@ -13,22 +14,22 @@ import (
 // failed, and a user can have it forgotten.
 func TestRemoveANodeWithoutARecord(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	others := []members.Member{{ID: somebody, Boot: "b1", Status: members.Failed, Since: now}}
+	others := []members.Member{{ID: coretest.Somebody, Boot: "b1", Status: members.Failed, Since: now}}
 	c, table, _ := aCore(t, now, &others)
 	now = now.Add(time.Minute)
 	turn(c, now)
-	if n := c.World(now).Nodes[somebody]; n == nil || status.OfNode(n) != api.NodeFailed {
+	if n := c.World(now).Nodes[coretest.Somebody]; n == nil || status.OfNode(n) != api.NodeFailed {
 		t.Fatalf("the dead node is %+v, want failed", n)
 	}
-	r, err := c.Removal(somebody, now)
+	r, err := c.Removal(coretest.Somebody, now)
 	if err != nil || r == nil {
 		t.Fatalf("Removal: %v, %v; want a record", r, err)
 	}
 	c.Apply(now, table.Load(now, *r).Changed, nil)
-	if n := c.World(now).Nodes[somebody]; n != nil && !n.Left {
+	if n := c.World(now).Nodes[coretest.Somebody]; n != nil && !n.Left {
 		t.Errorf("after its removal the node is %s, want left", status.OfNode(n))
 	}
-	for _, id := range []api.NodeID{somebody, "nobody"} {
+	for _, id := range []api.NodeID{coretest.Somebody, "nobody"} {
 		if r, err := c.Removal(id, now); err != nil || r != nil {
 			t.Errorf("Removal of %s: %v, %v; want no record", id, r, err)
 		}

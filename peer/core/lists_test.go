@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -47,7 +48,7 @@ func mixedCore(t *testing.T, seed uint64, jobs int) *core.Core {
 		c.Apply(at, table.Load(at, r).Changed, nil)
 	}
 	for i := range jobs {
-		j := planJob(fmt.Sprintf("job-%d", i), random.IntN(5))
+		j := coretest.Job(fmt.Sprintf("job-%d", i), random.IntN(5))
 		j.Stamp.Major, j.UpdatedAt = uint64(now.Add(-time.Hour).UnixMilli()), now.Add(-time.Hour).UTC()
 		j.Spec.Env, j.Spec.Ports = map[string]string{"SEED": "1"}, []api.Port{{Target: 80, Published: 8080, Protocol: "tcp", Mode: "host"}}
 		if oneIn(4) {
@@ -69,7 +70,7 @@ func mixedCore(t *testing.T, seed uint64, jobs int) *core.Core {
 			next.Previous, next.Stamp.Minor, next.Spec.Resources.CPUs = &j.Spec, 2, 2000
 			next.Stopped, next.Hash = oneIn(5), next.Spec.TemplateHash(0)
 			if next.Removed = oneIn(5); next.Removed {
-				next.Stamp.Mid = core.RemovedMid
+				next.Stamp.Mid = record.RemovedMid
 			}
 			hashes = append(hashes, next.Hash, next.Hash)
 			j = &next
@@ -182,7 +183,7 @@ func running(b *testing.B, jobs int) *core.Core {
 	}
 	c, table, _ := aCore(b, now, &others)
 	for i := range jobs {
-		j := planJob(fmt.Sprintf("job-%d", i), 3)
+		j := coretest.Job(fmt.Sprintf("job-%d", i), 3)
 		r, err := (*record.Job).Record(j, now)
 		recs := []gossip.Record{r}
 		for slot := range j.Spec.Replicas {

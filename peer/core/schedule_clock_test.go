@@ -10,13 +10,10 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/change"
-	"github.com/exitae337/orchestergo/peer/core/reconcile"
+	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/runtime"
 )
-
-const year = 365 * 24 * time.Hour
 
 // timed is node a with a job that has a schedule.
 type timed struct {
@@ -76,7 +73,7 @@ func (s timed) hasLast() bool {
 
 // The run that a wrong clock makes has the record that the third release writes, so this also is the upgrade from that.
 func TestRunsGoOnAfterAClockWasAhead(t *testing.T) {
-	for _, ahead := range []time.Duration{10 * time.Hour, year, 50 * year} {
+	for _, ahead := range []time.Duration{10 * time.Hour, coretest.Year, 50 * coretest.Year} {
 		s := newTimed(t, "*/10 * * * *", 0, 0)
 		s.want("by a right clock", 10*time.Minute, "00:10")
 		s.want("by the wrong clock", ahead, s.now.Add(ahead).Format("15:04"))
@@ -105,7 +102,7 @@ func TestRunThatWasMadeEarlyIsMadeAtItsTime(t *testing.T) {
 }
 
 func TestClockThatWasBehindRepeatsNoRun(t *testing.T) {
-	for _, behind := range []time.Duration{10 * time.Hour, 50 * year} {
+	for _, behind := range []time.Duration{10 * time.Hour, 50 * coretest.Year} {
 		s := newTimed(t, "0 3 * * *", 0, 0)
 		s.want("by a right clock", 10*time.Hour, "03:00")
 		s.want("by the wrong clock", -behind)
@@ -147,8 +144,8 @@ func TestTimesInTheFutureDoNotCount(t *testing.T) {
 		for mend, mending := range mends {
 			t.Run(wrong+", then "+mend, func(t *testing.T) {
 				s := newTimed(t, "*/10 * * * *", 0, 0)
-				for _, ch := range wrongly(timed{&safe{Core: s.Core, now: s.now.Add(year)}, s.spec}) {
-					put(t, s.Core, s.table, ch, s.now.Add(year))
+				for _, ch := range wrongly(timed{&safe{Core: s.Core, now: s.now.Add(coretest.Year)}, s.spec}) {
+					put(t, s.Core, s.table, ch, s.now.Add(coretest.Year))
 				}
 				for _, ch := range mending(s) {
 					put(t, s.Core, s.table, ch, s.now)
@@ -177,7 +174,7 @@ func TestWhoseClockBeginsRuns(t *testing.T) {
 		{"the other one of two", 1, 1, []time.Duration{h}, -1},
 		{"a majority agrees", 2, 0, []time.Duration{0, h}, 0},
 		{"ahead of a majority", 2, 0, []time.Duration{-h, -h}, -1},
-		{"behind a majority", 2, 0, []time.Duration{year, year}, -1},
+		{"behind a majority", 2, 0, []time.Duration{coretest.Year, coretest.Year}, -1},
 		{"two halves", 3, 0, []time.Duration{0, h, h}, 0},
 		{"nobody answers", 2, 0, nil, 30 * time.Second},
 		{"one of two others answers", 2, 0, []time.Duration{h}, 30 * time.Second},
@@ -229,24 +226,10 @@ func TestWrongClockForgetsNoHome(t *testing.T) {
 		r, _ := s.table.Get(home.Key)
 		return r.Removed
 	}
-	if goneAfter(time.Hour, 0) || goneAfter(year, -year) {
+	if goneAfter(time.Hour, 0) || goneAfter(coretest.Year, -coretest.Year) {
 		t.Error("the home of a job that was removed an hour ago is gone")
 	}
 	if !goneAfter(time.Hour, 0) {
 		t.Error("the home is still there after a year by all clocks")
-	}
-}
-
-func TestWrongClockDeletesNoLogs(t *testing.T) {
-	w := newLocalWorld()
-	w.record(2, me, api.Failed)
-	w.held("c1", 1, runtime.Exited)
-	w.held("c2", 2, runtime.Exited)
-	w.Now = w.Now.Add(year)
-	for doubt, want := range map[bool]int{true: 0, false: 2} {
-		w.ClockInDoubt = doubt
-		if got := reconcile.Reconcile(&w.State); len(got) != want {
-			t.Errorf("with ClockInDoubt = %v the node does %v, want %d removals", doubt, got, want)
-		}
 	}
 }

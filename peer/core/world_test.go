@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // A node remembers what its turns have seen of another one. Whoever looks in between changes nothing.
 func TestLooksChangeNothing(t *testing.T) {
-	now := planNow
+	now := coretest.Now
 	others := []members.Member{{ID: "a", Boot: "b1"}}
 	c, _, _ := aCore(t, now, &others)
 	others = append(others, members.Member{ID: "b", Boot: "b2", Status: members.Alive, Since: now, Tags: map[string]string{"s": world.StateReady, "d": "fake"}})

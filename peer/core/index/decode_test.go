@@ -1,7 +1,6 @@
-package core_test
+package index_test
 
 import (
-	"encoding/json"
 	"strings"
 	"testing"
 	"unicode"
@@ -11,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -30,8 +29,8 @@ func checkError(t *testing.T, err error) {
 }
 
 func FuzzDecodeMember(f *testing.F) {
-	good := encoded(f, (*record.Member).Record, &record.Member{ID: somebody, Name: "vps1", Address: "192.0.2.1:7071", Labels: map[string]string{"zone": "a"}, DrainBy: planNow, Stamp: gossip.Stamp{Major: 1, Writer: "w"}})
-	id, err := p2ppeer.Decode(somebody)
+	good := coretest.Encode(f, (*record.Member).Record, &record.Member{ID: coretest.Somebody, Name: "vps1", Address: "192.0.2.1:7071", Labels: map[string]string{"zone": "a"}, DrainBy: coretest.Now, Stamp: gossip.Stamp{Major: 1, Writer: "w"}})
+	id, err := p2ppeer.Decode(coretest.Somebody)
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -46,10 +45,10 @@ func FuzzDecodeMember(f *testing.F) {
 		if r.Check() != nil || len(value) > maxInput {
 			return
 		}
-		x := core.NewIndex(testkit.Quiet())
-		x.Apply(good)
-		x.Apply(r)
-		if _, _, members := x.Sizes(); members > 1 && key == other {
+		x := newIndex(testkit.Quiet())
+		apply(x, good)
+		apply(x, r)
+		if members := len(x.Members); members > 1 && key == other {
 			t.Errorf("two spellings of one id are %d members", members)
 		}
 		m, err := record.DecodeMember(r)
@@ -60,31 +59,9 @@ func FuzzDecodeMember(f *testing.F) {
 		if id, err := p2ppeer.Decode(string(m.ID)); err != nil || key != record.MemberKey(api.NodeID(id.String())) {
 			t.Errorf("%q was read as the record of %s", key, id)
 		}
-		again, err := record.DecodeMember(encoded(t, (*record.Member).Record, m))
-		if err != nil || !core.SameMember(again, m) || again.ID != m.ID || again.Stamp != m.Stamp {
+		again, err := record.DecodeMember(coretest.Encode(t, (*record.Member).Record, m))
+		if err != nil || !(*record.Member).Same(again, m) || again.ID != m.ID || again.Stamp != m.Stamp {
 			t.Errorf("got %+v, %v, want %+v", again, err, m)
-		}
-	})
-}
-
-// FuzzResourcesTag decodes resources as a node gossips them. The result must stay the same when it
-// is encoded again, as gossip and as JSON.
-func FuzzResourcesTag(f *testing.F) {
-	for _, tag := range []string{core.EncodeResources(api.Resources{CPUs: 1500, Memory: 1 << 30}), "", "1", "-1/5", "1000000000/1", "9223372036854775807/8796093022207", "9007199254740993/1"} {
-		f.Add(tag)
-	}
-	f.Fuzz(func(t *testing.T, tag string) {
-		r := core.DecodeResources(tag)
-		if again := core.DecodeResources(core.EncodeResources(r)); again != r {
-			t.Errorf("%q: %+v became %+v", tag, r, again)
-		}
-		b, err := json.Marshal(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var again api.Resources
-		if err := json.Unmarshal(b, &again); err != nil || again != r {
-			t.Errorf("%q: %s as JSON became %s, %v", tag, r, again, err)
 		}
 	})
 }

@@ -1,4 +1,4 @@
-package core_test
+package status_test
 
 import (
 	"testing"

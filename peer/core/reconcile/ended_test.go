@@ -1,4 +1,4 @@
-package core_test
+package reconcile_test
 
 import (
 	"testing"
@@ -6,7 +6,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -57,25 +56,4 @@ func TestReconcileEnds(t *testing.T) {
 		{"long after an update that failed", and(ends("always", 1), func(w *localWorld) { back(w); w.Slots[w.job.Slot(0)].Replaces = "" }),
 			[]string{"report web.0@2 failed: exited with code 1 [c2] (failed)"}},
 	})
-}
-
-// A task that has ended by itself starts again only in another form.
-func TestPlanOfWhatHasEnded(t *testing.T) {
-	for _, state := range []api.TaskState{api.Stopped, api.Failed} {
-		w := newPlanWorld()
-		a := w.put(w.job, 0, 2, w.owner[0], state)
-		a.Over = true
-		w.changed[a.Key] = w.Now.Add(-time.Hour)
-		if got := words(w.plan()); len(got) > 0 {
-			t.Errorf("%s: got %q, want that it stays so", state, got)
-		}
-		w.die(0)
-		if got := w.Condition(w.job, a.Key); got != world.Spent {
-			t.Errorf("%s: once its node is dead, its condition is %d, want that it stays so", state, got)
-		}
-		w.job.Hash = "changed"
-		if got := w.Condition(w.job, a.Key); got != world.Unserved {
-			t.Errorf("%s: in a new form, its condition is %d, want that it is placed", state, got)
-		}
-	}
 }

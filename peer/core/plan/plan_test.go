@@ -1,4 +1,4 @@
-package core_test
+package plan_test
 
 import (
 	"fmt"
@@ -12,21 +12,12 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
 	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
-
-var planNow = time.Unix(1_700_000_000, 0)
-
-// planJob returns version 1 of a job of life 7.
-func planJob(name string, replicas int) *record.Job {
-	spec := api.NewJob()
-	spec.Name, spec.Driver, spec.Command, spec.Replicas = name, "process", []string{"sleep", "1d"}, replicas
-	return &record.Job{Spec: spec, Stamp: gossip.Stamp{Major: 7, Minor: 1, Writer: "w"}, Hash: spec.TemplateHash(0)}
-}
 
 // planWorld is what a node knows about the cluster. Tests change it, and look at the plan.
 type planWorld struct {
@@ -40,9 +31,9 @@ type planWorld struct {
 // newPlanWorld returns a world of four nodes. Job web has three slots, each running on its own
 // node. The fourth node is the coordinator, and the one that plans.
 func newPlanWorld() *planWorld {
-	w := &planWorld{job: planJob("web", 3), slots: map[record.SlotKey]*record.Assignment{}, changed: map[record.SlotKey]time.Time{}}
+	w := &planWorld{job: coretest.Job("web", 3), slots: map[record.SlotKey]*record.Assignment{}, changed: map[record.SlotKey]time.Time{}}
 	w.World = world.World{
-		Now: planNow, Jobs: []*record.Job{w.job}, Nodes: map[api.NodeID]*world.Node{},
+		Now: coretest.Now, Jobs: []*record.Job{w.job}, Nodes: map[api.NodeID]*world.Node{},
 		Slots:   func(k record.SlotKey) *record.Assignment { return w.slots[k] },
 		Changed: func(k record.SlotKey) time.Time { return w.changed[k] },
 		Memory:  map[record.SlotKey]*world.Memory{}, Auctions: map[string]bool{},
@@ -104,30 +95,9 @@ func (w *planWorld) die(i int) {
 	w.node(i, func(n *world.Node) { n.Alive, n.State, n.AbsentSince = false, "", w.Now.Add(-time.Second) })
 }
 
-func half() float64 { return 0.5 }
-
 func (w *planWorld) plan() []action.Action {
-	observe(&w.World)
+	coretest.Observe(&w.World)
 	return plan.Plan(&w.World)
-}
-
-// observe has w remember the vacancies that there are, as a Core does at each look.
-func observe(w *world.World) {
-	for k, v := range plan.Observe(w, half) {
-		if m := w.Memory[k]; m != nil && m.Vacancy != nil && v != nil {
-			*m.Vacancy = *v // tests change it further
-		} else {
-			w.Memory[k] = &world.Memory{Vacancy: v}
-		}
-	}
-}
-
-func words(actions []action.Action) []string {
-	out := make([]string, len(actions))
-	for i, a := range actions {
-		out[i] = a.String()
-	}
-	return out
 }
 
 func TestPlan(t *testing.T) {
@@ -321,12 +291,12 @@ func TestPlan(t *testing.T) {
 		}, nil},
 		{"the driver stopped working on its node a minute ago", func(w *planWorld) {
 			w.node(1, func(n *world.Node) { n.LostDrivers = map[string]time.Time{w.job.Spec.Driver: w.Now.Add(-time.Minute)} })
-		}, []string{"move web[1]: driver " + planJob("web", 1).Spec.Driver + " of its node does not work any more"}},
+		}, []string{"move web[1]: driver " + coretest.Job("web", 1).Spec.Driver + " of its node does not work any more"}},
 		{"the driver stopped working on its node a minute ago, while the task was starting", func(w *planWorld) {
 			w.slot(0).State = api.Starting
 			w.recent(0)
 			w.node(0, func(n *world.Node) { n.LostDrivers = map[string]time.Time{w.job.Spec.Driver: w.Now.Add(-time.Minute)} })
-		}, []string{"move web[0]: driver " + planJob("web", 1).Spec.Driver + " of its node does not work any more"}},
+		}, []string{"move web[0]: driver " + coretest.Job("web", 1).Spec.Driver + " of its node does not work any more"}},
 		{"another driver stopped working on its node", func(w *planWorld) {
 			w.node(1, func(n *world.Node) { n.LostDrivers = map[string]time.Time{"other": w.Now.Add(-time.Hour)} })
 		}, nil},
@@ -415,7 +385,7 @@ func TestPlan(t *testing.T) {
 				slices.Sort(sorted)
 				test.want[0] = head + ": " + strings.Join(sorted, "; ")
 			}
-			if got := words(w.plan()); !slices.Equal(got, test.want) {
+			if got := coretest.Strings(w.plan()); !slices.Equal(got, test.want) {
 				t.Errorf("got %q, want %q", got, test.want)
 			}
 		})
@@ -443,7 +413,7 @@ func TestPlanOfOthers(t *testing.T) {
 	higher := world.Ranks("web", api.FormatOne, w.Nodes)[:2] // the dead node has no rank
 	expect := func(what string, want ...string) {
 		t.Helper()
-		if got := words(w.plan()); !slices.Equal(got, want) {
+		if got := coretest.Strings(w.plan()); !slices.Equal(got, want) {
 			t.Fatalf("%s: got %q, want %q", what, got, want)
 		}
 	}
@@ -453,7 +423,7 @@ func TestPlanOfOthers(t *testing.T) {
 		t.Fatalf("got unserved slots %v, want %s", w.vacancies(), k)
 	}
 	m := w.Memory[k].Vacancy
-	if !m.Since.Equal(w.Now) || m.Patience != core.PatienceMin+core.PatienceVar/2 {
+	if !m.Since.Equal(w.Now) || m.Patience != plan.PatienceMin+plan.PatienceVar/2 {
 		t.Fatalf("the node remembers %+v about the unserved slot", m)
 	}
 	w.Now = w.Now.Add(m.Patience - 1)
@@ -476,7 +446,7 @@ func TestPlanOfOthers(t *testing.T) {
 	for _, id := range higher {
 		w.Nodes[id].Unsynced = false
 	}
-	w.Now = w.Now.Add(2 * core.PatienceMin)
+	w.Now = w.Now.Add(2 * plan.PatienceMin)
 	expect("when the higher ranks have not answered for long", "place web[0]: node "+w.owner[0].Short()+" failed")
 	m.RetryAt = w.Now.Add(time.Second)
 	expect("when the pause after an auction without a taker lasts")
@@ -496,7 +466,7 @@ func TestMovesOfSilentCoordinators(t *testing.T) {
 		if silent > 0 {
 			w.Nodes[ranks[silent-1]].GossipOnly = true
 		}
-		if got := words(w.plan()); !slices.Equal(got, want) {
+		if got := coretest.Strings(w.plan()); !slices.Equal(got, want) {
 			t.Errorf("only gossip reaches %d of the 2 higher ranks: got %q, want %q", silent, got, want)
 		}
 	}
@@ -504,66 +474,26 @@ func TestMovesOfSilentCoordinators(t *testing.T) {
 
 func TestObserve(t *testing.T) {
 	w := newPlanWorld()
-	stopped := planJob("stopped", 2)
+	stopped := coretest.Job("stopped", 2)
 	stopped.Stopped = true
 	w.Jobs = append(w.Jobs, stopped)
 	gone := record.SlotKey{Job: "gone", Incarnation: 1, Slot: 0}
 	w.Memory[gone] = vacant(world.Vacancy{})
 	w.die(0)
-	observe(&w.World)
+	coretest.Observe(&w.World)
 	k := w.job.Slot(0)
 	if got := w.vacancies(); !slices.Equal(got, []record.SlotKey{k}) {
 		t.Fatalf("got unserved slots %v, want only %v", got, k)
 	}
 	first := *w.Memory[k].Vacancy
 	w.Now = w.Now.Add(time.Minute)
-	observe(&w.World)
+	coretest.Observe(&w.World)
 	if got := *w.Memory[k].Vacancy; got != first {
 		t.Errorf("a second look changed what is remembered: got %+v, want %+v", got, first)
 	}
 	w.node(0, func(n *world.Node) { n.UnknownUntil = w.Now.Add(1) })
-	observe(&w.World)
+	coretest.Observe(&w.World)
 	if len(w.vacancies()) != 0 {
 		t.Errorf("the slot is remembered as unserved, although its owner may come back")
-	}
-}
-
-func TestPresence(t *testing.T) {
-	now := planNow
-	for what, test := range map[string]struct {
-		node     world.Node
-		failover time.Duration
-		want     world.Presence
-	}{
-		"alive":                     {world.Node{Alive: true, Left: true, UnknownUntil: now.Add(1)}, time.Hour, world.Alive},
-		"dead":                      {world.Node{AbsentSince: now}, 0, world.Gone},
-		"never seen":                {world.Node{}, 0, world.Gone},
-		"failover_after lasts":      {world.Node{AbsentSince: now.Add(-9)}, 10, world.Unknown},
-		"failover_after has passed": {world.Node{AbsentSince: now.Add(-10)}, 10, world.Gone},
-		"restarting":                {world.Node{AbsentSince: now.Add(-10), UnknownUntil: now.Add(1)}, 0, world.Unknown},
-		"the later deadline counts": {world.Node{AbsentSince: now.Add(-9), UnknownUntil: now.Add(-1)}, 10, world.Unknown},
-		"left":                      {world.Node{AbsentSince: now, UnknownUntil: now.Add(1), Left: true}, time.Hour, world.Gone},
-	} {
-		if got := test.node.At(now, test.failover); got != test.want {
-			t.Errorf("%s: got presence %d, want %d", what, got, test.want)
-		}
-	}
-}
-
-func TestRanks(t *testing.T) {
-	nodes := map[api.NodeID]*world.Node{}
-	const n, jobs = 10, 5000
-	for i := range n {
-		id := api.NodeID(fmt.Sprintf("12D3KooWnode%02d", i))
-		nodes[id] = &world.Node{ID: id, Alive: true, State: world.StateReady}
-	}
-	first := map[api.NodeID]int{}
-	for i := range jobs {
-		first[world.Ranks(fmt.Sprintf("job-%d", i), api.FormatOne, nodes)[0]]++
-	}
-	for id := range nodes { // the standard deviation is 21
-		if got := first[id]; got < jobs/n*8/10 || got > jobs/n*12/10 {
-			t.Errorf("%s coordinates %d of %d jobs, want about %d", id, got, jobs, jobs/n)
-		}
 	}
 }

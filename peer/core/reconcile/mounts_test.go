@@ -1,4 +1,4 @@
-package core_test
+package reconcile_test
 
 import (
 	"strings"

@@ -1,4 +1,4 @@
-package core_test
+package plan_test
 
 import (
 	"reflect"
@@ -11,58 +11,17 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-func TestRanksProperties(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		job := rapid.StringMatching(`[a-z][a-z0-9]{0,8}`).Draw(t, "job")
-		ids := rapid.SliceOfNDistinct(rapid.StringMatching(`[A-Za-z0-9]{1,6}`), 1, 12, rapid.ID).Draw(t, "ids")
-		nodes := map[api.NodeID]*world.Node{}
-		may := map[api.NodeID]bool{}
-		for _, s := range ids {
-			id := api.NodeID(s)
-			n := &world.Node{ID: id, Alive: rapid.Bool().Draw(t, "alive"),
-				State: rapid.SampledFrom([]string{"", world.StateStarting, world.StateReady, world.StateReady, world.StateDraining, world.StateLeaving}).Draw(t, "state")}
-			nodes[id] = n
-			if n.Alive && (n.State == world.StateReady || n.State == world.StateDraining) {
-				may[id] = true
-			}
-		}
-		ranks := world.Ranks(job, api.FormatOne, nodes)
-		if len(ranks) != len(may) || slices.ContainsFunc(ranks, func(id api.NodeID) bool { return !may[id] }) {
-			t.Fatalf("got ranks %v, want the nodes %v", ranks, may)
-		}
-		if len(ranks) == 0 {
-			return
-		}
-		// The order of the map does not matter, nor do nodes that have no rank.
-		again := map[api.NodeID]*world.Node{}
-		for _, s := range slices.Backward(ids) {
-			if may[api.NodeID(s)] {
-				again[api.NodeID(s)] = nodes[api.NodeID(s)]
-			}
-		}
-		if got := world.Ranks(job, api.FormatOne, again); !slices.Equal(got, ranks) {
-			t.Fatalf("the same nodes rank as %v, then as %v", ranks, got)
-		}
-		// When a node dies, the others keep their order.
-		dead := rapid.SampledFrom(ranks).Draw(t, "dead")
-		delete(again, dead)
-		want := slices.DeleteFunc(slices.Clone(ranks), func(id api.NodeID) bool { return id == dead })
-		if got := world.Ranks(job, api.FormatOne, again); !slices.Equal(got, want) {
-			t.Fatalf("without %s: got %v, want %v", dead, got, want)
-		}
-	})
-}
-
 // drawWorld draws a world of two jobs and four nodes in any state.
 func drawWorld(t *rapid.T) *planWorld {
 	w := newPlanWorld()
-	w.Jobs = []*record.Job{planJob("db", 2), planJob("web", 3)}
+	w.Jobs = []*record.Job{coretest.Job("db", 2), coretest.Job("web", 3)}
 	w.job = w.Jobs[1]
 	clear(w.slots)
 	ids := []api.NodeID{"a", "b", "c", "d"}
@@ -74,7 +33,7 @@ func drawWorld(t *rapid.T) *planWorld {
 			n.New = rapid.IntRange(0, 3).Draw(t, "new") == 0
 		} else {
 			n.Left = rapid.IntRange(0, 3).Draw(t, "left") == 0
-			n.AbsentSince = w.Now.Add(-drawAge(t, "absent"))
+			n.AbsentSince = w.Now.Add(-coretest.DrawAge(t, "absent"))
 			if rapid.Bool().Draw(t, "announced") {
 				n.UnknownUntil = n.AbsentSince.Add(time.Minute)
 			}
@@ -101,10 +60,6 @@ func drawWorld(t *rapid.T) *planWorld {
 	return w
 }
 
-func drawAge(t *rapid.T, what string) time.Duration {
-	return rapid.SampledFrom([]time.Duration{0, time.Second, 20 * time.Second, 59 * time.Second, 2 * time.Minute, 9 * time.Minute, time.Hour}).Draw(t, what)
-}
-
 func drawSlot(t *rapid.T, w *planWorld, j *record.Job, i int, ids []api.NodeID) {
 	states := []api.TaskState{"", api.Accepted, api.Pulling, api.Starting, api.Running, api.Running, api.Running, api.Stopping, api.Stopped, api.Failed}
 	if j.Spec.Type == api.BatchJob {
@@ -117,11 +72,11 @@ func drawSlot(t *rapid.T, w *planWorld, j *record.Job, i int, ids []api.NodeID) 
 		if rapid.IntRange(0, 2).Draw(t, "old") == 0 {
 			a.Hash = "old"
 		}
-		w.changed[k] = w.Now.Add(-drawAge(t, "changed"))
+		w.changed[k] = w.Now.Add(-coretest.DrawAge(t, "changed"))
 	}
 	if rapid.IntRange(0, 2).Draw(t, "remembered") == 0 {
 		w.Memory[k] = vacant(world.Vacancy{
-			Since: w.Now.Add(-drawAge(t, "since")), Patience: core.PatienceMin, StepIn: rapid.Bool().Draw(t, "take over"), Silent: w.Now.Add(-drawAge(t, "silent")),
+			Since: w.Now.Add(-coretest.DrawAge(t, "since")), Patience: plan.PatienceMin, StepIn: rapid.Bool().Draw(t, "take over"), Silent: w.Now.Add(-coretest.DrawAge(t, "silent")),
 			RetryAt: w.Now.Add(time.Duration(rapid.IntRange(-1, 1).Draw(t, "retry"))), AskAt: w.Now.Add(time.Duration(rapid.IntRange(-1, 1).Draw(t, "ask"))),
 		})
 	}
@@ -135,7 +90,7 @@ func TestPlanProperties(t *testing.T) {
 		w := drawWorld(t)
 		actions := w.plan()
 		if again := w.plan(); !reflect.DeepEqual(actions, again) {
-			t.Fatalf("Plan returned %q, then %q for the same world", words(actions), words(again))
+			t.Fatalf("Plan returned %q, then %q for the same world", coretest.Strings(actions), coretest.Strings(again))
 		}
 		inAction := map[record.SlotKey]int{}
 		for _, act := range actions {
@@ -166,7 +121,7 @@ func TestPlanProperties(t *testing.T) {
 		}
 		for k, n := range inAction {
 			if n > 1 {
-				t.Fatalf("%d actions are about %s: %q", n, k, words(actions))
+				t.Fatalf("%d actions are about %s: %q", n, k, coretest.Strings(actions))
 			}
 		}
 		checkNoneMissed(t, w, inAction)

@@ -1,4 +1,4 @@
-package core_test
+package reconcile_test
 
 import (
 	"fmt"
@@ -9,8 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -29,9 +29,9 @@ type localWorld struct {
 }
 
 func newLocalWorld() *localWorld {
-	w := &localWorld{job: planJob("web", 2), changed: map[record.SlotKey]time.Time{}, alive: map[api.NodeID]bool{me: true, "other": true, "aaa": true}}
+	w := &localWorld{job: coretest.Job("web", 2), changed: map[record.SlotKey]time.Time{}, alive: map[api.NodeID]bool{me: true, "other": true, "aaa": true}}
 	w.State = reconcile.State{
-		Self: me, Boot: "boot", Now: planNow, Jobs: map[string]*record.Job{"web": w.job}, Slots: map[record.SlotKey]*record.Assignment{},
+		Self: me, Boot: "boot", Now: coretest.Now, Jobs: map[string]*record.Job{"web": w.job}, Slots: map[record.SlotKey]*record.Assignment{},
 		Busy: map[record.SlotKey]bool{}, EarlierRestarts: map[record.SlotKey]reconcile.Restarts{}, IncarnationsKnown: true,
 		Trusted: func(id api.NodeID) bool { return w.alive[id] },
 		Changed: func(k record.SlotKey) time.Time { return w.changed[k] },
@@ -252,12 +252,12 @@ func TestReconcileOwn(t *testing.T) {
 		{"exited after ten minutes: earlier restarts do not count", func(w *localWorld) {
 			exited(1, time.Second)(w)
 			a := w.Slots[w.job.Slot(0)]
-			a.Restarts, a.StartedAt = 3, w.Containers[0].FinishedAt.Add(-core.Steady)
+			a.Restarts, a.StartedAt = 3, w.Containers[0].FinishedAt.Add(-record.SteadyAfter)
 		}, []string{"start web.0@2 (restarts 1)"}},
 		{"exited after a little less than ten minutes", func(w *localWorld) {
 			exited(1, time.Second)(w)
 			a := w.Slots[w.job.Slot(0)]
-			a.Restarts, a.StartedAt = 3, w.Containers[0].FinishedAt.Add(1-core.Steady)
+			a.Restarts, a.StartedAt = 3, w.Containers[0].FinishedAt.Add(1-record.SteadyAfter)
 		}, []string{"report web.0@2 failed: exited with code 1 [c2] (failed)"}},
 		{"exited, and the policy is never to restart", func(w *localWorld) { exited(1, 0)(w); w.job.Spec.Restart.Policy = "no" },
 			[]string{"report web.0@2 failed: exited with code 1 [c2] (failed) (over)"}},
@@ -291,16 +291,16 @@ func TestReconcileOwn(t *testing.T) {
 		}, []string{"start web.0@2 (restarts 1)"}},
 		{"its container is gone after ten minutes: earlier restarts do not count", func(w *localWorld) {
 			a := w.running(2, "c2")
-			a.Restarts, a.StartedAt = 3, w.Now.Add(-core.Steady)
+			a.Restarts, a.StartedAt = 3, w.Now.Add(-record.SteadyAfter)
 		}, []string{"report web.0@2 starting: its container is gone, restarts in 1s (1 of 3)"}},
 		{"its container is gone after ten minutes: the restart is due", func(w *localWorld) {
 			a := w.running(2, "")
-			a.Restarts, a.StartedAt = 3, w.Now.Add(-core.Steady-time.Second)
+			a.Restarts, a.StartedAt = 3, w.Now.Add(-record.SteadyAfter-time.Second)
 			w.waits("its container is gone, restarts in 1s (1 of 3)").FinishedAt = w.Now.Add(-time.Second)
 		}, []string{"start web.0@2 (restarts 1)"}},
 		{"its container is gone after a little less than ten minutes", func(w *localWorld) {
 			a := w.running(2, "c2")
-			a.Restarts, a.StartedAt = 3, w.Now.Add(1-core.Steady)
+			a.Restarts, a.StartedAt = 3, w.Now.Add(1-record.SteadyAfter)
 		}, []string{"report web.0@2 failed: its container is gone (failed)"}},
 		{"the pause before a restart is longer than the start timeout", func(w *localWorld) {
 			w.job.Spec.StartTimeout, w.changed[w.job.Slot(0)] = api.Duration(time.Second), w.Now.Add(-3*time.Second)
@@ -372,11 +372,11 @@ func TestReconcileOwn(t *testing.T) {
 		}, []string{"remove web.0@2 [c2]"}},
 		{"stopped: its logs are kept", func(w *localWorld) {
 			w.running(2, "c2").State = api.Stopped
-			w.held("c2", 2, runtime.Exited).FinishedAt = w.Now.Add(-core.LogsKept)
+			w.held("c2", 2, runtime.Exited).FinishedAt = w.Now.Add(-record.LogsKept)
 		}, nil},
 		{"stopped more than a day ago: its logs are not kept", func(w *localWorld) {
 			w.running(2, "c2").State = api.Stopped
-			w.held("c2", 2, runtime.Exited).FinishedAt = w.Now.Add(-core.LogsKept - 1)
+			w.held("c2", 2, runtime.Exited).FinishedAt = w.Now.Add(-record.LogsKept - 1)
 		}, []string{"remove web.0@2 [c2]"}},
 		{"failed, without a container", func(w *localWorld) { w.record(2, me, api.Failed) }, nil},
 		{"failed, but its container runs", func(w *localWorld) { w.record(2, me, api.Failed); w.held("c2", 2, runtime.Running) },
@@ -418,26 +418,26 @@ func TestReconcileSuperseded(t *testing.T) {
 			[]string{"serve web.0@2 by web.0@1"}},
 		{"exited, while the new copy starts", func(w *localWorld) { w.held("c1", 1, runtime.Exited); w.record(2, "other", api.Starting) }, nil},
 		{"more exited containers than are kept", func(w *localWorld) {
-			for epoch := range uint64(core.ExitedKept + 2) {
+			for epoch := range uint64(record.ExitedKept + 2) {
 				w.held(fmt.Sprintf("c%d", epoch+1), epoch+1, runtime.Exited)
 			}
-			w.record(core.ExitedKept+3, "other", api.Running)
+			w.record(record.ExitedKept+3, "other", api.Running)
 		}, []string{"remove web.0@1 [c1]", "remove web.0@2 [c2]"}},
 		{"more exited containers than are kept, and one that runs", func(w *localWorld) {
-			for epoch := range uint64(core.ExitedKept + 1) {
+			for epoch := range uint64(record.ExitedKept + 1) {
 				w.held(fmt.Sprintf("c%d", epoch+1), epoch+1, runtime.Exited)
 			}
-			w.running(core.ExitedKept+2, "c9")
-			w.held("c9", core.ExitedKept+2, runtime.Running)
+			w.running(record.ExitedKept+2, "c9")
+			w.held("c9", record.ExitedKept+2, runtime.Running)
 		}, []string{"remove web.0@1 [c1]"}},
 		{"more exited containers than are kept, and a restart is due", func(w *localWorld) {
-			for epoch := range uint64(core.ExitedKept + 1) {
+			for epoch := range uint64(record.ExitedKept + 1) {
 				w.held(fmt.Sprintf("c%d", epoch+1), epoch+1, runtime.Exited)
 			}
-			w.running(core.ExitedKept+1, fmt.Sprintf("c%d", core.ExitedKept+1))
-		}, []string{"remove web.0@1 [c1]", fmt.Sprintf("start web.0@%d (restarts 1)", core.ExitedKept+1)}},
+			w.running(record.ExitedKept+1, fmt.Sprintf("c%d", record.ExitedKept+1))
+		}, []string{"remove web.0@1 [c1]", fmt.Sprintf("start web.0@%d (restarts 1)", record.ExitedKept+1)}},
 		{"exited more than a day ago", func(w *localWorld) {
-			w.held("c1", 1, runtime.Exited).FinishedAt = w.Now.Add(-core.LogsKept - 1)
+			w.held("c1", 1, runtime.Exited).FinishedAt = w.Now.Add(-record.LogsKept - 1)
 			w.record(2, "other", api.Running)
 		}, []string{"remove web.0@1 [c1]"}},
 		{"not wanted, and another node has the slot", func(w *localWorld) {

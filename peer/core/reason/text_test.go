@@ -1,4 +1,4 @@
-package core_test
+package reason_test
 
 import (
 	"strings"

@@ -1,10 +1,11 @@
-package core_test
+package record_test
 
 import (
 	"testing"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -12,7 +13,7 @@ import (
 // partition. Users are told, since one of the changes is lost.
 func TestConflicting(t *testing.T) {
 	at := func(life, version uint64, writer string) *record.Job {
-		j := planJob("web", 1)
+		j := coretest.Job("web", 1)
 		j.Stamp.Major, j.Stamp.Minor, j.Stamp.Writer, j.ETag = life, version, writer, writer
 		return j
 	}
