@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -49,6 +50,12 @@ type Device struct {
 	Source      string `json:"source"`      // the path on the node
 	Target      string `json:"target"`      // the path in the task
 	Permissions string `json:"permissions"` // any of "r" (read), "w" (write) and "m" (create device files), such as "rw"
+}
+
+// spec returns d with defaults in place of empty values.
+func (d Device) spec() Device {
+	d.Target, d.Permissions = cmp.Or(d.Target, d.Source), cmp.Or(d.Permissions, "rwm")
+	return d
 }
 
 // Access says what the tasks of a job can use of their node.
@@ -135,19 +142,22 @@ func Lacks(needs, allowed []string) string {
 	return fmt.Sprintf("does not allow %s (add that to its --allow)", strings.Join(missing, ","))
 }
 
-// validateAccess checks what the tasks are to use of their node.
-func (j Job) validateAccess(bad *faults) {
-	if j.Driver == "process" {
-		for _, f := range []struct {
-			name  string
-			given bool
-		}{{"privileged", j.Privileged}, {"host_namespaces", len(j.HostNamespaces) > 0}, {"volumes", len(j.Volumes) > 0}, {"devices", len(j.Devices) > 0}, {"cap_add", len(j.CapAdd) > 0}, {"scratch", len(j.Scratch) > 0}} {
-			if f.given {
-				bad.add(f.name, "driver process gives its tasks all that its user has, and no more")
-			}
+// validateProcessAccess refuses the fields that give a container access to its node in a job of the driver process.
+func (j Job) validateProcessAccess(bad *faults) {
+	for _, f := range []struct {
+		name  string
+		given bool
+	}{
+		{"privileged", j.Privileged}, {"host_namespaces", len(j.HostNamespaces) > 0}, {"volumes", len(j.Volumes) > 0},
+		{"devices", len(j.Devices) > 0}, {"cap_add", len(j.CapAdd) > 0}, {"scratch", len(j.Scratch) > 0},
+	} {
+		if f.given && j.Driver == "process" {
+			bad.add(f.name, "driver process gives its tasks all that its user has, and no more")
 		}
-		return
 	}
+}
+
+func (j Job) validateHostNamespaces(bad *faults) {
 	for i, name := range j.HostNamespaces {
 		at := fmt.Sprintf("host_namespaces/%d", i)
 		if !slices.Contains([]string{"ipc", "network", "pid"}, name) {
@@ -156,9 +166,9 @@ func (j Job) validateAccess(bad *faults) {
 			bad.add(at, "%s is named twice", name)
 		}
 	}
-	j.validateVolumes(bad)
-	j.validateScratch(bad)
-	validateCapabilities(bad, "cap_add", capabilities(j.CapAdd))
+}
+
+func (j Job) validateDevices(bad *faults) {
 	bad.atMost("devices", len(j.Devices), maxMounts)
 	for i, d := range j.Spec().Devices {
 		at := fmt.Sprintf("devices/%d", i)

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"net/netip"
 	"path"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -69,56 +68,32 @@ var (
 	tmpfsOption = regexp.MustCompile(`^(defaults|r[ow]|(no)?(suid|dev|exec|atime|diratime|relatime|strictatime)|a?sync|dirsync|r?(private|shared|slave|unbindable)|size=\d+[kmgtKMGT%]?|mode=[0-7]+|(uid|gid)=\d+|nr_(inodes|blocks)=\d+[kmgKMG]?|mpol=[a-z0-9:=-]+)$`)
 )
 
-// spec returns o with each value in its usual form. Values that are not valid stay as they are.
-func (o ContainerOptions) spec() ContainerOptions {
-	if o.WorkingDir != "" {
-		o.WorkingDir = path.Clean(o.WorkingDir)
+// cleanUnlessEmpty returns [path.Clean] of dir, but "" for "".
+func cleanUnlessEmpty(dir string) string {
+	if dir == "" {
+		return ""
 	}
-	o.Entrypoint = append([]string(nil), o.Entrypoint...)
-	o.ExtraHosts = append([]string(nil), o.ExtraHosts...)
-	for i, word := range o.ExtraHosts {
-		if host, err := parseExtraHost(word); err == nil {
-			o.ExtraHosts[i] = host
-		}
-	}
-	o.Tmpfs = append([]string(nil), o.Tmpfs...)
-	for i, word := range o.Tmpfs {
-		if target, options, some := strings.Cut(word, ":"); target != "" {
-			o.Tmpfs[i] = path.Clean(target)
-			if some && options != "" {
-				o.Tmpfs[i] += ":" + options
-			}
-		}
-	}
-	if len(o.Ulimits) == 0 {
-		o.Ulimits = nil
-	}
-	o.CapDrop = capabilities(o.CapDrop)
-	o.StopSignal = strings.ToUpper(o.StopSignal)
-	if len(o.Sysctls) == 0 {
-		o.Sysctls = nil
-	}
-	if len(o.ContainerLabels) == 0 {
-		o.ContainerLabels = nil
-	}
-	o.GroupAdd, o.Aliases = append([]string(nil), o.GroupAdd...), append([]string(nil), o.Aliases...)
-	if len(o.Logging.Options) == 0 {
-		o.Logging.Options = nil
-	}
-	o.GPUs = o.GPUs.spec()
-	return o
+	return path.Clean(dir)
 }
 
-// or returns o with the values of old where o has none.
-func (o ContainerOptions) or(old ContainerOptions) ContainerOptions {
-	given := reflect.ValueOf(o.spec()) // in which all that is empty is zero
-	to, from := reflect.ValueOf(&o).Elem(), reflect.ValueOf(old)
-	for i := range given.NumField() {
-		if given.Field(i).IsZero() {
-			to.Field(i).Set(from.Field(i))
-		}
+// extraHostSpec returns an item of ExtraHosts as NAME:ADDRESS, or as it is if it is not valid.
+func extraHostSpec(word string) string {
+	if host, err := parseExtraHost(word); err == nil {
+		return host
 	}
-	return o
+	return word
+}
+
+// tmpfsSpec returns an item of Tmpfs with a clean path, and without a colon that no options follow.
+func tmpfsSpec(word string) string {
+	switch target, flags, _ := strings.Cut(word, ":"); {
+	case target == "":
+		return word
+	case flags == "":
+		return path.Clean(target)
+	default:
+		return path.Clean(target) + ":" + flags
+	}
 }
 
 // ParseSecurityOpt reads an option of docker run --security-opt, as far as orch knows it. Gain is
@@ -156,63 +131,80 @@ func parseExtraHost(s string) (string, error) {
 	return name + ":" + ip.String(), nil
 }
 
-// validateContainer checks the options of the container.
-func (j Job) validateContainer(bad *faults) {
-	o := j.ContainerOptions.spec()
-	if o.WorkingDir != "" {
-		checkPath(bad, "working_dir", o.WorkingDir)
+func (j Job) validateWorkingDir(bad *faults) {
+	if j.WorkingDir != "" {
+		checkPath(bad, "working_dir", j.WorkingDir)
 	}
+}
+
+// validateProcessOptions refuses all ContainerOptions but WorkingDir in a job of the driver process.
+func (j Job) validateProcessOptions(bad *faults) {
 	if j.Driver == "process" {
-		o.WorkingDir = ""
-		for _, name := range slices.Sorted(maps.Keys(jsonFields(o))) { // those that are not empty
+		j.WorkingDir = ""
+		for _, name := range slices.Sorted(maps.Keys(jsonFields(j.ContainerOptions))) { // those that are not empty
 			bad.add(name, "driver process starts a plain process, which has only working_dir of the options of a container")
 		}
-		return
 	}
-	if !userName.MatchString(o.User) {
-		bad.add("user", "%.80q is not a user (write it like www-data, 1000 or 1000:1000)", o.User)
+}
+
+func (j Job) validateUser(bad *faults) {
+	if !userName.MatchString(j.User) {
+		bad.add("user", "%.80q is not a user (write it like www-data, 1000 or 1000:1000)", j.User)
 	}
-	if o.Hostname != "" && !ValidNodeName(o.Hostname) {
-		bad.add("hostname", "%.80q is not a host name (1 to 63 of A-Z a-z 0-9 . _ -, beginning and ending with a letter or digit)", o.Hostname)
+}
+
+func (j Job) validateHostname(bad *faults) {
+	if j.Hostname != "" && !ValidNodeName(j.Hostname) {
+		bad.add("hostname", "%.80q is not a host name (1 to 63 of A-Z a-z 0-9 . _ -, beginning and ending with a letter or digit)", j.Hostname)
 	}
-	for i, word := range o.ExtraHosts {
+}
+
+func (j Job) validateExtraHosts(bad *faults) {
+	for i, word := range j.ExtraHosts {
 		if _, err := parseExtraHost(word); err != nil {
 			bad.add(fmt.Sprintf("extra_hosts/%d", i), "%s", err)
 		}
 	}
-	if o.Attended && !j.Once() {
+}
+
+func (j Job) validateAttended(bad *faults) {
+	if j.Attended && !j.Once() {
 		bad.add("attended", "only the program of a batch job with the restart policy \"no\" can wait for a client, since nobody would run it again")
 	}
-	j.validateEntrypoint(bad)
-	j.validateTmpfs(bad, o.Tmpfs)
-	validateUlimits(bad, o.Ulimits)
-	validateCapabilities(bad, "cap_drop", o.CapDrop)
-	j.validateSettings(bad, o)
-	o.Logging.validate(bad)
-	o.GPUs.validate(bad)
+}
+
+func (j Job) validateStopSignal(bad *faults) {
+	if j.StopSignal != "" && !signalName.MatchString(j.StopSignal) {
+		bad.add("stop_signal", "%.40q is not a signal (write it like SIGINT)", j.StopSignal)
+	}
+}
+
+func (j Job) validateShmSize(bad *faults) {
+	if j.ShmSize < 0 || j.ShmSize > 1<<50 || j.ShmSize > 0 && j.ShmSize < 4<<10 {
+		bad.add("shm_size", "must be from 4KiB to 1PiB, or 0 for the usual size")
+	}
 }
 
 // maxPids is how many processes and threads a machine can have.
 const maxPids = 1 << 22
 
-// validateSettings checks signals, processes, shared memory, settings of the kernel, names, groups and labels.
-func (j Job) validateSettings(bad *faults, o ContainerOptions) {
-	if o.StopSignal != "" && !signalName.MatchString(o.StopSignal) {
-		bad.add("stop_signal", "%.40q is not a signal (write it like SIGINT)", o.StopSignal)
-	}
-	if o.ShmSize < 0 || o.ShmSize > 1<<50 || o.ShmSize > 0 && o.ShmSize < 4<<10 {
-		bad.add("shm_size", "must be from 4KiB to 1PiB, or 0 for the usual size")
-	}
-	j.validateNetwork(bad, o)
-	if o.PidsLimit < -1 || o.PidsLimit > maxPids {
+func (j Job) validatePidsLimit(bad *faults) {
+	if j.PidsLimit < -1 || j.PidsLimit > maxPids {
 		bad.add("pids_limit", "must be from 1 to %d, 0 for the usual number, or -1 for no limit", maxPids)
 	}
-	if o.ShmSize > 0 && slices.Contains(j.HostNamespaces, "ipc") {
+}
+
+// validateShmOfNode refuses a size of /dev/shm for a task that uses the shared memory of its node.
+func (j Job) validateShmOfNode(bad *faults) {
+	if j.ShmSize > 0 && slices.Contains(j.HostNamespaces, "ipc") {
 		bad.add("shm_size", "the task uses the shared memory of its node, which has its own size")
 	}
-	for _, name := range slices.Sorted(maps.Keys(o.Sysctls)) {
+}
+
+func (j Job) validateSysctls(bad *faults) {
+	for _, name := range slices.Sorted(maps.Keys(j.Sysctls)) {
 		at := "sysctls/" + PointerToken(name)
-		switch value := o.Sysctls[name]; {
+		switch value := j.Sysctls[name]; {
 		case !sysctlName.MatchString(name):
 			bad.add(at, "%.80q is not a setting that a container can have of its own: there are net.*, fs.mqueue.*, and kernel.sem, shm* and msg*", name)
 		case strings.HasPrefix(name, "net.") && slices.Contains(j.HostNamespaces, "network"):
@@ -221,21 +213,30 @@ func (j Job) validateSettings(bad *faults, o ContainerOptions) {
 			bad.add(at, "a value can have at most 1024 bytes and no NUL byte")
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(o.ContainerLabels)) {
-		at, value := "container_labels/"+PointerToken(key), o.ContainerLabels[key]
+}
+
+func (j Job) validateContainerLabels(bad *faults) {
+	for _, key := range slices.Sorted(maps.Keys(j.ContainerLabels)) {
+		at, value := "container_labels/"+PointerToken(key), j.ContainerLabels[key]
 		if key == "" || len(key) > 1024 || len(value) > maxWord || strings.ContainsRune(key+value, 0) {
 			bad.add(at, "a label has a key of 1 to 1024 bytes, a value of at most %d bytes, and no NUL byte", maxWord)
 		} else if strings.HasPrefix(key, "orch.") {
 			bad.add(at, "labels that begin with orch. are set by orch")
 		}
 	}
-	bad.atMost("aliases", len(o.Aliases), 64)
-	for i, name := range o.Aliases {
+}
+
+func (j Job) validateAliases(bad *faults) {
+	bad.atMost("aliases", len(j.Aliases), 64)
+	for i, name := range j.Aliases {
 		if !extraName.MatchString(name) {
 			bad.add(fmt.Sprintf("aliases/%d", i), "%.80q is not a host name", name)
 		}
 	}
-	for i, group := range o.GroupAdd {
+}
+
+func (j Job) validateGroups(bad *faults) {
+	for i, group := range j.GroupAdd {
 		if !groupName.MatchString(group) {
 			bad.add(fmt.Sprintf("group_add/%d", i), "%.80q is not the name or number of a group", group)
 		}
@@ -250,20 +251,20 @@ func (o ContainerOptions) NetworkOf() string {
 	return ""
 }
 
-// validateNetwork checks the network mode. What belongs to a network cannot be set for a task that uses that of
+// validateNetworkMode checks the network mode. What belongs to a network cannot be set for a task that uses that of
 // another one, as with Docker.
-func (j Job) validateNetwork(bad *faults, o ContainerOptions) {
-	owner, onNode := o.NetworkOf(), slices.Contains(j.HostNamespaces, "network")
+func (j Job) validateNetworkMode(bad *faults) {
+	owner, onNode := j.NetworkOf(), slices.Contains(j.HostNamespaces, "network")
 	switch {
-	case o.NetworkMode == "":
+	case j.NetworkMode == "":
 		return
-	case o.NetworkMode == "none" && (len(j.Ports) > 0 || onNode):
+	case j.NetworkMode == "none" && (len(j.Ports) > 0 || onNode):
 		bad.add("network_mode", "a task without a network has no ports, and does not use the network of its node")
 		return
-	case o.NetworkMode == "none":
+	case j.NetworkMode == "none":
 		return
 	case !ValidJobName(owner):
-		bad.add("network_mode", "%.80q is neither none nor the network of a job, such as job:vpn. For the network of the node, write \"host_namespaces\": [\"network\"]", o.NetworkMode)
+		bad.add("network_mode", "%.80q is neither none nor the network of a job, such as job:vpn. For the network of the node, write \"host_namespaces\": [\"network\"]", j.NetworkMode)
 		return
 	case owner == j.Name:
 		bad.add("network_mode", "a job cannot use its own network as that of another one: leave this out")
@@ -273,10 +274,10 @@ func (j Job) validateNetwork(bad *faults, o ContainerOptions) {
 	if len(j.Ports) > 0 {
 		bad.add("ports", "the task uses the network of job %s: publish its ports there", owner)
 	}
-	if o.Hostname != "" {
+	if j.Hostname != "" {
 		bad.add("hostname", "the task uses the network of job %s, and has its host name", owner)
 	}
-	if len(o.ExtraHosts) > 0 {
+	if len(j.ExtraHosts) > 0 {
 		bad.add("extra_hosts", "the task uses the network of job %s: set them there", owner)
 	}
 }
@@ -310,21 +311,21 @@ func (j Job) validateEntrypoint(bad *faults) {
 	}
 }
 
-func (j Job) validateTmpfs(bad *faults, tmpfs []string) {
-	bad.atMost("tmpfs", len(tmpfs), maxMounts)
+func (j Job) validateTmpfs(bad *faults) {
+	bad.atMost("tmpfs", len(j.Tmpfs), maxMounts)
 	seen := map[string]bool{"/": true}
 	for _, v := range j.Volumes {
 		seen[v.Target] = true
 	}
-	for i, word := range tmpfs {
+	for i, word := range j.Tmpfs {
 		at := fmt.Sprintf("tmpfs/%d", i)
-		target, options, some := strings.Cut(word, ":")
+		target, flags, some := strings.Cut(word, ":")
 		checkPath(bad, at, target)
 		if seen[target] {
 			bad.add(at, "%.80s is the root directory, or something else is mounted there", target)
 		}
 		seen[target] = true
-		for option := range strings.SplitSeq(options, ",") {
+		for option := range strings.SplitSeq(flags, ",") {
 			if some && !tmpfsOption.MatchString(option) {
 				bad.add(at, "%.80q is not an option of a tmpfs (there are size=64m, mode=1777, uid=1000, gid=1000, exec, ro and others)", option)
 			}
@@ -332,9 +333,9 @@ func (j Job) validateTmpfs(bad *faults, tmpfs []string) {
 	}
 }
 
-func validateUlimits(bad *faults, limits map[string]Ulimit) {
-	for _, name := range slices.Sorted(maps.Keys(limits)) {
-		at, l := "ulimits/"+PointerToken(name), limits[name]
+func (j Job) validateUlimits(bad *faults) {
+	for _, name := range slices.Sorted(maps.Keys(j.Ulimits)) {
+		at, l := "ulimits/"+PointerToken(name), j.Ulimits[name]
 		if _, err := (&units.Ulimit{Name: name}).GetRlimit(); err != nil {
 			bad.add(at, "%.40q is not a limit that Docker can set, such as nofile, nproc, core, memlock or stack", name)
 		}

@@ -16,21 +16,22 @@ const (
 // maxCopies is how many copies of its volumes a job can have.
 const maxCopies = 5
 
-// setCopies sets what a job with copies leaves to orch, and removes what means nothing without copies.
-func (j *Job) setCopies() {
+// normalizeCopies fills in the default times of a job with replicas of its volumes. Without replicas, it clears the times of
+// replication.
+func normalizeCopies(j *Job) {
 	if j.Copies == 0 {
 		j.CopyEvery, j.MaxPause = 0, 0
 		return
 	}
-	j.CopyEvery, j.MaxPause, j.FailoverAfter = cmp.Or(j.CopyEvery, copyEvery), cmp.Or(j.MaxPause, maxPause), cmp.Or(j.FailoverAfter, failoverCopy)
+	j.CopyEvery, j.MaxPause = cmp.Or(j.CopyEvery, copyEvery), cmp.Or(j.MaxPause, maxPause)
+	j.FailoverAfter = cmp.Or(j.FailoverAfter, failoverCopy)
 }
 
-// keepCopies keeps what a job says about copies, if the volumes that it has now can be copied.
-func keepCopies(to, from *Job) {
-	with := *to
-	with.Copies, with.CopyEvery, with.MaxPause = from.Copies, from.CopyEvery, from.MaxPause
-	if with.whyNotCopied() == "" {
-		*to = with
+// keepCopies gives j, if it asks for no replicas of its volumes, the number and the times of old, provided that the volumes of j
+// can be replicated.
+func keepCopies(j *Job, old Job) {
+	if old.Copies != 0 && j.Copies == 0 && j.whyNotCopied() == "" {
+		j.Copies, j.CopyEvery, j.MaxPause = old.Copies, old.CopyEvery, old.MaxPause
 	}
 }
 

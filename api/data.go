@@ -95,3 +95,12 @@ func (j Job) validateScratch(bad *faults) {
 		}
 	}
 }
+
+// keepScratch gives j, if it has no scratch paths, those of old at which it still mounts something.
+func keepScratch(j *Job, old Job) {
+	if len(j.Scratch) == 0 {
+		j.Scratch = slices.DeleteFunc(slices.Clone(old.Scratch), func(dir string) bool {
+			return !slices.ContainsFunc(j.Volumes, func(v Volume) bool { return v.isIn(dir) })
+		})
+	}
+}

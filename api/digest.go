@@ -34,3 +34,10 @@ func (j Job) validateDigest(bad *faults) {
 		bad.add("digest", "%.80q is no digest: write sha256: and 64 hexadecimal digits in lower case, or leave it out to get what the registry has now", j.Digest)
 	}
 }
+
+// keepDigest gives j the digest of old, if j has none and names the same image.
+func keepDigest(j *Job, old Job) {
+	if j.Digest == "" && j.Image == old.Image {
+		j.Digest = old.Digest
+	}
+}

@@ -1,12 +1,6 @@
 package api
 
-import (
-	"cmp"
-	"encoding/json"
-	"maps"
-	"slices"
-	"time"
-)
+import "time"
 
 // LabelProject is the label that says which project a job belongs to.
 const LabelProject = "orch.project"
@@ -190,49 +184,6 @@ func NewJob() Job {
 	}
 }
 
-// Spec returns the specification of j alone: without the fields that the cluster sets, with
-// defaults in place of empty values, and with no nil list or map. It shares Command, Env and
-// Labels with j.
-func (j Job) Spec() Job {
-	j.ID, j.Generation, j.ETag, j.Template, j.Coordinator, j.Status, j.Durability, j.Plan, j.RolledBack = "", 0, "", "", "", nil, nil, nil, nil
-	j.CreatedAt, j.UpdatedAt = time.Time{}, time.Time{}
-	if j.Command == nil {
-		j.Command = []string{}
-	}
-	if j.Env == nil {
-		j.Env = map[string]string{}
-	}
-	if j.Labels == nil {
-		j.Labels = map[string]string{}
-	}
-	j.Ports = append([]Port{}, j.Ports...) // a copy, so that the caller's ports stay as they are
-	for i, p := range j.Ports {
-		j.Ports[i] = p.spec()
-	}
-	j.HostNamespaces = append([]string{}, j.HostNamespaces...)
-	slices.Sort(j.HostNamespaces)
-	j.Volumes = append([]Volume{}, j.Volumes...)
-	for i := range j.Volumes {
-		j.Volumes[i] = j.Volumes[i].spec()
-	}
-	j.Scratch = append([]string(nil), j.Scratch...)
-	slices.Sort(j.Scratch)
-	j.CapAdd, j.ContainerOptions = capabilities(j.CapAdd), j.ContainerOptions.spec()
-	j.setPlacement()
-	j.setCopies()
-	j.Secrets = append([]SecretFile(nil), j.Secrets...)
-	for i, f := range j.Secrets {
-		j.Secrets[i] = f.spec()
-	}
-	j.Healthcheck = j.Healthcheck.spec()
-	j.Devices = append([]Device{}, j.Devices...)
-	for i := range j.Devices {
-		d := &j.Devices[i]
-		d.Target, d.Permissions = cmp.Or(d.Target, d.Source), cmp.Or(d.Permissions, "rwm")
-	}
-	return j
-}
-
 // StopFirst reports whether the old copy of a task must have stopped before a new one starts.
 // That is so for batch jobs, for tasks that write to directories of their node or to named volumes,
 // and if Update.Order says so.
@@ -242,8 +193,8 @@ func (j Job) StopFirst() bool { return j.Type == BatchJob || j.Update.Order == S
 // dies. The tasks run again only if the job is created again.
 func (j Job) Once() bool { return j.Type == BatchJob && j.Restart.Policy == "no" }
 
-// mayRest reports whether the job is a service whose programs may end by themselves, and then stay so.
-func (j Job) mayRest() bool {
+// mayStayEnded reports whether the job is a service whose tasks are not restarted after their program has ended by itself.
+func (j Job) mayStayEnded() bool {
 	return j.Type != BatchJob && (j.Restart.Policy == "no" || j.Restart.Policy == "on-failure")
 }
 
@@ -255,31 +206,3 @@ func (j Job) Over() bool {
 // Frozen reports whether tasks on an unreachable node are replaced only after that node has
 // left or was removed.
 func (j Job) Frozen() bool { return j.OnPartition == "freeze" }
-
-// Differs returns the JSON names of the fields in which the specifications of j and o differ,
-// sorted.
-func (j Job) Differs(o Job) []string {
-	a, b := jsonFields(j.Spec()), jsonFields(o.Spec())
-	all := maps.Clone(a) // a field that is empty may be missing in one of them
-	maps.Copy(all, b)
-	out := []string{}
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if string(a[name]) != string(b[name]) {
-			out = append(out, name)
-		}
-	}
-	return out
-}
-
-// jsonFields returns a job, or a part of one, as JSON, by field name.
-func jsonFields(v any) map[string]json.RawMessage {
-	var out map[string]json.RawMessage
-	b, err := json.Marshal(v)
-	if err == nil {
-		err = json.Unmarshal(b, &out)
-	}
-	if err != nil {
-		panic(err) // cannot happen: all fields can be encoded
-	}
-	return out
-}

@@ -2,9 +2,6 @@ package api
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -59,43 +56,10 @@ func (f faults) invalid(detail string) error {
 	return &Error{Code: Invalid, Detail: detail, Fields: f}
 }
 
-// Validate returns nil if the job can be stored. Otherwise it returns one *Error with all
-// faults of the specification. Its code is Invalid or TooLarge.
-func (j Job) Validate() error {
-	var bad faults
+func (j Job) validateName(bad *faults) {
 	if !ValidJobName(j.Name) {
 		bad.add("name", "%.80q is not a job name: %s", j.Name, nameRules)
 	}
-	j.validateType(&bad)
-	j.validateProgram(&bad)
-	j.validateDigest(&bad)
-	j.validateAmounts(&bad)
-	j.validateMemory(&bad)
-	j.validateAccess(&bad)
-	j.validateContainer(&bad)
-	j.validatePlacement(&bad)
-	j.validateHealthcheck(&bad)
-	j.validateNeeds(&bad)
-	j.validateSecrets(&bad)
-	j.validateSchedule(&bad)
-	j.validatePolicies(&bad)
-	j.validateCopies(&bad)
-	if b, err := json.Marshal(j.Spec()); err == nil && len(b) > MaxJobSize {
-		return Errorf(TooLarge, "the job is %d bytes; the limit is %d", len(b), MaxJobSize)
-	}
-	return bad.invalid("the job is not valid")
-}
-
-// Workable returns an Invalid error if this release of orch cannot run the job. It checks only
-// what all nodes rely on: the type, the amounts and the policies. Jobs that are read back from
-// disk have to pass this check and not Validate, so that a stored job stays valid when a later
-// release has stricter rules.
-func (j Job) Workable() error {
-	var bad faults
-	j.validateType(&bad)
-	j.validateAmounts(&bad)
-	j.validatePolicies(&bad)
-	return bad.invalid("this release of orch cannot run the job")
 }
 
 // validateType checks the type, and that a global job has no fields that are about several tasks on
@@ -113,8 +77,8 @@ func (j Job) validateType(bad *faults) {
 	}
 }
 
-// validateProgram checks the program, its environment and the labels.
-func (j Job) validateProgram(bad *faults) {
+// validateDriver checks the driver, and that the job has the image or the command which that driver needs.
+func (j Job) validateDriver(bad *faults) {
 	switch j.Driver {
 	case "docker":
 		if j.Image == "" {
@@ -132,12 +96,17 @@ func (j Job) validateProgram(bad *faults) {
 	default:
 		bad.add("driver", "%.40q is none of docker, process", j.Driver)
 	}
-	checkWords(bad, "command", j.Command)
+}
+
+func (j Job) validateEnv(bad *faults) {
 	for _, k := range slices.Sorted(maps.Keys(j.Env)) {
 		if msg := checkVariable(j.Driver, k, j.Env[k]); msg != "" {
 			bad.add("env/"+PointerToken(k), "%s", msg)
 		}
 	}
+}
+
+func (j Job) validateLabels(bad *faults) {
 	for _, k := range slices.Sorted(maps.Keys(j.Labels)) {
 		if msg := checkLabel(k, j.Labels[k]); msg != "" {
 			bad.add("labels/"+PointerToken(k), "%s", msg)
@@ -154,28 +123,32 @@ func checkWords(bad *faults, at string, words []string) {
 	}
 }
 
-// validateAmounts checks counts, resources and ports.
-func (j Job) validateAmounts(bad *faults) {
+func (j Job) validateReplicas(bad *faults) {
 	if j.Replicas < 0 || j.Replicas > MaxReplicas {
 		bad.add("replicas", "must be from 0 to %d", MaxReplicas)
 	} else if j.Type == GlobalJob && j.Replicas != 1 {
 		bad.add("replicas", "a global job has one task on each node: leave out the number of tasks")
 	}
+}
+
+func (j Job) validateResources(bad *faults) {
 	checkRange(bad, "resources/cpus", j.Resources.CPUs, 0, 1_000_000*Core)
 	if j.Resources.Memory < 0 || j.Resources.Memory > 1<<50 {
 		bad.add("resources/memory", "must be from 0 to 1PiB")
 	}
+}
+
+func (j Job) validateLimits(bad *faults) {
 	if j.Limits.CPUs < 0 || j.Limits.CPUs > 1e9 || (j.Limits.CPUs > 0 && j.Limits.CPUs < j.Resources.CPUs) {
 		bad.add("limits/cpus", "must be 0 (none) or from resources.cpus to 1000000")
 	}
 	if j.Limits.Memory < 0 || j.Limits.Memory > 1<<50 || (j.Limits.Memory > 0 && j.Limits.Memory < j.Resources.Memory) {
 		bad.add("limits/memory", "must be 0 (none) or from resources.memory to 1PiB%s", suggestUnit(j.Limits.Memory))
 	}
-	j.validatePorts(bad)
 }
 
 // validateMemory refuses amounts of memory that are too small. It leaves out a limit below the
-// reservation, which validateAmounts refuses.
+// reservation, which [Job.validateLimits] refuses.
 func (j Job) validateMemory(bad *faults) {
 	tooLittle := func(b Bytes) bool { return b > 0 && b < minMemory }
 	if b := j.Resources.Memory; tooLittle(b) {
@@ -204,48 +177,7 @@ func suggestUnit(b Bytes) string {
 	return fmt.Sprintf(" (did you mean %s?)", b<<10) // in KiB
 }
 
-// validatePolicies checks times and policies.
-func (j Job) validatePolicies(bad *faults) {
+func (j Job) validateRestart(bad *faults) {
 	checkChoice(bad, "restart/policy", j.Restart.Policy, "always", "on-failure", "no")
 	checkRange(bad, "restart/attempts", j.Restart.Attempts, 0, 1000)
-	checkRange(bad, "stop_timeout", time.Duration(j.StopTimeout), 0, time.Hour)
-	checkRange(bad, "start_timeout", time.Duration(j.StartTimeout), time.Second, day)
-	checkRange(bad, "failover_after", time.Duration(j.FailoverAfter), 0, 7*day)
-	j.validateUpdate(bad)
-	checkRange(bad, "max_parallel", j.MaxParallel, 1, MaxReplicas)
-	checkChoice(bad, "on_partition", j.OnPartition, "replace", "freeze")
-	checkChoice(bad, "pull", j.Pull, "missing", "always", "never")
-}
-
-// TemplateHash returns a hash of everything that a task of j is made of. When it changes, the
-// tasks are replaced. Replicas, labels and policies are not part of it, so changing them
-// replaces nothing. To replace the tasks of a job that has not changed, raise restartSeq.
-func (j Job) TemplateHash(restartSeq uint64) string {
-	s := j.Spec()
-	var access *Access // nil if the job needs none, so that such jobs keep the hash that they had before there was Access
-	a := s.Access()
-	if a.ByName = false; len(a.Needs()) > 0 || len(a.CapAdd) > 0 || len(a.Volumes) > 0 {
-		access = &a
-	}
-	b, _ := json.Marshal(struct { // cannot fail, and writes maps in the order of their keys
-		Type        JobType
-		Driver      string
-		Image       string
-		Command     []string
-		Env         map[string]string
-		Resources   Resources
-		Limits      Resources
-		Ports       []Port
-		StopTimeout Duration
-		Pull        string
-		RestartSeq  uint64
-		Access      *Access          `json:",omitempty"`
-		Options     ContainerOptions `json:",omitzero"`
-		Healthcheck Healthcheck      `json:",omitzero"`
-		Digest      string           `json:",omitempty"`
-		Needs       []string         `json:",omitempty"`
-		Secrets     []SecretFile     `json:",omitempty"`
-	}{s.Type, s.Driver, s.Image, s.Command, s.Env, s.Resources, s.Limits, s.HostPorts(), s.StopTimeout, s.Pull, restartSeq, access, s.ContainerOptions, s.Healthcheck, s.Digest, s.Needs, s.Secrets})
-	sum := sha256.Sum256(b)
-	return hex.EncodeToString(sum[:6])
 }

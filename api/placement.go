@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -126,40 +125,30 @@ func (c constraint) compared(n Traits) (own []string, has string) {
 	return []string{value}, "has " + label + "=" + value
 }
 
-// SamePlacement reports whether the same nodes may run the tasks of j and o.
-func (j Job) SamePlacement(o Job) bool {
-	return slices.Equal(j.Constraints, o.Constraints) && j.SpreadOver == o.SpreadOver && j.MaxPerNode == o.MaxPerNode
-}
-
-// setPlacement writes the constraints of j in the same way whoever wrote them.
-func (j *Job) setPlacement() {
-	j.Constraints = append([]string(nil), j.Constraints...)
-	for i, text := range j.Constraints {
-		if c, err := parseConstraint(text); err == nil {
-			j.Constraints[i] = c.String()
-		}
+// constraintSpec returns a constraint in its canonical spelling, or as it is if it is not valid.
+func constraintSpec(text string) string {
+	if c, err := parseConstraint(text); err == nil {
+		return c.String()
 	}
+	return text
 }
 
-// keepPlacement gives j the placement of old where j has none.
-func (j *Job) keepPlacement(old Job) {
-	if len(j.Constraints) == 0 {
-		j.Constraints = old.Constraints
-	}
-	j.SpreadOver = cmp.Or(j.SpreadOver, old.SpreadOver)
-	j.MaxPerNode = cmp.Or(j.MaxPerNode, old.MaxPerNode)
-}
-
-func (j Job) validatePlacement(bad *faults) {
+func (j Job) validateConstraints(bad *faults) {
 	bad.atMost("constraints", len(j.Constraints), maxConstraints)
 	for i, text := range j.Constraints {
 		if _, err := parseConstraint(text); err != nil {
 			bad.add(fmt.Sprintf("constraints/%d", i), "%s", err)
 		}
 	}
+}
+
+func (j Job) validateSpreadOver(bad *faults) {
 	if j.SpreadOver != "" && !labelKey.MatchString(j.SpreadOver) {
 		bad.add("spread_over", "%.80q is not the key of a node label (write it like zone)", j.SpreadOver)
 	}
+}
+
+func (j Job) validateMaxPerNode(bad *faults) {
 	if j.MaxPerNode < 0 || j.MaxPerNode > MaxReplicas {
 		bad.add("max_per_node", "must be from 0 (no limit) to %d", MaxReplicas)
 	}

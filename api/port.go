@@ -171,3 +171,27 @@ func (j Job) validateHostIP(bad *faults, at, ip string) {
 		bad.add(at, "this program opens its ports on the node itself: tell the program which address to use, and leave it out here")
 	}
 }
+
+// keepHostIPs gives each port of j that has no address the address of the same port in old.
+func keepHostIPs(j *Job, old Job) {
+	j.Ports = slices.Clone(j.Ports)
+	for i := range j.Ports {
+		p := &j.Ports[i]
+		at := slices.IndexFunc(old.Ports, func(o Port) bool {
+			return o.Target == p.Target && o.Published == p.Published && o.Protocol == p.Protocol
+		})
+		if p.HostIP == "" && at >= 0 {
+			p.HostIP = old.Ports[at].HostIP
+		}
+	}
+}
+
+// keepProxyProtocol sets ProxyProtocol in each port of j that has it in old.
+func keepProxyProtocol(j *Job, old Job) {
+	j.Ports = slices.Clone(j.Ports)
+	for i, with := range j.Ports {
+		if with.ProxyProtocol = true; slices.Contains(old.Ports, with) {
+			j.Ports[i] = with
+		}
+	}
+}

@@ -12,3 +12,10 @@ func (j Job) validateSchedule(bad *faults) {
 		bad.add("schedule", "a program in your terminal has no schedule")
 	}
 }
+
+// keepSchedule gives j the schedule and the time zone of old, if j has no schedule and is of the same type.
+func keepSchedule(j *Job, old Job) {
+	if old.Schedule != "" && j.Schedule == "" && j.Type == old.Type {
+		j.Schedule, j.TimeZone = old.Schedule, old.TimeZone
+	}
+}

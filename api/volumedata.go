@@ -91,5 +91,5 @@ func (j Job) StaysOnNode(name string) bool {
 	})
 }
 
-// placedAnew reports whether the second release would start tasks with v on nodes that do not have its data.
-func (v Volume) placedAnew() bool { return v.Named() && v.hasPlugin() && !v.Anywhere() }
+// hasLocalPlugin reports whether v is a named volume of a volume plugin that keeps its data on the node.
+func (v Volume) hasLocalPlugin() bool { return v.Named() && v.hasPlugin() && !v.Anywhere() }

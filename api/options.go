@@ -1,0 +1,301 @@
+package api
+
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// The formats in which jobs are stored. The first release knows only FormatOne, the second one also FormatTwo, and the third
+// one also FormatThree. A node leaves a job of a format that it does not know alone: it neither places nor runs its tasks.
+const (
+	FormatOne   = 1
+	FormatTwo   = 2
+	FormatThree = 3
+)
+
+// optionTable returns one row for each field of [Job], with all that this package knows about the field; see [option].
+// [Job.Validate] reports errors in the order of the rows. A row without a field is a rule about several fields.
+//
+// A released format does not change, so a new field needs a format that no release has yet. Its zero value must mean what
+// orch did before there was the field.
+func optionTable() []option {
+	return []option{
+		// What runs.
+		{field: "name", check: Job.validateName},
+		{field: "type", effect: replacesTasks, essential: true, check: Job.validateType},
+		{field: "driver", effect: replacesTasks, check: Job.validateDriver},
+		{field: "image", effect: replacesTasks},
+		{
+			field: "command", effect: replacesTasks,
+			check:     func(j Job, bad *faults) { checkWords(bad, "command", j.Command) },
+			normalize: func(j *Job) { j.Command = listOrEmpty(j.Command) },
+		},
+		{field: "env", effect: replacesTasks, check: Job.validateEnv, normalize: func(j *Job) { j.Env = mapOrEmpty(j.Env) }},
+		{field: "labels", check: Job.validateLabels, normalize: func(j *Job) { j.Labels = mapOrEmpty(j.Labels) }},
+		{field: "digest", format: FormatTwo, effect: replacesTasks, check: Job.validateDigest, keep: keepDigest},
+
+		// How much of the nodes the tasks take.
+		{field: "replicas", essential: true, check: Job.validateReplicas},
+		{field: "resources", effect: replacesTasks, essential: true, check: Job.validateResources},
+		{field: "limits", effect: replacesTasks, essential: true, check: Job.validateLimits},
+		{
+			field: "ports", effect: replacesTasks, essential: true, check: Job.validatePorts,
+			normalize: func(j *Job) { j.Ports = appendSpecs([]Port{}, j.Ports, Port.spec) },
+			values: []laterValue{
+				{format: FormatTwo, keep: keepHostIPs},
+				{format: FormatThree, in: func(j Job) bool { return len(j.Ports) > 64 }}, // earlier nodes refuse so many
+				{ // the second release would open the port on all addresses
+					format: FormatThree, in: anyPort(func(p Port) bool { return p.Ingress() && p.HostIP != "" }),
+				},
+				{format: FormatThree, in: anyPort(func(p Port) bool { return p.ProxyProtocol }), keep: keepProxyProtocol},
+			},
+		},
+		{check: Job.validateMemory},
+
+		// What the tasks can use of their node.
+		{check: Job.validateProcessAccess},
+		{field: "privileged", drivers: dockerOnly, effect: replacesTasks},
+		{
+			field: "host_namespaces", drivers: dockerOnly, effect: replacesTasks, check: Job.validateHostNamespaces,
+			normalize: func(j *Job) { j.HostNamespaces = listOrEmpty(sortedList(j.HostNamespaces)) },
+		},
+		{
+			field: "volumes", drivers: dockerOnly, effect: replacesTasks, check: Job.validateVolumes,
+			normalize: func(j *Job) { j.Volumes = appendSpecs([]Volume{}, j.Volumes, Volume.spec) },
+			values: []laterValue{
+				{format: FormatTwo, keep: keepVolumeDrivers},
+				{format: FormatThree, in: anyVolume(func(v Volume) bool { return v.Data != "" }), keep: keepVolumeData},
+				{format: FormatThree, in: anyVolume(Volume.hasLocalPlugin)}, // the second release would start tasks without their data
+				{format: FormatThree, in: anyVolume(Volume.OfCopy)},         // the second release knows no such type
+			},
+		},
+		{
+			field: "scratch", format: FormatTwo, drivers: dockerOnly, check: Job.validateScratch, keep: keepScratch,
+			normalize: func(j *Job) { j.Scratch = sortedList(j.Scratch) },
+		},
+		{
+			field: "cap_add", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks,
+			check:     func(j Job, bad *faults) { validateCapabilities(bad, "cap_add", capabilities(j.CapAdd)) },
+			normalize: func(j *Job) { j.CapAdd = capabilities(j.CapAdd) },
+		},
+		{
+			field: "devices", drivers: dockerOnly, effect: replacesTasks, check: Job.validateDevices,
+			normalize: func(j *Job) { j.Devices = appendSpecs([]Device{}, j.Devices, Device.spec) },
+		},
+
+		// The fields of ContainerOptions.
+		{
+			field: "working_dir", format: FormatTwo, drivers: perDriver, effect: replacesTasks, check: Job.validateWorkingDir,
+			normalize: func(j *Job) { j.WorkingDir = cleanUnlessEmpty(j.WorkingDir) },
+		},
+		{check: Job.validateProcessOptions},
+		{field: "user", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks, check: Job.validateUser},
+		{field: "hostname", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks, check: Job.validateHostname},
+		{
+			field: "extra_hosts", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks, check: Job.validateExtraHosts,
+			normalize: func(j *Job) { j.ExtraHosts = appendSpecs(nil, j.ExtraHosts, extraHostSpec) },
+		},
+		{field: "attended", format: FormatThree, drivers: dockerOnly, effect: replacesTasks, check: Job.validateAttended},
+		{
+			field: "entrypoint", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks, check: Job.validateEntrypoint,
+			normalize: func(j *Job) { j.Entrypoint = cloneOrNil(j.Entrypoint) },
+		},
+		{
+			field: "tmpfs", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks, check: Job.validateTmpfs,
+			normalize: func(j *Job) { j.Tmpfs = appendSpecs(nil, j.Tmpfs, tmpfsSpec) },
+		},
+		{
+			field: "ulimits", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks, check: Job.validateUlimits,
+			normalize: func(j *Job) { j.Ulimits = mapOrNil(j.Ulimits) },
+		},
+		{
+			field: "cap_drop", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks,
+			check:     func(j Job, bad *faults) { validateCapabilities(bad, "cap_drop", j.CapDrop) },
+			normalize: func(j *Job) { j.CapDrop = capabilities(j.CapDrop) },
+		},
+		{
+			field: "stop_signal", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks, check: Job.validateStopSignal,
+			normalize: func(j *Job) { j.StopSignal = strings.ToUpper(j.StopSignal) },
+		},
+		{field: "shm_size", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks, check: Job.validateShmSize},
+		{field: "network_mode", format: FormatThree, drivers: dockerOnly, effect: replacesTasks, check: Job.validateNetworkMode},
+		{field: "pids_limit", format: FormatThree, drivers: dockerOnly, effect: replacesTasks, check: Job.validatePidsLimit},
+		{drivers: dockerOnly, check: Job.validateShmOfNode},
+		{
+			field: "sysctls", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks, check: Job.validateSysctls,
+			normalize: func(j *Job) { j.Sysctls = mapOrNil(j.Sysctls) },
+		},
+		{
+			field: "container_labels", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks, check: Job.validateContainerLabels,
+			normalize: func(j *Job) { j.ContainerLabels = mapOrNil(j.ContainerLabels) },
+		},
+		{
+			field: "aliases", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks, check: Job.validateAliases,
+			normalize: func(j *Job) { j.Aliases = cloneOrNil(j.Aliases) },
+		},
+		{
+			field: "group_add", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks, check: Job.validateGroups,
+			normalize: func(j *Job) { j.GroupAdd = cloneOrNil(j.GroupAdd) },
+		},
+		{
+			field: "logging", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks,
+			check:     func(j Job, bad *faults) { j.Logging.validate(bad) },
+			normalize: func(j *Job) { j.Logging.Options = mapOrNil(j.Logging.Options) },
+		},
+		{
+			field: "gpus", format: FormatThree, drivers: dockerOnly, effect: replacesTasks,
+			check:     func(j Job, bad *faults) { j.GPUs.validate(bad) },
+			normalize: func(j *Job) { j.GPUs = j.GPUs.spec() },
+		},
+		{field: "init", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks},
+		{field: "read_only", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks},
+		{field: "stdin_open", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks},
+		{field: "tty", format: FormatThree, drivers: dockerOnly, effect: replacesTasks},
+		{field: "new_privileges", format: FormatThree, drivers: dockerOnly, effect: replacesTasks},
+
+		// Which nodes may run the tasks.
+		{
+			field: "constraints", format: FormatTwo, effect: changesPlacement, check: Job.validateConstraints,
+			normalize: func(j *Job) { j.Constraints = appendSpecs(nil, j.Constraints, constraintSpec) },
+		},
+		{field: "spread_over", format: FormatTwo, effect: changesPlacement, check: Job.validateSpreadOver},
+		{field: "max_per_node", format: FormatTwo, effect: changesPlacement, check: Job.validateMaxPerNode},
+		{field: "pack"},
+
+		// What the node does for a task.
+		{
+			field: "healthcheck", format: FormatTwo, drivers: perDriver, effect: replacesTasks, check: Job.validateHealthcheck,
+			normalize: func(j *Job) { j.Healthcheck = j.Healthcheck.spec() },
+			values: []laterValue{{ // the second release would not find the port after a host name
+				format: FormatThree, in: func(j Job) bool { return j.Healthcheck.HTTP != "" && j.Healthcheck.HTTP[0] != ':' },
+			}},
+		},
+		{field: "needs", format: FormatTwo, drivers: perDriver, effect: replacesTasks, check: Job.validateNeeds},
+		{
+			field: "secrets", format: FormatTwo, drivers: perDriver, effect: replacesTasks, check: Job.validateSecrets,
+			normalize: func(j *Job) { j.Secrets = appendSpecs(nil, j.Secrets, SecretFile.spec) },
+		},
+
+		// When tasks start, stop and are replaced.
+		{field: "schedule", format: FormatThree, check: Job.validateSchedule, keep: keepSchedule},
+		{field: "time_zone"}, // the row of schedule checks and keeps it
+		{
+			field: "restart", essential: true, check: Job.validateRestart,
+			values: []laterValue{{format: FormatThree, in: Job.mayStayEnded}}, // the second release would restart the tasks for ever
+		},
+		{
+			field: "stop_timeout", effect: replacesTasks, essential: true,
+			check: func(j Job, bad *faults) { checkRange(bad, "stop_timeout", time.Duration(j.StopTimeout), 0, time.Hour) },
+		},
+		{
+			field: "start_timeout", essential: true,
+			check: func(j Job, bad *faults) {
+				checkRange(bad, "start_timeout", time.Duration(j.StartTimeout), time.Second, day)
+			},
+		},
+		{
+			field: "failover_after", essential: true,
+			check: func(j Job, bad *faults) { checkRange(bad, "failover_after", time.Duration(j.FailoverAfter), 0, 7*day) },
+		},
+		{
+			field: "update", format: FormatTwo, essential: true, check: Job.validateUpdate,
+			keep: func(j *Job, old Job) { j.Update = j.Update.or(old.Update) },
+		},
+		{
+			field: "max_parallel", essential: true,
+			check: func(j Job, bad *faults) { checkRange(bad, "max_parallel", j.MaxParallel, 1, MaxReplicas) },
+		},
+		{
+			field: "on_partition", essential: true,
+			check: func(j Job, bad *faults) { checkChoice(bad, "on_partition", j.OnPartition, "replace", "freeze") },
+			values: []laterValue{{ // the second release does not pin a task whose data is on the network
+				format: FormatThree, in: func(j Job) bool { return j.Frozen() && slices.ContainsFunc(j.WrittenVolumes(), Volume.Anywhere) },
+			}},
+		},
+		{
+			field: "pull", effect: replacesTasks, essential: true,
+			check: func(j Job, bad *faults) { checkChoice(bad, "pull", j.Pull, "missing", "always", "never") },
+		},
+
+		// The replicas of the named volumes.
+		{field: "copies", format: FormatThree, check: Job.validateCopies, normalize: normalizeCopies, keep: keepCopies},
+		{field: "copy_every"}, // the row of copies checks and keeps it
+		{field: "max_pause"},  // the row of copies checks and keeps it
+
+		// What the cluster sets.
+		{field: "id", readOnly: true},
+		{field: "generation", readOnly: true},
+		{field: "etag", readOnly: true},
+		{field: "template_hash", readOnly: true},
+		{field: "created_at", readOnly: true},
+		{field: "updated_at", readOnly: true},
+		{field: "coordinator", readOnly: true},
+		{field: "status", readOnly: true},
+		{field: "rolled_back", readOnly: true},
+		{field: "durability", readOnly: true},
+		{field: "plan", readOnly: true},
+	}
+}
+
+// option is a row of [optionTable]. It says how one field of [Job] is checked, stored and compared. Any of its functions may be nil.
+type option struct {
+	field    string      // the JSON name of the field; empty in a row that only checks several fields together
+	format   int         // the first format that has the field; a job that sets the field is stored in it. 0 is FormatOne
+	drivers  driverScope // for which drivers the field is
+	effect   effect      // what a change of the field does to the tasks
+	readOnly bool        // the cluster sets the field, so [Job.Spec] clears it
+
+	// check adds to bad what is wrong with the field. It gets the fields of [ContainerOptions] normalized, and the others as
+	// they were sent.
+	check func(j Job, bad *faults)
+	// essential makes check a part of [Job.Workable], which stored jobs have to pass. Such a check must never get stricter.
+	essential bool
+	// normalize gives the field its canonical value for [Job.Spec]. It must not write to the lists and maps that j has.
+	normalize func(j *Job)
+	// keep copies the field from the stored job old to j, which comes from a client that does not know format. Without the
+	// function, the field is copied if it is empty in j.
+	keep func(j *Job, old Job)
+	// values lists the values and parts of the field that came with a later format than the field itself.
+	values []laterValue
+
+	index []int // where reflect finds the field in a Job; not written in the table
+}
+
+// laterValue describes values of a field of [Job] that nodes of earlier formats would drop, refuse or take for something else.
+type laterValue struct {
+	format int // the first format that has such values
+	// in reports whether a job has such a value. It is nil for FormatTwo, since no job is stored in an older format.
+	in func(Job) bool
+	// keep copies the value from the stored job old to j, which comes from a client that does not know format and has no such
+	// value. It is nil if these clients send the value back themselves.
+	keep func(j *Job, old Job)
+}
+
+// driverScope says for which drivers a field of [Job] is.
+type driverScope int
+
+const (
+	anyDriver  driverScope = iota // the field means the same for all drivers
+	perDriver                     // its value suits one driver, and so is not kept for an older client that changes the driver
+	dockerOnly                    // as perDriver, and a job of the driver process cannot have the field, so its check is skipped there
+)
+
+// effect says what happens to the tasks of a job when one of its fields changes.
+type effect int
+
+const (
+	keepsTasks       effect = iota // the tasks go on
+	replacesTasks                  // the tasks are replaced: the field is part of [Job.TemplateHash]
+	changesPlacement               // other nodes may run the tasks: [Job.SamePlacement] compares the field
+)
+
+// anyPort returns a function that reports whether is holds for some port of a job.
+func anyPort(is func(Port) bool) func(Job) bool {
+	return func(j Job) bool { return slices.ContainsFunc(j.Ports, is) }
+}
+
+// anyVolume returns a function that reports whether is holds for some volume of a job.
+func anyVolume(is func(Volume) bool) func(Job) bool {
+	return func(j Job) bool { return slices.ContainsFunc(j.Volumes, is) }
+}
