@@ -13,9 +13,12 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
 )
 
-// readFile decodes the file of -f into job.
-func (f *Flags) readFile(job *api.Job) error {
-	name, read := f.file, text.ReadFile
+// readFile applies -f: it decodes the JSON file of that name into job. The name - is the standard input, and "" is no file.
+func (f *Flags) readFile(job *api.Job, name string) error {
+	if name == "" {
+		return nil
+	}
+	read := text.ReadFile
 	if name == "-" {
 		name, read = "standard input", func(string) (string, error) { return text.Read(f.Stdin) }
 	}
@@ -42,19 +45,24 @@ func unwrap(saved string) []byte {
 	return list[0]
 }
 
-// setVariables sets those of --env-file, then those of -e. The files are read only
+// setEnvFiles adds the variables in the files of --env-file to job. The files are read only
 // once: they may be pipes, and orch update may have to change a job twice.
-func (f *Flags) setVariables(job *api.Job) error {
+func (f *Flags) setEnvFiles(job *api.Job, names []string) error {
 	if f.fromFiles == nil {
 		f.fromFiles = map[string]string{}
-		for _, name := range f.envFiles {
+		for _, name := range names {
 			if err := f.readEnvFile(name); err != nil {
 				return exit.Usagef("--env-file %s: %s", name, err)
 			}
 		}
 	}
 	maps.Copy(job.Env, f.fromFiles)
-	for _, word := range f.env {
+	return nil
+}
+
+// setEnv adds the variables of -e to job.
+func (f *Flags) setEnv(job *api.Job, words []string) error {
+	for _, word := range words {
 		if err := SetVariable(job.Env, word, f.LookupEnv); err != nil {
 			return exit.Usagef("-e %s", err)
 		}
@@ -78,8 +86,8 @@ func SetVariable(to map[string]string, word string, lookupEnv func(string) (stri
 	return nil
 }
 
-// readEnvFile reads docker's format: one variable a line, comments after #, and no
-// meaning to quotes.
+// readEnvFile adds the variables of a file to f.fromFiles. The format is that of docker: one variable a line, comments after #,
+// and no meaning to quotes.
 func (f *Flags) readEnvFile(name string) error {
 	saved, err := text.ReadFile(name)
 	if err != nil {
@@ -97,8 +105,9 @@ func (f *Flags) readEnvFile(name string) error {
 	return nil
 }
 
-func (f *Flags) setLabels(job *api.Job) error {
-	for _, word := range f.labels {
+// setLabels adds the labels of -l to job.
+func (*Flags) setLabels(job *api.Job, words []string) error {
+	for _, word := range words {
 		key, value, err := api.ParseLabel(word)
 		if err != nil {
 			return exit.Usagef("-l %q: %s", word, err)

@@ -19,15 +19,12 @@ import (
 // setMounts sets the mounts. Those of -v and --mount together replace the volumes of the job, and those of --tmpfs and
 // --mount type=tmpfs its tmpfs.
 func (f *Flags) setMounts(job *api.Job) error {
-	if f.set.Changed("scratch") {
-		job.Scratch = filled(f.scratch)
-	}
 	var volumes []api.Volume
-	if err := parseAll("-v", f.volumes, f.parseVolume, &volumes); err != nil {
+	if err := parseAll("-v", valueOf[[]string](f, "volume"), f.parseVolume, &volumes); err != nil {
 		return err
 	}
-	tmpfs := filled(f.container.Tmpfs)
-	for _, word := range f.mounts {
+	tmpfs := filled(valueOf[[]string](f, "tmpfs"))
+	for _, word := range valueOf[[]string](f, "mount") {
 		m, err := f.parseMount(word)
 		switch {
 		case err != nil:
@@ -47,8 +44,8 @@ func (f *Flags) setMounts(job *api.Job) error {
 	return nil
 }
 
-// parseVolume reads SOURCE:TARGET[:OPTION,...]. A source without a slash is the name of a volume, or of one whose copy is
-// meant.
+// parseVolume reads a value of -v: SOURCE:TARGET[:OPTION,...]. A source without a slash names a volume or, as NAME@copy, a
+// replica of one.
 func (f *Flags) parseVolume(s string) (api.Volume, error) {
 	parts := strings.Split(s, ":")
 	if len(parts) == 1 && path.IsAbs(s) {
@@ -86,10 +83,12 @@ func (f *Flags) parseVolume(s string) (api.Volume, error) {
 var volumeOptions = map[string]string{
 	"ro": "", "rw": "", "cached": "", "delegated": "", "consistent": "", "private": "", "rprivate": "",
 	"z": "volumes.bind.selinux", "Z": "volumes.bind.selinux", "nocopy": "volumes.volume.nocopy",
-	"shared": "volumes.bind.propagation", "rshared": "volumes.bind.propagation", "slave": "volumes.bind.propagation", "rslave": "volumes.bind.propagation",
+	"shared": "volumes.bind.propagation", "rshared": "volumes.bind.propagation",
+	"slave": "volumes.bind.propagation", "rslave": "volumes.bind.propagation",
 }
 
-// finishVolume cleans the paths of v, and gives it the type copy if its name asks for that.
+// finishVolume cleans the paths of v, and gives it the type "copy" if its source is NAME@copy. It fails for a bind mount with a
+// relative source, and for a replica that is not read-only.
 func finishVolume(v api.Volume) (api.Volume, error) {
 	v.Target = path.Clean(v.Target)
 	if v.Type == "bind" {
@@ -114,8 +113,9 @@ type mount struct {
 
 // mountKeys has the keys of --mount that orch ignores or refuses, each with the key of a Compose file that means the same.
 var mountKeys = map[string]string{
-	"bind-propagation": "volumes.bind.propagation", "bind-recursive": "volumes.bind.recursive", "bind-nonrecursive": "volumes.bind.recursive",
-	"volume-label": "volumes.volume.labels", "volume-nocopy": "volumes.volume.nocopy", "volume-subpath": "volumes.volume.subpath",
+	"bind-propagation": "volumes.bind.propagation", "bind-recursive": "volumes.bind.recursive",
+	"bind-nonrecursive": "volumes.bind.recursive",
+	"volume-label":      "volumes.volume.labels", "volume-nocopy": "volumes.volume.nocopy", "volume-subpath": "volumes.volume.subpath",
 }
 
 // parseMount reads KEY=VALUE,... as docker run does: a field with a comma stands in double quotes.
@@ -162,7 +162,7 @@ func (f *Flags) parseMount(s string) (mount, error) {
 	return m, err
 }
 
-// set takes one field of --mount.
+// set stores one field KEY=VALUE of --mount in m.
 func (m *mount) set(key, value string) (err error) {
 	switch key {
 	case "type":
@@ -196,4 +196,16 @@ func (m *mount) set(key, value string) (err error) {
 		return fmt.Errorf("%q is none of type, source, target, readonly, volume-driver, volume-opt, tmpfs-size, tmpfs-mode", key)
 	}
 	return nil
+}
+
+// withCopies returns the setter for the flag of that name, which sets a time of the replication of volumes. The setter fails for
+// a job without replicas.
+func withCopies(name string, set func(*api.Job, api.Duration)) func(*Flags, *api.Job, Seconds) error {
+	return func(_ *Flags, job *api.Job, value Seconds) error {
+		if job.Copies == 0 {
+			return exit.Usagef("--%s is about copies, and the job has none: add --copies 1", name)
+		}
+		set(job, api.Duration(value))
+		return nil
+	}
 }

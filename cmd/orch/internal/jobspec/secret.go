@@ -5,26 +5,14 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/spf13/pflag"
-
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
-// secretFlags are the values of --secret.
-type secretFlags []string
-
-func (s *secretFlags) register(set *pflag.FlagSet) {
-	set.StringArrayVar((*[]string)(s), "secret", nil, "give the tasks a file with the value of a secret: `NAME[:PATH]`, at /run/secrets/NAME if there is no path; or source=NAME,target=PATH,uid=N,gid=N,mode=0400")
-}
-
-// setSecrets sets what the flags say. An empty one removes all secrets of the job.
-func (f *Flags) setSecrets(job *api.Job) error {
-	if !f.set.Changed("secret") {
-		return nil
-	}
+// setSecrets replaces the secrets of job with those of --secret. An empty value alone removes them all.
+func (*Flags) setSecrets(job *api.Job, words []string) error {
 	job.Secrets = nil
-	for _, word := range filled(f.secrets) {
+	for _, word := range filled(words) {
 		file, err := parseSecret(word)
 		if err != nil {
 			return err
@@ -70,7 +58,8 @@ func parseSecret(word string) (file api.SecretFile, err error) {
 	return file, nil
 }
 
-// inSecrets returns where a file is. A name alone means a file in /run/secrets, as with Docker.
+// inSecrets returns the path of a secret in the container for its target. A relative target is below /run/secrets, as with
+// Docker.
 func inSecrets(target string) string {
 	if target == "" || path.IsAbs(target) {
 		return target

@@ -1,103 +1,81 @@
 package jobspec
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
-	"path"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/compose"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
-// parseAll replaces *to with what parse makes of the values of a flag, if there are
-// any.
-func parseAll[T any](flag string, words []string, parse func(string) (T, error), to *[]T) error {
-	if len(words) > 0 {
-		*to = nil
-	}
-	for _, word := range words {
-		v, err := parse(word)
-		if err != nil {
-			return exit.Usagef("%s %q: %s", flag, word, err)
+// setPorts sets the ports. Those of -p and --ingress replace all that the job has. An empty value alone removes
+// the ports of its kind.
+func (f *Flags) setPorts(job *api.Job) error {
+	words := func(name string) []string { return expandRanges(filled(valueOf[[]string](f, name))) }
+	process, publish, ingress := job.Driver == "process", words("publish"), words("ingress")
+	job.Ports = slices.DeleteFunc(slices.Clone(job.Ports), func(p api.Port) bool {
+		return p.Ingress() && f.set.Changed("ingress") || !p.Ingress() && f.set.Changed("publish")
+	})
+	err := parseAll("-p", publish, func(s string) (api.Port, error) {
+		if strings.Contains(s, "=") {
+			return parseLongPort(s, process)
 		}
-		*to = append(*to, v)
-	}
-	return nil
-}
-
-// setDevices sets the devices. GPUs among them replace those of the job.
-func (f *Flags) setDevices(job *api.Job) error {
-	var devices []api.Device
-	if err := parseAll("--device", f.devices, parseDevice, &devices); err != nil || len(devices) == 0 {
+		return parsePort(s, process)
+	}, &job.Ports)
+	if err != nil || len(ingress) == 0 {
 		return err
 	}
-	paths, gpus, err := compose.SplitDevices(devices)
-	if err != nil {
-		return exit.Usagef("--device %s", err)
+	var ports []api.Port
+	err = parseAll("--ingress", ingress, func(s string) (api.Port, error) {
+		s, proxy := strings.CutSuffix(s, ",proxy")
+		p, err := parsePort(s, false)
+		p.Mode, p.ProxyProtocol = api.PortIngress, proxy
+		return p, cmp.Or(err, api.CheckIngressIP(p.HostIP))
+	}, &ports)
+	if len(publish) > 0 {
+		ports = slices.Concat(job.Ports, ports)
 	}
-	if job.Devices = paths; !gpus.IsZero() {
-		job.GPUs = gpus
-	}
-	return nil
+	job.Ports = ports
+	return err
 }
 
-func (f *Flags) setNamespaces(job *api.Job) error {
-	if f.network+f.pid+f.ipc != "" {
-		job.HostNamespaces = nil
-	}
-	if f.network != "" {
-		job.NetworkMode = ""
-	}
-	network := f.network
-	if lender, ok := strings.CutPrefix(network, "container:"); ok { // as Docker writes it
-		job.NetworkMode, network = "job:"+lender, ""
-	}
-	if names := strings.Split(network, ","); network != "host" && network != "none" && !slices.ContainsFunc(names, notNetwork) {
-		if network == "bridge" || network == "default" { // as Docker calls the usual one
-			names = nil
+// parseLongPort reads docker's other form, such as mode=ingress,published=80,target=8080. Unlike with
+// docker, a port without a mode belongs to the node of the task.
+func parseLongPort(s string, process bool) (api.Port, error) {
+	given := map[string]string{"protocol": "tcp", "mode": "host"}
+	for _, word := range strings.Split(s, ",") {
+		key, value, _ := strings.Cut(word, "=")
+		if !slices.Contains([]string{"mode", "published", "target", "protocol", "host_ip"}, key) {
+			return api.Port{}, fmt.Errorf("%q is none of mode, published, target, protocol, host_ip", key)
 		}
-		job.SetNetworks(names)
-		network = ""
+		given[key] = value
 	}
-	for _, space := range []struct{ name, value string }{{"network", network}, {"pid", f.pid}, {"ipc", f.ipc}} {
-		switch {
-		case space.value == "", space.name == "ipc" && (space.value == "private" || space.value == "shareable"):
-		case space.value == "none" && space.name == "network":
-			job.NetworkMode = "none"
-		case space.value == "host":
-			job.HostNamespaces = append(job.HostNamespaces, space.name)
-		default:
-			return exit.Usagef("--%s %q: there is host, and without the flag each task has its own", space.name, space.value)
+	if given["mode"] != "host" && given["mode"] != api.PortIngress {
+		return api.Port{}, fmt.Errorf("the mode %q is none of host, ingress", given["mode"])
+	}
+	for _, key := range []string{"published", "target"} {
+		if given[key] == "" && !(process && key == "target") {
+			return api.Port{}, fmt.Errorf("%s is missing: write published=80,target=8080", key)
 		}
 	}
-	return nil
-}
-
-var networkName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
-
-func notNetwork(name string) bool { return !networkName.MatchString(name) }
-
-// parseDevice reads SOURCE[:TARGET][:PERMISSIONS], as docker does.
-func parseDevice(s string) (api.Device, error) {
-	parts := strings.Split(s, ":")
-	d := api.Device{Source: parts[0], Target: parts[0], Permissions: "rwm"}
-	switch {
-	case len(parts) > 3 || parts[0] == "":
-		return d, errors.New("write DEVICE, DEVICE:TARGET or DEVICE:TARGET:rwm")
-	case len(parts) == 3:
-		d.Target, d.Permissions = parts[1], parts[2]
-	case len(parts) == 2 && path.IsAbs(parts[1]):
-		d.Target = parts[1]
-	case len(parts) == 2:
-		d.Permissions = parts[1]
+	short := given["published"]
+	if given["target"] != "" {
+		short += ":" + given["target"]
 	}
-	return d, nil
+	if ip := given["host_ip"]; ip != "" {
+		short = "[" + ip + "]:" + short
+	}
+	p, err := parsePort(short+"/"+given["protocol"], process)
+	p.Mode = given["mode"]
+	if err == nil && p.Ingress() {
+		err = api.CheckIngressIP(p.HostIP)
+	}
+	return p, err
 }
 
 // parsePort reads [ADDRESS:]HOST:TARGET[/PROTOCOL], or for a process PORT[/PROTOCOL].
