@@ -11,35 +11,40 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// container sets the options of the container.
-func (p part) container() {
-	o := &p.job.ContainerOptions
-	o.User, o.WorkingDir, o.Hostname, o.GroupAdd = p.User, p.WorkingDir, p.Hostname, p.GroupAdd
-	o.ReadOnly, o.Init, o.StdinOpen, o.TTY = p.ReadOnly, p.Init != nil && *p.Init, p.StdinOpen || p.Tty, p.Tty
-	o.StopSignal, o.ShmSize, o.PidsLimit = p.StopSignal, api.Bytes(p.ShmSize), p.PidsLimit
+// hostname sets the host name of the containers, unless it is a template of Swarm.
+func (p part) hostname() {
 	if swarmTemplate.MatchString(p.Hostname) {
 		p.warn(p.at("hostname"), "ignored: orch fills in no templates. Tasks have ORCH_NODE, ORCH_JOB and ORCH_INDEX")
-		o.Hostname = ""
+		return
 	}
-	o.CapDrop, p.job.CapAdd = p.CapDrop, p.CapAdd
-	o.Tmpfs = append(o.Tmpfs, p.Tmpfs...)
-	o.ContainerLabels, o.Aliases = p.Labels, p.aliases()
+	p.job.Hostname = p.Hostname
+}
+
+// extraHosts sets the names that the containers can look up besides those of the DNS, sorted by name.
+func (p part) extraHosts() {
 	for _, host := range sorted(p.ExtraHosts) {
 		for _, address := range p.ExtraHosts[host] {
-			o.ExtraHosts = append(o.ExtraHosts, host+":"+address)
+			p.job.ExtraHosts = append(p.job.ExtraHosts, host+":"+address)
 		}
 	}
+}
+
+// ulimits sets the ulimits of the containers.
+func (p part) ulimits() {
 	for name, l := range p.Ulimits {
-		if o.Ulimits == nil {
-			o.Ulimits = map[string]api.Ulimit{}
+		if p.job.Ulimits == nil {
+			p.job.Ulimits = map[string]api.Ulimit{}
 		}
 		soft, hard := limits(l)
-		o.Ulimits[name] = api.Ulimit{Soft: soft, Hard: hard}
+		p.job.Ulimits[name] = api.Ulimit{Soft: soft, Hard: hard}
 	}
-	o.Sysctls = p.Sysctls
+}
+
+// logging sets the log driver of the containers and its options, or warns that orch ignores that driver.
+func (p part) logging() {
 	if l := p.Logging; l != nil {
 		var ok bool
-		if o.Logging, ok = Logging(l.Driver, l.Options); !ok {
+		if p.job.Logging, ok = Logging(l.Driver, l.Options); !ok {
 			p.warn(p.at("logging", "driver"), IgnoredLogDriver)
 		}
 	}
@@ -54,7 +59,6 @@ func limits(l *types.UlimitsConfig) (soft, hard int64) {
 
 // confinement says what the containers can use of their machine.
 func (p part) confinement() {
-	p.job.Privileged = p.Privileged
 	for i, option := range p.SecurityOpt {
 		if gain, known := api.ParseSecurityOpt(option); known {
 			p.job.NewPrivileges = gain

@@ -8,10 +8,10 @@ type Key struct{ Path, Support, Note string }
 
 // Keys returns the table of keys.
 func Keys() []Key {
-	words := map[support]string{honoured: "yes", needless: "no effect", ignored: "ignored", refused: "refused"}
+	words := map[verdict]string{isHonoured: "yes", isNeedless: "no effect", isIgnored: "ignored", isRefused: "refused"}
 	var all []Key
 	for _, k := range keys {
-		all = append(all, Key{k.path, words[k.support], k.note})
+		all = append(all, Key{k.path, words[k.verdict], k.note})
 	}
 	return all
 }

@@ -21,10 +21,10 @@ const (
 // Unsupported returns what orch says of a key of a service that it does not honour, such as "dns" or "volumes.bind.selinux",
 // and whether it refuses the service for that. The text is "" for other keys.
 func Unsupported(path string) (text string, refuse bool) {
-	switch k, _ := lookUp("services." + path); k.support {
-	case ignored:
+	switch k, _ := lookUp("services." + path); k.verdict {
+	case isIgnored:
 		return "ignored: " + k.note, false
-	case refused:
+	case isRefused:
 		return "not supported: " + k.note, true
 	}
 	return "", false

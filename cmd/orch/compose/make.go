@@ -150,12 +150,12 @@ func (m *maker) checkKeys() {
 		switch {
 		case !known:
 			m.refuse(path, "orch does not know this key")
-		case k.support == ignored:
+		case k.verdict == isIgnored:
 			m.warn(path, "ignored: %s", k.note)
-		case k.support == refused:
+		case k.verdict == isRefused:
 			m.refuse(path, "not supported: %s", k.note)
 		}
-		return known && k.support == honoured
+		return known && k.verdict == isHonoured
 	})
 }
 

@@ -59,6 +59,10 @@ func (p part) mounts() {
 	p.refuseMountPoints()
 	p.job.Scratch = append(p.job.Scratch, p.extension("x-orch-scratch")...)
 	p.warnOfOwnFiles()
+}
+
+// onPartition sets what happens to the tasks of a node that is out of reach, if the file says it.
+func (p part) onPartition() {
 	if given := p.extension("x-orch-on-partition"); len(given) > 0 {
 		p.job.OnPartition = strings.Join(given, ",")
 	}

@@ -52,15 +52,17 @@ func (m *maker) service(c types.ServiceConfig) Service {
 		}
 	}
 	p.kind()
-	p.program()
-	p.container()
-	p.networks()
+	p.environment()
+	p.pullPolicy()
+	for _, k := range keys {
+		if k.set != nil {
+			k.set(p)
+		}
+	}
 	p.confinement()
 	p.gpus()
-	p.healthcheck()
 	p.resources()
 	p.placement()
-	p.updates()
 	p.ports()
 	p.reached()
 	p.mounts()
@@ -147,15 +149,18 @@ func (p part) kind() {
 // swarmTemplate is what Swarm replaces in variables.
 var swarmTemplate = regexp.MustCompile(`\{\{ *\.(Node|Service|Task)\.`)
 
-// program says what runs.
-func (p part) program() {
-	p.job.Command = append([]string{}, p.Command...)
+// entrypoint sets the entry point of the job. An empty one in the file removes that of the image.
+func (p part) entrypoint() {
 	if p.Entrypoint != nil {
 		p.job.Entrypoint = p.Entrypoint
 		if len(p.Entrypoint) == 0 {
-			p.job.Entrypoint = []string{""} // that of the image is removed
+			p.job.Entrypoint = []string{""}
 		}
 	}
+}
+
+// environment sets the variables of the job, and warns of templates of Swarm in their values.
+func (p part) environment() {
 	for _, name := range sorted(p.Environment) {
 		value := p.Environment[name]
 		if value == nil { // it is not set here either
@@ -166,9 +171,17 @@ func (p part) program() {
 		}
 		p.job.Env[name] = *value
 	}
+}
+
+// stopGracePeriod sets how long a task has to stop, if the file says it.
+func (p part) stopGracePeriod() {
 	if p.StopGracePeriod != nil {
 		p.job.StopTimeout = api.Duration(*p.StopGracePeriod)
 	}
+}
+
+// pullPolicy sets when the image is pulled.
+func (p part) pullPolicy() {
 	switch policy, _, err := p.GetPullPolicy(); {
 	case err != nil:
 		p.refuse(p.at("pull_policy"), "%s", err)
@@ -179,7 +192,6 @@ func (p part) program() {
 	case policy == types.PullPolicyBuild:
 		p.refuse(p.at("pull_policy"), "there is no build to make the image")
 	}
-	p.platform()
 }
 
 // platform has the service run only on machines of a kind.

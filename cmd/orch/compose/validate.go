@@ -2,41 +2,11 @@ package compose
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 )
-
-// sources says which keys of a service become which field of its job, where the names differ.
-var sources = []struct{ field, key string }{
-	{"constraints", "deploy.placement.constraints"},
-	{"constraints", "platform"},
-	{"container_labels", "labels"},
-	{"copies", "volumes"},
-	{"env", "environment"},
-	{"limits/cpus", "deploy.resources.limits.cpus"},
-	{"limits/cpus", "cpus"},
-	{"limits/memory", "deploy.resources.limits.memory"},
-	{"limits/memory", "mem_limit"},
-	{"max_per_node", "deploy.placement.max_replicas_per_node"},
-	{"on_partition", "x-orch-on-partition"},
-	{"pull", "pull_policy"},
-	{"replicas", "deploy.replicas"},
-	{"replicas", "scale"},
-	{"resources/cpus", "deploy.resources.reservations.cpus"},
-	{"resources/memory", "deploy.resources.reservations.memory"},
-	{"resources/memory", "mem_reservation"},
-	{"restart/attempts", "deploy.restart_policy.max_attempts"},
-	{"schedule", "x-orch-schedule"},
-	{"scratch", "x-orch-scratch"},
-	{"scratch", "volumes"},
-	{"secrets", "secrets"},
-	{"secrets", "configs"},
-	{"spread_over", "deploy.placement.preferences"},
-	{"stop_timeout", "stop_grace_period"},
-	{"time_zone", "x-orch-time-zone"},
-	{"update", "deploy.update_config"},
-}
 
 // validate has the API check the job, and says where in the files its faults are.
 func (p part) validate() {
@@ -60,15 +30,17 @@ func (p part) source(field string) []string {
 	if field == "name" || field == "type" {
 		return p.at()
 	}
-	for _, s := range sources {
-		rest, ok := strings.CutPrefix(field+"/", s.field+"/")
-		path := p.at(strings.Split(s.key, ".")...)
-		switch {
-		case !ok || !p.has(path):
-		case rest == "" || !p.sameItems(s.field):
-			return path
-		default:
-			return append(path, strings.Split(strings.TrimSuffix(rest, "/"), "/")...)
+	for _, k := range slices.Backward(keys) {
+		for _, filled := range k.fields {
+			rest, ok := strings.CutPrefix(field+"/", filled+"/")
+			path := p.at(strings.Split(k.path, ".")[1:]...)
+			switch {
+			case !ok || !p.has(path):
+			case rest == "" || !p.sameItems(filled):
+				return path
+			default:
+				return append(path, strings.Split(strings.TrimSuffix(rest, "/"), "/")...)
+			}
 		}
 	}
 	name, _, _ := strings.Cut(field, "/")
