@@ -8,6 +8,7 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 
 	"github.com/exitae337/orchestergo/gossip/discover"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // BeFound lets machines that have the token find this node on the local network, while it is ready.
@@ -34,3 +35,10 @@ func (p *Peer) DropAddress(lost netip.Addr) {
 
 // Images returns the images that the cluster's jobs need, see [world.World.Images].
 func (p *Peer) Images() ([]string, error) { return p.World().Images() }
+
+// SetDisk tells the node how much room its disk has. It is for tests in virtual time, whose nodes do not look at a real disk.
+func (p *Peer) SetDisk(d world.Disk) {
+	p.Lock()
+	defer p.Unlock()
+	p.Core.SetDisk(d)
+}
