@@ -2,350 +2,212 @@ package peer_test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/fake"
 )
 
-// verb is what a step does. In its text, %n stands for a node, %m for the nodes after the first, %j
-// for a job and %c for a number.
-type verb string
-
-// These verbs change nodes and their tasks.
-const (
-	doKill      verb = "kill the agent of %n"
-	doCrash     verb = "crash the machine of %n"
-	doPowerCut  verb = "cut the power of all"
-	doStop      verb = "stop the agent of %n"
-	doStart     verb = "start %n"
-	doCopy      verb = "copy the disk of %n"
-	doStartOld  verb = "start %n from the last copy of its disk"
-	doStartBare verb = "start %n with a wiped disk"
-	doDie       verb = "kill a task on %n"
-	doVanish    verb = "take a container of %n away"
-	doDrain     verb = "drain %n"
-	doResume    verb = "resume %n"
-	doLeave     verb = "have %n leave"
-	doLeaveNow  verb = "have %n leave by force"
-)
-
-// These verbs change the network and the engines.
-const (
-	doSplit  verb = "cut %n %m off from the others"
-	doCut    verb = "cut the link between %n and %m"
-	doOneWay verb = "lose what %n sends to %m"
-	doFlap   verb = "cut the link between %n and %m for a second, %c times"
-	doHeal   verb = "heal all links"
-	doRain   verb = "lose 20 % of all packets, and delay everything by up to %c ms"
-	doShine  verb = "lose and delay nothing"
-	doMute   verb = "have %n neither ask nor answer about auctions"
-	doHang   verb = "have the engine of %n hang"
-	doFail   verb = "have all starts on %n fail"
-	doSlow   verb = "have starts and stops on %n take %c s"
-	doMend   verb = "have the engine of %n work again"
-)
-
-// These verbs are requests of users.
-const (
-	doSettle  verb = "wait until all is settled"
-	doSubmit  verb = "submit job %j with %c tasks to %n"
-	doUpdate  verb = "change the environment of job %j at %n"
-	doScale   verb = "scale job %j to %c at %n"
-	doHalt    verb = "stop job %j at %n"
-	doRestart verb = "restart job %j at %n"
-	doRemove  verb = "remove job %j at %n"
-)
-
-// step is one thing that the test does to a cluster.
-type step struct {
-	after time.Duration // since the step before
-	do    verb
-	nodes []int
-	job   string
-	count int
+// nightly returns a job of one task that runs on a schedule.
+func nightly(name, schedule string) api.Job {
+	spec := service(name, 1)
+	spec.Type, spec.Schedule = api.BatchJob, schedule
+	return spec
 }
 
-func (s step) String() string {
-	var first, more string
-	for i, n := range s.nodes {
-		if i == 0 {
-			first = fmt.Sprintf("n%d", n)
-		} else {
-			more += fmt.Sprintf(" n%d", n)
+// minutes lists in which minutes tasks have started since then.
+func (c *cluster) minutes(since time.Time) (out []string) {
+	for _, h := range c.history() {
+		if h.Event == fake.Starting && h.At.After(since) {
+			out = append(out, h.At.UTC().Format("15:04"))
 		}
 	}
-	words := strings.NewReplacer("%n", first, " %m", more, "%j", s.job, "%c", fmt.Sprint(s.count)).Replace(string(s.do))
-	return fmt.Sprintf("%5.1fs later: %s", s.after.Seconds(), words)
+	return out
 }
 
-// schedule is what the test does to a cluster, drawn at random from a seed.
-type schedule struct {
-	seed  uint64
-	nodes int
-	steps []step
-}
-
-func (s schedule) String() string {
-	out := []string{fmt.Sprintf("seed %d: %d nodes of %v CPUs", s.seed, s.nodes, scheduleRoom.CPUs)}
-	for _, step := range s.steps {
-		out = append(out, step.String())
-	}
-	return strings.Join(append(out, "at last: heal everything, start and resume all nodes, wait until all is settled"), "\n")
-}
-
-// drawing draws a schedule. It keeps track of what its own steps do to the cluster.
-type drawing struct {
-	*rand.Rand
-	schedule
-	up, drains, sick []bool
-	jobs             map[string]int // number of tasks by job
-	bad              bool           // some links are cut
-	lost             int            // how many disks were wiped or restored from an old copy
-}
-
-// jobNames are the names of all jobs. The first letter says what kind a job is: s is a service, p a
-// service with a published port, b a batch job, and f a service that is not replaced during a
-// partition.
-var jobNames = []string{"s0", "s1", "s2", "s3", "p0", "b0", "b1", "f0", "f1"}
-
-// maxLost is how many disks a schedule destroys at most. Each acknowledged write is on more disks
-// than that.
-const maxLost = 2
-
-// draw makes the schedule of a seed: it submits some jobs, and then draws faults and requests in
-// any order. Each seed prefers some kinds of fault, so that some schedules are mostly about one.
-func draw(seed uint64) schedule {
-	d := &drawing{Rand: rand.New(rand.NewPCG(seed, 2)), jobs: map[string]int{}}
-	d.seed, d.nodes = seed, 5+d.IntN(5)
-	d.up, d.drains, d.sick = make([]bool, d.nodes), make([]bool, d.nodes), make([]bool, d.nodes)
-	for i := range d.up {
-		d.up[i] = true
-	}
-	for _, name := range []string{"f0", "s0", jobNames[d.IntN(7)], jobNames[d.IntN(len(jobNames))]} {
-		d.submit(name)
-	}
-	d.add(0, doSettle, "", 0)
-	var faults []func()
-	for _, kind := range []func(){d.agents, d.agents, d.machines, d.links, d.links, d.weather, d.engines, d.tasks, d.members} {
-		for range 1 + d.IntN(4)*d.IntN(4) {
-			faults = append(faults, kind)
-		}
-	}
-	for count := len(d.steps) + 12 + d.IntN(16); len(d.steps) < count; {
-		if d.IntN(3) == 0 {
-			d.request()
-		} else {
-			faults[d.IntN(len(faults))]()
-		}
-	}
-	return d.schedule
-}
-
-// add adds a step, which starts the given time after the step before it.
-func (d *drawing) add(after time.Duration, do verb, job string, count int, nodes ...int) {
-	d.steps = append(d.steps, step{after: after, do: do, nodes: nodes, job: job, count: count})
-}
-
-func (d *drawing) pause() time.Duration {
-	switch d.IntN(6) {
-	case 0:
-		return 0
-	case 1:
-		return time.Duration(10+d.IntN(40)) * time.Second
-	}
-	return time.Duration(d.IntN(6000)) * time.Millisecond
-}
-
-// next is add with a random pause.
-func (d *drawing) next(do verb, count int, nodes ...int) { d.add(d.pause(), do, "", count, nodes...) }
-
-// any picks a random node for which ok returns true, or -1.
-func (d *drawing) any(ok func(n int) bool) int {
-	for _, n := range d.Perm(d.nodes) {
-		if ok(n) {
-			return n
-		}
-	}
-	return -1
-}
-
-func (d *drawing) isUp(n int) bool   { return d.up[n] }
-func (d *drawing) isDown(n int) bool { return !d.up[n] }
-
-// agents ends an agent, or starts one again, sometimes on an old or wiped disk.
-func (d *drawing) agents() {
-	if n := d.any(d.isDown); n >= 0 && d.IntN(2) == 0 {
-		d.start(n)
-		return
-	}
-	if n := d.any(d.isUp); n >= 0 && slices.Contains(d.up, false) == (d.IntN(3) == 0) {
-		d.next([]verb{doKill, doKill, doCrash, doCrash, doStop, doCopy}[d.IntN(6)], 0, n)
-		d.up[n] = d.steps[len(d.steps)-1].do == doCopy
-	}
-}
-
-func (d *drawing) start(n int) {
-	do := doStart
-	if d.lost < maxLost && d.IntN(3) == 0 {
-		d.lost++
-		do = []verb{doStartOld, doStartBare}[d.IntN(2)]
-	}
-	d.up[n] = true
-	d.next(do, 0, n)
-}
-
-// machines cuts the power of all machines at once, and starts them again.
-func (d *drawing) machines() {
-	if d.IntN(4) > 0 {
-		return
-	}
-	d.next(doPowerCut, 0)
-	for n := range d.up {
-		d.up[n] = false
-	}
-	for _, n := range d.Perm(d.nodes)[:d.nodes-d.IntN(2)] {
-		d.start(n)
-	}
-}
-
-func (d *drawing) links() {
-	if d.bad && d.IntN(2) == 0 {
-		d.bad = false
-		d.next(doHeal, 0)
-		return
-	}
-	perm := d.Perm(d.nodes)
-	d.bad = true
-	switch d.IntN(5) {
-	case 0, 1:
-		d.next(doSplit, 0, perm[:1+d.IntN(d.nodes-1)]...)
-	case 2:
-		d.next(doCut, 0, perm[:2]...)
-	case 3:
-		d.next(doOneWay, 0, perm[:2]...)
-	case 4:
-		d.next(doFlap, 2+d.IntN(5), perm[:2]...)
-	}
-}
-
-func (d *drawing) weather() {
-	if d.IntN(3) == 0 {
-		d.next(doShine, 0)
-		return
-	}
-	d.next(doRain, 100+d.IntN(400))
-}
-
-func (d *drawing) engines() {
-	n := d.IntN(d.nodes)
-	if sick := slices.Index(d.sick, true); sick >= 0 && d.IntN(2) == 0 {
-		d.sick[sick] = false
-		d.next(doMend, 0, sick)
-		return
-	}
-	d.sick[n] = true
-	switch d.IntN(4) {
-	case 0:
-		d.next(doHang, 0, n)
-	case 1:
-		d.next(doFail, 0, n)
-	case 2:
-		d.next(doMute, 0, n)
-	case 3:
-		d.next(doSlow, 1+d.IntN(15), n)
-	}
-}
-
-func (d *drawing) tasks() {
-	d.next([]verb{doDie, doDie, doVanish}[d.IntN(3)], 0, d.IntN(d.nodes))
-}
-
-// members makes a node drain or leave, or resumes one.
-func (d *drawing) members() {
-	n := d.any(d.isUp)
-	switch drains := slices.Index(d.drains, true); {
-	case n < 0:
-	case drains >= 0:
-		d.drains[drains] = false
-		d.next(doResume, 0, drains)
-	case d.IntN(2) == 0:
-		d.drains[n] = true
-		d.next(doDrain, 0, n)
-	case d.IntN(3) == 0:
-		d.next([]verb{doLeave, doLeave, doLeaveNow}[d.IntN(3)], 0, n)
-		d.up[n] = false
-	}
-}
-
-// submit adds a job if there is room for it even when some nodes are dead.
-func (d *drawing) submit(name string) {
-	at := d.any(d.isUp)
-	room := d.nodes * int(scheduleRoom.CPUs) / 1000 * 6 / 10
-	for _, copies := range d.jobs {
-		room -= copies
-	}
-	copies := min(1+d.IntN(7), room)
-	if name[0] == 'p' {
-		copies = min(copies, d.nodes-1) // at most one task of it fits on a node
-	}
-	if _, there := d.jobs[name]; there || at < 0 || copies < 1 {
-		return
-	}
-	d.jobs[name] = copies
-	d.add(d.pause()/4, doSubmit, name, copies, at)
-}
-
-// request makes a node do what a user may want. It does not change jobs that are frozen during a
-// partition, because the new version could start while an unreachable node still runs the old one.
-func (d *drawing) request() {
-	at, name := d.any(d.isUp), jobNames[d.IntN(len(jobNames)-2)]
-	copies, there := d.jobs[name]
-	switch {
-	case at < 0:
-	case !there:
-		d.submit(name)
-	case d.IntN(4) == 0:
-		delete(d.jobs, name)
-		d.add(d.pause(), doRemove, name, 0, at)
-	case name[0] == 'b':
-	case d.IntN(3) == 0:
-		d.jobs[name] = 1 + d.IntN(copies)
-		d.add(d.pause(), doScale, name, d.jobs[name], at)
-	default:
-		d.add(d.pause(), []verb{doUpdate, doUpdate, doHalt, doRestart, doRestart}[d.IntN(5)], name, 0, at)
-	}
-}
-
-// A seed always makes the same schedule, and each verb occurs in some schedules.
-func TestSchedule(t *testing.T) {
-	count := map[verb]int{}
-	for seed := range uint64(500) {
-		s := draw(seed)
-		if again := draw(seed); again.String() != s.String() {
-			t.Fatalf("seed %d makes two schedules:\n%s\nand\n%s", seed, s, again)
-		}
-		lost := 0
-		for _, step := range s.steps {
-			count[step.do]++
-			if step.do == doStartOld || step.do == doStartBare {
-				lost++
+// A job with a schedule runs once each time, whichever nodes are there, and not while it still runs.
+func TestClusterSchedule(t *testing.T) {
+	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
+		c.play(func(s runtime.Spec) fake.Behaviour {
+			takes, _ := time.ParseDuration(s.Env["TAKES"]) // none is 0
+			return fake.Behaviour{Ends: true, RunFor: takes}
+		})
+		begun := c.now() // virtual time begins at midnight
+		want := func(what string, minutes ...string) {
+			t.Helper()
+			if got := c.minutes(begun); !slices.Equal(got, minutes) {
+				t.Errorf("%s: tasks started at %q, want %q", what, got, minutes)
 			}
-			if strings.Contains(step.String(), "%n") || slices.Max(append(step.nodes, 0)) >= s.nodes {
-				t.Fatalf("seed %d: the step %+v is not valid", seed, step)
-			}
+			begun = c.now()
 		}
-		if lost > maxLost || len(s.steps) < 8 || len(s.steps) > 60 {
-			t.Errorf("seed %d has %d steps and destroys %d disks, want 8 to 60 steps and few disks", seed, len(s.steps), lost)
+		spec := nightly("report", "*/10 * * * *")
+		job := c.submit(c.nodes[0], spec)
+		next := func(takes string) { // how long the next run takes
+			spec.Env = map[string]string{"TAKES": takes}
+			c.put(c.nodes[0], spec, api.WriteOptions{})
 		}
+		if s := job.Status; s.State != api.JobScheduled || s.NextRun == nil || s.NextRun.Format("15:04:05") != "00:10:00" {
+			t.Errorf("a new job is %+v", s)
+		}
+		c.pass(20 * time.Minute)
+		want("in the first minutes", "00:10", "00:20")
+
+		c.kill(c.coordinator(c.nodes[0], "report"))
+		c.pass(10 * time.Minute)
+		want("without its coordinator", "00:30")
+		c.restartAll()
+		c.within(time.Minute, "the nodes are ready", ready(c.nodes))
+
+		next("15m")
+		c.pass(20 * time.Minute)
+		want("while a run takes long", "00:40")
+		now, err := c.nodes[1].agent.Job(t.Context(), "report")
+		if err != nil || now.Status.State != api.JobRunning || now.Status.SkippedRun == nil || now.Status.SkippedRun.Format("15:04") != "00:50" {
+			t.Errorf("a run was skipped, and the job is %+v, %v", now.Status, err)
+		}
+		next("1s")
+		c.pass(10 * time.Minute)
+		begun = c.now()
+
+		c.did(c.nodes[0].agent.Stop(t.Context(), "report", api.WriteOptions{}))
+		c.pass(15 * time.Minute)
+		want("while it is stopped")
+		c.pass(time.Second) // so that it starts later than what was looked at
+		c.did(c.nodes[0].agent.Restart(t.Context(), "report", api.WriteOptions{}))
+		c.pass(time.Minute)
+		if got := c.minutes(begun); len(got) != 1 {
+			t.Errorf("after a restart, tasks started at %q", got)
+		}
+
+		next("8m") // so the task ends while no agent sees it
+		c.pass(10 * time.Minute)
+		c.kill(c.nodes...)
+		c.pass(25 * time.Minute)
+		begun = c.now()
+		for _, n := range c.nodes { // at the same moment, several could make the run before they meet
+			n.start(false)
+			c.pass(time.Second)
+		}
+		c.pass(time.Minute)
+		if got := c.minutes(begun); len(got) != 1 {
+			t.Errorf("after a time without any node, tasks started at %q, want the last run that was missed", got)
+		}
+	})
+}
+
+// If the tasks of a job run at most once, only one node begins its runs. When that is removed, another one does.
+func TestClusterScheduleOnce(t *testing.T) {
+	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
+		c.script(fake.Behaviour{Ends: true, RunFor: time.Second})
+		spec := nightly("report", "* * * * *")
+		spec.Restart.Policy = "no"
+		c.submit(c.nodes[0], spec)
+		c.pass(2 * time.Minute)
+		taker := c.coordinator(c.nodes[0], "report")
+		c.kill(taker)
+		ask := c.rest(taker)[0].agent
+		c.noStarts(5*time.Minute, "while the node that took the job is dead")
+		if j, err := ask.Job(t.Context(), "report"); err != nil || !strings.Contains(j.Status.Reason, "only node "+taker.name+" may begin") {
+			t.Errorf("the job is %+v, %v", j.Status, err)
+		}
+		c.did(ask.RemoveNode(t.Context(), taker.name))
+		begun := c.now()
+		c.pass(5 * time.Minute)
+		if got := c.starts(begun); len(got) < 3 || len(got) > 6 {
+			t.Errorf("in five minutes after it was removed, tasks started: %v", got)
+		}
+	})
+}
+
+// What a user does on one side of a partition also counts for the runs that the other side makes meanwhile.
+func TestClusterScheduleParted(t *testing.T) {
+	inCluster(t, 4, eightCPUs, func(t *testing.T, c *cluster) {
+		c.play(func(s runtime.Spec) fake.Behaviour {
+			return fake.Behaviour{Ends: s.Labels.Job != "service" || len(s.Env["ONCE"]) > 0, RunFor: time.Second}
+		})
+		for _, name := range []string{"gone", "paused", "edited", "service"} {
+			spec := nightly(name, "* * * * *")
+			spec.Env = map[string]string{"ONCE": "1"}
+			c.submit(c.nodes[0], spec)
+		}
+		c.pass(2 * time.Minute)
+		c.split(c.nodes[:2])
+		c.pass(time.Minute)
+		c.did(c.nodes[0].agent.Remove(t.Context(), "gone", api.WriteOptions{}))
+		c.did(c.nodes[0].agent.Stop(t.Context(), "paused", api.WriteOptions{}))
+		edited := nightly("edited", "* * * * *")
+		edited.Env = map[string]string{"LEVEL": "debug"}
+		c.put(c.nodes[0], edited, api.WriteOptions{})
+		c.put(c.nodes[0], service("service", 1), api.WriteOptions{})
+		c.pass(5 * time.Minute)
+		c.heal()
+		c.within(time.Minute, "all nodes know of the writes", allOf(
+			onEach(c.nodes, func(n *node) string {
+				if j, err := n.agent.Job(t.Context(), "gone"); err == nil {
+					return fmt.Sprintf("it still has the job that was removed: %+v", j.Status)
+				}
+				return ""
+			}),
+			jobIs(c.nodes, "paused", func(j api.Job) bool { return j.Status.State == api.JobStopped }),
+			jobIs(c.nodes, "edited", func(j api.Job) bool { return j.Env["LEVEL"] == "debug" }),
+			jobIs(c.nodes, "service", func(j api.Job) bool { return j.Type == api.ServiceJob && j.Status.Running == 1 }),
+		))
+	})
+}
+
+// A node whose clock a majority finds wrong begins no runs, and another node does. One of two nodes begins them.
+func TestClusterScheduleWithAWrongClock(t *testing.T) {
+	for count, ownRuns := range map[int]bool{2: true, 3: false} {
+		t.Run(fmt.Sprint(count, " nodes"), func(t *testing.T) {
+			inCluster(t, count, eightCPUs, func(t *testing.T, c *cluster) {
+				c.script(fake.Behaviour{Ends: true, RunFor: time.Second})
+				c.submit(c.nodes[0], nightly("report", "*/10 * * * *"))
+				wrong := c.coordinator(c.nodes[0], "report")
+				want := func(what, minute string, byWrong bool) {
+					t.Helper()
+					begun := c.now()
+					c.pass(10 * time.Minute)
+					wrong.agent.Lock()
+					defer wrong.agent.Unlock()
+					by := c.byID(record.WriterID(wrong.agent.Core.Job("report").Stamp))
+					if got := c.minutes(begun); !slices.Equal(got, []string{minute}) || (by == wrong) != byWrong {
+						t.Errorf("%s: tasks started at %q, want %s; %s began the run, and %s is the coordinator", what, got, minute, by.name, wrong.name)
+					}
+				}
+				c.pass(time.Minute)
+				c.clocks.Store(wrong.id, 10*time.Hour)
+				want("while the clock is wrong", "00:10", ownRuns)
+				c.clocks.Delete(wrong.id)
+				want("when it is right again", "00:20", true)
+			})
+		})
 	}
-	for _, do := range []verb{doKill, doCrash, doPowerCut, doStop, doStart, doCopy, doStartOld, doStartBare, doDie, doVanish, doDrain, doResume, doLeave,
-		doLeaveNow, doSplit, doCut, doOneWay, doFlap, doHeal, doRain, doShine, doMute, doHang, doFail, doSlow, doMend, doSettle, doSubmit, doUpdate, doScale,
-		doHalt, doRestart, doRemove} {
-		if count[do] < 20 {
-			t.Errorf("%q occurs %d times in 500 schedules, want at least 20", do, count[do])
+}
+
+// A job whose last run was made by a clock that was a year ahead runs at its next time, and so does a new job of its name.
+func TestClusterScheduleAfterARunInTheFuture(t *testing.T) {
+	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
+		c.script(fake.Behaviour{Ends: true, RunFor: time.Second})
+		spec := nightly("report", "*/10 * * * *")
+		job := c.submit(c.nodes[0], spec)
+		c.did(c.nodes[0].agent.Write(t.Context(), change.Of(action.BeginRun{Job: "report", ETag: job.ETag, Due: job.Status.NextRun.AddDate(1, 0, 0)})))
+		c.pass(time.Minute)
+		begun := c.now()
+		c.pass(20 * time.Minute)
+		c.remove(c.nodes[1], "report")
+		if next := c.submit(c.nodes[1], spec).Status.NextRun; next == nil || next.Format(time.DateTime) != "2000-01-01 00:30:00" {
+			t.Errorf("a new job of that name runs next at %v", next)
 		}
-	}
-	t.Logf("for example\n%s", draw(1))
+		c.pass(20 * time.Minute)
+		if got, want := c.minutes(begun), []string{"00:10", "00:20", "00:30", "00:40"}; !slices.Equal(got, want) {
+			t.Errorf("tasks started at %q, want %q", got, want)
+		}
+	})
 }
