@@ -51,10 +51,10 @@ func (p *plan) confine(a api.Access, netRaw bool) {
 	for _, v := range a.Volumes { // unlike docker run -v, this does not create a missing directory
 		kind := mount.TypeBind
 		switch {
-		case v.OfCopy(): // see showCopies
+		case v.OfCopy(): // see mountReplicaViews
 			continue
 		case v.OfImage():
-			p.lent = append(p.lent, v)
+			p.imageMounts = append(p.imageMounts, v)
 			continue
 		case v.Named():
 			kind = mount.TypeVolume

@@ -103,11 +103,11 @@ func copyFile(from, to string) error {
 }
 
 // putWaiter puts the program that waits before that of the container, if the task is attended. The image has to be here.
-func putWaiter(ctx context.Context, l *engine.Conn, p *plan) error {
+func putWaiter(ctx context.Context, conn *engine.Conn, p *plan) error {
 	if p.waiter == nil {
 		return nil
 	}
-	of, err := l.ImageInspect(ctx, p.config.Image)
+	of, err := conn.ImageInspect(ctx, p.config.Image)
 	if err != nil {
 		return err
 	}
@@ -140,8 +140,8 @@ func (d *Driver) startMain(ctx context.Context, in container.InspectResponse, e 
 		return nil, err
 	}
 	x := &execution{d: d, container: in.ID, begin: filepath.Join(folder, beginPrefix+strings.TrimPrefix(in.Name, "/"))}
-	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) (err error) {
-		x.streams, err = l.ContainerAttach(ctx, in.ID, container.AttachOptions{Stream: true, Stdin: e.Stdin, Stdout: true, Stderr: true})
+	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) (err error) {
+		x.streams, err = conn.ContainerAttach(ctx, in.ID, container.AttachOptions{Stream: true, Stdin: e.Stdin, Stdout: true, Stderr: true})
 		return err
 	})
 	if err != nil {

@@ -38,14 +38,14 @@ const composeTime = 3 * time.Second
 // when it restarts, by name.
 func (d *Driver) ComposeContainers(ctx context.Context) ([]api.ComposeContainer, error) {
 	var out []api.ComposeContainer
-	err := d.engine.Do(ctx, composeTime, func(ctx context.Context, l *engine.Conn) error {
-		all, err := l.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("label", composeProject))})
+	err := d.engine.Do(ctx, composeTime, func(ctx context.Context, conn *engine.Conn) error {
+		all, err := conn.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("label", composeProject))})
 		if err != nil {
 			return err
 		}
 		for _, s := range all {
 			running := stateOf(s.State) == runtime.Running
-			if s.Labels[labelCluster] == "" && (running || s.State == container.StateExited && startsAgain(ctx, l, s.ID)) {
+			if s.Labels[labelCluster] == "" && (running || s.State == container.StateExited && startsAgain(ctx, conn, s.ID)) {
 				out = append(out, composeContainer(s, running))
 			}
 		}
@@ -61,8 +61,8 @@ func (d *Driver) ComposeContainers(ctx context.Context) ([]api.ComposeContainer,
 // startsAgain reports whether the engine starts an exited container when the engine restarts. One with the
 // policy unless-stopped would run already if nobody had stopped it. If the engine does not tell the policy in
 // time, startsAgain returns true.
-func startsAgain(ctx context.Context, l *engine.Conn, id string) bool {
-	in, err := l.ContainerInspect(ctx, id)
+func startsAgain(ctx context.Context, conn *engine.Conn, id string) bool {
+	in, err := conn.ContainerInspect(ctx, id)
 	if err != nil || in.ContainerJSONBase == nil || in.HostConfig == nil || in.State == nil {
 		return !cerrdefs.IsNotFound(err)
 	}

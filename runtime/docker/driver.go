@@ -53,24 +53,24 @@ type Config struct {
 type Driver struct {
 	cfg         Config
 	engine      *engine.Engine
-	warden      *fence.Warden // freezes containers, and kills those whose leases run out
+	fence       *fence.Fence // freezes containers, and kills those whose leases run out
 	images      *image.Store
 	credentials *registry.Credentials
 	checks      *health.Checks   // the health checks that the node makes in place of the engine
 	listens     *listens.Tracker // knows on which ports the tasks in the node's network listen
 
-	relist     chan struct{}   // of capacity 1; full if Watch is to ask for another List soon
-	networking chan struct{}   // a lock of capacity 1, held while the network is made or removed
-	carriers   []chan struct{} // a lock of capacity 1 for each secret helper, by its number
-	swept      sync.Once       // removes, at the first start, the helper containers that a killed agent has left
+	relist      chan struct{}   // of capacity 1; full if Watch is to ask for another List soon
+	networking  chan struct{}   // a lock of capacity 1, held while the network is made or removed
+	helperLocks []chan struct{} // a lock of capacity 1 for each secret helper, by its number
+	swept       sync.Once       // removes, at the first start, the helper containers that a killed agent has left
 
-	mu           sync.Mutex                  // guards the fields below
-	starting     map[string]int              // by container name: how many goroutines work on its start
-	eventStreams int                         // how many streams of the engine's events are being read
-	cache        map[string]*cachedContainer // the last inspections by container ID; empty while no event stream is read
-	endedAlone   map[string]time.Time        // by container ID: the exit times of those known not to be interrupted
-	warned       map[string]bool             // the engine's warnings that are in the log already
-	logConfig    *container.LogConfig        // the log settings for new containers; nil until they are found out
+	mu            sync.Mutex                  // guards the fields below
+	starting      map[string]int              // by container name: how many goroutines work on its start
+	eventStreams  int                         // how many streams of the engine's events are being read
+	cache         map[string]*cachedContainer // the last inspections by container ID; empty while no event stream is read
+	uninterrupted map[string]time.Time        // by container ID: the exit times of those known not to be interrupted
+	warned        map[string]bool             // the engine's warnings that are in the log already
+	logConfig     *container.LogConfig        // the log settings for new containers; nil until they are found out
 }
 
 var _ runtime.Driver = (*Driver)(nil)
@@ -80,8 +80,8 @@ var _ runtime.Driver = (*Driver)(nil)
 func New(cfg Config) (*Driver, error) {
 	d := &Driver{
 		cfg: cfg, credentials: new(registry.Credentials), checks: health.New(), listens: listens.NewTracker(),
-		relist: make(chan struct{}, 1), networking: make(chan struct{}, 1), carriers: newCarriers(),
-		starting: map[string]int{}, cache: map[string]*cachedContainer{}, endedAlone: map[string]time.Time{}, warned: map[string]bool{},
+		relist: make(chan struct{}, 1), networking: make(chan struct{}, 1), helperLocks: newHelperLocks(),
+		starting: map[string]int{}, cache: map[string]*cachedContainer{}, uninterrupted: map[string]time.Time{}, warned: map[string]bool{},
 	}
 	for _, what := range cfg.Allow {
 		if !slices.Contains(append(api.Allowances(), api.NoNetworkVolumes), what) {
@@ -100,9 +100,9 @@ func New(cfg Config) (*Driver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("docker driver: %w", err)
 	}
-	d.engine, d.images, d.warden = e, image.NewStore(e, d.credentials, cfg.Pulled, d.cfg.Log), fence.New(cfg.Warden)
+	d.engine, d.images, d.fence = e, image.NewStore(e, d.credentials, cfg.Pulled, d.cfg.Log), fence.New(cfg.Warden)
 	if cfg.Warden != "" {
-		if err := d.warden.Recover(); err != nil {
+		if err := d.fence.Recover(); err != nil {
 			d.cfg.Log.WithError(err).Warn("the process that ends containers without the agent could not be started")
 		}
 	}
@@ -117,8 +117,8 @@ func (d *Driver) Check(ctx context.Context) error { return d.engine.Ping(ctx) }
 
 // EngineVersion returns the release of the engine, or "" if it has not answered yet.
 func (d *Driver) EngineVersion() string {
-	if l := d.engine.Current(); l != nil {
-		return l.System.ServerVersion
+	if conn := d.engine.Current(); conn != nil {
+		return conn.System.ServerVersion
 	}
 	return ""
 }

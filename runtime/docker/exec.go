@@ -89,13 +89,13 @@ func (d *Driver) startExec(ctx context.Context, in container.InspectResponse, e 
 	}
 	x := &execution{d: d, container: in.ID}
 	options := execOptions(e, env)
-	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
-		created, err := l.ContainerExecCreate(ctx, in.ID, options)
+	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
+		created, err := conn.ContainerExecCreate(ctx, in.ID, options)
 		if err != nil {
 			return err
 		}
 		x.id = created.ID
-		x.streams, err = l.ContainerExecAttach(ctx, x.id, container.ExecAttachOptions{Tty: options.Tty, ConsoleSize: options.ConsoleSize})
+		x.streams, err = conn.ContainerExecAttach(ctx, x.id, container.ExecAttachOptions{Tty: options.Tty, ConsoleSize: options.ConsoleSize})
 		return err
 	})
 	return x, err
@@ -117,12 +117,12 @@ func execOptions(e api.Exec, env []string) container.ExecOptions {
 func (x *execution) control(ctx context.Context, e api.Exec, from <-chan api.ExecControl) {
 	for c := (api.ExecControl{Rows: e.Rows, Cols: e.Cols}); ; {
 		if e.TTY && c.Rows > 0 && c.Cols > 0 {
-			_ = x.d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error { // the command goes on with the old size
+			_ = x.d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error { // the command goes on with the old size
 				size := container.ResizeOptions{Height: uint(c.Rows), Width: uint(c.Cols)}
 				if x.id == "" {
-					return l.ContainerResize(ctx, x.container, size)
+					return conn.ContainerResize(ctx, x.container, size)
 				}
-				return l.ContainerExecResize(ctx, x.id, size)
+				return conn.ContainerExecResize(ctx, x.id, size)
 			})
 		}
 		if c.Signal != "" {
@@ -238,12 +238,12 @@ func (x *execution) awaitEnd(ctx context.Context) (api.ExecEnd, error) {
 // inspect returns the state of the command. It fails with runtime.ErrNotFound if the container is
 // gone.
 func (x *execution) inspect(ctx context.Context) (state container.ExecInspect, err error) {
-	err = x.d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) (err error) {
+	err = x.d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) (err error) {
 		if x.id != "" {
-			state, err = l.ContainerExecInspect(ctx, x.id)
+			state, err = conn.ContainerExecInspect(ctx, x.id)
 			return err
 		}
-		in, err := l.ContainerInspect(ctx, x.container)
+		in, err := conn.ContainerInspect(ctx, x.container)
 		if err == nil {
 			state = container.ExecInspect{Running: in.State.Running, ExitCode: in.State.ExitCode, Pid: max(in.State.Pid, 1)} // it has run
 		}

@@ -31,13 +31,13 @@ func (d *Driver) FreezeProcesses(ctx context.Context, volumes []string, longest 
 	if err != nil {
 		return frozen, err
 	}
-	all, err := d.held(ctx, before, false)
+	all, err := d.fenceContainers(ctx, before, false)
 	if err != nil {
 		return frozen, err
 	}
 	thaw := func() (time.Duration, error) { return 0, nil }
 	if len(all) > 0 {
-		if thaw, err = d.warden.Freeze(ctx, all, longest); err != nil {
+		if thaw, err = d.fence.Freeze(ctx, all, longest); err != nil {
 			return frozen, err
 		}
 	}
@@ -63,13 +63,13 @@ func (d *Driver) FreezeProcesses(ctx context.Context, volumes []string, longest 
 
 // writersOf returns the IDs of the running containers that may write to one of the volumes.
 func (d *Driver) writersOf(ctx context.Context, volumes []string) (ids []string, err error) {
-	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
+	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
 		for _, name := range volumes {
-			v, err := l.VolumeInspect(ctx, name)
+			v, err := conn.VolumeInspect(ctx, name)
 			if err != nil {
 				return err
 			}
-			writers, err := runningWriters(ctx, l, name, runtime.VolumeFiles{Volume: volumeOf(v)}.Stands())
+			writers, err := runningWriters(ctx, conn, name, runtime.VolumeFiles{Volume: volumeOf(v)}.Stands())
 			if err != nil {
 				return err
 			}
@@ -84,11 +84,11 @@ func (d *Driver) writersOf(ctx context.Context, volumes []string) (ids []string,
 	return ids, err
 }
 
-// held says how to get hold of those containers that run, also of paused ones if paused is true.
-func (d *Driver) held(ctx context.Context, ids []string, paused bool) (out []fence.Container, err error) {
-	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
+// fenceContainers says how to get hold of those containers that run, also of paused ones if paused is true.
+func (d *Driver) fenceContainers(ctx context.Context, ids []string, paused bool) (out []fence.Container, err error) {
+	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
 		for _, id := range ids {
-			c, err := l.ContainerInspect(ctx, id)
+			c, err := conn.ContainerInspect(ctx, id)
 			if cerrdefs.IsNotFound(err) {
 				continue
 			}
@@ -110,13 +110,13 @@ func (d *Driver) held(ctx context.Context, ids []string, paused bool) (out []fen
 // Lease has containers killed at a time, unless a later call puts that off. With the zero time, they go on.
 func (d *Driver) Lease(ctx context.Context, containers []string, until time.Time) error {
 	if until.IsZero() {
-		return d.warden.Release(containers)
+		return d.fence.Release(containers)
 	}
-	all, err := d.held(ctx, containers, true) // they may stand still for a copy just now
+	all, err := d.fenceContainers(ctx, containers, true) // they may stand still for a copy just now
 	if err != nil || len(all) == 0 {
 		return err
 	}
-	return d.warden.Lease(all, until)
+	return d.fence.Lease(all, until)
 }
 
 // giveFirstLease gives a container its lease before it starts. It has no cgroup yet, so the warden would kill it through the engine.
@@ -129,7 +129,7 @@ func (d *Driver) giveFirstLease(p plan, id string) error {
 	case err != nil:
 		return err
 	case until.IsZero():
-		return d.warden.Release([]string{id}) // it may have had one before it exited
+		return d.fence.Release([]string{id}) // it may have had one before it exited
 	}
-	return d.warden.Lease([]fence.Container{{ID: id, Engine: d.engine.Socket()}}, until)
+	return d.fence.Lease([]fence.Container{{ID: id, Engine: d.engine.Socket()}}, until)
 }

@@ -79,7 +79,7 @@ func (d *Driver) openGateway(ctx context.Context, addresses netip.Prefix) (runti
 // runningGateway connects to the gateway if it runs and can be used. Otherwise it returns nil.
 func (d *Driver) runningGateway(ctx context.Context, addresses netip.Prefix) (runtime.Gateway, error) {
 	in, err := d.inspectGateway(ctx, d.cfg.Node)
-	if cerrdefs.IsNotFound(err) || err == nil && (!in.State.Running || in.HostConfig != nil && isDeaf(in.HostConfig.Sysctls)) {
+	if cerrdefs.IsNotFound(err) || err == nil && (!in.State.Running || in.HostConfig != nil && ignoresARP(in.HostConfig.Sysctls)) {
 		return nil, nil
 	}
 	if err != nil {
@@ -171,8 +171,8 @@ func (d *Driver) startGateway(ctx context.Context, addresses netip.Prefix) error
 		// No limit of memory: the kernel counts the buffers of the agent's connections as the gateway's.
 		Resources: container.Resources{PidsLimit: &threads},
 	}
-	return d.engine.Do(ctx, launchTime, func(ctx context.Context, l *engine.Conn) error {
-		image, err := d.gatewayImage(ctx, l)
+	return d.engine.Do(ctx, launchTime, func(ctx context.Context, conn *engine.Conn) error {
+		image, err := d.gatewayImage(ctx, conn)
 		if err != nil {
 			return fmt.Errorf("make the image of the gateway: %w", err)
 		}
@@ -181,17 +181,17 @@ func (d *Driver) startGateway(ctx context.Context, addresses netip.Prefix) error
 			Entrypoint: []string{"/orch"}, Cmd: []string{"gateway", gatewayFolder + "/" + gatewaySocket, addresses.String()},
 		}
 		var networks *network.NetworkingConfig
-		if versions.LessThan(l.ClientVersion(), "1.44") {
+		if versions.LessThan(conn.ClientVersion(), "1.44") {
 			config.MacAddress = gatewayMAC(name) //nolint:staticcheck // earlier engines know no other way
 		} else {
 			own := &network.EndpointSettings{MacAddress: gatewayMAC(name)}
-			place(host.Sysctls, l.ClientVersion(), own)
+			moveToEndpoint(host.Sysctls, conn.ClientVersion(), own)
 			networks = &network.NetworkingConfig{EndpointsConfig: map[string]*network.EndpointSettings{name: own}}
 		}
 		for {
-			made, err := l.ContainerCreate(ctx, config, host, networks, nil, gatewayName(name))
+			made, err := conn.ContainerCreate(ctx, config, host, networks, nil, gatewayName(name))
 			if err == nil {
-				err = l.ContainerStart(ctx, made.ID, container.StartOptions{})
+				err = conn.ContainerStart(ctx, made.ID, container.StartOptions{})
 			}
 			switch {
 			case err == nil:
@@ -215,7 +215,7 @@ func (d *Driver) gatewayProgram() string {
 
 // gatewayImage returns the name of an image with this program and its libraries. It has copies, so that the files may be
 // replaced or deleted. The name says which program it is, and several agents may use one image.
-func (d *Driver) gatewayImage(ctx context.Context, l *engine.Conn) (string, error) {
+func (d *Driver) gatewayImage(ctx context.Context, conn *engine.Conn) (string, error) {
 	program, err := os.Open(d.gatewayProgram())
 	if err != nil {
 		return "", err
@@ -226,7 +226,7 @@ func (d *Driver) gatewayImage(ctx context.Context, l *engine.Conn) (string, erro
 		return "", err
 	}
 	name := "orch-gateway:" + hex.EncodeToString(sum.Sum(nil)[:8])
-	if _, err := l.ImageInspect(ctx, name); !cerrdefs.IsNotFound(err) {
+	if _, err := conn.ImageInspect(ctx, name); !cerrdefs.IsNotFound(err) {
 		return name, err
 	}
 	if _, err := program.Seek(0, io.SeekStart); err != nil {
@@ -236,7 +236,7 @@ func (d *Driver) gatewayImage(ctx context.Context, l *engine.Conn) (string, erro
 	if err != nil {
 		return "", fmt.Errorf("%w: it needs the dynamic libraries of orch (make build makes a static file): %w", runtime.ErrNoNetwork, err)
 	}
-	return name, tinyimage.ImportProgram(ctx, l.Client, name, "orch", program, others)
+	return name, tinyimage.ImportProgram(ctx, conn.Client, name, "orch", program, others)
 }
 
 // removeGateway removes the gateway, and its image if no other agent uses that. Without them it does nothing.
@@ -248,8 +248,8 @@ func (d *Driver) removeGateway(ctx context.Context, node api.NodeID) error {
 	if err := d.remove(ctx, in.ID, true); err != nil {
 		return err
 	}
-	err = d.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, l *engine.Conn) error {
-		_, err := l.ImageRemove(ctx, in.Config.Image, image.RemoveOptions{})
+	err = d.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, conn *engine.Conn) error {
+		_, err := conn.ImageRemove(ctx, in.Config.Image, image.RemoveOptions{})
 		return err
 	})
 	if cerrdefs.IsNotFound(err) || cerrdefs.IsConflict(err) {

@@ -26,13 +26,13 @@ func (p *plan) useGPUs(g api.GPUs) {
 
 // GPUs returns how many GPUs containers can use, as far as the engine and its machine tell.
 func (d *Driver) GPUs(ctx context.Context) (count int, err error) {
-	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
-		info, err := l.Info(ctx)
+	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
+		info, err := conn.Info(ctx)
 		if err != nil {
 			return err
 		}
 		count = foundGPUs(info.DiscoveredDevices)
-		if _, usable := info.Runtimes["nvidia"]; count == 0 && l.OnThisMachine && (usable || hasHook()) {
+		if _, usable := info.Runtimes["nvidia"]; count == 0 && conn.OnThisMachine && (usable || hasHook()) {
 			cards, err := filepath.Glob("/proc/driver/nvidia/gpus/*")
 			count = len(cards)
 			return err

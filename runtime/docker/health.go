@@ -71,7 +71,7 @@ func withPingHint(report string) string {
 // engine does not. Found has a container, or nil, for each of the engine's list.
 func (d *Driver) addHealth(all []container.Summary, found []*runtime.Container) {
 	var tasks []health.Task
-	var view *view // of the engine's networks, once it is needed
+	var view *networkView // of the engine's networks, once it is needed
 	for i, s := range all {
 		c := found[i]
 		if c == nil || c.State != runtime.Running || c.Reason == runtime.Paused || c.Proof == runtime.Copied {
@@ -90,11 +90,11 @@ func (d *Driver) addHealth(all []container.Summary, found []*runtime.Container) 
 		var h api.Healthcheck
 		err := json.Unmarshal([]byte(s.Labels[labelHealthcheck]), &h)
 		if view == nil {
-			view = d.look()
+			view = d.viewNetworks()
 		}
 		address := ""
 		if err == nil {
-			at := lenderIn(all, i)
+			at := networkOwnerIn(all, i)
 			if found[at] == nil {
 				at = i
 			}

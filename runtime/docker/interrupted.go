@@ -32,8 +32,8 @@ func (d *Driver) interrupted(ctx context.Context, c runtime.Container) (restarte
 	if c.FinishedAt.IsZero() || d.endedByItself(c) {
 		return false, nil
 	}
-	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
-		anew, err := d.engine.NewClient(client.WithVersion(l.ClientVersion()))
+	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
+		anew, err := d.engine.NewClient(client.WithVersion(conn.ClientVersion()))
 		if err != nil {
 			return err
 		}
@@ -56,7 +56,7 @@ func (d *Driver) interrupted(ctx context.Context, c runtime.Container) (restarte
 	if err == nil && !restarted {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		d.endedAlone[c.ID] = c.FinishedAt
+		d.uninterrupted[c.ID] = c.FinishedAt
 	}
 	return restarted, err
 }
@@ -65,7 +65,7 @@ func (d *Driver) interrupted(ctx context.Context, c runtime.Container) (restarte
 func (d *Driver) endedByItself(c runtime.Container) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	end, ok := d.endedAlone[c.ID]
+	end, ok := d.uninterrupted[c.ID]
 	return ok && end.Equal(c.FinishedAt) // otherwise it was started again since
 }
 
@@ -77,7 +77,7 @@ func (d *Driver) forgetEnds(listed []container.Summary) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	maps.DeleteFunc(d.endedAlone, func(id string, _ time.Time) bool { return !ids[id] })
+	maps.DeleteFunc(d.uninterrupted, func(id string, _ time.Time) bool { return !ids[id] })
 }
 
 // servedBefore reports whether the engine was already running at the given time. It is for

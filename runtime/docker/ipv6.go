@@ -44,9 +44,9 @@ func differsInIPv6(n, usual network.Inspect) bool {
 // change that. It returns the subnet that the next network is to have then. A network that tasks use stays as it is.
 func (d *Driver) followIPv6(ctx context.Context) (subnet netip.Prefix) {
 	var n, usual network.Inspect
-	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) (err error) {
-		if usual, err = defaultNetwork(ctx, l); err == nil {
-			n, err = l.NetworkInspect(ctx, networkName(d.cfg.Cluster, d.cfg.Node), network.InspectOptions{})
+	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) (err error) {
+		if usual, err = defaultNetwork(ctx, conn); err == nil {
+			n, err = conn.NetworkInspect(ctx, networkName(d.cfg.Cluster, d.cfg.Node), network.InspectOptions{})
 		}
 		return err
 	})

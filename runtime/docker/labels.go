@@ -18,7 +18,7 @@ import (
 const (
 	labelCluster     = "orch.cluster"
 	labelJob         = "orch.job"
-	labelLife        = "orch.life"
+	labelIncarnation = "orch.life"
 	labelSlot        = "orch.slot"
 	labelEpoch       = "orch.epoch"
 	labelTask        = "orch.task" // "web.3", for filters; the labels above say the same
@@ -47,7 +47,7 @@ func writeLabels(l runtime.Labels) (map[string]string, error) {
 		return nil, err
 	}
 	return map[string]string{
-		labelCluster: l.Cluster, labelJob: l.Job, labelLife: strconv.FormatInt(l.Life, 10), labelSlot: strconv.Itoa(l.Slot),
+		labelCluster: l.Cluster, labelJob: l.Job, labelIncarnation: strconv.FormatInt(l.Life, 10), labelSlot: strconv.Itoa(l.Slot),
 		labelEpoch: strconv.FormatUint(l.Epoch, 10), labelTask: l.Task().Slot(), labelNode: string(l.Node), labelBoot: l.Boot,
 		labelTemplate: l.TemplateHash, labelLock: l.LockFile, labelResources: string(resources), labelPorts: string(ports),
 		labelStopTimeout: l.StopTimeout.String(),
@@ -68,8 +68,8 @@ func readLabels(m map[string]string) (runtime.Labels, error) {
 		}
 	}
 	var err error
-	l.Life, err = strconv.ParseInt(m[labelLife], 10, 64)
-	check(labelLife, err)
+	l.Life, err = strconv.ParseInt(m[labelIncarnation], 10, 64)
+	check(labelIncarnation, err)
 	l.Slot, err = strconv.Atoi(m[labelSlot])
 	check(labelSlot, err)
 	l.Epoch, err = strconv.ParseUint(m[labelEpoch], 10, 64)

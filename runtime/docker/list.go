@@ -23,9 +23,9 @@ import (
 )
 
 const (
-	inspectTime = 2 * time.Second // an engine that is busy with a container does not answer for it
-	atOnce      = 8               // how many containers to inspect at the same time
-	eventTime   = time.Second     // for the engine's past events about one container
+	inspectTime    = 2 * time.Second // an engine that is busy with a container does not answer for it
+	maxInspections = 8               // how many containers to inspect at the same time
+	eventTime      = time.Second     // for the engine's past events about one container
 
 	startNoted = 500 * time.Millisecond // how long after the start of a program an engine may note the time
 )
@@ -55,8 +55,8 @@ func (d *Driver) list(ctx context.Context, node api.NodeID) ([]runtime.Container
 		with.Add("label", labelNode+"="+string(node))
 	}
 	var all []container.Summary
-	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) (err error) {
-		all, err = l.ContainerList(ctx, container.ListOptions{All: true, Filters: with})
+	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) (err error) {
+		all, err = conn.ContainerList(ctx, container.ListOptions{All: true, Filters: with})
 		return err
 	})
 	if err != nil {
@@ -65,7 +65,7 @@ func (d *Driver) list(ctx context.Context, node api.NodeID) ([]runtime.Container
 	d.forgetEnds(all)
 	found := make([]*runtime.Container, len(all))
 	var group errgroup.Group
-	group.SetLimit(atOnce)
+	group.SetLimit(maxInspections)
 	for i, s := range all {
 		labels, err := readLabels(s.Labels)
 		if err != nil || labels.Cluster != d.cfg.Cluster || node != "" && labels.Node != node {
@@ -239,13 +239,13 @@ func (d *Driver) inspectAny(ctx context.Context, id string) (container.InspectRe
 
 // inspectRaw asks the engine for a container, whoever has made it.
 func (d *Driver) inspectRaw(ctx context.Context, patience time.Duration, name string) (in container.InspectResponse, err error) {
-	err = d.engine.Do(ctx, patience, func(ctx context.Context, l *engine.Conn) (err error) {
-		in, err = l.ContainerInspect(ctx, name)
+	err = d.engine.Do(ctx, patience, func(ctx context.Context, conn *engine.Conn) (err error) {
+		in, err = conn.ContainerInspect(ctx, name)
 		if err == nil && (in.ContainerJSONBase == nil || in.State == nil || in.Config == nil) {
 			err = errors.New("the docker engine's answer does not describe the container")
 		}
 		if err == nil && in.HostConfig != nil && in.HostConfig.Memory > 0 && in.State.ExitCode == 128+int(syscall.SIGKILL) && !in.State.OOMKilled {
-			in.State.OOMKilled = sawOOM(ctx, l, in)
+			in.State.OOMKilled = sawOOM(ctx, conn, in)
 		}
 		return err
 	})
@@ -256,11 +256,11 @@ func (d *Driver) inspectRaw(ctx context.Context, patience time.Duration, name st
 // memory. The kernel may report that to the engine only after the end of the container.
 // Then the event is there, but inspections never mention it. (With Docker 20.10 and busy
 // cores that was so in 4 of 100 cases.)
-func sawOOM(ctx context.Context, l *engine.Conn, in container.InspectResponse) bool {
+func sawOOM(ctx context.Context, conn *engine.Conn, in container.InspectResponse) bool {
 	ctx, cancel := context.WithTimeout(ctx, eventTime) // an engine whose clock is behind waits until the time of Until
 	defer cancel()
 	since := timeOf(in.State.StartedAt).Add(-startNoted) // not since its creation: an earlier run may have ended that way
-	messages, faults := l.Events(ctx, events.ListOptions{
+	messages, faults := conn.Events(ctx, events.ListOptions{
 		Since: since.Format(time.RFC3339Nano), Until: time.Now().Format(time.RFC3339Nano),
 		Filters: filters.NewArgs(filters.Arg("container", in.ID), filters.Arg("event", string(events.ActionOOM))),
 	})

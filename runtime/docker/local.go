@@ -29,7 +29,7 @@ func (d *Driver) Local(ctx context.Context, path string) bool {
 	if _, kind := mountinfo.FileSystem(mounts, path); notLocal.MatchString(kind) {
 		return false
 	}
-	to, ok := soon(ctx, func() string {
+	to, ok := withinStatTime(ctx, func() string {
 		to := resolveLinks(path)
 		if info, err := os.Stat(to); err == nil && info.Mode()&fs.ModeSocket != 0 {
 			return ""
@@ -40,8 +40,8 @@ func (d *Driver) Local(ctx context.Context, path string) bool {
 	return ok && to != "" && !notLocal.MatchString(kind) // only a network file system can be so slow
 }
 
-// soon returns the answer of ask, and whether there is one within statTime.
-func soon(ctx context.Context, ask func() string) (string, bool) {
+// withinStatTime returns the answer of ask, and whether there is one within statTime.
+func withinStatTime(ctx context.Context, ask func() string) (string, bool) {
 	ctx, cancel := context.WithTimeout(ctx, statTime)
 	defer cancel()
 	answer := make(chan string, 1)
@@ -58,7 +58,7 @@ var _ runtime.MountDriver = (*Driver)(nil)
 
 // MountPoint follows symbolic links in dir.
 func (d *Driver) MountPoint(ctx context.Context, dir string) string {
-	to, ok := soon(ctx, func() string { return resolveLinks(dir) })
+	to, ok := withinStatTime(ctx, func() string { return resolveLinks(dir) })
 	if !ok {
 		return ""
 	}

@@ -23,11 +23,11 @@ import (
 
 // createContainer creates p's container, with limits for its log if the engine has none. After an
 // error, made has the ID of a container that is left, or none.
-func (d *Driver) createContainer(ctx context.Context, l *engine.Conn, p plan) (made container.CreateResponse, err error) {
+func (d *Driver) createContainer(ctx context.Context, conn *engine.Conn, p plan) (made container.CreateResponse, err error) {
 	create := func(c container.LogConfig) (container.CreateResponse, error) {
 		host := *p.host
 		host.LogConfig = c
-		return l.ContainerCreate(ctx, p.config, &host, nil, nil, p.name)
+		return conn.ContainerCreate(ctx, p.config, &host, nil, nil, p.name)
 	}
 	if p.host.LogConfig.Type != "" { // the job says it
 		return create(p.host.LogConfig)
@@ -38,7 +38,7 @@ func (d *Driver) createContainer(ctx context.Context, l *engine.Conn, p plan) (m
 	if made, err = create(container.LogConfig{}); err != nil {
 		return made, err
 	}
-	in, err := l.ContainerInspect(ctx, made.ID)
+	in, err := conn.ContainerInspect(ctx, made.ID)
 	if err != nil || in.ContainerJSONBase == nil || in.HostConfig == nil {
 		return made, err
 	}

@@ -52,8 +52,8 @@ func (d *Driver) Logs(ctx context.Context, id string, o api.LogOptions, each fun
 // logs reads the log. fromEach reports whether err was returned by each.
 func (d *Driver) logs(ctx context.Context, of container.InspectResponse, o api.LogOptions, each func(api.LogLine) error) (fromEach bool, err error) {
 	var body io.ReadCloser
-	done, err := d.engine.Open(ctx, func(ctx context.Context, l *engine.Conn) (err error) {
-		body, err = l.ContainerLogs(ctx, of.ID, logOptions(o))
+	done, err := d.engine.Open(ctx, func(ctx context.Context, conn *engine.Conn) (err error) {
+		body, err = conn.ContainerLogs(ctx, of.ID, logOptions(o))
 		return err
 	})
 	if err != nil {

@@ -81,7 +81,7 @@ func (d *Driver) openNetwork(ctx context.Context) (runtime.Gateway, error) {
 	if err := d.engine.Ping(ctx); err != nil {
 		return nil, err
 	}
-	why := d.look().noNetwork(goruntime.GOOS)
+	why := d.viewNetworks().noNetwork(goruntime.GOOS)
 	switch {
 	case d.cfg.Gateway == "":
 		why = "the agent has no folder for its gateway"
@@ -113,7 +113,7 @@ func (d *Driver) openNetwork(ctx context.Context) (runtime.Gateway, error) {
 
 // noNetwork says why a gateway would not work, or "" if it would. The agent and the gateway need a folder in
 // common, and the agent has to see on which ports tasks listen.
-func (v *view) noNetwork(goos string) string {
+func (v *networkView) noNetwork(goos string) string {
 	switch {
 	case goos != "linux":
 		return "that needs an agent on Linux"
@@ -136,9 +136,9 @@ func halves(subnet netip.Prefix) (lower, upper netip.Prefix) {
 // makeNetwork returns the network, and makes it if there is none. If subnet is valid, that is tried first for a new one.
 func (d *Driver) makeNetwork(ctx context.Context, subnet netip.Prefix) (n network.Inspect, err error) {
 	name := networkName(d.cfg.Cluster, d.cfg.Node)
-	err = d.engine.Do(ctx, launchTime, func(ctx context.Context, l *engine.Conn) (err error) {
+	err = d.engine.Do(ctx, launchTime, func(ctx context.Context, conn *engine.Conn) (err error) {
 		for try := 1; ; try++ {
-			n, err = l.NetworkInspect(ctx, name, network.InspectOptions{})
+			n, err = conn.NetworkInspect(ctx, name, network.InspectOptions{})
 			switch {
 			case err == nil && !d.networkOf(d.cfg.Node, n.Labels):
 				return fmt.Errorf("the network name %s is taken by one that is not of orch; remove it", name)
@@ -146,19 +146,19 @@ func (d *Driver) makeNetwork(ctx context.Context, subnet netip.Prefix) (n networ
 				return err
 			}
 			if try > 1 || !subnet.IsValid() {
-				if subnet, err = freeSubnet(ctx, l, name+"-probe", d.networkLabels()); err != nil {
+				if subnet, err = freeSubnet(ctx, conn, name+"-probe", d.networkLabels()); err != nil {
 					return err
 				}
 			}
-			usual, err := defaultNetwork(ctx, l)
+			usual, err := defaultNetwork(ctx, conn)
 			if err != nil {
 				return err
 			}
-			err = createNetwork(ctx, l, name, subnet, usual, d.networkLabels())
+			err = createNetwork(ctx, conn, name, subnet, usual, d.networkLabels())
 			if err != nil && try == networkTry && usual.EnableIPv6 { // services need no IPv6
 				d.cfg.Log.WithError(err).Warn("the network of the tasks cannot be made with IPv6: making it without")
 				usual.EnableIPv6 = false
-				err = createNetwork(ctx, l, name, subnet, usual, d.networkLabels())
+				err = createNetwork(ctx, conn, name, subnet, usual, d.networkLabels())
 			}
 			if err != nil && try == networkTry {
 				return err
@@ -171,18 +171,18 @@ func (d *Driver) makeNetwork(ctx context.Context, subnet netip.Prefix) (n networ
 // freeSubnet has the engine choose a subnet, and returns its beginning. The engine chooses one that no route of
 // the machine and no other network has, from the ranges in its configuration, but only for a network that is
 // made without one.
-func freeSubnet(ctx context.Context, l *engine.Conn, probe string, labels map[string]string) (netip.Prefix, error) {
-	if err := l.NetworkRemove(ctx, probe); err != nil && !cerrdefs.IsNotFound(err) { // an agent was killed before it could
+func freeSubnet(ctx context.Context, conn *engine.Conn, probe string, labels map[string]string) (netip.Prefix, error) {
+	if err := conn.NetworkRemove(ctx, probe); err != nil && !cerrdefs.IsNotFound(err) { // an agent was killed before it could
 		return netip.Prefix{}, err
 	}
-	if _, err := l.NetworkCreate(ctx, probe, network.CreateOptions{Labels: labels}); err != nil {
+	if _, err := conn.NetworkCreate(ctx, probe, network.CreateOptions{Labels: labels}); err != nil {
 		if strings.Contains(err.Error(), "non-overlapping") || strings.Contains(err.Error(), "fully subnetted") {
 			err = fmt.Errorf("%w: the docker engine has no range of addresses left; remove networks that nobody needs (docker network prune), or give it more (default-address-pools), and restart the agent", runtime.ErrNoNetwork)
 		}
 		return netip.Prefix{}, err
 	}
-	n, err := l.NetworkInspect(ctx, probe, network.InspectOptions{})
-	if err := errors.Join(err, l.NetworkRemove(ctx, probe)); err != nil {
+	n, err := conn.NetworkInspect(ctx, probe, network.InspectOptions{})
+	if err := errors.Join(err, conn.NetworkRemove(ctx, probe)); err != nil {
 		return netip.Prefix{}, err
 	}
 	subnet, err := subnetOf(n)
@@ -200,8 +200,8 @@ func subnetOf(n network.Inspect) (netip.Prefix, error) {
 }
 
 // defaultNetwork returns the network that docker run uses, or the zero value if the engine has none.
-func defaultNetwork(ctx context.Context, l *engine.Conn) (network.Inspect, error) {
-	usual, err := l.NetworkInspect(ctx, network.NetworkBridge, network.InspectOptions{})
+func defaultNetwork(ctx context.Context, conn *engine.Conn) (network.Inspect, error) {
+	usual, err := conn.NetworkInspect(ctx, network.NetworkBridge, network.InspectOptions{})
 	if cerrdefs.IsNotFound(err) {
 		return network.Inspect{}, nil
 	}
@@ -210,7 +210,7 @@ func defaultNetwork(ctx context.Context, l *engine.Conn) (network.Inspect, error
 
 // createNetwork creates a network whose containers get addresses of the lower half of the subnet. It has the bridgeOptions
 // of the network usual, and IPv6 if that has it.
-func createNetwork(ctx context.Context, l *engine.Conn, name string, subnet netip.Prefix, usual network.Inspect, labels map[string]string) error {
+func createNetwork(ctx context.Context, conn *engine.Conn, name string, subnet netip.Prefix, usual network.Inspect, labels map[string]string) error {
 	options := maps.Clone(usual.Options)
 	maps.DeleteFunc(options, func(name, _ string) bool { return !slices.Contains(bridgeOptions, name) })
 	lower, _ := halves(subnet)
@@ -222,7 +222,7 @@ func createNetwork(ctx context.Context, l *engine.Conn, name string, subnet neti
 		own := subnet6(name)
 		o.EnableIPv6, o.IPAM.Config = &usual.EnableIPv6, append(o.IPAM.Config, network.IPAMConfig{Subnet: own.String(), Gateway: own.Addr().Next().String()})
 	}
-	_, err := l.NetworkCreate(ctx, name, o)
+	_, err := conn.NetworkCreate(ctx, name, o)
 	return err
 }
 
@@ -248,8 +248,8 @@ func (d *Driver) RemoveNetwork(ctx context.Context) error {
 func (d *Driver) removeNetwork(ctx context.Context, node api.NodeID) error {
 	name := networkName(d.cfg.Cluster, node)
 	var n network.Inspect
-	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) (err error) {
-		n, err = l.NetworkInspect(ctx, name, network.InspectOptions{})
+	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) (err error) {
+		n, err = conn.NetworkInspect(ctx, name, network.InspectOptions{})
 		return err
 	})
 	if err != nil && !cerrdefs.IsNotFound(err) {
@@ -269,7 +269,7 @@ func (d *Driver) removeNetwork(ctx context.Context, node api.NodeID) error {
 	if err := d.removeGateway(ctx, node); err != nil || !exists {
 		return err
 	}
-	err = d.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, l *engine.Conn) error { return l.NetworkRemove(ctx, n.ID) })
+	err = d.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, conn *engine.Conn) error { return conn.NetworkRemove(ctx, n.ID) })
 	if err = unlessGone(err); err == nil {
 		unmasquerade(ctx, n)
 	}
@@ -279,16 +279,16 @@ func (d *Driver) removeNetwork(ctx context.Context, node api.NodeID) error {
 // removeEarlier removes the networks that this node had in other clusters, with their gateways. A node that joins
 // another cluster forgets its own without asking the engine.
 func (d *Driver) removeEarlier(ctx context.Context) error {
-	return d.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, l *engine.Conn) error {
+	return d.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, conn *engine.Conn) error {
 		ours := filters.NewArgs(filters.Arg("label", labelNetworkNode+"="+string(d.cfg.Node)), filters.Arg("label", labelNetworkFolder+"="+d.cfg.Gateway))
-		all, err := l.NetworkList(ctx, network.ListOptions{Filters: ours})
+		all, err := conn.NetworkList(ctx, network.ListOptions{Filters: ours})
 		for _, n := range all {
 			if n.Labels[labelNetworkCluster] == d.cfg.Cluster {
 				continue
 			}
-			gone := l.ContainerRemove(ctx, gatewayName(n.Name), container.RemoveOptions{Force: true})
+			gone := conn.ContainerRemove(ctx, gatewayName(n.Name), container.RemoveOptions{Force: true})
 			if gone == nil || cerrdefs.IsNotFound(gone) {
-				gone = l.NetworkRemove(ctx, n.ID)
+				gone = conn.NetworkRemove(ctx, n.ID)
 			}
 			if gone == nil {
 				unmasquerade(ctx, n)

@@ -15,22 +15,22 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// view is how this node sees the networks of its engine. Containers have addresses on a bridge of the
+// networkView is how this node sees the networks of its engine. Containers have addresses on a bridge of the
 // engine. If that is not a bridge of this machine, as with an engine that is rootless, remote or in a
 // virtual machine, only published ports can be reached.
-type view struct {
+type networkView struct {
 	host     string       // where published ports are; "" if that is not known
 	rootless bool         // the engine's networks are not those of its machine
 	here     bool         // the engine runs on this machine
 	own      []netip.Addr // the addresses of this machine
 }
 
-// look returns the view that this node has now.
-func (d *Driver) look() *view {
-	v := &view{host: "localhost"}
-	if l := d.engine.Current(); l != nil {
-		v.rootless, v.here = l.Rootless, l.OnThisMachine
-		if !v.here && runtime.GOOS == "linux" && l.System.Name != "docker-desktop" {
+// viewNetworks returns the view that this node has now.
+func (d *Driver) viewNetworks() *networkView {
+	v := &networkView{host: "localhost"}
+	if conn := d.engine.Current(); conn != nil {
+		v.rootless, v.here = conn.Rootless, conn.OnThisMachine
+		if !v.here && runtime.GOOS == "linux" && conn.System.Name != "docker-desktop" {
 			v.host = "" // its socket is forwarded from another machine, and its ports are not
 		}
 	}
@@ -47,7 +47,7 @@ func (d *Driver) look() *view {
 }
 
 // reach returns the address at which this node reaches a port of a container.
-func (v *view) reach(s container.Summary, published []api.Port, port int) (string, error) {
+func (v *networkView) reach(s container.Summary, published []api.Port, port int) (string, error) {
 	target := strconv.Itoa(port)
 	if s.HostConfig.NetworkMode == "host" {
 		if v.rootless || v.host == "" || v.host == "localhost" && !v.here {

@@ -34,16 +34,16 @@ import (
 // the carrier, that is never started.
 
 const (
-	memoryFolder  = "/dev/shm"      // in memory on every Linux machine; on some, /run is not
-	labelCarrier  = "orch.carrier"  // has the cluster
-	carrierFolder = "/orch-secrets" // where a carrier has it
-	carriers      = 16              // how many there can be at a time
+	memoryFolder     = "/dev/shm"      // in memory on every Linux machine; on some, /run is not
+	labelHelper      = "orch.carrier"  // has the cluster
+	helperFolder     = "/orch-secrets" // where a carrier has it
+	maxSecretHelpers = 16              // how many there can be at a time
 )
 
-// secretFiles are the files of one container while it starts.
-type secretFiles struct {
-	number  int    // of the carrier
-	carrier string // its id
+// secretHelper are the files of one container while it starts.
+type secretHelper struct {
+	number int    // of the carrier
+	id     string // its id
 }
 
 // secretsName returns the name of the folder that the engine has for this node in memoryFolder. Only root
@@ -63,11 +63,11 @@ func (d *Driver) secretsFolder(number int) string {
 //
 // No two files ever have the same name, so that a container that somebody else starts again does not find
 // those of another one.
-func (d *Driver) putSecrets(ctx context.Context, l *engine.Conn, p *plan) (*secretFiles, error) {
+func (d *Driver) putSecrets(ctx context.Context, conn *engine.Conn, p *plan) (*secretHelper, error) {
 	if len(p.secrets) == 0 {
 		return nil, nil
 	}
-	number, err := d.takeCarrier(ctx, -1)
+	number, err := d.lockHelper(ctx, -1)
 	if err != nil {
 		return nil, err
 	}
@@ -82,17 +82,17 @@ func (d *Driver) putSecrets(ctx context.Context, l *engine.Conn, p *plan) (*secr
 		host.Binds = append(host.Binds, d.secretsFolder(number)+"/"+name+":"+s.Path+":"+access+",z")
 	}
 	p.host = &host
-	return d.writeSecrets(ctx, l, p.config.Image, number, files)
+	return d.writeSecrets(ctx, conn, p.config.Image, number, files)
 }
 
 // renewSecrets has the engine write the secrets of p again, to the files that the exited container in mounts.
 // The caller has to call dropSecrets, as for putSecrets.
-func (d *Driver) renewSecrets(ctx context.Context, l *engine.Conn, p plan, in container.InspectResponse) (*secretFiles, error) {
+func (d *Driver) renewSecrets(ctx context.Context, conn *engine.Conn, p plan, in container.InspectResponse) (*secretHelper, error) {
 	files, number := map[string]runtime.SecretFile{}, -1
 	for _, bind := range in.HostConfig.Binds {
 		file, rest, _ := strings.Cut(bind, ":")
 		n, err := strconv.Atoi(path.Base(path.Dir(file)))
-		if err != nil || n < 0 || n >= len(d.carriers) || path.Dir(file) != d.secretsFolder(n) {
+		if err != nil || n < 0 || n >= len(d.helperLocks) || path.Dir(file) != d.secretsFolder(n) {
 			continue // it is no secret
 		}
 		i := slices.IndexFunc(p.secrets, func(s runtime.SecretFile) bool { return strings.HasPrefix(rest, s.Path+":") })
@@ -104,27 +104,27 @@ func (d *Driver) renewSecrets(ctx context.Context, l *engine.Conn, p plan, in co
 	if len(files) == 0 {
 		return nil, nil
 	}
-	if _, err := d.takeCarrier(ctx, number); err != nil {
+	if _, err := d.lockHelper(ctx, number); err != nil {
 		return nil, err
 	}
-	return d.writeSecrets(ctx, l, in.Image, number, files)
+	return d.writeSecrets(ctx, conn, in.Image, number, files)
 }
 
-// takeCarrier waits for the carrier of that number, or for any one if the number is negative, and returns its
+// lockHelper waits for the carrier of that number, or for any one if the number is negative, and returns its
 // number. dropSecrets gives it back.
-func (d *Driver) takeCarrier(ctx context.Context, number int) (int, error) {
+func (d *Driver) lockHelper(ctx context.Context, number int) (int, error) {
 	if number < 0 {
-		for n, lock := range d.carriers {
+		for n, lock := range d.helperLocks {
 			select {
 			case lock <- struct{}{}:
 				return n, nil
 			default:
 			}
 		}
-		number = mathrand.IntN(len(d.carriers))
+		number = mathrand.IntN(len(d.helperLocks))
 	}
 	select {
-	case d.carriers[number] <- struct{}{}:
+	case d.helperLocks[number] <- struct{}{}:
 		return number, nil
 	case <-ctx.Done():
 		return 0, ctx.Err()
@@ -132,47 +132,47 @@ func (d *Driver) takeCarrier(ctx context.Context, number int) (int, error) {
 }
 
 // writeSecrets has the engine write files, by their names, to the folder of a carrier that the caller has taken.
-func (d *Driver) writeSecrets(ctx context.Context, l *engine.Conn, image string, number int, files map[string]runtime.SecretFile) (*secretFiles, error) {
-	f := &secretFiles{number: number}
-	err := d.makeCarrier(ctx, l, image, f)
+func (d *Driver) writeSecrets(ctx context.Context, conn *engine.Conn, image string, number int, files map[string]runtime.SecretFile) (*secretHelper, error) {
+	f := &secretHelper{number: number}
+	err := d.createHelper(ctx, conn, image, f)
 	if err == nil {
-		err = d.fillCarrier(ctx, l, f, files)
+		err = d.fillHelper(ctx, conn, f, files)
 	}
 	if err != nil {
-		d.dropSecrets(ctx, l, f)
+		d.dropSecrets(ctx, conn, f)
 		return nil, err
 	}
 	return f, nil
 }
 
-// makeCarrier makes the carrier of f. Any image will do, and the engine has this one.
-func (d *Driver) makeCarrier(ctx context.Context, l *engine.Conn, image string, f *secretFiles) error {
+// createHelper makes the carrier of f. Any image will do, and the engine has this one.
+func (d *Driver) createHelper(ctx context.Context, conn *engine.Conn, image string, f *secretHelper) error {
 	name := d.secretsName() + "-" + strconv.Itoa(f.number)
-	memory := mount.Mount{Type: mount.TypeBind, Source: memoryFolder, Target: carrierFolder}
-	id, err := d.createIdle(ctx, l, name, image, memory)
+	memory := mount.Mount{Type: mount.TypeBind, Source: memoryFolder, Target: helperFolder}
+	id, err := d.createIdle(ctx, conn, name, image, memory)
 	if cerrdefs.IsConflict(err) { // an agent was killed while it had one
 		if err := d.remove(ctx, name, true); err != nil {
 			return plainError(err)
 		}
-		id, err = d.createIdle(ctx, l, name, image, memory)
+		id, err = d.createIdle(ctx, conn, name, image, memory)
 	}
 	if cerrdefs.IsConflict(err) {
 		return plainError(err) // it is not about the name of the task's container
 	}
-	f.carrier = id
+	f.id = id
 	return err
 }
 
 // createIdle creates a container that is never started, a carrier or a lender, and returns its ID.
-func (d *Driver) createIdle(ctx context.Context, l *engine.Conn, name, image string, mounts ...mount.Mount) (string, error) {
-	config := &container.Config{Image: image, Cmd: []string{"none"}, Labels: map[string]string{labelCarrier: d.cfg.Cluster}}
+func (d *Driver) createIdle(ctx context.Context, conn *engine.Conn, name, image string, mounts ...mount.Mount) (string, error) {
+	config := &container.Config{Image: image, Cmd: []string{"none"}, Labels: map[string]string{labelHelper: d.cfg.Cluster}}
 	host := &container.HostConfig{NetworkMode: "none", LogConfig: container.LogConfig{Type: "none"}, Mounts: mounts}
-	made, err := l.ContainerCreate(ctx, config, host, nil, nil, name)
+	made, err := conn.ContainerCreate(ctx, config, host, nil, nil, name)
 	return made.ID, err
 }
 
-// fillCarrier writes the files to the folder of f.
-func (d *Driver) fillCarrier(ctx context.Context, l *engine.Conn, f *secretFiles, files map[string]runtime.SecretFile) error {
+// fillHelper writes the files to the folder of f.
+func (d *Driver) fillHelper(ctx context.Context, conn *engine.Conn, f *secretHelper, files map[string]runtime.SecretFile) error {
 	var archive bytes.Buffer
 	out := tar.NewWriter(&archive)
 	folder := path.Join(d.secretsName(), strconv.Itoa(f.number))
@@ -186,7 +186,7 @@ func (d *Driver) fillCarrier(ctx context.Context, l *engine.Conn, f *secretFiles
 		err = errors.Join(err, fault)
 	}
 	if err = errors.Join(err, out.Close()); err == nil {
-		err = l.CopyToContainer(ctx, f.carrier, carrierFolder, &archive, container.CopyToContainerOptions{AllowOverwriteDirWithFile: true}) // there is a file if the number was used before
+		err = conn.CopyToContainer(ctx, f.id, helperFolder, &archive, container.CopyToContainerOptions{AllowOverwriteDirWithFile: true}) // there is a file if the number was used before
 	}
 	if err != nil {
 		return fmt.Errorf("give the engine the secrets: %w", plainError(err))
@@ -196,32 +196,32 @@ func (d *Driver) fillCarrier(ctx context.Context, l *engine.Conn, f *secretFiles
 
 // dropSecrets deletes the files and the carrier. An engine cannot delete a file in a container, but it
 // replaces the folder by an empty file.
-func (d *Driver) dropSecrets(ctx context.Context, l *engine.Conn, f *secretFiles) {
+func (d *Driver) dropSecrets(ctx context.Context, conn *engine.Conn, f *secretHelper) {
 	if f == nil {
 		return
 	}
-	if f.carrier != "" {
-		d.emptyCarrier(ctx, l, f)
+	if f.id != "" {
+		d.emptyHelper(ctx, conn, f)
 	}
-	<-d.carriers[f.number]
+	<-d.helperLocks[f.number]
 }
 
-func (d *Driver) emptyCarrier(ctx context.Context, l *engine.Conn, f *secretFiles) {
+func (d *Driver) emptyHelper(ctx context.Context, conn *engine.Conn, f *secretHelper) {
 	var files bytes.Buffer
 	out := tar.NewWriter(&files)
 	err := errors.Join(out.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: path.Join(d.secretsName(), strconv.Itoa(f.number)), Mode: 0o400}), out.Close())
 	if err == nil {
-		err = l.CopyToContainer(ctx, f.carrier, carrierFolder, &files, container.CopyToContainerOptions{AllowOverwriteDirWithFile: true})
+		err = conn.CopyToContainer(ctx, f.id, helperFolder, &files, container.CopyToContainerOptions{AllowOverwriteDirWithFile: true})
 	}
 	if err != nil {
 		d.cfg.Log.WithError(err).Warn("the secrets of a task stay in the memory of the docker engine until another task starts")
 	}
-	d.discard(ctx, f.carrier)
+	d.discard(ctx, f.id)
 }
 
-// sweepCarriers deletes what an agent of this node has left behind that was killed while tasks started.
-func (d *Driver) sweepCarriers(ctx context.Context, l *engine.Conn) {
-	all, err := l.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("label", labelCarrier+"="+d.cfg.Cluster))})
+// sweepHelpers deletes what an agent of this node has left behind that was killed while tasks started.
+func (d *Driver) sweepHelpers(ctx context.Context, conn *engine.Conn) {
+	all, err := conn.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("label", labelHelper+"="+d.cfg.Cluster))})
 	if err != nil {
 		d.cfg.Log.WithError(err).Debug("secrets of earlier starts may be left in the memory of the docker engine")
 	}
@@ -229,7 +229,7 @@ func (d *Driver) sweepCarriers(ctx context.Context, l *engine.Conn) {
 		for _, name := range c.Names {
 			number, own := strings.CutPrefix(name, "/"+d.secretsName()+"-")
 			if n, err := strconv.Atoi(number); own && err == nil {
-				d.emptyCarrier(ctx, l, &secretFiles{number: n, carrier: c.ID})
+				d.emptyHelper(ctx, conn, &secretHelper{number: n, id: c.ID})
 			} else if own {
 				d.discard(ctx, c.ID) // it has lent files of an image
 			}
@@ -237,9 +237,9 @@ func (d *Driver) sweepCarriers(ctx context.Context, l *engine.Conn) {
 	}
 }
 
-// newCarriers returns a lock of capacity 1 for each carrier.
-func newCarriers() []chan struct{} {
-	locks := make([]chan struct{}, carriers)
+// newHelperLocks returns a lock of capacity 1 for each carrier.
+func newHelperLocks() []chan struct{} {
+	locks := make([]chan struct{}, maxSecretHelpers)
 	for i := range locks {
 		locks[i] = make(chan struct{}, 1)
 	}

@@ -18,7 +18,7 @@ import (
 func TestSecrets(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
-	r.OneCarrier()
+	r.OneSecretHelper()
 	t.Cleanup(func() { _ = os.RemoveAll(r.SecretsFolder()) }) // if the engine runs on this machine
 	spec := r.spec("db", "cat", "/run/secrets/password", "cat", "/etc/db.conf", "sleep")
 	spec.Options.User, spec.Options.ReadOnly = "7:7", true

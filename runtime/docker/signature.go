@@ -16,7 +16,7 @@ import (
 // signedLabels are the labels that a signature covers, in this order. They must never
 // change: all signatures made before would become invalid.
 var signedLabels = []string{
-	labelCluster, labelJob, labelLife, labelSlot, labelEpoch, labelTask, labelNode, labelBoot, labelTemplate,
+	labelCluster, labelJob, labelIncarnation, labelSlot, labelEpoch, labelTask, labelNode, labelBoot, labelTemplate,
 	labelLock, labelResources, labelPorts, labelStopTimeout,
 }
 

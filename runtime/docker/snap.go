@@ -18,6 +18,6 @@ func isSnap(info system.Info) bool {
 
 // FromSnap implements runtime.SnapDriver.
 func (d *Driver) FromSnap() bool {
-	l := d.engine.Current()
-	return l != nil && isSnap(l.System)
+	conn := d.engine.Current()
+	return conn != nil && isSnap(conn.System)
 }

@@ -31,7 +31,7 @@ var noImage = regexp.MustCompile(`(?i)no such image|image with reference .* was 
 // cannot be reached any more, the container may appear in List later.
 func (d *Driver) Start(ctx context.Context, spec runtime.Spec, progress func(api.TaskState, string)) (runtime.Container, error) {
 	c, err := d.start(ctx, spec, progress)
-	if err != nil && d.lostLender(ctx, spec) {
+	if err != nil && d.lostNetworkOwner(ctx, spec) {
 		err = runtime.ErrNoLender
 	}
 	if err != nil {
@@ -85,7 +85,7 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec, progress func(api
 			}
 			defer d.release(name)
 		}
-		if err := p.showCopies(ctx, spec); err != nil {
+		if err := p.mountReplicaViews(ctx, spec); err != nil {
 			return runtime.Container{}, err
 		}
 		begin := func(ctx context.Context) (runtime.Container, error) { return d.startAgain(ctx, p, *in, spec.DNS) }
@@ -96,7 +96,7 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec, progress func(api
 			return runtime.Container{}, err
 		}
 	}
-	if err := p.showCopies(ctx, spec); err != nil {
+	if err := p.mountReplicaViews(ctx, spec); err != nil {
 		return runtime.Container{}, err
 	}
 	// Ask the engine to start it, and fix what it complains about. Most starts need no other
@@ -160,31 +160,31 @@ func (d *Driver) launch(ctx context.Context, name string, begin func(context.Con
 func (d *Driver) create(caller context.Context, p plan) (runtime.Container, error) {
 	ctx := context.WithoutCancel(caller)
 	var id string
-	err := d.engine.Do(ctx, launchTime, func(ctx context.Context, l *engine.Conn) error {
-		p.clampCPUs(l.System.NCPU)
-		if err := putWaiter(ctx, l, &p); err != nil {
+	err := d.engine.Do(ctx, launchTime, func(ctx context.Context, conn *engine.Conn) error {
+		p.clampCPUs(conn.System.NCPU)
+		if err := putWaiter(ctx, conn, &p); err != nil {
 			return err
 		}
-		d.swept.Do(func() { d.sweepCarriers(ctx, l) })
-		if err := keepData(ctx, l, &p); err != nil {
+		d.swept.Do(func() { d.sweepHelpers(ctx, conn) })
+		if err := keepData(ctx, conn, &p); err != nil {
 			return err
 		}
-		lenders, err := d.lend(ctx, l, &p)
-		defer d.takeBack(ctx, lenders)
+		mounts, err := d.mountImages(ctx, conn, &p)
+		defer d.removeImageMounts(ctx, mounts)
 		if err != nil {
 			return err
 		}
-		secrets, err := d.putSecrets(ctx, l, &p)
+		secrets, err := d.putSecrets(ctx, conn, &p)
 		if err != nil {
 			return err
 		}
-		defer d.dropSecrets(ctx, l, secrets)
-		made, err := d.createContainer(ctx, l, p)
+		defer d.dropSecrets(ctx, conn, secrets)
+		made, err := d.createContainer(ctx, conn, p)
 		if id = made.ID; err != nil {
 			return err
 		}
 		if !p.asIs && len(made.Warnings) > 0 { // the engine warns if the image is for another platform
-			if err := image.CheckPlatform(ctx, l, p.config.Image); errors.As(err, new(*image.PlatformError)) {
+			if err := image.CheckPlatform(ctx, conn, p.config.Image); errors.As(err, new(*image.PlatformError)) {
 				return err
 			}
 		}
@@ -192,13 +192,13 @@ func (d *Driver) create(caller context.Context, p plan) (runtime.Container, erro
 		if caller.Err() != nil {
 			return caller.Err()
 		}
-		if err := copyLent(ctx, l, lenders, id); err != nil {
+		if err := copyMountedFiles(ctx, conn, mounts, id); err != nil {
 			return err
 		}
 		if err := d.giveFirstLease(p, id); err != nil {
 			return err
 		}
-		return l.ContainerStart(ctx, id, container.StartOptions{})
+		return conn.ContainerStart(ctx, id, container.StartOptions{})
 	})
 	switch {
 	case err == nil:

@@ -41,8 +41,8 @@ func (d *Driver) stop(ctx context.Context, in container.InspectResponse, c runti
 	}
 	var ended <-chan container.WaitResponse
 	var faults <-chan error
-	done, err := d.engine.Open(ctx, func(ctx context.Context, l *engine.Conn) error {
-		ended, faults = l.ContainerWait(ctx, c.ID, container.WaitConditionNotRunning)
+	done, err := d.engine.Open(ctx, func(ctx context.Context, conn *engine.Conn) error {
+		ended, faults = conn.ContainerWait(ctx, c.ID, container.WaitConditionNotRunning)
 		return nil
 	})
 	if err != nil {
@@ -74,8 +74,8 @@ func (d *Driver) stop(ctx context.Context, in container.InspectResponse, c runti
 // signal sends a signal to a container. It is no error if the container has ended, since
 // the caller waits for that.
 func (d *Driver) signal(ctx context.Context, id, signal string) error {
-	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
-		return l.ContainerKill(ctx, id, signal)
+	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
+		return conn.ContainerKill(ctx, id, signal)
 	})
 	if cerrdefs.IsConflict(err) || cerrdefs.IsNotFound(err) {
 		return nil
@@ -129,12 +129,12 @@ func (d *Driver) remove(ctx context.Context, id string, force bool) error {
 
 func (d *Driver) removeWith(ctx context.Context, id string, o container.RemoveOptions) error {
 	defer d.forget(id)
-	err := d.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, l *engine.Conn) error {
-		err := l.ContainerRemove(ctx, id, o)
+	err := d.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, conn *engine.Conn) error {
+		err := conn.ContainerRemove(ctx, id, o)
 		if !cerrdefs.IsConflict(err) || !strings.Contains(err.Error(), "already in progress") {
 			return err
 		}
-		gone, faults := l.ContainerWait(ctx, id, container.WaitConditionRemoved)
+		gone, faults := conn.ContainerWait(ctx, id, container.WaitConditionRemoved)
 		select {
 		case r := <-gone:
 			if r.Error != nil {

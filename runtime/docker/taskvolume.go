@@ -18,9 +18,9 @@ import (
 
 // TaskVolumes lists the volumes that keepData has named, and not those that it has taken over from earlier releases.
 func (d *Driver) TaskVolumes(ctx context.Context) (out []runtime.TaskVolume, err error) {
-	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
+	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
 		ours := filters.NewArgs(filters.Arg("label", labelCluster+"="+d.cfg.Cluster), filters.Arg("label", labelNode+"="+string(d.cfg.Node)))
-		running, err := l.ContainerList(ctx, container.ListOptions{Filters: ours})
+		running, err := conn.ContainerList(ctx, container.ListOptions{Filters: ours})
 		if err != nil {
 			return err
 		}
@@ -31,17 +31,17 @@ func (d *Driver) TaskVolumes(ctx context.Context) (out []runtime.TaskVolume, err
 			}
 		}
 		ours.Add("label", labelPath)
-		all, err := l.VolumeList(ctx, volume.ListOptions{Filters: ours})
+		all, err := conn.VolumeList(ctx, volume.ListOptions{Filters: ours})
 		if err != nil {
 			return err
 		}
 		for _, v := range all.Volumes {
-			life, badLife := strconv.ParseInt(v.Labels[labelLife], 10, 64)
+			incarnation, badIncarnation := strconv.ParseInt(v.Labels[labelIncarnation], 10, 64)
 			slot, badSlot := strconv.Atoi(v.Labels[labelSlot])
 			since, _ := strconv.ParseUint(v.Labels[labelEpoch], 10, 64)
 			made, _ := strconv.ParseInt(v.Labels[labelMadeAt], 10, 64) // the engine gives the time of the last change
-			if badLife == nil && badSlot == nil {
-				out = append(out, runtime.TaskVolume{Name: v.Name, Job: v.Labels[labelJob], Life: life, Slot: slot, Since: since, Path: v.Labels[labelPath], Made: time.UnixMilli(made), Running: used[v.Name]})
+			if badIncarnation == nil && badSlot == nil {
+				out = append(out, runtime.TaskVolume{Name: v.Name, Job: v.Labels[labelJob], Life: incarnation, Slot: slot, Since: since, Path: v.Labels[labelPath], Made: time.UnixMilli(made), Running: used[v.Name]})
 			}
 		}
 		slices.SortFunc(out, func(a, b runtime.TaskVolume) int { return cmp.Compare(a.Name, b.Name) })
@@ -52,13 +52,13 @@ func (d *Driver) TaskVolumes(ctx context.Context) (out []runtime.TaskVolume, err
 
 // RemoveTaskVolume deletes a volume of TaskVolumes. It is no error if it is gone.
 func (d *Driver) RemoveTaskVolume(ctx context.Context, name string) error {
-	return d.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, l *engine.Conn) error {
-		v, err := l.VolumeInspect(ctx, name)
+	return d.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, conn *engine.Conn) error {
+		v, err := conn.VolumeInspect(ctx, name)
 		if err == nil && (v.Labels[labelCluster] != d.cfg.Cluster || v.Labels[labelNode] != string(d.cfg.Node) || v.Labels[labelPath] == "") {
 			return fmt.Errorf("volume %s is not of a task of this node", name)
 		}
 		if err == nil {
-			err = removeVolume(ctx, l, d.cfg.Cluster, name)
+			err = removeVolume(ctx, conn, d.cfg.Cluster, name)
 		}
 		return unlessGone(err)
 	})

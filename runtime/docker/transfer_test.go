@@ -12,8 +12,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 )
 
-// copyImage copies an image from one engine to another, as nodes do.
-func copyImage(t *testing.T, from, to *docker.Driver, name string) {
+// transferImage copies an image from one engine to another, as nodes do.
+func transferImage(t *testing.T, from, to *docker.Driver, name string) {
 	t.Helper()
 	image, err := from.FindImage(t.Context(), name)
 	testkit.Must(t, err)
@@ -54,8 +54,8 @@ func TestImagesAreCopied(t *testing.T) {
 	if _, err := other.FindImage(t.Context(), pulled); err == nil {
 		t.Fatal("the other engine has the image already")
 	}
-	copyImage(t, r.Driver, other, pulled)
-	copyImage(t, r.Driver, other, r.image)
+	transferImage(t, r.Driver, other, pulled)
+	transferImage(t, r.Driver, other, r.image)
 	built, err := other.Digest(t.Context(), r.image)
 	if err != nil || built == "" {
 		t.Fatalf("the image came from no registry: Digest = %q, %v, want its ID", built, err)

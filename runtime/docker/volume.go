@@ -34,11 +34,11 @@ var _ runtime.EngineRenamer = (*Driver)(nil)
 // such volume, EngineID makes one.
 func (d *Driver) EngineID(ctx context.Context, known string) (string, error) {
 	var id string
-	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
-		v, err := l.VolumeInspect(ctx, runtime.EngineVolume)
+	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
+		v, err := conn.VolumeInspect(ctx, runtime.EngineVolume)
 		if cerrdefs.IsNotFound(err) {
 			labels := map[string]string{labelEngine: cmp.Or(known, rand.Text())}
-			v, err = l.VolumeCreate(ctx, volume.CreateOptions{Name: runtime.EngineVolume, Labels: labels})
+			v, err = conn.VolumeCreate(ctx, volume.CreateOptions{Name: runtime.EngineVolume, Labels: labels})
 		}
 		if id = v.Labels[labelEngine]; err == nil && id == "" {
 			err = fmt.Errorf("the volume %s has no label %s: remove it, and orch makes it again", runtime.EngineVolume, labelEngine)
@@ -51,8 +51,8 @@ func (d *Driver) EngineID(ctx context.Context, known string) (string, error) {
 // RenameEngine makes runtime.EngineVolume anew, since the labels of a volume cannot change. It fails if another agent on the
 // engine has made it in between.
 func (d *Driver) RenameEngine(ctx context.Context, id string) error {
-	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
-		return unlessGone(l.VolumeRemove(ctx, runtime.EngineVolume, false))
+	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
+		return unlessGone(conn.VolumeRemove(ctx, runtime.EngineVolume, false))
 	})
 	if err != nil {
 		return err
@@ -70,17 +70,17 @@ func (d *Driver) MakeVolume(ctx context.Context, v api.Volume, made int64) (out 
 	if lacks := api.Lacks(api.Access{Volumes: []api.Volume{v}}.Needs(), d.cfg.Allow); lacks != "" {
 		return out, errors.New("this node " + lacks)
 	}
-	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
-		has, err := l.VolumeInspect(ctx, v.Source)
+	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
+		has, err := conn.VolumeInspect(ctx, v.Source)
 		if cerrdefs.IsNotFound(err) {
-			has, err = l.VolumeCreate(ctx, volume.CreateOptions{
+			has, err = conn.VolumeCreate(ctx, volume.CreateOptions{
 				Name: v.Source, Driver: v.Driver, DriverOpts: v.Options, Labels: map[string]string{labelMade: strconv.FormatInt(made, 10)},
 			})
 		}
 		if out = volumeOf(has); v.Data != "" {
 			out.Shared = v.Anywhere()
 		}
-		if dir, lacks := lacksDirectory(ctx, l, has); err == nil && lacks && d.mayUse(out) {
+		if dir, lacks := lacksDirectory(ctx, conn, has); err == nil && lacks && d.mayUse(out) {
 			err = os.MkdirAll(dir, 0o755) // Docker does not make it
 		}
 		return err
@@ -105,13 +105,13 @@ func volumeOf(v volume.Volume) runtime.Volume {
 // LostVolumes returns those of the names that the engine has no volume of, or one that tasks must
 // not use, or one whose directory has gone.
 func (d *Driver) LostVolumes(ctx context.Context, names []string) (lost []string, err error) {
-	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
+	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
 		for _, name := range names {
-			v, err := l.VolumeInspect(ctx, name)
+			v, err := conn.VolumeInspect(ctx, name)
 			if err != nil && !cerrdefs.IsNotFound(err) {
 				return err
 			}
-			if _, lacks := lacksDirectory(ctx, l, v); err != nil || lacks || !d.mayUse(volumeOf(v)) {
+			if _, lacks := lacksDirectory(ctx, conn, v); err != nil || lacks || !d.mayUse(volumeOf(v)) {
 				lost = append(lost, name)
 			}
 		}
@@ -123,10 +123,10 @@ func (d *Driver) LostVolumes(ctx context.Context, names []string) (lost []string
 // RemoveVolume deletes a named volume with its data, if orch made it with that number. Tasks that have ended
 // and still have it are removed, with their logs.
 func (d *Driver) RemoveVolume(ctx context.Context, name string, made int64) error {
-	return d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
-		v, err := l.VolumeInspect(ctx, name)
+	return d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
+		v, err := conn.VolumeInspect(ctx, name)
 		if err == nil && volumeOf(v).Made == made && made != 0 {
-			err = removeVolume(ctx, l, d.cfg.Cluster, name)
+			err = removeVolume(ctx, conn, d.cfg.Cluster, name)
 		}
 		return unlessGone(err)
 	})
@@ -134,13 +134,13 @@ func (d *Driver) RemoveVolume(ctx context.Context, name string, made int64) erro
 
 // removeVolume deletes a volume, and the containers of the cluster that have ended and still have it. It waits
 // for those that somebody else is removing.
-func removeVolume(ctx context.Context, l *engine.Conn, cluster, name string) error {
+func removeVolume(ctx context.Context, conn *engine.Conn, cluster, name string) error {
 	for {
-		err := l.VolumeRemove(ctx, name, false)
+		err := conn.VolumeRemove(ctx, name, false)
 		if !cerrdefs.IsConflict(err) {
 			return err
 		}
-		users, fault := l.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("volume", name))})
+		users, fault := conn.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("volume", name))})
 		if fault != nil {
 			return fault
 		}
@@ -150,7 +150,7 @@ func removeVolume(ctx context.Context, l *engine.Conn, cluster, name string) err
 			case c.State != container.StateExited || c.Labels[labelCluster] != cluster:
 				return err
 			default:
-				if fault := l.ContainerRemove(ctx, c.ID, container.RemoveOptions{}); fault != nil && !cerrdefs.IsNotFound(fault) && !cerrdefs.IsConflict(fault) {
+				if fault := conn.ContainerRemove(ctx, c.ID, container.RemoveOptions{}); fault != nil && !cerrdefs.IsNotFound(fault) && !cerrdefs.IsConflict(fault) {
 					return fault
 				}
 			}

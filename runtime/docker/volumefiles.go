@@ -27,11 +27,11 @@ var _ runtime.FilesDriver = (*Driver)(nil)
 
 // VolumeFiles says where the engine has the data of a named volume.
 func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.VolumeFiles, err error) {
-	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
-		if err := sharesVolumes(ctx, l); err != nil {
+	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
+		if err := sharesVolumes(ctx, conn); err != nil {
 			return err
 		}
-		v, err := l.VolumeInspect(ctx, name)
+		v, err := conn.VolumeInspect(ctx, name)
 		if cerrdefs.IsNotFound(err) {
 			return runtime.ErrNoVolume
 		}
@@ -39,7 +39,7 @@ func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.Volu
 			return err
 		}
 		out.Volume, out.Dir = volumeOf(v), v.Mountpoint
-		if dir, lacks := lacksDirectory(ctx, l, v); lacks {
+		if dir, lacks := lacksDirectory(ctx, conn, v); lacks {
 			return fmt.Errorf("%s: %w", dir, runtime.ErrNoDirectory)
 		}
 		if dir := out.Stands(); dir != "" {
@@ -49,7 +49,7 @@ func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.Volu
 		} else if v.Driver != "local" || len(v.Options) > 0 || filepath.Base(v.Mountpoint) != "_data" {
 			return runtime.HiddenError("volume " + name + " was made with a driver or options of its own")
 		}
-		writers, err := runningWriters(ctx, l, name, out.Stands())
+		writers, err := runningWriters(ctx, conn, name, out.Stands())
 		for _, c := range writers {
 			out.Writers = append(out.Writers, strings.TrimPrefix(strings.Join(c.Names[:min(1, len(c.Names))], ""), "/"))
 		}
@@ -60,12 +60,12 @@ func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.Volu
 }
 
 // runningWriters lists the running containers that may write to a volume. It stands for dir, unless that is "".
-func runningWriters(ctx context.Context, l *engine.Conn, name, dir string) (out []container.Summary, err error) {
+func runningWriters(ctx context.Context, conn *engine.Conn, name, dir string) (out []container.Summary, err error) {
 	using := filters.NewArgs(filters.Arg("volume", name))
 	if dir != "" { // containers can mount that directory itself, too
 		using = filters.NewArgs()
 	}
-	users, err := l.ContainerList(ctx, container.ListOptions{Filters: using})
+	users, err := conn.ContainerList(ctx, container.ListOptions{Filters: using})
 	for _, c := range users {
 		if slices.ContainsFunc(c.Mounts, func(m container.MountPoint) bool {
 			return m.RW && (m.Name == name || dir != "" && m.Type == mount.TypeBind && overlap(m.Source, dir))
@@ -77,7 +77,7 @@ func runningWriters(ctx context.Context, l *engine.Conn, name, dir string) (out 
 }
 
 // lacksDirectory reports whether the directory with the data of a volume does not exist, as far as this agent can tell.
-func lacksDirectory(ctx context.Context, l *engine.Conn, v volume.Volume) (dir string, lacks bool) {
+func lacksDirectory(ctx context.Context, conn *engine.Conn, v volume.Volume) (dir string, lacks bool) {
 	if dir = (runtime.VolumeFiles{Volume: volumeOf(v)}).Stands(); dir == "" && v.Driver == "local" && len(v.Options) == 0 {
 		dir = v.Mountpoint
 	}
@@ -85,7 +85,7 @@ func lacksDirectory(ctx context.Context, l *engine.Conn, v volume.Volume) (dir s
 		return "", false
 	}
 	_, err := os.Stat(dir)
-	return dir, errors.Is(err, fs.ErrNotExist) && sharesVolumes(ctx, l) == nil
+	return dir, errors.Is(err, fs.ErrNotExist) && sharesVolumes(ctx, conn) == nil
 }
 
 // overlap reports whether one of two directories is the other one, or below it.
@@ -96,44 +96,44 @@ func overlap(a, b string) bool {
 
 // sharesVolumes fails unless this agent sees the volumes of the engine under the names that the engine has for them.
 // An engine can be on another machine, and the agent in a container.
-func sharesVolumes(ctx context.Context, l *engine.Conn) error {
+func sharesVolumes(ctx context.Context, conn *engine.Conn) error {
 	switch {
-	case l.SharesVolumes.Load():
+	case conn.SharesVolumes.Load():
 		return nil
 	case os.Geteuid() != 0:
 		return runtime.HiddenError("its agent does not run as root")
-	case l.Rootless:
+	case conn.Rootless:
 		return runtime.HiddenError("its docker engine is rootless")
-	case l.RemapsUsers:
+	case conn.RemapsUsers:
 		return runtime.HiddenError("its docker engine gives containers other user ids (userns-remap)")
 	}
-	probe, err := l.VolumeCreate(ctx, volume.CreateOptions{Name: "orch-probe-" + strings.ToLower(rand.Text())})
-	if err != nil && strings.Contains(err.Error(), engine.DiskFull) && seesOneVolume(ctx, l) { // volumes have to be removed or moved just then
-		l.SharesVolumes.Store(true)
+	probe, err := conn.VolumeCreate(ctx, volume.CreateOptions{Name: "orch-probe-" + strings.ToLower(rand.Text())})
+	if err != nil && strings.Contains(err.Error(), engine.DiskFull) && seesOneVolume(ctx, conn) { // volumes have to be removed or moved just then
+		conn.SharesVolumes.Store(true)
 		return nil
 	}
 	if err != nil {
 		return err
 	}
 	_, missing := os.Stat(probe.Mountpoint)
-	if err := l.VolumeRemove(ctx, probe.Name, false); err != nil {
+	if err := conn.VolumeRemove(ctx, probe.Name, false); err != nil {
 		return err
 	}
 	if errors.Is(missing, fs.ErrNotExist) || errors.Is(missing, fs.ErrPermission) {
-		return runtime.HiddenError("its agent does not see the directory " + filepath.Join(l.System.DockerRootDir, "volumes") +
+		return runtime.HiddenError("its agent does not see the directory " + filepath.Join(conn.System.DockerRootDir, "volumes") +
 			" of its docker engine, which is on another machine, or the agent is in a container without that directory")
 	}
 	if missing != nil {
 		return missing
 	}
-	l.SharesVolumes.Store(true)
+	conn.SharesVolumes.Store(true)
 	return nil
 }
 
 // seesOneVolume reports whether this agent sees a volume that the engine has already. Another engine may have one of the same
 // name, so the time has to fit too. Docker takes that from the directory with the data or, in later releases, the one above it.
-func seesOneVolume(ctx context.Context, l *engine.Conn) bool {
-	all, err := l.VolumeList(ctx, volume.ListOptions{Filters: filters.NewArgs(filters.Arg("driver", "local"))})
+func seesOneVolume(ctx context.Context, conn *engine.Conn) bool {
+	all, err := conn.VolumeList(ctx, volume.ListOptions{Filters: filters.NewArgs(filters.Arg("driver", "local"))})
 	return err == nil && slices.ContainsFunc(all.Volumes, func(v *volume.Volume) bool {
 		created, err := time.Parse(time.RFC3339, v.CreatedAt)
 		return err == nil && slices.ContainsFunc([]string{v.Mountpoint, filepath.Dir(v.Mountpoint)}, func(dir string) bool {

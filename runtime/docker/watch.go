@@ -75,8 +75,8 @@ func (d *Driver) follow(ctx context.Context, changed func()) error {
 	// The engine begins its answer before it listens for events. So ask for past ones as
 	// well, or some could be missed.
 	since := time.Now().Add(-eventsBack).Format(time.RFC3339Nano)
-	done, err := d.engine.Open(ctx, func(ctx context.Context, l *engine.Conn) error {
-		messages, faults = l.Events(ctx, events.ListOptions{Since: since, Filters: with})
+	done, err := d.engine.Open(ctx, func(ctx context.Context, conn *engine.Conn) error {
+		messages, faults = conn.Events(ctx, events.ListOptions{Since: since, Filters: with})
 		return nil
 	})
 	if err != nil {

@@ -36,7 +36,7 @@ func TestLeasesOnFullDisk(t *testing.T) {
 			if l, ok := readLease(filepath.Join(dir, "db")); !ok || l.Until < before.Until+time.Hour {
 				t.Errorf("the lease ends at %s (read: %t), want about two hours after %s", l.Until, ok, before.Until)
 			}
-			if err := beLast(dir); err != nil || !isLast(dir) {
+			if err := markLast(dir); err != nil || !isLast(dir) {
 				t.Errorf("this process is not the last one: %v", err)
 			}
 		})

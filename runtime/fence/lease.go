@@ -34,21 +34,21 @@ type lease struct {
 
 // Lease has containers killed at a time, unless a later call puts that off. This also holds if the agent dies. Leases do not
 // outlast the machine's restart, and neither do containers.
-func (w *Warden) Lease(all []Container, until time.Time) error {
+func (w *Fence) Lease(all []Container, until time.Time) error {
 	if err := w.writeLeases(all, until); err != nil {
 		return err
 	}
-	w.turn <- struct{}{}
-	defer func() { <-w.turn }()
+	w.lock <- struct{}{}
+	defer func() { <-w.lock }()
 	_, err := w.running()
 	return err
 }
 
-func (w *Warden) writeLeases(all []Container, until time.Time) error {
-	if err := os.MkdirAll(w.leases, 0o700); err != nil {
+func (w *Fence) writeLeases(all []Container, until time.Time) error {
+	if err := os.MkdirAll(w.folder, 0o700); err != nil {
 		return err
 	}
-	locked, err := lock(w.leases, syscall.LOCK_SH)
+	locked, err := lock(w.folder, syscall.LOCK_SH)
 	if err != nil {
 		return err
 	}
@@ -58,11 +58,11 @@ func (w *Warden) writeLeases(all []Container, until time.Time) error {
 		return err
 	}
 	for _, c := range all {
-		b, err := json.Marshal(lease{c, now + time.Until(until), boot, w.leases})
+		b, err := json.Marshal(lease{c, now + time.Until(until), boot, w.folder})
 		if err != nil {
 			return err
 		}
-		if err := writeSmall(filepath.Join(w.leases, c.ID), b); err != nil {
+		if err := writeSmall(filepath.Join(w.folder, c.ID), b); err != nil {
 			return err
 		}
 	}
@@ -102,9 +102,9 @@ func lock(folder string, how int) (io.Closer, error) {
 }
 
 // Release ends the leases of containers, if there are any, and lets them go on.
-func (w *Warden) Release(ids []string) (err error) {
+func (w *Fence) Release(ids []string) (err error) {
 	for _, id := range ids {
-		if fault := os.Remove(filepath.Join(w.leases, id)); !errors.Is(fault, fs.ErrNotExist) {
+		if fault := os.Remove(filepath.Join(w.folder, id)); !errors.Is(fault, fs.ErrNotExist) {
 			err = errors.Join(err, fault)
 		}
 	}
@@ -152,8 +152,8 @@ func anyInReach(folder string) (some bool) {
 	return some
 }
 
-// endOver kills the containers whose leases are over. What does not succeed is tried again with the next look.
-func endOver(folder string) {
+// killExpired kills the containers whose leases are over. What does not succeed is tried again with the next look.
+func killExpired(folder string) {
 	now, boot, err := sinceBoot()
 	if err != nil {
 		return
@@ -188,8 +188,8 @@ func removeLease(path string, over lease) {
 	}
 }
 
-// beLast notes that this process is the one that was started last.
-func beLast(folder string) error {
+// markLast notes that this process is the one that was started last.
+func markLast(folder string) error {
 	if err := os.MkdirAll(folder, 0o700); err != nil {
 		return err
 	}

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// look is how often the process looks for leases that are over.
-const look = time.Second
+// checkEvery is how often the process looks for leases that are over.
+const checkEvery = time.Second
 
 // Serve carries out the orders of an agent, until there is nothing more to do after the end of in. It takes over the signals of
 // this process, and moves it out of the agent's systemd service.
@@ -22,48 +22,48 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, leases string) erro
 	defer stop()
 	signal.Ignore(syscall.SIGPIPE) // from an answer to an agent that has died
 	leaveUnit()
-	orders := make(chan order)
+	orders := make(chan request)
 	go func() {
 		defer close(orders)
 		for read := json.NewDecoder(in); ; {
-			var o order
+			var o request
 			if read.Decode(&o) != nil {
 				return
 			}
 			orders <- o
 		}
 	}()
-	if err := holdOrders(orders, json.NewEncoder(out), leases); err != nil {
+	if err := serveRequests(orders, json.NewEncoder(out), leases); err != nil {
 		return err
 	}
 	for anyWork(leases) && isLast(leases) && (ctx.Err() == nil || anyInReach(leases)) { // the agent has gone
-		<-time.After(look)
-		tend(leases)
+		<-time.After(checkEvery)
+		enforce(leases)
 	}
 	return nil
 }
 
-// holdOrders carries out orders until there are no more. Then no container is held.
-func holdOrders(orders <-chan order, out *json.Encoder, leases string) error {
-	if err := beLast(leases); err != nil {
+// serveRequests carries out orders until there are no more. Then no container is held.
+func serveRequests(orders <-chan request, out *json.Encoder, leases string) error {
+	if err := markLast(leases); err != nil {
 		return err
 	}
 	done := make(chan struct{})
 	defer close(done)
 	go func() {
-		for ticks := time.Tick(look); ; {
+		for ticks := time.Tick(checkEvery); ; {
 			select {
 			case <-ticks:
-				tend(leases)
+				enforce(leases)
 			case <-done:
 				return
 			}
 		}
 	}()
-	h := hold{folder: leases}
-	defer h.late()
+	h := freeze{folder: leases}
+	defer h.expire()
 	for {
-		var a answer
+		var a response
 		var err error
 		select {
 		case o, more := <-orders:
@@ -75,8 +75,8 @@ func holdOrders(orders <-chan order, out *json.Encoder, leases string) error {
 			} else {
 				a.Held, err = h.end()
 			}
-		case <-h.over:
-			h.late()
+		case <-h.timeout:
+			h.expire()
 			continue
 		}
 		if err != nil {

@@ -17,23 +17,23 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// answerTime is how long the program may take for an answer. It never waits for anything.
-const answerTime = 5 * time.Second
+// responseTime is how long the program may take for an answer. It never waits for anything.
+const responseTime = 5 * time.Second
 
 // client is an agent's connection to the program.
 type client struct {
 	addresses netip.Prefix
 	conn      *net.UnixConn
-	answers   chan answer   // of capacity 1
+	responses chan response // of capacity 1
 	done      chan struct{} // closed when the connection has ended, and all that listens is closed
-	asking    sync.Mutex    // held from a request until its answer
+	requestMu sync.Mutex    // held from a request until its answer
 
 	mu   sync.Mutex           // guards open
 	open map[string]io.Closer // what listens, by network and address; nil when the connection has ended
 }
 
-// answer is what the program says to a request, with a socket or nil.
-type answer struct {
+// response is what the program says to a request, with a socket or nil.
+type response struct {
 	text   string
 	socket *os.File
 }
@@ -45,9 +45,9 @@ func Open(ctx context.Context, path string) (runtime.Gateway, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := &client{conn: conn, answers: make(chan answer, 1), done: make(chan struct{}), open: map[string]io.Closer{}}
+	g := &client{conn: conn, responses: make(chan response, 1), done: make(chan struct{}), open: map[string]io.Closer{}}
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	hello, err := g.read(time.Now().Add(answerTime))
+	hello, err := g.read(time.Now().Add(responseTime))
 	if err == nil {
 		g.addresses, err = readGreeting(hello.text)
 	}
@@ -80,7 +80,7 @@ func (g *client) follow() {
 		if err != nil {
 			break
 		}
-		g.answers <- a // there is room, since nobody asks before the last answer was read
+		g.responses <- a // there is room, since nobody asks before the last answer was read
 	}
 	g.conn.Close()
 	g.mu.Lock()
@@ -94,26 +94,26 @@ func (g *client) follow() {
 }
 
 // read reads one message.
-func (g *client) read(deadline time.Time) (answer, error) {
+func (g *client) read(deadline time.Time) (response, error) {
 	if err := g.conn.SetReadDeadline(deadline); err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	text, rights := make([]byte, maxMessage), make([]byte, unix.CmsgSpace(4))
 	n, m, _, _, err := g.conn.ReadMsgUnix(text, rights)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
-	a := answer{text: string(text[:n])}
+	a := response{text: string(text[:n])}
 	if m == 0 {
 		return a, nil
 	}
 	messages, err := unix.ParseSocketControlMessage(rights[:m])
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	fds, err := unix.ParseUnixRights(&messages[0])
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	a.socket = os.NewFile(uintptr(fds[0]), "gateway") // it does not block, so it works with deadlines
 	return a, nil
@@ -122,17 +122,17 @@ func (g *client) read(deadline time.Time) (answer, error) {
 // errEnded is the error of all requests to a gateway that has ended.
 var errEnded = errors.New("the gateway of the tasks' network has ended")
 
-// ask sends a request and returns the socket of its answer, if there is one.
-func (g *client) ask(request string) (*os.File, error) {
-	g.asking.Lock()
-	defer g.asking.Unlock()
-	late := time.AfterFunc(answerTime, func() { g.conn.Close() }) // it hangs, and is of no use
+// request sends a request and returns the socket of its answer, if there is one.
+func (g *client) request(request string) (*os.File, error) {
+	g.requestMu.Lock()
+	defer g.requestMu.Unlock()
+	late := time.AfterFunc(responseTime, func() { g.conn.Close() }) // it hangs, and is of no use
 	defer late.Stop()
 	if _, err := g.conn.Write([]byte(request)); err != nil {
 		return nil, errEnded
 	}
 	select {
-	case a := <-g.answers:
+	case a := <-g.responses:
 		if a.text != "ok" {
 			return nil, errors.New(a.text)
 		}
@@ -179,7 +179,7 @@ func (g *client) ListenPacket(at netip.AddrPort) (net.PacketConn, error) {
 // askToListen returns a socket that listens, and its name for drop. The socket is closed when the connection ends.
 func askToListen[T io.Closer](g *client, network string, at netip.AddrPort, use func(*os.File) (T, error)) (l T, what string, err error) {
 	what = network + " " + at.String()
-	f, err := g.ask("listen " + what)
+	f, err := g.request("listen " + what)
 	if err != nil {
 		return l, "", fmt.Errorf("listen on %s in the gateway: %w", at, err)
 	}
@@ -208,7 +208,7 @@ func (g *client) drop(what string) error {
 		return net.ErrClosed
 	}
 	err := l.Close()
-	if _, gone := g.ask("close " + what); gone != nil && !errors.Is(gone, errEnded) {
+	if _, gone := g.request("close " + what); gone != nil && !errors.Is(gone, errEnded) {
 		err = errors.Join(err, gone)
 	}
 	return err

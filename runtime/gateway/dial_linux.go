@@ -24,7 +24,7 @@ func (g *client) dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) 
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	f, err := g.ask("socket tcp")
+	f, err := g.request("socket tcp")
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +40,7 @@ func (g *client) dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) 
 
 // DialPacket returns a socket for datagrams to and from a UDP port, as seen from the gateway.
 func (g *client) DialPacket(to netip.AddrPort) (net.Conn, error) {
-	f, err := g.ask("socket udp")
+	f, err := g.request("socket udp")
 	if err == nil {
 		defer f.Close()
 		err = control(f, func(fd int) error { return unix.Connect(fd, sockaddr(to)) })

@@ -15,5 +15,5 @@ type Pace struct {
 
 // ServeHere is Serve for addresses that this machine has.
 func ServeHere(ctx context.Context, path string, addresses netip.Prefix, p Pace) error {
-	return serve(ctx, path, &server{addresses: addresses, takeOver: p.TakeOver, absence: p.Absence, dns: p.DNS, queries: p.Queries})
+	return serve(ctx, path, &server{addresses: addresses, claimTime: p.TakeOver, absence: p.Absence, dns: p.DNS, dnsPort: p.Queries})
 }

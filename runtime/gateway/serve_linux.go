@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	takeOver = time.Minute
-	backlog  = 4096 // how many connections may wait for the agent; the kernel may allow fewer
+	claimTime = time.Minute
+	backlog   = 4096 // how many connections may wait for the agent; the kernel may allow fewer
 )
 
 // Serve is the program in the gateway. It makes all the addresses its own, and serves agents at the Unix
@@ -26,7 +26,7 @@ func Serve(ctx context.Context, path string, addresses netip.Prefix) error {
 	if err := take(addresses); err != nil {
 		return fmt.Errorf("take the addresses %s: %w", addresses, err)
 	}
-	return serve(ctx, path, &server{addresses: addresses, takeOver: takeOver, absence: absence, dns: engineDNS, queries: 53})
+	return serve(ctx, path, &server{addresses: addresses, claimTime: claimTime, absence: absence, dns: engineDNS, dnsPort: 53})
 }
 
 // serve serves agents until ctx ends.
@@ -87,17 +87,17 @@ func take(addresses netip.Prefix) error {
 // server has what the agents share.
 type server struct {
 	addresses netip.Prefix
-	takeOver  time.Duration  // a new agent has so long to ask for the sockets of the one before
+	claimTime time.Duration  // a new agent has so long to ask for the sockets of the one before
 	absence   time.Duration  // see standIn
 	dns       netip.AddrPort // see standIn
-	queries   uint16         // the port of those that standIn answers
+	dnsPort   uint16         // the port of those that standIn answers
 
-	mu       sync.Mutex         // guards the fields below
-	agents   int                // how many have connected so far
-	present  int                // how many are connected now
-	sockets  map[string]*socket // those that listen, by network and address: "tcp 172.18.8.2:80"
-	waiting  *time.Timer        // until standIn
-	answered []net.PacketConn   // by standIn
+	mu           sync.Mutex         // guards the fields below
+	agents       int                // how many have connected so far
+	present      int                // how many are connected now
+	sockets      map[string]*socket // those that listen, by network and address: "tcp 172.18.8.2:80"
+	waiting      *time.Timer        // until standIn
+	standInConns []net.PacketConn   // by standIn
 }
 
 // socket is one that listens.
@@ -111,7 +111,7 @@ func (s *server) serve(c *net.UnixConn) {
 	defer c.Close()
 	agent := s.arrive()
 	defer s.depart()
-	defer time.AfterFunc(s.takeOver, func() { s.closeOthers(agent) }).Stop()
+	defer time.AfterFunc(s.claimTime, func() { s.closeOthers(agent) }).Stop()
 	if _, err := c.Write([]byte(greeting(s.addresses))); err != nil {
 		return
 	}

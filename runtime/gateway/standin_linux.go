@@ -55,7 +55,7 @@ func (s *server) standIn() {
 		return
 	}
 	for what, k := range s.sockets {
-		if !strings.HasPrefix(what, "udp ") || !strings.HasSuffix(what, fmt.Sprint(":", s.queries)) { // other datagrams wait for the next agent
+		if !strings.HasPrefix(what, "udp ") || !strings.HasSuffix(what, fmt.Sprint(":", s.dnsPort)) { // other datagrams wait for the next agent
 			continue
 		}
 		fd, err := unix.FcntlInt(uintptr(k.fd), unix.F_DUPFD_CLOEXEC, 0)
@@ -64,7 +64,7 @@ func (s *server) standIn() {
 		}
 		f := os.NewFile(uintptr(fd), what)
 		if c, err := net.FilePacketConn(f); err == nil {
-			s.answered = append(s.answered, c)
+			s.standInConns = append(s.standInConns, c)
 			go s.answer(c)
 		}
 		f.Close()
@@ -76,10 +76,10 @@ func (s *server) standBack() {
 	if s.waiting != nil {
 		s.waiting.Stop()
 	}
-	for _, c := range s.answered {
+	for _, c := range s.standInConns {
 		c.Close()
 	}
-	s.answered = nil
+	s.standInConns = nil
 }
 
 // answer answers what comes to a socket until that is closed.

@@ -53,7 +53,7 @@ func (d *Driver) Siblings(ctx context.Context) ([]runtime.Container, error) {
 // siblingOf reads a task from the environment of one of its processes. It fails unless all
 // identity variables are there and agree with each other.
 func siblingOf(env map[string]string) (runtime.Container, error) {
-	life, err1 := strconv.ParseInt(env["ORCH_LIFE"], 10, 64)
+	incarnation, err1 := strconv.ParseInt(env["ORCH_LIFE"], 10, 64)
 	slot, err2 := strconv.Atoi(env["ORCH_INDEX"])
 	epoch, err3 := strconv.ParseUint(env["ORCH_EPOCH"], 10, 64)
 	if err := errors.Join(err1, err2, err3); err != nil {
@@ -61,7 +61,7 @@ func siblingOf(env map[string]string) (runtime.Container, error) {
 	}
 	l := runtime.Labels{
 		Cluster: env["ORCH_CLUSTER"], Node: api.NodeID(env["ORCH_NODE"]), Boot: env["ORCH_BOOT"], Job: env["ORCH_JOB"],
-		Life: life, Slot: slot, Epoch: epoch, TemplateHash: env["ORCH_TEMPLATE_HASH"], LockFile: env["ORCH_LOCK"],
+		Life: incarnation, Slot: slot, Epoch: epoch, TemplateHash: env["ORCH_TEMPLATE_HASH"], LockFile: env["ORCH_LOCK"],
 	}
 	id, err := attemptID(l)
 	if err != nil {

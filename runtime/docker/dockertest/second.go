@@ -41,8 +41,8 @@ type Second struct {
 	dir  string
 	name string // of its control groups
 
-	keeper      *exec.Cmd       // holds the namespaces open until its standard input closes, at the latest when this program ends
-	keeperInput io.Closer       // the keeper's standard input
+	holder      *exec.Cmd       // holds the namespaces open until its standard input closes, at the latest when this program ends
+	holderInput io.Closer       // the keeper's standard input
 	stderr      strings.Builder // the keeper's stderr; to be read when it has ended
 	pid         string          // of the first process in the namespaces
 
@@ -52,11 +52,11 @@ type Second struct {
 	cli    *client.Client
 }
 
-// keep creates the namespaces. When the first process in them has ended, it removes what is
+// holderScript creates the namespaces. When the first process in them has ended, it removes what is
 // left. $0 is the script for that process, $1 the engine's directory, $2 the size of its
 // disk, $3 the name of its control groups, and $4 the name of the machine, or nothing. The
 // kernel keeps the control groups busy for a moment, hence the loop.
-const keep = `unshare --net --mount --pid --uts --fork sh -c "$0" sh "$1/data" "$2" "$4" "$1/lib"
+const holderScript = `unshare --net --mount --pid --uts --fork sh -c "$0" sh "$1/data" "$2" "$4" "$1/lib"
 groups() { find /sys/fs/cgroup -maxdepth 2 -type d -name "$1"; }
 for try in $(seq 100); do
 	left=$(groups "$3")
@@ -132,21 +132,21 @@ func (s *Second) file(name string) string { return filepath.Join(s.dir, name) }
 // separate creates the namespaces.
 func (s *Second) separate() {
 	s.t.Helper()
-	s.keeper = exec.Command("sh", "-c", keep, namespaces, s.dir, fmt.Sprint(s.cfg.Disk), s.name, s.cfg.Machine)
-	s.keeper.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // so that it can clean up when this program is interrupted
-	s.keeper.Stderr = &s.stderr
-	in, err := s.keeper.StdinPipe()
+	s.holder = exec.Command("sh", "-c", holderScript, namespaces, s.dir, fmt.Sprint(s.cfg.Disk), s.name, s.cfg.Machine)
+	s.holder.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // so that it can clean up when this program is interrupted
+	s.holder.Stderr = &s.stderr
+	in, err := s.holder.StdinPipe()
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	out, err := s.keeper.StdoutPipe()
+	out, err := s.holder.StdoutPipe()
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	if err := s.keeper.Start(); err != nil {
+	if err := s.holder.Start(); err != nil {
 		s.t.Fatalf("make namespaces: %v", err)
 	}
-	s.keeperInput = in
+	s.holderInput = in
 	if s.pid, err = bufio.NewReader(out).ReadString('\n'); err != nil {
 		s.t.Fatalf("make namespaces: %v", err) // the cleanup reports the reason
 	}
@@ -300,12 +300,12 @@ func (s *Second) end() {
 	if s.cli != nil {
 		s.cli.Close()
 	}
-	if s.keeperInput == nil {
+	if s.holderInput == nil {
 		os.RemoveAll(s.dir)
 		return
 	}
-	s.keeperInput.Close()
-	if err := s.keeper.Wait(); err != nil {
+	s.holderInput.Close()
+	if err := s.holder.Wait(); err != nil {
 		s.t.Errorf("clear up after the second engine: %v %s", err, s.stderr.String())
 	}
 	if s.daemon != nil {

@@ -91,16 +91,16 @@ func (e *Engine) NewClient(more ...client.Opt) (*client.Client, error) {
 // Connect returns the connection, and makes it if there is none. If the engine does not
 // answer in time, it fails with ErrNoAnswer.
 func (e *Engine) Connect(ctx context.Context) (*Conn, error) {
-	if l := e.conn.Load(); l != nil {
-		return l, nil
+	if conn := e.conn.Load(); conn != nil {
+		return conn, nil
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, CallTime, ErrNoAnswer)
 	defer cancel()
-	l, err := e.dial(ctx)
+	conn, err := e.dial(ctx)
 	if err != nil && errors.Is(context.Cause(ctx), ErrNoAnswer) {
 		return nil, ErrNoAnswer
 	}
-	return l, err
+	return conn, err
 }
 
 // dial connects, unless another goroutine has done so meanwhile.
@@ -111,8 +111,8 @@ func (e *Engine) dial(ctx context.Context) (*Conn, error) {
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if l := e.conn.Load(); l != nil {
-		return l, nil
+	if conn := e.conn.Load(); conn != nil {
+		return conn, nil
 	}
 	cli, err := e.NewClient()
 	if err != nil {
@@ -139,17 +139,17 @@ func (e *Engine) dial(ctx context.Context) (*Conn, error) {
 		return nil, err
 	}
 	own, err := os.Hostname()
-	l := &Conn{
+	conn := &Conn{
 		Client: cli, System: info, api: ping.APIVersion, OnThisMachine: err == nil && own == info.Name,
 		Rootless: slices.Contains(info.SecurityOptions, "name=rootless"), RemapsUsers: slices.Contains(info.SecurityOptions, "name=userns"),
 	}
 	if versions.GreaterThanOrEqualTo(ping.APIVersion, originAPI) {
-		if l.OriginClient, err = e.NewClient(client.WithVersion(originAPI)); err != nil {
+		if conn.OriginClient, err = e.NewClient(client.WithVersion(originAPI)); err != nil {
 			return nil, err
 		}
 	}
-	e.conn.Store(l)
-	return l, nil
+	e.conn.Store(conn)
+	return conn, nil
 }
 
 // Ping fails if the engine does not answer. It connects again if the engine was upgraded
@@ -159,12 +159,12 @@ func (e *Engine) Ping(ctx context.Context) error {
 	if _, err := e.Connect(ctx); err != nil {
 		return e.Explain(ctx, ctx, err)
 	}
-	return e.Do(ctx, checkTime, func(ctx context.Context, l *Conn) error {
-		ping, err := l.Ping(ctx)
-		if err != nil || ping.APIVersion == l.api {
+	return e.Do(ctx, checkTime, func(ctx context.Context, conn *Conn) error {
+		ping, err := conn.Ping(ctx)
+		if err != nil || ping.APIVersion == conn.api {
 			return err
 		}
-		e.conn.CompareAndSwap(l, nil)
+		e.conn.CompareAndSwap(conn, nil)
 		_, err = e.Connect(ctx)
 		return err
 	})
@@ -178,9 +178,9 @@ func (e *Engine) Do(ctx context.Context, patience time.Duration, f func(context.
 		inner, cancel = context.WithTimeoutCause(ctx, patience, ErrNoAnswer)
 		defer cancel()
 	}
-	l, err := e.Connect(inner)
+	conn, err := e.Connect(inner)
 	if err == nil {
-		err = f(inner, l)
+		err = f(inner, conn)
 	}
 	return e.Explain(ctx, inner, err)
 }
@@ -191,9 +191,9 @@ func (e *Engine) Do(ctx context.Context, patience time.Duration, f func(context.
 func (e *Engine) Open(ctx context.Context, f func(context.Context, *Conn) error) (done func(), err error) {
 	inner, cancel := context.WithCancelCause(ctx)
 	late := time.AfterFunc(CallTime, func() { cancel(ErrNoAnswer) })
-	l, err := e.Connect(inner)
+	conn, err := e.Connect(inner)
 	if err == nil {
-		err = f(inner, l)
+		err = f(inner, conn)
 	}
 	if !late.Stop() && err == nil {
 		err = ErrNoAnswer

@@ -16,8 +16,8 @@ import (
 // the registry too, with something older.
 func (s *Store) Digest(ctx context.Context, image string) (digest string, err error) {
 	made := false
-	err = s.engine.Do(ctx, 0, func(ctx context.Context, l *engine.Conn) error {
-		if here, err := l.ImageInspect(ctx, image); err == nil && !slices.ContainsFunc(s.digestsOf(ctx, l, here), func(one string) bool { return sameRepository(one, image) }) {
+	err = s.engine.Do(ctx, 0, func(ctx context.Context, conn *engine.Conn) error {
+		if here, err := conn.ImageInspect(ctx, image); err == nil && !slices.ContainsFunc(s.digestsOf(ctx, conn, here), func(one string) bool { return sameRepository(one, image) }) {
 			if s.notes.idOf(image) == here.ID {
 				digest = here.ID
 			}
@@ -27,8 +27,8 @@ func (s *Store) Digest(ctx context.Context, image string) (digest string, err er
 	})
 	if err == nil && !made {
 		err = s.credentials.Try(ctx, image, func(auth string) error {
-			return s.engine.Do(ctx, 0, func(ctx context.Context, l *engine.Conn) error {
-				there, err := l.DistributionInspect(ctx, image, auth)
+			return s.engine.Do(ctx, 0, func(ctx context.Context, conn *engine.Conn) error {
+				there, err := conn.DistributionInspect(ctx, image, auth)
 				digest = there.Descriptor.Digest.String()
 				return err
 			})

@@ -107,10 +107,10 @@ func configuredRoot(config string) string {
 
 // disk returns how many bytes the disk with the engine's images has free, and in all. Both are 0 if the engine may be on another
 // machine.
-func (s *Store) disk(l *engine.Conn) (free, total uint64) {
+func (s *Store) disk(conn *engine.Conn) (free, total uint64) {
 	if s.engine.Socket() == "" {
 		return 0, 0
 	}
-	room, _ := disk.RoomAt(locationOf(l.System).dir("/", mountinfo.Read())) // zero if it cannot be asked
+	room, _ := disk.RoomAt(locationOf(conn.System).dir("/", mountinfo.Read())) // zero if it cannot be asked
 	return uint64(room.Free), uint64(room.Size)
 }

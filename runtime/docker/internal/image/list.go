@@ -55,8 +55,8 @@ func (s *Store) Has(name string) bool {
 // refreshList asks the engine for its images. If that fails, the old list stays.
 func (s *Store) refreshList() {
 	var list []imagetypes.Summary
-	err := s.engine.Do(context.Background(), engine.CallTime, func(ctx context.Context, l *engine.Conn) (err error) {
-		list, err = l.ImageList(ctx, imagetypes.ListOptions{})
+	err := s.engine.Do(context.Background(), engine.CallTime, func(ctx context.Context, conn *engine.Conn) (err error) {
+		list, err = conn.ImageList(ctx, imagetypes.ListOptions{})
 		return err
 	})
 	m := &s.list

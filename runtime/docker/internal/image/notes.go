@@ -96,11 +96,11 @@ func (p *notebook) load() error {
 
 // present returns the IDs of the images that the engine has before a pull, or nil if nothing is
 // noted.
-func (s *Store) present(ctx context.Context, l *engine.Conn) map[string]bool {
+func (s *Store) present(ctx context.Context, conn *engine.Conn) map[string]bool {
 	if s.notes.path == "" {
 		return nil
 	}
-	list, err := l.ImageList(ctx, imagetypes.ListOptions{})
+	list, err := conn.ImageList(ctx, imagetypes.ListOptions{})
 	if err != nil {
 		s.log.WithError(err).Warn("the images of the docker engine cannot be listed, so the next one that is pulled will never be removed")
 		return nil
@@ -113,24 +113,24 @@ func (s *Store) present(ctx context.Context, l *engine.Conn) map[string]bool {
 }
 
 // notePull notes that a pull has brought an image, unless that was present before.
-func (s *Store) notePull(ctx context.Context, l *engine.Conn, name string, present map[string]bool) {
+func (s *Store) notePull(ctx context.Context, conn *engine.Conn, name string, present map[string]bool) {
 	if present == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), engine.CallTime) // the agent may be stopping just now
 	defer cancel()
-	if err := s.noteImage(ctx, l, name, present); err != nil {
+	if err := s.noteImage(ctx, conn, name, present); err != nil {
 		s.log.WithError(err).WithField("image", name).Warn("it cannot be noted that this image was pulled, so it may never be removed")
 	}
 }
 
 // noteImage notes an image as one that this agent has brought, unless that was present before.
-func (s *Store) noteImage(ctx context.Context, l *engine.Conn, name string, present map[string]bool) error {
-	in, err := l.ImageInspect(ctx, name)
+func (s *Store) noteImage(ctx context.Context, conn *engine.Conn, name string, present map[string]bool) error {
+	in, err := conn.ImageInspect(ctx, name)
 	if err != nil {
 		return err
 	}
-	return s.notes.edit(l.System.ID, func(notes *notesFile) {
+	return s.notes.edit(conn.System.ID, func(notes *notesFile) {
 		full, _ := canonical(name)
 		if !notes.addName(in.ID, full) && !present[in.ID] {
 			notes.Images = append(notes.Images, note{ID: in.ID, Names: []string{full}})

@@ -25,30 +25,30 @@ import (
 const originTime = 2 * time.Second
 
 // digestsOf returns the names with digests that registries have for an image, also for one that came from another node.
-func (s *Store) digestsOf(ctx context.Context, l *engine.Conn, in imagetypes.InspectResponse) []string {
+func (s *Store) digestsOf(ctx context.Context, conn *engine.Conn, in imagetypes.InspectResponse) []string {
 	names := slices.Clone(in.RepoDigests)
 	if slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, "@"+in.ID) }) {
-		if from, known := pulledFrom(ctx, l, in.ID); known {
+		if from, known := pulledFrom(ctx, conn, in.ID); known {
 			names = slices.DeleteFunc(names, func(name string) bool {
 				return !slices.ContainsFunc(from, func(repository string) bool { return sameRepository(name, repository) })
 			})
 		} else {
-			names = slices.DeleteFunc(names, func(name string) bool { return !s.inRegistry(ctx, l, name) })
+			names = slices.DeleteFunc(names, func(name string) bool { return !s.inRegistry(ctx, conn, name) })
 		}
 	}
 	return s.notes.digestsOf(in.ID, names)
 }
 
 // pulledFrom returns the repositories from which an image came, or to which it was pushed. Older engines do not know.
-func pulledFrom(ctx context.Context, l *engine.Conn, id string) (repositories []string, known bool) {
-	if l.OriginClient == nil {
+func pulledFrom(ctx context.Context, conn *engine.Conn, id string) (repositories []string, known bool) {
+	if conn.OriginClient == nil {
 		return nil, false
 	}
 	var raw bytes.Buffer
 	var said struct {
 		Identity struct{ Pull []struct{ Repository string } }
 	}
-	if _, err := l.OriginClient.ImageInspect(ctx, id, client.ImageInspectWithRawResponse(&raw)); err != nil || json.Unmarshal(raw.Bytes(), &said) != nil {
+	if _, err := conn.OriginClient.ImageInspect(ctx, id, client.ImageInspectWithRawResponse(&raw)); err != nil || json.Unmarshal(raw.Bytes(), &said) != nil {
 		return nil, false
 	}
 	for _, p := range said.Identity.Pull {
@@ -58,14 +58,14 @@ func pulledFrom(ctx context.Context, l *engine.Conn, id string) (repositories []
 }
 
 // inRegistry reports whether a registry has an image under a name with its digest. If none answers, it assumes so.
-func (s *Store) inRegistry(ctx context.Context, l *engine.Conn, name string) bool {
+func (s *Store) inRegistry(ctx context.Context, conn *engine.Conn, name string) bool {
 	if has, known := s.inRegistries.Load(name); known {
 		return has.(bool)
 	}
 	ctx, cancel := context.WithTimeout(ctx, originTime)
 	defer cancel()
 	err := s.credentials.Try(ctx, name, func(auth string) error {
-		_, err := l.DistributionInspect(ctx, name, auth)
+		_, err := conn.DistributionInspect(ctx, name, auth)
 		return err
 	})
 	if err == nil { // what is not there can still be pushed

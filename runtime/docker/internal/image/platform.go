@@ -24,12 +24,12 @@ func (e *PlatformError) Error() string {
 
 // CheckPlatform fails if the engine does not have the image, and with a PlatformError if it has
 // it only for another platform.
-func CheckPlatform(ctx context.Context, l *engine.Conn, name string) error {
-	in, err := l.ImageInspect(ctx, name)
+func CheckPlatform(ctx context.Context, conn *engine.Conn, name string) error {
+	in, err := conn.ImageInspect(ctx, name)
 	if err != nil {
 		return err
 	}
-	if runs := native[l.System.Architecture]; len(runs) > 0 && in.Architecture != "" && !slices.Contains(runs, in.Architecture) {
+	if runs := native[conn.System.Architecture]; len(runs) > 0 && in.Architecture != "" && !slices.Contains(runs, in.Architecture) {
 		return &PlatformError{name, in.Architecture, runs[0]}
 	}
 	return nil

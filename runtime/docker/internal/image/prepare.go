@@ -15,8 +15,8 @@ import (
 // is "always". It fails for what the node does not allow, as Start does.
 func (s *Store) Prepare(ctx context.Context, name, policy string, progress func(api.TaskState, string)) error {
 	if policy != "always" {
-		err := s.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
-			_, err := s.lookUp(ctx, l, name)
+		err := s.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
+			_, err := s.lookUp(ctx, conn, name)
 			return err
 		})
 		var other *PlatformError

@@ -33,9 +33,9 @@ func (s *Store) Pull(ctx context.Context, name string, progress func(api.TaskSta
 	}
 	tell("pulling " + name)
 	err := s.credentials.Try(ctx, name, func(auth string) error {
-		return s.engine.Do(ctx, 0, func(ctx context.Context, l *engine.Conn) error {
-			present := s.present(ctx, l)
-			body, err := l.ImagePull(ctx, name, imagetypes.PullOptions{RegistryAuth: auth})
+		return s.engine.Do(ctx, 0, func(ctx context.Context, conn *engine.Conn) error {
+			present := s.present(ctx, conn)
+			body, err := conn.ImagePull(ctx, name, imagetypes.PullOptions{RegistryAuth: auth})
 			if err != nil {
 				return err
 			}
@@ -43,7 +43,7 @@ func (s *Store) Pull(ctx context.Context, name string, progress func(api.TaskSta
 			if err := readPull(body, tell); err != nil {
 				return err
 			}
-			s.notePull(ctx, l, name, present)
+			s.notePull(ctx, conn, name, present)
 			return nil
 		})
 	})

@@ -24,8 +24,8 @@ func (s *Store) Tidy(ctx context.Context, needed []string, keep time.Duration) (
 		return 0, nil
 	}
 	var remove []imagetypes.Summary
-	err = s.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
-		inv, err := s.takeInventory(ctx, l)
+	err = s.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
+		inv, err := s.takeInventory(ctx, conn)
 		if err != nil {
 			return err
 		}
@@ -33,7 +33,7 @@ func (s *Store) Tidy(ctx context.Context, needed []string, keep time.Duration) (
 		for _, name := range needed {
 			inv.Needed = append(inv.Needed, s.notes.idOf(name))
 		}
-		if err := s.notes.edit(l.System.ID, func(notes *notesFile) {
+		if err := s.notes.edit(conn.System.ID, func(notes *notesFile) {
 			notes.Images, remove = unneeded(notes.Images, inv, keep)
 			maps.DeleteFunc(notes.Names, func(_, id string) bool {
 				return !slices.ContainsFunc(inv.Images, func(i imagetypes.Summary) bool { return i.ID == id })
@@ -61,12 +61,12 @@ func (s *Store) RemoveFiles(ctx context.Context) error {
 		return nil
 	}
 	var remove []imagetypes.Summary
-	err := s.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
-		all, err := l.ImageList(ctx, imagetypes.ListOptions{})
+	err := s.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
+		all, err := conn.ImageList(ctx, imagetypes.ListOptions{})
 		if err != nil {
 			return err
 		}
-		return s.notes.edit(l.System.ID, func(notes *notesFile) {
+		return s.notes.edit(conn.System.ID, func(notes *notesFile) {
 			remove = slices.DeleteFunc(all, func(i imagetypes.Summary) bool {
 				return !hasFiles(i) || !slices.ContainsFunc(notes.Images, func(n note) bool { return n.ID == i.ID && n.coversNames(i) })
 			})
@@ -79,16 +79,16 @@ func (s *Store) RemoveFiles(ctx context.Context) error {
 }
 
 // takeInventory asks the engine what it has.
-func (s *Store) takeInventory(ctx context.Context, l *engine.Conn) (inv inventory, err error) {
+func (s *Store) takeInventory(ctx context.Context, conn *engine.Conn) (inv inventory, err error) {
 	inv = inventory{Now: time.Now(), Used: map[string]bool{}}
-	if inv.Images, err = l.ImageList(ctx, imagetypes.ListOptions{SharedSize: true}); err != nil {
+	if inv.Images, err = conn.ImageList(ctx, imagetypes.ListOptions{SharedSize: true}); err != nil {
 		return inv, err
 	}
-	containers, err := l.ContainerList(ctx, container.ListOptions{All: true})
+	containers, err := conn.ContainerList(ctx, container.ListOptions{All: true})
 	for _, c := range containers {
 		inv.Used[c.ImageID] = true
 	}
-	inv.Free, inv.Total = s.disk(l)
+	inv.Free, inv.Total = s.disk(conn)
 	return inv, err
 }
 
@@ -100,13 +100,13 @@ func (s *Store) removeImage(ctx context.Context, i imagetypes.Summary) bool {
 		names = i.RepoDigests
 	}
 	log := s.log.WithField("image", strings.Join(names, " ")).WithField("id", i.ID)
-	err := s.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, l *engine.Conn) error {
+	err := s.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, conn *engine.Conn) error {
 		for _, tag := range i.RepoTags[min(1, len(i.RepoTags)):] { // by its ID an engine only removes an image that has one tag
-			if _, err := l.ImageRemove(ctx, tag, imagetypes.RemoveOptions{}); err != nil {
+			if _, err := conn.ImageRemove(ctx, tag, imagetypes.RemoveOptions{}); err != nil {
 				return err
 			}
 		}
-		_, err := l.ImageRemove(ctx, i.ID, imagetypes.RemoveOptions{})
+		_, err := conn.ImageRemove(ctx, i.ID, imagetypes.RemoveOptions{})
 		return err
 	})
 	s.list.forget()

@@ -28,12 +28,12 @@ import (
 
 // Find implements runtime.ImageDriver.
 func (s *Store) Find(ctx context.Context, name string) (found runtime.Image, err error) {
-	err = s.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
-		in, err := s.Inspect(ctx, l, name)
+	err = s.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
+		in, err := s.Inspect(ctx, conn, name)
 		if err != nil {
 			return err
 		}
-		found = runtime.Image{ID: in.ID, Size: in.Size, Arch: in.Architecture, Digests: s.digestsOf(ctx, l, in)}
+		found = runtime.Image{ID: in.ID, Size: in.Size, Arch: in.Architecture, Digests: s.digestsOf(ctx, conn, in)}
 		if in.Config != nil && in.Config.Labels[api.LabelFiles] != "" {
 			found.Arch = ""
 		}
@@ -46,21 +46,21 @@ func (s *Store) Find(ctx context.Context, name string) (found runtime.Image, err
 }
 
 // Inspect finds images that came from other nodes too.
-func (s *Store) Inspect(ctx context.Context, l *engine.Conn, name string) (imagetypes.InspectResponse, error) {
-	in, err := l.ImageInspect(ctx, name)
+func (s *Store) Inspect(ctx context.Context, conn *engine.Conn, name string) (imagetypes.InspectResponse, error) {
+	in, err := conn.ImageInspect(ctx, name)
 	if id := s.notes.idOf(name); cerrdefs.IsNotFound(err) && id != "" {
-		return l.ImageInspect(ctx, id)
+		return conn.ImageInspect(ctx, id)
 	}
 	return in, err
 }
 
 // Save implements runtime.ImageDriver.
 func (s *Store) Save(ctx context.Context, id string) (io.ReadCloser, error) {
-	l, err := s.engine.Connect(ctx)
+	conn, err := s.engine.Connect(ctx)
 	if err != nil {
 		return nil, s.engine.Explain(ctx, ctx, err)
 	}
-	archive, err := l.ImageSave(ctx, []string{id}) // by its ID, so the archive has no tags
+	archive, err := conn.ImageSave(ctx, []string{id}) // by its ID, so the archive has no tags
 	return archive, s.engine.Explain(ctx, ctx, err)
 }
 
@@ -80,12 +80,12 @@ func (s *Store) Load(ctx context.Context, id string, archive *os.File) (here str
 		return "", err
 	}
 	defer s.list.forget()
-	err = s.engine.Do(ctx, 0, func(ctx context.Context, l *engine.Conn) error {
-		if free, total := s.disk(l); total > 0 && int64(free) < size {
+	err = s.engine.Do(ctx, 0, func(ctx context.Context, conn *engine.Conn) error {
+		if free, total := s.disk(conn); total > 0 && int64(free) < size {
 			return fmt.Errorf("the docker engine's disk has only %s free, and the image needs %s", api.Bytes(free), api.Bytes(size))
 		}
-		present := s.present(ctx, l)
-		answer, err := l.ImageLoad(ctx, archive, client.ImageLoadWithQuiet(true))
+		present := s.present(ctx, conn)
+		answer, err := conn.ImageLoad(ctx, archive, client.ImageLoadWithQuiet(true))
 		if err != nil {
 			return err
 		}
@@ -93,10 +93,10 @@ func (s *Store) Load(ctx context.Context, id string, archive *os.File) (here str
 		if here, err = readLoad(answer.Body); err != nil {
 			return err
 		}
-		if _, err := l.ImageInspect(ctx, id); err == nil {
+		if _, err := conn.ImageInspect(ctx, id); err == nil {
 			here = id
 		}
-		s.notePull(ctx, l, here, present)
+		s.notePull(ctx, conn, here, present)
 		return nil
 	})
 	return here, err
@@ -130,14 +130,14 @@ func (s *Store) Name(ctx context.Context, i runtime.Image, name string) error {
 		return fmt.Errorf("%.80q is no name that an image can get", name)
 	}
 	defer s.list.forget()
-	return s.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
+	return s.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
 		names, take := slices.Clone(i.Digests), true
 		if digest != "" { // without a tag, docker image prune would remove the image
-			_, err := l.ImageInspect(ctx, tag)
+			_, err := conn.ImageInspect(ctx, tag)
 			take = cerrdefs.IsNotFound(err)
 		}
 		if take {
-			if err := l.ImageTag(ctx, i.ID, tag); err != nil {
+			if err := conn.ImageTag(ctx, i.ID, tag); err != nil {
 				return err
 			}
 		}
@@ -145,23 +145,23 @@ func (s *Store) Name(ctx context.Context, i runtime.Image, name string) error {
 			names = append(names, full)
 		}
 		tag, _ = canonical(tag)
-		return s.notes.name(l.System.ID, i.ID, tag, names)
+		return s.notes.name(conn.System.ID, i.ID, tag, names)
 	})
 }
 
 // Adopt implements runtime.ImageDriver.
 func (s *Store) Adopt(ctx context.Context, name string) error {
-	return s.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) error {
-		return s.noteImage(ctx, l, name, map[string]bool{})
+	return s.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
+		return s.noteImage(ctx, conn, name, map[string]bool{})
 	})
 }
 
 // lookUp is like CheckPlatform, but finds images that came from other nodes too. It returns the name by
 // which the engine knows the image.
-func (s *Store) lookUp(ctx context.Context, l *engine.Conn, name string) (string, error) {
-	err := CheckPlatform(ctx, l, name)
+func (s *Store) lookUp(ctx context.Context, conn *engine.Conn, name string) (string, error) {
+	err := CheckPlatform(ctx, conn, name)
 	if id := s.notes.idOf(name); cerrdefs.IsNotFound(err) && id != "" {
-		return id, CheckPlatform(ctx, l, id)
+		return id, CheckPlatform(ctx, conn, id)
 	}
 	return name, err
 }
@@ -169,8 +169,8 @@ func (s *Store) lookUp(ctx context.Context, l *engine.Conn, name string) (string
 // Resolve returns the reference by which the engine knows the image called name: the name itself, or the ID of an image that was
 // transferred from another node. ok is false if the engine lacks the image or does not answer. An image for another platform counts.
 func (s *Store) Resolve(ctx context.Context, name string) (ref string, ok bool) {
-	err := s.engine.Do(ctx, engine.CallTime, func(ctx context.Context, l *engine.Conn) (err error) {
-		ref, err = s.lookUp(ctx, l, name)
+	err := s.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) (err error) {
+		ref, err = s.lookUp(ctx, conn, name)
 		return err
 	})
 	return ref, err == nil || errors.As(err, new(*PlatformError))

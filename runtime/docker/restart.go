@@ -26,7 +26,7 @@ func (d *Driver) exited(ctx context.Context, p plan, again string) (*container.I
 	in, err := d.inspectRaw(ctx, engine.CallTime, p.name)
 	if cerrdefs.IsNotFound(err) && again != "" {
 		in, _, err := d.inspect(ctx, again)
-		if errors.Is(err, runtime.ErrNotFound) || err == nil && (in.State.Status != container.StateExited || p.usesOther(in)) {
+		if errors.Is(err, runtime.ErrNotFound) || err == nil && (in.State.Status != container.StateExited || p.usesOtherNetwork(in)) {
 			return nil, nil
 		}
 		return &in, err
@@ -42,7 +42,7 @@ func (d *Driver) exited(ctx context.Context, p plan, again string) (*container.I
 		return nil, fmt.Errorf("the container name %s is taken by a container that is not of orch; remove or rename it", p.name)
 	}
 	switch status := in.State.Status; {
-	case status == container.StateRemoving, status == container.StateDead, status == container.StateExited && p.usesOther(in):
+	case status == container.StateRemoving, status == container.StateDead, status == container.StateExited && p.usesOtherNetwork(in):
 		return nil, d.remove(ctx, in.ID, false)
 	case status == container.StateExited:
 		return &in, nil
@@ -58,30 +58,30 @@ func (d *Driver) startAgain(caller context.Context, p plan, in container.Inspect
 	if err := d.renewResolvConf(in, dns); err != nil {
 		return runtime.Container{}, err
 	}
-	err := d.engine.Do(ctx, launchTime, func(ctx context.Context, l *engine.Conn) error {
-		d.swept.Do(func() { d.sweepCarriers(ctx, l) })
+	err := d.engine.Do(ctx, launchTime, func(ctx context.Context, conn *engine.Conn) error {
+		d.swept.Do(func() { d.sweepHelpers(ctx, conn) })
 		if p.host.ReadonlyRootfs { // then files of other images are mounted as secrets are
-			lenders, err := d.lend(ctx, l, &p)
-			defer d.takeBack(ctx, lenders)
+			mounts, err := d.mountImages(ctx, conn, &p)
+			defer d.removeImageMounts(ctx, mounts)
 			if err != nil {
 				return err
 			}
 		}
-		secrets, err := d.renewSecrets(ctx, l, p, in)
+		secrets, err := d.renewSecrets(ctx, conn, p, in)
 		if err != nil {
 			return err
 		}
-		defer d.dropSecrets(ctx, l, secrets)
+		defer d.dropSecrets(ctx, conn, secrets)
 		if caller.Err() != nil {
 			return caller.Err()
 		}
 		if err := d.giveFirstLease(p, in.ID); err != nil {
 			return err
 		}
-		err = l.ContainerStart(ctx, in.ID, container.StartOptions{})
+		err = conn.ContainerStart(ctx, in.ID, container.StartOptions{})
 		if cerrdefs.IsNotFound(err) && strings.Contains(err.Error(), "network") {
-			if err = reconnect(ctx, l, in); err == nil {
-				err = l.ContainerStart(ctx, in.ID, container.StartOptions{})
+			if err = reconnect(ctx, conn, in); err == nil {
+				err = conn.ContainerStart(ctx, in.ID, container.StartOptions{})
 			}
 		}
 		return err
@@ -97,12 +97,12 @@ func (d *Driver) startAgain(caller context.Context, p plan, in container.Inspect
 }
 
 // reconnect connects an exited container to the network that has the name of its own, which is gone.
-func reconnect(ctx context.Context, l *engine.Conn, in container.InspectResponse) error {
+func reconnect(ctx context.Context, conn *engine.Conn, in container.InspectResponse) error {
 	name := string(in.HostConfig.NetworkMode)
-	if err := l.NetworkDisconnect(ctx, name, in.ID, true); err != nil {
+	if err := conn.NetworkDisconnect(ctx, name, in.ID, true); err != nil {
 		return err
 	}
-	return l.NetworkConnect(ctx, name, in.ID, nil)
+	return conn.NetworkConnect(ctx, name, in.ID, nil)
 }
 
 // renewResolvConf writes the file that an exited container mounts as its resolv.conf, if that is one of orch. The

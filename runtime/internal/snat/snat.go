@@ -28,9 +28,9 @@ type Dialer struct {
 // New returns a dialer for a network of IPv4 in which this machine has the address own.
 func New(network netip.Prefix, own netip.Addr) *Dialer { return &Dialer{own: own, network: network} }
 
-// Shows reports whether servers can see a client with that address. Containers know only IPv4. They would look
+// CanTranslate reports whether servers can see a client with that address. Containers know only IPv4. They would look
 // for a loopback address in themselves, and would answer one of their own network directly, past the agent.
-func (d *Dialer) Shows(client netip.Addr) bool {
+func (d *Dialer) CanTranslate(client netip.Addr) bool {
 	client = client.Unmap()
 	return client.Is4() && !client.IsUnspecified() && !client.IsLoopback() && !d.network.Contains(client)
 }

@@ -46,15 +46,15 @@ func volumeName(l runtime.Labels, since uint64, target string) string {
 
 // keepData mounts a volume of the task at each path for which the image wants one, and gives the container the hostname
 // of the one before if the task has data: some programs name their files after it.
-func keepData(ctx context.Context, l *engine.Conn, p *plan) error {
+func keepData(ctx context.Context, conn *engine.Conn, p *plan) error {
 	if !p.keep {
 		return nil
 	}
-	in, err := l.ImageInspect(ctx, p.config.Image)
+	in, err := conn.ImageInspect(ctx, p.config.Image)
 	if err != nil || in.Config == nil {
 		return err
 	}
-	before, hostname, err := lastOf(ctx, l, p.labels, p.since)
+	before, hostname, err := lastOf(ctx, conn, p.labels, p.since)
 	if err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func keepData(ctx context.Context, l *engine.Conn, p *plan) error {
 			name = volumeName(p.labels, p.since, target)
 		}
 		labels := map[string]string{
-			labelCluster: p.labels.Cluster, labelNode: string(p.labels.Node), labelJob: p.labels.Job, labelLife: strconv.FormatInt(p.labels.Life, 10),
+			labelCluster: p.labels.Cluster, labelNode: string(p.labels.Node), labelJob: p.labels.Job, labelIncarnation: strconv.FormatInt(p.labels.Life, 10),
 			labelSlot: strconv.Itoa(p.labels.Slot), labelEpoch: strconv.FormatUint(p.since, 10), labelPath: target,
 			labelMadeAt: strconv.FormatInt(time.Now().UnixMilli(), 10),
 		}
@@ -87,16 +87,16 @@ func keepData(ctx context.Context, l *engine.Conn, p *plan) error {
 }
 
 // lastOf returns the volumes that the last container of a task since that epoch keeps, by their paths, and the hostname for the next one.
-func lastOf(ctx context.Context, l *engine.Conn, of runtime.Labels, since uint64) (volumes map[string]string, hostname string, err error) {
+func lastOf(ctx context.Context, conn *engine.Conn, of runtime.Labels, since uint64) (volumes map[string]string, hostname string, err error) {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %d", of.Cluster, of.Job, of.Slot))
 	hostname = hex.EncodeToString(sum[:6])
 	with := filters.NewArgs()
 	for label, value := range map[string]string{
-		labelCluster: of.Cluster, labelNode: string(of.Node), labelJob: of.Job, labelLife: strconv.FormatInt(of.Life, 10), labelSlot: strconv.Itoa(of.Slot),
+		labelCluster: of.Cluster, labelNode: string(of.Node), labelJob: of.Job, labelIncarnation: strconv.FormatInt(of.Life, 10), labelSlot: strconv.Itoa(of.Slot),
 	} {
 		with.Add("label", label+"="+value)
 	}
-	all, err := l.ContainerList(ctx, container.ListOptions{All: true, Filters: with})
+	all, err := conn.ContainerList(ctx, container.ListOptions{All: true, Filters: with})
 	if err != nil {
 		return nil, "", err
 	}
@@ -113,7 +113,7 @@ func lastOf(ctx context.Context, l *engine.Conn, of runtime.Labels, since uint64
 	for _, m := range kept(last.Labels, last.Mounts) {
 		volumes[m.Destination] = m.Name
 	}
-	in, err := l.ContainerInspect(ctx, last.ID)
+	in, err := conn.ContainerInspect(ctx, last.ID)
 	if err == nil && in.Config != nil && in.Config.Hostname != "" {
 		hostname = in.Config.Hostname
 	}
@@ -157,6 +157,6 @@ func (p *plan) mounts(target string) bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(p.lent, func(v api.Volume) bool { return path.Clean(v.Target) == target }) ||
+	return slices.ContainsFunc(p.imageMounts, func(v api.Volume) bool { return path.Clean(v.Target) == target }) ||
 		slices.ContainsFunc(p.host.Mounts, func(m mount.Mount) bool { return path.Clean(m.Target) == target })
 }

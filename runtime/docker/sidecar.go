@@ -45,8 +45,8 @@ func (d *Driver) shareResolvConf(ctx context.Context, p *plan) error {
 	return nil
 }
 
-// lostLender reports whether the lender of a task does not run, so that the task could not start.
-func (d *Driver) lostLender(ctx context.Context, spec runtime.Spec) bool {
+// lostNetworkOwner reports whether the lender of a task does not run, so that the task could not start.
+func (d *Driver) lostNetworkOwner(ctx context.Context, spec runtime.Spec) bool {
 	if spec.Network == "" || ctx.Err() != nil {
 		return false
 	}
@@ -54,24 +54,24 @@ func (d *Driver) lostLender(ctx context.Context, spec runtime.Spec) bool {
 	return errors.Is(err, runtime.ErrNotFound) || err == nil && c.State != runtime.Running
 }
 
-// usesOther reports whether an exited container has used the network of another container than p is to use. That
+// usesOtherNetwork reports whether an exited container has used the network of another container than p is to use. That
 // cannot be changed.
-func (p *plan) usesOther(in container.InspectResponse) bool {
+func (p *plan) usesOtherNetwork(in container.InspectResponse) bool {
 	was, is := in.HostConfig.NetworkMode, p.host.NetworkMode
 	return was != is && (was.IsContainer() || is.IsContainer())
 }
 
 // netns names the network of a container that runs, or returns "" if this node cannot see it.
 func (d *Driver) netns(c runtime.Container) string {
-	if l := d.engine.Current(); c.PID == 0 || l == nil || !l.OnThisMachine {
+	if conn := d.engine.Current(); c.PID == 0 || conn == nil || !conn.OnThisMachine {
 		return ""
 	}
 	name, _ := os.Readlink(fmt.Sprintf("/proc/%d/ns/net", c.PID)) // only root may read that of any process
 	return name
 }
 
-// lenderIn returns the index of the container whose network the one at i uses, or i if that has its own.
-func lenderIn(all []container.Summary, i int) int {
+// networkOwnerIn returns the index of the container whose network the one at i uses, or i if that has its own.
+func networkOwnerIn(all []container.Summary, i int) int {
 	id := container.NetworkMode(all[i].HostConfig.NetworkMode).ConnectedContainer()
 	if at := slices.IndexFunc(all, func(s container.Summary) bool { return s.ID == id }); at >= 0 {
 		return at

@@ -10,9 +10,9 @@ func FuzzReadHeld(f *testing.F) {
 	f.Add([]byte(`{"containers":[{"id":"one","v2":"/sys/fs/cgroup/one"}],"boot":"earlier"}`))
 	f.Add([]byte(`{}containers":[{"id":"one"}]}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if got := readHeld(bytes.NewReader(slices.Concat([]byte("{}"), b))); got != nil {
+		if got := readFrozen(bytes.NewReader(slices.Concat([]byte("{}"), b))); got != nil {
 			t.Errorf("a file that was overwritten with an empty list names %v, want nothing", got)
 		}
-		readHeld(bytes.NewReader(b))
+		readFrozen(bytes.NewReader(b))
 	})
 }

@@ -24,28 +24,28 @@ import (
 // the lender goes, and goes with the task. A file is copied into the task's container. Engines refuse that if
 // the root of the container is read-only, and then it is mounted as secrets are.
 
-// mostHeld is how many bytes a file can have that is mounted as secrets are, in memory.
-const mostHeld = 64 << 20
+// maxFileInMemory is how many bytes a file can have that is mounted as secrets are, in memory.
+const maxFileInMemory = 64 << 20
 
-// lender is a container with something that a task mounts.
-type lender struct {
+// imageMount is a container with something that a task mounts.
+type imageMount struct {
 	id   string
 	path string // in both containers
 	file bool   // the path is a file, and has to be copied
 }
 
-// lend makes the lenders of p, and mounts their directories in p. The caller has to call takeBack once the
+// mountImages makes the mounts of p, and mounts their directories in p. The caller has to call removeImageMounts once the
 // container runs, or if it does not start, also after an error.
-func (d *Driver) lend(ctx context.Context, l *engine.Conn, p *plan) (lenders []lender, err error) {
+func (d *Driver) mountImages(ctx context.Context, conn *engine.Conn, p *plan) (mounts []imageMount, err error) {
 	host := *p.host
 	host.VolumesFrom = slices.Clone(host.VolumesFrom)
-	for _, v := range p.lent {
-		one, err := d.makeLender(ctx, l, v)
+	for _, v := range p.imageMounts {
+		one, err := d.createImageMount(ctx, conn, v)
 		if one.id != "" {
-			lenders = append(lenders, one)
+			mounts = append(mounts, one)
 		}
 		if err != nil {
-			return lenders, fmt.Errorf("mount %s of the image %s: %w", v.Target, v.Source, plainError(err))
+			return mounts, fmt.Errorf("mount %s of the image %s: %w", v.Target, v.Source, plainError(err))
 		}
 		if !one.file {
 			host.VolumesFrom = append(host.VolumesFrom, one.id+":ro")
@@ -53,30 +53,30 @@ func (d *Driver) lend(ctx context.Context, l *engine.Conn, p *plan) (lenders []l
 	}
 	p.host = &host
 	if host.ReadonlyRootfs {
-		err = holdLent(ctx, l, lenders, p)
+		err = mountFilesAsSecrets(ctx, conn, mounts, p)
 	}
-	return lenders, err
+	return mounts, err
 }
 
-// holdLent makes the files of lenders secrets of p, so that nothing is left to copy.
-func holdLent(ctx context.Context, l *engine.Conn, lenders []lender, p *plan) error {
+// mountFilesAsSecrets makes the files of mounts secrets of p, so that nothing is left to copy.
+func mountFilesAsSecrets(ctx context.Context, conn *engine.Conn, mounts []imageMount, p *plan) error {
 	p.secrets = slices.Clone(p.secrets)
-	for i, one := range lenders {
+	for i, one := range mounts {
 		if !one.file {
 			continue
 		}
-		f, err := readLent(ctx, l, one)
+		f, err := readMountedFile(ctx, conn, one)
 		if err != nil {
 			return fmt.Errorf("mount %s into a container whose root is read-only: %w", one.path, plainError(err))
 		}
 		p.secrets = append(p.secrets, f)
-		lenders[i].file = false
+		mounts[i].file = false
 	}
 	return nil
 }
 
-func readLent(ctx context.Context, l *engine.Conn, one lender) (runtime.SecretFile, error) {
-	content, _, err := l.CopyFromContainer(ctx, one.id, one.path)
+func readMountedFile(ctx context.Context, conn *engine.Conn, one imageMount) (runtime.SecretFile, error) {
+	content, _, err := conn.CopyFromContainer(ctx, one.id, one.path)
 	if err != nil {
 		return runtime.SecretFile{}, err
 	}
@@ -86,27 +86,27 @@ func readLent(ctx context.Context, l *engine.Conn, one lender) (runtime.SecretFi
 	if err != nil {
 		return runtime.SecretFile{}, err
 	}
-	if h.Size > mostHeld {
-		return runtime.SecretFile{}, fmt.Errorf("it has more than %d MiB; mount its directory", mostHeld>>20)
+	if h.Size > maxFileInMemory {
+		return runtime.SecretFile{}, fmt.Errorf("it has more than %d MiB; mount its directory", maxFileInMemory>>20)
 	}
 	value, err := io.ReadAll(in)
 	return runtime.SecretFile{Path: one.path, UID: h.Uid, GID: h.Gid, Mode: int(h.Mode), Value: value}, err
 }
 
-func (d *Driver) makeLender(ctx context.Context, l *engine.Conn, v api.Volume) (lender, error) {
-	in, err := d.images.Inspect(ctx, l, v.Source)
+func (d *Driver) createImageMount(ctx context.Context, conn *engine.Conn, v api.Volume) (imageMount, error) {
+	in, err := d.images.Inspect(ctx, conn, v.Source)
 	if err != nil {
-		return lender{}, err
+		return imageMount{}, err
 	}
-	create := func(mounts ...mount.Mount) (lender, error) {
-		id, err := d.createIdle(ctx, l, d.secretsName()+"-"+rand.Text(), in.ID, mounts...)
-		return lender{id: id, path: v.Target, file: len(mounts) == 0}, err
+	create := func(mounts ...mount.Mount) (imageMount, error) {
+		id, err := d.createIdle(ctx, conn, d.secretsName()+"-"+rand.Text(), in.ID, mounts...)
+		return imageMount{id: id, path: v.Target, file: len(mounts) == 0}, err
 	}
 	first, err := create()
 	if err != nil {
 		return first, err
 	}
-	stat, err := l.ContainerStatPath(ctx, first.id, v.Target)
+	stat, err := conn.ContainerStatPath(ctx, first.id, v.Target)
 	if err != nil || !stat.Mode.IsDir() {
 		return first, err
 	}
@@ -114,19 +114,19 @@ func (d *Driver) makeLender(ctx context.Context, l *engine.Conn, v api.Volume) (
 	return create(mount.Mount{Type: mount.TypeVolume, Target: v.Target})
 }
 
-// copyLent copies the files of lenders into a container that has not started yet.
-func copyLent(ctx context.Context, l *engine.Conn, lenders []lender, to string) error {
-	for _, one := range lenders {
+// copyMountedFiles copies the files of mounts into a container that has not started yet.
+func copyMountedFiles(ctx context.Context, conn *engine.Conn, mounts []imageMount, to string) error {
+	for _, one := range mounts {
 		if !one.file {
 			continue
 		}
-		content, _, err := l.CopyFromContainer(ctx, one.id, one.path)
+		content, _, err := conn.CopyFromContainer(ctx, one.id, one.path)
 		if err != nil {
 			return err
 		}
 		r, w := io.Pipe()
 		go func() { w.CloseWithError(placeAt(one.path, content, w)) }()
-		err = l.CopyToContainer(ctx, to, "/", r, container.CopyToContainerOptions{})
+		err = conn.CopyToContainer(ctx, to, "/", r, container.CopyToContainerOptions{})
 		r.CloseWithError(errors.New("the engine takes no more"))
 		content.Close()
 		if err != nil {
@@ -153,8 +153,8 @@ func placeAt(file string, from io.Reader, to io.Writer) error {
 	return out.Close()
 }
 
-func (d *Driver) takeBack(ctx context.Context, lenders []lender) {
-	for _, one := range lenders {
+func (d *Driver) removeImageMounts(ctx context.Context, mounts []imageMount) {
+	for _, one := range mounts {
 		d.discard(ctx, one.id)
 	}
 }

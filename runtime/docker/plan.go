@@ -30,13 +30,13 @@ type plan struct {
 	host   *container.HostConfig
 	waiter []string // what the container runs until a client comes, see attend; nil for others
 
-	keep    bool // these three are as in runtime.Spec
-	writes  bool
-	scratch []string
-	since   uint64
-	secrets []runtime.SecretFile
-	lent    []api.Volume // of other images
-	lease   func() (time.Time, error)
+	keep        bool // these three are as in runtime.Spec
+	writes      bool
+	scratch     []string
+	since       uint64
+	secrets     []runtime.SecretFile
+	imageMounts []api.Volume // of other images
+	lease       func() (time.Time, error)
 }
 
 // planOf returns the plan for spec. As with docker run, the command replaces that of the

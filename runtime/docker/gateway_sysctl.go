@@ -23,8 +23,8 @@ func gatewaySettings() map[string]string {
 	}
 }
 
-// place moves the setting of the gateway's interface to where engines of that API want it.
-func place(settings map[string]string, api string, e *network.EndpointSettings) {
+// moveToEndpoint moves the setting of the gateway's interface to where engines of that API want it.
+func moveToEndpoint(settings map[string]string, api string, e *network.EndpointSettings) {
 	if !versions.LessThan(api, "1.46") {
 		delete(settings, "net.ipv4.conf.eth0.arp_ignore")
 		e.DriverOpts = map[string]string{"com.docker.network.endpoint.sysctls": "net.ipv4.conf.IFNAME.arp_ignore=0"}
@@ -40,8 +40,8 @@ func withoutRefused(settings map[string]string, err error) bool {
 	return len(settings) < before
 }
 
-// isDeaf reports whether tasks do not find a gateway with these settings, which an earlier release has started.
-func isDeaf(settings map[string]string) bool {
+// ignoresARP reports whether tasks do not find a gateway with these settings, which an earlier release has started.
+func ignoresARP(settings map[string]string) bool {
 	if settings[ignoreARP] != "" {
 		return false
 	}

@@ -12,9 +12,9 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// showCopies mounts views of the copies of volumes that a task reads. An exited container that starts again has these mounts
+// mountReplicaViews mounts views of the copies of volumes that a task reads. An exited container that starts again has these mounts
 // already, and finds new views in the same directories.
-func (p *plan) showCopies(ctx context.Context, spec runtime.Spec) error {
+func (p *plan) mountReplicaViews(ctx context.Context, spec runtime.Spec) error {
 	if !slices.ContainsFunc(spec.Access.Volumes, api.Volume.OfCopy) {
 		return nil
 	}

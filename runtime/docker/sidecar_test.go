@@ -15,11 +15,11 @@ import (
 func TestGuest(t *testing.T) {
 	r := newNetRig(t)
 	vpn := r.task("vpn", "listen", "9000")
-	guest := r.task("web", "get", "127.0.0.1:9000", "lookup", "db", "sleep")
-	guest.Options.NetworkMode, guest.Keep, guest.Writes = "job:vpn", true, true
+	sidecar := r.task("web", "get", "127.0.0.1:9000", "lookup", "db", "sleep")
+	sidecar.Options.NetworkMode, sidecar.Keep, sidecar.Writes = "job:vpn", true, true
 	refused := func(when string) {
 		t.Helper()
-		if _, err := r.Start(t.Context(), guest, nil); !errors.Is(err, runtime.ErrNoLender) {
+		if _, err := r.Start(t.Context(), sidecar, nil); !errors.Is(err, runtime.ErrNoLender) {
 			t.Errorf("Start %s: %v, want %v", when, err, runtime.ErrNoLender)
 		}
 	}
@@ -37,34 +37,34 @@ func TestGuest(t *testing.T) {
 		testkit.Await(t, "the task reaches the other one and finds db", func() bool { return slices.Equal(r.texts(t, id), want) })
 	}
 	refused("without a network")
-	lender := r.start(t, vpn)
-	guest.Network = lender.ID
-	first := r.start(t, guest)
+	owner := r.start(t, vpn)
+	sidecar.Network = owner.ID
+	first := r.start(t, sidecar)
 	wants(first.ID, 1)
-	if !together(lender.ID, first.ID) {
+	if !together(owner.ID, first.ID) {
 		t.Error("the task has another network")
 	}
 
-	for _, id := range []string{lender.ID, first.ID} {
+	for _, id := range []string{owner.ID, first.ID} {
 		r.stop(t, id)
 	}
 	refused("while the other task does not run")
 	r.start(t, vpn)
-	if again := r.start(t, guest); again.ID != first.ID || !together(lender.ID, first.ID) {
+	if again := r.start(t, sidecar); again.ID != first.ID || !together(owner.ID, first.ID) {
 		t.Errorf("after both have started again, the task runs as %+v, want %s in the same network", again, first.ID)
 	}
 	wants(first.ID, 2)
-	r.stop(t, lender.ID)
+	r.stop(t, owner.ID)
 	r.start(t, vpn)
-	if together(lender.ID, first.ID) {
+	if together(owner.ID, first.ID) {
 		t.Error("the task counts as in a network that was made after it had started")
 	}
 
 	vpn.Labels.Epoch++
 	next := r.start(t, vpn)
 	r.stop(t, first.ID)
-	guest.Network = next.ID
-	second := r.start(t, guest)
+	sidecar.Network = next.ID
+	second := r.start(t, sidecar)
 	if _, left := drivertest.Find(t, r, first.ID); left || second.ID == first.ID || !together(next.ID, second.ID) {
 		t.Errorf("for the new network, the task runs as %+v (the old container is left: %t)", second, left)
 	}

@@ -18,22 +18,22 @@ import (
 // networkGateway is a gateway that lets tasks see the addresses of their clients.
 type networkGateway struct {
 	runtime.Gateway
-	listens *listens.Tracker // hears of refused connections
-	clients *snat.Dialer     // nil if this machine cannot do that
-	tell    func(error)      // says that tasks see the gateway in place of their clients
+	listens    *listens.Tracker // hears of refused connections
+	snat       *snat.Dialer     // nil if this machine cannot do that
+	warnNoSNAT func(error)      // says that tasks see the gateway in place of their clients
 }
 
 // newNetworkGateway returns g with the addresses of clients, if this machine can do that.
 func (d *Driver) newNetworkGateway(ctx context.Context, g runtime.Gateway, subnet netip.Prefix) runtime.Gateway {
 	var once sync.Once
-	n := &networkGateway{Gateway: g, listens: d.listens, clients: snat.New(subnet, subnet.Addr().Next()), tell: func(why error) {
+	n := &networkGateway{Gateway: g, listens: d.listens, snat: snat.New(subnet, subnet.Addr().Next()), warnNoSNAT: func(why error) {
 		once.Do(func() {
 			d.cfg.Log.WithError(why).Warn("servers in containers of this node do not see the addresses of their clients, but that of the gateway")
 		})
 	}}
-	if err := n.tryClients(ctx); err != nil {
-		n.tell(err)
-		n.clients = nil
+	if err := n.probeSNAT(ctx); err != nil {
+		n.warnNoSNAT(err)
+		n.snat = nil
 	}
 	return n
 }
@@ -57,36 +57,36 @@ func (n *networkGateway) DialPacket(to netip.AddrPort) (net.Conn, error) {
 }
 
 func (n *networkGateway) dial(ctx context.Context, client, to netip.AddrPort) (net.Conn, error) {
-	if n.clients == nil || !n.clients.Shows(client.Addr()) {
+	if n.snat == nil || !n.snat.CanTranslate(client.Addr()) {
 		return n.Gateway.Dial(ctx, client, to)
 	}
-	c, err := n.clients.Dial(ctx, client, to)
+	c, err := n.snat.Dial(ctx, client, to)
 	if errors.Is(err, snat.ErrUnchanged) { // somebody has removed the rules of the engine, and may bring them back
-		n.tell(err)
+		n.warnNoSNAT(err)
 		return n.Gateway.Dial(ctx, client, to)
 	}
 	return c, err // after other errors too, a client must not look like a neighbour
 }
 
 const (
-	tryTime = 10 * time.Second
-	tryPort = 1 // no service has the first address of the gateway, so any port will do
+	snatProbeTime = 10 * time.Second
+	snatProbePort = 1 // no service has the first address of the gateway, so any port will do
 )
 
-// tryClient is an address that nobody has.
-var tryClient = netip.MustParseAddrPort("192.0.2.1:1")
+// snatProbeClient is an address that nobody has.
+var snatProbeClient = netip.MustParseAddrPort("192.0.2.1:1")
 
-// tryClients connects to the gateway as a client would to a task.
-func (n *networkGateway) tryClients(ctx context.Context) error {
-	at := netip.AddrPortFrom(n.Addresses().Masked().Addr(), tryPort)
+// probeSNAT connects to the gateway as a client would to a task.
+func (n *networkGateway) probeSNAT(ctx context.Context) error {
+	at := netip.AddrPortFrom(n.Addresses().Masked().Addr(), snatProbePort)
 	l, err := n.Listen(at)
 	if err != nil {
 		return err
 	}
 	defer l.Close()
-	ctx, cancel := context.WithTimeout(ctx, tryTime)
+	ctx, cancel := context.WithTimeout(ctx, snatProbeTime)
 	defer cancel()
-	c, err := n.clients.Dial(ctx, tryClient, at)
+	c, err := n.snat.Dial(ctx, snatProbeClient, at)
 	if errors.Is(err, syscall.EPERM) {
 		return fmt.Errorf("the agent has to run as root, or with the capability CAP_NET_ADMIN: %w", err)
 	}
