@@ -14,7 +14,7 @@
 //     exception is [Reaper], for nodes that share a machine.
 //   - A driver says that a container is gone only if the engine says so. An engine that
 //     does not answer is an error. Otherwise a task could be started again elsewhere while
-//     its first copy still runs.
+//     its old instance still runs.
 package runtime
 
 import (
@@ -27,24 +27,24 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Labels identify a container. They are stored with it. Boot, TemplateHash, LockFile and the
-// fields after it are for the agent that finds the container later.
+// Labels identify a container, and are stored with it: they say which attempt of which task it is, and on which node. Boot,
+// TemplateHash, LockFile and the fields after it are for the agent that finds the container later.
 type Labels struct {
 	Cluster      string        `json:"cluster"`
 	Job          string        `json:"job"`
-	Life         int64         `json:"life"`
+	Life         int64         `json:"life"` // tells apart jobs that had the same name
 	Slot         int           `json:"slot"`
 	Epoch        uint64        `json:"epoch"`
 	Node         api.NodeID    `json:"node"`
-	Boot         string        `json:"boot"` // of the agent that started it
+	Boot         string        `json:"boot"` // the run of the agent that started the container
 	TemplateHash string        `json:"template_hash"`
-	LockFile     string        `json:"lock"`      // path of a file that the agent of Node keeps locked while it runs
-	Resources    api.Resources `json:"resources"` // what it takes of the node
-	Ports        []api.Port    `json:"ports"`     // including the addresses on which they are published
+	LockFile     string        `json:"lock"`      // the path of a file that Node's agent keeps locked while it runs
+	Resources    api.Resources `json:"resources"` // what the task reserves on the node
+	Ports        []api.Port    `json:"ports"`     // the published ports, with their host addresses
 	StopTimeout  api.Duration  `json:"stop_timeout"`
 }
 
-// Task returns the attempt that has these labels: "web.3@2".
+// Task returns the ID of the attempt that has these labels, which prints as "web.3@2".
 func (l Labels) Task() api.TaskID { return api.TaskID{Job: l.Job, Index: l.Slot, Epoch: l.Epoch} }
 
 // Check fails unless l can be the labels of a task, whoever wrote them.
@@ -65,37 +65,38 @@ type Spec struct {
 	Pull    string // "missing", "always", "never"
 	Command []string
 	Env     map[string]string // the job's variables, and those that start with ORCH_
-	Limits  api.Resources     // zero means no limit
+	Limits  api.Resources     // the limits of CPU and memory; zero means no limit
 	Access  api.Access        // special rights on the node
 	Options api.ContainerOptions
-	Check   api.Healthcheck // empty: as the image says
-	Project string          // to which the job belongs, or ""
+	Check   api.Healthcheck // the health check; if it is zero, that of the image applies
+	Project string          // the Compose project to which the job belongs, or ""
 	// DNS is the address of the gateway that answers the task's DNS queries. The task is in the
 	// network of OpenNetwork then. The zero value leaves both as the engine has them.
 	DNS netip.Addr
-	// Services are names that the task finds by DNS, and reaches without a proxy. ".shop" stands for all names that
-	// end with it.
+	// Services are the names that the task finds by DNS and must reach without an HTTP proxy. ".shop" stands for all names that end with
+	// it.
 	Services []string
-	// Keep has the next container of the task take over what this one has in unnamed volumes, except below the
-	// directories of Scratch. Until this one has ended, the next must not start.
+	// Keep makes the task's next container inherit the unnamed volumes of this one, except those at or below the directories in Scratch.
+	// The next container must not start until this one has ended.
 	Keep    bool
 	Scratch []string
-	// Writes says that the task has other data. A container with any data has the hostname of the one before.
+	// Writes says that the task writes to data other than unnamed volumes. A container with any data gets the hostname of its
+	// predecessor.
 	Writes bool
-	// Since is the epoch of the first attempt since which the task has always been on this node. Data of earlier ones is
-	// out of date.
+	// Since is the first epoch since which all attempts of the task have been on this node. Unnamed volumes of earlier attempts are out
+	// of date, and are not inherited.
 	Since uint64
-	// Again is the ID of an exited container of an earlier attempt, or "". If the driver has it, and can, it starts that one
-	// again in place of a new one.
+	// Again is the ID of an exited container of an earlier attempt, or "". If the driver still has that container and can reuse it, it
+	// restarts that one in place of creating a new one.
 	Again string
-	// Network is the ID of the container whose network the task uses, if Options.NetworkMode names a job. An exited
-	// container that has used that of another one is replaced, and does not start again.
+	// Network is, for a sidecar, the ID of its network owner: the container whose network namespace it joins because Options.NetworkMode
+	// names a job. An exited container that has joined another owner is replaced, and not restarted.
 	Network string
-	// View makes views of the copies of volumes that the task reads, and returns their directories by volume. A driver calls it
-	// right before the start, when no container of the attempt runs. Nothing may write to them. It is nil if there are none.
+	// View makes read-only views of the volume replicas that the task mounts, and returns their directories by volume name. A driver
+	// calls it right before the start, when no container of the attempt runs. It is nil if the task mounts no replica.
 	View func(context.Context) (map[string]string, error)
-	// Lease returns the first lease of the container, see [Leaser]. A Leaser calls it right before the start, and does not start
-	// the container if it fails. It may be nil.
+	// Lease returns the end of the container's first lease, or the zero time if it needs none. A [Leaser] calls it right before the
+	// start, and does not start the container if it fails. It may be nil.
 	Lease func() (until time.Time, err error)
 	// Secrets are files that the task gets. Their values must not be stored on a disk or written to a log.
 	Secrets []SecretFile
@@ -140,7 +141,7 @@ const (
 type Container struct {
 	ID         string // given by the engine; it never changes
 	Labels     Labels
-	Proof      Proof // of Labels
+	Proof      Proof // how far Labels can be trusted
 	State      State
 	PID        int // 0 if there is no process
 	StartedAt  time.Time
@@ -152,17 +153,17 @@ type Container struct {
 	// the machine has restarted, or it had got a signal to end. Many programs exit with 0
 	// in that case, so the exit code says nothing.
 	Interrupted bool
-	Reason      string // why it ended badly, such as "killed by signal 9"; or Paused
+	Reason      string // why it ended badly, such as "killed by signal 9"; Paused for a paused one
 
-	Address netip.Addr // in the network of OpenNetwork, if it is there
-	Listens []uint16   // TCP ports on which it listens there, sorted; nil if that is not known
+	Address netip.Addr // its address in the network of OpenNetwork; zero if it is not in that network
+	Listens []uint16   // the TCP ports on which it listens at Address, sorted; nil if they are not known
 
-	Network string // names the network that it uses while it runs: others with the same name share it; "" if that is not known
+	Network string // identifies its network namespace while it runs: containers with the same value share one; "" if not known
 
-	Kept []string // the paths of its unnamed volumes that the next container of the task takes over, sorted
+	Kept []string // the paths of the unnamed volumes that the task's next container inherits, sorted
 
-	Health       Health // of a Running container
-	HealthReport string // what its last check said, if that failed; without Health, why it cannot be checked
+	Health       Health // set only while the container is Running
+	HealthReport string // the output of its last check if that failed; if Health is empty, why it cannot be checked
 }
 
 // Health is what the health checks of a container say. Without checks it is empty.
@@ -195,10 +196,10 @@ var ErrNotFound = errors.New("no such container")
 // ErrBusy is returned by Start if a container of the same attempt exists.
 var ErrBusy = errors.New("a container of this attempt exists")
 
-// ErrNoLender is returned by Start if the container whose network the task is to use does not run any more.
+// ErrNoNetworkOwner is returned by Start for a sidecar if the container whose network namespace it is to join does not run.
 var ErrNoLender = errors.New("the container whose network it uses does not run")
 
-// ErrNoLease is returned by Start if Spec.Lease has returned it.
+// ErrNoLease is returned by Start if Spec.Lease has returned it: the node has no lease from a quorum, so the task must not write.
 var ErrNoLease = errors.New("its node does not reach enough other machines")
 
 // ErrNoPlatform is returned by Start and Prepare if the registry has the image, but not for the
@@ -219,7 +220,7 @@ type Driver interface {
 	// HasImage reports whether image need not be pulled. Drivers without images return
 	// true.
 	HasImage(image string) bool
-	// Prepare fetches the image for Start, so that an old copy need not stop for one that
+	// Prepare fetches the image for Start, so that an old instance need not stop for one that
 	// cannot start. It calls progress as Start does. If Pull is "missing" or "never", Start
 	// needs no registry after it.
 	Prepare(ctx context.Context, spec Spec, progress func(state api.TaskState, detail string)) error
@@ -229,7 +230,7 @@ type Driver interface {
 	Local(ctx context.Context, path string) bool
 	// Start starts one attempt and returns when it runs, or has already ended. While it
 	// pulls an image it calls progress with Pulling, possibly often. It fails with ErrBusy
-	// if there is a container with the same job, life, slot and epoch, unless that has
+	// if there is a container with the same job, incarnation, slot and epoch, unless that has
 	// exited: then that one starts again, with its ID, its files and all that it was made of.
 	// After an error nothing of the attempt is left, except a container that had exited before.
 	Start(ctx context.Context, spec Spec, progress func(state api.TaskState, detail string)) (Container, error)
@@ -261,25 +262,26 @@ type Driver interface {
 	Exec(ctx context.Context, id string, e api.Exec, c api.ExecClient) (api.ExecEnd, error)
 }
 
-// Volume is what an engine has noted of a named volume.
+// Volume is what an engine has recorded about a named volume.
 type Volume struct {
-	Made   int64 // the number that MakeVolume was given when it made the volume; 0 if orch has not made it
-	Shared bool  // its data is on the network
+	Made   int64 // the volume's incarnation, as given to the MakeVolume that created it; 0 if orch has not made it
+	Shared bool  // its data is on the network, so every node can reach it
 
-	Driver  string // what it was made with; "" stands for "local"
+	Driver  string // the Docker volume driver; "" stands for "local"
 	Options map[string]string
 }
 
-// TaskVolume is an unnamed volume of a task, see Spec.Keep.
+// TaskVolume is a volume that a driver has created for a VOLUME directory of a task's image. The task's next container on the node
+// inherits it; see Spec.Keep.
 type TaskVolume struct {
 	Name    string
 	Job     string
 	Life    int64
 	Slot    int
-	Since   uint64 // as in Spec
-	Path    string // in the task
+	Since   uint64 // the epoch since which the task had been on this node when the volume was created
+	Path    string // where the task mounts it
 	Made    time.Time
-	Running bool // a running container has it
+	Running bool // a running container mounts it
 }
 
 // VolumeDriver is a Driver whose tasks can have named volumes.
@@ -288,17 +290,19 @@ type VolumeDriver interface {
 	// EngineID returns the random id that orch has given the engine. An engine without one gets
 	// known, or a new one if that is "".
 	EngineID(ctx context.Context, known string) (string, error)
-	// MakeVolume makes a named volume, unless the engine has it, and notes made with it.
+	// MakeVolume creates a named volume with the incarnation made, unless the engine has one of that name. It returns the volume that
+	// the engine has then.
 	MakeVolume(ctx context.Context, v api.Volume, made int64) (Volume, error)
 	// LostVolumes returns those of the names that the engine has no volume of, or one that tasks
 	// must not use.
 	LostVolumes(ctx context.Context, names []string) ([]string, error)
-	// RemoveVolume deletes the volume that MakeVolume made with that number. It does nothing if
+	// RemoveVolume deletes the named volume if made is its incarnation. It does nothing if
 	// there is none, and fails if a container has it.
 	RemoveVolume(ctx context.Context, name string, made int64) error
 	// TaskVolumes lists the unnamed volumes of the tasks of this node, sorted by name, also of those that are gone.
 	TaskVolumes(ctx context.Context) ([]TaskVolume, error)
-	// RemoveTaskVolume deletes one of them, with the exited containers that have it. It fails if a container with it runs.
+	// RemoveTaskVolume deletes a volume that TaskVolumes lists, with the exited containers that mount it. It fails if a running
+	// container mounts it.
 	RemoveTaskVolume(ctx context.Context, name string) error
 }
 

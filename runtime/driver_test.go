@@ -185,7 +185,8 @@ var behaviours = map[string]func(t *testing.T, r rig){
 		if err := r.Check(t.Context()); err != nil {
 			t.Errorf("Check: %v", err)
 		}
-		testkit.Await(t, "HasImage says that the image is there", func() bool { return r.HasImage(r.image) }) // an engine with many images takes longer than it waits
+		// An engine with many images takes longer than it waits.
+		testkit.Await(t, "HasImage says that the image is there", func() bool { return r.HasImage(r.image) })
 	},
 	"refuses a second start": func(t *testing.T, r rig) {
 		c := r.start(t, r.spec("run"))
@@ -247,7 +248,8 @@ var behaviours = map[string]func(t *testing.T, r rig){
 		testkit.Must(t, r.Stop(t.Context(), first.ID, soon))
 		c := r.start(t, r.spec("run"))
 		list, err := r.List(t.Context())
-		if err != nil || len(list) != 1 || c.ID != first.ID || list[0].ID != c.ID || list[0].State != runtime.Running || !list[0].StartedAt.After(first.StartedAt) {
+		if err != nil || len(list) != 1 || c.ID != first.ID || list[0].ID != c.ID || list[0].State != runtime.Running ||
+			!list[0].StartedAt.After(first.StartedAt) {
 			t.Errorf("List = %+v (%v), want the first alone, running since later than %s", list, err, first.StartedAt)
 		}
 	},

@@ -70,12 +70,16 @@ func testExecStreams(t *testing.T, r rig, id string, commands map[string][]strin
 	}
 	out.Reset()
 	input := strings.Repeat("0123456789abcde\n", 1<<18)
-	end, err = r.Exec(t.Context(), id, api.Exec{Command: commands["copy"], Stdin: true}, api.ExecClient{Stdin: strings.NewReader(input), Stdout: &out, Stderr: &errs})
+	end, err = r.Exec(t.Context(), id, api.Exec{Command: commands["copy"], Stdin: true}, api.ExecClient{
+		Stdin: strings.NewReader(input), Stdout: &out, Stderr: &errs,
+	})
 	if out.String() != input || end != (api.ExecEnd{}) || err != nil {
 		t.Errorf("copy: got %d bytes, %v, %v; want %d", out.Len(), end, err, len(input))
 	}
 	out.Reset()
-	end, err = r.Exec(t.Context(), id, api.Exec{Command: commands["copy"]}, api.ExecClient{Stdin: strings.NewReader(input), Stdout: &out, Stderr: &errs})
+	end, err = r.Exec(t.Context(), id, api.Exec{Command: commands["copy"]}, api.ExecClient{
+		Stdin: strings.NewReader(input), Stdout: &out, Stderr: &errs,
+	})
 	if out.Len() != 0 || end != (api.ExecEnd{}) || err != nil {
 		t.Errorf("copy without input: got %q, %v, %v; want nothing", &out, end, err)
 	}

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// maxReport is how long a HealthReport may be, in characters. All nodes store it.
+// maxReport is the length limit of a Container.HealthReport, in characters. It is small because all nodes store the report.
 const maxReport = 200
 
-// ShortReport returns a text as a HealthReport: on one line, and cut if it is long.
+// ShortReport returns text in the form of a Container.HealthReport: valid UTF-8 on one line, cut to 200 characters.
 func ShortReport(text string) string {
 	short := []rune(strings.ToValidUTF8(strings.Join(strings.Fields(text), " "), "?"))
 	if len(short) > maxReport {
@@ -18,8 +18,8 @@ func ShortReport(text string) string {
 	return string(short)
 }
 
-// CheckReport returns what to say of a command that has checked a task and did not exit with 0: what
-// it wrote, or else its exit code.
+// CheckReport returns the HealthReport for a health check command that did not exit with 0: its output, shortened, or else its exit
+// code.
 func CheckReport(exitCode int, output string) string {
 	return cmp.Or(ShortReport(output), fmt.Sprintf("the check exited with code %d", exitCode))
 }

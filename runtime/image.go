@@ -12,7 +12,7 @@ type Image struct {
 	ID      string   `json:"id"`                // "sha256:…", which stands for its content
 	Size    int64    `json:"size"`              // in bytes, unpacked
 	Arch    string   `json:"arch"`              // the processor that it is for, such as amd64; "" if it has only files
-	Digests []string `json:"digests,omitempty"` // names with the digests that registries have for it; none if it came from no registry
+	Digests []string `json:"digests,omitempty"` // the names with digests that registries have for it; none if it came from no registry
 }
 
 // For reports whether nodes with that processor can use the image.
@@ -26,7 +26,7 @@ var ErrNoImage = errors.New("the node lacks the image")
 // whole image and nothing else.
 var ErrOtherImage = errors.New("this is not the image")
 
-// ImageDriver is a Driver whose images can be copied from one node to another, without a registry.
+// ImageDriver is a Driver whose images can be transferred from one node to another, without a registry.
 type ImageDriver interface {
 	Driver
 	// FindImage returns the image that tasks with that name would run, or ErrNoImage.
@@ -41,7 +41,7 @@ type ImageDriver interface {
 	// NameImage lets tasks use an image under a name. A tag moves to the image, as with docker tag,
 	// unless the name has a digest too.
 	NameImage(ctx context.Context, i Image, name string) error
-	// AdoptImage has the engine's image of that name removed once nothing needs it, as if it had come
-	// with a pull of this driver. It stays if it has other names.
+	// AdoptImage lets the driver remove the engine's image of that name once nothing needs it, as if the driver had pulled it. The image
+	// stays if it has other names too.
 	AdoptImage(ctx context.Context, name string) error
 }

@@ -56,8 +56,8 @@ func (t *LogTail) Add(at time.Time) {
 	}
 }
 
-// Since returns the options with the time of the first of these lines instead of their number. Those
-// that were written at the same time, such as all pieces of a line, are included.
+// Since returns the options that the LogTail was made with, with Tail replaced by Since, the time of the first of the last Tail lines.
+// Lines with the same time, such as all pieces of a long line, are included.
 func (t *LogTail) Since() api.LogOptions {
 	o := t.o
 	if len(t.times) == o.Tail {

@@ -36,9 +36,8 @@ type Gateway interface {
 	// Addresses returns the addresses of the gateway. It listens on all but the last one, which is for
 	// broadcasts. Containers get none of them.
 	Addresses() netip.Prefix
-	// Listen listens on a TCP port of the gateway. A port that an earlier agent has listened on is taken
-	// over, with the connections that wait there. It is closed if no agent asks for it within a minute
-	// of the next OpenNetwork.
+	// Listen listens on a TCP port of the gateway. If an earlier agent has listened on the port, the caller inherits that socket, with
+	// the connections that wait in it. Sockets of earlier agents that nobody asks for within a minute of OpenNetwork are closed.
 	Listen(netip.AddrPort) (net.Listener, error)
 	// ListenPacket is like Listen for UDP.
 	ListenPacket(netip.AddrPort) (net.PacketConn, error)
@@ -49,10 +48,10 @@ type Gateway interface {
 	// answers. The result is a *net.UDPConn. The task sees an address of the gateway. If it is known not to
 	// listen on the port, the error wraps ECONNREFUSED.
 	DialPacket(to netip.AddrPort) (net.Conn, error)
-	// Done is closed when the gateway has ended, or after Close. What Listen and ListenPacket have
-	// returned is closed then. Connections are not, and those of a gateway that has ended are dead.
+	// Done returns a channel that is closed when the gateway has ended, or after Close. All results of Listen and ListenPacket are
+	// closed then. Connections are not closed, but those through a gateway that has ended are dead.
 	Done() <-chan struct{}
-	// Close ends the use of the gateway, which goes on running. It leaves what listens to the next
-	// agent, with the connections that wait there. To close a listener before closes its port.
+	// Close ends the agent's use of the gateway, which goes on running. Listeners that are still open stay in the gateway for the next
+	// agent, with the connections that wait in them. To free a port, close its listener first.
 	Close() error
 }

@@ -16,15 +16,15 @@ var colours = regexp.MustCompile("\x1b\\[[0-9;]*m")
 // A LogSearch finds the lines of one log that have a text, see api.LogOptions. It passes on each of
 // them whole, also if it comes in pieces and the text lies across two of them.
 type LogSearch struct {
-	text    string // as it is compared
+	text    string // the text to find
 	anyCase bool
 	lines   map[string]*searchedLine // by stream
 }
 
-// searchedLine is a line of which not all pieces have come.
+// searchedLine is the state of a search within a long line of which not all pieces have come yet.
 type searchedLine struct {
-	held  []api.LogLine // its pieces, while the text is not found
-	end   string        // of the last piece: the text may begin there
+	held  []api.LogLine // the pieces so far, kept back until the text is found
+	end   string        // the last bytes so far, since the text may begin in them
 	found bool
 }
 
@@ -33,8 +33,8 @@ func NewLogSearch(o api.LogOptions) *LogSearch {
 	return &LogSearch{text: o.Grep, anyCase: o.Grep == strings.ToLower(o.Grep), lines: map[string]*searchedLine{}}
 }
 
-// Pass takes the next line, or piece of one. It calls each with those that belong to a line with the
-// text, and returns the first error of each.
+// Pass takes the next line of the log, or piece of one. It calls each for the lines and pieces that belong to a line with the text,
+// which may include earlier pieces, and returns the first error of each.
 func (s *LogSearch) Pass(l api.LogLine, each func(api.LogLine) error) error {
 	if s.text == "" {
 		return each(l)

@@ -27,7 +27,10 @@ func TestLogSearch(t *testing.T) {
 		{"no regular expression", "a.c [x]", []api.LogLine{line("abc x"), line("a.c [x]")}, []string{"a.c [x]"}},
 		{"letters that are not English", "ärger", []api.LogLine{line("ÄRGER"), line("arger")}, []string{"ÄRGER"}},
 		{"colours", "get /x 500", []api.LogLine{line("GET /x \x1b[1;31m500\x1b[0m")}, []string{"GET /x \x1b[1;31m500\x1b[0m"}},
-		{"in the last piece", "end", []api.LogLine{piece("begin "), other, piece("middle "), line("end"), line("next")}, []string{"begin ", "middle ", "end"}},
+		{
+			"in the last piece", "end", []api.LogLine{piece("begin "), other, piece("middle "), line("end"), line("next")},
+			[]string{"begin ", "middle ", "end"},
+		},
 		{"in the first piece", "begin", []api.LogLine{piece("begin "), other, line("end"), line("next")}, []string{"begin ", "end"}},
 		{"across two pieces", "time", []api.LogLine{piece("a ti"), line("me"), line("time")}, []string{"a ti", "me", "time"}},
 		{"not across two lines", "time", []api.LogLine{piece("a "), line("ti"), line("me")}, nil},

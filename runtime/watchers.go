@@ -4,7 +4,7 @@ import (
 	"sync"
 )
 
-// Watchers makes Driver.Watch for drivers that see each change themselves. The zero value is
+// Watchers is the set of callbacks that were passed to Driver.Watch, for drivers that see each change themselves. The zero value is
 // ready to use.
 type Watchers struct {
 	mu  sync.Mutex // guards all, and is held while the functions are called

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 )
 
-// temporary is how the names of files begin that are not whole yet. A crash can leave them behind.
+// temporary is the prefix of the names of files that are still being written. A crash can leave such files behind.
 const temporary = ".new-"
 
 // Save replaces the content of the file at path, and returns when the new content is on disk. Only

@@ -18,8 +18,8 @@ func Overwrite(path string, content []byte) error {
 	return errors.Join(Save(path, content), old.wipe())
 }
 
-// Wipe removes the file at path, or the directory with all that is in it, and writes zeros over the content of the
-// files on the disk. Without them it does nothing. After a power cut, a file may be back with zeros.
+// Wipe removes the file at path, or the directory with all that is in it, and writes zeros over the content of the files on the disk. It
+// is no error if path does not exist. After a power cut, a file may be back, filled with zeros.
 func Wipe(path string) error {
 	err := filepath.WalkDir(path, func(path string, e fs.DirEntry, err error) error {
 		if err != nil || !e.Type().IsRegular() {
@@ -47,7 +47,7 @@ func WipeTemporary(dir string) error {
 	return err
 }
 
-// content is a file that is about to lose its name.
+// content is an open file that is about to be removed or replaced, so that its old content can be overwritten afterwards.
 type content struct{ *os.File }
 
 // openRegular opens the file at path. If there is none, or it is no regular file, the result has nothing to wipe.

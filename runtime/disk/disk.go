@@ -8,7 +8,8 @@ import (
 	"syscall"
 )
 
-// Room says how much of a file system is free. What only root may use does not count as free, since few containers can use it.
+// Room says how much of a file system is free. Blocks that are reserved for root do not count as free, since few containers can use
+// them.
 type Room struct {
 	Free, Size         int64 // in bytes; Size is 0 if the file system does not say
 	FreeInodes, Inodes int64 // Inodes is 0 if the file system has no limit

@@ -12,10 +12,9 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// permit fails if the owner of this node does not allow what a asks for. Bids have checked
-// the paths as they are written. Here they are checked again after following links, since a
-// link may lead to the engine's socket. A user who could change the links between this
-// check and the start controls the node anyway.
+// permit fails if the owner of this node does not allow the rights that a asks for. The node's bid has checked the host paths as they
+// are written. permit checks them again after following symbolic links, since a link may lead to the engine's socket. A user who could
+// change the links between this check and the start controls the node anyway.
 func (d *Driver) permit(a api.Access) error {
 	a.Volumes = slices.Clone(a.Volumes)
 	for i, v := range a.Volumes {
@@ -41,7 +40,8 @@ func resolveLinks(path string) string {
 	return path
 }
 
-// confine gives the container the rights in a, and no others.
+// confine gives the planned container the privileges, mounts, devices and host namespaces in a, and no others. Unless netRaw is true or
+// the container is privileged, it drops the capability NET_RAW.
 func (p *plan) confine(a api.Access, netRaw bool) {
 	p.host.Privileged = a.Privileged // as with docker run: all capabilities and devices, and set-user-ID programs work
 	if !a.Privileged && !netRaw {
@@ -51,7 +51,7 @@ func (p *plan) confine(a api.Access, netRaw bool) {
 	for _, v := range a.Volumes { // unlike docker run -v, this does not create a missing directory
 		kind := mount.TypeBind
 		switch {
-		case v.OfCopy(): // see mountReplicaViews
+		case v.OfCopy(): // mountReplicaViews mounts it later
 			continue
 		case v.OfImage():
 			p.imageMounts = append(p.imageMounts, v)

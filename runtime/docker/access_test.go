@@ -33,10 +33,19 @@ func TestAccessIsForTheNodeToAllow(t *testing.T) {
 		want   string // the end of the error
 	}{
 		{"privileged", nil, api.Access{Privileged: true}, "this node does not allow privileged (add that to its --allow)"},
-		{"a namespace", []string{"privileged"}, api.Access{HostNamespaces: []string{"network"}}, "does not allow host-namespaces (add that to its --allow)"},
-		{"a device", nil, api.Access{Devices: []api.Device{{Source: "/dev/null", Target: "/dev/null", Permissions: "r"}}}, "does not allow devices (add that to its --allow)"},
+		{
+			"a namespace", []string{"privileged"}, api.Access{HostNamespaces: []string{"network"}},
+			"does not allow host-namespaces (add that to its --allow)",
+		},
+		{
+			"a device", nil, api.Access{Devices: []api.Device{{Source: "/dev/null", Target: "/dev/null", Permissions: "r"}}},
+			"does not allow devices (add that to its --allow)",
+		},
 		{"a mount", []string{"engine-socket"}, volume(dir), "does not allow host-mounts (add that to its --allow)"},
-		{"the socket", []string{"host-mounts"}, volume(strings.TrimPrefix(r.cli.DaemonHost(), "unix://")), "does not allow engine-socket (add that to its --allow)"},
+		{
+			"the socket", []string{"host-mounts"}, volume(strings.TrimPrefix(r.cli.DaemonHost(), "unix://")),
+			"does not allow engine-socket (add that to its --allow)",
+		},
 		{"all files", []string{"host-mounts"}, volume("/"), "does not allow engine-socket (add that to its --allow)"},
 		{"a link to the socket", []string{"host-mounts"}, volume(link), "does not allow engine-socket (add that to its --allow)"},
 		{"what is not there", []string{"host-mounts"}, volume(dir + "/nope"), "bind source path does not exist: " + dir + "/nope"},
@@ -86,7 +95,9 @@ func TestAccessThatIsAllowed(t *testing.T) {
 	if !slices.Contains(h.SecurityOpt, "no-new-privileges") {
 		t.Errorf("mounted: it may gain privileges: %v", h.SecurityOpt)
 	}
-	if want := []container.DeviceMapping{{PathOnHost: "/dev/null", PathInContainer: "/dev/nothing", CgroupPermissions: "r"}}; !reflect.DeepEqual(h.Devices, want) {
+	if want := []container.DeviceMapping{
+		{PathOnHost: "/dev/null", PathInContainer: "/dev/nothing", CgroupPermissions: "r"},
+	}; !reflect.DeepEqual(h.Devices, want) {
 		t.Errorf("devices are %+v, want %+v", h.Devices, want)
 	}
 	h = host("spaces", api.Access{HostNamespaces: []string{"ipc", "network", "pid"}})

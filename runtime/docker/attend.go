@@ -19,15 +19,16 @@ import (
 )
 
 const (
-	waiterFolder = "attend" // has this program, in the folder that the agent shares with containers
-	waiterPath   = "/.orch" // where containers have that
+	waiterFolder = "attend" // the folder with the waiter, a copy of this program; it is below Config.Gateway
+	waiterPath   = "/.orch" // where containers mount waiterFolder
 	waiterFile   = "orch"
-	waiterWord   = "attend" // the command that waits; the name of the container and the program of the task follow
-	beginPrefix  = "begin-" // of a file in the folder: with the name of a container, it lets that begin
+	waiterWord   = "attend" // the subcommand that waits for a client; the container's name and the task's command follow it
+	beginPrefix  = "begin-" // a file in waiterFolder with this prefix and a container's name lets that container's program begin
 )
 
-// attend has the container of p wait for a client, see [Driver.startMain]. Then the program of the task takes the place of
-// the one that waits, as process 1.
+// attend makes the planned container wait for a client. An attended task runs its program only once a client is attached, so that the
+// client misses no output. Until then process 1 of the container is the waiter, a copy of the orch program, which then replaces itself
+// by the task's program. attend mounts the waiter into the container, and [Driver.startMain] tells it to go on.
 func (d *Driver) attend(ctx context.Context, p *plan) error {
 	folder, err := d.waiters()
 	if err != nil {
@@ -41,7 +42,7 @@ func (d *Driver) attend(ctx context.Context, p *plan) error {
 		return err
 	}
 	p.waiter = []string{path.Join(waiterPath, waiterFile), waiterWord, p.name}
-	if loader != "" { // those of the container can be other ones, or missing
+	if loader != "" { // the container's own loader and libraries may be other ones, or missing
 		p.waiter = append([]string{path.Join(waiterPath, path.Base(loader)), "--library-path", waiterPath}, p.waiter...)
 	}
 	p.host.Binds = append(p.host.Binds, folder+":"+waiterPath+":ro,z")
@@ -49,7 +50,7 @@ func (d *Driver) attend(ctx context.Context, p *plan) error {
 	return nil
 }
 
-// waiters returns the folder with the program that waits.
+// waiters returns the absolute path of the folder with the program that makes attended tasks wait for their client.
 func (d *Driver) waiters() (string, error) {
 	if d.cfg.Gateway == "" {
 		return "", errors.New("the agent shares no folder with containers, which attended tasks need")
@@ -57,8 +58,8 @@ func (d *Driver) waiters() (string, error) {
 	return filepath.Abs(filepath.Join(d.cfg.Gateway, waiterFolder))
 }
 
-// copyProgram makes a folder with a copy of this program that containers can run, and of its libraries, unless there is
-// one. What it does there stays the same in all releases.
+// copyProgram creates folder with a copy of this program and its libraries, for containers to run, unless the folder exists. A copy from
+// an earlier release is good enough, since the subcommand that waits never changes.
 func (d *Driver) copyProgram(ctx context.Context, folder string) error {
 	if _, err := os.Stat(folder); !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -102,7 +103,8 @@ func copyFile(from, to string) error {
 	return errors.Join(err, out.Chmod(0o755), out.Close()) // whatever the umask
 }
 
-// putWaiter puts the program that waits before that of the container, if the task is attended. The image has to be here.
+// putWaiter makes the program that waits for a client the entry point of an attended task's container, with the task's own entry point
+// and command as its arguments. It does nothing for other tasks. The engine must have the image.
 func putWaiter(ctx context.Context, conn *engine.Conn, p *plan) error {
 	if p.waiter == nil {
 		return nil
@@ -129,8 +131,8 @@ func putWaiter(ctx context.Context, conn *engine.Conn, p *plan) error {
 	return nil
 }
 
-// startMain connects a client to the container of an attended task, and lets its program begin. The caller closes the
-// streams and removes the file.
+// startMain attaches a client to the container of an attended task, and lets the task's program begin by creating the file that the
+// container waits for. The caller closes the streams of the result and removes that file.
 func (d *Driver) startMain(ctx context.Context, in container.InspectResponse, e api.Exec) (*execution, error) {
 	if at := slices.Index(in.Config.Entrypoint, waiterWord); at < 0 || !strings.HasPrefix(in.Config.Entrypoint[0], waiterPath+"/") {
 		return nil, api.Errorf(api.Invalid, "the program of the task runs already")

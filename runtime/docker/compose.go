@@ -31,7 +31,7 @@ const (
 	composeOneOff  = "com.docker.compose.oneoff"
 )
 
-// composeTime is how long the engine may take to say what docker compose has. A user waits for it.
+// composeTime is how long the engine may take to list the containers of docker compose. It is short because a user waits for the answer.
 const composeTime = 3 * time.Second
 
 // ComposeContainers lists the containers of docker compose that run, or that the engine would start again
@@ -72,8 +72,8 @@ func startsAgain(ctx context.Context, conn *engine.Conn, id string) bool {
 
 func composeContainer(s container.Summary, running bool) api.ComposeContainer {
 	c := api.ComposeContainer{
-		Name: strings.TrimPrefix(ownName(s.Names), "/"), Project: s.Labels[composeProject], Service: s.Labels[composeService], Dir: s.Labels[composeDir],
-		Image: s.Image, Running: running, Volumes: []api.Volume{},
+		Name: strings.TrimPrefix(ownName(s.Names), "/"), Project: s.Labels[composeProject], Service: s.Labels[composeService],
+		Dir: s.Labels[composeDir], Image: s.Image, Running: running, Volumes: []api.Volume{},
 	}
 	for _, m := range s.Mounts {
 		v := api.Volume{Type: string(m.Type), Source: m.Source, Target: m.Destination, ReadOnly: !m.RW}
@@ -90,8 +90,9 @@ func composeContainer(s container.Summary, running bool) api.ComposeContainer {
 	return c
 }
 
-// composeLabels returns labels by which other programs that ask the engine show the containers of a project together.
-// The name of the project has an ending, since docker compose down removes all that has the label of its own project.
+// composeLabels returns the labels of docker compose for a task of a project, so that other tools that ask the engine show the project's
+// containers together. The project name gets the suffix "-orch", since docker compose down removes everything with its own project's
+// label.
 func composeLabels(spec runtime.Spec) map[string]string {
 	if spec.Project == "" {
 		return nil

@@ -22,9 +22,13 @@ func TestComposeContainers(t *testing.T) {
 		id := strings.Repeat(fmt.Sprintf("%02x", len(list)), 32)
 		list = append(list, fmt.Sprintf(`{"Id":%q,"Names":["/x/alias","/%s"],"Image":"postgres:16","State":%q,"Labels":{%s},"Mounts":[
 			{"Type":"volume","Name":"shop_pg","Source":"/var/lib/docker/volumes/shop_pg/_data","Destination":"/data","RW":true},
-			{"Type":"bind","Source":"/srv/shop/conf/","Destination":"/conf","RW":false},{"Type":"tmpfs","Destination":"/tmp","RW":true}]}`, id, name, state, labels))
+			{"Type":"bind","Source":"/srv/shop/conf/","Destination":"/conf","RW":false},{"Type":"tmpfs","Destination":"/tmp","RW":true}]}`,
+			id, name, state, labels))
 		if policy != "" {
-			f.handle("GET /containers/"+id+"/json", http.StatusOK, fmt.Sprintf(`{"Id":%q,"State":{"Status":%q,"ExitCode":%d},"HostConfig":{"RestartPolicy":{"Name":%q}},"Config":{}}`, id, state, code, policy))
+			f.handle("GET /containers/"+id+
+				"/json", http.StatusOK,
+				fmt.Sprintf(`{"Id":%q,"State":{"Status":%q,"ExitCode":%d},"HostConfig":{"RestartPolicy":{"Name":%q}},"Config":{}}`,
+					id, state, code, policy))
 		}
 	}
 	add("runs", "running", "", 0)
@@ -53,7 +57,9 @@ func TestComposeContainers(t *testing.T) {
 		t.Fatalf("got %s, want %s", names, want)
 	}
 	want := api.ComposeContainer{Name: "runs", Project: "shop", Service: "db", Dir: "/srv/shop", Image: "postgres:16", Running: true,
-		Volumes: []api.Volume{{Type: "volume", Source: "shop_pg", Target: "/data"}, {Type: "bind", Source: "/srv/shop/conf", Target: "/conf", ReadOnly: true}}}
+		Volumes: []api.Volume{
+			{Type: "volume", Source: "shop_pg", Target: "/data"}, {Type: "bind", Source: "/srv/shop/conf", Target: "/conf", ReadOnly: true},
+		}}
 	if got, want := fmt.Sprintf("%+v", got[2]), fmt.Sprintf("%+v", want); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

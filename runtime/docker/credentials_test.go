@@ -35,7 +35,8 @@ func TestCredentialHelpers(t *testing.T) {
 	t.Setenv("DOCKER_CONFIG", dir)
 	t.Setenv("HOME", "") // as for services of systemd
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
-	if err := os.WriteFile(filepath.Join(dir, "docker-credential-test"), []byte(helperScript), 0o700); err != nil { //nolint:gosec // it is a program
+	if err := os.WriteFile(filepath.Join(dir, "docker-credential-test"), []byte(helperScript),
+		0o700); err != nil { //nolint:gosec // it is a program
 		t.Fatal(err)
 	}
 	f := newFake(t)
@@ -60,7 +61,10 @@ func TestCredentialHelpers(t *testing.T) {
 		{`"credHelpers":{"known.io":"test"},` + auths, "known.io/a", "helped", ""},
 		{`"credHelpers":{"none.io":"test"},` + auths, "none.io/a", "file", ""},
 		{`"credHelpers":{"other.io":"test"}`, "known.io/a", "", ""},
-		{`"credHelpers":{"known.io":"none"},` + store, "known.io/a", "", "(no credentials: docker-credential-none, which docker's configuration names, is not in the PATH of the agent)"},
+		{
+			`"credHelpers":{"known.io":"none"},` + store, "known.io/a", "",
+			"(no credentials: docker-credential-none, which docker's configuration names, is not in the PATH of the agent)",
+		},
 		{`"credsStore":"../test"`, "known.io/a", "", `(no credentials: "../test" does not name a credential helper)`},
 		{store, "broken.io/a", "", "(no credentials: docker-credential-test: exit status 1: the keychain is locked unlock it)"},
 		{store, "words.io/a", "", "(no credentials: docker-credential-test did not answer with credentials in JSON, or its answer was too long)"},
@@ -70,7 +74,8 @@ func TestCredentialHelpers(t *testing.T) {
 		spec := f.spec()
 		spec.Image = tt.image
 		_, err := f.driver(t).Start(t.Context(), spec, nil)
-		if err == nil || !strings.HasSuffix(err.Error(), tt.words) || strings.Contains(err.Error(), "s3cret") || tt.words == "" && strings.Contains(err.Error(), "credentials") {
+		if err == nil || !strings.HasSuffix(err.Error(), tt.words) || strings.Contains(err.Error(), "s3cret") ||
+			tt.words == "" && strings.Contains(err.Error(), "credentials") {
 			t.Errorf("%s by %s: got the error %v, want %q", tt.image, tt.config, err, tt.words)
 		}
 		if auth := <-given; auth.Username+auth.IdentityToken != tt.user || auth.Username == "helped" && auth.Password != "s3cret" {

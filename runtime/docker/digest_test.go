@@ -65,7 +65,9 @@ func TestDigest(t *testing.T) {
 		t.Errorf("the registry is down, and the image is here: Prepare: %v", err)
 	}
 	awaitImage(t, d, pinned, true)
-	c, err := cli.ContainerCreate(t.Context(), &container.Config{Image: pinned, Labels: map[string]string{"orch.cluster": r.cluster}}, nil, nil, nil, "")
+	c, err := cli.ContainerCreate(t.Context(), &container.Config{
+		Image: pinned, Labels: map[string]string{"orch.cluster": r.cluster},
+	}, nil, nil, nil, "")
 	if err != nil {
 		t.Fatalf("the engine cannot use %s: %v", pinned, err)
 	}
@@ -112,9 +114,12 @@ func TestImageOfContainerd(t *testing.T) {
 	} {
 		f := newFake(t)
 		f.version = tt.version
-		f.handle("GET /images/{name...}", http.StatusOK, fmt.Sprintf(`{"Id":%q,"RepoDigests":[%q],"Identity":%s}`, one, name+"@"+one, tt.identity))
+		f.handle("GET /images/{name...}",
+			http.StatusOK, fmt.Sprintf(`{"Id":%q,"RepoDigests":[%q],"Identity":%s}`, one, name+"@"+one, tt.identity))
 		f.handle("GET /distribution/"+name+":v1/json", http.StatusOK, fmt.Sprintf(`{"Descriptor":{"digest":%q}}`, two))
-		f.handle("GET /distribution/"+name+"@"+one+"/json", map[bool]int{true: http.StatusOK, false: http.StatusNotFound}[tt.there], `{"message":"manifest unknown"}`)
+		f.handle("GET /distribution/"+name+"@"+one+"/json", map[bool]int{
+			true: http.StatusOK, false: http.StatusNotFound,
+		}[tt.there], `{"message":"manifest unknown"}`)
 		d := f.driver(t)
 		if got, err := d.Digest(t.Context(), name+":v1"); err != nil || got != tt.want {
 			t.Errorf("%s: Digest = %q, %v, want %q", tt.what, got, err, tt.want)

@@ -1,8 +1,9 @@
 // Package docker runs tasks as containers of a Docker engine, through its API.
 //
-// Each attempt of a task is one container. All that the driver needs to know of it is in the
-// container's labels. So when an agent was killed, the next one finds its containers with List and
-// goes on. The driver has one file of its own, with the images that it has pulled.
+// Each attempt of a task is one container. All that the driver needs to know of it is in the container's labels. So when an agent was
+// killed, the next one finds its containers with List and goes on. The driver has one file of its own, with the images that it has
+// pulled. Below internal, package engine has the connection to the engine, image its images, registry the credentials for pulls, and
+// listens the ports on which tasks listen.
 //
 // # Whose containers these are
 //
@@ -56,7 +57,7 @@
 // # Commands in containers
 //
 // An engine can start a command in a running container, but not end it. So the driver sends signals
-// to the processes itself. It finds them by the number that the engine tells, and checks that their
+// to the processes itself. It finds them by the process ID that the engine tells, and checks that their
 // control group is that of the container. If the agent cannot see them, or lacks the right, the
 // command goes on after its client has gone, and the agent's log says so.
 //
@@ -82,7 +83,7 @@
 //
 // Tasks see the addresses of clients from outside, which connect to a port of the node; see package snat.
 //
-// While a task runs, Watch looks on which ports it listens, in /proc/PID/net. That takes no special rights.
+// While a task runs, Watch polls on which ports it listens, in /proc/PID/net. That takes no special rights.
 // The engine must run on this machine and not be rootless.
 //
 // # Logs and registries

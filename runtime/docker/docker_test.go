@@ -40,10 +40,13 @@ func TestNew(t *testing.T) {
 func TestLabelsAndConfinement(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
-	spec := r.spec("web", "env", "ORCH_NODE", "env", "ORCH_TASK", "env", "ORCH_EPOCH", "env", "COLOUR", "env", "ORCH_LIFE", "env", "discovery.type", "sleep")
+	spec := r.spec("web", "env", "ORCH_NODE", "env", "ORCH_TASK", "env", "ORCH_EPOCH", "env", "COLOUR", "env", "ORCH_LIFE", "env",
+		"discovery.type", "sleep")
 	spec.Labels.Slot, spec.Labels.Epoch = 3, 1<<63
 	port := testkit.FreePort(t)
-	spec.Labels.Ports = []api.Port{{Target: 80, Published: port, Protocol: "tcp", Mode: "host"}, {Target: 53, Published: port, Protocol: "udp", Mode: "host"}}
+	spec.Labels.Ports = []api.Port{
+		{Target: 80, Published: port, Protocol: "tcp", Mode: "host"}, {Target: 53, Published: port, Protocol: "udp", Mode: "host"},
+	}
 	spec.Env = map[string]string{"COLOUR": "blue", "ORCH_LIFE": "set by the agent", "discovery.type": "single-node"}
 	spec.Limits = api.Resources{CPUs: 250, Memory: 64 << 20}
 	c := r.start(t, spec)
@@ -60,7 +63,8 @@ func TestLabelsAndConfinement(t *testing.T) {
 	if h.NanoCPUs != 250e6 || h.Memory != 64<<20 || h.MemorySwap != 64<<20 || h.PidsLimit == nil || *h.PidsLimit != 16384 {
 		t.Errorf("limits are %d cpu, %d memory, %d with swap, %v processes", h.NanoCPUs, h.Memory, h.MemorySwap, h.PidsLimit)
 	}
-	if h.Privileged || !slices.Contains(h.SecurityOpt, "no-new-privileges") || len(h.CapDrop) != 1 || !strings.HasSuffix(h.CapDrop[0], "NET_RAW") || len(h.Binds) > 0 || h.RestartPolicy.Name != "no" {
+	if h.Privileged || !slices.Contains(h.SecurityOpt, "no-new-privileges") || len(h.CapDrop) != 1 ||
+		!strings.HasSuffix(h.CapDrop[0], "NET_RAW") || len(h.Binds) > 0 || h.RestartPolicy.Name != "no" {
 		t.Errorf("it is not confined: %+v", h)
 	}
 	if h.LogConfig.Type != "json-file" || h.LogConfig.Config["max-size"] == "" || in.Config.StopTimeout == nil || *in.Config.StopTimeout != 1 {
@@ -121,7 +125,8 @@ func TestChangesByOthers(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	ctx, changes := t.Context(), drivertest.Watch(t, r)
-	killed, removed, paused := r.start(t, r.spec("killed", "sleep")), r.start(t, r.spec("removed", "sleep")), r.start(t, r.spec("paused", "sleep"))
+	killed, removed, paused := r.start(t, r.spec("killed",
+		"sleep")), r.start(t, r.spec("removed", "sleep")), r.start(t, r.spec("paused", "sleep"))
 	drivertest.Find(t, r, killed.ID) // now all are known
 	for what, err := range map[string]error{
 		"kill":   r.cli.ContainerKill(ctx, killed.ID, "SIGKILL"),
@@ -172,7 +177,8 @@ func TestPortConflict(t *testing.T) {
 	port = l.Addr().(*net.TCPAddr).Port
 	web.Labels.Ports = []api.Port{{Target: 80, Published: port}}
 	_, err = r.Start(t.Context(), web, nil)
-	if want := fmt.Sprintf("port %d/tcp is in use on this node by another program", port); err == nil || !strings.HasSuffix(err.Error(), want) {
+	if want := fmt.Sprintf("port %d/tcp is in use on this node by another program", port); err == nil ||
+		!strings.HasSuffix(err.Error(), want) {
 		t.Errorf("Start: %v, want %s", err, want)
 	}
 	r.nothingLeft(t)
@@ -250,14 +256,16 @@ func TestForeignContainers(t *testing.T) {
 			}
 		}
 	}
-	if _, err := r.Start(t.Context(), r.spec("taken", "sleep"), nil); err == nil || errors.Is(err, runtime.ErrBusy) || !strings.Contains(err.Error(), "taken by a container that is not of orch") {
+	if _, err := r.Start(t.Context(), r.spec("taken", "sleep"), nil); err == nil || errors.Is(err, runtime.ErrBusy) ||
+		!strings.Contains(err.Error(), "taken by a container that is not of orch") {
 		t.Errorf("Start under a foreign name: %v, want words for it", err)
 	}
 	if list, err := r.List(t.Context()); err != nil || len(list) != 1 || list[0].ID != theirs.ID {
 		t.Errorf("List = %+v (%v), want our own alone", list, err)
 	}
 	all, err := r.Siblings(t.Context())
-	if err != nil || len(all) != 1 || all[0].ID != sentinels["node"] || all[0].Labels.Node != sibling || all[0].Labels.Boot != "b7" || all[0].State != runtime.Running {
+	if err != nil || len(all) != 1 || all[0].ID != sentinels["node"] || all[0].Labels.Node != sibling || all[0].Labels.Boot != "b7" ||
+		all[0].State != runtime.Running {
 		t.Fatalf("Siblings = %+v (%v), want the sibling's alone", all, err)
 	}
 	if err := r.cli.ContainerKill(t.Context(), all[0].ID, "SIGKILL"); err != nil { // exited ones are listed too

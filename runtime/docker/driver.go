@@ -23,33 +23,32 @@ import (
 	"github.com/exitae337/orchestergo/runtime/internal/health"
 )
 
-// Config is what a Driver needs.
+// Config configures a Driver.
 type Config struct {
-	Host    string     // such as unix:///run/docker.sock; "" means DOCKER_HOST or the default socket
-	Cluster string     // the cluster of the containers
-	Node    api.NodeID // the node that runs them
+	Host    string     // the engine's address, such as unix:///run/docker.sock; "" means DOCKER_HOST or the default socket
+	Cluster string     // the name of the cluster, which goes into the labels of the containers
+	Node    api.NodeID // the node that runs the containers
 	// Key is the node's key, which signs the labels of new containers. Without it they are
 	// unsigned.
 	Key crypto.PrivKey
-	// Allow lists the special rights that containers may have on this node, some of
-	// api.Allowances, and perhaps api.NoNetworkVolumes.
+	// Allow lists the special rights that containers may have on this node: some of api.Allowances. It may also have
+	// api.NoNetworkVolumes.
 	Allow []string
 	// Pulled is the path of the file in which the driver notes the images that it pulls. Without
 	// it Tidy removes nothing.
 	Pulled string
-	// Gateway is the path of a folder for the gateway of the tasks' network. OpenNetwork makes it. Without
-	// it there is no network.
+	// Gateway is the path of a folder that the agent shares with the gateway container of the tasks' network. OpenNetwork creates it. If
+	// it is "", the tasks get no such network.
 	Gateway string
 	// GatewayProgram is the path of a program that does what orch gateway does. "" means this program.
 	GatewayProgram string
-	// Warden is the path of a folder for package fence, which makes it.
+	// FenceDir is the path of the folder in which package fence keeps the leases of containers. That package creates it.
 	Warden string
 	Log    logrus.FieldLogger // nil means no log
 }
 
-// Driver runs tasks as containers. It needs no closing. Two kinds of goroutines can outlive
-// a call, and both end by themselves: one lists the images, and one removes a container if
-// its Start was cancelled while the engine was creating it.
+// Driver runs tasks as Docker containers. It needs no closing. Two kinds of goroutines can outlive a call, and both end by themselves:
+// one lists the images, and one removes a container whose Start was cancelled while the engine was creating it.
 type Driver struct {
 	cfg         Config
 	engine      *engine.Engine
@@ -123,8 +122,7 @@ func (d *Driver) EngineVersion() string {
 	return ""
 }
 
-// claim keeps others from starting a container of that name until release. It returns false
-// if another start is under way.
+// claim reserves a container name for one start, until release is called. It returns false if another start has reserved the name.
 func (d *Driver) claim(name string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -135,13 +133,14 @@ func (d *Driver) claim(name string) bool {
 	return true
 }
 
-// retain adds a reference to a held claim.
+// retain adds a reference to a container name that the caller has claimed, so that the claim lasts until one more call of release.
 func (d *Driver) retain(name string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.starting[name]++
 }
 
+// release drops a reference to a claimed container name. With the last one the name is free.
 func (d *Driver) release(name string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -150,6 +149,7 @@ func (d *Driver) release(name string) {
 	}
 }
 
+// isClaimed reports whether a start of the container with that name is under way.
 func (d *Driver) isClaimed(name string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

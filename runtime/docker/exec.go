@@ -20,16 +20,16 @@ import (
 )
 
 const (
-	maxReason   = 4 << 10                // bytes of why a command cannot be run
-	execEndPoll = 200 * time.Millisecond // between looks whether a command that writes nothing more has ended
+	maxReason   = 4 << 10                // the most bytes that are kept of the engine's reason why a command cannot run
+	execEndPoll = 200 * time.Millisecond // the longest pause between polls for the end of a command whose output has ended
 )
 
-// execution is a command that Exec runs.
+// execution is a command that Exec runs in a container, or the main program of an attended task.
 type execution struct {
 	d         *Driver
-	container string
-	id        string // of the engine for the command; "" is the program of an attended task, see startMain
-	begin     string // a file that lets that program begin
+	container string // the container's ID
+	id        string // the engine's ID of the exec; "" for the main program of an attended task
+	begin     string // for an attended task, the path of the file that lets its main program begin
 	streams   types.HijackedResponse
 }
 
@@ -112,8 +112,8 @@ func execOptions(e api.Exec, env []string) container.ExecOptions {
 	return o
 }
 
-// control changes the size of the terminal and sends signals until ctx ends. It begins with the first
-// size, which engines before Docker 23 do not take with the command.
+// control applies the client's terminal sizes and signals to the command until ctx ends. It begins by setting the size in e, since
+// engines before Docker 23 ignore the size that comes with the command.
 func (x *execution) control(ctx context.Context, e api.Exec, from <-chan api.ExecControl) {
 	for c := (api.ExecControl{Rows: e.Rows, Cols: e.Cols}); ; {
 		if e.TTY && c.Rows > 0 && c.Cols > 0 {
@@ -138,7 +138,7 @@ func (x *execution) control(ctx context.Context, e api.Exec, from <-chan api.Exe
 	}
 }
 
-// follow passes on what the command writes, and returns how it ended.
+// follow copies the command's output to the client until it ends, and returns how the command ended.
 func (x *execution) follow(ctx context.Context, tty bool, c api.ExecClient) (api.ExecEnd, error) {
 	begun := false
 	for {
@@ -166,7 +166,7 @@ func (x *execution) follow(ctx context.Context, tty bool, c api.ExecClient) (api
 	}
 }
 
-// next returns the next output. It fails with io.EOF after the last one.
+// next returns the next piece of the command's output, and the name of its stream. It fails with io.EOF after the last piece.
 func (x *execution) next(tty bool) (stream string, data []byte, err error) {
 	if !tty {
 		return readFrame(x.streams.Reader)
@@ -179,8 +179,8 @@ func (x *execution) next(tty bool) (stream string, data []byte, err error) {
 	return "stdout", data, err
 }
 
-// failure returns the end of a command that could not be run, whose first output is said. The engine
-// writes the reason where the output would be. The Reason is "" if the command has run.
+// failure checks whether the command could not be run at all. The engine then writes the reason in place of the output, and said is the
+// first piece of that. If the command has run, the Reason of the result is "".
 func (x *execution) failure(ctx context.Context, tty bool, said []byte) (api.ExecEnd, error) {
 	state, err := x.inspect(ctx)
 	if err != nil || state.Running || state.Pid != 0 {
@@ -190,7 +190,7 @@ func (x *execution) failure(ctx context.Context, tty bool, said []byte) (api.Exe
 	return notRun(string(bytes.TrimSpace(said[:min(len(said), maxReason)]))), nil
 }
 
-// rest returns what the engine still has to say of a command that did not run.
+// rest reads the rest of the engine's message about a command that could not be run, up to about maxReason bytes.
 func (x *execution) rest(tty bool) (said []byte) {
 	for len(said) < maxReason {
 		_, more, err := x.next(tty)
@@ -202,20 +202,21 @@ func (x *execution) rest(tty bool) (said []byte) {
 	return said
 }
 
-// notRun returns the end of a command that the engine cannot run for this reason. Engines do not
-// always tell the two exit codes apart.
+// notRun returns the result of a command that the engine cannot run for the given reason. It derives the exit code, 126 or 127, from the
+// text, since engines do not always tell the two apart.
 func notRun(reason string) api.ExecEnd {
 	if _, why, ok := strings.Cut(reason, "unable to start container process: "); ok {
 		reason = strings.TrimSuffix(why, ": unknown")
 	}
 	end := api.ExecEnd{ExitCode: api.ExitCannotInvoke, Reason: engine.Readable(errors.New(reason))}
-	if strings.Contains(reason, "exec: ") && (strings.Contains(reason, "executable file not found") || strings.Contains(reason, "no such file or directory")) {
+	if strings.Contains(reason, "exec: ") &&
+		(strings.Contains(reason, "executable file not found") || strings.Contains(reason, "no such file or directory")) {
 		end.ExitCode = api.ExitNoCommand
 	}
 	return end
 }
 
-// awaitEnd waits for the end of a command that writes nothing more. Most have ended already.
+// awaitEnd polls the engine until a command whose output has ended has exited, and returns its exit code. Most have exited already.
 func (x *execution) awaitEnd(ctx context.Context) (api.ExecEnd, error) {
 	for pause := 5 * time.Millisecond; ; pause = min(2*pause, execEndPoll) {
 		state, err := x.inspect(ctx)

@@ -17,10 +17,10 @@ import (
 )
 
 const (
-	hangupTime = time.Second     // for a command whose client is gone to end by itself
-	killTime   = 5 * time.Second // for all of its processes to end when they are killed
+	hangupTime = time.Second     // how long a command whose client is gone may take to end after SIGHUP
+	killTime   = 5 * time.Second // how long the processes of a command may take to end after SIGKILL
 
-	processPoll = 20 * time.Millisecond // between looks at the processes of a command
+	processPoll = 20 * time.Millisecond // the pause between two polls of a command's processes
 )
 
 // errNotHere is the error if the agent cannot see the processes of a container.
@@ -41,11 +41,11 @@ func (x *execution) signal(ctx context.Context, name string) error {
 	return nil
 }
 
-// leader returns the number of the command's first process, which leads a session. It is 0 if the
-// command has ended.
+// leader returns the process ID of the command's first process, which leads a session. It returns 0 if the command has ended, and
+// errNotHere if the agent cannot see that process.
 func (x *execution) leader(ctx context.Context) (int, error) {
 	state, err := x.inspect(ctx)
-	// Docker 20.10 can pass on the first output of a command before it has noted the number.
+	// Docker 20.10 can pass on the first output of a command before it has noted the process ID.
 	for end := time.Now().Add(engine.CallTime); err == nil && state.Running && state.Pid == 0 && time.Now().Before(end); {
 		<-time.After(processPoll)
 		state, err = x.inspect(ctx)
@@ -61,8 +61,8 @@ func (x *execution) leader(ctx context.Context) (int, error) {
 	return state.Pid, nil
 }
 
-// inContainer reports whether a process is in the container of that ID. The engine may run elsewhere, or
-// see other numbers than the agent, so its word is not enough to send a signal.
+// inContainer reports whether the process pid is in the cgroup of the container id. The engine may run on another machine or in another
+// PID namespace, so a process ID from the engine must be checked before it gets a signal.
 func inContainer(pid int, id string) bool {
 	if pid <= 1 {
 		return false
@@ -84,7 +84,7 @@ func (x *execution) hangUp() error {
 	return nil
 }
 
-// endSession asks the processes to end, and kills them after hangupTime.
+// endSession sends SIGHUP to the processes in the session of leader, and kills those that are left after hangupTime.
 func (x *execution) endSession(leader int) error {
 	left, err := x.signalSession(leader, unix.SIGHUP, 0)
 	if err == nil && left > 0 {
@@ -99,9 +99,9 @@ func (x *execution) endSession(leader int) error {
 	return err
 }
 
-// signalSession sends a signal to the processes in the session of leader until there are none, or for that long, and returns
-// how many it found last. The time counts from the first signals to the start of a look, since a look can take long on a
-// busy machine.
+// signalSession sends a signal to the processes in the session of leader again and again, until none is left or patience is over, and
+// returns how many it found last. With patience 0 it sends the signal once. The time counts from the first signals to the start of a
+// scan of the processes, since a scan can take long on a busy machine.
 func (x *execution) signalSession(leader int, signal unix.Signal, patience time.Duration) (int, error) {
 	var end time.Time
 	for {

@@ -36,7 +36,9 @@ var MissingLimits = missingLimits
 // Reach returns the address at which a node reaches a port of a container, as the engine lists it. The
 // node has the address 172.17.0.1. Host is that of the engine, "" if its ports are not known to be anywhere.
 func Reach(host string, rootless, here bool, s container.Summary, published []api.Port, port int) (string, error) {
-	return (&networkView{host: host, rootless: rootless, here: here, own: []netip.Addr{netip.MustParseAddr("172.17.0.1")}}).reach(s, published, port)
+	return (&networkView{
+		host: host, rootless: rootless, here: here, own: []netip.Addr{netip.MustParseAddr("172.17.0.1")},
+	}).reach(s, published, port)
 }
 
 // Resolvers returns the DNS servers that two files name.
@@ -51,7 +53,7 @@ var ResolvConfOf = resolvConfOf
 // NetworkName returns the name of a node's network.
 var NetworkName = networkName
 
-// OneSecretHelper makes the driver use the same carrier for all secrets.
+// OneSecretHelper makes the driver use the same secret helper for all secrets.
 func (d *Driver) OneSecretHelper() { d.helperLocks = d.helperLocks[:1] }
 
 // SecretsFolder returns the path of the folder for secrets on the engine's machine.

@@ -187,7 +187,8 @@ func (f *fakeEngine) runs() {
 
 // has gives the engine a container of the node in that state.
 func (f *fakeEngine) has(state string) {
-	f.handle("GET /containers/"+fakeID+"/json", http.StatusOK, fmt.Sprintf(`{"Id":%q,"State":{"Status":%q},"Config":{"Labels":%s}}`, fakeID, state, labelsOf(node)))
+	f.handle("GET /containers/"+fakeID+"/json", http.StatusOK, fmt.Sprintf(`{"Id":%q,"State":{"Status":%q},"Config":{"Labels":%s}}`,
+		fakeID, state, labelsOf(node)))
 }
 
 // labelsOf returns the labels of the task web.0@1 of a node. They are not signed.
@@ -292,8 +293,10 @@ func TestPull(t *testing.T) {
 		`{"status":"Pulling fs layer","progressDetail":{},"id":"x"}`,
 		`{"status":"Downloading","progressDetail":{"current":1048576,"total":4194304},"id":"x"}`,
 		`{"status":"Downloading","progressDetail":{"current":4194304,"total":4194304},"id":"y"}`,
-		`{"status":"Download complete","progressDetail":{},"id":"x"}`, `{"status":"Downloading","progressDetail":{"current":4194304,"total":4194304},"id":"y"}`,
-		`{"status":"Extracting","progressDetail":{"current":1,"total":4194304},"id":"x"}`, `{"status":"Status: Downloaded newer image for ghcr.io/a/b:v1"}`)
+		`{"status":"Download complete","progressDetail":{},"id":"x"}`,
+		`{"status":"Downloading","progressDetail":{"current":4194304,"total":4194304},"id":"y"}`,
+		`{"status":"Extracting","progressDetail":{"current":1,"total":4194304},"id":"x"}`,
+		`{"status":"Status: Downloaded newer image for ghcr.io/a/b:v1"}`)
 	if err == nil || !strings.Contains(err.Error(), "disk is full") || !strings.Contains(err.Error(), "no space left on device") {
 		t.Errorf("Start: %v, want the disk's words", err)
 	}
@@ -306,7 +309,9 @@ func TestPull(t *testing.T) {
 
 	write(`{"auths":{},"credHelpers":{"ghcr.io":"nosuch"}}`)
 	given, err = start(`{"errorDetail":{"message":"denied: requested access"},"error":"pull access denied for a/b"}`)
-	if err == nil || !strings.HasSuffix(err.Error(), "image ghcr.io/a/b:v1: pull access denied for a/b (no credentials: docker-credential-nosuch, which docker's configuration names, is not in the PATH of the agent)") {
+	if err == nil ||
+		!strings.HasSuffix(err.Error(),
+			"image ghcr.io/a/b:v1: pull access denied for a/b (no credentials: docker-credential-nosuch, which docker's configuration names, is not in the PATH of the agent)") {
 		t.Errorf("Start: %v, want the registry's words and the helper", err)
 	}
 	if given.Username != "" {
@@ -315,7 +320,8 @@ func TestPull(t *testing.T) {
 	d.UseLogins(func(string) (api.Login, bool) { return api.Login{Username: "all", Password: "new"}, true })
 	write(`{"auths":{"ghcr.io":{"auth":"dXNlcjpwYTpzcw=="}}}`)
 	given, err = start(`{"error":"denied: denied"}`)
-	if given.Username != "all" || !errors.Is(err, runtime.ErrRefused) || !strings.HasSuffix(err.Error(), "denied: denied (if the name is right, orch login ghcr.io lets all nodes have it)") {
+	if given.Username != "all" || !errors.Is(err, runtime.ErrRefused) ||
+		!strings.HasSuffix(err.Error(), "denied: denied (if the name is right, orch login ghcr.io lets all nodes have it)") {
 		t.Errorf("the registry refuses the login of the node, and then that of the cluster: the last was %+v, and Start: %v", given, err)
 	}
 	write(`{"auths":`) // of no use, and in nobody's way
@@ -375,7 +381,8 @@ func TestStartWhileItIsRemoved(t *testing.T) {
 		}
 		reply(w, http.StatusCreated, created)
 	})
-	f.handle("GET /containers/{name}/json", http.StatusOK, fmt.Sprintf(`{"Id":"old","State":{"Status":"removing"},"Config":{"Labels":%s}}`, labelsOf(node)))
+	f.handle("GET /containers/{name}/json",
+		http.StatusOK, fmt.Sprintf(`{"Id":"old","State":{"Status":"removing"},"Config":{"Labels":%s}}`, labelsOf(node)))
 	f.runs()
 	f.handle("DELETE /containers/old", http.StatusConflict, `{"message":"removal of container old is already in progress"}`)
 	f.mux.HandleFunc("POST /containers/old/wait", func(w http.ResponseWriter, r *http.Request) {
@@ -415,8 +422,10 @@ func TestAContainerThatCannotBeInspected(t *testing.T) {
 	f := newFake(t)
 	broken := strings.Repeat("cd", 32)
 	f.handle("GET /containers/json", http.StatusOK, "["+listed(fakeID, node, "running")+","+listed(broken, node, "exited")+"]")
-	f.handle("GET /containers/"+fakeID+"/json", http.StatusOK, fmt.Sprintf(`{"Id":%q,"State":{"Status":"running","Pid":7},"Config":{}}`, fakeID))
-	f.handle("GET /containers/"+broken+"/json", http.StatusInternalServerError, `{"message":"readlink /var/lib/docker/overlay2/l: no such file or directory"}`)
+	f.handle("GET /containers/"+fakeID+"/json", http.StatusOK, fmt.Sprintf(`{"Id":%q,"State":{"Status":"running","Pid":7},"Config":{}}`,
+		fakeID))
+	f.handle("GET /containers/"+broken+"/json", http.StatusInternalServerError,
+		`{"message":"readlink /var/lib/docker/overlay2/l: no such file or directory"}`)
 	list, err := f.driver(t).List(t.Context())
 	if err != nil || len(list) != 2 {
 		t.Fatalf("List = %+v, %v, want both", list, err)
@@ -469,17 +478,20 @@ func TestOddLogs(t *testing.T) {
 		lines []string
 		words string
 	}{
-		"good":        {frame(1, stamp+"a b\n") + frame(2, stamp+"\n"), []string{"stdout a b 1", "stderr  1"}, ""},
-		"no newline":  {frame(1, stamp+"a"), []string{"stdout a+ 1"}, ""},
-		"no time":     {frame(1, "hello you\n"), []string{"stdout hello you 0"}, ""},
-		"not UTF-8":   {frame(1, stamp+"a\xff\n"), []string{"stdout a\xff 1"}, ""},
-		"cut head":    {frame(1, stamp+"a\n") + "\x01\x00", []string{"stdout a 1"}, "ended early"},
-		"cut text":    {frame(1, stamp+"a\n")[:20], nil, "ended early"},
-		"no text":     {frame(1, stamp+"a\n")[:8], nil, "ended early"},
-		"huge":        {"\x01\x00\x00\x00\xff\xff\xff\xff", nil, "frame of 4294967295 bytes"},
-		"odd stream":  {frame(9, stamp+"a\n"), nil, "stream 9"},
-		"engine's":    {frame(3, "disk on fire"), nil, "the engine says: disk on fire"},
-		"two in long": {frame(1, stamp+strings.Repeat("é", 10_000)+"\n"), []string{"stdout " + strings.Repeat("é", 8192) + "+ 1", "stdout " + strings.Repeat("é", 1808) + " 1"}, ""},
+		"good":       {frame(1, stamp+"a b\n") + frame(2, stamp+"\n"), []string{"stdout a b 1", "stderr  1"}, ""},
+		"no newline": {frame(1, stamp+"a"), []string{"stdout a+ 1"}, ""},
+		"no time":    {frame(1, "hello you\n"), []string{"stdout hello you 0"}, ""},
+		"not UTF-8":  {frame(1, stamp+"a\xff\n"), []string{"stdout a\xff 1"}, ""},
+		"cut head":   {frame(1, stamp+"a\n") + "\x01\x00", []string{"stdout a 1"}, "ended early"},
+		"cut text":   {frame(1, stamp+"a\n")[:20], nil, "ended early"},
+		"no text":    {frame(1, stamp+"a\n")[:8], nil, "ended early"},
+		"huge":       {"\x01\x00\x00\x00\xff\xff\xff\xff", nil, "frame of 4294967295 bytes"},
+		"odd stream": {frame(9, stamp+"a\n"), nil, "stream 9"},
+		"engine's":   {frame(3, "disk on fire"), nil, "the engine says: disk on fire"},
+		"two in long": {
+			frame(1, stamp+strings.Repeat("é", 10_000)+"\n"),
+			[]string{"stdout " + strings.Repeat("é", 8192) + "+ 1", "stdout " + strings.Repeat("é", 1808) + " 1"}, "",
+		},
 	} {
 		t.Run(what, func(t *testing.T) {
 			f := newFake(t)
@@ -503,7 +515,10 @@ func TestOddLogs(t *testing.T) {
 
 // TestLogsOfAContainerThatGoes has the container removed between the two questions to the engine.
 func TestLogsOfAContainerThatGoes(t *testing.T) {
-	for status, message := range map[int]string{http.StatusNotFound: "No such container: x", http.StatusConflict: "can not get logs from container which is dead or marked for removal"} {
+	for status, message := range map[int]string{
+		http.StatusNotFound: "No such container: x",
+		http.StatusConflict: "can not get logs from container which is dead or marked for removal",
+	} {
 		f := newFake(t)
 		f.has("exited")
 		f.handle("GET /containers/"+fakeID+"/logs", status, fmt.Sprintf(`{"message":%q}`, message))

@@ -253,7 +253,8 @@ func TestOOMReportedLate(t *testing.T) {
 			f.handle("GET /containers/"+fakeID+"/json", http.StatusOK,
 				fmt.Sprintf(`{"Id":%q,"Created":"2026-11-22T21:00:00Z","HostConfig":{"Memory":%d},"State":{"Status":"exited","ExitCode":137},"Config":{}}`, fakeID, q.memory))
 			f.mux.HandleFunc("GET /events", func(w http.ResponseWriter, r *http.Request) {
-				if v := r.URL.Query(); !strings.Contains(v.Get("filters"), fakeID) || !strings.Contains(v.Get("filters"), "oom") || v.Get("since") == "" || v.Get("until") == "" {
+				if v := r.URL.Query(); !strings.Contains(v.Get("filters"), fakeID) || !strings.Contains(v.Get("filters"), "oom") ||
+					v.Get("since") == "" || v.Get("until") == "" {
 					t.Errorf("asks for the events %q, want those of the container's memory until now", r.URL.RawQuery)
 				}
 				fmt.Fprint(w, q.event)

@@ -19,13 +19,15 @@ var (
 	_ runtime.Leaser         = (*Driver)(nil)
 )
 
-// Freeze stops all processes of the containers that may write to one of the volumes, also of those that orch has not started.
+// Freeze pauses the containers that may write to one of the volumes, also those that orch has not started. They go on when resume is
+// called, when the agent ends, and after longest in any case. Resume returns how long they were paused, and fails if somebody may have
+// written to the volumes meanwhile.
 func (d *Driver) Freeze(ctx context.Context, volumes []string, longest time.Duration) (resume func() (time.Duration, error), err error) {
 	frozen, err := d.FreezeProcesses(ctx, volumes, longest)
 	return frozen.Resume, err
 }
 
-// FreezeProcesses is like Freeze, and can name the processes.
+// FreezeProcesses is like Freeze, but its result can also list the processes of the paused containers.
 func (d *Driver) FreezeProcesses(ctx context.Context, volumes []string, longest time.Duration) (frozen runtime.Frozen, err error) {
 	before, err := d.writersOf(ctx, volumes)
 	if err != nil {
@@ -84,7 +86,8 @@ func (d *Driver) writersOf(ctx context.Context, volumes []string) (ids []string,
 	return ids, err
 }
 
-// fenceContainers says how to get hold of those containers that run, also of paused ones if paused is true.
+// fenceContainers returns, for each running container among ids, what package fence needs to freeze or kill it: its cgroup and the
+// engine's socket. Paused containers are included only if paused is true.
 func (d *Driver) fenceContainers(ctx context.Context, ids []string, paused bool) (out []fence.Container, err error) {
 	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
 		for _, id := range ids {
@@ -107,19 +110,21 @@ func (d *Driver) fenceContainers(ctx context.Context, ids []string, paused bool)
 	return out, err
 }
 
-// Lease has containers killed at a time, unless a later call puts that off. With the zero time, they go on.
+// Lease has the containers with these IDs killed at the time until, even if the agent dies, unless a later call extends the lease. The
+// zero time releases them, so that they run on without a lease.
 func (d *Driver) Lease(ctx context.Context, containers []string, until time.Time) error {
 	if until.IsZero() {
 		return d.fence.Release(containers)
 	}
-	all, err := d.fenceContainers(ctx, containers, true) // they may stand still for a copy just now
+	all, err := d.fenceContainers(ctx, containers, true) // they may be frozen for a snapshot just now
 	if err != nil || len(all) == 0 {
 		return err
 	}
 	return d.fence.Lease(all, until)
 }
 
-// giveFirstLease gives a container its lease before it starts. It has no cgroup yet, so the warden would kill it through the engine.
+// giveFirstLease gives the container id its lease before it starts, if its plan asks for one. The container has no cgroup yet, so the
+// fence would kill it through the engine.
 func (d *Driver) giveFirstLease(p plan, id string) error {
 	if p.lease == nil {
 		return nil

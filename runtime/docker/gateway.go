@@ -30,11 +30,11 @@ import (
 )
 
 const (
-	gatewaySocket = "socket"                          // in the folder that the agent and the gateway have in common
-	gatewayFolder = "/run/orch"                       // where the gateway has that folder
-	wakeTime      = 10 * time.Second                  // for a gateway that runs to answer; the engine may have just started it
-	firstTime     = 30 * time.Second                  // for a new one
-	noSource      = "bind source path does not exist" // how an engine says that it lacks the folder
+	gatewaySocket = "socket"                          // the name of the gateway's Unix socket, in the folder that it shares with the agent
+	gatewayFolder = "/run/orch"                       // where the gateway's container mounts the shared folder
+	wakeTime      = 10 * time.Second                  // how long a running gateway may take to answer; the engine may have just started it
+	firstTime     = 30 * time.Second                  // how long a newly created gateway may take to answer
+	noSource      = "bind source path does not exist" // in the engine's error if it does not see the shared folder
 )
 
 // gatewayName returns the name of a network's gateway.
@@ -51,7 +51,8 @@ func gatewayMAC(network string) string {
 // folder of another user, so everybody may open this one. The folder around it is the agent's alone.
 func (d *Driver) gatewayPath() string { return filepath.Join(d.cfg.Gateway, "run") }
 
-// openGateway connects to the gateway, and makes it if there is none, or none that can be used.
+// openGateway connects to the gateway container of the node's network. It creates that container if there is none, or none that can be
+// used.
 func (d *Driver) openGateway(ctx context.Context, addresses netip.Prefix) (runtime.Gateway, error) {
 	g, err := d.runningGateway(ctx, addresses)
 	if err == nil && g == nil {
@@ -65,8 +66,9 @@ func (d *Driver) openGateway(ctx context.Context, addresses netip.Prefix) (runti
 		select {
 		case <-g.Done():
 			err = errors.New("the gateway has ended at once")
-		case <-time.After(time.Second): // it goes on, but the agent cannot see on which ports tasks listen
-			err = errors.Join(fmt.Errorf("%w: the agent does not see the processes of containers: run it in the host's PID namespace", runtime.ErrNoNetwork), d.removeNetwork(ctx, d.cfg.Node))
+		case <-time.After(time.Second): // the gateway runs, but the agent cannot see on which ports tasks listen
+			err = fmt.Errorf("%w: the agent does not see the processes of containers: run it in the host's PID namespace", runtime.ErrNoNetwork)
+			err = errors.Join(err, d.removeNetwork(ctx, d.cfg.Node))
 		}
 	}
 	if err != nil {
@@ -109,12 +111,13 @@ func (d *Driver) newGateway(ctx context.Context, addresses netip.Prefix) (runtim
 	}
 	g, err := d.awaitGateway(ctx, firstTime)
 	if err != nil {
-		return nil, fmt.Errorf("%w: it does not answer, and docker logs %s may say why: %w", runtime.ErrNoGateway, gatewayName(networkName(d.cfg.Cluster, d.cfg.Node)), err)
+		return nil, fmt.Errorf("%w: it does not answer, and docker logs %s may say why: %w",
+			runtime.ErrNoGateway, gatewayName(networkName(d.cfg.Cluster, d.cfg.Node)), err)
 	}
 	return g, nil
 }
 
-// inspectGateway asks for the gateway's container. Its name can only be taken by one that is not of orch.
+// inspectGateway inspects the gateway container of a node. It fails if a container that is not that node's gateway has the name.
 func (d *Driver) inspectGateway(ctx context.Context, node api.NodeID) (container.InspectResponse, error) {
 	name := gatewayName(networkName(d.cfg.Cluster, node))
 	in, err := d.inspectRaw(ctx, engine.CallTime, name)
@@ -207,14 +210,15 @@ func (d *Driver) startGateway(ctx context.Context, addresses netip.Prefix) error
 	})
 }
 
-// gatewayProgram returns the path of a program that the gateway runs, which is there even if somebody has
-// replaced or deleted the file of this one.
+// gatewayProgram returns the path of the program that the gateway container runs. By default that is the agent's own executable, through
+// /proc, which works even if somebody has replaced or deleted its file.
 func (d *Driver) gatewayProgram() string {
 	return cmp.Or(d.cfg.GatewayProgram, fmt.Sprintf("/proc/%d/exe", os.Getpid()))
 }
 
-// gatewayImage returns the name of an image with this program and its libraries. It has copies, so that the files may be
-// replaced or deleted. The name says which program it is, and several agents may use one image.
+// gatewayImage returns the name of the gateway's image, and imports the image if the engine lacks it. It has copies of this program and
+// its libraries, so the files on the machine may be replaced or deleted. The tag is a hash of the program, so several agents may share
+// one image.
 func (d *Driver) gatewayImage(ctx context.Context, conn *engine.Conn) (string, error) {
 	program, err := os.Open(d.gatewayProgram())
 	if err != nil {
@@ -239,7 +243,7 @@ func (d *Driver) gatewayImage(ctx context.Context, conn *engine.Conn) (string, e
 	return name, tinyimage.ImportProgram(ctx, conn.Client, name, "orch", program, others)
 }
 
-// removeGateway removes the gateway, and its image if no other agent uses that. Without them it does nothing.
+// removeGateway removes the gateway container of a node, and its image unless another agent uses that. It is no error if they are gone.
 func (d *Driver) removeGateway(ctx context.Context, node api.NodeID) error {
 	in, err := d.inspectGateway(ctx, node)
 	if err != nil {

@@ -9,21 +9,22 @@ import (
 	"github.com/docker/docker/api/types/versions"
 )
 
-// ignoreARP says for which of its addresses a machine answers neighbours. New networks take the value of the machine. With
-// another one than 0, tasks would not find the gateway, whose addresses are those of its loopback device.
+// ignoreARP is the sysctl that says for which of its addresses a machine answers ARP requests. A new network namespace inherits the
+// machine's value. With any value but 0, tasks would not find the gateway, whose addresses are on its loopback device.
 const ignoreARP = "net.ipv4.conf.all.arp_ignore"
 
-// gatewaySettings returns the settings of the kernel that the gateway needs. A kernel may not have all of them.
+// gatewaySettings returns the sysctls that the gateway container needs. A kernel may not have all of them.
 func gatewaySettings() map[string]string {
 	return map[string]string{
 		ignoreARP:                             "0",
 		"net.ipv4.conf.eth0.arp_ignore":       "0",
-		"net.ipv4.tcp_tw_reuse":               "1", // otherwise it has ports for 470 connections to a task per second, and clients wait for more
+		"net.ipv4.tcp_tw_reuse":               "1", // otherwise its ports suffice for only 470 connections to a task per second
 		"net.ipv4.ip_unprivileged_port_start": "0",
 	}
 }
 
-// moveToEndpoint moves the setting of the gateway's interface to where engines of that API want it.
+// moveToEndpoint moves the sysctl of the gateway's interface eth0 from settings to the endpoint e, where engines want it since version
+// 1.46 of their API. For an older api it does nothing.
 func moveToEndpoint(settings map[string]string, api string, e *network.EndpointSettings) {
 	if !versions.LessThan(api, "1.46") {
 		delete(settings, "net.ipv4.conf.eth0.arp_ignore")
@@ -31,7 +32,7 @@ func moveToEndpoint(settings map[string]string, api string, e *network.EndpointS
 	}
 }
 
-// withoutRefused removes those settings that an error of the engine names, and reports whether there were any.
+// withoutRefused deletes from settings the sysctls that the engine's error names, and reports whether there were any.
 func withoutRefused(settings map[string]string, err error) bool {
 	before := len(settings)
 	maps.DeleteFunc(settings, func(name, _ string) bool {
@@ -40,7 +41,8 @@ func withoutRefused(settings map[string]string, err error) bool {
 	return len(settings) < before
 }
 
-// ignoresARP reports whether tasks do not find a gateway with these settings, which an earlier release has started.
+// ignoresARP reports whether a gateway container with these sysctls does not answer the ARP requests of tasks. That is so if an earlier
+// release has started it without arp_ignore=0, on a machine with another value.
 func ignoresARP(settings map[string]string) bool {
 	if settings[ignoreARP] != "" {
 		return false

@@ -20,7 +20,8 @@ func (p *plan) useGPUs(g api.GPUs) {
 		return
 	}
 	p.host.DeviceRequests = []container.DeviceRequest{{
-		Driver: g.Driver, Count: g.Count, DeviceIDs: g.IDs, Capabilities: [][]string{append([]string{"gpu"}, g.Capabilities...)}, Options: g.Options,
+		Driver: g.Driver, Count: g.Count, DeviceIDs: g.IDs, Capabilities: [][]string{append([]string{"gpu"}, g.Capabilities...)},
+		Options: g.Options,
 	}}
 }
 

@@ -16,8 +16,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime/internal/health"
 )
 
-// check adds h to the plan. The engine makes the checks that are commands. Those of the node are in a
-// label, for the agents that find the container later, and replace the checks of the image.
+// check adds the health check h to the plan. The engine makes the checks that are commands. HTTP and TCP checks are made by the node:
+// they replace the check of the image, and are stored in a label for the agents that find the container later.
 func (p *plan) check(h api.Healthcheck) error {
 	switch {
 	case h.IsZero():
@@ -58,7 +58,8 @@ func healthOf(in container.InspectResponse) (runtime.Health, string) {
 	return runtime.Health(h.Status), withPingHint(report)
 }
 
-// withPingHint says what to do if a check has failed because the container may not ping. Docker lets it do so.
+// withPingHint adds advice to the report of a health check that has failed because the container may not ping. Plain Docker allows that,
+// so users do not expect it. Other reports are returned as they are.
 func withPingHint(report string) string {
 	low := strings.ToLower(report)
 	if strings.Contains(low, "ping:") && (strings.Contains(low, "not permitted") || strings.Contains(low, "permission denied")) {
@@ -67,11 +68,11 @@ func withPingHint(report string) string {
 	return report
 }
 
-// addHealth has the node check these containers, and adds what its checks say. It does not check paused ones, as the
-// engine does not. Found has a container, or nil, for each of the engine's list.
+// addHealth starts the node's own health checks of the running containers, ends those of all others, and adds the results so far to
+// found. Like the engine, it does not check paused containers. found[i] describes all[i], or is nil.
 func (d *Driver) addHealth(all []container.Summary, found []*runtime.Container) {
 	var tasks []health.Task
-	var view *networkView // of the engine's networks, once it is needed
+	var view *networkView // made when it is first needed
 	for i, s := range all {
 		c := found[i]
 		if c == nil || c.State != runtime.Running || c.Reason == runtime.Paused || c.Proof == runtime.Copied {

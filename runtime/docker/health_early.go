@@ -20,8 +20,8 @@ import (
 // Updates and other services wait for the result. So the node makes the same check every few seconds, until it passes or
 // the engine says how healthy the container is. Only the engine can call a container unhealthy.
 
-// checkEarly returns the early checks of a container that the engine calls starting. If they have passed, it makes c
-// healthy.
+// checkEarly returns the task with which the node runs the health check of c itself, while the engine still calls c starting. If such a
+// check has passed already, checkEarly marks c as healthy.
 func (d *Driver) checkEarly(c *runtime.Container) health.Task {
 	if is, _ := d.checks.Of(c.ID); is == runtime.Healthy {
 		c.Health, c.HealthReport = is, ""
@@ -34,7 +34,7 @@ func (d *Driver) checkEarly(c *runtime.Container) health.Task {
 	}
 }
 
-// probe makes the check of a container once, as its engine does.
+// probe runs the health check command of a container once with exec, as its engine would, and fails unless it exits with 0.
 func (d *Driver) probe(ctx context.Context, id string) error {
 	in, err := d.inspectRaw(ctx, engine.CallTime, id)
 	if err != nil {

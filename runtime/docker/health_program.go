@@ -26,9 +26,10 @@ var (
 	firstWord = regexp.MustCompile(`^\s*([\w./+-]+)(?:\s|$)`)
 )
 
-// builtIn are words with which a line of the shell can begin and that need no program.
-var builtIn = strings.Fields(`. alias break case cd command continue do echo eval exec exit export false for function getopts if kill let local
-	printf pwd read readonly return select set shift source test time times trap true type ulimit umask unset until wait while`)
+// builtIn lists the shell's keywords and builtins: a command line that begins with one of them needs no program of that name.
+var builtIn = strings.Fields(`. alias break case cd command continue do echo eval exec exit export false for function getopts
+	if kill let local printf pwd read readonly return select set shift source test time times trap true type ulimit umask unset
+	until wait while`)
 
 // missingProgram returns the program that the health check of a running container lacks, or "".
 func missingProgram(in container.InspectResponse) string {
@@ -62,8 +63,8 @@ func missingProgram(in container.InspectResponse) string {
 	return ""
 }
 
-// notFoundBy returns the program that was missing when a check failed, or "". The shell says so of each program
-// that it does not find. If the check has written anything else, another program has run.
+// notFoundBy returns the name of the missing program, given the exit code and the output of a health check, or "" if none was missing. A
+// shell prints "not found" for each missing program. If the output has any other line, some program did run, and the result is "".
 func notFoundBy(exitCode int, output string) string {
 	if exitCode == 0 {
 		return ""

@@ -12,8 +12,16 @@ func TestProgramNotFound(t *testing.T) {
 		code         int
 		output, want string
 	}{
-		{-1, `OCI runtime exec failed: exec failed: unable to start container process: exec: "curl": executable file not found in $PATH: unknown`, "curl"},
-		{-1, `OCI runtime exec failed: exec failed: container_linux.go:380: starting container process caused: exec: "/bin/sh": stat /bin/sh: no such file or directory: unknown`, "/bin/sh"},
+		{
+			-1,
+			`OCI runtime exec failed: exec failed: unable to start container process: exec: "curl": executable file not found in $PATH: unknown`,
+			"curl",
+		},
+		{
+			-1,
+			`OCI runtime exec failed: exec failed: container_linux.go:380: starting container process caused: exec: "/bin/sh": stat /bin/sh: no such file or directory: unknown`,
+			"/bin/sh",
+		},
 		{-1, `OCI runtime exec failed: exec failed: unable to start container process: exec: "/check": permission denied: unknown`, ""},
 		{1, "/bin/sh: 1: curl: not found\n", "curl"},
 		{1, "/bin/sh: curl: not found\n", "curl"},

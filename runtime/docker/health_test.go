@@ -111,8 +111,14 @@ func TestHealthByCommand(t *testing.T) {
 		"early":    {r.image, rare, []string{"touch", "/ready", "sleep"}, runtime.Healthy, ""},
 		"fails":    {r.image, ready, []string{"sleep"}, runtime.Unhealthy, "open /ready: no such file or directory"},
 		"starting": {r.image, late, []string{"sleep"}, runtime.HealthStarting, ""},
-		"missing":  {r.image, api.Healthcheck{Test: []string{"CMD-SHELL", "true"}, Interval: ready.Interval, Retries: 1}, []string{"sleep"}, "", "its health check cannot run: the image has no /bin/sh"},
-		"absent":   {r.image, api.Healthcheck{Test: []string{"CMD", "curl", "localhost"}}, []string{"sleep"}, "", "its health check cannot run: the image has no curl"},
+		"missing": {
+			r.image, api.Healthcheck{Test: []string{"CMD-SHELL", "true"}, Interval: ready.Interval, Retries: 1}, []string{"sleep"}, "",
+			"its health check cannot run: the image has no /bin/sh",
+		},
+		"absent": {
+			r.image, api.Healthcheck{Test: []string{"CMD", "curl", "localhost"}}, []string{"sleep"}, "",
+			"its health check cannot run: the image has no curl",
+		},
 		"image":    {checked, api.Healthcheck{}, []string{"sleep"}, runtime.Unhealthy, "open /other: no such file or directory"},
 		"replaced": {checked, ready, []string{"touch", "/ready", "sleep"}, runtime.Healthy, ""},
 		"faster":   {checked, api.Healthcheck{Retries: 2}, []string{"touch", "/other", "sleep"}, runtime.Healthy, ""},

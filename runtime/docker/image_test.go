@@ -42,7 +42,9 @@ func archive(t *testing.T, files map[string]string) *bytes.Buffer {
 func importImage(t *testing.T, cli *client.Client, files map[string]string, changes ...string) string {
 	t.Helper()
 	tag := "orch-test/files:" + strings.ToLower(rand.Text()[:10])
-	body, err := cli.ImageImport(t.Context(), image.ImportSource{Source: archive(t, files), SourceName: "-"}, tag, image.ImportOptions{Changes: changes})
+	body, err := cli.ImageImport(t.Context(), image.ImportSource{
+		Source: archive(t, files), SourceName: "-",
+	}, tag, image.ImportOptions{Changes: changes})
 	testkit.Must(t, err)
 	defer body.Close()
 	if said, err := io.ReadAll(body); err != nil || strings.Contains(string(said), `"error"`) {
@@ -103,7 +105,10 @@ func TestImageForAnotherPlatform(t *testing.T) {
 		logged              string
 	}{
 		{"is replaced", "missing", "x86_64", `{"status":"done"}`, 1, ""},
-		{"is used if there is no other", "missing", "x86_64", `{"error":"no matching manifest"}`, 1, "image ghcr.io/a/b:v1 on this node is for linux/arm64, and the node is linux/amd64"},
+		{
+			"is used if there is no other", "missing", "x86_64", `{"error":"no matching manifest"}`, 1,
+			"image ghcr.io/a/b:v1 on this node is for linux/arm64, and the node is linux/amd64",
+		},
 		{"is used if it must not be pulled", "never", "x86_64", `{}`, 0, ""},
 		{"is used if it was just pulled", "always", "x86_64", `{"status":"done"}`, 1, ""},
 		{"fits", "missing", "aarch64", `{}`, 0, ""},
@@ -148,7 +153,8 @@ func TestImageForAnotherPlatform(t *testing.T) {
 // TestImageWithoutContent has an image of which the engine knows the name and no platform.
 func TestImageWithoutContent(t *testing.T) {
 	f := newFake(t)
-	f.handle("POST /containers/create", http.StatusNotFound, `{"message":"image with reference ghcr.io/a/b:v1 was found but does not provide any platform"}`)
+	f.handle("POST /containers/create",
+		http.StatusNotFound, `{"message":"image with reference ghcr.io/a/b:v1 was found but does not provide any platform"}`)
 	f.handle("POST /images/create", http.StatusOK, `{"error":"manifest unknown"}`)
 	if _, err := f.driver(t).Start(t.Context(), f.spec(), nil); err == nil || !strings.HasSuffix(err.Error(), "manifest unknown") {
 		t.Errorf("Start: %v, want that it cannot be pulled", err)
@@ -157,7 +163,10 @@ func TestImageWithoutContent(t *testing.T) {
 
 // TestNoImageForThePlatform has a registry with an image for other platforms only.
 func TestNoImageForThePlatform(t *testing.T) {
-	for _, said := range []string{"no matching manifest for linux/arm64/v8 in the manifest list entries", "no match for platform in manifest: not found", "manifest unknown"} {
+	for _, said := range []string{
+		"no matching manifest for linux/arm64/v8 in the manifest list entries", "no match for platform in manifest: not found",
+		"manifest unknown",
+	} {
 		f := newFake(t)
 		f.handle("POST /containers/create", http.StatusNotFound, `{"message":"No such image: ghcr.io/a/b:v1"}`)
 		f.handle("POST /images/create", http.StatusOK, `{"error":"`+said+`"}`)

@@ -18,24 +18,24 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
-// A task can mount files and directories of other images. Older engines cannot do that, so each image
-// gets a container for a moment, the lender, that is never started. A directory is a new volume of the
-// lender, which the engine fills with what the image has there. The task mounts it too, so it stays when
-// the lender goes, and goes with the task. A file is copied into the task's container. Engines refuse that if
-// the root of the container is read-only, and then it is mounted as secrets are.
+// A task can mount files and directories of other images. Older engines cannot do that, so each such image mount gets a temporary
+// container of that image, which is never started. A directory becomes a new volume of the temporary container, which the engine fills
+// from the image. The task mounts that volume too, so it outlives the temporary container and is removed with the task's. A file is
+// copied into the task's container. Engines refuse that if the container's root is read-only, and then the file is mounted from memory,
+// like a secret.
 
-// maxFileInMemory is how many bytes a file can have that is mounted as secrets are, in memory.
+// maxFileInMemory is the size limit, in bytes, for a file of another image that is mounted from memory, like a secret.
 const maxFileInMemory = 64 << 20
 
-// imageMount is a container with something that a task mounts.
+// imageMount is a file or directory of another image that a task mounts, with the temporary container through which it is read.
 type imageMount struct {
-	id   string
-	path string // in both containers
-	file bool   // the path is a file, and has to be copied
+	id   string // the ID of the temporary container
+	path string // the same in the image and in the task's container
+	file bool   // the path is a file that has yet to be copied into the task's container
 }
 
-// mountImages makes the mounts of p, and mounts their directories in p. The caller has to call removeImageMounts once the
-// container runs, or if it does not start, also after an error.
+// mountImages creates a temporary container for each image mount of p, and adds the directories among them to p. The caller must pass
+// the result to removeImageMounts once the task's container runs or has failed to start, also after an error.
 func (d *Driver) mountImages(ctx context.Context, conn *engine.Conn, p *plan) (mounts []imageMount, err error) {
 	host := *p.host
 	host.VolumesFrom = slices.Clone(host.VolumesFrom)
@@ -58,7 +58,8 @@ func (d *Driver) mountImages(ctx context.Context, conn *engine.Conn, p *plan) (m
 	return mounts, err
 }
 
-// mountFilesAsSecrets makes the files of mounts secrets of p, so that nothing is left to copy.
+// mountFilesAsSecrets reads the files among mounts and adds them to the secrets of p, so that nothing is left to copy into the
+// container.
 func mountFilesAsSecrets(ctx context.Context, conn *engine.Conn, mounts []imageMount, p *plan) error {
 	p.secrets = slices.Clone(p.secrets)
 	for i, one := range mounts {
@@ -75,6 +76,7 @@ func mountFilesAsSecrets(ctx context.Context, conn *engine.Conn, mounts []imageM
 	return nil
 }
 
+// readMountedFile reads the file of an image mount into memory, with its owner and mode.
 func readMountedFile(ctx context.Context, conn *engine.Conn, one imageMount) (runtime.SecretFile, error) {
 	content, _, err := conn.CopyFromContainer(ctx, one.id, one.path)
 	if err != nil {
@@ -93,6 +95,7 @@ func readMountedFile(ctx context.Context, conn *engine.Conn, one imageMount) (ru
 	return runtime.SecretFile{Path: one.path, UID: h.Uid, GID: h.Gid, Mode: int(h.Mode), Value: value}, err
 }
 
+// createImageMount creates the temporary container for v. Even after an error, the result may name a container to be removed.
 func (d *Driver) createImageMount(ctx context.Context, conn *engine.Conn, v api.Volume) (imageMount, error) {
 	in, err := d.images.Inspect(ctx, conn, v.Source)
 	if err != nil {
@@ -114,7 +117,7 @@ func (d *Driver) createImageMount(ctx context.Context, conn *engine.Conn, v api.
 	return create(mount.Mount{Type: mount.TypeVolume, Target: v.Target})
 }
 
-// copyMountedFiles copies the files of mounts into a container that has not started yet.
+// copyMountedFiles copies the files among mounts into the container with the ID to, which has not started yet.
 func copyMountedFiles(ctx context.Context, conn *engine.Conn, mounts []imageMount, to string) error {
 	for _, one := range mounts {
 		if !one.file {
@@ -136,7 +139,7 @@ func copyMountedFiles(ctx context.Context, conn *engine.Conn, mounts []imageMoun
 	return nil
 }
 
-// placeAt writes the archive of one file so that it is unpacked at that path.
+// placeAt copies a tar archive of one file, and renames the entry so that it is unpacked at the absolute path file.
 func placeAt(file string, from io.Reader, to io.Writer) error {
 	in, out := tar.NewReader(from), tar.NewWriter(to)
 	h, err := in.Next()
@@ -153,6 +156,7 @@ func placeAt(file string, from io.Reader, to io.Writer) error {
 	return out.Close()
 }
 
+// removeImageMounts removes the temporary containers of mounts. It logs failures.
 func (d *Driver) removeImageMounts(ctx context.Context, mounts []imageMount) {
 	for _, one := range mounts {
 		d.discard(ctx, one.id)

@@ -19,11 +19,14 @@ func TestFilesOfAnotherImage(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	t.Cleanup(func() { _ = os.RemoveAll(r.SecretsFolder()) }) // if the engine runs on this machine
-	files := importImage(t, r.cli, map[string]string{"site/index.html": "hello", "site/de/index.html": "hallo", "seed/dump.sql": "create"}, "LABEL "+api.LabelFiles+"=1")
+	files := importImage(t, r.cli, map[string]string{
+		"site/index.html": "hello", "site/de/index.html": "hallo", "seed/dump.sql": "create",
+	}, "LABEL "+api.LabelFiles+"=1")
 	if found, err := r.FindImage(t.Context(), files); err != nil || !found.For("riscv64") {
 		t.Errorf("FindImage = %+v, %v, want an image for every processor", found, err)
 	}
-	spec := r.spec("web", "cat", "/site/index.html", "cat", "/site/de/index.html", "cat", "/seed/dump.sql", "touch", "/seed/dump.sql", "touch", "/site/new")
+	spec := r.spec("web", "cat", "/site/index.html", "cat", "/site/de/index.html", "cat", "/seed/dump.sql", "touch", "/seed/dump.sql",
+		"touch", "/site/new")
 	for _, target := range []string{"/site", "/seed/dump.sql"} {
 		spec.Access.Volumes = append(spec.Access.Volumes, api.Volume{Type: "image", Source: files, Target: target, ReadOnly: true})
 	}

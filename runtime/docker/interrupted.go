@@ -61,7 +61,7 @@ func (d *Driver) interrupted(ctx context.Context, c runtime.Container) (restarte
 	return restarted, err
 }
 
-// endedByItself reports whether interrupted has already found that c was not interrupted.
+// endedByItself reports whether an earlier call of interrupted has found that this exit of c was not caused by a restart of the engine.
 func (d *Driver) endedByItself(c runtime.Container) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -69,7 +69,7 @@ func (d *Driver) endedByItself(c runtime.Container) bool {
 	return ok && end.Equal(c.FinishedAt) // otherwise it was started again since
 }
 
-// forgetEnds drops what is known of containers that the engine does not list any more.
+// forgetEnds drops the cached results of interrupted for all containers that are not in listed.
 func (d *Driver) forgetEnds(listed []container.Summary) {
 	ids := map[string]bool{}
 	for _, s := range listed {
@@ -92,7 +92,8 @@ func servedBefore(ctx context.Context, cli *client.Client, end time.Time) (bool,
 		select {
 		case m := <-messages:
 			switch m.Action {
-			case events.ActionKill, events.ActionDie, events.ActionStop, events.ActionDisconnect, events.ActionUnmount, events.ActionDestroy, events.ActionOOM:
+			case events.ActionKill, events.ActionDie, events.ActionStop, events.ActionDisconnect, events.ActionUnmount, events.ActionDestroy,
+				events.ActionOOM:
 				// The engine also sends these about containers that it stops while it
 				// starts.
 			default:

@@ -18,13 +18,14 @@ import (
 // The network of the tasks has IPv6 if the engine's default network has it. It cannot have a part of that network's prefix,
 // since the engine lets no networks overlap. So it has unique local addresses, which the machine translates to its own.
 
-// subnet6 returns the unique local addresses of the network with that name. They look random, as RFC 4193 asks.
+// subnet6 returns the IPv6 prefix of the tasks' network with that name: a /64 of unique local addresses. It is derived from a hash of
+// the name, so it looks random, as RFC 4193 asks.
 func subnet6(name string) netip.Prefix {
 	sum := sha256.Sum256([]byte(name))
 	return netip.PrefixFrom(netip.AddrFrom16([16]byte{0xfd, sum[0], sum[1], sum[2], sum[3], sum[4]}), 64)
 }
 
-// hasSubnet6 reports whether a network has the addresses of subnet6.
+// hasSubnet6 reports whether a network has the IPv6 prefix that orch derives from its name.
 func hasSubnet6(n network.Inspect) bool {
 	return slices.ContainsFunc(n.IPAM.Config, func(c network.IPAMConfig) bool {
 		p, err := netip.ParsePrefix(c.Subnet)
@@ -40,8 +41,9 @@ func differsInIPv6(n, usual network.Inspect) bool {
 	return hasSubnet6(n) // other addresses are from the engine's defaults for new networks, and would come back
 }
 
-// followIPv6 removes the network and its gateway if it differs from the default network in IPv6, since an engine cannot
-// change that. It returns the subnet that the next network is to have then. A network that tasks use stays as it is.
+// followIPv6 removes the tasks' network and its gateway if IPv6 was turned on or off for the engine's default network since, because an
+// engine cannot change that for an existing network. It then returns the IPv4 subnet of the removed network, for its successor, and
+// otherwise the zero Prefix. A network that tasks use stays as it is.
 func (d *Driver) followIPv6(ctx context.Context) (subnet netip.Prefix) {
 	var n, usual network.Inspect
 	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) (err error) {
@@ -75,7 +77,7 @@ func (d *Driver) masquerade(ctx context.Context, n network.Inspect) {
 	}
 }
 
-// unmasquerade removes the rule of a network that is gone.
+// unmasquerade deletes the ip6tables rule that translates the IPv6 addresses of a network that was removed.
 func unmasquerade(ctx context.Context, n network.Inspect) {
 	if hasSubnet6(n) {
 		_ = masqueradeRule(ctx, "-D", n) // it fails if the rule was the engine's, which has removed it
@@ -86,7 +88,10 @@ func unmasquerade(ctx context.Context, n network.Inspect) {
 func masqueradeRule(ctx context.Context, verb string, n network.Inspect) error {
 	ctx, cancel := context.WithTimeout(ctx, engine.CallTime)
 	defer cancel()
-	args := []string{"--wait", "-t", "nat", verb, "POSTROUTING", "-s", subnet6(n.Name).String(), "!", "-o", fmt.Sprintf("br-%.12s", n.ID), "-j", "MASQUERADE"}
+	args := []string{
+		"--wait", "-t", "nat", verb, "POSTROUTING", "-s", subnet6(n.Name).String(), "!", "-o", fmt.Sprintf("br-%.12s", n.ID),
+		"-j", "MASQUERADE",
+	}
 	if out, err := exec.CommandContext(ctx, "ip6tables", args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("ip6tables %s: %w: %s", strings.Join(args, " "), err, bytes.TrimSpace(out))
 	}

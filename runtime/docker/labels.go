@@ -29,11 +29,11 @@ const (
 	labelResources   = "orch.resources" // JSON
 	labelPorts       = "orch.ports"     // JSON
 	labelStopTimeout = "orch.stop_timeout"
-	labelSignature   = "orch.signature"   // see sign
+	labelSignature   = "orch.signature"   // the node's signature of the container's name and labels
 	labelHealthcheck = "orch.healthcheck" // JSON; only if the node makes the checks
 )
 
-// writeLabels returns l in the form in which a container has it.
+// writeLabels encodes l as the Docker labels of a container.
 func writeLabels(l runtime.Labels) (map[string]string, error) {
 	resources, err := json.Marshal(l.Resources)
 	if err != nil {

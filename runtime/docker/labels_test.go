@@ -17,13 +17,17 @@ func FuzzLabels(f *testing.F) {
 	l.Ports = []api.Port{{Published: 8080, Target: 80}}
 	good, err := docker.WriteLabels(l)
 	testkit.Must(f, err)
-	f.Add("web", good["orch.life"], good["orch.slot"], good["orch.epoch"], good["orch.stop_timeout"], good["orch.resources"], good["orch.ports"])
+	f.Add("web",
+		good["orch.life"], good["orch.slot"], good["orch.epoch"], good["orch.stop_timeout"], good["orch.resources"], good["orch.ports"])
 	f.Add("web", "07", "+1", "18446744073709551615", "-2562047h47m16.854775808s", `{"cpus":"1e6","memory":"1.5k"}`, "null")
 	f.Add("../web", "-1", "-1", "-1", "10", "[]", "{}")
 	f.Add("", "", "", "", "", "", "")
 	f.Fuzz(func(t *testing.T, job, incarnation, slot, epoch, stop, resources, ports string) {
 		m := maps.Clone(good)
-		maps.Copy(m, map[string]string{"orch.job": job, "orch.life": incarnation, "orch.slot": slot, "orch.epoch": epoch, "orch.stop_timeout": stop, "orch.resources": resources, "orch.ports": ports})
+		maps.Copy(m, map[string]string{
+			"orch.job": job, "orch.life": incarnation, "orch.slot": slot, "orch.epoch": epoch, "orch.stop_timeout": stop,
+			"orch.resources": resources, "orch.ports": ports,
+		})
 		l, err := docker.ReadLabels(m)
 		if err != nil {
 			if !strings.Contains(err.Error(), "label orch.") {

@@ -13,9 +13,9 @@ import (
 // libraryFolder is where the gateway's program finds its libraries. Loaders differ in where they look by themselves.
 const libraryFolder = "/lib"
 
-// libraries returns what a program needs beside itself in a container that has nothing else: the path of each file in
-// the container, and on this machine. These are the dynamic libraries and the loader of a program that was built with
-// cgo, as go install does it. A static program needs none.
+// libraries returns the files that a program needs in an otherwise empty container, as a map from the path in the container to the path
+// on this machine. These are the loader and the dynamic libraries of a program that was built with cgo, as go install does. A static
+// program needs none.
 func libraries(ctx context.Context, program string) (map[string]string, error) {
 	loader, err := loaderOf(program)
 	if err != nil || loader == "" {
@@ -28,7 +28,7 @@ func libraries(ctx context.Context, program string) (map[string]string, error) {
 	return readLibraries(loader, string(out))
 }
 
-// loaderOf returns the path of the loader that a program names, or "".
+// loaderOf returns the path of the dynamic loader (the ELF interpreter) of a program, or "" if the program is static.
 func loaderOf(program string) (string, error) {
 	f, err := elf.Open(program)
 	if err != nil {
@@ -44,8 +44,8 @@ func loaderOf(program string) (string, error) {
 	return "", nil
 }
 
-// readLibraries reads the lines of a loader: "libc.so.6 => /lib/x86_64-linux-gnu/libc.so.6 (0x00007ff8)", or only a
-// path. The kernel's own library has no file.
+// readLibraries parses the output of a dynamic loader's --list into a map from paths in a container to paths on this machine. A line is
+// like "libc.so.6 => /lib/x86_64-linux-gnu/libc.so.6 (0x00007ff8)", or has only a path. The vDSO, which has no file, is left out.
 func readLibraries(loader, list string) (map[string]string, error) {
 	files := map[string]string{loader: loader}
 	for line := range strings.Lines(list) {

@@ -23,11 +23,11 @@ import (
 )
 
 const (
-	inspectTime    = 2 * time.Second // an engine that is busy with a container does not answer for it
+	inspectTime    = 2 * time.Second // how long List waits for one inspection; an engine that is busy with a container does not answer for it
 	maxInspections = 8               // how many containers to inspect at the same time
-	eventTime      = time.Second     // for the engine's past events about one container
+	eventTime      = time.Second     // how long the engine may take to send its past events about one container
 
-	startNoted = 500 * time.Millisecond // how long after the start of a program an engine may note the time
+	startNoted = 500 * time.Millisecond // how much later than the real start of a program an engine may note its start time
 )
 
 var fullID = regexp.MustCompile(`^[0-9a-f]{64}$`)
@@ -140,13 +140,11 @@ func (d *Driver) describe(ctx context.Context, s container.Summary, labels runti
 	return &c, nil
 }
 
-// cached returns what is known of a container that the engine lists with this status. If
-// that is still true, learn is nil. Otherwise the caller inspects the container and calls
-// learn with the result.
+// cached returns the cached inspection of a container that the engine lists with this status. If that is still valid, learn is nil.
+// Otherwise the caller inspects the container and calls learn with the result and its status.
 //
-// learn stores the result until an event says that something has happened to the container.
-// If that is so before learn is called, the result is dropped. Results about other nodes'
-// containers (own is false) are not stored, since there are no events about them.
+// learn caches the result until the engine sends an event about the container. If an event comes before learn is called, the result is
+// dropped. Results about other nodes' containers (own is false) are not cached, since the driver reads no events about them.
 func (d *Driver) cached(id, status string, own bool) (before cachedContainer, learn func(runtime.Container, string)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -170,12 +168,13 @@ func (d *Driver) cached(id, status string, own bool) (before cachedContainer, le
 	}
 }
 
-// fromSummary returns a container by what the engine's list says, which is not all. It adds
-// what was known before, if anything.
+// fromSummary describes a container that cannot be inspected, by its entry in the engine's list. What the list lacks, such as the
+// process ID and the health, comes from before, the last inspection, if there was one.
 func fromSummary(s container.Summary, labels runtime.Labels, before cachedContainer) *runtime.Container {
 	c := runtime.Container{ID: s.ID, Labels: labels, State: stateOf(s.State), ExitCode: -1, StartedAt: time.Unix(s.Created, 0)}
 	if before.ID != "" {
-		c.PID, c.StartedAt, c.Address, c.Network, c.Health, c.HealthReport, c.Kept = before.PID, before.StartedAt, before.Address, before.Network, before.Health, before.HealthReport, before.Kept
+		c.PID, c.StartedAt, c.Address, c.Network = before.PID, before.StartedAt, before.Address, before.Network
+		c.Health, c.HealthReport, c.Kept = before.Health, before.HealthReport, before.Kept
 	}
 	if c.State == runtime.Exited {
 		c.PID, c.FinishedAt, c.Reason, c.Address, c.Network, c.Health, c.HealthReport = 0, time.Now(), s.Status, netip.Addr{}, "", "", ""
@@ -205,8 +204,7 @@ func (d *Driver) owns(l runtime.Labels) bool {
 	return l.Cluster == d.cfg.Cluster && l.Node == d.cfg.Node
 }
 
-// inspect asks for a container of this node. It fails with runtime.ErrNotFound for any
-// other.
+// inspect inspects a container of this node by its full ID. It fails with runtime.ErrNotFound for any other container.
 func (d *Driver) inspect(ctx context.Context, id string) (container.InspectResponse, runtime.Container, error) {
 	in, c, err := d.inspectAny(ctx, id)
 	if err == nil && !d.owns(c.Labels) {
@@ -215,7 +213,8 @@ func (d *Driver) inspect(ctx context.Context, id string) (container.InspectRespo
 	return in, c, err
 }
 
-// inspectAny asks for a container that has labels of orch.
+// inspectAny inspects a container with labels of orch by its full ID, whatever its node and cluster. It fails with runtime.ErrNotFound
+// for any other container.
 func (d *Driver) inspectAny(ctx context.Context, id string) (container.InspectResponse, runtime.Container, error) {
 	if !fullID.MatchString(id) {
 		return container.InspectResponse{}, runtime.Container{}, fmt.Errorf("%.80q: %w", id, runtime.ErrNotFound)
@@ -237,14 +236,15 @@ func (d *Driver) inspectAny(ctx context.Context, id string) (container.InspectRe
 	return in, c, nil
 }
 
-// inspectRaw asks the engine for a container, whoever has made it.
+// inspectRaw inspects any container by its name or ID, whoever has made it. It gives up after patience, or never if that is 0.
 func (d *Driver) inspectRaw(ctx context.Context, patience time.Duration, name string) (in container.InspectResponse, err error) {
 	err = d.engine.Do(ctx, patience, func(ctx context.Context, conn *engine.Conn) (err error) {
 		in, err = conn.ContainerInspect(ctx, name)
 		if err == nil && (in.ContainerJSONBase == nil || in.State == nil || in.Config == nil) {
 			err = errors.New("the docker engine's answer does not describe the container")
 		}
-		if err == nil && in.HostConfig != nil && in.HostConfig.Memory > 0 && in.State.ExitCode == 128+int(syscall.SIGKILL) && !in.State.OOMKilled {
+		if err == nil && in.HostConfig != nil && in.HostConfig.Memory > 0 && in.State.ExitCode == 128+int(syscall.SIGKILL) &&
+			!in.State.OOMKilled {
 			in.State.OOMKilled = sawOOM(ctx, conn, in)
 		}
 		return err
@@ -272,8 +272,7 @@ func sawOOM(ctx context.Context, conn *engine.Conn, in container.InspectResponse
 	}
 }
 
-// containerOf returns the result of an inspection as the Driver interface has it. A paused
-// container is Running, with Paused as its Reason.
+// containerOf converts the result of an inspection to a runtime.Container. A paused container is Running, with Paused as its Reason.
 func containerOf(labels runtime.Labels, in container.InspectResponse) runtime.Container {
 	s := in.State
 	c := runtime.Container{ID: in.ID, Labels: labels, State: stateOf(s.Status), StartedAt: timeOf(s.StartedAt), Kept: keptIn(in)}
@@ -333,7 +332,8 @@ func stateOf(status string) runtime.State {
 	return runtime.Running
 }
 
-// timeOf reads a time from the engine, which has the year 1 for never.
+// timeOf parses a time from the engine. It returns the zero time for the year 1, by which the engine means never, and for malformed
+// text.
 func timeOf(s string) time.Time {
 	t, err := time.Parse(time.RFC3339Nano, s)
 	if err != nil || t.Year() <= 1 {

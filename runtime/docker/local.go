@@ -22,8 +22,8 @@ var notLocal = regexp.MustCompile(`^(nfs4?|cifs|smb3?|smbfs|ceph|afs|lustre|gpfs
 	`|fuse\.(glusterfs|ceph|ceph-fuse|sshfs|s3fs|rclone|juicefs|JuiceFS|mfs|gcsfuse|goofys|seaweedfs|weed|davfs2?|nfs)|davfs2?` +
 	`|proc|sysfs|devtmpfs|devpts|cgroup2?|debugfs|tracefs|securityfs|bpf|mqueue|configfs)$`)
 
-// Local checks the mounts of this machine first, since that works even if the server of a
-// network file system does not answer.
+// Local reports whether the data at a host path is on this machine alone: not on a network file system or one of the kernel, and not a
+// socket. It reads the mount table first, since that works even if the server of a network file system does not answer.
 func (d *Driver) Local(ctx context.Context, path string) bool {
 	mounts := mountinfo.Read()
 	if _, kind := mountinfo.FileSystem(mounts, path); notLocal.MatchString(kind) {
@@ -40,7 +40,7 @@ func (d *Driver) Local(ctx context.Context, path string) bool {
 	return ok && to != "" && !notLocal.MatchString(kind) // only a network file system can be so slow
 }
 
-// withinStatTime returns the answer of ask, and whether there is one within statTime.
+// withinStatTime calls ask in a goroutine, and returns its result and true if it returns within statTime and before ctx ends.
 func withinStatTime(ctx context.Context, ask func() string) (string, bool) {
 	ctx, cancel := context.WithTimeout(ctx, statTime)
 	defer cancel()
@@ -56,7 +56,8 @@ func withinStatTime(ctx context.Context, ask func() string) (string, bool) {
 
 var _ runtime.MountDriver = (*Driver)(nil)
 
-// MountPoint follows symbolic links in dir.
+// MountPoint returns the mount point of the file system that has dir, after following symbolic links. It returns "" if the file system
+// does not answer within two seconds.
 func (d *Driver) MountPoint(ctx context.Context, dir string) string {
 	to, ok := withinStatTime(ctx, func() string { return resolveLinks(dir) })
 	if !ok {
@@ -66,7 +67,8 @@ func (d *Driver) MountPoint(ctx context.Context, dir string) string {
 	return at
 }
 
-// IsMounted asks the kernel for all mounts, and not for the directory.
+// IsMounted reports whether a file system is mounted at dir. It reads only the mount table, so a file system that hangs does not block
+// it.
 func (d *Driver) IsMounted(dir string) bool {
 	at, _ := mountinfo.FileSystem(mountinfo.Read(), dir)
 	return at == filepath.Clean(dir)

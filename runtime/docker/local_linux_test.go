@@ -14,6 +14,7 @@ func TestMountPoints(t *testing.T) {
 	dir := t.TempDir()
 	at := d.MountPoint(t.Context(), filepath.Join(dir, "not", "there"))
 	if !filepath.IsAbs(at) || !d.IsMounted(at) || d.IsMounted(dir) {
-		t.Errorf("%s is on the file system at %q, which is mounted: %v; mounted at the directory itself: %v", dir, at, d.IsMounted(at), d.IsMounted(dir))
+		t.Errorf("%s is on the file system at %q, which is mounted: %v; mounted at the directory itself: %v",
+			dir, at, d.IsMounted(at), d.IsMounted(dir))
 	}
 }

@@ -21,8 +21,8 @@ import (
 // creates. So the first container after the start of an engine is created without log settings, and
 // created again if it turns out to have no limit.
 
-// createContainer creates p's container, with limits for its log if the engine has none. After an
-// error, made has the ID of a container that is left, or none.
+// createContainer creates p's container, with limits for its log if the engine has none. After an error, made.ID names a container that
+// the caller has to remove, or is "".
 func (d *Driver) createContainer(ctx context.Context, conn *engine.Conn, p plan) (made container.CreateResponse, err error) {
 	create := func(c container.LogConfig) (container.CreateResponse, error) {
 		host := *p.host
@@ -53,9 +53,8 @@ func (d *Driver) createContainer(ctx context.Context, conn *engine.Conn, p plan)
 	return create(limits)
 }
 
-// missingLimits returns the settings for containers of an engine that gives them c by itself. They
-// are empty if logs do not fill the disk that way, or if the engine's owner has set a limit, however
-// high. Other options of the owner stay as they are, since the engine adds them.
+// missingLimits returns the log settings that orch adds if a container would otherwise get the settings c: at most three files of 10 MB.
+// The result is empty unless c is json-file without max-size. The other options in c stay in force, since the engine adds them itself.
 func missingLimits(c container.LogConfig) container.LogConfig {
 	if c.Type != "json-file" || c.Config["max-size"] != "" {
 		return container.LogConfig{}
@@ -95,7 +94,9 @@ func explainUnreadable(in container.InspectResponse, err error) error {
 		return err
 	}
 	if in.HostConfig.LogConfig.Type == "none" {
-		return errors.New("the docker engine keeps no logs: its log driver is none (the owner of the node can set another log-driver in the engine's daemon.json)")
+		return errors.New("the docker engine keeps no logs: its log driver is none " +
+			"(the owner of the node can set another log-driver in the engine's daemon.json)")
 	}
-	return fmt.Errorf("the docker engine sends them away with its log driver %s, and cannot read them back: read them where that driver sends them", in.HostConfig.LogConfig.Type)
+	return fmt.Errorf("the docker engine sends them away with its log driver %s, and cannot read them back: "+
+		"read them where that driver sends them", in.HostConfig.LogConfig.Type)
 }

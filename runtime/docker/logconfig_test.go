@@ -29,9 +29,15 @@ func TestLogConfig(t *testing.T) {
 		options      map[string]string
 		unreadable   string // part of the error of Logs, or "" if there is none
 	}{
-		{"a larger limit", `{"log-opts":{"max-size":"100m","max-file":"5"}}`, "json-file", map[string]string{"max-size": "100m", "max-file": "5"}, ""},
+		{
+			"a larger limit", `{"log-opts":{"max-size":"100m","max-file":"5"}}`, "json-file",
+			map[string]string{"max-size": "100m", "max-file": "5"}, "",
+		},
 		{"nothing chosen", `{}`, "json-file", map[string]string{"max-size": "10m", "max-file": "3"}, ""},
-		{"no limit, but labels", `{"log-opts":{"labels":"orch.task"}}`, "json-file", map[string]string{"max-size": "10m", "max-file": "3", "labels": "orch.task"}, ""},
+		{
+			"no limit, but labels", `{"log-opts":{"labels":"orch.task"}}`, "json-file",
+			map[string]string{"max-size": "10m", "max-file": "3", "labels": "orch.task"}, "",
+		},
 		{"no logs", `{"log-driver":"none"}`, "none", nil, "keeps no logs: its log driver is none"},
 		{
 			"logs sent away", `{"log-driver":"syslog","log-opts":{"syslog-address":"udp://127.0.0.1:5140","cache-disabled":"true"}}`,
@@ -53,7 +59,10 @@ func TestLogConfig(t *testing.T) {
 			}
 			for _, tail := range []int{-1, 1} {
 				var got []string
-				err := r.Logs(t.Context(), c.ID, api.LogOptions{Tail: tail, Streams: []string{"stdout"}}, func(l api.LogLine) error { got = append(got, l.Line); return nil })
+				err := r.Logs(t.Context(), c.ID, api.LogOptions{Tail: tail, Streams: []string{"stdout"}}, func(l api.LogLine) error {
+					got = append(got, l.Line)
+					return nil
+				})
 				if tt.unreadable == "" && (err != nil || strings.Join(got, " ") != "hello") {
 					t.Errorf("%s: Logs = %q, %v, want what it wrote", tt.name, got, err)
 				}
@@ -72,7 +81,8 @@ func TestLogConfigIsAskedOnce(t *testing.T) {
 	f.handle("POST /containers/"+fakeID+"/start", http.StatusNoContent, "")
 	f.handle("DELETE /containers/"+fakeID, http.StatusNoContent, "")
 	f.handle("GET /containers/"+fakeID+"/json", http.StatusOK,
-		fmt.Sprintf(`{"Id":%q,"State":{"Status":"running"},"HostConfig":{"LogConfig":{"Type":"json-file"}},"Config":{"Labels":%s}}`, fakeID, labelsOf(node)))
+		fmt.Sprintf(`{"Id":%q,"State":{"Status":"running"},"HostConfig":{"LogConfig":{"Type":"json-file"}},"Config":{"Labels":%s}}`,
+			fakeID, labelsOf(node)))
 	f.mux.HandleFunc("GET /events", noEvents)
 	d := f.driver(t)
 	creates := func(what string, want int) {
@@ -101,8 +111,14 @@ func TestMissingLimits(t *testing.T) {
 		name       string
 		has, wants container.LogConfig
 	}{
-		{"docker's default", container.LogConfig{Type: "json-file"}, container.LogConfig{Type: "json-file", Config: options{"max-size": "10m", "max-file": "3"}}},
-		{"a number of files without a size", container.LogConfig{Type: "json-file", Config: options{"max-file": "9"}}, container.LogConfig{Type: "json-file", Config: options{"max-size": "10m"}}},
+		{
+			"docker's default", container.LogConfig{Type: "json-file"},
+			container.LogConfig{Type: "json-file", Config: options{"max-size": "10m", "max-file": "3"}},
+		},
+		{
+			"a number of files without a size", container.LogConfig{Type: "json-file", Config: options{"max-file": "9"}},
+			container.LogConfig{Type: "json-file", Config: options{"max-size": "10m"}},
+		},
 		{"no limit on purpose", container.LogConfig{Type: "json-file", Config: options{"max-size": "-1"}}, container.LogConfig{}},
 		{"journald", container.LogConfig{Type: "journald", Config: options{"tag": "x"}}, container.LogConfig{}},
 		{"an engine that does not say", container.LogConfig{}, container.LogConfig{}},

@@ -19,13 +19,12 @@ import (
 )
 
 const (
-	maxFrame = 1 << 20 // bytes; engines send a line, or 16 KiB of one, in each frame
+	maxFrame = 1 << 20 // the limit for one frame of the engine's log stream, in bytes; a frame has a line, or 16 KiB of one
 )
 
-// Logs reads the engine's log of the container, with the engine's times. It fails if the
-// engine's log driver cannot be read. Lines come in the order in which the engine got them from the two streams, so lines that were written to
-// both at the same time may come in either order. An engine stores a line longer than 16
-// KiB in pieces, and counts each of them as a line for o.Tail.
+// Logs reads the engine's log of the container, with the engine's times. It fails if the engine's log driver cannot be read. Lines come
+// in the order in which the engine got them from the two streams, so lines that were written to both at the same time may come in either
+// order. An engine stores a line longer than 16 KiB in pieces, and counts each of them as a line for o.Tail.
 func (d *Driver) Logs(ctx context.Context, id string, o api.LogOptions, each func(api.LogLine) error) error {
 	in, c, err := d.inspect(ctx, id)
 	if err != nil {
@@ -49,8 +48,10 @@ func (d *Driver) Logs(ctx context.Context, id string, o api.LogOptions, each fun
 	return err
 }
 
-// logs reads the log. fromEach reports whether err was returned by each.
-func (d *Driver) logs(ctx context.Context, of container.InspectResponse, o api.LogOptions, each func(api.LogLine) error) (fromEach bool, err error) {
+// logs calls each for the lines of a container's log that o selects. fromEach reports whether err was returned by each.
+func (d *Driver) logs(
+	ctx context.Context, of container.InspectResponse, o api.LogOptions, each func(api.LogLine) error,
+) (fromEach bool, err error) {
 	var body io.ReadCloser
 	done, err := d.engine.Open(ctx, func(ctx context.Context, conn *engine.Conn) (err error) {
 		body, err = conn.ContainerLogs(ctx, of.ID, logOptions(o))
@@ -77,9 +78,8 @@ func (d *Driver) logs(ctx context.Context, of container.InspectResponse, o api.L
 	return fromEach, err
 }
 
-// resolveTail replaces o.Tail by the time since which there are so many lines. That is
-// needed for the tail of one stream, of the lines until some time, or of those with a text, since
-// an engine counts lines before it leaves any out.
+// resolveTail returns o with Tail replaced by Since, the time of the first of those last lines. It reads the whole log for that. This is
+// needed if o also filters by stream, end time or text, since an engine counts the tail before any filter applies.
 func (d *Driver) resolveTail(ctx context.Context, of container.InspectResponse, o api.LogOptions) (api.LogOptions, error) {
 	past, tail := o, runtime.NewLogTail(o)
 	past.Tail, past.Follow = -1, false
@@ -109,9 +109,8 @@ func logOptions(o api.LogOptions) container.LogsOptions {
 	return options
 }
 
-// readLines calls each for the lines of the engine's answer. Each frame in it has a line,
-// with its time before it and a newline after it. The newline is missing if the line goes
-// on in the next frame.
+// readLines parses the engine's log stream r with frame, and calls each for its lines. A frame has a line, with its time before it and a
+// newline after it. The newline is missing if the line goes on in the next frame.
 func readLines(ctx context.Context, r io.Reader, frame func(*bufio.Reader) (string, []byte, error), each func(api.LogLine) error) error {
 	in := bufio.NewReaderSize(r, 32<<10)
 	for {
@@ -147,8 +146,8 @@ func readLines(ctx context.Context, r io.Reader, frame func(*bufio.Reader) (stri
 	}
 }
 
-// readFrame reads a frame: a byte for the stream, three zero bytes, the length, and the
-// text. It fails with io.EOF after the last one.
+// readFrame reads one frame of the engine's multiplexed output: a byte for the stream, three zero bytes, the length, and the text. It
+// fails with io.EOF after the last frame.
 func readFrame(in *bufio.Reader) (stream string, text []byte, err error) {
 	var head [8]byte
 	if _, err := io.ReadFull(in, head[:]); err != nil {

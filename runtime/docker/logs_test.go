@@ -34,11 +34,14 @@ func TestLogs(t *testing.T) {
 	if !slices.Contains(got, "stderr two") {
 		t.Errorf("%q lacks the line of stderr", got)
 	}
-	got = slices.DeleteFunc(got, func(s string) bool { return s == "stderr two" })                                       // two pipes: its place is not certain
-	if want := []string{"stdout one", "stdout xx+", "stdout xx+", "stdout ", "stdout three"}; !slices.Equal(got, want) { // "xx" is 16 KiB, less than 8 is ""
+	// The streams are two pipes, so the place of the line from stderr is not certain.
+	got = slices.DeleteFunc(got, func(s string) bool { return s == "stderr two" })
+	// "xx" is 16 KiB, less than 8 is "".
+	if want := []string{"stdout one", "stdout xx+", "stdout xx+", "stdout ", "stdout three"}; !slices.Equal(got, want) {
 		t.Errorf("Logs = %q, want %q", got, want)
 	}
-	last := slices.MaxFunc(all, func(a, b api.LogLine) int { return a.Time.Compare(b.Time) }) // the engine may put one stream's line after the other's later one
+	// The engine may put one stream's line after the other's later one.
+	last := slices.MaxFunc(all, func(a, b api.LogLine) int { return a.Time.Compare(b.Time) })
 	for what, q := range map[string]struct {
 		o    api.LogOptions
 		want []string
@@ -61,7 +64,8 @@ func TestLogs(t *testing.T) {
 			t.Errorf("%s: %.80q, want %q", what, got, q.want)
 		}
 	}
-	if err := r.Logs(t.Context(), c.ID, api.LogOptions{Tail: -1, Streams: []string{"both"}}, func(api.LogLine) error { return nil }); err == nil {
+	if err := r.Logs(t.Context(), c.ID, api.LogOptions{Tail: -1, Streams: []string{"both"}},
+		func(api.LogLine) error { return nil }); err == nil {
 		t.Error("an odd stream gave no error")
 	}
 }

@@ -28,19 +28,18 @@ import (
 const (
 	labelNetworkCluster = "orch.network.cluster"
 	labelNetworkNode    = "orch.network.node"
-	labelNetworkFolder  = "orch.network.folder" // of the gateway, in the data directory of the node
+	labelNetworkFolder  = "orch.network.folder" // the gateway's folder, in the data directory of the node
 )
 
 const (
-	networkBits = 20 // of a network's prefix, if the engine has room for it: 2048 containers and as many addresses of the gateway
-	networkTry  = 5  // how often to ask for a subnet, since somebody else may take it meanwhile
+	networkBits = 20 // the prefix length of a network, if the engine has room: 2048 addresses each for containers and the gateway
+	networkTry  = 5  // how often to try to create the network, since somebody else may take the chosen subnet meanwhile
 )
 
-// bridgeOptions are the options that a network has in common with the engine's default one, where the
-// engine's configuration sets them.
+// bridgeOptions names the driver options that the tasks' network copies from the engine's default network, if that has them.
 var bridgeOptions = []string{"com.docker.network.driver.mtu", "com.docker.network.bridge.host_binding_ipv4", masqueradeOption}
 
-// masqueradeOption is "false" if the machine is not to translate the addresses of a network.
+// masqueradeOption is the driver option of a network that is "false" if the machine is not to translate the network's addresses.
 const masqueradeOption = "com.docker.network.bridge.enable_ip_masquerade"
 
 var _ runtime.NetworkDriver = (*Driver)(nil)
@@ -61,8 +60,8 @@ func (d *Driver) networkOf(node api.NodeID, labels map[string]string) bool {
 	return labels[labelNetworkCluster] == d.cfg.Cluster && labels[labelNetworkNode] == string(node)
 }
 
-// OpenNetwork makes the network and its gateway, unless they exist, and connects to the gateway. It replaces
-// one that does not answer, and one of a release with which this one cannot speak.
+// OpenNetwork creates the tasks' network and its gateway container, unless they exist, and connects to the gateway. It replaces a
+// gateway that does not answer, or that is of a release with another protocol.
 func (d *Driver) OpenNetwork(ctx context.Context) (runtime.Gateway, error) {
 	select {
 	case d.networking <- struct{}{}:
@@ -111,8 +110,8 @@ func (d *Driver) openNetwork(ctx context.Context) (runtime.Gateway, error) {
 	return d.newNetworkGateway(ctx, g, subnet), nil
 }
 
-// noNetwork says why a gateway would not work, or "" if it would. The agent and the gateway need a folder in
-// common, and the agent has to see on which ports tasks listen.
+// noNetwork says why the tasks cannot have a network with a gateway on this node, or returns "" if they can. The agent and the gateway
+// need a folder in common, and the agent has to see on which ports tasks listen.
 func (v *networkView) noNetwork(goos string) string {
 	switch {
 	case goos != "linux":
@@ -133,7 +132,8 @@ func halves(subnet netip.Prefix) (lower, upper netip.Prefix) {
 	return lower, netip.PrefixFrom(netip.AddrFrom4(b), bits+1)
 }
 
-// makeNetwork returns the network, and makes it if there is none. If subnet is valid, that is tried first for a new one.
+// makeNetwork returns the tasks' network of this node, and creates it if there is none. If subnet is valid, a new network tries that
+// first.
 func (d *Driver) makeNetwork(ctx context.Context, subnet netip.Prefix) (n network.Inspect, err error) {
 	name := networkName(d.cfg.Cluster, d.cfg.Node)
 	err = d.engine.Do(ctx, launchTime, func(ctx context.Context, conn *engine.Conn) (err error) {
@@ -168,16 +168,18 @@ func (d *Driver) makeNetwork(ctx context.Context, subnet netip.Prefix) (n networ
 	return n, err
 }
 
-// freeSubnet has the engine choose a subnet, and returns its beginning. The engine chooses one that no route of
-// the machine and no other network has, from the ranges in its configuration, but only for a network that is
-// made without one.
+// freeSubnet returns a free IPv4 subnet, with a prefix of at least networkBits. The engine chooses one that no route of the machine and
+// no other network has, from the ranges in its configuration, but only for a network that is created without a subnet. So freeSubnet
+// creates a network named probe, and removes it again.
 func freeSubnet(ctx context.Context, conn *engine.Conn, probe string, labels map[string]string) (netip.Prefix, error) {
-	if err := conn.NetworkRemove(ctx, probe); err != nil && !cerrdefs.IsNotFound(err) { // an agent was killed before it could
+	if err := conn.NetworkRemove(ctx, probe); err != nil && !cerrdefs.IsNotFound(err) { // a killed agent may have left it
 		return netip.Prefix{}, err
 	}
 	if _, err := conn.NetworkCreate(ctx, probe, network.CreateOptions{Labels: labels}); err != nil {
 		if strings.Contains(err.Error(), "non-overlapping") || strings.Contains(err.Error(), "fully subnetted") {
-			err = fmt.Errorf("%w: the docker engine has no range of addresses left; remove networks that nobody needs (docker network prune), or give it more (default-address-pools), and restart the agent", runtime.ErrNoNetwork)
+			err = fmt.Errorf("%w: the docker engine has no range of addresses left; "+
+				"remove networks that nobody needs (docker network prune), "+
+				"or give it more (default-address-pools), and restart the agent", runtime.ErrNoNetwork)
 		}
 		return netip.Prefix{}, err
 	}
@@ -210,23 +212,29 @@ func defaultNetwork(ctx context.Context, conn *engine.Conn) (network.Inspect, er
 
 // createNetwork creates a network whose containers get addresses of the lower half of the subnet. It has the bridgeOptions
 // of the network usual, and IPv6 if that has it.
-func createNetwork(ctx context.Context, conn *engine.Conn, name string, subnet netip.Prefix, usual network.Inspect, labels map[string]string) error {
+func createNetwork(
+	ctx context.Context, conn *engine.Conn, name string, subnet netip.Prefix, usual network.Inspect, labels map[string]string,
+) error {
 	options := maps.Clone(usual.Options)
 	maps.DeleteFunc(options, func(name, _ string) bool { return !slices.Contains(bridgeOptions, name) })
 	lower, _ := halves(subnet)
 	o := network.CreateOptions{
 		Driver: "bridge", Labels: labels, Options: options,
-		IPAM: &network.IPAM{Config: []network.IPAMConfig{{Subnet: subnet.String(), IPRange: lower.String(), Gateway: subnet.Addr().Next().String()}}},
+		IPAM: &network.IPAM{
+			Config: []network.IPAMConfig{{Subnet: subnet.String(), IPRange: lower.String(), Gateway: subnet.Addr().Next().String()}},
+		},
 	}
 	if usual.EnableIPv6 {
 		own := subnet6(name)
-		o.EnableIPv6, o.IPAM.Config = &usual.EnableIPv6, append(o.IPAM.Config, network.IPAMConfig{Subnet: own.String(), Gateway: own.Addr().Next().String()})
+		o.EnableIPv6 = &usual.EnableIPv6
+		o.IPAM.Config = append(o.IPAM.Config, network.IPAMConfig{Subnet: own.String(), Gateway: own.Addr().Next().String()})
 	}
 	_, err := conn.NetworkCreate(ctx, name, o)
 	return err
 }
 
-// RemoveNetwork removes the gateway, its image and its folder, and the network.
+// RemoveNetwork removes the tasks' network of this node, with the gateway's container, image and folder. It fails if tasks use the
+// network.
 func (d *Driver) RemoveNetwork(ctx context.Context) error {
 	select {
 	case d.networking <- struct{}{}:
@@ -280,7 +288,8 @@ func (d *Driver) removeNetwork(ctx context.Context, node api.NodeID) error {
 // another cluster forgets its own without asking the engine.
 func (d *Driver) removeEarlier(ctx context.Context) error {
 	return d.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, conn *engine.Conn) error {
-		ours := filters.NewArgs(filters.Arg("label", labelNetworkNode+"="+string(d.cfg.Node)), filters.Arg("label", labelNetworkFolder+"="+d.cfg.Gateway))
+		ours := filters.NewArgs(filters.Arg("label", labelNetworkNode+"="+string(d.cfg.Node)),
+			filters.Arg("label", labelNetworkFolder+"="+d.cfg.Gateway))
 		all, err := conn.NetworkList(ctx, network.ListOptions{Filters: ours})
 		for _, n := range all {
 			if n.Labels[labelNetworkCluster] == d.cfg.Cluster {

@@ -99,7 +99,9 @@ func TestNextGateway(t *testing.T) {
 func newFakeWithNetwork(t *testing.T, version string) (f *fakeEngine, network string) {
 	f, network = newFake(t), docker.NetworkName("c", node)
 	f.version = version
-	f.handle("GET /networks/"+network, http.StatusOK, fmt.Sprintf(`{"Labels":{"orch.network.cluster":"c","orch.network.node":%q},"IPAM":{"Config":[{"Subnet":"172.18.0.0/20"}]}}`, node))
+	f.handle("GET /networks/"+
+		network, http.StatusOK,
+		fmt.Sprintf(`{"Labels":{"orch.network.cluster":"c","orch.network.node":%q},"IPAM":{"Config":[{"Subnet":"172.18.0.0/20"}]}}`, node))
 	f.handle("GET /containers/"+network+"-gateway/json", http.StatusNotFound, `{"message":"No such container"}`)
 	f.handle("GET /images/{name}/json", http.StatusOK, `{}`)
 	return f, network
@@ -141,7 +143,8 @@ func TestGatewaySettings(t *testing.T) {
 			reply(w, http.StatusInternalServerError, fmt.Sprintf(`{"message":%q}`, message))
 		})
 		_, err := f.open(t, docker.Config{Gateway: t.TempDir(), GatewayProgram: notStarted}).OpenNetwork(t.Context())
-		if !errors.Is(err, runtime.ErrNoGateway) || !strings.HasSuffix(err.Error(), "something else") || f.count(version+" POST /containers/create") != 2 {
+		if !errors.Is(err, runtime.ErrNoGateway) || !strings.HasSuffix(err.Error(), "something else") ||
+			f.count(version+" POST /containers/create") != 2 {
 			t.Errorf("with an engine of %s: %v after %q, want a second start without what the kernel lacks", version, err, f.seen)
 		}
 		got := ""
@@ -202,7 +205,8 @@ func TestGatewayEndsAtOnce(t *testing.T) {
 	}()
 	name := docker.NetworkName("c", node)
 	labels := fmt.Sprintf(`{"orch.network.cluster":"c","orch.network.node":%q}`, node)
-	f.handle("GET /networks/"+name, http.StatusOK, fmt.Sprintf(`{"Id":"net","Labels":%s,"IPAM":{"Config":[{"Subnet":"172.18.0.0/20"}]}}`, labels))
+	f.handle("GET /networks/"+name, http.StatusOK, fmt.Sprintf(`{"Id":"net","Labels":%s,"IPAM":{"Config":[{"Subnet":"172.18.0.0/20"}]}}`,
+		labels))
 	inspected := 0
 	f.mux.HandleFunc("GET /containers/"+name+"-gateway/json", func(w http.ResponseWriter, _ *http.Request) {
 		if inspected++; inspected == 2 {

@@ -178,7 +178,8 @@ func (r *netRig) testEnd(t *testing.T) {
 	if got := r.said(t, c.ID); got != "hello from the next gateway" {
 		t.Errorf("the task has written %q", got)
 	}
-	if list, err := r.List(t.Context()); err != nil || slices.ContainsFunc(list, func(c runtime.Container) bool { return c.Labels.Job == "" }) {
+	if list, err := r.List(t.Context()); err != nil ||
+		slices.ContainsFunc(list, func(c runtime.Container) bool { return c.Labels.Job == "" }) {
 		t.Errorf("List = %+v, %v, want only tasks", list, err)
 	}
 }
@@ -269,7 +270,9 @@ func (r *netRig) testRemoval(t *testing.T) {
 		}
 	}
 	<-r.gateway.Done()
-	networks, err := r.cli.NetworkList(t.Context(), network.ListOptions{Filters: filters.NewArgs(filters.Arg("name", docker.NetworkName(r.cluster, node)))})
+	networks, err := r.cli.NetworkList(t.Context(), network.ListOptions{
+		Filters: filters.NewArgs(filters.Arg("name", docker.NetworkName(r.cluster, node))),
+	})
 	if err != nil || len(networks) != 0 {
 		t.Errorf("there are the networks %+v, %v", networks, err)
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// apply adds o to the plan. The engine finds out only when the container starts whether the image has
-// the user, and whether it can raise a limit that far.
+// apply adds the container options o to the plan. It does not validate them: only when the container starts does the engine find out
+// whether the image has the user, and whether it can raise a ulimit that far.
 func (p *plan) apply(o api.ContainerOptions) {
 	p.useGPUs(o.GPUs)
 	p.config.User, p.config.WorkingDir, p.config.Hostname, p.config.Entrypoint = o.User, o.WorkingDir, o.Hostname, o.Entrypoint

@@ -34,12 +34,17 @@ func TestOptionsFromInside(t *testing.T) {
 		{"noinit", api.ContainerOptions{}, []string{"cat", "/proc/1/comm"}, `^tiny\n`},
 		{"writable", api.ContainerOptions{}, []string{"touch", "/new"}, `^\n$`},
 		{"readonly", api.ContainerOptions{ReadOnly: true}, []string{"touch", "/new"}, `open /new: read-only file system`},
-		{"readonlytmpfs", api.ContainerOptions{ReadOnly: true, Tmpfs: []string{"/run:size=64k,mode=1777"}}, []string{"touch", "/run/x", "cat", "/proc/mounts"},
+		{"readonlytmpfs", api.ContainerOptions{ReadOnly: true, Tmpfs: []string{"/run:size=64k,mode=1777"}},
+			[]string{"touch", "/run/x", "cat", "/proc/mounts"},
 			`^\n?(.|\n)*tmpfs /run tmpfs rw,\S*size=64k`},
 		{"tmpfs", api.ContainerOptions{Tmpfs: []string{"/run"}}, []string{"cat", "/proc/mounts"}, `tmpfs /run tmpfs rw,nosuid,nodev,noexec`},
-		{"ulimit", api.ContainerOptions{Ulimits: map[string]api.Ulimit{"nofile": {Soft: 99, Hard: 123}, "core": {}}}, []string{"cat", "/proc/self/limits"},
+		{"ulimit", api.ContainerOptions{Ulimits: map[string]api.Ulimit{"nofile": {Soft: 99, Hard: 123}, "core": {}}},
+			[]string{"cat", "/proc/self/limits"},
 			`core file size\s+0\s+0\s(.|\n)*open files\s+\d+\s+123\s`}, // a program in Go raises its soft limit for files
-		{"sysctl", api.ContainerOptions{Sysctls: map[string]string{"net.core.somaxconn": "1234"}}, []string{"cat", "/proc/sys/net/core/somaxconn"}, `^1234\n`},
+		{
+			"sysctl", api.ContainerOptions{Sysctls: map[string]string{"net.core.somaxconn": "1234"}},
+			[]string{"cat", "/proc/sys/net/core/somaxconn"}, `^1234\n`,
+		},
 		{"shm", api.ContainerOptions{ShmSize: 1 << 20}, []string{"cat", "/proc/mounts"}, `shm /dev/shm tmpfs \S*size=1024k`},
 		{"groups", api.ContainerOptions{User: "1000:1000", GroupAdd: []string{"4321"}}, []string{"cat", "/proc/self/status"}, `Groups:\t.*4321`},
 		{"capdrop", api.ContainerOptions{CapDrop: []string{"ALL"}}, []string{"cat", "/proc/self/status"}, `CapEff:\t0+\n`},
@@ -94,9 +99,15 @@ func TestOptionsThatTheNodeLacks(t *testing.T) {
 		options api.ContainerOptions
 		want    string
 	}{
-		"a user":       {api.ContainerOptions{User: "nobody"}, "unable to find user nobody"},
-		"a GPU":        {api.ContainerOptions{GPUs: api.GPUs{Count: 1, Driver: "nobody"}}, "the docker engine of this node cannot give GPUs to containers"},
-		"a high limit": {api.ContainerOptions{Ulimits: map[string]api.Ulimit{"nofile": {Soft: 1 << 40, Hard: 1 << 40}}}, "a ulimit of this task is higher than the docker engine of this node can set: lower it"},
+		"a user": {api.ContainerOptions{User: "nobody"}, "unable to find user nobody"},
+		"a GPU": {
+			api.ContainerOptions{GPUs: api.GPUs{Count: 1, Driver: "nobody"}},
+			"the docker engine of this node cannot give GPUs to containers",
+		},
+		"a high limit": {
+			api.ContainerOptions{Ulimits: map[string]api.Ulimit{"nofile": {Soft: 1 << 40, Hard: 1 << 40}}},
+			"a ulimit of this task is higher than the docker engine of this node can set: lower it",
+		},
 	} {
 		spec := r.spec("web", "sleep")
 		spec.Options = tt.options

@@ -19,24 +19,24 @@ import (
 // there to protect the machine from a container that starts ever more. Large databases need some thousands.
 const maxProcesses = 16384
 
-// plan is the container that the engine is asked to create.
+// plan describes a container that the engine is to create: Docker's two configurations, and what else its start needs.
 type plan struct {
 	name   string
 	labels runtime.Labels
 	image  string
-	pull   string
-	asIs   bool // the image is used even if it is for another platform
+	pull   string // the pull policy: "missing", "always" or "never"
+	asIs   bool   // the image is used even if it is for another platform
 	config *container.Config
 	host   *container.HostConfig
-	waiter []string // what the container runs until a client comes, see attend; nil for others
+	waiter []string // the entry point that makes an attended task wait for its client; nil for other tasks
 
-	keep        bool // these three are as in runtime.Spec
+	keep        bool // runtime.Spec.Keep; the next three fields are copied from the Spec too
 	writes      bool
 	scratch     []string
 	since       uint64
 	secrets     []runtime.SecretFile
-	imageMounts []api.Volume // of other images
-	lease       func() (time.Time, error)
+	imageMounts []api.Volume              // the files and directories of other images that the task mounts
+	lease       func() (time.Time, error) // runtime.Spec.Lease; may be nil
 }
 
 // planOf returns the plan for spec. As with docker run, the command replaces that of the
@@ -58,7 +58,11 @@ func planOf(spec runtime.Spec, netRaw bool) (plan, error) {
 	}
 	labels[labelKeep] = ""
 	maps.Copy(labels, composeLabels(spec))
-	p := plan{name: nameOf(spec.Labels), labels: spec.Labels, image: spec.Image, pull: spec.Pull, asIs: spec.Pull == "always" || spec.Pull == "never", secrets: spec.Secrets, keep: spec.Keep, writes: spec.Writes, scratch: spec.Scratch, since: spec.Since}
+	p := plan{
+		name: nameOf(spec.Labels), labels: spec.Labels,
+		image: spec.Image, pull: spec.Pull, asIs: spec.Pull == "always" || spec.Pull == "never",
+		secrets: spec.Secrets, keep: spec.Keep, writes: spec.Writes, scratch: spec.Scratch, since: spec.Since,
+	}
 	stop := int((time.Duration(spec.Labels.StopTimeout) + time.Second - 1) / time.Second)
 	p.config = &container.Config{
 		Image: spec.Image, Cmd: spec.Command, Env: env, Labels: labels, StopTimeout: &stop,
@@ -97,13 +101,15 @@ func (p *plan) publish(l runtime.Labels) error {
 			return fmt.Errorf("port %d:%d/%.10s cannot be published", want.Published, want.Target, protocol)
 		}
 		p.config.ExposedPorts[port] = struct{}{}
-		p.host.PortBindings[port] = append(p.host.PortBindings[port], nat.PortBinding{HostIP: want.HostIP, HostPort: strconv.Itoa(want.Published)})
+		p.host.PortBindings[port] = append(p.host.PortBindings[port], nat.PortBinding{
+			HostIP: want.HostIP, HostPort: strconv.Itoa(want.Published),
+		})
 	}
 	return nil
 }
 
-// clampCPUs brings the CPU limit into the range that the engine accepts: from a hundredth
-// of a core to all cores, where it has no effect any more.
+// clampCPUs brings the planned CPU limit into the range that the engine accepts: from a hundredth of a core to cpus, the number of cores
+// that its machine has. No limit stays no limit.
 func (p *plan) clampCPUs(cpus int) {
 	switch most := int64(cpus) * 1e9; {
 	case p.host.NanoCPUs <= 0:
@@ -115,7 +121,7 @@ func (p *plan) clampCPUs(cpus int) {
 	}
 }
 
-// environment returns the task's variables, and those of orch that it does not set.
+// environment returns the task's environment as NAME=value: the variables of spec, and those ORCH_ variables that spec does not set.
 func environment(spec runtime.Spec) ([]string, error) {
 	l := spec.Labels
 	vars := map[string]string{

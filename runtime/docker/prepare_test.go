@@ -56,8 +56,9 @@ const mounts = `22 1 254:0 / / rw,relatime shared:1 - ext4 /dev/vda rw
 
 func TestFileSystemOfAPath(t *testing.T) {
 	for path, want := range map[string]string{
-		"/d/pg": "ext4", "/srv": "ext4", "/srv/pg": "ext4", "/srv/shared data": "nfs4", "/srv/shared data/pg": "nfs4", "/srv/shared data2": "ext4",
-		"/mnt/a": "fuse.sshfs", "/process": "ext4", "/proc/1": "proc",
+		"/d/pg": "ext4", "/srv": "ext4", "/srv/pg": "ext4", "/srv/shared data": "nfs4", "/srv/shared data/pg": "nfs4",
+		"/srv/shared data2": "ext4",
+		"/mnt/a":            "fuse.sshfs", "/process": "ext4", "/proc/1": "proc",
 	} {
 		if _, got := docker.FileSystem(mounts, path); got != want {
 			t.Errorf("%s is on %q, want %q", path, got, want)

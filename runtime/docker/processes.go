@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/fence"
 )
 
-// processesOf returns all processes of containers that stand still. It fails unless this process sees them.
+// processesOf returns the process IDs of all processes in frozen containers. It fails unless the agent sees the processes of each.
 func processesOf(all []fence.Container) (pids []int, err error) {
 	for _, c := range all {
 		var own []int
@@ -50,8 +50,8 @@ func processesIn(group string) (pids []int, err error) {
 	return pids, err
 }
 
-// searchProcesses returns the processes whose cgroup is named after a container. It asks each process of the machine, and is for an
-// agent that has no access to the cgroups, or whose engine has other numbers for processes.
+// searchProcesses returns the processes whose cgroup path contains a container's ID. It reads /proc for each process of the machine. It
+// is for an agent that has no access to the cgroups, or that is in another PID namespace than its engine.
 func searchProcesses(id string) (pids []int, err error) {
 	entries, err := os.ReadDir("/proc")
 	for _, entry := range entries {
@@ -59,7 +59,7 @@ func searchProcesses(id string) (pids []int, err error) {
 		if fault != nil {
 			continue
 		}
-		groups, _ := os.ReadFile("/proc/" + entry.Name() + "/cgroup") // one that has ended was not held
+		groups, _ := os.ReadFile("/proc/" + entry.Name() + "/cgroup") // a process that has ended was not frozen
 		if bytes.Contains(groups, []byte(id)) {
 			pids = append(pids, pid)
 		}

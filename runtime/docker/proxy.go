@@ -8,11 +8,12 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker/internal/cliconfig"
 )
 
-// maxNoProxy is how long the names of services in NO_PROXY can get together, in bytes. The kernel takes no variable
-// of more than 128 KiB.
+// maxNoProxy limits the total length, in bytes, of the service names that are added to NO_PROXY. The kernel takes no variable of more
+// than 128 KiB.
 const maxNoProxy = 64 << 10
 
-// useProxies adds the variables for proxies to the environment of p, as docker run does. Those that the job sets stay.
+// useProxies adds the proxy variables of docker's configuration file to the environment of p, as docker run does. Variables that the job
+// sets stay as they are.
 func (d *Driver) useProxies(p *plan, spec runtime.Spec) {
 	c, err := cliconfig.Read()
 	if err != nil {
@@ -26,14 +27,16 @@ func (d *Driver) useProxies(p *plan, spec runtime.Spec) {
 	p.config.Env = append(p.config.Env, proxyVariables(use, spec)...)
 }
 
-// proxyVariables returns NAME=value for each variable that spec does not set, in upper and lower case, since programs
-// differ in which one they read.
+// proxyVariables returns NAME=value for each proxy setting in x that spec does not set itself, in upper and lower case, since programs
+// differ in which one they read. If there is a proxy, the names of the task's services are added to NO_PROXY.
 func proxyVariables(x cliconfig.Proxy, spec runtime.Spec) []string {
 	if x.HTTP+x.HTTPS+x.FTP+x.All != "" {
 		x.No = withNames(x.No, spec.Services)
 	}
 	var env []string
-	for _, v := range [][2]string{{"HTTP_PROXY", x.HTTP}, {"HTTPS_PROXY", x.HTTPS}, {"FTP_PROXY", x.FTP}, {"ALL_PROXY", x.All}, {"NO_PROXY", x.No}} {
+	for _, v := range [][2]string{
+		{"HTTP_PROXY", x.HTTP}, {"HTTPS_PROXY", x.HTTPS}, {"FTP_PROXY", x.FTP}, {"ALL_PROXY", x.All}, {"NO_PROXY", x.No},
+	} {
 		for _, name := range []string{v[0], strings.ToLower(v[0])} {
 			if _, given := spec.Env[name]; !given && v[1] != "" {
 				env = append(env, name+"="+v[1])
@@ -43,7 +46,7 @@ func proxyVariables(x cliconfig.Proxy, spec runtime.Spec) []string {
 	return env
 }
 
-// withNames adds names to a list with commas, as far as there is room.
+// withNames appends those names to a comma-separated list that it lacks, up to maxNoProxy bytes of names.
 func withNames(list string, names []string) string {
 	all := strings.Split(list, ",")
 	size := 0

@@ -25,12 +25,20 @@ func TestProxies(t *testing.T) {
 		want         []string
 	}{
 		{"none", `{"auths":{}}`, nil, nil},
-		{"all", `{"proxies":{"default":{"httpProxy":"http://p:1","httpsProxy":"http://p:2","ftpProxy":"http://p:3","allProxy":"socks5://p:4","noProxy":"*.lan,db"}}}`, nil, []string{
-			"HTTP_PROXY=http://p:1", "http_proxy=http://p:1", "HTTPS_PROXY=http://p:2", "https_proxy=http://p:2", "FTP_PROXY=http://p:3", "ftp_proxy=http://p:3",
-			"ALL_PROXY=socks5://p:4", "all_proxy=socks5://p:4", "NO_PROXY=*.lan,db,web,.shop", "no_proxy=*.lan,db,web,.shop",
-		}},
-		{"of this engine", fmt.Sprintf(`{"proxies":{"default":{"httpProxy":"http://p:1"},%q:{"noProxy":"lan"}}}`, f.host), nil, []string{"NO_PROXY=lan", "no_proxy=lan"}},
-		{"of the job", `{"proxies":{"default":{"httpProxy":"http://p:1"}}}`, map[string]string{"HTTP_PROXY": "", "no_proxy": "own"}, []string{"HTTP_PROXY=", "no_proxy=own", "http_proxy=http://p:1", "NO_PROXY=db,web,.shop"}},
+		{"all",
+			`{"proxies":{"default":{"httpProxy":"http://p:1","httpsProxy":"http://p:2","ftpProxy":"http://p:3","allProxy":"socks5://p:4","noProxy":"*.lan,db"}}}`, nil, []string{
+				"HTTP_PROXY=http://p:1", "http_proxy=http://p:1", "HTTPS_PROXY=http://p:2", "https_proxy=http://p:2", "FTP_PROXY=http://p:3",
+				"ftp_proxy=http://p:3",
+				"ALL_PROXY=socks5://p:4", "all_proxy=socks5://p:4", "NO_PROXY=*.lan,db,web,.shop", "no_proxy=*.lan,db,web,.shop",
+			}},
+		{
+			"of this engine", fmt.Sprintf(`{"proxies":{"default":{"httpProxy":"http://p:1"},%q:{"noProxy":"lan"}}}`, f.host), nil,
+			[]string{"NO_PROXY=lan", "no_proxy=lan"},
+		},
+		{
+			"of the job", `{"proxies":{"default":{"httpProxy":"http://p:1"}}}`, map[string]string{"HTTP_PROXY": "", "no_proxy": "own"},
+			[]string{"HTTP_PROXY=", "no_proxy=own", "http_proxy=http://p:1", "NO_PROXY=db,web,.shop"},
+		},
 		{"unreadable", `{`, nil, nil},
 	} {
 		testkit.Write(t, filepath.Join(dir, "config.json"), tt.config)

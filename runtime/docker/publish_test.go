@@ -42,7 +42,8 @@ func TestPublishOnAnAddress(t *testing.T) {
 		t.Errorf("on all addresses beside them: %v, want that the port is in use", err)
 	}
 	const far = "203.0.113.9" // of no machine
-	if err := start("far", far); err == nil || !strings.HasSuffix(err.Error(), fmt.Sprintf("port %d cannot be published on %s: this node does not have that address", port, far)) {
+	if err := start("far", far); err == nil ||
+		!strings.HasSuffix(err.Error(), fmt.Sprintf("port %d cannot be published on %s: this node does not have that address", port, far)) {
 		t.Errorf("on an address of no machine: %v", err)
 	}
 }

@@ -15,17 +15,16 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// networkView is how this node sees the networks of its engine. Containers have addresses on a bridge of the
-// engine. If that is not a bridge of this machine, as with an engine that is rootless, remote or in a
-// virtual machine, only published ports can be reached.
+// networkView says how this node can reach the containers of its engine. Containers have addresses on a bridge of the engine. If that is
+// not a bridge of this machine, as with an engine that is rootless, remote or in a virtual machine, only published ports can be reached.
 type networkView struct {
-	host     string       // where published ports are; "" if that is not known
+	host     string       // the host on which the engine publishes ports; "" if that is not known
 	rootless bool         // the engine's networks are not those of its machine
 	here     bool         // the engine runs on this machine
 	own      []netip.Addr // the addresses of this machine
 }
 
-// viewNetworks returns the view that this node has now.
+// viewNetworks returns how this node can reach the containers of its engine now. It does not call the engine.
 func (d *Driver) viewNetworks() *networkView {
 	v := &networkView{host: "localhost"}
 	if conn := d.engine.Current(); conn != nil {
@@ -76,5 +75,6 @@ func (v *networkView) reach(s container.Summary, published []api.Port, port int)
 			return net.JoinHostPort(host, strconv.Itoa(p.Published)), nil
 		}
 	}
-	return "", errors.New("this node does not reach the networks of its docker engine; publish port " + target + " with -p, or use --health-cmd")
+	return "", errors.New("this node does not reach the networks of its docker engine; publish port " + target +
+		" with -p, or use --health-cmd")
 }

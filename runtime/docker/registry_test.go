@@ -93,8 +93,13 @@ func (r *aRegistry) push(name string) string {
 		return object{"mediaType": kind, "size": len(b), "digest": store(b)}
 	}
 	files := of(layerType, layer.Bytes())
-	config := encode(object{"architecture": runtime.GOARCH, "os": "linux", "config": object{"Cmd": []string{"/file"}}, "rootfs": object{"type": "layers", "diff_ids": []any{files["digest"]}}})
-	r.manifests[name] = store(encode(object{"schemaVersion": 2, "mediaType": manifestType, "config": of(configType, config), "layers": []object{files}}))
+	config := encode(object{
+		"architecture": runtime.GOARCH, "os": "linux", "config": object{"Cmd": []string{"/file"}},
+		"rootfs": object{"type": "layers", "diff_ids": []any{files["digest"]}},
+	})
+	r.manifests[name] = store(encode(object{
+		"schemaVersion": 2, "mediaType": manifestType, "config": of(configType, config), "layers": []object{files},
+	}))
 	return r.host + "/" + name
 }
 

@@ -56,11 +56,11 @@ func (p *plan) mayRoute() bool {
 	})
 }
 
-// ownResolvConf is the name of the file of one container.
+// ownResolvConf returns the file name of the writable resolv.conf that belongs to one container alone.
 func ownResolvConf(container string) string { return "resolv." + strings.TrimPrefix(container, "/") }
 
-// writeResolvConf writes a file for tasks with that DNS server. It has the search domains of this machine, as the
-// engine's own has.
+// writeResolvConf writes a resolv.conf for tasks that names dns as the server. It has the search domains of this machine, as the
+// engine's own resolv.conf has. It replaces the file by a rename, and only if the content differs.
 func (d *Driver) writeResolvConf(file string, dns netip.Addr) error {
 	ours, _ := os.ReadFile(resolvConf) // without it there are no search domains
 	text := resolvConfOf(string(ours), dns)
@@ -82,8 +82,8 @@ func (d *Driver) writeResolvConf(file string, dns netip.Addr) error {
 	return os.Rename(next.Name(), file)
 }
 
-// resolvConfOf returns a resolv.conf with that DNS server and the search domains of another one. Names are
-// first looked up as they are: ndots:0 is what the engine writes, too.
+// resolvConfOf returns the text of a resolv.conf that names dns as the server and has the search domains of the resolv.conf other. It
+// sets ndots:0, as the engine does, so that names are first looked up as they are.
 func resolvConfOf(other string, dns netip.Addr) string {
 	text := "nameserver " + dns.String() + "\noptions ndots:0\n"
 	for line := range strings.Lines(other) {

@@ -15,6 +15,7 @@ const engineConfig = "/etc/docker/daemon.json"
 // machine. It reads both files anew, so that it knows of changes at once.
 func (d *Driver) Resolvers() []string { return resolvers(engineConfig, resolvConf) }
 
+// resolvers returns, as host:port, the DNS servers in the engine's configuration file config, or else those in the resolv.conf machine.
 func resolvers(config, machine string) []string {
 	var engine struct{ DNS []string }
 	if b, err := os.ReadFile(config); err == nil {

@@ -19,9 +19,9 @@ import (
 // hostname and its log. Some of what it mounts has gone or has changed meanwhile: the files with its secrets,
 // its resolv.conf, and perhaps the network.
 
-// exited returns the container of an earlier run of p's attempt, or else the one with the ID again, or nil if there is
-// neither. It waits for the end of one that is being removed, and removes one that has used the network of another
-// container than p. If the container has not exited, it fails with ErrBusy.
+// exited returns the exited container that a start can reuse: the one with p's name, or else the one with the ID again. It returns nil
+// if there is neither. A container with p's name that is being removed, or that has joined another network owner than p asks for, is
+// removed first. If the container with p's name has not exited, exited fails with ErrBusy.
 func (d *Driver) exited(ctx context.Context, p plan, again string) (*container.InspectResponse, error) {
 	in, err := d.inspectRaw(ctx, engine.CallTime, p.name)
 	if cerrdefs.IsNotFound(err) && again != "" {
@@ -96,7 +96,7 @@ func (d *Driver) startAgain(caller context.Context, p plan, in container.Inspect
 	return d.started(ctx, in.ID, l)
 }
 
-// reconnect connects an exited container to the network that has the name of its own, which is gone.
+// reconnect connects an exited container to its network again, after that network was removed and created anew under the same name.
 func reconnect(ctx context.Context, conn *engine.Conn, in container.InspectResponse) error {
 	name := string(in.HostConfig.NetworkMode)
 	if err := conn.NetworkDisconnect(ctx, name, in.ID, true); err != nil {
@@ -105,8 +105,8 @@ func reconnect(ctx context.Context, conn *engine.Conn, in container.InspectRespo
 	return conn.NetworkConnect(ctx, name, in.ID, nil)
 }
 
-// renewResolvConf writes the file that an exited container mounts as its resolv.conf, if that is one of orch. The
-// gateway may have got another address since.
+// renewResolvConf rewrites the resolv.conf that an exited container mounts, if orch has written that file. The gateway, which is the
+// container's DNS server, may have got another address since the last run.
 func (d *Driver) renewResolvConf(in container.InspectResponse, dns netip.Addr) error {
 	if !dns.IsValid() {
 		return nil
@@ -120,7 +120,7 @@ func (d *Driver) renewResolvConf(in container.InspectResponse, dns netip.Addr) e
 	return nil
 }
 
-// kill ends a container that was started again for a caller who has given up.
+// kill sends SIGKILL to a restarted container whose start has succeeded only after the caller gave up. It logs a failure.
 func (d *Driver) kill(ctx context.Context, id string) {
 	defer d.forget(id)
 	if err := d.signal(ctx, id, "SIGKILL"); err != nil {

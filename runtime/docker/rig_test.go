@@ -152,7 +152,9 @@ func (r rig) runByHand(t testing.TB, name string, like, changes map[string]strin
 	t.Helper()
 	labels := maps.Clone(like)
 	maps.Copy(labels, changes)
-	made, err := r.cli.ContainerCreate(t.Context(), &container.Config{Image: r.image, Cmd: []string{"sleep"}, Labels: labels}, nil, nil, nil, name)
+	made, err := r.cli.ContainerCreate(t.Context(), &container.Config{
+		Image: r.image, Cmd: []string{"sleep"}, Labels: labels,
+	}, nil, nil, nil, name)
 	testkit.Must(t, err)
 	t.Cleanup(func() {
 		if err := r.cli.ContainerRemove(context.Background(), made.ID, container.RemoveOptions{Force: true}); !cerrdefs.IsNotFound(err) {

@@ -29,21 +29,21 @@ import (
 // its machine, and mounts each file into the container. As soon as the container runs, the files are
 // deleted: the mounts keep them until the container ends.
 //
-// Only the engine can do that in every setup, since the agent may have no right to write there, or run on
-// another machine. An engine writes files only into a container, so for a moment there is a second one,
-// the carrier, that is never started.
+// Only the engine can do that in every setup, since the agent may have no right to write there, or run on another machine. An engine
+// writes files only into a container, so during a start there is a second one, the secret helper, which mounts that memory and is never
+// started.
 
 const (
-	memoryFolder     = "/dev/shm"      // in memory on every Linux machine; on some, /run is not
-	labelHelper      = "orch.carrier"  // has the cluster
-	helperFolder     = "/orch-secrets" // where a carrier has it
-	maxSecretHelpers = 16              // how many there can be at a time
+	memoryFolder     = "/dev/shm"      // a tmpfs on every Linux machine; /run is not on some
+	labelHelper      = "orch.carrier"  // marks the containers that are never started; its value is the cluster
+	helperFolder     = "/orch-secrets" // where a secret helper mounts memoryFolder
+	maxSecretHelpers = 16              // how many secret helpers a node can have at a time
 )
 
-// secretHelper are the files of one container while it starts.
+// secretHelper is the temporary container through which the engine writes the secrets of one starting task to memory.
 type secretHelper struct {
-	number int    // of the carrier
-	id     string // its id
+	number int    // selects the helper's lock, container name and folder
+	id     string // the ID of the container; "" until it is created
 }
 
 // secretsName returns the name of the folder that the engine has for this node in memoryFolder. Only root
@@ -53,7 +53,7 @@ func (d *Driver) secretsName() string {
 	return "orch-" + hex.EncodeToString(sum[:8])
 }
 
-// secretsFolder returns the path of the folder that the engine has for a carrier.
+// secretsFolder returns the path, on the engine's machine, of the folder to which the secret helper with that number writes.
 func (d *Driver) secretsFolder(number int) string {
 	return path.Join(memoryFolder, d.secretsName(), strconv.Itoa(number))
 }
@@ -110,8 +110,8 @@ func (d *Driver) renewSecrets(ctx context.Context, conn *engine.Conn, p plan, in
 	return d.writeSecrets(ctx, conn, in.Image, number, files)
 }
 
-// lockHelper waits for the carrier of that number, or for any one if the number is negative, and returns its
-// number. dropSecrets gives it back.
+// lockHelper locks the secret helper with that number, or any one if number is negative, and returns its number. It waits until one is
+// free or ctx ends. dropSecrets unlocks it.
 func (d *Driver) lockHelper(ctx context.Context, number int) (int, error) {
 	if number < 0 {
 		for n, lock := range d.helperLocks {
@@ -131,8 +131,11 @@ func (d *Driver) lockHelper(ctx context.Context, number int) (int, error) {
 	}
 }
 
-// writeSecrets has the engine write files, by their names, to the folder of a carrier that the caller has taken.
-func (d *Driver) writeSecrets(ctx context.Context, conn *engine.Conn, image string, number int, files map[string]runtime.SecretFile) (*secretHelper, error) {
+// writeSecrets has the engine write files, keyed by file name, to the folder of the secret helper with that number, which the caller has
+// locked. After an error the helper is removed and unlocked.
+func (d *Driver) writeSecrets(
+	ctx context.Context, conn *engine.Conn, image string, number int, files map[string]runtime.SecretFile,
+) (*secretHelper, error) {
 	f := &secretHelper{number: number}
 	err := d.createHelper(ctx, conn, image, f)
 	if err == nil {
@@ -145,7 +148,8 @@ func (d *Driver) writeSecrets(ctx context.Context, conn *engine.Conn, image stri
 	return f, nil
 }
 
-// createHelper makes the carrier of f. Any image will do, and the engine has this one.
+// createHelper creates the container of the secret helper f, and sets f.id. It is never started, so any image that the engine has will
+// do.
 func (d *Driver) createHelper(ctx context.Context, conn *engine.Conn, image string, f *secretHelper) error {
 	name := d.secretsName() + "-" + strconv.Itoa(f.number)
 	memory := mount.Mount{Type: mount.TypeBind, Source: memoryFolder, Target: helperFolder}
@@ -163,7 +167,7 @@ func (d *Driver) createHelper(ctx context.Context, conn *engine.Conn, image stri
 	return err
 }
 
-// createIdle creates a container that is never started, a carrier or a lender, and returns its ID.
+// createIdle creates a container that is never started, for a secret helper or an image mount, and returns its ID.
 func (d *Driver) createIdle(ctx context.Context, conn *engine.Conn, name, image string, mounts ...mount.Mount) (string, error) {
 	config := &container.Config{Image: image, Cmd: []string{"none"}, Labels: map[string]string{labelHelper: d.cfg.Cluster}}
 	host := &container.HostConfig{NetworkMode: "none", LogConfig: container.LogConfig{Type: "none"}, Mounts: mounts}
@@ -171,7 +175,7 @@ func (d *Driver) createIdle(ctx context.Context, conn *engine.Conn, name, image 
 	return made.ID, err
 }
 
-// fillHelper writes the files to the folder of f.
+// fillHelper copies files, keyed by file name, into the folder of the secret helper f.
 func (d *Driver) fillHelper(ctx context.Context, conn *engine.Conn, f *secretHelper, files map[string]runtime.SecretFile) error {
 	var archive bytes.Buffer
 	out := tar.NewWriter(&archive)
@@ -181,12 +185,16 @@ func (d *Driver) fillHelper(ctx context.Context, conn *engine.Conn, f *secretHel
 		out.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: folder + "/", Mode: 0o700}),
 	)
 	for name, s := range files {
-		err = errors.Join(err, out.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: path.Join(folder, name), Mode: int64(s.Mode), Uid: s.UID, Gid: s.GID, ModTime: time.Now(), Size: int64(len(s.Value))}))
+		err = errors.Join(err, out.WriteHeader(&tar.Header{
+			Typeflag: tar.TypeReg, Name: path.Join(folder, name), Mode: int64(s.Mode), Uid: s.UID, Gid: s.GID, ModTime: time.Now(),
+			Size: int64(len(s.Value)),
+		}))
 		_, fault := out.Write(s.Value)
 		err = errors.Join(err, fault)
 	}
 	if err = errors.Join(err, out.Close()); err == nil {
-		err = conn.CopyToContainer(ctx, f.id, helperFolder, &archive, container.CopyToContainerOptions{AllowOverwriteDirWithFile: true}) // there is a file if the number was used before
+		// If a helper with this number was used before, an empty file stands in place of its folder.
+		err = conn.CopyToContainer(ctx, f.id, helperFolder, &archive, container.CopyToContainerOptions{AllowOverwriteDirWithFile: true})
 	}
 	if err != nil {
 		return fmt.Errorf("give the engine the secrets: %w", plainError(err))
@@ -194,8 +202,7 @@ func (d *Driver) fillHelper(ctx context.Context, conn *engine.Conn, f *secretHel
 	return nil
 }
 
-// dropSecrets deletes the files and the carrier. An engine cannot delete a file in a container, but it
-// replaces the folder by an empty file.
+// dropSecrets deletes the files of the secret helper f, removes its container and unlocks it. It does nothing if f is nil.
 func (d *Driver) dropSecrets(ctx context.Context, conn *engine.Conn, f *secretHelper) {
 	if f == nil {
 		return
@@ -206,10 +213,14 @@ func (d *Driver) dropSecrets(ctx context.Context, conn *engine.Conn, f *secretHe
 	<-d.helperLocks[f.number]
 }
 
+// emptyHelper deletes the files of the secret helper f and removes its container. An engine cannot delete a file in a container, but it
+// can replace the folder by an empty file.
 func (d *Driver) emptyHelper(ctx context.Context, conn *engine.Conn, f *secretHelper) {
 	var files bytes.Buffer
 	out := tar.NewWriter(&files)
-	err := errors.Join(out.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: path.Join(d.secretsName(), strconv.Itoa(f.number)), Mode: 0o400}), out.Close())
+	err := errors.Join(out.WriteHeader(&tar.Header{
+		Typeflag: tar.TypeReg, Name: path.Join(d.secretsName(), strconv.Itoa(f.number)), Mode: 0o400,
+	}), out.Close())
 	if err == nil {
 		err = conn.CopyToContainer(ctx, f.id, helperFolder, &files, container.CopyToContainerOptions{AllowOverwriteDirWithFile: true})
 	}
@@ -219,9 +230,12 @@ func (d *Driver) emptyHelper(ctx context.Context, conn *engine.Conn, f *secretHe
 	d.discard(ctx, f.id)
 }
 
-// sweepHelpers deletes what an agent of this node has left behind that was killed while tasks started.
+// sweepHelpers removes the secret helpers, with their files, and the containers of image mounts that an agent of this node has left
+// behind because it was killed while tasks started.
 func (d *Driver) sweepHelpers(ctx context.Context, conn *engine.Conn) {
-	all, err := conn.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("label", labelHelper+"="+d.cfg.Cluster))})
+	all, err := conn.ContainerList(ctx, container.ListOptions{
+		All: true, Filters: filters.NewArgs(filters.Arg("label", labelHelper+"="+d.cfg.Cluster)),
+	})
 	if err != nil {
 		d.cfg.Log.WithError(err).Debug("secrets of earlier starts may be left in the memory of the docker engine")
 	}
@@ -231,13 +245,13 @@ func (d *Driver) sweepHelpers(ctx context.Context, conn *engine.Conn) {
 			if n, err := strconv.Atoi(number); own && err == nil {
 				d.emptyHelper(ctx, conn, &secretHelper{number: n, id: c.ID})
 			} else if own {
-				d.discard(ctx, c.ID) // it has lent files of an image
+				d.discard(ctx, c.ID) // the temporary container of an image mount
 			}
 		}
 	}
 }
 
-// newHelperLocks returns a lock of capacity 1 for each carrier.
+// newHelperLocks returns a lock of capacity 1 for each secret helper.
 func newHelperLocks() []chan struct{} {
 	locks := make([]chan struct{}, maxSecretHelpers)
 	for i := range locks {

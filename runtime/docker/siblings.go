@@ -32,7 +32,8 @@ func (d *Driver) Reap(ctx context.Context, c runtime.Container) error {
 	case errors.Is(err, runtime.ErrNotFound):
 		return nil
 	case err != nil:
-	case now.Labels.Cluster != d.cfg.Cluster || d.owns(now.Labels) || now.Proof == runtime.Copied || now.Labels.Node != c.Labels.Node || nameOf(now.Labels) != nameOf(c.Labels):
+	case now.Labels.Cluster != d.cfg.Cluster || d.owns(now.Labels) || now.Proof == runtime.Copied || now.Labels.Node != c.Labels.Node ||
+		nameOf(now.Labels) != nameOf(c.Labels):
 		err = errors.New("it is not another node's task in this cluster")
 	default:
 		err = d.remove(ctx, c.ID, true)

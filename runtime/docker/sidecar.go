@@ -13,10 +13,11 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// A task can use the network of another container, its lender. It then has the lender's host name, /etc/hosts and DNS
-// server too, and the engine refuses to set any of them for it.
+// A task can join the network namespace of another container. It is then a sidecar, and the other container is its network owner. A
+// sidecar has the owner's hostname, /etc/hosts and DNS server too, and the engine refuses to set any of them for it.
 
-// useNetwork has the task use the network of its lender, if it has one.
+// useNetwork makes the planned container join the network namespace of its network owner, if the task is a sidecar. It fails if spec
+// names no container for the owner.
 func (p *plan) useNetwork(spec runtime.Spec) error {
 	switch {
 	case spec.Options.NetworkOf() == "":
@@ -28,7 +29,8 @@ func (p *plan) useNetwork(spec runtime.Spec) error {
 	return nil
 }
 
-// shareResolvConf mounts the resolv.conf that the lender mounts: the engine would give the task its own version.
+// shareResolvConf gives a sidecar the resolv.conf that its network owner mounts. Otherwise the engine would give the sidecar its own
+// version.
 func (d *Driver) shareResolvConf(ctx context.Context, p *plan) error {
 	in, _, err := d.inspect(ctx, p.host.NetworkMode.ConnectedContainer())
 	if errors.Is(err, runtime.ErrNotFound) {
@@ -45,7 +47,7 @@ func (d *Driver) shareResolvConf(ctx context.Context, p *plan) error {
 	return nil
 }
 
-// lostNetworkOwner reports whether the lender of a task does not run, so that the task could not start.
+// lostNetworkOwner reports whether spec is that of a sidecar whose network owner does not run, so that the sidecar could not start.
 func (d *Driver) lostNetworkOwner(ctx context.Context, spec runtime.Spec) bool {
 	if spec.Network == "" || ctx.Err() != nil {
 		return false
@@ -54,14 +56,14 @@ func (d *Driver) lostNetworkOwner(ctx context.Context, spec runtime.Spec) bool {
 	return errors.Is(err, runtime.ErrNotFound) || err == nil && c.State != runtime.Running
 }
 
-// usesOtherNetwork reports whether an exited container has used the network of another container than p is to use. That
-// cannot be changed.
+// usesOtherNetwork reports whether the exited container in and the plan differ in whose network namespace they join. The engine cannot
+// change that for an existing container, so it cannot be reused then.
 func (p *plan) usesOtherNetwork(in container.InspectResponse) bool {
 	was, is := in.HostConfig.NetworkMode, p.host.NetworkMode
 	return was != is && (was.IsContainer() || is.IsContainer())
 }
 
-// netns names the network of a container that runs, or returns "" if this node cannot see it.
+// netns returns the identity of a running container's network namespace, such as "net:[4026532281]", or "" if this node cannot see it.
 func (d *Driver) netns(c runtime.Container) string {
 	if conn := d.engine.Current(); c.PID == 0 || conn == nil || !conn.OnThisMachine {
 		return ""
@@ -70,7 +72,8 @@ func (d *Driver) netns(c runtime.Container) string {
 	return name
 }
 
-// networkOwnerIn returns the index of the container whose network the one at i uses, or i if that has its own.
+// networkOwnerIn returns the index in all of the container whose network namespace all[i] has joined, or i if there is no such
+// container.
 func networkOwnerIn(all []container.Summary, i int) int {
 	id := container.NetworkMode(all[i].HostConfig.NetworkMode).ConnectedContainer()
 	if at := slices.IndexFunc(all, func(s container.Summary) bool { return s.ID == id }); at >= 0 {

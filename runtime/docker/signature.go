@@ -49,9 +49,8 @@ func sign(key crypto.PrivKey, name string, labels map[string]string) error {
 	return nil
 }
 
-// proofOf says how far the labels of the container of this name can be trusted. l is what
-// readLabels made of them. The id of a node contains its public key, so labels of other
-// nodes can be checked, too.
+// proofOf says how far the labels of the container of this name can be trusted. l is the decoded form of labels. The ID of a node
+// contains its public key, so labels of other nodes can be checked too.
 func proofOf(name string, labels map[string]string, l runtime.Labels) runtime.Proof {
 	name = strings.TrimPrefix(name, "/")
 	switch {

@@ -75,12 +75,14 @@ func TestSignatureStays(t *testing.T) {
 		"orch.cluster": "c", "orch.job": "web", "orch.life": "1763842000000", "orch.slot": "0", "orch.epoch": "1", "orch.task": "web.0",
 		"orch.node": string(l.Node), "orch.boot": "b1", "orch.template_hash": "abc", "orch.lock": "/run/orch.lock",
 		"orch.resources": `{"cpus":"0.1","memory":67108864}`, "orch.ports": `[{"target":80,"published":8080}]`, "orch.stop_timeout": "1s",
-		"orch.signature": "52PqdkP2wMNFYmZqFOoWIwIRdIWnvI4YgMHCMV6swcQqefBcElUzjBouK7anO9HZqT/OSWChruoO7qZnVclDBQ", "orch.later": "a label of a later release", "maintainer": "the image's",
+		"orch.signature": "52PqdkP2wMNFYmZqFOoWIwIRdIWnvI4YgMHCMV6swcQqefBcElUzjBouK7anO9HZqT/OSWChruoO7qZnVclDBQ",
+		"orch.later":     "a label of a later release", "maintainer": "the image's",
 	}
 	if got := docker.ProofOf("/"+docker.NameOf(l), labels, l); got != runtime.Proven {
 		t.Errorf("its labels are %q, want them proven", got)
 	}
-	if err := docker.Sign(key, docker.NameOf(l), labels); err != nil || labels["orch.signature"] != "52PqdkP2wMNFYmZqFOoWIwIRdIWnvI4YgMHCMV6swcQqefBcElUzjBouK7anO9HZqT/OSWChruoO7qZnVclDBQ" {
+	if err := docker.Sign(key, docker.NameOf(l), labels); err != nil ||
+		labels["orch.signature"] != "52PqdkP2wMNFYmZqFOoWIwIRdIWnvI4YgMHCMV6swcQqefBcElUzjBouK7anO9HZqT/OSWChruoO7qZnVclDBQ" {
 		t.Errorf("the signature is %s (%v)", labels["orch.signature"], err)
 	}
 }

@@ -10,13 +10,13 @@ import (
 
 var _ runtime.SnapDriver = (*Driver)(nil)
 
-// isSnap reports whether an engine was installed from snap. Such an engine names the base of its snap as its system, also if its
-// data were moved.
+// isSnap reports whether an engine was installed from snap, the package format of Ubuntu. Such an engine names Ubuntu Core as its
+// operating system, also if its data were moved out of /var/snap.
 func isSnap(info system.Info) bool {
 	return strings.HasPrefix(info.DockerRootDir, "/var/snap/") || strings.HasPrefix(info.OperatingSystem, "Ubuntu Core")
 }
 
-// FromSnap implements runtime.SnapDriver.
+// FromSnap reports whether the engine was installed from snap. It returns false until the engine has answered once.
 func (d *Driver) FromSnap() bool {
 	conn := d.engine.Current()
 	return conn != nil && isSnap(conn.System)

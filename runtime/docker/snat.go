@@ -15,15 +15,16 @@ import (
 	"github.com/exitae337/orchestergo/runtime/internal/snat"
 )
 
-// networkGateway is a gateway that lets tasks see the addresses of their clients.
+// networkGateway is a runtime.Gateway that connects to tasks with SNAT where it can, so that they see the addresses of their clients.
 type networkGateway struct {
 	runtime.Gateway
-	listens    *listens.Tracker // hears of refused connections
-	snat       *snat.Dialer     // nil if this machine cannot do that
-	warnNoSNAT func(error)      // says that tasks see the gateway in place of their clients
+	listens    *listens.Tracker // knows the tasks' ports, and is told of refused connections
+	snat       *snat.Dialer     // nil if SNAT does not work on this machine
+	warnNoSNAT func(error)      // logs once that tasks see the gateway's address in place of their clients'
 }
 
-// newNetworkGateway returns g with the addresses of clients, if this machine can do that.
+// newNetworkGateway wraps g so that it connects to the tasks in subnet with SNAT. If a probe shows that SNAT does not work on this
+// machine, it logs a warning, and the tasks see the gateway's address.
 func (d *Driver) newNetworkGateway(ctx context.Context, g runtime.Gateway, subnet netip.Prefix) runtime.Gateway {
 	var once sync.Once
 	n := &networkGateway{Gateway: g, listens: d.listens, snat: snat.New(subnet, subnet.Addr().Next()), warnNoSNAT: func(why error) {
@@ -38,7 +39,8 @@ func (d *Driver) newNetworkGateway(ctx context.Context, g runtime.Gateway, subne
 	return n
 }
 
-// Dial connects to a TCP port of a task.
+// Dial connects to a TCP port of a task, with client as the source address if that is possible. If the task refuses the connection, its
+// ports are polled again at once.
 func (n *networkGateway) Dial(ctx context.Context, client, to netip.AddrPort) (net.Conn, error) {
 	c, err := n.dial(ctx, client, to)
 	if errors.Is(err, syscall.ECONNREFUSED) {
@@ -47,8 +49,8 @@ func (n *networkGateway) Dial(ctx context.Context, client, to netip.AddrPort) (n
 	return c, err
 }
 
-// DialPacket returns a socket for datagrams to a task. It fails with ECONNREFUSED if the task does not listen on the port,
-// so that they can wait until it does.
+// DialPacket returns a socket for datagrams to a task. It fails with ECONNREFUSED if the task does not listen on the port, so that the
+// caller can keep the datagrams until it does.
 func (n *networkGateway) DialPacket(to netip.AddrPort) (net.Conn, error) {
 	if !n.listens.ListensUDP(to) {
 		return nil, &net.OpError{Op: "dial", Net: "udp", Addr: net.UDPAddrFromAddrPort(to), Err: syscall.ECONNREFUSED}
@@ -73,10 +75,10 @@ const (
 	snatProbePort = 1 // no service has the first address of the gateway, so any port will do
 )
 
-// snatProbeClient is an address that nobody has.
+// snatProbeClient is the client address that probeSNAT claims. It is reserved for documentation, so no machine has it.
 var snatProbeClient = netip.MustParseAddrPort("192.0.2.1:1")
 
-// probeSNAT connects to the gateway as a client would to a task.
+// probeSNAT checks that SNAT works, by connecting to a port of the gateway as it would for a client of a task.
 func (n *networkGateway) probeSNAT(ctx context.Context) error {
 	at := netip.AddrPortFrom(n.Addresses().Masked().Addr(), snatProbePort)
 	l, err := n.Listen(at)

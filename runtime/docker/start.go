@@ -25,10 +25,9 @@ const launchTime = 10 * time.Minute
 // noImage is how the engine says that it lacks an image, or has nothing but its name.
 var noImage = regexp.MustCompile(`(?i)no such image|image with reference .* was found but`)
 
-// Start creates and starts a container, or starts one again. It pulls the image of a new one first if
-// spec.Pull says so. If ctx ends while the engine creates or starts the container, Start returns at once,
-// and a new container is removed when the engine has answered, and another one killed. If the engine
-// cannot be reached any more, the container may appear in List later.
+// Start creates and starts a container, or restarts an exited one. For a new one it first pulls the image if spec.Pull says so. If ctx
+// ends while the engine creates or starts the container, Start returns at once; when the engine has answered, a new container is
+// removed, and a restarted one is killed. If the engine cannot be reached any more, the container may appear in List later.
 func (d *Driver) Start(ctx context.Context, spec runtime.Spec, progress func(api.TaskState, string)) (runtime.Container, error) {
 	c, err := d.start(ctx, spec, progress)
 	if err != nil && d.lostNetworkOwner(ctx, spec) {
@@ -45,7 +44,8 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec, progress func(api
 		return runtime.Container{}, err
 	}
 	if spec.Labels.Cluster != d.cfg.Cluster || spec.Labels.Node != d.cfg.Node {
-		return runtime.Container{}, fmt.Errorf("its labels are of node %.80s in cluster %.80q, not of this node", spec.Labels.Node, spec.Labels.Cluster)
+		return runtime.Container{}, fmt.Errorf("its labels are of node %.80s in cluster %.80q, not of this node",
+			spec.Labels.Node, spec.Labels.Cluster)
 	}
 	if err := d.permit(spec.Access); err != nil {
 		return runtime.Container{}, err
@@ -127,7 +127,9 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec, progress func(api
 
 // launch calls begin, which starts a container, and returns when begin does or ctx ends. If ctx ends first, it
 // calls undo with the container's ID once that runs. The caller has claimed the name.
-func (d *Driver) launch(ctx context.Context, name string, begin func(context.Context) (runtime.Container, error), undo func(context.Context, string)) (runtime.Container, error) {
+func (d *Driver) launch(
+	ctx context.Context, name string, begin func(context.Context) (runtime.Container, error), undo func(context.Context, string),
+) (runtime.Container, error) {
 	type result struct {
 		c   runtime.Container
 		err error
@@ -217,7 +219,8 @@ func (d *Driver) create(caller context.Context, p plan) (runtime.Container, erro
 	return d.started(ctx, id, p.labels)
 }
 
-// started returns a container that has just been started.
+// started inspects a container that has just been started, and caches the result. If the inspection fails for another reason than that
+// the container is gone, it describes the container as running, by its ID and the labels l alone.
 func (d *Driver) started(ctx context.Context, id string, l runtime.Labels) (runtime.Container, error) {
 	_, learn := d.cached(id, "", true)
 	in, c, err := d.inspect(ctx, id)
@@ -249,8 +252,9 @@ func (d *Driver) warn(p plan, warnings []string) {
 	}
 }
 
-// plainError hides the type of an error. start tells by the type what was wrong with the
-// creation of a container, and must not take an error of its start for that.
+// plainError returns an error with the text of err that wraps nothing, except that runtime.ErrNoLease stays itself. start reads the type
+// of an error to learn why a container could not be created, such as a missing image, and must not take an error of another step for
+// that.
 func plainError(err error) error {
 	if errors.Is(err, runtime.ErrNoLease) {
 		return runtime.ErrNoLease
@@ -258,7 +262,8 @@ func plainError(err error) error {
 	return errors.New(err.Error())
 }
 
-// discard removes a container of this node that was not started in time.
+// discard removes a container of this node by force, with its unnamed volumes, and logs a failure. It is for temporary containers, and
+// for those whose start has failed or came too late.
 func (d *Driver) discard(ctx context.Context, id string) {
 	if err := d.remove(ctx, id, true); err != nil {
 		d.cfg.Log.WithError(err).WithField("container", id).Error("cannot remove a container whose start has failed")

@@ -83,8 +83,8 @@ func (d *Driver) signal(ctx context.Context, id, signal string) error {
 	return err
 }
 
-// checkEnded is called when a wait has failed. It returns nil if the container has ended
-// nevertheless.
+// checkEnded is called when the engine's wait for a container has failed with the error failed. It returns nil if the container has
+// ended nevertheless.
 func (d *Driver) checkEnded(ctx context.Context, id string, failed error) error {
 	_, c, err := d.inspect(ctx, id)
 	switch {

@@ -16,7 +16,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
-// TaskVolumes lists the volumes that keepData has named, and not those that it has taken over from earlier releases.
+// TaskVolumes lists the volumes that this node has created for the VOLUME directories of its tasks' images, sorted by name. Unnamed
+// volumes that tasks have inherited from earlier releases are not listed.
 func (d *Driver) TaskVolumes(ctx context.Context) (out []runtime.TaskVolume, err error) {
 	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
 		ours := filters.NewArgs(filters.Arg("label", labelCluster+"="+d.cfg.Cluster), filters.Arg("label", labelNode+"="+string(d.cfg.Node)))
@@ -41,7 +42,10 @@ func (d *Driver) TaskVolumes(ctx context.Context) (out []runtime.TaskVolume, err
 			since, _ := strconv.ParseUint(v.Labels[labelEpoch], 10, 64)
 			made, _ := strconv.ParseInt(v.Labels[labelMadeAt], 10, 64) // the engine gives the time of the last change
 			if badIncarnation == nil && badSlot == nil {
-				out = append(out, runtime.TaskVolume{Name: v.Name, Job: v.Labels[labelJob], Life: incarnation, Slot: slot, Since: since, Path: v.Labels[labelPath], Made: time.UnixMilli(made), Running: used[v.Name]})
+				out = append(out, runtime.TaskVolume{
+					Name: v.Name, Job: v.Labels[labelJob], Life: incarnation, Slot: slot, Since: since, Path: v.Labels[labelPath],
+					Made: time.UnixMilli(made), Running: used[v.Name],
+				})
 			}
 		}
 		slices.SortFunc(out, func(a, b runtime.TaskVolume) int { return cmp.Compare(a.Name, b.Name) })
@@ -50,7 +54,8 @@ func (d *Driver) TaskVolumes(ctx context.Context) (out []runtime.TaskVolume, err
 	return out, err
 }
 
-// RemoveTaskVolume deletes a volume of TaskVolumes. It is no error if it is gone.
+// RemoveTaskVolume deletes a volume that TaskVolumes lists, with the exited containers that mount it. It is no error if the volume is
+// gone.
 func (d *Driver) RemoveTaskVolume(ctx context.Context, name string) error {
 	return d.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, conn *engine.Conn) error {
 		v, err := conn.VolumeInspect(ctx, name)

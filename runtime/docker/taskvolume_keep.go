@@ -30,22 +30,23 @@ import (
 // Earlier releases left these volumes to Docker. The containers that follow theirs take them over too.
 
 const (
-	labelPath   = "orch.path" // of a volume: where the task has it
-	labelMadeAt = "orch.made" // of such a volume: when it was made, in milliseconds
-	labelKeep   = "orch.keep" // of a container: the paths of the volumes that the next one takes over, with a colon between them
+	labelPath   = "orch.path" // on a volume: the path at which the task mounts it
+	labelMadeAt = "orch.made" // on such a volume: when it was created, in Unix milliseconds
+	labelKeep   = "orch.keep" // on a container: the paths of the volumes that its successor inherits, separated by colons
 )
 
-// unnamed is how Docker names a volume by itself.
+// unnamed matches the names that Docker gives to unnamed volumes.
 var unnamed = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// volumeName returns the name of the volume that a task has at that path, if it has been on this node since that epoch.
+// volumeName returns the name of the volume that a task mounts at target, a VOLUME directory of its image. since is the epoch since
+// which the task has been on this node, so a task that was elsewhere in between gets a new volume.
 func volumeName(l runtime.Labels, since uint64, target string) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %d %d %q", l.Cluster, l.Node, l.Life, since, target))
 	return fmt.Sprintf("orch-%s-%d-%s", l.Job, l.Slot, hex.EncodeToString(sum[:8]))
 }
 
-// keepData mounts a volume of the task at each path for which the image wants one, and gives the container the hostname
-// of the one before if the task has data: some programs name their files after it.
+// keepData adds a volume to the plan for each VOLUME directory of the image, which is that of the task's previous container if there was
+// one. If the task has data, the container also gets the previous hostname: some programs name their files after it.
 func keepData(ctx context.Context, conn *engine.Conn, p *plan) error {
 	if !p.keep {
 		return nil
@@ -70,11 +71,14 @@ func keepData(ctx context.Context, conn *engine.Conn, p *plan) error {
 			name = volumeName(p.labels, p.since, target)
 		}
 		labels := map[string]string{
-			labelCluster: p.labels.Cluster, labelNode: string(p.labels.Node), labelJob: p.labels.Job, labelIncarnation: strconv.FormatInt(p.labels.Life, 10),
-			labelSlot: strconv.Itoa(p.labels.Slot), labelEpoch: strconv.FormatUint(p.since, 10), labelPath: target,
+			labelCluster: p.labels.Cluster, labelNode: string(p.labels.Node), labelJob: p.labels.Job,
+			labelIncarnation: strconv.FormatInt(p.labels.Life, 10),
+			labelSlot:        strconv.Itoa(p.labels.Slot), labelEpoch: strconv.FormatUint(p.since, 10), labelPath: target,
 			labelMadeAt: strconv.FormatInt(time.Now().UnixMilli(), 10),
 		}
-		host.Mounts = append(host.Mounts, mount.Mount{Type: mount.TypeVolume, Source: name, Target: target, VolumeOptions: &mount.VolumeOptions{Labels: labels}})
+		host.Mounts = append(host.Mounts, mount.Mount{
+			Type: mount.TypeVolume, Source: name, Target: target, VolumeOptions: &mount.VolumeOptions{Labels: labels},
+		})
 		keeps = append(keeps, target)
 	}
 	config.Labels = maps.Clone(config.Labels)
@@ -86,13 +90,17 @@ func keepData(ctx context.Context, conn *engine.Conn, p *plan) error {
 	return nil
 }
 
-// lastOf returns the volumes that the last container of a task since that epoch keeps, by their paths, and the hostname for the next one.
-func lastOf(ctx context.Context, conn *engine.Conn, of runtime.Labels, since uint64) (volumes map[string]string, hostname string, err error) {
+// lastOf finds the task's previous container on this node, ignoring those before the epoch since. It returns the names of the volumes
+// that the next container inherits from it, by path, and its hostname. Without such a container the hostname is derived from the slot.
+func lastOf(
+	ctx context.Context, conn *engine.Conn, of runtime.Labels, since uint64,
+) (volumes map[string]string, hostname string, err error) {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %d", of.Cluster, of.Job, of.Slot))
 	hostname = hex.EncodeToString(sum[:6])
 	with := filters.NewArgs()
 	for label, value := range map[string]string{
-		labelCluster: of.Cluster, labelNode: string(of.Node), labelJob: of.Job, labelIncarnation: strconv.FormatInt(of.Life, 10), labelSlot: strconv.Itoa(of.Slot),
+		labelCluster: of.Cluster, labelNode: string(of.Node), labelJob: of.Job, labelIncarnation: strconv.FormatInt(of.Life, 10),
+		labelSlot: strconv.Itoa(of.Slot),
 	} {
 		with.Add("label", label+"="+value)
 	}
@@ -125,7 +133,7 @@ func epochOf(c container.Summary) uint64 {
 	return n
 }
 
-// kept returns the mounts of a container that are unnamed volumes whose data the next container of the task is to have.
+// kept returns those of a container's mounts that are unnamed volumes which the task's next container inherits.
 func kept(labels map[string]string, mounts []container.MountPoint) []container.MountPoint {
 	paths, said := labels[labelKeep]
 	return slices.DeleteFunc(slices.Clone(mounts), func(m container.MountPoint) bool {
@@ -136,7 +144,7 @@ func kept(labels map[string]string, mounts []container.MountPoint) []container.M
 	})
 }
 
-// keptIn returns where a container has the volumes that kept returns, sorted.
+// keptIn returns the sorted paths of the unnamed volumes that the task's next container inherits from the container in.
 func keptIn(in container.InspectResponse) (paths []string) {
 	for _, m := range kept(in.Config.Labels, in.Mounts) {
 		paths = append(paths, m.Destination)
@@ -145,7 +153,7 @@ func keptIn(in container.InspectResponse) (paths []string) {
 	return paths
 }
 
-// mayLose reports whether the data at that path may be lost.
+// mayLose reports whether target is one of the task's scratch directories or below one, so that its data need not be kept.
 func (p *plan) mayLose(target string) bool {
 	return slices.ContainsFunc(p.scratch, func(dir string) bool { return target == dir || strings.HasPrefix(target, dir+"/") })
 }

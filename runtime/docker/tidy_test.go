@@ -40,7 +40,7 @@ func (r rig) imagesOf(t *testing.T, registry string) map[string]string {
 // tidy has d remove the images that are not needed.
 func tidy(t *testing.T, d *docker.Driver, needed ...string) {
 	t.Helper()
-	for range 2 { // the first look notes since when nothing needs an image
+	for range 2 { // the first call notes since when nothing needs an image
 		_, err := d.Tidy(t.Context(), needed, time.Nanosecond)
 		testkit.Must(t, err)
 	}
@@ -62,7 +62,7 @@ func TestTidy(t *testing.T) {
 	left := func(what string, want []string, needed ...string) {
 		t.Helper()
 		var freed int64
-		for range 2 { // the first look notes since when nothing needs an image
+		for range 2 { // the first call notes since when nothing needs an image
 			n, err := newDriver(t, cfg).Tidy(t.Context(), needed, time.Nanosecond)
 			testkit.Must(t, err)
 			freed += n
@@ -95,7 +95,9 @@ func TestTidy(t *testing.T) {
 	}
 	left("the tag has moved", []string{"app:latest", "hand:1"}, latest)
 
-	c, err := cli.ContainerCreate(t.Context(), &container.Config{Image: latest, Labels: map[string]string{"orch.cluster": r.cluster}}, nil, nil, nil, "")
+	c, err := cli.ContainerCreate(t.Context(), &container.Config{
+		Image: latest, Labels: map[string]string{"orch.cluster": r.cluster},
+	}, nil, nil, nil, "")
 	testkit.Must(t, err)
 	left("a container has it", []string{"app:latest", "hand:1"})
 	testkit.Must(t, cli.ContainerRemove(t.Context(), c.ID, container.RemoveOptions{}))
@@ -150,7 +152,9 @@ func TestRemoveFiles(t *testing.T) {
 		f := newFake(t)
 		f.handle("GET /containers/json", http.StatusOK, others)
 		f.handle("GET /containers/"+fakeID+"/json", http.StatusOK, fmt.Sprintf(`{"Id":%q,"State":{"Status":"running"},"Config":{}}`, fakeID))
-		f.handle("GET /images/json", http.StatusOK, fmt.Sprintf(`[{"Id":%q,"RepoTags":["orch-files:1"]},{"Id":%q,"RepoTags":["app:1"]},{"Id":"sha256:3","RepoTags":["orch-files:3"]}]`, one, two))
+		f.handle("GET /images/json", http.StatusOK,
+			fmt.Sprintf(`[{"Id":%q,"RepoTags":["orch-files:1"]},{"Id":%q,"RepoTags":["app:1"]},{"Id":"sha256:3","RepoTags":["orch-files:3"]}]`,
+				one, two))
 		f.handle("GET /images/orch-files:1/json", http.StatusOK, fmt.Sprintf(`{"Id":%q}`, one))
 		f.handle("GET /images/app:1/json", http.StatusOK, fmt.Sprintf(`{"Id":%q}`, two))
 		f.handle("DELETE /images/{id}", http.StatusOK, `[]`)
@@ -161,7 +165,8 @@ func TestRemoveFiles(t *testing.T) {
 		if err := d.RemoveFiles(t.Context()); err != nil {
 			t.Errorf("RemoveFiles: %v", err)
 		}
-		if got := f.count("1.41 DELETE /images/" + one); got != want || f.saw("1.41 DELETE /images/"+two) || f.saw("1.41 DELETE /images/sha256:3") {
+		if got := f.count("1.41 DELETE /images/" + one); got != want || f.saw("1.41 DELETE /images/"+two) ||
+			f.saw("1.41 DELETE /images/sha256:3") {
 			t.Errorf("with the tasks %.30s of others: calls were %q, want %d of its images of files removed", others, f.seen, want)
 		}
 	}

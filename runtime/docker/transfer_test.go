@@ -12,7 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 )
 
-// transferImage copies an image from one engine to another, as nodes do.
+// transferImage transfers an image from one engine to another, as nodes do.
 func transferImage(t *testing.T, from, to *docker.Driver, name string) {
 	t.Helper()
 	image, err := from.FindImage(t.Context(), name)

@@ -21,17 +21,17 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
-// labelEngine is the label of the volume runtime.EngineVolume. Its value is the id of the engine. The id of Docker itself
-// will not do, since cloned machines share it.
+// labelEngine is the label of the volume runtime.EngineVolume whose value is the ID that orch has given the engine. Docker's own engine
+// ID will not do, since cloned machines share it.
 const labelEngine = "orch.engine"
 
-// labelMade is the label of named volumes that orch has made. Its value is runtime.Volume.Made.
+// labelMade is the label of the named volumes that orch has made. Its value is runtime.Volume.Made, the volume's incarnation.
 const labelMade = "orch.volume"
 
 var _ runtime.EngineRenamer = (*Driver)(nil)
 
-// EngineID returns the id of the engine, which is a label of runtime.EngineVolume. If there is no
-// such volume, EngineID makes one.
+// EngineID returns the ID that orch has given the engine, which is stored in a label of the volume runtime.EngineVolume. If there is no
+// such volume, EngineID creates it with the ID known, or with a random one if known is "".
 func (d *Driver) EngineID(ctx context.Context, known string) (string, error) {
 	var id string
 	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
@@ -48,8 +48,8 @@ func (d *Driver) EngineID(ctx context.Context, known string) (string, error) {
 	return id, err
 }
 
-// RenameEngine makes runtime.EngineVolume anew, since the labels of a volume cannot change. It fails if another agent on the
-// engine has made it in between.
+// RenameEngine gives the engine another ID. It creates runtime.EngineVolume anew, since the labels of a volume cannot change, and fails
+// if another agent on the engine has created it in between.
 func (d *Driver) RenameEngine(ctx context.Context, id string) error {
 	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
 		return unlessGone(conn.VolumeRemove(ctx, runtime.EngineVolume, false))
@@ -86,7 +86,8 @@ func (d *Driver) MakeVolume(ctx context.Context, v api.Volume, made int64) (out 
 		return err
 	})
 	if err == nil && !d.mayUse(out) {
-		err = errors.New("this node has a volume of that name that orch has not made: to let tasks use it, add " + api.AllowHostMounts + " to its --allow")
+		err = errors.New("this node has a volume of that name that orch has not made: to let tasks use it, add " + api.AllowHostMounts +
+			" to its --allow")
 	}
 	return out, err
 }
@@ -99,7 +100,9 @@ func (d *Driver) mayUse(v runtime.Volume) bool {
 
 func volumeOf(v volume.Volume) runtime.Volume {
 	made, _ := strconv.ParseInt(v.Labels[labelMade], 10, 64) // 0 for what orch did not write
-	return runtime.Volume{Made: made, Shared: api.Volume{Driver: v.Driver, Options: v.Options}.Anywhere(), Driver: v.Driver, Options: v.Options}
+	return runtime.Volume{
+		Made: made, Shared: api.Volume{Driver: v.Driver, Options: v.Options}.Anywhere(), Driver: v.Driver, Options: v.Options,
+	}
 }
 
 // LostVolumes returns those of the names that the engine has no volume of, or one that tasks must
@@ -120,8 +123,8 @@ func (d *Driver) LostVolumes(ctx context.Context, names []string) (lost []string
 	return lost, err
 }
 
-// RemoveVolume deletes a named volume with its data, if orch made it with that number. Tasks that have ended
-// and still have it are removed, with their logs.
+// RemoveVolume deletes a named volume with its data, if orch has made it and made is its incarnation. Exited containers of the cluster
+// that still mount it are removed, with their logs.
 func (d *Driver) RemoveVolume(ctx context.Context, name string, made int64) error {
 	return d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
 		v, err := conn.VolumeInspect(ctx, name)
@@ -150,7 +153,8 @@ func removeVolume(ctx context.Context, conn *engine.Conn, cluster, name string) 
 			case c.State != container.StateExited || c.Labels[labelCluster] != cluster:
 				return err
 			default:
-				if fault := conn.ContainerRemove(ctx, c.ID, container.RemoveOptions{}); fault != nil && !cerrdefs.IsNotFound(fault) && !cerrdefs.IsConflict(fault) {
+				if fault := conn.ContainerRemove(ctx, c.ID, container.RemoveOptions{}); fault != nil && !cerrdefs.IsNotFound(fault) &&
+					!cerrdefs.IsConflict(fault) {
 					return fault
 				}
 			}

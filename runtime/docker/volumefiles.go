@@ -59,7 +59,8 @@ func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.Volu
 	return out, err
 }
 
-// runningWriters lists the running containers that may write to a volume. It stands for dir, unless that is "".
+// runningWriters lists the running containers that mount the named volume writable. If the volume is bound to the host directory dir,
+// writable bind mounts that overlap dir count too. Otherwise dir is "".
 func runningWriters(ctx context.Context, conn *engine.Conn, name, dir string) (out []container.Summary, err error) {
 	using := filters.NewArgs(filters.Arg("volume", name))
 	if dir != "" { // containers can mount that directory itself, too
@@ -76,7 +77,7 @@ func runningWriters(ctx context.Context, conn *engine.Conn, name, dir string) (o
 	return out, err
 }
 
-// lacksDirectory reports whether the directory with the data of a volume does not exist, as far as this agent can tell.
+// lacksDirectory returns the directory with the data of a volume, and reports whether it is known not to exist.
 func lacksDirectory(ctx context.Context, conn *engine.Conn, v volume.Volume) (dir string, lacks bool) {
 	if dir = (runtime.VolumeFiles{Volume: volumeOf(v)}).Stands(); dir == "" && v.Driver == "local" && len(v.Options) == 0 {
 		dir = v.Mountpoint
@@ -94,8 +95,8 @@ func overlap(a, b string) bool {
 	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
 }
 
-// sharesVolumes fails unless this agent sees the volumes of the engine under the names that the engine has for them.
-// An engine can be on another machine, and the agent in a container.
+// sharesVolumes fails unless this agent can use the directories of the engine's volumes at the paths that the engine names. The engine
+// can be on another machine, and the agent in a container. It finds out with a temporary volume, and remembers a success.
 func sharesVolumes(ctx context.Context, conn *engine.Conn) error {
 	switch {
 	case conn.SharesVolumes.Load():
@@ -108,7 +109,7 @@ func sharesVolumes(ctx context.Context, conn *engine.Conn) error {
 		return runtime.HiddenError("its docker engine gives containers other user ids (userns-remap)")
 	}
 	probe, err := conn.VolumeCreate(ctx, volume.CreateOptions{Name: "orch-probe-" + strings.ToLower(rand.Text())})
-	if err != nil && strings.Contains(err.Error(), engine.DiskFull) && seesOneVolume(ctx, conn) { // volumes have to be removed or moved just then
+	if err != nil && strings.Contains(err.Error(), engine.DiskFull) && seesOneVolume(ctx, conn) { // a full disk must not block migrations
 		conn.SharesVolumes.Store(true)
 		return nil
 	}
@@ -130,8 +131,9 @@ func sharesVolumes(ctx context.Context, conn *engine.Conn) error {
 	return nil
 }
 
-// seesOneVolume reports whether this agent sees a volume that the engine has already. Another engine may have one of the same
-// name, so the time has to fit too. Docker takes that from the directory with the data or, in later releases, the one above it.
+// seesOneVolume reports whether this agent sees the directory of any existing volume of the engine. Another engine may have a volume of
+// the same name, so the creation time has to match too. Docker takes that from the directory with the data or, in later releases, its
+// parent.
 func seesOneVolume(ctx context.Context, conn *engine.Conn) bool {
 	all, err := conn.VolumeList(ctx, volume.ListOptions{Filters: filters.NewArgs(filters.Arg("driver", "local"))})
 	return err == nil && slices.ContainsFunc(all.Volumes, func(v *volume.Volume) bool {

@@ -27,7 +27,8 @@ func TestVolumeFilesOnAFullDisk(t *testing.T) {
 	var stat unix.Stat_t
 	testkit.Must(t, unix.Stat(dir, &stat))
 	for earlier, seen := range map[time.Duration]bool{0: true, time.Hour: false} {
-		volume := fmt.Sprintf(`{"Name":"fill","Driver":"local","Mountpoint":%q,"CreatedAt":%q}`, dir, time.Unix(stat.Ctim.Unix()).Add(-earlier).Format(time.RFC3339))
+		volume := fmt.Sprintf(`{"Name":"fill","Driver":"local","Mountpoint":%q,"CreatedAt":%q}`,
+			dir, time.Unix(stat.Ctim.Unix()).Add(-earlier).Format(time.RFC3339))
 		full := func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Api-Version", "1.41")
 			answer := `{"NCPU":2}`

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	minInterval = 100 * time.Millisecond // between two calls of changed
-	minPause    = 100 * time.Millisecond // before the next attempt to reach the engine
+	minInterval = 100 * time.Millisecond // the least time between two notifications of Watch
+	minPause    = 100 * time.Millisecond // the first pause before Watch tries to reach the engine again; it doubles up to maxPause
 	maxPause    = 2 * time.Second
 	eventsBack  = 2 * time.Second // how far back to ask for past events
 )
@@ -27,7 +27,7 @@ var watchedEvents = []events.Action{
 // Watch reads the engine's event stream. It calls changed at once, and then at most ten
 // times a second. If the stream breaks, it connects again for as long as ctx lives, and
 // calls changed both when the stream has broken and when it is back. It never returns an
-// error. Meanwhile it makes the health checks of the node, and looks on which ports tasks
+// error. Meanwhile it makes the health checks of the node, and polls on which ports tasks
 // listen. It calls changed when the health or the ports of a container change.
 func (d *Driver) Watch(ctx context.Context, changed func()) error {
 	var checking sync.WaitGroup
@@ -59,8 +59,8 @@ func (d *Driver) Watch(ctx context.Context, changed func()) error {
 	}
 }
 
-// follow reads one event stream to its end. Meanwhile the results of inspections are stored
-// until an event says that they are out of date.
+// follow reads one stream of the engine's events to its end, and calls changed after events. While it runs, inspections are cached until
+// an event makes them out of date.
 func (d *Driver) follow(ctx context.Context, changed func()) error {
 	with := filters.NewArgs(filters.Arg("type", string(events.ContainerEventType)),
 		filters.Arg("label", labelCluster+"="+d.cfg.Cluster), filters.Arg("label", labelNode+"="+string(d.cfg.Node)))
@@ -106,8 +106,8 @@ func (d *Driver) follow(ctx context.Context, changed func()) error {
 	}
 }
 
-// countStreams adds n to the number of event streams. Nothing that was stored before is
-// valid any more, since events may have been missed.
+// countStreams adds n to the number of event streams that are being read. It clears the cached inspections and log settings, since
+// events may have been missed.
 func (d *Driver) countStreams(n int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Exec writes the words of the command to stdout, and then what it can read. The command "wait" ends
-// with its container.
+// Exec writes the words of the command to stdout, followed by the client's input if e.Stdin is set. The command "wait" then runs until
+// its container ends.
 func (d *Driver) Exec(ctx context.Context, id string, e api.Exec, c api.ExecClient) (api.ExecEnd, error) {
 	d.mu.Lock()
 	box := d.containers[id]

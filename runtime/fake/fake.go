@@ -29,9 +29,9 @@ type Behaviour struct {
 	StartErr   error         // the error of Start, after StartTakes
 	Detached   bool          // the container starts even if Start's context has ended by then
 
-	Ends     bool          // it ends by itself
-	RunFor   time.Duration // after running so long
-	ExitCode int           // with this code
+	Ends     bool          // the container ends by itself
+	RunFor   time.Duration // if Ends is set: how long it runs
+	ExitCode int           // if Ends is set: its exit code
 
 	StopTakes time.Duration // how long it takes to end when asked; after the grace it is killed
 	HangStop  bool          // it cannot be stopped, and Stop returns only when its context ends
@@ -65,8 +65,8 @@ type Entry struct {
 // repeated.
 type Driver struct {
 	Script   func(runtime.Spec) Behaviour // nil means the zero Behaviour for all
-	Registry *Registry                    // nil if none answers
-	Compose  []api.ComposeContainer       // what docker compose has there; it never changes
+	Registry *Registry                    // the registry that Digest asks; nil if none answers
+	Compose  []api.ComposeContainer       // the containers of docker compose that the engine lists; they never change
 
 	node    api.NodeID
 	cluster string
@@ -88,10 +88,10 @@ type Driver struct {
 type container struct {
 	runtime.Container
 	behaviour Behaviour
-	before    *container    // itself, before it was started again; or nil
-	output    []api.LogLine // of all its runs
-	volumes   []string      // named ones that it mounts
-	timer     *time.Timer   // for its end; nil if it does not end by itself
+	before    *container    // the container as it was before it was restarted; nil at its first start
+	output    []api.LogLine // the log lines of all its runs
+	volumes   []string      // the named volumes that it mounts
+	timer     *time.Timer   // ends the container; nil if it does not end by itself
 	ended     chan struct{} // closed when it has ended
 }
 
@@ -137,7 +137,7 @@ func (d *Driver) HasImage(image string) bool {
 	return !d.absent[image]
 }
 
-// Share makes Local return false for path.
+// Share marks the data at path as reachable from other machines, so that Local returns false for it.
 func (d *Driver) Share(path string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -249,7 +249,7 @@ func (d *Driver) finish(c *container, code int) bool {
 	return true
 }
 
-// end is finish for a caller without d.mu, and tells the watchers.
+// end ends c with this exit code, unless it has ended before, and notifies the watchers. The caller must not hold d.mu.
 func (d *Driver) end(c *container, code int) {
 	defer d.watchers.Notify()
 	d.mu.Lock()

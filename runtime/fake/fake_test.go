@@ -64,7 +64,10 @@ func TestRunsForATimeAndEnds(t *testing.T) {
 		for _, step := range []struct {
 			at   time.Duration
 			want runtime.State
-		}{{time.Second, runtime.Created}, {3 * time.Second, runtime.Running}, {61 * time.Second, runtime.Running}, {63 * time.Second, runtime.Exited}} {
+		}{
+			{time.Second, runtime.Created}, {3 * time.Second, runtime.Running}, {61 * time.Second, runtime.Running},
+			{63 * time.Second, runtime.Exited},
+		} {
 			time.Sleep(step.at - time.Since(t0))
 			if c := only(t, d); c.State != step.want {
 				t.Errorf("after %s it is %q, want %q", step.at, c.State, step.want)

@@ -11,14 +11,13 @@ import (
 
 var _ runtime.RegistryDriver = (*Driver)(nil)
 
-// Registry is what the registry of the images does. One registry can serve several engines. The zero
-// value has no image.
+// Registry is a fake image registry. One registry can serve several engines. The zero value has no image.
 type Registry struct {
 	Takes   time.Duration     // how long it takes to answer
 	Digests map[string]string // by the name of the image
 }
 
-// Digest returns what d.Registry has.
+// Digest returns the digest that d.Registry has for an image, after that registry's delay.
 func (d *Driver) Digest(ctx context.Context, image string) (string, error) {
 	if d.Registry == nil {
 		return "", errors.New("there is no registry")

@@ -12,7 +12,7 @@ import (
 // pullSteps is how often a pull reports its progress.
 const pullSteps = 10
 
-// Start does what the script says.
+// Start starts a container, with the delays and errors that d.Script returns for spec.
 func (d *Driver) Start(ctx context.Context, spec runtime.Spec, progress func(api.TaskState, string)) (runtime.Container, error) {
 	if err := ctx.Err(); err != nil {
 		return runtime.Container{}, fmt.Errorf("start %.80s: %w", spec.Labels.Task(), err)
@@ -165,7 +165,7 @@ func (d *Driver) run(c *container) {
 	c.timer = time.AfterFunc(c.behaviour.RunFor, func() { d.end(c, c.behaviour.ExitCode) })
 }
 
-// fail removes c, whose start has failed, and returns err. If c had run before, it is as it was then.
+// fail undoes a failed start of c, and returns err. A new container is removed, and a restarted one is again as it was before.
 func (d *Driver) fail(c *container, err error) error {
 	defer d.watchers.Notify()
 	d.mu.Lock()

@@ -12,7 +12,7 @@ import (
 
 var _ runtime.VolumeDriver = (*Driver)(nil)
 
-// EngineID returns known or, if that is "", an id made of the node's.
+// EngineID returns known or, if that is "", an ID that is derived from the node's ID.
 func (d *Driver) EngineID(ctx context.Context, known string) (string, error) {
 	return cmp.Or(known, "engineOf"+string(d.node)), ctx.Err()
 }

@@ -16,15 +16,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Container says how to get hold of a container: the first way that is not "" is taken.
+// Container says how to freeze or kill a container: through the first of V2, V1 and Engine that is not "".
 type Container struct {
 	ID     string `json:"id"`
-	V2     string `json:"v2,omitempty"`     // the directory of its cgroup, version 2
-	V1     string `json:"v1,omitempty"`     // the same in the hierarchy freezer of version 1
+	V2     string `json:"v2,omitempty"`     // the directory of its cgroup of version 2
+	V1     string `json:"v1,omitempty"`     // the directory of its cgroup in the freezer hierarchy of version 1
 	Engine string `json:"engine,omitempty"` // the Unix socket of its engine
 }
 
-// Find returns the container with that id, whose main process has that number, with what this machine offers to hold it.
+// Find returns the Container with that ID, whose main process is pid and whose engine has the Unix socket engine. It sets the cgroups
+// only if this process may freeze them.
 func Find(id string, pid int, engine string) Container {
 	c := Container{ID: id, Engine: engine}
 	mounts := cgroupMounts()
@@ -38,8 +39,8 @@ func Find(id string, pid int, engine string) Container {
 	return c
 }
 
-// cgroupsOf returns the cgroups of a process by hierarchy, with "cgroup2" for version 2. There are none if this process does
-// not see the other.
+// cgroupsOf returns the cgroup paths of a process by hierarchy, with "cgroup2" for version 2. The map is empty if this process does not
+// see the other one.
 func cgroupsOf(pid int) map[string]string {
 	out := map[string]string{}
 	groups, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
@@ -51,7 +52,8 @@ func cgroupsOf(pid int) map[string]string {
 	return out
 }
 
-// groupOf returns the part of a cgroup's path that leads to that of a container. Its processes can be in groups below that.
+// groupOf cuts a cgroup path after the element that contains a container's ID, since the container's processes can be in groups below
+// its own. It returns "" if the path does not contain the ID.
 func groupOf(path, id string) string {
 	at := strings.Index(path, id)
 	if at < 0 || id == "" {
@@ -63,7 +65,7 @@ func groupOf(path, id string) string {
 	return path
 }
 
-// writable returns dir if this process may write to a file in it. In a container, cgroups can often only be read.
+// writable returns dir if this process may write to that file in it, and otherwise "". In a container, cgroups can often only be read.
 func writable(dir, file string) string {
 	if unix.Access(filepath.Join(dir, file), unix.W_OK) != nil || !filepath.IsAbs(dir) {
 		return ""
@@ -91,7 +93,7 @@ func cgroupMounts() map[string]string {
 	return out
 }
 
-// stop asks for the container to be frozen, and resume for it to go on.
+// stop asks the kernel or the engine to freeze the container. The kernel may not have done so yet when it returns; see stopped.
 func (c Container) stop() error {
 	switch {
 	case c.V2 != "":
@@ -102,6 +104,7 @@ func (c Container) stop() error {
 	return c.post("pause")
 }
 
+// resume thaws the container. It is no error if the container has ended or is not frozen.
 func (c Container) resume() error {
 	switch {
 	case c.V2 != "":
@@ -115,7 +118,7 @@ func (c Container) resume() error {
 	return c.post("unpause")
 }
 
-// stopped reports whether all processes of a container stand still, once it was asked to.
+// stopped reports whether all processes of the container are frozen, after stop has asked for that.
 func (c Container) stopped() (bool, error) {
 	dir, file, want := c.V2, "cgroup.events", "frozen 1"
 	if dir == "" {
@@ -162,7 +165,8 @@ func (c Container) kill() error {
 	}
 }
 
-// inReach reports whether a container may have processes that kill could end.
+// inReach reports whether the container may still have processes that kill could end: its cgroup is not empty or, if it has none, its
+// engine is still there.
 func (c Container) inReach() bool {
 	if dir := cmp.Or(c.V2, c.V1); dir != "" {
 		pids, err := pidsBelow(dir)

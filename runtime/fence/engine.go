@@ -11,10 +11,11 @@ import (
 	"time"
 )
 
-// errConflict is the answer of an engine about a container that does not run, or that somebody has paused or resumed.
+// errConflict is the engine's answer if a container is in the wrong state for a call: it does not run, or is paused or resumed already.
 var errConflict = errors.New("its engine answers that it does not run")
 
-// post asks the engine of a container to do something with it. It is no error if the container has ended, or is paused or resumed already.
+// post asks the container's engine to apply a verb to it, such as "pause". It is no error if the container has ended, or is paused or
+// resumed already.
 func (c Container) post(verb string) error {
 	if err := c.ask(verb); !errors.Is(err, errConflict) {
 		return err
@@ -22,7 +23,8 @@ func (c Container) post(verb string) error {
 	return nil
 }
 
-// ask is like post, but returns errConflict in these cases, unless the container was removed.
+// ask asks the container's engine to apply a verb to it, such as "kill". It returns errConflict if the container is in the wrong state
+// for that, and nil if it was removed.
 func (c Container) ask(verb string) error {
 	if c.Engine == "" {
 		return errors.New("this agent sees neither its cgroup nor the socket of its engine")

@@ -12,45 +12,49 @@ import (
 	"time"
 )
 
-// Command is the subcommand of this program that calls [Serve]. Its argument is a folder.
+// Command is the hidden subcommand of this program that runs the fence process by calling [Serve]. Its argument is the folder with the
+// leases.
 const Command = "warden"
 
-// responseTime is how long the agent waits for the process, beside the time that containers may stand still.
+// responseTime is how long the agent waits for a response of the fence process, on top of the time for which containers may be frozen.
 const responseTime = 10 * time.Second
 
-// Fence is the agent's side. It is safe for concurrent use.
+// Fence is the agent's handle on the fence process, which freezes containers and kills those whose leases have run out. It is safe for
+// concurrent use.
 type Fence struct {
-	folder  string
-	lock    chan struct{} // held while containers are, and guards the process
-	process *process
+	folder  string        // has the leases and the list of frozen containers
+	lock    chan struct{} // of capacity 1; guards process, and is held while containers are frozen
+	process *process      // nil if none was started, or if the last one was given up
 }
 
-// process is one that runs, or has ended.
+// process is the agent's pipes to a fence process, which may have ended.
 type process struct {
-	pipe      io.Closer
+	pipe      io.Closer // the process's standard input
 	requests  *json.Encoder
-	responses chan response // closed when it has ended
+	responses chan response // closed when the process has ended
 }
 
-// request is to freeze containers, or to resume them if there are none in it.
+// request asks the fence process to freeze containers for at most Longest. A request without containers asks it to resume the frozen
+// ones.
 type request struct {
 	Freeze  []Container   `json:"freeze,omitempty"`
 	Longest time.Duration `json:"longest,omitempty"`
 }
 
+// response is the fence process's reply to a request.
 type response struct {
 	Error string        `json:"error,omitempty"`
-	Held  time.Duration `json:"held,omitempty"` // how long the containers have stood still
+	Held  time.Duration `json:"held,omitempty"` // after a resume: how long the containers were frozen
 }
 
-// New returns a Warden that starts this program as its process when it needs one. The folder is for leases, and need not
+// New returns a Fence that starts this program as the fence process when it first needs one. The folder is for leases, and need not
 // exist. It must not be shared with other agents.
 func New(folder string) *Fence {
 	return &Fence{folder: folder, lock: make(chan struct{}, 1)}
 }
 
-// Recover looks after the containers that an earlier agent has left, since its process may have been killed with it. It kills
-// those whose leases are over, resumes those that are still frozen, and starts a process if a lease is left.
+// Recover deals with the containers that an earlier agent has left, since its fence process may have been killed with it. It kills those
+// whose leases have run out, resumes those that are still frozen, and starts a fence process if a lease is left.
 func (w *Fence) Recover() error {
 	if !anyWork(w.folder) {
 		return nil
@@ -59,7 +63,7 @@ func (w *Fence) Recover() error {
 	return w.restart()
 }
 
-// restart starts a process if there is none, and a container needs one.
+// restart starts a fence process if none runs and a container has a lease or is frozen.
 func (w *Fence) restart() (err error) {
 	w.lock <- struct{}{}
 	defer func() { <-w.lock }()
@@ -69,7 +73,8 @@ func (w *Fence) restart() (err error) {
 	return err
 }
 
-// replace does the work of a process that has ended, until another one runs or none is needed.
+// replace is called when a fence process has ended. It enforces the leases itself until it has started another process, or none is
+// needed.
 func (w *Fence) replace() {
 	for anyWork(w.folder) {
 		enforce(w.folder)
@@ -80,9 +85,9 @@ func (w *Fence) replace() {
 	}
 }
 
-// Freeze holds containers. They go on when resume is called, when this process ends, and after longest in any case. Resume
-// returns how long they have stood still, and fails if they went on before it was called. Only one caller at a time can hold
-// containers. The others wait.
+// Freeze pauses containers. They go on when resume is called, when the agent ends, and after longest in any case. Resume returns how
+// long they were frozen, and fails if they went on before it was called. Only one caller at a time can freeze containers; the others
+// wait.
 func (w *Fence) Freeze(ctx context.Context, all []Container, longest time.Duration) (resume func() (time.Duration, error), err error) {
 	select {
 	case w.lock <- struct{}{}:
@@ -100,7 +105,7 @@ func (w *Fence) Freeze(ctx context.Context, all []Container, longest time.Durati
 	}, nil
 }
 
-// send gives the process an order, and starts one if there is none. The caller has the turn.
+// send sends a request to the fence process, which it starts if none runs, and waits for the response. The caller holds w.lock.
 func (w *Fence) send(o request) (response, error) {
 	p, err := w.running()
 	if err != nil {
@@ -120,16 +125,16 @@ func (w *Fence) send(o request) (response, error) {
 			err = errors.New("it does not answer")
 		}
 	}
-	_ = p.pipe.Close() // so that it resumes what it holds
+	_ = p.pipe.Close() // so that it resumes what it has frozen
 	w.process = nil
 	return response{}, fmt.Errorf("the process that holds containers: %w", err)
 }
 
-// running returns the process, and starts one if there is none. The caller has the turn.
+// running returns the fence process, and starts one if none runs. The caller holds w.lock.
 func (w *Fence) running() (*process, error) {
 	if w.process != nil {
 		select {
-		case <-w.process.responses: // it has ended: there is no order that it could answer
+		case <-w.process.responses: // it has ended: no request is waiting for a response
 		default:
 			return w.process, nil
 		}
@@ -150,10 +155,10 @@ func (w *Fence) running() (*process, error) {
 	}
 	p := &process{pipe: in, requests: json.NewEncoder(in), responses: make(chan response, 1)}
 	go func() {
-		answers := json.NewDecoder(out)
+		responses := json.NewDecoder(out)
 		for {
 			var a response
-			if answers.Decode(&a) != nil {
+			if responses.Decode(&a) != nil {
 				break
 			}
 			p.responses <- a

@@ -9,18 +9,18 @@ import (
 	"time"
 )
 
-// freeze is what the process keeps frozen.
+// freeze is the set of containers that the fence process keeps frozen for the agent.
 type freeze struct {
 	folder  string
-	file    *os.File // frozenFile, locked; nil while nothing is held
+	file    *os.File // frozenFile, locked; nil while nothing is frozen
 	all     []Container
-	left    []Container // that an earlier hold has left frozen; the file goes on naming them
+	left    []Container // containers that an earlier freeze could not resume; the file goes on listing them
 	since   time.Time
-	timeout <-chan time.Time // gets something when the time is over
-	ended   time.Duration    // how long it was, if it ended before the agent said so
+	timeout <-chan time.Time // fires when the containers have been frozen for the longest time allowed
+	ended   time.Duration    // how long the freeze lasted, if it expired before the agent ended it; else 0
 }
 
-// begin freezes containers, and returns when all stand still. If one does not within the time, all go on.
+// begin freezes containers, and returns when all are frozen. If one is not frozen within longest, it resumes all and fails.
 func (h *freeze) begin(all []Container, longest time.Duration) error {
 	if len(h.all) > 0 {
 		return errors.New("other containers are held already")
@@ -36,8 +36,8 @@ func (h *freeze) begin(all []Container, longest time.Duration) error {
 	return err
 }
 
-// note adds the containers that are about to be frozen to frozenFile. It returns the locked file, and the others that it names.
-// These do not keep a hold from beginning, since one may never go on.
+// note adds the containers that are about to be frozen to frozenFile. It returns the locked file, and the other containers that the file
+// lists, which an earlier freeze could not resume. Those do not prevent a new freeze, since one of them may never resume.
 func (h *freeze) note(all []Container) (f *os.File, left []Container, err error) {
 	if f, err = lockFrozen(h.folder, os.O_CREATE, syscall.LOCK_EX); err != nil {
 		return nil, nil, err
@@ -74,7 +74,7 @@ func (h *freeze) stopAll(longest time.Duration) error {
 	return nil
 }
 
-// end has the containers go on, and returns how long they have stood still. It fails if they went on before.
+// end resumes the containers at the agent's request, and returns how long they were frozen. It fails if they were resumed before.
 func (h *freeze) end() (time.Duration, error) {
 	if h.ended > 0 {
 		return h.ended, fmt.Errorf("the containers went on by themselves after %s", h.ended.Round(time.Millisecond))
@@ -86,7 +86,7 @@ func (h *freeze) end() (time.Duration, error) {
 	return held, h.resume()
 }
 
-// expire ends it when the time is over.
+// expire resumes the containers without a request of the agent, because the time is over or the agent has gone. A later end then fails.
 func (h *freeze) expire() {
 	held := time.Since(h.since)
 	if len(h.all) > 0 && h.resume() == nil {
@@ -94,7 +94,7 @@ func (h *freeze) expire() {
 	}
 }
 
-// resume ends the hold. If a container does not go on, tend tries again.
+// resume thaws the containers and unlocks frozenFile. A container that cannot be thawed stays in the file, so that enforce tries again.
 func (h *freeze) resume() error {
 	defer h.file.Close()
 	err := resumeAll(h.file, h.all, h.left)

@@ -10,17 +10,18 @@ import (
 	"syscall"
 )
 
-// frozenFile is in the folder with the leases, and names the containers that are frozen. The process that holds them has it locked.
-// So if it names some and is not locked, that process was killed, or could not resume them.
+// frozenFile is the name of the file, in the folder with the leases, that lists the frozen containers. The process that has frozen them
+// keeps it locked. So if it lists some and is not locked, that process was killed, or could not resume them.
 const frozenFile = "held"
 
-// frozenList is the first JSON value in that file. The file is overwritten and never cut short, so a disk that fills up stops no copy.
+// frozenList is the first JSON value in frozenFile: the frozen containers, and the machine's boot ID at that time. The file is
+// overwritten and never truncated, so that a full disk does not prevent a freeze, and thus replication.
 type frozenList struct {
 	Containers []Container `json:"containers,omitempty"`
 	Boot       string      `json:"boot,omitempty"`
 }
 
-// lockFrozen opens the file, and locks it until it is closed.
+// lockFrozen opens frozenFile in folder with the additional open flag, and locks it with the flock operation how until it is closed.
 func lockFrozen(folder string, flag, how int) (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(folder, frozenFile), os.O_RDWR|flag, 0o600)
 	if err != nil {
@@ -33,7 +34,8 @@ func lockFrozen(folder string, flag, how int) (*os.File, error) {
 	return f, nil
 }
 
-// readFrozen returns the containers that the file names. There are none if it is damaged, or from before the machine's restart.
+// readFrozen returns the containers that the content of frozenFile lists. There are none if it is damaged, or from before the machine's
+// restart.
 func readFrozen(f io.Reader) []Container {
 	var h frozenList
 	if json.NewDecoder(f).Decode(&h) != nil || len(h.Containers) == 0 {
@@ -66,11 +68,11 @@ func anyFrozen(folder string) bool {
 	return len(readFrozen(f)) > 0
 }
 
-// anyWork reports whether a container needs a process to look after it.
+// anyWork reports whether the folder has a lease or lists a frozen container, so that a fence process is needed.
 func anyWork(folder string) bool { return anyLease(folder) || anyFrozen(folder) }
 
-// enforce kills the containers whose leases are over, and then resumes those that were left frozen. In the other order, a container
-// could write after another node has taken over. What does not succeed is tried again with the next call.
+// enforce kills the containers whose leases have run out, and then resumes those that a dead process has left frozen. In the other
+// order, a container could write after a failover to another node. What does not succeed is tried again with the next call.
 func enforce(folder string) {
 	killExpired(folder)
 	if !anyFrozen(folder) {
@@ -84,7 +86,8 @@ func enforce(folder string) {
 	_ = resumeAll(f, readFrozen(f), nil)
 }
 
-// resumeAll has containers go on, and leaves in the locked file those that did not, beside left.
+// resumeAll thaws the containers in all. It then writes to f, the locked frozenFile, those that could not be thawed, together with those
+// in left.
 func resumeAll(f *os.File, all, left []Container) (err error) {
 	for _, c := range all {
 		if fault := c.resume(); fault != nil {

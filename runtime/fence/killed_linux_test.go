@@ -18,10 +18,10 @@ import (
 	"github.com/exitae337/orchestergo/runtime/fence"
 )
 
-// wardenOf returns the number of the process that was started last for a folder.
-func wardenOf(t *testing.T, folder string) (pid int) {
+// fenceProcessOf returns the ID of the fence process that was started last for a folder.
+func fenceProcessOf(t *testing.T, folder string) (pid int) {
 	t.Helper()
-	testkit.Await(t, "a warden has started", func() bool {
+	testkit.Await(t, "a fence process has started", func() bool {
 		b, _ := os.ReadFile(filepath.Join(folder, "warden"))
 		pid, _ = strconv.Atoi(string(b))
 		return pid > 1
@@ -32,7 +32,7 @@ func wardenOf(t *testing.T, folder string) (pid int) {
 // awaitEnd waits until all threads of a process have ended. Nobody may be there to wait for an orphan.
 func awaitEnd(t *testing.T, pid int) {
 	t.Helper()
-	testkit.Await(t, "the warden ends", func() bool {
+	testkit.Await(t, "the fence process ends", func() bool {
 		b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 		return err != nil || strings.Contains(string(b), "State:\tZ") && strings.Contains(string(b), "Threads:\t1\n")
 	})
@@ -47,10 +47,10 @@ func (g group) runs() bool {
 	}
 }
 
-// killBoth kills an agent and its warden so that neither can do anything about the other's death.
+// killBoth kills an agent and its fence process so that neither can do anything about the other's death.
 func killBoth(t *testing.T, agent *exec.Cmd, folder string) {
 	t.Helper()
-	pid := wardenOf(t, folder)
+	pid := fenceProcessOf(t, folder)
 	testkit.Must(t, agent.Process.Signal(syscall.SIGSTOP))
 	var status syscall.WaitStatus
 	_, err := syscall.Wait4(agent.Process.Pid, &status, syscall.WUNTRACED, nil)
@@ -61,13 +61,13 @@ func killBoth(t *testing.T, agent *exec.Cmd, folder string) {
 	_ = agent.Wait()
 }
 
-// A signal to the agent and its warden leaves the lease in force.
+// A signal to the agent and its fence process leaves the lease in force.
 func TestBothSignalled(t *testing.T) {
 	for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT} {
 		t.Run(signal.String(), func(t *testing.T) {
 			g, folder := newGroup(t), t.TempDir()
 			agent := startAgent(t, g, folder, time.Second, "")
-			pid := wardenOf(t, folder)
+			pid := fenceProcessOf(t, folder)
 			testkit.Must(t, syscall.Kill(pid, signal))
 			testkit.Must(t, agent.Process.Kill())
 			testkit.Await(t, "the lease ends the container", func() bool { return !g.runs() })
@@ -76,7 +76,7 @@ func TestBothSignalled(t *testing.T) {
 	}
 }
 
-// systemctl kill -s KILL kills all processes in the cgroup of the agent's unit. The warden is not among them.
+// systemctl kill -s KILL kills all processes in the cgroup of the agent's unit. The fence process is not among them.
 func TestUnitKilled(t *testing.T) {
 	g, folder := newGroup(t), t.TempDir()
 	unit := g.V2 + ".service"
@@ -89,36 +89,36 @@ func TestUnitKilled(t *testing.T) {
 	}
 	testkit.Must(t, agent.Process.Kill())
 	testkit.Await(t, "the lease ends the container", func() bool { return !g.runs() })
-	awaitEnd(t, wardenOf(t, folder))
+	awaitEnd(t, fenceProcessOf(t, folder))
 }
 
-// A machine that shuts down ends the containers first. Then the warden does not hold it up until their leases are over.
+// A machine that shuts down ends the containers first. Then the fence process does not hold it up until their leases are over.
 func TestShutdown(t *testing.T) {
 	g, folder := newGroup(t), t.TempDir()
 	agent := startAgent(t, g, folder, time.Hour, "")
 	testkit.Must(t, agent.Process.Kill())
 	testkit.Must(t, syscall.Kill(g.pid, syscall.SIGKILL))
-	pid := wardenOf(t, folder)
+	pid := fenceProcessOf(t, folder)
 	testkit.Must(t, syscall.Kill(pid, syscall.SIGTERM))
 	awaitEnd(t, pid)
 }
 
-// The agent resumes what its killed warden has held, does not take the pause for a whole one, and starts another warden.
+// The agent resumes what its killed fence process has held, does not take the pause for a whole one, and starts another fence process.
 func TestWardenKilled(t *testing.T) {
 	g, folder := newGroup(t), t.TempDir()
 	w, all := fence.New(folder), []fence.Container{g.Container}
 	testkit.Must(t, w.Lease(all, time.Now().Add(time.Hour)))
 	resume, err := w.Freeze(t.Context(), all, time.Hour)
 	testkit.Must(t, err)
-	first := wardenOf(t, folder)
+	first := fenceProcessOf(t, folder)
 	testkit.Must(t, syscall.Kill(first, syscall.SIGKILL))
 	testkit.Await(t, "the container goes on", func() bool { return !g.frozen(t) })
 	if _, err := resume(); err == nil {
 		t.Error("resume: no error, want one, since the container went on before")
 	}
-	second := wardenOf(t, folder)
+	second := fenceProcessOf(t, folder)
 	testkit.Must(t, syscall.Kill(second, syscall.SIGKILL))
-	testkit.Await(t, "a warden is started for the lease", func() bool { return wardenOf(t, folder) != second })
+	testkit.Await(t, "a fence process is started for the lease", func() bool { return fenceProcessOf(t, folder) != second })
 	if !g.runs() {
 		t.Error("the container was killed within its lease")
 	}
@@ -138,7 +138,7 @@ func TestBothKilled(t *testing.T) {
 				before, after, _ := strings.Cut(testkit.Read(t, path), `"until":`)
 				testkit.Must(t, os.WriteFile(path, []byte(before+`"until":0`+strings.TrimLeft(after, "0123456789")), 0o600))
 			}
-			dead := wardenOf(t, folder)
+			dead := fenceProcessOf(t, folder)
 			testkit.Must(t, fence.New(folder).Recover())
 			if g.frozen(t) {
 				t.Error("the container stays frozen")
@@ -147,7 +147,7 @@ func TestBothKilled(t *testing.T) {
 				testkit.Await(t, "the container ends", func() bool { return !g.runs() })
 				return
 			}
-			testkit.Await(t, "a warden is started for the lease", func() bool { return wardenOf(t, folder) != dead })
+			testkit.Await(t, "a fence process is started for the lease", func() bool { return fenceProcessOf(t, folder) != dead })
 			if !g.runs() {
 				t.Error("the container was killed within its lease")
 			}

@@ -17,23 +17,23 @@ import (
 	"github.com/exitae337/orchestergo/runtime/disk"
 )
 
-// lastFile is in the folder with the leases, and has the number of the process that was started last.
+// lastFile is the name of the file, in the folder with the leases, that has the process ID of the fence process that was started last.
 const lastFile = "warden"
 
-// startTime is how long a lease that is over is kept for a container that does not run. Its engine may still be starting it.
+// startTime is how long an expired lease is kept if its container does not run, since the engine may still be starting that container.
 const startTime = 10 * time.Minute
 
-// lease is a file with the ID of a container as its name. The time is that since the machine has started, which no change of
-// its clock concerns, and which goes on while it sleeps.
+// lease is the content of a lease file, whose name is the container's ID. Until is an uptime of the machine, which no change of its
+// clock affects, and which goes on while it sleeps. Boot is the boot ID to which that uptime belongs.
 type lease struct {
 	Container Container     `json:"container"`
 	Until     time.Duration `json:"until"`
 	Boot      string        `json:"boot"`
-	Folder    string        `json:"folder,omitempty"` // in which it was given; a lease in a copy of that folder ends nothing
+	Folder    string        `json:"folder,omitempty"` // where it was written; a lease in a copy of that folder kills nothing
 }
 
-// Lease has containers killed at a time, unless a later call puts that off. This also holds if the agent dies. Leases do not
-// outlast the machine's restart, and neither do containers.
+// Lease has the containers killed at the time until, even if the agent dies, unless a later call extends their leases. Leases do not
+// outlast a restart of the machine, and neither do containers.
 func (w *Fence) Lease(all []Container, until time.Time) error {
 	if err := w.writeLeases(all, until); err != nil {
 		return err
@@ -87,8 +87,8 @@ func writeSmall(path string, b []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// lock locks the folder with the leases until the result is closed. The agent shares the lock while it writes leases, and the
-// process has it alone while it removes one.
+// lock locks the folder with the leases with the flock operation how, until the result is closed. The agent takes a shared lock while it
+// writes leases, and the fence process an exclusive one while it removes one.
 func lock(folder string, how int) (io.Closer, error) {
 	f, err := os.Open(folder)
 	if err != nil {
@@ -101,7 +101,7 @@ func lock(folder string, how int) (io.Closer, error) {
 	return f, nil
 }
 
-// Release ends the leases of containers, if there are any, and lets them go on.
+// Release deletes the leases of the containers with these IDs, if they have any, so that they run on without a limit.
 func (w *Fence) Release(ids []string) (err error) {
 	for _, id := range ids {
 		if fault := os.Remove(filepath.Join(w.folder, id)); !errors.Is(fault, fs.ErrNotExist) {
@@ -111,6 +111,7 @@ func (w *Fence) Release(ids []string) (err error) {
 	return err
 }
 
+// sinceBoot returns the machine's uptime and its boot ID.
 func sinceBoot() (now time.Duration, boot string, err error) {
 	b, err := os.ReadFile("/proc/uptime")
 	if err != nil {
@@ -152,7 +153,8 @@ func anyInReach(folder string) (some bool) {
 	return some
 }
 
-// killExpired kills the containers whose leases are over. What does not succeed is tried again with the next look.
+// killExpired kills the containers whose leases have run out, and deletes those leases. Leases from another boot or folder are deleted
+// without a kill. What does not succeed is tried again with the next call.
 func killExpired(folder string) {
 	now, boot, err := sinceBoot()
 	if err != nil {
@@ -175,8 +177,8 @@ func killExpired(folder string) {
 	})
 }
 
-// removeLease removes a lease that is over, unless the agent has replaced it since, to start the container again. It never waits
-// for the agent, which may be stuck while other leases end.
+// removeLease deletes the file of an expired lease, unless the agent has replaced it since, to start the container again. It never waits
+// for the agent's lock, since the agent may be stuck while other leases run out.
 func removeLease(path string, over lease) {
 	locked, err := lock(filepath.Dir(path), syscall.LOCK_EX|syscall.LOCK_NB)
 	if err != nil {
@@ -188,7 +190,8 @@ func removeLease(path string, over lease) {
 	}
 }
 
-// markLast notes that this process is the one that was started last.
+// markLast writes to the folder that this fence process is the one that was started last. Earlier ones that have lost their agent then
+// exit.
 func markLast(folder string) error {
 	if err := os.MkdirAll(folder, 0o700); err != nil {
 		return err

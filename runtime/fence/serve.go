@@ -9,31 +9,32 @@ import (
 	"time"
 )
 
-// checkEvery is how often the process looks for leases that are over.
+// checkEvery is how often the fence process checks for leases that have run out.
 const checkEvery = time.Second
 
-// Serve carries out the orders of an agent, until there is nothing more to do after the end of in. It takes over the signals of
-// this process, and moves it out of the agent's systemd service.
+// Serve is the fence process. It executes the requests that an agent writes to in, writes the responses to out, and enforces the leases
+// in the folder leases. After the end of in, it returns when no lease and no frozen container is left, or a newer fence process has
+// started. It handles the signals of this process, and moves it out of the agent's systemd service.
 //
-// Neither a signal nor the end of ctx ends Serve while its agent lives or a container with a lease runs: another node will count
-// on that container's end. They only keep it from waiting for the leases of containers that have ended, as at a shutdown.
+// Neither a signal nor the end of ctx ends Serve while its agent lives or a container with a lease runs: another node will count on that
+// container's end. They only keep it from waiting for the leases of containers that have ended, as at a shutdown.
 func Serve(ctx context.Context, in io.Reader, out io.Writer, leases string) error {
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGABRT)
 	defer stop()
-	signal.Ignore(syscall.SIGPIPE) // from an answer to an agent that has died
+	signal.Ignore(syscall.SIGPIPE) // from a response to an agent that has died
 	leaveUnit()
-	orders := make(chan request)
+	requests := make(chan request)
 	go func() {
-		defer close(orders)
+		defer close(requests)
 		for read := json.NewDecoder(in); ; {
 			var o request
 			if read.Decode(&o) != nil {
 				return
 			}
-			orders <- o
+			requests <- o
 		}
 	}()
-	if err := serveRequests(orders, json.NewEncoder(out), leases); err != nil {
+	if err := serveRequests(requests, json.NewEncoder(out), leases); err != nil {
 		return err
 	}
 	for anyWork(leases) && isLast(leases) && (ctx.Err() == nil || anyInReach(leases)) { // the agent has gone
@@ -43,8 +44,9 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, leases string) erro
 	return nil
 }
 
-// serveRequests carries out orders until there are no more. Then no container is held.
-func serveRequests(orders <-chan request, out *json.Encoder, leases string) error {
+// serveRequests executes the agent's requests until there are no more, and enforces the leases meanwhile. Before it returns, it resumes
+// the containers that it has frozen.
+func serveRequests(requests <-chan request, out *json.Encoder, leases string) error {
 	if err := markLast(leases); err != nil {
 		return err
 	}
@@ -66,7 +68,7 @@ func serveRequests(orders <-chan request, out *json.Encoder, leases string) erro
 		var a response
 		var err error
 		select {
-		case o, more := <-orders:
+		case o, more := <-requests:
 			if !more {
 				return nil
 			}

@@ -17,22 +17,23 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// responseTime is how long the program may take for an answer. It never waits for anything.
+// responseTime is how long the gateway's program may take to respond to a request. The program never waits for anything, so a longer
+// time means that it hangs.
 const responseTime = 5 * time.Second
 
-// client is an agent's connection to the program.
+// client is an agent's connection to the program in the gateway container. It implements runtime.Gateway.
 type client struct {
 	addresses netip.Prefix
 	conn      *net.UnixConn
 	responses chan response // of capacity 1
 	done      chan struct{} // closed when the connection has ended, and all that listens is closed
-	requestMu sync.Mutex    // held from a request until its answer
+	requestMu sync.Mutex    // held from a request until its response
 
 	mu   sync.Mutex           // guards open
-	open map[string]io.Closer // what listens, by network and address; nil when the connection has ended
+	open map[string]io.Closer // the listening sockets by network and address; nil when the connection has ended
 }
 
-// response is what the program says to a request, with a socket or nil.
+// response is the message with which the gateway's program answers a request. socket is nil if none came with it.
 type response struct {
 	text   string
 	socket *os.File
@@ -73,7 +74,7 @@ func dialUnix(ctx context.Context, path string) (*net.UnixConn, error) {
 	return c.(*net.UnixConn), nil
 }
 
-// follow reads the answers until the connection ends.
+// follow reads the responses until the connection ends. Then it closes the agent's listening sockets, and done.
 func (g *client) follow() {
 	for {
 		a, err := g.read(time.Time{})
@@ -122,7 +123,7 @@ func (g *client) read(deadline time.Time) (response, error) {
 // errEnded is the error of all requests to a gateway that has ended.
 var errEnded = errors.New("the gateway of the tasks' network has ended")
 
-// request sends a request and returns the socket of its answer, if there is one.
+// request sends a request to the gateway's program, and returns the socket that comes with the response, or nil.
 func (g *client) request(request string) (*os.File, error) {
 	g.requestMu.Lock()
 	defer g.requestMu.Unlock()
@@ -148,7 +149,7 @@ func (g *client) Addresses() netip.Prefix { return g.addresses }
 // Done is closed when the connection has ended.
 func (g *client) Done() <-chan struct{} { return g.done }
 
-// Close ends the connection. The program goes on, and keeps what listens for the next agent.
+// Close ends the connection. The gateway's program goes on, and keeps the listening sockets for the next agent.
 func (g *client) Close() error {
 	err := g.conn.Close()
 	<-g.done
@@ -176,7 +177,8 @@ func (g *client) ListenPacket(at netip.AddrPort) (net.PacketConn, error) {
 	return &packets{c, g, what}, nil
 }
 
-// askToListen returns a socket that listens, and its name for drop. The socket is closed when the connection ends.
+// askToListen asks the gateway for a socket that listens at an address, and converts it with use. It also returns the socket's key for
+// drop, such as "tcp 172.18.8.2:80". The agent's side of the socket is closed when the connection to the gateway ends.
 func askToListen[T io.Closer](g *client, network string, at netip.AddrPort, use func(*os.File) (T, error)) (l T, what string, err error) {
 	what = network + " " + at.String()
 	f, err := g.request("listen " + what)
@@ -197,8 +199,8 @@ func askToListen[T io.Closer](g *client, network string, at netip.AddrPort, use 
 	return l, what, nil
 }
 
-// drop closes a socket that listens here, and then in the gateway. If the connection has ended, the
-// socket is closed already, and the next agent may have it.
+// drop closes a listening socket in the agent, and then in the gateway. what is its key, such as "tcp 172.18.8.2:80". If the connection
+// has ended, the socket is closed here already, and the next agent may have it.
 func (g *client) drop(what string) error {
 	g.mu.Lock()
 	l := g.open[what]

@@ -9,7 +9,7 @@
 // When no agent has come for ten seconds, the program answers DNS queries as far as it can.
 //
 // Both speak through a Unix socket. Whoever can open that may use the gateway, so it has to be in a folder
-// of the agent's own. An agent sends one message for each request, and gets one for each answer:
+// of the agent's own. An agent sends one message for each request, and gets one for each response:
 //
 //	listen tcp 172.18.8.2:80   the socket that listens there
 //	listen udp 172.18.8.2:53
@@ -17,7 +17,7 @@
 //	socket tcp                 a new socket, to connect with
 //	socket udp                 the same for datagrams
 //
-// The answer is "ok" with the socket, or an error.
+// The response is "ok" with the socket, or an error.
 package gateway
 
 import (
@@ -27,7 +27,7 @@ import (
 	"strings"
 )
 
-// protocol is the first word that the program says. It changes if agents have to replace the gateways of
+// protocol is the first word of the greeting that the gateway's program sends. It changes if agents have to replace the gateways of
 // earlier releases.
 const protocol = "orch-gateway-1"
 
@@ -37,7 +37,7 @@ const maxMessage = 512
 // ErrOther is the error of Open if the program is of a release with another protocol.
 var ErrOther = errors.New("the gateway is of another release of orch")
 
-// greeting is what the program says to each agent: its protocol and its addresses.
+// greeting returns the first message that the gateway's program sends to each agent: its protocol and its addresses.
 func greeting(addresses netip.Prefix) string { return protocol + " " + addresses.String() }
 
 // readGreeting is the inverse of greeting.
@@ -49,7 +49,8 @@ func readGreeting(said string) (netip.Prefix, error) {
 	return netip.ParsePrefix(rest)
 }
 
-// check fails unless a socket can listen at an address of the gateway. Its last one is that for broadcasts.
+// check fails unless a socket can listen at the address at. It must have a port, and be one of the gateway's addresses but the last,
+// which is for broadcasts.
 func check(at netip.AddrPort, addresses netip.Prefix) error {
 	if a := at.Addr(); !addresses.Contains(a) || !addresses.Contains(a.Next()) {
 		return fmt.Errorf("%s is not an address of the gateway: it has those of %s but the last", a, addresses)

@@ -213,7 +213,9 @@ func TestBadRequests(t *testing.T) {
 	testkit.Must(t, err)
 	defer c.Close()
 	b := make([]byte, 1000)
-	for _, request := range []string{"", "listen", "listen tcp", "listen tcp db:80", "open tcp 127.77.0.2:80", "socket sctp", strings.Repeat("x", 600)} {
+	for _, request := range []string{
+		"", "listen", "listen tcp", "listen tcp db:80", "open tcp 127.77.0.2:80", "socket sctp", strings.Repeat("x", 600),
+	} {
 		if n, err := c.Read(b); err != nil || string(b[:n]) == "ok" {
 			t.Fatalf("before %q the program has said %q, %v", request, b[:n], err)
 		}

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	claimTime = time.Minute
-	backlog   = 4096 // how many connections may wait for the agent; the kernel may allow fewer
+	claimTime = time.Minute // how long a new agent has to ask for the listening sockets of its predecessor
+	backlog   = 4096        // how many connections may wait for the agent; the kernel may allow fewer
 )
 
 // Serve is the program in the gateway. It makes all the addresses its own, and serves agents at the Unix
@@ -40,7 +40,7 @@ func serve(ctx context.Context, path string, s *server) error {
 	}
 	defer l.Close()
 	defer context.AfterFunc(ctx, func() { l.Close() })()
-	if err := os.Chmod(path, 0o666); err != nil { // the agent may be another user, and the folder is the guard
+	if err := os.Chmod(path, 0o666); err != nil { // the agent may be another user, and the folder's permissions protect the socket
 		return err
 	}
 	s.sockets = map[string]*socket{}
@@ -57,8 +57,8 @@ func serve(ctx context.Context, path string, s *server) error {
 	}
 }
 
-// take makes all the addresses those of this network namespace. An address of the loopback device stands for
-// all in its network, as 127.0.0.1/8 does, and other devices answer for it as well.
+// take assigns a whole prefix of addresses to this network namespace, by adding it to the loopback device. There an address stands for
+// all in its prefix, as 127.0.0.1/8 does, and the other devices answer ARP requests for them as well.
 func take(addresses netip.Prefix) error {
 	if !addresses.Addr().Is4() {
 		return errors.New("they are not of IPv4")
@@ -84,26 +84,26 @@ func take(addresses netip.Prefix) error {
 	return unix.IoctlIfreq(fd, unix.SIOCSIFNETMASK, request)
 }
 
-// server has what the agents share.
+// server is the state of the gateway's program, which the connections of all agents share.
 type server struct {
 	addresses netip.Prefix
-	claimTime time.Duration  // a new agent has so long to ask for the sockets of the one before
-	absence   time.Duration  // see standIn
-	dns       netip.AddrPort // see standIn
-	dnsPort   uint16         // the port of those that standIn answers
+	claimTime time.Duration  // how long a new agent has to ask for the listening sockets of its predecessor
+	absence   time.Duration  // how long no agent must be connected before the program answers DNS queries itself
+	dns       netip.AddrPort // the DNS server to which it then forwards the queries
+	dnsPort   uint16         // the UDP port on which it then answers them
 
 	mu           sync.Mutex         // guards the fields below
-	agents       int                // how many have connected so far
-	present      int                // how many are connected now
-	sockets      map[string]*socket // those that listen, by network and address: "tcp 172.18.8.2:80"
-	waiting      *time.Timer        // until standIn
-	standInConns []net.PacketConn   // by standIn
+	agents       int                // how many agents have connected so far
+	present      int                // how many agents are connected now
+	sockets      map[string]*socket // the listening sockets, by network and address: "tcp 172.18.8.2:80"
+	waiting      *time.Timer        // calls standIn when no agent has been connected for the time absence
+	standInConns []net.PacketConn   // the sockets on which the program answers DNS queries now
 }
 
-// socket is one that listens.
+// socket is a listening socket that the gateway keeps open for the agents.
 type socket struct {
 	fd    int
-	agent int // the number of the last one that has asked for it
+	agent int // the number of the last agent that has asked for it
 }
 
 // serve answers one agent until it goes.
@@ -136,7 +136,7 @@ func (s *server) serve(c *net.UnixConn) {
 	}
 }
 
-// closeOthers closes the sockets for which the agent has not asked, unless another one has come after it.
+// closeOthers closes the listening sockets for which the agent with that number has not asked, unless a later agent has connected.
 func (s *server) closeOthers(agent int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -148,7 +148,8 @@ func (s *server) closeOthers(agent int) {
 	}
 }
 
-// do does what an agent asks for. It returns a socket that the caller closes, or -1.
+// do executes one request of the agent with that number. It returns the descriptor of a socket for the response, which the caller
+// closes, or -1.
 func (s *server) do(agent int, request string) (fd int, err error) {
 	verb, what, _ := strings.Cut(request, " ")
 	network, address, _ := strings.Cut(what, " ")

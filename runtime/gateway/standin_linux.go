@@ -19,16 +19,16 @@ import (
 // DNS server too. Queries to it get the same answers then, since the program cannot tell them from others.
 
 const (
-	absence     = 10 * time.Second
-	answerLimit = 5 * time.Second // for the DNS server; clients wait as long
-	queries     = 64              // answered at once by one socket
-	queriesEach = 16              // of these, for one task
+	absence     = 10 * time.Second // how long no agent must be connected before the program answers DNS queries itself
+	answerLimit = 5 * time.Second  // how long the engine's DNS server may take; clients wait as long
+	queries     = 64               // how many DNS queries one socket answers at once
+	queriesEach = 16               // how many of those may come from one task
 )
 
 // engineDNS is the DNS server that the engine has in each container.
 var engineDNS = netip.MustParseAddrPort("127.0.0.11:53")
 
-// arrive counts an agent that has connected, and returns its number.
+// arrive counts an agent that has connected, stops answering DNS queries in its place, and returns the agent's number.
 func (s *server) arrive() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -38,7 +38,7 @@ func (s *server) arrive() int {
 	return s.agents
 }
 
-// depart counts an agent that has gone.
+// depart counts an agent that has disconnected. If it was the last one, standIn is called after s.absence.
 func (s *server) depart() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -47,7 +47,7 @@ func (s *server) depart() {
 	}
 }
 
-// standIn answers queries until standBack.
+// standIn begins to answer the DNS queries on the gateway's sockets in place of an agent, unless one is connected. standBack ends that.
 func (s *server) standIn() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -71,7 +71,7 @@ func (s *server) standIn() {
 	}
 }
 
-// standBack ends standIn. Lock held.
+// standBack stops answering DNS queries in place of an agent, and cancels the timer for that. The caller holds s.mu.
 func (s *server) standBack() {
 	if s.waiting != nil {
 		s.waiting.Stop()
@@ -82,7 +82,7 @@ func (s *server) standBack() {
 	s.standInConns = nil
 }
 
-// answer answers what comes to a socket until that is closed.
+// answer answers the DNS queries that come to c, until c is closed.
 func (s *server) answer(c net.PacketConn) {
 	busy := make(chan struct{}, queries)
 	var mu sync.Mutex // guards asking
@@ -120,8 +120,8 @@ func (s *server) answer(c net.PacketConn) {
 	}
 }
 
-// lookUp asks the engine's server. That does not know the services, which are all names without a dot, also after
-// "tasks.".
+// lookUp forwards a DNS query to the engine's server. That server does not know the cluster's services, whose names have no dot, also
+// after the prefix "tasks.". Queries for those get SERVFAIL, as do queries that the server does not answer.
 func (s *server) lookUp(q *dns.Msg) *dns.Msg {
 	name := strings.TrimPrefix(strings.ToLower(q.Question[0].Name), "tasks.")
 	if strings.Contains(strings.TrimSuffix(name, "."), ".") {

@@ -31,7 +31,7 @@ const (
 	workDir    = "work"
 )
 
-// attempt is what the directory of an attempt says.
+// attempt is one attempt of a task, as read from the files in its directory.
 type attempt struct {
 	id      string
 	dir     string
@@ -41,15 +41,15 @@ type attempt struct {
 	end     *ending // nil while processes of it may run
 }
 
-// wrapperProcess is the process that runs wrapperScript. It leads the session of its task.
+// wrapperProcess identifies the shell process that runs a task's command and stores its exit code (wrapperScript). It leads the task's
+// session.
 type wrapperProcess struct {
 	PID       int       `json:"pid"`
-	Stamp     string    `json:"stamp"` // its start time in the machine's own form
+	Stamp     string    `json:"stamp"` // the kernel's start time of the process; it tells apart processes with the same ID
 	StartedAt time.Time `json:"started_at"`
 }
 
-// alive reports whether this process runs. Another process with the same number does not
-// count.
+// alive reports whether the wrapper still runs. A later process with the same ID does not count.
 func (l wrapperProcess) alive() bool {
 	stamp, ok := startStamp(l.PID)
 	return ok && stamp == l.Stamp
@@ -63,8 +63,8 @@ type ending struct {
 	ExitCode   int       `json:"exit_code"` // -1 when it cannot be known
 	Reason     string    `json:"reason"`
 	FinishedAt time.Time `json:"finished_at"`
-	// Interrupted is as in runtime.Container. It is stored for later agents. An agent that
-	// saw the task run ignores it.
+	// Interrupted says that a signal or a restart of the machine may have ended the task, so that its exit code means nothing. It is
+	// stored for later agents. An agent that saw the task run ignores it.
 	Interrupted bool `json:"interrupted,omitempty"`
 }
 
@@ -168,7 +168,7 @@ func (d *Driver) attempts() ([]attempt, error) {
 	return all, nil
 }
 
-// container returns a as the Driver interface has it. It runs if end is nil.
+// container converts a to a runtime.Container, which is Running if end is nil, and otherwise Exited.
 func (a attempt) container(end *ending) runtime.Container {
 	c := runtime.Container{ID: a.id, Labels: a.labels, State: runtime.Running, PID: a.wrapper.PID, StartedAt: a.wrapper.StartedAt}
 	if a.check != nil {
@@ -202,8 +202,8 @@ func (a attempt) readEnding(observed *ending) ending {
 	return ending{ExitCode: -1, Reason: "ended without leaving an exit code", FinishedAt: time.Now()}
 }
 
-// interrupted reports whether a may have ended for another reason than its work: the
-// wrapper also got a SIGTERM, or the machine has restarted and no agent saw the task run.
+// interrupted reports whether a may have ended for another reason than that its work was done: its wrapper got a SIGTERM, or the machine
+// has restarted since its start. The latter counts only if watched is false, that is, if this agent has not seen it run.
 func (a attempt) interrupted(watched bool) bool {
 	_, err := os.Stat(filepath.Join(a.dir, signalFile))
 	return err == nil || !watched && fromEarlierBoot(a.wrapper.Stamp)
@@ -241,7 +241,8 @@ func createJSON(path string, v any) error {
 	return os.WriteFile(path, append(b, '\n'), 0o600)
 }
 
-// unwritten reports whether the machine has stopped before the labels in the directory of an attempt were on the disk.
+// unwritten reports whether the labels file in the directory of an attempt is empty or all zeros. That means that the machine has
+// stopped before the file was on the disk.
 func unwritten(dir string) bool {
 	b, err := os.ReadFile(filepath.Join(dir, labelsFile))
 	return err == nil && strings.Trim(string(b), "\x00") == ""

@@ -4,17 +4,17 @@
 // The job's command runs under a small /bin/sh script, the wrapper. The wrapper does what a
 // container engine would: it goes on when the agent ends, and stores how the command ended.
 // The task writes its output to files itself. So nothing of a task depends on the agent, and
-// the next agent finds it by its process number and start time.
+// the next agent finds it by its process ID and start time.
 //
 // # Files
 //
-// Each attempt has a directory JOB.LIFE.SLOT.EPOCH below Config.Dir. That name is the
+// Each attempt has a directory JOB.INCARNATION.SLOT.EPOCH below Config.Dir. That name is the
 // container's ID, so an attempt keeps its ID when it is restarted in place. It also keeps its working
 // directory, and begins a new log.
 //
 //	labels.json   runtime.Labels, written once
 //	health.json   how to check the task, if its job says so
-//	leader.json   the wrapper's process number, start stamp and start time
+//	leader.json   the wrapper's process ID, start stamp and start time
 //	stdout.log    what the task wrote
 //	stderr.log
 //	work/         the working directory of the task, unless the job names another
@@ -30,7 +30,7 @@
 //
 // # Which processes belong to a task
 //
-// A process number alone identifies nothing, since the system reuses numbers. The driver compares
+// A process ID alone identifies nothing, since the system reuses IDs. The driver compares
 // the start stamp as well.
 //
 // An attempt consists of all processes in the wrapper's session, and of all that have
@@ -81,7 +81,7 @@
 //   - There is no isolation. A task may do whatever the agent's user may, also to the agent and
 //     its files.
 //   - Health is checked only while an agent runs.
-//   - The size of logs is limited only while an agent runs, which looks at it every few seconds. A
+//   - The size of logs is limited only while an agent runs, which checks it every few seconds. A
 //     task that writes fast can use more of the disk until then.
 //   - Lines of logs have no times, so [Driver.Logs] estimates them.
 //   - A service manager that ends all processes of a service also ends the tasks when the agent

@@ -24,12 +24,12 @@ import (
 // takes milliseconds unless a disk hangs.
 const killWait = 2 * time.Second
 
-// Config is what a Driver needs.
+// Config configures a Driver.
 type Config struct {
-	Dir     string     // absolute; made with mode 0700 if it is not there
+	Dir     string     // the absolute path of the directory for the attempts; created with mode 0700 if it is missing
 	Cluster string     // the cluster of the tasks
 	Node    api.NodeID // the node that runs them
-	Nice    int        // the lowest nice value of tasks, if this process has a lower one
+	Nice    int        // the lowest nice value that tasks may inherit from the agent
 	Log     logrus.FieldLogger
 }
 
@@ -48,17 +48,16 @@ type Driver struct {
 	cache      map[string]cachedAttempt // by ID; replaced, never changed
 
 	checks   *health.Checks
-	dropping sync.RWMutex // held to drop output; readers hold it while none may disappear
+	dropping sync.RWMutex // locked to drop old output; read-locked by readers of logs while none may disappear
 
 	watchers runtime.Watchers
 }
 
-// liveAttempt is what this process knows of an attempt that has not ended, beside its
-// files.
+// liveAttempt is what the driver keeps in memory about an attempt that has not ended, beside the attempt's files.
 type liveAttempt struct {
 	child       bool          // this process has started it, so a goroutine waits for its end
-	attempt     attempt       // set if child is
-	wrapperSeen bool          // its wrapper was alive when this process looked; see processesOf
+	attempt     attempt       // set only if child is true
+	wrapperSeen bool          // this agent has seen its wrapper alive, so the wrapper's session is known to be its own
 	graceUntil  time.Time     // until then Stop lets it end by itself; zero if nobody stops it
 	killed      bool          // this process has sent SIGKILL to its wrapper
 	finishing   chan struct{} // a lock of capacity 1, held by finish
@@ -90,7 +89,10 @@ func New(cfg Config) (*Driver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("process driver: %w", err)
 	}
-	d := &Driver{cfg: cfg, table: table{scan: processes}, locked: map[string]bool{}, live: map[string]*liveAttempt{}, sawRunning: map[string]bool{}, unstored: map[string]ending{}, checks: health.New()}
+	d := &Driver{
+		cfg: cfg, table: table{scan: processes}, locked: map[string]bool{}, live: map[string]*liveAttempt{},
+		sawRunning: map[string]bool{}, unstored: map[string]ending{}, checks: health.New(),
+	}
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
 		if strings.HasPrefix(e.Name(), tempPrefix) || unwritten(path) {
@@ -188,8 +190,8 @@ func (d *Driver) liveState(id string) *liveAttempt {
 	return live
 }
 
-// forget removes live, unless a later run of the attempt has replaced it, and wakes those
-// who wait for its end. The caller holds d.mu.
+// forget deletes live from d.live, unless a later run of the attempt has replaced it, and wakes those who wait for its end. The caller
+// holds d.mu.
 func (d *Driver) forget(id string, live *liveAttempt) {
 	if live != nil && d.live[id] == live {
 		delete(d.live, id)
@@ -252,7 +254,8 @@ func (d *Driver) discard(a attempt) error {
 	delete(d.unstored, a.id)
 	d.mu.Unlock()
 	if err := os.RemoveAll(trash); err != nil {
-		d.cfg.Log.WithError(err).WithField("task", a.labels.Task().String()).Warn("some files of a removed task remain until the agent starts again")
+		d.cfg.Log.WithError(err).WithField("task", a.labels.Task().String()).
+			Warn("some files of a removed task remain until the agent starts again")
 	}
 	return nil
 }
@@ -291,7 +294,7 @@ func (d *Driver) hasSeenRunning(id string) bool {
 	return d.sawRunning[id]
 }
 
-// unstoredEnding returns how an attempt has ended, if that could not be written.
+// unstoredEnding returns how an attempt has ended, if that could not be written to its directory and is only in memory.
 func (d *Driver) unstoredEnding(id string) (ending, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

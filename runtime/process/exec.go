@@ -22,9 +22,9 @@ import (
 )
 
 const (
-	hangupTime = time.Second            // for a command whose client is gone to end by itself
+	hangupTime = time.Second            // how long a command whose client is gone may take to end after SIGHUP
 	lastOutput = 250 * time.Millisecond // how long to wait for more output once the command has ended
-	tableTime  = 30 * time.Second       // for one reading of the process table, which takes long on a busy machine
+	tableTime  = 30 * time.Second       // the timeout for one reading of the process table, which is slow on a busy machine
 )
 
 // Exec runs a command as the agent's user, with the environment of the task and in its directory.
@@ -45,7 +45,8 @@ func (d *Driver) Exec(ctx context.Context, id string, e api.Exec, c api.ExecClie
 		return api.ExecEnd{}, api.Errorf(api.Invalid, "the program of task %s runs already", a.labels.Task().Slot())
 	}
 	if e.User != "" || e.Privileged {
-		return api.ExecEnd{}, api.Errorf(api.Invalid, "task %s is a plain process: commands run as the user of its agent", a.labels.Task().Slot()).
+		return api.ExecEnd{}, api.Errorf(api.Invalid, "task %s is a plain process: commands run as the user of its agent",
+			a.labels.Task().Slot()).
 			WithHint("leave out --user and --privileged")
 	}
 	cmd, err := execCommand(a, e)
@@ -64,7 +65,8 @@ func (d *Driver) Exec(ctx context.Context, id string, e api.Exec, c api.ExecClie
 	return x.run(ctx, c.Control)
 }
 
-// notRun returns the end of a command that could not be run.
+// notRun returns the result of a command that could not be started because of err: exit code 127 if its program is missing, and else
+// 126.
 func notRun(e api.Exec, err error) api.ExecEnd {
 	var named *os.PathError
 	if errors.As(err, &named) { // the Reason names the program already
@@ -192,7 +194,7 @@ func (x *execution) run(ctx context.Context, control <-chan api.ExecControl) (ap
 	return api.ExecEnd{ExitCode: x.cmd.ProcessState.ExitCode()}, nil
 }
 
-// take changes the size of the terminal, or sends a signal to the command.
+// take applies a control message of the client: it resizes the terminal, or sends a signal to the command's process group.
 func (x *execution) take(c api.ExecControl) {
 	if c.Rows > 0 && c.Cols > 0 && x.terminal != nil {
 		_ = resize(x.terminal, c.Rows, c.Cols) // the command goes on with the old size
@@ -202,8 +204,8 @@ func (x *execution) take(c api.ExecControl) {
 	}
 }
 
-// copyOutput passes on what comes from r. It returns when nobody can write any more, or when the
-// command has ended and those that it has left behind write nothing.
+// copyOutput copies the command's output from r to the client, and closes r. It returns when all writers have closed their end, or when
+// the command has ended and the processes that it has left behind have been silent for a while.
 func (x *execution) copyOutput(to io.Writer, r *os.File) {
 	defer r.Close()
 	done := make(chan struct{})
@@ -261,9 +263,8 @@ func (x *execution) hangUp(leader process) error {
 	}
 }
 
-// killSession kills the processes in the session of leader, and returns how many there were. Once
-// the leader has ended, its number may belong to a process of somebody else. Then only processes of
-// the attempt count.
+// killSession kills the processes in the session of leader, and returns how many there were. Once the leader has ended, its ID may
+// belong to a process of somebody else. Then only processes with the attempt's ORCH_DIR count.
 func (x *execution) killSession(leader process) (int, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), tableTime)
 	defer cancel()
@@ -279,7 +280,7 @@ func (x *execution) killSession(leader process) (int, error) {
 		}
 		left++
 		if stamp, alive := startStamp(p.pid); alive && stamp == p.stamp {
-			_ = unix.Kill(p.pid, unix.SIGKILL) // the next turn sees whether it is gone
+			_ = unix.Kill(p.pid, unix.SIGKILL) // the next reading shows whether it is gone
 		}
 	}
 	return left, nil

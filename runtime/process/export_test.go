@@ -10,7 +10,7 @@ import (
 // Wrapper is the script that runs a command.
 const Wrapper = wrapperScript
 
-// Load reads an attempt from its directory, without a look at its processes.
+// Load reads an attempt from its directory, without checking its processes.
 func (d *Driver) Load(id string) (runtime.Container, error) {
 	a, err := d.load(id)
 	return a.container(a.end), err

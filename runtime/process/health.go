@@ -19,11 +19,11 @@ import (
 	"github.com/exitae337/orchestergo/runtime/internal/health"
 )
 
-// check is how to find out whether a task works, as its directory has it for later agents.
+// check is the health check of a task, as it is stored in the attempt's directory for later agents.
 type check struct {
 	api.Healthcheck
-	Dir string   `json:"dir,omitempty"` // where the command runs; "" is the directory that the driver has made for the task
-	Env []string `json:"env,omitempty"` // of the command
+	Dir string   `json:"dir,omitempty"` // where the command runs; "" means the attempt's own working directory
+	Env []string `json:"env,omitempty"` // the environment of the command
 }
 
 // checkOf returns how to check a task with that environment, or nil if its job does not say.
@@ -37,8 +37,8 @@ func checkOf(spec runtime.Spec, env []string) *check {
 	return nil
 }
 
-// addHealth has the checks of all tasks in the list made, and adds what they say. A task that is being
-// stopped is not checked any more.
+// addHealth starts the health checks of the running tasks in list, ends those of all others, and adds the results so far to list.
+// list[i] describes attempts[i]. A task that is being stopped is not checked any more.
 func (d *Driver) addHealth(attempts []attempt, list []runtime.Container) {
 	var tasks []health.Task
 	for i, a := range attempts {
@@ -113,7 +113,7 @@ func (a attempt) probe(ctx context.Context, nice int) error {
 // firstBytes keeps the beginning of what is written to it.
 type firstBytes struct{ kept []byte }
 
-// Write never fails, so that the program that writes is not ended.
+// Write keeps the first 4 KiB and discards the rest. It never fails, so that the program that writes is not ended.
 func (b *firstBytes) Write(p []byte) (int, error) {
 	const most = 4 << 10
 	b.kept = append(b.kept, p[:min(len(p), most-len(b.kept))]...)

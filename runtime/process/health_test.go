@@ -39,9 +39,12 @@ func TestHealth(t *testing.T) {
 		"program":     {api.Healthcheck{Test: []string{"CMD", "test", "-e", "made-by-task"}}, runtime.Healthy, ""},
 		"says":        {line("echo not; echo ready >&2; exit 3"), runtime.Unhealthy, "not ready"},
 		"silent":      {line("exit 3"), runtime.Unhealthy, "the check exited with code 3"},
-		"missing":     {api.Healthcheck{Test: []string{"CMD", "no-such-program"}}, runtime.Unhealthy, `cannot run "no-such-program": no such file or directory in PATH`},
-		"tcp":         {api.Healthcheck{TCP: ":" + port}, runtime.Healthy, ""},
-		"http":        {api.Healthcheck{HTTP: ":1/ready"}, runtime.Unhealthy, "GET :1/ready: connection refused"},
+		"missing": {
+			api.Healthcheck{Test: []string{"CMD", "no-such-program"}}, runtime.Unhealthy,
+			`cannot run "no-such-program": no such file or directory in PATH`,
+		},
+		"tcp":  {api.Healthcheck{TCP: ":" + port}, runtime.Healthy, ""},
+		"http": {api.Healthcheck{HTTP: ":1/ready"}, runtime.Unhealthy, "GET :1/ready: connection refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -69,7 +72,10 @@ func TestHealth(t *testing.T) {
 func TestLateChecksEnd(t *testing.T) {
 	d, s := open(t, t.TempDir()), spec("web", "sleep", "1000")
 	pids := filepath.Join(t.TempDir(), "pids")
-	s.Check = api.Healthcheck{Test: []string{"CMD-SHELL", fmt.Sprintf("sleep 1000 & echo $! >>%s; wait", pids)}, Interval: api.Duration(20 * time.Millisecond), Timeout: api.Duration(300 * time.Millisecond), Retries: 1}
+	s.Check = api.Healthcheck{
+		Test: []string{"CMD-SHELL", fmt.Sprintf("sleep 1000 & echo $! >>%s; wait", pids)}, Interval: api.Duration(20 * time.Millisecond),
+		Timeout: api.Duration(300 * time.Millisecond), Retries: 1,
+	}
 	c := awaitHealth(t, d, start(t, d, s).ID, runtime.Unhealthy)
 	if c.HealthReport != "no answer within 300ms" {
 		t.Errorf("the report is %q", c.HealthReport)

@@ -19,13 +19,13 @@ type logLimit struct {
 	step int64 // only whole steps are dropped; a multiple of the file system's blocks
 }
 
-// taskLogs keeps as much as driver docker does, which has three files of 10 MB and drops one of
-// them at a time.
+// taskLogs is the limit for the logs of each attempt. It keeps as much as the Docker driver does, which has three files of 10 MB and
+// drops one of them at a time.
 var taskLogs = logLimit{most: 30e6, keep: 20e6, step: 1 << 20}
 
 const (
-	limitEvery = time.Second // how often to look at the sizes of logs that grow fast
-	quietEvery = 5           // every so many times, also look at all others
+	limitEvery = time.Second // how often to check the sizes of logs that grow fast
+	quietEvery = 5           // every so many checks, all other logs are checked too
 
 	// dropAtOnce is how many bytes are dropped at a time. The task cannot write during that, so
 	// it is little.
@@ -41,14 +41,13 @@ var streams = [2]string{"stdout", "stderr"}
 
 // limitLogs keeps the logs of all attempts within taskLogs until ctx ends. That includes those
 // that have ended, since they may have written much while no agent was there. Most tasks write
-// little, and a look at thousands takes a while. So it looks more often only at those that had
-// too much the last time.
+// little, and it takes a while to check thousands. So it checks more often only those that had too much the last time.
 func (d *Driver) limitLogs(ctx context.Context) {
 	var next []attempt
 	warned := false
-	for looks := 0; ; looks++ {
+	for polls := 0; ; polls++ {
 		var err error
-		if looks%quietEvery == 0 {
+		if polls%quietEvery == 0 {
 			next, err = d.attempts()
 		}
 		var busy []attempt

@@ -219,7 +219,8 @@ func TestFollowWhileOutputIsDropped(t *testing.T) {
 			cut()
 		}
 	}, func() { write(t, path, numbered(100000, 10000)) })
-	if !slices.IsSorted(got) || len(got) < keep/10 || got[len(got)-1] != "000129999" || slices.ContainsFunc(got, func(l string) bool { return len(l) != 9 }) {
+	if !slices.IsSorted(got) || len(got) < keep/10 || got[len(got)-1] != "000129999" ||
+		slices.ContainsFunc(got, func(l string) bool { return len(l) != 9 }) {
 		t.Errorf("a slow reader got %d lines from %.20q, want whole lines in order up to the last", len(got), got)
 	}
 }
@@ -252,7 +253,8 @@ func TestWatchLimitsLogs(t *testing.T) {
 	changes := drivertest.Watch(t, d)
 	testkit.Await(t, "the log is cut", func() bool { return diskUse(t, filepath.Join(d.Dir(), id)) <= 30e6 })
 	changes.End()
-	if got := drivertest.Logs(t, d, id, api.LogOptions{Tail: 1}); len(got) != 1 || got[0].Line != "last" || !got[0].Time.Equal(before[0].Time) {
+	if got := drivertest.Logs(t, d, id, api.LogOptions{Tail: 1}); len(got) != 1 || got[0].Line != "last" ||
+		!got[0].Time.Equal(before[0].Time) {
 		t.Errorf("the last line is %+v, want %+v", got, before)
 	}
 }

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	followEvery   = 100 * time.Millisecond // how often to look for new lines
-	endCheckEvery = 5                      // every so many times, also check whether the task has ended, which costs more
+	followEvery   = 100 * time.Millisecond // how often a followed log is polled for new lines
+	endCheckEvery = 5                      // every so many polls, also check whether the task has ended, which costs more
 )
 
 // Logs reads the task's files. They have no times, so the time of a line that was written
@@ -56,8 +56,8 @@ func (d *Driver) Logs(ctx context.Context, id string, o api.LogOptions, each fun
 		return err
 	}
 	found := func(l api.LogLine) error { return search.Pass(l, emit) }
-	for looks := 0; ; looks++ {
-		if looks%endCheckEvery == 0 {
+	for polls := 0; ; polls++ {
+		if polls%endCheckEvery == 0 {
 			ended = d.hasEnded(ctx, a)
 		}
 		for _, s := range sources {
@@ -127,12 +127,12 @@ func inTimeRange(l api.LogLine, o api.LogOptions) bool {
 	return !l.Time.Before(o.Since) && (o.Until.IsZero() || !l.Time.After(o.Until))
 }
 
-// readExisting emits the lines that search finds among those written before the call, by their
-// estimated times.
-// For a tail it first counts the lines, and reads them a second time: they may be too many
-// to keep in memory. Until it has come to the tail, no output may be dropped, or the count would
-// be wrong.
-func (d *Driver) readExisting(sources []*logFile, o api.LogOptions, ended bool, search *runtime.LogSearch, emit func(api.LogLine) error) error {
+// readExisting emits the lines that search finds among those written before Logs was called, in the order of their estimated times. For
+// a tail it first counts the lines, and then reads them a second time, since they may be too many to keep in memory. Until it has come
+// to the tail, no output may be dropped, or the count would be wrong.
+func (d *Driver) readExisting(
+	sources []*logFile, o api.LogOptions, ended bool, search *runtime.LogSearch, emit func(api.LogLine) error,
+) error {
 	skip, allowDrops := 0, func() {}
 	if o.Tail >= 0 {
 		d.dropping.RLock()
@@ -168,8 +168,7 @@ func (d *Driver) readExisting(sources []*logFile, o api.LogOptions, ended bool, 
 	return mergeStreams(sources, o, ended, func(l api.LogLine) error { return search.Pass(l, last) })
 }
 
-// mergeStreams goes once through the lines that were written before the call, by their
-// estimated times.
+// mergeStreams emits the lines of all sources that were written before Logs was called, merged by their estimated times.
 func mergeStreams(sources []*logFile, o api.LogOptions, ended bool, emit func(api.LogLine) error) error {
 	heads := make([]*api.LogLine, len(sources))
 	for {
@@ -203,12 +202,12 @@ func mergeStreams(sources []*logFile, o api.LogOptions, ended bool, emit func(ap
 	}
 }
 
-// logFile is the file of one stream while it is read.
+// logFile is the log file of one stream of an attempt, with the position of a reader in it.
 type logFile struct {
 	file           *os.File
 	stream         string
-	start, last    time.Time // the task's start, and the last write before the call
-	size           int64     // at the time of the call
+	start, last    time.Time // the task's start, and the last write before Logs was called
+	size           int64     // the file's size when Logs was called
 	read, returned int64     // how many bytes were read, and how many of them were returned as lines
 	buf            []byte    // what was read and not returned yet
 	torn           bool      // buf begins within a line whose beginning was dropped
@@ -262,13 +261,12 @@ func (s *logFile) next(limit int64) (*api.LogLine, error) {
 	}
 }
 
-// moveTo goes on at another place of the file. It forgets the line that it has begun, whose rest
-// is gone.
+// moveTo makes the reader go on at another offset of the file. It drops the line that it has begun, whose rest is gone.
 func (s *logFile) moveTo(at int64) {
 	s.read, s.returned, s.buf, s.torn = at, at, nil, false
 }
 
-// lastPiece returns what follows the last newline, or nil.
+// lastPiece returns the bytes that were read after the last newline as a line, or nil if there are none.
 func (s *logFile) lastPiece(partial bool) *api.LogLine {
 	if len(s.buf) == 0 {
 		return nil
@@ -276,7 +274,7 @@ func (s *logFile) lastPiece(partial bool) *api.LogLine {
 	return s.cut(len(s.buf), 0, partial)
 }
 
-// cut returns the first n bytes read as a line, and skips the next skip bytes.
+// cut takes the first n buffered bytes as a line, and drops the skip bytes after them, such as a newline.
 func (s *logFile) cut(n, skip int, partial bool) *api.LogLine {
 	line := &api.LogLine{Stream: s.stream, Line: string(s.buf[:n]), Partial: partial}
 	s.buf = s.buf[n+skip:]
@@ -284,7 +282,8 @@ func (s *logFile) cut(n, skip int, partial bool) *api.LogLine {
 	return line
 }
 
-// estimate returns a time for the line that was returned last.
+// estimate returns an estimated time for the line that was returned last: between the task's start and the last write, in proportion to
+// the line's offset in the file.
 func (s *logFile) estimate() time.Time {
 	span := s.last.Sub(s.start)
 	if span <= 0 || s.size == 0 {

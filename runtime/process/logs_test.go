@@ -147,7 +147,8 @@ func TestLogStreamsOfARunningTask(t *testing.T) {
 	d := open(t, t.TempDir())
 	c := start(t, d, spec("web", "sh", "-c", "echo out; echo err >&2; printf unfinished; echo $$ >pid; exec sleep 1000"))
 	pidFile(t, filepath.Join(d.Dir(), c.ID, "work", "pid"))
-	if got, want := drivertest.Texts(t, d, c.ID, api.LogOptions{Tail: -1, Streams: []string{"stderr"}}), []string{"err"}; !slices.Equal(got, want) {
+	if got, want := drivertest.Texts(t, d, c.ID,
+		api.LogOptions{Tail: -1, Streams: []string{"stderr"}}), []string{"err"}; !slices.Equal(got, want) {
 		t.Errorf("stderr: %q, want %q", got, want)
 	}
 	got := drivertest.Logs(t, d, c.ID, api.LogOptions{Tail: -1, Streams: []string{"stdout"}})

@@ -33,8 +33,7 @@ type process struct {
 	identity []string // its variables that begin with ORCH_, as NAME=value
 }
 
-// identityIn picks the variables that begin with ORCH_ from an environment, in which each
-// ends with a NUL byte.
+// identityIn returns the variables that begin with ORCH_ from the environment of a process, in which a NUL byte ends each variable.
 func identityIn(words []byte) (marks []string) {
 	if !bytes.Contains(words, []byte("ORCH_")) {
 		return nil
@@ -50,7 +49,7 @@ func identityIn(words []byte) (marks []string) {
 // pollEvery is how often to check a process if the system does not report its end.
 const pollEvery = 250 * time.Millisecond
 
-// pollExit checks l until it has ended.
+// pollExit polls the wrapper l until it has ended, or fails when ctx ends.
 func pollExit(ctx context.Context, l wrapperProcess) error {
 	for l.alive() {
 		if !sleep(ctx, pollEvery) {
@@ -60,7 +59,7 @@ func pollExit(ctx context.Context, l wrapperProcess) error {
 	return nil
 }
 
-// sleep reports whether it waited for all of d, and not only until ctx ended.
+// sleep waits for d or until ctx ends, and reports whether it has waited for all of d.
 func sleep(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -16,8 +16,8 @@ import (
 // szomb is SZOMB from sys/proc.h.
 const szomb = 5
 
-// processes asks the kernel. The kernel tells the group of a process and not its session,
-// so processes that made a group of their own are found by their environment.
+// processes lists all processes of the machine. The kernel tells the group of a process and not its session, so processes that made a
+// group of their own are found by their environment.
 func processes() ([]process, error) {
 	infos, err := unix.SysctlKinfoProcSlice("kern.proc.all")
 	if err != nil {
@@ -56,7 +56,8 @@ func startStamp(pid int) (string, bool) {
 	return p.stamp, !p.zombie
 }
 
-// fromEarlierBoot compares times, since macOS has no id for each start of the machine.
+// fromEarlierBoot reports whether the machine has restarted since the process with that start stamp began. It compares times, since
+// macOS has no ID for each start of the machine.
 func fromEarlierBoot(stamp string) bool {
 	boot, err := unix.SysctlTimeval("kern.boottime")
 	if err != nil {
@@ -66,9 +67,8 @@ func fromEarlierBoot(stamp string) bool {
 	return err == nil && started < float64(boot.Sec)
 }
 
-// environmentOf reads the memory in which a process got its arguments: their number, the path of the
-// program, the arguments, and then the variables. A NUL byte ends each, and more of them follow the
-// path.
+// environmentOf returns the variables that a process was started with. It parses the memory in which the process got its arguments:
+// their number, the path of the program, the arguments, and then the variables. A NUL byte ends each, and more of them follow the path.
 func environmentOf(pid int) ([]string, error) {
 	b, err := unix.SysctlRaw("kern.procargs2", pid)
 	if err != nil {

@@ -27,7 +27,7 @@ func nextData(f *os.File, at int64) int64 {
 	return next
 }
 
-// processes reads /proc. It leaves out processes that end meanwhile.
+// processes lists all processes of the machine from /proc. It leaves out those that end meanwhile.
 func processes() ([]process, error) {
 	dir, err := os.Open("/proc")
 	if err != nil {
@@ -84,8 +84,8 @@ func statFields(pid int) ([]string, bool) {
 	return f, name >= 0 && len(f) >= 20
 }
 
-// bootID is different each time that the machine has started. Start times of processes
-// count from there.
+// bootID returns the kernel's random ID of this start of the machine. The start times of processes count from that start, so they are
+// unique only together with it.
 var bootID = sync.OnceValue(func() string {
 	b, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // without it, process numbers and start times have to be enough
 	return strings.TrimSpace(string(b))
@@ -127,8 +127,8 @@ func environmentOf(pid int) ([]string, error) {
 	return strings.Split(strings.TrimSuffix(string(b), "\x00"), "\x00"), nil
 }
 
-// sameUser checks all four user IDs, since a set-user-ID program runs with an environment
-// from another user.
+// sameUser reports whether a process runs as the agent's user. It checks all four user IDs, since a set-user-ID program runs with an
+// environment from another user.
 func sameUser(pid int) bool {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
@@ -151,9 +151,8 @@ func hasEnviron(pid int) bool {
 	return memory != "0" && (end == "0" || start != end) // threads of the kernel have no memory
 }
 
-// resetPriority undoes what a child inherits from an agent that the kernel should not kill
-// for memory, and should run before others. nice is the lowest value that the child may
-// keep. The task runs even if this fails.
+// resetPriority takes from a child the privileges that it inherits from the agent: it resets a negative oom_score_adj to 0, and raises
+// its nice value to at least nice. Failures are ignored, since the task runs all the same.
 func resetPriority(pid, nice int) {
 	if had, err := unix.Getpriority(unix.PRIO_PROCESS, pid); err == nil && 20-had < nice { // the kernel counts from 20 down
 		_ = unix.Setpriority(unix.PRIO_PROCESS, pid, nice)
@@ -164,8 +163,8 @@ func resetPriority(pid, nice int) {
 	}
 }
 
-// awaitExit waits on a pidfd through Go's poller, which needs neither a thread nor a timer.
-// On kernels before 5.10 it polls.
+// awaitExit waits until the wrapper l has ended, or ctx has. It waits on a pidfd through Go's poller, which needs neither a thread nor a
+// timer. On kernels before 5.10 it polls.
 func awaitExit(ctx context.Context, l wrapperProcess) error {
 	if l.PID <= 0 {
 		return nil
@@ -190,8 +189,8 @@ func awaitExit(ctx context.Context, l wrapperProcess) error {
 	return err
 }
 
-// awaitOwn waits for the end of a child that nobody has waited for, or returns at once if the kernel is too old. The wait of
-// package os takes a thread for each child.
+// awaitOwn waits until a child of this process has ended, without reaping it, or returns at once if the kernel has no pidfds. It saves a
+// thread, which the wait of package os would block for each child.
 func awaitOwn(pid int) {
 	if f, err := openPidfd(pid); err == nil {
 		_ = awaitReadable(f) // the caller waits again

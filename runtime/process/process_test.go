@@ -52,7 +52,9 @@ func playAgent(dir string) {
 
 func spec(job string, command ...string) runtime.Spec {
 	return runtime.Spec{
-		Labels:  runtime.Labels{Cluster: cluster, Node: node, Job: job, Life: 17, Slot: 3, Epoch: 2, Boot: "b1", LockFile: "/run/lock", TemplateHash: "abc"},
+		Labels: runtime.Labels{
+			Cluster: cluster, Node: node, Job: job, Life: 17, Slot: 3, Epoch: 2, Boot: "b1", LockFile: "/run/lock", TemplateHash: "abc",
+		},
 		Command: command,
 	}
 }
@@ -249,11 +251,17 @@ func TestStartErrors(t *testing.T) {
 			`cannot run "foo": no such file or directory in PATH (/nowhere:.)`},
 		{"builtin", func(s *runtime.Spec) { s.Command = []string{"exit", "3"} }, `cannot run "exit": no such file or directory in PATH`},
 		{"relative", func(s *runtime.Spec) { s.Command = []string{"./foo"} }, `cannot run "./foo": use an absolute path, or a name in PATH`},
-		{"no working directory", func(s *runtime.Spec) { s.Options.WorkingDir = "/no/such" }, "cannot use the working directory /no/such: no such file or directory"},
+		{
+			"no working directory", func(s *runtime.Spec) { s.Options.WorkingDir = "/no/such" },
+			"cannot use the working directory /no/such: no such file or directory",
+		},
 		{"a file as working directory", func(s *runtime.Spec) { s.Options.WorkingDir = plain }, "plain: not a directory"},
 		{"directory", func(s *runtime.Spec) { s.Command = []string{"/"} }, `cannot run "/": is a directory`},
 		{"not executable", func(s *runtime.Spec) { s.Command = []string{plain} }, "permission denied"},
-		{"not executable in PATH", func(s *runtime.Spec) { s.Command = []string{"plain"}; s.Env = map[string]string{"PATH": bin} }, "permission denied"},
+		{
+			"not executable in PATH", func(s *runtime.Spec) { s.Command = []string{"plain"}; s.Env = map[string]string{"PATH": bin} },
+			"permission denied",
+		},
 		{"no command", func(s *runtime.Spec) { s.Command = nil }, "needs a command"},
 		{"image", func(s *runtime.Spec) { s.Image = "nginx" }, "no image"},
 		{"bad name", func(s *runtime.Spec) { s.Env = map[string]string{"A=B": ""} }, `"A=B" is not the name`},
@@ -548,7 +556,8 @@ func TestListSeesWhatOthersChange(t *testing.T) {
 		t.Fatalf("it is %+v, want code 0", got)
 	}
 	next, end := filepath.Join(dir, "stays.17.3.2", "next"), filepath.Join(dir, "stays.17.3.2", "end.json")
-	testkit.Must(t, errors.Join(os.RemoveAll(filepath.Join(dir, "gone.17.3.2")), os.WriteFile(next, []byte(`{"exit_code":9}`), 0o600), os.Rename(next, end)))
+	testkit.Must(t, errors.Join(os.RemoveAll(filepath.Join(dir, "gone.17.3.2")), os.WriteFile(next, []byte(`{"exit_code":9}`), 0o600),
+		os.Rename(next, end)))
 	if list, err := d.List(t.Context()); err != nil || len(list) != 1 || list[0].ExitCode != 9 {
 		t.Errorf("List = %+v (%v), want one that ended with 9", list, err)
 	}

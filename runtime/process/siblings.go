@@ -21,7 +21,8 @@ import (
 // a task counts only if a process of the agent's own user has all identity variables, and
 // Reap ends only processes whose variables are the same.
 
-// Siblings implements runtime.Reaper. It finds tasks of agents that run as the same user.
+// Siblings lists the running tasks of other nodes of this cluster on this machine, sorted by ID. It finds only those of agents that run
+// as the same user.
 func (d *Driver) Siblings(ctx context.Context) ([]runtime.Container, error) {
 	all, err := d.table.read(ctx)
 	if err != nil {
@@ -84,8 +85,8 @@ func hasIdentity(env map[string]string, l runtime.Labels, dir string) bool {
 	return true
 }
 
-// Reap implements runtime.Reaper. It kills all processes with the identity variables of the
-// task until none is left, also those that run as another user by now.
+// Reap kills a task of another node: all processes with its identity variables, until none is left, also those that run as another user
+// by now.
 func (d *Driver) Reap(ctx context.Context, c runtime.Container) error {
 	if c.Labels.Cluster != d.cfg.Cluster || c.Labels.Node == d.cfg.Node || c.ID == "" {
 		return fmt.Errorf("reap %s: it is not another node's task in this cluster", c.Labels.Task())
@@ -106,7 +107,7 @@ func (d *Driver) Reap(ctx context.Context, c runtime.Container) error {
 				target = -p.pid // the whole group, since some of it may have another environment
 			}
 			if stamp, alive := startStamp(p.pid); alive && stamp == p.stamp {
-				_ = unix.Kill(target, unix.SIGKILL) // the next turn sees whether it is gone
+				_ = unix.Kill(target, unix.SIGKILL) // the next reading shows whether it is gone
 			}
 		}
 		if left == 0 {

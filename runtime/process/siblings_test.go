@@ -19,7 +19,9 @@ func ownCluster() string { return "siblings" + time.Now().Format("150405.0000000
 // siblingSpec returns a task of the node "dead".
 func siblingSpec(cluster string, command ...string) runtime.Spec {
 	return runtime.Spec{
-		Labels:  runtime.Labels{Cluster: cluster, Job: "web", Life: 7, Slot: 2, Epoch: 3, Node: "dead", Boot: "b", LockFile: "/some/lock", TemplateHash: "h"},
+		Labels: runtime.Labels{
+			Cluster: cluster, Job: "web", Life: 7, Slot: 2, Epoch: 3, Node: "dead", Boot: "b", LockFile: "/some/lock", TemplateHash: "h",
+		},
 		Command: command,
 	}
 }
@@ -29,7 +31,8 @@ func siblingSpec(cluster string, command ...string) runtime.Spec {
 // siblings.
 func TestSiblings(t *testing.T) {
 	cluster := ownCluster()
-	dead, living, stranger := openFor(t, t.TempDir(), cluster, "dead"), openFor(t, t.TempDir(), cluster, "living"), openFor(t, t.TempDir(), cluster+"x", "living")
+	dead, living, stranger := openFor(t, t.TempDir(), cluster,
+		"dead"), openFor(t, t.TempDir(), cluster, "living"), openFor(t, t.TempDir(), cluster+"x", "living")
 	spec := siblingSpec(cluster, "/bin/sh", "-c", "sleep 300 & env -i sleep 300 & echo $! >pid; sleep 300")
 	c := start(t, dead, spec)
 	stripped := pidFile(t, filepath.Join(dead.Dir(), c.ID, "work", "pid"))

@@ -188,7 +188,7 @@ func launch(cmd *exec.Cmd, nice int, tempDir string, a *attempt, write func(path
 	return stdin, nil
 }
 
-// describe writes the files from which later agents know the attempt.
+// describe writes the attempt's labels, wrapper and health check to files in dir, from which later agents know the attempt.
 func (a *attempt) describe(dir string, write func(path string, v any) error) error {
 	err := errors.Join(write(filepath.Join(dir, labelsFile), a.labels), write(filepath.Join(dir, leaderFile), a.wrapper))
 	if err == nil && a.check != nil {

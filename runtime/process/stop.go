@@ -15,7 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// noLimit is for finish, where the caller has nothing else to do.
+// noLimit is the patience of a call of finish that waits as long as it takes.
 const noLimit time.Duration = math.MaxInt64
 
 // Stop sends SIGTERM to the process group of the attempt, and after grace SIGKILL to all
@@ -122,8 +122,8 @@ func (d *Driver) finish(ctx context.Context, a attempt, observed *ending, patien
 	return &end, nil
 }
 
-// storeEnding writes down how an attempt ended, once none of its processes is left, and returns
-// it as this agent sees it.
+// storeEnding writes how an attempt ended to its directory, once none of its processes is left, or keeps that in memory if the write
+// fails. In the result, Interrupted is false if this agent has seen the task run.
 func (d *Driver) storeEnding(a attempt, live *liveAttempt, observed *ending) ending {
 	d.mu.Lock()
 	if live.killed && observed == nil {
@@ -138,7 +138,8 @@ func (d *Driver) storeEnding(a attempt, live *liveAttempt, observed *ending) end
 	end := a.readEnding(observed)
 	end.Interrupted = !stopped && a.interrupted(watched)
 	if err := writeJSON(filepath.Join(a.dir, endFile), end); err != nil {
-		d.cfg.Log.WithError(err).WithField("task", a.labels.Task().String()).Warn("cannot store how a task ended: the next agent may not know its exit code")
+		d.cfg.Log.WithError(err).WithField("task", a.labels.Task().String()).
+			Warn("cannot store how a task ended: the next agent may not know its exit code")
 		d.mu.Lock()
 		d.unstored[a.id] = end
 		d.mu.Unlock()
@@ -201,10 +202,9 @@ func (d *Driver) kill(ctx context.Context, a attempt, live *liveAttempt) (int, e
 // processesOf returns the live processes of a: those in its session, and those with its
 // directory in their environment.
 //
-// The kernel does not reuse the number of a session while a process is in it. So if the
-// wrapper is alive, the session is a's. If the wrapper is dead, another process may have
-// had its number in between, and have left a session behind as well. Then the session
-// counts as a's only if this agent has seen the wrapper alive, which is what seen says.
+// The kernel does not reuse the ID of a session while a process is in it. So if the wrapper is alive, the session is a's. If the wrapper
+// is dead, another process may have had its ID in between, and have left a session behind as well. Then the session counts as a's only
+// if this agent has seen the wrapper alive, which is what seen says.
 func (d *Driver) processesOf(ctx context.Context, a attempt, seen bool) ([]process, error) {
 	all, err := d.table.read(ctx)
 	if err != nil {

@@ -13,7 +13,7 @@ const (
 	maxPause    = 200 * time.Millisecond
 )
 
-// table reads the process table for all who ask at the time.
+// table reads the machine's process table. Callers that ask at about the same time share one reading.
 type table struct {
 	scan func() ([]process, error)
 
@@ -30,7 +30,7 @@ type reading struct {
 	err  error
 }
 
-// read returns the processes at some time after the call.
+// read returns the processes of the machine, from a reading that has begun after the call. The caller must not change the result.
 func (t *table) read(ctx context.Context) ([]process, error) {
 	t.mu.Lock()
 	if t.next == nil {

@@ -27,10 +27,10 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker/tinyimage"
 )
 
-// wait bounds each action of this package.
+// wait is the timeout of each action of this package, such as the import of an image.
 const wait = 2 * time.Minute
 
-// tiny is the program in the image.
+// tiny is the import path of the program in the tests' image.
 const tiny = "github.com/exitae337/orchestergo/runtime/docker/tinyimage/tiny"
 
 // Client returns a client of the engine at DOCKER_HOST or the default socket. Without an
@@ -171,7 +171,9 @@ func Sweep(t testing.TB, cli *client.Client, cluster string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	defer cancel()
-	tasks, err := cli.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("label", "orch.cluster="+cluster))})
+	tasks, err := cli.ContainerList(ctx, container.ListOptions{
+		All: true, Filters: filters.NewArgs(filters.Arg("label", "orch.cluster="+cluster)),
+	})
 	if err != nil {
 		t.Errorf("list the containers of %s: %v", cluster, err)
 	}

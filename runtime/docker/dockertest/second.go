@@ -39,15 +39,15 @@ type Second struct {
 	t    testing.TB
 	cfg  SecondConfig
 	dir  string
-	name string // of its control groups
+	name string // the name of its control groups
 
-	holder      *exec.Cmd       // holds the namespaces open until its standard input closes, at the latest when this program ends
-	holderInput io.Closer       // the keeper's standard input
-	stderr      strings.Builder // the keeper's stderr; to be read when it has ended
-	pid         string          // of the first process in the namespaces
+	holder      *exec.Cmd       // keeps the namespaces open until its standard input closes, at the latest when this program ends
+	holderInput io.Closer       // the holder's standard input
+	stderr      strings.Builder // the holder's stderr; to be read when it has ended
+	pid         string          // the ID of the first process in the namespaces, as seen from outside
 
-	daemon *exec.Cmd     // nil while it is stopped
-	ended  chan struct{} // closed when daemon has
+	daemon *exec.Cmd     // the command that runs dockerd; nil while the engine is stopped
+	ended  chan struct{} // closed when daemon has ended
 	frozen bool
 	cli    *client.Client
 }
@@ -103,7 +103,7 @@ func NewSecond(t testing.TB, cfg SecondConfig) *Second {
 	return s
 }
 
-// Configure replaces its configuration file, which it reads when it starts.
+// Configure replaces the engine's daemon.json, which the engine reads at its next start.
 func (s *Second) Configure(daemonJSON string) {
 	s.t.Helper()
 	if err := os.WriteFile(s.file("config.json"), []byte(daemonJSON), 0o600); err != nil {
@@ -129,7 +129,7 @@ func cannot() string {
 
 func (s *Second) file(name string) string { return filepath.Join(s.dir, name) }
 
-// separate creates the namespaces.
+// separate creates the engine's network, mount, process and hostname namespaces.
 func (s *Second) separate() {
 	s.t.Helper()
 	s.holder = exec.Command("sh", "-c", holderScript, namespaces, s.dir, fmt.Sprint(s.cfg.Disk), s.name, s.cfg.Machine)
@@ -153,7 +153,7 @@ func (s *Second) separate() {
 	s.pid = strings.TrimSpace(s.pid)
 }
 
-// PID returns the number of a process in its namespaces.
+// PID returns the ID of the first process in the engine's namespaces, for nsenter.
 func (s *Second) PID() string { return s.pid }
 
 // Inside returns a command that runs a program in the engine's namespaces.
@@ -161,7 +161,7 @@ func (s *Second) Inside(ctx context.Context, args ...string) *exec.Cmd {
 	return exec.CommandContext(ctx, "nsenter", append([]string{"--target", s.pid, "--net", "--mount", "--pid", "--uts"}, args...)...)
 }
 
-// Host returns its address, as in DOCKER_HOST.
+// Host returns the engine's address, as in DOCKER_HOST.
 func (s *Second) Host() string { return "unix://" + s.file("docker.sock") }
 
 // Client returns a client of the engine. The test must not close it.
@@ -171,7 +171,8 @@ func (s *Second) Client() *client.Client { return s.cli }
 func (s *Second) Start() {
 	s.t.Helper()
 	args := []string{
-		"--host", s.Host(), "--config-file", s.file("config.json"), "--data-root", s.file("data"), "--exec-root", s.file("exec"), "--pidfile", s.file("pid"),
+		"--host", s.Host(), "--config-file", s.file("config.json"), "--data-root", s.file("data"), "--exec-root", s.file("exec"),
+		"--pidfile", s.file("pid"),
 		"--storage-driver=" + cmp.Or(s.cfg.Storage, "vfs"), "--exec-opt=native.cgroupdriver=cgroupfs", "--cgroup-parent=/" + s.name,
 	}
 	if s.cfg.Machine == "" {
@@ -187,7 +188,8 @@ func (s *Second) Start() {
 	defer log.Close() // the engine has its own copy
 	// nsenter stops itself when its child is stopped. With a shell between them Freeze does
 	// not stop nsenter.
-	daemon, ended := s.Inside(context.Background(), append([]string{"sh", "-c", `"$0" "$@" & wait`, "dockerd"}, args...)...), make(chan struct{})
+	daemon := s.Inside(context.Background(), append([]string{"sh", "-c", `"$0" "$@" & wait`, "dockerd"}, args...)...)
+	ended := make(chan struct{})
 	daemon.Stdout, daemon.Stderr = log, log
 	if err := daemon.Start(); err != nil {
 		s.t.Fatalf("start the second engine: %v", err)
@@ -275,7 +277,7 @@ func (s *Second) signal(name string) {
 	s.run("kill -"+name+` "$(cat "$0")"`, s.file("pid"))
 }
 
-// FillDisk leaves so many bytes free on its own disk.
+// FillDisk fills the engine's own disk (SecondConfig.Disk) until only leave bytes are free.
 func (s *Second) FillDisk(leave int64) {
 	s.t.Helper()
 	s.run(`cat /dev/zero >"$0" 2>/dev/null; truncate -s "-$1" "$0"`, s.file("data/filling"), fmt.Sprint(leave))

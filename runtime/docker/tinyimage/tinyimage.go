@@ -39,9 +39,9 @@ func Import(ctx context.Context, host, tag, path string) error {
 	return ImportProgram(ctx, cli, tag, filepath.Base(path), program, nil)
 }
 
-// ImportProgram is like Import for an engine that is connected and a program that is open, at
-// its beginning. In the image the program has that name. Others are further files, as the dynamic libraries of the
-// program: their paths in the image and on this machine.
+// ImportProgram is like Import, but takes a client of the engine and the open file of the program, positioned at its beginning. In the
+// image the program is /name. others has further files, such as the program's dynamic libraries: it maps their paths in the image to
+// those on this machine.
 func ImportProgram(ctx context.Context, cli *client.Client, tag, name string, program *os.File, others map[string]string) error {
 	if err := importProgram(ctx, cli, tag, name, program, others); err != nil {
 		return fmt.Errorf("import image %s: %w", tag, err)

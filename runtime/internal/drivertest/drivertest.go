@@ -1,4 +1,4 @@
-// Package drivertest looks at the containers of drivers in tests, and waits for their changes.
+// Package drivertest inspects the containers of drivers in tests, and waits for their changes.
 package drivertest
 
 import (
@@ -105,7 +105,8 @@ func (w *Watcher) Forget() {
 	}
 }
 
-// Next waits until the driver tells of a change. It does so when it begins to watch, too.
+// Next waits until the driver reports a change, which it also does when the watch begins. If none comes soon, it fails the test with the
+// description what.
 func (w *Watcher) Next(what string) {
 	w.t.Helper()
 	w.next(what, time.After(testkit.Soon))

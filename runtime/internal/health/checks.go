@@ -11,19 +11,19 @@ import (
 
 // Task is a running task with a health check.
 type Task struct {
-	ID        string // of its container
+	ID        string // the ID of its container
 	StartedAt time.Time
 	Check     api.Healthcheck
-	Least     time.Duration               // between two checks while the task is starting; 0 is a quarter of a second
+	Least     time.Duration               // the least pause between checks while it is starting; at least 250 ms
 	Probe     func(context.Context) error // checks it once
-	// Sure reports whether a failure of Probe is that of the task. A failure that may be that of the
-	// engine does not count. Nil means always.
+	// Sure is called after Probe has failed, and reports whether the task is to blame. A failure that the engine may have caused does
+	// not count. If Sure is nil, all failures count.
 	Sure func(context.Context) bool
 }
 
-// Checks are the checks of the tasks of one driver.
+// Checks runs the health checks of the tasks of one driver, and keeps their results. It is safe for concurrent use.
 type Checks struct {
-	added chan struct{} // of capacity 1; full if a task may have no checks yet
+	added chan struct{} // of capacity 1; full if Run may have to begin the checks of a task
 
 	mu    sync.Mutex       // guards tasks and their fields
 	tasks map[string]*task // by ID
@@ -39,7 +39,7 @@ type task struct {
 // New returns Checks without tasks.
 func New() *Checks { return &Checks{added: make(chan struct{}, 1), tasks: map[string]*task{}} }
 
-// Keep says which tasks there are. Their checks begin, or go on as before, and those of all other
+// Keep sets the tasks to check. The checks of new or restarted tasks begin, those of known ones go on as before, and those of all other
 // tasks end.
 func (c *Checks) Keep(tasks []Task) {
 	c.mu.Lock()
@@ -88,7 +88,7 @@ func (c *Checks) Of(id string) (runtime.Health, string) {
 	return runtime.HealthStarting, ""
 }
 
-// wake makes a Run look for tasks without checks.
+// wake makes Run begin the checks of the tasks that nobody checks yet.
 func (c *Checks) wake() {
 	select {
 	case c.added <- struct{}{}:

@@ -31,22 +31,36 @@ func TestChecks(t *testing.T) {
 		does  func(time.Duration) error
 		want  []string // each change, with the seconds since the start of the task
 	}{
-		"Docker's defaults":             {api.Healthcheck{}, 0, failing(0, 1000), []string{"90 unhealthy 503"}},
-		"healthy at the first check":    {api.Healthcheck{}, 0, failing(0, 0), []string{"0 healthy "}},
-		"healthy as soon as it works":   {api.Healthcheck{Interval: 600 * second, Retries: 1}, 0, failing(0, 4), []string{"4 healthy "}},
-		"too few failures in a row":     {api.Healthcheck{Interval: second, Retries: 3}, 0, failing(5, 7), []string{"0 healthy "}},
-		"it breaks, and works again":    {api.Healthcheck{Interval: second, Retries: 3}, 0, failing(5, 9), []string{"0 healthy ", "7 unhealthy 503", "9 healthy "}},
-		"it needs its start period":     {api.Healthcheck{Interval: 10 * second, StartPeriod: 60 * second, Retries: 1}, 0, failing(0, 41), []string{"42 healthy "}},
-		"it needs more than that":       {api.Healthcheck{Interval: 10 * second, StartPeriod: 60 * second, Retries: 2}, 0, failing(0, 1000), []string{"70 unhealthy 503"}},
-		"it breaks in its start period": {api.Healthcheck{Interval: second, StartPeriod: 60 * second, Retries: 1}, 0, failing(9, 1000), []string{"0 healthy ", "9 unhealthy 503"}},
-		"the agent has started again":   {api.Healthcheck{}, 1000 * time.Second, failing(0, 0), []string{"1000 healthy "}},
-		"the clock was set back":        {api.Healthcheck{Interval: second, StartPeriod: 5 * second, Retries: 1}, -1000 * time.Second, failing(-1000, 0), []string{"-995 unhealthy 503"}},
+		"Docker's defaults":           {api.Healthcheck{}, 0, failing(0, 1000), []string{"90 unhealthy 503"}},
+		"healthy at the first check":  {api.Healthcheck{}, 0, failing(0, 0), []string{"0 healthy "}},
+		"healthy as soon as it works": {api.Healthcheck{Interval: 600 * second, Retries: 1}, 0, failing(0, 4), []string{"4 healthy "}},
+		"too few failures in a row":   {api.Healthcheck{Interval: second, Retries: 3}, 0, failing(5, 7), []string{"0 healthy "}},
+		"it breaks, and works again": {
+			api.Healthcheck{Interval: second, Retries: 3}, 0, failing(5, 9), []string{"0 healthy ", "7 unhealthy 503", "9 healthy "},
+		},
+		"it needs its start period": {
+			api.Healthcheck{Interval: 10 * second, StartPeriod: 60 * second, Retries: 1}, 0, failing(0, 41), []string{"42 healthy "},
+		},
+		"it needs more than that": {
+			api.Healthcheck{Interval: 10 * second, StartPeriod: 60 * second, Retries: 2}, 0, failing(0, 1000), []string{"70 unhealthy 503"},
+		},
+		"it breaks in its start period": {
+			api.Healthcheck{Interval: second, StartPeriod: 60 * second, Retries: 1}, 0, failing(9, 1000),
+			[]string{"0 healthy ", "9 unhealthy 503"},
+		},
+		"the agent has started again": {api.Healthcheck{}, 1000 * time.Second, failing(0, 0), []string{"1000 healthy "}},
+		"the clock was set back": {
+			api.Healthcheck{Interval: second, StartPeriod: 5 * second, Retries: 1}, -1000 * time.Second, failing(-1000, 0),
+			[]string{"-995 unhealthy 503"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				started := time.Now().Add(-tt.age)
 				checks := health.New()
-				checks.Keep([]health.Task{{ID: "a", StartedAt: started, Check: tt.check, Probe: func(context.Context) error { return tt.does(time.Since(started)) }}})
+				checks.Keep([]health.Task{
+					{ID: "a", StartedAt: started, Check: tt.check, Probe: func(context.Context) error { return tt.does(time.Since(started)) }},
+				})
 				if is, _ := checks.Of("a"); is != "starting" {
 					t.Errorf("before the first check it is %s, want starting", is)
 				}
@@ -72,7 +86,8 @@ func TestWhichChecksCount(t *testing.T) {
 		checks, ended := health.New(), 0
 		var sure atomic.Bool
 		task := health.Task{
-			ID: "a", StartedAt: time.Now(), Check: api.Healthcheck{Interval: api.Duration(time.Second), Timeout: api.Duration(time.Second), Retries: 1},
+			ID: "a", StartedAt: time.Now(),
+			Check: api.Healthcheck{Interval: api.Duration(time.Second), Timeout: api.Duration(time.Second), Retries: 1},
 			Probe: func(ctx context.Context) error { <-ctx.Done(); ended++; return context.Cause(ctx) },
 			Sure:  func(context.Context) bool { return sure.Load() },
 		}

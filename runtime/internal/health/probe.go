@@ -15,7 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// probe calls f, and gives it no more than patience.
+// probe calls f with a context that ends after patience.
 func probe(ctx context.Context, f func(context.Context) error, patience time.Duration) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("no answer within %s", patience))
 	defer cancel()
@@ -29,8 +29,8 @@ var client = &http.Client{
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
-// Connect makes the check HTTP or TCP of h once. Address is where the node reaches the port that h
-// names, as HOST:PORT.
+// Connect makes the HTTP or TCP health check h once, and returns nil if it passes. address is the host:port at which the node reaches
+// the port that h names.
 func Connect(ctx context.Context, h api.Healthcheck, address string) error {
 	if h.TCP != "" {
 		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
@@ -57,7 +57,7 @@ func Connect(ctx context.Context, h api.Healthcheck, address string) error {
 	return nil
 }
 
-// plain returns what was wrong without the address, which says nothing to a user.
+// plain returns the cause of a failed connection without the task's internal address, which means nothing to a user.
 func plain(ctx context.Context, err error) error {
 	var call *os.SyscallError
 	switch {

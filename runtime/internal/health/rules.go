@@ -13,11 +13,11 @@ const (
 	mostPause  = 5 * time.Second
 )
 
-// rules are those of a check, with Docker's defaults in place of empty values.
+// rules are the timing and the retries of a health check, with Docker's defaults in place of empty values.
 type rules struct {
 	interval, timeout, startPeriod time.Duration
 	retries                        int
-	least                          time.Duration // between the checks of a starting task
+	least                          time.Duration // the least pause between the checks of a starting task
 }
 
 func rulesOf(t Task) rules {
@@ -32,8 +32,8 @@ func rulesOf(t Task) rules {
 // status is what the checks of a task have said so far.
 type status struct {
 	health   runtime.Health
-	report   string // of the last check, if it has failed
-	failures int    // in a row
+	report   string // what the last check said, if it has failed
+	failures int    // how many checks in a row have failed, not counting those in the grace period
 }
 
 // after returns the status after one more check, which began when the task was that old. The check
@@ -60,5 +60,5 @@ func (r rules) pause(health runtime.Health, age time.Duration) time.Duration {
 	return r.interval
 }
 
-// grace returns at which age the failures of a task begin to count.
+// grace returns the age at which the failed checks of a starting task begin to count.
 func (r rules) grace() time.Duration { return max(r.startPeriod, r.interval) }

@@ -16,7 +16,7 @@ const (
 	lastPort  = 60999
 )
 
-const tries = 20 // with one port each
+const tries = 20 // how many local ports Dial tries before it gives up
 
 // Dial connects to a TCP port of a container, which sees the address and the port of the client. It sees another
 // port if a connection from that one to the same port of the container exists, or has ended within two minutes.
@@ -38,7 +38,7 @@ func (d *Dialer) Dial(ctx context.Context, client, to netip.AddrPort) (net.Conn,
 	}
 }
 
-// dial connects from the next port.
+// dial makes one try at a connection to the address to, from the next local port, with a conntrack entry that makes client its source.
 func (d *Dialer) dial(ctx context.Context, t table, client, to netip.AddrPort) (net.Conn, error) {
 	from := netip.AddrPortFrom(d.own, d.next())
 	dialer := net.Dialer{Control: func(_, _ string, raw syscall.RawConn) (err error) {
@@ -57,7 +57,7 @@ func (d *Dialer) dial(ctx context.Context, t table, client, to netip.AddrPort) (
 	return c, nil
 }
 
-// next returns the port that was not used for the longest time.
+// next returns the next local port to connect from. It goes round the range, so that is the one that was not used for the longest time.
 func (d *Dialer) next() uint16 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -67,8 +67,8 @@ func (d *Dialer) next() uint16 {
 	return d.last
 }
 
-// bind gives a socket its port. The kernel keeps that for a minute after the last connection from there, and this
-// option has it used again.
+// bind binds a socket to the local address from. It sets SO_REUSEADDR, since the kernel reserves a port for a minute after its last
+// connection.
 func bind(fd int, from netip.AddrPort) error {
 	if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1); err != nil {
 		return err

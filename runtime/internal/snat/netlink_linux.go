@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// request is what the kernel is asked to do with an entry.
+// request is a netlink message type of conntrack: what the kernel is to do with an entry.
 type request uint16
 
 const (
@@ -16,7 +16,7 @@ const (
 	deleteEntry
 )
 
-// table is a socket to the kernel's table of connections.
+// table is a netlink socket to conntrack, the kernel's table of connections.
 type table int
 
 func openTable() (table, error) {
@@ -26,11 +26,12 @@ func openTable() (table, error) {
 
 func (t table) close() { _ = unix.Close(int(t)) }
 
-// ask sends a request, and returns the attributes of the entry that getEntry finds.
+// ask sends a request with the attributes about to conntrack, and waits for the response. For getEntry it returns the attributes of the
+// entry.
 func (t table) ask(what request, about []byte) ([]byte, error) {
 	const head = unix.SizeofNlMsghdr + 4 // with the family and the version
 	flags := uint16(unix.NLM_F_REQUEST)
-	if what != getEntry { // which has an answer of its own
+	if what != getEntry { // getEntry has a response of its own
 		flags |= unix.NLM_F_ACK
 	}
 	if what == newEntry {
@@ -60,7 +61,7 @@ func (t table) ask(what request, about []byte) ([]byte, error) {
 	return answer[head:n], nil
 }
 
-// attribute returns an attribute, whose value is that of parts together. Each of them may be an attribute.
+// attribute encodes a netlink attribute of that kind, whose value is the concatenation of parts. The parts may be nested attributes.
 func attribute(kind uint16, parts ...[]byte) []byte {
 	b := make([]byte, 4)
 	for _, p := range parts {
@@ -71,7 +72,8 @@ func attribute(kind uint16, parts ...[]byte) []byte {
 	return append(b, make([]byte, -len(b)&3)...)
 }
 
-// find returns the value of an attribute, or nil. Path has its kind, after those of the attributes around it.
+// find returns the value of a nested netlink attribute, or nil if there is none. path has the kinds of the attributes from the outermost
+// to the wanted one.
 func find(attributes []byte, path ...uint16) []byte {
 	if len(path) == 0 {
 		return attributes

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The attributes of an entry in the table, from linux/netfilter/nfnetlink_conntrack.h.
+// The attributes of a conntrack entry, from linux/netfilter/nfnetlink_conntrack.h.
 const (
 	attrOriginal = 1 // the connection, as its first packet shows it
 	attrReply    = 2 // the same, as the answers show it
@@ -35,11 +35,11 @@ const (
 	statusAnswered = 2 // a bit
 )
 
-// firstPacket is how many seconds an entry lasts without a packet. The first one follows at once.
+// firstPacket is how many seconds a new conntrack entry lasts without a packet. The first packet follows at once.
 const firstPacket = 10
 
-// add makes an entry for a connection that is about to begin, whose server is to see client as its source. If
-// client has no port, the kernel chooses one. Add fails with EEXIST if such a connection exists already.
+// add creates the conntrack entry for a connection from from to to that is about to begin, so that its server sees client as the source.
+// If client has no port, the kernel chooses one. add fails with EEXIST if such a connection exists already.
 func (t table) add(from, to, client netip.AddrPort) error {
 	address := client.Addr().AsSlice()
 	seen := append(attribute(attrFirstAddress, address), attribute(attrLastAddress, address)...)
@@ -56,8 +56,8 @@ func (t table) add(from, to, client netip.AddrPort) error {
 	return err
 }
 
-// dropEnded deletes the entry of a connection if that has ended, and reports whether it has done so. The kernel
-// would keep it for two minutes.
+// dropEnded deletes the conntrack entry of a connection if the connection has ended, and reports whether it has done so. The kernel
+// would keep the entry for two minutes.
 func (t table) dropEnded(from, to netip.AddrPort) bool {
 	which := connection(attrOriginal, from, to)
 	entry, err := t.ask(getEntry, which)
@@ -93,6 +93,7 @@ func (t table) check(from, to netip.AddrPort, client netip.Addr) error {
 func connection(kind uint16, from, to netip.AddrPort) []byte {
 	return attribute(kind,
 		attribute(attrAddresses, attribute(attrFrom, from.Addr().AsSlice()), attribute(attrTo, to.Addr().AsSlice())),
-		attribute(attrProtocol, attribute(attrNumber, []byte{unix.IPPROTO_TCP}), attribute(attrFromPort, number16(from.Port())), attribute(attrToPort, number16(to.Port()))),
+		attribute(attrProtocol, attribute(attrNumber, []byte{unix.IPPROTO_TCP}), attribute(attrFromPort, number16(from.Port())),
+			attribute(attrToPort, number16(to.Port()))),
 	)
 }

@@ -16,8 +16,7 @@ import (
 // maxConfig bounds how much of docker's configuration file is read, in bytes.
 const maxConfig = 1 << 20
 
-// File is the part of docker's configuration file that matters here. docker login
-// writes the file.
+// File is the part of docker's config.json that the driver uses. docker login writes the credentials in it.
 type File struct {
 	Auths map[string]struct {
 		Auth          string `json:"auth"` // base64 of user:password
@@ -75,7 +74,7 @@ func HomeDir() (string, error) {
 	return u.HomeDir, nil
 }
 
-// Proxy is what docker's configuration file says of the proxies of containers.
+// Proxy is one entry of "proxies" in docker's config.json: the proxy settings that containers get as environment variables.
 type Proxy struct {
 	HTTP  string `json:"httpProxy"`
 	HTTPS string `json:"httpsProxy"`

@@ -35,13 +35,13 @@ const (
 // It does not let the client negotiate the API version. The client holds a lock while it
 // waits for the engine, so callers who wait for the lock would miss their deadlines.
 type Engine struct {
-	host       string               // the address in use
-	Options    []client.Opt         // of every client; tests dial an engine in memory with them
+	host       string               // the engine's address, such as unix:///run/docker.sock
+	Options    []client.Opt         // added to those of every client; tests set them before the first call, to dial an engine in memory
 	connecting chan struct{}        // a lock of capacity 1, held while connecting
 	conn       atomic.Pointer[Conn] // nil while not connected
 }
 
-// Conn is an engine that has answered, with what stays the same while it runs.
+// Conn is a client of an engine that has answered, with the facts about the engine that stay the same while it runs.
 type Conn struct {
 	*client.Client
 	System        system.Info    // what the engine said of itself when the connection was made
@@ -54,6 +54,7 @@ type Conn struct {
 	api string // the engine's API version
 }
 
+// New returns the Engine at host, or at DOCKER_HOST or the default socket if host is "". It does not connect yet.
 func New(host string) (*Engine, error) {
 	e := &Engine{host: host, connecting: make(chan struct{}, 1)}
 	cli, err := e.NewClient()
@@ -79,7 +80,8 @@ func (e *Engine) Socket() string {
 // Current returns the connection without connecting. It returns nil if the engine has not answered yet.
 func (e *Engine) Current() *Conn { return e.conn.Load() }
 
-// NewClient returns a new client, which does not connect yet.
+// NewClient returns a new Docker client for the engine, with its own HTTP connections and with the options more. It does not connect
+// yet.
 func (e *Engine) NewClient(more ...client.Opt) (*client.Client, error) {
 	opts := []client.Opt{client.WithTLSClientConfigFromEnv(), client.WithHostFromEnv()}
 	if e.host != "" {
@@ -128,7 +130,8 @@ func (e *Engine) dial(ctx context.Context) (*Conn, error) {
 		return nil, err
 	}
 	if versions.LessThan(ping.APIVersion, oldestAPI) {
-		return nil, fmt.Errorf("the docker engine at %s is too old: it speaks API %q and orch needs %s (Docker 20.10) or later", e.host, ping.APIVersion, oldestAPI)
+		return nil, fmt.Errorf("the docker engine at %s is too old: it speaks API %q and orch needs %s (Docker 20.10) or later",
+			e.host, ping.APIVersion, oldestAPI)
 	}
 	if ping.OSType != "" && ping.OSType != "linux" {
 		return nil, fmt.Errorf("the docker engine at %s runs %s containers; orch needs linux containers", e.host, ping.OSType)
@@ -170,7 +173,8 @@ func (e *Engine) Ping(ctx context.Context) error {
 	})
 }
 
-// Do calls f with the connection. It gives up after patience, or never if that is 0.
+// Do calls f with the connection, and connects first if necessary. The context that f gets ends after patience, or only with ctx if
+// patience is 0. Do returns the error of f as [Engine.Explain] words it.
 func (e *Engine) Do(ctx context.Context, patience time.Duration, f func(context.Context, *Conn) error) error {
 	inner, cancel := context.WithCancel(ctx)
 	defer cancel()

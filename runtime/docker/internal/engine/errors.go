@@ -15,8 +15,8 @@ import (
 	"github.com/docker/docker/client"
 )
 
-// Explain turns the error of a call into one for people. ctx is the caller's, and inner is
-// the one that the call had.
+// Explain turns the error of a call to the engine into one for users. ctx is the caller's context, whose error wins if it has ended.
+// inner is the context that the call had, which tells whether the engine has missed a deadline.
 func (e *Engine) Explain(ctx, inner context.Context, err error) error {
 	switch {
 	case err == nil:
@@ -48,7 +48,8 @@ func (e *Engine) diagnose(ctx context.Context, err error) error {
 	case errors.Is(dialErr, fs.ErrNotExist):
 		return fmt.Errorf("there is no docker engine at %s: no such file (is it installed and running?)", e.host)
 	case errors.Is(dialErr, fs.ErrPermission):
-		return fmt.Errorf("this user may not use the docker engine at %s: permission denied (run as root, or be in the group that owns the socket)", e.host)
+		return fmt.Errorf("this user may not use the docker engine at %s: permission denied "+
+			"(run as root, or be in the group that owns the socket)", e.host)
 	case errors.Is(dialErr, syscall.ECONNREFUSED):
 		return fmt.Errorf("the docker engine at %s is not running: connection refused", e.host)
 	}
@@ -75,8 +76,8 @@ var (
 	cannotExec = regexp.MustCompile(`exec: ("[^"]*": .*?)(: unknown)?$`)
 )
 
-// Readable explains errors of the engine that users often meet. Others it returns as they
-// are, without the client's prefix.
+// Readable returns the message for an error of the engine. Errors that users often meet, such as a port in use, get plain words. Others
+// keep their text, without the prefix that Docker's client adds.
 func Readable(err error) string {
 	s := strings.TrimPrefix(err.Error(), "Error response from daemon: ")
 	if m := portTaken.FindStringSubmatch(s); m != nil {
@@ -109,10 +110,10 @@ func Readable(err error) string {
 	return s
 }
 
-// DiskFull is in the engine's errors when its disk is full.
+// DiskFull is the text in the engine's errors when its disk is full.
 const DiskFull = "no space left on device"
 
-// ErrNoAnswer is the cause of a context whose deadline this package has set, and not the
+// ErrNoAnswer is the cause of a context that has ended because the engine missed a deadline of the driver, and not one of the driver's
 // caller.
 var ErrNoAnswer = errors.New("no answer")
 
@@ -124,7 +125,7 @@ type kindError struct {
 // WithKind returns an error with the message of err that matches both err and kind in [errors.Is].
 func WithKind(kind, err error) error { return kindError{kind, err} }
 
-// IsAnswer reports whether the engine has answered the call, though with an error.
+// IsAnswer reports whether err is an error that the engine has sent, as opposed to a failure to reach the engine or to get its answer.
 func IsAnswer(err error) bool {
 	return cerrdefs.IsNotFound(err) || cerrdefs.IsConflict(err) || cerrdefs.IsInvalidArgument(err) || cerrdefs.IsInternal(err)
 }

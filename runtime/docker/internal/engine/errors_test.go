@@ -16,15 +16,36 @@ func TestErrorsOfPorts(t *testing.T) {
 	for _, tt := range []struct{ name, message, want string }{
 		{"container", endpoint + "Bind for 0.0.0.0:80 failed: port is already allocated", "port 80 is in use on this node by another container"},
 		{"container, 28", since28 + "Bind for :::80 failed: port is already allocated", "port 80 is in use on this node by another container"},
-		{"program", endpoint + "Error starting userland proxy: listen tcp4 0.0.0.0:80: bind: address already in use", "port 80/tcp is in use on this node by another program"},
-		{"program, 28", since28 + "failed to bind host port for 0.0.0.0:80:172.17.0.2:8080/tcp: address already in use", "port 80/tcp is in use on this node by another program"},
-		{"program, 28, IPv6", since28 + "failed to bind host port for [fd00:1::2]:53:[fd00::3]:5353/udp: address already in use", "port 53/udp is in use on this node by another program"},
-		{"program, 29", since28 + "failed to bind host port 0.0.0.0:80/tcp: address already in use", "port 80/tcp is in use on this node by another program"},
-		{"program, 29, IPv6", since28 + "failed to bind host port [::]:53/udp: address already in use", "port 53/udp is in use on this node by another program"},
-		{"program that was faster", since28 + "failed to listen on TCP socket: address already in use", "a port of this task is in use on this node by another program"},
+		{
+			"program", endpoint + "Error starting userland proxy: listen tcp4 0.0.0.0:80: bind: address already in use",
+			"port 80/tcp is in use on this node by another program",
+		},
+		{
+			"program, 28", since28 + "failed to bind host port for 0.0.0.0:80:172.17.0.2:8080/tcp: address already in use",
+			"port 80/tcp is in use on this node by another program",
+		},
+		{
+			"program, 28, IPv6", since28 + "failed to bind host port for [fd00:1::2]:53:[fd00::3]:5353/udp: address already in use",
+			"port 53/udp is in use on this node by another program",
+		},
+		{
+			"program, 29", since28 + "failed to bind host port 0.0.0.0:80/tcp: address already in use",
+			"port 80/tcp is in use on this node by another program",
+		},
+		{
+			"program, 29, IPv6", since28 + "failed to bind host port [::]:53/udp: address already in use",
+			"port 53/udp is in use on this node by another program",
+		},
+		{
+			"program that was faster", since28 + "failed to listen on TCP socket: address already in use",
+			"a port of this task is in use on this node by another program",
+		},
 		{"address", "Error starting userland proxy: listen tcp4 203.0.113.9:80: bind: cannot assign requested address", far},
 		{"address, UDP", "Error starting userland proxy: listen udp4 203.0.113.9:80: bind: cannot assign requested address", far},
-		{"address, IPv6", "Error starting userland proxy: listen tcp6 [fd00::99]:80: bind: cannot assign requested address", strings.Replace(far, "203.0.113.9", "fd00::99", 1)},
+		{
+			"address, IPv6", "Error starting userland proxy: listen tcp6 [fd00::99]:80: bind: cannot assign requested address",
+			strings.Replace(far, "203.0.113.9", "fd00::99", 1),
+		},
 		{"address, 28", "failed to bind host port for 203.0.113.9:80:172.17.0.2:80/tcp: cannot assign requested address", far},
 		{"address, 29", "failed to bind host port 203.0.113.9:80/tcp: cannot assign requested address", far},
 	} {

@@ -12,14 +12,13 @@ import (
 	"strings"
 )
 
-// maxDocument bounds what is read into memory of one file of an archive, in bytes. Only layers are
-// larger.
+// maxDocument is the size, in bytes, of the largest file of an image archive that is read into memory. Only layers are larger.
 const maxDocument = 4 << 20
 
-// Annotations of what is in an archive.
+// Annotations of the manifests in the index.json of an image archive.
 const (
 	labelName    = "io.containerd.image.name"
-	labelSubject = "io.containerd.manifest.subject" // of a signature: what it is about
+	labelSubject = "io.containerd.manifest.subject" // marks a signature, and names the manifest that it is about
 )
 
 // checkArchive fails unless an archive of docker save has the image with that ID, no other, and no
@@ -61,7 +60,9 @@ func checkArchive(r io.Reader, id string) error {
 			return fmt.Errorf("its index.json: %w", err)
 		}
 	}
-	index.Manifests = slices.DeleteFunc(index.Manifests, func(m descriptor) bool { return m.Annotations[labelSubject] != "" && m.Annotations[labelName] == "" })
+	index.Manifests = slices.DeleteFunc(index.Manifests, func(m descriptor) bool {
+		return m.Annotations[labelSubject] != "" && m.Annotations[labelName] == ""
+	})
 	if len(images) != 1 || len(index.Manifests) > 1 {
 		return fmt.Errorf("it has %d images, and must have one", max(len(images), len(index.Manifests)))
 	}
@@ -75,14 +76,14 @@ func checkArchive(r io.Reader, id string) error {
 	return nil
 }
 
-// descriptor names a file of an archive by its hash.
+// descriptor is an OCI descriptor: it refers to a file of an image archive by its hash.
 type descriptor struct {
 	Digest      string            `json:"digest"`
 	Annotations map[string]string `json:"annotations"`
 }
 
-// leadsTo reports whether the file with the hash id is the manifest of config, or a list with that
-// manifest.
+// leadsTo reports whether, among the files of an image archive, the blob with the digest id is the manifest of the image configuration
+// with the digest config, or an index that lists such a manifest.
 func leadsTo(files map[string][]byte, id, config string) bool {
 	read := func(digest string) (m struct {
 		Config    descriptor   `json:"config"`

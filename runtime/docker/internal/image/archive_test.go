@@ -20,23 +20,40 @@ func TestLoadImageRefuses(t *testing.T) {
 	index := fmt.Sprintf(`{"manifests":[{"digest":%q}]}`, hash(list))
 	blob := func(s string) string { return "blobs/sha256/" + strings.TrimPrefix(hash(s), "sha256:") }
 	signed := func(name string) string {
-		return fmt.Sprintf(`{"manifests":[{"digest":%q},{"digest":%q,"annotations":{"io.containerd.manifest.subject":%q,"io.containerd.image.name":%q}}]}`, hash(list), hash("signature"), hash(list), name)
+		return fmt.Sprintf(`{"manifests":[{"digest":%q},`+
+			`{"digest":%q,"annotations":{"io.containerd.manifest.subject":%q,"io.containerd.image.name":%q}}]}`,
+			hash(list), hash("signature"), hash(list), name)
 	}
 	for name, tt := range map[string]struct {
 		id    string
 		files map[string]string
 		want  string // in the error; "" if the engine gets the archive
 	}{
-		"the image":         {hash(config), map[string]string{"c.json": config, "manifest.json": manifest}, ""},
-		"its manifest":      {hash(list), map[string]string{"c.json": config, "manifest.json": manifest, blob(list): list}, ""},
-		"its index":         {hash(index), map[string]string{"c.json": config, "manifest.json": manifest, blob(list): list, blob(index): index}, ""},
-		"a signed image":    {hash(list), map[string]string{"c.json": config, "manifest.json": manifest, blob(list): list, "index.json": signed("")}, ""},
-		"a named signature": {hash(list), map[string]string{"c.json": config, "manifest.json": manifest, blob(list): list, "index.json": signed("nginx:latest")}, "2 images"},
-		"another image":     {hash("other"), map[string]string{"c.json": config, "manifest.json": manifest}, "it has the image " + hash(config)},
-		"another index":     {hash("other"), map[string]string{"c.json": config, "manifest.json": manifest, blob("other"): index, blob(list): list}, "it has the image"},
-		"no image":          {hash(config), map[string]string{"c.json": config}, "manifest.json"},
-		"a second image":    {hash(config), map[string]string{"c.json": config, "manifest.json": `[{"Config":"c.json"},{"Config":"c.json"}]`}, "2 images"},
-		"a tag":             {hash(config), map[string]string{"c.json": config, "manifest.json": `[{"Config":"c.json","RepoTags":["nginx:latest"]}]`}, "tags"},
+		"the image":    {hash(config), map[string]string{"c.json": config, "manifest.json": manifest}, ""},
+		"its manifest": {hash(list), map[string]string{"c.json": config, "manifest.json": manifest, blob(list): list}, ""},
+		"its index": {
+			hash(index), map[string]string{"c.json": config, "manifest.json": manifest, blob(list): list, blob(index): index}, "",
+		},
+		"a signed image": {
+			hash(list), map[string]string{"c.json": config, "manifest.json": manifest, blob(list): list, "index.json": signed("")}, "",
+		},
+		"a named signature": {
+			hash(list),
+			map[string]string{"c.json": config, "manifest.json": manifest, blob(list): list, "index.json": signed("nginx:latest")},
+			"2 images",
+		},
+		"another image": {hash("other"), map[string]string{"c.json": config, "manifest.json": manifest}, "it has the image " + hash(config)},
+		"another index": {
+			hash("other"), map[string]string{"c.json": config, "manifest.json": manifest, blob("other"): index, blob(list): list},
+			"it has the image",
+		},
+		"no image": {hash(config), map[string]string{"c.json": config}, "manifest.json"},
+		"a second image": {
+			hash(config), map[string]string{"c.json": config, "manifest.json": `[{"Config":"c.json"},{"Config":"c.json"}]`}, "2 images",
+		},
+		"a tag": {
+			hash(config), map[string]string{"c.json": config, "manifest.json": `[{"Config":"c.json","RepoTags":["nginx:latest"]}]`}, "tags",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			err := checkArchive(archive(t, tt.files), tt.id)

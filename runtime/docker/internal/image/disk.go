@@ -17,14 +17,15 @@ import (
 // With the containerd image store, images are in the root directory of containerd. That is inside the engine's data-root only
 // if the engine has started containerd itself, and the engine does not tell it.
 
-// The places of a containerd that the system starts.
+// The paths of a containerd that the system starts, and not the engine.
 const (
 	systemSocket = "/run/containerd/containerd.sock"
 	systemConfig = "/etc/containerd/config.toml"
 	systemRoot   = "/var/lib/containerd"
 )
 
-// managedSocket is that of a containerd that the engine has started. Its configuration lies beside it.
+// managedSocket is the socket of a containerd that the engine has started. That containerd's configuration file is in the same
+// directory.
 const managedSocket = "/var/run/docker/containerd/containerd.sock"
 
 var (
@@ -34,9 +35,9 @@ var (
 
 // location says where an engine keeps its images.
 type location struct {
-	dataRoot    string
-	snapshotter string // "" without the containerd image store
-	socket      string // of containerd; "" if the engine does not say, as before Docker 27
+	dataRoot    string // the engine's data-root
+	snapshotter string // the name of containerd's snapshotter; "" without the containerd image store
+	socket      string // containerd's socket; "" if the engine does not say, as before Docker 27
 }
 
 func locationOf(info system.Info) location {
@@ -50,8 +51,8 @@ func locationOf(info system.Info) location {
 	return loc
 }
 
-// dir returns a directory on the disk with the images. Mountinfo is the text of that file. Top is the root of the machine's
-// files, in which the other paths are looked up.
+// dir returns a directory on the disk that has the engine's images. mounts is the text of /proc/self/mountinfo. top is the root
+// directory below which all paths are looked up, which is "/" except in tests.
 func (loc location) dir(top, mounts string) string {
 	if loc.snapshotter == "" {
 		return loc.dataRoot
@@ -91,7 +92,7 @@ func (loc location) mountedSnapshots(mounts string) string {
 	return ""
 }
 
-// configuredRoot returns the root directory that a configuration of containerd sets, or else the default.
+// configuredRoot returns the root directory that containerd's configuration file at the path config sets, or else containerd's default.
 func configuredRoot(config string) string {
 	text, _ := os.ReadFile(config) // containerd does without it too
 	for line := range strings.Lines(string(text)) {
@@ -105,8 +106,8 @@ func configuredRoot(config string) string {
 	return systemRoot
 }
 
-// disk returns how many bytes the disk with the engine's images has free, and in all. Both are 0 if the engine may be on another
-// machine.
+// disk returns the free and the total bytes of the disk with the engine's images. Both are 0 if they are not known, as when the engine
+// may be on another machine.
 func (s *Store) disk(conn *engine.Conn) (free, total uint64) {
 	if s.engine.Socket() == "" {
 		return 0, 0

@@ -17,7 +17,8 @@ func TestImageDir(t *testing.T) {
 		managed   = "/var/run/docker/containerd/containerd.sock"
 	)
 	mount := func(at, root string) string {
-		return "90 30 0:50 / " + at + "/rootfs/overlayfs/c0ffee rw - overlay overlay rw,lowerdir=" + root + snapshots + "/snapshots/1/fs,upperdir=" + root + snapshots + "/snapshots/2/fs\n"
+		return "90 30 0:50 / " + at + "/rootfs/overlayfs/c0ffee rw - overlay overlay rw,lowerdir=" + root + snapshots +
+			"/snapshots/1/fs,upperdir=" + root + snapshots + "/snapshots/2/fs\n"
 	}
 	own := map[string]string{"/var/run/docker/containerd/containerd.toml": "root = '/big/docker/containerd/daemon'\n"}
 	for name, tt := range map[string]struct {
@@ -26,16 +27,27 @@ func TestImageDir(t *testing.T) {
 		files          map[string]string
 		want           string
 	}{
-		"the classic store":              {classic: true, socket: shared, want: "/big/docker"},
-		"the system's containerd":        {socket: shared, want: "/var/lib/containerd" + snapshots},
-		"one with another root":          {socket: shared, files: map[string]string{"/etc/containerd/config.toml": "version = 2\nroot = \"/ssd/containerd\"\n"}, want: "/ssd/containerd" + snapshots},
-		"the root of a plugin":           {socket: shared, files: map[string]string{"/etc/containerd/config.toml": "#root = \"/ssd/containerd\"\n[plugins.x]\n root = \"/ssd/containerd\"\n"}, want: "/var/lib/containerd" + snapshots},
-		"a root that is not there":       {socket: shared, files: map[string]string{"/etc/containerd/config.toml": "root = \"/gone\"\n"}, want: "/big/docker"},
+		"the classic store":       {classic: true, socket: shared, want: "/big/docker"},
+		"the system's containerd": {socket: shared, want: "/var/lib/containerd" + snapshots},
+		"one with another root": {
+			socket: shared, files: map[string]string{"/etc/containerd/config.toml": "version = 2\nroot = \"/ssd/containerd\"\n"},
+			want: "/ssd/containerd" + snapshots,
+		},
+		"the root of a plugin": {
+			socket: shared,
+			files:  map[string]string{"/etc/containerd/config.toml": "#root = \"/ssd/containerd\"\n[plugins.x]\n root = \"/ssd/containerd\"\n"},
+			want:   "/var/lib/containerd" + snapshots,
+		},
+		"a root that is not there": {
+			socket: shared, files: map[string]string{"/etc/containerd/config.toml": "root = \"/gone\"\n"}, want: "/big/docker",
+		},
 		"one that the engine started":    {socket: managed, files: own, want: "/big/docker/containerd/daemon" + snapshots},
 		"an older engine with its own":   {files: own, want: "/big/docker/containerd/daemon" + snapshots},
 		"an older one with the system's": {files: map[string]string{shared: ""}, want: "/var/lib/containerd" + snapshots},
 		"a container shows the root":     {socket: shared, mounts: mount("/big/docker", "/ssd/containerd"), want: "/ssd/containerd" + snapshots},
-		"a container of another engine":  {socket: shared, mounts: mount("/big/docker2", "/ssd/containerd"), want: "/var/lib/containerd" + snapshots},
+		"a container of another engine": {
+			socket: shared, mounts: mount("/big/docker2", "/ssd/containerd"), want: "/var/lib/containerd" + snapshots,
+		},
 	} {
 		top := t.TempDir()
 		for _, root := range []string{"/var/lib/containerd", "/ssd/containerd", "/big/docker/containerd/daemon"} {

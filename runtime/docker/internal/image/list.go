@@ -12,15 +12,15 @@ import (
 )
 
 const (
-	imagesFresh = 30 * time.Second       // how old the list of images may be
+	imagesFresh = 30 * time.Second       // how old the cached list of images may be
 	imagesWait  = 100 * time.Millisecond // how long Has waits for a new list
 )
 
-// cachedList is the list of the engine's images, as of the last time that it was asked.
+// cachedList is the engine's list of images, as of the last time that the engine was asked.
 type cachedList struct {
 	mu    sync.Mutex      // guards the fields below
-	names map[string]bool // canonical names; replaced, never changed
-	asked time.Time       // when it was last asked; zero makes the next Has ask
+	names map[string]bool // the canonical names and the IDs of the images; replaced, never changed
+	asked time.Time       // when the engine was last asked; zero makes the next Has ask
 	busy  chan struct{}   // closed when the engine has answered; nil if it is not being asked
 }
 
@@ -52,7 +52,7 @@ func (s *Store) Has(name string) bool {
 	return names[name] || names[s.notes.idOf(name)]
 }
 
-// refreshList asks the engine for its images. If that fails, the old list stays.
+// refreshList asks the engine for its images and updates the cached list. If that fails, the old list stays.
 func (s *Store) refreshList() {
 	var list []imagetypes.Summary
 	err := s.engine.Do(context.Background(), engine.CallTime, func(ctx context.Context, conn *engine.Conn) (err error) {
@@ -76,7 +76,7 @@ func (m *cachedList) forget() {
 	m.asked = time.Time{}
 }
 
-// namesOf returns the canonical names of all images that can be started without a pull.
+// namesOf returns the set of the IDs and canonical names of the images in list.
 func namesOf(list []imagetypes.Summary) map[string]bool {
 	names := map[string]bool{}
 	for _, i := range list {

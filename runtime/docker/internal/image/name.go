@@ -2,8 +2,8 @@ package image
 
 import "github.com/distribution/reference"
 
-// canonical returns the full form of an image's name: with the registry, and with a digest
-// or else a tag.
+// canonical returns the full form of an image's name: with the registry, and with a digest or else a tag. An image ID stays an ID. The
+// second result is false if the name is malformed.
 func canonical(name string) (string, bool) {
 	parsed, err := reference.ParseAnyReference(name)
 	if err != nil {
@@ -38,7 +38,8 @@ func sameRepository(a, b string) bool {
 	return okA && okB && repository(a) == repository(b)
 }
 
-// split returns the tag and the digest of an image's name. The tag is "" if the name is an ID.
+// split returns an image's name with its tag but without a digest, such as "docker.io/library/app:1", and the digest if it has one. Both
+// are "" if the name is an ID or malformed.
 func split(name string) (tag, digest string) {
 	ref, err := reference.ParseAnyReference(name)
 	named, ok := ref.(reference.Named)

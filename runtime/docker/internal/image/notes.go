@@ -22,27 +22,27 @@ import (
 //
 // An image that was there before the pull is not noted, whatever its name. Nor is one that came
 // while the agent was down: somebody may have pulled it by hand because the agent's own pull had
-// failed. So if the agent crashes in the moment between the end of a pull and the note, the image
+// failed. So if the agent crashes between the end of a pull and the note, the image
 // stays for ever, as one of somebody else does.
 //
 // An engine does not record either that somebody pulls an image again that it has. To keep such an
 // image, they give it a name of their own with docker tag.
 
-// notebook are the notes about the images that this agent has brought to its engine.
+// notebook keeps the notes about the images that this agent has brought to its engine, in memory and in a file.
 type notebook struct {
-	path string // of the file; "" if nothing is noted
+	path string // the path of the file; "" if pulls are not noted
 
 	mu     sync.Mutex // guards the fields below
 	loaded bool
-	notes  notesFile // also what could not be saved, as on a full disk
-	saved  []byte    // the content of the file
+	notes  notesFile // the current notes, even if they could not be saved, as on a full disk
+	saved  []byte    // what the file contains, to skip writes that would change nothing
 }
 
-// notesFile is the content of the file.
+// notesFile is the content of the JSON file with the notes about images.
 type notesFile struct {
 	Engine string `json:"engine"` // ID of the engine; the notes say nothing about another one
 	Images []note `json:"images"`
-	// Names has the IDs of images that came from other nodes or go there, by canonical names.
+	// Names maps canonical names to the IDs of images that were transferred from or to other nodes.
 	Names map[string]string `json:"names,omitempty"`
 }
 
@@ -55,8 +55,8 @@ func (f *notesFile) addName(id, name string) bool {
 	return at >= 0
 }
 
-// edit changes the notes about an engine. They hold even if it fails, but then the next agent does
-// not know them.
+// edit lets the function edit change the notes about the engine with that ID, and saves them. Notes about another engine are dropped
+// first. If saving fails, the change still holds in memory, but the next agent will not know it.
 func (p *notebook) edit(engine string, edit func(*notesFile)) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -78,7 +78,7 @@ func (p *notebook) edit(engine string, edit func(*notesFile)) error {
 	return nil
 }
 
-// load reads the file if that has not been done. Lock held.
+// load reads the file with the notes, unless that has been done. The caller holds p.mu.
 func (p *notebook) load() error {
 	if p.loaded {
 		return nil
@@ -94,8 +94,8 @@ func (p *notebook) load() error {
 	return nil
 }
 
-// present returns the IDs of the images that the engine has before a pull, or nil if nothing is
-// noted.
+// present returns the set of the IDs of the engine's images, to be compared with those after a pull. It returns nil if pulls are not
+// noted, or if the engine cannot list its images.
 func (s *Store) present(ctx context.Context, conn *engine.Conn) map[string]bool {
 	if s.notes.path == "" {
 		return nil
@@ -112,7 +112,8 @@ func (s *Store) present(ctx context.Context, conn *engine.Conn) map[string]bool 
 	return ids
 }
 
-// notePull notes that a pull has brought an image, unless that was present before.
+// notePull notes that a pull or a load has brought the image called name, unless its ID is in present, the set of images from before. It
+// does nothing if present is nil, and logs a failure.
 func (s *Store) notePull(ctx context.Context, conn *engine.Conn, name string, present map[string]bool) {
 	if present == nil {
 		return
@@ -124,7 +125,8 @@ func (s *Store) notePull(ctx context.Context, conn *engine.Conn, name string, pr
 	}
 }
 
-// noteImage notes an image as one that this agent has brought, unless that was present before.
+// noteImage notes the image called name as one that this agent has brought, unless its ID is in present. If the image has a note
+// already, the name is added to it.
 func (s *Store) noteImage(ctx context.Context, conn *engine.Conn, name string, present map[string]bool) error {
 	in, err := conn.ImageInspect(ctx, name)
 	if err != nil {
@@ -138,8 +140,8 @@ func (s *Store) noteImage(ctx context.Context, conn *engine.Conn, name string, p
 	})
 }
 
-// idOf returns the ID of the image that the name stands for, or "" if only the engine knows. It does
-// not say whether the engine has the image.
+// idOf returns the image ID that the notes have for a name, or else the digest in the name, which may be an image ID, or else "". It
+// does not say whether the engine has that image.
 func (p *notebook) idOf(name string) string {
 	full, _ := canonical(name)
 	p.mu.Lock()
@@ -151,7 +153,7 @@ func (p *notebook) idOf(name string) string {
 	return digest
 }
 
-// digestsOf adds the noted names with digests of an image to others.
+// digestsOf adds to digests the names with digests that the notes have for the image with that ID, and returns them sorted.
 func (p *notebook) digestsOf(image string, digests []string) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -167,8 +169,8 @@ func (p *notebook) digestsOf(image string, digests []string) []string {
 	return slices.Compact(digests)
 }
 
-// name notes what an image is called: its tag, if this agent has brought the image, and other names
-// by which tasks find it.
+// name notes that names stand for the image id on the engine with that ID. If this agent has brought the image, tag is added to its
+// note.
 func (p *notebook) name(engine, id, tag string, names []string) error {
 	return p.edit(engine, func(notes *notesFile) {
 		if notes.Names == nil {

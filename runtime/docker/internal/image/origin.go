@@ -24,7 +24,8 @@ import (
 // originTime is how long a registry may take to say whether it has an image.
 const originTime = 2 * time.Second
 
-// digestsOf returns the names with digests that registries have for an image, also for one that came from another node.
+// digestsOf returns the names with digests under which registries have the inspected image, also if it was transferred from another
+// node.
 func (s *Store) digestsOf(ctx context.Context, conn *engine.Conn, in imagetypes.InspectResponse) []string {
 	names := slices.Clone(in.RepoDigests)
 	if slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, "@"+in.ID) }) {
@@ -39,7 +40,8 @@ func (s *Store) digestsOf(ctx context.Context, conn *engine.Conn, in imagetypes.
 	return s.notes.digestsOf(in.ID, names)
 }
 
-// pulledFrom returns the repositories from which an image came, or to which it was pushed. Older engines do not know.
+// pulledFrom returns the repositories from which the image with that ID was pulled, or to which it was pushed. known is false if the
+// engine cannot tell, as older ones cannot.
 func pulledFrom(ctx context.Context, conn *engine.Conn, id string) (repositories []string, known bool) {
 	if conn.OriginClient == nil {
 		return nil, false
@@ -48,7 +50,8 @@ func pulledFrom(ctx context.Context, conn *engine.Conn, id string) (repositories
 	var said struct {
 		Identity struct{ Pull []struct{ Repository string } }
 	}
-	if _, err := conn.OriginClient.ImageInspect(ctx, id, client.ImageInspectWithRawResponse(&raw)); err != nil || json.Unmarshal(raw.Bytes(), &said) != nil {
+	_, err := conn.OriginClient.ImageInspect(ctx, id, client.ImageInspectWithRawResponse(&raw))
+	if err != nil || json.Unmarshal(raw.Bytes(), &said) != nil {
 		return nil, false
 	}
 	for _, p := range said.Identity.Pull {
@@ -57,7 +60,8 @@ func pulledFrom(ctx context.Context, conn *engine.Conn, id string) (repositories
 	return repositories, true
 }
 
-// inRegistry reports whether a registry has an image under a name with its digest. If none answers, it assumes so.
+// inRegistry reports whether the registry has an image under name, which includes a digest. If the registry does not answer, it returns
+// true.
 func (s *Store) inRegistry(ctx context.Context, conn *engine.Conn, name string) bool {
 	if has, known := s.inRegistries.Load(name); known {
 		return has.(bool)

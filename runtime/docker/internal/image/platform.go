@@ -9,9 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
-// native lists the architectures whose programs a machine runs without emulation, the best
-// one first. The key is the engine's name for the machine. Any image may fit a machine that
-// is not here.
+// native maps a machine's processor, as uname names it, to the image architectures that it runs without emulation, the best one first.
+// On a processor that is not listed, any image is accepted.
 var native = map[string][]string{"x86_64": {"amd64", "386"}, "aarch64": {"arm64", "arm"}}
 
 // PlatformError says that an image on the node is for another platform than the node's.
@@ -35,8 +34,8 @@ func CheckPlatform(ctx context.Context, conn *engine.Conn, name string) error {
 	return nil
 }
 
-// Replace pulls an image because the one on the node is for another platform, as why says. It
-// does not fail if there is no other: the node may emulate that platform.
+// Replace pulls the image called name because the one on the node is for another platform, as why says. If the pull fails, it logs a
+// warning and returns nil, since the node may emulate that platform. It fails only if ctx ends.
 func (s *Store) Replace(ctx context.Context, name string, why *PlatformError, progress func(api.TaskState, string)) error {
 	err := s.Pull(ctx, name, progress)
 	if err == nil || ctx.Err() != nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
-// Prepare pulls the image of spec if it is missing or for another platform, or if policy
-// is "always". It fails for what the node does not allow, as Start does.
+// Prepare pulls the image called name as the pull policy says: with "always" in any case, with "never" not at all, and otherwise if the
+// engine lacks it or has it only for another platform. With "never" it fails if the engine lacks the image.
 func (s *Store) Prepare(ctx context.Context, name, policy string, progress func(api.TaskState, string)) error {
 	if policy != "always" {
 		err := s.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
@@ -34,6 +34,8 @@ func (s *Store) Prepare(ctx context.Context, name, policy string, progress func(
 	return s.Pull(ctx, name, progress)
 }
 
+// PullNeverError returns the error for a missing image of a job whose pull policy is "never".
 func PullNeverError(image string) error {
-	return fmt.Errorf("image %s is not on this node, and the job says never to pull it: orch image push hands it out, and orch deploy builds it again", image)
+	return fmt.Errorf("image %s is not on this node, and the job says never to pull it: "+
+		"orch image push hands it out, and orch deploy builds it again", image)
 }

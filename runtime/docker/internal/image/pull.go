@@ -23,8 +23,8 @@ var noPlatform = regexp.MustCompile("no matching manifest for |no match for plat
 // progressEvery is how often to report the progress of a pull.
 const progressEvery = 500 * time.Millisecond
 
-// Pull pulls an image. It takes as long as ctx allows. It also tries without credentials,
-// since most images need none.
+// Pull pulls an image, for as long as ctx allows, and notes it for Tidy. It also tries without credentials, since most images need none.
+// It calls progress, unless that is nil. Unless ctx has ended, an error matches runtime.ErrNoImage.
 func (s *Store) Pull(ctx context.Context, name string, progress func(api.TaskState, string)) error {
 	tell := func(detail string) {
 		if progress != nil {
@@ -68,7 +68,7 @@ type pullMessage struct {
 	Error string `json:"error"`
 }
 
-// readPull reads the answer to its end, and reports the progress.
+// readPull reads the engine's answer to a pull to its end. Meanwhile it calls tell with the progress, at most twice a second.
 func readPull(body io.Reader, tell func(string)) error {
 	layers := layers{}
 	last := time.Now()
@@ -92,13 +92,13 @@ func readPull(body io.Reader, tell func(string)) error {
 	}
 }
 
-// layers is how much of each layer of an image has been downloaded.
+// layers is the download progress of each layer of an image, by the layer's ID.
 type layers map[string]layer
 
 type layer struct{ current, total int64 }
 
-// note takes a message into account. The size of a layer is known only once its download
-// begins, so it counts from then on.
+// note updates the progress of a layer by a message of the engine. The size of a layer is known only once its download begins, so the
+// layer counts from then on.
 func (l layers) note(m pullMessage) {
 	switch m.Status {
 	case "Downloading":

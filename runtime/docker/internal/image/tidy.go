@@ -16,9 +16,9 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
-// Tidy removes images that this agent has pulled and that nothing has needed for the time keep, or
-// sooner if the engine's disk is short. Needed are the images that jobs need. It returns how many
-// bytes that gave. Call it every few minutes, since it only sees what is needed at the moment.
+// Tidy removes the images that this agent has brought and that nothing has needed for the duration keep, or sooner if the engine's disk
+// is nearly full. needed has the names of the images that jobs need now. Tidy returns how many bytes it freed. Call it every few
+// minutes, since it knows nothing of what was needed between its calls.
 func (s *Store) Tidy(ctx context.Context, needed []string, keep time.Duration) (freed int64, err error) {
 	if s.notes.path == "" {
 		return 0, nil
@@ -54,8 +54,8 @@ func (s *Store) Tidy(ctx context.Context, needed []string, keep time.Duration) (
 	return freed, nil
 }
 
-// RemoveFiles removes the images with files to mount that this agent has brought. It is for a node that leaves its
-// cluster. If other nodes of the cluster have tasks on this engine, the images stay, since those may need them.
+// RemoveFiles removes the images in which orch deploy has packed files to mount, if this agent has brought them, whether jobs need them
+// or not. Images that a container uses stay.
 func (s *Store) RemoveFiles(ctx context.Context) error {
 	if s.notes.path == "" {
 		return nil
@@ -78,7 +78,7 @@ func (s *Store) RemoveFiles(ctx context.Context) error {
 	return err
 }
 
-// takeInventory asks the engine what it has.
+// takeInventory asks the engine for its images, which of them containers use, and how full its disk is. It leaves Needed empty.
 func (s *Store) takeInventory(ctx context.Context, conn *engine.Conn) (inv inventory, err error) {
 	inv = inventory{Now: time.Now(), Used: map[string]bool{}}
 	if inv.Images, err = conn.ImageList(ctx, imagetypes.ListOptions{SharedSize: true}); err != nil {

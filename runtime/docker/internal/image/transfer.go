@@ -26,7 +26,7 @@ import (
 // An image that came from no registry has no digest at all. Jobs that name it have its ID instead:
 // "app:1@sha256:…".
 
-// Find implements runtime.ImageDriver.
+// Find returns the image that a task with that image name would run, or an error that wraps runtime.ErrNoImage.
 func (s *Store) Find(ctx context.Context, name string) (found runtime.Image, err error) {
 	err = s.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
 		in, err := s.Inspect(ctx, conn, name)
@@ -45,7 +45,8 @@ func (s *Store) Find(ctx context.Context, name string) (found runtime.Image, err
 	return found, err
 }
 
-// Inspect finds images that came from other nodes too.
+// Inspect inspects the image of that name. Unlike the engine alone, it also finds an image that was transferred from another node by a
+// name with a digest.
 func (s *Store) Inspect(ctx context.Context, conn *engine.Conn, name string) (imagetypes.InspectResponse, error) {
 	in, err := conn.ImageInspect(ctx, name)
 	if id := s.notes.idOf(name); cerrdefs.IsNotFound(err) && id != "" {
@@ -54,7 +55,7 @@ func (s *Store) Inspect(ctx context.Context, conn *engine.Conn, name string) (im
 	return in, err
 }
 
-// Save implements runtime.ImageDriver.
+// Save returns an archive of the image with that ID, as docker save writes it, without tags. The caller closes it.
 func (s *Store) Save(ctx context.Context, id string) (io.ReadCloser, error) {
 	conn, err := s.engine.Connect(ctx)
 	if err != nil {
@@ -64,7 +65,8 @@ func (s *Store) Save(ctx context.Context, id string) (io.ReadCloser, error) {
 	return archive, s.engine.Explain(ctx, ctx, err)
 }
 
-// Load implements runtime.ImageDriver. The engine itself checks the layers.
+// Load adds the image with that ID from an archive that another engine has saved, and returns the ID that the image has on this engine.
+// It fails with runtime.ErrOtherImage if the archive holds anything else. The engine itself checks the layers.
 func (s *Store) Load(ctx context.Context, id string, archive *os.File) (here string, err error) {
 	if _, err := archive.Seek(0, io.SeekStart); err != nil {
 		return "", err
@@ -102,7 +104,7 @@ func (s *Store) Load(ctx context.Context, id string, archive *os.File) (here str
 	return here, err
 }
 
-// readLoad reads the answer to a load to its end, and returns the ID that the engine names.
+// readLoad reads the engine's answer to a load of an image to its end, and returns the ID of the loaded image.
 func readLoad(body io.Reader) (id string, err error) {
 	for in := json.NewDecoder(body); ; {
 		var m struct{ Stream, Error string }
@@ -122,7 +124,8 @@ func readLoad(body io.Reader) (id string, err error) {
 	}
 }
 
-// Name implements runtime.ImageDriver.
+// Name lets tasks use the image i under a name. The name's tag moves to the image, as with docker tag; if the name has a digest too,
+// only a tag that is free is set. Digests go into the notes, since an engine cannot be given them.
 func (s *Store) Name(ctx context.Context, i runtime.Image, name string) error {
 	full, ok := canonical(name)
 	tag, digest := split(name)
@@ -149,15 +152,15 @@ func (s *Store) Name(ctx context.Context, i runtime.Image, name string) error {
 	})
 }
 
-// Adopt implements runtime.ImageDriver.
+// Adopt notes the image of that name as one that this agent has brought, so that Tidy removes it once no job needs it.
 func (s *Store) Adopt(ctx context.Context, name string) error {
 	return s.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
 		return s.noteImage(ctx, conn, name, map[string]bool{})
 	})
 }
 
-// lookUp is like CheckPlatform, but finds images that came from other nodes too. It returns the name by
-// which the engine knows the image.
+// lookUp returns the reference by which the engine knows the image called name: the name itself, or the ID of an image that was
+// transferred from another node. It fails as CheckPlatform does.
 func (s *Store) lookUp(ctx context.Context, conn *engine.Conn, name string) (string, error) {
 	err := CheckPlatform(ctx, conn, name)
 	if id := s.notes.idOf(name); cerrdefs.IsNotFound(err) && id != "" {

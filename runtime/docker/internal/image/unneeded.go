@@ -12,33 +12,32 @@ import (
 )
 
 const (
-	lowDisk  = 15               // per cent; with less free space than that, images are removed sooner
+	lowDisk  = 15               // in percent; with less free space than that, unneeded images are removed sooner
 	leastAge = 10 * time.Minute // an image that nothing needs stays at least so long, in case its job comes back
 )
 
-// note is the note that this agent has brought an image to the engine.
+// note records that this agent has brought an image to the engine, so that it may remove the image again.
 type note struct {
 	ID       string    `json:"id"`
 	Names    []string  `json:"names"`             // canonical names under which it was pulled
-	Unneeded time.Time `json:"unneeded,omitzero"` // since when nothing needs it, or zero
+	Unneeded time.Time `json:"unneeded,omitzero"` // since when no job and no container has needed the image; zero while one does
 }
 
-// inventory is all that decides which images have to go, at one moment.
+// inventory is the state of the engine and the cluster that decides which images are removed.
 type inventory struct {
 	Now         time.Time
-	Images      []imagetypes.Summary // that the engine has
+	Images      []imagetypes.Summary // the images that the engine has
 	Used        map[string]bool      // IDs of images that a container has, running or not
-	Needed      []string             // names of images that jobs need, as in the jobs
-	Free, Total uint64               // bytes of the engine's disk; 0 if they are not known
+	Needed      []string             // the names of the images that jobs need, as the jobs spell them
+	Free, Total uint64               // the free and the total bytes of the engine's disk; 0 if they are not known
 }
 
-// unneeded updates the notes by what is there now, and says which images have to be removed: those
-// that nothing has needed for the time keep. Those with files to mount go sooner, since orch deploy makes them
-// again. If the disk is short, others follow until it is not, the one first that has not been needed for the
-// longest time.
+// unneeded returns the notes, updated by the inventory, and the images to remove: those that nothing has needed for the duration keep.
+// Images of files to mount go after leastAge, since orch deploy makes them again. If the disk is nearly full, other images go after
+// leastAge too until there is room, the longest unneeded first.
 //
-// An image is forgotten, and so never removed, if it is gone or has a name under which this agent
-// did not pull it, since then somebody else wants it too.
+// An image loses its note, and so is never removed, if it is gone or has a name under which this agent did not pull it, since then
+// somebody else wants it too.
 func unneeded(notes []note, inv inventory, keep time.Duration) (left []note, remove []imagetypes.Summary) {
 	type idle struct {
 		imagetypes.Summary
@@ -73,13 +72,13 @@ func unneeded(notes []note, inv inventory, keep time.Duration) (left []note, rem
 	return left, remove
 }
 
-// hasFiles reports whether orch deploy made the image, of files to mount.
+// hasFiles reports whether the image is one in which orch deploy has packed files for tasks to mount.
 func hasFiles(i imagetypes.Summary) bool {
 	return slices.ContainsFunc(i.RepoTags, func(tag string) bool { return strings.HasPrefix(tag, api.FilesImage) })
 }
 
-// coversNames reports whether all names of the image are from pulls in the note. An image whose tag has
-// moved to another one has none.
+// coversNames reports whether all tags and digests of the image come from the pulls in the note, so that nobody else has named it. That
+// is also so for an image without names, whose tag has moved to another one.
 func (n note) coversNames(i imagetypes.Summary) bool {
 	for _, tag := range i.RepoTags {
 		if name, ok := canonical(tag); ok && !slices.Contains(n.Names, name) {
@@ -87,14 +86,15 @@ func (n note) coversNames(i imagetypes.Summary) bool {
 		}
 	}
 	for _, digest := range i.RepoDigests { // the engine adds one to each pull by tag
-		if name, ok := canonical(digest); ok && !slices.ContainsFunc(n.Names, func(own string) bool { return repository(own) == repository(name) }) {
+		if name, ok := canonical(digest); ok &&
+			!slices.ContainsFunc(n.Names, func(own string) bool { return repository(own) == repository(name) }) {
 			return false
 		}
 	}
 	return true
 }
 
-// refersTo reports whether a job that names this image runs i.
+// refersTo reports whether name, as a job spells it, means the image i: by a tag, a digest, the ID or the beginning of the ID.
 func refersTo(name string, i imagetypes.Summary) bool {
 	if name == "" {
 		return false

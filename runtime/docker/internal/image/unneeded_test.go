@@ -38,28 +38,67 @@ func TestUnneeded(t *testing.T) {
 		removed   bool
 	}{
 		{name: "needed by a job", note: noted(ago(2*day), app1), image: of("app:1"), inventory: inventory{Needed: []string{"app:1"}}},
-		{name: "needed under its full name", note: noted(ago(2*day), app1), image: of("app:1"), inventory: inventory{Needed: []string{"docker.io/library/app:1"}}},
+		{
+			name: "needed under its full name", note: noted(ago(2*day), app1), image: of("app:1"),
+			inventory: inventory{Needed: []string{"docker.io/library/app:1"}},
+		},
 		{name: "needed by its digest", note: noted(ago(2*day), app1), image: of("app:1"), inventory: inventory{Needed: []string{"app:9@" + two}}},
 		{name: "needed by its ID", note: noted(ago(2*day), app1), image: of("app:1"), inventory: inventory{Needed: []string{one}}},
-		{name: "needed by the beginning of its ID", note: noted(ago(2*day), app1), image: of("app:1"), inventory: inventory{Needed: []string{"111111111111"}}},
+		{
+			name: "needed by the beginning of its ID", note: noted(ago(2*day), app1), image: of("app:1"),
+			inventory: inventory{Needed: []string{"111111111111"}},
+		},
 		{name: "used by a container", note: noted(ago(2*day), app1), image: of("app:1"), inventory: inventory{Used: map[string]bool{one: true}}},
-		{name: "a process job has no image", note: noted(ago(day), app1), image: of("app:1"), inventory: inventory{Needed: []string{""}}, since: ago(day), removed: true},
+		{
+			name: "a process job has no image", note: noted(ago(day), app1), image: of("app:1"), inventory: inventory{Needed: []string{""}},
+			since: ago(day), removed: true,
+		},
 		{name: "needed until now", note: noted(time.Time{}, app1), image: of("app:1"), since: now},
-		{name: "not needed for less than a day", note: noted(ago(day-1), app1), image: of("app:1"), inventory: inventory{Needed: []string{"app:2"}}, since: ago(day - 1)},
-		{name: "not needed for a day", note: noted(ago(day), app1), image: of("app:1"), inventory: inventory{Needed: []string{"app:2", "other/app:1"}}, since: ago(day), removed: true},
+		{
+			name: "not needed for less than a day", note: noted(ago(day-1), app1), image: of("app:1"),
+			inventory: inventory{Needed: []string{"app:2"}}, since: ago(day - 1),
+		},
+		{
+			name: "not needed for a day", note: noted(ago(day), app1), image: of("app:1"),
+			inventory: inventory{Needed: []string{"app:2", "other/app:1"}}, since: ago(day), removed: true,
+		},
 		{name: "noted by a clock that was ahead", note: noted(now.Add(day), app1), image: of("app:1"), since: now},
-		{name: "its tag has moved", note: noted(ago(day), app1), image: of("<none>:<none>"), inventory: inventory{Needed: []string{"app:1"}}, since: ago(day), removed: true},
+		{
+			name: "its tag has moved", note: noted(ago(day), app1), image: of("<none>:<none>"),
+			inventory: inventory{Needed: []string{"app:1"}}, since: ago(day), removed: true,
+		},
 		{name: "pulled by its digest", note: noted(ago(day), "docker.io/library/app@"+two), image: of(), since: ago(day), removed: true},
 		{name: "gone", note: noted(ago(day), app1), image: imagetypes.Summary{ID: two}, forgot: true},
 		{name: "tagged by somebody", note: noted(ago(2*day), app1), image: of("app:1", "mine:1"), forgot: true},
 		{name: "pulled by somebody under another tag", note: noted(ago(2*day), app1), image: of("app:1", "app:2"), forgot: true},
-		{name: "pulled by somebody from elsewhere", note: noted(ago(2*day), app1), image: imagetypes.Summary{ID: one, RepoDigests: []string{"app@" + two, "mirror.local/app@" + two}}, forgot: true},
-		{name: "pulled under both names", note: noted(ago(day), app1, "docker.io/library/app:2"), image: of("app:1", "app:2"), since: ago(day), removed: true},
-		{name: "the disk is short", note: noted(ago(time.Hour), app1), image: of("app:1"), inventory: inventory{Free: 14 * gib, Total: 100 * gib}, since: ago(time.Hour), removed: true},
-		{name: "the disk is short, and it was just needed", note: noted(ago(time.Minute), app1), image: of("app:1"), inventory: inventory{Free: 1, Total: 100 * gib}, since: ago(time.Minute)},
-		{name: "the disk is short, and a job needs it", note: noted(ago(2*day), app1), image: of("app:1"), inventory: inventory{Free: 1, Total: 100 * gib, Needed: []string{"app:1"}}},
-		{name: "files of a job that was removed", note: noted(ago(time.Hour), "docker.io/library/orch-files:1"), image: imagetypes.Summary{ID: one, RepoTags: []string{"orch-files:1"}}, since: ago(time.Hour), removed: true},
-		{name: "the disk is not short", note: noted(ago(time.Hour), app1), image: of("app:1"), inventory: inventory{Free: 15 * gib, Total: 100 * gib}, since: ago(time.Hour)},
+		{
+			name: "pulled by somebody from elsewhere", note: noted(ago(2*day), app1),
+			image: imagetypes.Summary{ID: one, RepoDigests: []string{"app@" + two, "mirror.local/app@" + two}}, forgot: true,
+		},
+		{
+			name: "pulled under both names", note: noted(ago(day), app1, "docker.io/library/app:2"), image: of("app:1", "app:2"),
+			since: ago(day), removed: true,
+		},
+		{
+			name: "the disk is short", note: noted(ago(time.Hour), app1), image: of("app:1"),
+			inventory: inventory{Free: 14 * gib, Total: 100 * gib}, since: ago(time.Hour), removed: true,
+		},
+		{
+			name: "the disk is short, and it was just needed", note: noted(ago(time.Minute), app1), image: of("app:1"),
+			inventory: inventory{Free: 1, Total: 100 * gib}, since: ago(time.Minute),
+		},
+		{
+			name: "the disk is short, and a job needs it", note: noted(ago(2*day), app1), image: of("app:1"),
+			inventory: inventory{Free: 1, Total: 100 * gib, Needed: []string{"app:1"}},
+		},
+		{
+			name: "files of a job that was removed", note: noted(ago(time.Hour), "docker.io/library/orch-files:1"),
+			image: imagetypes.Summary{ID: one, RepoTags: []string{"orch-files:1"}}, since: ago(time.Hour), removed: true,
+		},
+		{
+			name: "the disk is not short", note: noted(ago(time.Hour), app1), image: of("app:1"),
+			inventory: inventory{Free: 15 * gib, Total: 100 * gib}, since: ago(time.Hour),
+		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s := tt.inventory

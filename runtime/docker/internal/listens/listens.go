@@ -20,43 +20,44 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// How often to look on which ports a task listens. Nobody tells when that changes. See pauseAt.
+// Bounds for the pauses between two polls of a task's TCP ports.
 const (
 	leastPause = 250 * time.Millisecond
 	mostPause  = 2 * time.Second
-	fullPause  = 5 * time.Minute // the most between two full looks
+	fullPause  = 5 * time.Minute // the longest time between two full polls, which read all sockets
 )
 
-// Tracker knows on which TCP ports tasks listen.
+// Tracker knows on which ports the running tasks of a node listen. It is safe for concurrent use.
 type Tracker struct {
-	soon chan struct{} // of capacity 1; full if run has to look at a task earlier than it thinks
+	soon chan struct{} // of capacity 1; full if Run has to poll a task earlier than it has planned
 
 	mu    sync.Mutex       // guards tasks and their fields
 	tasks map[string]*task // by container ID
 }
 
-// task is a task and what the last looks have found.
+// task is a running container, and what the last polls of its ports have found.
 type task struct {
 	pid          int
 	startedAt    time.Time
-	firstPoll    time.Time // the first look
+	firstPoll    time.Time // the task's age counts from here
 	address      netip.Addr
-	ports        []uint16  // sorted; replaced and never changed
-	loopback     int       // how many sockets of the program listened on the loopback device at the last full look
-	sockets      int       // how many listened then on any device
-	lastFullPoll time.Time // the last full look
-	nextPoll     time.Time // when to look again
+	ports        []uint16  // the TCP ports on which it listens, without those on loopback; sorted; replaced and never changed
+	loopback     int       // how many of its TCP sockets listened on the loopback device at the last full poll
+	sockets      int       // how many TCP sockets listened on any device at the last full poll
+	lastFullPoll time.Time // when all its TCP sockets were last read
+	nextPoll     time.Time // when its TCP ports are due to be polled again
 
-	udpPorts    []uint16  // UDP ports on which it listened at asked
-	lastUDPPoll time.Time // see takes
+	udpPorts    []uint16  // the UDP ports on which it listened at lastUDPPoll
+	lastUDPPoll time.Time // when ListensUDP last read its UDP sockets
 }
 
+// NewTracker returns a Tracker without tasks.
 func NewTracker() *Tracker {
 	return &Tracker{soon: make(chan struct{}, 1), tasks: map[string]*task{}}
 }
 
-// Fill adds to the containers on which ports they listen, and forgets all others. It looks itself at those that
-// are new to it.
+// Fill makes the running containers in found the tracked tasks, and forgets all others. It replaces each of them in found by a copy that
+// has Listens set. Containers that are new to the Tracker are polled at once. Elements of found may be nil.
 func (s *Tracker) Fill(found []*runtime.Container) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -79,7 +80,7 @@ func (s *Tracker) Fill(found []*runtime.Container) {
 	}
 }
 
-// wake makes run look at what is due.
+// wake makes Run poll the tasks that are due.
 func (s *Tracker) wake() {
 	select {
 	case s.soon <- struct{}{}:
@@ -87,7 +88,8 @@ func (s *Tracker) wake() {
 	}
 }
 
-// NoteRefused is called when a connection to a task was refused. The ports that are known may be out of date.
+// NoteRefused tells the Tracker that the task at address has refused a connection. Its known ports may be out of date, so it gets a full
+// poll at once.
 func (s *Tracker) NoteRefused(address netip.Addr) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -99,7 +101,7 @@ func (s *Tracker) NoteRefused(address netip.Addr) {
 	}
 }
 
-// Run looks at the tasks until ctx ends, and calls changed when one listens on other ports than before.
+// Run polls the TCP ports of the tasks until ctx ends, and calls changed when a task listens on other ports than before.
 func (s *Tracker) Run(ctx context.Context, changed func()) {
 	for {
 		news, next := s.pollDue(time.Now())
@@ -115,8 +117,7 @@ func (s *Tracker) Run(ctx context.Context, changed func()) {
 	}
 }
 
-// pollDue looks at the tasks whose time has come. It reports whether that has brought news, and when to call
-// it again.
+// pollDue polls the tasks whose time has come. It reports whether the ports of any have changed, and when to call it again.
 func (s *Tracker) pollDue(now time.Time) (news bool, next time.Time) {
 	s.mu.Lock()
 	tasks := slices.Collect(maps.Values(s.tasks))
@@ -137,13 +138,13 @@ func (s *Tracker) pollDue(now time.Time) (news bool, next time.Time) {
 	return news, next
 }
 
-// pauseAt returns how long after a look at a task of that age the next one comes. The pauses grow with the age, since
-// most programs open their ports soon after their start. So clients wait little longer than the program took.
+// pauseAt returns the pause between two polls of a task of that age. The pauses grow with the age, since most programs open their ports
+// soon after their start. So clients wait little longer than the program took.
 func pauseAt(age time.Duration) time.Duration { return min(max(age/64, leastPause), mostPause) }
 
-// poll finds out on which ports the task listens. To read all sockets takes the kernel milliseconds, since it
-// goes through a table of the whole machine. What it counts is there at once. If as many sockets are not connected
-// as listened before, those are nearly always the same.
+// poll updates the TCP ports on which the task listens. A full poll reads all sockets, which takes the kernel milliseconds, since it
+// goes through a table of the whole machine. The kernel's counters cost nothing. So poll skips the full poll for a while if as many
+// sockets are unconnected as listened before: those are nearly always the same ones.
 func (t *task) poll(now time.Time) {
 	age := now.Sub(t.firstPoll) // not since startedAt: the clock may be set back
 	t.nextPoll = now.Add(pauseAt(age))
@@ -167,8 +168,8 @@ func (t *task) poll(now time.Time) {
 	t.ports = slices.Compact(ports)
 }
 
-// countUnconnected returns how many TCP sockets of a network are open, but not connected: those that listen, and
-// for a moment those that open or close a connection. It returns -1 if the kernel does not say.
+// countUnconnected returns how many TCP sockets of a network namespace are open but not connected: those that listen, and briefly those
+// that open or close a connection. folder is /proc/PID/net/. It returns -1 if the kernel does not say.
 func countUnconnected(folder string) int {
 	_, v4, _ := strings.Cut(readStart(folder+"sockstat"), "\nTCP: inuse ")
 	_, v6, _ := strings.Cut(readStart(folder+"sockstat6"), "TCP6: inuse ")
@@ -204,9 +205,9 @@ func firstNumber(text string) int {
 // engineDNS is where Docker's own DNS server listens in the network of each container.
 var engineDNS = netip.AddrFrom4([4]byte{127, 0, 0, 11})
 
-// readListens returns the ports of the sockets that listen, but not on the loopback device, from the text of
-// /proc/net/tcp or tcp6. Private is how many of the program listen on that device, and sockets how many listen on
-// any. The kernel writes them before all others.
+// readListens parses /proc/net/tcp or tcp6. It returns the ports of the listening sockets that are not on the loopback device. private
+// counts those that are, except for Docker's DNS server, and sockets counts all that listen. It stops at the first other socket, since
+// the kernel lists the listening ones first.
 func readListens(text io.Reader) (ports []uint16, private, sockets int) {
 	const listen = "0A"
 	lines := bufio.NewScanner(text)
@@ -231,7 +232,8 @@ func readListens(text io.Reader) (ports []uint16, private, sockets int) {
 	return ports, private, sockets
 }
 
-// readAddress reads an address that the kernel has written as numbers of 32 bits.
+// readAddress parses an IP address from /proc/net/tcp or the like, where it is written as hexadecimal 32-bit words in the machine's byte
+// order.
 func readAddress(text string) netip.Addr {
 	b, _ := hex.DecodeString(text) // the kernel's are right
 	for i := 0; i+4 <= len(b); i += 4 {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// TestPauseAt checks how often tasks are looked at: one that needs a minute to listen is seen within a second.
+// TestPauseAt checks how often tasks are polled: one that needs a minute to listen is seen within a second.
 func TestPauseAt(t *testing.T) {
 	for age, most := range map[time.Duration]time.Duration{0: 250 * time.Millisecond, time.Minute: time.Second, time.Hour: 2 * time.Second} {
 		if got := pauseAt(age); got <= 0 || got > most {
@@ -59,8 +59,10 @@ func TestReadListens(t *testing.T) {
 		ports            []uint16
 		private, sockets int
 	}{{text, []uint16{5432, 8080}, 1, 4}, {text6, []uint16{81}, 2, 3}, {heads, nil, 0, 0}, {"", nil, 0, 0}} {
-		if ports, private, sockets := readListens(strings.NewReader(tt.text)); !slices.Equal(ports, tt.ports) || private != tt.private || sockets != tt.sockets {
-			t.Errorf("ports %d, %d private of %d sockets, want %d, %d of %d, in\n%s", ports, private, sockets, tt.ports, tt.private, tt.sockets, tt.text)
+		if ports, private, sockets := readListens(strings.NewReader(tt.text)); !slices.Equal(ports, tt.ports) || private != tt.private ||
+			sockets != tt.sockets {
+			t.Errorf("ports %d, %d private of %d sockets, want %d, %d of %d, in\n%s",
+				ports, private, sockets, tt.ports, tt.private, tt.sockets, tt.text)
 		}
 	}
 }

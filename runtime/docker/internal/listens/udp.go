@@ -11,11 +11,11 @@ import (
 	"time"
 )
 
-// udpPause is the least time between two looks at the UDP ports of a task.
+// udpPause is the least time between two polls of the UDP ports of a task.
 const udpPause = 50 * time.Millisecond
 
-// ListensUDP reports whether a task listens on a UDP port, or has done so before. Nobody looks at these ports until somebody
-// sends something there. It returns true for an address without a known task.
+// ListensUDP reports whether the task with the address of at listens on that UDP port, or did so at its last poll. UDP ports are polled
+// only here, when a port is asked for that is not known yet. For an address without a tracked task it returns true.
 func (s *Tracker) ListensUDP(at netip.AddrPort) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -31,7 +31,7 @@ func (s *Tracker) ListensUDP(at netip.AddrPort) bool {
 	return true
 }
 
-// udpPorts returns the UDP ports that are open in a network, but not those of the loopback device.
+// udpPorts returns the UDP ports that are open in a network namespace, except on the loopback device. folder is /proc/PID/net/.
 func udpPorts(folder string) (ports []uint16) {
 	for _, name := range []string{"udp", "udp6"} {
 		f, err := os.Open(folder + name)
@@ -44,7 +44,7 @@ func udpPorts(folder string) (ports []uint16) {
 	return ports
 }
 
-// readUDP returns the ports of the sockets that get datagrams from everybody, from the text of /proc/net/udp or udp6.
+// readUDP parses /proc/net/udp or udp6, and returns the ports of the unconnected sockets that are not on the loopback device.
 func readUDP(text io.Reader) (ports []uint16) {
 	const unconnected = "07"
 	lines := bufio.NewScanner(text)

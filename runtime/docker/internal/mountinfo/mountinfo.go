@@ -8,14 +8,14 @@ import (
 	"strings"
 )
 
-// Read returns the mountinfo file of this process, or "" where there is none.
+// Read returns the text of /proc/self/mountinfo, or "" on systems without that file.
 func Read() string {
 	b, _ := os.ReadFile("/proc/self/mountinfo")
 	return string(b)
 }
 
-// FileSystem returns where the file system is mounted that path is on, and its type, according to the text of
-// a mountinfo file. It returns "" if the text does not say.
+// FileSystem returns the mount point and the type of the file system that has path, according to mounts, the text of a mountinfo file.
+// It follows no symbolic links, and returns "" if no mount matches.
 func FileSystem(mounts, path string) (at, kind string) {
 	path = filepath.Clean(path)
 	for line := range strings.Lines(mounts) {
@@ -35,7 +35,7 @@ func FileSystem(mounts, path string) (at, kind string) {
 	return at, kind
 }
 
-// Unescape reverts how the kernel writes special characters in the names of directories.
+// Unescape decodes the octal escapes, such as \040 for a space, that the kernel writes into the paths of a mountinfo file.
 func Unescape(field string) string { return escapes.Replace(field) }
 
 var escapes = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	helperTime  = 30 * time.Second // a helper may have to ask a cloud service
-	helperWrite = 64 << 10         // how much of its output to keep; tokens can be long
+	helperTime  = 30 * time.Second // how long a credential helper may run; it may have to ask a cloud service
+	helperWrite = 64 << 10         // how many bytes of a helper's output are kept; tokens can be long
 )
 
 var helperName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
@@ -51,7 +51,8 @@ func askHelper(ctx context.Context, name, server string) (registrytypes.AuthConf
 	case err != nil && strings.Contains(string(out.kept), errNoCredentials.Error()):
 		return registrytypes.AuthConfig{}, errNoCredentials
 	case err != nil:
-		return registrytypes.AuthConfig{}, fmt.Errorf("%s: %w: %.300s", program, err, strings.Join(strings.Fields(string(out.kept)+" "+string(said.kept)), " "))
+		return registrytypes.AuthConfig{}, fmt.Errorf("%s: %w: %.300s",
+			program, err, strings.Join(strings.Fields(string(out.kept)+" "+string(said.kept)), " "))
 	}
 	var answer struct{ Username, Secret string }
 	if out.cut || json.Unmarshal(out.kept, &answer) != nil || answer.Secret == "" {
@@ -69,7 +70,7 @@ type limitedBuffer struct {
 	cut  bool // it has discarded some
 }
 
-// Write never fails. So a helper that writes without end runs until its deadline.
+// Write keeps b as far as there is room, and never fails. So a credential helper that writes without end runs until its deadline.
 func (c *limitedBuffer) Write(b []byte) (int, error) {
 	keep := b[:min(len(b), helperWrite-len(c.kept))]
 	c.cut = c.cut || len(keep) < len(b)

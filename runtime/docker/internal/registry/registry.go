@@ -28,7 +28,7 @@ type Credentials struct {
 	login func(registry string) (api.Login, bool) // returns the cluster's login for a registry; nil until UseLogins
 }
 
-// UseLogins sets what returns the cluster's login for a registry.
+// UseLogins sets the function that returns the cluster's login for a registry.
 func (r *Credentials) UseLogins(login func(registry string) (api.Login, bool)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -36,10 +36,13 @@ func (r *Credentials) UseLogins(login func(registry string) (api.Login, bool)) {
 }
 
 // refusal matches what registries and engines say to somebody who may not have an image.
-var refusal = regexp.MustCompile(`(?i)unauthorized|access denied|denied: |access forbidden|authentication required|no basic auth|incorrect username or password`)
+var refusal = regexp.MustCompile(`(?i)unauthorized|access denied|denied: |access forbidden|` +
+	`authentication required|no basic auth|incorrect username or password`)
 
-// Try calls the registry of an image with the credentials for it. Those of this node come first, since its owner chose
-// them, and then those of the cluster, if there are none or the registry refuses them.
+// Try runs call, which reaches the registry of an image, with credentials in the encoding that the engine wants, or with "" if there are
+// none. Those of this node come first, since its owner chose them. If there are none, or the registry refuses them, Try uses the
+// cluster's. If the registry refuses the last try, the error matches runtime.ErrRefused, unless this node's credentials could not be
+// read.
 func (r *Credentials) Try(ctx context.Context, image string, call func(auth string) error) error {
 	own, noAuth := ownCredentials(ctx, image)
 	ref, fault := reference.ParseNormalizedNamed(image)
@@ -75,7 +78,8 @@ func (r *Credentials) sharedCredentials(domain string) string {
 	if !ok {
 		return ""
 	}
-	encoded, _ := registrytypes.EncodeAuthConfig(registrytypes.AuthConfig{Username: l.Username, Password: l.Password, ServerAddress: domain}) // it cannot fail
+	// The encoding cannot fail.
+	encoded, _ := registrytypes.EncodeAuthConfig(registrytypes.AuthConfig{Username: l.Username, Password: l.Password, ServerAddress: domain})
 	return encoded
 }
 
@@ -108,7 +112,7 @@ func ownCredentials(ctx context.Context, image string) (string, error) {
 	return encoded, errors.Join(err, encodeErr)
 }
 
-// fromFile returns the credentials for a registry from the file itself.
+// fromFile returns the credentials for a registry that are stored in docker's configuration file itself, or the zero value.
 func fromFile(c cliconfig.File, domain string) (registrytypes.AuthConfig, error) {
 	for key, a := range c.Auths {
 		if api.RegistryName(key) != domain {
@@ -130,8 +134,7 @@ func fromFile(c cliconfig.File, domain string) (registrytypes.AuthConfig, error)
 	return registrytypes.AuthConfig{}, nil
 }
 
-// helperFor returns the name of the helper that the file has for this registry alone, or
-// "".
+// helperFor returns the name of the credential helper that docker's configuration has for this particular registry, or "".
 func helperFor(c cliconfig.File, domain string) string {
 	for key, name := range c.CredHelpers {
 		if api.RegistryName(key) == domain {
@@ -141,8 +144,8 @@ func helperFor(c cliconfig.File, domain string) string {
 	return ""
 }
 
-// askHelperFor asks the helper for a registry, if there is one. It is no error if the
-// helper knows no credentials.
+// askHelperFor gets the credentials for a registry from its credential helper, or else from the helper for all registries. It returns
+// the zero value if there is no helper, or if the helper knows no credentials.
 func askHelperFor(ctx context.Context, c cliconfig.File, domain string) (registrytypes.AuthConfig, error) {
 	name := cmp.Or(helperFor(c, domain), c.CredsStore)
 	if name == "" {

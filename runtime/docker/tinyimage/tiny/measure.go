@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	visits   = 2000            // of one measure
-	takeTime = 3 * time.Second // of one take
+	visits   = 2000            // how many connections the step measure makes
+	takeTime = 3 * time.Second // how long the step take reads
 )
 
 // measure connects again and again, each time until the other end has answered and closed. It writes the
@@ -35,7 +35,7 @@ func measure(address string) error {
 	return err
 }
 
-// take reads what pour writes, and writes how many megabits came in a second.
+// take connects to a server that runs the step pour, reads for takeTime, and prints the rate in megabits per second.
 func take(address string) error {
 	conn, err := net.Dial("tcp", address)
 	if err != nil {
