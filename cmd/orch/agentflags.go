@@ -24,14 +24,15 @@ import (
 	"github.com/exitae337/orchestergo/gossip/presence"
 )
 
-// The default ports. Swarm, Nomad, Consul and WireGuard use others.
+// The default ports for gossip and for all other traffic between nodes. They differ from those of Swarm, Nomad, Consul and
+// WireGuard, so that orch can run beside these.
 const (
 	defaultGossipPort = 7071
 	defaultPeerPort   = 7072
 )
 
-// agentFlags are the flags of start and join. Some are fields of the configuration,
-// others still have to be parsed.
+// agentFlags hold the flags of orch start and orch join. Some flags set the embedded configuration directly; parse converts the
+// others.
 type agentFlags struct {
 	agent.Config
 	name, publishOn, profile string
@@ -97,8 +98,8 @@ func (f *agentFlags) parse(cmd *cobra.Command, env *cli.Env) error {
 	return nil
 }
 
-// fromEnvironment sets flags that were not given from ORCH_NAME, ORCH_DATA_DIR and so
-// on.
+// fromEnvironment sets each flag that was not given from its environment variable, such as ORCH_DATA_DIR for --data-dir. The flags
+// for the token are left to package token.
 func fromEnvironment(cmd *cobra.Command, env *cli.Env) error {
 	var bad error
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
@@ -117,7 +118,7 @@ func fromEnvironment(cmd *cobra.Command, env *cli.Env) error {
 	return bad
 }
 
-// warnUnknown warns of ORCH_* variables that have no effect, as misspelt ones.
+// warnUnknown warns of ORCH_* environment variables that orch does not read, since they are probably misspelt.
 func warnUnknown(env *cli.Env) {
 	known := map[string]bool{"ORCH_API": true, "ORCH_TOKEN": true, "ORCH_TOKEN_FILE": true}
 	for _, cmd := range []*cobra.Command{newStartCommand(env), newJoinCommand(env)} {
@@ -130,7 +131,7 @@ func warnUnknown(env *cli.Env) {
 	}
 }
 
-// parseAddresses works out the ports and the address of the API.
+// parseAddresses derives the gossip port, the peer port and the API's address from --ports and --api, and checks them.
 func (f *agentFlags) parseAddresses(cmd *cobra.Command, env *cli.Env) error {
 	changed := cmd.Flags().Changed
 	f.API, _ = cmd.Flags().GetString("api")
@@ -189,7 +190,7 @@ func (f *agentFlags) parseResources() (err error) {
 	return nil
 }
 
-// parseDrivers reads --drivers, and what is for the driver docker.
+// parseDrivers checks --drivers, and parses the flags of the Docker driver: --allow, --keep-images and --publish-on.
 func (f *agentFlags) parseDrivers() (err error) {
 	f.Drivers, f.Allow = sortedWords(f.Drivers), sortedWords(f.Allow)
 	if len(f.Drivers) == 0 {
@@ -222,7 +223,8 @@ func (f *agentFlags) parseDrivers() (err error) {
 	return nil
 }
 
-// sortedWords sorts the words of a list, each once. A list that was edited by hand can have spaces and stray commas.
+// sortedWords returns the distinct words in the values of a list flag, sorted. It drops the spaces and empty values that a
+// hand-edited list can have.
 func sortedWords(list []string) []string {
 	var out []string
 	for _, word := range list {

@@ -124,7 +124,7 @@ func tokenPrinter(env *cli.Env) output.Printer[api.Token] {
 	}
 }
 
-// expiryText says when a token expires.
+// expiryText returns when an API token expires, for a table: "never", "expired" or "in 3d".
 func expiryText(env *cli.Env, t api.Token) string {
 	switch {
 	case t.ExpiresAt == nil:

@@ -17,12 +17,13 @@ import (
 )
 
 const (
-	beginPoll  = 20 * time.Millisecond
-	clientWait = 5 * time.Minute // for the client of an attended task to come
+	beginPoll  = 20 * time.Millisecond // how often orch attend checks for the file that tells it to begin
+	clientWait = 5 * time.Minute       // how long it waits for a client to attach before it gives up
 )
 
-// newAttendCommand is the first program in the container of an attended task. When the client has come, the agent makes a
-// file, and the program of the task takes its place. A newer agent may run the copy of an older one, so this must not change.
+// newAttendCommand returns the hidden command that is the entry point of the container of orch run -it. It delays the task's program
+// until a client is attached: the agent then creates a file beside this binary, and the command replaces itself with the program. A
+// newer agent may use the binary of an older one, so this protocol must not change.
 func newAttendCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:                "attend NAME PROGRAM [ARG...]",
@@ -56,7 +57,8 @@ func newAttendCommand() *cobra.Command {
 	}
 }
 
-// replaceBy has a program take the place of this one. If it cannot, the exit code is that of docker run.
+// replaceBy replaces this process with the program and arguments in words, as execvp does. If that fails, it returns the exit code
+// that docker run would have: 127 if the program is not found, and otherwise 126.
 func replaceBy(words []string) error {
 	path, err := exec.LookPath(words[0])
 	if err == nil || errors.Is(err, exec.ErrDot) {

@@ -18,19 +18,22 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 )
 
+// The tests of all commands, those of internal/deploy and internal/labcmd included, are in this package. They run whole command
+// lines with execute, against the cluster in fake_test.go.
+
 // TestMain sets the usual umask, since orch deploy treats a directory differently if others cannot read it.
 func TestMain(m *testing.M) {
 	syscall.Umask(0o022)
 	m.Run()
 }
 
-// A result is what a command line did.
+// A result is the exit code and the output of a command line, with the writes that it sent to the fake cluster.
 type result struct {
 	line     string
 	code     int
 	out, err string
 	calls    string        // its writes to the fake: "stop web, remove web"
-	took     time.Duration // only of inTime
+	took     time.Duration // virtual time that the command took; set only by inTime
 }
 
 // A setup is a command line and its environment.
@@ -44,7 +47,7 @@ type setup struct {
 	interrupt time.Duration // inTime presses Ctrl-C after that; 0 is never
 }
 
-// newEnv returns a world without a terminal that has these variables, and whose output is lost.
+// newEnv returns an Env with the given environment variables, no terminal, a fixed clock, and discarded output.
 func newEnv(variables map[string]string) *cli.Env {
 	var environ []string
 	for key, value := range variables {
@@ -94,7 +97,7 @@ func call(f *fake, s setup) result {
 // orch runs a command line against f.
 func orch(f *fake, args ...string) result { return call(f, setup{args: args}) }
 
-// inTime is call in virtual time.
+// inTime is like call, but runs the command in virtual time.
 func inTime(t *testing.T, f *fake, s setup) (got result) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -127,7 +130,7 @@ func checkGolden(t *testing.T, name, got string) {
 	}
 }
 
-// text is r as in golden files.
+// text formats r as the golden files have it: stdout, stderr and the exit code.
 func (r result) text() string {
 	return fmt.Sprintf("%s--- stderr\n%s--- exit %d\n", r.out, r.err, r.code)
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// A jobChange is a command that changes jobs and waits until their tasks are as asked.
+// A jobChange is the common part of the commands that change jobs and then wait for their tasks, such as stop, scale and update.
 type jobChange struct {
 	env  *cli.Env
 	verb string // for errors: "cannot stop web"
@@ -25,11 +25,12 @@ type jobChange struct {
 
 	write func(ctx context.Context, c cli.Client, name string) (api.Written, error)
 	wait  func(ctx context.Context, j *progress.Job, before progress.Status) error
-	// unchanged returns what to say if the job was as asked before. If it is nil, nothing is said.
+	// unchanged returns the message for a write that changed nothing. If it is nil, no message is printed.
 	unchanged func(api.Job) string
 }
 
-// register adds the flags. Unless cmd says otherwise, its arguments are jobs.
+// register adds the flags for output and waiting to cmd, and returns it. If cmd has no RunE, its arguments become the jobs to
+// change.
 func (ch *jobChange) register(cmd *cobra.Command) *cobra.Command {
 	if ch.timeout == 0 {
 		ch.timeout = jobspec.Seconds(2 * time.Minute)
@@ -43,7 +44,7 @@ func (ch *jobChange) register(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// A jobWritten is a change that was accepted.
+// A jobWritten is a write that the cluster has accepted, with the job's status before it and the waiter for its tasks.
 type jobWritten struct {
 	api.Written
 	before progress.Status
@@ -66,14 +67,14 @@ func (ch *jobChange) run(cmd *cobra.Command, names []string) error {
 			if w.Written, err = ch.write(ctx, c, name); err == nil {
 				w.job.Timeout = cli.RolloutTimeout(cmd, w.job.Timeout, w.Job)
 				w.job.Stored(w.Written, ch.env.Now().Sub(asked))
-				if ch.unchanged != nil && w.Existed && w.Job.ETag == w.before.Job.ETag { // else an earlier try has changed it
+				if ch.unchanged != nil && w.Existed && w.Job.ETag == w.before.Job.ETag { // with another ETag, an earlier try changed it
 					fmt.Fprintln(ch.env.Stderr, ch.unchanged(w.Job))
 				}
 			}
 			return w, err
 		}
 		finish := func(w jobWritten) (output.List[api.Job], error) {
-			if w.Job.Schedule != "" && (ch.verb == "update" || ch.verb == "roll back") { // what runs goes on as it is
+			if w.Job.Schedule != "" && (ch.verb == "update" || ch.verb == "roll back") { // only the next run is affected
 				jobview.PrintNextRun(ch.env, w.Job)
 			} else if !ch.detach {
 				if err := ch.wait(ctx, w.job, w.before); err != nil {
@@ -90,7 +91,7 @@ func (ch *jobChange) run(cmd *cobra.Command, names []string) error {
 	})
 }
 
-// changedJob reads a job again after a change, unless only its name is printed.
+// changedJob returns a job for printing after a change. It reads the job again for its current status, unless the format is "name".
 func changedJob(ctx context.Context, c cli.Client, job api.Job, format string) (output.List[api.Job], error) {
 	if format == "name" {
 		return output.One(job)
@@ -102,8 +103,8 @@ func changedJob(ctx context.Context, c cli.Client, job api.Job, format string) (
 	return l, nil
 }
 
-// untilReached waits until the tasks of a job are as asked. It does not wait for a job
-// that was stopped before: a change does not start it.
+// untilReached waits until the tasks of a changed job are as it specifies, and those with a template hash in old are replaced. It
+// does not wait for a job that was stopped before, since a change does not start it.
 func untilReached(ctx context.Context, j *progress.Job, before progress.Status, old map[string]bool) error {
 	if before.Stopped() {
 		fmt.Fprintf(j.Stderr, "%s is stopped, and stays so. orch restart %s starts it\n", j.Name, j.Name)

@@ -13,7 +13,7 @@ import (
 )
 
 // withJobs is a cluster with jobs. Tasks returns their tasks at each poll.
-func withJobs(tasks func(look int) ([]api.Task, error), names ...string) *fake {
+func withJobs(tasks func(poll int) ([]api.Task, error), names ...string) *fake {
 	f := newCluster(tasks)
 	for _, name := range names {
 		j := api.NewJob()
@@ -38,7 +38,7 @@ func TestChanges(t *testing.T) {
 	list := func(ts ...api.Task) []api.Task { return ts }
 	for name, c := range map[string]struct {
 		line  string
-		looks [][]api.Task
+		polls [][]api.Task
 		code  int
 		out   string
 		err   string
@@ -72,7 +72,7 @@ func TestChanges(t *testing.T) {
 			"restart web", [2]time.Duration{2 * time.Second, 3 * time.Second}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := waited(t, withJobs(steps(c.looks...), "web", "api"), c.line)
+			got := waited(t, withJobs(steps(c.polls...), "web", "api"), c.line)
 			got.want(t, c.code, c.err).wantCalls(t, c.calls).wantTook(t, c.took[0], c.took[1])
 			if !strings.HasPrefix(got.out, c.out) || (c.out == "") != (got.out == "") {
 				t.Errorf("got %q on stdout, want %q", got.out, c.out)
@@ -99,15 +99,15 @@ func TestDrainTellsHowItComesAlong(t *testing.T) {
 		one.Node = f.nodes[2].ID
 		return one
 	}
-	f.tasks = func(look int) ([]api.Task, error) {
+	f.tasks = func(poll int) ([]api.Task, error) {
 		stays := on(1)
 		stays.Stays = "cannot move: no room"
 		switch {
-		case look < 3:
+		case poll < 3:
 			return []api.Task{on(0), on(1)}, nil
-		case look < 4:
+		case poll < 4:
 			return []api.Task{on(1)}, nil
-		case look < 6:
+		case poll < 6:
 			return []api.Task{stays}, nil
 		}
 		f.nodes[2].Status = api.NodeDrained
@@ -129,8 +129,8 @@ func TestDrainTellsHowItComesAlong(t *testing.T) {
 func TestDrainThatTakesTooLong(t *testing.T) {
 	f := exampleCluster()
 	f.drains = api.NodeDraining
-	f.tasks = func(look int) ([]api.Task, error) {
-		if look > 3 {
+	f.tasks = func(poll int) ([]api.Task, error) {
+		if poll > 3 {
 			return nil, context.DeadlineExceeded
 		}
 		left := task(0, api.Running, "home")
@@ -143,7 +143,7 @@ func TestDrainThatTakesTooLong(t *testing.T) {
 	}
 }
 
-// TestDrainOfOldCopies wants the tasks whose old copies still run on the node, although
+// TestDrainOfOldCopies wants the tasks whose old instances still run on the node, although
 // other nodes have the tasks by then.
 func TestDrainOfOldCopies(t *testing.T) {
 	for _, c := range []struct {
@@ -181,8 +181,8 @@ func TestDrainLeavesData(t *testing.T) {
 	} {
 		f := exampleCluster()
 		f.drains, f.keeps = api.NodeDraining, true
-		f.tasks = func(look int) ([]api.Task, error) {
-			if look > 6 && strings.Contains(line, "--force") {
+		f.tasks = func(poll int) ([]api.Task, error) {
+			if poll > 6 && strings.Contains(line, "--force") {
 				f.drains = api.NodeDrained
 				f.nodes[2].Status = api.NodeDrained
 				return nil, nil
@@ -219,11 +219,11 @@ func TestDrainThatIsOver(t *testing.T) {
 		for _, line := range []string{"node drain home --timeout 1m", "node drain home --timeout 1m --force"} {
 			f := exampleCluster()
 			f.drains = api.NodeDraining
-			f.tasks = func(look int) ([]api.Task, error) {
-				if look > 2 {
+			f.tasks = func(poll int) ([]api.Task, error) {
+				if poll > 2 {
 					f.nodes[2].Status = status
 				}
-				if look > 1000 { // lest a fault is without end
+				if poll > 1000 { // so that a bug cannot make the test run for ever
 					f.nodes[2].Status = api.NodeDrained
 				}
 				return nil, nil

@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	checkPause = time.Second // between two looks
+	checkPause = time.Second // between two rounds of checks
 	checkWidth = 8           // nodes that are asked at the same time
 )
 
@@ -84,10 +84,10 @@ The exit code is 6 if there is a violation, 5 if something is unsettled or silen
 	return cli.WithFormat[check.Finding](env, cmd, &f, "table")
 }
 
-// checkCluster looks at the cluster until nothing is wrong, or another look would be
-// of no use. It returns the last look and the findings.
+// checkCluster checks the cluster in rounds until nothing is wrong, the findings will not change, or wait has elapsed. It returns
+// the last round's snapshot and the final findings.
 func checkCluster(ctx context.Context, env *cli.Env, c cli.Client, wait time.Duration) (check.Snapshot, []check.Finding, error) {
-	t := &check.Trial{Began: env.Now()}
+	t := &check.History{Began: env.Now()}
 	for {
 		limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 		s, err := takeSnapshot(limited, c)
@@ -100,7 +100,7 @@ func checkCluster(ctx context.Context, env *cli.Env, c cli.Client, wait time.Dur
 		if t.Over(now, wait) {
 			return s, t.Verdict(now), nil
 		}
-		if t.Looks == 1 {
+		if t.Rounds == 1 {
 			fmt.Fprintf(env.Stderr, "%s; looking again for up to %s\n", output.Count(len(t.Found), "finding"), wait)
 		}
 		select {
@@ -111,7 +111,7 @@ func checkCluster(ctx context.Context, env *cli.Env, c cli.Client, wait time.Dur
 	}
 }
 
-// takeSnapshot asks the node of c and, through it, all others that are alive.
+// takeSnapshot reads the nodes, jobs and tasks from the node of c and, through that node, the report of every node that is alive.
 func takeSnapshot(ctx context.Context, c cli.Client) (check.Snapshot, error) {
 	s := check.Snapshot{Reports: map[api.NodeID]check.Report{}}
 	var err error
@@ -152,8 +152,8 @@ func takeSnapshot(ctx context.Context, c cli.Client) (check.Snapshot, error) {
 	return s, g.Wait()
 }
 
-// reportOf asks for the report of a node. If that node does not answer, the report says
-// so; only a failure of the node of c is an error.
+// reportOf collects a node's table digest, view of the members, and containers. If that node does not answer, the report's Fault
+// says so; only a failure to reach the node of c is an error.
 func reportOf(ctx context.Context, c cli.Client, node string) (r check.Report, err error) {
 	var refusal *api.Error
 	defer func() {
@@ -178,7 +178,7 @@ func reportOf(ctx context.Context, c cli.Client, node string) (r check.Report, e
 	return r, nil
 }
 
-// summary is a line about the whole check.
+// summary returns the last line of orch check: how many nodes answered, and the number of findings of each kind.
 func summary(s check.Snapshot, found []check.Finding) string {
 	answered, containers := 0, 0
 	for _, r := range s.Reports {

@@ -54,11 +54,11 @@ func TestCheckCommand(t *testing.T) {
 		"check-short": {"check --wait 5 -o csv", func(f *fake) { f.strays = map[string][]api.Container{"n2": {stray}} }, exit.Waiting, 5 * time.Second},
 		"check-moved": {"check", func(f *fake) {
 			all, _ := f.tasks(1)
-			f.tasks = func(look int) ([]api.Task, error) {
+			f.tasks = func(poll int) ([]api.Task, error) {
 				f.mu.Lock()
 				defer f.mu.Unlock()
 				list := slices.Clone(all)
-				if look < 4 {
+				if poll < 4 {
 					list[2].State, list[2].Reason = api.Starting, "pulled"
 					f.strays = map[string][]api.Container{"n2": {stray}}
 				} else {
@@ -70,11 +70,11 @@ func TestCheckCommand(t *testing.T) {
 		"check-moving": {"check -o ndjson", func(f *fake) {
 			of := f.tasks
 			f.digests = map[string]string{}
-			f.tasks = func(look int) ([]api.Task, error) {
+			f.tasks = func(poll int) ([]api.Task, error) {
 				f.mu.Lock()
 				defer f.mu.Unlock()
-				f.digests["n2"] = fmt.Sprintf("00000000000000%02x", look)
-				return of(look)
+				f.digests["n2"] = fmt.Sprintf("00000000000000%02x", poll)
+				return of(poll)
 			}
 		}, exit.Waiting, 15 * time.Second},
 		"check-dead": {"check", func(f *fake) {

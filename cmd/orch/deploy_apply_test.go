@@ -20,10 +20,10 @@ func TestDeployPrintsALineForEachService(t *testing.T) {
 	}
 }
 
-// TestDeploySaysWhatTakesLong has an update whose new task pulls for two and a half minutes while the old copy serves.
+// TestDeploySaysWhatTakesLong has an update whose new task pulls for two and a half minutes while the old instance serves.
 func TestDeploySaysWhatTakesLong(t *testing.T) {
-	got := waited(t, clusterFor(t, "deploy", func(_ *fake, look int) api.Task {
-		if look > 1000 {
+	got := waited(t, clusterFor(t, "deploy", func(_ *fake, poll int) api.Task {
+		if poll > 1000 {
 			return attemptAt(2, api.Running)
 		}
 		one := attemptAt(2, api.Pulling)

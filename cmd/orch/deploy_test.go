@@ -28,7 +28,7 @@ const shopFile = `services:
     healthcheck: {test: pg_isready}
 `
 
-// shop makes a directory of that name with a Compose file, and goes there.
+// shop creates a directory named shop with the given Compose file, and makes it the working directory.
 func shop(t *testing.T, content string) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "shop")
@@ -37,7 +37,7 @@ func shop(t *testing.T, content string) {
 	testkit.Write(t, "compose.yaml", content)
 }
 
-// program puts a script in a directory of its own, where commands are looked for first, and returns that.
+// program writes an executable script into a new directory, puts that directory first in PATH, and returns it.
 func program(t *testing.T, name, script string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
@@ -46,7 +46,7 @@ func program(t *testing.T, name, script string) (dir string) {
 	return dir
 }
 
-// obedientCluster is a cluster that runs each job at once. The tasks of failing do not.
+// obedientCluster returns a fake cluster in which the tasks of each job run at once, except those of the job named failing.
 func obedientCluster(failing string) *fake {
 	f := &fake{disks: 3, nodes: exampleCluster().nodes}
 	f.put = func(job api.Job, o api.WriteOptions) api.Written {

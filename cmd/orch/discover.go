@@ -13,8 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/identity"
 )
 
-// findPeers finds nodes of the token's cluster on the local network, says which, and returns their
-// addresses.
+// findPeers finds the nodes of the join token's cluster on the local network by mDNS, prints them, and returns their addresses.
 func findPeers(ctx context.Context, env *cli.Env, f *agentFlags) ([]string, error) {
 	token, err := f.Token(ctx)
 	if err != nil {
@@ -24,7 +23,7 @@ func findPeers(ctx context.Context, env *cli.Env, f *agentFlags) ([]string, erro
 	if err != nil {
 		return nil, api.Errorf(api.Invalid, "%v", err)
 	}
-	// Standard input has the token only once, and it decides about the cluster of the data directory.
+	// Keep the token, since standard input can be read only once. Like a token from a flag, it decides which cluster the node joins.
 	f.Token, f.TokenGiven = func(context.Context) (string, error) { return token, nil }, true
 	nodes, err := discover.Find(ctx, secret.DiscoveryKey())
 	if errors.Is(err, discover.ErrNobody) {
@@ -36,8 +35,8 @@ func findPeers(ctx context.Context, env *cli.Env, f *agentFlags) ([]string, erro
 	return tellFound(env.Stderr, secret.ClusterID(), nodes), nil
 }
 
-// tellFound lists the nodes that were found, and returns the addresses to join through. There may be
-// more nodes than a request to join can name.
+// tellFound prints the nodes that mDNS has found, and returns the addresses to join through: at most as many as a join request may
+// name.
 func tellFound(w io.Writer, cluster string, nodes []discover.Found) (peers []string) {
 	fmt.Fprintf(w, "found %s of cluster %s on the local network", output.Count(len(nodes), "node"), cluster)
 	if len(nodes) > 1 {

@@ -17,7 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// report prints err and returns the exit code.
+// report prints the error with which cmd has ended, if any, and returns the exit code for it.
 func report(ctx context.Context, env *cli.Env, cmd *cobra.Command, err error) int {
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		if errors.Is(err, rest.ErrOutcomeUnknown) {
@@ -44,8 +44,8 @@ func report(ctx context.Context, env *cli.Env, cmd *cobra.Command, err error) in
 	return exit.Code(all[0])
 }
 
-// printError prints an error as text or, if the answer was to be JSON, as a problem of
-// the API.
+// printError prints err with its hint to stderr: as text or, if the command's output is JSON, as a problem document of the API (RFC
+// 9457).
 func printError(env *cli.Env, cmd *cobra.Command, err error) {
 	if wantsJSON(cmd) {
 		if b, failed := rest.ProblemJSON(exit.Problem(err)); failed == nil {
@@ -70,8 +70,8 @@ func wantsJSON(cmd *cobra.Command) bool {
 		format != nil && format.Value.String() == "json"
 }
 
-// nameTaken adds to the refusal of a job whose name is taken how old the other job is,
-// and what to do. It leaves other errors as they are.
+// nameTaken adds hint, and the generation and age of the existing job, to an error that says that a job's name is taken. It returns
+// other errors unchanged.
 func nameTaken(err error, now time.Time, hint string) error {
 	var e *api.Error
 	if !errors.As(err, &e) || e.Code != api.JobExists {
@@ -85,7 +85,8 @@ func nameTaken(err error, now time.Time, hint string) error {
 	return &taken
 }
 
-// flagError makes a usage error of an error of package pflag.
+// flagError converts an error of package pflag to a usage error. For an unknown flag it adds a hint: what replaces that flag of
+// docker, or the flags that are spelt alike.
 func flagError(cmd *cobra.Command, err error) error {
 	if words := cmd.Flags().Args(); cmd.HasSubCommands() && len(words) > 0 { // the flag is one of a command that does not exist
 		return cli.NoSuchCommand(cmd, words)

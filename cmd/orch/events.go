@@ -21,9 +21,9 @@ type eventsCommand struct {
 	until   string
 	filters []string
 	project string
-	jobs    map[string]bool // whether they belong to the project, as far as that is known
+	jobs    map[string]bool // cache, by job name: whether the job belongs to the project
 	format  string
-	list    []api.Event // for -o json
+	list    []api.Event // the events so far, which -o json prints at the end
 }
 
 func newEventsCommand(env *cli.Env) *cobra.Command {
@@ -84,7 +84,8 @@ func (e *eventsCommand) run(cmd *cobra.Command, _ []string) error {
 	})
 }
 
-// concerns reports whether a job belongs to the project. One that is gone does if its name says so.
+// concerns reports whether the named job belongs to the project in --project. A job that cannot be read, as after its removal,
+// belongs to it if its name begins with the project's.
 func (e *eventsCommand) concerns(ctx context.Context, c cli.Client, name string) bool {
 	belongs, known := e.jobs[name]
 	if known || name == "" {
@@ -103,7 +104,7 @@ func (e *eventsCommand) concerns(ctx context.Context, c cli.Client, name string)
 	return belongs
 }
 
-// filter reads --since and --filter.
+// filter returns the API's event filter for --follow, --filter, --since and --until.
 func (e *eventsCommand) filter() (api.EventFilter, error) {
 	f := api.EventFilter{Follow: e.follow}
 	keys, err := cli.ParseFilters(e.filters, []cli.FilterKey{{Name: "type", Values: nil}, {Name: "job", Values: nil}, {Name: "task", Values: nil}, {Name: "node", Values: nil}})
@@ -149,8 +150,7 @@ func (e *eventsCommand) print(event api.Event) error {
 	return err
 }
 
-// timeText is t in local time on a terminal, without the date if that is today. In a
-// file it is in RFC 3339.
+// timeText formats the time of an event: on a terminal in local time, without the date if that is today, and elsewhere in RFC 3339.
 func (e *eventsCommand) timeText(t time.Time) string {
 	if !e.env.IsTerminal(e.env.Stdout) {
 		return t.UTC().Format("2006-01-02T15:04:05.000Z07:00")

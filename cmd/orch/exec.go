@@ -86,7 +86,8 @@ func (e *execCommand) run(cmd *cobra.Command, args []string) error {
 	return cli.WithClient(e.env, cmd, func(ctx context.Context, c cli.Client) error { return e.inTask(ctx, c, name) })
 }
 
-// inTask runs the command in a task. A command that fails ends it with its exit code as an error.
+// inTask runs the command in the named task, connected to this process's standard streams. If the command exits with a code other
+// than 0, it returns that code as an [exit.Status].
 func (e *execCommand) inTask(ctx context.Context, c cli.Client, name string) error {
 	restore, err := e.useTerminal()
 	if err != nil {
@@ -109,8 +110,8 @@ func (e *execCommand) inTask(ctx context.Context, c cli.Client, name string) err
 	return nil
 }
 
-// useTerminal prepares the user's terminal for a command that has one too. With -i it passes on every
-// key, Ctrl-C included, until restore is called. That may be called twice.
+// useTerminal sets the size of the command's terminal if -t is given. With -i as well, it puts the user's terminal into raw mode, so
+// that every key, Ctrl-C included, goes to the command until restore is called. Restore may be called more than once.
 func (e *execCommand) useTerminal() (restore func(), err error) {
 	restore = func() {}
 	if !e.exec.TTY {
@@ -143,11 +144,12 @@ func (e *execCommand) size() (rows, cols int) {
 	return 0, 0
 }
 
-// forwardSignals passes signals on to the command, and the size of the terminal when it changes. The second
-// signal that should end a program ends ctx instead. The caller calls done when the command has ended.
+// forwardSignals returns a channel with the SIGINT, SIGTERM and terminal resizes of this process, to be sent to the remote command.
+// The returned context survives the first SIGINT or SIGTERM and ends with the second. The caller calls done when the command has
+// ended.
 func (e *execCommand) forwardSignals(ctx context.Context) (_ context.Context, control <-chan api.ExecControl, done func()) {
 	first := ctx
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the first signal ends the other one
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the first signal cancels the original context
 	signals, to := make(chan os.Signal, 8), make(chan api.ExecControl)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGWINCH)
 	if first.Err() != nil { // there was a signal before this could pass it on

@@ -60,7 +60,7 @@ func (e *explainCommand) run(cmd *cobra.Command, args []string) error {
 		return exit.Usagef("one job or task is needed: %s JOB|TASK", cmd.CommandPath())
 	}
 	request := cli.WithTimeout
-	if e.all { // which may take many requests
+	if e.all { // --all may take many requests, so it has no timeout
 		request = cli.WithClient
 	}
 	return request(e.env, cmd, func(ctx context.Context, c cli.Client) error {
@@ -94,7 +94,7 @@ func (e *explainCommand) printJSON(ctx context.Context, c cli.Client, name strin
 	return err
 }
 
-// printAuctions prints the auctions of a task, of a job, or with "" of all jobs.
+// printAuctions prints auction records as lines of JSON: those of a task, of a job's tasks or, if name is "", of all tasks.
 func (e *explainCommand) printAuctions(ctx context.Context, c cli.Client, name string) error {
 	ids := []string{name}
 	if !cli.IsTask(name) {
@@ -110,8 +110,8 @@ func (e *explainCommand) printAuctions(ctx context.Context, c cli.Client, name s
 	return eachAuction(ctx, c, ids, e.all, func(s api.Sheet) error { return output.PrintJSON(e.env.Stdout, s) })
 }
 
-// eachAuction calls do once for the last auction of each task and, with all, for the
-// earlier ones. It skips auctions of which no node has the sheet any more.
+// eachAuction calls do with the record of the last auction of each task in ids and, if all is set, with the earlier ones too. An
+// auction that placed several tasks is passed once. Auctions whose record no node has any more are skipped.
 func eachAuction(ctx context.Context, c cli.Client, ids []string, all bool, do func(api.Sheet) error) error {
 	seen := map[string]bool{}
 	for _, id := range ids {
@@ -178,8 +178,8 @@ func (e *explainCommand) printLines(lines []string) error {
 	return nil
 }
 
-// taskLine says where t is, since when, and why. Because is the reason of its last
-// auction.
+// taskLine returns the first line of orch explain TASK: where t is, since when, and why. Because is the reason for which its last
+// auction was held.
 func taskLine(t api.Task, because string, now time.Time) string {
 	line := t.Attempt
 	if t.State != api.Running || t.Node == "" {
@@ -212,7 +212,8 @@ func taskLine(t api.Task, because string, now time.Time) string {
 	return line
 }
 
-// why says that because is why t was placed where it runs, or why it has to be placed again.
+// why words because, the reason for the last auction of t, as a clause: "placed because ..." if t is live on a node, "because ..."
+// if it has to be placed again, and unchanged for a first placement.
 func why(t api.Task, because string) string {
 	switch {
 	case t.Epoch <= 1 && t.State.Live():
@@ -223,7 +224,7 @@ func why(t api.Task, because string) string {
 	return "because " + because
 }
 
-// clockFormat leaves out the date of a time today.
+// clockFormat returns the layout for printing t: only the time if t is on the same day as now, and otherwise date and time.
 func clockFormat(now, t time.Time) string {
 	if t.In(now.Location()).Format(time.DateOnly) == now.Format(time.DateOnly) {
 		return time.TimeOnly
@@ -231,7 +232,7 @@ func clockFormat(now, t time.Time) string {
 	return time.DateTime
 }
 
-// historyText is "history: @1 vps2 16:12–18:39 failed: out of memory · @2 home 18:40–".
+// historyText formats the attempts of a task on one line, such as "history: @1 n2 16:12–18:39 failed: out of memory · @2 n1 18:40–".
 func historyText(attempts []api.Attempt, now time.Time) string {
 	clock := func(t time.Time) string {
 		return t.In(now.Location()).Format(strings.TrimSuffix(clockFormat(now, t), ":05"))
@@ -251,8 +252,8 @@ func historyText(attempts []api.Attempt, now time.Time) string {
 	return "history: " + strings.Join(parts, " · ")
 }
 
-// appendHistory puts the history on the last line if that is short and has only the
-// nodes that were not asked.
+// appendHistory adds the history of a task to the lines about its auction: beside the last line if that is a short "not asked:"
+// line, and otherwise as a line of its own.
 func appendHistory(lines []string, history string) []string {
 	const column = 53
 	last := len(lines) - 1
@@ -307,7 +308,8 @@ func (e *explainCommand) printTasks(s api.Explanation) error {
 	return nil
 }
 
-// whyText is the reason for the state of a task, and how its node won it.
+// whyText returns the WHY cell for a task in orch explain JOB: the reason for its state, how its node won the auction, and why the
+// auction was held.
 func whyText(s api.TaskStory) string {
 	var parts []string
 	for _, reason := range []string{s.Task.Stays, s.Task.Reason} {

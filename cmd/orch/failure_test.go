@@ -20,8 +20,8 @@ func talkative(_ context.Context, names []string, _ api.LogOptions, each func(ap
 }
 
 // clusterFor returns a cluster in which a command line can change the job web, or the service web of a Compose file.
-// At each look the job has the one task that at returns.
-func clusterFor(t *testing.T, line string, at func(f *fake, look int) api.Task) *fake {
+// At each poll the job has the one task that at returns.
+func clusterFor(t *testing.T, line string, at func(f *fake, poll int) api.Task) *fake {
 	t.Helper()
 	f := withJobs(nil, "web")
 	if strings.HasPrefix(line, "run ") {
@@ -31,15 +31,15 @@ func clusterFor(t *testing.T, line string, at func(f *fake, look int) api.Task) 
 		f = obedientCluster("")
 	}
 	f.logs = talkative
-	f.tasks = func(look int) ([]api.Task, error) {
-		one := at(f, look)
+	f.tasks = func(poll int) ([]api.Task, error) {
+		one := at(f, poll)
 		one.Job = f.jobs[0].Name
 		return []api.Task{one}, nil
 	}
 	return f
 }
 
-// attemptAt returns that attempt at web.0, in a new form.
+// attemptAt returns that attempt at web.0, in a new version of the job.
 func attemptAt(epoch uint64, state api.TaskState) api.Task {
 	one := task(0, state, "n1")
 	one.Epoch, one.Attempt, one.TemplateHash = epoch, fmt.Sprint("web.0@", epoch), "new"
@@ -55,8 +55,8 @@ func TestLastLinesOfAFailedTask(t *testing.T) {
 			if line == "wait web" {
 				code = exit.Waiting
 			}
-			got := waited(t, clusterFor(t, line, func(_ *fake, look int) api.Task {
-				if look == 1 && line != "wait web" {
+			got := waited(t, clusterFor(t, line, func(_ *fake, poll int) api.Task {
+				if poll == 1 && line != "wait web" {
 					return task(0, api.Running, "n1")
 				}
 				return bad
@@ -70,12 +70,12 @@ func TestLastLinesOfAFailedTask(t *testing.T) {
 }
 
 // TestLastLinesAfterAJobWentBack wants the lines of the attempt that failed, although another has followed it, and
-// even if no look has seen it fail.
+// even if no poll has seen it fail.
 func TestLastLinesAfterAJobWentBack(t *testing.T) {
 	const line = "update web --image nginx:2"
 	for _, seen := range []api.TaskState{api.Failed, api.Starting} {
-		waited(t, clusterFor(t, line, func(f *fake, look int) api.Task {
-			switch look {
+		waited(t, clusterFor(t, line, func(f *fake, poll int) api.Task {
+			switch poll {
 			case 1:
 				return task(0, api.Running, "n1")
 			case 2:
@@ -122,10 +122,10 @@ func TestDeployTriesAgain(t *testing.T) {
 			f := obedientCluster("")
 			runDeploy(t, f, "--detach").want(t, exit.Done)
 			job := f.jobs[0]
-			f.looks = 0
-			f.tasks = func(look int) (all []api.Task, _ error) {
+			f.polls = 0
+			f.tasks = func(poll int) (all []api.Task, _ error) {
 				for _, one := range c.before {
-					if one.Job, one.TemplateHash = job.Name, job.Template; look > 15 {
+					if one.Job, one.TemplateHash = job.Name, job.Template; poll > 15 {
 						one.Attempt, one.State, one.Reason = one.ID+"@2", api.Running, ""
 						if job.Type == api.BatchJob {
 							one.State = api.Complete
@@ -142,12 +142,12 @@ func TestDeployTriesAgain(t *testing.T) {
 
 // TestDeployWatchesWhatHasFailed has a task that runs for three seconds after each crash. That is no success.
 func TestDeployWatchesWhatHasFailed(t *testing.T) {
-	waited(t, clusterFor(t, "deploy", func(_ *fake, look int) api.Task {
-		if look > 60 {
+	waited(t, clusterFor(t, "deploy", func(_ *fake, poll int) api.Task {
+		if poll > 60 {
 			return attemptAt(2, api.Failed)
 		}
 		one := because(attemptAt(2, api.Running), "restarted in place: exited with code 1")
-		one.Restarts = 1 + look/20
+		one.Restarts = 1 + poll/20
 		return one
 	}), "deploy").want(t, exit.Failed, "panic of web.0@2")
 }

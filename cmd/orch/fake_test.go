@@ -46,8 +46,8 @@ type fake struct {
 
 	refusals []api.RefusalGroup
 	logs     func(context.Context, []string, api.LogOptions, func(api.LogLine) error) error
-	// tasks returns the tasks at each poll; look counts from 1.
-	tasks  func(look int) ([]api.Task, error)
+	// tasks returns the tasks at each poll; poll counts from 1.
+	tasks  func(poll int) ([]api.Task, error)
 	err    error          // of every call
 	drains api.NodeStatus // of a node after DrainNode; "" is drained at once
 	keeps  bool           // Leave does not come to its end
@@ -60,8 +60,8 @@ type fake struct {
 	digests map[string]string
 	strays  map[string][]api.Container
 	mute    string
-	compose map[string][]api.ComposeContainer // by the name of the node; nodes that it lacks do not know the question
-	// asides are the jobs that nodes have set aside, by the name of the node.
+	compose map[string][]api.ComposeContainer // by the name of the node; nodes that it lacks do not support the request
+	// asides are the quarantined jobs, by the name of the node.
 	asides map[string][]api.Aside
 	// joined and refused are what JoinCluster returns.
 	joined  api.Joined
@@ -73,7 +73,7 @@ type fake struct {
 
 	mu    sync.Mutex // guards what follows
 	jobs  []api.Job
-	looks int
+	polls int
 	calls []string // the writes
 	disks int
 	token string
@@ -282,10 +282,10 @@ func (f *fake) Tasks(_ context.Context, filter api.TaskFilter) ([]api.Task, erro
 		return nil, f.err
 	}
 	f.mu.Lock()
-	f.looks++
-	look := f.looks
+	f.polls++
+	poll := f.polls
 	f.mu.Unlock()
-	all, err := f.tasks(look)
+	all, err := f.tasks(poll)
 	var some []api.Task
 	for _, t := range all {
 		if (filter.Job == "" || t.Job == filter.Job) && (filter.State == "" || t.State == filter.State) &&
@@ -358,9 +358,9 @@ func (f *fake) RestartTask(ctx context.Context, id string) (api.Task, error) {
 	}
 	f.did("restart task %s", id)
 	t.State, t.Restarts = api.Starting, t.Restarts+1
-	looks := 0
+	polls := 0
 	f.tasks = func(int) ([]api.Task, error) {
-		if looks++; looks > 2 {
+		if polls++; polls > 2 {
 			t.State = api.Running
 		}
 		return []api.Task{t}, nil
@@ -536,7 +536,7 @@ func (f *fake) NodeDigest(ctx context.Context, id string) (api.Digest, error) {
 
 func (f *fake) NodeView(ctx context.Context, _ string) ([]api.Node, error) { return f.Nodes(ctx) }
 
-// answering is Node for a question that the node itself has to answer.
+// answering is Node for a request that the node itself has to answer.
 func (f *fake) answering(ctx context.Context, id string) (api.Node, error) {
 	n, err := f.Node(ctx, id)
 	if f.mute == n.Name {
@@ -568,7 +568,7 @@ func (f *fake) NodeContainers(ctx context.Context, id string) ([]api.Container, 
 	if err != nil {
 		return nil, err
 	}
-	tasks, _ := f.tasks(f.looks)
+	tasks, _ := f.tasks(f.polls)
 	var held []api.Container
 	for _, t := range tasks {
 		if t.Node == n.ID && t.State == api.Running {

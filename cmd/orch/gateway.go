@@ -9,8 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime/gateway"
 )
 
-// newGatewayCommand is the program of the container that package runtime/docker starts in the network of
-// the tasks.
+// newGatewayCommand returns the hidden command that the gateway container runs. The Docker driver starts that container in the
+// network of the tasks, where it opens sockets for the agent.
 func newGatewayCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:    "gateway SOCKET ADDRESSES",

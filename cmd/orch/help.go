@@ -116,7 +116,7 @@ func addHelp(root *cobra.Command) {
 	root.SetUsageFunc(printUsage)
 }
 
-// fieldsOf lists the fields that a template has for a T.
+// fieldsOf returns the lines of orch help formats that list the fields of T for templates, under the label name.
 func fieldsOf[T any](name string) string {
 	var b strings.Builder
 	line := fmt.Sprintf("  %-9s ", name)

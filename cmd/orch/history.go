@@ -49,8 +49,8 @@ time, as can happen on the two sides of a network partition.`,
 	return cli.WithList[api.Generation](env, cmd, &l)
 }
 
-// imageText is the name of an image with the beginning of its digest, which is enough to tell two
-// images of that name apart.
+// imageText returns the name of an image with the first 12 digits of its digest, which are enough to tell two images of that name
+// apart.
 func imageText(image, digest string) string {
 	if digest == "" {
 		return cmp.Or(image, "-")
@@ -59,7 +59,8 @@ func imageText(image, digest string) string {
 	return image + "@" + digest[:min(short, len(digest))]
 }
 
-// writerText names the node that took a change and, before it, the token with which the change came: "ci@n1".
+// writerText returns who wrote a generation of a job: the node that accepted the write and, before an @, the name of the API token
+// if it has one, as in "ci@n1".
 func writerText(g api.Generation) string {
 	if g.Token != "" {
 		return g.Token + "@" + cmp.Or(g.WriterName, "-")

@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// types are what can be inspected, in the order in which a name is looked up.
+// types are the kinds of objects that orch inspect prints, in the order in which it looks a name up.
 var types = []string{"task", "job", "node"}
 
 func newInspectCommand(env *cli.Env) *cobra.Command {
@@ -45,7 +45,8 @@ func newNodeInspectCommand(env *cli.Env) *cobra.Command {
 	})
 }
 
-// inspectCommand completes cmd. Only is the type to look for, "" for any.
+// inspectCommand completes cmd as a command that prints the objects which its arguments name. When it runs, *only is the one kind to
+// look for: "task", "job", "node", or "" for any.
 func inspectCommand(env *cli.Env, only *string, cmd *cobra.Command) *cobra.Command {
 	f := &cli.FormatFlags{Allowed: []string{"json", "ndjson", "name"}}
 	cmd.Args = cli.SomeNames
@@ -94,7 +95,8 @@ func nameOf(v any) string {
 	return ""
 }
 
-// find returns the first thing with a name. It asks only for what can have the name.
+// find returns the task, or else the job, or else the node with the given name. If only is not "", it looks for that kind alone. It
+// skips the kinds for which the name is not valid.
 func find(ctx context.Context, c cli.Client, only, name string) (output.Item[any], error) {
 	missing := api.Errorf(api.JobNotFound, "there is no job, task or node of that name").WithHint("orch jobs, orch ps --all and orch nodes list what there is")
 	for _, one := range []struct {
@@ -126,7 +128,7 @@ func find(ctx context.Context, c cli.Client, only, name string) (output.Item[any
 	return output.Item[any]{}, missing
 }
 
-// readAny reads a T as one item among others.
+// readAny reads the T at an API path as an untyped item, so that it can be printed in one list with objects of other types.
 func readAny[T any](ctx context.Context, c cli.Client, path string) (output.Item[any], error) {
 	l, err := cli.ReadList[T](ctx, c, path, nil)
 	if err != nil || len(l.Items) != 1 {

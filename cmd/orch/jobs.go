@@ -21,7 +21,7 @@ func newJobsCommand(env *cli.Env) *cobra.Command {
 		cli.FilterKey{Name: "project", Values: nil}, cli.FilterKey{Name: "label", Values: nil})
 }
 
-// newJobCommand is for users who look for "orch job ls", as there is "orch node ls".
+// newJobCommand returns the hidden command orch job, for users who try "orch job ls" because there is "orch node ls".
 func newJobCommand(env *cli.Env) *cobra.Command {
 	list := newJobsCommand(env)
 	list.Use, list.Aliases = "ls", []string{"list"}

@@ -82,7 +82,8 @@ be the agent of --data-dir.`,
 	return cmd
 }
 
-// askToJoin asks the agent that runs here to join.
+// askToJoin asks the agent that already runs on this machine to join the cluster, and prints the result. It warns of flags that only
+// a new agent would use.
 func askToJoin(cmd *cobra.Command, env *cli.Env, f *agentFlags, running cli.Client) error {
 	for _, flag := range []string{"name", "bind", "advertise", "label", "cpus", "memory", "drivers", "allow", "discover"} {
 		if cmd.Flags().Changed(flag) {
@@ -101,8 +102,8 @@ func askToJoin(cmd *cobra.Command, env *cli.Env, f *agentFlags, running cli.Clie
 	return err
 }
 
-// sendJoin has the agent join the peers. If nobody gave a join token, a member tries the secret that it has. Only if that is
-// the wrong one is the user asked.
+// sendJoin sends the join request to the running agent. If no join token was given and the agent is a member of a cluster, it first
+// lets the agent try its own secret. It prompts for a token only if that secret is the wrong one.
 func sendJoin(ctx context.Context, env *cli.Env, f *agentFlags, running cli.Client) (api.Joined, error) {
 	send := func(token string) (api.Joined, error) {
 		ctx, cancel := context.WithTimeout(ctx, f.JoinTimeout+cli.RequestTimeout)
@@ -129,10 +130,10 @@ func sendJoin(ctx context.Context, env *cli.Env, f *agentFlags, running cli.Clie
 	return send(token)
 }
 
-// hasJoinToken reports whether a flag or the environment gives a token that is meant for joining. That of the environment may
-// be one for the API.
+// hasJoinToken reports whether a flag or the environment supplies a join token. A token in the environment may be an API token
+// instead, which does not count.
 func hasJoinToken(ctx context.Context, env *cli.Env, f *agentFlags) bool {
-	if f.TokenGiven || env.Getenv("ORCH_TOKEN_FILE") == "-" { // standard input has it only once
+	if f.TokenGiven || env.Getenv("ORCH_TOKEN_FILE") == "-" { // do not look: standard input can be read only once
 		return true
 	}
 	if !cli.HasTokenVariable(env) {
@@ -150,8 +151,8 @@ func knowsOthers(ctx context.Context, running cli.Client) bool {
 	return err == nil && c.Nodes.Known > 1
 }
 
-// socketToJoin returns the address of the socket of the agent that the command is for. It is "" if the agent has none, or if
-// the user has said where its API is.
+// socketToJoin returns the address of the Unix socket of the local agent that orch join is meant for. It returns "" if that agent
+// has no socket, or if the user has named the address of its API.
 func socketToJoin(cmd *cobra.Command, env *cli.Env, f *agentFlags) string {
 	switch {
 	case cmd.Flags().Changed("api") || env.Getenv("ORCH_API") != "" || f.ports != 0:
@@ -162,8 +163,9 @@ func socketToJoin(cmd *cobra.Command, env *cli.Env, f *agentFlags) string {
 	return cli.AgentSocket(env, "")
 }
 
-// findAgent returns a client of the agent that runs here: on its socket, unless that is "". At
-// the address of the API it first asks without a token, since another program may listen there.
+// findAgent returns a client of the agent that runs on this machine: through socket unless that is "", and otherwise at the API's
+// address. There it first tries without a token, since another program may be listening. The error wraps [rest.ErrUnreachable] if no
+// agent runs.
 func findAgent(ctx context.Context, env *cli.Env, f *agentFlags, socket string) (cli.Client, error) {
 	if socket != "" {
 		return env.NewClient([]string{socket}, "")
@@ -190,8 +192,8 @@ func findAgent(ctx context.Context, env *cli.Env, f *agentFlags, socket string) 
 	return localClient(env, f, secret.APIToken())
 }
 
-// localClient makes a client of the program that listens where the agent would. It
-// trusts programs of root and of this user, and the agent of the data directory.
+// localClient returns a client for the local API address f.API. The client sends token only to a program of root or of this user, or
+// to one that proves to be the agent of f.DataDir.
 func localClient(env *cli.Env, f *agentFlags, token string) (cli.Client, error) {
 	c, err := env.NewClient([]string{f.API}, token)
 	if err != nil {

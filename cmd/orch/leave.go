@@ -56,8 +56,7 @@ If ORCH_API has several addresses, only the first is asked.`,
 	return cmd
 }
 
-// volumesOn lists the named volumes that a node has. It lists none if the node is of a release that
-// has no volumes.
+// volumesOn returns the names of the named volumes that a node has. It returns none on an error, as from a release without volumes.
 func volumesOn(ctx context.Context, c cli.Client, node api.Node) (names []string) {
 	all, _ := c.Volumes(ctx)
 	for _, v := range all {

@@ -57,7 +57,7 @@ A node on which somebody has run docker login as the user of the agent tries tha
 	return cmd
 }
 
-// oneRegistry wants at most one argument.
+// oneRegistry is a [cobra.PositionalArgs] that allows at most one argument.
 func oneRegistry(_ *cobra.Command, args []string) error {
 	if len(args) > 1 {
 		return exit.Usagef("one registry at a time: %q is one too many", args[1])
@@ -65,7 +65,8 @@ func oneRegistry(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-// readLogin asks for what l lacks.
+// readLogin fills in the password of l, from standard input if fromStdin is set. Otherwise it prompts on the terminal for the
+// password and, if l has none, the username.
 func readLogin(env *cli.Env, l *api.Login, fromStdin bool) error {
 	stdin, _ := env.Stdin.(*os.File)
 	ask := stdin != nil && env.IsTerminal(env.Stdin) && !fromStdin

@@ -22,8 +22,8 @@ type logsCommand struct {
 	tail, since, until, grep     string
 	follow, times, raw, noPrefix bool
 
-	prefix int             // width of the task names; 0 prints none
-	open   string          // task and stream of the last line, if that has not ended
+	prefix int             // width of the task IDs before each line; 0 prints none
+	open   string          // task and stream of the last printed line, if the rest of it is still to come
 	heard  map[string]bool // tasks that have sent lines
 }
 
@@ -108,7 +108,7 @@ func (l *logsCommand) read(ctx context.Context, c cli.Client, names []string, o 
 		if err := c.Logs(ctx, nil, o, each); api.CodeOf(err) != api.BadQuery {
 			return err
 		}
-		o.Project = "" // nodes of the second release do not know this, but they know the names of its jobs
+		o.Project = "" // older nodes cannot filter by project, so ask for its jobs by name
 	}
 	return c.Logs(ctx, names, o, each)
 }
@@ -130,8 +130,8 @@ func (l *logsCommand) options() (api.LogOptions, error) {
 	return o, err
 }
 
-// parseTime reads the value of a flag: how long before now, RFC 3339, seconds since 1970, or a date or a time of the last
-// 24 hours in the time zone of now. "" and "0" are the zero time.
+// parseTime parses the value s of a time flag: a duration before now, RFC 3339, seconds since 1970, or a date or time of day in the
+// zone of now. A time of day means the last such time that has passed. "" and "0" give the zero time.
 func parseTime(flag, s string, now time.Time) (time.Time, error) {
 	if s == "" || s == "0" {
 		return time.Time{}, nil
@@ -162,8 +162,8 @@ func parseTime(flag, s string, now time.Time) (time.Time, error) {
 	return time.Time{}, exit.Usagef("%s %q: write 10m (ago), 15:04, 2026-01-02T15:04, 2026-01-02T15:04:05Z or 1767366245", flag, s)
 }
 
-// print writes one line. A long line comes in pieces, which it joins unless another
-// line comes between them.
+// print writes one log line to stdout. A long line arrives in pieces, which it joins unless a line of another task or stream comes
+// between them.
 func (l *logsCommand) print(line api.LogLine) error {
 	from := line.Task + " " + line.Stream
 	var b strings.Builder
@@ -192,7 +192,7 @@ func (l *logsCommand) print(line api.LogLine) error {
 	return err
 }
 
-// sayMissing says whose lines are missing, and why.
+// sayMissing prints to stderr which node's or task's logs cannot be read, and why, from a line that has a Fault.
 func (l *logsCommand) sayMissing(line api.LogLine) {
 	who, what, of := line.Node, "no logs", ": "+line.Task
 	if who == "" {

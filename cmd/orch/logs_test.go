@@ -84,7 +84,7 @@ func TestLogsWithAText(t *testing.T) {
 	got.want(t, exit.Done).wantOut(t, "").wantErr(t, "no line has the text warn|err; --grep takes no regular expressions\n")
 }
 
-// Nodes of the second release do not know projects. They are asked for the jobs.
+// Older nodes cannot filter logs by project, so they are asked for its jobs by name.
 func TestLogsOfAProject(t *testing.T) {
 	for _, older := range []bool{false, true} {
 		f, names, asked := writes(nil, line("shop-web.0", "one"))

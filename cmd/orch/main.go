@@ -1,12 +1,10 @@
-// Command orch is both the agent, which makes a machine a node of a cluster, and the
-// client, which talks to the API of a node.
+// Command orch is both the agent, which makes a machine a node of a cluster, and the client, which talks to the API of a node.
 //
-// Each command has a file of its own. What commands share is in the packages below
-// this directory, and in a few files here: client.go connects to a node, flags.go has
-// the flags for output and filters, and change.go is for commands that change things.
+// Each command has a file of its own here. The larger ones have a package: internal/deploy, and internal/labcmd for orch lab, orch
+// scenario and orch simulate. What all commands share is in internal/cli.
 //
-// Answers go to stdout, everything else to stderr. A command reaches the world only
-// through Env, so that tests can run it against a cluster that is not there.
+// Results go to stdout, everything else to stderr. A command reaches the cluster, the standard streams and the clock through
+// [cli.Env], so that tests can run it against a fake cluster.
 package main
 
 import (
@@ -82,13 +80,21 @@ func newRoot(env *cli.Env) *cobra.Command {
 			root.AddCommand(cmd)
 		}
 	}
-	group("agent", "AGENT: this machine", newStartCommand(env), newJoinCommand(env), newLeaveCommand(env), newTokenCommand(env), newAPITokenCommand(env), newSystemdCommand(env))
+	group("agent", "AGENT: this machine",
+		newStartCommand(env), newJoinCommand(env), newLeaveCommand(env), newTokenCommand(env), newAPITokenCommand(env),
+		newSystemdCommand(env))
 	group("nodes", "NODES: the machines of the cluster", newNodesCommand(env), newNodeCommand(env))
-	group("jobs", "JOBS: what is to run", newRunCommand(env), deploy.NewCommand(env), newJobsCommand(env), newJobCommand(env), newUpdateCommand(env), newRollbackCommand(env), newScaleCommand(env), newStopCommand(env),
-		newRestartCommand(env), newMoveCommand(env), newRemoveCommand(env), newWaitCommand(env), newVolumeCommand(env), newImageCommand(env),
-		newSecretCommand(env), newLoginCommand(env), newLogoutCommand(env))
-	group("look", "LOOK: what runs where, and why", newUICommand(env), newPsCommand(env), newProjectsCommand(env), newServicesCommand(env), newInspectCommand(env), newExplainCommand(env), newHistoryCommand(env), newLogsCommand(env), newExecCommand(env), newEventsCommand(env), newCheckCommand(env), newRecoverCommand(env))
-	group("lab", "LAB: break a cluster on purpose", labcmd.NewLabCommand(env), labcmd.NewScenarioCommand(env, buildVersion()), labcmd.NewSimulateCommand(env))
+	group("jobs", "JOBS: what is to run",
+		newRunCommand(env), deploy.NewCommand(env), newJobsCommand(env), newJobCommand(env), newUpdateCommand(env),
+		newRollbackCommand(env), newScaleCommand(env), newStopCommand(env), newRestartCommand(env), newMoveCommand(env),
+		newRemoveCommand(env), newWaitCommand(env), newVolumeCommand(env), newImageCommand(env), newSecretCommand(env),
+		newLoginCommand(env), newLogoutCommand(env))
+	group("look", "LOOK: what runs where, and why",
+		newUICommand(env), newPsCommand(env), newProjectsCommand(env), newServicesCommand(env), newInspectCommand(env),
+		newExplainCommand(env), newHistoryCommand(env), newLogsCommand(env), newExecCommand(env), newEventsCommand(env),
+		newCheckCommand(env), newRecoverCommand(env))
+	group("lab", "LAB: break a cluster on purpose",
+		labcmd.NewLabCommand(env), labcmd.NewScenarioCommand(env, buildVersion()), labcmd.NewSimulateCommand(env))
 	group("orch", "ORCH: this program", newVersionCommand(env))
 	root.AddCommand(newGatewayCommand(), newAttendCommand(), labcmd.NewEnclosedCommand(), newFenceCommand(env))
 	root.SetCompletionCommandGroupID("orch")

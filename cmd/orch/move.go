@@ -15,8 +15,8 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// moveTimeout is how long the request to move a task may take. A node has five minutes to put a large copy in place, and would
-// stop if the command gave up before.
+// moveTimeout limits the request to move a task. A node may take five minutes to make a large replica the primary, and would abort
+// that if the command gave up sooner.
 const moveTimeout = 5*time.Minute + cli.RequestTimeout
 
 func newMoveCommand(env *cli.Env) *cobra.Command {
@@ -98,8 +98,8 @@ node where it is.`,
 	return cmd
 }
 
-// volumesOf returns the named volumes of a task's job, with their copies. It serves only for a warning, so it returns none if
-// the node does not answer.
+// volumesOf returns the volume records of a task's job, both primaries and replicas. They serve only for a warning, so it returns
+// none on an error.
 func volumesOf(ctx context.Context, c cli.Client, task string) (of []api.VolumeCopy) {
 	id, _ := api.ParseTaskID(task) // the command has checked it
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
@@ -108,17 +108,17 @@ func volumesOf(ctx context.Context, c cli.Client, task string) (of []api.VolumeC
 	return slices.DeleteFunc(all, func(v api.VolumeCopy) bool { return !slices.Contains(v.Jobs, id.Job) })
 }
 
-// warnOfNewVolumes names the volumes with which a task has started empty, since its node was lost and the new one did not have
-// them. Before has the volumes as they were before the move.
+// warnOfNewVolumes warns of each volume that a moved task has started with empty, because its old node is lost and the new one had
+// no replica. Before has the volume records from before the move.
 func warnOfNewVolumes(ctx context.Context, env *cli.Env, c cli.Client, t api.Task, before []api.VolumeCopy) {
 	for _, old := range before {
 		if !old.Used || old.Shared || slices.ContainsFunc(before, func(v api.VolumeCopy) bool { return v.Name == old.Name && v.Engine != old.Engine }) {
 			continue
 		}
 		limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
-		home, err := c.Node(limited, string(old.Node))
+		primary, err := c.Node(limited, string(old.Node))
 		cancel()
-		if err == nil && check.IsAlive(home) || err != nil && api.CodeOf(err) != api.NodeNotFound {
+		if err == nil && check.IsAlive(primary) || err != nil && api.CodeOf(err) != api.NodeNotFound {
 			continue
 		}
 		for _, v := range volumesOf(ctx, c, t.ID) {

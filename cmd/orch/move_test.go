@@ -40,7 +40,7 @@ func TestMoveEndsIfItCannotGoOn(t *testing.T) {
 	stays, copying := runs, because(runs, api.CopiesData+"to n2: 40% of the 1GiB of data")
 	stays.Stays = "does not move to n2 yet: its disk has only 1MiB free"
 	waits, moved := because(task(0, api.Pending, ""), "n2: port 80 is taken"), task(0, api.Running, "n2")
-	moved.Node = "n2" // what the fake makes its home
+	moved.Node = "n2" // the node to which the fake pins it
 	type phase struct {
 		lasts time.Duration
 		task  api.Task

@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// newNodeCommand makes the command above those in the files node_*.go.
+// newNodeCommand returns the command orch node with its subcommands.
 func newNodeCommand(env *cli.Env) *cobra.Command {
 	list := newNodesCommand(env)
 	list.Use, list.Aliases = "ls", []string{"list"}
@@ -25,7 +25,7 @@ func newNodeCommand(env *cli.Env) *cobra.Command {
 		newResumeCommand(env), newLabelCommand(env), newNodeRemoveCommand(env))
 }
 
-// A nodeChange is a command that changes nodes.
+// A nodeChange is the common part of the commands that change nodes, such as orch node drain and orch node label.
 type nodeChange struct {
 	env    *cli.Env
 	format cli.FormatFlags
@@ -35,7 +35,7 @@ type nodeChange struct {
 	reread bool                                                         // print the node as it is after the change, not as write returned it
 }
 
-// register adds the flags. Unless cmd says otherwise, its arguments are nodes.
+// register adds the flags for output to cmd, and returns it. If cmd has no RunE, its arguments become the nodes to change.
 func (n *nodeChange) register(cmd *cobra.Command) *cobra.Command {
 	n.format.Register(cmd, "name")
 	if cmd.RunE == nil {

@@ -41,7 +41,7 @@ removed. Tasks are spread over the values of the label zone, or as their job say
 	})
 }
 
-// parseLabels reads the words after the name of the node.
+// parseLabels parses the arguments of orch node label: after the node, K=V sets a label and K- removes one.
 func parseLabels(cmd *cobra.Command, args []string) (api.LabelChange, error) {
 	if err := cli.NodeNames(cmd, args[:min(1, len(args))]); err != nil {
 		return nil, err
@@ -72,7 +72,7 @@ func parseLabels(cmd *cobra.Command, args []string) (api.LabelChange, error) {
 	return change, nil
 }
 
-// sayKept says which removed labels the node still has, from its start.
+// sayKept prints the labels that change removes but that the node still has, because orch start --label gave them.
 func sayKept(env *cli.Env, node api.Node, change api.LabelChange) {
 	var kept []string
 	for key, value := range change {

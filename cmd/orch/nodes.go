@@ -54,7 +54,7 @@ func nodePrinter(env *cli.Env, wholeIDs bool) output.Printer[api.Node] {
 		}
 		return n.ID.Short()
 	}
-	// free is s, or "-" if the node is not there to have anything free.
+	// free returns s, or "-" for a node that is down and so has no free resources.
 	free := func(n api.Node, s string) string {
 		if n.Status == api.NodeFailed || n.Status == api.NodeLeft || n.Status == api.NodeRestarting {
 			return "-"
@@ -106,7 +106,7 @@ func nodePrinter(env *cli.Env, wholeIDs bool) output.Printer[api.Node] {
 	}
 }
 
-// diskFree is the free room on the disk of a node as format writes it, or "-" if that is not known.
+// diskFree returns the free disk space of a node, formatted with format, or "-" if it is not known.
 func diskFree(n api.Node, format func(api.Bytes) string) string {
 	if n.Disk == nil {
 		return "-"
@@ -114,7 +114,7 @@ func diskFree(n api.Node, format func(api.Bytes) string) string {
 	return format(n.Disk.Free)
 }
 
-// roundedDown writes b in whole GiB if it has at least ten of them.
+// roundedDown formats b, rounded down to whole GiB if it is at least 10 GiB.
 func roundedDown(b api.Bytes) string {
 	if b >= 10<<30 {
 		b = b >> 30 << 30
@@ -122,7 +122,8 @@ func roundedDown(b api.Bytes) string {
 	return b.String()
 }
 
-// nodeStatus is the status, with how long or how many tasks it still takes, and what does not work.
+// nodeStatus returns the STATUS cell of orch nodes: the node's status with a note in parentheses, such as an alarm, the tasks left
+// to drain, or a driver that does not work.
 func nodeStatus(node api.Node) string {
 	has := func(code string) bool {
 		return slices.ContainsFunc(node.Alarms, func(a api.Alarm) bool { return a.Code == code })

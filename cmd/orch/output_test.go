@@ -208,20 +208,20 @@ func TestWatchPrintsChanges(t *testing.T) {
 	starting, running := task(0, api.Starting, "home"), task(0, api.Running, "home")
 	other := task(1, api.Running, "vps1")
 	one := func(ts ...api.Task) []api.Task { return ts }
-	looks := steps(one(starting, other), one(starting, other), one(running, other), one(other))
-	got := watched(t, newCluster(looks), false, "ps -w --format {{.ID}}:{{.State}}")
+	polls := steps(one(starting, other), one(starting, other), one(running, other), one(other))
+	got := watched(t, newCluster(polls), false, "ps -w --format {{.ID}}:{{.State}}")
 	got.wantOut(t, "web.0:starting\nweb.1:running\nweb.0:running\n") // each change once
-	got = watched(t, newCluster(looks), false, "ps -w")
+	got = watched(t, newCluster(polls), false, "ps -w")
 	lines := strings.Split(strings.TrimSpace(got.out), "\n")
 	if len(lines) != 5 || !strings.HasPrefix(lines[0], "TIME ") || !strings.HasPrefix(lines[3], "2000-01-01T00:00:02Z  web.0  home  running") ||
 		lines[4] != "2000-01-01T00:00:03Z  web.0@1  gone" {
 		t.Errorf("got\n%s\nwant a header, two tasks, a change, and that one is gone", got.out)
 	}
-	got = watched(t, newCluster(looks), false, "ps -w -o csv")
+	got = watched(t, newCluster(polls), false, "ps -w -o csv")
 	if rows := strings.Count(got.out, "\n"); rows != 4 {
 		t.Errorf("got %d lines of CSV, want a header and 3:\n%s", rows, got.out)
 	}
-	got = watched(t, newCluster(looks), true, "ps -w")
+	got = watched(t, newCluster(polls), true, "ps -w")
 	if strings.Count(got.out, "\x1b[H\x1b[2JTASK") != 4 {
 		t.Errorf("on a terminal: got %q, want four pictures", got.out)
 	}

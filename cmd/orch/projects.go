@@ -15,13 +15,13 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// project sums up the jobs of a project.
+// A project is a row of orch projects: a summary of the jobs of one Compose project.
 type project struct {
 	Name    string   `json:"name"`
 	Jobs    []string `json:"jobs"`
 	Running int      `json:"running"` // tasks that run or, of batch jobs, are complete
-	Wanted  int      `json:"wanted"`  // tasks
-	Trouble []string `json:"trouble"` // jobs that are not as asked
+	Wanted  int      `json:"wanted"`  // tasks that the jobs want
+	Trouble []string `json:"trouble"` // "JOB STATE" for each job that is neither running nor complete
 }
 
 func newProjectsCommand(env *cli.Env) *cobra.Command {
@@ -44,7 +44,7 @@ func newProjectsCommand(env *cli.Env) *cobra.Command {
 	return cli.WithList[project](env, cmd, &l)
 }
 
-// projectsOf returns the projects that jobs belong to, by name.
+// projectsOf returns a summary of each project that jobs belong to, sorted by name.
 func projectsOf(jobs []api.Job) []project {
 	all := []project{}
 	for _, job := range jobs {
@@ -92,13 +92,14 @@ func projectPrinter() output.Printer[project] {
 	}
 }
 
-// projectFlag adds the flag for a project.
+// projectFlag adds the flag --project (-p) to cmd, with shell completion, and stores its value in to.
 func projectFlag(env *cli.Env, cmd *cobra.Command, to *string) {
 	cmd.Flags().StringVarP(to, "project", "p", "", "all jobs of this `PROJECT` or, with names, its services of these names")
 	_ = cmd.RegisterFlagCompletionFunc("project", cli.CompleteNames(env, cli.ProjectName)) // fails only if there is no such flag
 }
 
-// withProject gives cmd, whose arguments are jobs, the flag for a project.
+// withProject adds the flag --project to cmd, whose arguments are jobs. If the flag is given, the arguments are names of that
+// project's services, and no arguments mean all its jobs. It returns cmd, whose RunE must be set already.
 func withProject(env *cli.Env, cmd *cobra.Command) *cobra.Command {
 	name, check, run := "", cmd.Args, cmd.RunE
 	projectFlag(env, cmd, &name)
@@ -125,8 +126,8 @@ func withProject(env *cli.Env, cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// inProject returns the jobs of a project. With names, it returns the jobs and tasks that these mean in
-// the project: web.0 is the task shop-web.0 of the project shop.
+// inProject returns the names of all jobs of a project or, if names are given, the jobs and tasks that these mean in the project:
+// web.0 is the task shop-web.0 of the project shop. An unknown project or name is an error.
 func inProject(ctx context.Context, c cli.Client, project string, names []string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()

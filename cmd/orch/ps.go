@@ -107,7 +107,8 @@ func readTasks(ctx context.Context, c cli.Client, queries []api.TaskFilter) (out
 	return all, nil
 }
 
-// jobExists returns an error if no tasks were found since there is no such job.
+// jobExists returns the error from reading the named job if found, the number of its tasks, is 0. That tells a job without tasks
+// from one that does not exist. It returns nil if job is "".
 func jobExists(ctx context.Context, c cli.Client, job string, found int) error {
 	if found > 0 || job == "" {
 		return nil
@@ -129,7 +130,7 @@ func tasksPath(f api.TaskFilter) string {
 	return strings.TrimSuffix("/v1/tasks?"+q.Encode(), "?")
 }
 
-// byIndex sorts web.2 before web.10.
+// byIndex orders tasks by job, index and epoch, so that web.2 comes before web.10.
 func byIndex(a, b api.Task) int {
 	return cmp.Or(cmp.Compare(a.Job, b.Job), cmp.Compare(a.Index, b.Index), cmp.Compare(a.Epoch, b.Epoch))
 }
@@ -193,8 +194,8 @@ func taskPrinter(env *cli.Env, wholeIDs bool) output.Printer[api.Task] {
 	}
 }
 
-// stateText is the state of t with its health, as docker ps writes it, or with a note that nobody knows if it
-// still is so.
+// stateText returns the STATE cell of orch ps: the task's state with its health as docker ps writes it, or "unknown (was running)"
+// if the state cannot be confirmed.
 func stateText(t api.Task) string {
 	if t.Unknown != "" {
 		return "unknown (was " + string(t.State) + ")"
@@ -208,7 +209,7 @@ func stateText(t api.Task) string {
 	return string(t.State) + " (" + t.Health + ")"
 }
 
-// changedAt is when t got into its state, as far as that is known.
+// changedAt returns when t entered its present state, or when it was created if that is not known.
 func changedAt(t api.Task) time.Time {
 	switch {
 	case (t.State.Final() || t.State == api.Starting) && t.FinishedAt != nil: // Starting: it waits to be restarted

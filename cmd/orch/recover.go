@@ -82,7 +82,8 @@ func (r *recoverCommand) completions(ctx context.Context, c cli.Client) (names [
 
 var quarantineFile = regexp.MustCompile(`^aside-[0-9]+\.json$`)
 
-// quarantinedNames wants names of jobs, or of files with jobs that were set aside.
+// quarantinedNames is a [cobra.PositionalArgs] that requires distinct arguments, each the name of a job or of a file with
+// quarantined jobs.
 func quarantinedNames(_ *cobra.Command, names []string) error {
 	return cli.EachOnce(names, func(name string) error {
 		if quarantineFile.MatchString(path.Base(name)) {
@@ -105,8 +106,8 @@ func (r *recoverCommand) list(cmd *cobra.Command) error {
 	})
 }
 
-// readQuarantined asks all nodes, or only one, what they have set aside. It returns what it
-// gets, even if some nodes do not answer.
+// readQuarantined returns the jobs that are quarantined ("set aside") on all nodes, or on the node that only names. If some nodes do
+// not answer, it returns the jobs of the others together with the error.
 func readQuarantined(ctx context.Context, env *cli.Env, c cli.Client, only string) (output.List[api.Aside], error) {
 	var all output.List[api.Aside]
 	nodes, err := c.Nodes(ctx)
@@ -168,8 +169,8 @@ func (r *recoverCommand) restore(cmd *cobra.Command, names []string) error {
 	})
 }
 
-// chooseQuarantined returns the jobs that names ask for, by name: of a job its latest
-// version, of a file all its jobs.
+// chooseQuarantined returns, by job name, the quarantined jobs that names select. A job's name selects its latest version on any
+// node, and a file's name all jobs in that file. Missing has an error for each name that selects nothing.
 func chooseQuarantined(all output.List[api.Aside], names []string) (chosen map[string]api.Aside, missing cli.ErrorList) {
 	chosen = map[string]api.Aside{}
 	for _, name := range names {

@@ -60,8 +60,8 @@ So does a job with a schedule: it runs now, and then at its times again.`,
 	}))
 }
 
-// restartTasks restarts one task after the other, so that the others can serve. It
-// prints each when it runs again.
+// restartTasks restarts the tasks one after the other, so that the rest can keep serving. It prints the ID of each when it runs
+// again.
 func restartTasks(cmd *cobra.Command, ch *jobChange, ids []string) error {
 	return cli.WithClient(ch.env, cmd, func(ctx context.Context, c cli.Client) error {
 		var errs cli.ErrorList

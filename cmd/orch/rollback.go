@@ -49,8 +49,8 @@ other, so orch rollback once more undoes it. Tasks that still run in the old for
 	})
 }
 
-// rollBack gives a job the specification of another generation. Which is a number, an ETag, or ""
-// for the generation before the current one.
+// rollBack writes the specification of an earlier generation as the job's new version. The argument which is a generation number, an
+// ETag, or "" for the generation before the current one.
 func rollBack(ctx context.Context, c cli.Client, name, which string) (api.Written, error) {
 	now, err := c.Job(ctx, name)
 	if err != nil {

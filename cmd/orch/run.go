@@ -145,8 +145,8 @@ func (r *runCommand) run(cmd *cobra.Command, args []string) error {
 	})
 }
 
-// submit creates the job or, with --if-match, replaces it. Then old has the templates
-// of the tasks that have to be replaced.
+// submit creates the job or, with --if-match, replaces it. After a replacement, old has the template hashes of the tasks that have
+// to be replaced.
 func (r *runCommand) submit(ctx context.Context, c cli.Client, job api.Job) (w api.Written, old map[string]bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
@@ -172,7 +172,7 @@ func (r *runCommand) nameTaken(err error, job api.Job) error {
 	return nameTaken(err, r.env.Now(), fmt.Sprintf("orch update %s%s changes that job; orch rm %s removes it; --name gives this one another name", job.Name, image, job.Name))
 }
 
-// plan prints what run would do. It ends with exit code 5 if tasks would find no node.
+// plan does orch run --dry-run: it prints where the tasks of job would run, and returns exit code 5 if one would find no node.
 func (r *runCommand) plan(cmd *cobra.Command, job api.Job) error {
 	if !cmd.Flags().Changed("output") && r.format.Template == "" {
 		r.format.Format = "table"
@@ -200,8 +200,8 @@ func (r *runCommand) plan(cmd *cobra.Command, job api.Job) error {
 	})
 }
 
-// letters for random names: 32, so that each is as likely as any other, and without
-// those that look alike.
+// letters is the alphabet of random job names. It has 32 characters, so that a random byte picks each equally often, and none that
+// look alike.
 const letters = "abcdefghijkmnpqrstuvwxyz23456789"
 
 func randomLetters(n int) string {

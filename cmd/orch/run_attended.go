@@ -22,7 +22,8 @@ func (r *runCommand) attended() bool {
 	return !r.detach && !r.dryRun && (r.stdin || r.tty || r.remove || r.like != "")
 }
 
-// jobLike returns a job for one command with the image, variables, mounts and networks of the job r.like.
+// jobLike returns the job for orch run --like: it runs the command in words with the image, variables, mounts and networks of the
+// job r.like, but without its ports, schedule and volume replicas.
 func (r *runCommand) jobLike(cmd *cobra.Command, words []string) (api.Job, error) {
 	name := serviceNames(r.env, cmd, []string{r.like})[0]
 	if err := cli.CheckJobName(name); err != nil {
@@ -57,7 +58,8 @@ func (r *runCommand) jobLike(cmd *cobra.Command, words []string) (api.Job, error
 	return job, nil
 }
 
-// attend runs the program of job in front of the user, and removes the job. The exit code is that of the program.
+// attend runs job as a single task that is attached to the user's standard streams, and removes the job afterwards. It returns the
+// program's exit code as an error unless that is 0.
 func (r *runCommand) attend(cmd *cobra.Command, job api.Job) error {
 	job.Type, job.Replicas, job.Restart, job.Attended = api.BatchJob, 1, api.Restart{Policy: "no"}, true
 	job.Healthcheck, job.StopSignal = api.Healthcheck{Disable: true}, "SIGTERM"
@@ -86,7 +88,7 @@ func (r *runCommand) attend(cmd *cobra.Command, job api.Job) error {
 	})
 }
 
-// discard removes the job of an attended program, also after Ctrl-C.
+// discard removes the job of an attached orch run, even if ctx was cancelled by Ctrl-C. A failure is only a warning.
 func (r *runCommand) discard(ctx context.Context, c cli.Client, name string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cli.RequestTimeout)
 	defer cancel()
@@ -95,10 +97,11 @@ func (r *runCommand) discard(ctx context.Context, c cli.Client, name string) {
 	}
 }
 
-// attendedFlags are the flags of orch run with which the program runs in front of the user.
+// attendedFlags are the flags with which orch run attaches the program to the user's standard streams.
 var attendedFlags = []string{"interactive", "tty", "rm", "like"}
 
-// runsCommand reports whether cmd ends with the exit code of a program that it runs.
+// runsCommand reports whether cmd passes on the exit code of a program, as orch exec and orch run -it do. Its own errors then have
+// exit code 125.
 func runsCommand(cmd *cobra.Command) bool {
 	return cmd.Name() == "exec" || cmd.Name() == "run" && !cmd.Flags().Changed("detach") && slices.ContainsFunc(attendedFlags, cmd.Flags().Changed)
 }

@@ -17,13 +17,13 @@ func errUnreachable() error {
 }
 
 // newCluster is an empty cluster. Tasks returns its tasks at each poll.
-func newCluster(tasks func(look int) ([]api.Task, error)) *fake {
+func newCluster(tasks func(poll int) ([]api.Task, error)) *fake {
 	return &fake{disks: 3, tasks: tasks, view: api.View{Name: "n1", Alive: 3, Known: 3, Synced: true}, seen: true}
 }
 
 // steps returns other tasks at each poll, and those of the last step from then on.
-func steps(looks ...[]api.Task) func(int) ([]api.Task, error) {
-	return func(n int) ([]api.Task, error) { return looks[min(n, len(looks))-1], nil }
+func steps(polls ...[]api.Task) func(int) ([]api.Task, error) {
+	return func(n int) ([]api.Task, error) { return polls[min(n, len(polls))-1], nil }
 }
 
 func TestRun(t *testing.T) {
@@ -41,7 +41,7 @@ func TestRun(t *testing.T) {
 
 	for name, c := range map[string]struct {
 		line  string
-		looks [][]api.Task
+		polls [][]api.Task
 		disks int
 		took  [2]time.Duration
 	}{
@@ -61,7 +61,7 @@ func TestRun(t *testing.T) {
 		"run-json":       {"run -o json --stable 0 --name web nginx", [][]api.Task{one(running)}, 3, [2]time.Duration{0, time.Second}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := newCluster(steps(c.looks...))
+			f := newCluster(steps(c.polls...))
 			f.disks = c.disks
 			got := waited(t, f, c.line).wantTook(t, c.took[0], c.took[1])
 			checkGolden(t, name, got.transcript())
@@ -126,8 +126,8 @@ func TestRunIsDrawnInPlaceOnATerminal(t *testing.T) {
 func TestWaitingOutlastsAnAgentThatRestarts(t *testing.T) {
 	running := []api.Task{task(0, api.Running, "home")}
 	start := func(until int) *fake {
-		return newCluster(func(look int) ([]api.Task, error) {
-			if look < until {
+		return newCluster(func(poll int) ([]api.Task, error) {
+			if poll < until {
 				return nil, errUnreachable()
 			}
 			return running, nil
@@ -153,7 +153,7 @@ func TestRunMakesAName(t *testing.T) {
 }
 
 // Flags after the image are part of the command, as with docker, and run says so if
-// they look like its own.
+// they poll like its own.
 func TestFlagsAfterTheImage(t *testing.T) {
 	for line, want := range map[string]string{
 		"run -d nginx --dry-run":          "warning: --dry-run after the image is part of the command: write flags of orch run before nginx\n",

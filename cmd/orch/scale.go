@@ -17,7 +17,8 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// A size is how many tasks a job is to have, or how many more than now.
+// A size is an argument of orch scale: the number of tasks that a job is to have or, if relative, how many to add (negative to
+// remove).
 type size struct {
 	tasks    int
 	relative bool
@@ -66,8 +67,8 @@ With a sign, N is how many to add or to take away.`,
 	return cmd
 }
 
-// scaleBy changes how many tasks a job has. If somebody else changes the job at the same
-// time, it adds to what that one has made of it.
+// scaleBy adds more, which may be negative, to the number of tasks of a job. If somebody else changes the job at the same time, it
+// tries again on top of that change.
 func scaleBy(ctx context.Context, c cli.Client, name string, more int) (api.Written, error) {
 	job, err := c.Job(ctx, name)
 	if err != nil {
@@ -87,7 +88,7 @@ func scaleBy(ctx context.Context, c cli.Client, name string, more int) (api.Writ
 	}
 }
 
-// parseScale reads "web=5 api=+2" or "web 5".
+// parseScale parses the arguments of orch scale, "web=5 api=+2" or "web 5", into the job names in order and the size of each.
 func parseScale(cmd *cobra.Command, args []string) (names []string, sizes map[string]size, err error) {
 	if len(args) == 2 && !strings.Contains(args[0], "=") && !strings.Contains(args[1], "=") {
 		args = []string{args[0] + "=" + args[1]}

@@ -22,7 +22,7 @@ func takeServiceNames(env *cli.Env, root *cobra.Command) {
 		if !slices.Contains(kinds, cli.JobName) && !slices.Contains(kinds, cli.TaskName) && !slices.Contains(kinds, cli.JobScale) {
 			continue
 		}
-		if strings.Contains(cmd.Use, "FILE") || cmd.Name() == "run" { // its arguments are no jobs that there are
+		if strings.Contains(cmd.Use, "FILE") || cmd.Name() == "run" { // its arguments do not name existing jobs
 			continue
 		}
 		many, check, run := strings.Contains(cmd.Use, "..."), cmd.Args, cmd.RunE
@@ -48,8 +48,8 @@ func takeServiceNames(env *cli.Env, root *cobra.Command) {
 	}
 }
 
-// serviceNames returns names with the jobs and tasks that they mean in this directory. What it cannot find out stays as
-// it is, so that the command itself says what is wrong.
+// serviceNames returns names with each service of the Compose project in the current directory replaced by its job. If there is no
+// project or the cluster does not answer, it returns names unchanged, so that the command itself reports what is wrong.
 func serviceNames(env *cli.Env, cmd *cobra.Command, names []string) []string {
 	project := compose.Name(cmd.Context(), compose.Source{Environ: env.Environ()})
 	if project == "" {
@@ -73,8 +73,9 @@ func serviceNames(env *cli.Env, cmd *cobra.Command, names []string) []string {
 	return names
 }
 
-// resolveService returns the job or task that name means in the directory of a project: one of its services, also by its
-// container_name.
+// resolveService returns the job or task that name means in the directory of a project. If name is one of the project's services or
+// its container_name, with an optional suffix such as ".0" or "=3", the service's job takes its place. A job that is itself called
+// name wins, and any other name is returned unchanged.
 func resolveService(jobs []api.Job, project, name string) string {
 	for _, end := range []int{len(name), strings.LastIndexAny(name, ".=")} { // web, or web.0 and web=3
 		if end < 0 {

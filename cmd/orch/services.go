@@ -41,7 +41,7 @@ shop-db:5432. Each connection goes to a task that is ready, on whichever node.`,
 	return cli.WithList[api.NamedService](env, cmd, &l, cli.FilterKey{Name: "project", Values: nil})
 }
 
-// readServices lists the named services, or all if there are no names.
+// readServices reads the services with the given names, or all if there are none, and returns those for which keep returns true.
 func readServices(ctx context.Context, c cli.Client, names []string, keep func(api.NamedService) bool) (output.List[api.NamedService], error) {
 	if len(names) == 0 {
 		return cli.ReadList(ctx, c, "/v1/services", keep)
@@ -81,7 +81,8 @@ func servicePrinter() output.Printer[api.NamedService] {
 	}
 }
 
-// openPorts is "5432, 53/udp", followed by the ports that every node has: "8080, *:80->8080/tcp".
+// openPorts returns the PORTS cell of orch services: the ports of the service, and then its ingress ports, as in "8080, 53/udp,
+// *:80->8080/tcp".
 func openPorts(s api.NamedService) string {
 	parts := cli.Texts(s.Ports, strconv.Itoa)
 	for _, p := range s.UDPPorts {

@@ -31,8 +31,8 @@ func TestAnEngineDoesNotAnswer(t *testing.T) {
 func TestAnEngineRestarts(t *testing.T) {
 	waits := task(0, api.Pending, "")
 	waits.Reason = "no driver docker"
-	f := withJobs(func(look int) ([]api.Task, error) {
-		if look < 40 {
+	f := withJobs(func(poll int) ([]api.Task, error) {
+		if poll < 40 {
 			return []api.Task{waits}, nil
 		}
 		return []api.Task{task(0, api.Running, "n1")}, nil
@@ -75,12 +75,12 @@ func TestUnknownIsNotRunning(t *testing.T) {
 	} {
 		for _, line := range []string{"deploy", "run --name web nginx", "scale web=1", "update web --label a=b", "restart web", "rollback web 3"} {
 			for _, comesBack := range []bool{false, true} {
-				f := clusterFor(t, line, func(_ *fake, look int) api.Task {
+				f := clusterFor(t, line, func(_ *fake, poll int) api.Task {
 					one := attemptAt(2, api.Running)
-					if look == 1 {
+					if poll == 1 {
 						one = task(0, api.Running, "n1")
 					}
-					if !comesBack || look < 100 {
+					if !comesBack || poll < 100 {
 						one.Unknown, one.Reason = c.unknown, c.reason
 					}
 					return one

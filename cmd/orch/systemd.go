@@ -16,7 +16,7 @@ import (
 //go:embed orch.service
 var unit string
 
-// unitBinary is the path of the program in unit.
+// unitBinary is the path of the orch binary in the embedded systemd unit, which orch systemd replaces with the real one.
 const unitBinary = "/usr/local/bin/orch"
 
 func newSystemdCommand(env *cli.Env) *cobra.Command {

@@ -14,8 +14,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/identity"
 )
 
-// newTokenCommand reads the token from the data directory. The API does not give it
-// out, so that only users who can read the directory get it.
+// newTokenCommand returns the command orch token. It reads the token from the data directory and not from the API, so that only
+// users who can read that directory get it.
 func newTokenCommand(env *cli.Env) *cobra.Command {
 	var dataDir string
 	var forAPI, ca bool
@@ -61,8 +61,9 @@ func newTokenCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// joinFlagValues returns a command line in which --api ADDRESS before the word rotate of orch token rotate is one word. To orch token
-// itself, --api is a flag without a value, so it would take the address for a command.
+// joinFlagValues returns args with "--api ADDRESS" and the like joined into "--api=ADDRESS", if the command is orch token rotate.
+// Orch token has a boolean --api of its own, so cobra would take the address for a subcommand. Other command lines are returned
+// unchanged.
 func joinFlagValues(args []string) []string {
 	var words []string // the commands
 	joined := make([]string, 0, len(args))

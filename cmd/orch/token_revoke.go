@@ -14,14 +14,14 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// Words for --revoke, and for the answer to the question that it saves.
+// Special values of --revoke, and of the answer to the prompt that --revoke replaces.
 const (
 	revokeAll  = "all"
 	revokeNone = "none"
 )
 
-// chooseTokens finds out which tokens for the API stop working, and says so in asked. It returns those that go on. Ok is
-// false if a person has not answered.
+// chooseTokens decides which of all API tokens a rotation revokes, from --revoke or by prompting, and sets Revoke and Keep of the
+// request asked. It returns the tokens that stay valid. Ok is false if the user did not answer the prompt.
 func (r *rotateCommand) chooseTokens(all []api.Token, asked *api.Rotation) (kept []api.Token, ok bool, err error) {
 	asked.Revoke = r.revoke
 	working := slices.DeleteFunc(slices.Clone(all), func(t api.Token) bool { return t.Expired })
@@ -45,7 +45,8 @@ func (r *rotateCommand) chooseTokens(all []api.Token, asked *api.Rotation) (kept
 	return kept, true, nil
 }
 
-// askRevoked asks a person which tokens stop working, until the answer names only tokens that there are.
+// askRevoked prompts for the API tokens to revoke until the answer is "all", "none", or names of existing tokens. Ok is false at the
+// end of input.
 func (r *rotateCommand) askRevoked(all []api.Token) (names []string, ok bool, err error) {
 	known := cli.Texts(all, tokenName)
 	if !r.env.IsTerminal(r.env.Stdin) {
@@ -73,7 +74,8 @@ func (r *rotateCommand) askRevoked(all []api.Token) (names []string, ok bool, er
 	}
 }
 
-// recreateHint says what does not work with https any more, and how to make the tokens that go on anew.
+// recreateHint returns the advice after a rotation: HTTPS clients need the new certificate, and the unexpired tokens in kept have to
+// be created again, for which it lists the commands.
 func recreateHint(kept []api.Token, now time.Time) string {
 	out := "With https://, programs now need the new certificate (orch token --ca)."
 	kept = slices.DeleteFunc(slices.Clone(kept), func(t api.Token) bool { return t.Expired })

@@ -18,10 +18,10 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// rotateWait is how long the members have to find each other again, and rotateBegin how long they take to begin.
+// Times of orch token rotate, counted from the request that changes the secret.
 const (
-	rotateWait  = time.Minute
-	rotateBegin = 3 * time.Second
+	rotateWait  = time.Minute     // the members must have reconnected by then
+	rotateBegin = 3 * time.Second // the members have begun to restart by then, so the first check waits for it
 )
 
 func newRotateCommand(env *cli.Env) *cobra.Command {
@@ -59,7 +59,7 @@ type rotateCommand struct {
 	without []string
 	revoke  []string
 	yes     bool
-	answers *bufio.Reader // what a person types
+	answers *bufio.Reader // reads the user's answers to prompts from stdin
 }
 
 func (r *rotateCommand) run(ctx context.Context, c cli.Client) error {
@@ -110,7 +110,8 @@ func (r *rotateCommand) run(ctx context.Context, c cli.Client) error {
 	return err
 }
 
-// confirm asks whether all members that stay are known, since whoever took a machine may have added some.
+// confirm lists the members that get the new secret and asks whether the user knows them all, since whoever stole a machine may have
+// added nodes. With --yes it does not ask.
 func (r *rotateCommand) confirm(stay []api.Node) (bool, error) {
 	if r.yes {
 		return true, nil
@@ -128,7 +129,8 @@ func (r *rotateCommand) confirm(stay []api.Node) (bool, error) {
 	return answer == "y" || answer == "yes", nil
 }
 
-// await waits until the members that stay have found each other, and removes the others.
+// await waits until the members that got the new secret have reconnected, and then removes the nodes that were put out. It prints
+// what the user has to do next.
 func (r *rotateCommand) await(ctx context.Context, c cli.Client, done api.Rotated) error {
 	w := &progress.Waiter{Service: c, Stderr: r.env.Stderr, Now: r.env.Now, Timeout: rotateWait}
 	began, out, shutOut := r.env.Now(), slices.Clone(done.Out), false
@@ -167,7 +169,8 @@ func (r *rotateCommand) await(ctx context.Context, c cli.Client, done api.Rotate
 	return nil
 }
 
-// exposedSecrets lists what every node of the cluster knows, and what a person has to change now.
+// exposedSecrets returns a warning that lists the secrets, registry logins and job variables which the nodes in --without could
+// read, so that the user changes them. It returns "" if there is nothing to list, or no such node.
 func (r *rotateCommand) exposedSecrets(ctx context.Context, c cli.Client) (string, error) {
 	secrets, err := c.Secrets(ctx)
 	if err != nil {

@@ -49,7 +49,7 @@ For an API on a Unix socket, orch ui goes on until Ctrl-C, since a browser needs
 	return cmd
 }
 
-// A dashboardClient is what a client needs to let a browser in.
+// A dashboardClient is the part of [rest.Client] that orch ui needs to sign a browser in to the dashboard.
 type dashboardClient interface {
 	SignInCode(ctx context.Context) (api.Session, error)
 	Address() string
@@ -100,7 +100,7 @@ func needsToken(ctx context.Context, address string) bool {
 	return api.CodeOf(err) == api.Unauthorized
 }
 
-// open prints an address, and opens it if there is a browser.
+// open prints the dashboard's URL, and opens it in a browser unless --print is given or this session has no display.
 func (u *uiCommand) open(at string) {
 	fmt.Fprintln(u.env.Stdout, at)
 	if ssh := strings.Fields(u.env.Getenv("SSH_CONNECTION")); len(ssh) == 4 && u.url == "" { // the browser is on the other machine
@@ -117,7 +117,8 @@ func (u *uiCommand) open(at string) {
 	}
 }
 
-// tunnel says how a browser on the machine at the other end of an SSH connection reaches the page.
+// tunnel prints the ssh command that forwards the dashboard's loopback port to the machine from which the user has logged in to
+// host. It prints nothing if the URL at is not on loopback.
 func (u *uiCommand) tunnel(at, host string) {
 	page, err := url.Parse(at)
 	if err != nil || page.Hostname() != "127.0.0.1" && page.Hostname() != "localhost" {

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// proxy lets a browser reach an API on a Unix socket, until ctx ends. Every user of this machine can connect
-// to its port, but only this one knows the path.
+// proxy serves the API of a Unix socket on a loopback port for the browser, until ctx ends. Every user of this machine can connect
+// to the port, so the URL has a random path that only this user is told.
 func (u *uiCommand) proxy(ctx context.Context, socket string) error {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
@@ -29,7 +29,7 @@ func (u *uiCommand) proxy(ctx context.Context, socket string) error {
 	return nil
 }
 
-// toSocket passes requests on to a Unix socket.
+// toSocket returns a reverse proxy to the HTTP server on a Unix socket.
 func toSocket(socket string) http.Handler {
 	return &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {

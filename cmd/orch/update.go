@@ -29,8 +29,8 @@ type updateCommand struct {
 	image          string
 	envRm, labelRm []string
 	portRm         []string
-	command        []string // the new one; nil keeps the old
-	imageEntry     bool     // the entry point is that of the image again
+	command        []string // the new command of the job; empty keeps the old one
+	imageEntry     bool     // --entrypoint-rm: go back to the image's entry point
 	pause, resume  bool
 	template       string // the new template hash, once the job is written
 	changed        func(flag string) bool
@@ -112,15 +112,16 @@ exit code 4 and overwrites nothing.`,
 	return u.register(cmd)
 }
 
-// checkFlags fails if the flags fit no job. Whether they fit the one that is meant shows when that has been read.
+// checkFlags fails if the flags would be invalid for any job, by applying them to a blank one. Whether they fit the real job shows
+// once that has been read.
 func (u *updateCommand) checkFlags() error {
 	job := api.NewJob()
-	job.Copies = 1 // some flags are only for jobs with copies
+	job.Copies = 1 // some flags are only for jobs whose volumes have replicas
 	_, err := u.edit(job)
 	return err
 }
 
-// edit returns job with the changes of the command line.
+// edit returns job with the changes that the flags and arguments of orch update ask for.
 func (u *updateCommand) edit(job api.Job) (api.Job, error) {
 	job.Env, job.Labels = maps.Clone(job.Env), maps.Clone(job.Labels)
 	for _, key := range u.envRm {
@@ -143,8 +144,8 @@ func (u *updateCommand) edit(job api.Job) (api.Job, error) {
 	return job, u.spec.Change(&job)
 }
 
-// put writes the changed job. If somebody else has changed other fields since it was
-// read, it makes the changes once more on top of theirs.
+// put reads the named job, applies the changes, and writes it. If somebody else has changed other fields meanwhile, it applies the
+// changes once more on top of theirs; if they changed the same fields, it fails.
 func (u *updateCommand) put(ctx context.Context, c cli.Client, name string) (api.Written, error) {
 	old, err := c.Job(ctx, name)
 	if err != nil {
@@ -184,7 +185,7 @@ func (u *updateCommand) put(ctx context.Context, c cli.Client, name string) (api
 	return w, err
 }
 
-// unchanged says why a write has changed nothing.
+// unchanged returns the message for an update that has changed nothing, with the reason if --image was given.
 func (u *updateCommand) unchanged(job api.Job) string {
 	switch {
 	case !u.changed("image"), job.Digest == "" && (job.Pull == "never" || !job.CanPin()):

@@ -27,9 +27,9 @@ func rollingWeb() (*fake, api.Job) {
 	}
 	f := newCluster(nil)
 	f.jobs = []api.Job{old}
-	f.tasks = func(look int) ([]api.Task, error) {
+	f.tasks = func(poll int) ([]api.Task, error) {
 		now := f.jobs[0]
-		return []api.Task{made(map[bool]api.Job{true: now, false: old}[look > 3], 0), made(map[bool]api.Job{true: now, false: old}[look > 6], 1)}, nil
+		return []api.Task{made(map[bool]api.Job{true: now, false: old}[poll > 3], 0), made(map[bool]api.Job{true: now, false: old}[poll > 6], 1)}, nil
 	}
 	return f, old
 }
@@ -74,9 +74,9 @@ func TestUpdate(t *testing.T) {
 func TestUpdateWatchesNewTasks(t *testing.T) {
 	f, _ := rollingWeb()
 	replaced := f.tasks
-	f.tasks = func(look int) ([]api.Task, error) {
-		all, err := replaced(look)
-		all[1].Unproven = look > 6 && look < 9
+	f.tasks = func(poll int) ([]api.Task, error) {
+		all, err := replaced(poll)
+		all[1].Unproven = poll > 6 && poll < 9
 		return all, err
 	}
 	waited(t, f, "update web --image nginx:2 --update-monitor 5s").want(t, exit.Done, "2/2 running, 1 up to date: 1 new, watched for 5s\n")
@@ -85,9 +85,9 @@ func TestUpdateWatchesNewTasks(t *testing.T) {
 func TestUpdateSaysThatANewTaskIsUnhealthy(t *testing.T) {
 	f, _ := rollingWeb()
 	replaced := f.tasks
-	f.tasks = func(look int) ([]api.Task, error) {
-		all, err := replaced(look)
-		if look > 6 && look < 9 {
+	f.tasks = func(poll int) ([]api.Task, error) {
+		all, err := replaced(poll)
+		if poll > 6 && poll < 9 {
 			all[1].Unproven, all[1].Health, all[1].HealthReport = true, "unhealthy", "exit code 1"
 		}
 		return all, err
@@ -227,18 +227,18 @@ func TestUpdateIsRefused(t *testing.T) {
 }
 
 // TestAdviceAfterAFailedUpdate has a job that goes back by itself a while after its new task has failed, and one that does
-// not. By then, a rollback to the form before the current one would bring the bad one back.
+// not. By then, a rollback to the version before the current one would bring the bad one back.
 func TestAdviceAfterAFailedUpdate(t *testing.T) {
 	for _, goesBack := range []bool{true, false} {
 		f, old := rollingWeb()
 		before := f.jobs[0].Generation
-		f.tasks = func(look int) ([]api.Task, error) {
-			if goesBack && look == 20 {
+		f.tasks = func(poll int) ([]api.Task, error) {
+			if goesBack && poll == 20 {
 				f.jobs[0].RolledBack = &api.RolledBack{From: f.jobs[0].Generation, Reason: "web.0: no such image"}
 			}
 			bad, waits := because(task(0, api.Failed, "n1"), "no such image"), task(1, api.Running, "n1")
 			bad.TemplateHash, waits.TemplateHash = f.jobs[0].TemplateHash(0), old.TemplateHash(0)
-			if look == 1 { // before the update
+			if poll == 1 { // before the update
 				bad.State = api.Running
 			}
 			return []api.Task{bad, waits}, nil
@@ -269,12 +269,12 @@ func TestUpdateThatTheRegistryRefuses(t *testing.T) {
 
 func TestUpdateThatFitsNowhere(t *testing.T) {
 	f, old := rollingWeb()
-	f.tasks = func(look int) ([]api.Task, error) {
+	f.tasks = func(poll int) ([]api.Task, error) {
 		stays := task(0, api.Running, "n1")
 		stays.TemplateHash = old.TemplateHash(0)
 		other := stays
 		other.ID, other.Index = "web.1", 1
-		if look > 1 {
+		if poll > 1 {
 			stays.Stays, other.Stays = "cannot be replaced: no room", "cannot be replaced: no room"
 		}
 		return []api.Task{stays, other}, nil
@@ -319,7 +319,7 @@ func TestRollback(t *testing.T) {
 	orch(f, "rollback", "web", "3", "4").want(t, exit.Usage)
 }
 
-// The flags about copies need no --copies beside them if the job has copies.
+// The flags about volume replicas need no --copies beside them if the job has replicas already.
 func TestUpdateOfAJobWithCopies(t *testing.T) {
 	for flag, field := range map[string]func(api.Job) api.Duration{
 		"--max-pause":      func(j api.Job) api.Duration { return j.MaxPause },

@@ -22,7 +22,7 @@ var (
 	commit  = ""
 )
 
-// buildVersion describes this program.
+// buildVersion returns the version, commit, wire versions and platform of this binary.
 func buildVersion() api.Version {
 	v := api.Version{
 		Version: version,
@@ -48,7 +48,7 @@ type versions struct {
 	Server *api.Version `json:"server"`
 }
 
-// A versionRow is one of them in a table.
+// A versionRow is a row of the table of orch version: the version of the client or of the server.
 type versionRow struct {
 	of string
 	api.Version
@@ -69,7 +69,8 @@ func newVersionCommand(env *cli.Env) *cobra.Command {
 	return cli.WithFormat[versions](env, cmd, &f, "table")
 }
 
-// printVersions prints the version of this program even if no node can be reached.
+// printVersions prints the versions of this binary and of the node. If no node can be reached, it prints only its own, and that is
+// no error.
 func printVersions(ctx context.Context, env *cli.Env, c cli.Client, o output.Options) error {
 	both := versions{Client: buildVersion()}
 	server, err := c.Version(ctx)

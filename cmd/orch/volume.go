@@ -71,7 +71,8 @@ func volumePrinter(env *cli.Env) output.Printer[api.VolumeCopy] {
 	}
 }
 
-// volumeText says what a volume is, if tasks do not use it: "copy, 38 seconds old".
+// volumeText returns the REASON cell of orch volume ls: the record's reason, for a replica after "copy" and the age of its snapshot,
+// as in "copy, 38s old".
 func volumeText(v api.VolumeCopy, now time.Time) string {
 	text := v.Reason
 	if v.Copy {
@@ -97,11 +98,11 @@ func newVolumeInspectCommand(env *cli.Env) *cobra.Command {
 			var found output.List[api.VolumeCopy]
 			var errs cli.ErrorList
 			for _, name := range names {
-				copies, err := cli.ReadList[api.VolumeCopy](ctx, c, "/v1/volumes/"+url.PathEscape(name), nil)
+				records, err := cli.ReadList[api.VolumeCopy](ctx, c, "/v1/volumes/"+url.PathEscape(name), nil)
 				if err != nil {
 					errs = append(errs, fmt.Errorf("cannot inspect %.80q: %w", name, err))
 				}
-				found.Items = append(found.Items, copies.Items...)
+				found.Items = append(found.Items, records.Items...)
 			}
 			if err := volumePrinter(env).Print(env.Stdout, f.Options, found); err != nil {
 				return err
@@ -167,21 +168,21 @@ works while jobs use the volume, for a copy or other data that their tasks do no
 			write := func(ctx context.Context, name string) ([]api.VolumeCopy, error) {
 				return c.RemoveVolume(ctx, name, node)
 			}
-			return cli.ChangeAll(ctx, "remove", names, out, write, func(copies []api.VolumeCopy) (output.List[api.VolumeCopy], error) {
-				for _, v := range copies {
+			return cli.ChangeAll(ctx, "remove", names, out, write, func(records []api.VolumeCopy) (output.List[api.VolumeCopy], error) {
+				for _, v := range records {
 					if v.Adopted {
 						fmt.Fprintf(env.Stderr, "orch did not make %s on %s, and leaves its data there: docker volume rm %s deletes it\n", v.Name, output.Clean(v.NodeName), v.Name)
 					}
 				}
-				return output.All(copies)
+				return output.All(records)
 			})
 		})
 	}
 	return cli.WithFormat[api.VolumeCopy](env, cmd, f, "name")
 }
 
-// removeWithVolumes removes a job, and the named volumes that no other job uses. It says which ones stay,
-// unless only jobs of later use them, which are removed next. External ones always do.
+// removeWithVolumes removes a job, with the named volumes and the secrets from orch deploy that no other job uses. External volumes
+// always stay. It prints which volumes stay, except those used only by the jobs in later, which the same command removes next.
 func removeWithVolumes(ctx context.Context, env *cli.Env, c cli.Client, name string, later []string, o api.WriteOptions) (api.Written, error) {
 	all, err := c.Volumes(ctx)
 	if err != nil {
@@ -213,8 +214,8 @@ func removeWithVolumes(ctx context.Context, env *cli.Env, c cli.Client, name str
 	return w, removeValues(ctx, c, w.Job)
 }
 
-// tellWhatStays names the data that outlive a volume of a removed job: the directory for which it stood, and the volumes among
-// all that were set aside from it.
+// tellWhatStays prints the data that outlive the named volume of a removed job: the host directory that backed it, and the volumes
+// in all that hold its diverged data.
 func tellWhatStays(env *cli.Env, job api.Job, name string, all []api.VolumeCopy) {
 	if i := slices.IndexFunc(job.Volumes, func(v api.Volume) bool { return v.Source == name && v.Directory() != "" }); i >= 0 {
 		fmt.Fprintf(env.Stderr, "the directory %s stays where tasks have used it\n", output.Clean(job.Volumes[i].Directory()))

@@ -16,10 +16,10 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// snapshotTime is a moment of a volume that can be restored.
+// A snapshotTime is a row of orch volume history: an instant to which a volume can be restored.
 type snapshotTime struct {
 	At    time.Time `json:"at"`
-	Nodes []string  `json:"nodes"` // with a copy that remembers it
+	Nodes []string  `json:"nodes"` // names of the nodes whose replica has that snapshot
 }
 
 func newVolumeHistoryCommand(env *cli.Env) *cobra.Command {
@@ -36,13 +36,13 @@ that week, or than half of the free disk. The moment before a large loss goes la
 	}
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
 		return cli.ShowList(env, cmd, &l, snapshotPrinter(env), "show the history of "+names[0], func(ctx context.Context, c cli.Client) (output.List[snapshotTime], error) {
-			copies, err := cli.ReadList[api.VolumeCopy](ctx, c, "/v1/volumes/"+url.PathEscape(names[0]), nil)
+			records, err := cli.ReadList[api.VolumeCopy](ctx, c, "/v1/volumes/"+url.PathEscape(names[0]), nil)
 			if err != nil {
 				return output.List[snapshotTime]{}, err
 			}
-			past := snapshotTimes(copies.Items)
+			past := snapshotTimes(records.Items)
 			if len(past) == 0 && !l.Watch {
-				fmt.Fprintln(env.Stderr, output.Clean(whyNoSnapshots(names[0], copies.Items)))
+				fmt.Fprintln(env.Stderr, output.Clean(whyNoSnapshots(names[0], records.Items)))
 			}
 			return output.All(past)
 		})
@@ -50,9 +50,9 @@ that week, or than half of the free disk. The moment before a large loss goes la
 	return cli.WithList[snapshotTime](env, cmd, &l)
 }
 
-// snapshotTimes lists the moments that copies of a volume remember, newest first.
-func snapshotTimes(copies []output.Item[api.VolumeCopy]) (all []snapshotTime) {
-	for _, c := range copies {
+// snapshotTimes merges the snapshot times of all records of a volume, newest first.
+func snapshotTimes(records []output.Item[api.VolumeCopy]) (all []snapshotTime) {
+	for _, c := range records {
 		for _, at := range c.Value.Past {
 			i, found := slices.BinarySearchFunc(all, at, func(m snapshotTime, at time.Time) int { return at.Compare(m.At) })
 			if !found {
@@ -64,7 +64,7 @@ func snapshotTimes(copies []output.Item[api.VolumeCopy]) (all []snapshotTime) {
 	return all
 }
 
-// whyNoSnapshots says why a volume has no moment that can be restored, and what to do.
+// whyNoSnapshots returns a message that says why a volume with the given records has no snapshot to restore, and what to do.
 func whyNoSnapshots(name string, all []output.Item[api.VolumeCopy]) string {
 	why := name + " has no copies, and only copies remember earlier moments"
 	switch {
@@ -107,14 +107,14 @@ the copy, until orch move takes them elsewhere.`,
 			return exit.Usagef("--as is missing: the name of the new volume, for example --as %s-old", v.From)
 		}
 		if at != "" {
-			moment, err := parseTime("--at", at, env.Now())
+			when, err := parseTime("--at", at, env.Now())
 			if err != nil {
 				return err
 			}
-			if moment.Nanosecond() == 0 {
-				moment = moment.Add(time.Second - 1) // orch volume history prints whole seconds
+			if when.Nanosecond() == 0 {
+				when = when.Add(time.Second - 1) // orch volume history prints whole seconds
 			}
-			v.At = &moment
+			v.At = &when
 		}
 		return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
 			made, err := c.CreateVolume(ctx, v)

@@ -53,7 +53,8 @@ The exit code is 6 if a copy could not be verified, or stays damaged.`,
 	return cli.WithFormat[api.Verification](env, cmd, f, "table")
 }
 
-// verifyVolume shows how far the nodes are, and returns what each has found, by their names.
+// verifyVolume has the nodes verify their replicas of a volume, or only node if that is not "", and shows their progress. It returns
+// the final report of each node, sorted by node name.
 func verifyVolume(ctx context.Context, env *cli.Env, c cli.Client, name, node string) ([]api.Verification, error) {
 	shown := progress.NewVerifying(env.Stderr, cli.CanRedraw(env, env.Stderr), env.Now)
 	err := c.VerifyVolume(ctx, name, node, func(v api.Verification) error {

@@ -49,8 +49,8 @@ whose tasks run at most once has failed.`,
 	return cmd
 }
 
-// waitForJobs waits for one job after the other, which takes no longer than to wait
-// for all at once.
+// waitForJobs waits until each named job has reached goal, and prints its name. Waiting for one after the other takes no longer than
+// waiting for all at once. It returns exit code 6 if a job has failed for good, and 5 if one is late.
 func waitForJobs(ctx context.Context, env *cli.Env, c cli.Client, names []string, goal api.Goal) error {
 	late, failed := false, false
 	for _, name := range names {

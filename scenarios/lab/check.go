@@ -16,9 +16,8 @@ import (
 // Procs returns the processes of the lab's tasks, from the process table.
 func (l *Lab) Procs() ([]Proc, error) { return procsIn(l.dir) }
 
-// CheckJob returns an error unless want tasks of a job run, each once. All living nodes must
-// agree on this and on the node of each task, that node must be alive, and the process table or
-// a docker engine must show exactly one copy of each task.
+// CheckJob returns an error unless exactly want tasks of a job run. All living nodes must agree on this and on the node of each
+// task, that node must be alive, and the process table or a Docker engine must show exactly one instance of each task.
 func (l *Lab) CheckJob(ctx context.Context, job string, want int) error {
 	var first map[string]api.Task
 	alive := l.Alive()
@@ -51,17 +50,17 @@ func (l *Lab) CheckJob(ctx context.Context, job string, want int) error {
 	return l.checkMachine(ctx, job, first)
 }
 
-// A Copy is one running copy of a task, as the machine itself shows it: a container, or all
-// processes with the same directory.
+// A Copy is one running instance of a task, as the machine itself shows it rather than the API: a container, or all processes with the
+// same attempt directory.
 type Copy struct {
-	Dir   string // of the attempt, or the ID of the container
+	Dir   string // the attempt's directory, or the ID of the container
 	Task  string // "web.3"
 	Epoch uint64
-	Node  api.NodeID // that started it
-	Env   []string   // of the first process; nil for a container
+	Node  api.NodeID // the node that started it
+	Env   []string   // environment of the first process; nil for a container
 }
 
-// Copies returns the running copies of the lab's tasks, from the process table and the engines.
+// Copies returns the running instances of the lab's tasks, from the process table and the Docker engines.
 func (l *Lab) Copies(ctx context.Context) ([]Copy, error) {
 	procs, err := l.Procs()
 	if err != nil {
@@ -82,13 +81,13 @@ func (l *Lab) Copies(ctx context.Context) ([]Copy, error) {
 	return all, err
 }
 
-// Compare returns what is wrong unless there is exactly one copy of each task in running, which is
-// by ID, and none of another task.
-func Compare(running map[string]api.Task, copies []Copy) []string {
+// Compare checks the instances that run on the machine against running, the tasks by ID that the API says are running. It returns a
+// sentence for each mismatch: an instance without a task, a task with no instance or with two, or an instance on the wrong node.
+func Compare(running map[string]api.Task, instances []Copy) []string {
 	var wrong []string
 	say := func(format string, args ...any) { wrong = append(wrong, fmt.Sprintf(format, args...)) }
 	seen := map[string]string{}
-	for _, c := range copies {
+	for _, c := range instances {
 		t, ok := running[c.Task]
 		other, twice := seen[c.Task]
 		switch {
@@ -96,7 +95,7 @@ func Compare(running map[string]api.Task, copies []Copy) []string {
 			say("%s is of %s@%d, which no node says runs", c.Dir, c.Task, c.Epoch)
 		case twice:
 			say("%s runs twice: %s and %s", c.Task, other, c.Dir)
-		case c.Node != t.Node || filepath.Base(c.Dir) != t.ContainerID: // the epoch may differ: a node that is awarded a task that it already runs keeps the copy
+		case c.Node != t.Node || filepath.Base(c.Dir) != t.ContainerID: // the epoch may differ: a node that is awarded a task that it already runs keeps the instance
 			say("%s is of %s@%d at %s, and %s is said to run %s as %s", c.Dir, c.Task, c.Epoch, c.Node.Short(), t.NodeName, t.Attempt, t.ContainerID)
 		}
 		seen[c.Task] = c.Dir
@@ -109,18 +108,17 @@ func Compare(running map[string]api.Task, copies []Copy) []string {
 	return wrong
 }
 
-// checkMachine returns an error unless the machine has exactly one copy of each task in running,
-// and no other task of the job.
+// checkMachine returns an error unless the machine has exactly one instance of each task in running, and no other task of the job.
 func (l *Lab) checkMachine(ctx context.Context, job string, running map[string]api.Task) error {
 	if runtime.GOOS != "linux" && len(l.engines) == 0 {
 		return nil // other systems may hide the environment, which names the task
 	}
-	copies, err := l.Copies(ctx)
+	instances, err := l.Copies(ctx)
 	if err != nil {
 		return err
 	}
 	var own []Copy
-	for _, c := range copies {
+	for _, c := range instances {
 		id, err := api.ParseTaskID(c.Task)
 		if err != nil {
 			return fmt.Errorf("%s: %w", c.Dir, err)

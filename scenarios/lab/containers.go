@@ -27,19 +27,19 @@ const (
 	labelLock  = "orch.lock"
 )
 
-// lateContainers is how long no new container may appear before a lab's containers count as
-// removed: an engine still carries out the requests of a killed agent.
+// lateContainers is how long no new container may appear before a lab's containers count as removed: an engine still executes the
+// requests of a killed agent.
 const lateContainers = 500 * time.Millisecond
 
 // Container is a container of a task, as the engine has it.
 type Container struct {
 	ID    string
-	Node  api.NodeID // that started it
+	Node  api.NodeID // the node that started it
 	Task  string     // "web.3"
 	Epoch uint64
 	State string // the engine's word, such as "running"
 
-	Engine *client.Client // of the engine that has it
+	Engine *client.Client // client of the Docker engine that has the container
 
 	lock string
 }
@@ -55,7 +55,7 @@ func OpenEngine() (*client.Client, error) {
 	return client.NewClientWithOpts(client.WithTLSClientConfigFromEnv(), client.WithHostFromEnv(), client.WithAPIVersionNegotiation())
 }
 
-// Engine is a client of the machine's own engine. It is nil if the lab's driver is not docker.
+// Engine returns the client of the machine's own Docker engine, or nil if the lab's driver is not docker.
 func (l *Lab) Engine() *client.Client {
 	if len(l.engines) == 0 {
 		return nil

@@ -41,8 +41,8 @@ func Names(nodes []*Node) []string {
 	return all
 }
 
-// Cut adds a cut to those that there are. The lab must have been made with a Network
-// ([Config]).
+// Cut starts dropping or rejecting the packets that c describes, in addition to earlier cuts. The lab must have been made with
+// [Config.Network].
 func (l *Lab) Cut(ctx context.Context, c *Cut) error {
 	l.logf("cut %s", c)
 	return l.rewire(ctx, func(cuts []*Cut) []*Cut { return append(cuts, c) })
@@ -62,13 +62,13 @@ func (l *Lab) Mend(ctx context.Context, cuts ...*Cut) error {
 	})
 }
 
-// rewire changes the cuts and updates the firewalls of the nodes.
+// rewire replaces the lab's list of cuts with the result of change, and updates the firewall of each node whose rules differ.
 func (l *Lab) rewire(ctx context.Context, change func([]*Cut) []*Cut) error {
 	if l.network == nil {
 		return errors.New("cut: the lab has no network of its own")
 	}
-	l.wiring.Lock()
-	defer l.wiring.Unlock()
+	l.networkMu.Lock()
+	defer l.networkMu.Unlock()
 	l.cuts = change(l.cuts)
 	for _, n := range l.Nodes() {
 		rules := firewall(n, l.cuts)
@@ -83,7 +83,7 @@ func (l *Lab) rewire(ctx context.Context, change func([]*Cut) []*Cut) error {
 	return nil
 }
 
-// firewall returns the rules of a node for iptables-restore: what it must not receive.
+// firewall returns the input for iptables-restore that keeps n from receiving the packets which cuts stop.
 func firewall(n *Node, cuts []*Cut) string {
 	var b strings.Builder
 	b.WriteString("*filter\n:INPUT ACCEPT [0:0]\n")

@@ -18,10 +18,10 @@ import (
 const (
 	imageFile = "disk.img"
 	diskDir   = "disk"    // the mount point; the data directory is in it
-	fillFile  = "filling" // takes the room that is not to be free
+	fillFile  = "filling" // the file or directory that FillDisk and FillInodes create
 )
 
-// newDisk makes a disk and mounts it.
+// newDisk creates an ext4 file system of size bytes in a file of the node's directory, and mounts it.
 func (n *Node) newDisk(ctx context.Context, size int64) error {
 	image := filepath.Join(n.dir, imageFile)
 	err := os.WriteFile(image, nil, 0o600)
@@ -58,7 +58,7 @@ func unmountBelow(ctx context.Context, dir string) error {
 
 type mounted struct{ device, at string }
 
-// mountsBelow reads the table of mounts.
+// mountsBelow returns the file systems that are mounted below dir.
 func mountsBelow(dir string) ([]mounted, error) {
 	table, err := os.ReadFile("/proc/self/mounts")
 	if errors.Is(err, fs.ErrNotExist) { // not Linux, where no lab has mounts
@@ -122,10 +122,11 @@ func (l *Lab) FillInodes(n *Node) error {
 	return nil
 }
 
-// mayEnd notes that the agent may end from now on, because of what the lab does to it.
+// mayEnd records that the node's agent may end from now on because of a fault that the lab injects, so that [Lab.Fallen] does not
+// list it.
 func (n *Node) mayEnd() {
 	if a := n.last(); a != nil {
-		a.told.Store(true)
+		a.endExpected.Store(true)
 	}
 }
 
@@ -180,22 +181,21 @@ func (l *Lab) MendDisk(ctx context.Context, n *Node) error {
 	return nil
 }
 
-// KeepCopy takes a snapshot of a node's data directory for [Lab.PutBack]. The agent is
-// suspended meanwhile.
+// KeepCopy takes a snapshot of a node's data directory for [Lab.PutBack]. The agent is suspended meanwhile.
 func (l *Lab) KeepCopy(ctx context.Context, n *Node) error {
 	l.logf("%s: keep a copy of the disk", n.Name)
-	err := os.RemoveAll(n.copyDir())
+	err := os.RemoveAll(n.snapshotDir())
 	if err != nil {
 		return fmt.Errorf("copy the disk of %s: %w", n.Name, err)
 	}
 	if err := n.signalIfRunning(syscall.SIGSTOP); err != nil {
 		return err
 	}
-	err = runCommand(exec.CommandContext(ctx, "cp", "-a", n.DataDir, n.copyDir()))
+	err = runCommand(exec.CommandContext(ctx, "cp", "-a", n.DataDir, n.snapshotDir()))
 	return errors.Join(err, n.signalIfRunning(syscall.SIGCONT))
 }
 
-func (n *Node) copyDir() string { return filepath.Join(n.dir, "copy") }
+func (n *Node) snapshotDir() string { return filepath.Join(n.dir, "copy") }
 
 // PutBack restores a node's data directory from the snapshot. The node's host must be down.
 func (l *Lab) PutBack(ctx context.Context, n *Node) error {
@@ -203,7 +203,7 @@ func (l *Lab) PutBack(ctx context.Context, n *Node) error {
 	if err := n.emptyDisk(nil); err != nil {
 		return err
 	}
-	return runCommand(exec.CommandContext(ctx, "cp", "-aT", n.copyDir(), n.DataDir))
+	return runCommand(exec.CommandContext(ctx, "cp", "-aT", n.snapshotDir(), n.DataDir))
 }
 
 // WipeDisk removes everything from a node's data directory except the files in keep. The
@@ -214,7 +214,8 @@ func (l *Lab) WipeDisk(n *Node, keep ...string) error {
 	return n.emptyDisk(keep)
 }
 
-// emptyDisk removes the node's data, except the files in keep. The next AwaitReady asks it for its id again.
+// emptyDisk removes the contents of the node's data directory, except the files in keep, and forgets the node's ID. It fails while
+// the node's agent or one of its tasks runs.
 func (n *Node) emptyDisk(keep []string) error {
 	if n.Running() {
 		return fmt.Errorf("change the disk of %s: its agent runs", n.Name)

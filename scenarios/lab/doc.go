@@ -6,7 +6,7 @@
 // its own, whose links can be cut ([Lab.Cut]), or a disk of its own, which can fill up or
 // fail ([Lab.FillDisk], [Lab.FailDisk]).
 //
-// Invariants: a lab knows nothing of what a node is made of. [Lab.CheckJob] compares what the
+// A lab treats a node as a black box. [Lab.CheckJob] compares what the
 // API says with the process table and the docker engines. A lab signals only what it can tell
 // to be its own: agents whose command line names a data directory in the lab, processes whose
 // environment names an attempt in it, and containers whose label names a lock file in it.

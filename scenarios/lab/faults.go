@@ -55,8 +55,8 @@ func (l *Lab) Resume(n *Node) error {
 	return n.signal(syscall.SIGCONT)
 }
 
-// Restart starts the agents of nodes that have none, all at once and with their old data. It
-// returns when they are ready.
+// Restart starts the agents of stopped or killed nodes, all at once and with their old data directories. It returns when they are
+// ready.
 func (l *Lab) Restart(ctx context.Context, nodes ...*Node) error {
 	for _, n := range nodes {
 		if err := n.run(ctx, []string{"start"}); err != nil {
@@ -72,15 +72,15 @@ func (l *Lab) Restart(ctx context.Context, nodes ...*Node) error {
 
 // Rejoin has a node that left the cluster join it again. It returns when the node is ready.
 func (l *Lab) Rejoin(ctx context.Context, n *Node) error {
-	peer, token, err := l.door(ctx)
+	peer, token, err := l.joinTarget(ctx)
 	if err != nil {
 		return err
 	}
 	return n.Join(ctx, peer, token)
 }
 
-// Join starts the agent of a node that has none with orch join. The peer may be of another
-// lab. It returns when the node is ready.
+// Join starts the agent of a node that is not running with orch join, through peer, which may belong to another lab. It returns when
+// the node is ready.
 func (n *Node) Join(ctx context.Context, peer *Node, tokenFile string) error {
 	if err := n.run(ctx, []string{"join", peer.GossipAddr(), "--token-file", tokenFile}); err != nil {
 		return err
@@ -89,7 +89,7 @@ func (n *Node) Join(ctx context.Context, peer *Node, tokenFile string) error {
 }
 
 // PowerCut kills every agent and every task of the lab. It suspends all agents first:
-// otherwise one that lives a few milliseconds longer could see the others die, and take over
+// otherwise one that lives a few milliseconds longer could see the others die, and replace
 // their tasks.
 func (l *Lab) PowerCut(ctx context.Context) error {
 	l.logf("power cut")
@@ -110,15 +110,15 @@ func (l *Lab) PowerCut(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// signal sends a signal to the agent. No other process can have the same ID: it is not free
-// until the agent has been waited for.
+// signal sends a signal to the node's agent. It cannot hit another process, since the PID is not reused until the agent has been
+// waited for.
 func (n *Node) signal(s syscall.Signal) error {
 	a := n.last()
 	if a == nil || !a.running() {
 		return fmt.Errorf("signal %s: it does not run", n.Name)
 	}
 	if s == syscall.SIGKILL || s == syscall.SIGTERM {
-		a.told.Store(true)
+		a.endExpected.Store(true)
 	}
 	if err := syscall.Kill(a.pid, s); err != nil {
 		return fmt.Errorf("signal %s: %w", n.Name, err)
@@ -177,8 +177,8 @@ func (n *Node) endHost(ctx context.Context, pids []int) error {
 	return errors.Join(err, n.end(ctx))
 }
 
-// pidsByAPI returns the process IDs that the node's own API gives for its tasks. They are for
-// systems that hide the environments of processes. If the node does not answer, there are none.
+// pidsByAPI returns the PIDs of the node's process tasks according to its own API, or none if it does not answer. They are needed on
+// systems that hide the environments of processes, by which tasks are found otherwise.
 func (n *Node) pidsByAPI(ctx context.Context) []int {
 	if n.ID() == "" || !n.Running() {
 		return nil

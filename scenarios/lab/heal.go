@@ -9,16 +9,16 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// healPoll is the interval at which a survivor is asked, and so the precision of the times.
+// healPoll is the interval at which [Lab.Heal] polls a surviving node, and so the precision of the times that it measures.
 const healPoll = 5 * time.Millisecond
 
 // Repair tells how a cluster repaired a job after the death of a host. Both times begin just
 // before the kill and end when a survivor's API shows the change.
 type Repair struct {
-	Asked   *Node         // the survivor
+	Asked   *Node         // the surviving node that was polled
 	Noticed time.Duration // until the dead node is not ready any more, or its tasks run elsewhere
 	Healed  time.Duration // until all tasks run on survivors
-	Tasks   []api.Task    // of the job at that time
+	Tasks   []api.Task    // the job's tasks when it had healed
 }
 
 // Heal kills the host of victim and polls a survivor until want tasks of the job run on living
@@ -45,7 +45,7 @@ func (l *Lab) Heal(ctx context.Context, victim *Node, job string, want int) (Rep
 	return r, err
 }
 
-// watch polls r.Asked and sets the other fields.
+// watch polls r.Asked until want tasks run on other nodes than dead, and sets the other fields of r. Times count from began.
 func (r *Repair) watch(ctx context.Context, began time.Time, dead api.NodeID, f api.TaskFilter, want int) error {
 	tick := time.NewTicker(healPoll)
 	defer tick.Stop()

@@ -9,7 +9,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// KillHosts is [Lab.KillHost] for several nodes at the same moment. It calls began just before that.
+// KillHosts is like [Lab.KillHost] for several nodes at the same instant. It calls began just before the kill, so that the caller
+// can start a clock.
 func (l *Lab) KillHosts(ctx context.Context, began func(), nodes ...*Node) error {
 	pids := make([][]int, len(nodes))
 	for i, n := range nodes {

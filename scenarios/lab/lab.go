@@ -21,9 +21,9 @@ import (
 
 // Config configures a [Lab].
 type Config struct {
-	Binary    string        // the orch to test
+	Binary    string        // path of the orch binary that the nodes run
 	Dir       string        // for all files of the lab; Close removes it. Empty is a new temporary directory
-	Profile   string        // of gossip: "fast" (the default) or "lan"
+	Profile   string        // timing of gossip: "fast" (the default) or "lan"
 	Driver    string        // for tasks: "process" (the default) or "docker"
 	FirstPort int           // where the search for free ports begins; 0 is a random port
 	Resources api.Resources // offered by each node; zero is 4 cpus and 4 GiB
@@ -49,18 +49,18 @@ type Lab struct {
 	cfg Config
 	dir string // without symbolic links, as the nodes name it
 
-	engines []*client.Client // none unless the driver is docker; first the machine's own
-	network *Switch          // nil where nodes have no network of their own
+	engines []*client.Client // clients of the Docker engines, the machine's own first; none for the process driver
+	network *Switch          // connects the nodes' network namespaces; nil without Config.Network
 
-	wiring sync.Mutex // guards cuts, and the rules of nodes
-	cuts   []*Cut
+	networkMu sync.Mutex // guards cuts, and the rules and delay of each node
+	cuts      []*Cut
 
 	mu       sync.Mutex // guards what follows and writes to cfg.Log
 	nodes    []*Node
 	nextPort int
-	claims   []io.Closer // of the ports of nodes
-	token    string      // file with the token for joining, once there is one
-	fallen   []string
+	claims   []io.Closer // reserve the nodes' ports until Close
+	token    string      // path of the file with the join token; "" until TokenFile has written it
+	fallen   []string    // descriptions of the agents that ended unexpectedly
 }
 
 // NewLab makes a lab without nodes.
@@ -95,11 +95,12 @@ func NewLab(cfg Config) (*Lab, error) {
 	return l, nil
 }
 
-// marker is a file in the directory of each lab. No directory without it is ever removed. It
-// contains the name of the driver.
+// marker is the name of a file that marks a directory as that of a lab, and contains the name of the lab's driver. [Demolish]
+// removes no directory without it.
 const marker = "this-is-an-orch-lab"
 
-// labDir makes the directory. It refuses one that is not empty, since Close removes it.
+// labDir creates the directory of a lab with its marker file, and returns its real path. If dir is "", it makes a temporary one. It
+// refuses a directory that is not empty, since [Lab.Close] removes it.
 func labDir(dir, driver string) (string, error) {
 	var err error
 	if dir == "" {
@@ -123,7 +124,7 @@ func labDir(dir, driver string) (string, error) {
 	return dir, os.WriteFile(filepath.Join(dir, marker), []byte(driver), 0o600)
 }
 
-// realPath is dir as agents name it: absolute, and without symbolic links.
+// realPath returns dir as agents name it: absolute, and without symbolic links.
 func realPath(dir string) (string, error) {
 	abs, err := filepath.Abs(dir)
 	if err != nil {
@@ -159,39 +160,38 @@ func Demolish(ctx context.Context, dir string) (int, error) {
 	return killed, nil
 }
 
-// Dir is the directory of the lab: one directory for each node, with its data and
-// its log.
+// Dir returns the lab's directory, which has a subdirectory with the data and the log of each node.
 func (l *Lab) Dir() string { return l.dir }
 
-// Nodes are all nodes of the lab, including dead ones, in the order in which they were added.
+// Nodes returns all nodes of the lab, including dead ones, in the order in which they were added.
 func (l *Lab) Nodes() []*Node {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.nodes)
 }
 
-// Alive are the nodes whose agent runs.
+// Alive returns the nodes whose agent runs, paused or not.
 func (l *Lab) Alive() []*Node {
 	return slices.DeleteFunc(l.Nodes(), func(n *Node) bool { return !n.Running() })
 }
 
-// Fallen describes the agents that ended although the lab did nothing to end them. It is not
-// for labs in which nodes leave the cluster, since their agents end too.
+// Fallen describes each agent that ended although the lab did nothing to end it, with the end of its log. It is useless in labs
+// where nodes leave the cluster, since their agents end too.
 func (l *Lab) Fallen() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.fallen)
 }
 
-// lost notes an agent that ended and should not have, for [Lab.Fallen].
-func (l *Lab) lost(n *Node, a *agent) {
+// recordFallen records that the agent a of node n has ended unexpectedly, for [Lab.Fallen].
+func (l *Lab) recordFallen(n *Node, a *agent) {
 	words := fmt.Sprintf("%s: the agent of %s, pid %d, ended (%s); its last words:\n%s", time.Now().Format("15:04:05.000"), n.Name, a.pid, a.how(), n.LastWords())
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.fallen = append(l.fallen, words)
 }
 
-// NodeByID is the node with that id, or nil.
+// NodeByID returns the lab's node with the given ID, or nil.
 func (l *Lab) NodeByID(id api.NodeID) *Node {
 	for _, n := range l.Nodes() {
 		if n.ID() == id {
@@ -234,7 +234,7 @@ func (l *Lab) AddNode(ctx context.Context, offers api.Resources) (*Node, error) 
 
 // launch adds a node and returns when its API answers.
 func (l *Lab) launch(ctx context.Context, offers api.Resources) (*Node, error) {
-	peer, token, err := l.door(ctx)
+	peer, token, err := l.joinTarget(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -255,8 +255,9 @@ func (l *Lab) launch(ctx context.Context, offers api.Resources) (*Node, error) {
 	})
 }
 
-// door returns the node to join and the file with the token. In an empty lab the node is nil.
-func (l *Lab) door(ctx context.Context) (*Node, string, error) {
+// joinTarget returns a living node through which a new node can join, and the file with the join token. In a lab without nodes it
+// returns a nil node.
+func (l *Lab) joinTarget(ctx context.Context) (*Node, string, error) {
 	if len(l.Nodes()) == 0 {
 		return nil, "", nil
 	}
@@ -294,7 +295,7 @@ func (l *Lab) TokenFile(ctx context.Context) (string, error) {
 	return path, nil
 }
 
-// newNode gives a node its name, ports and directory.
+// newNode adds a node to the lab, with its name, ports, directory and, if configured, its network and disk. It starts no agent.
 func (l *Lab) newNode(ctx context.Context, offers api.Resources) (*Node, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

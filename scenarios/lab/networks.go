@@ -13,8 +13,8 @@ import (
 	"github.com/docker/docker/client"
 )
 
-// labelFolder is the label of a node's network and of its gateway. It is a folder in the data directory of
-// the node.
+// labelFolder is the Docker label on the network of a node and on its gateway container. Its value is a path in the node's data
+// directory, which shows to which lab they belong.
 const labelFolder = "orch.network.folder"
 
 // sweepNetworks removes the networks of nodes below dir, with their gateways. The agents and tasks of these

@@ -31,21 +31,21 @@ type Node struct {
 	dir    string // for all files of the node
 	host   string // its address for other nodes
 	client *rest.Client
-	ns     *namespace // its own network; nil if it uses the machine's
-	rules  string     // of its firewall; guarded by the lab's wiring
-	delay  *delay     // of its link; nil if it is not slow; guarded by the lab's wiring
+	ns     *namespace // its network namespace; nil if it uses the machine's
+	rules  string     // its firewall rules as last loaded; guarded by lab.networkMu
+	delay  *delay     // delays its link; nil unless Slow was called; guarded by lab.networkMu
 
 	mu    sync.Mutex // guards what follows
 	id    api.NodeID // "" until the node was ready once
-	agent *agent     // started last; nil before the first start
+	agent *agent     // the agent that was started last; nil before the first start
 }
 
-// An agent is a process of orch.
+// An agent is one process of orch start or orch join that a lab has started for a node.
 type agent struct {
-	pid  int
-	told atomic.Bool   // the lab did something after which it may end
-	done chan struct{} // closed when it has ended
-	err  error         // of Wait; valid once done is closed
+	pid         int
+	endExpected atomic.Bool   // the lab has done something that may end the process
+	done        chan struct{} // closed when it has ended
+	err         error         // the result of Wait; valid once done is closed
 }
 
 func newNode(l *Lab, name string, base int, offers api.Resources) (*Node, error) {
@@ -64,7 +64,7 @@ func newNode(l *Lab, name string, base int, offers api.Resources) (*Node, error)
 	return n, nil
 }
 
-// ownBase is the base port of nodes that have their network for themselves.
+// ownBase is the API port of nodes that have their own network namespace, where no other node competes for ports.
 const ownBase = 7070
 
 // plugIn makes a network namespace for the node and connects it to the lab's switch.
@@ -98,7 +98,7 @@ func (n *Node) GossipAddr() string { return net.JoinHostPort(n.host, strconv.Ito
 // LogFile is the file with the output of the node's agents.
 func (n *Node) LogFile() string { return filepath.Join(n.dir, "agent.log") }
 
-// Service is a client of this node's API. It asks no other node.
+// Service returns a client of this node's API, which never falls back to another node.
 func (n *Node) Service() api.Service { return n.client }
 
 // Raw returns the body of the answer to a GET of this node's API.
@@ -131,7 +131,7 @@ func (n *Node) last() *agent {
 	return n.agent
 }
 
-// Running says whether the node has an agent; a paused one counts.
+// Running reports whether the node's agent runs. A paused agent counts as running.
 func (n *Node) Running() bool {
 	a := n.last()
 	return a != nil && a.running()
@@ -146,7 +146,7 @@ func (a *agent) running() bool {
 	}
 }
 
-// how tells how an agent ended. It must have ended.
+// how describes how the agent's process ended, such as "exit status 1". The process must have ended.
 func (a *agent) how() string {
 	if a.err == nil {
 		return "exit status 0"
@@ -154,7 +154,7 @@ func (a *agent) how() string {
 	return a.err.Error()
 }
 
-// flags are the flags of every agent of the node.
+// flags returns the command-line flags with which the node's agent is started.
 func (n *Node) flags() []string {
 	own := []string{
 		"--name", n.Name, "--data-dir", n.DataDir, "--bind", n.host, "--advertise", n.host,
@@ -196,8 +196,8 @@ func (n *Node) run(ctx context.Context, verb []string) error {
 	go func() {
 		a.err = cmd.Wait()
 		close(a.done)
-		if !a.told.Load() {
-			n.lab.lost(n, a)
+		if !a.endExpected.Load() {
+			n.lab.recordFallen(n, a)
 		}
 	}()
 	n.mu.Lock()
@@ -233,7 +233,7 @@ func (n *Node) AwaitReady(ctx context.Context) error {
 	return n.await(ctx, n.Name+" knows itself", func() error { return n.learnID(ctx) })
 }
 
-// await is [Eventually], and fails as soon as the node's agent ends.
+// await is like [Eventually], but fails as soon as the node's agent ends.
 func (n *Node) await(ctx context.Context, what string, ok func() error) error {
 	ctx, cancel := whileRunning(ctx, n)
 	defer cancel()

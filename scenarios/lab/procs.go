@@ -18,12 +18,12 @@ import (
 
 // Proc is a process of a task, from the process table. The process driver gives each attempt
 // a directory, and names it in the environment of the attempt's processes. So all processes
-// with the same Dir are one copy of the task.
+// with the same Dir are one instance of the task.
 type Proc struct {
 	PID     int
 	Group   int
-	Dir     string     // of the attempt
-	Node    api.NodeID // that started it
+	Dir     string     // the attempt's directory
+	Node    api.NodeID // the node that started it
 	Task    string     // "web.3"
 	Epoch   uint64
 	Started string // start time; it differs between two processes that had the same ID

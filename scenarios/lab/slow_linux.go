@@ -12,32 +12,33 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Connect returns how long one node needs to connect to another, with the start of a program.
+// Connect returns how long it takes to open a TCP connection from one node's network namespace to the gossip port of another. That
+// includes the time to start a shell.
 func Connect(ctx context.Context, from, to *Node) (time.Duration, error) {
 	began := time.Now()
 	err := runIn(ctx, from.ns.pid(), "", "bash", "-c", fmt.Sprintf("exec 3<>/dev/tcp/%s/%d", to.host, to.Base+1))
 	return time.Since(began), err
 }
 
-// maxFrame is more than a frame on a link of the lab can have.
+// maxFrame is the size in bytes of the buffer for one Ethernet frame, more than any link of a lab can carry.
 const maxFrame = 1 << 16
 
-// held is how many frames can wait on a slow link in each direction. Further ones are lost, as on a real link.
-const held = 10000
+// maxQueued is how many frames can wait on a slow link in each direction. Further ones are dropped, as on a real link.
+const maxQueued = 10000
 
 // A delay holds back what a node sends and receives. The node's link leads through two TAP devices, between
 // which this program copies frames. That works without the kernel's netem.
 type delay struct{ taps [2]*os.File }
 
-// Slow makes every round trip to a node take longer by that much, or as long as usual if it is 0. The lab must
-// have been made with a Network ([Config]).
+// Slow adds the duration by to every round trip to a node, in place of any earlier delay; 0 removes the delay. The lab must have
+// been made with [Config.Network].
 func (l *Lab) Slow(ctx context.Context, n *Node, by time.Duration) error {
 	if l.network == nil {
 		return errors.New("slow: the lab has no network of its own")
 	}
 	l.logf("slow %s by %s", n.Name, by)
-	l.wiring.Lock()
-	defer l.wiring.Unlock()
+	l.networkMu.Lock()
+	defer l.networkMu.Unlock()
 	if err := n.unslow(ctx); err != nil || by <= 0 {
 		return err
 	}
@@ -55,13 +56,13 @@ func (l *Lab) Slow(ctx context.Context, n *Node, by time.Duration) error {
 	if err := sw.run(ctx, "", "sh", "-c", line); err != nil {
 		return errors.Join(fmt.Errorf("slow %s: %w", n.Name, err), d.close())
 	}
-	go carry(d.taps[0], d.taps[1], by/2)
-	go carry(d.taps[1], d.taps[0], by-by/2)
+	go delayFrames(d.taps[0], d.taps[1], by/2)
+	go delayFrames(d.taps[1], d.taps[0], by-by/2)
 	n.delay = d
 	return nil
 }
 
-// unslow undoes Slow. The lab's wiring is locked.
+// unslow removes the delay from the node's link, if it has one. The caller holds lab.networkMu.
 func (n *Node) unslow(ctx context.Context) error {
 	if n.delay == nil {
 		return nil
@@ -72,7 +73,7 @@ func (n *Node) unslow(ctx context.Context) error {
 	return err
 }
 
-// close removes the devices.
+// close removes the TAP devices of the delay.
 func (d *delay) close() error {
 	var errs []error
 	for _, tap := range d.taps {
@@ -83,13 +84,13 @@ func (d *delay) close() error {
 	return errors.Join(errs...)
 }
 
-// carry copies frames until one of the devices is closed, each after it was held back for that long.
-func carry(from io.Reader, to io.Writer, hold time.Duration) {
+// delayFrames copies Ethernet frames from one TAP device to another, each delayed by hold, until one of the devices is closed.
+func delayFrames(from io.Reader, to io.Writer, hold time.Duration) {
 	type frame struct {
 		data []byte
 		due  time.Time
 	}
-	queue := make(chan frame, held)
+	queue := make(chan frame, maxQueued)
 	defer close(queue)
 	go func() {
 		for f := range queue {

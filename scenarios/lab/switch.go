@@ -45,39 +45,38 @@ func (s *Switch) Connect(ctx context.Context, pid int, port, link, addr string) 
 // Close removes the switch and all its connections.
 func (s *Switch) Close() error { return s.ns.close() }
 
-// A namespace is a network namespace. It lasts as long as the keeper and all other processes
-// in it.
+// A namespace is a network namespace. It exists as long as a process is in it, so a holder process does nothing but stay there.
 type namespace struct {
-	keeper *exec.Cmd
-	hold   io.Closer // the keeper's standard input; it ends when this is closed
+	holder *exec.Cmd
+	stdin  io.Closer // the holder's standard input; closing it ends the holder
 }
 
-// newNamespace makes a namespace and runs a line of shell in it.
+// newNamespace creates a network namespace, and runs the shell command line in it to set it up.
 func newNamespace(line string) (*namespace, error) {
-	keeper := exec.Command("unshare", "--net", "sh", "-c", line+" && echo up && exec cat")
-	keeper.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // Ctrl-C must not end it before this program has cleaned up
+	holder := exec.Command("unshare", "--net", "sh", "-c", line+" && echo up && exec cat")
+	holder.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // Ctrl-C must not end it before this program has cleaned up
 	var words bytes.Buffer
-	keeper.Stderr = &words
-	hold, err := keeper.StdinPipe()
+	holder.Stderr = &words
+	stdin, err := holder.StdinPipe()
 	if err != nil {
 		return nil, err
 	}
-	out, err := keeper.StdoutPipe()
+	out, err := holder.StdoutPipe()
 	if err != nil {
 		return nil, err
 	}
-	if err := keeper.Start(); err != nil {
+	if err := holder.Start(); err != nil {
 		return nil, err
 	}
 	if _, err := io.ReadFull(out, make([]byte, len("up\n"))); err != nil {
-		hold.Close()
-		_ = keeper.Wait() // its standard error says why
+		stdin.Close()
+		_ = holder.Wait() // its standard error says why
 		return nil, fmt.Errorf("%w: %s", err, bytes.TrimSpace(words.Bytes()))
 	}
-	return &namespace{keeper, hold}, nil
+	return &namespace{holder, stdin}, nil
 }
 
-func (s *namespace) pid() int { return s.keeper.Process.Pid }
+func (s *namespace) pid() int { return s.holder.Process.Pid }
 
 // run runs a program in the namespace and waits for its end.
 func (s *namespace) run(ctx context.Context, stdin string, args ...string) error {
@@ -85,8 +84,8 @@ func (s *namespace) run(ctx context.Context, stdin string, args ...string) error
 }
 
 func (s *namespace) close() error {
-	s.hold.Close()
-	return s.keeper.Wait()
+	s.stdin.Close()
+	return s.holder.Wait()
 }
 
 // inside returns a command that runs a program in the network namespace of a process. The

@@ -16,7 +16,7 @@ const (
 	pollLate  = 400 * time.Millisecond
 )
 
-// pollRare is the longest pause of [Eventually] once it has waited for long.
+// pollRare is the longest pause between two checks of [Eventually], which it reaches after a long wait.
 const pollRare = time.Second
 
 // Eventually calls ok until it returns nil. The pauses grow with the time that it has waited,
@@ -25,12 +25,12 @@ const pollRare = time.Second
 func Eventually(ctx context.Context, what string, ok func() error) error {
 	began := time.Now()
 	for {
-		looked := time.Now()
+		checked := time.Now()
 		err := ok()
 		if err == nil {
 			return nil
 		}
-		if Pause(ctx, between(looked, min(pollRare, time.Since(began)/20))) != nil {
+		if Pause(ctx, pauseAfter(checked, min(pollRare, time.Since(began)/20))) != nil {
 			if cause := context.Cause(ctx); !errors.Is(cause, ctx.Err()) {
 				return fmt.Errorf("%s: %w", what, cause)
 			}
@@ -51,20 +51,21 @@ func Within(ctx context.Context, limit time.Duration, what string, ok func(conte
 func Throughout(ctx context.Context, d time.Duration, ok func() error) error {
 	began := time.Now()
 	for time.Since(began) < d {
-		looked := time.Now()
+		checked := time.Now()
 		if err := ok(); err != nil {
 			return fmt.Errorf("after %s: %w", time.Since(began).Round(time.Millisecond), err)
 		}
-		if err := Pause(ctx, min(between(looked, pollEvery), d-time.Since(began))); err != nil {
+		if err := Pause(ctx, min(pauseAfter(checked, pollEvery), d-time.Since(began))); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// between returns the pause after a check that began at looked and ends now.
-func between(looked time.Time, atLeast time.Duration) time.Duration {
-	return max(pollEvery, atLeast, min(pollLate, 4*time.Since(looked)))
+// pauseAfter returns how long to pause after a check that began at checked and ends now: four times its duration, between pollEvery
+// and pollLate, but no less than atLeast.
+func pauseAfter(checked time.Time, atLeast time.Duration) time.Duration {
+	return max(pollEvery, atLeast, min(pollLate, 4*time.Since(checked)))
 }
 
 // Pause waits for d, or returns the error of ctx if that ends first.

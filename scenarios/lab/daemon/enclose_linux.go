@@ -9,8 +9,9 @@ import (
 	"syscall"
 )
 
-// Command returns a command that runs this program with args, in a process namespace of its own if this
-// process may make one. If bound, it ends with this process, however that ends. Else it goes on.
+// Command returns a command that runs this program again with args: for root in a new PID namespace, and for other users directly.
+// If bound is set, the command is killed when this process ends, however that happens. Otherwise it gets a session of its own and
+// keeps running.
 func Command(bound bool, args ...string) (*exec.Cmd, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -29,8 +30,8 @@ func Command(bound bool, args ...string) (*exec.Cmd, error) {
 	return cmd, nil
 }
 
-// Init is the first process of a namespace. It runs a program, and reaps all processes that lose their
-// parent meanwhile. It returns the program's exit code; then the caller has to end.
+// Init does the work of PID 1 in a new PID namespace. It mounts /proc, runs a program, passes SIGTERM on to it, and reaps orphaned
+// processes until the program ends. It returns the program's exit code, with which the caller has to exit.
 func Init(path string, args ...string) (int, error) {
 	if os.Getpid() != 1 {
 		return 0, errors.New("only the first process of a namespace does this")

@@ -14,29 +14,27 @@ import (
 )
 
 const (
-	// addressCheckEvery is how often the agent checks that its machine still has the
-	// address that other nodes know. It is short, since a node that cannot be reached
-	// for some seconds loses its tasks.
+	// addressCheckEvery is how often the agent checks that its machine still has the address that other nodes know. It is short,
+	// since a node that cannot be reached for some seconds loses its tasks.
 	addressCheckEvery = time.Second
-	// checksToSettle is for how many checks an address that nobody chose must have
-	// worked before the agent asks whether others reach it there.
+	// checksToSettle is the number of address checks during which other nodes must have been alive before the agent verifies and
+	// stores an address that it chose itself.
 	checksToSettle = 5
 )
 
-// remembered is the name and address of the node, from earlier runs and from this one.
+// remembered holds the name and the advertised address of the node, as stored by earlier runs and as used in this one.
 type remembered struct {
 	identity.Kept                 // as stored in the data directory
-	name          string          // that a user gave it, now or earlier; "" for none
-	at            presence.Choice // the address that other nodes are told
-	next          netip.Addr      // a different address, seen by the last check; invalid for none
-	worked        int             // checks at which other nodes were alive, while the address is not settled
-	corrected     bool            // the node has tried another address on probation
+	name          string          // from --name, from an earlier run, or else the host name
+	at            presence.Choice // the address that the node advertises to the others
+	next          netip.Addr      // a different address that the last check found; invalid if none
+	worked        int             // checks at which other nodes were alive, counted until the address is stored
+	corrected     bool            // a node on probation has already tried a second address
 }
 
-// recall reads the name and the address that the node had before. A name that is
-// given now replaces the old one. That of the host counts only the first time, since
-// constraints name nodes.
-func (a *agent) recall(cluster string) {
+// loadIdentity reads the name and the address that the node had before from the data directory. A name that is given now replaces
+// the stored one. The host name counts only on the first start, since constraints refer to nodes by name.
+func (a *agent) loadIdentity(cluster string) {
 	a.known.Kept = a.dir.Kept(cluster, a.Hostname, a.Log)
 	a.known.name = cmp.Or(a.Name, a.known.Name, a.Hostname)
 }
@@ -52,9 +50,8 @@ func (a *agent) chooseAddress(ctx context.Context, to membership) (presence.Choi
 	return presence.ChooseAdvertise(ctx, cfg)
 }
 
-// checkAddress restarts the node if this machine has another address instead of the
-// node's. Two checks in a row must say so, since some interfaces disappear for a
-// moment while their program is updated.
+// checkAddress restarts the node if the machine's address is no longer the one that the node advertises. Two checks in a row must
+// find the same new address, since some interfaces disappear for a moment while their program is updated.
 func (a *agent) checkAddress(ctx context.Context) error {
 	now := a.known.at
 	if !a.addressIsFine() {
@@ -77,8 +74,8 @@ func (a *agent) checkAddress(ctx context.Context) error {
 	return nil
 }
 
-// addressIsFine is a cheap check for the usual case: the machine has the address, and
-// it was not just a guess.
+// addressIsFine reports whether the advertised address need not be chosen again: it is fixed, or the machine still has it and it was
+// not only a first guess. It is the cheap check for the usual case.
 func (a *agent) addressIsFine() bool {
 	at := a.known.at
 	untried := len(a.node.to.seeds) > 0 && a.known.Advertised.Addr != at.Addr
@@ -94,14 +91,14 @@ func (a *agent) restartNode(ctx context.Context) error {
 		return err
 	}
 	a.ended = append(a.ended, old.Boot)
-	return a.enter(ctx, membership{secret: old.to.secret, seeds: old.to.seeds})
+	return a.startNode(ctx, membership{secret: old.to.secret, seeds: old.to.seeds})
 }
 
-// restartSoon has the main loop call restartNode. It returns at once.
+// restartSoon asks the agent's main loop to restart the node, and returns at once.
 func (a *agent) restartSoon() {
 	select {
 	case a.restarts <- struct{}{}:
-	default: // it is about to
+	default: // a restart is pending already
 	}
 }
 
@@ -119,8 +116,8 @@ func (a *agent) settleAddress(ctx context.Context, now presence.Choice) error {
 	return nil
 }
 
-// moveTo restarts the node at an address where the others may reach it, since they do not
-// at its present one.
+// moveTo stores better as the node's advertised address and restarts the node. It is called when the other nodes cannot reach the
+// present address.
 func (a *agent) moveTo(ctx context.Context, better presence.Choice) error {
 	a.store(a.toKeep(better.Advertised))
 	a.Log.WithFields(logrus.Fields{"from": a.known.at.Addr, "to": better.Addr, "why": better.Note}).
@@ -128,8 +125,8 @@ func (a *agent) moveTo(ctx context.Context, better presence.Choice) error {
 	return a.restartNode(ctx)
 }
 
-// isSettled reports whether an address is worth storing: a user chose it, or other
-// nodes have been alive while it was used. Loopback never is.
+// isSettled reports whether the advertised address is worth storing: it is known to be reachable, or other nodes have been alive
+// during checksToSettle calls. A loopback or temporary address never is.
 func (a *agent) isSettled(now presence.Choice) bool {
 	switch {
 	case now.Temporary || now.Addr.IsLoopback():
@@ -142,17 +139,16 @@ func (a *agent) isSettled(now presence.Choice) bool {
 	return a.known.worked >= checksToSettle
 }
 
-// wasReached reports whether nobody need ask if others reach the node: a user chose
-// the address, or a member dialled it when the node joined.
+// wasReached reports whether the node's address needs no dial-back test, because a user chose it or a member dialled it when the
+// node joined.
 func (a *agent) wasReached() bool {
 	return a.addressIsGiven() || a.node.to.timeout > 0 || a.node.admitted.Load()
 }
 
 func (a *agent) addressIsGiven() bool { return a.Advertise != "" || a.Bind != "" }
 
-// findBetterAddress asks a member to dial this node. If that fails, the better address
-// is the one from which this machine reaches the member. The first node of a cluster
-// needs this: it cannot know over which network others will come.
+// findBetterAddress asks a member to dial this node back. If that fails, it returns the local address from which this machine
+// reaches that member. The first node of a cluster needs this, since it cannot know over which network the others will come.
 func (a *agent) findBetterAddress(ctx context.Context, now presence.Choice) (better presence.Choice, found bool) {
 	if a.wasReached() {
 		return better, false
@@ -167,20 +163,20 @@ func (a *agent) findBetterAddress(ctx context.Context, now presence.Choice) (bet
 	return better, found
 }
 
-// addressTowards returns the address from which this machine reaches a member, if that is
-// another one than now.
+// addressTowards returns the local address from which this machine reaches a member. Found is false if there is none, or if it is
+// the address in now.
 func addressTowards(ctx context.Context, member string, now presence.Choice) (other presence.Choice, found bool) {
 	other, err := presence.ChooseAdvertise(ctx, presence.AdvertiseConfig{Peer: member})
 	other.Peer = now.Peer
 	return other, err == nil && ctx.Err() == nil && other.Addr != now.Addr
 }
 
-// toKeep returns what the node has to remember if that is its address.
+// toKeep returns the record for the data directory with the node's cluster, its name, and at as its address.
 func (a *agent) toKeep(at presence.Advertised) identity.Kept {
 	return identity.Kept{Cluster: a.node.to.secret.ClusterID(), Name: a.known.name, Advertised: at}
 }
 
-// store keeps k in the data directory, if it is new.
+// store writes k to the data directory unless it is stored already. A failure is only logged.
 func (a *agent) store(k identity.Kept) {
 	if k == a.known.Kept {
 		return

@@ -25,37 +25,37 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Config is what the command line says about the node of this machine.
+// Config is the configuration of the agent, from the flags of orch start or orch join.
 type Config struct {
 	DataDir    string
-	OwnDataDir bool   // DataDir is not the default, so orch token has to be told
+	OwnDataDir bool   // DataDir is not the default, so hints to orch token have to name it
 	Name       string // "" is the name that the node had before, or Hostname
 	Hostname   string
 	API        string // HOST:PORT or unix:///PATH, see ParseAddress
 	Bind       string // address to listen on for other nodes; "" is all
-	Advertise  string // --advertise
+	Advertise  string // IP or interface, with an optional port, at which other nodes reach this one
 	GossipPort int
 	PeerPort   int
 	Profile    presence.Profile
-	Drivers    []string      // of Drivers
-	Allow      []string      // what containers may have, of api.Allowances
+	Drivers    []string      // names of the task drivers, from the package's Drivers
+	Allow      []string      // what jobs may ask of this node, from api.Allowances
 	PublishOn  netip.Addr    // where containers publish ports; invalid is on all addresses
-	Capacity   api.Resources // what is 0 is all that the machine has
-	GPUs       *int          // that containers can use; nil is all that the engine finds
+	Capacity   api.Resources // what tasks may reserve; a zero field means all that the machine has
+	GPUs       *int          // number of GPUs for containers; nil is all that the engine finds
 	Labels     map[string]string
-	KeepImages time.Duration // how long images stay that were pulled and that no job needs; 0 is for ever
+	KeepImages time.Duration // how long to keep pulled images that no job needs; 0 is for ever
 
 	Seeds       []string                              // gossip addresses of members to join through
 	JoinTimeout time.Duration                         // give up joining after that; 0 tries for ever
 	Token       func(context.Context) (string, error) // finds the join token, and may ask for it
-	TokenGiven  bool                                  // by a flag
-	Discover    bool                                  // machines with the token find the node on the local network
+	TokenGiven  bool                                  // the user has supplied a join token, so Token will not prompt
+	Discover    bool                                  // announce the node by mDNS to machines that have the join token
 
 	// TLSCert and TLSKey are the files with the owner's certificate for the API, in PEM. Without them, the API has only
 	// certificates of the cluster.
 	TLSCert, TLSKey string
 
-	Profiling bool // serve Go's profiles
+	Profiling bool // serve /debug/pprof/ on the API
 	Version   api.Version
 	Stdout    io.Writer
 	Log       *logrus.Logger
@@ -64,33 +64,34 @@ type Config struct {
 // Drivers are the names that Config.Drivers may have.
 var Drivers = []string{"docker", "process"}
 
+// An agent runs one node at a time, and replaces it when the address, the secret or the cluster changes.
 type agent struct {
 	Config
 	dir      *identity.Dir
-	known    remembered // name and address
+	known    remembered // the node's name and advertised address
 	nice     int        // the nice value that the user gave this process; tasks get it too
 	drivers  map[string]runtime.Driver
-	openedBy string             // the cluster for which the drivers were opened
-	freed    prometheus.Counter // bytes of images that were removed
+	openedBy string             // ID of the cluster for which the drivers were opened
+	freed    prometheus.Counter // bytes of disk space freed by removing unused images
 	front    *rest.Front
-	issuer   atomic.Pointer[certs.Issuer] // of the present cluster; nil while there is none
-	node     *node                        // nil while there is none
-	ended    []string                     // earlier boots of this node in this process
-	switches chan switchRequest           // to another cluster
-	rekeys   chan identity.Secret         // to another secret of the cluster; has room for one
-	restarts chan struct{}                // of the node as it is; has room for one
+	issuer   atomic.Pointer[certs.Issuer] // issues the API's TLS certificates; nil before the first node starts
+	node     *node                        // the running node; nil while there is none
+	ended    []string                     // boot IDs of the earlier nodes of this process
+	switches chan switchRequest           // requests to move the node to another cluster
+	rekeys   chan identity.Secret         // requests to restart with a new cluster secret; capacity 1
+	restarts chan struct{}                // requests to restart the node unchanged; capacity 1
 }
 
-// membership says which cluster a node belongs to, and how it gets there.
+// A membership says which cluster a node belongs to, and how it joins that cluster.
 type membership struct {
 	secret  identity.Secret
-	fresh   bool          // nobody else is in the cluster yet
+	fresh   bool          // the cluster is new, and this node is its only member
 	seeds   []string      // gossip addresses of members to join through
-	timeout time.Duration // for joining; 0 tries for ever
+	timeout time.Duration // how long joining may take; 0 tries for ever
 	began   time.Time     // when the timeout began
 }
 
-// limit returns ctx with the deadline for joining. Opening the drivers counts too.
+// limit returns a context that ends at the deadline for joining, if there is one. The time to open the drivers counts towards it.
 func (to membership) limit(ctx context.Context) (context.Context, context.CancelFunc) {
 	if to.timeout == 0 {
 		return context.WithCancel(ctx)
@@ -98,8 +99,8 @@ func (to membership) limit(ctx context.Context) (context.Context, context.Cancel
 	return context.WithDeadline(ctx, to.began.Add(to.timeout))
 }
 
-// Run runs the node until ctx ends, it leaves its cluster, or it fails. Its tasks go
-// on when it ends.
+// Run runs this machine's node and serves its API until ctx ends, the node leaves its cluster, or it fails. Tasks keep running when
+// Run returns.
 func Run(ctx context.Context, cfg Config) error {
 	a := &agent{Config: cfg, switches: make(chan switchRequest), rekeys: make(chan identity.Secret, 1), restarts: make(chan struct{}, 1), freed: newFreed()}
 	err := a.checkPublishOn()
@@ -120,7 +121,7 @@ func Run(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	a.recall(to.secret.ClusterID())
+	a.loadIdentity(to.secret.ClusterID())
 	listener, err := listen(a.API)
 	if err != nil {
 		return err
@@ -132,8 +133,8 @@ func Run(ctx context.Context, cfg Config) error {
 	return a.serve(ctx, to, listener)
 }
 
-// checkPublishOn fails if this machine does not have the address of --publish-on. It
-// may get it later, as while the network is being set up: then another start helps.
+// checkPublishOn fails if the address in --publish-on is not one of this machine. The machine may get it later, as during boot, and
+// then starting the agent again helps.
 func (a *agent) checkPublishOn() error {
 	ip := a.PublishOn
 	if !ip.IsValid() || ip.IsLoopback() || ip.IsUnspecified() {
@@ -152,8 +153,8 @@ func (a *agent) checkPublishOn() error {
 	return fmt.Errorf("--publish-on %s: this machine does not have that address (it has %s)", ip, strings.Join(usable, ", "))
 }
 
-// findCluster decides which cluster the node belongs to. A used data directory keeps
-// its cluster. A blank one joins if there are seeds, and otherwise starts a cluster.
+// findCluster decides which cluster the node belongs to. A data directory that was used before keeps its cluster. With a blank one,
+// the node joins the seeds if there are any, and otherwise creates a cluster.
 func (a *agent) findCluster(ctx context.Context) (membership, error) {
 	to := membership{seeds: a.Seeds, timeout: a.JoinTimeout}
 	own, used, err := a.dir.Secret()

@@ -11,8 +11,8 @@ import (
 	"github.com/exitae337/orchestergo/gossip/presence"
 )
 
-// printBanner says how the node is reached and what to do next. It does not print the
-// token, since the output of an agent ends up in logs.
+// printBanner prints the node's addresses, drivers and capacity at start and, for a new cluster, how to add a machine. It does not
+// print the token, since the output of an agent ends up in logs.
 func (a *agent) printBanner(l net.Listener) {
 	n, w := a.node, a.Stdout
 	gossipAddr, peerAddr := n.Addresses()
@@ -55,9 +55,8 @@ func (a *agent) printBanner(l net.Listener) {
 	fmt.Fprintf(w, "  or on it, and paste the token when asked:   orch join %s\n", join)
 }
 
-// otherChoice is the value of --advertise for an address that was not chosen. It is
-// given as "ADDRESS (INTERFACE)", and note begins with the interface of the address
-// that was.
+// otherChoice returns the value of --advertise that selects other, an address that was not chosen and is written "ADDRESS
+// (INTERFACE)". Note is the explanation of the chosen address, which begins with its interface.
 func otherChoice(other, note string) string {
 	addr, name, _ := strings.Cut(strings.TrimSuffix(other, ")"), " (")
 	if strings.HasPrefix(note, name+", ") {
@@ -66,7 +65,7 @@ func otherChoice(other, note string) string {
 	return name
 }
 
-// apiURL is the address of the API for a client.
+// apiURL returns the URL at which clients reach the API that listens on l.
 func (a *agent) apiURL(l net.Listener) string {
 	if strings.HasPrefix(a.API, unixScheme) {
 		return a.API
@@ -80,7 +79,7 @@ func (a *agent) apiURL(l net.Listener) string {
 	return scheme + net.JoinHostPort(cmp.Or(host, listening), port)
 }
 
-// driverList says of each driver whether the node has it.
+// driverList returns the banner's list of all drivers, each marked "(ok)" or "(off)".
 func (a *agent) driverList() string {
 	var parts []string
 	for _, name := range Drivers {

@@ -11,7 +11,8 @@ import (
 	"github.com/exitae337/orchestergo/api/certs"
 )
 
-// withTLS returns a listener on which the API answers with and without TLS, as the client wants it.
+// withTLS wraps the API's TCP listener so that it accepts both TLS and plain connections. It returns the listener of a Unix socket
+// unchanged.
 func (a *agent) withTLS(l net.Listener) (net.Listener, error) {
 	if strings.HasPrefix(a.API, unixScheme) {
 		return l, nil
@@ -29,8 +30,9 @@ func (a *agent) withTLS(l net.Listener) (net.Listener, error) {
 	}, own)), nil
 }
 
-// ownCertificate returns a function that returns the certificate of the owner, or nil if there is none. It reads the files
-// for each connection, so that a new certificate needs no restart. While they cannot be read, the last one goes on.
+// ownCertificate returns the TLS callback for the certificate in --tls-cert and --tls-key, or nil if these are not set. The callback
+// reads the files for each connection, so that a renewed certificate needs no restart. While they cannot be read, it returns the
+// last good one.
 func (a *agent) ownCertificate() (func(*tls.ClientHelloInfo) (*tls.Certificate, error), error) {
 	if a.TLSCert == "" && a.TLSKey == "" {
 		return nil, nil

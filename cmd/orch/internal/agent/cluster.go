@@ -11,17 +11,17 @@ import (
 // A switchRequest asks the agent to move its node to another cluster.
 type switchRequest struct {
 	to    membership
-	reply chan switched // has room for one
+	reply chan switched // capacity 1, so that replying never blocks
 }
 
-// switched is the new node, once it is ready, or an error.
+// switched is the reply to a switchRequest: the node in its new cluster once it is ready, or an error.
 type switched struct {
 	node *node
 	err  error
 }
 
-// switchCluster has the agent move its node to another cluster, and waits for that.
-// It is called from the API, with the context of the request and that of the agent.
+// switchCluster asks the agent's main loop to move the node to another cluster, and waits for the result. API handlers call it;
+// agent is the context of the agent, and ctx that of the request.
 func (a *agent) switchCluster(agent, ctx context.Context, to membership) (api.Joined, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -44,8 +44,8 @@ func (a *agent) switchCluster(agent, ctx context.Context, to membership) (api.Jo
 	}
 }
 
-// answered replies to r and returns true if n need not or must not move: it is in the
-// cluster already, or it has members or jobs by now.
+// answered replies to r and returns true if n is not to move: with success if it is in the requested cluster already, and with an
+// error if its own cluster has other members or jobs. Otherwise it returns false without replying.
 func (r switchRequest) answered(n *node) bool {
 	if n.to.secret == r.to.secret {
 		r.reply <- switched{node: n}
@@ -63,7 +63,7 @@ func (r switchRequest) answered(n *node) bool {
 func (a *agent) handleSwitch(ctx context.Context, r switchRequest) error {
 	old := a.node
 	if r.to.secret != old.to.secret && r.to.secret.ClusterID() == old.to.secret.ClusterID() {
-		return a.takeSecret(ctx, r)
+		return a.rejoinWithSecret(ctx, r)
 	}
 	if r.answered(old) {
 		return nil
@@ -75,7 +75,7 @@ func (a *agent) handleSwitch(ctx context.Context, r switchRequest) error {
 		return err
 	}
 	if r.answered(old) { // it got a job before it stopped
-		return a.enter(ctx, membership{secret: old.to.secret, seeds: old.to.seeds})
+		return a.startNode(ctx, membership{secret: old.to.secret, seeds: old.to.seeds})
 	}
 	_, member, err := a.dir.Secret()
 	if err != nil {
@@ -96,13 +96,12 @@ func (a *agent) handleSwitch(ctx context.Context, r switchRequest) error {
 	return nil
 }
 
-// replaceNode starts a node in another cluster, without the data of the last one, and
-// returns when it is ready.
+// replaceNode deletes the previous cluster's data, starts a node in the cluster of to, and returns when that node is ready.
 func (a *agent) replaceNode(ctx context.Context, to membership) error {
 	if err := a.dir.Forget(); err != nil {
 		return err
 	}
-	if err := a.enter(ctx, to); err != nil {
+	if err := a.startNode(ctx, to); err != nil {
 		return err
 	}
 	if err := a.node.AwaitReady(ctx, to.timeout); err != nil {
@@ -113,8 +112,8 @@ func (a *agent) replaceNode(ctx context.Context, to membership) error {
 	return nil
 }
 
-// goBack starts the node again in the cluster that it was in before. If it was a
-// member there, it was the only one.
+// goBack starts the node again in its previous cluster after joining another has failed. Member says that it had been a member
+// there, and so the only one.
 func (a *agent) goBack(ctx context.Context, to membership, member bool) error {
 	if err := a.dir.Forget(); err != nil {
 		return err
@@ -129,6 +128,6 @@ func (a *agent) goBack(ctx context.Context, to membership, member bool) error {
 	case <-ctx.Done(): // the next agent starts from here
 		return nil
 	default:
-		return a.enter(ctx, to)
+		return a.startNode(ctx, to)
 	}
 }

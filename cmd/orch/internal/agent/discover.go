@@ -7,8 +7,9 @@ import (
 	"github.com/exitae337/orchestergo/peer"
 )
 
-// beFound lets others find the node on the local network until ctx ends, if the user allows it.
-func (a *agent) beFound(ctx context.Context, p *peer.Peer) {
+// announce announces the node by mDNS on the local network until ctx ends, if --discover is set. After a failure it tries again in a
+// minute.
+func (a *agent) announce(ctx context.Context, p *peer.Peer) {
 	for a.Discover && ctx.Err() == nil {
 		err := p.BeFound(ctx)
 		if err == nil {

@@ -9,11 +9,11 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker"
 )
 
-// tidyEvery is how often to look for images that no job needs.
+// tidyEvery is how often the agent removes pulled images that no job needs any more.
 const tidyEvery = 5 * time.Minute
 
-// leaveLimit bounds how long a node that leaves removes images.
-const leaveLimit = 10 * time.Second
+// leaveTimeout is how long a node that has left its cluster may take to remove images.
+const leaveTimeout = 10 * time.Second
 
 // tidyImages removes images that this node has pulled and that no job needs any more, until ctx
 // ends.
@@ -47,13 +47,13 @@ func (a *agent) tidyImages(ctx context.Context, p *peer.Peer) {
 	}
 }
 
-// removeFiles removes the images that orch deploy has made of files, when the node has left its cluster.
+// removeFiles removes the images that orch deploy has made of mounted directories. It is called when the node has left its cluster.
 func (a *agent) removeFiles() {
 	engine, ok := a.drivers["docker"].(*docker.Driver)
 	if !ok {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), leaveLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
 	defer cancel()
 	if err := engine.RemoveFiles(ctx); err != nil {
 		a.Log.WithError(err).Warn("images named " + api.FilesImage + "… are left behind: docker image rm removes them")

@@ -14,16 +14,15 @@ import (
 // number of streams that the API allows.
 const maxConns = 8192
 
-// A client sends the header of a request before it has shown a token. A header may
-// have 64 KiB, and takes twice that in memory: on all connections together a GiB. So
-// only some connections may send a long header at the same time.
+// A client sends the header of a request before its token is checked. A header may have 64 KiB and takes twice that in memory, which
+// makes a GiB over all connections. So only a few connections may send a long header at the same time.
 const (
-	longHeader  = 8 << 10 // bytes
-	longHeaders = 256     // at once; the next one is cut off
+	longHeader  = 8 << 10 // bytes above which a header counts as long
+	longHeaders = 256     // long headers that may be read at once; one more loses its connection
 )
 
-// errLongHeaders is a net.OpError, so that net/http closes the connection without an
-// answer. The client can try again.
+// errLongHeaders is returned by Read when too many long headers are being read at once. It is a net.OpError, so that net/http closes
+// the connection without a response. The client can try again.
 var errLongHeaders = &net.OpError{Op: "read", Err: errors.New("too many long headers at once")}
 
 // A limitListener accepts a limited number of connections at a time. The others wait
@@ -63,8 +62,8 @@ func (l *limitListener) Accept() (net.Conn, error) {
 // Close implements net.Listener.
 func (l *limitListener) Close() error { return l.close() }
 
-// serve serves the connections with server. It tells each connection when a header
-// begins and ends.
+// serve runs server on l. It hooks into server to tell each connection when a request's header ends and when the next one begins, so
+// that only header bytes count against the limit.
 func (l *limitListener) serve(server *http.Server) error {
 	type key struct{}
 	server.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
@@ -94,12 +93,12 @@ type limitedConn struct {
 	release func()
 
 	mu     sync.Mutex // guards the following
-	inBody bool       // what is read now is no header
+	inBody bool       // the header of the current request has been read
 	header int        // bytes of the header that have been read
 	closed bool
 }
 
-// setInBody says that a header has ended, or that the next one begins.
+// setInBody records that the header of a request has been read (true), or that the connection waits for the next request (false).
 func (c *limitedConn) setInBody(inBody bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -107,7 +106,8 @@ func (c *limitedConn) setInBody(inBody bool) {
 	c.inBody = inBody
 }
 
-// resetHeader makes room for another long header if this was one. Lock held.
+// resetHeader sets the count of header bytes to zero, and frees the listener's slot if the header was a long one. The caller holds
+// c.mu.
 func (c *limitedConn) resetHeader() {
 	if c.header > longHeader {
 		<-c.long

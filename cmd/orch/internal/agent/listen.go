@@ -18,7 +18,7 @@ import (
 
 const unixScheme = "unix://"
 
-// socketMode lets the owner and the group of a socket use it.
+// socketMode is the file mode of the API's Unix socket: its owner and its group may use it.
 const socketMode = 0o660
 
 // ParseAddress returns the address to serve the API on: HOST:PORT or unix:///PATH. It
@@ -47,7 +47,7 @@ func ParseAddress(s string) (string, error) {
 // DefaultAPI is where the API listens, and where commands look for it, unless they are told another address.
 const DefaultAPI = "127.0.0.1:7070"
 
-// apiPorts returns the ports to which commands on this machine may send their tokens if the API is at an address.
+// apiPorts returns the TCP ports to which commands on this machine may send API tokens: the default port, and that of address.
 func apiPorts(address string) (ports []int) {
 	for _, at := range []string{DefaultAPI, address} {
 		_, text, _ := net.SplitHostPort(at) // a socket has none
@@ -65,8 +65,8 @@ func IsLocalOnly(address string) bool {
 	return strings.HasPrefix(address, unixScheme) || host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// isOwn reports whether host is this machine. It returns true if it cannot find out:
-// then listening fails.
+// isOwn reports whether host names this machine. If the machine's addresses cannot be listed, it returns true and leaves the error
+// to listening.
 func isOwn(host string) bool {
 	var ips []netip.Addr
 	if ip, err := netip.ParseAddr(host); err == nil {
@@ -115,8 +115,8 @@ func listen(address string) (net.Listener, error) {
 // listenUnix opens a socket for its owner and group.
 func listenUnix(path string) (net.Listener, error) { return listenWithMode(path, socketMode) }
 
-// listenWithMode opens a socket with that mode. It replaces a socket that a dead
-// agent left, and nothing else.
+// listenWithMode listens on a Unix socket with the given file mode. It replaces a socket that a dead agent has left at path, but no
+// other file.
 func listenWithMode(path string, mode fs.FileMode) (net.Listener, error) {
 	if err := checkSocketDir(filepath.Dir(path)); err != nil {
 		return nil, err

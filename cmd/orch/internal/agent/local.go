@@ -9,15 +9,15 @@ import (
 	"time"
 )
 
-// An agent whose API is not on loopback also serves it on a socket in its data directory, so that commands on its machine
-// need neither an address nor a token. Only the user of the agent and root can connect, who can read the token there anyway.
+// An agent whose API is not on loopback also serves it on a Unix socket in its data directory, so that commands on its machine need
+// neither an address nor a token. Only root and the agent's user can connect, and they can read the token there anyway.
 const (
 	localSocket     = "orch-api.sock"
 	localSocketMode = 0o600
 )
 
-// listenLocal opens the socket in the data directory. It returns nil if the API needs none, or if it cannot be opened:
-// the node is of use without it.
+// listenLocal opens the API's Unix socket in the data directory. It returns nil if the API is on loopback and so needs none, or if
+// the socket cannot be opened, since the node works without it.
 func (a *agent) listenLocal() net.Listener {
 	path := a.dir.File(localSocket)
 	if a.API == unixScheme+path {
@@ -49,8 +49,9 @@ func LocalAPI(dataDir string) string {
 	return unixScheme + path
 }
 
-// FindLocalAPI is LocalAPI for a data directory that is not known. It returns "" unless exactly one agent of this user has
-// such a socket, and if root or this user has a program at DefaultAPI, which commands then ask.
+// FindLocalAPI is like [LocalAPI] if the data directory is not known. It returns the address only if exactly one agent on this
+// machine serves this user on such a socket, and no program of root or of this user listens at [DefaultAPI]. Otherwise it returns
+// "".
 func FindLocalAPI() (address string) {
 	for _, dir := range socketDirs() {
 		switch found := LocalAPI(dir); {
@@ -74,11 +75,11 @@ func isTrusted(path string) bool {
 		return false
 	}
 	dir, err := filepath.EvalSymlinks(filepath.Dir(path))
-	return err == nil && isGuarded(dir) && (dir == filepath.Dir(path) || isGuarded(filepath.Dir(path)))
+	return err == nil && isProtected(dir) && (dir == filepath.Dir(path) || isProtected(filepath.Dir(path)))
 }
 
-// isGuarded reports whether dir and all above it belong to root or to this user, and others cannot replace what is in them.
-func isGuarded(dir string) bool {
+// isProtected reports whether dir and all its parents belong to root or to this user, and none lets every user replace its entries.
+func isProtected(dir string) bool {
 	for ; ; dir = filepath.Dir(dir) {
 		info, err := os.Lstat(dir)
 		if err != nil || !isOwnFile(info) || info.IsDir() && info.Mode().Perm()&0o002 != 0 && info.Mode()&os.ModeSticky == 0 {

@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// socketDirs lists the directories in which programs of this network namespace have a socket with the name localSocket.
-// Any user can have opened these.
+// socketDirs returns the directories in which a program of this network namespace has a Unix socket named like the agent's. Any user
+// can have opened these, so the caller has to check their owners.
 func socketDirs() (dirs []string) {
 	kernel, err := procfs.NewDefaultFS()
 	if err != nil {

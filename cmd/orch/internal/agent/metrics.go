@@ -13,15 +13,15 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// newFreed returns the counter of what removed images took.
+// newFreed returns the Prometheus counter for the bytes of disk space that removing unused images has freed.
 func newFreed() prometheus.Counter {
 	return prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "orch_images_removed_bytes_total", Help: "Disk space freed on this node by removing images that no job needs any more.",
 	})
 }
 
-// metrics returns a handler that exports the metrics of a node, of removed images, of its API, of Go
-// and of this process. Observe must be called for each request to the API.
+// metrics returns the handler for /metrics, which exports the collectors node and freed, and metrics of the API, the Go runtime and
+// the process. The API server has to call observe for each request.
 func metrics(node, freed prometheus.Collector, v api.Version) (export http.Handler, observe func(route, method string, status int, took time.Duration)) {
 	info := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "orch_build_info", Help: "1; the labels say what runs."}, []string{"version", "goversion"})
 	info.WithLabelValues(v.Version, v.Go).Set(1)

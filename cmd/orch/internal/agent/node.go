@@ -31,9 +31,9 @@ type node struct {
 	done chan struct{} // closed when the node has ended
 	err  error         // why it ended; valid once done is closed
 
-	probation bool         // it is no member until admit has ended
-	admitted  atomic.Bool  // admit has ended its probation
-	refused   chan refusal // from admit; has room for one
+	probation bool         // the node becomes a member only once a member has dialled it back
+	admitted  atomic.Bool  // a member has dialled it back
+	refused   chan refusal // receives the failure of that dial-back; capacity 1
 }
 
 // end stops the node and returns how it ended.
@@ -43,9 +43,9 @@ func (n *node) end() error {
 	return n.err
 }
 
-// enter starts a node in a cluster, serves its API, and joins if there is a timeout
-// for that. If it fails, the agent has no node.
-func (a *agent) enter(ctx context.Context, to membership) error {
+// startNode starts a node in the cluster of to and serves its API. If to has a timeout, it also waits until the node has joined. If
+// it fails, a.node is nil.
+func (a *agent) startNode(ctx context.Context, to membership) error {
 	a.node = nil
 	to.began = time.Now()
 	probation, err := a.awaitsAdmission(to)
@@ -63,7 +63,7 @@ func (a *agent) enter(ctx context.Context, to membership) error {
 	n := &node{Peer: p, to: to, stop: stop, done: make(chan struct{}), probation: probation, refused: make(chan refusal, 1)}
 	var tidying sync.WaitGroup
 	tidying.Go(func() { a.tidyImages(run, p) })
-	tidying.Go(func() { a.beFound(run, p) })
+	tidying.Go(func() { a.announce(run, p) })
 	if probation {
 		tidying.Go(func() { n.admit(run) })
 	}
@@ -85,8 +85,8 @@ func (a *agent) enter(ctx context.Context, to membership) error {
 	return nil
 }
 
-// join makes a node a member in the time it has. If that fails, it tells the others
-// that the node will not be back.
+// join makes n a member of its cluster within the timeout for joining; without a timeout it does nothing. If joining fails, it tells
+// the other nodes that n will not be back.
 func (a *agent) join(ctx context.Context, n *node) error {
 	if n.to.timeout == 0 {
 		return nil
@@ -166,9 +166,8 @@ func (a *agent) gpus(ctx context.Context) int {
 	return n
 }
 
-// openDrivers opens the drivers of the command line. A driver that does not work is
-// an error. Within a cluster they stay open, since they know the tasks that they
-// started.
+// openDrivers opens and checks the configured task drivers for a cluster, and fails if one does not work. Drivers that are open for
+// that cluster already are kept, since they know the tasks that they have started.
 func (a *agent) openDrivers(ctx context.Context, cluster string) error {
 	if a.openedBy == cluster {
 		return nil
@@ -199,8 +198,8 @@ func (a *agent) newDriver(name, cluster string) (runtime.Driver, error) {
 	return docker.New(docker.Config{Cluster: cluster, Node: a.dir.ID, Key: a.dir.Key, Allow: a.Allow, Pulled: filepath.Join(a.dir.Path, "images.json"), Gateway: filepath.Join(a.dir.Path, "gateway"), Warden: filepath.Join(a.dir.Path, "warden"), Log: a.Log})
 }
 
-// stuck ends this process when the node has stopped to look after its tasks, though
-// it still answers gossip. The log shows what every goroutine waits for.
+// stuck logs the stacks of all goroutines and exits. It is called when the node's loop has stopped ticking while the node still
+// answers gossip, so that the others would never replace its tasks.
 func (a *agent) stuck() {
 	all := make([]byte, 1<<20)
 	a.Log.WithField("goroutines", string(all[:goruntime.Stack(all, true)])).Error("this node does not look at its tasks any more: ending, so that the others take over")

@@ -7,23 +7,25 @@ import (
 	"github.com/exitae337/orchestergo/gossip/presence"
 )
 
-// A node that the others cannot reach, as behind NAT, would be declared dead again and again. So a new node is on probation,
-// and no member, until one has dialled it back. With a timeout, join sees to that. Without one, the node waits for a member
-// for as long as it takes.
+// A node that the others cannot reach, as behind NAT, would be declared dead again and again. So a new node is on probation, and not
+// a member, until a member has dialled it back. With a timeout for joining, agent.join does that test. Without one, node.admit waits
+// for a member for as long as it takes.
 
-// A refusal says that a member does not reach a node on probation.
+// A refusal says that a member could not dial back a node that is on probation.
 type refusal struct {
 	by  string // the address of the member
 	err error
 }
 
-// awaitsAdmission reports whether a node of that membership has to be dialled back by whichever member it meets.
+// awaitsAdmission reports whether the node starts on probation, until some member dials it back: it joins an existing cluster for
+// the first time, and without a timeout.
 func (a *agent) awaitsAdmission(to membership) (bool, error) {
 	_, member, err := a.dir.Secret()
 	return to.timeout == 0 && !to.fresh && !member, err
 }
 
-// admit ends the probation of n, or tells the main loop why it cannot. It returns early if ctx ends.
+// admit waits until a member has tried to dial n back. It then sets n.admitted, or sends the failure to n.refused. It returns early
+// if ctx ends.
 func (n *node) admit(ctx context.Context) {
 	member, err := n.AwaitAdmission(ctx)
 	switch {
@@ -34,8 +36,9 @@ func (n *node) admit(ctx context.Context) {
 	}
 }
 
-// handleRefusal starts the node again, once, if this machine reaches the member from another address than the node's.
-// Otherwise it returns the error with which the agent ends.
+// handleRefusal handles a member's failure to dial back a node on probation. If this machine reaches the member from another address
+// than the advertised one, and the user did not choose that, it restarts the node there, but only once. Otherwise it returns the
+// error with which the agent ends.
 func (a *agent) handleRefusal(ctx context.Context, r refusal) error {
 	a.withdraw(ctx, a.node)
 	if a.addressIsGiven() || a.known.corrected {

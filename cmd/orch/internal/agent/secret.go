@@ -9,15 +9,15 @@ import (
 	"github.com/exitae337/orchestergo/peer/identity"
 )
 
-// rekey has the main loop start the node again with another secret of its cluster. It returns at once.
+// rekey asks the agent's main loop to restart the node with a new secret of its cluster, and returns at once.
 func (a *agent) rekey(s identity.Secret) {
 	select {
 	case a.rekeys <- s:
-	default: // it is about to
+	default: // a restart with a new secret is pending already
 	}
 }
 
-// changeSecret starts the node again with another secret of its cluster. Its tasks go on.
+// changeSecret stores a new secret of the cluster and restarts the node with it. Tasks keep running.
 func (a *agent) changeSecret(ctx context.Context, s identity.Secret) error {
 	if s == a.node.to.secret {
 		return nil
@@ -31,10 +31,10 @@ func (a *agent) changeSecret(ctx context.Context, s identity.Secret) error {
 	return a.restartNode(ctx)
 }
 
-// takeSecret starts the node again with a secret that its cluster got while the node was away. It begins without a table,
-// since it may have met the stolen machine meanwhile, which could have written anything into it. If it does not meet the
-// others with the new secret, it goes back to the one that it has.
-func (a *agent) takeSecret(ctx context.Context, r switchRequest) error {
+// rejoinWithSecret restarts the node with a secret that its cluster got while the node was away. The node begins with an empty
+// table, since it may have met a machine that was put out of the cluster, which could have written anything into the old one. If it
+// does not meet the others with the new secret, it goes back to its old secret and table.
+func (a *agent) rejoinWithSecret(ctx context.Context, r switchRequest) error {
 	old := a.node.to
 	a.front.Set(nil)
 	a.ended = append(a.ended, a.node.Boot)
@@ -44,11 +44,11 @@ func (a *agent) takeSecret(ctx context.Context, r switchRequest) error {
 	}
 	err := a.dir.HideTable()
 	if err == nil {
-		err = a.enter(ctx, r.to)
+		err = a.startNode(ctx, r.to)
 	}
 	if err == nil {
 		if err = a.node.AwaitReady(ctx, r.to.timeout); err == nil {
-			a.setAside()
+			a.quarantineFormerJobs()
 			r.reply <- switched{node: a.node}
 			return nil
 		}
@@ -65,11 +65,12 @@ func (a *agent) takeSecret(ctx context.Context, r switchRequest) error {
 	if err := a.dir.ShowTable(); err != nil {
 		return err
 	}
-	return a.enter(ctx, membership{secret: old.secret, seeds: old.seeds})
+	return a.startNode(ctx, membership{secret: old.secret, seeds: old.seeds})
 }
 
-// setAside keeps the jobs that only the former table of this node had.
-func (a *agent) setAside() {
+// quarantineFormerJobs quarantines the jobs that only the node's table from before the change of secret has, so that orch recover
+// can restore them.
+func (a *agent) quarantineFormerJobs() {
 	recs, err := a.dir.FormerTable(a.Log)
 	if err == nil {
 		err = a.node.SetAside(recs)

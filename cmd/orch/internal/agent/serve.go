@@ -15,8 +15,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/identity"
 )
 
-// startupTime is how long a node takes to meet the others. It needs more memory then
-// than ever again.
+// startupTime is how long after its start the agent returns free memory to the system. A node needs more memory while it first meets
+// the others than at any later time.
 const startupTime = 20 * time.Second
 
 // serve runs the node and its API until ctx ends or one of them fails.
@@ -33,7 +33,7 @@ func (a *agent) serve(ctx context.Context, to membership, l net.Listener) error 
 		go func() { served <- localServer.Serve(local) }()
 	}
 
-	err := a.enter(ctx, to)
+	err := a.startNode(ctx, to)
 	if err == nil {
 		a.printBanner(l)
 		defer time.AfterFunc(startupTime, debug.FreeOSMemory).Stop()
@@ -59,8 +59,8 @@ func (a *agent) serve(ctx context.Context, to membership, l net.Listener) error 
 	return err
 }
 
-// wait blocks until the agent should end. Meanwhile it handles changes of the address
-// and of the cluster.
+// wait is the agent's main loop. It handles changes of the address, the secret and the cluster, and returns when ctx ends, the node
+// ends, or the API server fails.
 func (a *agent) wait(ctx context.Context, served chan error) error {
 	tick := time.NewTicker(addressCheckEvery)
 	defer tick.Stop()

@@ -270,7 +270,7 @@ func checkFound(t *testing.T, found []check.Finding, want []string) {
 	}
 }
 
-// A violation was there in each look, and for longer than it may last.
+// A violation was there in each round, and for longer than it may last.
 func TestTrial(t *testing.T) {
 	wrong := check.Finding{Kind: check.Violation, Rule: "table", NodeName: "n1"}
 	other := check.Finding{Kind: check.Violation, Rule: "table", NodeName: "n2", Node: "n2"}
@@ -280,8 +280,8 @@ func TestTrial(t *testing.T) {
 	start := time.Date(2026, 1, 2, 18, 40, 6, 0, time.UTC)
 	for name, c := range map[string]struct {
 		wait  time.Duration
-		looks [][]check.Finding // one a second; the last is repeated
-		after int               // looks until it is over
+		rounds [][]check.Finding // one a second; the last is repeated
+		after int               // rounds until it is over
 		want  []string
 	}{
 		"all well":                {15 * time.Second, [][]check.Finding{{}}, 1, nil},
@@ -298,9 +298,9 @@ func TestTrial(t *testing.T) {
 		"once":                    {0, [][]check.Finding{{wrong, waits}}, 1, []string{check.Unsettled, check.NotServed}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			tr, now := &check.Trial{Began: start}, start
+			tr, now := &check.History{Began: start}, start
 			for {
-				tr.Add(now, c.looks[min(tr.Looks, len(c.looks)-1)])
+				tr.Add(now, c.rounds[min(tr.Rounds, len(c.rounds)-1)])
 				if tr.Over(now, c.wait) {
 					break
 				}
@@ -310,8 +310,8 @@ func TestTrial(t *testing.T) {
 			for _, f := range tr.Verdict(now) {
 				got = append(got, f.Kind)
 			}
-			if !slices.Equal(got, c.want) || tr.Looks != c.after {
-				t.Errorf("after %d looks: got %v, want %v after %d", tr.Looks, got, c.want, c.after)
+			if !slices.Equal(got, c.want) || tr.Rounds != c.after {
+				t.Errorf("after %d rounds: got %v, want %v after %d", tr.Rounds, got, c.want, c.after)
 			}
 		})
 	}

@@ -11,38 +11,40 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// A Snapshot is what the nodes of a cluster reported, one after the other.
+// A Snapshot is what the nodes of a cluster have reported in one round of orch check. They report one after the other, so it is not
+// consistent.
 type Snapshot struct {
 	Nodes   []api.Node // all members, as the node that was asked sees them
 	Jobs    []api.Job
-	Tasks   []api.Task            // from the table, with those that are no longer wanted
-	Reports map[api.NodeID]Report // of the nodes that are alive
+	Tasks   []api.Task            // from the replicated table, including tasks that are no longer wanted
+	Reports map[api.NodeID]Report // by node, for the nodes that are alive
 
 	Services []api.NamedService
-	Missing  []api.MissingImage // empty if the node that was asked cannot say
+	Missing  []api.MissingImage // images that no node and no registry has; empty if unknown
 }
 
 // A Report is what a node says about itself.
 type Report struct {
-	Digest     *api.Digest     // of its table; nil if it did not say
-	Listed     bool            // Containers is known
-	Containers []api.Container // that have not exited
-	Sees       []api.Node      // nil if it did not say
-	Fault      string          // why something is missing
+	Digest     *api.Digest     // checksum of the node's replica of the table; nil if it did not answer
+	Listed     bool            // the node has listed its containers
+	Containers []api.Container // the node's containers that have not exited
+	Sees       []api.Node      // all members as this node sees them; nil if it did not answer
+	Fault      string          // why the report is incomplete; "" if it is complete
 }
 
-// How long some states may last.
+// How long a wrong state may last before it counts as a violation.
 const (
 	stopMargin   = 2 * time.Second  // for a node to notice that a container should stop, and that it has
 	bootGrace    = 30 * time.Second // before a node stops containers without a record
 	explainLimit = 30 * time.Second // before somebody says why a task is pending
 )
 
-// A slot identifies a task. Life tells apart jobs that had the same name.
+// A slot identifies the place of one task in one incarnation of a job. A job that is removed and created again under the same name
+// has a new incarnation.
 type slot struct {
-	job   string
-	life  int64
-	index int
+	job         string
+	incarnation int64
+	index       int
 }
 
 type comparison struct {
@@ -99,7 +101,7 @@ func Compare(s Snapshot) []Finding {
 	return c.found
 }
 
-// add records a finding about a node; "" is for none.
+// add records a finding about a node, or about no node if that is "".
 func (c *comparison) add(node api.NodeID, f Finding) {
 	f.Node, f.NodeName = node, c.name(node)
 	c.found = append(c.found, f)
@@ -112,7 +114,7 @@ func IsAlive(n api.Node) bool {
 	return slices.Contains([]api.NodeStatus{api.NodeStarting, api.NodeReady, api.NodeDraining, api.NodeDrained}, n.Status)
 }
 
-// checkAnswer checks that every member is alive and reports, and none is starting or draining.
+// checkAnswer adds a finding if the member n is not alive, has not reported, or is still starting or draining.
 func (c *comparison) checkAnswer(n api.Node) {
 	f := Finding{Kind: Silent, Rule: "answer", Expected: "an answer"}
 	switch r := c.Reports[n.ID]; {
@@ -137,8 +139,8 @@ func withReason(what, reason string) string {
 	return what + ": " + reason
 }
 
-// checkTables checks that all nodes have the same table. The table that most nodes have counts
-// as right; in a tie, the one of the node that was asked.
+// checkTables checks that all nodes have the same replica of the table, by comparing digests. The digest that most nodes have counts
+// as right; in a tie, that of the node that was asked.
 func (c *comparison) checkTables() {
 	have := map[string][]api.NodeID{} // by digest
 	for _, n := range c.Nodes {
@@ -231,7 +233,7 @@ func (c *comparison) checkViews() {
 }
 
 // checkCapacity checks that the tasks of a node reserve no more than it has. Memory is compared
-// in MiB, as gossip carries it.
+// in MiB, the unit in which gossip sends it.
 func (c *comparison) checkCapacity(n api.Node, r Report) {
 	if n.Capacity == (api.Resources{}) || !r.Listed {
 		return

@@ -20,7 +20,7 @@ const (
 	Silent    = "silent"     // a node does not report, so what it runs is unknown
 	NotServed = "not_served" // a wanted task does not run, or a node cannot open an ingress port, and the cluster knows why
 	Unhealthy = "unhealthy"  // a task runs, and its health checks fail or cannot be made
-	Uncopied  = "uncopied"   // the data of a task have fewer copies than its job wants, or older ones
+	Uncopied  = "uncopied"   // a task's volumes have fewer replicas than its job wants, or older ones
 	Bound     = "bound"      // a task cannot move when its node fails, since its data is there
 )
 
@@ -42,7 +42,7 @@ type Finding struct {
 	MayLast time.Duration `json:"-"` // how long this may be so before it is a violation
 }
 
-// Key identifies a finding: the same one has the same key in every look.
+// Key identifies a finding across rounds of checks: the same problem has the same key each time.
 func (f Finding) Key() string {
 	return strings.Join([]string{f.Rule, f.Job, f.Task, string(f.Node), f.Subject}, " ")
 }
@@ -54,48 +54,48 @@ func sortFindings(list []Finding) {
 	})
 }
 
-// A Trial collects the findings of several looks at a cluster. A single look can
-// mislead, since the nodes do not report at the same moment.
-type Trial struct {
-	Began time.Time
-	Looks int
-	Found []Finding // in the last look
+// A History collects the findings of several rounds of checks. A single round can mislead, since the nodes do not report at the same
+// instant.
+type History struct {
+	Began  time.Time // when the first round began
+	Rounds int       // how many rounds were added
+	Found  []Finding // the findings of the last round
 
-	first time.Time            // when the first look ended
-	since map[string]time.Time // since when each of Found has been found in every look
-	same  bool                 // the last two looks found the same
+	first time.Time            // when the first round ended
+	since map[string]time.Time // by key: since when each of Found has been found in every round
+	same  bool                 // the last two rounds had the same findings
 }
 
-// Add adds the findings of a look that ended at now.
-func (t *Trial) Add(now time.Time, found []Finding) {
-	if t.Looks++; t.Looks == 1 {
-		t.first = now
+// Add records the findings of a round of checks that ended at now.
+func (h *History) Add(now time.Time, found []Finding) {
+	if h.Rounds++; h.Rounds == 1 {
+		h.first = now
 	}
 	since := make(map[string]time.Time, len(found))
 	for _, f := range found {
 		since[f.Key()] = now
-		if before, known := t.since[f.Key()]; known {
+		if before, known := h.since[f.Key()]; known {
 			since[f.Key()] = before
 		}
 	}
-	t.same = t.Looks > 1 && maps.EqualFunc(since, t.since, func(_, _ time.Time) bool { return true })
-	t.since, t.Found = since, found
+	h.same = h.Rounds > 1 && maps.EqualFunc(since, h.since, func(_, _ time.Time) bool { return true })
+	h.since, h.Found = since, found
 }
 
-// Over reports whether another look would be of no use: nothing is found, or only
-// things that do not pass by themselves, or wait has passed.
-func (t *Trial) Over(now time.Time, wait time.Duration) bool {
-	mayPass := Has(t.Found, Violation, Unsettled)
-	return len(t.Found) == 0 || t.same && !mayPass || now.Sub(t.Began) >= wait
+// Over reports whether another round of checks would be useless: the last found nothing, or the last two found the same and none of
+// it passes by itself, or wait has elapsed since h.Began.
+func (h *History) Over(now time.Time, wait time.Duration) bool {
+	mayPass := Has(h.Found, Violation, Unsettled)
+	return len(h.Found) == 0 || h.same && !mayPass || now.Sub(h.Began) >= wait
 }
 
-// Verdict returns the findings of the last look, sorted. A violation that was not
-// there in every look, or for no longer than it may last, becomes unsettled.
-func (t *Trial) Verdict(now time.Time) []Finding {
-	out := slices.Clone(t.Found)
+// Verdict returns the findings of the last round, sorted. A violation is downgraded to [Unsettled] if there was only one round, if
+// some round did not find it, or if it has lasted less than its MayLast.
+func (h *History) Verdict(now time.Time) []Finding {
+	out := slices.Clone(h.Found)
 	for i, f := range out {
-		since := t.since[f.Key()]
-		if f.Kind == Violation && (t.Looks == 1 || since != t.first || now.Sub(since) < f.MayLast) {
+		since := h.since[f.Key()]
+		if f.Kind == Violation && (h.Rounds == 1 || since != h.first || now.Sub(since) < f.MayLast) {
 			out[i].Kind = Unsettled
 		}
 	}

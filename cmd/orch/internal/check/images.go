@@ -2,8 +2,8 @@ package check
 
 import "strings"
 
-// checkImages reports the images that cannot be had any more. For a job with a schedule that is a violation, since nothing else
-// shows it before the next run fails.
+// checkImages adds a finding for each image that a job needs and that no live node or registry has. For a job with a schedule it is
+// a violation, since nothing else would show it before the next run fails.
 func (c *comparison) checkImages() {
 	for _, m := range c.Missing {
 		name, _, _ := strings.Cut(m.Image, "@")

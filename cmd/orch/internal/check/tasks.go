@@ -10,16 +10,16 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// lifeOf tells the job apart from earlier ones with the same name.
-func lifeOf(j api.Job) int64 { return j.CreatedAt.UnixMilli() }
+// incarnationOf returns the number that tells j from earlier jobs of the same name: its creation time in Unix milliseconds.
+func incarnationOf(j api.Job) int64 { return j.CreatedAt.UnixMilli() }
 
 func slotOf(h api.Container) slot { return slot{h.Job, h.Life, h.Index} }
 
-// wants reports whether task i of j should run, or be complete. Of a global job, the table says that of
-// each task.
+// wants reports whether the task with index i of j should be running or complete. For a global job, the task's own record decides
+// that.
 func (c *comparison) wants(j api.Job, i int) bool {
 	if j.Type == api.GlobalJob {
-		t, known := c.slots[slot{j.Name, lifeOf(j), i}]
+		t, known := c.slots[slot{j.Name, incarnationOf(j), i}]
 		return !known || t.Desired != "stopped"
 	}
 	return i < j.Replicas && !stopped(j)
@@ -37,7 +37,7 @@ func (c *comparison) checkJob(j api.Job) {
 		if !c.wants(j, i) {
 			return
 		}
-		if t, ok := c.slots[slot{j.Name, lifeOf(j), i}]; ok {
+		if t, ok := c.slots[slot{j.Name, incarnationOf(j), i}]; ok {
 			c.checkTask(j, t)
 			continue
 		}
@@ -50,7 +50,7 @@ func (c *comparison) checkJob(j api.Job) {
 func (c *comparison) checkGlobal(j api.Job) {
 	for _, n := range c.Nodes {
 		id := api.TaskID{Job: j.Name, Index: api.NodeIndex(n.ID)}
-		t, known := c.slots[slot{j.Name, lifeOf(j), id.Index}]
+		t, known := c.slots[slot{j.Name, incarnationOf(j), id.Index}]
 		f := Finding{Kind: Violation, Rule: "task", Job: j.Name, Task: id.String()}
 		may := n.Status == api.NodeReady && !n.Cordoned && slices.Contains(n.Drivers, j.Driver) &&
 			j.Misfit(n.Traits()) == ""
@@ -72,13 +72,13 @@ func (c *comparison) checkGlobal(j api.Job) {
 // a node that does not report is not checked, since checkAnswer names the node.
 func (c *comparison) checkTask(j api.Job, t api.Task) {
 	f := Finding{Kind: NotServed, Rule: "served", Job: t.Job, Task: t.ID, Expected: t.Desired}
-	if s := t.Serving; s != nil { // the copy before this attempt still runs, which is fine
+	if s := t.Serving; s != nil { // the instance of the previous attempt still runs, which is fine
 		next := t
 		t.State, t.Attempt, t.Node, t.TemplateHash, t.ContainerID = api.Running, s.Attempt, s.Node, s.TemplateHash, s.ContainerID
 		if id, err := api.ParseTaskID(s.Attempt); err == nil {
 			t.Epoch = id.Epoch
 		}
-		if next.State == api.Failed { // the update failed, and the old copy stays
+		if next.State == api.Failed { // the update failed, and the old instance stays
 			c.checkRunning(t)
 			f.Found = withReason(string(next.State), next.Reason)
 			c.add(next.Node, f)
@@ -88,7 +88,7 @@ func (c *comparison) checkTask(j api.Job, t api.Task) {
 	switch {
 	case t.State == api.Complete:
 		return
-	case t.Unknown != "" && t.Serving == nil && !c.isNamed(t.Node):
+	case t.Unknown != "" && t.Serving == nil && !c.hasNodeFinding(t.Node):
 		f.Kind, f.Found = Silent, "unknown: "+t.Unknown
 	case t.State == api.Running:
 		c.checkRunning(t)
@@ -113,14 +113,15 @@ func (c *comparison) checkTask(j api.Job, t api.Task) {
 	c.add(t.Node, f)
 }
 
-// isNamed reports whether checkAnswer names a node as away or as starting. That stands for all of its tasks.
-func (c *comparison) isNamed(id api.NodeID) bool {
+// hasNodeFinding reports whether the node is not alive or is starting. Then it has a finding of its own, which stands for all its
+// tasks.
+func (c *comparison) hasNodeFinding(id api.NodeID) bool {
 	return slices.ContainsFunc(c.Nodes, func(n api.Node) bool {
 		return n.ID == id && (!IsAlive(n) || n.Status == api.NodeStarting && len(n.Unusable) == 0)
 	})
 }
 
-// checkRunning checks that the node that is recorded for t has its container, and it runs.
+// checkRunning checks that the node on which t is recorded as running has a running container of t, made from the recorded template.
 func (c *comparison) checkRunning(t api.Task) {
 	r := c.Reports[t.Node]
 	if !r.Listed {
@@ -145,8 +146,8 @@ func (c *comparison) checkRunning(t api.Task) {
 	c.add(t.Node, f)
 }
 
-// belongs reports whether h is the container of the record t. It may be of an earlier
-// attempt, if the node kept that container because nothing about it had to change.
+// belongs reports whether h is the container of the task record t. The container may be of an earlier attempt, if the node kept it
+// because nothing about it had to change.
 func belongs(h api.Container, t api.Task) bool {
 	live := t.State.Live() || t.State == api.Stopping
 	return live && slotOf(h) == slot{t.Job, t.Life, t.Index} && h.Node == t.Node && (h.Epoch == t.Epoch || h.ID == t.ContainerID && h.ID != "")
@@ -164,24 +165,24 @@ func (c *comparison) checkContainer(node api.NodeID, h api.Container) {
 	switch {
 	case h.Node != node:
 		add("node", "container "+h.ID+" is labelled as one of "+c.name(h.Node), "containers of its own", 0)
-	case here && h.Life > lifeOf(j):
+	case here && h.Life > incarnationOf(j):
 		add("unwanted", "runs, of a later job of that name than the table has", "nothing of it", bootGrace+stop)
 	case !here && !known:
 		add("unwanted", "runs, and no job has that name", "nothing of it", bootGrace+stop)
-	case !here || h.Life < lifeOf(j):
+	case !here || h.Life < incarnationOf(j):
 		add("unwanted", "runs, and its job was removed", "nothing of it", stop)
 	case !c.wants(j, h.Index):
 		add("unwanted", "runs, and the job does not want it", "nothing of it", stop)
 	case !known:
 		add("unwanted", "runs, and nobody has a record of it", "a record", bootGrace)
 	default:
-		c.checkCopy(node, h, j, t)
+		c.checkInstances(node, h, j, t)
 	}
 }
 
-// checkCopy checks that a wanted task t has one container. During an update the old container
-// may run until the new one counts as good, unless the job allows only one at a time.
-func (c *comparison) checkCopy(node api.NodeID, h api.Container, j api.Job, t api.Task) {
+// checkInstances checks that the container h is the only instance of the wanted task t. During an update the old instance may run
+// until the new one has proven itself, unless the job stops the old one first.
+func (c *comparison) checkInstances(node api.NodeID, h api.Container, j api.Job, t api.Task) {
 	f := Finding{Kind: Violation, Rule: "copies", Job: h.Job, Task: h.Attempt, Subject: h.ID, MayLast: time.Duration(h.StopTimeout) + stopMargin}
 	on := " on " + c.name(t.Node)
 	switch {
@@ -200,7 +201,7 @@ func (c *comparison) checkCopy(node api.NodeID, h api.Container, j api.Job, t ap
 	case h.Epoch == t.Epoch && (t.Node == "" || t.Node == h.Node):
 		f.Found, f.Expected = "runs, and its attempt has ended ("+string(t.State)+")", "nothing of it"
 	case t.State == api.Running && t.Unproven && !j.StopFirst():
-		return // it serves until the new form has proven itself
+		return // it serves until the new instance has proven itself
 	case t.State == api.Running && IsAlive(c.nodes[t.Node]):
 		f.Found, f.Expected = "runs beside "+t.Attempt+on, "only "+t.Attempt
 	case j.StopFirst() && t.State.Live():

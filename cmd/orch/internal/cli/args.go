@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
-// NoArguments refuses arguments.
+// NoArguments is a [cobra.PositionalArgs] that returns a usage error for any argument.
 func NoArguments(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
 		return exit.Usagef("%s takes no %q", cmd.CommandPath(), args[0])
@@ -18,14 +18,14 @@ func NoArguments(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// Parent returns a command that only has others below it.
+// Parent adds subcommands to cmd and returns it. Run by itself, cmd prints its help, and refuses any argument as an unknown command.
 func Parent(cmd *cobra.Command, below ...*cobra.Command) *cobra.Command {
 	cmd.Args, cmd.RunE = NoSuchCommand, func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 	cmd.AddCommand(below...)
 	return cmd
 }
 
-// OneName wants one name.
+// OneName is a [cobra.PositionalArgs] that requires exactly one argument.
 func OneName(cmd *cobra.Command, names []string) error {
 	if len(names) != 1 {
 		return exit.Usagef("one name is needed: %s", cmd.UseLine())
@@ -33,7 +33,7 @@ func OneName(cmd *cobra.Command, names []string) error {
 	return nil
 }
 
-// SomeNames wants one or more names.
+// SomeNames is a [cobra.PositionalArgs] that requires at least one argument.
 func SomeNames(cmd *cobra.Command, names []string) error {
 	if len(names) == 0 {
 		return exit.Usagef("a name is missing: %s", cmd.UseLine())
@@ -41,7 +41,7 @@ func SomeNames(cmd *cobra.Command, names []string) error {
 	return nil
 }
 
-// JobNames wants one or more names of jobs.
+// JobNames is a [cobra.PositionalArgs] that requires at least one argument, and that all are valid and distinct job names.
 func JobNames(cmd *cobra.Command, names []string) error {
 	if len(names) == 0 {
 		return exit.Usagef("the name of a job is missing: %s JOB...", cmd.CommandPath())
@@ -49,7 +49,7 @@ func JobNames(cmd *cobra.Command, names []string) error {
 	return EachOnce(names, CheckJobName)
 }
 
-// EachOnce checks names, and refuses a name that is given twice.
+// EachOnce calls check for each name and returns the first error. A name that is given twice is a usage error.
 func EachOnce(names []string, check func(string) error) error {
 	seen := map[string]bool{}
 	for _, name := range names {
@@ -64,7 +64,7 @@ func EachOnce(names []string, check func(string) error) error {
 	return nil
 }
 
-// CheckJobName refuses what cannot name a job. Names become parts of URLs.
+// CheckJobName returns a usage error unless name is a valid job name. Commands check that early, since names become parts of URLs.
 func CheckJobName(name string) error {
 	if api.ValidJobName(name) {
 		return nil
@@ -75,7 +75,7 @@ func CheckJobName(name string) error {
 	return noCapitals(exit.Usagef("%.80q is not the name of a job", name), name)
 }
 
-// noCapitals adds a hint to an error about a name that would be good in small letters.
+// noCapitals returns err, with a hint if name would be a valid job name or task ID in lower case.
 func noCapitals(err *exit.UsageError, name string) error {
 	if small := strings.ToLower(name); small != name && (IsTask(small) || api.ValidJobName(small)) {
 		err.Hint = "names of jobs have no capitals: did you mean " + small + "?"
@@ -83,13 +83,14 @@ func noCapitals(err *exit.UsageError, name string) error {
 	return err
 }
 
+// IsTask reports whether name has the form of a task ID, such as web.0 or web.0@2.
 func IsTask(name string) bool {
 	_, err := api.ParseTaskID(name)
 	return err == nil
 }
 
-// TaskOrJob returns the id of a task, or the name of a job. The task of a global job can be given with the
-// name of its node, as in agent.n1.
+// TaskOrJob checks that name is a task ID or a job name, and returns it. The task of a global job may also be given as JOB.NODE,
+// such as agent.n1: TaskOrJob then asks the cluster for that node and returns the task's ID. Anything else is a usage error.
 func TaskOrJob(env *Env, cmd *cobra.Command, name string) (string, error) {
 	if IsTask(name) || api.ValidJobName(name) {
 		return name, nil
@@ -108,7 +109,7 @@ func TaskOrJob(env *Env, cmd *cobra.Command, name string) (string, error) {
 	return "", noCapitals(exit.Usagef("%.80q is neither a job nor a task (web is a job, web.0 a task of it)", name), name)
 }
 
-// NodeNames wants one or more names of nodes.
+// NodeNames is a [cobra.PositionalArgs] that requires at least one argument, and that none is empty.
 func NodeNames(cmd *cobra.Command, names []string) error {
 	for _, name := range names {
 		if name == "" {

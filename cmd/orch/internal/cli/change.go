@@ -11,9 +11,9 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// ChangeAll calls write for each name, and then finish for each change that was
-// accepted. An error does not keep the other changes from being made. It prints what
-// finish returns.
+// ChangeAll changes several named objects in two passes. It first calls write for each name, limited to [RequestTimeout]. It then
+// calls finish, which may wait, for each write that succeeded, and prints the result to out. An error for one name does not stop the
+// others; all errors are returned as an [ErrorList], those of write as "cannot VERB NAME: ...".
 func ChangeAll[W, T any](ctx context.Context, verb string, names []string, out *output.Collector[T],
 	write func(context.Context, string) (W, error), finish func(W) (output.List[T], error)) error {
 	var written []W
@@ -46,7 +46,7 @@ func ChangeAll[W, T any](ctx context.Context, verb string, names []string, out *
 	return errs.OrNil()
 }
 
-// RemoveCommand makes cmd remove what its arguments name, and print what each was.
+// RemoveCommand completes cmd as a command that calls remove for each of its arguments, and prints the removed objects with p.
 func RemoveCommand[T any](env *Env, cmd *cobra.Command, p output.Printer[T], remove func(Client, context.Context, string) (T, error)) *cobra.Command {
 	var f FormatFlags
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
@@ -59,8 +59,8 @@ func RemoveCommand[T any](env *Env, cmd *cobra.Command, p output.Printer[T], rem
 	return WithFormat[T](env, cmd, &f, "name")
 }
 
-// RolloutTimeout returns how long to wait for the tasks of a changed job. If the user has not said that,
-// it adds the time for which new tasks are watched before the next ones are replaced.
+// RolloutTimeout returns how long to wait for the tasks of a changed job. That is usual if the user gave --timeout or the job is a
+// batch job. Otherwise it adds the time for which a rolling update monitors each batch of new tasks.
 func RolloutTimeout(cmd *cobra.Command, usual time.Duration, job api.Job) time.Duration {
 	if cmd.Flags().Changed("timeout") || job.Type == api.BatchJob {
 		return usual

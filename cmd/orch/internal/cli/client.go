@@ -17,24 +17,24 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/token"
 )
 
-// DefaultAPI is where a node serves its API by default.
+// DefaultAPI is the address at which a node serves its API by default.
 const DefaultAPI = agent.DefaultAPI
 
-// RequestTimeout is how long a request may take that need not wait for anything.
+// RequestTimeout limits an API request that the node answers at once, as opposed to a stream or a wait.
 const RequestTimeout = 30 * time.Second
 
-// A Client talks to a node.
+// A Client makes requests to the API of a node. Outside of tests it is a [rest.Client].
 type Client interface {
 	api.Service
 	api.VolumeVerifier
 	api.ImageLoader
-	// View says how the node that answered last sees the cluster.
+	// View returns how the node that sent the last response sees the cluster, or false if that is not known.
 	View() (api.View, bool)
-	// Raw returns the body of the answer to a GET request.
+	// Raw sends a GET request and returns the body of the response.
 	Raw(ctx context.Context, path string) ([]byte, error)
 }
 
-// NewClient connects to the first of endpoints that answers.
+// NewClient returns a client that tries the API addresses in endpoints in turn, and authenticates with token unless that is "".
 func (env *Env) NewClient(endpoints []string, token string) (Client, error) {
 	if env.Connect != nil {
 		return env.Connect(endpoints, token)
@@ -42,7 +42,8 @@ func (env *Env) NewClient(endpoints []string, token string) (Client, error) {
 	return rest.NewClient(endpoints, token)
 }
 
-// Dial makes a client for --api or ORCH_API. It sends nothing yet.
+// Dial returns a client for the addresses in --api or ORCH_API, or else for the agent on this machine, with the token from the
+// environment. It sends no request. The caller releases the client with [CloseClient].
 func Dial(env *Env, cmd *cobra.Command) (Client, error) {
 	list, from := env.Getenv("ORCH_API"), "ORCH_API"
 	if given, _ := cmd.Flags().GetString("api"); given != "" {
@@ -57,7 +58,7 @@ func Dial(env *Env, cmd *cobra.Command) (Client, error) {
 			endpoints = append(endpoints, one)
 		}
 	}
-	if cmd.Name() == "leave" { // it is meant for one machine
+	if cmd.Name() == "leave" { // falling back to another address would take the wrong machine out of the cluster
 		endpoints = endpoints[:min(1, len(endpoints))]
 	}
 	secret, err := token.ForAPI(env.Getenv)
@@ -71,8 +72,8 @@ func Dial(env *Env, cmd *cobra.Command) (Client, error) {
 	return c, nil
 }
 
-// WithClient calls do with a client. It then warns if the node that answered is cut off from
-// the others.
+// WithClient calls do with a client from [Dial], and closes the client afterwards. It then warns on stderr if the node that answered
+// is cut off from the others, or if the token was sent unencrypted.
 func WithClient(env *Env, cmd *cobra.Command, do func(context.Context, Client) error) error {
 	c, err := Dial(env, cmd)
 	if err != nil {
@@ -84,7 +85,7 @@ func WithClient(env *Env, cmd *cobra.Command, do func(context.Context, Client) e
 	return err
 }
 
-// WithTimeout is with for requests that are answered at once.
+// WithTimeout is like [WithClient], but the context of do ends after [RequestTimeout].
 func WithTimeout(env *Env, cmd *cobra.Command, do func(context.Context, Client) error) error {
 	return WithClient(env, cmd, func(ctx context.Context, c Client) error {
 		ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
@@ -93,13 +94,14 @@ func WithTimeout(env *Env, cmd *cobra.Command, do func(context.Context, Client) 
 	})
 }
 
+// CloseClient closes the connections of c, if it has any.
 func CloseClient(c Client) {
 	if closer, ok := c.(interface{ Close() }); ok {
 		closer.Close()
 	}
 }
 
-// plainWarning is a line about a token that others could read on its way to the node, or "".
+// plainWarning returns a line of warning if c has sent its token where others could read it, and otherwise "".
 func plainWarning(c Client) string {
 	if w, ok := c.(interface{ PlainWarning() string }); ok && w.PlainWarning() != "" {
 		return "warning: " + output.Clean(w.PlainWarning()) + "\n"
@@ -107,7 +109,8 @@ func plainWarning(c Client) string {
 	return ""
 }
 
-// viewWarning is a line about what the node that answered cannot see, or "".
+// viewWarning returns a line of warning if the node that answered has no contact with the other nodes, so that its responses may be
+// stale. Otherwise it returns "".
 func viewWarning(c Client) string {
 	v, ok := c.View()
 	switch {
@@ -121,8 +124,8 @@ func viewWarning(c Client) string {
 	return ""
 }
 
-// ReadList asks for a T, or for a list of them of which it keeps those that keep accepts;
-// nil keeps all.
+// ReadList sends a GET request for path, and decodes the response as one T or an array of them. It returns the items for which keep
+// returns true, or all if keep is nil, each with its JSON as the node sent it.
 func ReadList[T any](ctx context.Context, c Client, path string, keep func(T) bool) (output.List[T], error) {
 	body, err := c.Raw(ctx, path)
 	if err != nil {
@@ -131,7 +134,7 @@ func ReadList[T any](ctx context.Context, c Client, path string, keep func(T) bo
 	return output.Read(body, keep)
 }
 
-// NewWaiter makes a Waiter that prints to stderr.
+// NewWaiter returns a waiter that polls c and prints progress to stderr. A timeout of 0 waits for ever.
 func NewWaiter(env *Env, c Client, timeout time.Duration) *progress.Waiter {
 	return &progress.Waiter{Service: c, Stderr: env.Stderr, Redraw: CanRedraw(env, env.Stderr), Now: env.Now, Timeout: timeout}
 }

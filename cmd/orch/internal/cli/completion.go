@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// completionTimeout is how long a shell waits for names from the cluster.
+// completionTimeout is how long shell completion waits for names from the cluster.
 const completionTimeout = time.Second
 
 // A NameKind is a kind of name that an argument or a flag takes, and that a shell can complete from the cluster.
@@ -52,7 +52,7 @@ func ArgumentKinds(use string) []NameKind {
 	return kinds
 }
 
-// flagValues are the values of flags, in all commands.
+// flagValues lists, by flag name, the values that a shell offers for that flag in any command.
 var flagValues = map[string][]string{
 	"color":        {"auto", "always", "never"},
 	"constraint":   {"node.hostname==", "node.id==", "node.platform.os==", "node.platform.arch==", "node.labels."},
@@ -70,8 +70,8 @@ var flagValues = map[string][]string{
 	"update-order":          {"start-first", "stop-first"},
 }
 
-// RegisterCompletion sets what shells offer for all commands below root, unless a
-// command has set it itself.
+// RegisterCompletion sets up shell completion of arguments and flags for all commands below root. It keeps the completions that a
+// command has set itself.
 func RegisterCompletion(env *Env, root *cobra.Command) {
 	for _, cmd := range root.Commands() {
 		RegisterCompletion(env, cmd)
@@ -87,7 +87,7 @@ func RegisterCompletion(env *Env, root *cobra.Command) {
 	root.PersistentFlags().VisitAll(func(f *pflag.Flag) { CompleteFlag(root, f.Name, flagValues[f.Name]...) })
 }
 
-// CompleteFlag sets the values that a shell offers for a flag, if they are not set yet.
+// CompleteFlag has a shell offer values for a flag of cmd, unless the flag has a completion already.
 func CompleteFlag(cmd *cobra.Command, flag string, values ...string) {
 	if _, known := cmd.GetFlagCompletionFunc(flag); known || len(values) == 0 {
 		return

@@ -9,12 +9,13 @@ import (
 	"time"
 )
 
-// FlagVariable is the environment variable of a flag.
+// FlagVariable returns the environment variable that stands for a flag of orch start: ORCH_DATA_DIR for "data-dir".
 func FlagVariable(flag string) string {
 	return "ORCH_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-// DefaultDataDir is where the node of root, or else of this user, has its data.
+// DefaultDataDir returns the agent's data directory if none is given: /var/lib/orch for root, and a directory below XDG_STATE_HOME
+// or the home directory for other users.
 func DefaultDataDir(env *Env) string {
 	if os.Geteuid() == 0 {
 		return "/var/lib/orch"
@@ -25,21 +26,22 @@ func DefaultDataDir(env *Env) string {
 	return filepath.Join(env.Getenv("HOME"), ".local", "state", "orch")
 }
 
-// Env is what a command may use of the world.
+// Env is how a command reaches the standard streams, the environment variables, the clock and the cluster. Tests replace its fields
+// to run commands against a fake cluster.
 type Env struct {
 	Stdin      io.Reader
 	Stdout     io.Writer
 	Stderr     io.Writer
 	Getenv     func(string) string
-	Environ    func() []string       // KEY=VALUE
-	IsTerminal func(stream any) bool // stream is one of the three above
+	Environ    func() []string       // returns all environment variables, each as KEY=VALUE
+	IsTerminal func(stream any) bool // reports whether Stdin, Stdout or Stderr is a terminal
 	Now        func() time.Time
 
-	Connect   func(endpoints []string, token string) (Client, error) // nil is over HTTP
-	AgentFile string                                                 // has the flags of the agent that systemd runs; "" is /etc/orch/env
+	Connect   func(endpoints []string, token string) (Client, error) // makes the client of the API; nil makes an HTTP client
+	AgentFile string                                                 // overrides the path that AgentEnvFile returns
 }
 
-// LookupEnv returns the value of a variable, and whether it is set.
+// LookupEnv returns the value of an environment variable, and whether it is set.
 func (env *Env) LookupEnv(key string) (string, bool) {
 	for _, variable := range env.Environ() {
 		if value, ok := strings.CutPrefix(variable, key+"="); ok {

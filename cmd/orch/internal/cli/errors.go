@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
-// DockerCommandHints says what orch has in place of commands of docker.
+// DockerCommandHints maps commands of docker and docker compose that orch lacks to a hint about what to use instead.
 var DockerCommandHints = map[string]string{
 	"attach":  "orch logs -f JOB follows the output of its tasks",
 	"build":   "orch deploy builds the images of a Compose file; for others, docker build, and then orch image push IMAGE",
@@ -29,15 +29,15 @@ var DockerCommandHints = map[string]string{
 	"up":      "orch deploy runs the Compose file of this directory",
 }
 
-// ErrorList has the errors of a command that did several things. Each is printed on
-// its own, and the first decides the exit code.
+// An ErrorList holds the errors of a command that worked on several objects. Each is printed on its own, and the first decides the
+// exit code.
 type ErrorList []error
 
 func (l ErrorList) Error() string { return errors.Join(l...).Error() }
 
 func (l ErrorList) Unwrap() []error { return l }
 
-// ErrorsIn returns the errors that err consists of; none if it is nil.
+// ErrorsIn returns the [ErrorList] that err wraps, or else a list of only err. It returns nil if err is nil.
 func ErrorsIn(err error) ErrorList {
 	var l ErrorList
 	if err != nil && !errors.As(err, &l) {
@@ -46,7 +46,7 @@ func ErrorsIn(err error) ErrorList {
 	return l
 }
 
-// OrNil is nil if there is no error.
+// OrNil returns l as an error, or nil if l is empty.
 func (l ErrorList) OrNil() error {
 	if len(l) == 0 {
 		return nil
@@ -54,7 +54,8 @@ func (l ErrorList) OrNil() error {
 	return l
 }
 
-// NoSuchCommand refuses arguments that are no subcommand of cmd.
+// NoSuchCommand is a [cobra.PositionalArgs] for commands that have only subcommands. It returns a usage error for any argument, with
+// a hint to the command that the user may have meant.
 func NoSuchCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
@@ -71,8 +72,8 @@ func NoSuchCommand(cmd *cobra.Command, args []string) error {
 	return err
 }
 
-// DidYouMean is a hint to the subcommands of cmd with a name like word. It is "" if
-// there is none, or more than three.
+// DidYouMean returns a hint that names the subcommands of cmd which are spelt like word, each after prefix. It returns "" if there
+// is none, or more than three.
 func DidYouMean(prefix, word string, cmd *cobra.Command) string {
 	cmd.SuggestionsMinimumDistance = 2
 	if len(word) < 3 {

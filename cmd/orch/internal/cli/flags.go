@@ -10,17 +10,17 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// maxCell is how long a cell of a table on a terminal may be.
+// maxCell is the number of characters after which a table cell is cut on a terminal.
 const maxCell = 60
 
-// FormatFlags are -o and --format.
+// FormatFlags hold the values of -o and --format. The embedded options are complete once [CheckFormat] has run.
 type FormatFlags struct {
 	output.Options
-	Allowed []string // the values of -o; nil is output.Formats
-	NoTrunc bool
+	Allowed []string // the values that -o may have; nil is output.Formats
+	NoTrunc bool     // do not cut long cells
 }
 
-// Register adds the flags. Usual is the default of -o.
+// Register adds the flags -o and --format to cmd, with usual as the default of -o. The command has to call [CheckFormat] itself.
 func (f *FormatFlags) Register(cmd *cobra.Command, usual string) {
 	if f.Allowed == nil {
 		f.Allowed = output.Formats
@@ -31,13 +31,15 @@ func (f *FormatFlags) Register(cmd *cobra.Command, usual string) {
 	CompleteFlag(cmd, "format", "json", "{{json .}}")
 }
 
-// WithFormat gives cmd, which prints Ts, the flags f. They are checked before it runs.
+// WithFormat adds the flags -o and --format to cmd, which prints values of type T, and has them checked before cmd.RunE runs. Usual
+// is the default of -o. It returns cmd, whose RunE must be set already.
 func WithFormat[T any](env *Env, cmd *cobra.Command, f *FormatFlags, usual string) *cobra.Command {
 	f.Register(cmd, usual)
 	return checkFirst(cmd, func() error { return CheckFormat[T](f, env, cmd) })
 }
 
-// WithOutput is WithFormat for a command that prints a stream or a text, and so has only -o.
+// WithOutput is like [WithFormat] for a command that prints a stream or a text. It adds only -o, with the values table, json and
+// ndjson.
 func WithOutput(cmd *cobra.Command, format *string) *cobra.Command {
 	formats := []string{"table", "json", "ndjson"}
 	cmd.Flags().StringVarP(format, "output", "o", "table", "print in a `FORMAT`: "+strings.Join(formats, ", "))
@@ -45,8 +47,8 @@ func WithOutput(cmd *cobra.Command, format *string) *cobra.Command {
 	return checkFirst(cmd, func() error { return CheckChoice("-o", *format, formats...) })
 }
 
-// checkFirst has the RunE that cmd has now run only if check passes. PreRunE would be too early: some commands
-// check their arguments in RunE, and a wrong argument is named first.
+// checkFirst wraps cmd.RunE so that it runs only if check returns nil. PreRunE would be too early: wrappers that are added later
+// check the arguments in RunE, and a wrong argument is to be reported first.
 func checkFirst(cmd *cobra.Command, check func() error) *cobra.Command {
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -58,7 +60,8 @@ func checkFirst(cmd *cobra.Command, check func() error) *cobra.Command {
 	return cmd
 }
 
-// CheckFormat completes f, and refuses flags that cannot print a T.
+// CheckFormat returns a usage error if the flags in f are invalid or cannot print a T. Otherwise it fills in the options that depend
+// on the terminal, and sets f.Format according to --format.
 func CheckFormat[T any](f *FormatFlags, env *Env, cmd *cobra.Command) error {
 	if err := CheckChoice("-o", f.Format, f.Allowed...); err != nil {
 		return err
@@ -83,7 +86,7 @@ func CheckFormat[T any](f *FormatFlags, env *Env, cmd *cobra.Command) error {
 	return nil
 }
 
-// wantsColour reports whether stdout gets colours.
+// wantsColour reports whether output to stdout is to be coloured, according to --color, NO_COLOR and the terminal.
 func wantsColour(env *Env, cmd *cobra.Command) bool {
 	when, _ := cmd.Flags().GetString("color")
 	return when == "always" || when == "auto" && env.Getenv("NO_COLOR") == "" && CanRedraw(env, env.Stdout)
@@ -94,7 +97,7 @@ func CanRedraw(env *Env, stream any) bool {
 	return env.IsTerminal(stream) && env.Getenv("TERM") != "dumb"
 }
 
-// CheckChoice refuses a value that is not allowed.
+// CheckChoice returns a usage error that names flag unless value is one of allowed.
 func CheckChoice(flag, value string, allowed ...string) error {
 	if slices.Contains(allowed, value) {
 		return nil
@@ -102,20 +105,21 @@ func CheckChoice(flag, value string, allowed ...string) error {
 	return exit.Usagef("%s %.80q is none of %s", flag, value, strings.Join(allowed, ", "))
 }
 
-// ListFlags are the flags of commands that print a list.
+// ListFlags hold the flags of a command that prints a list: those for the format, and --quiet, --watch and --filter.
 type ListFlags struct {
 	FormatFlags
 	quiet, Watch bool
 	Filters      map[string][]string // the values of --filter, by key
 }
 
-// A FilterKey is a key of --filter, and the values that it may have; nil is any.
+// A FilterKey is a key that --filter accepts, with the values that it may have. If Values is nil, any value is accepted.
 type FilterKey struct {
 	Name   string
 	Values []string
 }
 
-// WithList is WithFormat for a list.
+// WithList is like [WithFormat] for a command that prints a list. It also adds --quiet, --no-trunc, --watch and, if there are keys,
+// --filter.
 func WithList[T any](env *Env, cmd *cobra.Command, l *ListFlags, keys ...FilterKey) *cobra.Command {
 	var filters []string
 	f := cmd.Flags()
@@ -140,10 +144,11 @@ func WithList[T any](env *Env, cmd *cobra.Command, l *ListFlags, keys ...FilterK
 		l.Filters, err = ParseFilters(filters, keys)
 		return err
 	})
-	return WithFormat[T](env, cmd, &l.FormatFlags, "table") // its check comes before the one above
+	return WithFormat[T](env, cmd, &l.FormatFlags, "table") // the format is checked before the filters
 }
 
-// ParseFilters reads KEY=VALUE pairs. A key may have several values.
+// ParseFilters parses the KEY=VALUE pairs of --filter, and returns the distinct values of each key. A key or a value that keys does
+// not allow is a usage error.
 func ParseFilters(filters []string, keys []FilterKey) (map[string][]string, error) {
 	m := map[string][]string{}
 	for _, f := range filters {
@@ -171,12 +176,12 @@ func namesOfKeys(keys []FilterKey) []string {
 	return Texts(keys, func(k FilterKey) string { return k.Name })
 }
 
-// Matches reports whether got is one of the values of a filter, or there are none.
+// Matches reports whether got passes a filter with the given values: it is one of them, or there are none.
 func Matches(values []string, got string) bool {
 	return len(values) == 0 || slices.Contains(values, got)
 }
 
-// HasLabels reports whether labels have each of wanted, "key" or "key=value".
+// HasLabels reports whether labels has every label in wanted, each of which is "key" or "key=value".
 func HasLabels(labels map[string]string, wanted []string) bool {
 	for _, one := range wanted {
 		key, value, both := strings.Cut(one, "=")
@@ -187,12 +192,12 @@ func HasLabels(labels map[string]string, wanted []string) bool {
 	return true
 }
 
-// Words converts constants of the API to strings.
+// Words converts values of a string type, such as the states of the API, to plain strings.
 func Words[T ~string](values ...T) []string {
 	return Texts(values, func(v T) string { return string(v) })
 }
 
-// Texts returns a text for each of items, such as its name.
+// Texts returns the result of text for each of items, in order.
 func Texts[T any](items []T, text func(T) string) (all []string) {
 	for _, item := range items {
 		all = append(all, text(item))

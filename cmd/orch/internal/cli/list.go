@@ -14,17 +14,17 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// watchEvery is how often -w reads a list.
+// watchEvery is how often --watch reads the list again.
 const watchEvery = time.Second
 
-// alarmTimeout is how long a command that has printed its list waits for the alarms.
+// alarmTimeout is how long a command that has printed a table waits for the cluster's alarms, which it adds as warnings.
 const alarmTimeout = 2 * time.Second
 
-// A getter asks a node for a list.
+// A getter reads a list from the API.
 type getter[T any] func(context.Context, Client) (output.List[T], error)
 
-// ListCommand makes cmd print the list at a path of the API. Keep reports whether an item fits the filters, whose
-// keys follow; nil keeps all.
+// ListCommand completes cmd as a command without arguments that prints the list at the API path from. Keys are the keys of --filter,
+// and keep reports whether an item passes the filters that the user gave; nil keeps all items.
 func ListCommand[T any](env *Env, cmd *cobra.Command, from string, p output.Printer[T], keep func(T, map[string][]string) bool, keys ...FilterKey) *cobra.Command {
 	var l ListFlags
 	cmd.Args = NoArguments
@@ -36,8 +36,8 @@ func ListCommand[T any](env *Env, cmd *cobra.Command, from string, p output.Prin
 	return WithList[T](env, cmd, &l, keys...)
 }
 
-// ShowList prints the list that get returns, once or with -w until ctx is done. Its errors
-// begin with "cannot", and what.
+// ShowList prints the list that get returns: once or, with --watch, until the command is interrupted. It wraps errors of get as
+// "cannot WHAT: ...".
 func ShowList[T any](env *Env, cmd *cobra.Command, l *ListFlags, p output.Printer[T], what string, get getter[T]) error {
 	getList := func(ctx context.Context, c Client) (output.List[T], error) {
 		list, err := get(ctx, c)
@@ -61,8 +61,8 @@ func ShowList[T any](env *Env, cmd *cobra.Command, l *ListFlags, p output.Printe
 	})
 }
 
-// warnOfAlarms prints the alarms that wait for a person, since lists can be empty or wrong because of them. Without an answer it
-// says nothing.
+// warnOfAlarms prints the cluster's alarms that need a person to act, such as a full disk, since a list can be empty or wrong
+// because of them. If the request fails, it prints nothing.
 func warnOfAlarms(ctx context.Context, env *Env, c Client) {
 	ctx, cancel := context.WithTimeout(ctx, alarmTimeout)
 	defer cancel()
@@ -74,8 +74,8 @@ func warnOfAlarms(ctx context.Context, env *Env, c Client) {
 	}
 }
 
-// watch prints a list until ctx is done. On a terminal it draws the whole list again
-// and again. Elsewhere it prints what has changed.
+// watch reads and prints a list until ctx is done. On a terminal it redraws the whole list each time. Elsewhere it prints only the
+// items that have changed.
 func watch[T any](ctx context.Context, env *Env, c Client, o output.Options, p output.Printer[T], get getter[T]) error {
 	redraw := CanRedraw(env, env.Stdout) && !slices.Contains([]string{"ndjson", "csv"}, o.Format)
 	changes := output.Changes[T]{Printer: p, Options: o}

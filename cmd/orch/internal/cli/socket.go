@@ -8,20 +8,21 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/agent"
 )
 
-// nearestAPI returns the addresses that cmd asks if neither --api nor ORCH_API names any.
+// nearestAPI returns the comma-separated API addresses to use if neither --api nor ORCH_API is set: the Unix socket of the agent on
+// this machine if there is one, and otherwise the default address.
 func nearestAPI(env *Env, cmd *cobra.Command) string {
 	socket := AgentSocket(env, env.Getenv(FlagVariable("data-dir")))
-	if socket != "" && cmd.Name() == "ui" && HasTokenVariable(env) { // for a socket, orch ui has to keep running
+	if socket != "" && cmd.Name() == "ui" && HasTokenVariable(env) { // TCP first: with a socket, orch ui must stay to proxy
 		return DefaultAPI + "," + socket
 	}
 	return cmp.Or(socket, DefaultAPI)
 }
 
-// AgentSocket returns the address of the socket on which the agent of a data directory serves this user, or "". If dataDir is
-// "", that is the agent of the default directory, or else the only one that runs here.
+// AgentSocket returns the unix:// address at which the agent with the given data directory serves its API to this user, or "" if
+// there is none. If dataDir is "", it looks for the agent of the default directory, and then for the only agent on this machine.
 func AgentSocket(env *Env, dataDir string) string {
 	switch {
-	case env.Connect != nil: // the command does not ask this machine
+	case env.Connect != nil: // a test's fake cluster has no socket
 		return ""
 	case dataDir != "":
 		return agent.LocalAPI(dataDir)
@@ -32,6 +33,7 @@ func AgentSocket(env *Env, dataDir string) string {
 	return agent.FindLocalAPI()
 }
 
+// HasTokenVariable reports whether ORCH_TOKEN or ORCH_TOKEN_FILE is set.
 func HasTokenVariable(env *Env) bool {
 	return env.Getenv("ORCH_TOKEN") != "" || env.Getenv("ORCH_TOKEN_FILE") != ""
 }

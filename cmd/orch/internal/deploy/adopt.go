@@ -12,8 +12,8 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
 )
 
-// findVolumes finds the named volumes of services that this machine has and the cluster does not know: those that docker
-// compose has left, if the engine is to be asked, and those that stand for a directory.
+// findVolumes sets the Adopts of each service to its named volumes that exist on this machine but are unknown to the cluster:
+// volumes that are backed by a directory here and, if ask is set, volumes that the local Docker engine has, as from docker compose.
 func (d *command) findVolumes(ctx context.Context, c cli.Client, ask bool) error {
 	known, err := readVolumes(ctx, c)
 	if err != nil {
@@ -22,7 +22,7 @@ func (d *command) findVolumes(ctx context.Context, c cli.Client, ask bool) error
 	isKnown := func(v api.Volume) bool {
 		return slices.ContainsFunc(known, func(k api.VolumeCopy) bool { return k.Name == v.Source && k.Used })
 	}
-	there := map[string]bool{} // without those that orch has made
+	there := map[string]bool{} // a volume that orch has made is listed with its label, and so matches no name
 	if ask && slices.ContainsFunc(d.plan.Services, func(s compose.Service) bool { return slices.ContainsFunc(s.Job.Volumes, api.Volume.Named) }) {
 		listed, err := d.docker(ctx, nil, "volume", "ls", "--format", `{{.Name}} {{.Label "orch.volume"}}`)
 		if err != nil {
@@ -44,33 +44,33 @@ func (d *command) findVolumes(ctx context.Context, c cli.Client, ask bool) error
 	return nil
 }
 
-// noteAdoption says that a service starts on this machine, since its volumes are here. It can move later, with them. It notes what
-// this node has to allow for that.
+// noteAdoption tells the user that s starts on this machine, if it has volumes here that the cluster is to adopt, and records that
+// the node has to allow host mounts for that. The service can move later, with the volumes.
 func (d *command) noteAdoption(s *compose.Service) {
 	if len(s.Adopts) == 0 {
 		return
 	}
 	names := cli.Texts(s.Adopts, func(v api.Volume) string { return v.Source })
-	d.say("%s starts on %s, which has its data in the volume %s", s.Name, d.here.Name, strings.Join(names, ", "))
-	if d.dryRun { // the cluster will only know the volumes later
-		s.Job.Constraints = append(s.Job.Constraints, placement.OnNode(d.here.ID))
+	d.say("%s starts on %s, which has its data in the volume %s", s.Name, d.self.Name, strings.Join(names, ", "))
+	if d.dryRun { // a dry run adopts nothing, so a constraint has to show the place
+		s.Job.Constraints = append(s.Job.Constraints, placement.OnNode(d.self.ID))
 	}
 	d.needs = append(d.needs, api.AllowHostMounts)
 }
 
-// adopt tells the cluster which volumes of the services this machine has. If the node cannot do that, since it runs an
-// earlier release or the token may not, these services stay on this machine for good.
+// adopt registers with the cluster the volumes that the services have on this machine. If the node refuses, because it runs an
+// earlier release or the token lacks the right, the service is constrained to this machine instead.
 func (d *command) adopt(ctx context.Context, c cli.Client) error {
 	for i := range d.plan.Services {
 		s := &d.plan.Services[i]
 		for _, v := range s.Adopts {
-			_, err := c.CreateVolume(ctx, api.VolumeCreation{Name: v.Source, Node: string(d.here.ID), Driver: v.Driver, Options: v.Options})
+			_, err := c.CreateVolume(ctx, api.VolumeCreation{Name: v.Source, Node: string(d.self.ID), Driver: v.Driver, Options: v.Options})
 			if api.CodeOf(err) == api.VolumeDiffers || ctx.Err() != nil {
 				return fmt.Errorf("cannot use the volume %s of this machine: %w", v.Source, err)
 			}
 			if err != nil {
 				d.say("warning: %s can run only on this machine, since the cluster does not take over its volume: %v", s.Name, err)
-				s.Job.Constraints = append(s.Job.Constraints, placement.OnNode(d.here.ID))
+				s.Job.Constraints = append(s.Job.Constraints, placement.OnNode(d.self.ID))
 				break
 			}
 		}

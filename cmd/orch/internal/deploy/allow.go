@@ -17,16 +17,17 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 )
 
-// restartTimeout is how long the agent of this machine may take to answer again.
+// restartTimeout is how long the agent on this machine may take to answer again after systemctl restart.
 const restartTimeout = 30 * time.Second
 
-// checkAllowances fails if services need more of machines than these allow. On the terminal of this one, root can allow it at once.
+// checkAllowances fails if services need rights that the nodes do not allow (orch start --allow), such as host mounts. If root runs
+// deploy on the terminal of the node, it first offers to allow them there.
 func (d *command) checkAllowances(ctx context.Context, c cli.Client) error {
 	more, err := d.needsAnywhere(ctx, c)
 	if err != nil {
 		return err
 	}
-	node := d.here
+	node := d.self
 	if len(more) > 0 && node.ID == "" {
 		if node, err = c.Node(ctx, "self"); err != nil {
 			return fmt.Errorf("cannot find out which node this machine is: %w", err)
@@ -46,7 +47,8 @@ func (d *command) checkAllowances(ctx context.Context, c cli.Client) error {
 		WithHint("if systemd runs it, as root: echo %s >> %s && systemctl restart orch. Its tasks go on meanwhile", line, d.env.AgentEnvFile())
 }
 
-// needsAnywhere returns what the services need that can run on several machines, if none of these allows it.
+// needsAnywhere returns the allowances needed by those services that are not tied to this machine, and that no live node would allow
+// to run.
 func (d *command) needsAnywhere(ctx context.Context, c cli.Client) (needs []string, err error) {
 	var nodes []api.Node
 	for _, s := range d.plan.Services {
@@ -68,15 +70,15 @@ func (d *command) needsAnywhere(ctx context.Context, c cli.Client) (needs []stri
 	return needs, nil
 }
 
-// offerToAllow asks root on the terminal of this machine whether it is to allow what services need, and sees to it. It returns
-// whether that is done.
+// offerToAllow asks whether node is to allow needs, if root runs deploy on that node's terminal and systemd runs its agent. On yes,
+// it writes line into the agent's environment file, restarts the agent, and waits for it. It reports whether node allows needs now.
 func (d *command) offerToAllow(ctx context.Context, c cli.Client, node api.Node, needs []string, line string) (bool, error) {
 	if d.dryRun || os.Geteuid() != 0 || !isLocal(node) || !d.env.IsTerminal(d.env.Stdin) || !d.env.IsTerminal(d.env.Stderr) {
 		return false, nil
 	}
 	lacks := slices.DeleteFunc(slices.Clone(needs), func(what string) bool { return slices.Contains(node.Allow, what) })
 	if len(lacks) == 0 || exec.CommandContext(ctx, "systemctl", "is-active", "--quiet", "orch").Run() != nil {
-		return false, nil // it forbids something, or systemd does not run the agent
+		return false, nil // the node forbids something explicitly, or systemd does not run the agent
 	}
 	risk := " A container that has this can become root there."
 	if slices.Equal(lacks, []string{api.AllowNetRaw}) {
@@ -108,7 +110,7 @@ func (d *command) offerToAllow(ctx context.Context, c cli.Client, node api.Node,
 	}
 }
 
-// setAllow writes line into the file with the flags of the agent, in place of what says the same there.
+// setAllow replaces the ORCH_ALLOW= lines of the agent's environment file with line. It creates the file if necessary.
 func setAllow(file, line string) error {
 	content, err := os.ReadFile(file)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -121,7 +123,7 @@ func setAllow(file, line string) error {
 		}
 	}
 	next := file + ".new"
-	if err := os.WriteFile(next, []byte(strings.Join(append(lines, line), "\n")+"\n"), 0o600); err != nil { // it can have secrets
+	if err := os.WriteFile(next, []byte(strings.Join(append(lines, line), "\n")+"\n"), 0o600); err != nil { // may hold the token
 		return err
 	}
 	return os.Rename(next, file)

@@ -19,21 +19,22 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// rollout is a service on its way to what the file says.
+// A rollout tracks one service while deploy writes its job and waits for its tasks.
 type rollout struct {
 	compose.Service
-	runs    chan struct{} // closed when its tasks run
-	done    chan struct{} // closed when it has got there, or not
-	err     error         // why not; to be read after done
-	changed bool
-	stopped []string // orphans that had its data
+	runs    chan struct{} // closed when all tasks run, healthy or not
+	done    chan struct{} // closed when the rollout has succeeded or failed
+	err     error         // why it failed; valid once done is closed
+	changed bool          // deploy has changed or restarted the job
+	stopped []string      // orphans that were stopped since they wrote to the service's data
 }
 
-// maxRedrawn is how many services fit on a terminal. For more, the line of each is printed when it runs.
+// maxRedrawn is the largest number of services whose progress is redrawn in place on a terminal. With more, each gets one line when
+// it runs.
 const maxRedrawn = 20
 
-// apply writes the jobs that differ, each when the services that it depends on are ready, and waits for
-// them. Services that do not depend on each other start at the same time.
+// apply writes the job of each service once the services that it depends on are ready, and waits for its tasks. Services that do not
+// depend on each other start at the same time. If all succeed and --prune is set, it then removes the orphans.
 func (d *command) apply(ctx context.Context, cmd *cobra.Command, c cli.Client) error {
 	orphans := d.orphans()
 	var names []string
@@ -83,7 +84,8 @@ func (d *command) apply(ctx context.Context, cmd *cobra.Command, c cli.Client) e
 	return d.remove(ctx, c, orphans)
 }
 
-// start brings one service to what the file says.
+// start rolls out one service: it waits for its dependencies, stops the orphans that write to its data, writes its job, and waits
+// for its tasks.
 func (d *command) start(ctx context.Context, cmd *cobra.Command, c cli.Client, s *rollout, all map[string]*rollout, screen *progress.Screen, redraw bool) error {
 	for _, after := range s.After {
 		other := all[after.Service]
@@ -126,19 +128,20 @@ func (d *command) start(ctx context.Context, cmd *cobra.Command, c cli.Client, s
 	return err
 }
 
-// until waits until a service that depends on s with this condition can start. It fails if s has not got there.
+// until blocks until s meets a condition of depends_on, so that a service which depends on s can start. It returns the error of s if
+// the rollout ends without meeting the condition.
 func (s *rollout) until(condition string) error {
 	if condition == compose.Healthy || condition == compose.Ended {
 		<-s.done
 		return s.err
 	}
 	select {
-	case <-s.runs: // s may need the other service to get healthy
+	case <-s.runs: // do not wait for health: s may need the dependent service to become healthy
 		return nil
 	case <-s.done:
 	}
 	select {
-	case <-s.runs: // both are closed: that it ran decides
+	case <-s.runs: // if both channels are closed, having run counts
 		return nil
 	default:
 		return s.err
@@ -149,11 +152,11 @@ func (s *rollout) until(condition string) error {
 func endedWell(ctx context.Context, c cli.Client, job string) bool {
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
-	tasks, _ := c.Tasks(ctx, api.TaskFilter{Job: job, All: true}) // without an answer, there is only no hint
+	tasks, _ := c.Tasks(ctx, api.TaskFilter{Job: job, All: true}) // an error only costs the user a hint
 	return slices.ContainsFunc(tasks, func(t api.Task) bool { return t.ExitCode != nil && *t.ExitCode == 0 })
 }
 
-// awaitedAs reports whether some service depends on that one with this condition; "" is any.
+// awaitedAs reports whether any service in all depends on the named service with the given condition. The condition "" matches any.
 func awaitedAs(all map[string]*rollout, name, condition string) bool {
 	for _, s := range all {
 		if slices.ContainsFunc(s.After, func(a compose.Condition) bool {
@@ -165,8 +168,8 @@ func awaitedAs(all map[string]*rollout, name, condition string) bool {
 	return false
 }
 
-// write stores the job, and starts it if it was stopped, has ended for good or has failed. It returns the templates
-// of the tasks that have to be replaced.
+// write stores the job of s, and restarts it if it was stopped, has ended for good or has failed. It returns the template hashes of
+// the running tasks that have to be replaced.
 func (d *command) write(ctx context.Context, cmd *cobra.Command, c cli.Client, s *rollout, j *progress.Job) (old map[string]bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
@@ -186,7 +189,7 @@ func (d *command) write(ctx context.Context, cmd *cobra.Command, c cli.Client, s
 	}
 	s.changed = !exists || w.Job.ETag != before.Job.ETag || d.ports.gaveUp(s.Job.Name)
 	j.Retried = exists && w.Job.Template == before.Job.Template && before.ShouldRetry()
-	if j.Retried && w.Job.Type == api.BatchJob { // only a stopped one can be started, and what is complete stays so
+	if j.Retried && w.Job.Type == api.BatchJob { // stopping it first keeps its complete tasks complete
 		if _, err = c.Stop(ctx, s.Job.Name, api.WriteOptions{}); err != nil {
 			return nil, err
 		}
@@ -210,11 +213,10 @@ func (d *command) write(ctx context.Context, cmd *cobra.Command, c cli.Client, s
 	return old, nil
 }
 
-// ended reports whether no task of j runs, and none starts again by itself. The tasks of a batch job that have
-// succeeded are not run again.
+// ended reports whether no task of j runs and none will start again by itself.
 func ended(j api.Job) bool { return j.Over() || j.Status != nil && j.Status.Over }
 
-// remove removes jobs that the files do not have any more. Their volumes stay.
+// remove removes the named jobs and waits until their tasks have ended. Their volumes stay.
 func (d *command) remove(ctx context.Context, c cli.Client, names []string) error {
 	var errs cli.ErrorList
 	for _, name := range names {

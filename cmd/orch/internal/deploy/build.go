@@ -11,11 +11,12 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 )
 
-// image returns the image of a service that has one built. If nothing has changed since that was built for the job that
-// runs, and this machine or the cluster still has it, it stays: a new build can differ, and would replace the tasks.
+// image returns the name of the image for a service with a build section, and builds the image if necessary. If the build inputs are
+// those of the stored job, and the local engine or (with inCluster) the cluster still has its image, that image is kept: a new build
+// could differ, and would replace the tasks.
 func (d *command) image(ctx context.Context, s *compose.Service, inCluster bool) (string, error) {
 	hash, err := s.BuildHash()
-	if err != nil { // the build does not need all files, or says what is wrong
+	if err != nil { // the build may not need the unreadable file, or else reports it
 		return d.build(ctx, *s)
 	}
 	old := d.jobs[s.Job.Name]
@@ -33,13 +34,13 @@ func (d *command) image(ctx context.Context, s *compose.Service, inCluster bool)
 	return d.build(ctx, *s)
 }
 
-// build builds the image of a service, and returns a name that no other content has. So the job changes
+// build runs docker build for a service, tags the image with a prefix of its ID, and returns that name. So the job changes exactly
 // when the image does.
 func (d *command) build(ctx context.Context, s compose.Service) (string, error) {
 	d.say("building the image of %s", s.Name)
 	args, env := s.BuildArgs()
 	if d.remote { // a laptop often has another processor than the nodes
-		args = slices.Insert(args, 2, "--platform", cmp.Or(s.Platform, "linux/"+d.here.Arch))
+		args = slices.Insert(args, 2, "--platform", cmp.Or(s.Platform, "linux/"+d.self.Arch))
 	}
 	said, err := d.dockerWith(ctx, env, strings.NewReader(s.Build.DockerfileInline), args...)
 	if err == nil && said == "" { // a builder in a container keeps the image, unless it is told to hand it over

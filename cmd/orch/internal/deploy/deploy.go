@@ -22,6 +22,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
+// A command holds the flags and the state of one run of orch deploy.
 type command struct {
 	env                         *cli.Env
 	source                      compose.Source
@@ -31,19 +32,20 @@ type command struct {
 	timeout                     jobspec.Seconds
 
 	plan       compose.Plan
-	dir        string              // of the project
-	named      bool                // somebody has chosen its name
-	jobs       map[string]api.Job  // the jobs of the project that there are, by name
-	here       api.Node            // the node of this machine, if services may need that
-	remote     bool                // this machine is no node, and here is the one that answers
-	needs      []string            // what it has to allow for the services that start there
-	stopBefore map[string][]string // for a new job, the orphans that have to stop before it starts
-	ports      handover
+	dir        string              // the project's directory
+	named      bool                // a flag, a variable or the file names the project, and not its directory
+	jobs       map[string]api.Job  // the project's jobs that the cluster has already, by name
+	self       api.Node            // the node that answers the requests; zero until a step needs it
+	remote     bool                // self is not this machine, as on a laptop or in CI
+	needs      []string            // what self has to allow (orch start --allow) for the services placed on it
+	stopBefore map[string][]string // by job: the orphans that write to its data, and must stop before it starts
+	ports      portHandover
 
-	allServices []compose.Service // all that the files have, if only some are deployed
-	newVolumes  []placement.NewVolumes
+	allServices []compose.Service      // all services of the files if only some are deployed, else nil
+	newVolumes  []placement.NewVolumes // volumes to create before any service starts
 }
 
+// NewCommand returns the command orch deploy.
 func NewCommand(env *cli.Env) *cobra.Command {
 	d := &command{env: env, timeout: jobspec.Seconds(10 * time.Minute)}
 	cmd := &cobra.Command{
@@ -135,7 +137,8 @@ func (d *command) run(cmd *cobra.Command, args []string) error {
 	})
 }
 
-// read makes the plan of the files, and says what will not be as they say.
+// read loads the Compose files, makes d.plan of them, and prints the warnings and errors about them. Each of args is a file or the
+// name of a service.
 func (d *command) read(ctx context.Context, args []string) error {
 	for _, word := range args {
 		if isFile(word) {
@@ -145,7 +148,7 @@ func (d *command) read(ctx context.Context, args []string) error {
 		}
 	}
 	d.source.Environ = d.env.Environ()
-	d.source.Dir, _ = os.Getwd() // only for errors
+	d.source.Dir, _ = os.Getwd() // used only in error messages
 	project, err := compose.Load(ctx, d.source)
 	if err == nil {
 		d.plan, d.dir, d.named = compose.Make(project), project.WorkingDir, project.Named
@@ -156,7 +159,7 @@ func (d *command) read(ctx context.Context, args []string) error {
 	}
 	if err != nil {
 		hint := "nothing was changed"
-		for _, word := range args { // as in orch deploy up
+		for _, word := range args { // for habits from docker compose, such as orch deploy up
 			hint = cmp.Or(cli.DockerCommandHints[word], hint)
 		}
 		return &exit.UsageError{Text: "cannot deploy: " + err.Error(), Hint: hint}
@@ -179,7 +182,7 @@ func (d *command) read(ctx context.Context, args []string) error {
 	return nil
 }
 
-// enforcesSELinux reports whether SELinux can deny containers of this machine what they mount.
+// enforcesSELinux reports whether SELinux is enforcing on this machine, and so can deny containers access to their bind mounts.
 func enforcesSELinux() bool {
 	mode, err := os.ReadFile("/sys/fs/selinux/enforce")
 	return err == nil && strings.TrimSpace(string(mode)) == "1"
@@ -193,11 +196,13 @@ func isFile(word string) bool {
 	return word == "-" || strings.ContainsAny(word, `/\`) || slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(word)))
 }
 
+// say prints a line to stderr, with control characters escaped.
 func (d *command) say(text string, args ...any) {
 	fmt.Fprintln(d.env.Stderr, output.Clean(fmt.Sprintf(text, args...)))
 }
 
-// check fits the plan to the cluster, and fails if the project would not work there. It changes no job.
+// check fits d.plan to the cluster, and fails if the project would not work there. It changes no job in the cluster. The order of
+// its steps matters, since each sees the constraints that the earlier ones have added.
 func (d *command) check(ctx context.Context, c cli.Client) error {
 	if err := d.readJobs(ctx, c); err != nil {
 		return err
@@ -205,10 +210,23 @@ func (d *command) check(ctx context.Context, c cli.Client) error {
 	if err := d.checkOrigin(); err != nil {
 		return err
 	}
-	if name := d.plan.Hidden(); name != "" && len(d.jobs) == 0 { // the name of a project that runs stays
+	if name := d.plan.Hidden(); name != "" && len(d.jobs) == 0 { // too late for a project that runs already
 		d.say("warning: give the project another name with -p. With this one, no container could reach hosts of the internet such as %s, which means a service", name)
 	}
-	for _, step := range []func(context.Context, cli.Client) error{d.checkPlatforms, d.findNetworkOwners, d.placeLocal, d.checkUpload, d.placeProxies, d.placeMonitoring, d.colocate, d.checkWriters, d.checkPorts, d.checkAllowances, d.checkWrites} {
+	steps := []func(context.Context, cli.Client) error{
+		d.checkPlatforms,
+		d.findNetworkOwners,
+		d.placeLocal,
+		d.checkUpload,
+		d.placeProxies,
+		d.placeMonitoring,
+		d.colocate,
+		d.checkWriters,
+		d.checkPorts,
+		d.checkAllowances,
+		d.checkWrites,
+	}
+	for _, step := range steps {
 		if err := step(ctx, c); err != nil {
 			return err
 		}
@@ -216,8 +234,8 @@ func (d *command) check(ctx context.Context, c cli.Client) error {
 	return nil
 }
 
-// readJobs finds the jobs of the project that there are. It fails if a job of somebody else has the name
-// of a service.
+// readJobs reads the project's stored jobs into d.jobs, and lets each service whose image is unchanged keep its digest. It fails if
+// a job outside the project has the name of one of the project's jobs.
 func (d *command) readJobs(ctx context.Context, c cli.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
@@ -245,7 +263,7 @@ func (d *command) readJobs(ctx context.Context, c cli.Client) error {
 	return nil
 }
 
-// orphans returns the jobs of the project that the files do not have any more, sorted.
+// orphans returns the sorted names of the project's stored jobs whose services the Compose files do not have any more.
 func (d *command) orphans() []string {
 	var names []string
 	for name, job := range d.jobs {
@@ -257,7 +275,8 @@ func (d *command) orphans() []string {
 	return names
 }
 
-// options are those of the write of a job. The digest of an image stays, unless it is to be asked for.
+// options returns the conditions for writing job: it must still be absent, or still be as deploy has read it. The stored digest is
+// kept unless the image has changed or is to be pulled again.
 func (d *command) options(job api.Job) api.WriteOptions {
 	old, exists := d.jobs[job.Name]
 	if !exists {
@@ -266,7 +285,7 @@ func (d *command) options(job api.Job) api.WriteOptions {
 	return api.WriteOptions{IfMatch: old.ETag, KeepDigest: old.Image == job.Image && job.Pull != "always" && !d.pull}
 }
 
-// printDryRun prints what deploy would do. It ends with exit code 5 if tasks would find no node.
+// printDryRun prints where the tasks would run and which jobs would change. It returns exit code 5 if a task would find no node.
 func (d *command) printDryRun(ctx context.Context, cmd *cobra.Command, c cli.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()

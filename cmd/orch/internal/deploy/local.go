@@ -18,8 +18,9 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
 )
 
-// placeLocal has the services that need something of this machine run only here, and says so. It notes the node of
-// this machine, and what that has to allow.
+// placeLocal constrains to this machine the services that mount one of its paths, or share a network namespace with one that does,
+// and tells the user. It records in d.needs what the node has to allow for them. It fails for such a service if this machine is not
+// a node.
 func (d *command) placeLocal(ctx context.Context, c cli.Client) (err error) {
 	if !slices.ContainsFunc(d.plan.Services, func(s compose.Service) bool {
 		return s.Here() != "" || s.Build != nil || len(s.Trees) > 0 || slices.ContainsFunc(s.Job.Volumes, api.Volume.Named)
@@ -28,17 +29,17 @@ func (d *command) placeLocal(ctx context.Context, c cli.Client) (err error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
-	if d.here, err = c.Node(ctx, "self"); err != nil {
+	if d.self, err = c.Node(ctx, "self"); err != nil {
 		return fmt.Errorf("cannot find out which node this machine is: %w", err)
 	}
-	d.remote = !isLocal(d.here)
-	if err := d.findVolumes(ctx, c, !d.remote && slices.Contains(d.here.Drivers, "docker")); err != nil {
+	d.remote = !isLocal(d.self)
+	if err := d.findVolumes(ctx, c, !d.remote && slices.Contains(d.self.Drivers, "docker")); err != nil {
 		return err
 	}
 	for i := range d.plan.Services {
 		s := &d.plan.Services[i]
 		if d.remote {
-			if err := notHere(s, d.here); err != nil {
+			if err := notHere(s, d.self); err != nil {
 				return err
 			}
 		}
@@ -49,13 +50,14 @@ func (d *command) placeLocal(ctx context.Context, c cli.Client) (err error) {
 		}
 		d.plan.MountLive(s)
 		d.needs = append(d.needs, s.Job.Access().Needs()...)
-		s.Job.Constraints = append(s.Job.Constraints, placement.OnNode(d.here.ID))
-		d.say("%s runs only on %s: %s", s.Name, d.here.Name, why)
+		s.Job.Constraints = append(s.Job.Constraints, placement.OnNode(d.self.ID))
+		d.say("%s runs only on %s: %s", s.Name, d.self.Name, why)
 	}
 	return nil
 }
 
-// printCopies says of what tasks get copies, so that nobody waits for a change to reach them.
+// printCopies names the files and directories that tasks get a copy of instead of a live mount, so that nobody expects a local
+// change to reach the tasks.
 func (d *command) printCopies() {
 	var names, lost []string
 	for _, s := range d.plan.Services {
@@ -98,7 +100,8 @@ func (d *command) checkPlatforms(ctx context.Context, c cli.Client) error {
 	return nil
 }
 
-// notHere returns the error for a service that needs something of this machine when another one answers.
+// notHere returns an error if s needs a path or a volume of this machine. It is called when node, which answers the requests, is
+// another machine.
 func notHere(s *compose.Service, node api.Node) error {
 	switch why := s.Here(); {
 	case len(s.Adopts) > 0:
@@ -111,8 +114,8 @@ func notHere(s *compose.Service, node api.Node) error {
 	return nil
 }
 
-// isLocal reports whether a node is this machine: by its name, since the address that it tells others can
-// be that of a router, or by its address, since it can have any name.
+// isLocal reports whether node runs on this machine: it has this machine's host name, or one of its addresses. Neither test is
+// enough alone, since a node can have any name, and can advertise the address of a router.
 func isLocal(node api.Node) bool {
 	if name, err := os.Hostname(); err == nil && name == node.Name {
 		return true
@@ -129,13 +132,13 @@ func isLocal(node api.Node) bool {
 	})
 }
 
-// prepare makes what the jobs need before they can start: directories, images and secrets.
+// prepare creates what the jobs need before they can start: adopted volumes, missing directories, images and secrets.
 func (d *command) prepare(ctx context.Context, c cli.Client) error {
 	if err := d.adopt(ctx, c); err != nil {
 		return err
 	}
 	inCluster := d.clusterHasBuilds(ctx, c)
-	built := map[string]string{} // the images, by their names in the file
+	built := map[string]string{} // maps an image name of the Compose file to the name that the built image got
 	for i := range d.plan.Services {
 		s := &d.plan.Services[i]
 		for _, dir := range s.Dirs {
@@ -178,7 +181,7 @@ func (d *command) prepare(ctx context.Context, c cli.Client) error {
 	return d.readJobs(ctx, c) // a new value changes the jobs that use it
 }
 
-// setValues has the cluster keep the values of secrets and configs.
+// setValues stores the secrets and configs of a project in the cluster, reading those that come from files.
 func setValues(ctx context.Context, c cli.Client, values []compose.Value) error {
 	for _, v := range values {
 		if v.File != "" {
@@ -198,20 +201,20 @@ func setValues(ctx context.Context, c cli.Client, values []compose.Value) error 
 	return nil
 }
 
-// docker runs the docker command, and returns what it prints.
+// docker runs the docker command with args, and returns its stdout without surrounding white space.
 func (d *command) docker(ctx context.Context, stdin io.Reader, args ...string) (string, error) {
 	return d.dockerWith(ctx, nil, stdin, args...)
 }
 
-// dockerWith is like docker, with more variables in the environment of the command.
+// dockerWith is like docker, and adds env to the environment of the command.
 func (d *command) dockerWith(ctx context.Context, env []string, stdin io.Reader, args ...string) (string, error) {
 	var out strings.Builder
-	err := d.runDocker(ctx, env, stdin, &out, args...)
+	err := d.dockerTo(ctx, env, stdin, &out, args...)
 	return strings.TrimSpace(out.String()), err
 }
 
-// runDocker is like dockerWith, and writes what the command prints to stdout.
-func (d *command) runDocker(ctx context.Context, env []string, stdin io.Reader, stdout io.Writer, args ...string) error {
+// dockerTo runs the docker command with env added to its environment, and writes its output to stdout.
+func (d *command) dockerTo(ctx context.Context, env []string, stdin io.Reader, stdout io.Writer, args ...string) error {
 	name, err := exec.LookPath("docker")
 	if err != nil {
 		return errors.New("there is no docker command on this machine: install it, or run orch deploy on one that has it")
@@ -224,7 +227,8 @@ func (d *command) runDocker(ctx context.Context, env []string, stdin io.Reader, 
 	return nil
 }
 
-// importTree makes an image of what a service mounts, unless there is one of the same content.
+// importTree imports a directory that a service mounts read-only as an image into the local Docker engine, unless the engine has an
+// image of the same content already.
 func (d *command) importTree(ctx context.Context, t compose.Tree) error {
 	if known, err := d.docker(ctx, nil, "images", "--quiet", t.Image); known != "" || err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 )
 
-// localByNetwork returns why a service can run only on this machine, since one with which it shares a network can, or "".
+// localByNetwork returns why s must run on this machine if it shares a network namespace with a service that must, and otherwise "".
 func (d *command) localByNetwork(s *compose.Service) string {
 	network := func(s *compose.Service) string { return cmp.Or(s.Job.NetworkOf(), s.Job.Name) }
 	for i := range d.plan.Services {
@@ -23,8 +23,8 @@ func (d *command) localByNetwork(s *compose.Service) string {
 	return ""
 }
 
-// findNetworkOwners finds the jobs for services that use the network of a container of another project. The file names the
-// container, whose name is an alias of its service.
+// findNetworkOwners resolves network_mode: container:NAME where the container belongs to another project. The container's name is an
+// alias of its service, so the job's network mode is set to the job with that alias. If there is none yet, it warns.
 func (d *command) findNetworkOwners(ctx context.Context, c cli.Client) error {
 	var services []api.NamedService
 	for i := range d.plan.Services {

@@ -16,8 +16,9 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// checkOrigin notes with each job from where its project comes. It fails if the project was deployed from another
-// place, and has its name only from its directory: two such projects are often not the same.
+// checkOrigin labels each job with where the project comes from: a git remote, or a host and a directory. It fails if a project of
+// the same name was deployed from elsewhere and the name comes only from the directory, since two such projects are often unrelated.
+// With --take-over it does not fail.
 func (d *command) checkOrigin() error {
 	var known []string
 	for _, name := range slices.Sorted(maps.Keys(d.jobs)) {
@@ -45,8 +46,8 @@ func (d *command) checkOrigin() error {
 	return nil
 }
 
-// originOf returns the remote of the git checkout that dir is in, with the path in it. Without one, it returns
-// this machine and dir.
+// originOf identifies where the project in dir comes from, as a valid label value: the remote of its git checkout followed by the
+// path in the checkout or, without a remote, "HOST:DIR".
 func originOf(dir string) string {
 	if direct, err := filepath.EvalSymlinks(dir); err == nil {
 		dir = direct
@@ -91,8 +92,8 @@ func remoteOf(root string) string {
 // sshRemote matches me@github.com:me/shop.git, which is the short form of an address for ssh.
 var sshRemote = regexp.MustCompile(`^(?:[^/]*@)?([^/:@]+):(.+)$`)
 
-// plainRemote returns the host and the path of a remote, which are the same however somebody reaches it. It
-// leaves out the user, the password and the port. For a directory of this machine it returns "".
+// plainRemote reduces a git remote to its host and path, which are the same over SSH and HTTPS. It leaves out the user, the password
+// and the port. It returns "" for a local directory, and where a password could remain.
 func plainRemote(remote string) string {
 	host, file := "", ""
 	if short := sshRemote.FindStringSubmatch(remote); short != nil && !strings.Contains(remote, "://") {

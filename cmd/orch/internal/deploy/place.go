@@ -11,7 +11,7 @@ import (
 
 // planner returns a planner that works on d.plan, with what d has read of the cluster so far.
 func (d *command) planner() *placement.Planner {
-	return &placement.Planner{Plan: &d.plan, All: d.allServices, Jobs: d.jobs, Self: d.here, Local: isLocal(d.here), DryRun: d.dryRun}
+	return &placement.Planner{Plan: &d.plan, All: d.allServices, Jobs: d.jobs, Self: d.self, Local: isLocal(d.self), DryRun: d.dryRun}
 }
 
 // accept prints what p has decided, and records what the node d.here has to allow for that.
@@ -31,7 +31,7 @@ func (d *command) placeMonitoring(ctx context.Context, c cli.Client) (err error)
 	}
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
-	if d.here, err = c.Node(ctx, "self"); err != nil {
+	if d.self, err = c.Node(ctx, "self"); err != nil {
 		return fmt.Errorf("cannot find out which node this machine is: %w", err)
 	}
 	var cluster placement.Cluster

@@ -10,17 +10,18 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 )
 
-// handover passes ports of all machines from one job of a project to another. The cluster refuses a job whose port another
-// one has, so the holder gives it up just before the taker is written. That replaces none of its tasks.
-type handover struct {
-	from map[string]map[int]string // for each taker, the job that has each of its ports now
+// A portHandover passes ingress ports, which are open on all nodes, from one job of a project to another. The cluster refuses a job
+// whose port another job holds, so the holder is rewritten without the port just before the new owner is written. That replaces none
+// of the holder's tasks.
+type portHandover struct {
+	from map[string]map[int]string // by new owner and port: the job that holds the port now
 
 	mu    sync.Mutex        // held during a write, so that no holder is written by two at once
-	etags map[string]string // of the holders that have given up a port
+	etags map[string]string // by name: the current ETag of each holder that was rewritten
 }
 
-// checkPorts fails if a service would take a port of all machines from a job that keeps it. It notes the ports that
-// pass between the jobs of the project.
+// checkPorts fails if a service asks for an ingress port that another job holds and keeps. It records in d.ports the ports that pass
+// from one job of the project to another.
 func (d *command) checkPorts(ctx context.Context, c cli.Client) error {
 	if !slices.ContainsFunc(d.plan.Jobs(), func(j api.Job) bool { return slices.ContainsFunc(j.Ports, api.Port.Ingress) }) {
 		return nil
@@ -70,8 +71,9 @@ func (d *command) checkPorts(ctx context.Context, c cli.Client) error {
 	return nil
 }
 
-// plan is a dry run of put. The cluster is asked without the ports that are passed to the job.
-func (h *handover) plan(ctx context.Context, c cli.Client, job api.Job, o api.WriteOptions) (api.Job, error) {
+// plan returns the cluster's dry run for job. The request leaves out the ports that job takes over from other jobs, since the
+// cluster would refuse them.
+func (h *portHandover) plan(ctx context.Context, c cli.Client, job api.Job, o api.WriteOptions) (api.Job, error) {
 	from, ports := h.from[job.Name], job.Spec().Ports
 	if len(from) == 0 {
 		return c.Plan(ctx, job, false, o)
@@ -87,8 +89,9 @@ func (h *handover) plan(ctx context.Context, c cli.Client, job api.Job, o api.Wr
 	return planned, nil
 }
 
-// put writes a job after the holders of its ports have given them up. If the write fails, they get them back.
-func (h *handover) put(ctx context.Context, c cli.Client, job api.Job, o api.WriteOptions) (w api.Written, err error) {
+// put takes the ports that job takes over away from their holders, and then writes job. If that fails, the holders get their ports
+// back.
+func (h *portHandover) put(ctx context.Context, c cli.Client, job api.Job, o api.WriteOptions) (w api.Written, err error) {
 	if len(h.from) == 0 {
 		return c.Put(ctx, job, o)
 	}
@@ -127,15 +130,16 @@ func (h *handover) put(ctx context.Context, c cli.Client, job api.Job, o api.Wri
 	return c.Put(ctx, job, o)
 }
 
-// gaveUp reports whether a job has given up a port, and so has changed even if its own write finds nothing to do.
-func (h *handover) gaveUp(name string) bool {
+// gaveUp reports whether the named job was rewritten to give up a port. It has changed then, even if its own write finds nothing to
+// do.
+func (h *portHandover) gaveUp(name string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.etags[name] != ""
 }
 
-// rewrite writes a holder, which has that ETag now.
-func (h *handover) rewrite(ctx context.Context, c cli.Client, holder api.Job, etag string) error {
+// rewrite stores holder on condition that the stored job has the given ETag, and records the new ETag. The caller holds h.mu.
+func (h *portHandover) rewrite(ctx context.Context, c cli.Client, holder api.Job, etag string) error {
 	w, err := c.Put(ctx, holder.Spec(), api.WriteOptions{IfMatch: etag, KeepDigest: true})
 	if err == nil {
 		h.etags[holder.Name] = w.Job.ETag

@@ -9,8 +9,9 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 )
 
-// checkWrites fails if the file changes the driver or the options of a volume that exists, has a port that the cluster does not give, or
-// asks for more than the token may. Otherwise some services would have changed before the first one is refused.
+// checkWrites asks the cluster for a dry run of the jobs that it might refuse, so that deploy does not fail after it has changed
+// some services. It fails if a job changes the driver or options of an existing volume, asks for a port that is taken, or needs more
+// rights than the token has.
 func (d *command) checkWrites(ctx context.Context, c cli.Client) error {
 	special := func(v api.Volume) bool { return v.Named() && (v.Driver != "" || len(v.Options) > 0) }
 	limited := notAdmin(ctx, c)
@@ -33,10 +34,10 @@ func (d *command) checkWrite(ctx context.Context, c cli.Client, job api.Job) err
 	if _, err := d.ports.plan(ctx, c, job, d.options(job)); slices.Contains([]api.Code{api.VolumeDiffers, api.PortTaken, api.Forbidden}, api.CodeOf(err)) {
 		return err
 	}
-	return nil // what else is wrong is said when the job is written
+	return nil // any other error is reported when the job is written
 }
 
-// notAdmin reports whether the token of c may do less than an admin.
+// notAdmin reports whether the token of c has a role below admin.
 func notAdmin(ctx context.Context, c cli.Client) bool {
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()

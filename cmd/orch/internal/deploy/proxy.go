@@ -12,8 +12,9 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
 )
 
-// placeProxies has services run on the same machine as the proxy that finds their containers there, and says so.
-// Otherwise it would pass requests only to those that run beside it by chance.
+// placeProxies constrains each reverse proxy that discovers containers through its local Docker engine, such as Traefik, to the same
+// machine as the services that it discovers, and tells the user. Otherwise the proxy would route only to those tasks that happen to
+// run beside it.
 func (d *command) placeProxies(ctx context.Context, c cli.Client) error {
 	for _, proxy := range d.plan.Services {
 		var group []*compose.Service
@@ -44,15 +45,15 @@ func (d *command) placeProxies(ctx context.Context, c cli.Client) error {
 	return nil
 }
 
-// sameConstraints reports whether constraints hold all of these services to the same machines already.
+// sameConstraints reports whether all services in group have constraints, and the same ones.
 func sameConstraints(group []*compose.Service) bool {
 	first := group[0].Job.Constraints
 	return len(first) > 0 && !slices.ContainsFunc(group, func(s *compose.Service) bool { return !slices.Equal(s.Job.Constraints, first) })
 }
 
-// commonNode returns the machine on which these services run together. It is the one where some have to run already or,
-// for new services, the one that answers or another that allows them. If they run where they like, or have other
-// constraints or data on several machines, it returns none.
+// commonNode returns the node on which all services in group can run together. That is the node to which a constraint or a volume
+// ties some of them or, for new services, a ready node that allows them all, preferably the one that answers. It returns the zero
+// Node if a service runs already without being tied to a node, has other constraints, or if they are tied to different nodes.
 func (d *command) commonNode(ctx context.Context, c cli.Client, group []*compose.Service) (node api.Node, err error) {
 	var bound, needs []string
 	for _, s := range group {
@@ -64,7 +65,7 @@ func (d *command) commonNode(ctx context.Context, c cli.Client, group []*compose
 			return node, nil
 		}
 		if len(s.Adopts) > 0 {
-			bound = append(bound, string(d.here.ID))
+			bound = append(bound, string(d.self.ID))
 		}
 		needs = append(needs, s.Job.Access().Needs()...)
 	}

@@ -14,20 +14,18 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
-// On a laptop or in CI, the node that answers has another engine. Deploy sends it the images that it builds and the directories
-// that services mount read-only, and that node hands them to the others.
-
-// checkUpload fails if images have to be sent, and the token is not that of an admin.
+// checkUpload fails if an image is built on this machine and has to be uploaded to a node, but the token is not that of an admin.
 func (d *command) checkUpload(ctx context.Context, c cli.Client) error {
 	i := slices.IndexFunc(d.plan.Services, func(s compose.Service) bool { return s.Build != nil })
 	if i < 0 || !d.remote || !notAdmin(ctx, c) {
 		return nil
 	}
-	return api.Errorf(api.Forbidden, "%s cannot be deployed, and nothing was changed: the image of %s is built on this machine, and sending it to %s needs the token of an admin", d.plan.Project, d.plan.Services[i].Name, d.here.Name).
+	return api.Errorf(api.Forbidden, "%s cannot be deployed, and nothing was changed: the image of %s is built on this machine, and sending it to %s needs the token of an admin", d.plan.Project, d.plan.Services[i].Name, d.self.Name).
 		WithHint("use a token with the role admin. Or push the image to a registry, name it as image in the file, and run orch deploy --no-build")
 }
 
-// distributeTree hands what a service mounts to all machines. Only on a node does that need the docker command.
+// distributeTree distributes a directory that a service mounts read-only to all nodes, as an image. If this machine is a node, the
+// image is imported with the docker command; otherwise the directory is uploaded as an archive.
 func (d *command) distributeTree(ctx context.Context, c cli.Client, t compose.Tree, service string) error {
 	if !d.remote {
 		if err := d.importTree(ctx, t); err != nil {
@@ -37,26 +35,27 @@ func (d *command) distributeTree(ctx context.Context, c cli.Client, t compose.Tr
 	return d.distribute(ctx, c, t.Image, "what "+service+" mounts", func() error { return upload(ctx, c, api.ImageLoad{Image: t.Image}, t.Archive) })
 }
 
-// distributeImage hands the image of a service to all machines.
+// distributeImage distributes the image that was built for a service to all nodes.
 func (d *command) distributeImage(ctx context.Context, c cli.Client, image, service string) error {
 	return d.distribute(ctx, c, image, "the image of "+service, func() error {
 		id, err := d.docker(ctx, nil, "image", "inspect", "--format", "{{.Id}}", image)
 		if err != nil {
 			return err
 		}
-		return upload(ctx, c, api.ImageLoad{Image: image, ID: id}, func(w io.Writer) error { return d.runDocker(ctx, nil, nil, w, "save", id) })
+		return upload(ctx, c, api.ImageLoad{Image: image, ID: id}, func(w io.Writer) error { return d.dockerTo(ctx, nil, nil, w, "save", id) })
 	})
 }
 
-// distribute has the node that answers hand an image to all others. If that node lacks the image, hand calls upload first. What says for
-// people what the image is.
+// distribute has the node that answers transfer an image to all other nodes. If that node lacks the image, as when deploy runs on a
+// laptop, it calls upload first. Only a failed upload is an error, since the other nodes can fetch the image later. What describes
+// the image in messages.
 func (d *command) distribute(ctx context.Context, c cli.Client, image, what string, upload func() error) error {
 	push := api.ImagePush{Image: image, Temporary: true}
 	err := cli.NewWaiter(d.env, c, 0).PushImage(ctx, push, what)
 	if api.CodeOf(err) == api.ImageNotFound || d.remote && err != nil && !errors.As(err, new(exit.Status)) {
-		d.say("sending %s to %s", what, d.here.Name)
+		d.say("sending %s to %s", what, d.self.Name)
 		if err := upload(); api.CodeOf(err) == api.NotFound {
-			return api.Errorf(api.NotSupported, "%s runs an earlier release of orch, to which nothing can be sent", d.here.Name).WithHint("upgrade it, or run orch deploy on a node")
+			return api.Errorf(api.NotSupported, "%s runs an earlier release of orch, to which nothing can be sent", d.self.Name).WithHint("upgrade it, or run orch deploy on a node")
 		} else if err != nil {
 			return err
 		}
@@ -68,7 +67,7 @@ func (d *command) distribute(ctx context.Context, c cli.Client, image, what stri
 	return nil
 }
 
-// upload sends the archive that write writes to the node that answers.
+// upload streams the archive that write produces to the node that answers, which loads it as an image.
 func upload(ctx context.Context, c cli.Client, load api.ImageLoad, write func(io.Writer) error) error {
 	r, w := io.Pipe()
 	defer r.Close()
@@ -79,7 +78,7 @@ func upload(ctx context.Context, c cli.Client, load api.ImageLoad, write func(io
 		w.CloseWithError(err)
 	}()
 	archive := bufio.NewReader(r)
-	if _, err := archive.Peek(1); err != nil { // an engine packs a large image first, for longer than a node waits
+	if _, err := archive.Peek(1); err != nil { // docker save can take longer to begin than the node would wait
 		return fmt.Errorf("cannot pack it: %w", err)
 	}
 	err := c.LoadImage(ctx, load, archive)
@@ -93,9 +92,9 @@ func upload(ctx context.Context, c cli.Client, load api.ImageLoad, write func(io
 	return err
 }
 
-// clusterHasBuilds reports whether the node that answers has the image of each service that is built, made of the same files.
-// Then a machine that has never built them, as in CI, need not do that: a new build can differ, and would replace the tasks.
-// It is all or none, since one image can be built from another.
+// clusterHasBuilds reports whether this machine is not a node, and the node that answers has the image of every service with a build
+// section, built from the same inputs. Then a machine that never built them, as in CI, need not build: a new build could differ, and
+// would replace the tasks. It is all or none, since one image can be built from another.
 func (d *command) clusterHasBuilds(ctx context.Context, c cli.Client) bool {
 	return d.remote && !d.rebuild && !d.pull && !slices.ContainsFunc(d.plan.Services, func(s compose.Service) bool {
 		if s.Build == nil {

@@ -21,15 +21,15 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// composeTimeout is how long all nodes together may take to say what docker compose has there.
+// composeTimeout is how long all nodes together may take to list the containers that docker compose runs on them.
 const composeTimeout = 6 * time.Second
 
 // composeWidth is how many nodes are asked at the same time for their containers of docker compose.
 const composeWidth = 8
 
-// checkWriters fails if a service that does not run yet would write to the same data as an orphan or a container of
-// docker compose: two databases on the same files destroy them. With --prune, it notes which orphans have to
-// stop first instead. Services that run already are never refused.
+// checkWriters fails if a new or stopped service would write to the same data as an orphan (a job that the Compose files do not have
+// any more) or as a container of docker compose: two databases on the same files destroy them. With --prune, it records the orphan
+// in d.stopBefore instead of failing. Services that run already are never refused.
 func (d *command) checkWriters(ctx context.Context, c cli.Client) error {
 	var fresh []compose.Service
 	for _, s := range d.plan.Services {
@@ -61,8 +61,8 @@ func (d *command) checkWriters(ctx context.Context, c cli.Client) error {
 	return d.checkComposeWriters(ctx, c, fresh)
 }
 
-// followLinks returns volumes with the directories of this machine that links lead to. The same directory can be
-// mounted by several paths.
+// followLinks returns a copy of volumes in which the symbolic links in host paths are resolved, so that two paths to one directory
+// compare equal.
 func followLinks(volumes []api.Volume) []api.Volume {
 	volumes = slices.Clone(volumes)
 	for i, v := range volumes {
@@ -73,14 +73,15 @@ func followLinks(volumes []api.Volume) []api.Volume {
 	return volumes
 }
 
-// onOtherNode reports whether the two jobs are bound to different nodes, so that a directory is not the same for both.
+// onOtherNode reports whether constraints tie the two jobs to different nodes, so that the same host path means different
+// directories.
 func onOtherNode(a, b api.Job) bool {
 	nodeA, nodeB := placement.NodeOf(a.Constraints), placement.NodeOf(b.Constraints)
 	return nodeA != "" && nodeB != "" && nodeA != nodeB
 }
 
-// checkComposeWriters asks each node that could run one of the services what docker compose has there. It warns of
-// nodes that do not say it.
+// checkComposeWriters fails if docker compose has a container that writes to the data of a service in fresh, on any node that could
+// run the service. It warns of nodes that do not answer.
 func (d *command) checkComposeWriters(ctx context.Context, c cli.Client, fresh []compose.Service) error {
 	ctx, cancel := context.WithTimeout(ctx, composeTimeout)
 	defer cancel()
@@ -88,7 +89,7 @@ func (d *command) checkComposeWriters(ctx context.Context, c cli.Client, fresh [
 	if err != nil {
 		return fmt.Errorf("cannot deploy %s: %w", d.plan.Project, err)
 	}
-	var mu sync.Mutex // guards what follows
+	var mu sync.Mutex // guards found and silent
 	var found error
 	var silent []string
 	var group errgroup.Group
@@ -113,7 +114,7 @@ func (d *command) checkComposeWriters(ctx context.Context, c cli.Client, fresh [
 			return nil
 		})
 	}
-	_ = group.Wait() // no error
+	_ = group.Wait() // the goroutines return no errors
 	if found == nil && len(silent) > 0 {
 		slices.Sort(silent)
 		d.say("warning: it is unknown whether docker compose still runs this project on %s. If it does, two programs may write to the same data: docker compose down ends that", strings.Join(silent, ", "))
@@ -121,8 +122,8 @@ func (d *command) checkComposeWriters(ctx context.Context, c cli.Client, fresh [
 	return found
 }
 
-// clash returns the error for a container of docker compose that writes to the same data as one of the services.
-// Other projects may share data, but not with another copy of the same program.
+// clash returns an error if the container of docker compose writes to the same data as a service in fresh, and belongs to the same
+// project or runs the same image. Other programs of other projects may share the data.
 func (d *command) clash(fresh []compose.Service, with api.ComposeContainer, on api.Node) error {
 	for _, s := range fresh {
 		data := s.Job.BothWrite(api.Job{Volumes: with.Volumes})
@@ -155,7 +156,8 @@ func (d *command) downCommand(c api.ComposeContainer) string {
 	return words
 }
 
-// stopFirst stops an orphan before a service starts that has its data, and waits until it has ended.
+// stopFirst stops the job orphan, which writes to the data of the service that is about to start, and waits until its tasks have
+// ended. It fails if one of them is on a node that does not answer.
 func (d *command) stopFirst(ctx context.Context, w *progress.Waiter, orphan, service string) error {
 	before, err := progress.StatusOf(ctx, w.Service, orphan)
 	if err != nil {

@@ -27,25 +27,25 @@ const (
 	Interrupted = 130
 )
 
-// A UsageError is a command line that is wrong.
+// A UsageError says that a command line is wrong. Its exit code is [Usage].
 type UsageError struct {
 	Text string
-	Hint string // "" is for the help of the command
+	Hint string // what to do about it; "" refers the user to the command's --help
 }
 
 func (e *UsageError) Error() string { return e.Text }
 
-// Usagef returns a UsageError.
+// Usagef returns a [UsageError] with a formatted text and the default hint.
 func Usagef(format string, args ...any) *UsageError {
 	return &UsageError{Text: fmt.Sprintf(format, args...)}
 }
 
-// A Status is an exit code as an error, when the user has already been told why.
+// A Status is an error that only sets the exit code. It is not printed, since the command has told the user why already.
 type Status int
 
 func (s Status) Error() string { return fmt.Sprintf("exit code %d", int(s)) }
 
-// Code is the exit code for err.
+// Code returns the exit code with which orch ends after err.
 func Code(err error) int {
 	var status Status
 	var usage *UsageError
@@ -83,7 +83,7 @@ func refusalCode(code api.Code) int {
 	return Error
 }
 
-// Problem is err as an error of the API, for commands that print JSON.
+// Problem converts err to an error of the API, for commands that print errors as JSON.
 func Problem(err error) *api.Error {
 	var refusal *api.Error
 	if errors.As(err, &refusal) {
@@ -99,7 +99,7 @@ func Problem(err error) *api.Error {
 	return e
 }
 
-// Hint says what the user can do about err, or "".
+// Hint returns what the user can do about err, or "" if there is no advice.
 func Hint(err error) string {
 	var usage *UsageError
 	var e *api.Error
@@ -116,7 +116,7 @@ func Hint(err error) string {
 		return "the node does not answer in time; --api or ORCH_API names another"
 	case !errors.As(err, &e):
 		return ""
-	case e.Code == api.Unauthorized && !errors.Is(err, rest.ErrWithheld): // the node's own hint speaks of HTTP
+	case e.Code == api.Unauthorized && !errors.Is(err, rest.ErrWithheld): // the node's hint is for HTTP clients
 		return "put the token of the API into ORCH_TOKEN, or the name of a file with it into ORCH_TOKEN_FILE (orch token --api, on a node, prints it)"
 	case e.Hint != "":
 		return e.Hint

@@ -10,7 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// CheckPlaced ends a dry run. If tasks would find no node, it says so and returns exit code 5.
+// CheckPlaced returns the result of a dry run: nil if every slot would get a node. Otherwise it prints how many would not, and
+// returns exit code 5.
 func CheckPlaced(env *cli.Env, slots []api.PlanSlot) error {
 	open := 0
 	for _, s := range slots {
@@ -25,6 +26,7 @@ func CheckPlaced(env *cli.Env, slots []api.PlanSlot) error {
 	return exit.Status(exit.Waiting)
 }
 
+// PlanPrinter returns the printer for the result of a dry run, with one row for each slot.
 func PlanPrinter() output.Printer[api.PlanSlot] {
 	return output.Printer[api.PlanSlot]{
 		Name: func(s api.PlanSlot) string { return s.Task },

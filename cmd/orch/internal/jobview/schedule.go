@@ -10,10 +10,10 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// scheduleText is "0 3 * * * Europe/Berlin", or "" for a job without a schedule.
+// scheduleText returns the job's schedule with its time zone, such as "0 3 * * * Europe/Berlin", or "" if it has none.
 func scheduleText(job api.Job) string { return strings.TrimSpace(job.Schedule + " " + job.TimeZone) }
 
-// nextRun returns when a job runs by its schedule, or the zero time.
+// nextRun returns when a job with a schedule runs next, or the zero time if it has none or is stopped.
 func nextRun(job api.Job) time.Time {
 	if job.Status == nil || job.Status.NextRun == nil {
 		return time.Time{}
@@ -21,7 +21,7 @@ func nextRun(job api.Job) time.Time {
 	return *job.Status.NextRun
 }
 
-// PrintNextRun says when a job with a schedule runs next, on the clock of the schedule.
+// PrintNextRun prints to stderr when a job with a schedule runs next, in the schedule's time zone, or that the schedule is paused.
 func PrintNextRun(env *cli.Env, job api.Job) {
 	next := nextRun(job)
 	if next.IsZero() {
@@ -34,7 +34,8 @@ func PrintNextRun(env *cli.Env, job api.Job) {
 	fmt.Fprintf(env.Stderr, "%s runs next at %s, %s\n", job.Name, next.Format("2006-01-02 15:04 MST"), untilText(env.Now(), next))
 }
 
-// scheduledText says after the status of a job what its schedule is, and when it runs next. It is "" without one.
+// scheduledText returns the text that follows the status of a job in a table, such as ", next run in 3m (0 3 * * *)". It returns ""
+// for a job without a schedule.
 func scheduledText(now time.Time, job api.Job) string {
 	switch next := nextRun(job); {
 	case job.Schedule == "":
@@ -48,7 +49,7 @@ func scheduledText(now time.Time, job api.Job) string {
 	}
 }
 
-// untilText is "in 3m", or "now" for a time that has come.
+// untilText returns the time from now to t as "in 3m", or "now" if t is not in the future.
 func untilText(now, t time.Time) string {
 	if !t.After(now) {
 		return "now"

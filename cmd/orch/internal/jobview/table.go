@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
+// Printer returns the printer for jobs, with the columns of orch jobs.
 func Printer(env *cli.Env) output.Printer[api.Job] {
 	status := func(get func(*api.Status) string) func(api.Job) string {
 		return func(j api.Job) string {
@@ -52,10 +53,10 @@ func Printer(env *cli.Env) output.Printer[api.Job] {
 	}
 }
 
-// InBytes is an amount of memory for programs.
+// InBytes formats an amount of memory or disk space as a plain number of bytes, for CSV output.
 func InBytes(b api.Bytes) string { return strconv.FormatInt(int64(b), 10) }
 
-// LabelsText is "a=1,b=2".
+// LabelsText formats labels as "a=1,b=2", sorted by key.
 func LabelsText(labels map[string]string) string {
 	var parts []string
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
@@ -64,7 +65,7 @@ func LabelsText(labels map[string]string) string {
 	return strings.Join(parts, ",")
 }
 
-// ProgramText is the image or, for a process, the name of its program.
+// ProgramText returns what a job runs: its image or, for a plain process, the base name of its program.
 func ProgramText(job api.Job) string {
 	if job.Image == "" && len(job.Command) > 0 {
 		return path.Base(job.Command[0])
@@ -72,7 +73,8 @@ func ProgramText(job api.Job) string {
 	return job.Image
 }
 
-// RunningText is "2/3". It counts the tasks of a complete batch job as running.
+// RunningText returns the job's running and wanted tasks as "2/3", or "-" if it has no status. The tasks of a complete batch job
+// count as running.
 func RunningText(job api.Job) string {
 	s := job.Status
 	switch {
@@ -84,8 +86,8 @@ func RunningText(job api.Job) string {
 	return fmt.Sprintf("%d/%d", s.Running, s.Wanted)
 }
 
-// StatusText is the state of a job. If something is wrong, it adds the reason and the
-// command that tells more.
+// StatusText returns the state of a job. If the job is not as wanted, it adds the reason and the orch explain command that tells
+// more.
 func StatusText(job api.Job) string {
 	s := job.Status
 	if s == nil {
@@ -102,8 +104,8 @@ func StatusText(job api.Job) string {
 	return text + " (orch explain " + job.Name + ")"
 }
 
-// PortsText is "80->80/tcp" or "127.0.0.1:80->80/tcp", as docker writes it, and "*:80->80/tcp"
-// for a port of every node. A process has no port of its own: "80/tcp".
+// PortsText formats published ports as docker does: "80->80/tcp" or "127.0.0.1:80->80/tcp". An ingress port, which is open on every
+// node, is "*:80->80/tcp", and the port of a plain process is "80/tcp".
 func PortsText(ports []api.Port) string {
 	var parts []string
 	for _, p := range ports {

@@ -12,8 +12,9 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// WarnOfDayFields warns of a schedule that means other days than it does in a crontab. If both fields for days are limited, orch runs
-// on the days of either. Cron wants both to match if one begins with a star, as */2 does.
+// WarnOfDayFields warns on stderr if a schedule selects other days in orch than in a crontab. If both the day of the month and the
+// day of the week are restricted, orch runs on days that match either. Cron requires both to match if one of the fields begins with
+// a star, as */2 does.
 func WarnOfDayFields(env *cli.Env, schedule string) {
 	fields := strings.Fields(schedule)
 	if len(fields) != 5 {
@@ -26,9 +27,9 @@ func WarnOfDayFields(env *cli.Env, schedule string) {
 	}
 }
 
-// WarnOfTwoWriters warns of jobs whose only task writes to a volume on the network. If the task's node is out of
-// reach, another one starts the task, and both write to the same files. Advice says how to forbid that; its
-// place is for the name of the job.
+// WarnOfTwoWriters warns on stderr of services whose only task writes to a network volume, such as NFS. If the task's node becomes
+// unreachable, another node starts the task, and both may write to the same files. Advice tells how to prevent that, and has one %s
+// for the job's name.
 func WarnOfTwoWriters(ctx context.Context, env *cli.Env, c cli.Client, advice string, jobs ...api.Job) {
 	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j api.Job) bool {
 		return j.Type != api.ServiceJob || j.Replicas != 1 || j.Frozen() || len(j.WrittenVolumes()) == 0
@@ -38,7 +39,7 @@ func WarnOfTwoWriters(ctx context.Context, env *cli.Env, c cli.Client, advice st
 	}
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
-	known, _ := c.Volumes(ctx) // without an answer, the jobs have to say it
+	known, _ := c.Volumes(ctx) // on an error, only the jobs' own mounts show which volumes are on the network
 	for _, job := range jobs {
 		for _, v := range job.WrittenVolumes() {
 			shared := slices.ContainsFunc(known, func(k api.VolumeCopy) bool { return k.Name == v.For(0).Source && k.Shared })
@@ -51,7 +52,8 @@ func WarnOfTwoWriters(ctx context.Context, env *cli.Env, c cli.Client, advice st
 	}
 }
 
-// WarnOfPorts warns of the ingress ports of these jobs that a node cannot open. Without an answer there is no warning.
+// WarnOfPorts warns on stderr of ingress ports of the jobs that some node cannot open. If the request for the services fails, it
+// prints nothing.
 func WarnOfPorts(ctx context.Context, env *cli.Env, c cli.Client, jobs ...api.Job) {
 	if !slices.ContainsFunc(jobs, func(j api.Job) bool {
 		return slices.ContainsFunc(j.Ports, func(p api.Port) bool { return p.Mode == api.PortIngress })
@@ -68,18 +70,19 @@ func WarnOfPorts(ctx context.Context, env *cli.Env, c cli.Client, jobs ...api.Jo
 		for _, text := range s.ClosedPortsText() {
 			fmt.Fprintf(env.Stderr, "warning: %s\n", output.Clean(text))
 		}
-		// Nodes of earlier releases name their own closed ports in the reason. It also has the ports and names that other jobs
-		// have, and refused connections, about which nothing is to be done now.
+		// Nodes of earlier releases name their closed ports only in the service's reason, which also lists ports and names that
+		// other jobs hold. Refused connections are dropped from it, since the user can do nothing about them now.
 		parts := strings.Split(s.Reason, "; ")
 		s.Reason = strings.Join(slices.DeleteFunc(parts, func(part string) bool { return strings.Contains(part, " refused a connection at ") }), "; ")
-		answers := slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Ready }) // else the reason is that nobody does
+		answers := slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Ready }) // else the reason is "no task is ready"
 		if answers && len(s.ClosedPorts) == 0 && s.Reason != "" {
 			fmt.Fprintf(env.Stderr, "warning: %s runs, but %s\n", s.Job, output.Clean(s.Reason))
 		}
 	}
 }
 
-// movable returns the jobs whose tasks start on another node when theirs fails. Jobs that share a network stay together.
+// movable returns those of jobs whose tasks start on another node when their node fails. Jobs that share a network namespace are
+// movable only if all of them are.
 func movable(jobs []api.Job) []api.Job {
 	stays := func(j api.Job) bool {
 		return j.Type == api.GlobalJob || len(j.Data()) > 0 || j.Copies == 0 && len(j.BindingVolumes(0)) > 0 ||
@@ -94,8 +97,9 @@ func movable(jobs []api.Job) []api.Job {
 	})
 }
 
-// WarnOfAnonymousVolumes says where the images of new jobs keep data without a volume of the job, and what to write: advice has a place
-// for the path. Without an answer it says nothing.
+// WarnOfAnonymousVolumes warns on stderr of jobs whose image keeps data in an anonymous volume, which stays behind when the task
+// starts on another node. Advice tells how to name the volume, and has one %s for its path in the container. If the request for the
+// volumes fails, it prints nothing.
 func WarnOfAnonymousVolumes(ctx context.Context, env *cli.Env, c cli.Client, advice string, jobs ...api.Job) {
 	jobs = movable(jobs)
 	if !slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Image != "" && j.Type != api.BatchJob }) {

@@ -20,10 +20,11 @@ import (
 )
 
 const (
-	labPort  = 7170
-	labNodes = 50 // at most, for the sake of this machine
+	labPort  = 7170 // the search for a free API port of the first node begins here
+	labNodes = 50   // the most nodes that a lab may have, so that it does not overload the machine
 )
 
+// NewLabCommand returns the command orch lab with its subcommands.
 func NewLabCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "lab",
@@ -43,7 +44,7 @@ to teach it, or to see what your job does when a node dies.`,
 		newLabCutCommand(env), newLabSlowCommand(env), newLabHealCommand(env), newLabDownCommand(), newLabDaemonCommand())
 }
 
-// labDir returns the directory of this user's lab.
+// labDir returns the directory that holds the socket, the log and the nodes of this user's lab.
 func labDir() (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -52,16 +53,18 @@ func labDir() (string, error) {
 	return filepath.Join(cache, "orch-lab"), nil
 }
 
-// sendAndPrint has the lab do something, and says how its nodes stand then.
+// sendAndPrint sends a request to the lab daemon, and prints the state of the lab's nodes afterwards as a table.
 func sendAndPrint(env *cli.Env, cmd *cobra.Command, o daemon.Order) error {
-	nodes, err := askLab(cmd.Context(), o)
+	nodes, err := callDaemon(cmd.Context(), o)
 	if err != nil {
 		return err
 	}
 	return labPrinter.PrintAll(env.Stdout, output.Options{Format: "table"}, nodes)
 }
 
-func askLab(ctx context.Context, o daemon.Order) ([]daemon.Node, error) {
+// callDaemon sends a request to this user's lab daemon and returns the state of the nodes. If no lab is up, it returns a usage
+// error.
+func callDaemon(ctx context.Context, o daemon.Order) ([]daemon.Node, error) {
 	dir, err := labDir()
 	if err != nil {
 		return nil, err
@@ -116,7 +119,8 @@ of their node.`,
 	return cmd
 }
 
-// startDaemon starts the process that keeps the lab in dir, and returns when it takes orders.
+// startDaemon starts the lab daemon in the background with dir as its directory, and returns when it accepts requests. It fails if a
+// lab is up already.
 func startDaemon(ctx context.Context, dir, driver string) error {
 	if _, err := daemon.Ask(ctx, dir, daemon.Order{Do: "list"}); !errors.Is(err, daemon.ErrNoLab) {
 		return &exit.UsageError{Text: "a lab is up already", Hint: "orch lab ls shows it, and orch lab down ends it"}
@@ -131,7 +135,7 @@ func startDaemon(ctx context.Context, dir, driver string) error {
 	if err != nil {
 		return err
 	}
-	defer log.Close() // the keeper has its own
+	defer log.Close() // the daemon has its own descriptor
 	cmd, err := daemon.Command(false, "lab", "keep", dir, driver)
 	if err != nil {
 		return err
@@ -161,7 +165,7 @@ func startDaemon(ctx context.Context, dir, driver string) error {
 	})
 }
 
-// removeLab removes what is left of a lab whose keeper was killed.
+// removeLab ends the processes that are left of a lab whose daemon was killed, and removes its directory.
 func removeLab(ctx context.Context, dir string) error {
 	if nodes := filepath.Join(dir, "nodes"); exists(nodes) {
 		if _, err := lab.Demolish(ctx, nodes); err != nil {
@@ -176,7 +180,7 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// newLabDaemonCommand is the process that keeps a lab.
+// newLabDaemonCommand returns the hidden command orch lab keep, which runs the lab daemon. orch lab up starts it.
 func newLabDaemonCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:    "keep DIR DRIVER",
@@ -188,12 +192,13 @@ func newLabDaemonCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return daemon.Keep(cmd.Context(), daemon.Config{Binary: self, Dir: args[0], Driver: args[1], Port: labPort})
+			return daemon.Serve(cmd.Context(), daemon.Config{Binary: self, Dir: args[0], Driver: args[1], Port: labPort})
 		},
 	}
 }
 
-// NewEnclosedCommand is the first process of a process namespace.
+// NewEnclosedCommand returns the hidden command that runs as PID 1 of the PID namespace of a lab or an experiment. It runs the
+// program in its arguments, and ends with that program's exit code.
 func NewEnclosedCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:                daemon.InitCommand + " PROGRAM [ARG...]",
@@ -230,7 +235,7 @@ func newLabListCommand(env *cli.Env) *cobra.Command {
 		Example: "  orch lab ls -o json",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			nodes, err := askLab(cmd.Context(), daemon.Order{Do: "list"})
+			nodes, err := callDaemon(cmd.Context(), daemon.Order{Do: "list"})
 			if err != nil {
 				return err
 			}
@@ -240,7 +245,7 @@ func newLabListCommand(env *cli.Env) *cobra.Command {
 	return cli.WithFormat[daemon.Node](env, cmd, f, "table")
 }
 
-// newLabFaultCommand makes a command that does something to nodes.
+// newLabFaultCommand returns a command that sends the request do, such as "kill", for the nodes in its arguments.
 func newLabFaultCommand(env *cli.Env, do, short string) *cobra.Command {
 	return &cobra.Command{
 		Use:     do + " NODE...",
@@ -313,11 +318,11 @@ func newLabDownCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if _, err := askLab(cmd.Context(), daemon.Order{Do: "down"}); err != nil {
+			if _, err := callDaemon(cmd.Context(), daemon.Order{Do: "down"}); err != nil {
 				if !exists(dir) {
 					return err
 				}
-				return removeLab(cmd.Context(), dir) // its keeper was killed
+				return removeLab(cmd.Context(), dir) // the daemon was killed, and has left its directory
 			}
 			return lab.Eventually(cmd.Context(), "the lab has ended", func() error {
 				if exists(dir) {

@@ -17,7 +17,8 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 )
 
-// NewScenarioCommand makes the command above those in the files scenario_*.go.
+// NewScenarioCommand returns the command orch scenario with its subcommands. Version is that of this program, and is recorded in the
+// results of experiments.
 func NewScenarioCommand(env *cli.Env, version api.Version) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "scenario",
@@ -36,13 +37,13 @@ do not touch the cluster that this machine belongs to.
 		newScenarioDiffCommand(env), newScenarioSchemaCommand(env))
 }
 
-// exampleScenario is an experiment, indented.
+// exampleScenario returns the built-in scenario one-dies, indented for the help text.
 func exampleScenario() string {
 	s, _ := experiment.Text("one-dies") // it is part of the program
 	return "  " + strings.ReplaceAll(strings.TrimSpace(s), "\n", "\n  ") + "\n"
 }
 
-// scenarioReference lists what a file can say.
+// scenarioReference returns the part of the help text that lists the steps, node selectors and measures of scenario files.
 func scenarioReference() string {
 	var b strings.Builder
 	list := func(title string, t *output.Table) {
@@ -75,8 +76,8 @@ func scenarioReference() string {
 	return b.String()
 }
 
-// readScenario returns an experiment and its name. The argument is a file, or the name of one that comes with
-// orch.
+// readScenario parses the scenario that arg names, which is a built-in scenario or else a file. It also returns the scenario's name:
+// arg without directory and extension.
 func readScenario(arg string) (f experiment.File, name string, err error) {
 	s, known := experiment.Text(arg)
 	if !known {
@@ -97,12 +98,12 @@ func readScenario(arg string) (f experiment.File, name string, err error) {
 	return f, strings.TrimSuffix(filepath.Base(arg), filepath.Ext(arg)), nil
 }
 
-// scenarioNames completes the names of scenarios that come with orch, beside files.
+// scenarioNames is the shell completion that offers the names of the built-in scenarios, and files.
 func scenarioNames(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 	return experiment.BuiltIn(), cobra.ShellCompDirectiveDefault
 }
 
-// A scenario is one that comes with orch.
+// A scenario is a row of orch scenario list: a built-in scenario, and the question that it answers.
 type scenario struct {
 	Name     string `json:"name"`
 	Question string `json:"question"`
@@ -157,7 +158,7 @@ func newScenarioShowCommand(env *cli.Env) *cobra.Command {
 	}
 }
 
-// oneScenario wants one argument.
+// oneScenario is a [cobra.PositionalArgs] that requires exactly one argument, which is not empty.
 func oneScenario(cmd *cobra.Command, args []string) error {
 	if len(args) != 1 || args[0] == "" {
 		return exit.Usagef("%s takes one scenario, and there are %d", cmd.CommandPath(), len(args))

@@ -76,7 +76,8 @@ so few runs.`,
 	return cli.WithFormat[results.Difference](env, cmd, &f, "table")
 }
 
-// resultOf returns the folder of a result. If arg is a scenario, it is run first.
+// resultOf returns the results directory for an argument of orch scenario diff. If arg is not a directory, it is run as a scenario
+// first, into a new directory whose name contains which ("a" or "b").
 func resultOf(ctx context.Context, env *cli.Env, arg, which string) (string, error) {
 	if info, err := os.Stat(arg); err == nil && info.IsDir() {
 		return arg, nil
@@ -89,7 +90,7 @@ func resultOf(ctx context.Context, env *cli.Env, arg, which string) (string, err
 	run := exec.CommandContext(ctx, self, "scenario", "run", arg, "--dir", dir)
 	run.Stdout, run.Stderr = env.Stderr, env.Stderr // stdout is for the comparison
 	run.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	run.Cancel = func() error { return run.Process.Signal(syscall.SIGTERM) } // it ends its nodes then
+	run.Cancel = func() error { return run.Process.Signal(syscall.SIGTERM) } // lets it stop its nodes
 	err = run.Run()
 	var ended *exec.ExitError
 	switch {

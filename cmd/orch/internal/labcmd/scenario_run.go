@@ -28,7 +28,7 @@ import (
 // quickRuns is how many runs --quick makes: the fewest that give an interval with 95% confidence.
 const quickRuns = 6
 
-// A scenarioRun is the command orch scenario run.
+// A scenarioRun holds the flags of orch scenario run.
 type scenarioRun struct {
 	env     *cli.Env
 	version api.Version // of this program, for the results
@@ -40,7 +40,7 @@ type scenarioRun struct {
 	seed    uint64
 	verbose bool
 
-	enclosed bool // this process is in a namespace that ends with it
+	enclosed bool // this process runs in its own PID namespace already
 }
 
 func newScenarioRunCommand(env *cli.Env, version api.Version) *cobra.Command {
@@ -70,7 +70,8 @@ The exit code is 6 if something is not as the scenario expects.`,
 	return cli.WithFormat[results.Figure](env, cmd, &s.format, "table")
 }
 
-// enclose runs the same command in a process namespace, so that nothing is left if this process is killed.
+// enclose runs the same command line again in a new PID namespace, so that no node is left behind if this process is killed. It
+// returns the exit code of that run as an error.
 func (s *scenarioRun) enclose(ctx context.Context) error {
 	cmd, err := daemon.Command(true, append(os.Args[1:], "--enclosed")...)
 	if err != nil {
@@ -165,7 +166,7 @@ func (s *scenarioRun) prepare(cmd *cobra.Command, arg string) (*results.Result, 
 	return r, nil
 }
 
-// tell prints a line about a run that has ended.
+// tell prints one line to stderr with the number and the measured values of a run that has ended.
 func (s *scenarioRun) tell(r *results.Result, run results.Run) {
 	line := fmt.Sprintf("run %d of %d", run.Number, r.Planned)
 	if run.Case != "" {
@@ -182,7 +183,8 @@ func (s *scenarioRun) tell(r *results.Result, run results.Run) {
 	fmt.Fprintln(s.env.Stderr, output.Clean(line))
 }
 
-// conclude prints the figures, and returns an error if something is not as expected.
+// conclude prints the summary statistics of all runs and the verdict on each expectation. It returns exit code 6 if an expectation
+// does not hold.
 func (s *scenarioRun) conclude(r *results.Result) error {
 	if err := figurePrinter().PrintAll(s.env.Stdout, s.format.Options, r.Figures()); err != nil {
 		return err

@@ -18,13 +18,15 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/trace"
 )
 
-// simulation is what orch simulate says with -o json: how orch has placed the tasks, and how others have.
+// A simulation is the result of orch simulate, as -o json prints it: how orch's bidding has placed the tasks of a trace and, in
+// Beside, how the rules have that it is compared with.
 type simulation struct {
 	trace.Result
 	Speed  float64        `json:"decisions_per_second"`
 	Beside []trace.Result `json:"beside"`
 }
 
+// NewSimulateCommand returns the command orch simulate.
 func NewSimulateCommand(env *cli.Env) *cobra.Command {
 	var nodes, tasks string
 	cfg := trace.Config{}
@@ -73,7 +75,7 @@ The files are CSV: ` + trace.Columns + `.`,
 	return cli.WithFormat[trace.Result](env, cmd, f, "table")
 }
 
-// readTrace reads a file of nodes or tasks.
+// readTrace opens a CSV file of nodes or tasks and parses it with read. Any failure is a usage error.
 func readTrace[T any](name string, read func(io.Reader) ([]T, error)) ([]T, error) {
 	file, err := os.Open(name)
 	if err != nil {

@@ -8,9 +8,9 @@ import (
 	"slices"
 )
 
-// A List is an answer of the API: one T, or several.
+// A List is a response of the API, decoded as one T or several. It keeps the JSON, so that -o json prints what the node sent.
 type List[T any] struct {
-	Body  []byte // printed as JSON; nil prints the items as an array
+	Body  []byte // the whole response, for -o json; if nil, the items are printed as an array
 	Items []Item[T]
 }
 
@@ -48,13 +48,13 @@ func notOrch(err error) error {
 	return fmt.Errorf("the answer is not in the form of orch's API (is that its address?): %w", err)
 }
 
-// One is v as the API would send it.
+// One returns a list of only v, which -o json prints as an object.
 func One[T any](v T) (List[T], error) {
 	body, err := Encode(v)
 	return List[T]{Body: body, Items: []Item[T]{{Raw: bytes.TrimSpace(body), Value: v}}}, err
 }
 
-// All is a list of values as the API would send them.
+// All returns a list of values, which -o json prints as an array.
 func All[T any](values []T) (List[T], error) {
 	var l List[T]
 	for _, v := range values {
@@ -67,7 +67,7 @@ func All[T any](values []T) (List[T], error) {
 	return l, nil
 }
 
-// Encode is v as the API writes it: JSON on one line, with a newline at its end.
+// Encode returns v as the API would send it: JSON on one line, with a newline at its end.
 func Encode(v any) ([]byte, error) {
 	var b bytes.Buffer
 	if err := PrintJSON(&b, v); err != nil {
@@ -76,14 +76,14 @@ func Encode(v any) ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// PrintJSON writes what Encode returns.
+// PrintJSON writes v to w as JSON on one line, without escaping HTML.
 func PrintJSON(w io.Writer, v any) error {
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
 	return enc.Encode(v)
 }
 
-// JSON is what -o json prints.
+// JSON returns what -o json prints for l: its Body, or else its items as an array.
 func (l List[T]) JSON() []byte {
 	if l.Body != nil {
 		return l.Body

@@ -9,13 +9,13 @@ import (
 	"strings"
 )
 
-// Formats are the values of -o that a command with columns knows.
+// Formats are the values of -o that a [Printer] supports.
 var Formats = []string{"table", "wide", "json", "ndjson", "csv", "name"}
 
-// FormatTemplate is the format that --format asks for.
+// FormatTemplate is the value of [Options.Format] if the user has given a Go template with --format.
 const FormatTemplate = "template"
 
-// Options say how an answer is printed.
+// Options say how a [Printer] prints a list.
 type Options struct {
 	Format   string // one of Formats, or FormatTemplate
 	Template string // for FormatTemplate
@@ -23,21 +23,21 @@ type Options struct {
 	Colour   bool   // colour the states in a table
 }
 
-// A Printer prints Ts in every format.
+// A Printer prints lists of T in each of [Formats], or through a template.
 type Printer[T any] struct {
 	Name    func(T) string // for -o name
-	Key     func(T) string // tells two Ts apart; nil is Name. What follows a zero byte is not printed
+	Key     func(T) string // identifies an item for --watch; nil is Name. Text after a zero byte is not printed
 	Columns []Column[T]
 }
 
-// A Column shows one property of a T: a cell to people, a value to programs.
+// A Column describes one property of a T, as a column of tables and of CSV.
 type Column[T any] struct {
-	Head  string // in tables; "" leaves the column out
-	Key   string // in CSV; "" leaves the column out
-	Wide  bool   // in tables only with -o wide
-	State bool   // may be coloured
-	Whole bool   // is never cut, since it says what to do
-	Age   bool   // changes with time alone, so a change is not news
+	Head  string // header in tables; "" leaves the column out of them
+	Key   string // header in CSV; "" leaves the column out of it
+	Wide  bool   // tables show the column only with -o wide
+	State bool   // the cell is a state, and is coloured on a terminal
+	Whole bool   // the cell is never cut, since its end says what to do
+	Age   bool   // the cell changes with time alone, which --watch does not count as a change
 	Cell  func(T) string
 	Value func(T) string // for CSV; nil is Cell, with "" for "-"
 }
@@ -84,7 +84,7 @@ func (p Printer[T]) Print(w io.Writer, o Options, l List[T]) error {
 	return nil
 }
 
-// PrintAll writes values that do not come from the API as if they did.
+// PrintAll is like [Printer.Print] for plain values, which it encodes as JSON itself.
 func (p Printer[T]) PrintAll(w io.Writer, o Options, values []T) error {
 	l, err := All(values)
 	if err != nil {
@@ -110,7 +110,7 @@ func (p Printer[T]) table(o Options, l List[T]) *Table {
 	return t
 }
 
-// csv cleans the values too: a CSV file may end up on a terminal.
+// csv writes l as CSV, with a header row if header is set. It escapes control characters, since a CSV file may end up on a terminal.
 func (p Printer[T]) csv(out io.Writer, l List[T], header bool) error {
 	columns := slices.DeleteFunc(slices.Clone(p.Columns), func(c Column[T]) bool { return c.Key == "" })
 	row := make([]string, len(columns))
@@ -166,8 +166,8 @@ func (c *Collector[T]) Flush() error {
 	return c.Printer.Print(c.Out, c.Options, c.kept)
 }
 
-// Changes prints a list again and again, each time only the items that are new or
-// have changed.
+// Changes prints successive states of a list for --watch, each time only the items that are new or have changed. Tables also get a
+// row for each item that is gone.
 type Changes[T any] struct {
 	Printer Printer[T]
 	Options Options

@@ -33,8 +33,8 @@ func printLines(w io.Writer, lines []string) error {
 	return nil
 }
 
-// Lines is the table as text, with two spaces between columns. Cells are cleaned,
-// since names and reasons come from other machines.
+// Lines returns the table as lines of text, with two spaces between columns. Control characters in cells are escaped, since names
+// and reasons come from other machines.
 func (t *Table) Lines() []string {
 	rows := t.Rows
 	if t.Header != nil {

@@ -11,7 +11,7 @@ import (
 	"text/template"
 )
 
-// tablePrefix before a template asks for a table, as with docker.
+// tablePrefix at the start of a --format template asks for a table with headers, as with docker.
 const tablePrefix = "table "
 
 // parseTemplate parses the value of --format, in which \t and \n are a tab and a
@@ -96,10 +96,10 @@ func headers(text string) string {
 	})
 }
 
-// position is what package template puts before its errors.
+// position matches the position that package template puts before its error messages.
 var position = regexp.MustCompile(`^template: [0-9:]+ (executing "" at <.*?>: )?`)
 
-// noField is in the error of package template for a field that does not exist.
+// noField is the text by which an error of package template shows that a field does not exist.
 const noField = "can't evaluate field "
 
 // plainError rewrites an error of package template for users: without positions

@@ -1,5 +1,5 @@
-// Package output prints answers: as tables, JSON, CSV or through a template. It
-// makes text from other machines safe to show on a terminal.
+// Package output prints the results of commands: as tables, JSON, CSV or through a template. It also makes text from other machines
+// safe to show on a terminal.
 package output
 
 import (
@@ -33,7 +33,7 @@ func Clean(s string) string {
 	return b.String()
 }
 
-// colours matches what changes the colour of a text on a terminal.
+// colours matches the ANSI escape sequences that set the colour or style of text.
 var colours = regexp.MustCompile("\x1b\\[[0-9;:]*m")
 
 // CleanLine is Clean for a line of a log: it keeps tabs, which are common and
@@ -56,7 +56,7 @@ func Shorten(s string, n int) string {
 	return string(r[:n-1]) + "…"
 }
 
-// Span is a duration in its largest unit: "4s", "3m", "2h", "5d".
+// Span formats a duration in its largest unit, rounded down: "4s", "3m", "2h" or "5d".
 func Span(d time.Duration) string {
 	switch {
 	case d < time.Minute:
@@ -69,7 +69,7 @@ func Span(d time.Duration) string {
 	return fmt.Sprintf("%dd", int(d.Hours()/24))
 }
 
-// Since is the time from t to now, or "-" if t is zero.
+// Since formats the time from t to now as [Span] does, or returns "-" if t is zero.
 func Since(now, t time.Time) string {
 	if t.IsZero() {
 		return "-"
@@ -77,7 +77,7 @@ func Since(now, t time.Time) string {
 	return Span(now.Sub(t))
 }
 
-// Ago is Since for a sentence: "3m ago", or "now" for less than two seconds.
+// Ago formats the time from t to now as "3m ago", or as "now" if it is under two seconds. It returns "-" if t is zero.
 func Ago(now, t time.Time) string {
 	switch {
 	case t.IsZero():
@@ -88,7 +88,7 @@ func Ago(now, t time.Time) string {
 	return Since(now, t) + " ago"
 }
 
-// Timestamp is t in RFC 3339, or "" if t is zero.
+// Timestamp formats t in RFC 3339 in UTC, or returns "" if t is zero.
 func Timestamp(t time.Time) string {
 	if t.IsZero() {
 		return ""
@@ -96,7 +96,7 @@ func Timestamp(t time.Time) string {
 	return t.UTC().Format(time.RFC3339Nano)
 }
 
-// Count is "1 task", "3 tasks".
+// Count formats n with an English noun in the right number: "1 task", "3 tasks".
 func Count(n int, noun string) string {
 	if n != 1 {
 		noun += "s"
@@ -104,7 +104,7 @@ func Count(n int, noun string) string {
 	return fmt.Sprintf("%d %s", n, noun)
 }
 
-// Number prints a measured value with one decimal below 10, and none above.
+// Number formats a measured value, with one decimal if it is below 10 and not 0.
 func Number(f float64) string {
 	if f >= 10 || f == 0 {
 		return strconv.FormatFloat(f, 'f', 0, 64)
@@ -112,7 +112,7 @@ func Number(f float64) string {
 	return strconv.FormatFloat(f, 'f', 1, 64)
 }
 
-// Ranges writes numbers as "0-2,5". It sorts n.
+// Ranges formats a set of numbers with ranges, such as "0-2,5". It sorts n in place.
 func Ranges(n []int) string {
 	slices.Sort(n)
 	n = slices.Compact(n)

@@ -9,11 +9,11 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
-// UntilAttended waits until the container of an attended job waits for its client. If it does not come to that, it says
-// why and returns the exit code as an error.
+// UntilAttended waits until the container of an attended job (orch run -it) runs, so that the client can attach to it. If the task
+// does not start, it prints why and returns exit code 125 as an error.
 func (j *Job) UntilAttended(ctx context.Context) error {
 	var s Status
-	stuck := false // a task looks like that for a moment between two attempts
+	stuck := false // must be seen twice, since a task looks stuck for a moment between two attempts
 	runs := false
 	err := j.Poll(ctx, func(ctx context.Context) (done bool, err error) {
 		if s, err = StatusOf(ctx, j.Service, j.Name); err != nil {

@@ -13,24 +13,24 @@ import (
 )
 
 const (
-	maxShown = 30 // tasks that are named one by one
-	perLine  = 3  // of them on a line of a terminal
+	maxShown = 30 // the most tasks that are listed one by one
+	perLine  = 3  // tasks on one line of a terminal
 )
 
-// How long a job that has only one line says nothing while it is waited for, where lines cannot be drawn over.
+// How long the wait for a Short job stays silent before it prints a reminder, if stderr is not a terminal.
 const (
-	quietFor   = time.Minute
-	quietAmiss = 5 * time.Second // until its first line, if a task has failed or nobody knows how it stands
+	quietFor       = time.Minute
+	quietOnFailure = 5 * time.Second // before the first reminder, if a task has failed, is lost or is in an unknown state
 )
 
-// print prints a line with its time, unless there is a picture instead, or the job has only one line.
+// print prints a line with a timestamp, unless progress is redrawn in place or j is Short.
 func (j *Job) print(format string, args ...any) {
 	if !j.Redraw && !j.Short {
 		j.log(format, args...)
 	}
 }
 
-// NotWatched shows the line of a Short job for which nobody waits.
+// NotWatched prints the one line of a Short job whose tasks the command does not wait for: where it is stored, or "unchanged".
 func (j *Job) NotWatched() {
 	if line := j.Name + "  " + cmp.Or(j.stored, "unchanged"); j.Redraw {
 		j.draw([]string{line})
@@ -39,11 +39,11 @@ func (j *Job) NotWatched() {
 	}
 }
 
-// remind prints the line of a Short job before the wait is over, if that takes long.
+// remind prints the status line of a Short job now and then during a long wait, so that a log shows what is being waited for.
 func (j *Job) remind(s Status) {
 	quiet := quietFor
 	if !j.reminded && slices.ContainsFunc(s.Tasks, func(t api.Task) bool { return hasFailed(t) || t.Unknown != "" || t.State == api.Lost }) {
-		quiet = quietAmiss
+		quiet = quietOnFailure
 	}
 	if now := j.Now(); since(&j.quietSince, now) >= quiet {
 		j.quietSince, j.reminded = now, true
@@ -51,7 +51,7 @@ func (j *Job) remind(s Status) {
 	}
 }
 
-// update shows what has changed.
+// update shows the job's status s: on a terminal by redrawing it, and elsewhere with a line for each task that has changed.
 func (j *Job) update(ctx context.Context, s Status) {
 	j.notePlacement(ctx, s)
 	if j.Redraw {
@@ -83,14 +83,14 @@ func (j *Job) update(ctx context.Context, s Status) {
 	}
 }
 
-// headline is a line for the whole job.
+// headline returns the line that sums up the job: its name, number of tasks, where it is stored, parts, and the counts by state.
 func (j *Job) headline(s Status, parts ...string) string {
 	parts = slices.Concat([]string{j.Name, output.Count(len(s.Tasks)+len(s.Leaving), "task"), j.stored}, parts, []string{s.summary()})
 	return output.Clean(strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "  "))
 }
 
-// render draws s as lines for a terminal. If there are too many tasks to show, those
-// that are not as asked come first.
+// render returns the lines that show s on a terminal: the headline, and the tasks. If there are too many tasks to show, those that
+// have not reached their wanted state come first.
 func (j *Job) render(s Status) []string {
 	placement := j.placement
 	if len(placement) >= 80 {
@@ -118,7 +118,7 @@ func (j *Job) render(s Status) []string {
 	return lines
 }
 
-// renderShort draws s as one line, with the first task that is not as asked.
+// renderShort returns s as a single line: the headline, and the first task that has not reached its wanted state.
 func (j *Job) renderShort(s Status) []string {
 	line := j.headline(s)
 	for _, t := range s.Tasks {
@@ -129,7 +129,7 @@ func (j *Job) renderShort(s Status) []string {
 	return []string{line}
 }
 
-// draw replaces the picture on the terminal.
+// draw replaces the job's lines on the terminal.
 func (j *Job) draw(lines []string) {
 	if j.Screen == nil {
 		j.Screen = NewScreen(j.Stderr, j.Name)
@@ -137,15 +137,15 @@ func (j *Job) draw(lines []string) {
 	j.Screen.Show(j.Name, lines)
 }
 
-// clear removes the picture from the terminal.
+// clear removes the job's lines from the terminal.
 func (j *Job) clear() {
 	if j.Screen != nil {
 		j.Screen.Show(j.Name, nil)
 	}
 }
 
-// end says how a wait ended that did not get what it waited for: the summary, the reasons, the last lines of a
-// task that failed, and what happens next. It writes once, so that the lines of other jobs do not come in between.
+// end prints the report of an unsuccessful wait: the headline, the reasons, the last log lines of a failed task, and next, formatted
+// with args, which says what happens now. It uses one write, so that lines of other jobs cannot come in between.
 func (j *Job) end(s Status, next string, args ...any) {
 	j.clear()
 	var b strings.Builder

@@ -16,24 +16,25 @@ const (
 	lineWidth = 400 // characters
 )
 
-// hasFailed reports whether the program of t has failed or is ill, also if its node starts it again.
+// hasFailed reports whether t has failed, is unhealthy, or waits to be restarted on its node.
 func hasFailed(t api.Task) bool {
-	return t.State == api.Failed || t.Health == "unhealthy" || pauses(t)
+	return t.State == api.Failed || t.Health == "unhealthy" || inBackoff(t)
 }
 
-// pauses reports whether the program of t has ended, and its node starts it again after a pause.
-func pauses(t api.Task) bool { return t.State == api.Starting && t.FinishedAt != nil }
+// inBackoff reports whether the program of t has ended, and its node will restart it after a delay.
+func inBackoff(t api.Task) bool { return t.State == api.Starting && t.FinishedAt != nil }
 
-// failedLately reports whether t has failed, or runs again after a failure. A task gives that as its reason until it has
-// run well for a while.
+// failedLately reports whether t has failed, or runs again after a recent failure. A running task keeps the failure as its reason
+// until it has run well for a while.
 func failedLately(t api.Task) bool {
 	return hasFailed(t) || t.State == api.Running && t.Restarts+t.Failures > 0 && t.Reason != ""
 }
 
-// failures has the last attempt at each task that was seen to fail during a wait, by the id of the task.
+// failures maps the ID of each task that was seen to fail during a wait to its last failed attempt.
 type failures map[string]string
 
-// note is called at each look. It leaves out what had failed before the change.
+// note records the failed attempts in s, and is called after each poll. It ignores tasks that are to be replaced, and attempts that
+// had failed before the job was changed.
 func (f failures) note(s Status) {
 	for _, t := range s.Tasks {
 		if hasFailed(t) && !s.isOld(t) && !s.failedBefore[t.Attempt] {
@@ -42,7 +43,7 @@ func (f failures) note(s Status) {
 	}
 }
 
-// open returns the failed attempt at the first task of s that is still not as asked, or "".
+// open returns the recorded failed attempt of the first task in s that has one and has not reached its wanted state, or "".
 func (f failures) open(s Status) string {
 	for _, t := range s.open() {
 		if f[t.ID] != "" {
@@ -52,8 +53,8 @@ func (f failures) open(s Status) string {
 	return ""
 }
 
-// wentBack returns the attempt because of which the job of s has gone back to its earlier form, or "".
-func (f failures) wentBack(s Status) string {
+// rollbackCause returns the attempt whose failure made the job of s roll back to its previous version, or "" if that is not known.
+func (f failures) rollbackCause(s Status) string {
 	id, _, _ := strings.Cut(s.Job.RolledBack.Reason, ": ")
 	i := slices.IndexFunc(s.Tasks, func(t api.Task) bool { return t.ID == id })
 	switch {
@@ -62,17 +63,17 @@ func (f failures) wentBack(s Status) string {
 	case f[id] != "" || i < 0 || s.Tasks[i].Epoch < 2:
 		return f[id]
 	}
-	t := s.Tasks[i] // it has followed the failed attempt between two looks
+	t := s.Tasks[i] // the failed attempt was replaced between two polls
 	return api.TaskID{Job: t.Job, Index: t.Index, Epoch: t.Epoch - 1}.String()
 }
 
-// output returns the last lines that an attempt wrote, below a heading, as text for stderr. It returns "" if attempt
-// is "", or if there are no lines to be had: the reason of the failure is said in any case.
+// output returns the last log lines of an attempt below a heading, as text for stderr. It returns "" if attempt is "" or no lines
+// can be read; the reason of the failure is printed in any case.
 func (w *Waiter) output(ctx context.Context, attempt string) string {
 	if attempt == "" {
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, pollLimit)
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	var lines []string
 	continues := map[string]bool{} // by stream: the next piece belongs to a line that is cut already
@@ -89,9 +90,9 @@ func (w *Waiter) output(ctx context.Context, attempt string) string {
 	return fmt.Sprintf("  The last lines of %s:\n%s", output.Clean(attempt), strings.Join(lines[max(0, len(lines)-lastLines):], ""))
 }
 
-// PrintFailure prints the last lines of a task of the job that has failed, if there is one and its node answers.
+// PrintFailure prints the last log lines of the first failed task of a job, if there is one and its node answers.
 func (w *Waiter) PrintFailure(ctx context.Context, job string) {
-	ctx, cancel := context.WithTimeout(ctx, pollLimit)
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	tasks, _ := w.Service.Tasks(ctx, api.TaskFilter{Job: job}) // without an answer, only the lines are missing
 	if i := slices.IndexFunc(tasks, hasFailed); i >= 0 {

@@ -14,38 +14,38 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// A Job follows one job. On a terminal it draws a picture of the tasks again and
-// again in the same place. Elsewhere it prints a line for each change or, if it is Short, one at the end.
+// A Job waits for the tasks of one job and shows their progress. On a terminal it redraws them in place. Elsewhere it prints a line
+// for each change or, if it is Short, one at the end.
 type Job struct {
 	*Waiter
 	Name          string
-	Stable        time.Duration // how long all tasks must run before that counts
-	AfterFailure  time.Duration // the same once a task has failed lately, if that is longer
+	Stable        time.Duration // how long all tasks must run before the wait succeeds
+	AfterFailure  time.Duration // replaces Stable, if it is longer, once a task has failed recently
 	WaitForRoom   bool          // go on waiting when no node takes a task
 	ShowPlacement bool          // say which nodes got the tasks
 	Healthy       bool          // wait until the health checks of all tasks pass
-	Ended         bool          // wait until all tasks have ended well
-	Runs          func()        // called once when all tasks have run for Stable, however healthy; may be nil
-	Short         bool          // show one line, as one of many jobs
-	Screen        *Screen       // where to draw; nil is a screen of its own
-	Before        uint64        // the generation that the job had before the change; 0 if there was none
-	Retried       bool          // the job was only restarted since it had failed, so there is no form to go back to
+	Ended         bool          // wait until all tasks have completed successfully
+	Runs          func()        // called once when all tasks have run for Stable, healthy or not; may be nil
+	Short         bool          // show a single line, since the command waits for many jobs
+	Screen        *Screen       // where to draw; nil makes a screen for this job alone
+	Before        uint64        // the job's generation before the change; 0 if the job is new
+	Retried       bool          // the change only restarted a failed job, so there is no version to roll back to
 
-	written      uint64            // the generation of the change
-	stored       string            // on how many nodes the change is
-	placement    string            // which nodes got the tasks
-	states       map[string]string // of each task, as last printed
+	written      uint64            // the generation that the change has written
+	stored       string            // text that says on how many nodes the change is stored
+	placement    string            // text that says which nodes got the tasks
+	states       map[string]string // by task ID: its state as last printed
 	total        string            // the summary, as last printed
 	failures     failures
-	failedBefore map[string]bool // see After
-	lastLines    string          // of a task that failed, see Waiter.output
+	failedBefore map[string]bool // attempts that had failed before the change; set by After
+	lastLines    string          // the last log lines of a failed task, for the final report
 
 	quietSince time.Time // when the wait began, or remind last printed
 	reminded   bool      // remind has printed
 }
 
-// Stored says that a change was accepted after took. It warns if too few nodes have
-// it on disk to be safe.
+// Stored reports that the cluster has accepted the write w, which took the given time. It warns if too few nodes have the change on
+// disk for it to be durable.
 func (j *Job) Stored(w api.Written, took time.Duration) {
 	j.written = w.Job.Generation
 	j.stored = "stored on " + output.Count(w.Disks, "node")
@@ -60,15 +60,14 @@ func (j *Job) Stored(w api.Written, took time.Duration) {
 	}
 }
 
-// UntilReached waits until the tasks are as the job asks. If they do not get there,
-// it says why and returns the exit code as an error. Tasks with a template in old
-// have to be replaced.
+// UntilReached waits until the tasks are as the job specifies. If they do not get there, it prints why and returns the exit code as
+// an error. Old has the template hashes of the tasks that have to be replaced first.
 func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 	s, outcome, err := j.follow(ctx, old)
 	name := j.Name
 	switch {
-	case outcome == WentBack:
-		j.lastLines = j.output(ctx, j.failures.wentBack(s))
+	case outcome == RolledBack:
+		j.lastLines = j.output(ctx, j.failures.rollbackCause(s))
 	case err == nil || errors.Is(err, ErrTimeout):
 		j.lastLines = j.output(ctx, j.failures.open(s))
 	}
@@ -105,7 +104,7 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 			j.end(s, "The job is kept and tried again. orch logs %s · orch explain %s · orch rm %s", name, name, name)
 		}
 		return exit.Status(exit.Failed)
-	case WentBack:
+	case RolledBack:
 		j.end(s, "The job went back to its earlier form, since %s. orch logs %s · orch history %s", s.Job.RolledBack.Reason, name, name)
 		return exit.Status(exit.Failed)
 	case Silent:
@@ -124,15 +123,15 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 	return nil
 }
 
-// follow polls until the outcome is final. Blocked and Failed must be seen twice in a
-// row, since a task looks like that for a moment between two attempts.
+// follow polls the job until its outcome is final, and returns the last status with that outcome. Blocked and Failed must be seen
+// twice in a row, since a task looks like that for a moment between two attempts.
 func (j *Job) follow(ctx context.Context, old map[string]bool) (s Status, outcome Outcome, err error) {
 	var last Outcome
 	var attempts string
 	var failed time.Time // when the change was first seen to have failed, or the job to be blocked
-	var tried trial
+	var tried retries
 	var since time.Time // when all tasks were first seen running, without a restart
-	var ran time.Time   // the same, however healthy they are
+	var ran time.Time   // when all tasks were first seen running, healthy or not
 	var quiet silence
 	begun, stable := j.Now(), j.Stable
 	j.failures = failures{}
@@ -159,7 +158,7 @@ func (j *Job) follow(ctx context.Context, old map[string]bool) (s Status, outcom
 		now.Healthy, now.Ended = j.Healthy, j.Ended
 		s, outcome = now, now.Outcome()
 		if back := s.Job.RolledBack; back != nil && j.written != 0 && back.From >= j.written {
-			outcome = WentBack
+			outcome = RolledBack
 		}
 		j.update(ctx, s)
 		j.failures.note(s)
@@ -167,13 +166,13 @@ func (j *Job) follow(ctx context.Context, old map[string]bool) (s Status, outcom
 		twice := outcome == last
 		last = outcome
 		switch outcome {
-		case Stopped, WentBack:
+		case Stopped, RolledBack:
 			return true, nil
 		case Failed:
 			if !twice {
 				failed = j.Now()
 			}
-			if err := tried.ask(ctx, j.Service, s.Job); err != nil {
+			if err := tried.countNodes(ctx, j.Service, s.Job); err != nil {
 				return false, err
 			}
 			return twice && (tried.over(s) || j.Now().Sub(failed) >= retryWait), nil
@@ -201,17 +200,17 @@ func (j *Job) follow(ctx context.Context, old map[string]bool) (s Status, outcom
 	return s, outcome, err
 }
 
-// mayGoBack reports whether the job goes back to its earlier form by itself if its new tasks go on failing.
-func (s Status) mayGoBack() bool {
+// mayRollBack reports whether the job will roll back to its previous version by itself if its new tasks keep failing.
+func (s Status) mayRollBack() bool {
 	return len(s.Old) > 0 && !s.retried && s.Job.Type != api.BatchJob && s.Job.RolledBack == nil && s.Job.Update.FailureAction != api.FailurePause
 }
 
-// UntilGone waits until no task runs of the job as it was before. Tasks of a new job
+// UntilGone waits until no task runs any more of the job whose status before it was stopped or removed is given. Tasks of a new job
 // with the same name do not count.
 func (j *Job) UntilGone(ctx context.Context, before Status) error {
-	var life int64 // 0 is any
+	var incarnation int64 // 0 matches any
 	for _, t := range slices.Concat(before.Tasks, before.Leaving) {
-		life = max(life, t.Life)
+		incarnation = max(incarnation, t.Life)
 		if t.State == api.Lost {
 			j.say("warning: %s was on %s, which is not alive: it is stopped should the node come back", t.ID, t.NodeName)
 		}
@@ -223,7 +222,7 @@ func (j *Job) UntilGone(ctx context.Context, before Status) error {
 		if err != nil && api.CodeOf(err) != api.JobNotFound {
 			return false, err
 		}
-		s.Leaving = slices.DeleteFunc(left, func(t api.Task) bool { return !t.MayRun() || life != 0 && t.Life > life })
+		s.Leaving = slices.DeleteFunc(left, func(t api.Task) bool { return !t.MayRun() || incarnation != 0 && t.Life > incarnation })
 		j.update(ctx, s)
 		return len(s.Leaving) == 0 || quiet.lasts(j.Now(), s.Leaving), nil
 	})
@@ -263,8 +262,8 @@ func (j *Job) notePlacement(ctx context.Context, s Status) {
 		parts = append(parts, fmt.Sprintf("%s %d", node, by[node]))
 	}
 	j.placement = "placed: " + strings.Join(parts, ", ")
-	if sheet, err := j.Service.Auction(ctx, s.Tasks[0].ID, 0); err == nil && len(sheet.Slots) == len(s.Tasks) {
-		j.placement = fmt.Sprintf("placed in %s ms: %s", output.Number(sheet.TotalMS), strings.Join(parts, ", "))
+	if record, err := j.Service.Auction(ctx, s.Tasks[0].ID, 0); err == nil && len(record.Slots) == len(s.Tasks) {
+		j.placement = fmt.Sprintf("placed in %s ms: %s", output.Number(record.TotalMS), strings.Join(parts, ", "))
 	}
 	if len(parts) <= maxShown {
 		j.print("%s %s", j.Name, j.placement)

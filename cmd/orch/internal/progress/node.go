@@ -39,10 +39,10 @@ func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) er
 			w.log("%s draining: %s left", node.Name, output.Count(len(now), "task"))
 		}
 		left = now
-		for _, line := range append(copied(left, said), whyTheyStay(left, said)...) {
+		for _, line := range append(migrationLines(left, said), whyTheyStay(left, said)...) {
 			w.log("%s", line)
 		}
-		return !force && allStay(left, node) || quiet.lasts(w.Now(), held(n, left)), nil
+		return !force && allStay(left, node) || quiet.lasts(w.Now(), remaining(n, left)), nil
 	})
 	switch {
 	case err == nil && ended:
@@ -60,17 +60,17 @@ func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) er
 	return exit.Status(exit.Waiting)
 }
 
-// held returns the tasks that are left on a node. If other nodes have them all, and the node cannot say whether
-// its containers have ended, it returns one that stands for these.
-func held(n api.Node, left []api.Task) []api.Task {
+// remaining returns left, the tasks that remain on a draining node. If there are none but the node's engine does not answer, old
+// containers may still run there, and it returns one placeholder task in an unknown state.
+func remaining(n api.Node, left []api.Task) []api.Task {
 	if len(left) == 0 && len(n.Unusable) > 0 {
 		return []api.Task{{State: api.Stopping, Unknown: n.Reason}}
 	}
 	return left
 }
 
-// drainEnded reports whether a node with this status gives up no more tasks. A node
-// that is ready has been resumed, if it was seen draining before.
+// drainEnded reports whether a drain is over, given the node's status s. Ready means that the node was resumed, but only if draining
+// says that it was seen draining before.
 func drainEnded(s api.NodeStatus, draining bool) bool {
 	return s == api.NodeDrained || s == api.NodeFailed || s == api.NodeLeft || s == api.NodeReady && draining
 }
@@ -103,7 +103,7 @@ func (w *Waiter) UntilLeft(ctx context.Context, node api.Node, force bool) error
 			}
 		}
 		gone = errors.Is(err, rest.ErrUnreachable)
-		return gone || err == nil && !force && (allStay(left, node) || quiet.lasts(w.Now(), held(node, left))), nil
+		return gone || err == nil && !force && (allStay(left, node) || quiet.lasts(w.Now(), remaining(node, left))), nil
 	})
 	if gone || err != nil && !errors.Is(err, ErrTimeout) {
 		return err
@@ -116,11 +116,11 @@ func (w *Waiter) UntilLeft(ctx context.Context, node api.Node, force bool) error
 	return exit.Status(exit.Waiting)
 }
 
-// sayLeft prints the tasks that are left on a node, and why. If other nodes have them all
-// by now, it prints those whose old copies still run on the node.
+// sayLeft prints the tasks that are left on a node, next, and why the tasks stay. If all have been placed elsewhere by now, it names
+// those whose old instances still run on the node.
 func (w *Waiter) sayLeft(ctx context.Context, node api.Node, left []api.Task, next string) {
 	if len(left) == 0 {
-		limited, cancel := context.WithTimeout(ctx, pollLimit)
+		limited, cancel := context.WithTimeout(ctx, pollTimeout)
 		defer cancel()
 		left, _ = w.Service.Tasks(limited, api.TaskFilter{}) // without an answer, only the names are missing
 		left = slices.DeleteFunc(left, func(t api.Task) bool { return t.Serving == nil || t.Serving.Node != node.ID })
@@ -141,14 +141,14 @@ func (w *Waiter) tasksOn(ctx context.Context, node api.Node) ([]api.Task, error)
 	return slices.DeleteFunc(tasks, func(t api.Task) bool { return !t.MayRun() }), err
 }
 
-// allStay reports whether all tasks that are left on a node stay with their data.
+// allStay reports whether tasks are left on a node, and all of them are pinned to it by their data.
 func allStay(left []api.Task, node api.Node) bool {
 	return len(left) > 0 && !slices.ContainsFunc(left, func(t api.Task) bool { return t.Home != node.ID || t.Stays == "" })
 }
 
-// copied returns a line for each task whose data are being copied to another node. It leaves out the lines in said, and adds the
-// others to it.
-func copied(tasks []api.Task, said map[string]bool) (lines []string) {
+// migrationLines returns a line for each task whose volumes are being migrated to another node. It leaves out the lines in said, and
+// adds the others to it.
+func migrationLines(tasks []api.Task, said map[string]bool) (lines []string) {
 	for _, t := range tasks {
 		if line := t.ID + " " + t.Reason; strings.HasPrefix(t.Reason, api.CopiesData) && !said[line] {
 			said[line] = true
@@ -158,8 +158,8 @@ func copied(tasks []api.Task, said map[string]bool) (lines []string) {
 	return lines
 }
 
-// whyTheyStay returns a line for each reason for which tasks stay. It leaves out the
-// tasks in said, and adds the others to it.
+// whyTheyStay returns a line for each reason that keeps tasks on their node, with the IDs of these tasks. It leaves out the tasks in
+// said, and adds the others to it.
 func whyTheyStay(tasks []api.Task, said map[string]bool) []string {
 	var lines []string
 	for i, t := range tasks {

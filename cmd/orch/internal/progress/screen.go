@@ -7,24 +7,24 @@ import (
 	"sync"
 )
 
-// A Screen draws the pictures of jobs on a terminal, again and again in the same place. What is written
-// to it appears above them. Several jobs can use it at the same time.
+// A Screen keeps blocks of status lines, one for each job, at the bottom of a terminal, and redraws them in place. What is written
+// to it appears above them. It is safe for concurrent use.
 type Screen struct {
 	out io.Writer
 
 	mu    sync.Mutex
-	names []string // in the order of the pictures
+	names []string // the names of the blocks, from top to bottom
 	parts map[string][]string
-	text  string // as last drawn
-	lines int    // of text
+	text  string // all blocks as last drawn
+	lines int    // number of lines in text
 }
 
-// NewScreen returns a Screen on a terminal. The pictures have the order of names.
+// NewScreen returns a Screen that draws on the terminal out. It has a block for each of names, in that order.
 func NewScreen(out io.Writer, names ...string) *Screen {
 	return &Screen{out: out, names: names, parts: map[string][]string{}}
 }
 
-// Write writes whole lines above the pictures.
+// Write writes p, which must consist of whole lines, above the blocks.
 func (s *Screen) Write(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -34,7 +34,7 @@ func (s *Screen) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// Show replaces the picture of that name. No lines remove it.
+// Show replaces the lines of the named block. With no lines, the block disappears.
 func (s *Screen) Show(name string, lines []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -53,7 +53,8 @@ func (s *Screen) all() []string {
 	return lines
 }
 
-// draw draws the pictures. The terminal cuts long lines (?7l): wrapped ones would push them down.
+// draw writes all blocks at the cursor. It turns line wrapping off meanwhile (?7l), since wrapped lines would make the count of
+// lines wrong.
 func (s *Screen) draw() {
 	lines := s.all()
 	if s.text, s.lines = strings.Join(lines, "\n"), len(lines); s.lines > 0 {
@@ -61,7 +62,7 @@ func (s *Screen) draw() {
 	}
 }
 
-// clear removes the pictures from the terminal.
+// clear erases the blocks from the terminal, and leaves the cursor where they began.
 func (s *Screen) clear() {
 	if s.lines > 0 {
 		fmt.Fprintf(s.out, "\x1b[%dF\x1b[J", s.lines)

@@ -11,14 +11,13 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// How long a wait goes on while the container engine that has to act does not answer. A task that may run
-// elsewhere gets another node in the meantime.
+// How long a wait goes on while the Docker engine that has to act does not answer.
 const (
-	engineWait    = 20 * time.Second
-	elsewhereWait = 90 * time.Second
+	engineWait    = 20 * time.Second // if only that engine can help: the task is pinned there, or has to stop
+	elsewhereWait = 90 * time.Second // if the task can be replaced on another node meanwhile
 )
 
-// engineAway reports whether a node that is ready cannot use a driver that it had, as while its engine restarts.
+// engineAway reports whether some ready node cannot use the driver at present, as while its Docker engine restarts.
 func engineAway(ctx context.Context, c api.Service, driver string) (bool, error) {
 	nodes, err := c.Nodes(ctx)
 	return slices.ContainsFunc(nodes, func(n api.Node) bool { return n.Status == api.NodeReady && slices.Contains(n.Unusable, driver) }), err
@@ -36,19 +35,19 @@ func withUnknown(t api.Task) api.Task {
 	return t
 }
 
-// awaitsNode reports whether nobody knows how t stands because of its node, and not of the engine there. That ends by
-// itself: the node comes back, or the task is lost and starts elsewhere.
+// awaitsNode reports whether the state of t is unknown because its node is unreachable, rather than because the node's engine does
+// not answer. That ends by itself: the node comes back, or the task is declared lost and starts elsewhere.
 func awaitsNode(t api.Task) bool { return strings.HasPrefix(t.Unknown, "node ") }
 
-// A silence is what a wait remembers of engines that do not answer.
+// A silence tracks for how long the tasks of a wait have been unchanged while a Docker engine does not answer.
 type silence struct {
-	since time.Time // zero if all answer, or something still happens
-	seen  string    // attempts and states of the tasks
-	why   string
+	since time.Time // when the silence began; zero if all engines answer
+	seen  string    // the attempts and states of the tasks at the last poll
+	why   string    // why the state of a task is unknown; "" if all engines answer
 }
 
-// lasts is called at each look with the tasks that have yet to change. It reports whether nothing has happened
-// for so long, because of an engine that does not answer, that waiting is of no use.
+// lasts reports whether the tasks have been unchanged for so long, because a Docker engine does not answer, that waiting is useless.
+// It is called after each poll with the tasks that are still waited for.
 func (s *silence) lasts(now time.Time, tasks []api.Task) bool {
 	var seen strings.Builder
 	why, patience := "", elsewhereWait

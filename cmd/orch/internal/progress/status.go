@@ -10,21 +10,21 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// A Status is what is known of a job at one moment.
+// A Status is a job with its tasks, as one poll has found them.
 type Status struct {
 	Name    string
 	Job     api.Job
-	Tasks   []api.Task      // the wanted ones
-	Leaving []api.Task      // no longer wanted, and may still run
+	Tasks   []api.Task      // the tasks that the job wants
+	Leaving []api.Task      // tasks that are no longer wanted, but may still run
 	Old     map[string]bool // template hashes of tasks that are to be replaced
-	Healthy bool            // tasks are as asked only when their health checks pass
-	Ended   bool            // tasks are as asked only when they have ended well
+	Healthy bool            // a task counts as done only when its health checks pass
+	Ended   bool            // a task counts as done only when it has completed successfully
 
-	failedBefore map[string]bool // attempts whose failure does not count, see Job.After
-	retried      bool            // see Job.Retried
+	failedBefore map[string]bool // attempts that failed before the job was changed, and so do not count
+	retried      bool            // the change only restarted a failed job
 }
 
-// StatusOf asks for a job and its tasks.
+// StatusOf reads the named job and its tasks from the cluster.
 func StatusOf(ctx context.Context, c api.Service, name string) (Status, error) {
 	s := Status{Name: name}
 	var err error
@@ -42,7 +42,7 @@ func StatusOf(ctx context.Context, c api.Service, name string) (Status, error) {
 	return s, err
 }
 
-// Stopped reports whether the job is kept, but should not run.
+// Stopped reports whether the job was stopped, as by orch stop: it exists, but wants no tasks.
 func (s Status) Stopped() bool { return s.Job.Status != nil && s.Job.Status.State == api.JobStopped }
 
 // Templates returns the template hashes of the tasks, which a restart or an update
@@ -62,13 +62,13 @@ type Outcome int
 
 // The outcomes.
 const (
-	Changing Outcome = iota // something is under way
-	Reached                 // everything is as asked
-	Blocked                 // nothing is under way, and no node takes the open tasks
-	Failed                  // nothing is under way, and a task failed
-	Stopped                 // somebody has stopped the job
-	WentBack                // the change failed, and the job has its earlier form again
-	Silent                  // nothing happens, since a container engine does not answer
+	Changing   Outcome = iota // something is under way
+	Reached                   // everything is as asked
+	Blocked                   // nothing is under way, and no node takes the open tasks
+	Failed                    // nothing is under way, and a task failed
+	Stopped                   // somebody has stopped the job
+	RolledBack                // the update failed, and the job has its previous version again
+	Silent                    // nothing happens, since a container engine does not answer
 )
 
 // Outcome judges the status of a job that should run, or that should be complete if
@@ -119,8 +119,8 @@ func (s Status) Outcome() Outcome {
 	return Reached
 }
 
-// wanted returns how many tasks the job should have. A global job has those that are listed: one for
-// each node that may run it.
+// wanted returns how many tasks the job should have. For a global job that is the number of listed tasks: one for each node that may
+// run it.
 func (s Status) wanted() int {
 	if s.Job.Type == api.GlobalJob {
 		return len(s.Tasks)
@@ -128,27 +128,27 @@ func (s Status) wanted() int {
 	return s.Job.Replicas
 }
 
-// nowhere reports whether no node may run a global job.
+// nowhere reports whether the job is a global job that no node may run.
 func (s Status) nowhere() bool { return s.Job.Type == api.GlobalJob && len(s.Tasks) == 0 }
 
-// isOld reports whether another task is to take the place of t.
+// isOld reports whether t was made from a template that the update or restart replaces.
 func (s Status) isOld(t api.Task) bool {
 	return s.Job.Type != api.BatchJob && s.Old[t.TemplateHash]
 }
 
-// open lists the tasks that are not as asked yet.
+// open returns the tasks that are still waited for: those that are not in their wanted state, are to be replaced, or have to stop.
 func (s Status) open() []api.Task {
 	return slices.DeleteFunc(slices.Concat(s.Tasks, s.Leaving), func(t api.Task) bool { return t.Desired != "stopped" && s.isDone(t) && !s.isOld(t) })
 }
 
-// oldServe reports whether a task still runs that is to be replaced.
+// oldServe reports whether an instance that the update is to replace still runs.
 func (s Status) oldServe() bool {
 	return slices.ContainsFunc(s.Tasks, func(t api.Task) bool {
 		return t.State == api.Running && s.Old[t.TemplateHash] || t.Serving != nil && s.Old[t.Serving.TemplateHash]
 	})
 }
 
-// completes reports whether the tasks have to end.
+// completes reports whether the wait is for the tasks to complete, rather than to run.
 func (s Status) completes() bool { return s.Job.Type == api.BatchJob || s.Ended }
 
 // isDone reports whether t is known to be in the state that its job wants.
@@ -159,17 +159,17 @@ func (s Status) isDone(t api.Task) bool {
 	return !s.completes() && t.State == api.Running && t.Unknown == "" && !t.Unproven && !s.unhealthy(t)
 }
 
-// unhealthy reports whether t is yet to pass health checks that matter. An image can have checks of which
-// the job does not know. Checks that cannot be made do not count.
+// unhealthy reports whether the wait requires health and t has yet to pass its health checks. The checks may come from the job or
+// from the image. Checks that the node cannot run do not count.
 func (s Status) unhealthy(t api.Task) bool {
 	checked := !s.Job.Healthcheck.IsZero() && !s.Job.Healthcheck.Disable && !unchecked(t)
 	return s.Healthy && t.Health != "healthy" && (checked || t.Health != "")
 }
 
-// unchecked reports whether the health checks of t cannot be made.
+// unchecked reports whether t has health checks that its node cannot run.
 func unchecked(t api.Task) bool { return t.Health == "" && t.HealthReport != "" }
 
-// attempts changes when a task is replaced or restarted.
+// attempts returns a fingerprint of the tasks that changes whenever one is replaced or restarted.
 func (s Status) attempts() string {
 	var b strings.Builder
 	for _, t := range s.Tasks {
@@ -178,7 +178,8 @@ func (s Status) attempts() string {
 	return b.String()
 }
 
-// serving counts the tasks that are as asked, or would be in another form, or for which an earlier copy runs.
+// serving counts the tasks that can serve requests: those that are done, those that run healthily in any version, and those whose
+// previous instance still runs.
 func (s Status) serving() (count int) {
 	for _, t := range s.Tasks {
 		if s.isDone(t) || t.Serving != nil || t.State == api.Running && t.Unknown == "" && !s.unhealthy(t) {
@@ -255,11 +256,10 @@ func (s Status) summary() string {
 	return text
 }
 
-// maxReasons is how many different reasons are printed.
+// maxReasons is the largest number of different reasons that are printed for one job.
 const maxReasons = 10
 
-// reasons says why tasks are not as asked, with one line for all that have the same
-// reason.
+// reasons returns why tasks have not reached their wanted state, with one line for all tasks that have the same reason.
 func (s Status) reasons() []string {
 	open := slices.DeleteFunc(slices.Clone(s.Tasks), func(t api.Task) bool { return s.isDone(t) && t.Stays == "" && !replacedLater(t) })
 	tasks, order := map[string][]int{}, []string{}
@@ -293,8 +293,8 @@ func (s Status) reasons() []string {
 	return lines
 }
 
-// Indexes writes the indexes of tasks of one job as in their ids: "0-2,5", or the short ids of nodes. It
-// sorts them.
+// Indexes formats the indexes of tasks of one job as they appear in task IDs: as ranges such as "0-2,5" or, for a global job, as the
+// short IDs of nodes. It sorts tasks in place.
 func Indexes(tasks []int) string {
 	text := output.Ranges(tasks)
 	if !slices.ContainsFunc(tasks, func(i int) bool { return i >= api.MaxReplicas }) {
@@ -307,7 +307,7 @@ func Indexes(tasks []int) string {
 	return strings.Join(slices.Compact(names), ",")
 }
 
-// taskText is the state of a task and its node: "pulling on home: 41% of 68MiB".
+// taskText returns the state of a task with its node and reason, such as "pulling on n1: 41% of 68MiB".
 func taskText(t api.Task) string {
 	s := string(t.State)
 	if t.NodeName != "" {
@@ -324,5 +324,5 @@ func taskText(t api.Task) string {
 	return s
 }
 
-// replacedLater reports whether t is replaced as soon as its next copy can start.
+// replacedLater reports whether t is replaced as soon as its next instance can start.
 func replacedLater(t api.Task) bool { return strings.HasPrefix(t.Reason, api.NotYetReplaced) }

@@ -11,8 +11,8 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
-// UntilRestarted waits until a task runs again. Restarted is the task as the request
-// to restart it returned it.
+// UntilRestarted waits until a single task runs again. Restarted is the task from the response to the restart request. If the task
+// does not run, it prints why and returns the exit code as an error.
 func (w *Waiter) UntilRestarted(ctx context.Context, restarted api.Task) error {
 	id, refused, failed := restarted.ID, "", ""
 	var quiet silence
@@ -47,13 +47,13 @@ func (w *Waiter) UntilRestarted(ctx context.Context, restarted api.Task) error {
 	return nil
 }
 
-// UntilMoved waits until a task runs on its new node. Moved is the task as the
-// request to move it returned it. The wait ends early if the move does not get on.
+// UntilMoved waits until a task runs on its new node. Moved is the task from the response to the move request. If the move keeps
+// failing or times out, it prints why and returns exit code 5 as an error.
 func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
 	var last api.Task
 	failed := "" // the last attempt that was seen to fail
 	var quiet silence
-	stuck := stall{earlier: moved.Stays}
+	stuck := stuckMove{earlier: moved.Stays}
 	said := map[string]bool{}
 	err := w.Poll(ctx, func(ctx context.Context) (bool, error) {
 		t, err := w.Service.Task(ctx, moved.ID)
@@ -63,11 +63,11 @@ func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
 		if hasFailed(t) {
 			failed = t.Attempt
 		}
-		for _, line := range append(copied([]api.Task{t}, said), whyTheyStay([]api.Task{t}, said)...) {
+		for _, line := range append(migrationLines([]api.Task{t}, said), whyTheyStay([]api.Task{t}, said)...) {
 			w.log("%s", line)
 		}
 		if (t.State == api.Running || t.State == api.Complete) && (moved.Home == "" || t.Node == moved.Home) && t.Unknown == "" {
-			quiet, stuck = silence{}, stall{}
+			quiet, stuck = silence{}, stuckMove{}
 			return true, err
 		}
 		return quiet.lasts(w.Now(), []api.Task{t}) || err == nil && stuck.lasts(w.Now(), t), err

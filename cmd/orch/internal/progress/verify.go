@@ -12,16 +12,17 @@ import (
 )
 
 const (
-	barWidth  = 30              // characters
-	lineEvery = 5 * time.Second // for each node, where no bar can be drawn
+	barWidth  = 30              // width of a progress bar, in characters
+	lineEvery = 5 * time.Second // time between two progress lines for a node, if stderr is not a terminal
 )
 
-// Verifying shows how far nodes are with verifying their copies of a volume: with a bar for each, or with a line now and then.
+// Verifying shows the progress of the nodes that verify their replicas of a volume: with a bar for each on a terminal, and elsewhere
+// with a line now and then.
 type Verifying struct {
 	screen *Screen
 	redraw bool
 	now    func() time.Time
-	last   []api.Verification // of each node, in the order in which they began
+	last   []api.Verification // each node's latest report, in the order in which they began
 	told   map[api.NodeID]time.Time
 }
 
@@ -30,7 +31,7 @@ func NewVerifying(out io.Writer, redraw bool, now func() time.Time) *Verifying {
 	return &Verifying{screen: NewScreen(out, "bars"), redraw: redraw, now: now, told: map[api.NodeID]time.Time{}}
 }
 
-// Show shows the next report of a node.
+// Show displays a new progress report of one node. It lists the damaged files when the node first reports some.
 func (p *Verifying) Show(v api.Verification) {
 	i := slices.IndexFunc(p.last, func(o api.Verification) bool { return o.Node == v.Node })
 	if i < 0 {
@@ -85,5 +86,5 @@ func howFar(v api.Verification) string {
 	return fmt.Sprintf("read %d%% of %s", percent(v), api.Bytes(v.Size))
 }
 
-// percent returns how much of its copy a node has read, from 0 to 100. A copy can grow meanwhile.
+// percent returns how much of its replica a node has read, from 0 to 100. It caps the value, since a replica can grow meanwhile.
 func percent(v api.Verification) int { return int(min(100, max(0, 100*v.Read/max(1, v.Size)))) }

@@ -1,5 +1,5 @@
-// Package progress waits until jobs, tasks and nodes are as a command asked, and
-// prints to stderr how they get there.
+// Package progress waits until jobs, tasks and nodes have reached the state that a command asked for, and prints their progress to
+// stderr.
 package progress
 
 import (
@@ -14,29 +14,28 @@ import (
 )
 
 const (
-	pollEvery = 150 * time.Millisecond
-	pollLimit = 5 * time.Second // for one poll, since a node may hang
+	pollEvery   = 150 * time.Millisecond
+	pollTimeout = 5 * time.Second // limits one poll, since a node may hang
 )
 
 // Patience is how long polls may fail before a wait gives up. It covers an agent
 // that restarts, and a node that has not heard of a new job yet.
 const Patience = 10 * time.Second
 
-// ErrTimeout means that a wait took longer than it may.
+// ErrTimeout is returned by [Waiter.Poll] when [Waiter.Timeout] has elapsed.
 var ErrTimeout = errors.New("the wait ran out")
 
-// A Waiter asks a node again and again.
+// A Waiter polls the API of a node until a condition holds, and prints progress to Stderr.
 type Waiter struct {
 	Service api.Service
 	Stderr  io.Writer
-	Redraw  bool // stderr is a terminal on which lines can be drawn over
+	Redraw  bool // Stderr is a terminal, so progress can be redrawn in place
 	Now     func() time.Time
 	Timeout time.Duration // 0 waits for ever
 }
 
-// Poll calls once at once and then steadily until it returns true. It ends with
-// ErrTimeout after w.Timeout, with the error of ctx when that is done, and with the
-// error of once when that has failed for longer than Patience.
+// Poll calls once immediately and then at short intervals until it returns true. It returns [ErrTimeout] after w.Timeout, the error
+// of ctx when ctx is done, and the error of once when that has been failing for [Patience].
 func (w *Waiter) Poll(ctx context.Context, once func(context.Context) (bool, error)) error {
 	limited := ctx
 	if w.Timeout > 0 {
@@ -48,7 +47,7 @@ func (w *Waiter) Poll(ctx context.Context, once func(context.Context) (bool, err
 	defer tick.Stop()
 	var failing time.Time // since when; zero if the last poll went well
 	for {
-		one, cancel := context.WithTimeout(limited, pollLimit)
+		one, cancel := context.WithTimeout(limited, pollTimeout)
 		done, err := once(one)
 		cancel()
 		switch now := w.Now(); {
@@ -72,12 +71,12 @@ func (w *Waiter) Poll(ctx context.Context, once func(context.Context) (bool, err
 	}
 }
 
-// log prints a line with its time.
+// log prints a line to stderr with a timestamp before it.
 func (w *Waiter) log(format string, args ...any) {
 	fmt.Fprintf(w.Stderr, "%s %s\n", w.Now().UTC().Format(time.RFC3339), output.Clean(fmt.Sprintf(format, args...)))
 }
 
-// say prints a line.
+// say prints a line to stderr, with control characters escaped.
 func (w *Waiter) say(format string, args ...any) {
 	fmt.Fprintln(w.Stderr, output.Clean(fmt.Sprintf(format, args...)))
 }

@@ -1,4 +1,5 @@
-// Package text reads text files as people save them.
+// Package text reads text files as editors and shells save them: in UTF-8 or UTF-16, with or without a byte-order mark, and with any
+// line ends.
 package text
 
 import (
@@ -13,10 +14,11 @@ import (
 	"unicode/utf8"
 )
 
-// MaxSize is how large a file may be, in bytes.
+// MaxSize is the size in bytes of the largest text that [Read] accepts.
 const MaxSize = 1 << 20
 
-// ReadFile reads the named file as [Read] does. Its errors do not have the name.
+// ReadFile reads the named file as [Read] does. Its errors leave out the name, which may be a token that was given in place of a
+// file.
 func ReadFile(name string) (string, error) {
 	var s string
 	f, err := os.Open(name)

@@ -32,7 +32,7 @@ type Source struct {
 	Value    string // --token
 	Getenv   func(string) string
 	Stdin    io.Reader
-	Terminal bool // somebody can be asked on Stdin
+	Terminal bool // Stdin is a terminal, on which the user can be prompted
 	Stderr   io.Writer
 }
 
@@ -111,9 +111,9 @@ func readFile(name string) (string, error) {
 	return "", fmt.Errorf("%s: %w", name, err)
 }
 
-// find returns the token in a text that somebody saved, typed or pasted. It may be
-// in quotes or follow ORCH_TOKEN=, and a join token may stand between other words. Its
-// arguments are what package text returns.
+// find extracts the token from a text that somebody has saved, typed or pasted. The token may be in quotes or follow ORCH_TOKEN=,
+// and a join token may stand between other words. The arguments are the results of a function of package text; err is passed
+// through.
 func find(saved string, err error) (string, error) {
 	if err != nil {
 		return "", err

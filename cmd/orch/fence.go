@@ -7,7 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime/fence"
 )
 
-// newFenceCommand is the process that holds containers for the agent, and resumes them if the agent dies.
+// newFenceCommand returns the hidden command that runs the fence: a process beside the agent that pauses or kills containers whose
+// lease has run out, even if the agent has died.
 func newFenceCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:    fence.Command + " FOLDER",

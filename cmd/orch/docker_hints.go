@@ -17,8 +17,8 @@ const (
 	allConstraints = "--constraint replaces all constraints of the job: give those that are to hold"
 )
 
-// dockerFlagHints says what orch run and orch update have in place of flags of docker run
-// and docker service.
+// dockerFlagHints maps flags of docker run and docker service that orch run and orch update lack to a hint about what to use
+// instead.
 var dockerFlagHints = map[string]string{
 	"i": noTerminal, "interactive": noTerminal, "t": noTerminal, "tty": noTerminal,
 	"rm":                "leave it out: orch removes the containers of its tasks itself. orch rm JOB removes a job",
@@ -39,7 +39,8 @@ var dockerFlagHints = map[string]string{
 	"replicas-max-per-node": "--max-per-node N sets the most tasks that a node may have",
 }
 
-// composeFlagHints says what orch deploy has in place of flags of docker compose up and docker stack deploy.
+// composeFlagHints maps flags of docker compose up and docker stack deploy that orch deploy lacks to a hint about what to use
+// instead.
 var composeFlagHints = map[string]string{
 	"c":              "write the file without a flag: orch deploy FILE",
 	"compose-file":   "write the file without a flag: orch deploy FILE",
@@ -50,7 +51,7 @@ var composeFlagHints = map[string]string{
 	"wait":           "leave it out: orch deploy waits unless -d is given",
 }
 
-// warnOfFlags says which flags of docker have been ignored.
+// warnOfFlags prints a warning for each flag of docker run that was given and that orch ignores.
 func warnOfFlags(env *cli.Env, spec *jobspec.Flags) {
 	for _, line := range spec.Warnings() {
 		fmt.Fprintf(env.Stderr, "warning: %s\n", output.Clean(line))

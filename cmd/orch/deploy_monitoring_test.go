@@ -12,8 +12,8 @@ import (
 
 const mountsSocket = `"/var/run/docker.sock:/var/run/docker.sock"`
 
-// watchedCluster returns a cluster whose first node is this machine. All nodes allow everything.
-func watchedCluster(t *testing.T, services string) (f *fake, here string) {
+// monitoredCluster returns a cluster whose first node is this machine. All nodes allow everything.
+func monitoredCluster(t *testing.T, services string) (f *fake, here string) {
 	f = groupCluster(t, "volumes: {data: {}}\nservices:\n"+services)
 	for i := range f.nodes {
 		f.nodes[i].Allow = api.Allowances()
@@ -40,7 +40,7 @@ func TestDeployRunsWatchersHere(t *testing.T) {
 		`volumes: ["/lib/modules:/lib/modules:ro"]`:                                       "",
 	} {
 		t.Run(keys, func(t *testing.T) {
-			f, at := watchedCluster(t, fmt.Sprintf("  w: {image: x, %s}\n", strings.ReplaceAll(keys, "SOCKET", mountsSocket)))
+			f, at := monitoredCluster(t, fmt.Sprintf("  w: {image: x, %s}\n", strings.ReplaceAll(keys, "SOCKET", mountsSocket)))
 			for _, args := range [][]string{{"--dry-run"}, {"--detach"}} {
 				if got := runDeploy(t, f, args...); strings.Contains(got.err, "w runs only on vps1: it mounts") != strings.HasPrefix(want, here) {
 					t.Errorf("%s: got %s, want the constraints %q", args, got.text(), want)
@@ -52,7 +52,7 @@ func TestDeployRunsWatchersHere(t *testing.T) {
 }
 
 func TestDeployLeavesWatchersWhereTheyRun(t *testing.T) {
-	f, here := watchedCluster(t, "  w: {image: x, volumes: ["+mountsSocket+", \"./w.conf:/w.conf:ro\"]}\n")
+	f, here := monitoredCluster(t, "  w: {image: x, volumes: ["+mountsSocket+", \"./w.conf:/w.conf:ro\"]}\n")
 	testkit.Write(t, "w.conf", "a=1")
 	f.secrets = map[string]string{}
 	runDeploy(t, f).want(t, exit.Done)
@@ -71,30 +71,30 @@ func TestDeployOfAWatcherWithOthers(t *testing.T) {
 	const gen = "  gen: {image: x, volumes: [" + mountsSocket + ", \"data:/data\"]}\n"
 	const web = "  web: {image: x, volumes: [\"data:/data\"]%s}\n"
 	t.Run("a volume ties them", func(t *testing.T) {
-		f, here := watchedCluster(t, gen+fmt.Sprintf(web, ""))
+		f, here := monitoredCluster(t, gen+fmt.Sprintf(web, ""))
 		runDeploy(t, f, "web").want(t, exit.Done)
 		runDeploy(t, f).want(t, exit.Done, "1 of 2 services changed")
 		wantConstraints(t, f, here, "shop-gen", "shop-web")
 		runDeploy(t, f).want(t, exit.Done, "shop has not changed")
 	})
 	t.Run("a network ties them", func(t *testing.T) {
-		f, here := watchedCluster(t, "  vpn: {image: x}\n  w: {image: x, network_mode: \"service:vpn\", volumes: ["+mountsSocket+"]}\n")
+		f, here := monitoredCluster(t, "  vpn: {image: x}\n  w: {image: x, network_mode: \"service:vpn\", volumes: ["+mountsSocket+"]}\n")
 		runDeploy(t, f).want(t, exit.Done)
 		wantConstraints(t, f, here, "shop-vpn", "shop-w")
 	})
 	t.Run("the other has a constraint", func(t *testing.T) {
-		f, _ := watchedCluster(t, gen+fmt.Sprintf(web, ", deploy: {placement: {constraints: [node.hostname==home]}}"))
+		f, _ := monitoredCluster(t, gen+fmt.Sprintf(web, ", deploy: {placement: {constraints: [node.hostname==home]}}"))
 		runDeploy(t, f).want(t, exit.Done)
 		wantConstraints(t, f, "node.hostname==home", "shop-gen", "shop-web")
 	})
 	t.Run("the volume is elsewhere", func(t *testing.T) {
-		f, _ := watchedCluster(t, gen)
+		f, _ := monitoredCluster(t, gen)
 		f.volumes = []api.VolumeCopy{{Name: "shop_data", Node: f.nodes[2].ID, NodeName: "home", Used: true}}
 		runDeploy(t, f).want(t, exit.Done, "gen mounts /var/run/docker.sock of home, since the volume shop_data is there")
 		wantConstraints(t, f, "", "shop-gen")
 	})
 	t.Run("the volume has copies", func(t *testing.T) {
-		f, _ := watchedCluster(t, gen+fmt.Sprintf(web, ", x-orch-copies: 1"))
+		f, _ := monitoredCluster(t, gen+fmt.Sprintf(web, ", x-orch-copies: 1"))
 		runDeploy(t, f).want(t, exit.Done, "gen starts on vps1")
 		wantConstraints(t, f, "", "shop-gen", "shop-web")
 		if len(f.created) == 0 || f.created[0].Node != string(f.nodes[0].ID) {
@@ -102,7 +102,7 @@ func TestDeployOfAWatcherWithOthers(t *testing.T) {
 		}
 	})
 	t.Run("only other machines allow it", func(t *testing.T) {
-		f, _ := watchedCluster(t, gen)
+		f, _ := monitoredCluster(t, gen)
 		f.nodes[0].Allow = nil
 		runDeploy(t, f).want(t, exit.Usage, "vps1 does not allow engine-socket,host-mounts").wantCalls(t, "")
 	})

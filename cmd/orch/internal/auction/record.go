@@ -1,5 +1,4 @@
-// Package auction prints the sheet of an auction: who was asked, what each node bid, and
-// who won.
+// Package auction formats the record of an auction for orch explain: which nodes were asked, what each bid, and which won.
 package auction
 
 import (
@@ -13,10 +12,11 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// maxAwards is how many awards are printed.
+// maxAwards is the largest number of awards that are listed one by one.
 const maxAwards = 30
 
-// Lines returns the sheet as text, as it went for one task of the job; -1 is for all.
+// Lines formats an auction record as lines of text: a headline, a table of bids, and the awards. Task is the index of the task to
+// explain, or -1 for all tasks of the auction.
 func Lines(s api.Sheet, task int) []string {
 	lines := []string{fmt.Sprintf("auction %s by %s, %s, asked %d of %d, %s ms (call %s, award %s)      score = weighted mean, each term 0..1",
 		s.ID, cmp.Or(s.AuctioneerName, s.Auctioneer.Short()), output.Count(len(s.Slots), "task"), len(s.Bids), s.Known,
@@ -46,7 +46,7 @@ func winnerFirst(s api.Sheet, task int) []api.SheetBid {
 	return s.Bids
 }
 
-// bids has a row for each node that was asked, and a column for each term of the score.
+// bids returns the table of bids, with a row for each node that was asked and a column for each term of the score.
 func bids(s api.Sheet, task int) *output.Table {
 	var terms []api.Term // all that occur, in the order of the bids
 	for _, b := range s.Bids {
@@ -80,8 +80,8 @@ func bids(s api.Sheet, task int) *output.Table {
 	return t
 }
 
-// result returns what became of the bid at a place of the list, and its score. The
-// score of a winner is that of its award.
+// result returns the outcome of s.Bids[place], such as "won", "refused" or "2nd", and its score. If the node won exactly one task,
+// the score is that of the award, and otherwise that of its first bid.
 func result(s api.Sheet, task, place int) (result, score string) {
 	b := s.Bids[place]
 	won := 0
@@ -124,7 +124,7 @@ func result(s api.Sheet, task, place int) (result, score string) {
 	return result, score
 }
 
-// ordinal is "1st", "2nd", "23rd".
+// ordinal formats n as "1st", "2nd" or "23rd".
 func ordinal(n int) string {
 	suffix := "th"
 	if n%100 < 11 || n%100 > 13 {
@@ -140,7 +140,7 @@ func ordinal(n int) string {
 	return strconv.Itoa(n) + suffix
 }
 
-// note is what a node added to its bid in words.
+// note returns the remarks on a bid: the notes of its terms, and why the node refused or limited it.
 func note(b api.SheetBid) string {
 	var notes []string
 	for _, t := range b.Terms {
@@ -161,7 +161,8 @@ func note(b api.SheetBid) string {
 	return strings.Join(notes, "; ")
 }
 
-// Retry says when a node may decide otherwise than in r.
+// Retry returns a suffix for the reason of a refusal that says how long it holds, such as " (until room is made)". It returns "" if
+// r does not say.
 func Retry(r api.Refusal) string {
 	switch {
 	case r.Retry == "capacity":
@@ -172,8 +173,8 @@ func Retry(r api.Refusal) string {
 	return ""
 }
 
-// awards says what the table of bids does not: which task each node won, and why an
-// award was not accepted.
+// awards returns a line for each award of the task, or of all tasks if task is -1, with its node and outcome. It returns none for a
+// single accepted award of one task, since the table of bids shows that.
 func awards(s api.Sheet, task int) []string {
 	list := slices.DeleteFunc(slices.Clone(s.Awards), func(a api.SheetRow) bool { return task >= 0 && a.Slot != task })
 	if task >= 0 && len(list) == 1 && list[0].Outcome == "accepted" {

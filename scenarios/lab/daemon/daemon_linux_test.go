@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestAskKeeperThatEnds has a keeper end before it has read the order, as one does that was just killed.
+// TestAskKeeperThatEnds has the daemon end before it has read the request, as one does that was just killed.
 func TestAskKeeperThatEnds(t *testing.T) {
 	dir, err := os.MkdirTemp("", "lab") // the names of sockets must be short
 	if err != nil {

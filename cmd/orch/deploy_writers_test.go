@@ -68,8 +68,8 @@ func TestDeployRenamed(t *testing.T) {
 	testkit.Write(t, "compose.yaml", strings.Replace(databaseFile, "db:", "database:", 1))
 	runDeploy(t, f).want(t, exit.Usage, "database would write to shop_pg at the same time as shop-db", "--prune").wantCalls(t, "")
 	tasks, failing := f.tasks, ""
-	f.tasks = func(look int) ([]api.Task, error) { // those of a stopped job have ended
-		all, err := tasks(look)
+	f.tasks = func(poll int) ([]api.Task, error) { // those of a stopped job have ended
+		all, err := tasks(poll)
 		for i := range all {
 			if j, _ := f.find(all[i].Job); f.jobs[j].Status.State == api.JobStopped {
 				all[i].State, all[i].Desired = api.Stopped, "stopped"
