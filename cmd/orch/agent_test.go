@@ -16,7 +16,8 @@ import (
 
 func TestSystemd(t *testing.T) {
 	got := call(nil, setup{args: []string{"systemd", "--binary", "/opt/orch/orch"}})
-	for _, line := range []string{"ExecStart=/opt/orch/orch start --data-dir /var/lib/orch", "EnvironmentFile=-/etc/orch/env", "Restart=on-failure", "Type=exec", "KillMode=process", "OOMPolicy=continue", "CPUWeight=500"} {
+	for _, line := range []string{"ExecStart=/opt/orch/orch start --data-dir /var/lib/orch",
+		"EnvironmentFile=-/etc/orch/env", "Restart=on-failure", "Type=exec", "KillMode=process", "OOMPolicy=continue", "CPUWeight=500"} {
 		if !strings.Contains(got.out, "\n"+line+"\n") {
 			t.Errorf("the unit has no line %s:\n%s", line, got.out)
 		}
@@ -68,7 +69,8 @@ func TestJoinDoesNotWaitForAnEngine(t *testing.T) {
 	f := newCluster(nil)
 	f.err = errUnreachable() // no agent runs here
 	got := call(f, setup{stdin: identity.NewSecret().Token(), args: []string{"join", "127.0.0.1:1", "--token-file", "-",
-		"--data-dir", filepath.Join(dir, "data"), "--api", "unix://" + filepath.Join(dir, "api"), "--drivers", "docker", "--join-timeout", "100ms"}})
+		"--data-dir", filepath.Join(dir, "data"), "--api", "unix://" +
+			filepath.Join(dir, "api"), "--drivers", "docker", "--join-timeout", "100ms"}})
 	if got.code != exit.Error || !strings.Contains(got.err, "driver docker: no answer") || !strings.Contains(got.err, "--join-timeout") {
 		t.Errorf("got %s, want that the time of the join is over", got.text())
 	}

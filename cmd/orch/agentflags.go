@@ -51,23 +51,29 @@ func (f *agentFlags) register(flags *pflag.FlagSet, env *cli.Env) {
 	flags.StringVar(&f.DataDir, "data-dir", cli.DefaultDataDir(env), "directory for the node's key, its table and the files of its tasks")
 	flags.StringVar(&f.Bind, "bind", "", "address to listen on for other nodes (default all)")
 	flags.StringVar(&f.Advertise, "advertise", "", "`IP|INTERFACE[:PORT]` at which other nodes reach this one (default: the --bind address, the one it had before, the one towards the peer, or that of the default route)")
-	flags.BoolVar(&f.Discover, "discover", false, "let machines that have the token find this node on the local network (mDNS), so that orch join needs no PEER there")
+	flags.BoolVar(&f.Discover, "discover", false,
+		"let machines that have the token find this node on the local network (mDNS), so that orch join needs no PEER there")
 	flags.IntVar(&f.GossipPort, "gossip-port", defaultGossipPort, "port for gossip, TCP and UDP")
 	flags.IntVar(&f.PeerPort, "peer-port", defaultPeerPort, "port for everything else between nodes, TCP")
 	flags.IntVar(&f.ports, "ports", 0, "`BASE` of all three ports: API on BASE, gossip on BASE+1, peers on BASE+2")
-	flags.StringSliceVar(&f.Drivers, "drivers", []string{"docker"}, "how this node runs tasks: docker, process (plain processes of this user), or both")
-	flags.StringSliceVar(&f.Allow, "allow", nil, "what jobs may ask of this node beyond plain containers: "+strings.Join(api.Allowances(), ", ")+" (each but "+api.AllowNetRaw+" is as good as root); "+api.NoNetworkVolumes+" forbids volumes on NFS and CIFS")
+	flags.StringSliceVar(&f.Drivers, "drivers", []string{"docker"},
+		"how this node runs tasks: docker, process (plain processes of this user), or both")
+	flags.StringSliceVar(&f.Allow, "allow", nil,
+		"what jobs may ask of this node beyond plain containers: "+strings.Join(api.Allowances(), ", ")+
+			" (each but "+api.AllowNetRaw+" is as good as root); "+api.NoNetworkVolumes+" forbids volumes on NFS and CIFS")
 	flags.StringVar(&f.publishOn, "publish-on", "", "`ADDRESS` of this machine on which containers publish ports, unless the job names another (default all); running containers keep theirs until orch restart JOB")
 	flags.StringVar(&f.profile, "profile", string(presence.ProfileLAN), "timing of gossip: lan, or fast for one machine and labs")
 	flags.StringVar(&f.gpus, "gpus", "", "`NUMBER` of GPUs that containers can use (default all that the Docker engine finds)")
 	flags.StringVar(&f.cpus, "cpus", "", "cores that tasks may use (default all)")
 	flags.StringVar(&f.memory, "memory", "", "memory that tasks may use, as 4GiB (default all)")
 	flags.StringArrayVarP(&f.labels, "label", "l", nil, "`KEY=VALUE` label of this node; tasks are spread over the values of zone")
-	flags.StringVar(&f.keepImages, "keep-images", "1d", "`TIME` to keep images that orch has pulled and no job needs any more: 12h, 7d, or 0 for ever; they go sooner if the disk is short")
+	flags.StringVar(&f.keepImages, "keep-images", "1d",
+		"`TIME` to keep images that orch has pulled and no job needs any more: 12h, 7d, or 0 for ever; they go sooner if the disk is short")
 	flags.StringVar(&f.tokenFile, "token-file", "", "file with the cluster's join token; - is standard input")
 	flags.StringVar(&f.token, "token", "", "the join token itself; ps and the shell's history show it, so prefer --token-file")
 	flags.StringVar(&f.logLevel, "log-level", "info", "error, warning, info or debug")
-	flags.StringVar(&f.TLSCert, "tls-cert", "", "`FILE` with your own certificate for the API, in PEM with the chain; without it, the API answers TLS with one of the cluster")
+	flags.StringVar(&f.TLSCert, "tls-cert", "",
+		"`FILE` with your own certificate for the API, in PEM with the chain; without it, the API answers TLS with one of the cluster")
 	flags.StringVar(&f.TLSKey, "tls-key", "", "`FILE` with the key of that certificate")
 	flags.BoolVar(&f.Profiling, "pprof", false, "serve Go's profiles of this process at /debug/pprof/ of the API, on loopback only")
 	flags.StringVar(&f.logFormat, "log-format", "text", "text or json")
@@ -89,7 +95,8 @@ func (f *agentFlags) parse(cmd *cobra.Command, env *cli.Env) error {
 	if cmd.Flags().Changed("name") || env.Getenv(cli.FlagVariable("name")) != "" {
 		f.Name = f.name
 	}
-	source := token.Source{File: f.tokenFile, Value: f.token, Getenv: env.Getenv, Stdin: env.Stdin, Terminal: env.IsTerminal(env.Stdin), Stderr: env.Stderr}
+	source := token.Source{File: f.tokenFile, Value: f.token, Getenv: env.Getenv, Stdin: env.Stdin,
+		Terminal: env.IsTerminal(env.Stdin), Stderr: env.Stderr}
 	f.Token, f.TokenGiven = source.Join, f.tokenFile != "" || f.token != ""
 	f.OwnDataDir = f.DataDir != cli.DefaultDataDir(env)
 	f.Profile, f.Version, f.Stdout = presence.Profile(f.profile), buildVersion(), env.Stdout
@@ -218,7 +225,8 @@ func (f *agentFlags) parseDrivers() (err error) {
 		return exit.Usagef("--publish-on: %s", err)
 	}
 	if !slices.Contains(f.Drivers, "docker") {
-		return exit.Usagef("--publish-on is for containers, and this node runs none (--drivers %s): a process opens its ports itself", strings.Join(f.Drivers, ","))
+		return exit.Usagef("--publish-on is for containers, and this node runs none (--drivers %s): a process opens its ports itself",
+			strings.Join(f.Drivers, ","))
 	}
 	return nil
 }
@@ -255,7 +263,8 @@ func (f *agentFlags) parseLog() error {
 	f.Log.SetLevel(level)
 	switch f.logFormat {
 	case "text":
-		f.Log.SetFormatter(&logrus.TextFormatter{FullTimestamp: true, TimestampFormat: "2006-01-02T15:04:05.000Z07:00", DisableColors: true})
+		f.Log.SetFormatter(&logrus.TextFormatter{FullTimestamp: true, TimestampFormat: "2006-01-02T15:04:05.000Z07:00",
+			DisableColors: true})
 	case "json":
 		f.Log.SetFormatter(&logrus.JSONFormatter{})
 	default:

@@ -17,7 +17,8 @@ func TestORCHAPINamesANode(t *testing.T) {
 		args := append(strings.Fields(command), "--data-dir", t.TempDir())
 		got := call(nil, setup{args: args, env: map[string]string{"ORCH_API": "192.0.2.77:7070", "ORCH_TYPO": "x"}})
 		got.want(t, exit.Usage, "ORCH_API=192.0.2.77:7070: 192.0.2.77 is not an address of this machine")
-		if !strings.Contains(got.err, "warning: the environment variable ORCH_TYPO means nothing") || strings.Contains(got.err, "variable ORCH_API means") {
+		if !strings.Contains(got.err, "warning: the environment variable ORCH_TYPO means nothing") ||
+			strings.Contains(got.err, "variable ORCH_API means") {
 			t.Errorf("%s warns of %s", command, got.err)
 		}
 	}
@@ -29,7 +30,8 @@ func TestListsOfWords(t *testing.T) {
 	cmd, f := &cobra.Command{}, &agentFlags{}
 	f.register(cmd.Flags(), env)
 	testkit.Must(t, errors.Join(cmd.ParseFlags([]string{"--drivers", "docker, process,"}), fromEnvironment(cmd, env), f.parseDrivers()))
-	if got, want := strings.Join(f.Allow, " ")+"; "+strings.Join(f.Drivers, " "), "devices host-mounts privileged; docker process"; got != want {
+	if got, want := strings.Join(f.Allow, " ")+"; "+
+		strings.Join(f.Drivers, " "), "devices host-mounts privileged; docker process"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

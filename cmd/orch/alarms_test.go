@@ -20,7 +20,8 @@ func TestAlarmsThatWaitForAPerson(t *testing.T) {
 		if got := orch(f, "nodes").out; !strings.Contains(got, status) {
 			t.Errorf("got\n%swant %q", got, status)
 		}
-		if got := inTime(t, f, setup{args: []string{"check"}, terminal: true}).want(t, exit.Failed).out; !strings.Contains(got, alarm.Detail) {
+		if got := inTime(t, f, setup{args: []string{"check"}, terminal: true}).want(t,
+			exit.Failed).out; !strings.Contains(got, alarm.Detail) {
 			t.Errorf("got\n%swant all of %q", got, alarm.Detail)
 		}
 	}

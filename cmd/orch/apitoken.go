@@ -82,8 +82,10 @@ a mount of one of its directories, needs --allow here as well as on the node.`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&role, "role", "", "what the token may do: read, deploy or admin")
-	f.StringSliceVar(&r.Projects, "project", nil, "for the role deploy: the `PROJECT` whose jobs it changes (repeatable); default has the jobs without one")
-	f.StringSliceVar(&r.Allow, "allow", nil, "for the role deploy: let its jobs use `WHAT` of the nodes that allow it: "+strings.Join(append(api.Allowances(), api.AllowProcess), ", "))
+	f.StringSliceVar(&r.Projects, "project", nil,
+		"for the role deploy: the `PROJECT` whose jobs it changes (repeatable); default has the jobs without one")
+	f.StringSliceVar(&r.Allow, "allow", nil, "for the role deploy: let its jobs use `WHAT` of the nodes that allow it: "+
+		strings.Join(append(api.Allowances(), api.AllowProcess), ", "))
 	f.StringVar(&expires, "expires", "", "how long the token works, such as 30d; without it, until somebody removes it")
 	f.StringVarP(&format, "output", "o", "table", "print in a `FORMAT`: table (only the token), json")
 	cli.CompleteFlag(cmd, "role", "read", "deploy", "admin")

@@ -45,26 +45,32 @@ func TestChanges(t *testing.T) {
 		calls string
 		took  [2]time.Duration
 	}{
-		"scale up": {"scale web=2", [][]api.Task{list(running), list(running), list(running), list(running, other)}, 0, "web\n", "web 2/2 running",
+		"scale up": {"scale web=2", [][]api.Task{list(running), list(running), list(running), list(running, other)},
+			0, "web\n", "web 2/2 running",
 			"scale to 2 web", [2]time.Duration{300 * time.Millisecond, time.Second}},
-		"scale down": {"scale web 1", [][]api.Task{list(running, other), list(running, unwanted(other)), list(running, unwanted(other)), list(running)}, 0, "web\n", "web 1/1 running: 1 to stop",
+		"scale down": {"scale web 1", [][]api.Task{list(running, other), list(running, unwanted(other)),
+			list(running, unwanted(other)), list(running)}, 0, "web\n", "web 1/1 running: 1 to stop",
 			"scale to 1 web", [2]time.Duration{300 * time.Millisecond, time.Second}},
-		"scale, no room": {"scale web=2", [][]api.Task{list(running, because(task(1, api.Pending, ""), "no room"))}, exit.Waiting, "", "web.1 no room\nThe job is kept",
+		"scale, no room": {"scale web=2", [][]api.Task{list(running, because(task(1, api.Pending, ""), "no room"))},
+			exit.Waiting, "", "web.1 no room\nThe job is kept",
 			"scale to 2 web", [2]time.Duration{0, time.Second}},
-		"stop": {"stop web", [][]api.Task{list(running), list(unwanted(running)), list(stopping), list(stopped)}, 0, "web\n", "web.0 stopping on n1",
+		"stop": {"stop web", [][]api.Task{list(running), list(unwanted(running)), list(stopping), list(stopped)},
+			0, "web\n", "web.0 stopping on n1",
 			"stop web", [2]time.Duration{300 * time.Millisecond, time.Second}},
 		"stop takes too long": {"stop --timeout 3s web", [][]api.Task{list(stopping)}, exit.Waiting, "", "Not all stopped after 3s",
 			"stop web", [2]time.Duration{3 * time.Second, 4 * time.Second}},
 		"stop detached": {"stop -d web", [][]api.Task{list(stopping)}, 0, "web\n", "stored on 3 nodes",
 			"stop web", [2]time.Duration{0, 0}},
-		"stop with a dead node": {"stop web", [][]api.Task{list(task(0, api.Lost, "n1"))}, 0, "web\n", "warning: web.0 was on n1, which is not alive",
+		"stop with a dead node": {"stop web", [][]api.Task{list(task(0, api.Lost, "n1"))}, 0, "web\n",
+			"warning: web.0 was on n1, which is not alive",
 			"stop web", [2]time.Duration{0, time.Second}},
 		"rm": {"rm web", [][]api.Task{list(running), list(stopping), list(stopped)}, 0, "web\n", "web none left\n",
 			"remove web", [2]time.Duration{100 * time.Millisecond, time.Second}},
 		"rm, made anew meanwhile": {"rm web", [][]api.Task{list(running), list(stopping), list(later)}, 0, "web\n", "",
 			"remove web", [2]time.Duration{100 * time.Millisecond, time.Second}},
 		"rm as JSON": {"rm -o json web", [][]api.Task{nil}, 0, `{"name":"web"`, "", "remove web", [2]time.Duration{0, time.Second}},
-		"rm of several, one is not there": {"rm web nosuch api", [][]api.Task{nil}, exit.NotFound, "web\napi\n", "error: cannot remove nosuch: there is no job nosuch",
+		"rm of several, one is not there": {"rm web nosuch api", [][]api.Task{nil}, exit.NotFound,
+			"web\napi\n", "error: cannot remove nosuch: there is no job nosuch",
 			"remove web, remove api", [2]time.Duration{0, time.Second}},
 		"restart": {"restart web", [][]api.Task{list(running), list(running), list(running), list(running), list(renewed)}, 0, "web\n", "",
 			"restart web", [2]time.Duration{300 * time.Millisecond, time.Second}},
@@ -119,7 +125,8 @@ func TestDrainTellsHowItComesAlong(t *testing.T) {
 		_, line, _ = strings.Cut(line, " ")
 		told = append(told, strings.TrimSpace(line))
 	}
-	if want := []string{"home draining: 2 tasks left", "home draining: 1 task left", "web.1 cannot move: no room", "home draining: 0 tasks left"}; got.code != 0 || got.out != "home\n" || !slices.Equal(told, want) {
+	if want := []string{"home draining: 2 tasks left", "home draining: 1 task left", "web.1 cannot move: no room",
+		"home draining: 0 tasks left"}; got.code != 0 || got.out != "home\n" || !slices.Equal(told, want) {
 		t.Errorf("got %s, want %q", got.text(), want)
 	}
 }
@@ -138,7 +145,8 @@ func TestDrainThatTakesTooLong(t *testing.T) {
 		return []api.Task{left}, nil
 	}
 	got := waited(t, f, "node drain home --timeout 2s")
-	if want := "\nhome still has web.0; it goes on draining. orch explain says why a task does not move; --force stops it\n  web.0 cannot move: no room\n"; got.code != exit.Waiting || !strings.HasSuffix(got.err, want) {
+	if want := "\nhome still has web.0; it goes on draining. orch explain says why a task does not move; --force stops it\n  web.0 cannot move: no room\n"; got.code != exit.Waiting ||
+		!strings.HasSuffix(got.err, want) {
 		t.Errorf("got %s, want exit %d and %q", got.text(), exit.Waiting, want)
 	}
 }
@@ -175,7 +183,8 @@ func TestDrainLeavesData(t *testing.T) {
 		code int
 		says string
 	}{
-		"node drain home":                      {exit.Waiting, "home keeps web.0 with the data, and takes nothing else; --force stops what is left\n"},
+		"node drain home": {exit.Waiting,
+			"home keeps web.0 with the data, and takes nothing else; --force stops what is left\n"},
 		"node drain home --force --timeout 2s": {exit.Done, ""},
 		"leave":                                {exit.Waiting, "home still has web.0; it goes on leaving. --force does not wait; orch node resume self stays\n  web.0 stays, since home has its data\n"},
 	} {

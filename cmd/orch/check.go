@@ -204,7 +204,8 @@ func summary(s check.Snapshot, found []check.Finding) string {
 			parts = append(parts, fmt.Sprintf("%d %s", n, strings.ReplaceAll(kind, "_", " ")))
 		}
 	}
-	return fmt.Sprintf("%d of %s answered, %s, %s: %s", answered, output.Count(len(s.Nodes), "node"), output.Count(len(s.Jobs), "job"), output.Count(containers, "container"), strings.Join(parts, ", "))
+	return fmt.Sprintf("%d of %s answered, %s, %s: %s", answered, output.Count(len(s.Nodes), "node"),
+		output.Count(len(s.Jobs), "job"), output.Count(containers, "container"), strings.Join(parts, ", "))
 }
 
 func findingPrinter() output.Printer[check.Finding] {
@@ -215,7 +216,8 @@ func findingPrinter() output.Printer[check.Finding] {
 			{Head: "RULE", Key: "rule", Cell: func(f check.Finding) string { return f.Rule }},
 			{Key: "job", Cell: func(f check.Finding) string { return f.Job }},
 			{Head: "TASK", Key: "task", Cell: func(f check.Finding) string { return cmp.Or(f.Task, "-") }},
-			{Head: "NODE", Key: "node", Cell: func(f check.Finding) string { return cmp.Or(f.NodeName, "-") }, Value: func(f check.Finding) string { return string(f.Node) }},
+			{Head: "NODE", Key: "node", Cell: func(f check.Finding) string { return cmp.Or(f.NodeName, "-") },
+				Value: func(f check.Finding) string { return string(f.Node) }},
 			{Key: "node_name", Cell: func(f check.Finding) string { return f.NodeName }},
 			{Head: "FOUND", Key: "found", Whole: true, Cell: func(f check.Finding) string { return f.Found }},
 			{Head: "EXPECTED", Key: "expected", Cell: func(f check.Finding) string { return f.Expected }},

@@ -16,7 +16,8 @@ import (
 func checkedFake() *fake {
 	f := &fake{view: api.View{Node: "n1xxxxxx", Name: "n1", Alive: 3, Known: 3, Synced: true}, seen: true}
 	for _, name := range []string{"n1", "n2", "n3"} {
-		f.nodes = append(f.nodes, api.Node{ID: checkedID(name), ShortID: checkedID(name).Short(), Name: name, Status: api.NodeReady, Self: name == "n1", SeenAt: base,
+		f.nodes = append(f.nodes, api.Node{ID: checkedID(name), ShortID: checkedID(name).Short(), Name: name,
+			Status: api.NodeReady, Self: name == "n1", SeenAt: base,
 			Capacity: api.Resources{CPUs: 1000, Memory: 1 << 30}})
 	}
 	web := api.Job{Name: "web", Type: api.ServiceJob, Replicas: 3, Template: "t1", Generation: 1, CreatedAt: time.UnixMilli(7).UTC()}
@@ -24,10 +25,12 @@ func checkedFake() *fake {
 	f.jobs = []api.Job{calc, web}
 	checkedTask := func(j api.Job, index int, epoch uint64, state api.TaskState, desired string) api.Task {
 		id, n := api.TaskID{Job: j.Name, Index: index, Epoch: epoch}, f.nodes[index]
-		return api.Task{ID: id.Slot(), Attempt: id.String(), Job: j.Name, Life: j.CreatedAt.UnixMilli(), Index: index, Epoch: epoch, TemplateHash: j.Template,
+		return api.Task{ID: id.Slot(), Attempt: id.String(), Job: j.Name, Life: j.CreatedAt.UnixMilli(),
+			Index: index, Epoch: epoch, TemplateHash: j.Template,
 			State: state, Desired: desired, Node: n.ID, NodeName: n.Name, Resources: api.Resources{CPUs: 400, Memory: 100 << 20}}
 	}
-	tasks := []api.Task{checkedTask(web, 0, 2, api.Running, "running"), checkedTask(web, 1, 2, api.Running, "running"), checkedTask(web, 2, 2, api.Running, "running"),
+	tasks := []api.Task{checkedTask(web, 0, 2, api.Running, "running"), checkedTask(web, 1, 2, api.Running, "running"),
+		checkedTask(web, 2, 2, api.Running, "running"),
 		checkedTask(calc, 0, 1, api.Complete, "complete")}
 	f.tasks = steps(tasks)
 	return f
@@ -37,7 +40,8 @@ func checkedID(name string) api.NodeID { return api.NodeID("12D3KooW" + name + "
 
 // TestCheckCommand runs checks of healthy and of broken clusters.
 func TestCheckCommand(t *testing.T) {
-	stray := api.Container{ID: "0123456789ab", Driver: "docker", Node: checkedID("n2"), Attempt: "web.0@1", Job: "web", Life: 7, Epoch: 1, State: "running",
+	stray := api.Container{ID: "0123456789ab", Driver: "docker", Node: checkedID("n2"), Attempt: "web.0@1",
+		Job: "web", Life: 7, Epoch: 1, State: "running",
 		StopTimeout: api.Duration(10 * time.Second), Resources: api.Resources{CPUs: 100}}
 	for name, c := range map[string]struct {
 		line  string
@@ -50,8 +54,10 @@ func TestCheckCommand(t *testing.T) {
 		"check-violated": {"check", func(f *fake) {
 			f.digests, f.strays = map[string]string{"n3": "00000000000000bb"}, map[string][]api.Container{"n2": {stray}}
 		}, exit.Failed, 15 * time.Second},
-		"check-json":  {"check -o ndjson", func(f *fake) { f.strays = map[string][]api.Container{"n2": {stray}} }, exit.Failed, 15 * time.Second},
-		"check-short": {"check --wait 5 -o csv", func(f *fake) { f.strays = map[string][]api.Container{"n2": {stray}} }, exit.Waiting, 5 * time.Second},
+		"check-json": {"check -o ndjson", func(f *fake) { f.strays = map[string][]api.Container{"n2": {stray}} },
+			exit.Failed, 15 * time.Second},
+		"check-short": {"check --wait 5 -o csv", func(f *fake) { f.strays = map[string][]api.Container{"n2": {stray}} },
+			exit.Waiting, 5 * time.Second},
 		"check-moved": {"check", func(f *fake) {
 			all, _ := f.tasks(1)
 			f.tasks = func(poll int) ([]api.Task, error) {

@@ -107,7 +107,8 @@ func TestDeployMakesEachVolumeOnce(t *testing.T) {
 			file += fmt.Sprintf("  s%d: {image: x, %s, volumes: [%s]}\n", i, kind, strings.Join(mounts, ", "))
 		}
 		testkit.Write(t, "compose.yaml", file)
-		r := &racingCluster{fake: obedientCluster(""), noVolumes: seed%2 == 1, rng: rng, known: map[string]api.NodeID{}, copies: map[string][]api.NodeID{}}
+		r := &racingCluster{fake: obedientCluster(""), noVolumes: seed%2 == 1, rng: rng, known: map[string]api.NodeID{},
+			copies: map[string][]api.NodeID{}}
 		r.nodes = nodes
 		if got := deployTo(t, r); got.code != exit.Done {
 			t.Fatalf("seed %d: got %s\n%s", seed, got.text(), file)

@@ -95,7 +95,8 @@ volumes: {one: {}, two: {}}
 		f := groupCluster(t, chain)
 		f.volumes = tt.have
 		runDeploy(t, f).want(t, exit.Done)
-		if got := strings.Join(cli.Texts(f.created, func(v api.VolumeCreation) string { return v.Name + " " + v.Node }), ", "); got != tt.want {
+		if got := strings.Join(cli.Texts(f.created, func(v api.VolumeCreation) string { return v.Name + " " + v.Node }),
+			", "); got != tt.want {
 			t.Errorf("deploy has made %q, want %q", got, tt.want)
 		}
 		wantConstraints(t, f, "", "shop-a", "shop-b", "shop-c")

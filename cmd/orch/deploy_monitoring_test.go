@@ -42,7 +42,8 @@ func TestDeployRunsWatchersHere(t *testing.T) {
 		t.Run(keys, func(t *testing.T) {
 			f, at := monitoredCluster(t, fmt.Sprintf("  w: {image: x, %s}\n", strings.ReplaceAll(keys, "SOCKET", mountsSocket)))
 			for _, args := range [][]string{{"--dry-run"}, {"--detach"}} {
-				if got := runDeploy(t, f, args...); strings.Contains(got.err, "w runs only on vps1: it mounts") != strings.HasPrefix(want, here) {
+				if got := runDeploy(t, f, args...); strings.Contains(got.err,
+					"w runs only on vps1: it mounts") != strings.HasPrefix(want, here) {
 					t.Errorf("%s: got %s, want the constraints %q", args, got.text(), want)
 				}
 			}

@@ -18,12 +18,14 @@ func TestDeployNetworks(t *testing.T) {
   late: {image: "late:1", network_mode: "container:nobody"}
 `)
 	f := obedientCluster("")
-	f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Address: "127.0.0.1:7071", Allow: []string{api.AllowHostMounts}}}
+	f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Address: "127.0.0.1:7071",
+		Allow: []string{api.AllowHostMounts}}}
 	f.services = []api.NamedService{{Name: "gluetun", Project: "media", Job: "media-gluetun", Aliases: []string{"tunnel"}}}
 	runDeploy(t, f).want(t, exit.Done,
 		"vpn runs only on self: it shares its network with web, which mounts ",
 		"warning: late waits until there is a job nobody, whose network it uses")
-	for job, want := range map[string]string{"shop-vpn": "1", "shop-web": "1 job:shop-vpn", "shop-feed": "0 job:media-gluetun", "shop-late": "0 job:nobody"} {
+	for job, want := range map[string]string{"shop-vpn": "1", "shop-web": "1 job:shop-vpn",
+		"shop-feed": "0 job:media-gluetun", "shop-late": "0 job:nobody"} {
 		i, err := f.find(job)
 		testkit.Must(t, err)
 		bound := "0"

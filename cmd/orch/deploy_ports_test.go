@@ -53,7 +53,8 @@ func TestDeployTakesNoPort(t *testing.T) {
 	runDeploy(t, f, "-p", "edge", "edge.yaml").want(t, exit.Done)
 	testkit.Write(t, "compose.yaml", portsFile("cache", "wiki=443"))
 	for _, args := range [][]string{{}, {"--dry-run"}, {"--prune"}} {
-		runDeploy(t, f, args...).want(t, exit.Refused, "nothing was changed", "port 443 of all nodes: it belongs to edge-proxy").wantCalls(t, "")
+		runDeploy(t, f, args...).want(t, exit.Refused, "nothing was changed",
+			"port 443 of all nodes: it belongs to edge-proxy").wantCalls(t, "")
 	}
 	i, err := f.find("edge-proxy")
 	testkit.Must(t, err)
@@ -101,11 +102,13 @@ func TestUpdateRemovesPorts(t *testing.T) {
 		f := exampleCluster()
 		i, err := f.find("web")
 		testkit.Must(t, err)
-		f.jobs[i].Ports = []api.Port{{Target: 80, Published: 80, Mode: api.PortIngress}, {Target: 80, Published: 81}, {Target: 80, Published: 443, Mode: api.PortIngress}}
+		f.jobs[i].Ports = []api.Port{{Target: 80, Published: 80, Mode: api.PortIngress}, {Target: 80, Published: 81},
+			{Target: 80, Published: 443, Mode: api.PortIngress}}
 		orch(f, append([]string{"update", "-d", "web"}, tt.flags...)...).want(t, exit.Done)
 		if got := strings.Join(cli.Texts(f.jobs[i].Ports, api.Port.HostPort), " "); got != tt.want {
 			t.Errorf("%q leaves the ports %q, want %q", tt.flags, got, tt.want)
 		}
-		orch(f, "update", "-d", "web", "--port-rm", "8080").want(t, exit.Usage, "--port-rm 8080: write a port that the job has on the nodes")
+		orch(f, "update", "-d", "web", "--port-rm", "8080").want(t, exit.Usage,
+			"--port-rm 8080: write a port that the job has on the nodes")
 	}
 }

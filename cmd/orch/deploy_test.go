@@ -73,7 +73,8 @@ func obedientCluster(failing string) *fake {
 		defer f.mu.Unlock()
 		var all []api.Task
 		for _, job := range f.jobs {
-			task := api.Task{ID: job.Name + ".0", Job: job.Name, State: api.Running, Health: "healthy", Desired: "running", NodeName: "home", TemplateHash: job.Template}
+			task := api.Task{ID: job.Name + ".0", Job: job.Name, State: api.Running, Health: "healthy",
+				Desired: "running", NodeName: "home", TemplateHash: job.Template}
 			if strings.HasSuffix(job.Name, "migrate") {
 				task.State = api.Complete
 			}
@@ -134,7 +135,8 @@ func TestDeployOfADomain(t *testing.T) {
 	shop(t, shopFile)
 	f := obedientCluster("")
 	for i, args := range [][]string{{"-p", "io"}, {"-p", "io"}, {"-p", "my-shop"}} {
-		if got := runDeploy(t, f, args...); got.code != 0 || strings.Contains(got.err, "no container could reach hosts of the internet such as db.io") != (i == 0) {
+		if got := runDeploy(t, f, args...); got.code != 0 ||
+			strings.Contains(got.err, "no container could reach hosts of the internet such as db.io") != (i == 0) {
 			t.Errorf("deploy %d with %q: got %s", i+1, args, got.text())
 		}
 	}
@@ -238,10 +240,12 @@ func TestDeployBuildsOnlyChanges(t *testing.T) {
 		if c.change != "" {
 			testkit.Write(t, c.change, "")
 		}
-		got := inTime(t, f, setup{args: append([]string{"deploy"}, c.args...), env: map[string]string{"LOG": log, "PATH": os.Getenv("PATH")}})
+		got := inTime(t, f, setup{args: append([]string{"deploy"}, c.args...),
+			env: map[string]string{"LOG": log, "PATH": os.Getenv("PATH")}})
 		builds, err := os.ReadFile(log)
 		if err != nil || got.code != 0 || len(builds) != c.builds || f.jobs[0].Image != c.image {
-			t.Errorf("deploy %q after a change of %q: got %d builds and %s (%v), want %d and %s; %s", c.args, c.change, len(builds), f.jobs[0].Image, err, c.builds, c.image, got.text())
+			t.Errorf("deploy %q after a change of %q: got %d builds and %s (%v), want %d and %s; %s",
+				c.args, c.change, len(builds), f.jobs[0].Image, err, c.builds, c.image, got.text())
 		}
 	}
 }
@@ -346,13 +350,15 @@ func TestDeployKeepsVolumes(t *testing.T) {
 	} {
 		f := obedientCluster("")
 		f.volumes = c.known
-		f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Address: "127.0.0.1:7071", Drivers: []string{"docker"}, Allow: c.allow}}
+		f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Address: "127.0.0.1:7071",
+			Drivers: []string{"docker"}, Allow: c.allow}}
 		got, bound := runDeploy(t, f), 0
 		for _, job := range f.jobs {
 			bound += len(job.Constraints)
 		}
 		if !strings.Contains(got.err, c.want) || bound != 0 || len(f.volumes) != c.made {
-			t.Errorf("allowed %q, known %+v: got %s, %d services that stay and %d volumes; want %q, 0 and %d", c.allow, c.known, got.text(), bound, len(f.volumes), c.want, c.made)
+			t.Errorf("allowed %q, known %+v: got %s, %d services that stay and %d volumes; want %q, 0 and %d",
+				c.allow, c.known, got.text(), bound, len(f.volumes), c.want, c.made)
 		}
 	}
 }
@@ -362,7 +368,8 @@ func TestDeployBesideVolumes(t *testing.T) {
 	shop(t, "services:\n  traefik:\n    image: traefik:3\n    volumes: [\"/var/run/docker.sock:/var/run/docker.sock\"]\n  web:\n    image: nginx:1\n    labels: [traefik.enable=true]\n    volumes: [\"pg:/data\", \"./files:/files\"]\nvolumes: {pg: {}}\n")
 	program(t, "docker", "#!/bin/sh\necho 'shop_pg '\n")
 	f := obedientCluster("")
-	f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Self: true, Status: api.NodeReady, Address: "127.0.0.1:7071", Drivers: []string{"docker"}, Allow: api.Allowances()}}
+	f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Self: true, Status: api.NodeReady,
+		Address: "127.0.0.1:7071", Drivers: []string{"docker"}, Allow: api.Allowances()}}
 	got := runDeploy(t, f)
 	for _, job := range f.jobs {
 		if !slices.Equal(job.Constraints, []string{"node.id==12D3KooWhome"}) {
@@ -379,7 +386,8 @@ func TestProjects(t *testing.T) {
 	f := obedientCluster("")
 	runDeploy(t, f)
 	f.put(api.Job{Name: "other"}, api.WriteOptions{})
-	if got := orch(f, "projects"); got.code != 0 || !strings.Contains(got.out, "shop     3     3/3    running\n") || strings.Contains(got.out, "other") {
+	if got := orch(f, "projects"); got.code != 0 || !strings.Contains(got.out, "shop     3     3/3    running\n") ||
+		strings.Contains(got.out, "other") {
 		t.Errorf("got %s", got.text())
 	}
 	for line, want := range map[string]string{
@@ -450,7 +458,8 @@ volumes: {files: {}}
 			f.jobs = c.known
 			f.nodes = []api.Node{
 				{ID: "other", Name: "n2", Status: api.NodeReady, Address: "192.0.2.7:7071", Allow: socket},
-				{ID: "self", Name: "n1", Self: true, Status: api.NodeReady, Address: "192.0.2.8:7071", Drivers: []string{"docker"}, Allow: c.allow},
+				{ID: "self", Name: "n1", Self: true, Status: api.NodeReady, Address: "192.0.2.8:7071",
+					Drivers: []string{"docker"}, Allow: c.allow},
 			}
 			if c.files != "" {
 				f.volumes = []api.VolumeCopy{{Name: "shop_files", Node: api.NodeID(c.files), Used: true}}

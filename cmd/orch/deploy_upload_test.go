@@ -105,7 +105,8 @@ esac
 	f := newFarCluster()
 	f.notAdmin, f.nodes[0].Arch = true, "arm64"
 	for _, args := range [][]string{{"--dry-run"}, nil} {
-		if got := deployTo(t, f, args...); got.code == exit.Done || len(f.jobs)+len(builds()) > 0 || !strings.Contains(got.err, "needs the token of an admin") {
+		if got := deployTo(t, f, args...); got.code == exit.Done || len(f.jobs)+len(builds()) > 0 ||
+			!strings.Contains(got.err, "needs the token of an admin") {
 			t.Errorf("got %s, %d jobs and the builds %q; want a refusal", got.text(), len(f.jobs), builds())
 		}
 	}

@@ -31,7 +31,8 @@ func TestDeployTellsOfDataThatCanBeLeftBehind(t *testing.T) {
 	} {
 		f := groupCluster(t, "volumes: {v: {}, w: {}}\nservices:\n  fixed: {image: x, volumes: [\"w:/w\"]}\n  db: {image: x"+keys+"}\n")
 		f.volumes = []api.VolumeCopy{{Name: "unnamed", Jobs: []string{"shop-db"}, Path: "/data"}}
-		if got := runDeploy(t, f, "--detach").want(t, exit.Done); strings.Contains(got.err, "would start on another node without it") != want {
+		if got := runDeploy(t, f, "--detach").want(t, exit.Done); strings.Contains(got.err,
+			"would start on another node without it") != want {
 			t.Errorf("with %q: got %s, want the advice: %t", keys, got.text(), want)
 		}
 	}

@@ -25,7 +25,8 @@ func TestDeployBesideCompose(t *testing.T) {
 		for _, n := range exampleCluster().nodes {
 			all[n.Name] = nil
 		}
-		all[node] = []api.ComposeContainer{{Name: project + "-db-1", Project: project, Service: "db", Dir: "/srv/" + project, Image: image, Running: true,
+		all[node] = []api.ComposeContainer{{Name: project + "-db-1", Project: project, Service: "db",
+			Dir: "/srv/" + project, Image: image, Running: true,
 			Volumes: []api.Volume{{Type: "volume", Source: volume, Target: "/data", ReadOnly: readOnly}}}}
 		return all
 	}
@@ -36,13 +37,15 @@ func TestDeployBesideCompose(t *testing.T) {
 		want    string // in what it says
 		puts    int
 	}{
-		{"the same project", on("vps1", "shop", "postgres:16", "shop_pg", false), refused + "shop-db-1 of docker compose, which still runs on vps1", 0},
+		{"the same project", on("vps1", "shop", "postgres:16", "shop_pg", false),
+			refused + "shop-db-1 of docker compose, which still runs on vps1", 0},
 		{"the way out", on("vps1", "shop", "postgres:16", "shop_pg", false), "On vps1: cd '/srv/shop' && docker compose down\n", 0},
 		{"a copy of it", on("vps1", "old", "postgres:15", "shop_pg", false), refused + "old-db-1", 0},
 		{"another program", on("vps1", "backup", "restic:1", "shop_pg", false), "", 1},
 		{"one that only reads", on("vps1", "shop", "postgres:16", "shop_pg", true), "", 1},
 		{"another volume", on("vps1", "shop", "postgres:16", "shop_pg2", false), "", 1},
-		{"nodes of an older release", map[string][]api.ComposeContainer{}, "warning: it is unknown whether docker compose still runs this project on old, vps1", 1},
+		{"nodes of an older release", map[string][]api.ComposeContainer{},
+			"warning: it is unknown whether docker compose still runs this project on old, vps1", 1},
 	} {
 		f := obedientCluster("")
 		f.compose = c.compose
@@ -105,7 +108,9 @@ func TestDeployThroughALink(t *testing.T) {
 	testkit.Must(t, errors.Join(err, os.Mkdir("pg", 0o755), os.Symlink(dir, link)))
 	t.Chdir(link)
 	f := obedientCluster("")
-	f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Address: "127.0.0.1:7071", Drivers: []string{"docker"}, Allow: []string{api.AllowHostMounts}}}
-	f.compose = map[string][]api.ComposeContainer{"self": {{Name: "shop-db-1", Project: "shop", Volumes: []api.Volume{{Type: "bind", Source: filepath.Join(dir, "pg"), Target: "/data"}}}}}
+	f.nodes = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Address: "127.0.0.1:7071",
+		Drivers: []string{"docker"}, Allow: []string{api.AllowHostMounts}}}
+	f.compose = map[string][]api.ComposeContainer{"self": {{Name: "shop-db-1", Project: "shop",
+		Volumes: []api.Volume{{Type: "bind", Source: filepath.Join(dir, "pg"), Target: "/data"}}}}}
 	runDeploy(t, f).want(t, exit.Usage, "docker compose down")
 }

@@ -14,8 +14,10 @@ func TestUpdateOfTheSameImage(t *testing.T) {
 		say          string
 		keeps        bool // the digest stays as it is
 	}{
-		{"update -d web --image nginx:1", "sha256:a", "web has not changed: the registry has nothing new as nginx:1, or did not answer\n", false},
-		{"update -d web --image nginx:1", "", "web has not changed. It is not known which image nginx:1 is now, so each node runs what it has of that name\n", false},
+		{"update -d web --image nginx:1", "sha256:a",
+			"web has not changed: the registry has nothing new as nginx:1, or did not answer\n", false},
+		{"update -d web --image nginx:1", "",
+			"web has not changed. It is not known which image nginx:1 is now, so each node runs what it has of that name\n", false},
 		{"update -d web -e A=1", "sha256:a", "web has not changed: it was like this already\n", true},
 		{"update -d web -e A=1", "", "web has not changed: it was like this already\n", true},
 	} {

@@ -27,7 +27,8 @@ func findPeers(ctx context.Context, env *cli.Env, f *agentFlags) ([]string, erro
 	f.Token, f.TokenGiven = func(context.Context) (string, error) { return token, nil }, true
 	nodes, err := discover.Find(ctx, secret.DiscoveryKey())
 	if errors.Is(err, discover.ErrNobody) {
-		return nil, fmt.Errorf("cluster %s: %w: does one there run with --discover, and do firewalls let port 5353/udp through? Or name a node: orch join HOST", secret.ClusterID(), err)
+		return nil, fmt.Errorf("cluster %s: %w: does one there run with --discover, and do firewalls let port 5353/udp through? Or name a node: orch join HOST",
+			secret.ClusterID(), err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: name a node instead: orch join HOST", err)

@@ -12,7 +12,8 @@ import (
 func TestTellFound(t *testing.T) {
 	var nodes []discover.Found
 	for i := range 20 {
-		nodes = append(nodes, discover.Found{Name: fmt.Sprintf("n%d", i), Addr: netip.MustParseAddrPort(fmt.Sprintf("192.0.2.%d:7071", i)), Reached: i != 1})
+		nodes = append(nodes, discover.Found{Name: fmt.Sprintf("n%d", i),
+			Addr: netip.MustParseAddrPort(fmt.Sprintf("192.0.2.%d:7071", i)), Reached: i != 1})
 	}
 	var out strings.Builder
 	if got := tellFound(&out, "p7nsv65s", nodes[:1]); len(got) != 1 || got[0] != "192.0.2.0:7071" {

@@ -81,5 +81,6 @@ func flagsAfterImage(run *cobra.Command, words []string) string {
 	if len(late) == 0 {
 		return ""
 	}
-	return "warning: " + strings.Join(late, " and ") + " after the image is part of the command: write flags of orch run before " + output.Clean(words[0]) + "\n"
+	return "warning: " + strings.Join(late, " and ") + " after the image is part of the command: write flags of orch run before " +
+		output.Clean(words[0]) + "\n"
 }

@@ -52,7 +52,8 @@ If the node that is asked dies, -f goes on with another one of --api or ORCH_API
 	f.BoolVarP(&e.follow, "follow", "f", false, "go on with new events until Ctrl-C")
 	f.StringVar(&e.since, "since", "", "begin with events at `TIME`: 10m (ago), RFC 3339, or seconds since 1970")
 	f.StringVar(&e.until, "until", "", "end with events at `TIME`, as --since")
-	f.StringArrayVar(&e.filters, "filter", nil, "print only events with `KEY=VALUE`; keys: type (also a family: task, node, secret), job, task, node")
+	f.StringArrayVar(&e.filters, "filter", nil,
+		"print only events with `KEY=VALUE`; keys: type (also a family: task, node, secret), job, task, node")
 	f.StringVarP(&e.project, "project", "p", "", "print only events of the jobs of this `PROJECT`")
 	_ = cmd.RegisterFlagCompletionFunc("project", cli.CompleteNames(env, cli.ProjectName)) // fails only if there is no such flag
 	cli.CompleteFlag(cmd, "filter", "type=", "job=", "task=", "node=")
@@ -107,7 +108,7 @@ func (e *eventsCommand) concerns(ctx context.Context, c cli.Client, name string)
 // filter returns the API's event filter for --follow, --filter, --since and --until.
 func (e *eventsCommand) filter() (api.EventFilter, error) {
 	f := api.EventFilter{Follow: e.follow}
-	keys, err := cli.ParseFilters(e.filters, []cli.FilterKey{{Name: "type", Values: nil}, {Name: "job", Values: nil}, {Name: "task", Values: nil}, {Name: "node", Values: nil}})
+	keys, err := cli.ParseFilters(e.filters, []cli.FilterKey{{Name: "type"}, {Name: "job"}, {Name: "task"}, {Name: "node"}})
 	if err != nil {
 		return f, err
 	}
@@ -146,7 +147,8 @@ func (e *eventsCommand) print(event api.Event) error {
 	case e.format == "ndjson":
 		return output.PrintJSON(e.env.Stdout, event)
 	}
-	_, err := fmt.Fprintf(e.env.Stdout, "%s  %-15s  %s\n", e.timeText(event.Time), output.Clean(string(event.Type)), output.Clean(event.Message))
+	_, err := fmt.Fprintf(e.env.Stdout, "%s  %-15s  %s\n",
+		e.timeText(event.Time), output.Clean(string(event.Type)), output.Clean(event.Message))
 	return err
 }
 

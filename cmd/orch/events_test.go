@@ -13,8 +13,10 @@ func happened() *fake {
 	at := base.Add(-time.Minute)
 	return &fake{events: []api.Event{
 		{ID: "b.0", Type: api.EventMark, Time: base},
-		{ID: "b.1", Type: api.EventNodeFailed, Time: at, UID: "1", Message: "vps2: connection refused; 1 task to move", Node: "x", NodeName: "vps2"},
-		{ID: "b.2", Type: api.EventTaskPlaced, Time: at.Add(103 * time.Millisecond), UID: "2", Message: "web.1@2 → home  0.871 before vps1 0.693", Task: "web.1", Epoch: 2},
+		{ID: "b.1", Type: api.EventNodeFailed, Time: at, UID: "1", Message: "vps2: connection refused; 1 task to move",
+			Node: "x", NodeName: "vps2"},
+		{ID: "b.2", Type: api.EventTaskPlaced, Time: at.Add(103 * time.Millisecond), UID: "2",
+			Message: "web.1@2 → home  0.871 before vps1 0.693", Task: "web.1", Epoch: 2},
 		{ID: "b.3", Type: api.EventReset, Message: "events were missed"},
 		{ID: "b.4", Type: api.EventTaskFailed, Time: at.Add(-48 * time.Hour), UID: "3", Message: "web.0@1 on vps1: \x1b[31mred\nline"},
 	}}
@@ -27,13 +29,15 @@ func TestEvents(t *testing.T) {
 		"18:39:06.103  task.placed      web.1@2 → home  0.871 before vps1 0.693\n" +
 		"2025-12-31 18:39:06.000  task.failed      web.0@1 on vps1: \\x1b[31mred\\nline\n"
 	got.want(t, exit.Done).wantOut(t, want).wantErr(t, "# events were missed\n")
-	if asked := f.calls[0]; !strings.Contains(asked, "Since:2026-01-02 18:30:06") || !strings.Contains(asked, "Types:[node task.failed] Job:web Task:web.0@1 Node:vps2 Follow:true") {
+	if asked := f.calls[0]; !strings.Contains(asked, "Since:2026-01-02 18:30:06") ||
+		!strings.Contains(asked, "Types:[node task.failed] Job:web Task:web.0@1 Node:vps2 Follow:true") {
 		t.Errorf("asked for %s", asked)
 	}
 	if got := orch(happened(), "events"); !strings.HasPrefix(got.out, "2026-01-02T18:39:06.000Z  node.failed      vps2") {
 		t.Errorf("not on a terminal: %s", got.text())
 	}
-	if got := orch(happened(), "events", "-o", "ndjson"); strings.Count(got.out, "\n") != 3 || !strings.HasPrefix(got.out, `{"id":"b.1","type":"node.failed"`) {
+	if got := orch(happened(), "events", "-o", "ndjson"); strings.Count(got.out, "\n") != 3 ||
+		!strings.HasPrefix(got.out, `{"id":"b.1","type":"node.failed"`) {
 		t.Errorf("as lines: %s", got.text())
 	}
 	if got := orch(happened(), "events", "-o", "json"); strings.Count(got.out, "\n") != 1 || !strings.HasPrefix(got.out, `[{"id":"b.1"`) {

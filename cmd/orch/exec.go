@@ -59,7 +59,8 @@ A plain process (driver process) has no users and rights of its own, so --user a
 	f.StringArrayVarP(&e.variables, "env", "e", nil, "set a variable: `KEY=VALUE`, or KEY to pass one on")
 	f.StringVarP(&e.exec.User, "user", "u", "", "run the command as `USER[:GROUP]` of the container")
 	f.StringVarP(&e.exec.Workdir, "workdir", "w", "", "run the command in the directory `PATH`")
-	f.BoolVar(&e.exec.Privileged, "privileged", false, "give the command all rights (the node must allow it: orch start --allow privileged)")
+	f.BoolVar(&e.exec.Privileged, "privileged", false,
+		"give the command all rights (the node must allow it: orch start --allow privileged)")
 	return cmd
 }
 

@@ -50,10 +50,13 @@ func TestExec(t *testing.T) {
 		{[]string{"web", "--", "sh", "2"}, nil, 2, "out", "err", `web ["sh" "2"] map[]`},
 		{[]string{"web", "nosuch"}, nil, 127, "", "error: cannot run it\n", `web ["nosuch"] map[]`},
 		{[]string{"web", "sh"}, errors.New("broken"), 125, "", "error: cannot run the command in web: broken\n", ""},
-		{[]string{"web", "sh"}, api.Errorf(api.NotRunning, "it is pending").WithHint("wait"), 125, "", "error: cannot run the command in web: it is pending\nhint: wait\n", ""},
+		{[]string{"web", "sh"}, api.Errorf(api.NotRunning, "it is pending").
+			WithHint("wait"), 125, "", "error: cannot run the command in web: it is pending\nhint: wait\n", ""},
 		{[]string{"web"}, nil, 125, "", "error: a task or a command is missing: orch exec [flags] JOB|TASK CMD [ARG...]\nhint: orch exec --help shows how it is used\n", ""},
-		{[]string{"-it", "web", "sh"}, nil, 125, "", "error: -t with -i needs a terminal, and stdin is none: leave out -t\nhint: orch exec --help shows how it is used\n", ""},
-		{[]string{"--detach", "web", "sh"}, nil, 125, "", "error: unknown flag: --detach\nhint: orch exec --help shows how it is used\n", ""},
+		{[]string{"-it", "web", "sh"}, nil, 125, "",
+			"error: -t with -i needs a terminal, and stdin is none: leave out -t\nhint: orch exec --help shows how it is used\n", ""},
+		{[]string{"--detach", "web", "sh"}, nil, 125, "",
+			"error: unknown flag: --detach\nhint: orch exec --help shows how it is used\n", ""},
 	} {
 		got := orch(&fake{err: c.fails}, append([]string{"exec"}, c.words...)...)
 		got.want(t, c.code).wantOut(t, c.out).wantErr(t, c.err).wantCalls(t, c.call)

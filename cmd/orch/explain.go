@@ -294,7 +294,8 @@ func (e *explainCommand) printTasks(s api.Explanation) error {
 	t := &output.Table{Header: []string{"TASK", "NODE", "STATE", "SINCE", "WHY"}}
 	for _, one := range s.Tasks {
 		task := one.Task
-		t.Add(task.Attempt, cmp.Or(task.NodeName, task.Node.Short(), "-"), string(task.State), output.Since(e.env.Now(), changedAt(task)), whyText(one))
+		t.Add(task.Attempt, cmp.Or(task.NodeName, task.Node.Short(), "-"), string(task.State),
+			output.Since(e.env.Now(), changedAt(task)), whyText(one))
 	}
 	if err := t.Print(e.env.Stdout); err != nil {
 		return err

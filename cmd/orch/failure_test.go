@@ -50,7 +50,8 @@ func attemptAt(epoch uint64, state api.TaskState) api.Task {
 func TestLastLinesOfAFailedTask(t *testing.T) {
 	pausing := attemptAt(2, api.Starting)
 	pausing.FinishedAt = new(base)
-	for _, line := range []string{"deploy", "run --name web nginx", "update web --image nginx:2", "restart web", "scale web=1", "rollback web 3", "wait web"} {
+	for _, line := range []string{"deploy", "run --name web nginx", "update web --image nginx:2", "restart web",
+		"scale web=1", "rollback web 3", "wait web"} {
 		for code, bad := range map[int]api.Task{exit.Failed: attemptAt(2, api.Failed), exit.Waiting: pausing} {
 			if line == "wait web" {
 				code = exit.Waiting
@@ -110,12 +111,14 @@ func TestDeployTriesAgain(t *testing.T) {
 		before []api.Task
 		calls  string
 	}{
-		"it has failed":          {"services: {web: {image: x}}", []api.Task{failed}, "restart shop-web"},
-		"it pauses":              {"services: {web: {image: x}}", []api.Task{pausing}, "restart shop-web"},
-		"no node took it":        {"services: {web: {image: x}}", []api.Task{refused}, "restart shop-web"},
-		"one of two":             {"services: {web: {image: x, scale: 2}}", []api.Task{failed, runs}, "restart shop-web"},
-		"the other has to serve": {"services: {web: {image: x, deploy: {replicas: 2, update_config: {order: stop-first}}}}", []api.Task{failed, runs}, ""},
-		"a batch job":            {"services: {web: {image: x, restart: on-failure, deploy: {mode: replicated-job}}}", []api.Task{failed}, "stop shop-web, restart shop-web"},
+		"it has failed":   {"services: {web: {image: x}}", []api.Task{failed}, "restart shop-web"},
+		"it pauses":       {"services: {web: {image: x}}", []api.Task{pausing}, "restart shop-web"},
+		"no node took it": {"services: {web: {image: x}}", []api.Task{refused}, "restart shop-web"},
+		"one of two":      {"services: {web: {image: x, scale: 2}}", []api.Task{failed, runs}, "restart shop-web"},
+		"the other has to serve": {"services: {web: {image: x, deploy: {replicas: 2, update_config: {order: stop-first}}}}",
+			[]api.Task{failed, runs}, ""},
+		"a batch job": {"services: {web: {image: x, restart: on-failure, deploy: {mode: replicated-job}}}",
+			[]api.Task{failed}, "stop shop-web, restart shop-web"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			shop(t, c.file)

@@ -176,9 +176,13 @@ func waiting(job api.Job) *api.Status {
 
 func (f *fake) History(context.Context, string) ([]api.Generation, error) {
 	return []api.Generation{
-		{Generation: 4, ETag: "4-9f3ac1d2", ID: "web-7", State: "current", Writer: "12D3KooWhome", WriterName: "home", Time: base.Add(-time.Hour), Image: "nginx:2", Digest: "sha256:" + strings.Repeat("9f", 32), Replicas: 3, Changed: []string{"env", "image"}},
-		{Generation: 4, ETag: "4-00000001", ID: "web-7", State: "void", Writer: "12D3KooWvps1", WriterName: "vps1", Time: base.Add(-time.Hour), Image: "nginx:1", Replicas: 9, Changed: []string{"replicas"}},
-		{Generation: 3, ETag: "3-abcdabcd", ID: "web-7", State: "replaced", Time: base.Add(-2 * time.Hour), Image: "nginx:1", Replicas: 3, Changed: []string{}},
+		{Generation: 4, ETag: "4-9f3ac1d2", ID: "web-7", State: "current", Writer: "12D3KooWhome",
+			WriterName: "home", Time: base.Add(-time.Hour), Image: "nginx:2", Digest: "sha256:" + strings.Repeat("9f", 32),
+			Replicas: 3, Changed: []string{"env", "image"}},
+		{Generation: 4, ETag: "4-00000001", ID: "web-7", State: "void", Writer: "12D3KooWvps1",
+			WriterName: "vps1", Time: base.Add(-time.Hour), Image: "nginx:1", Replicas: 9, Changed: []string{"replicas"}},
+		{Generation: 3, ETag: "3-abcdabcd", ID: "web-7", State: "replaced", Time: base.Add(-2 * time.Hour),
+			Image: "nginx:1", Replicas: 3, Changed: []string{}},
 	}, f.err
 }
 
@@ -572,7 +576,8 @@ func (f *fake) NodeContainers(ctx context.Context, id string) ([]api.Container, 
 	var held []api.Container
 	for _, t := range tasks {
 		if t.Node == n.ID && t.State == api.Running {
-			held = append(held, api.Container{ID: "c-" + t.Attempt, Driver: t.Driver, Node: n.ID, Attempt: t.Attempt, Job: t.Job, Life: t.Life, Index: t.Index,
+			held = append(held, api.Container{ID: "c-" + t.Attempt, Driver: t.Driver, Node: n.ID,
+				Attempt: t.Attempt, Job: t.Job, Life: t.Life, Index: t.Index,
 				Epoch: t.Epoch, Hash: t.TemplateHash, State: "running", Resources: t.Resources})
 		}
 	}

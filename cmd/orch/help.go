@@ -94,7 +94,8 @@ func addHelp(root *cobra.Command) {
 		fieldsOf[api.Status](".Status") + fieldsOf[api.Resources]("amounts") + fieldsOf[api.Port]("a port")
 	root.AddCommand(
 		&cobra.Command{Use: "exit-codes", Short: "What the exit codes mean", Long: exitCodesText, DisableFlagsInUseLine: true},
-		&cobra.Command{Use: "formats", Short: "The formats in which commands print", Long: strings.Replace(formatsText, "FIELDS\n", fields, 1)},
+		&cobra.Command{Use: "formats", Short: "The formats in which commands print",
+			Long: strings.Replace(formatsText, "FIELDS\n", fields, 1)},
 		&cobra.Command{Use: "environment", Short: "The variables that orch reads", Long: environmentText},
 	)
 	root.SetHelpCommand(&cobra.Command{

@@ -21,13 +21,15 @@ func commands(cmd *cobra.Command) []*cobra.Command {
 }
 
 func TestHelp(t *testing.T) {
-	for _, line := range []string{"", "--help", "help", "help run", "run --help", "node", "help node rm", "help formats", "formats", "help environment"} {
+	for _, line := range []string{"", "--help", "help", "help run", "run --help", "node", "help node rm",
+		"help formats", "formats", "help environment"} {
 		if got := orch(&fake{}, strings.Fields(line)...); got.code != 0 || !strings.Contains(got.out, "orch") || got.err != "" {
 			t.Errorf("orch %s: got %s", line, got.text())
 		}
 	}
 	first := orch(&fake{}).out
-	for _, want := range []string{"orch: containers on your machines, with no master.\n", "  orch run --name web", "\nAGENT", "\nNODES", "\nJOBS", "\nLOOK", "exit-codes"} {
+	for _, want := range []string{"orch: containers on your machines, with no master.\n", "  orch run --name web",
+		"\nAGENT", "\nNODES", "\nJOBS", "\nLOOK", "exit-codes"} {
 		if !strings.Contains(first, want) {
 			t.Errorf("the first screen lacks %q:\n%s", want, first)
 		}

@@ -41,9 +41,10 @@ time, as can happen on the two sides of a network partition.`,
 			return cli.JobNames(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return cli.ShowList(env, cmd, &l, generationPrinter(env), "show the history of "+args[0], func(ctx context.Context, c cli.Client) (output.List[api.Generation], error) {
-				return cli.ReadList[api.Generation](ctx, c, "/v1/jobs/"+args[0]+"/history", nil)
-			})
+			return cli.ShowList(env, cmd, &l, generationPrinter(env), "show the history of "+args[0],
+				func(ctx context.Context, c cli.Client) (output.List[api.Generation], error) {
+					return cli.ReadList[api.Generation](ctx, c, "/v1/jobs/"+args[0]+"/history", nil)
+				})
 		},
 	}
 	return cli.WithList[api.Generation](env, cmd, &l)
@@ -79,7 +80,8 @@ func generationPrinter(env *cli.Env) output.Printer[api.Generation] {
 			{Head: "BY", Key: "writer", Cell: writerText,
 				Value: func(g api.Generation) string { return string(g.Writer) }},
 			{Head: "STATE", Key: "state", State: true, Cell: func(g api.Generation) string { return g.State }},
-			{Head: "IMAGE", Key: "image", Cell: func(g api.Generation) string { return imageText(g.Image, g.Digest) }, Value: func(g api.Generation) string { return cmp.Or(g.Image, "-") }},
+			{Head: "IMAGE", Key: "image", Cell: func(g api.Generation) string { return imageText(g.Image, g.Digest) },
+				Value: func(g api.Generation) string { return cmp.Or(g.Image, "-") }},
 			{Head: "REPLICAS", Key: "replicas", Cell: func(g api.Generation) string { return strconv.Itoa(g.Replicas) }},
 			{Head: "CHANGED", Key: "changed", Cell: func(g api.Generation) string { return cmp.Or(strings.Join(g.Changed, " "), "-") }},
 			{Head: "REASON", Key: "reason", Wide: true, Cell: func(g api.Generation) string { return g.Reason }},

@@ -24,7 +24,8 @@ func TestOverHTTP(t *testing.T) {
 	address := overTheWire(t, f, "secret")
 	env := map[string]string{"ORCH_API": testkit.Nobody(t) + ", " + address, "ORCH_TOKEN": "secret"}
 
-	if got := call(nil, setup{env: env, args: []string{"nodes"}}); got.code != 0 || !strings.Contains(got.out, "vps1 *  8Qm3vT4k  ready") || got.err != "" {
+	if got := call(nil, setup{env: env, args: []string{"nodes"}}); got.code != 0 ||
+		!strings.Contains(got.out, "vps1 *  8Qm3vT4k  ready") || got.err != "" {
 		t.Errorf("nodes: got %s", got.text())
 	}
 	for line, path := range map[string]string{
@@ -51,13 +52,16 @@ func TestOverHTTP(t *testing.T) {
 			t.Errorf("%s: got\n%s\nwant\n%s (%v)", line, got.out, want, err)
 		}
 	}
-	if got := call(nil, setup{env: env, args: strings.Fields("jobs -o json -f type=batch")}); !strings.HasPrefix(got.out, `[{"name":"nightly"`) || strings.Contains(got.out, `"web"`) {
+	if got := call(nil, setup{env: env, args: strings.Fields("jobs -o json -f type=batch")}); !strings.HasPrefix(got.out,
+		`[{"name":"nightly"`) || strings.Contains(got.out, `"web"`) {
 		t.Errorf("filtered: got %s", got.text())
 	}
-	call(nil, setup{env: env, args: strings.Fields("run --name web --stable 0 nginx")}).want(t, exit.Refused, "the name is taken (generation 4")
+	call(nil, setup{env: env, args: strings.Fields("run --name web --stable 0 nginx")}).want(t, exit.Refused,
+		"the name is taken (generation 4")
 	got := call(nil, setup{env: env, args: strings.Fields("ps nosuch")})
 	got.want(t, exit.NotFound, "error: cannot list tasks: there is no job nosuch\nhint: orch jobs")
 	env["ORCH_TOKEN"] = "wrong"
 	call(nil, setup{env: env, args: []string{"jobs"}}).want(t, exit.Forbidden)
-	call(nil, setup{env: env, args: []string{"--api", testkit.Nobody(t), "jobs"}}).want(t, exit.Unreachable, "hint: is a node running there?")
+	call(nil, setup{env: env, args: []string{"--api", testkit.Nobody(t), "jobs"}}).want(t, exit.Unreachable,
+		"hint: is a node running there?")
 }

@@ -15,7 +15,8 @@ func (f *fake) PushImage(_ context.Context, p api.ImagePush, each func(api.Image
 		return api.Errorf(api.ImageNotFound, "node n1 has no image %s", p.Image)
 	}
 	all := []api.ImageCopy{
-		{Node: "b", NodeName: "n2", Progress: "10% of 104MiB from n1"}, {Node: "b", NodeName: "n2", Progress: "11% of 104MiB from n1"}, {Node: "b", NodeName: "n2", Done: true},
+		{Node: "b", NodeName: "n2", Progress: "10% of 104MiB from n1"}, {Node: "b", NodeName: "n2", Progress: "11% of 104MiB from n1"},
+		{Node: "b", NodeName: "n2", Done: true},
 	}
 	if len(p.Nodes) == 0 {
 		all = append(all, api.ImageCopy{Node: "c", NodeName: "n3", Error: "its disk is full"})

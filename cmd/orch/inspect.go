@@ -98,7 +98,8 @@ func nameOf(v any) string {
 // find returns the task, or else the job, or else the node with the given name. If only is not "", it looks for that kind alone. It
 // skips the kinds for which the name is not valid.
 func find(ctx context.Context, c cli.Client, only, name string) (output.Item[any], error) {
-	missing := api.Errorf(api.JobNotFound, "there is no job, task or node of that name").WithHint("orch jobs, orch ps --all and orch nodes list what there is")
+	missing := api.Errorf(api.JobNotFound, "there is no job, task or node of that name").
+		WithHint("orch jobs, orch ps --all and orch nodes list what there is")
 	for _, one := range []struct {
 		is       string
 		possible bool

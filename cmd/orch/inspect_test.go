@@ -22,7 +22,8 @@ func TestInspect(t *testing.T) {
 	}
 	got := orch(f, "inspect", "web", "web.1", "vps1")
 	var all []map[string]any
-	if err := json.Unmarshal([]byte(got.out), &all); err != nil || len(all) != 3 || all[0]["generation"] != 4.0 || all[1]["attempt"] != "web.1@2" || all[2]["short_id"] != "8Qm3vT4k" {
+	if err := json.Unmarshal([]byte(got.out), &all); err != nil || len(all) != 3 || all[0]["generation"] != 4.0 ||
+		all[1]["attempt"] != "web.1@2" || all[2]["short_id"] != "8Qm3vT4k" {
 		t.Errorf("got %s (%v), want an array of a job, a task and a node", got.text(), err)
 	}
 	if !strings.HasPrefix(got.out, "[\n    {\n        \"name\": \"web\"") {

@@ -16,9 +16,11 @@ func newJobsCommand(env *cli.Env) *cobra.Command {
 		Example: `  orch jobs
   orch jobs -q -f status=degraded
   orch jobs --format '{{.Name}} {{.Status.Running}}/{{.Status.Wanted}}'`,
-	}, "/v1/jobs", jobview.Printer(env), keepJob, cli.FilterKey{Name: "type", Values: cli.Words(api.ServiceJob, api.BatchJob, api.GlobalJob)},
-		cli.FilterKey{Name: "status", Values: cli.Words(api.JobPending, api.JobRunning, api.JobDegraded, api.JobUpdating, api.JobComplete, api.JobFailed, api.JobStopped, api.JobRemoving, api.JobScheduled)},
-		cli.FilterKey{Name: "project", Values: nil}, cli.FilterKey{Name: "label", Values: nil})
+	}, "/v1/jobs", jobview.Printer(env), keepJob,
+		cli.FilterKey{Name: "type", Values: cli.Words(api.ServiceJob, api.BatchJob, api.GlobalJob)},
+		cli.FilterKey{Name: "status", Values: cli.Words(api.JobPending, api.JobRunning, api.JobDegraded,
+			api.JobUpdating, api.JobComplete, api.JobFailed, api.JobStopped, api.JobRemoving, api.JobScheduled)},
+		cli.FilterKey{Name: "project"}, cli.FilterKey{Name: "label"})
 }
 
 // newJobCommand returns the hidden command orch job, for users who try "orch job ls" because there is "orch node ls".

@@ -87,7 +87,8 @@ be the agent of --data-dir.`,
 func askToJoin(cmd *cobra.Command, env *cli.Env, f *agentFlags, running cli.Client) error {
 	for _, flag := range []string{"name", "bind", "advertise", "label", "cpus", "memory", "drivers", "allow", "discover"} {
 		if cmd.Flags().Changed(flag) {
-			fmt.Fprintf(env.Stderr, "warning: --%s has no effect, since an agent runs here already: start that one with it (orch start --%s ...)\n", flag, flag)
+			fmt.Fprintf(env.Stderr,
+				"warning: --%s has no effect, since an agent runs here already: start that one with it (orch start --%s ...)\n", flag, flag)
 		}
 	}
 	joined, err := sendJoin(cmd.Context(), env, f, running)

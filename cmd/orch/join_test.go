@@ -53,7 +53,8 @@ func TestJoinWithoutToken(t *testing.T) {
 		env.Stderr, env.Connect = &errs, func([]string, string) (cli.Client, error) { return &tt.agent, nil }
 		code := execute(t.Context(), env, []string{"join", "n1", "--data-dir", t.TempDir()})
 		if code != tt.code || !slices.Equal(tt.agent.tokens, tt.tokens) {
-			t.Errorf("%s: got exit code %d after the tokens %q, want %d after %q\n%s", tt.name, code, tt.agent.tokens, tt.code, tt.tokens, &errs)
+			t.Errorf("%s: got exit code %d after the tokens %q, want %d after %q\n%s",
+				tt.name, code, tt.agent.tokens, tt.code, tt.tokens, &errs)
 		}
 	}
 }

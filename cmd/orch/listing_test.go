@@ -54,11 +54,13 @@ func exampleCluster() *fake {
 		tasks:  steps([]api.Task{third, second, first}),
 		sheets: map[string]api.Sheet{"web.1": wonSheet(nodes), "web.2": refusedSheet(nodes)},
 		past: map[string][]api.Attempt{"web.1": {
-			{Attempt: "web.1@1", Epoch: 1, NodeName: "vps2", From: base.Add(-148 * time.Minute), Until: new(base.Add(-8 * time.Second)), Ended: "lost"},
+			{Attempt: "web.1@1", Epoch: 1, NodeName: "vps2", From: base.Add(-148 * time.Minute),
+				Until: new(base.Add(-8 * time.Second)), Ended: "lost"},
 			{Attempt: "web.1@2", Epoch: 2, NodeName: "home", From: base.Add(-5 * time.Second)},
 		}},
 		refusals: []api.RefusalGroup{
-			{Slots: []int{2}, Asked: true, Code: "port_taken", Reason: "port 80 is taken", Retry: "capacity", Nodes: []string{"vps1", "home"}},
+			{Slots: []int{2}, Asked: true, Code: "port_taken", Reason: "port 80 is taken", Retry: "capacity",
+				Nodes: []string{"vps1", "home"}},
 			{Slots: []int{2}, Reason: "failed", Nodes: []string{"vps2"}}, {Slots: []int{2}, Reason: "draining", Nodes: []string{"old"}},
 		},
 	}

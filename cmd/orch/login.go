@@ -115,7 +115,8 @@ func newLogoutCommand(env *cli.Env) *cobra.Command {
 			return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
 				_, err := c.RemoveSecret(ctx, api.LoginPrefix+registry)
 				if api.CodeOf(err) == api.SecretNotFound {
-					return api.Errorf(api.SecretNotFound, "the cluster has no login for %s", registry).WithHint("orch secret ls lists those that it has")
+					return api.Errorf(api.SecretNotFound, "the cluster has no login for %s", registry).
+						WithHint("orch secret ls lists those that it has")
 				}
 				return err
 			})

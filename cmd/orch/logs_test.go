@@ -42,7 +42,8 @@ func missing(task, node string, code api.Code, why string) api.LogLine {
 func TestLogsOfAJob(t *testing.T) {
 	f, names, asked := writes(nil,
 		line("web.0", "one"), line("web.10", "two"), missing("web.1", "n2", api.NodeUnreachable, "node unreachable"),
-		missing("web.10", "n1", api.NodeUnreachable, "node unreachable"), missing("web.2", "", api.TaskNotFound, "it is pending"), line("web.0", "three"))
+		missing("web.10", "n1", api.NodeUnreachable, "node unreachable"), missing("web.2", "", api.TaskNotFound,
+			"it is pending"), line("web.0", "three"))
 	got := orch(f, "logs", "web")
 	got.want(t, exit.Done).wantOut(t, "web.0 | one\nweb.10 | two\nweb.0  | three\n")
 	got.wantErr(t, "n2: no logs (node unreachable): web.1\nn1: no more logs (node unreachable): web.10\nweb.2: no logs (it is pending)\n")
@@ -60,11 +61,14 @@ func TestLogsOfOneTask(t *testing.T) {
 	half.Partial = true
 	f, _, asked := writes(nil, half, line("web.0", "whole\t\x1b[31mred\x1b[0m\x1b[H\r"), half, line("web.1", "\xffx"))
 	got := orch(f, strings.Fields("logs -t -n 7 --since 2026-01-02T00:00:00Z --until 6s web.0")...)
-	got.want(t, exit.Done).wantOut(t, "2026-01-02T18:40:06Z half whole\tred\\x1b[H\n2026-01-02T18:40:06Z half \n2026-01-02T18:40:06Z \ufffdx\n")
-	if asked.Tail != 7 || asked.Follow || !asked.Since.Equal(time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)) || !asked.Until.Equal(base.Add(-6*time.Second)) {
+	got.want(t, exit.Done).wantOut(t,
+		"2026-01-02T18:40:06Z half whole\tred\\x1b[H\n2026-01-02T18:40:06Z half \n2026-01-02T18:40:06Z \ufffdx\n")
+	if asked.Tail != 7 || asked.Follow || !asked.Since.Equal(time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)) ||
+		!asked.Until.Equal(base.Add(-6*time.Second)) {
 		t.Errorf("asked with %+v", *asked)
 	}
-	if got = orch(f, strings.Fields("logs --since 0 --until 0s web.0")...); got.code != 0 || !asked.Since.IsZero() || !asked.Until.Equal(base) {
+	if got = orch(f, strings.Fields("logs --since 0 --until 0s web.0")...); got.code != 0 || !asked.Since.IsZero() ||
+		!asked.Until.Equal(base) {
 		t.Errorf("from the beginning until now: got %s, asked with %+v", got.text(), *asked)
 	}
 	got = orch(f, strings.Fields("logs --raw -n all web.0@1")...)
@@ -98,10 +102,12 @@ func TestLogsOfAProject(t *testing.T) {
 			}
 		}
 		got := orch(f, "logs", "-p", "shop")
-		if want := map[bool]string{false: "[] shop", true: "[shop-web] "}[older]; got.out != "shop-web.0 | one\n" && got.out != "one\n" || fmt.Sprint(*names, " ", asked.Project) != want {
+		if want := map[bool]string{false: "[] shop", true: "[shop-web] "}[older]; got.out != "shop-web.0 | one\n" && got.out != "one\n" ||
+			fmt.Sprint(*names, " ", asked.Project) != want {
 			t.Errorf("older %v: got %s, asked for %v with %+v", older, got.text(), *names, *asked)
 		}
-		if got := orch(f, "logs", "-p", "shop", "web"); got.code != 0 || !slices.Equal(*names, []string{"shop-web"}) || asked.Project != "" {
+		if got := orch(f, "logs", "-p", "shop", "web"); got.code != 0 || !slices.Equal(*names, []string{"shop-web"}) ||
+			asked.Project != "" {
 			t.Errorf("one service: got %s, asked for %v with %+v", got.text(), *names, *asked)
 		}
 	}

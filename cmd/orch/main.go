@@ -66,7 +66,8 @@ func newRoot(env *cli.Env) *cobra.Command {
 	root.SetOut(env.Stdout)
 	root.SetErr(env.Stderr)
 	root.SetFlagErrorFunc(flagError)
-	root.PersistentFlags().String("api", "", "node to ask, or several to try in turn: `HOST:PORT,...`, or unix:///PATH (default $ORCH_API, then "+cli.DefaultAPI+")")
+	root.PersistentFlags().String("api", "",
+		"node to ask, or several to try in turn: `HOST:PORT,...`, or unix:///PATH (default $ORCH_API, then "+cli.DefaultAPI+")")
 	root.PersistentFlags().String("color", "auto", "colour states `WHEN`: auto, always or never")
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		when, _ := cmd.Flags().GetString("color")

@@ -25,7 +25,8 @@ func startAgent(t *testing.T, more ...string) string {
 	out, done := &banner{api: make(chan string, 1)}, make(chan int, 1)
 	env := newEnv(nil)
 	env.Stdout, env.Stderr, env.Now = out, t.Output(), time.Now
-	args := append([]string{"start", "--name", "n1", "--data-dir", t.TempDir(), "--drivers", "process", "--profile", "fast", "--bind", "127.0.0.1",
+	args := append([]string{"start", "--name", "n1", "--data-dir", t.TempDir(), "--drivers", "process",
+		"--profile", "fast", "--bind", "127.0.0.1",
 		"--advertise", "127.0.0.1", "--gossip-port", "0", "--peer-port", "0", "--api", "127.0.0.1:0"}, more...)
 	go func() { done <- execute(ctx, env, args) }()
 	t.Cleanup(func() {
@@ -107,8 +108,10 @@ func TestMetricsAreDocumented(t *testing.T) {
 		t.Fatalf("GET /metrics: %d %s", status, text)
 	}
 	for _, line := range []string{
-		`orch_api_requests_total{code="404",method="GET",route="none"} 1`, `orch_api_requests_total{code="200",method="GET",route="/healthz"} 1`,
-		`orch_nodes_alive 1`, `orch_tasks{state="running"} 0`, `orch_task_starts_total{driver="process"} 0`, `orch_awards_total{result="no_room"} 0`,
+		`orch_api_requests_total{code="404",method="GET",route="none"} 1`,
+		`orch_api_requests_total{code="200",method="GET",route="/healthz"} 1`,
+		`orch_nodes_alive 1`, `orch_tasks{state="running"} 0`, `orch_task_starts_total{driver="process"} 0`,
+		`orch_awards_total{result="no_room"} 0`,
 	} {
 		if !strings.Contains(text, "\n"+line+"\n") {
 			t.Errorf("there is no %s", line)
@@ -119,7 +122,8 @@ func TestMetricsAreDocumented(t *testing.T) {
 			t.Errorf("there is no %s", family)
 		}
 	}
-	refused := regexp.MustCompile(`orch_service_refusals_total{job="site"} [1-9]`) // more than one if a reset came before the end of the dial
+	// More than one if a reset came before the end of the dial.
+	refused := regexp.MustCompile(`orch_service_refusals_total{job="site"} [1-9]`)
 	if !refused.MatchString(text) {
 		t.Error("the refused connection is not counted")
 	}

@@ -112,7 +112,9 @@ func volumesOf(ctx context.Context, c cli.Client, task string) (of []api.VolumeC
 // no replica. Before has the volume records from before the move.
 func warnOfNewVolumes(ctx context.Context, env *cli.Env, c cli.Client, t api.Task, before []api.VolumeCopy) {
 	for _, old := range before {
-		if !old.Used || old.Shared || slices.ContainsFunc(before, func(v api.VolumeCopy) bool { return v.Name == old.Name && v.Engine != old.Engine }) {
+		if !old.Used || old.Shared || slices.ContainsFunc(before, func(v api.VolumeCopy) bool {
+			return v.Name == old.Name && v.Engine != old.Engine
+		}) {
 			continue
 		}
 		limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout)

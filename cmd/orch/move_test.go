@@ -51,11 +51,14 @@ func TestMoveEndsIfItCannotGoOn(t *testing.T) {
 		says   string
 		took   time.Duration
 	}{
-		"the node keeps failing":      {[]phase{{time.Second, runs}, {0, stays}}, exit.Waiting, "\nweb.0 " + stays.Stays, 31 * time.Second},
-		"each try fails after a time": {[]phase{{time.Second, runs}, {time.Second, stays}, {time.Minute, copying}, {0, stays}}, exit.Waiting, "\nweb.0 " + stays.Stays, 62 * time.Second},
-		"the task does not start":     {[]phase{{time.Second, runs}, {0, waits}}, exit.Waiting, "web.0 is pending: " + waits.Reason, 31 * time.Second},
-		"a later try works":           {[]phase{{time.Second, runs}, {10 * time.Second, stays}, {5 * time.Minute, copying}, {time.Second, waits}, {0, moved}}, exit.Done, "", 312 * time.Second},
-		"an earlier move has failed":  {[]phase{{time.Minute, stays}, {time.Minute, copying}, {0, moved}}, exit.Done, "", 2 * time.Minute},
+		"the node keeps failing": {[]phase{{time.Second, runs}, {0, stays}}, exit.Waiting, "\nweb.0 " + stays.Stays, 31 * time.Second},
+		"each try fails after a time": {[]phase{{time.Second, runs}, {time.Second, stays}, {time.Minute, copying}, {0, stays}},
+			exit.Waiting, "\nweb.0 " + stays.Stays, 62 * time.Second},
+		"the task does not start": {[]phase{{time.Second, runs}, {0, waits}}, exit.Waiting,
+			"web.0 is pending: " + waits.Reason, 31 * time.Second},
+		"a later try works": {[]phase{{time.Second, runs}, {10 * time.Second, stays},
+			{5 * time.Minute, copying}, {time.Second, waits}, {0, moved}}, exit.Done, "", 312 * time.Second},
+		"an earlier move has failed": {[]phase{{time.Minute, stays}, {time.Minute, copying}, {0, moved}}, exit.Done, "", 2 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var began time.Time

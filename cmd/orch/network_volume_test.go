@@ -33,5 +33,6 @@ func TestWarningOfTwoWriters(t *testing.T) {
 	}
 	f := exampleCluster()
 	f.volumes = []api.VolumeCopy{{Name: "pg", Shared: true}} // somebody has made it with docker volume create
-	orch(f, "run", "-d", "--name", "db", "-v", "pg:/data", "postgres:17").want(t, exit.Done, warning, "orch update db --on-partition freeze")
+	orch(f, "run", "-d", "--name", "db", "-v", "pg:/data", "postgres:17").want(t, exit.Done, warning,
+		"orch update db --on-partition freeze")
 }

@@ -32,7 +32,9 @@ type nodeChange struct {
 	verb   string // for errors: "cannot drain vps2"
 	write  func(c cli.Client, ctx context.Context, name string) (api.Node, error)
 	wait   func(ctx context.Context, c cli.Client, node api.Node) error // nil if there is nothing to wait for
-	reread bool                                                         // print the node as it is after the change, not as write returned it
+
+	// reread has the node printed as it is after the wait, and not as write returned it.
+	reread bool
 }
 
 // register adds the flags for output to cmd, and returns it. If cmd has no RunE, its arguments become the nodes to change.

@@ -28,17 +28,21 @@ func newNodesCommand(env *cli.Env) *cobra.Command {
   orch nodes -o csv`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return cli.ShowList(env, cmd, &l, nodePrinter(env, l.NoTrunc), "list nodes", func(ctx context.Context, c cli.Client) (output.List[api.Node], error) {
-				list, err := cli.ReadList(ctx, c, "/v1/nodes", func(node api.Node) bool { return keepNode(node, l.Filters) })
-				if v, ok := c.View(); ok && err == nil && (l.Format == "table" || l.Format == "wide") && env.IsTerminal(env.Stderr) && !l.Watch {
-					fmt.Fprintf(env.Stderr, "# seen from %s, %d of %d alive\n", output.Clean(v.Name), v.Alive, v.Known)
-				}
-				return list, err
-			})
+			return cli.ShowList(env, cmd, &l, nodePrinter(env, l.NoTrunc), "list nodes",
+				func(ctx context.Context, c cli.Client) (output.List[api.Node], error) {
+					list, err := cli.ReadList(ctx, c, "/v1/nodes", func(node api.Node) bool { return keepNode(node, l.Filters) })
+					if v, ok := c.View(); ok && err == nil && (l.Format == "table" || l.Format == "wide") &&
+						env.IsTerminal(env.Stderr) && !l.Watch {
+						fmt.Fprintf(env.Stderr, "# seen from %s, %d of %d alive\n", output.Clean(v.Name), v.Alive, v.Known)
+					}
+					return list, err
+				})
 		},
 	}
-	return cli.WithList[api.Node](env, cmd, &l, cli.FilterKey{Name: "status", Values: cli.Words(api.NodeStarting, api.NodeReady, api.NodeRestarting, api.NodeDraining, api.NodeDrained, api.NodeFailed, api.NodeLeft)},
-		cli.FilterKey{Name: "driver", Values: nil}, cli.FilterKey{Name: "label", Values: nil})
+	return cli.WithList[api.Node](env, cmd, &l,
+		cli.FilterKey{Name: "status", Values: cli.Words(api.NodeStarting, api.NodeReady, api.NodeRestarting, api.NodeDraining,
+			api.NodeDrained, api.NodeFailed, api.NodeLeft)},
+		cli.FilterKey{Name: "driver"}, cli.FilterKey{Name: "label"})
 }
 
 func keepNode(node api.Node, filters map[string][]string) bool {

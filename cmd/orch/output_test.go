@@ -90,7 +90,8 @@ func TestPsShowsHealth(t *testing.T) {
 	f.tasks = steps(all)
 	got := orch(f, "ps")
 	for i, want := range []string{"  running  ", "  running (health: starting)  ", "  running (healthy)  ", "  running (unhealthy)  "} {
-		if line := strings.Split(got.out, "\n")[i+1]; !strings.Contains(line, want) || strings.HasSuffix(line, "  GET :80/: 503") != (i == 3) {
+		if line := strings.Split(got.out, "\n")[i+1]; !strings.Contains(line, want) ||
+			strings.HasSuffix(line, "  GET :80/: 503") != (i == 3) {
 			t.Errorf("web.%d is shown as %q, want %q", i, line, want)
 		}
 	}
@@ -115,7 +116,8 @@ func TestCSV(t *testing.T) {
 		for i, key := range rows[0] {
 			first[key] = rows[1][i]
 		}
-		for key, want := range map[string]string{"id": "web.0", "memory": "67108864", "cpus": "0.25", "node_name": "", "since": "2026-01-02T16:40:06Z",
+		for key, want := range map[string]string{"id": "web.0", "memory": "67108864", "cpus": "0.25",
+			"node_name": "", "since": "2026-01-02T16:40:06Z",
 			"reason": `said "no", twice;\nand \x1b[2J`} {
 			if first[key] != want {
 				t.Errorf("%s: got %q, want %q", key, first[key], want)
@@ -213,7 +215,8 @@ func TestWatchPrintsChanges(t *testing.T) {
 	got.wantOut(t, "web.0:starting\nweb.1:running\nweb.0:running\n") // each change once
 	got = watched(t, newCluster(polls), false, "ps -w")
 	lines := strings.Split(strings.TrimSpace(got.out), "\n")
-	if len(lines) != 5 || !strings.HasPrefix(lines[0], "TIME ") || !strings.HasPrefix(lines[3], "2000-01-01T00:00:02Z  web.0  home  running") ||
+	if len(lines) != 5 || !strings.HasPrefix(lines[0], "TIME ") ||
+		!strings.HasPrefix(lines[3], "2000-01-01T00:00:02Z  web.0  home  running") ||
 		lines[4] != "2000-01-01T00:00:03Z  web.0@1  gone" {
 		t.Errorf("got\n%s\nwant a header, two tasks, a change, and that one is gone", got.out)
 	}

@@ -11,7 +11,8 @@ import (
 // A list shows which ports can be reached from outside.
 func TestPortsShowTheirAddress(t *testing.T) {
 	f := exampleCluster()
-	ports := []api.Port{{Target: 6379, Published: 6379, Protocol: "tcp", HostIP: "127.0.0.1"}, {Target: 80, Published: 8080, Protocol: "tcp", HostIP: "::1"}}
+	ports := []api.Port{{Target: 6379, Published: 6379, Protocol: "tcp", HostIP: "127.0.0.1"},
+		{Target: 80, Published: 8080, Protocol: "tcp", HostIP: "::1"}}
 	f.jobs[1].Ports = ports
 	one := task(0, api.Running, "vps1")
 	one.Ports = ports
@@ -22,7 +23,8 @@ func TestPortsShowTheirAddress(t *testing.T) {
 			t.Errorf("%s: got %s, want %s in it", line, got.text(), text)
 		}
 	}
-	if got := call(f, setup{args: []string{"jobs", "-o", "json"}}); !strings.Contains(got.out, `"host_ip": "127.0.0.1"`) && !strings.Contains(got.out, `"host_ip":"127.0.0.1"`) {
+	if got := call(f, setup{args: []string{"jobs", "-o", "json"}}); !strings.Contains(got.out, `"host_ip": "127.0.0.1"`) &&
+		!strings.Contains(got.out, `"host_ip":"127.0.0.1"`) {
 		t.Errorf("jobs -o json: got %s", got.text())
 	}
 }

@@ -32,13 +32,14 @@ func newProjectsCommand(env *cli.Env) *cobra.Command {
 		Example: "  orch projects\n  orch ps -p shop",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return cli.ShowList(env, cmd, &l, projectPrinter(), "list projects", func(ctx context.Context, c cli.Client) (output.List[project], error) {
-				jobs, err := c.Jobs(ctx)
-				if err != nil {
-					return output.List[project]{}, err
-				}
-				return output.All(projectsOf(jobs))
-			})
+			return cli.ShowList(env, cmd, &l, projectPrinter(), "list projects",
+				func(ctx context.Context, c cli.Client) (output.List[project], error) {
+					jobs, err := c.Jobs(ctx)
+					if err != nil {
+						return output.List[project]{}, err
+					}
+					return output.All(projectsOf(jobs))
+				})
 		},
 	}
 	return cli.WithList[project](env, cmd, &l)
@@ -153,7 +154,8 @@ func inProject(ctx context.Context, c cli.Client, project string, names []string
 			job = short
 		}
 		if !slices.Contains(jobs, job) {
-			return nil, api.Errorf(api.JobNotFound, "the project %s has no %.80s", project, name).WithHint("it has %s", strings.Join(jobs, ", "))
+			return nil, api.Errorf(api.JobNotFound, "the project %s has no %.80s", project, name).
+				WithHint("it has %s", strings.Join(jobs, ", "))
 		}
 		if task != "" {
 			job += "." + task

@@ -41,24 +41,26 @@ last known state, and the reason in the field unknown.`,
 					return err
 				}
 			}
-			return cli.ShowList(env, cmd, &l, taskPrinter(env, l.NoTrunc), "list tasks", func(ctx context.Context, c cli.Client) (output.List[api.Task], error) {
-				names := jobs
-				if project != "" {
-					var err error
-					if names, err = inProject(ctx, c, project, jobs); err != nil {
-						return output.List[api.Task]{}, err
+			return cli.ShowList(env, cmd, &l, taskPrinter(env, l.NoTrunc), "list tasks",
+				func(ctx context.Context, c cli.Client) (output.List[api.Task], error) {
+					names := jobs
+					if project != "" {
+						var err error
+						if names, err = inProject(ctx, c, project, jobs); err != nil {
+							return output.List[api.Task]{}, err
+						}
 					}
-				}
-				list, err := readTasks(ctx, c, taskQueries(names, l.Filters["node"], l.Filters["state"], all))
-				slices.SortStableFunc(list.Items, func(a, b output.Item[api.Task]) int { return byIndex(a.Value, b.Value) })
-				return list, err
-			})
+					list, err := readTasks(ctx, c, taskQueries(names, l.Filters["node"], l.Filters["state"], all))
+					slices.SortStableFunc(list.Items, func(a, b output.Item[api.Task]) int { return byIndex(a.Value, b.Value) })
+					return list, err
+				})
 		},
 	}
 	projectFlag(env, cmd, &project)
 	cmd.Flags().BoolVarP(&all, "all", "a", false, "also list tasks that have ended and are not wanted any more")
-	return cli.WithList[api.Task](env, cmd, &l, cli.FilterKey{Name: "job", Values: nil}, cli.FilterKey{Name: "node", Values: nil},
-		cli.FilterKey{Name: "state", Values: cli.Words(api.Pending, api.Accepted, api.Pulling, api.Starting, api.Running, api.Stopping, api.Stopped, api.Failed, api.Complete, api.Lost)})
+	return cli.WithList[api.Task](env, cmd, &l, cli.FilterKey{Name: "job"}, cli.FilterKey{Name: "node"},
+		cli.FilterKey{Name: "state", Values: cli.Words(api.Pending, api.Accepted, api.Pulling, api.Starting,
+			api.Running, api.Stopping, api.Stopped, api.Failed, api.Complete, api.Lost)})
 }
 
 // taskQueries returns a query for each combination of jobs, nodes and states, since
@@ -159,7 +161,8 @@ func taskPrinter(env *cli.Env, wholeIDs bool) output.Printer[api.Task] {
 			{Head: "PORTS", Key: "ports", Cell: func(t api.Task) string { return jobview.PortsText(t.Ports) }},
 			{Head: "ATTEMPT", Key: "attempt", Wide: true, Cell: func(t api.Task) string { return t.Attempt }},
 			{Head: "DRIVER", Key: "driver", Wide: true, Cell: func(t api.Task) string { return t.Driver }},
-			{Head: "IMAGE", Key: "image", Wide: true, Cell: func(t api.Task) string { return imageText(t.Image, t.Digest) }, Value: func(t api.Task) string { return cmp.Or(t.Image, "-") }},
+			{Head: "IMAGE", Key: "image", Wide: true, Cell: func(t api.Task) string { return imageText(t.Image, t.Digest) },
+				Value: func(t api.Task) string { return cmp.Or(t.Image, "-") }},
 			{Head: "CONTAINER", Key: "container_id", Wide: true, Value: func(t api.Task) string { return t.ContainerID },
 				Cell: func(t api.Task) string {
 					if id := cmp.Or(t.ContainerID, "-"); wholeIDs || len(id) < 12 {

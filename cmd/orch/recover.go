@@ -106,8 +106,8 @@ func (r *recoverCommand) list(cmd *cobra.Command) error {
 	})
 }
 
-// readQuarantined returns the jobs that are quarantined ("set aside") on all nodes, or on the node that only names. If some nodes do
-// not answer, it returns the jobs of the others together with the error.
+// readQuarantined returns the jobs that are quarantined ("set aside") on all nodes or, if the argument only is not "", on that node.
+// If some nodes do not answer, it returns the jobs of the others together with the error.
 func readQuarantined(ctx context.Context, env *cli.Env, c cli.Client, only string) (output.List[api.Aside], error) {
 	var all output.List[api.Aside]
 	nodes, err := c.Nodes(ctx)
@@ -186,7 +186,8 @@ func chooseQuarantined(all output.List[api.Aside], names []string) (chosen map[s
 			}
 		}
 		if !found {
-			missing = append(missing, api.Errorf(api.JobNotFound, "nothing like %s is set aside", name).WithHint("orch recover lists what is"))
+			missing = append(missing, api.Errorf(api.JobNotFound, "nothing like %s is set aside", name).
+				WithHint("orch recover lists what is"))
 		}
 	}
 	return chosen, missing
@@ -196,7 +197,8 @@ func (r *recoverCommand) restoreJob(ctx context.Context, c cli.Client, a api.Asi
 	asked := r.env.Now()
 	w, err := c.Restore(ctx, string(a.Node), api.Restoring{Job: a.Job, File: a.File}, api.WriteOptions{})
 	if err != nil {
-		return nil, nameTaken(err, r.env.Now(), fmt.Sprintf("orch inspect %s shows the job that is there; orch rm %s removes it", a.Job, a.Job))
+		return nil, nameTaken(err, r.env.Now(), fmt.Sprintf("orch inspect %s shows the job that is there; orch rm %s removes it",
+			a.Job, a.Job))
 	}
 	j := &progress.Job{Waiter: cli.NewWaiter(r.env, c, time.Duration(r.timeout)), Name: a.Job, ShowPlacement: true}
 	j.Stored(w, r.env.Now().Sub(asked))
@@ -232,7 +234,8 @@ func quarantinedPrinter(env *cli.Env) output.Printer[api.Aside] {
 		Name: func(a api.Aside) string { return cmp.Or(a.Job, a.File) },
 		Columns: []output.Column[api.Aside]{
 			{Head: "JOB", Key: "job", Cell: func(a api.Aside) string { return cmp.Or(a.Job, "-") }},
-			{Head: "NODE", Key: "node", Cell: func(a api.Aside) string { return a.NodeName }, Value: func(a api.Aside) string { return string(a.Node) }},
+			{Head: "NODE", Key: "node", Cell: func(a api.Aside) string { return a.NodeName },
+				Value: func(a api.Aside) string { return string(a.Node) }},
 			{Head: "SET ASIDE", Key: "time", Age: true, Cell: func(a api.Aside) string { return output.Ago(env.Now(), a.Time) },
 				Value: func(a api.Aside) string { return output.Timestamp(a.Time) }},
 			{Head: "TYPE", Key: "type", Cell: spec(func(j *api.Job) string { return string(j.Type) })},

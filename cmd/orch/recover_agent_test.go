@@ -38,7 +38,8 @@ func anAgent(t *testing.T, dir *identity.Dir) string {
 	testkit.Must(t, dir.SetSecret(secret))
 	p, err := peer.New(peer.Config{
 		Dir: dir, Secret: secret, Name: "n1", Bind: local.String(), Advertise: local, Profile: presence.ProfileFast, Fresh: true, Log: log,
-		Drivers: []driver.Driver{processes{enginefake.New(dir.ID, secret.ClusterID())}}, Capacity: api.Resources{CPUs: 4000, Memory: 4 << 30},
+		Drivers:  []driver.Driver{processes{enginefake.New(dir.ID, secret.ClusterID())}},
+		Capacity: api.Resources{CPUs: 4000, Memory: 4 << 30},
 	})
 	testkit.Must(t, err)
 	testkit.Must(t, p.Open(t.Context()))
@@ -66,7 +67,8 @@ func TestRecoverFromAnAgent(t *testing.T) {
 	job.Name, job.Driver, job.Command, job.Replicas = "web", "process", []string{"run"}, 2
 	value, err := json.Marshal(record.Job{Spec: job})
 	testkit.Must(t, err)
-	file, err := json.Marshal(replica.Aside{Time: time.Now(), Peer: "n2", Records: []gossip.Record{{Key: "j/web", Value: value, Stamp: gossip.Stamp{Major: 7, Minor: 3, Writer: "w"}, Time: 7}}})
+	file, err := json.Marshal(replica.Aside{Time: time.Now(), Peer: "n2",
+		Records: []gossip.Record{{Key: "j/web", Value: value, Stamp: gossip.Stamp{Major: 7, Minor: 3, Writer: "w"}, Time: 7}}})
 	testkit.Must(t, err)
 	testkit.Must(t, os.Mkdir(filepath.Join(dir.Path, "aside"), 0o700))
 	testkit.Write(t, filepath.Join(dir.Path, "aside", "aside-7.json"), file)

@@ -19,7 +19,8 @@ func recoverable() *fake {
 	aside := func(node, file, job string, generation uint64) api.Aside {
 		j := api.NewJob()
 		j.Name, j.Image, j.Replicas, j.Generation, j.Driver = job, "nginx:1.27", 3, generation, "docker"
-		return api.Aside{Job: job, Life: 7, Node: checkedID(node), NodeName: node, Time: base.Add(-time.Hour), Reason: "node n1 did not know it", Spec: &j,
+		return api.Aside{Job: job, Life: 7, Node: checkedID(node), NodeName: node, Time: base.Add(-time.Hour),
+			Reason: "node n1 did not know it", Spec: &j,
 			File: file, Path: "/var/lib/orch/aside/" + file}
 	}
 	nightly := aside("n3", "aside-2.json", "nightly", 1)
@@ -28,8 +29,9 @@ func recoverable() *fake {
 	f.tasks = steps([]api.Task{task(0, api.Running, "n1"), task(1, api.Running, "n2"), task(2, api.Running, "n2")})
 	f.asides = map[string][]api.Aside{
 		"n2": {aside("n2", "aside-1.json", "web", 3)},
-		"n3": {aside("n3", "aside-2.json", "web", 4), nightly, {Node: checkedID("n3"), NodeName: "n3", Time: base.Add(-25 * time.Hour), File: "aside-9.json",
-			Path: "/var/lib/orch/aside/aside-9.json", Reason: "read what was set aside in aside-9.json: unexpected end of JSON input"}},
+		"n3": {aside("n3", "aside-2.json", "web", 4), nightly,
+			{Node: checkedID("n3"), NodeName: "n3", Time: base.Add(-25 * time.Hour), File: "aside-9.json",
+				Path: "/var/lib/orch/aside/aside-9.json", Reason: "read what was set aside in aside-9.json: unexpected end of JSON input"}},
 	}
 	return f
 }

@@ -67,7 +67,8 @@ func TestRefusals(t *testing.T) {
 		got := call(nil, setup{env: map[string]string{"ORCH_API": c.api, "ORCH_TOKEN": c.token}, args: strings.Fields(c.line)})
 		got.want(t, c.code).wantOut(t, "")
 		first, rest, _ := strings.Cut(got.err, "\n")
-		if !strings.HasPrefix(first, "error: ") || !strings.Contains(first, c.words) || !strings.Contains(rest, c.hint) || c.hint != "" && !strings.HasPrefix(rest, "hint: ") {
+		if !strings.HasPrefix(first, "error: ") || !strings.Contains(first, c.words) || !strings.Contains(rest, c.hint) ||
+			c.hint != "" && !strings.HasPrefix(rest, "hint: ") {
 			t.Errorf("orch %s at %s: got %q, want %q and the hint %q", c.line, c.api, got.err, c.words, c.hint)
 		}
 		if strings.Count(got.err, "\n") > 2 || strings.Contains(got.err, "api.") || strings.Contains(got.err, "rest.") {

@@ -32,7 +32,8 @@ func newRemoveCommand(env *cli.Env) *cobra.Command {
   orch jobs -q -f label=stage=test | xargs orch rm`,
 	})
 	cmd.Flags().BoolVarP(&force, "force", "f", false, "kill the tasks at once, without a stop signal")
-	cmd.Flags().BoolVarP(&volumes, "volumes", "v", false, "also remove their named volumes with all data, and what orch deploy stored for them, unless other jobs use it")
+	cmd.Flags().BoolVarP(&volumes, "volumes", "v", false,
+		"also remove their named volumes with all data, and what orch deploy stored for them, unless other jobs use it")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		names = args
 		return ch.run(cmd, args)

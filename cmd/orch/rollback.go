@@ -69,7 +69,8 @@ func rollBack(ctx context.Context, c cli.Client, name, which string) (api.Writte
 		}
 	}
 	if which == "" {
-		return api.Written{}, api.Errorf(api.JobNotFound, "the node that answers knows no earlier generation of it").WithHint("orch history %s lists those it knows; other nodes may know more", name)
+		return api.Written{}, api.Errorf(api.JobNotFound, "the node that answers knows no earlier generation of it").
+			WithHint("orch history %s lists those it knows; other nodes may know more", name)
 	}
 	old, err := c.Generation(ctx, name, which)
 	if err != nil {

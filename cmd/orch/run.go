@@ -123,7 +123,8 @@ func (r *runCommand) run(cmd *cobra.Command, args []string) error {
 			return fmt.Errorf("cannot run %s: %w", job.Name, r.nameTaken(err, job))
 		}
 		jobview.WarnOfTwoWriters(ctx, r.env, c, "orch update %s --on-partition freeze", job)
-		j := &progress.Job{Waiter: cli.NewWaiter(r.env, c, time.Duration(r.timeout)), Name: job.Name, Stable: time.Duration(r.stable), WaitForRoom: r.waitForRoom, ShowPlacement: true, Healthy: true}
+		j := &progress.Job{Waiter: cli.NewWaiter(r.env, c, time.Duration(r.timeout)), Name: job.Name,
+			Stable: time.Duration(r.stable), WaitForRoom: r.waitForRoom, ShowPlacement: true, Healthy: true}
 		j.Stored(written, r.env.Now().Sub(asked))
 		if len(old) > 0 {
 			j.Timeout = cli.RolloutTimeout(cmd, j.Timeout, written.Job)
@@ -169,7 +170,9 @@ func (r *runCommand) nameTaken(err error, job api.Job) error {
 	if job.Image != "" {
 		image = " --image " + job.Image
 	}
-	return nameTaken(err, r.env.Now(), fmt.Sprintf("orch update %s%s changes that job; orch rm %s removes it; --name gives this one another name", job.Name, image, job.Name))
+	return nameTaken(err, r.env.Now(),
+		fmt.Sprintf("orch update %s%s changes that job; orch rm %s removes it; --name gives this one another name",
+			job.Name, image, job.Name))
 }
 
 // plan does orch run --dry-run: it prints where the tasks of job would run, and returns exit code 5 if one would find no node.

@@ -103,5 +103,6 @@ var attendedFlags = []string{"interactive", "tty", "rm", "like"}
 // runsCommand reports whether cmd passes on the exit code of a program, as orch exec and orch run -it do. Its own errors then have
 // exit code 125.
 func runsCommand(cmd *cobra.Command) bool {
-	return cmd.Name() == "exec" || cmd.Name() == "run" && !cmd.Flags().Changed("detach") && slices.ContainsFunc(attendedFlags, cmd.Flags().Changed)
+	return cmd.Name() == "exec" || cmd.Name() == "run" && !cmd.Flags().Changed("detach") &&
+		slices.ContainsFunc(attendedFlags, cmd.Flags().Changed)
 }

@@ -14,7 +14,8 @@ func TestRunAttended(t *testing.T) {
 	web := api.NewJob()
 	web.Name, web.Image, web.Labels = "shop-web", "shop:1", map[string]string{api.LabelProject: "shop"}
 	web.Ports = []api.Port{{Published: 80, Target: 80, Protocol: "tcp"}}
-	web.Env, web.Replicas, web.Volumes = map[string]string{"A": "b"}, 3, []api.Volume{{Type: "volume", Source: "data", Target: "/data"}, {Type: "volume", Source: "log", Target: "/log"}}
+	web.Env, web.Replicas, web.Volumes = map[string]string{"A": "b"}, 3, []api.Volume{{Type: "volume", Source: "data", Target: "/data"},
+		{Type: "volume", Source: "log", Target: "/log"}}
 	web.Copies = 1
 	running := task(0, api.Running, "home")
 	refused := because(task(0, api.Pending, ""), "needs 64GiB; the best is home with 28GiB free of 31.2GiB (never fits on any node here)")
@@ -51,8 +52,10 @@ func TestRunAttended(t *testing.T) {
 		if made.Name != "" && (!made.Attended || !made.Once() || made.Replicas != 1 || made.Validate() != nil) {
 			t.Errorf("orch %s: got the job %+v, want one task that runs once and waits for a client", c.line, made)
 		}
-		if strings.Contains(c.line, "-e A=c") && (made.Image != "shop:1" || made.Env["A"] != "c" || len(made.Ports) > 0 || len(made.Volumes) != 2 || made.Project() != "shop" || !slices.Equal(made.Command, []string{"manage.py", "migrate"})) {
-			t.Errorf("orch %s: got the job %+v, want the image, variables, mounts and project of shop-web, and none of its ports", c.line, made)
+		if strings.Contains(c.line, "-e A=c") && (made.Image != "shop:1" || made.Env["A"] != "c" || len(made.Ports) > 0 ||
+			len(made.Volumes) != 2 || made.Project() != "shop" || !slices.Equal(made.Command, []string{"manage.py", "migrate"})) {
+			t.Errorf("orch %s: got the job %+v, want the image, variables, mounts and project of shop-web, and none of its ports",
+				c.line, made)
 		}
 		if strings.Contains(c.line, "-v old") {
 			var got []string

@@ -27,7 +27,8 @@ func steps(polls ...[]api.Task) func(int) ([]api.Task, error) {
 }
 
 func TestRun(t *testing.T) {
-	pending, refused := task(0, api.Pending, ""), because(task(0, api.Pending, ""), "needs 64GiB; the best is home with 28GiB free of 31.2GiB (never fits on any node here)")
+	pending, refused := task(0, api.Pending, ""), because(task(0, api.Pending, ""),
+		"needs 64GiB; the best is home with 28GiB free of 31.2GiB (never fits on any node here)")
 	starting, running := task(0, api.Starting, "home"), task(0, api.Running, "home")
 	crashed := because(task(0, api.Failed, "home"), "exit code 1")
 	again := because(task(0, api.Pending, ""), "attempt @1 failed: exit code 1")
@@ -45,20 +46,28 @@ func TestRun(t *testing.T) {
 		disks int
 		took  [2]time.Duration
 	}{
-		"run-success":    {"run --name web nginx:1.27", [][]api.Task{nil, one(pending), one(starting), one(starting), one(running)}, 3, [2]time.Duration{time.Second, 3 * time.Second}},
-		"run-three":      {"run --name web -n 3 -m 256m --stable 0 nginx:1.27", [][]api.Task{three}, 3, [2]time.Duration{0, time.Second}},
-		"run-pending":    {"run --name web -m 64g nginx", [][]api.Task{nil, one(pending), one(refused)}, 3, [2]time.Duration{0, time.Second}},
-		"run-partly":     {"run --name web -n 3 nginx", [][]api.Task{mixed}, 3, [2]time.Duration{0, time.Second}},
-		"run-failed":     {"run --name web nginx", [][]api.Task{one(starting), one(crashed)}, 3, [2]time.Duration{0, time.Second}},
-		"run-again":      {"run --name web nginx", [][]api.Task{one(again)}, 3, [2]time.Duration{0, time.Second}},
-		"run-wait":       {"run --name web --wait --stable 0 nginx", [][]api.Task{one(refused), one(refused), one(refused), one(refused), one(running)}, 3, [2]time.Duration{0, 2 * time.Second}},
-		"run-timeout":    {"run --name web --timeout 5s nginx", [][]api.Task{one(starting)}, 3, [2]time.Duration{5 * time.Second, 6 * time.Second}},
-		"run-unstable":   {"run --name web --stable 3s nginx", [][]api.Task{one(running), one(running), one(running), one(bounced)}, 3, [2]time.Duration{3400 * time.Millisecond, 4 * time.Second}},
-		"run-batch":      {"run --name web --type batch nginx", [][]api.Task{one(starting), one(running), one(running), one(done)}, 3, [2]time.Duration{0, time.Second}},
-		"run-batch-fail": {"run --name web --type batch -n 2 nginx", [][]api.Task{one(crashed, task(1, api.Running, "vps1")), one(crashed, task(1, api.Complete, "vps1"))}, 3, [2]time.Duration{0, time.Second}},
-		"run-not-safe":   {"run --name web --stable 0 nginx", [][]api.Task{one(running)}, 1, [2]time.Duration{0, time.Second}},
-		"run-detach":     {"run -d --name web nginx", nil, 3, [2]time.Duration{0, 0}},
-		"run-json":       {"run -o json --stable 0 --name web nginx", [][]api.Task{one(running)}, 3, [2]time.Duration{0, time.Second}},
+		"run-success": {"run --name web nginx:1.27", [][]api.Task{nil, one(pending), one(starting), one(starting), one(running)},
+			3, [2]time.Duration{time.Second, 3 * time.Second}},
+		"run-three": {"run --name web -n 3 -m 256m --stable 0 nginx:1.27", [][]api.Task{three}, 3, [2]time.Duration{0, time.Second}},
+		"run-pending": {"run --name web -m 64g nginx", [][]api.Task{nil, one(pending), one(refused)},
+			3, [2]time.Duration{0, time.Second}},
+		"run-partly": {"run --name web -n 3 nginx", [][]api.Task{mixed}, 3, [2]time.Duration{0, time.Second}},
+		"run-failed": {"run --name web nginx", [][]api.Task{one(starting), one(crashed)}, 3, [2]time.Duration{0, time.Second}},
+		"run-again":  {"run --name web nginx", [][]api.Task{one(again)}, 3, [2]time.Duration{0, time.Second}},
+		"run-wait": {"run --name web --wait --stable 0 nginx",
+			[][]api.Task{one(refused), one(refused), one(refused), one(refused), one(running)}, 3, [2]time.Duration{0, 2 * time.Second}},
+		"run-timeout": {"run --name web --timeout 5s nginx", [][]api.Task{one(starting)}, 3,
+			[2]time.Duration{5 * time.Second, 6 * time.Second}},
+		"run-unstable": {"run --name web --stable 3s nginx", [][]api.Task{one(running), one(running), one(running), one(bounced)},
+			3, [2]time.Duration{3400 * time.Millisecond, 4 * time.Second}},
+		"run-batch": {"run --name web --type batch nginx", [][]api.Task{one(starting), one(running), one(running), one(done)},
+			3, [2]time.Duration{0, time.Second}},
+		"run-batch-fail": {"run --name web --type batch -n 2 nginx",
+			[][]api.Task{one(crashed, task(1, api.Running, "vps1")), one(crashed, task(1, api.Complete, "vps1"))},
+			3, [2]time.Duration{0, time.Second}},
+		"run-not-safe": {"run --name web --stable 0 nginx", [][]api.Task{one(running)}, 1, [2]time.Duration{0, time.Second}},
+		"run-detach":   {"run -d --name web nginx", nil, 3, [2]time.Duration{0, 0}},
+		"run-json":     {"run -o json --stable 0 --name web nginx", [][]api.Task{one(running)}, 3, [2]time.Duration{0, time.Second}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newCluster(steps(c.polls...))
@@ -95,7 +104,8 @@ func TestRunIsRefused(t *testing.T) {
 		"run-not-ready":   {err: &api.Error{Code: api.NotReady, Detail: "the node is starting", RetryAfter: 3 * time.Second}},
 		"run-token":       {err: api.Errorf(api.Unauthorized, "this API needs a token")},
 		"run-unknown":     {err: fmt.Errorf("127.0.0.1:7070: %w (broken pipe)", rest.ErrOutcomeUnknown)},
-		"run-invalid":     {err: &api.Error{Code: api.UnknownField, Detail: "the body has fields that this version does not know", Fields: []api.FieldError{{Pointer: "#/pack", Detail: "is not a known field"}}, Hint: "this node runs orch 0.0.9"}},
+		"run-invalid": {err: &api.Error{Code: api.UnknownField, Detail: "the body has fields that this version does not know",
+			Fields: []api.FieldError{{Pointer: "#/pack", Detail: "is not a known field"}}, Hint: "this node runs orch 0.0.9"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			checkGolden(t, name, orch(f, "run", "--name", "web", "nginx").transcript())
@@ -112,12 +122,14 @@ func TestRunIsInterrupted(t *testing.T) {
 }
 
 func TestRunIsDrawnInPlaceOnATerminal(t *testing.T) {
-	f := newCluster(steps([]api.Task{task(0, api.Starting, "home")}, []api.Task{task(0, api.Starting, "home")}, []api.Task{task(0, api.Running, "home")}))
+	f := newCluster(steps([]api.Task{task(0, api.Starting, "home")}, []api.Task{task(0, api.Starting, "home")},
+		[]api.Task{task(0, api.Running, "home")}))
 	got := inTime(t, f, setup{terminal: true, args: []string{"run", "--name", "web", "--stable", "0", "nginx"}})
 	want := "\x1b[?7lweb  1 task  stored on 3 nodes  placed: home 1  0/1 running: 1 starting\n  web.0  starting on home\x1b[?7h\n" +
 		"\x1b[2F\x1b[J\x1b[?7lweb  1 task  stored on 3 nodes  placed: home 1  1/1 running\n  web.0  running on home\x1b[?7h\n"
 	got.want(t, exit.Done).wantOut(t, "web\n").wantErr(t, want)
-	got = inTime(t, newCluster(f.tasks), setup{terminal: true, env: map[string]string{"TERM": "dumb"}, args: []string{"run", "--name", "web", "--stable", "0", "nginx"}})
+	got = inTime(t, newCluster(f.tasks), setup{terminal: true, env: map[string]string{"TERM": "dumb"},
+		args: []string{"run", "--name", "web", "--stable", "0", "nginx"}})
 	if strings.Contains(got.err, "\x1b") {
 		t.Errorf("on a dumb terminal: got %q", got.err)
 	}
@@ -153,7 +165,7 @@ func TestRunMakesAName(t *testing.T) {
 }
 
 // Flags after the image are part of the command, as with docker, and run says so if
-// they poll like its own.
+// they look like its own.
 func TestFlagsAfterTheImage(t *testing.T) {
 	for line, want := range map[string]string{
 		"run -d nginx --dry-run":          "warning: --dry-run after the image is part of the command: write flags of orch run before nginx\n",
@@ -165,7 +177,8 @@ func TestFlagsAfterTheImage(t *testing.T) {
 	} {
 		f := newCluster(nil)
 		got := orch(f, strings.Fields(line)...)
-		if warned := strings.Contains(got.err, "warning: "); got.code != 0 || len(f.jobs) != 1 || !strings.Contains(got.err, want) || warned != (want != "") {
+		if warned := strings.Contains(got.err, "warning: "); got.code != 0 || len(f.jobs) != 1 ||
+			!strings.Contains(got.err, want) || warned != (want != "") {
 			t.Errorf("%s: got %s, want %q", line, got.text(), want)
 		}
 	}

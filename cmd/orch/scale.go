@@ -59,7 +59,8 @@ With a sign, N is how many to add or to take away.`,
 		var unknown *pflag.NotExistError
 		if errors.As(err, &unknown) {
 			if n, notNumber := strconv.Atoi(unknown.GetSpecifiedShortnames()); notNumber == nil {
-				return &exit.UsageError{Text: fmt.Sprintf("-%d looks like a flag", n), Hint: fmt.Sprintf("to take tasks away: orch scale JOB=-%d", n)}
+				return &exit.UsageError{Text: fmt.Sprintf("-%d looks like a flag", n),
+					Hint: fmt.Sprintf("to take tasks away: orch scale JOB=-%d", n)}
 			}
 		}
 		return flagError(cmd, err)
@@ -77,7 +78,8 @@ func scaleBy(ctx context.Context, c cli.Client, name string, more int) (api.Writ
 	for {
 		n := job.Replicas + more
 		if n < 0 || n > api.MaxReplicas {
-			return api.Written{}, api.Errorf(api.Invalid, "it has %s, and can have from 0 to %d", output.Count(job.Replicas, "task"), api.MaxReplicas)
+			return api.Written{}, api.Errorf(api.Invalid, "it has %s, and can have from 0 to %d",
+				output.Count(job.Replicas, "task"), api.MaxReplicas)
 		}
 		w, err := c.Scale(ctx, name, n, api.WriteOptions{IfMatch: job.ETag})
 		var stale *api.Error

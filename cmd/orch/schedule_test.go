@@ -22,7 +22,8 @@ func TestSchedule(t *testing.T) {
 		text += orch(f, args...).transcript()
 	}
 	checkGolden(t, "schedule", text)
-	if job, err := f.Job(t.Context(), "backup"); err != nil || job.Type != api.BatchJob || job.Schedule != "@daily" || job.TimeZone != "Europe/Berlin" {
+	if job, err := f.Job(t.Context(), "backup"); err != nil || job.Type != api.BatchJob || job.Schedule != "@daily" ||
+		job.TimeZone != "Europe/Berlin" {
 		t.Errorf("the job is stored as %+v, %v", job, err)
 	}
 }

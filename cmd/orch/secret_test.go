@@ -16,7 +16,8 @@ func (f *fake) Secret(_ context.Context, name string) (api.Secret, error) {
 	if !ok {
 		return api.Secret{}, api.Errorf(api.SecretNotFound, "no secret is named %s", name)
 	}
-	return api.Secret{Name: name, Version: "c1bd6cad3bef554c", Size: len(value), CreatedAt: base, UpdatedAt: base, Jobs: []string{"db"}}, nil
+	return api.Secret{Name: name, Version: "c1bd6cad3bef554c", Size: len(value), CreatedAt: base,
+		UpdatedAt: base, Jobs: []string{"db"}}, nil
 }
 
 func (f *fake) Secrets(ctx context.Context) ([]api.Secret, error) {
@@ -86,7 +87,8 @@ func TestRemoveWithValues(t *testing.T) {
 	f.jobs[0].Labels = map[string]string{api.LabelProject: "shop"}
 	f.jobs[0].Secrets = []api.SecretFile{{Secret: "shop_key"}, {Secret: "shared"}}
 	f.secrets = map[string]string{"shop_key": "x", "shared": "y"}
-	f.jobs[0].Volumes = []api.Volume{{Type: "volume", Source: "theirs", Target: "/theirs", External: true}, {Type: "volume", Source: "own", Target: "/own"}}
+	f.jobs[0].Volumes = []api.Volume{{Type: "volume", Source: "theirs", Target: "/theirs", External: true},
+		{Type: "volume", Source: "own", Target: "/own"}}
 	f.volumes = []api.VolumeCopy{{Name: "own", Jobs: []string{f.jobs[0].Name}}, {Name: "theirs", Jobs: []string{f.jobs[0].Name}}}
 	got := call(f, setup{args: []string{"rm", "-d", "--volumes", f.jobs[0].Name}})
 	if want := map[string]string{"shared": "y"}; got.code != exit.Done || !maps.Equal(f.secrets, want) {

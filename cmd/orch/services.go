@@ -31,18 +31,20 @@ shop-db:5432. Each connection goes to a task that is ready, on whichever node.`,
   orch services db.shop
   orch services -f project=shop -o json`,
 		RunE: func(cmd *cobra.Command, names []string) error {
-			return cli.ShowList(env, cmd, &l, servicePrinter(), "list services", func(ctx context.Context, c cli.Client) (output.List[api.NamedService], error) {
-				return readServices(ctx, c, names, func(s api.NamedService) bool {
-					return cli.Matches(l.Filters["project"], cmp.Or(s.Project, api.DefaultProject))
+			return cli.ShowList(env, cmd, &l, servicePrinter(), "list services",
+				func(ctx context.Context, c cli.Client) (output.List[api.NamedService], error) {
+					return readServices(ctx, c, names, func(s api.NamedService) bool {
+						return cli.Matches(l.Filters["project"], cmp.Or(s.Project, api.DefaultProject))
+					})
 				})
-			})
 		},
 	}
-	return cli.WithList[api.NamedService](env, cmd, &l, cli.FilterKey{Name: "project", Values: nil})
+	return cli.WithList[api.NamedService](env, cmd, &l, cli.FilterKey{Name: "project"})
 }
 
 // readServices reads the services with the given names, or all if there are none, and returns those for which keep returns true.
-func readServices(ctx context.Context, c cli.Client, names []string, keep func(api.NamedService) bool) (output.List[api.NamedService], error) {
+func readServices(ctx context.Context, c cli.Client, names []string,
+	keep func(api.NamedService) bool) (output.List[api.NamedService], error) {
 	if len(names) == 0 {
 		return cli.ReadList(ctx, c, "/v1/services", keep)
 	}

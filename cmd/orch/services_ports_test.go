@@ -15,14 +15,16 @@ func TestChangesWarnOfClosedPorts(t *testing.T) {
 		f.jobs[1].Ports = []api.Port{{Target: 8080, Published: 80, Protocol: "tcp", Mode: api.PortIngress}}
 		f.services = []api.NamedService{
 			{Job: "web", ClosedPorts: []api.ClosedPort{
-				{Port: 80, NodeName: "n2", Reason: "it is taken"}, {Port: 80, NodeName: "n3", Reason: "it is taken"}, {Port: 80, NodeName: "n4", Reason: "it is forbidden"},
+				{Port: 80, NodeName: "n2", Reason: "it is taken"}, {Port: 80, NodeName: "n3", Reason: "it is taken"},
+				{Port: 80, NodeName: "n4", Reason: "it is forbidden"},
 			}},
 			{Job: "other", ClosedPorts: []api.ClosedPort{{Port: 81, NodeName: "n2", Reason: "it is taken"}}},
 		}
 		if got := orch(f, strings.Fields(line)...); got.code != 0 || !strings.HasSuffix(got.err, want) {
 			t.Errorf("orch %s: got %s, want the warnings %q", line, got.text(), want)
 		}
-		f.services = []api.NamedService{{Job: "web", Tasks: []api.ServiceTask{{Ready: true}}, Reason: "n1 refused a connection at 12:00:00: no task of web is ready"}}
+		f.services = []api.NamedService{{Job: "web", Tasks: []api.ServiceTask{{Ready: true}},
+			Reason: "n1 refused a connection at 12:00:00: no task of web is ready"}}
 		if got := orch(f, strings.Fields(line)...); got.code != 0 || strings.Contains(got.err, "warning") {
 			t.Errorf("orch %s, with all ports open: got %s, want no warning", line, got.text())
 		}

@@ -16,14 +16,16 @@ func serving() *fake {
 		return api.ServiceTask{Task: name, NodeName: node, Ready: ready, Ports: []int{80}}
 	}
 	f.services = []api.NamedService{
-		{Name: "web", Job: "web", Ports: []int{}, Ingress: []api.Port{}, Tasks: []api.ServiceTask{task("web.0@1", "vps1", false)}, Reason: "nobody answers: web.0@1 is paused"},
+		{Name: "web", Job: "web", Ports: []int{}, Ingress: []api.Port{}, Tasks: []api.ServiceTask{task("web.0@1", "vps1", false)},
+			Reason: "nobody answers: web.0@1 is paused"},
 		{
 			Name: "db", Project: "shop", Job: "shop-db", Ports: []int{5432, 9187}, UDPPorts: []int{514}, Ingress: []api.Port{},
 			Tasks: []api.ServiceTask{task("shop-db.0@1", "vps1", true), task("shop-db.0@2", "home", false)},
 		},
 		{
-			Name: "front", Project: "shop", Job: "front", Ports: []int{8080}, Ingress: []api.Port{{Target: 8080, Published: 80, Protocol: "tcp", Mode: api.PortIngress}},
-			Tasks: []api.ServiceTask{task("front.0@1", "vps1", true), task("front.1@1", "home", true)},
+			Name: "front", Project: "shop", Job: "front", Ports: []int{8080},
+			Ingress: []api.Port{{Target: 8080, Published: 80, Protocol: "tcp", Mode: api.PortIngress}},
+			Tasks:   []api.ServiceTask{task("front.0@1", "vps1", true), task("front.1@1", "home", true)},
 		},
 	}
 	return f
@@ -56,14 +58,15 @@ func TestFlagsForNamesAndPorts(t *testing.T) {
 	}
 	host := api.Port{Target: 81, Published: 81, Protocol: "tcp", Mode: "host"}
 	for line, want := range map[string][]api.Port{
-		"--ingress 80:8080 nginx":                                            {all(80)},
-		"-p mode=ingress,published=80,target=8080 nginx":                     {all(80)},
-		"-p 81:81 --ingress 80:8080 nginx":                                   {host, all(80)},
-		"-p published=81,target=81 nginx":                                    {host},
-		"-p published=53,target=53,protocol=udp,mode=host,host_ip=::1 nginx": {{Target: 53, Published: 53, Protocol: "udp", Mode: "host", HostIP: "::1"}},
-		"--driver process -p published=81,mode=host --needs db -- sleep":     {{Published: 81, Protocol: "tcp", Mode: "host"}},
-		"--driver process -p 81 --needs db -l orch.project=x -- sleep":       {{Published: 81, Protocol: "tcp", Mode: "host"}},
-		"-p mode=ingress,published=80,target=8080 --ingress 443:8080 nginx":  {all(80), all(443)},
+		"--ingress 80:8080 nginx":                        {all(80)},
+		"-p mode=ingress,published=80,target=8080 nginx": {all(80)},
+		"-p 81:81 --ingress 80:8080 nginx":               {host, all(80)},
+		"-p published=81,target=81 nginx":                {host},
+		"-p published=53,target=53,protocol=udp,mode=host,host_ip=::1 nginx": {{Target: 53, Published: 53,
+			Protocol: "udp", Mode: "host", HostIP: "::1"}},
+		"--driver process -p published=81,mode=host --needs db -- sleep":    {{Published: 81, Protocol: "tcp", Mode: "host"}},
+		"--driver process -p 81 --needs db -l orch.project=x -- sleep":      {{Published: 81, Protocol: "tcp", Mode: "host"}},
+		"-p mode=ingress,published=80,target=8080 --ingress 443:8080 nginx": {all(80), all(443)},
 	} {
 		f := newCluster(nil)
 		got := orch(f, append([]string{"run", "-d", "--name", "web", "--project", "shop"}, strings.Fields(line)...)...)

@@ -14,7 +14,8 @@ import (
 func TestAnEngineDoesNotAnswer(t *testing.T) {
 	const why = "Docker on n1 has not answered for 40 s"
 	for line, state := range map[string]api.TaskState{
-		"stop web": api.Stopping, "rm web": api.Stopping, "update web --image nginx:2": api.Stopping, "restart web": api.Stopping, "scale web=2": api.Starting,
+		"stop web": api.Stopping, "rm web": api.Stopping, "update web --image nginx:2": api.Stopping,
+		"restart web": api.Stopping, "scale web=2": api.Starting,
 		"restart web.0": api.Running, "move web.0 n2": api.Running, "node drain n1": api.Running, "node drain --force n1": api.Running,
 	} {
 		stuck := task(0, state, "n1")
@@ -49,10 +50,12 @@ func TestUnknownTasksAreShown(t *testing.T) {
 	stuck := task(0, api.Running, "n1")
 	stuck.Unknown = "Docker on n1 does not answer"
 	f := withJobs(steps([]api.Task{stuck}), "web")
-	f.nodes = []api.Node{{ID: stuck.Node, Name: "n1", Status: api.NodeReady, Unusable: []string{"docker"}, Reason: "docker: it does not answer"}}
+	f.nodes = []api.Node{{ID: stuck.Node, Name: "n1", Status: api.NodeReady, Unusable: []string{"docker"},
+		Reason: "docker: it does not answer"}}
 	f.jobs[0].CreatedAt = time.UnixMilli(stuck.Life)
 	for line, wants := range map[string][]string{
-		"ps": {"unknown (was running)", stuck.Unknown}, "ps -o csv": {",running,", stuck.Unknown}, "inspect web.0": {`"state": "running"`, stuck.Unknown},
+		"ps": {"unknown (was running)", stuck.Unknown}, "ps -o csv": {",running,", stuck.Unknown},
+		"inspect web.0": {`"state": "running"`, stuck.Unknown},
 		"nodes -o wide": {"ready (no docker)", "docker: it does not answer"}, "check --wait 0s": {"silent", "unknown: " + stuck.Unknown},
 	} {
 		got := orch(f, strings.Fields(line)...)
@@ -73,7 +76,8 @@ func TestUnknownIsNotRunning(t *testing.T) {
 		{"", "still runs as far as is known: " + away, away}, // as nodes of earlier releases say it
 		{"Docker on n1 has not answered for 40 s", "", "Docker on n1 has not answered"},
 	} {
-		for _, line := range []string{"deploy", "run --name web nginx", "scale web=1", "update web --label a=b", "restart web", "rollback web 3"} {
+		for _, line := range []string{"deploy", "run --name web nginx", "scale web=1", "update web --label a=b",
+			"restart web", "rollback web 3"} {
 			for _, comesBack := range []bool{false, true} {
 				f := clusterFor(t, line, func(_ *fake, poll int) api.Task {
 					one := attemptAt(2, api.Running)

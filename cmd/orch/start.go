@@ -33,7 +33,8 @@ Every flag can also be given as an environment variable: ORCH_DATA_DIR for --dat
   orch start --data-dir ~/n2 --ports 7170 --drivers process --join 127.0.0.1`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return &exit.UsageError{Text: "start takes no argument: it makes this machine a node", Hint: "to start a stopped job: orch restart " + args[0]}
+				return &exit.UsageError{Text: "start takes no argument: it makes this machine a node",
+					Hint: "to start a stopped job: orch restart " + args[0]}
 			}
 			return nil
 		},
@@ -45,6 +46,7 @@ Every flag can also be given as an environment variable: ORCH_DATA_DIR for --dat
 		},
 	}
 	f.register(cmd.Flags(), env)
-	cmd.Flags().StringSliceVar(&f.Seeds, "join", nil, "`HOST[:PORT]` of the gossip of a member, or several; or dns:NAME, for all nodes that the A, AAAA and SRV records of NAME give")
+	cmd.Flags().StringSliceVar(&f.Seeds, "join", nil,
+		"`HOST[:PORT]` of the gossip of a member, or several; or dns:NAME, for all nodes that the A, AAAA and SRV records of NAME give")
 	return cmd
 }

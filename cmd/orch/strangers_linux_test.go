@@ -54,7 +54,8 @@ func TestNeighbour(t *testing.T) {
 	testkit.Must(t, err)
 	f := exampleCluster()
 	f.joined = api.Joined{Cluster: api.Cluster{ID: "p7nsv65s"}}
-	orch := rest.NewServer(rest.Config{Service: f, View: func() api.View { return f.view }, Token: os.Getenv("NEIGHBOUR_TOKEN"), Key: key, Log: testkit.Quiet()})
+	orch := rest.NewServer(rest.Config{Service: f, View: func() api.View { return f.view },
+		Token: os.Getenv("NEIGHBOUR_TOKEN"), Key: key, Log: testkit.Quiet()})
 	go func() {
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		os.Exit(0) // the test is over
@@ -82,7 +83,8 @@ func TestNeighbour(t *testing.T) {
 func (n neighbour) start(t *testing.T) (address string, sent func() string) {
 	t.Helper()
 	cmd := exec.Command("/proc/self/exe", "-test.run=^TestNeighbour$")
-	cmd.Env = append(os.Environ(), "NEIGHBOUR="+n.kind, "NEIGHBOUR_AT="+n.at, "NEIGHBOUR_TOKEN="+n.token, "NEIGHBOUR_KEY="+hex.EncodeToString(n.key))
+	cmd.Env = append(os.Environ(), "NEIGHBOUR="+n.kind, "NEIGHBOUR_AT="+n.at, "NEIGHBOUR_TOKEN="+n.token,
+		"NEIGHBOUR_KEY="+hex.EncodeToString(n.key))
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: anotherUser, Gid: anotherUser}}
 	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()
@@ -153,12 +155,14 @@ func TestStrangers(t *testing.T) {
 		{"an older agent of the directory's owner", neighbour{kind: "old"}, "join 192.0.2.1 --data-dir " + theirs, 0, "", secret.Token()},
 	} {
 		address, sent := c.there.start(t)
-		got := call(nil, setup{args: append([]string{"--api", address}, strings.Fields(c.line)...), env: map[string]string{"ORCH_TOKEN": secret.Token()}})
+		got := call(nil, setup{args: append([]string{"--api", address}, strings.Fields(c.line)...),
+			env: map[string]string{"ORCH_TOKEN": secret.Token()}})
 		if got.code != c.code || !strings.Contains(got.err, c.words) {
 			t.Errorf("%s, orch %s: got %s, want exit %d and %q", c.what, c.line, got.text(), c.code, c.words)
 		}
 		secrets := sent()
-		if secrets != "" && c.sent == "" || !strings.Contains(secrets, c.sent) || c.sent != secret.Token() && strings.Contains(secrets, secret.Token()) {
+		if secrets != "" && c.sent == "" || !strings.Contains(secrets, c.sent) ||
+			c.sent != secret.Token() && strings.Contains(secrets, secret.Token()) {
 			t.Errorf("%s, orch %s: it was sent %q, want %q", c.what, c.line, secrets, c.sent)
 		}
 	}

@@ -54,9 +54,11 @@ func newTokenCommand(env *cli.Env) *cobra.Command {
 		},
 	}
 	cmd.AddCommand(newRotateCommand(env))
-	cmd.Flags().StringVar(&dataDir, "data-dir", cmp.Or(env.Getenv(cli.FlagVariable("data-dir")), cli.DefaultDataDir(env)), "the node's data directory")
+	cmd.Flags().StringVar(&dataDir, "data-dir", cmp.Or(env.Getenv(cli.FlagVariable("data-dir")), cli.DefaultDataDir(env)),
+		"the node's data directory")
 	cmd.Flags().BoolVar(&forAPI, "api", false, "print the token of admins for the HTTP API instead")
-	cmd.Flags().BoolVar(&ca, "ca", false, "print the certificate instead with which curl and browsers check the nodes (HTTPS); it is not secret")
+	cmd.Flags().BoolVar(&ca, "ca", false,
+		"print the certificate instead with which curl and browsers check the nodes (HTTPS); it is not secret")
 	cmd.MarkFlagsMutuallyExclusive("api", "ca")
 	return cmd
 }

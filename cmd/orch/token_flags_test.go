@@ -31,7 +31,8 @@ func TestFlagsOfAllCommandsInAnyPlace(t *testing.T) {
 				}
 				at, _ := cmd.Flags().GetString("api")
 				if err != nil || cmd.CommandPath() != want.CommandPath() || at != "n1:7070" || cmd.Flags().NArg() > 0 {
-					t.Errorf("%s: got %s for %q with %q (%v), want %s for n1:7070", line, cmd.CommandPath(), at, cmd.Flags().Args(), err, want.CommandPath())
+					t.Errorf("%s: got %s for %q with %q (%v), want %s for n1:7070",
+						line, cmd.CommandPath(), at, cmd.Flags().Args(), err, want.CommandPath())
 				}
 			}
 		}

@@ -50,7 +50,8 @@ func (r *rotateCommand) chooseTokens(all []api.Token, asked *api.Rotation) (kept
 func (r *rotateCommand) askRevoked(all []api.Token) (names []string, ok bool, err error) {
 	known := cli.Texts(all, tokenName)
 	if !r.env.IsTerminal(r.env.Stdin) {
-		return nil, false, exit.Usagef("nobody can be asked here which tokens for the API stop working: add --revoke with some of %s, or all, or none", strings.Join(known, ","))
+		return nil, false, exit.Usagef("nobody can be asked here which tokens for the API stop working: add --revoke with some of %s, or all, or none",
+			strings.Join(known, ","))
 	}
 	r.say("These tokens for the API go on working, unless you revoke them:")
 	if err := tokenPrinter(r.env).PrintAll(r.env.Stderr, output.Options{Format: "table"}, all); err != nil {

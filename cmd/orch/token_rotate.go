@@ -205,7 +205,8 @@ func (r *rotateCommand) exposedSecrets(ctx context.Context, c cli.Client) (strin
 	if out.Len() == 0 || len(r.without) == 0 {
 		return "", nil
 	}
-	return "Whoever has " + strings.Join(r.without, ", ") + " could read these. Change the passwords and keys among them:" + out.String(), nil
+	return "Whoever has " + strings.Join(r.without, ", ") + " could read these. Change the passwords and keys among them:" +
+		out.String(), nil
 }
 
 func (r *rotateCommand) say(format string, args ...any) {

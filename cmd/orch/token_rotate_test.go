@@ -39,21 +39,29 @@ func TestRotateAsks(t *testing.T) {
 		"a script knows":         {"token rotate --yes", false, "", false, exit.Done, whole, "Members with the new secret: 1"},
 		"no such node":           {"token rotate --yes --without n9", false, "", false, exit.NotFound, "", "n9"},
 
-		"a person revokes one":            {"token rotate", true, "y\nci\n", true, exit.Done, "revoke [ci], keep [grafana old]", "ci       deploy  shop,blog"},
-		"a person revokes both":           {"token rotate", true, "y\nci, grafana\n", true, exit.Done, "revoke [ci grafana], keep [old]", "(orch token --ca)"},
-		"a person mistypes, and says all": {"token rotate", true, "y\ncd\n\nall\n", true, exit.Done, "revoke [ci grafana old], keep []", "There is no token cd."},
-		"a person revokes none":           {"token rotate", true, "y\nnone\n", true, exit.Done, "revoke [], keep [ci grafana old]", "orch api-token rm ci && orch api-token create ci --role deploy --project shop,blog --allow process --expires 30d\n"},
-		"a person says no more":           {"token rotate", true, "y\n", true, exit.Done, "", "wrong hands"},
-		"a script forgets the tokens":     {"token rotate --yes", false, "", true, exit.Usage, "", "add --revoke with some of ci,grafana, or all, or none"},
-		"a script revokes one":            {"token rotate --yes --revoke ci", false, "", true, exit.Done, "revoke [ci], keep [grafana old]", "orch api-token create grafana --role read\n"},
-		"a script revokes all":            {"token rotate --yes --revoke all", false, "", true, exit.Done, "revoke [ci grafana old], keep []", ""},
+		"a person revokes one": {"token rotate", true, "y\nci\n", true, exit.Done,
+			"revoke [ci], keep [grafana old]", "ci       deploy  shop,blog"},
+		"a person revokes both": {"token rotate", true, "y\nci, grafana\n", true, exit.Done,
+			"revoke [ci grafana], keep [old]", "(orch token --ca)"},
+		"a person mistypes, and says all": {"token rotate", true, "y\ncd\n\nall\n", true, exit.Done,
+			"revoke [ci grafana old], keep []", "There is no token cd."},
+		"a person revokes none": {"token rotate", true, "y\nnone\n", true, exit.Done, "revoke [], keep [ci grafana old]",
+			"orch api-token rm ci && orch api-token create ci --role deploy --project shop,blog --allow process --expires 30d\n"},
+		"a person says no more": {"token rotate", true, "y\n", true, exit.Done, "", "wrong hands"},
+		"a script forgets the tokens": {"token rotate --yes", false, "", true, exit.Usage, "",
+			"add --revoke with some of ci,grafana, or all, or none"},
+		"a script revokes one": {"token rotate --yes --revoke ci", false, "", true, exit.Done,
+			"revoke [ci], keep [grafana old]", "orch api-token create grafana --role read\n"},
+		"a script revokes all": {"token rotate --yes --revoke all", false, "", true, exit.Done,
+			"revoke [ci grafana old], keep []", ""},
 	} {
 		f := withTokens()
 		if !c.tokens {
 			f.tokens = nil
 		}
 		got := inTime(t, f, setup{args: strings.Fields(c.line), terminal: c.terminal, stdin: c.stdin})
-		if got.code != c.code || !strings.Contains(got.calls, c.rotates) || strings.Contains(got.calls, "rotate") != (c.rotates != "") || !strings.Contains(got.err, c.says) {
+		if got.code != c.code || !strings.Contains(got.calls, c.rotates) ||
+			strings.Contains(got.calls, "rotate") != (c.rotates != "") || !strings.Contains(got.err, c.says) {
 			t.Errorf("%s: the calls are %q, want %q, exit code %d and %q; got %s", name, got.calls, c.rotates, c.code, c.says, got.text())
 		}
 	}

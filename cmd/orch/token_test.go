@@ -39,11 +39,13 @@ func TestSavedTokens(t *testing.T) {
 		"old Mac line end": func(s string) string { return s + "\r" },
 	} {
 		file := filepath.Join(t.TempDir(), "token")
-		for token, want := range map[string]string{secret.Token(): secret.APIToken(), secret.APIToken(): secret.APIToken(), "of-a.proxy~1": "of-a.proxy~1"} {
+		for token, want := range map[string]string{secret.Token(): secret.APIToken(), secret.APIToken(): secret.APIToken(),
+			"of-a.proxy~1": "of-a.proxy~1"} {
 			testkit.Write(t, file, form(token))
 			for variable, value := range map[string]string{"ORCH_TOKEN_FILE": file, "ORCH_TOKEN": form(token)} {
 				f := exampleCluster()
-				if got := call(f, setup{env: map[string]string{variable: value}, args: []string{"jobs"}}); got.code != 0 || f.token != want {
+				if got := call(f, setup{env: map[string]string{variable: value}, args: []string{"jobs"}}); got.code != 0 ||
+					f.token != want {
 					t.Errorf("%s in %s, %.11s: sent %q, want %q (%s)", name, variable, token, f.token, want, got.text())
 				}
 			}
@@ -109,7 +111,8 @@ func TestATokenIsNoFileName(t *testing.T) {
 		{env: map[string]string{"ORCH_TOKEN_FILE": token}, args: []string{"jobs"}},
 		{args: []string{"join", "n1", "--data-dir", t.TempDir(), "--token-file", token}},
 	} {
-		if got := call(exampleCluster(), s); got.code != exit.Error || !strings.Contains(got.err, "not the name of a file") || strings.Contains(got.err, token) {
+		if got := call(exampleCluster(), s); got.code != exit.Error || !strings.Contains(got.err, "not the name of a file") ||
+			strings.Contains(got.err, token) {
 			t.Errorf("%s: got %s", s.args[0], got.text())
 		}
 	}

@@ -17,7 +17,8 @@ func TestATaskIsTriedElsewhere(t *testing.T) {
 		one.TemplateHash, one.Failures = "new", failures
 		return []api.Task{one}
 	}
-	first := [][]api.Task{attempt(api.Failed, "n1", 1), attempt(api.Failed, "n1", 1), attempt(api.Pending, "", 1), attempt(api.Pending, "", 1), attempt(api.Starting, "n2", 1)}
+	first := [][]api.Task{attempt(api.Failed, "n1", 1), attempt(api.Failed, "n1", 1), attempt(api.Pending, "", 1),
+		attempt(api.Pending, "", 1), attempt(api.Starting, "n2", 1)}
 	for _, line := range []string{
 		"run --name web nginx", "run --name web --type batch nginx", "scale web=1", "restart web", "update web --image nginx:2",
 		"update web --image nginx:2 --update-failure-action pause", "rollback web 3",
@@ -35,7 +36,8 @@ func TestATaskIsTriedElsewhere(t *testing.T) {
 			if !strings.HasPrefix(line, "run ") { // the tasks are there before
 				f = withJobs(steps(slices.Concat([][]api.Task{{task(0, api.Running, "n1")}}, first, [][]api.Task{last})...), "web")
 			}
-			f.nodes = []api.Node{{ID: "n1", Status: api.NodeReady, Drivers: []string{"docker"}}, {ID: "n2", Status: api.NodeReady, Drivers: []string{"docker"}}}
+			f.nodes = []api.Node{{ID: "n1", Status: api.NodeReady, Drivers: []string{"docker"}},
+				{ID: "n2", Status: api.NodeReady, Drivers: []string{"docker"}}}
 			want := exit.Done
 			if !works {
 				want = exit.Failed

@@ -69,7 +69,8 @@ func (u *uiCommand) run(ctx context.Context, c cli.Client) error {
 	defer cancel()
 	code, err := node.SignInCode(short)
 	if api.CodeOf(err) == api.NotFound {
-		return &exit.UsageError{Text: node.Address() + " runs an older orch, which has no page", Hint: "give a node with this version: orch --api HOST:PORT ui"}
+		return &exit.UsageError{Text: node.Address() + " runs an older orch, which has no page",
+			Hint: "give a node with this version: orch --api HOST:PORT ui"}
 	}
 	if err != nil {
 		return fmt.Errorf("cannot open the page: %w", err)

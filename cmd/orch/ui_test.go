@@ -24,8 +24,10 @@ func TestUI(t *testing.T) {
 	}{
 		{name: "on loopback", line: "--api " + open + " ui", out: `^http://` + open + `/\n$`, err: `^$`},
 		{name: "with a token", line: "--api " + closed + " ui", out: `^http://` + closed + `/#orch-code-\w{26}\n$`, err: `^$`},
-		{name: "behind a proxy", line: "--api " + open + " ui --url https://orch.example/x/", out: `^https://orch\.example/x/#orch-code-\w{26}\n$`, err: `^$`},
-		{name: "over SSH", line: "--api " + open + " ui", ssh: "192.0.2.1 5 203.0.113.7 22", out: `^http://` + open, err: `ssh -NL \d+:` + open + ` root@203\.0\.113\.7\n$`},
+		{name: "behind a proxy", line: "--api " + open + " ui --url https://orch.example/x/",
+			out: `^https://orch\.example/x/#orch-code-\w{26}\n$`, err: `^$`},
+		{name: "over SSH", line: "--api " + open + " ui", ssh: "192.0.2.1 5 203.0.113.7 22", out: `^http://` + open,
+			err: `ssh -NL \d+:` + open + ` root@203\.0\.113\.7\n$`},
 		{name: "no address", line: "--api " + open + " ui --url orch.example", out: `^$`, err: `such as https://`, code: exit.Usage},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -52,7 +54,8 @@ func TestUIOfASocket(t *testing.T) {
 	u.env.Stdout = at
 	go func() { ended <- u.proxy(ctx, socket) }()
 	page := strings.TrimSpace(<-at)
-	for url, want := range map[string]int{page: http.StatusOK, page + "v1/jobs": http.StatusOK, page[:strings.LastIndex(page[:len(page)-1], "/")+1]: http.StatusNotFound} {
+	for url, want := range map[string]int{page: http.StatusOK, page + "v1/jobs": http.StatusOK,
+		page[:strings.LastIndex(page[:len(page)-1], "/")+1]: http.StatusNotFound} {
 		if got, _ := fetch(t, url); got != want {
 			t.Errorf("GET %s = %d, want %d", url, got, want)
 		}

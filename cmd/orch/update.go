@@ -38,7 +38,8 @@ type updateCommand struct {
 
 func newUpdateCommand(env *cli.Env) *cobra.Command {
 	u := &updateCommand{spec: jobspec.Flags{LookupEnv: env.LookupEnv}}
-	u.jobChange = jobChange{env: env, verb: "update", timeout: jobspec.Seconds(10 * time.Minute), write: u.put, wait: u.untilReplaced, unchanged: u.unchanged}
+	u.jobChange = jobChange{env: env, verb: "update", timeout: jobspec.Seconds(10 * time.Minute), write: u.put,
+		wait: u.untilReplaced, unchanged: u.unchanged}
 	cmd := &cobra.Command{
 		Use:   "update [flags] JOB [-- CMD...]",
 		Short: "Change a job and wait until its tasks are replaced",
@@ -130,7 +131,9 @@ func (u *updateCommand) edit(job api.Job) (api.Job, error) {
 	for _, key := range u.labelRm {
 		delete(job.Labels, key)
 	}
-	job.Ports = slices.DeleteFunc(slices.Clone(job.Ports), func(p api.Port) bool { return slices.Contains(u.portRm, strconv.Itoa(p.Published)) })
+	job.Ports = slices.DeleteFunc(slices.Clone(job.Ports), func(p api.Port) bool {
+		return slices.Contains(u.portRm, strconv.Itoa(p.Published))
+	})
 	if u.changed("image") {
 		job.Image, job.Digest = u.image, "" // the registry is asked again, also if the name is the same
 	}
@@ -154,7 +157,8 @@ func (u *updateCommand) put(ctx context.Context, c cli.Client, name string) (api
 	published := cli.Texts(old.Ports, func(p api.Port) string { return strconv.Itoa(p.Published) })
 	for _, port := range u.portRm {
 		if !slices.Contains(published, port) {
-			return api.Written{}, exit.Usagef("--port-rm %.40s: write a port that the job has on the nodes (%s)", port, cmp.Or(strings.Join(published, ", "), "it has none"))
+			return api.Written{}, exit.Usagef("--port-rm %.40s: write a port that the job has on the nodes (%s)",
+				port, cmp.Or(strings.Join(published, ", "), "it has none"))
 		}
 	}
 	job, err := u.edit(old)
@@ -167,7 +171,8 @@ func (u *updateCommand) put(ctx context.Context, c cli.Client, name string) (api
 		theirs := old.Differs(*stale.Current)
 		both := slices.DeleteFunc(old.Differs(job), func(field string) bool { return !slices.Contains(theirs, field) })
 		if len(both) > 0 {
-			return w, api.Errorf(api.Stale, "somebody else changed its %s meanwhile (generation %d)", strings.Join(both, " and "), stale.Current.Generation).
+			return w, api.Errorf(api.Stale, "somebody else changed its %s meanwhile (generation %d)",
+				strings.Join(both, " and "), stale.Current.Generation).
 				WithHint("orch inspect %s shows what it is now; repeat the update if it is still wanted", name)
 		}
 		if job, err = u.edit(*stale.Current); err != nil {
@@ -191,7 +196,8 @@ func (u *updateCommand) unchanged(job api.Job) string {
 	case !u.changed("image"), job.Digest == "" && (job.Pull == "never" || !job.CanPin()):
 		return job.Name + " has not changed: it was like this already"
 	case job.Digest == "":
-		return fmt.Sprintf("%s has not changed. It is not known which image %s is now, so each node runs what it has of that name", job.Name, job.Image)
+		return fmt.Sprintf("%s has not changed. It is not known which image %s is now, so each node runs what it has of that name",
+			job.Name, job.Image)
 	}
 	return fmt.Sprintf("%s has not changed: the registry has nothing new as %s, or did not answer", job.Name, job.Image)
 }

@@ -29,7 +29,8 @@ func rollingWeb() (*fake, api.Job) {
 	f.jobs = []api.Job{old}
 	f.tasks = func(poll int) ([]api.Task, error) {
 		now := f.jobs[0]
-		return []api.Task{made(map[bool]api.Job{true: now, false: old}[poll > 3], 0), made(map[bool]api.Job{true: now, false: old}[poll > 6], 1)}, nil
+		return []api.Task{made(map[bool]api.Job{true: now, false: old}[poll > 3], 0),
+			made(map[bool]api.Job{true: now, false: old}[poll > 6], 1)}, nil
 	}
 	return f, old
 }
@@ -39,17 +40,29 @@ func TestUpdate(t *testing.T) {
 		change func(*api.Job)
 		rolls  bool
 	}{
-		"update web --image nginx:2":                          {func(j *api.Job) { j.Image = "nginx:2" }, true},
-		"update --image nginx:2 web":                          {func(j *api.Job) { j.Image = "nginx:2" }, true},
-		"update web -e B=2 --env-rm A":                        {func(j *api.Job) { j.Env = map[string]string{"B": "2"} }, true},
-		"update web -m 128m --cpus 0.5":                       {func(j *api.Job) { j.Resources = api.Resources{CPUs: 500, Memory: 128 << 20}; j.Limits = j.Resources }, true},
-		"update web -p 8080:80":                               {func(j *api.Job) { j.Ports = []api.Port{{Target: 80, Published: 8080}} }, true},
-		"update web -- sh -c exit":                            {func(j *api.Job) { j.Command = []string{"sh", "-c", "exit"} }, true},
-		"update web --restart on-failure:5":                   {func(j *api.Job) { j.Restart = api.Restart{Policy: "on-failure", Attempts: 5} }, false},
-		"update web -l team=blue --max-parallel 3 -n 2":       {func(j *api.Job) { j.Labels = map[string]string{"team": "blue"}; j.MaxParallel = 3 }, false},
-		"update web --constraint node.id!=x --max-per-node 2": {func(j *api.Job) { j.Constraints, j.MaxPerNode = []string{"node.id!=x"}, 2 }, false},
-		"update web --on-partition freeze":                    {func(j *api.Job) { j.OnPartition = "freeze" }, false},
-		"update web --failover-after 1m --label-rm other":     {func(j *api.Job) { j.FailoverAfter = api.Duration(time.Minute) }, false},
+		"update web --image nginx:2":   {func(j *api.Job) { j.Image = "nginx:2" }, true},
+		"update --image nginx:2 web":   {func(j *api.Job) { j.Image = "nginx:2" }, true},
+		"update web -e B=2 --env-rm A": {func(j *api.Job) { j.Env = map[string]string{"B": "2"} }, true},
+		"update web -m 128m --cpus 0.5": {func(j *api.Job) {
+			j.Resources = api.Resources{CPUs: 500, Memory: 128 << 20}
+			j.Limits = j.Resources
+		}, true},
+		"update web -p 8080:80": {func(j *api.Job) {
+			j.Ports = []api.Port{{Target: 80, Published: 8080}}
+		}, true},
+		"update web -- sh -c exit": {func(j *api.Job) { j.Command = []string{"sh", "-c", "exit"} }, true},
+		"update web --restart on-failure:5": {func(j *api.Job) {
+			j.Restart = api.Restart{Policy: "on-failure", Attempts: 5}
+		}, false},
+		"update web -l team=blue --max-parallel 3 -n 2": {func(j *api.Job) {
+			j.Labels = map[string]string{"team": "blue"}
+			j.MaxParallel = 3
+		}, false},
+		"update web --constraint node.id!=x --max-per-node 2": {func(j *api.Job) {
+			j.Constraints, j.MaxPerNode = []string{"node.id!=x"}, 2
+		}, false},
+		"update web --on-partition freeze":                {func(j *api.Job) { j.OnPartition = "freeze" }, false},
+		"update web --failover-after 1m --label-rm other": {func(j *api.Job) { j.FailoverAfter = api.Duration(time.Minute) }, false},
 	} {
 		f, want := rollingWeb()
 		want.Env, want.Labels = maps.Clone(want.Env), maps.Clone(want.Labels)
@@ -98,7 +111,8 @@ func TestUpdateSaysThatANewTaskIsUnhealthy(t *testing.T) {
 // TestUpdateOfContainerOptions changes each option of a job that has them all, and then removes it.
 func TestUpdateOfContainerOptions(t *testing.T) {
 	all := api.ContainerOptions{
-		User: "www", WorkingDir: "/app", Entrypoint: []string{"sh"}, Hostname: "db", ExtraHosts: []string{"db:10.0.0.5"}, Init: true, ReadOnly: true,
+		User: "www", WorkingDir: "/app", Entrypoint: []string{"sh"}, Hostname: "db", ExtraHosts: []string{"db:10.0.0.5"},
+		Init: true, ReadOnly: true,
 		Tmpfs: []string{"/run"}, Ulimits: map[string]api.Ulimit{"core": {}, "nproc": {Soft: 9, Hard: 9}}, CapDrop: []string{"CHOWN"},
 	}
 	for _, tt := range []struct {
@@ -175,8 +189,9 @@ func TestUpdateBesideAnother(t *testing.T) {
 		calls  string
 		say    string
 	}{
-		"another field":  {func(j *api.Job) { j.Replicas = 1 }, 0, "put web if 1-x, put web if 9-y", ""},
-		"the same field": {func(j *api.Job) { j.Image = "other" }, exit.Refused, "put web if 1-x", "error: cannot update web: somebody else changed its image meanwhile (generation 9)"},
+		"another field": {func(j *api.Job) { j.Replicas = 1 }, 0, "put web if 1-x, put web if 9-y", ""},
+		"the same field": {func(j *api.Job) { j.Image = "other" }, exit.Refused, "put web if 1-x",
+			"error: cannot update web: somebody else changed its image meanwhile (generation 9)"},
 	} {
 		t.Run(what, func(t *testing.T) {
 			f, _ := rollingWeb()

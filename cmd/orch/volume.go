@@ -29,8 +29,8 @@ orch deletes data that you name: orch volume rm, orch rm --volumes, or a lower -
 that a move or a failover would replace are set aside as a volume of their own, and stay until
 you remove it.`,
 	}
-	return cli.Parent(cmd, newVolumeListCommand(env), newVolumeInspectCommand(env), newVolumeCreateCommand(env), newVolumeRemoveCommand(env),
-		newVolumeHistoryCommand(env), newVolumeRestoreCommand(env), newVolumeVerifyCommand(env))
+	return cli.Parent(cmd, newVolumeListCommand(env), newVolumeInspectCommand(env), newVolumeCreateCommand(env),
+		newVolumeRemoveCommand(env), newVolumeHistoryCommand(env), newVolumeRestoreCommand(env), newVolumeVerifyCommand(env))
 }
 
 func newVolumeListCommand(env *cli.Env) *cobra.Command {
@@ -47,7 +47,7 @@ To look at these, mount their volume in a job. Copies beyond the number that --c
 stay until you remove them with orch volume rm --node, or lower --copies.`,
 		Example: `  orch volume ls
   orch volume ls -f node=vps2`,
-	}, "/v1/volumes", volumePrinter(env), keepVolume, cli.FilterKey{Name: "node", Values: nil}, cli.FilterKey{Name: "job", Values: nil})
+	}, "/v1/volumes", volumePrinter(env), keepVolume, cli.FilterKey{Name: "node"}, cli.FilterKey{Name: "job"})
 }
 
 func keepVolume(v api.VolumeCopy, filters map[string][]string) bool {
@@ -66,7 +66,8 @@ func volumePrinter(env *cli.Env) output.Printer[api.VolumeCopy] {
 				Value: func(v api.VolumeCopy) string { return output.Timestamp(v.CreatedAt) }},
 			{Key: "used", Cell: func(v api.VolumeCopy) string { return strconv.FormatBool(v.Used) }},
 			{Head: "ENGINE", Key: "engine", Wide: true, Cell: func(v api.VolumeCopy) string { return v.Engine }},
-			{Head: "REASON", Key: "reason", Whole: true, Cell: func(v api.VolumeCopy) string { return volumeText(v, env.Now()) }, Value: func(v api.VolumeCopy) string { return v.Reason }},
+			{Head: "REASON", Key: "reason", Whole: true, Cell: func(v api.VolumeCopy) string { return volumeText(v, env.Now()) },
+				Value: func(v api.VolumeCopy) string { return v.Reason }},
 		},
 	}
 }
@@ -171,7 +172,8 @@ works while jobs use the volume, for a copy or other data that their tasks do no
 			return cli.ChangeAll(ctx, "remove", names, out, write, func(records []api.VolumeCopy) (output.List[api.VolumeCopy], error) {
 				for _, v := range records {
 					if v.Adopted {
-						fmt.Fprintf(env.Stderr, "orch did not make %s on %s, and leaves its data there: docker volume rm %s deletes it\n", v.Name, output.Clean(v.NodeName), v.Name)
+						fmt.Fprintf(env.Stderr, "orch did not make %s on %s, and leaves its data there: docker volume rm %s deletes it\n",
+							v.Name, output.Clean(v.NodeName), v.Name)
 					}
 				}
 				return output.All(records)
@@ -183,7 +185,8 @@ works while jobs use the volume, for a copy or other data that their tasks do no
 
 // removeWithVolumes removes a job, with the named volumes and the secrets from orch deploy that no other job uses. External volumes
 // always stay. It prints which volumes stay, except those used only by the jobs in later, which the same command removes next.
-func removeWithVolumes(ctx context.Context, env *cli.Env, c cli.Client, name string, later []string, o api.WriteOptions) (api.Written, error) {
+func removeWithVolumes(ctx context.Context, env *cli.Env, c cli.Client, name string, later []string,
+	o api.WriteOptions) (api.Written, error) {
 	all, err := c.Volumes(ctx)
 	if err != nil {
 		return api.Written{}, err
@@ -222,7 +225,8 @@ func tellWhatStays(env *cli.Env, job api.Job, name string, all []api.VolumeCopy)
 	}
 	for _, v := range all {
 		if strings.HasPrefix(v.Name, name+".") && len(v.Jobs) == 0 {
-			fmt.Fprintf(env.Stderr, "volume %s on %s stays. orch volume rm %[1]s removes it\n", output.Clean(v.Name), output.Clean(v.NodeName))
+			fmt.Fprintf(env.Stderr, "volume %s on %s stays. orch volume rm %[1]s removes it\n",
+				output.Clean(v.Name), output.Clean(v.NodeName))
 		}
 	}
 }

@@ -35,17 +35,18 @@ that week, or than half of the free disk. The moment before a large loss goes la
 		Example: `  orch volume history pgdata`,
 	}
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
-		return cli.ShowList(env, cmd, &l, snapshotPrinter(env), "show the history of "+names[0], func(ctx context.Context, c cli.Client) (output.List[snapshotTime], error) {
-			records, err := cli.ReadList[api.VolumeCopy](ctx, c, "/v1/volumes/"+url.PathEscape(names[0]), nil)
-			if err != nil {
-				return output.List[snapshotTime]{}, err
-			}
-			past := snapshotTimes(records.Items)
-			if len(past) == 0 && !l.Watch {
-				fmt.Fprintln(env.Stderr, output.Clean(whyNoSnapshots(names[0], records.Items)))
-			}
-			return output.All(past)
-		})
+		return cli.ShowList(env, cmd, &l, snapshotPrinter(env), "show the history of "+names[0],
+			func(ctx context.Context, c cli.Client) (output.List[snapshotTime], error) {
+				records, err := cli.ReadList[api.VolumeCopy](ctx, c, "/v1/volumes/"+url.PathEscape(names[0]), nil)
+				if err != nil {
+					return output.List[snapshotTime]{}, err
+				}
+				past := snapshotTimes(records.Items)
+				if len(past) == 0 && !l.Watch {
+					fmt.Fprintln(env.Stderr, output.Clean(whyNoSnapshots(names[0], records.Items)))
+				}
+				return output.All(past)
+			})
 	}
 	return cli.WithList[snapshotTime](env, cmd, &l)
 }
@@ -80,7 +81,8 @@ func snapshotPrinter(env *cli.Env) output.Printer[snapshotTime] {
 	return output.Printer[snapshotTime]{
 		Name: func(m snapshotTime) string { return output.Timestamp(m.At) },
 		Columns: []output.Column[snapshotTime]{
-			{Head: "MOMENT", Key: "at", Cell: func(m snapshotTime) string { return m.At.In(env.Now().Location()).Format(time.RFC3339) }, Value: func(m snapshotTime) string { return output.Timestamp(m.At) }},
+			{Head: "MOMENT", Key: "at", Cell: func(m snapshotTime) string { return m.At.In(env.Now().Location()).Format(time.RFC3339) },
+				Value: func(m snapshotTime) string { return output.Timestamp(m.At) }},
 			{Head: "AGE", Age: true, Cell: func(m snapshotTime) string { return output.Since(env.Now(), m.At) }},
 			{Head: "NODES", Key: "nodes", Cell: func(m snapshotTime) string { return strings.Join(m.Nodes, ",") }},
 		},
@@ -122,7 +124,8 @@ the copy, until orch move takes them elsewhere.`,
 				return fmt.Errorf("cannot restore %.80q: %w", v.From, err)
 			}
 			if m := made[0]; m.Shows != nil {
-				fmt.Fprintf(env.Stderr, "%s has the data of %s, on %s\n", v.Name, m.Shows.In(env.Now().Location()).Format(time.RFC3339), output.Clean(m.NodeName))
+				fmt.Fprintf(env.Stderr, "%s has the data of %s, on %s\n",
+					v.Name, m.Shows.In(env.Now().Location()).Format(time.RFC3339), output.Clean(m.NodeName))
 			}
 			_, err = fmt.Fprintln(env.Stdout, v.Name)
 			return err

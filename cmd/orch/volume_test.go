@@ -36,7 +36,8 @@ func TestRemoveWithVolumesSaysWhatStays(t *testing.T) {
 		{Name: "srv_data", NodeName: "n1", Copy: true, Jobs: []string{"db"}},
 		{Name: "srv_data.n1-20260102-1800", NodeName: "n1", Used: true},
 	}
-	waited(t, f, "rm db --volumes").want(t, exit.Done, "the directory /srv/data stays", "orch volume rm srv_data.n1-20260102-1800 removes it")
+	waited(t, f, "rm db --volumes").want(t, exit.Done, "the directory /srv/data stays",
+		"orch volume rm srv_data.n1-20260102-1800 removes it")
 	if len(f.volumes) != 1 || f.volumes[0].Name != "srv_data.n1-20260102-1800" {
 		t.Errorf("got the volumes %+v, want only the one that was set aside", f.volumes)
 	}

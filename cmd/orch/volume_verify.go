@@ -44,7 +44,9 @@ The exit code is 6 if a copy could not be verified, or stays damaged.`,
 			if err == nil {
 				err = verificationPrinter().Print(env.Stdout, f.Options, list)
 			}
-			if err == nil && slices.ContainsFunc(found, func(v api.Verification) bool { return v.State != api.CopyIntact && v.State != api.CopyRepaired }) {
+			if err == nil && slices.ContainsFunc(found, func(v api.Verification) bool {
+				return v.State != api.CopyIntact && v.State != api.CopyRepaired
+			}) {
 				err = exit.Status(exit.Failed)
 			}
 			return err
@@ -53,8 +55,8 @@ The exit code is 6 if a copy could not be verified, or stays damaged.`,
 	return cli.WithFormat[api.Verification](env, cmd, f, "table")
 }
 
-// verifyVolume has the nodes verify their replicas of a volume, or only node if that is not "", and shows their progress. It returns
-// the final report of each node, sorted by node name.
+// verifyVolume has all nodes, or the given one if node is not "", verify their replicas of a volume, and shows their progress. It
+// returns the final report of each node, sorted by node name.
 func verifyVolume(ctx context.Context, env *cli.Env, c cli.Client, name, node string) ([]api.Verification, error) {
 	shown := progress.NewVerifying(env.Stderr, cli.CanRedraw(env, env.Stderr), env.Now)
 	err := c.VerifyVolume(ctx, name, node, func(v api.Verification) error {

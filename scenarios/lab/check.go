@@ -95,8 +95,10 @@ func Compare(running map[string]api.Task, instances []Copy) []string {
 			say("%s is of %s@%d, which no node says runs", c.Dir, c.Task, c.Epoch)
 		case twice:
 			say("%s runs twice: %s and %s", c.Task, other, c.Dir)
-		case c.Node != t.Node || filepath.Base(c.Dir) != t.ContainerID: // the epoch may differ: a node that is awarded a task that it already runs keeps the instance
-			say("%s is of %s@%d at %s, and %s is said to run %s as %s", c.Dir, c.Task, c.Epoch, c.Node.Short(), t.NodeName, t.Attempt, t.ContainerID)
+		// The epoch may differ: a node that is awarded a task that it already runs keeps the instance.
+		case c.Node != t.Node || filepath.Base(c.Dir) != t.ContainerID:
+			say("%s is of %s@%d at %s, and %s is said to run %s as %s",
+				c.Dir, c.Task, c.Epoch, c.Node.Short(), t.NodeName, t.Attempt, t.ContainerID)
 		}
 		seen[c.Task] = c.Dir
 	}

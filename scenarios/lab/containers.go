@@ -109,7 +109,8 @@ func containersIn(ctx context.Context, engines []*client.Client, dir string) ([]
 			}
 			epoch, _ := strconv.ParseUint(s.Labels[labelEpoch], 10, 64) // on an error it is 0, which no epoch is
 			found = append(found, Container{
-				ID: s.ID, Node: api.NodeID(s.Labels[labelNode]), Task: s.Labels[labelTask], Epoch: epoch, State: s.State, lock: s.Labels[labelLock], Engine: engine,
+				ID: s.ID, Node: api.NodeID(s.Labels[labelNode]), Task: s.Labels[labelTask], Epoch: epoch,
+				State: s.State, lock: s.Labels[labelLock], Engine: engine,
 			})
 		}
 	}

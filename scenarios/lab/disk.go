@@ -163,7 +163,8 @@ func (l *Lab) MendDisk(ctx context.Context, n *Node) error {
 	err := runCommand(exec.CommandContext(ctx, "umount", filepath.Join(n.dir, diskDir)))
 	image := filepath.Join(n.dir, imageFile)
 	if err == nil { // another mount namespace may still hold the failed file system, so a copy is mounted
-		err = errors.Join(runCommand(exec.CommandContext(ctx, "cp", "--sparse=always", image, image+".new")), os.Rename(image+".new", image))
+		err = errors.Join(runCommand(exec.CommandContext(ctx, "cp", "--sparse=always", image, image+".new")),
+			os.Rename(image+".new", image))
 	}
 	if err == nil {
 		check := exec.CommandContext(ctx, "e2fsck", "-fy", image)

@@ -185,7 +185,8 @@ func (l *Lab) Fallen() []string {
 
 // recordFallen records that the agent a of node n has ended unexpectedly, for [Lab.Fallen].
 func (l *Lab) recordFallen(n *Node, a *agent) {
-	words := fmt.Sprintf("%s: the agent of %s, pid %d, ended (%s); its last words:\n%s", time.Now().Format("15:04:05.000"), n.Name, a.pid, a.how(), n.LastWords())
+	words := fmt.Sprintf("%s: the agent of %s, pid %d, ended (%s); its last words:\n%s",
+		time.Now().Format("15:04:05.000"), n.Name, a.pid, a.how(), n.LastWords())
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.fallen = append(l.fallen, words)

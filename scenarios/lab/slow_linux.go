@@ -52,7 +52,8 @@ func (l *Lab) Slow(ctx context.Context, n *Node, by time.Duration) error {
 		d.taps[i] = tap
 	}
 	line := fmt.Sprintf(`ip link add %[1]s-slow type bridge && ip link set %[1]s-slow up &&
-		ip link set %[2]s master %[1]s-slow up && ip link set %[3]s master switch up && ip link set %[1]s master %[1]s-slow`, n.Name, near, far)
+		ip link set %[2]s master %[1]s-slow up && ip link set %[3]s master switch up &&
+		ip link set %[1]s master %[1]s-slow`, n.Name, near, far)
 	if err := sw.run(ctx, "", "sh", "-c", line); err != nil {
 		return errors.Join(fmt.Errorf("slow %s: %w", n.Name, err), d.close())
 	}

@@ -358,7 +358,8 @@ func Ask(ctx context.Context, dir string, o Order) ([]Node, error) {
 	switch {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
-	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE): // a daemon that is ending had the socket, and never read the request
+	// A daemon that is ending had the socket, and never read the request.
+	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
 		return nil, ErrNoLab
 	case err != nil:
 		return nil, fmt.Errorf("the lab has ended: %w", err)

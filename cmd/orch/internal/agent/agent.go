@@ -102,7 +102,8 @@ func (to membership) limit(ctx context.Context) (context.Context, context.Cancel
 // Run runs this machine's node and serves its API until ctx ends, the node leaves its cluster, or it fails. Tasks keep running when
 // Run returns.
 func Run(ctx context.Context, cfg Config) error {
-	a := &agent{Config: cfg, switches: make(chan switchRequest), rekeys: make(chan identity.Secret, 1), restarts: make(chan struct{}, 1), freed: newFreed()}
+	a := &agent{Config: cfg, switches: make(chan switchRequest), rekeys: make(chan identity.Secret, 1),
+		restarts: make(chan struct{}, 1), freed: newFreed()}
 	err := a.checkPublishOn()
 	if err != nil {
 		return err
@@ -190,7 +191,8 @@ func (a *agent) findCluster(ctx context.Context) (membership, error) {
 		return to, a.dir.Forget()
 	}
 	if own.ClusterID() != to.secret.ClusterID() { // else the cluster may have got another secret while this node was away
-		return to, api.Errorf(api.Stale, "the data directory %s belongs to cluster %s, the token to cluster %s", a.dir.Path, own.ClusterID(), to.secret.ClusterID()).
+		return to, api.Errorf(api.Stale, "the data directory %s belongs to cluster %s, the token to cluster %s",
+			a.dir.Path, own.ClusterID(), to.secret.ClusterID()).
 			WithHint("if this node has never had a job, orch join lets it change clusters; otherwise choose another --data-dir, or move that one away")
 	}
 	return to, nil

@@ -32,7 +32,8 @@ func (a *agent) printBanner(l net.Listener) {
 		fmt.Fprintf(w, "  not: %s       change: --advertise %s", strings.Join(others, ", "), otherChoice(others[0], a.known.at.Note))
 	}
 	fmt.Fprintln(w)
-	fmt.Fprintf(w, "drivers    %s   capacity %s cpus, %s   peers %d\n", a.driverList(), a.Capacity.CPUs, a.Capacity.Memory, n.View().Known-1)
+	fmt.Fprintf(w, "drivers    %s   capacity %s cpus, %s   peers %d\n",
+		a.driverList(), a.Capacity.CPUs, a.Capacity.Memory, n.View().Known-1)
 	if a.PublishOn.IsValid() {
 		fmt.Fprintf(w, "ports      published on %s, unless a job names another address\n", a.PublishOn)
 	}

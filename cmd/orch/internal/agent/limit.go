@@ -36,7 +36,8 @@ type limitListener struct {
 }
 
 func limitConns(l net.Listener, limit int) *limitListener {
-	limited := &limitListener{Listener: l, conns: make(chan struct{}, limit), long: make(chan struct{}, longHeaders), closed: make(chan struct{})}
+	limited := &limitListener{Listener: l, conns: make(chan struct{}, limit), long: make(chan struct{}, longHeaders),
+		closed: make(chan struct{})}
 	limited.close = sync.OnceValue(func() error {
 		close(limited.closed)
 		return l.Close()

@@ -66,7 +66,8 @@ func TestLongHeaders(t *testing.T) {
 	go func() { _ = agent.LimitConns(l, 1000).Serve(server) }()
 
 	ask := func(padding int) error {
-		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+l.Addr().String(), strings.NewReader(strings.Repeat("b", 100<<10)))
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+l.Addr().String(),
+			strings.NewReader(strings.Repeat("b", 100<<10)))
 		testkit.Must(t, err)
 		r.Header.Set("X-Padding", strings.Repeat("a", padding))
 		res, err := http.DefaultClient.Do(r)

@@ -36,7 +36,8 @@ func defaultIsTaken() bool {
 	}
 	table, _ := kernel.NetTCP() //nolint:staticcheck // netlink is faster, but a command asks only once
 	for _, row := range table {
-		if row.RemPort == 0 && isOwnUser(int(row.UID)) && net.JoinHostPort(row.LocalAddr.String(), strconv.FormatUint(row.LocalPort, 10)) == DefaultAPI {
+		if row.RemPort == 0 && isOwnUser(int(row.UID)) &&
+			net.JoinHostPort(row.LocalAddr.String(), strconv.FormatUint(row.LocalPort, 10)) == DefaultAPI {
 			return true
 		}
 	}

@@ -22,8 +22,10 @@ func newFreed() prometheus.Counter {
 
 // metrics returns the handler for /metrics, which exports the collectors node and freed, and metrics of the API, the Go runtime and
 // the process. The API server has to call observe for each request.
-func metrics(node, freed prometheus.Collector, v api.Version) (export http.Handler, observe func(route, method string, status int, took time.Duration)) {
-	info := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "orch_build_info", Help: "1; the labels say what runs."}, []string{"version", "goversion"})
+func metrics(node, freed prometheus.Collector, v api.Version) (export http.Handler,
+	observe func(route, method string, status int, took time.Duration)) {
+	info := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "orch_build_info", Help: "1; the labels say what runs."},
+		[]string{"version", "goversion"})
 	info.WithLabelValues(v.Version, v.Go).Set(1)
 	requests := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "orch_api_requests_total", Help: "Requests to the API of this node, by route, method and status.",
@@ -35,7 +37,8 @@ func metrics(node, freed prometheus.Collector, v api.Version) (export http.Handl
 	all := prometheus.NewRegistry()
 	all.MustRegister(node, freed, info, requests, duration,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	return promhttp.HandlerFor(all, promhttp.HandlerOpts{DisableCompression: true}), func(route, method string, status int, took time.Duration) {
+	export = promhttp.HandlerFor(all, promhttp.HandlerOpts{DisableCompression: true})
+	return export, func(route, method string, status int, took time.Duration) {
 		requests.WithLabelValues(route, method, strconv.Itoa(status)).Inc()
 		duration.WithLabelValues(route).Observe(took.Seconds())
 	}

@@ -11,7 +11,8 @@ func TestNodeKeepsItsNameWhenItsHostGetsAnother(t *testing.T) {
 	dir, err := identity.Open(t.TempDir())
 	testkit.Must(t, err)
 	defer func() { testkit.Must(t, dir.Close()) }()
-	for _, start := range []struct{ host, given, want string }{{"old", "", "old"}, {"new", "", "old"}, {"new", "n1", "n1"}, {"third", "", "n1"}} {
+	for _, start := range []struct{ host, given, want string }{{"old", "", "old"}, {"new", "", "old"},
+		{"new", "n1", "n1"}, {"third", "", "n1"}} {
 		a := &agent{Config: Config{Hostname: start.host, Name: start.given, Log: testkit.Quiet()}, dir: dir}
 		a.loadIdentity("cluster")
 		a.store(identity.Kept{Cluster: "cluster", Name: a.known.name})

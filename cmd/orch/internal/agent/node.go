@@ -193,15 +193,23 @@ func (a *agent) openDrivers(ctx context.Context, cluster string) error {
 
 func (a *agent) newDriver(name, cluster string) (runtime.Driver, error) {
 	if name == "process" {
-		return process.New(process.Config{Dir: filepath.Join(a.dir.Path, "tasks"), Cluster: cluster, Node: a.dir.ID, Nice: a.nice, Log: a.Log})
+		return process.New(process.Config{Dir: filepath.Join(a.dir.Path, "tasks"), Cluster: cluster,
+			Node: a.dir.ID, Nice: a.nice, Log: a.Log})
 	}
-	return docker.New(docker.Config{Cluster: cluster, Node: a.dir.ID, Key: a.dir.Key, Allow: a.Allow, Pulled: filepath.Join(a.dir.Path, "images.json"), Gateway: filepath.Join(a.dir.Path, "gateway"), Warden: filepath.Join(a.dir.Path, "warden"), Log: a.Log})
+	return docker.New(docker.Config{
+		Cluster: cluster, Node: a.dir.ID, Key: a.dir.Key, Allow: a.Allow,
+		Pulled:  filepath.Join(a.dir.Path, "images.json"),
+		Gateway: filepath.Join(a.dir.Path, "gateway"),
+		Warden:  filepath.Join(a.dir.Path, "warden"),
+		Log:     a.Log,
+	})
 }
 
 // stuck logs the stacks of all goroutines and exits. It is called when the node's loop has stopped ticking while the node still
 // answers gossip, so that the others would never replace its tasks.
 func (a *agent) stuck() {
 	all := make([]byte, 1<<20)
-	a.Log.WithField("goroutines", string(all[:goruntime.Stack(all, true)])).Error("this node does not look at its tasks any more: ending, so that the others take over")
+	stacks := string(all[:goruntime.Stack(all, true)])
+	a.Log.WithField("goroutines", stacks).Error("this node does not look at its tasks any more: ending, so that the others take over")
 	os.Exit(exit.Error)
 }

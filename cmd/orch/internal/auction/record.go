@@ -185,7 +185,8 @@ func awards(s api.Sheet, task int) []string {
 		if i == maxAwards {
 			return append(lines, fmt.Sprintf("… and %s", output.Count(len(list)-i, "further award")))
 		}
-		line := fmt.Sprintf("award %s to %s %s", api.TaskID{Job: s.Job, Index: a.Slot, Epoch: a.Epoch}, cmp.Or(a.NodeName, a.Node.Short()), a.Win())
+		line := fmt.Sprintf("award %s to %s %s", api.TaskID{Job: s.Job, Index: a.Slot, Epoch: a.Epoch},
+			cmp.Or(a.NodeName, a.Node.Short()), a.Win())
 		line += ": " + a.Outcome + " after " + output.Number(a.TookMS) + " ms"
 		if a.Reason != "" {
 			line += ", " + a.Reason

@@ -43,7 +43,8 @@ func idOf(name string) api.NodeID { return api.NodeID("12D3KooW" + name + "xxxxx
 
 func taskOf(j api.Job, index int, node string, epoch uint64) api.Task {
 	id := api.TaskID{Job: j.Name, Index: index, Epoch: epoch}
-	return api.Task{ID: id.Slot(), Attempt: id.String(), Job: j.Name, Life: j.CreatedAt.UnixMilli(), Index: index, Epoch: epoch, TemplateHash: j.Template,
+	return api.Task{ID: id.Slot(), Attempt: id.String(), Job: j.Name, Life: j.CreatedAt.UnixMilli(),
+		Index: index, Epoch: epoch, TemplateHash: j.Template,
 		State: api.Running, Desired: "running", Node: idOf(node), NodeName: node, Resources: api.Resources{CPUs: 400, Memory: 100 << 20}}
 }
 
@@ -51,7 +52,8 @@ func taskOf(j api.Job, index int, node string, epoch uint64) api.Task {
 func (s *cluster) hold(t api.Task, epoch uint64) *api.Container {
 	id := api.TaskID{Job: t.Job, Index: t.Index, Epoch: epoch}
 	a := s.Reports[t.Node]
-	a.Containers = append(a.Containers, api.Container{ID: fmt.Sprintf("%s/%d", id, len(a.Containers)), Node: t.Node, Attempt: id.String(), Job: t.Job, Life: t.Life, Index: t.Index,
+	a.Containers = append(a.Containers, api.Container{ID: fmt.Sprintf("%s/%d", id, len(a.Containers)),
+		Node: t.Node, Attempt: id.String(), Job: t.Job, Life: t.Life, Index: t.Index,
 		Epoch: epoch, Hash: t.TemplateHash, State: "running", Resources: t.Resources, StopTimeout: api.Duration(10 * time.Second)})
 	s.Reports[t.Node] = a
 	return &a.Containers[len(a.Containers)-1]
@@ -149,7 +151,8 @@ func TestCompare(t *testing.T) {
 		}, []string{"violation|view||n1|n4 is not alive"}},
 
 		"a task that waits, and why": {func(s *cluster) {
-			s.Tasks[2] = api.Task{ID: "web.2", Attempt: "web.2", Job: "web", Life: 7, Index: 2, State: api.Pending, Desired: "running", Reason: "no room"}
+			s.Tasks[2] = api.Task{ID: "web.2", Attempt: "web.2", Job: "web", Life: 7, Index: 2,
+				State: api.Pending, Desired: "running", Reason: "no room"}
 			s.change("n3", func(a *check.Report) { a.Containers = nil })
 		}, []string{"not_served|served|web.2||pending: no room"}},
 		"a task that waits, and nobody says why": {func(s *cluster) {
@@ -208,7 +211,10 @@ func TestCompare(t *testing.T) {
 			[]string{"violation|copies|calc.0@1|n1|runs, and the task is complete"}},
 		"of an attempt that was superseded": {func(s *cluster) { s.hold(at(s.Tasks[0], "n2"), 1) },
 			[]string{"violation|copies|web.0@1|n2|runs beside web.0@2 on n1"}},
-		"of an attempt whose successor is still watched": {func(s *cluster) { s.Tasks[0].Unproven = true; s.hold(at(s.Tasks[0], "n2"), 1) }, nil},
+		"of an attempt whose successor is still watched": {func(s *cluster) {
+			s.Tasks[0].Unproven = true
+			s.hold(at(s.Tasks[0], "n2"), 1)
+		}, nil},
 		"of an attempt that is still to be superseded": {func(s *cluster) {
 			s.Tasks[0].State = api.Starting
 			s.change("n1", func(a *check.Report) { a.Containers = nil })
@@ -279,23 +285,25 @@ func TestTrial(t *testing.T) {
 	mute := check.Finding{Kind: check.Silent, Rule: "answer"}
 	start := time.Date(2026, 1, 2, 18, 40, 6, 0, time.UTC)
 	for name, c := range map[string]struct {
-		wait  time.Duration
+		wait   time.Duration
 		rounds [][]check.Finding // one a second; the last is repeated
-		after int               // rounds until it is over
-		want  []string
+		after  int               // rounds until it is over
+		want   []string
 	}{
-		"all well":                {15 * time.Second, [][]check.Finding{{}}, 1, nil},
-		"well after a moment":     {15 * time.Second, [][]check.Finding{{wrong}, {wrong}, {}}, 3, nil},
-		"wrong all along":         {5 * time.Second, [][]check.Finding{{wrong}}, 6, []string{check.Violation}},
-		"wrong since a while":     {5 * time.Second, [][]check.Finding{{other}, {other, wrong}, {wrong}}, 6, []string{check.Unsettled}},
-		"wrong, well, wrong":      {5 * time.Second, [][]check.Finding{{wrong, mute}, {mute}, {mute, wrong}}, 6, []string{check.Unsettled, check.Silent}},
-		"wrong in each other way": {5 * time.Second, [][]check.Finding{{wrong}, {other}, {wrong}, {other}, {wrong}, {other}}, 6, []string{check.Unsettled}},
-		"may take longer":         {5 * time.Second, [][]check.Finding{{slow}}, 6, []string{check.Unsettled}},
-		"took too long":           {15 * time.Second, [][]check.Finding{{slow}}, 16, []string{check.Violation}},
-		"a task waits":            {15 * time.Second, [][]check.Finding{{waits}}, 2, []string{check.NotServed}},
-		"tasks wait in turn":      {15 * time.Second, [][]check.Finding{{waits}, {}}, 2, nil},
-		"one does not answer":     {15 * time.Second, [][]check.Finding{{mute, waits}}, 2, []string{check.Silent, check.NotServed}},
-		"once":                    {0, [][]check.Finding{{wrong, waits}}, 1, []string{check.Unsettled, check.NotServed}},
+		"all well":            {15 * time.Second, [][]check.Finding{{}}, 1, nil},
+		"well after a moment": {15 * time.Second, [][]check.Finding{{wrong}, {wrong}, {}}, 3, nil},
+		"wrong all along":     {5 * time.Second, [][]check.Finding{{wrong}}, 6, []string{check.Violation}},
+		"wrong since a while": {5 * time.Second, [][]check.Finding{{other}, {other, wrong}, {wrong}}, 6, []string{check.Unsettled}},
+		"wrong, well, wrong": {5 * time.Second, [][]check.Finding{{wrong, mute}, {mute}, {mute, wrong}},
+			6, []string{check.Unsettled, check.Silent}},
+		"wrong in each other way": {5 * time.Second, [][]check.Finding{{wrong}, {other}, {wrong}, {other}, {wrong}, {other}},
+			6, []string{check.Unsettled}},
+		"may take longer":     {5 * time.Second, [][]check.Finding{{slow}}, 6, []string{check.Unsettled}},
+		"took too long":       {15 * time.Second, [][]check.Finding{{slow}}, 16, []string{check.Violation}},
+		"a task waits":        {15 * time.Second, [][]check.Finding{{waits}}, 2, []string{check.NotServed}},
+		"tasks wait in turn":  {15 * time.Second, [][]check.Finding{{waits}, {}}, 2, nil},
+		"one does not answer": {15 * time.Second, [][]check.Finding{{mute, waits}}, 2, []string{check.Silent, check.NotServed}},
+		"once":                {0, [][]check.Finding{{wrong, waits}}, 1, []string{check.Unsettled, check.NotServed}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tr, now := &check.History{Began: start}, start
@@ -319,18 +327,22 @@ func TestTrial(t *testing.T) {
 
 // A global job has one task on each node that may run it, and each runs on its own node.
 func TestCompareGlobalJobs(t *testing.T) {
-	agent := api.Job{Name: "agent", Type: api.GlobalJob, Driver: "process", Replicas: 1, Template: "a1", Generation: 1, CreatedAt: time.UnixMilli(9).UTC(), Constraints: []string{"node.hostname!=n3"}}
+	agent := api.Job{Name: "agent", Type: api.GlobalJob, Driver: "process", Replicas: 1, Template: "a1",
+		Generation: 1, CreatedAt: time.UnixMilli(9).UTC(), Constraints: []string{"node.hostname!=n3"}}
 	onNode := func(node string) api.Task { return taskOf(agent, api.NodeIndex(idOf(node)), node, 1) }
 	for name, c := range map[string]struct {
 		spoil func(*cluster)
 		want  []string
 	}{
-		"nothing":           {func(*cluster) {}, nil},
-		"a node without":    {func(s *cluster) { s.Tasks, s.Reports[idOf("n2")] = s.Tasks[:len(s.Tasks)-1], s.Reports[idOf("n3")] }, []string{"violation|task|agent.n2xxxxxx|n2|no task"}},
-		"a task that waits": {func(s *cluster) { t := &s.Tasks[len(s.Tasks)-1]; t.State, t.Reason = api.Failed, "it crashed" }, []string{"not_served|served|agent.n2xxxxxx|n2|failed: it crashed"}},
+		"nothing": {func(*cluster) {}, nil},
+		"a node without": {func(s *cluster) { s.Tasks, s.Reports[idOf("n2")] = s.Tasks[:len(s.Tasks)-1], s.Reports[idOf("n3")] },
+			[]string{"violation|task|agent.n2xxxxxx|n2|no task"}},
+		"a task that waits": {func(s *cluster) { t := &s.Tasks[len(s.Tasks)-1]; t.State, t.Reason = api.Failed, "it crashed" },
+			[]string{"not_served|served|agent.n2xxxxxx|n2|failed: it crashed"}},
 		"a task that nobody wants": {func(s *cluster) { s.Tasks[len(s.Tasks)-1].Desired = "stopped" },
 			[]string{"violation|unwanted|agent.n2xxxxxx@1|n2|runs, and the job does not want it"}},
-		"a task on another node": {func(s *cluster) { s.Tasks[len(s.Tasks)-1].Node = idOf("n1") }, []string{"violation|task|agent.n2xxxxxx|n2|runs on n1"}},
+		"a task on another node": {func(s *cluster) { s.Tasks[len(s.Tasks)-1].Node = idOf("n1") },
+			[]string{"violation|task|agent.n2xxxxxx|n2|runs on n1"}},
 	} {
 		s := healthy()
 		s.Jobs = append(s.Jobs, agent)

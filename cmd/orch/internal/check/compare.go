@@ -79,7 +79,8 @@ func Compare(s Snapshot) []Finding {
 	}
 	for _, t := range s.Tasks {
 		if t.Home != "" && t.Desired != "stopped" {
-			c.add(t.Home, Finding{Kind: Bound, Rule: "home", Job: t.Job, Task: t.ID, Found: "runs only there, since its data is", Expected: "another home (orch move), or a mount that is :ro or --scratch, if it is to move"})
+			c.add(t.Home, Finding{Kind: Bound, Rule: "home", Job: t.Job, Task: t.ID, Found: "runs only there, since its data is",
+				Expected: "another home (orch move), or a mount that is :ro or --scratch, if it is to move"})
 		}
 	}
 	c.checkTables()
@@ -168,8 +169,9 @@ func (c *comparison) checkTables() {
 		for _, id := range ids {
 			c.add(id, Finding{
 				Kind: Violation, Rule: "table", Subject: digest + " " + best, // tables that still change are a new finding each time
-				Found:    fmt.Sprintf("a table of %s, digest %s", output.Count(c.Reports[id].Digest.Records, "record"), digest),
-				Expected: fmt.Sprintf("%s, digest %s, as %s", output.Count(c.Reports[have[best][0]].Digest.Records, "record"), best, c.names(have[best])),
+				Found: fmt.Sprintf("a table of %s, digest %s", output.Count(c.Reports[id].Digest.Records, "record"), digest),
+				Expected: fmt.Sprintf("%s, digest %s, as %s",
+					output.Count(c.Reports[have[best][0]].Digest.Records, "record"), best, c.names(have[best])),
 			})
 		}
 	}
@@ -217,7 +219,8 @@ func (c *comparison) checkViews() {
 				no = append(no, m.ID)
 			}
 		}
-		wrong, f := no, Finding{Rule: "view", Kind: Violation, Found: n.Name + " is not alive", Expected: n.Name + " is alive", Subject: string(n.ID)}
+		wrong, f := no, Finding{Rule: "view", Kind: Violation, Found: n.Name + " is not alive",
+			Expected: n.Name + " is alive", Subject: string(n.ID)}
 		switch reported := c.Reports[n.ID].Digest != nil; {
 		case reported:
 			f.Expected += ", since it answers"

@@ -50,7 +50,8 @@ func (f Finding) Key() string {
 func sortFindings(list []Finding) {
 	slices.SortFunc(list, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(slices.Index(Kinds, a.Kind), slices.Index(Kinds, b.Kind)),
-			cmp.Compare(a.Rule, b.Rule), cmp.Compare(a.Job, b.Job), cmp.Compare(a.Task, b.Task), cmp.Compare(a.NodeName, b.NodeName), cmp.Compare(a.Key(), b.Key()))
+			cmp.Compare(a.Rule, b.Rule), cmp.Compare(a.Job, b.Job), cmp.Compare(a.Task, b.Task),
+			cmp.Compare(a.NodeName, b.NodeName), cmp.Compare(a.Key(), b.Key()))
 	})
 }
 

@@ -14,7 +14,8 @@ func TestMissingImage(t *testing.T) {
 			Jobs:    []api.Job{{Name: "backup", Schedule: schedule}},
 			Missing: []api.MissingImage{{Job: "backup", Image: "dump:1@sha256:0", Hint: "push it again"}},
 		})
-		if len(found) != 1 || found[0].Kind != want || found[0].Job != "backup" || !strings.Contains(found[0].Found, "dump:1,") || !strings.HasSuffix(found[0].Found, "push it again") {
+		if len(found) != 1 || found[0].Kind != want || found[0].Job != "backup" ||
+			!strings.Contains(found[0].Found, "dump:1,") || !strings.HasSuffix(found[0].Found, "push it again") {
 			t.Errorf("schedule %q: got %+v, want one finding of kind %s with the image and the hint", schedule, found, want)
 		}
 	}

@@ -15,7 +15,8 @@ func (c *comparison) checkPorts() {
 				if j.Name != s.Job && j.HasIngress(p.Published) && j.Replicas > 0 && j.Status != nil && j.Status.State != api.JobStopped {
 					c.found = append(c.found, Finding{
 						Kind: NotServed, Rule: "port", Job: j.Name, Subject: strconv.Itoa(p.Published), Expected: "an open port",
-						Found: fmt.Sprintf("port %d leads to %s, which is older, and not to %s: orch update JOB --port-rm %[1]d takes it from one of them", p.Published, s.Job, j.Name),
+						Found: fmt.Sprintf("port %d leads to %s, which is older, and not to %s: orch update JOB --port-rm %[1]d takes it from one of them",
+							p.Published, s.Job, j.Name),
 					})
 				}
 			}

@@ -42,7 +42,8 @@ func (c *comparison) checkJob(j api.Job) {
 			continue
 		}
 		id := api.TaskID{Job: j.Name, Index: i}
-		c.add("", Finding{Kind: Violation, Rule: "task", Job: j.Name, Task: id.String(), Found: "no task", Expected: "a task, since the job wants " + output.Count(j.Replicas, "replica")})
+		c.add("", Finding{Kind: Violation, Rule: "task", Job: j.Name, Task: id.String(), Found: "no task",
+			Expected: "a task, since the job wants " + output.Count(j.Replicas, "replica")})
 	}
 }
 
@@ -93,15 +94,18 @@ func (c *comparison) checkTask(j api.Job, t api.Task) {
 	case t.State == api.Running:
 		c.checkRunning(t)
 		if t.HealthReport != "" || t.Health == "unhealthy" {
-			c.add(t.Node, Finding{Kind: Unhealthy, Rule: "health", Job: t.Job, Task: t.ID, Found: withReason(cmp.Or(t.Health, "not checked"), t.HealthReport), Expected: "healthy"})
+			c.add(t.Node, Finding{Kind: Unhealthy, Rule: "health", Job: t.Job, Task: t.ID,
+				Found: withReason(cmp.Or(t.Health, "not checked"), t.HealthReport), Expected: "healthy"})
 		}
 		if t.NotCopied != "" {
-			c.add(t.Node, Finding{Kind: Uncopied, Rule: "copied", Job: t.Job, Task: t.ID, Found: t.NotCopied, Expected: fmt.Sprintf("copies: %d, brought up to date each %s", j.Copies, j.CopyEvery)})
+			c.add(t.Node, Finding{Kind: Uncopied, Rule: "copied", Job: t.Job, Task: t.ID, Found: t.NotCopied,
+				Expected: fmt.Sprintf("copies: %d, brought up to date each %s", j.Copies, j.CopyEvery)})
 		}
 		if t.TemplateHash != j.Template {
 			c.add(t.Node, Finding{
 				Kind: Unsettled, Rule: "template", Job: t.Job, Task: t.ID,
-				Found: "made of an earlier specification (" + t.TemplateHash + ")", Expected: "to be replaced by one of generation " + fmt.Sprint(j.Generation) + " (" + j.Template + ")",
+				Found:    "made of an earlier specification (" + t.TemplateHash + ")",
+				Expected: "to be replaced by one of generation " + fmt.Sprint(j.Generation) + " (" + j.Template + ")",
 			})
 		}
 		return
@@ -150,7 +154,8 @@ func (c *comparison) checkRunning(t api.Task) {
 // because nothing about it had to change.
 func belongs(h api.Container, t api.Task) bool {
 	live := t.State.Live() || t.State == api.Stopping
-	return live && slotOf(h) == slot{t.Job, t.Life, t.Index} && h.Node == t.Node && (h.Epoch == t.Epoch || h.ID == t.ContainerID && h.ID != "")
+	return live && slotOf(h) == slot{t.Job, t.Life, t.Index} && h.Node == t.Node &&
+		(h.Epoch == t.Epoch || h.ID == t.ContainerID && h.ID != "")
 }
 
 // checkContainer checks that a container that has not exited belongs to a wanted task. One that
@@ -158,7 +163,8 @@ func belongs(h api.Container, t api.Task) bool {
 func (c *comparison) checkContainer(node api.NodeID, h api.Container) {
 	stop := time.Duration(h.StopTimeout) + stopMargin
 	add := func(rule, found, expected string, mayLast time.Duration) {
-		c.add(node, Finding{Kind: Violation, Rule: rule, Job: h.Job, Task: h.Attempt, Found: found, Expected: expected, Subject: h.ID, MayLast: mayLast})
+		c.add(node, Finding{Kind: Violation, Rule: rule, Job: h.Job, Task: h.Attempt, Found: found,
+			Expected: expected, Subject: h.ID, MayLast: mayLast})
 	}
 	j, here := c.jobs[h.Job]
 	t, known := c.slots[slotOf(h)]
@@ -183,7 +189,8 @@ func (c *comparison) checkContainer(node api.NodeID, h api.Container) {
 // checkInstances checks that the container h is the only instance of the wanted task t. During an update the old instance may run
 // until the new one has proven itself, unless the job stops the old one first.
 func (c *comparison) checkInstances(node api.NodeID, h api.Container, j api.Job, t api.Task) {
-	f := Finding{Kind: Violation, Rule: "copies", Job: h.Job, Task: h.Attempt, Subject: h.ID, MayLast: time.Duration(h.StopTimeout) + stopMargin}
+	f := Finding{Kind: Violation, Rule: "copies", Job: h.Job, Task: h.Attempt, Subject: h.ID,
+		MayLast: time.Duration(h.StopTimeout) + stopMargin}
 	on := " on " + c.name(t.Node)
 	switch {
 	case belongs(h, t):

@@ -47,7 +47,8 @@ func ChangeAll[W, T any](ctx context.Context, verb string, names []string, out *
 }
 
 // RemoveCommand completes cmd as a command that calls remove for each of its arguments, and prints the removed objects with p.
-func RemoveCommand[T any](env *Env, cmd *cobra.Command, p output.Printer[T], remove func(Client, context.Context, string) (T, error)) *cobra.Command {
+func RemoveCommand[T any](env *Env, cmd *cobra.Command, p output.Printer[T],
+	remove func(Client, context.Context, string) (T, error)) *cobra.Command {
 	var f FormatFlags
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
 		out := &output.Collector[T]{Out: env.Stdout, Printer: p, Options: f.Options}

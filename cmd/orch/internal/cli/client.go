@@ -119,7 +119,8 @@ func viewWarning(c Client) string {
 		return fmt.Sprintf("warning: %s sees none of the other nodes (it knows %d): what it says of them may be out of date\n",
 			output.Clean(v.Name), v.Known-1)
 	case !v.Synced && v.Known > 1:
-		return fmt.Sprintf("warning: %s has started and not yet heard from another node: what it says may be out of date\n", output.Clean(v.Name))
+		return fmt.Sprintf("warning: %s has started and not yet heard from another node: what it says may be out of date\n",
+			output.Clean(v.Name))
 	}
 	return ""
 }

@@ -25,7 +25,8 @@ type getter[T any] func(context.Context, Client) (output.List[T], error)
 
 // ListCommand completes cmd as a command without arguments that prints the list at the API path from. Keys are the keys of --filter,
 // and keep reports whether an item passes the filters that the user gave; nil keeps all items.
-func ListCommand[T any](env *Env, cmd *cobra.Command, from string, p output.Printer[T], keep func(T, map[string][]string) bool, keys ...FilterKey) *cobra.Command {
+func ListCommand[T any](env *Env, cmd *cobra.Command, from string, p output.Printer[T],
+	keep func(T, map[string][]string) bool, keys ...FilterKey) *cobra.Command {
 	var l ListFlags
 	cmd.Args = NoArguments
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

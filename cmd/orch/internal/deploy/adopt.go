@@ -23,10 +23,13 @@ func (d *command) findVolumes(ctx context.Context, c cli.Client, ask bool) error
 		return slices.ContainsFunc(known, func(k api.VolumeCopy) bool { return k.Name == v.Source && k.Used })
 	}
 	there := map[string]bool{} // a volume that orch has made is listed with its label, and so matches no name
-	if ask && slices.ContainsFunc(d.plan.Services, func(s compose.Service) bool { return slices.ContainsFunc(s.Job.Volumes, api.Volume.Named) }) {
+	if ask && slices.ContainsFunc(d.plan.Services, func(s compose.Service) bool {
+		return slices.ContainsFunc(s.Job.Volumes, api.Volume.Named)
+	}) {
 		listed, err := d.docker(ctx, nil, "volume", "ls", "--format", `{{.Name}} {{.Label "orch.volume"}}`)
 		if err != nil {
-			d.say("warning: services may begin without their data on another machine, since it is unknown which volumes this one has: %v", err)
+			d.say("warning: services may begin without their data on another machine, since it is unknown which volumes this one has: %v",
+				err)
 		}
 		for line := range strings.SplitSeq(listed, "\n") {
 			there[strings.TrimSpace(line)] = true

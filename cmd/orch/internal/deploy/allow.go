@@ -44,7 +44,8 @@ func (d *command) checkAllowances(ctx context.Context, c cli.Client) error {
 		return err
 	}
 	return api.Errorf(api.Invalid, "%s cannot be deployed: %s %s", d.plan.Project, node.Name, lacks).
-		WithHint("if systemd runs it, as root: echo %s >> %s && systemctl restart orch. Its tasks go on meanwhile", line, d.env.AgentEnvFile())
+		WithHint("if systemd runs it, as root: echo %s >> %s && systemctl restart orch. Its tasks go on meanwhile",
+			line, d.env.AgentEnvFile())
 }
 
 // needsAnywhere returns the allowances needed by those services that are not tied to this machine, and that no live node would allow
@@ -84,7 +85,8 @@ func (d *command) offerToAllow(ctx context.Context, c cli.Client, node api.Node,
 	if slices.Equal(lacks, []string{api.AllowNetRaw}) {
 		risk = ""
 	}
-	fmt.Fprintf(d.env.Stderr, "%s does not allow %s yet.%s Allow it? The agent restarts, and tasks go on. [y/N] ", node.Name, strings.Join(lacks, ", "), risk)
+	fmt.Fprintf(d.env.Stderr, "%s does not allow %s yet.%s Allow it? The agent restarts, and tasks go on. [y/N] ",
+		node.Name, strings.Join(lacks, ", "), risk)
 	answer, _ := bufio.NewReader(d.env.Stdin).ReadString('\n') // without an answer, it is no
 	if answer = strings.ToLower(strings.TrimSpace(answer)); answer != "y" && answer != "yes" {
 		return false, nil

@@ -86,7 +86,8 @@ func (d *command) apply(ctx context.Context, cmd *cobra.Command, c cli.Client) e
 
 // start rolls out one service: it waits for its dependencies, stops the orphans that write to its data, writes its job, and waits
 // for its tasks.
-func (d *command) start(ctx context.Context, cmd *cobra.Command, c cli.Client, s *rollout, all map[string]*rollout, screen *progress.Screen, redraw bool) error {
+func (d *command) start(ctx context.Context, cmd *cobra.Command, c cli.Client, s *rollout, all map[string]*rollout,
+	screen *progress.Screen, redraw bool) error {
 	for _, after := range s.After {
 		other := all[after.Service]
 		select {
@@ -112,7 +113,8 @@ func (d *command) start(ctx context.Context, cmd *cobra.Command, c cli.Client, s
 		}
 		s.stopped = append(s.stopped, orphan)
 	}
-	j := &progress.Job{Waiter: w, Name: s.Job.Name, Stable: time.Second, AfterFailure: s.Job.Monitor(), Short: true, Screen: screen, Healthy: awaitedAs(all, s.Name, compose.Healthy), Ended: awaitedAs(all, s.Name, compose.Ended), Runs: func() { close(s.runs) }}
+	j := &progress.Job{Waiter: w, Name: s.Job.Name, Stable: time.Second, AfterFailure: s.Job.Monitor(), Short: true, Screen: screen,
+		Healthy: awaitedAs(all, s.Name, compose.Healthy), Ended: awaitedAs(all, s.Name, compose.Ended), Runs: func() { close(s.runs) }}
 	old, err := d.write(ctx, cmd, c, s, j)
 	if err != nil {
 		return fmt.Errorf("cannot deploy %s: %w", s.Job.Name, err)
@@ -123,7 +125,8 @@ func (d *command) start(ctx context.Context, cmd *cobra.Command, c cli.Client, s
 	}
 	err = j.UntilReached(ctx, old)
 	if errors.Is(err, exit.Status(exit.Failed)) && s.Job.Type == api.ServiceJob && endedWell(ctx, c, s.Job.Name) {
-		fmt.Fprintf(screen, "%s ended by itself, without an error. If it is to run only once, write restart: on-failure in the file\n", s.Job.Name)
+		fmt.Fprintf(screen, "%s ended by itself, without an error. If it is to run only once, write restart: on-failure in the file\n",
+			s.Job.Name)
 	}
 	return err
 }
@@ -170,7 +173,8 @@ func awaitedAs(all map[string]*rollout, name, condition string) bool {
 
 // write stores the job of s, and restarts it if it was stopped, has ended for good or has failed. It returns the template hashes of
 // the running tasks that have to be replaced.
-func (d *command) write(ctx context.Context, cmd *cobra.Command, c cli.Client, s *rollout, j *progress.Job) (old map[string]bool, err error) {
+func (d *command) write(ctx context.Context, cmd *cobra.Command, c cli.Client, s *rollout,
+	j *progress.Job) (old map[string]bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
 	var before progress.Status

@@ -88,7 +88,8 @@ codes are those of orch run.`,
 	f.StringArrayVar(&d.source.EnvFiles, "env-file", nil, "read variables for the file from `FILE` in place of .env")
 	f.BoolVar(&d.dryRun, "dry-run", false, "change nothing, and say what would change and where the tasks would run")
 	f.BoolVar(&d.prune, "prune", false, "remove the services of the project that the file does not have any more")
-	f.BoolVar(&d.takeOver, "take-over", false, "go on with a project that was deployed from another place, as after its directory was moved")
+	f.BoolVar(&d.takeOver, "take-over", false,
+		"go on with a project that was deployed from another place, as after its directory was moved")
 	f.BoolVar(&d.rebuild, "build", false, "also build images again whose files have not changed")
 	f.BoolVar(&d.source.NoBuild, "no-build", false, "build nothing: pull the images of the file, as for a copy without its sources")
 	f.BoolVar(&d.pull, "pull", false, "ask the registry for new images of the same names")
@@ -112,7 +113,8 @@ func (d *command) run(cmd *cobra.Command, args []string) error {
 		for _, job := range d.plan.Jobs() {
 			jobview.WarnOfDayFields(d.env, job.Schedule)
 		}
-		jobview.WarnOfTwoWriters(ctx, d.env, c, "write x-orch-on-partition: freeze below its service, which is --on-partition freeze of orch update %s", d.plan.Jobs()...)
+		jobview.WarnOfTwoWriters(ctx, d.env, c,
+			"write x-orch-on-partition: freeze below its service, which is --on-partition freeze of orch update %s", d.plan.Jobs()...)
 		if d.dryRun {
 			d.planner().KeepCompleted()
 			return d.printDryRun(ctx, cmd, c)
@@ -174,7 +176,8 @@ func (d *command) read(ctx context.Context, args []string) error {
 		d.say("error: %s", f)
 	}
 	if bad := len(d.plan.Refused()); bad > 0 {
-		return &exit.UsageError{Text: fmt.Sprintf("%s cannot be deployed: %s", d.plan.Project, output.Count(bad, "error")), Hint: "nothing was changed"}
+		return &exit.UsageError{Text: fmt.Sprintf("%s cannot be deployed: %s", d.plan.Project, output.Count(bad, "error")),
+			Hint: "nothing was changed"}
 	}
 	if len(d.plan.Services) == 0 {
 		return &exit.UsageError{Text: d.plan.Project + " has no services to run", Hint: "--profile adds those of a profile"}
@@ -193,7 +196,8 @@ func isFile(word string) bool {
 	if info, err := os.Stat(word); err == nil && !info.IsDir() {
 		return true
 	}
-	return word == "-" || strings.ContainsAny(word, `/\`) || slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(word)))
+	return word == "-" || strings.ContainsAny(word, `/\`) ||
+		slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(word)))
 }
 
 // say prints a line to stderr, with control characters escaped.

@@ -69,10 +69,12 @@ func (d *command) printCopies() {
 		}
 	}
 	if len(names) > 0 {
-		d.say("tasks get copies of %s: after a change there, run orch deploy again", strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", "))
+		d.say("tasks get copies of %s: after a change there, run orch deploy again",
+			strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", "))
 	}
 	if len(lost) > 0 {
-		d.say("warning: a task loses what it changes in its copy of %s. Write :ro if it changes nothing, or mount the directory to keep the changes", strings.Join(lost, ", "))
+		d.say("warning: a task loses what it changes in its copy of %s. Write :ro if it changes nothing, or mount the directory to keep the changes",
+			strings.Join(lost, ", "))
 	}
 }
 
@@ -105,10 +107,13 @@ func (d *command) checkPlatforms(ctx context.Context, c cli.Client) error {
 func notHere(s *compose.Service, node api.Node) error {
 	switch why := s.Here(); {
 	case len(s.Adopts) > 0:
-		return api.Errorf(api.Invalid, "%s has to start on this machine, which has %s of its volume %s. But the node that answers, %s, is another machine", s.Name, s.Adopts[0].Directory(), s.Adopts[0].Source, node.Name).
+		return api.Errorf(api.Invalid,
+			"%s has to start on this machine, which has %s of its volume %s. But the node that answers, %s, is another machine",
+			s.Name, s.Adopts[0].Directory(), s.Adopts[0].Source, node.Name).
 			WithHint("run orch deploy on a node")
 	case why != "":
-		return api.Errorf(api.Invalid, "%s has to run on this machine, since %s. But the node that answers, %s, is another machine", s.Name, why, node.Name).
+		return api.Errorf(api.Invalid, "%s has to run on this machine, since %s. But the node that answers, %s, is another machine",
+			s.Name, why, node.Name).
 			WithHint("run orch deploy on a node, or use named volumes. A directory of the project that all services mount with :ro is sent from here")
 	}
 	return nil
@@ -186,7 +191,8 @@ func setValues(ctx context.Context, c cli.Client, values []compose.Value) error 
 	for _, v := range values {
 		if v.File != "" {
 			if info, err := os.Stat(v.File); err == nil && info.Size() > api.MaxSecretSize {
-				return api.Errorf(api.TooLarge, "the value of %s, %s, has %d bytes (at most %d)", v.Name, v.File, info.Size(), api.MaxSecretSize)
+				return api.Errorf(api.TooLarge, "the value of %s, %s, has %d bytes (at most %d)",
+					v.Name, v.File, info.Size(), api.MaxSecretSize)
 			}
 			content, err := os.ReadFile(v.File)
 			if err != nil {

@@ -29,7 +29,8 @@ func (d *command) checkOrigin() error {
 	origin := originOf(d.dir)
 	if len(known) > 0 && !slices.Contains(known, origin) && !d.takeOver {
 		if !d.named {
-			return api.Errorf(api.JobExists, "there is a project %s already, from %s, and this one is from %s", d.plan.Project, known[0], origin).
+			return api.Errorf(api.JobExists, "there is a project %s already, from %s, and this one is from %s",
+				d.plan.Project, known[0], origin).
 				WithHint("-p NAME, or name: NAME in the file, gives this project another name; --take-over goes on with the other one, if this is the same project in a new place")
 		}
 		origin = known[0] // deploying from several places in turn changes nothing

@@ -92,7 +92,8 @@ func (d *command) createVolumes(ctx context.Context, c cli.Client) {
 		made := to.Node != ""
 		for _, v := range to.Volumes {
 			if made {
-				creation := api.VolumeCreation{Name: v.Source, Node: string(to.Node), Driver: v.Driver, Options: v.Options, Project: d.plan.Project}
+				creation := api.VolumeCreation{Name: v.Source, Node: string(to.Node), Driver: v.Driver,
+					Options: v.Options, Project: d.plan.Project}
 				_, err := c.CreateVolume(ctx, creation)
 				made = err == nil
 			}

@@ -116,7 +116,9 @@ func (h *portHandover) put(ctx context.Context, c cli.Client, job api.Job, o api
 		}
 		if err == nil {
 			without := holder
-			without.Ports = slices.DeleteFunc(slices.Clone(holder.Ports), func(q api.Port) bool { return q.Ingress() && q.Published == p.Published })
+			without.Ports = slices.DeleteFunc(slices.Clone(holder.Ports), func(q api.Port) bool {
+				return q.Ingress() && q.Published == p.Published
+			})
 			err = h.rewrite(ctx, c, without, holder.ETag)
 		}
 		if err != nil {

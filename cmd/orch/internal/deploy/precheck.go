@@ -31,7 +31,8 @@ func (d *command) checkWrites(ctx context.Context, c cli.Client) error {
 func (d *command) checkWrite(ctx context.Context, c cli.Client, job api.Job) error {
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
-	if _, err := d.ports.plan(ctx, c, job, d.options(job)); slices.Contains([]api.Code{api.VolumeDiffers, api.PortTaken, api.Forbidden}, api.CodeOf(err)) {
+	_, err := d.ports.plan(ctx, c, job, d.options(job))
+	if slices.Contains([]api.Code{api.VolumeDiffers, api.PortTaken, api.Forbidden}, api.CodeOf(err)) {
 		return err
 	}
 	return nil // any other error is reported when the job is written

@@ -40,7 +40,8 @@ func (d *command) placeProxies(ctx context.Context, c cli.Client) error {
 				s.Job.Constraints = append(s.Job.Constraints, at)
 			}
 		}
-		d.say("%s runs only on %s, and so does %s: it finds only the containers of its own machine", strings.Join(proxy.Finds, ", "), node.Name, proxy.Name)
+		d.say("%s runs only on %s, and so does %s: it finds only the containers of its own machine",
+			strings.Join(proxy.Finds, ", "), node.Name, proxy.Name)
 	}
 	return nil
 }
@@ -77,7 +78,9 @@ func (d *command) commonNode(ctx context.Context, c cli.Client, group []*compose
 	}
 	for _, v := range volumes {
 		if v.Used && slices.ContainsFunc(group, func(s *compose.Service) bool {
-			return slices.ContainsFunc(s.Job.Volumes, func(of api.Volume) bool { return of.Named() && !of.Anywhere() && of.Source == v.Name })
+			return slices.ContainsFunc(s.Job.Volumes, func(of api.Volume) bool {
+				return of.Named() && !of.Anywhere() && of.Source == v.Name
+			})
 		}) {
 			bound = append(bound, string(v.Node))
 		}

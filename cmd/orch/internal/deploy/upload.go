@@ -20,7 +20,8 @@ func (d *command) checkUpload(ctx context.Context, c cli.Client) error {
 	if i < 0 || !d.remote || !notAdmin(ctx, c) {
 		return nil
 	}
-	return api.Errorf(api.Forbidden, "%s cannot be deployed, and nothing was changed: the image of %s is built on this machine, and sending it to %s needs the token of an admin", d.plan.Project, d.plan.Services[i].Name, d.self.Name).
+	return api.Errorf(api.Forbidden, "%s cannot be deployed, and nothing was changed: the image of %s is built on this machine, and sending it to %s needs the token of an admin",
+		d.plan.Project, d.plan.Services[i].Name, d.self.Name).
 		WithHint("use a token with the role admin. Or push the image to a registry, name it as image in the file, and run orch deploy --no-build")
 }
 
@@ -32,7 +33,8 @@ func (d *command) distributeTree(ctx context.Context, c cli.Client, t compose.Tr
 			return err
 		}
 	}
-	return d.distribute(ctx, c, t.Image, "what "+service+" mounts", func() error { return upload(ctx, c, api.ImageLoad{Image: t.Image}, t.Archive) })
+	return d.distribute(ctx, c, t.Image, "what "+service+" mounts",
+		func() error { return upload(ctx, c, api.ImageLoad{Image: t.Image}, t.Archive) })
 }
 
 // distributeImage distributes the image that was built for a service to all nodes.
@@ -42,7 +44,8 @@ func (d *command) distributeImage(ctx context.Context, c cli.Client, image, serv
 		if err != nil {
 			return err
 		}
-		return upload(ctx, c, api.ImageLoad{Image: image, ID: id}, func(w io.Writer) error { return d.dockerTo(ctx, nil, nil, w, "save", id) })
+		return upload(ctx, c, api.ImageLoad{Image: image, ID: id},
+			func(w io.Writer) error { return d.dockerTo(ctx, nil, nil, w, "save", id) })
 	})
 }
 
@@ -55,7 +58,8 @@ func (d *command) distribute(ctx context.Context, c cli.Client, image, what stri
 	if api.CodeOf(err) == api.ImageNotFound || d.remote && err != nil && !errors.As(err, new(exit.Status)) {
 		d.say("sending %s to %s", what, d.self.Name)
 		if err := upload(); api.CodeOf(err) == api.NotFound {
-			return api.Errorf(api.NotSupported, "%s runs an earlier release of orch, to which nothing can be sent", d.self.Name).WithHint("upgrade it, or run orch deploy on a node")
+			return api.Errorf(api.NotSupported, "%s runs an earlier release of orch, to which nothing can be sent", d.self.Name).
+				WithHint("upgrade it, or run orch deploy on a node")
 		} else if err != nil {
 			return err
 		}

@@ -52,7 +52,9 @@ func (d *command) checkWriters(ctx context.Context, c cli.Client) error {
 				continue
 			}
 			if !d.prune {
-				return api.Errorf(api.Invalid, "%s cannot be deployed: %s would write to %s at the same time as %s, which the file does not have any more", d.plan.Project, s.Name, data, name).
+				return api.Errorf(api.Invalid,
+					"%s cannot be deployed: %s would write to %s at the same time as %s, which the file does not have any more",
+					d.plan.Project, s.Name, data, name).
 					WithHint("with --prune, orch deploy stops %s first, and then removes it. Its data stay", name)
 			}
 			d.stopBefore[s.Job.Name] = append(d.stopBefore[s.Job.Name], name)
@@ -117,7 +119,8 @@ func (d *command) checkComposeWriters(ctx context.Context, c cli.Client, fresh [
 	_ = group.Wait() // the goroutines return no errors
 	if found == nil && len(silent) > 0 {
 		slices.Sort(silent)
-		d.say("warning: it is unknown whether docker compose still runs this project on %s. If it does, two programs may write to the same data: docker compose down ends that", strings.Join(silent, ", "))
+		d.say("warning: it is unknown whether docker compose still runs this project on %s. If it does, two programs may write to the same data: docker compose down ends that",
+			strings.Join(silent, ", "))
 	}
 	return found
 }
@@ -135,7 +138,9 @@ func (d *command) clash(fresh []compose.Service, with api.ComposeContainer, on a
 		if !with.Running {
 			state = "would start again with the Docker engine"
 		}
-		return api.Errorf(api.Invalid, "%s cannot be deployed: %s would write to %s at the same time as the container %s of docker compose, which %s on %s", d.plan.Project, s.Name, data, with.Name, state, on.Name).
+		return api.Errorf(api.Invalid,
+			"%s cannot be deployed: %s would write to %s at the same time as the container %s of docker compose, which %s on %s",
+			d.plan.Project, s.Name, data, with.Name, state, on.Name).
 			WithHint("docker compose down removes that container and keeps its data. On %s: %s", on.Name, d.downCommand(with))
 	}
 	return nil
@@ -165,7 +170,8 @@ func (d *command) stopFirst(ctx context.Context, w *progress.Waiter, orphan, ser
 	}
 	for _, t := range slices.Concat(before.Tasks, before.Leaving) {
 		if t.State == api.Lost {
-			return api.Errorf(api.NodeUnreachable, "cannot start %s: %s may still run on %s, which does not answer, and writes to the same data", service, t.ID, t.NodeName).
+			return api.Errorf(api.NodeUnreachable,
+				"cannot start %s: %s may still run on %s, which does not answer, and writes to the same data", service, t.ID, t.NodeName).
 				WithHint("deploy again when %s is back, or after orch node rm %s", t.NodeName, t.NodeName)
 		}
 	}

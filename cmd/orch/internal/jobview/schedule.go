@@ -25,7 +25,8 @@ func nextRun(job api.Job) time.Time {
 func PrintNextRun(env *cli.Env, job api.Job) {
 	next := nextRun(job)
 	if next.IsZero() {
-		fmt.Fprintf(env.Stderr, "%s is stopped, and its schedule is paused. orch restart %s runs it now, and then on schedule\n", job.Name, job.Name)
+		fmt.Fprintf(env.Stderr, "%s is stopped, and its schedule is paused. orch restart %s runs it now, and then on schedule\n",
+			job.Name, job.Name)
 		return
 	}
 	if zone, err := time.LoadLocation(job.TimeZone); err == nil {

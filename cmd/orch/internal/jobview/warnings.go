@@ -22,8 +22,10 @@ func WarnOfDayFields(env *cli.Env, schedule string) {
 	}
 	all := func(field string) bool { return field == "*" || field == "?" || field == "*/1" }
 	if month, week := fields[2], fields[4]; !all(month) && !all(week) && (month[0] == '*' || week[0] == '*') {
-		fmt.Fprintln(env.Stderr, output.Clean(fmt.Sprintf("warning: the schedule %q runs on the days %s of the month, and also on the days %s of the week. "+
-			"Cron would run it only on days that are both: for that, write * for one of them, and let the command check the day", schedule, month, week)))
+		fmt.Fprintln(env.Stderr,
+			output.Clean(fmt.Sprintf("warning: the schedule %q runs on the days %s of the month, and also on the days %s of the week. "+
+				"Cron would run it only on days that are both: for that, write * for one of them, and let the command check the day",
+				schedule, month, week)))
 	}
 }
 
@@ -73,7 +75,8 @@ func WarnOfPorts(ctx context.Context, env *cli.Env, c cli.Client, jobs ...api.Jo
 		// Nodes of earlier releases name their closed ports only in the service's reason, which also lists ports and names that
 		// other jobs hold. Refused connections are dropped from it, since the user can do nothing about them now.
 		parts := strings.Split(s.Reason, "; ")
-		s.Reason = strings.Join(slices.DeleteFunc(parts, func(part string) bool { return strings.Contains(part, " refused a connection at ") }), "; ")
+		parts = slices.DeleteFunc(parts, func(part string) bool { return strings.Contains(part, " refused a connection at ") })
+		s.Reason = strings.Join(parts, "; ")
 		answers := slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Ready }) // else the reason is "no task is ready"
 		if answers && len(s.ClosedPorts) == 0 && s.Reason != "" {
 			fmt.Fprintf(env.Stderr, "warning: %s runs, but %s\n", s.Job, output.Clean(s.Reason))
@@ -110,11 +113,13 @@ func WarnOfAnonymousVolumes(ctx context.Context, env *cli.Env, c cli.Client, adv
 	all, _ := c.Volumes(ctx)
 	told := map[string]bool{}
 	for _, v := range all {
-		if v.Path == "" || len(v.Jobs) != 1 || told[v.Jobs[0]+v.Path] || !slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Name == v.Jobs[0] }) {
+		if v.Path == "" || len(v.Jobs) != 1 || told[v.Jobs[0]+v.Path] ||
+			!slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Name == v.Jobs[0] }) {
 			continue
 		}
 		told[v.Jobs[0]+v.Path] = true
 		path := output.Clean(v.Path)
-		fmt.Fprintf(env.Stderr, "%s has data in %s, and would start on another node without it: %s\n", v.Jobs[0], path, fmt.Sprintf(advice, path))
+		fmt.Fprintf(env.Stderr, "%s has data in %s, and would start on another node without it: %s\n",
+			v.Jobs[0], path, fmt.Sprintf(advice, path))
 	}
 }

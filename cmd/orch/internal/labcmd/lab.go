@@ -104,7 +104,8 @@ of their node.`,
 			}
 			nodes, err := daemon.Ask(cmd.Context(), dir, daemon.Order{Do: "add", Count: count})
 			if err != nil {
-				_, _ = daemon.Ask(context.WithoutCancel(cmd.Context()), dir, daemon.Order{Do: "down"}) // what matters is why it did not come up
+				// An error of this cleanup matters less than why the lab did not come up.
+				_, _ = daemon.Ask(context.WithoutCancel(cmd.Context()), dir, daemon.Order{Do: "down"})
 				return fmt.Errorf("the lab did not come up: %w", err)
 			}
 			apis := cli.Texts(nodes, func(n daemon.Node) string { return n.API })

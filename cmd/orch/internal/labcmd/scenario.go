@@ -33,8 +33,8 @@ do not touch the cluster that this machine belongs to.
 
 ` + scenarioReference(),
 	}
-	return cli.Parent(cmd, newScenarioRunCommand(env, version), newScenarioListCommand(env), newScenarioShowCommand(env), newScenarioReportCommand(env),
-		newScenarioDiffCommand(env), newScenarioSchemaCommand(env))
+	return cli.Parent(cmd, newScenarioRunCommand(env, version), newScenarioListCommand(env),
+		newScenarioShowCommand(env), newScenarioReportCommand(env), newScenarioDiffCommand(env), newScenarioSchemaCommand(env))
 }
 
 // exampleScenario returns the built-in scenario one-dies, indented for the help text.

@@ -159,7 +159,8 @@ func (s *scenarioRun) prepare(cmd *cobra.Command, arg string) (*results.Result, 
 		Name: name, Version: s.version.Version, Commit: s.version.Commit, Machine: live.Machine(), Began: now.Round(0), Seed: s.seed,
 		Nodes: f.Nodes, Planned: f.Repeat * len(f.Cases()), Runs: []results.Run{},
 	}}
-	r.Command = fmt.Sprintf("orch scenario run %s --repeat %d --nodes %s --seed %d", results.ScenarioFile, f.Repeat, strings.Trim(strings.ReplaceAll(fmt.Sprint(f.Nodes), " ", ","), "[]"), s.seed)
+	r.Command = fmt.Sprintf("orch scenario run %s --repeat %d --nodes %s --seed %d",
+		results.ScenarioFile, f.Repeat, strings.Trim(strings.ReplaceAll(fmt.Sprint(f.Nodes), " ", ","), "[]"), s.seed)
 	if f.NeedsNetwork() != nil {
 		r.Command = "sudo " + r.Command
 	}
@@ -174,7 +175,8 @@ func (s *scenarioRun) tell(r *results.Result, run results.Run) {
 	}
 	for i, m := range r.File.Measure {
 		if v, ok := run.Values[m]; ok {
-			line += fmt.Sprintf("%s%s %s", map[bool]string{true: ": ", false: ", "}[i == 0], m, results.Show(v, experiment.MeasureNamed(m).Unit))
+			line += fmt.Sprintf("%s%s %s", map[bool]string{true: ": ", false: ", "}[i == 0], m,
+				results.Show(v, experiment.MeasureNamed(m).Unit))
 		}
 	}
 	if run.Failed != "" {
@@ -198,7 +200,8 @@ func (s *scenarioRun) conclude(r *results.Result) error {
 		if !v.Held {
 			word, failed = "NOT as expected", true
 		}
-		fmt.Fprintf(s.env.Stderr, "%s: %s, it is %s\n", output.Clean(strings.TrimSpace(word+" "+v.Case)), output.Clean(v.Text), results.Show(v.Got, v.Unit))
+		fmt.Fprintf(s.env.Stderr, "%s: %s, it is %s\n",
+			output.Clean(strings.TrimSpace(word+" "+v.Case)), output.Clean(v.Text), results.Show(v.Got, v.Unit))
 	}
 	if abs, err := filepath.Abs(s.dir); err == nil {
 		fmt.Fprintf(s.env.Stderr, "results: %s, after %s\n", abs, time.Duration(r.Took*float64(time.Second)).Round(time.Second))

@@ -97,7 +97,8 @@ func (s simulation) print(w io.Writer, f *cli.FormatFlags) error {
 	t.Add("RULE", "CPUS AT FIRST REFUSAL", "CPUS WHEN FULL", "MEMORY AT FIRST REFUSAL", "MEMORY WHEN FULL", "TASKS")
 	for _, r := range append([]trace.Result{s.Result}, s.Beside...) {
 		cpus, memory := r.Allocated["cpu"], r.Allocated["memory"]
-		t.Add(r.Rule, percent(cpus.FirstRefusal), percent(cpus.Saturated), percent(memory.FirstRefusal), percent(memory.Saturated), strconv.Itoa(r.Placed))
+		t.Add(r.Rule, percent(cpus.FirstRefusal), percent(cpus.Saturated), percent(memory.FirstRefusal),
+			percent(memory.Saturated), strconv.Itoa(r.Placed))
 	}
 	for _, line := range t.Lines() {
 		fmt.Fprintln(w, line)

@@ -82,7 +82,8 @@ func colourState(s string) string {
 		colour = "32"
 	case "failed", "lost", "violation":
 		colour = "31"
-	case "pending", "accepted", "pulling", "starting", "stopping", "restarting", "draining", "degraded", "updating", "removing", "unsettled", "silent", "not_served":
+	case "pending", "accepted", "pulling", "starting", "stopping", "restarting", "draining", "degraded",
+		"updating", "removing", "unsettled", "silent", "not_served":
 		colour = "33"
 	default:
 		return s

@@ -42,7 +42,9 @@ func (j *Job) NotWatched() {
 // remind prints the status line of a Short job now and then during a long wait, so that a log shows what is being waited for.
 func (j *Job) remind(s Status) {
 	quiet := quietFor
-	if !j.reminded && slices.ContainsFunc(s.Tasks, func(t api.Task) bool { return hasFailed(t) || t.Unknown != "" || t.State == api.Lost }) {
+	if !j.reminded && slices.ContainsFunc(s.Tasks, func(t api.Task) bool {
+		return hasFailed(t) || t.Unknown != "" || t.State == api.Lost
+	}) {
 		quiet = quietOnFailure
 	}
 	if now := j.Now(); since(&j.quietSince, now) >= quiet {

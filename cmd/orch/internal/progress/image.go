@@ -37,7 +37,8 @@ func (w *Waiter) PushImage(ctx context.Context, push api.ImagePush, what string)
 	case err != nil:
 		return fmt.Errorf("push %s: %w", push.Image, err)
 	case failed > 0:
-		fmt.Fprintf(w.Stderr, "%d of %s did not get %s: push it again, and only what is missing is sent\n", failed, output.Count(done+failed, "node"), push.Image)
+		fmt.Fprintf(w.Stderr, "%d of %s did not get %s: push it again, and only what is missing is sent\n",
+			failed, output.Count(done+failed, "node"), push.Image)
 		return exit.Status(exit.Failed)
 	case done == 0 && !push.Temporary:
 		fmt.Fprintf(w.Stderr, "there is no other node that runs containers\n")

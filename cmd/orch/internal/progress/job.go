@@ -97,9 +97,11 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 		} else if s.Job.Once() {
 			j.end(s, "Its tasks run at most once. orch logs %s · orch restart %s runs all of them again · orch rm %s", name, name, name)
 		} else if len(old) > 0 && !j.Retried && !s.oldServe() {
-			j.end(s, "No old task runs any more, and the new ones are tried again. orch logs %s · orch explain %s · orch rollback %s %d", name, name, name, j.Before)
+			j.end(s, "No old task runs any more, and the new ones are tried again. orch logs %s · orch explain %s · orch rollback %s %d",
+				name, name, name, j.Before)
 		} else if len(old) > 0 && !j.Retried {
-			j.end(s, "The old tasks go on, and the new ones are tried again. orch logs %s · orch explain %s · orch rollback %s %d", name, name, name, j.Before)
+			j.end(s, "The old tasks go on, and the new ones are tried again. orch logs %s · orch explain %s · orch rollback %s %d",
+				name, name, name, j.Before)
 		} else {
 			j.end(s, "The job is kept and tried again. orch logs %s · orch explain %s · orch rm %s", name, name, name)
 		}
@@ -202,7 +204,8 @@ func (j *Job) follow(ctx context.Context, old map[string]bool) (s Status, outcom
 
 // mayRollBack reports whether the job will roll back to its previous version by itself if its new tasks keep failing.
 func (s Status) mayRollBack() bool {
-	return len(s.Old) > 0 && !s.retried && s.Job.Type != api.BatchJob && s.Job.RolledBack == nil && s.Job.Update.FailureAction != api.FailurePause
+	return len(s.Old) > 0 && !s.retried && s.Job.Type != api.BatchJob && s.Job.RolledBack == nil &&
+		s.Job.Update.FailureAction != api.FailurePause
 }
 
 // UntilGone waits until no task runs any more of the job whose status before it was stopped or removed is given. Tasks of a new job

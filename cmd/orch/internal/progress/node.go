@@ -83,7 +83,8 @@ func (w *Waiter) drainResult(node api.Node, s api.NodeStatus) error {
 	case api.NodeLeft:
 		w.say("%s has left the cluster, and has no tasks any more", node.Name)
 	case api.NodeReady:
-		return api.Errorf(api.Stale, "%s was resumed by somebody meanwhile", node.Name).WithHint("orch node drain %s drains it again", node.Name)
+		return api.Errorf(api.Stale, "%s was resumed by somebody meanwhile", node.Name).
+			WithHint("orch node drain %s drains it again", node.Name)
 	}
 	return nil
 }

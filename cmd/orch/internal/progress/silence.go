@@ -20,7 +20,9 @@ const (
 // engineAway reports whether some ready node cannot use the driver at present, as while its Docker engine restarts.
 func engineAway(ctx context.Context, c api.Service, driver string) (bool, error) {
 	nodes, err := c.Nodes(ctx)
-	return slices.ContainsFunc(nodes, func(n api.Node) bool { return n.Status == api.NodeReady && slices.Contains(n.Unusable, driver) }), err
+	return slices.ContainsFunc(nodes, func(n api.Node) bool {
+		return n.Status == api.NodeReady && slices.Contains(n.Unusable, driver)
+	}), err
 }
 
 // asFarAsKnown begins the Reason of a running task whose node is away. Nodes of earlier releases say it only there,

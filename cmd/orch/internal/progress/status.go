@@ -138,7 +138,9 @@ func (s Status) isOld(t api.Task) bool {
 
 // open returns the tasks that are still waited for: those that are not in their wanted state, are to be replaced, or have to stop.
 func (s Status) open() []api.Task {
-	return slices.DeleteFunc(slices.Concat(s.Tasks, s.Leaving), func(t api.Task) bool { return t.Desired != "stopped" && s.isDone(t) && !s.isOld(t) })
+	return slices.DeleteFunc(slices.Concat(s.Tasks, s.Leaving), func(t api.Task) bool {
+		return t.Desired != "stopped" && s.isDone(t) && !s.isOld(t)
+	})
 }
 
 // oldServe reports whether an instance that the update is to replace still runs.

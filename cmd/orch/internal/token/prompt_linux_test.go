@@ -76,7 +76,8 @@ func TestPrompt(t *testing.T) {
 	case <-time.After(20 * time.Second):
 		t.Error("interrupted: it goes on waiting for the token")
 	}
-	// The reader still runs, and restores the terminal when it ends. Wait for that, or it could change a later terminal with the same file number.
+	// The reader still runs, and restores the terminal when it ends. Wait for that, or it could change a later terminal with
+	// the same file number.
 	_, err := term.MakeRaw(int(tty.Fd()))
 	testkit.Must(t, err)
 	fmt.Fprintln(person)

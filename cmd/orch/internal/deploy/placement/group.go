@@ -22,7 +22,8 @@ func groupsOf(services []*compose.Service) (all []Group) {
 		var joined Group
 		all = slices.DeleteFunc(all, func(g Group) bool {
 			joins := slices.ContainsFunc(g, func(o *compose.Service) bool {
-				return network(o) == network(s) || slices.ContainsFunc(s.Job.BindingVolumes(0), func(name string) bool { return binds(o, name) })
+				return network(o) == network(s) ||
+					slices.ContainsFunc(s.Job.BindingVolumes(0), func(name string) bool { return binds(o, name) })
 			})
 			if joins {
 				joined = append(joined, g...)
@@ -64,7 +65,8 @@ func binds(s *compose.Service, volume string) bool {
 func (g Group) volumes() (out []api.Volume) {
 	for _, s := range g {
 		for _, v := range s.Job.Volumes {
-			if v.Named() && binds(s, v.For(0).Source) && !slices.ContainsFunc(out, func(o api.Volume) bool { return o.Source == v.Source }) {
+			if v.Named() && binds(s, v.For(0).Source) &&
+				!slices.ContainsFunc(out, func(o api.Volume) bool { return o.Source == v.Source }) {
 				out = append(out, v)
 			}
 		}

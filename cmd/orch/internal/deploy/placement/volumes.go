@@ -39,7 +39,9 @@ func (p *Planner) placeVolumes(g Group, have []api.VolumeCopy, nodes []api.Node,
 	isNew := func(v api.Volume) bool { return !exists[v.For(0).Source] }
 	ofOneTask := func(v api.Volume) bool { return v.For(0).Source != v.Source }
 	to.Volumes = slices.DeleteFunc(slices.Clone(all), func(v api.Volume) bool {
-		return !isNew(v) || !slices.ContainsFunc(g, func(s *compose.Service) bool { return p.Plan.Has(s.Job.Name) && binds(s, v.For(0).Source) })
+		return !isNew(v) || !slices.ContainsFunc(g, func(s *compose.Service) bool {
+			return p.Plan.Has(s.Job.Name) && binds(s, v.For(0).Source)
+		})
 	})
 	if len(to.Volumes) == 0 || NodeOf(g[0].Job.Constraints) != "" {
 		return NewVolumes{}, false
@@ -74,7 +76,8 @@ func (p *Planner) chooseNode(g Group, nodes []api.Node, auction Auction) api.Nod
 	job.Replicas, job.Schedule, job.TimeZone, job.Ports, job.Resources, job.Limits = 1, "", "", nil, api.Resources{}, api.Resources{}
 	for _, n := range nodes {
 		if slices.ContainsFunc(g, func(s *compose.Service) bool {
-			return api.Lacks(s.Job.Access().Needs(), n.Allow) != "" || api.Job{ContainerOptions: s.Job.ContainerOptions}.Misfit(n.Traits()) != ""
+			return api.Lacks(s.Job.Access().Needs(), n.Allow) != "" ||
+				api.Job{ContainerOptions: s.Job.ContainerOptions}.Misfit(n.Traits()) != ""
 		}) {
 			job.Constraints = append(slices.Clip(job.Constraints), "node.id!="+string(n.ID))
 		}
