@@ -9,27 +9,28 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Leftover is a container of a dead node on this machine, and what this node knows about it.
+// A Leftover is a container of a dead node that shares this machine, with what this node knows about it. The engine keeps
+// such a container running while its slot is placed elsewhere, so another agent on the machine has to end it.
 type Leftover struct {
 	runtime.Container
-	Job               *record.Job
-	Slot              *record.Assignment
-	Gone              bool // its node has left or was removed, and will not come back
-	IncarnationsKnown bool // as in Local
+	Job               *record.Job        // the job that the container's labels name, or nil
+	Slot              *record.Assignment // the record of the container's slot, or nil
+	Gone              bool               // the container's node has left or was removed, and will not come back
+	IncarnationsKnown bool               // a job that the table lacks is known to have been removed
 	Now               time.Time
 }
 
-// WhyEnd says why the table does not want the container where it is, or nil. An exited container
-// is kept for its logs, as its node would keep it, while that node may come back.
+// WhyEnd says why the container should be ended and removed, or returns nil if it may stay. An exited container is kept for
+// its logs, as its node would keep it, while that node may come back.
 func (o Leftover) WhyEnd() *reason.Reason {
-	l, j, a := o.Labels, o.Job, o.Slot
+	labels, j, a := o.Labels, o.Job, o.Slot
 	switch {
-	case j == nil || j.Incarnation() < l.Life:
+	case j == nil || j.Incarnation() < labels.Life:
 		if o.IncarnationsKnown {
 			return reason.New(reason.UnknownJob)
 		}
 		return nil
-	case j.Incarnation() > l.Life, j.Removed:
+	case j.Incarnation() > labels.Life, j.Removed:
 		return reason.New(reason.JobRemoved)
 	case o.State == runtime.Exited && o.Gone:
 		return reason.New(reason.NodeGone)
@@ -37,10 +38,10 @@ func (o Leftover) WhyEnd() *reason.Reason {
 		return reason.New(reason.LogsTooOld)
 	case o.State == runtime.Exited:
 		return nil
-	case !j.Wants(l.Slot), j.Lifecycle().Global: // the node is dead, and a global job wants no task there
+	case !j.Wants(labels.Slot), j.Lifecycle().Global: // the node is dead, and a global job wants no task there
 		return reason.New(reason.SlotUnwanted)
-	case a != nil && a.Owner() != l.Node && (a.State == api.Running || a.State == api.Complete || j.Spec.StopFirst()):
-		return reason.New(reason.SlotTaken) // until it runs there, this copy may be the only one
+	case a != nil && a.Owner() != labels.Node && (a.State == api.Running || a.State == api.Complete || j.Spec.StopFirst()):
+		return reason.New(reason.SlotTaken) // until the slot runs on its new owner, this instance may be the only one
 	}
 	return nil
 }

@@ -10,21 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// SlotsToStop lists the slots that run and that j does not want.
-func SlotsToStop(w *world.World, j *record.Job) []api.PlanSlot {
-	var out []api.PlanSlot
-	for k, a := range w.Index.Slots[j.Spec.Name] {
-		if !a.State.Final() && (k.Incarnation != j.Incarnation() || !w.Wants(j, k.Slot)) && w.Node(a.Owner()).Alive {
-			out = append(out, api.PlanSlot{Task: k.String(), Action: "stop", From: a.Owner(), FromName: w.NameOf(a.Owner())})
-		}
-	}
-	slices.SortFunc(out, func(a, b api.PlanSlot) int {
-		return cmp.Or(cmp.Compare(len(a.Task), len(b.Task)), cmp.Compare(a.Task, b.Task))
-	})
-	return out
-}
-
-// PlannedSlots lists the slots that j wants, and what would happen to each.
+// PlannedSlots lists, for a dry run, the slots that j wants and what would happen to each: "keep", "move" or "create".
 func PlannedSlots(w *world.World, j *record.Job) []api.PlanSlot {
 	var out []api.PlanSlot
 	for i := range w.Wanted(j) {
@@ -48,7 +34,22 @@ func PlannedSlots(w *world.World, j *record.Job) []api.PlanSlot {
 	return out
 }
 
-// FillIn adds to the plan of a dry run which nodes would take its tasks, or why none does.
+// SlotsToStop lists, for a dry run, the slots that live nodes run for a job of that name and that j does not want.
+func SlotsToStop(w *world.World, j *record.Job) []api.PlanSlot {
+	var out []api.PlanSlot
+	for k, a := range w.Index.Slots[j.Spec.Name] {
+		if !a.State.Final() && (k.Incarnation != j.Incarnation() || !w.Wants(j, k.Slot)) && w.Node(a.Owner()).Alive {
+			out = append(out, api.PlanSlot{Task: k.String(), Action: "stop", From: a.Owner(), FromName: w.NameOf(a.Owner())})
+		}
+	}
+	slices.SortFunc(out, func(a, b api.PlanSlot) int {
+		return cmp.Or(cmp.Compare(len(a.Task), len(b.Task)), cmp.Compare(a.Task, b.Task))
+	})
+	return out
+}
+
+// FillIn writes the result of a dry auction into job.Plan: which node would take each slot that is created or moved, or why
+// none would.
 func FillIn(w *world.World, job api.Job, result bidding.Result) {
 	bySlot := map[string]*api.PlanSlot{}
 	for i := range job.Plan.Slots {

@@ -1,11 +1,42 @@
 package status
 
 import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// OfNode returns the status of the node that users see.
+// Node returns n as users see it, except for whether this node is connected to it.
+func Node(w *world.World, n *world.Node) api.Node {
+	out := api.Node{
+		ID: n.ID, ShortID: n.ID.Short(), Name: n.Name, Self: n.ID == w.Self,
+		Address: n.GossipAddress(), Version: n.Version, Status: OfNode(n),
+		Labels: map[string]string{}, Drivers: append([]string{}, n.Drivers...), Allow: append([]string{}, n.Allow...),
+		Capacity: n.Capacity, Free: n.Free, Tasks: n.Tasks,
+		SeenAt: w.Now.UTC(), Reason: cmp.Or(n.Reason, driverFault(w, n)), Cordoned: n.Cordoned(),
+		Unusable: slices.Sorted(maps.Keys(n.LostDrivers)),
+	}
+	if n.Record != nil {
+		out.Labels, out.OS, out.Arch, out.GPUs = maps.Clone(n.Record.Labels), n.Record.OS, n.Record.Arch, n.Record.GPUs
+	}
+	if !n.Alive && !n.Left {
+		out.SeenAt, out.Tasks, out.Free = n.Since.UTC(), 0, api.Resources{}
+		if n.Restart {
+			out.Restarting = api.Duration(n.UnknownUntil.Sub(w.Now).Round(time.Second))
+		}
+	}
+	return out
+}
+
+// OfNode returns the status of n that users see, such as ready, draining or failed.
 func OfNode(n *world.Node) api.NodeStatus {
 	switch {
 	case n.Left:
@@ -20,4 +51,126 @@ func OfNode(n *world.Node) api.NodeStatus {
 		return api.NodeRestarting
 	}
 	return api.NodeFailed
+}
+
+// driverFault says which drivers of n do not work, why, and since when. It returns "" if all work.
+func driverFault(w *world.World, n *world.Node) string {
+	var first time.Time
+	for _, since := range n.LostDrivers {
+		if first.IsZero() || since.Before(first) {
+			first = since
+		}
+	}
+	if first.IsZero() || n.Fault == "" {
+		return n.Fault
+	}
+	return fmt.Sprintf("%s (since %s)", n.Fault, first.UTC().Format(time.RFC3339))
+}
+
+// TasksOn counts the wanted slots that the node id owns and whose attempts have not ended.
+func TasksOn(w *world.World, id api.NodeID) (count int) {
+	for _, j := range w.Jobs {
+		for i := range w.Wanted(j) {
+			if a := w.Slots(j.Slot(i)); a != nil && a.Owner() == id && !a.State.Final() {
+				count++
+			}
+		}
+	}
+	return count
+}
+
+// Disk returns the disk of a node as users see it, or nil if the node is not alive or does not say.
+func Disk(n *world.Node) *api.Disk {
+	if !n.Alive || n.DiskSize == 0 && n.Shortage == "" {
+		return nil
+	}
+	return &api.Disk{Size: n.DiskSize, Free: n.DiskFree, Full: n.Shortage != ""}
+}
+
+// NamesExactly reports whether want, which a user typed, is the name, the id or the short id of a node.
+func NamesExactly(want string, id api.NodeID, name string) bool {
+	return want == name || want == string(id) || want == id.Short()
+}
+
+// NamesNode reports whether want, which a user typed, names a node exactly or is a prefix of its id, with or without the
+// characters that all ids begin with.
+func NamesNode(want string, id api.NodeID, name string) bool {
+	const common = 8
+	return NamesExactly(want, id, name) || len(id) > common && want != "" &&
+		(len(want) >= common && strings.HasPrefix(string(id), want) || strings.HasPrefix(string(id[common:]), want))
+}
+
+// Alarms returns the problems of n that a user has to solve, each with the steps to take.
+func Alarms(w *world.World, n *world.Node) (out []api.Alarm) {
+	if why := cloneAlarm(w, n); why != nil {
+		out = append(out, api.Alarm{Code: api.AlarmClone, Detail: why.String()})
+	}
+	if why := lossAlarm(w, n); why != nil {
+		out = append(out, api.Alarm{Code: api.AlarmTableLost, Detail: why.String()})
+	}
+	if why := diskAlarm(w, n); why != nil {
+		out = append(out, api.Alarm{Code: api.AlarmDiskFull, Detail: why.String()})
+	}
+	if n.Alive && n.Snap {
+		out = append(out, api.Alarm{Code: api.AlarmSnap, Detail: SnapWarning(w.NameOf(n.ID))})
+	}
+	return out
+}
+
+// cloneAlarm says that other agents run with the identity of n, and how to go on. It returns nil if none does.
+func cloneAlarm(w *world.World, n *world.Node) *reason.Reason {
+	if n.ID == w.Self && w.NotReady.Is(reason.IsClone) {
+		return w.NotReady
+	}
+	var all []string
+	for _, m := range w.Clones {
+		switch {
+		case m.ID != string(n.ID):
+		case m.Standing == members.Rival:
+			all = append(all, reason.New(reason.HasRival, m.GossipAddr(), w.NameOf(n.ID), reason.New(reason.CloneAway)).String())
+		default:
+			all = append(all, reason.New(reason.HasClone, m.GossipAddr(), w.NameOf(n.ID), reason.New(reason.CloneAway)).String())
+		}
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	return reason.FromText(reason.Join(slices.Compact(all)...))
+}
+
+// lossAlarm says that n has lost its stored table, and how to go on. It returns nil if it has not.
+func lossAlarm(w *world.World, n *world.Node) *reason.Reason {
+	switch loss := w.Loss; {
+	case n.ID != w.Self && n.Alive && n.TableLost:
+		return reason.New(reason.OtherTableLost, w.NameOf(n.ID))
+	case n.ID != w.Self || loss == nil:
+		return nil
+	case loss.Damaged != "":
+		return reason.New(reason.TableLost, w.NodeName, reason.New(reason.TableDamaged, loss.Damaged), loss.Dir)
+	default:
+		return reason.New(reason.TableLost, w.NodeName, reason.New(reason.TableMissing), loss.Dir)
+	}
+}
+
+// diskAlarm says that the disk of n is full, and what to do. It returns nil if the disk has room.
+func diskAlarm(w *world.World, n *world.Node) *reason.Reason {
+	if !n.Alive || n.Shortage == "" {
+		return nil
+	}
+	how := reason.New(reason.DiskHasBytes, n.DiskFree, n.DiskSize)
+	switch n.Shortage {
+	case world.NoInodes:
+		how = reason.New(reason.DiskNoInodes)
+	case world.Unwritten:
+		how = reason.New(reason.DiskUnwritten)
+	}
+	return reason.New(reason.DiskFull, w.NameOf(n.ID), how)
+}
+
+// SnapWarning says that the named node has Docker from snap, and what to do.
+func SnapWarning(node string) string {
+	return "node " + node + " has Docker from snap, which starts no container with no-new-privileges " +
+		"and does not see the agent's files, so tasks fail there. " +
+		"Install Docker from the packages of docker.com or of the system instead, and restart the agent. " +
+		"Save what you need first: snap remove docker deletes its volumes and images"
 }

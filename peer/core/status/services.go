@@ -13,8 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Services lists the services of the cluster by project and name: every job that is kept running, and
-// which of its tasks take connections. The lists in it are never nil.
+// Services lists the services of the cluster, sorted by project and name: every job but batch jobs, and which of its tasks
+// take connections. The lists of tasks, TCP ports and ingress ports in them are never nil.
 func Services(w *world.World) []api.NamedService {
 	jobs := slices.DeleteFunc(w.Index.SortedJobs(), func(j *record.Job) bool { return j.Lifecycle().Batch })
 	ingress := record.IngressOwners(jobs)
@@ -25,7 +25,10 @@ func Services(w *world.World) []api.NamedService {
 	}
 	out := make([]api.NamedService, 0, len(jobs))
 	for _, j := range jobs {
-		s := api.NamedService{Name: j.Spec.NameInProject(), Project: j.Spec.Project(), Job: j.Spec.Name, Aliases: j.Spec.Aliases, Ports: []int{}, Ingress: []api.Port{}, CreatedAt: time.UnixMilli(j.Incarnation()).UTC()}
+		s := api.NamedService{
+			Name: j.Spec.NameInProject(), Project: j.Spec.Project(), Job: j.Spec.Name, Aliases: j.Spec.Aliases,
+			Ports: []int{}, Ingress: []api.Port{}, CreatedAt: time.UnixMilli(j.Incarnation()).UTC(),
+		}
 		var whyFirst *reason.Reason
 		s.Tasks, whyFirst = serviceTasks(w, j)
 		switch host := j.Spec.Hostname; {
@@ -54,13 +57,13 @@ func Services(w *world.World) []api.NamedService {
 		s.Ports = slices.Compact(s.Ports)
 		for _, p := range j.Spec.Ports {
 			if owner := ingress[p.Published]; p.Ingress() && owner == j {
-				s.Ingress = append(s.Ingress, leadsTo(w, j, p, s.Ports))
+				s.Ingress = append(s.Ingress, currentIngress(w, j, p, s.Ports))
 			} else if p.Ingress() && owner != nil {
 				reasons = append(reasons, reason.New(reason.PortTaken, p.Published, owner.Spec.Name).String())
 			}
 		}
 		if !slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Ready }) {
-			reasons = append([]string{whyNobody(j, s.Tasks, whyFirst).String()}, reasons...)
+			reasons = append([]string{whyNoneReady(j, s.Tasks, whyFirst).String()}, reasons...)
 		}
 		s.Reason = strings.Join(reasons, "; ")
 		out = append(out, s)
@@ -71,9 +74,9 @@ func Services(w *world.World) []api.NamedService {
 	return out
 }
 
-// leadsTo returns the port p of all nodes with the port of the tasks to which it leads now. During an update that
-// changes it, tasks in the earlier form still listen on the earlier one. Open are the ports of ready tasks.
-func leadsTo(w *world.World, j *record.Job, p api.Port, open []int) api.Port {
+// currentIngress returns the ingress port p of j with the target to which it leads now. During an update that changes the
+// target, tasks of the previous version still listen on the old one. The ports of the ready tasks are in open.
+func currentIngress(w *world.World, j *record.Job, p api.Port, open []int) api.Port {
 	if slices.Contains(open, p.Target) || j.Previous == nil {
 		return p
 	}
@@ -90,8 +93,8 @@ func leadsTo(w *world.World, j *record.Job, p api.Port, open []int) api.Port {
 	return j.Previous.Ports[earlier]
 }
 
-// whyNobody says why no task of a service takes connections. First is the reason of the first task.
-func whyNobody(j *record.Job, tasks []api.ServiceTask, first *reason.Reason) *reason.Reason {
+// whyNoneReady says why none of the tasks of the service j takes connections. The reason of the first task is first.
+func whyNoneReady(j *record.Job, tasks []api.ServiceTask, first *reason.Reason) *reason.Reason {
 	switch {
 	case j.Stopped:
 		return reason.New(reason.JobStopped)
@@ -100,22 +103,22 @@ func whyNobody(j *record.Job, tasks []api.ServiceTask, first *reason.Reason) *re
 	case len(tasks) == 0:
 		return reason.New(reason.NoneRuns)
 	case first.Is(reason.NotListening), first.Is(reason.NetworkOwnerPorts):
-		return first // as programs that only ask others do
+		return first // which is normal for a program that is only a client
 	}
 	return reason.New(reason.NobodyAnswers, tasks[0].Task, first)
 }
 
-// serviceTasks lists the tasks of a service that a node has, by index. An earlier copy of a task comes
-// before the one that is to replace it. Until that is good, only the earlier copy takes connections. If no
-// task is ready, those take connections that were never healthy: a check may need the name of its own service. WhyFirst is why the first one
-// takes none.
+// serviceTasks lists the tasks of the service j that some node has, by slot number, and says why the first one takes no
+// connections. The old instance of a slot comes before the one that is to replace it, and alone takes connections until
+// that is good. If no task is ready, those take connections that were never healthy, since a health check may need the name
+// of its own service.
 func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirst *reason.Reason) {
 	ready, early := false, []int{}
 	out = []api.ServiceTask{}
 	named := j.Spec.UDPPorts()
 	add := func(k record.SlotKey, epoch uint64, node api.NodeID, listens string, why *reason.Reason) {
 		udp := named
-		if !w.Node(node).CanRead(api.FormatThree) || j.Spec.NetworkOf() != "" { // the second release carries no datagrams
+		if !w.Node(node).CanRead(api.FormatThree) || j.Spec.NetworkOf() != "" { // the second release does not proxy UDP
 			udp = nil
 		}
 		if n := w.Node(node); !n.Up() {
@@ -129,7 +132,10 @@ func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirs
 			}
 		}
 		id := api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}
-		out = append(out, api.ServiceTask{Task: id.String(), Node: node, NodeName: w.NameOf(node), Ports: record.ParsePorts(listens), UDPPorts: udp, Ready: why == nil, Reason: why.String()})
+		out = append(out, api.ServiceTask{
+			Task: id.String(), Node: node, NodeName: w.NameOf(node),
+			Ports: record.ParsePorts(listens), UDPPorts: udp, Ready: why == nil, Reason: why.String(),
+		})
 		if ready = ready || why == nil; len(out) == 1 {
 			whyFirst = why
 		}
@@ -159,14 +165,16 @@ func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirs
 	return out, whyFirst
 }
 
-// opensEarly reports whether an attempt gets connections as long as no task is ready. Checks that the node
-// makes itself use no names, so with them a task waits until it is healthy.
+// opensEarly reports whether the attempt a, which has never been healthy, gets connections while no task of its service is
+// ready. Health checks that the node makes itself use no names, so with those a task waits until it is healthy.
 func opensEarly(w *world.World, j *record.Job, a *record.Assignment) bool {
 	open := a.Listens != "" || len(j.Spec.UDPPorts()) > 0
-	return whyClosed(w, j, a) == nil && a.WhyUnhealthy() != nil && a.HealthyAt.IsZero() && open && w.Node(a.Owner()).Up() && !j.SpecFor(a).Healthcheck.ByNode()
+	return whyClosed(w, j, a) == nil && a.WhyUnhealthy() != nil && a.HealthyAt.IsZero() && open &&
+		w.Node(a.Owner()).Up() && !j.SpecFor(a).Healthcheck.ByNode()
 }
 
-// whyClosed says why an attempt can get no connections although its node is alive, or nil.
+// whyClosed says why the attempt a can get no connections even if its node is alive: it is stopping, does not run, or is
+// paused. It returns nil otherwise.
 func whyClosed(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
 	switch {
 	case !j.Wants(a.Key.Slot), a.State == api.Stopping:

@@ -9,34 +9,36 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// A full disk is a state of a node. The node goes on serving, stopping and removing its tasks, and takes no new ones. It gossips
-// that, so that all nodes can say why.
+// A node whose disk is full goes on serving, stopping and removing its tasks, and takes no new ones. It gossips that state,
+// so that all nodes can tell users why.
 
 // A Disk is the file system with the data directory of a node.
 type Disk struct {
 	Free, Size         int64 // in bytes; Size is 0 if it is not known
 	FreeInodes, Inodes int64 // Inodes is 0 if there is no limit
-	Unwritten          bool  // changes of the table wait for room
+	Unwritten          bool  // changes of the table could not be written, and wait for room
 }
 
 // A Shortage says what a full disk lacks. It is "" if the disk has room, and one letter otherwise, since it is gossiped.
 type Shortage string
 
+// The shortages.
 const (
 	NoBytes   Shortage = "b"
 	NoInodes  Shortage = "i"
-	Unwritten Shortage = "w" // the table cannot be written either
+	Unwritten Shortage = "w" // not even the table can be written
 )
 
-// A disk is full with less than the lesser of a fixed amount and a share of it. It has room again with twice as much, so that the
-// state does not change with every file.
+// A disk is full when fewer than leastBytes or leastInodes are free or, if that is less, one leastShare-th of all. It has
+// room again with twice as much, so that the state does not change with every file.
 const (
 	leastBytes  = 32 << 20
 	leastInodes = 256
 	leastShare  = 32
 )
 
-// Lacks returns what a disk lacks that lacked before what was says.
+// Lacks returns what the disk lacks now, given the shortage that it had before. A disk that was full needs twice as much
+// free space to have room again.
 func (d Disk) Lacks(was Shortage) Shortage {
 	times := int64(1)
 	if was != "" {
@@ -53,8 +55,8 @@ func (d Disk) Lacks(was Shortage) Shortage {
 	return ""
 }
 
-// EncodeDisk returns the value of TagDisk: the free MiB and all MiB, and the shortage. The free ones are rounded down to their
-// six highest bits, so that a busy disk does not make its node gossip without end.
+// EncodeDisk returns the value of [TagDisk]: free MiB, all MiB and the shortage, separated by slashes. The free MiB are
+// rounded down to their six highest bits, so that a busy disk does not make its node gossip without end.
 func EncodeDisk(d Disk, s Shortage) string {
 	if d.Size == 0 && s == "" {
 		return ""

@@ -1,8 +1,9 @@
 package world
 
 import (
+	"maps"
 	"net/netip"
-	"strconv"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,16 +11,51 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// Presence says whether a node is there. As long as that is unknown, the tasks of the node are left
-// to it.
-type Presence int
+// A Node is what this node knows of one node, which may be itself, at one instant.
+type Node struct {
+	ID      api.NodeID
+	Boot    string         // the run of the node's agent that was last seen
+	Record  *record.Member // the node's member record; nil if this node does not have it
+	Joined  int64          // when the node became a member, in Unix ms by its own clock; 0 without Record
+	Member  bool           // the node is a member that was not removed
+	Left    bool           // the node left or was removed, so it is gone at once, whatever the deadlines
+	Alive   bool           // gossip says that the node is alive; most decisions ask Up
+	Since   time.Time      // when Alive last changed
+	Reason  string         // why the node is not alive
+	Restart bool           // the node is not alive, and said that it would be back
 
-// The presences.
-const (
-	Gone Presence = iota
-	Unknown
-	Alive
-)
+	AbsentSince  time.Time // since when the node has been away, if it is not alive
+	UnknownUntil time.Time // the node does not count as dead before this: it is restarting, or this node has just started
+
+	New          bool // the node's agent has just started, and still leaves the jobs that it coordinates to others
+	JustReturned bool // this run of the node's agent was first seen to act moments ago, or has yet to act
+	Unsynced     bool // the node is alive, but this node has not compared tables with it yet
+	GossipOnly   bool // the node has long been reached only by gossip, so that its jobs may lack a coordinator
+
+	LostDrivers map[string]time.Time // the drivers that the node had and cannot use any more, and since when
+
+	// What the node gossips about itself.
+	Name      string
+	State     string         // StateReady or another state; "" while the node is not alive
+	Address   netip.AddrPort // where the node gossips
+	Version   string         // the node's release of orch
+	Reads     int            // the newest format of job records that the node reads
+	SetsAside bool           // the node keeps diverged data of a volume rather than overwrite it
+	Zone      string
+	Drivers   []string // the drivers that work on the node
+	Fault     string   // the drivers that do not work and why, as "driver: why; driver: why"
+	Allow     []string // what the node's operator allows tasks beyond the default
+	Capacity  api.Resources
+	Free      api.Resources
+	Tasks     int  // how many tasks the node has
+	TableLost bool // the node's table was damaged or lost, and is not restored yet
+	Snap      bool // the node's container engine was installed from snap
+
+	DiskFree, DiskSize api.Bytes // the disk with the node's data directory; both are 0 if the node does not say
+	Shortage           Shortage  // what that disk lacks, if it is full
+
+	Contact Contact // what this node has to remember of the node until the next tick
+}
 
 // The states that a node gossips about itself.
 const (
@@ -29,61 +65,22 @@ const (
 	StateLeaving  = "leaving"
 )
 
-const gossipTrustAfter = time.Minute // a node that only gossip reaches is believed about the tasks it runs
-
-// Node is what this node knows of one node, itself included, at one look.
-type Node struct {
-	ID      api.NodeID
-	Boot    string         // the run of its agent that was last seen
-	Record  *record.Member // nil if it is not known, or not yet
-	Joined  int64          // when it became a member, in Unix ms by its own clock; 0 if its record is not known
-	Member  bool           // it was not removed
-	Left    bool           // it left or was removed, so it is gone at once, whatever the deadlines
-	Alive   bool
-	Since   time.Time // of the last change of Alive
-	Reason  string    // why it is not alive
-	Restart bool      // it is not alive, and said that it would be back
-
-	AbsentSince  time.Time // while it is not alive
-	UnknownUntil time.Time // it does not count as dead before: it said that it restarts, or this node has just started
-
-	New          bool // it has just begun to act, and still leaves its jobs to others
-	JustReturned bool // it began to act less than backFor ago, or has yet to
-	Unsynced     bool // it is alive, and this node has not compared tables with it yet
-	GossipOnly   bool // only gossip has reached it for so long that its jobs may go without a coordinator
-
-	LostDrivers map[string]time.Time // drivers that it had and cannot use any more, and since when
-
-	// What the node gossips about itself.
-	Name      string
-	State     string // "" while it is not alive
-	Address   netip.AddrPort
-	Version   string
-	Reads     int  // the newest format of a job's record that it reads
-	SetsAside bool // it sets data aside rather than replace them
-	Zone      string
-	Drivers   []string
-	Fault     string // drivers that it cannot use, and why
-	Allow     []string
-	Capacity  api.Resources
-	Free      api.Resources
-	Tasks     int
-
-	TableLost bool // its table was damaged or lost, and has not come back
-	Snap      bool // its container engine was installed from snap
-
-	DiskFree, DiskSize api.Bytes // of the disk with its data directory; both are 0 if it does not say
-	Shortage           Shortage  // of that disk
-
-	Contact Contact // what this node is to remember of it, see notice
-}
-
-// Up reports whether the node is alive and looks after its tasks. A node that has long been reached
-// only by gossip, so that it never begins to act, is as good as dead.
+// Up reports whether the node is alive and looks after its tasks. A node that is still starting, and has long been reached
+// only by gossip, never begins to act and so is not up.
 func (n *Node) Up() bool { return n.Alive && !(n.GossipOnly && n.State == StateStarting) }
 
-// At returns the presence of the node for a job that waits for absent owners as long as failover.
-// Everything that can put off a death sets the same deadline, UnknownUntil.
+// A Presence says whether a node is there. While that is unknown, the node keeps its slots.
+type Presence int
+
+// The presences.
+const (
+	Gone    Presence = iota // the node counts as dead, or has left
+	Unknown                 // the node is away, but may still come back in time
+	Alive                   // the node is up
+)
+
+// At returns the presence of the node at the time now, for a job that waits as long as failover for an absent owner.
+// Everything else that can put off a death sets one deadline, UnknownUntil.
 func (n *Node) At(now time.Time, failover time.Duration) Presence {
 	switch {
 	case n.Up():
@@ -101,10 +98,26 @@ func (n *Node) Coordinates() bool {
 	return n.Alive && (n.State == StateReady || n.State == StateDraining)
 }
 
-// Moving reports whether the tasks of the node have to go elsewhere.
+// Moving reports whether the node drains or leaves, so that its tasks have to go elsewhere.
 func (n *Node) Moving() bool { return n.State == StateDraining || n.State == StateLeaving }
 
-// GossipAddress returns the address of its gossip, or the last one known.
+// Cordoned reports whether the node's member record says that it takes no new tasks.
+func (n *Node) Cordoned() bool { return n.Record != nil && !n.Record.Removed && n.Record.Cordoned }
+
+// gossipTrustAfter is how long a node has to be alive before it is trusted although only gossip reaches it.
+const gossipTrustAfter = time.Minute
+
+// Trusted reports whether an old instance of a task may be stopped because n says that it runs the new one. A node that has
+// just returned may have lost the new instance in a reboot, and will say so in a moment. A node that gossip names again,
+// but that has not answered, may be dead by now.
+func (n *Node) Trusted(now time.Time) bool {
+	return n.Alive && !n.JustReturned && (!n.Unsynced || now.Sub(n.Since) > gossipTrustAfter)
+}
+
+// CanRead reports whether the node reads job records of that format. All nodes of a cluster read the first two formats.
+func (n *Node) CanRead(format int) bool { return format <= max(n.Reads, api.FormatTwo) }
+
+// GossipAddress returns the address at which the node gossips, or the last one known.
 func (n *Node) GossipAddress() string {
 	if n.Address.IsValid() || n.Record == nil {
 		return n.Address.String()
@@ -120,16 +133,6 @@ func (n *Node) Engine() string {
 	return n.Record.Engine
 }
 
-// Cordoned reports whether the node takes no new tasks, as its record says.
-func (n *Node) Cordoned() bool { return n.Record != nil && !n.Record.Removed && n.Record.Cordoned }
-
-// Trusted reports whether an older copy may end because this node says that it runs a newer
-// one. A node that is just back may have lost that copy with its machine and will say so in a
-// moment. A node that gossip names again, but that has not answered, may be dead by now.
-func (n *Node) Trusted(now time.Time) bool {
-	return n.Alive && !n.JustReturned && (!n.Unsynced || now.Sub(n.Since) > gossipTrustAfter)
-}
-
 // NameOr returns the node's name, or instead if the name is not known.
 func (n *Node) NameOr(instead string) string {
 	if n.Name == "" {
@@ -138,20 +141,92 @@ func (n *Node) NameOr(instead string) string {
 	return n.Name
 }
 
-// ReadTags sets what a node gossips about itself.
-func (n *Node) ReadTags(tags map[string]string) {
-	n.Name, n.State, n.Version, n.Zone, n.Fault = tags[TagName], tags[TagState], tags[TagVersion], tags[TagZone], tags[TagFault]
-	n.Capacity, n.Free = DecodeResources(tags[TagCapacity]), DecodeResources(tags[TagFree])
-	if d := tags[TagDrivers]; d != "" {
-		n.Drivers = strings.Split(d, ",")
+// A Contact is what this node remembers of another node from one tick to the next.
+type Contact struct {
+	Seen         bool      // the other node was alive at some time since this one started
+	ActingBoot   string    // the run of the other node's agent that was last seen to act
+	ActingSince  time.Time // when ActingBoot was first seen to act
+	MetAt        time.Time // when the two nodes were last known to have compared tables
+	AbsentSince  time.Time // when the other node was first seen to be away; zero while it is alive
+	GoodbyeBoot  string    // the run of the other node's agent that said it would be back
+	GoodbyeUntil time.Time // until when this node waits for that return
+
+	// Drivers has each driver that the other node has had, with the time at which it broke, or zero while it works. The map
+	// is replaced, never changed.
+	Drivers map[string]time.Time
+
+	Offer *Offer // what the other node could do for tasks at the last tick; nil while it is away
+}
+
+// NoteDrivers sets n.LostDrivers to the drivers that the live node n had and cannot use any more, and updates n.Contact. An
+// agent that is starting may have other drivers than the one before it, so only those count as lost that it reports as
+// broken: without them it cannot look after its tasks, and does not get ready.
+func (n *Node) NoteDrivers(now time.Time) {
+	had := slices.Collect(maps.Keys(n.Contact.Drivers))
+	if n.State == StateStarting {
+		had = n.brokenDrivers()
 	}
-	if a := tags[TagAllow]; a != "" {
-		n.Allow = strings.Split(a, ",")
+	drivers := make(map[string]time.Time, len(n.Drivers))
+	for _, d := range n.Drivers {
+		drivers[d] = time.Time{}
 	}
-	n.TableLost = tags[TagLost] != ""
-	n.DiskFree, n.DiskSize, n.Shortage = DecodeDisk(tags[TagDisk])
-	n.Snap = tags[TagSnap] != ""
-	n.Reads, _ = strconv.Atoi(tags[TagReads])
-	n.SetsAside = tags[TagKeeps] != ""
-	n.Tasks, _ = strconv.Atoi(tags[TagTasks]) // shown to users, and nothing else
+	for _, d := range had {
+		if slices.Contains(n.Drivers, d) {
+			continue
+		}
+		since := n.Contact.Drivers[d]
+		if since.IsZero() {
+			since = now
+		}
+		if n.LostDrivers == nil {
+			n.LostDrivers = map[string]time.Time{}
+		}
+		drivers[d], n.LostDrivers[d] = since, since
+	}
+	n.Contact.Drivers = drivers
+}
+
+// brokenDrivers lists the drivers that the node names in its Fault.
+func (n *Node) brokenDrivers() (drivers []string) {
+	for _, fault := range strings.Split(n.Fault, "; ") {
+		if driver, _, ok := strings.Cut(fault, ": "); ok && !strings.Contains(driver, " ") {
+			drivers = append(drivers, driver)
+		}
+	}
+	return drivers
+}
+
+// MembersAlive returns how many members are up, and how many there are.
+func (w *World) MembersAlive() (alive, all int) {
+	for _, n := range w.Nodes {
+		if n.Member && !n.Left {
+			all++
+			if n.Up() {
+				alive++
+			}
+		}
+	}
+	return alive, all
+}
+
+// SeesMost reports whether at least half of the members are up. A node that sees fewer may be the one that is cut off, and
+// tasks may fail because of that.
+func (w *World) SeesMost() bool {
+	alive, all := w.MembersAlive()
+	return 2*alive >= all
+}
+
+// SeesAllOf reports whether data binds every wanted slot of j to nodes that are up. Then no task of j can be doing well on
+// the other side of a partition, however many members are away.
+func (w *World) SeesAllOf(j *record.Job) bool {
+	if j.Lifecycle().Global {
+		return false
+	}
+	for i := range w.Wanted(j) {
+		h := w.Bound(j, j.Slot(i))
+		if h == nil || len(h.Nodes) == 0 || slices.ContainsFunc(h.Nodes, func(id api.NodeID) bool { return !w.Node(id).Up() }) {
+			return false
+		}
+	}
+	return true
 }

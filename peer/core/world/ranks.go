@@ -8,26 +8,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// ranked is a node with its rank for one job.
-type ranked struct {
-	id   api.NodeID
-	hash uint64
-}
-
-func (r ranked) compare(o ranked) int {
-	switch {
-	case r.hash > o.hash:
-		return -1
-	case r.hash < o.hash:
-		return 1
-	}
-	return strings.Compare(string(r.id), string(o.id))
-}
-
-// Ranks lists the nodes that may coordinate a job whose record has that format, first the
-// coordinator: the node with the highest rendezvous hash of job and node. Every node computes this
-// by itself. Two nodes that see different members may both act; the epochs of their awards decide
-// which copy stays.
+// Ranks lists the nodes that may coordinate the named job, whose record has that format, by descending rendezvous hash of
+// job and node. The first is the coordinator. Every node computes this by itself. Two nodes that see different members may
+// both act; the epochs of their awards decide which instance of a task stays.
 func Ranks(job string, format int, nodes map[api.NodeID]*Node) []api.NodeID {
 	all := rankedNodes(job, format, nodes)
 	slices.SortFunc(all, ranked.compare)
@@ -38,18 +21,8 @@ func Ranks(job string, format int, nodes map[api.NodeID]*Node) []api.NodeID {
 	return out
 }
 
-// rankedNodes returns the nodes that Ranks lists, in no order.
-func rankedNodes(job string, format int, nodes map[api.NodeID]*Node) []ranked {
-	all, begun := make([]ranked, 0, len(nodes)), Fnv1a(FnvOffset, job+"\x00")
-	for id, n := range nodes {
-		if n.Coordinates() && n.CanRead(format) {
-			all = append(all, ranked{id, Mix(Fnv1a(begun, string(id)))})
-		}
-	}
-	return all
-}
-
-// Ranks lists the nodes that may coordinate j, first the coordinator.
+// Ranks lists the nodes that may coordinate j, the coordinator first. For a job that runs at most once, that is only the
+// node that awards its tasks, or none while that is away. The caller must not change the list.
 func (w *World) Ranks(j *record.Job) []api.NodeID {
 	if j.Lifecycle().AtMostOnce {
 		if w.Node(j.Awarder.Node).IsAwarderOf(j) {
@@ -61,44 +34,6 @@ func (w *World) Ranks(j *record.Job) []api.NodeID {
 		return Ranks(j.Spec.Name, j.Format, w.Nodes)
 	}
 	return w.RankCache.of(j, w.Nodes)
-}
-
-// RankCache remembers what Ranks has returned, as long as somebody asks for it at each look. A job that waits does so
-// on all nodes.
-type RankCache struct {
-	nodes     uint64 // another number if other nodes may coordinate jobs
-	now, last map[orderOf][]api.NodeID
-}
-
-type orderOf struct {
-	job    string
-	format int
-}
-
-// Begin begins a look at these nodes.
-func (o *RankCache) Begin(nodes map[api.NodeID]*Node) {
-	was := o.nodes
-	o.nodes, o.now, o.last = 0, map[orderOf][]api.NodeID{}, o.now
-	for id, n := range nodes {
-		if n.Coordinates() {
-			o.nodes += Mix(Fnv1a(FnvOffset, string(id)) + uint64(n.Reads))
-		}
-	}
-	if o.nodes != was {
-		o.last = nil
-	}
-}
-
-func (o *RankCache) of(j *record.Job, nodes map[api.NodeID]*Node) []api.NodeID {
-	k := orderOf{j.Spec.Name, j.Format}
-	all, known := o.now[k]
-	if !known {
-		if all, known = o.last[k]; !known {
-			all = Ranks(j.Spec.Name, j.Format, nodes)
-		}
-		o.now[k] = all
-	}
-	return all
 }
 
 // Coordinator returns the node that coordinates j, or "" if none does or j is nil.
@@ -118,9 +53,82 @@ func (w *World) Coordinator(j *record.Job) api.NodeID {
 	return ""
 }
 
-const FnvOffset, fnvPrime uint64 = 14695981039346656037, 1099511628211
+// ranked is a node with its rendezvous hash for one job.
+type ranked struct {
+	id   api.NodeID
+	hash uint64
+}
 
-// Fnv1a goes on with the FNV-1a hash h of what came before s.
+// compare orders nodes by descending hash, and those with equal hashes by id.
+func (r ranked) compare(o ranked) int {
+	switch {
+	case r.hash > o.hash:
+		return -1
+	case r.hash < o.hash:
+		return 1
+	}
+	return strings.Compare(string(r.id), string(o.id))
+}
+
+// rankedNodes returns the nodes that Ranks lists, in no order.
+func rankedNodes(job string, format int, nodes map[api.NodeID]*Node) []ranked {
+	all, prefix := make([]ranked, 0, len(nodes)), Fnv1a(FnvOffset, job+"\x00")
+	for id, n := range nodes {
+		if n.Coordinates() && n.CanRead(format) {
+			all = append(all, ranked{id, Mix(Fnv1a(prefix, string(id)))})
+		}
+	}
+	return all
+}
+
+// A RankCache keeps the results of [Ranks] from one tick to the next, for as long as each is asked for in every tick and
+// the nodes stay the same. It pays because all nodes ask in every tick for the ranks of a job that waits.
+type RankCache struct {
+	nodes     uint64                   // a hash of the nodes that may coordinate jobs
+	now, last map[rankKey][]api.NodeID // the ranks asked for in this tick, and in the one before
+}
+
+// rankKey is what the ranks of a job depend on, besides the nodes.
+type rankKey struct {
+	job    string
+	format int
+}
+
+// Begin starts a tick with these nodes. It drops the ranks that were not asked for in the last tick, or all of them if
+// other nodes may coordinate jobs now.
+func (c *RankCache) Begin(nodes map[api.NodeID]*Node) {
+	was := c.nodes
+	c.nodes, c.now, c.last = 0, map[rankKey][]api.NodeID{}, c.now
+	for id, n := range nodes {
+		if n.Coordinates() {
+			c.nodes += Mix(Fnv1a(FnvOffset, string(id)) + uint64(n.Reads))
+		}
+	}
+	if c.nodes != was {
+		c.last = nil
+	}
+}
+
+// of returns the ranks of j, and computes them only if the cache lacks them.
+func (c *RankCache) of(j *record.Job, nodes map[api.NodeID]*Node) []api.NodeID {
+	k := rankKey{j.Spec.Name, j.Format}
+	all, known := c.now[k]
+	if !known {
+		if all, known = c.last[k]; !known {
+			all = Ranks(j.Spec.Name, j.Format, nodes)
+		}
+		c.now[k] = all
+	}
+	return all
+}
+
+// The parameters of the 64-bit FNV-1a hash.
+const (
+	FnvOffset uint64 = 14695981039346656037 // the hash of no bytes
+	fnvPrime  uint64 = 1099511628211
+)
+
+// Fnv1a continues the FNV-1a hash h with the bytes of s. A new hash begins with [FnvOffset].
 func Fnv1a(h uint64, s string) uint64 {
 	for i := range len(s) {
 		h = (h ^ uint64(s[i])) * fnvPrime
@@ -128,10 +136,32 @@ func Fnv1a(h uint64, s string) uint64 {
 	return h
 }
 
+// Mix spreads each bit of x over all 64, as the last step of MurmurHash3 does. Without it, the FNV hashes of names that
+// differ only at the end would be close together.
 func Mix(x uint64) uint64 {
 	x ^= x >> 33
 	x *= 0xff51afd7ed558ccd
 	x ^= x >> 33
 	x *= 0xc4ceb9fe1a85ec53
 	return x ^ x>>33
+}
+
+// memberSpread is how long after the last write to a job some nodes may still lack the member record of the writer. It
+// allows for two clocks that differ by [record.ClockLimit].
+const memberSpread = 2 * record.ClockLimit
+
+// IsAwarderOf reports whether n can award the tasks of j, a job that runs at most once and whose Awarder names n: n may
+// coordinate jobs, and has not left and joined again since it was named.
+func (n *Node) IsAwarderOf(j *record.Job) bool {
+	return n.Joined == j.Awarder.Joined && n.Coordinates()
+}
+
+// AwarderRemains reports whether the node that awards the tasks of j, a job that runs at most once, is still the member
+// that it was when it was named. It need not be alive.
+func (w *World) AwarderRemains(j *record.Job) bool {
+	n := w.Node(j.Awarder.Node)
+	if n.Joined == 0 {
+		return w.Now.Sub(j.UpdatedAt).Abs() < memberSpread // its record may be on its way
+	}
+	return n.Member && !n.Left && n.Joined == j.Awarder.Joined
 }

@@ -8,10 +8,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/rights"
 )
 
-// Rights describes the cluster for decisions about tokens.
+// Rights returns the facts about the cluster that package rights needs to decide what a token may do.
 func (w *World) Rights() *rights.Cluster { return w.Index.Rights() }
 
-// MayEnter returns a Forbidden error unless who may run a command in the attempt with that epoch at slot k.
+// MayEnter returns nil if the token who may run a command inside the attempt with that epoch at slot k. Otherwise it
+// returns a Forbidden error, or JobNotFound if there is no such slot.
 func (w *World) MayEnter(who api.Token, k record.SlotKey, epoch uint64) error {
 	j, a := w.Index.Jobs[k.Job], w.Index.Slot(k)
 	if j == nil || a == nil {
@@ -29,9 +30,10 @@ func (w *World) MayEnter(who api.Token, k record.SlotKey, epoch uint64) error {
 	return w.Rights().MayEnter(who, j.Spec, task)
 }
 
-// UnknownVolumes lists the named volumes of spec that the table has no record of, and that no job mounts.
+// UnknownVolumes lists the named volumes of spec that the table has no record of and that no job mounts. It looks at the
+// first 16 slots only.
 func (w *World) UnknownVolumes(spec api.Job) (names []string) {
-	for i := range min(max(spec.Replicas, 1), 16) { // the node of each task checks again, see confine
+	for i := range min(max(spec.Replicas, 1), 16) { // the node that starts a task checks its volumes again
 		for _, v := range spec.NamedVolumes(i) {
 			if !slices.Contains(names, v.Source) && !w.Index.KnowsVolume(v.Source) && len(w.Index.JobsMounting(v.Source)) == 0 {
 				names = append(names, v.Source)

@@ -10,33 +10,57 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 )
 
-// Names of tags. They are short since all tags share 512 bytes with their values.
+// The names of the tags in which a node gossips about itself. They are short, since all names and values share 512 bytes.
 const (
 	TagName     = members.TagName
-	TagVersion  = "v"
-	TagState    = "s"
-	TagDrivers  = "d" // usable ones, separated by commas
-	TagFault    = "e" // why others are not usable
-	TagAllow    = "a" // separated by commas
-	TagCapacity = "c" // milli-cores/MiB
-	TagFree     = "f"
-	TagTasks    = "t"
+	TagVersion  = "v" // the node's release
+	TagState    = "s" // StateReady or another state
+	TagDrivers  = "d" // the drivers that work, separated by commas
+	TagFault    = "e" // why other drivers do not work
+	TagAllow    = "a" // what the node allows tasks, separated by commas
+	TagCapacity = "c" // all resources of the node, see EncodeResources
+	TagFree     = "f" // the resources that no task has reserved, see EncodeResources
+	TagTasks    = "t" // the number of tasks
 	TagZone     = "z"
 	TagReads    = "r"  // the newest format of a job's record that the node reads
-	TagKeeps    = "k"  // set by nodes that set data aside rather than replace them; those of the third release do not
-	TagLost     = "l"  // "1" while its table is lost
-	TagDisk     = "df" // see EncodeDisk
-	TagSnap     = "sn" // "1" if its container engine was installed from snap
+	TagKeeps    = "k"  // set if the node keeps diverged data rather than overwrite it; the third release does not
+	TagLost     = "l"  // "1" while the node's table is lost
+	TagDisk     = "df" // the disk with the data directory, see EncodeDisk
+	TagSnap     = "sn" // "1" if the node's container engine was installed from snap
 )
 
-// maxCPUs is the most that api.CPUs can be in JSON. A greater figure from another node would make
-// every answer with it unreadable.
+// ReadTags fills in the fields of n that the node gossips about itself, from its tags.
+func (n *Node) ReadTags(tags map[string]string) {
+	n.Name, n.State, n.Version, n.Zone, n.Fault = tags[TagName], tags[TagState], tags[TagVersion], tags[TagZone], tags[TagFault]
+	n.Capacity, n.Free = DecodeResources(tags[TagCapacity]), DecodeResources(tags[TagFree])
+	if d := tags[TagDrivers]; d != "" {
+		n.Drivers = strings.Split(d, ",")
+	}
+	if a := tags[TagAllow]; a != "" {
+		n.Allow = strings.Split(a, ",")
+	}
+	n.TableLost = tags[TagLost] != ""
+	n.DiskFree, n.DiskSize, n.Shortage = DecodeDisk(tags[TagDisk])
+	n.Snap = tags[TagSnap] != ""
+	n.Reads, _ = strconv.Atoi(tags[TagReads])
+	n.SetsAside = tags[TagKeeps] != ""
+	n.Tasks, _ = strconv.Atoi(tags[TagTasks]) // shown to users, and nothing else
+}
+
+// IsFirstRelease reports whether a node that gossips these tags runs the first release of orch. All later ones set
+// [TagReads].
+func IsFirstRelease(tags map[string]string) bool { return tags[TagReads] == "" }
+
+// maxCPUs is the most that api.CPUs can be in JSON. A greater figure from another node would make every API response that
+// contains it unreadable.
 const maxCPUs = int64(1e6 * api.Core)
 
+// EncodeResources returns r as the value of a tag: millicores and whole MiB, such as "2000/4096".
 func EncodeResources(r api.Resources) string {
 	return fmt.Sprintf("%d/%d", int64(r.CPUs), int64(r.Memory)>>20)
 }
 
+// DecodeResources reads what [EncodeResources] returns. A value that is malformed or out of range counts as no resources.
 func DecodeResources(s string) api.Resources {
 	c, m, _ := strings.Cut(s, "/")
 	cpus, err1 := strconv.ParseInt(c, 10, 64)
@@ -46,7 +70,3 @@ func DecodeResources(s string) api.Resources {
 	}
 	return api.Resources{CPUs: api.CPUs(cpus), Memory: api.Bytes(mib << 20)}
 }
-
-// IsFirstRelease reports whether a node that gossips these tags is of the first release. All later ones say what
-// they read.
-func IsFirstRelease(tags map[string]string) bool { return tags[TagReads] == "" }

@@ -2,15 +2,19 @@ package world
 
 import (
 	"cmp"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// PrimaryOf returns the copy of a volume that tasks have to use, or nil if any node may start them.
+// A named volume has one record for each container engine that has it. The primary is the one that tasks use; others are
+// replicas, or old data that tasks have left behind.
+
+// PrimaryOf returns the record of the named volume that tasks have to use, or nil if the volume binds them to no node.
 func (w *World) PrimaryOf(name string) *record.Volume {
 	if w.Volumes == nil {
 		return nil
@@ -18,62 +22,198 @@ func (w *World) PrimaryOf(name string) *record.Volume {
 	return record.PrimaryOf(w.Volumes(name))
 }
 
-// PrimaryFor returns the copy of a volume that slot k of j has to use, or nil if any node may start it. Nodes of
-// the second release say of every driver but Docker's own that its data is on the network. If j says
-// otherwise, the data is where the task ran last.
+// PrimaryFor is like [World.PrimaryOf] for slot k of j, but corrects nodes of the second release. Those record the data of
+// every volume driver but Docker's own as being on the network. If j says that the volume stays on its node, the primary is
+// where the task ran last.
 func (w *World) PrimaryFor(j *record.Job, k record.SlotKey, name string) *record.Volume {
-	used := w.PrimaryOf(name)
-	if used != nil || w.Volumes == nil || !j.Spec.StaysOnNode(name) {
-		return used
+	primary := w.PrimaryOf(name)
+	if primary != nil || w.Volumes == nil || !j.Spec.StaysOnNode(name) {
+		return primary
 	}
-	copies, last := w.Volumes(name), w.Slots(k)
-	if last == nil || len(copies) > 0 && copies[0].Priority == record.GivenUp {
+	records, last := w.Volumes(name), w.Slots(k)
+	if last == nil || len(records) > 0 && records[0].Priority == record.GivenUp {
 		return nil
 	}
 	on := w.Node(last.Owner())
-	if i := slices.IndexFunc(copies, func(c *record.Volume) bool { return !c.Replica && (c.Node == on.ID || c.Key.Engine == on.Engine()) }); i >= 0 {
-		return copies[i]
+	onOwner := func(v *record.Volume) bool { return !v.Replica && (v.Node == on.ID || v.Key.Engine == on.Engine()) }
+	if i := slices.IndexFunc(records, onOwner); i >= 0 {
+		return records[i]
 	}
 	return nil
 }
 
-// NodesWith lists the nodes that have a copy: those on its engine or, if none is known, the one
-// that made it.
-func (w *World) NodesWith(c *record.Volume) (out []api.NodeID) {
+// LacksPrimary reports whether the named volume has replicas although a user has removed its primary. No task starts with
+// the volume then, neither with an empty one nor with data that tasks left long ago.
+func (w *World) LacksPrimary(name string) bool {
+	return w.Volumes != nil && record.LacksPrimary(w.Volumes(name))
+}
+
+// HasData reports whether the named volume has data that its tasks have to go on with, as opposed to not having been
+// created yet.
+func (w *World) HasData(name string) bool {
+	primary := w.PrimaryOf(name)
+	if primary == nil {
+		return w.LacksPrimary(name)
+	}
+	return !primary.MayBeEmpty || slices.ContainsFunc(w.Index.SlotsMounting(name), func(k record.SlotKey) bool {
+		a := w.Index.Slot(k)
+		return a != nil && a.State == api.Running && w.Node(a.Owner()).Engine() == primary.Key.Engine
+	})
+}
+
+// NodesWith lists the nodes that use the engine of the volume v, sorted, or the node that wrote the record if there is
+// none. The list is never empty.
+func (w *World) NodesWith(v *record.Volume) (out []api.NodeID) {
 	for id, n := range w.Nodes {
-		if n.Engine() == c.Key.Engine && !n.Left {
+		if n.Engine() == v.Key.Engine && !n.Left {
 			out = append(out, id)
 		}
 	}
 	if len(out) == 0 {
-		return []api.NodeID{c.Node}
+		return []api.NodeID{v.Node}
 	}
 	slices.Sort(out)
 	return out
 }
 
-func (w *World) DescribeVolume(c *record.Volume) *reason.Reason {
-	name := cmp.Or(c.NodeName, c.Node.Short())
-	if with := w.NodesWith(c); !slices.Contains(with, c.Node) {
-		name = w.NameOf(with[0]) // the engine has got another node since
+// NodeOfVolume returns the node that looks after the volume v. Of several nodes that share its engine, that is the first
+// one that is up, or else the first.
+func (w *World) NodeOfVolume(v *record.Volume) api.NodeID {
+	with := w.NodesWith(v)
+	if i := slices.IndexFunc(with, func(id api.NodeID) bool { return w.Node(id).Up() }); i >= 0 {
+		return with[i]
 	}
-	return reason.New(reason.HasVolume, name, c.Key.Name)
+	return with[0]
 }
 
-// DataLost returns the refusal of a slot that needs one of the lost volumes, or nil.
-func (w *World) DataLost(j *record.Job, k record.SlotKey, lost []string) *api.Refusal {
-	if j == nil || len(lost) == 0 {
+// NodeOfEngine returns the node that looks after the volumes of a container engine, or nil if no node uses that engine any
+// more.
+func (w *World) NodeOfEngine(engine string) *Node {
+	with := w.NodesWith(&record.Volume{Key: record.VolumeKey{Engine: engine}})
+	if with[0] == "" {
 		return nil
 	}
-	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if slices.Contains(lost, name) {
-			why := reason.New(reason.VolumeLost, name, k, w.NameOf(w.Self))
-			if way := w.AdviseReplica(k); way != nil {
-				why = reason.New(reason.VolumeLostWithAdvice, name, way, reason.New(reason.StartsEmpty, k, w.NameOf(w.Self)))
-			} else if old := w.AdviseOldData(j, k, w.Self); old != nil {
-				why = reason.New(reason.VolumeLostWithAdvice, name, old, reason.New(reason.StartsEmpty, k, w.NameOf(w.Self)))
+	if i := slices.IndexFunc(with, func(id api.NodeID) bool { return w.Node(id).Up() }); i >= 0 {
+		return w.Node(with[i])
+	}
+	return w.Node(with[0])
+}
+
+// IsReachable reports whether a node that has the volume v is up.
+func (w *World) IsReachable(v *record.Volume) bool {
+	return slices.ContainsFunc(w.NodesWith(v), func(id api.NodeID) bool { return w.Node(id).Up() })
+}
+
+// DescribeVolume says, for users, which node has the volume v.
+func (w *World) DescribeVolume(v *record.Volume) *reason.Reason {
+	name := cmp.Or(v.NodeName, v.Node.Short())
+	if with := w.NodesWith(v); !slices.Contains(with, v.Node) {
+		name = w.NameOf(with[0]) // the engine has got another node since
+	}
+	return reason.New(reason.HasVolume, name, v.Key.Name)
+}
+
+// VolumeNotFound returns the error that there is no volume of that name.
+func VolumeNotFound(name string) error {
+	return api.Errorf(api.VolumeNotFound, "no volume is named %.80q", name).WithHint(reason.TryVolumes)
+}
+
+// GroupOf returns the volume group of a slot: the slots and volumes that have to move with it. Those are its volumes, the
+// slots that mount one of them or share its network, their volumes, and so on.
+func (w *World) GroupOf(first record.SlotKey) (group record.VolumeGroup) {
+	add := func(k record.SlotKey) {
+		if !slices.Contains(group.Slots, k) {
+			group.Slots = append(group.Slots, k)
+		}
+	}
+	add(first)
+	for i := 0; i < len(group.Slots); i++ { // the list grows
+		k := group.Slots[i]
+		j := w.Index.Jobs[k.Job]
+		if j == nil {
+			continue
+		}
+		for _, name := range j.Spec.BindingVolumes(k.Slot) {
+			if slices.Contains(group.Volumes, name) {
+				continue
 			}
-			return &api.Refusal{Code: bidding.CodeDataLost, Retry: bidding.RetryNever, Reason: why.String()}
+			group.Volumes = append(group.Volumes, name)
+			for _, k := range w.Index.SlotsMounting(name) {
+				add(k)
+			}
+		}
+		if owner := w.Index.Jobs[j.Spec.NetworkOf()]; owner != nil {
+			add(owner.NetworkSlot(k.Slot))
+		}
+		for _, sidecar := range w.SidecarSlots(j, k) {
+			add(sidecar)
+		}
+	}
+	slices.SortFunc(group.Slots, record.SlotKey.Compare)
+	all := slices.Sorted(slices.Values(group.Volumes))
+	group.Volumes = nil
+	for _, name := range all {
+		if w.HasData(name) {
+			group.Volumes = append(group.Volumes, name)
+		} else {
+			group.Unmade = append(group.Unmade, name)
+		}
+	}
+	return group
+}
+
+// CanMigrate reports whether the node is up and can send and receive volumes. Nodes of the second release cannot.
+func (n *Node) CanMigrate() bool { return n.Up() && n.Engine() != "" && n.CanRead(api.FormatThree) }
+
+// WhyNotMigratable says why the volumes of slot k of j cannot migrate to another node, or returns nil if the table shows no
+// obstacle.
+func (w *World) WhyNotMigratable(j *record.Job, k record.SlotKey) *reason.Reason {
+	if j.Lifecycle().AtMostOnce {
+		return reason.New(reason.MigratesNoAtMostOnce)
+	}
+	if w.Pin(j, k) != nil {
+		return reason.New(reason.MigratesNoDirectories)
+	}
+	for _, v := range j.Spec.NamedVolumes(k.Slot) {
+		primary := w.PrimaryOf(v.Source)
+		if primary == nil {
+			continue
+		}
+		if !(api.Volume{Type: "volume", Driver: primary.Driver, Options: primary.Options}).CanCopy() || !v.CanCopy() {
+			return reason.New(reason.MigratesOnlyLocal)
+		}
+		if with := w.NodesWith(primary); !slices.ContainsFunc(with, func(id api.NodeID) bool { return w.Node(id).CanMigrate() }) {
+			return reason.New(reason.ReleaseCannotMigrate, w.NameOf(with[0]))
+		}
+	}
+	return nil
+}
+
+// MovesTo returns the node to which a user has asked slot k of j to migrate with its volumes, or "".
+func (w *World) MovesTo(j *record.Job, k record.SlotKey) api.NodeID {
+	for _, name := range j.Spec.BindingVolumes(k.Slot) {
+		if primary := w.PrimaryOf(name); primary != nil && primary.MigrateTo != "" {
+			return primary.MigrateTo
+		}
+	}
+	return ""
+}
+
+// WhyDirectoryLeft says that j mounts a directory of this node whose data has migrated to another node as a volume, so that
+// the directory is empty or out of date. It returns nil otherwise.
+func (w *World) WhyDirectoryLeft(j *record.Job) *reason.Reason {
+	if j == nil || w.Index == nil {
+		return nil
+	}
+	for _, path := range j.Spec.Data() {
+		for _, name := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
+			own := w.Index.Volume(record.VolumeKey{Name: name, Engine: w.Engine})
+			if own == nil || own.Removed || !own.Replica && own.LeftAt.IsZero() {
+				continue
+			}
+			if dir := (api.Volume{Type: "volume", Options: own.Options}).Directory(); dir != "" && strings.HasPrefix(path+"/", dir+"/") {
+				return reason.New(reason.DirectoryLeft, dir, name)
+			}
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/planted"
@@ -12,40 +13,45 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// World is what a node knows of the cluster at one moment. The plan decides by it, and events and users tell
-// what it says. None of them changes anything by looking, and a World stays as it is while the Core goes on. Only one
-// goroutine at a time may use it.
+// A World is what a node knows of the cluster at one instant. Reading it changes nothing in the core, and it stays as it is
+// while the core goes on. Only one goroutine at a time may use it, since it fills caches.
 type World struct {
-	Self     api.NodeID
-	Now      time.Time
-	Jobs     []*record.Job                           // to plan for, by name: they are not removed, and can be read
-	Slots    func(record.SlotKey) *record.Assignment // nil if the slot was never placed
-	Pins     func(record.PinKey) *record.Pin         // nil if no node has data of the slot
-	Volumes  func(string) []*record.Volume           // the copies of a named volume, first that which tasks use
-	Secrets  func(string) *record.Secret             // nil if there is no such secret
-	Job      func(string) *record.Job                // nil if there is no such job; the function may be nil
-	Sidecars func(string) []*record.Job              // the jobs that use the network of that one, by name; may be nil
-	Changed  func(record.SlotKey) time.Time          // when this node last saw the slot's record change
-	Nodes    map[api.NodeID]*Node                    // all that are known
-	Unseen   Node                                    // stands for a node that is not in Nodes
-	Memory   map[record.SlotKey]*Memory              // what the node remembers of slots, of those where that is something
-	Auctions map[string]bool                         // jobs of which this node auctions slots at the moment
-	NotReady *reason.Reason                          // why this node does not act; nil if it does
-	Clock    ClockState                              // of this node
+	Self     api.NodeID     // the id of this node
+	NodeName string         // the name of this node
+	Engine   string         // the id of this node's container engine
+	Now      time.Time      // the instant that the World shows
+	Clock    ClockState     // whether other nodes agree with this node's clock
+	NotReady *reason.Reason // why this node does not act; nil if it does
+	Loss     *TableLoss     // set while this node's table is lost
 
-	NodeName  string                       // of this node
-	Engine    string                       // the id of its container engine
-	Loss      *TableLoss                   // of its table, or nil
-	Clones    []members.Member             // see Core.SetClones
-	Index     *index.Index                 // nil in tests of the plan
-	Surpluses map[*record.Job]map[int]bool // what surplus has returned
-	owners    map[int]api.NodeID           // the nodes of the slots of global jobs; nil until indexes is called
-	order     []int                        // the keys of owners, sorted
-	RankCache *RankCache                   // of the nodes, by job; nil if they are not remembered
-	Bug       planted.Bug
+	// The table. The functions read Index; tests of the scheduler have no Index, and set only the functions that they need.
+	Index    *index.Index
+	Jobs     []*record.Job                           // the jobs to plan for, sorted by name: readable and not removed
+	Job      func(string) *record.Job                // the job of that name, or nil
+	Sidecars func(string) []*record.Job              // the jobs that use the network of the named job, sorted by name
+	Slots    func(record.SlotKey) *record.Assignment // the record of a slot; nil if it was never placed
+	Changed  func(record.SlotKey) time.Time          // when this node last saw the record of a slot change
+	Pins     func(record.PinKey) *record.Pin         // the pin of a slot; nil if no node has data of it
+	Volumes  func(string) []*record.Volume           // the records of a named volume on all engines, the primary first
+	Secrets  func(string) *record.Secret             // the secret of that name, or nil
+
+	Nodes  map[api.NodeID]*Node // all nodes that this one knows, itself included
+	Unseen Node                 // what is assumed of a node that is not in Nodes
+	Clones []members.Member     // agents that gossip under the id of another agent, as on a cloned machine
+
+	Memory   map[record.SlotKey]*Memory // what this node remembers of slots; most slots have no entry
+	Auctions map[string]bool            // the names of the jobs for which this node holds an auction now
+
+	// Caches.
+	RankCache   *RankCache                   // the order of nodes for each job; nil to compute it each time
+	Surpluses   map[*record.Job]map[int]bool // the slots beyond MaxPerNode, by job; set it to nil when Slots changes
+	globalNodes map[int]api.NodeID           // the node of each slot number of global jobs; nil until first needed
+	globalOrder []int                        // the keys of globalNodes, sorted
+
+	Bug planted.Bug // the bug that the simulator has planted in this node, if any
 }
 
-// Node returns what is known of a node. It is never nil.
+// Node returns what is known of the node with that id. It never returns nil.
 func (w *World) Node(id api.NodeID) *Node {
 	if n := w.Nodes[id]; n != nil {
 		return n
@@ -69,73 +75,46 @@ func (w *World) NameOf(id api.NodeID) string {
 	return id.Short()
 }
 
-// Condition says how a wanted slot stands.
-type Condition int
+// DescribeWriter returns the name of the node that wrote the record with stamp s, and its release if that is known.
+func (w *World) DescribeWriter(s gossip.Stamp) string {
+	name := w.Index.WriterOf(s)
+	if version := w.Node(record.WriterID(s)).Version; version != "" {
+		name += " (orch " + version + ")"
+	}
+	return name
+}
 
-// The conditions.
+// Ready returns nil if this node acts, and otherwise the error that tells a client why it does not.
+func (w *World) Ready() error { return NotReadyError(w.NodeName, w.NotReady) }
+
+// NotReadyError returns the error that the named node is not ready for that reason, which asks the client to retry after a
+// second. It returns nil if why is nil.
+func NotReadyError(node string, why *reason.Reason) error {
+	if why == nil {
+		return nil
+	}
+	e := api.Errorf(api.NotReady, "node %s is not ready: %s", node, why)
+	e.RetryAfter = time.Second
+	return e
+}
+
+// A ClockState says whether the other nodes agree with the clock of this one.
+type ClockState int
+
+// The states of a clock.
 const (
-	Unserved  Condition = iota // it has to be placed
-	Undecided                  // wait: its owner may come back, or is ending it
-	Served                     // a live node has it
-	Done                       // it is complete, for ever
-	Spent                      // it must not run again: its only attempt is over or lost, or its program has ended by itself
+	ClockUnconfirmed ClockState = iota // no majority says either: the node is alone, the clocks fall into halves, or nobody answers
+	ClockRight                         // a majority of the nodes agrees with the clock
+	ClockWrong                         // a majority of the nodes disagrees with the clock
+	ClockUnchecked                     // the node has just started or its clock was set, and it is about to ask the others
 )
 
-// When a partition heals, records of owners on the other side arrive before the owners are seen
-// to be alive. A record that changes more than healGap after its owner was last seen is a sign
-// of life, and the owner gets healWait to follow.
-const (
-	healGap  = 5 * time.Second
-	healWait = 10 * time.Second
-)
+// Usable reports whether a node whose clock is in this state may act on the time of day.
+func (s ClockState) Usable() bool { return s == ClockRight || s == ClockUnconfirmed }
 
-// Condition says how slot k of j stands. It is
-//   - Done when its batch task is complete, even if its node dies;
-//   - Served when its owner is alive and has it in a live state;
-//   - Undecided while its owner is away but may come back, or is ending a task of which there
-//     must never be two. With on_partition "freeze" it is also Undecided while this node has
-//     just met the owner, which may know of a later attempt on a node that is out of reach.
-//
-// An owner that has not got the task running after twice its start timeout, and the pause
-// before a restart, does not serve the slot, whatever its record says. Frozen slots are left to
-// such an owner all the same, since the task may run there without others hearing of it.
-func (w *World) Condition(j *record.Job, k record.SlotKey) Condition {
-	a := w.Slots(k)
-	switch {
-	case a == nil:
-		return Unserved
-	case j.Lifecycle().AtMostOnce:
-		return w.conditionAtMostOnce(j, a)
-	case a.State == api.Complete:
-		return Done
-	case a.IsOver(j):
-		return Spent
-	case j.Spec.Frozen() && w.Node(a.Owner()).Unsynced:
-		return Undecided
-	case !a.State.Live() && !(a.State == api.Stopping && j.Spec.StopFirst()):
-		return Unserved
-	}
-	owner := w.Node(a.Owner())
-	switch owner.At(w.Now, time.Duration(j.Spec.FailoverAfter)) {
-	case Gone:
-		if j.Spec.Frozen() && owner.Member && !owner.Left {
-			return Undecided // it may only be cut off: the slot is free once its owner leaves or is removed
-		}
-		if changed := w.Changed(k); !owner.Left && changed.Sub(owner.AbsentSince) > healGap && w.Now.Sub(changed) < healWait {
-			return Undecided
-		}
-		return Unserved
-	case Unknown:
-		if w.abandoned(j, a) {
-			return Unserved
-		}
-		return Undecided
-	}
-	if a.State == api.Stopping {
-		return Undecided // there must not be two at once: nobody starts it before its owner says that it is gone
-	}
-	if a.Stuck(j.Spec, w.Now.Sub(w.Changed(k))) {
-		return Unserved
-	}
-	return Served
+// A TableLoss says that this node found its stored table damaged or missing.
+type TableLoss struct {
+	At      time.Time // when the loss was noticed; zero if that is not known
+	Dir     string    // the node's data directory
+	Damaged string    // the path under which the damaged file is kept, or ""
 }

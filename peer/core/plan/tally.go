@@ -1,0 +1,122 @@
+package plan
+
+import (
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// A tally sorts the wanted slots of one job by what this node should do about them.
+type tally struct {
+	open   []int // unserved slots that this node should place now
+	ask    []int // unserved slots to ask the higher ranks about
+	move   []int // served slots that have to leave their nodes
+	update []int // served slots that run an older version of the job
+
+	wanted   int                  // how many slots the job wants
+	whyMove  *reason.Reason       // why the last slot in move has to move
+	inMotion int                  // how many slots are starting or stopping already
+	broken   int                  // how many tasks of the current version have failed or wait for a restart
+	unproven int                  // how many tasks of the current version run, and have yet to prove themselves
+	failed   []*record.Assignment // the failed attempts of the current version that were to replace a good task
+}
+
+// tallyOf examines the wanted slots of j, for which this node has the rank r.
+func tallyOf(w *world.World, j *record.Job, r *rank) tally {
+	t := tally{}
+	var failed []*record.Assignment
+	for i := range w.Wanted(j) {
+		t.wanted++
+		k := j.Slot(i)
+		a := w.Slots(k)
+		switch w.Condition(j, k) {
+		case world.Unserved:
+			if a != nil && a.State == api.Failed && a.Hash == j.Hash {
+				failed = append(failed, a)
+			}
+			v := w.VacancyOf(k)
+			if v == nil || w.Now.Before(auctionAt(w, j, a, v)) ||
+				w.WhyNoSecret(j) != nil || w.WhyNoReplica(j, k) != nil || w.DataAway(j, k) != nil {
+				continue
+			}
+			if higher := r.higher(); len(higher) == 0 || stepsIn(w, v, higher) || a != nil && a.State.Live() && standsIn(w, higher) {
+				t.open = append(t.open, i)
+			} else if w.Now.Sub(v.Since) >= v.Patience && !w.Now.Before(v.AskAt) {
+				t.ask = append(t.ask, i)
+			}
+		case world.Undecided:
+			if a.State == api.Stopping {
+				t.inMotion++ // it makes room for the next attempt
+			}
+		case world.Served:
+			tallyServed(w, &t, j, a, r)
+		}
+	}
+	if j.Lifecycle().Global {
+		failed = withoutLoneNode(failed)
+	}
+	t.broken += len(failed)
+	t.failed = slices.DeleteFunc(failed, func(a *record.Assignment) bool { return a.Replaces == "" })
+	return t
+}
+
+// tallyServed adds the served slot whose record is a to the tally t.
+func tallyServed(w *world.World, t *tally, j *record.Job, a *record.Assignment, r *rank) {
+	pausing := a.RestartPending()
+	if pausing && a.Hash == j.Hash {
+		t.broken++
+	}
+	if a.Hash == j.Hash && a.Unproven() {
+		t.unproven++
+	}
+	asked := w.MemoryOf(a.Key).Release
+	if a.State != api.Running && !pausing && w.WhyDriverLost(j, a) == nil || asked.Epoch == a.Epoch() && w.Now.Before(asked.Until) {
+		t.inMotion++
+	} else if j.Lifecycle().AtMostOnce {
+		return
+	} else if a.Hash != j.Hash && !a.Unreadable {
+		if mayMove(w, r.higher()) {
+			t.update = append(t.update, a.Key.Slot)
+		}
+	} else if why := w.WhyMove(j, a); why != nil && mayMove(w, r.higher()) {
+		t.move, t.whyMove = append(t.move, a.Key.Slot), why
+	}
+}
+
+// withoutLoneNode filters the failed attempts of a global job: if exactly one of them never started, it is left out. Its
+// node may be broken and no other node can take the slot, so it must not hold up the update of the others.
+func withoutLoneNode(failed []*record.Assignment) []*record.Assignment {
+	started := slices.DeleteFunc(slices.Clone(failed), func(a *record.Assignment) bool { return a.StartedAt.IsZero() })
+	if len(failed)-len(started) == 1 {
+		return started
+	}
+	return failed
+}
+
+// auctionAt returns the earliest time at which the unserved slot with the record a, which may be nil, and the vacancy v may
+// be auctioned. The pause grows with the attempts that failed in a row, and with the auctions in which no node took the
+// slot.
+func auctionAt(w *world.World, j *record.Job, a *record.Assignment, v *world.Vacancy) time.Time {
+	at := v.RetryAt
+	if v.HeardAt.After(at) {
+		at = v.HeardAt
+	}
+	if a != nil && a.State == api.Failed && a.Failures > 0 && !changedSince(w, j, a) {
+		if t := w.Changed(a.Key).Add(bidding.Backoff(a.Failures, 0.5)); t.After(at) {
+			at = t
+		}
+	}
+	return at
+}
+
+// changedSince reports whether j was written after the attempt a ended. Whoever did that may have removed the cause of
+// a failure, and should not have to wait for minutes to learn whether that helped. A write in the future does not
+// count, or a wrong clock would end all pauses.
+func changedSince(w *world.World, j *record.Job, a *record.Assignment) bool {
+	return a.Hash != j.Hash || j.UpdatedAt.After(w.Changed(a.Key)) && !j.UpdatedAt.After(w.Now)
+}

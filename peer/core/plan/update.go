@@ -1,0 +1,61 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// rollBack returns the action that gives j its previous version again, or nil. A job is rolled back when more of its new
+// tasks have failed than it tolerates, and one of them replaced a good task of that previous version. It is not while this
+// node may be on the smaller side of a partition, where tasks can fail for that reason alone.
+func rollBack(w *world.World, j *record.Job, t tally) *action.RollBack {
+	if len(t.failed) <= j.Spec.MayFail(t.wanted) || !j.MayRollBack() || !w.SeesMost() && !w.SeesAllOf(j) {
+		return nil
+	}
+	i := slices.IndexFunc(t.failed, func(a *record.Assignment) bool {
+		tried := !a.StartedAt.IsZero() || a.Failures >= 2 // one failed start may be the fault of one node
+		return tried && a.Replaces == j.Previous.Template
+	})
+	if i < 0 {
+		return nil
+	}
+	failed := t.failed[i]
+	return &action.RollBack{Job: j.Spec.Name, ETag: j.ETag, Why: fmt.Sprintf("%s: %s", failed.Key, failed.Reason)}
+}
+
+// FollowSecrets returns an action for each job that this node coordinates and that does not use the current values of its
+// secrets. The action writes their versions into the job.
+func FollowSecrets(w *world.World) (out []action.Action) {
+	if w.Secrets == nil {
+		return nil
+	}
+	for _, j := range w.Jobs {
+		if len(j.Spec.Secrets) == 0 || w.Auctions[j.Spec.Name] || !hasStaleSecrets(w, j) {
+			continue
+		}
+		if ranks := w.Ranks(j); len(ranks) > 0 && ranks[0] == w.Self {
+			out = append(out, action.FollowSecrets{Job: j.Spec.Name, ETag: j.ETag})
+		}
+	}
+	return out
+}
+
+// hasStaleSecrets reports whether j should get newer values of its secrets. A batch job never does. Nor does a job that was
+// rolled back from exactly these values: it keeps the old ones until a secret changes again. If the failed version differed
+// in more than the values, they may not be to blame, and the job gets them.
+func hasStaleSecrets(w *world.World, j *record.Job) bool {
+	if j.Lifecycle().Batch {
+		return false
+	}
+	current := record.CurrentSecrets(j.Spec.Secrets, w.Secrets)
+	if slices.Equal(current, j.Spec.Secrets) {
+		return false
+	}
+	next := j.Spec
+	next.Secrets = current
+	return j.Rollback == nil || j.Previous == nil || next.TemplateHash(0) != j.Previous.TemplateHash(0)
+}

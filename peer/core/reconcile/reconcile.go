@@ -1,0 +1,160 @@
+package reconcile
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// State is all that a node knows when it decides about its own tasks.
+type State struct {
+	Self    api.NodeID // the id of this node
+	Name    string     // the name of this node
+	Boot    string     // the id of this run of the agent
+	Started time.Time  // when this run of the agent began
+	Now     time.Time
+
+	// The table.
+	Jobs    map[string]*record.Job                // the jobs by name, removed ones too
+	Slots   map[record.SlotKey]*record.Assignment // the records of the slots that concern this node or its containers
+	Changed func(record.SlotKey) time.Time        // when this node last saw the record of a slot change
+	Pins    func(record.PinKey) *record.Pin       // the pin of a slot, or nil; the function may be nil
+	Volumes func(string) []*record.Volume         // the records of a named volume, the primary first; may be nil
+
+	// Displaced has this node's records of running tasks that have just lost to the records of other nodes, as when a
+	// partition heals. The node may reclaim these slots.
+	Displaced map[record.SlotKey]*record.Assignment
+	// Unreadable reports whether this release cannot read the latest record of a job, and of which incarnation that is. It
+	// may be nil.
+	Unreadable func(job string) (incarnation int64, ok bool)
+	// EarlierRun reports whether an incarnation was an earlier run of the job. It may be nil.
+	EarlierRun func(job string, incarnation int64) bool
+	// IncarnationsKnown says that the table is complete enough to conclude that a job which it lacks was removed.
+	IncarnationsKnown bool
+
+	// The containers of this node.
+	Containers      []action.Container          // the containers as the drivers last listed them
+	ListAge         time.Duration               // how long ago the drivers were asked for that list
+	Unlisted        map[string]bool             // the drivers that did not answer: their containers are from an older list
+	Busy            map[record.SlotKey]bool     // the slots for whose containers an action is under way
+	EarlierRestarts map[record.SlotKey]Restarts // how often the old instance of a slot was restarted
+	StopAsked       map[string]time.Time        // when this run of the agent first told a container to stop, by its id
+
+	// MissingDisk returns the mount point of a slot's data if nothing is mounted there, or "". It may be nil.
+	MissingDisk func(record.SlotKey) string
+	// NewDisks reports whether the node has yet to record on which file systems the data of a slot is. It may be nil.
+	NewDisks func(record.SlotKey) bool
+	// MayWrite reports whether this node holds the leases that the volumes of slot k need, for a task that runs already or for
+	// one that is to start. It may be nil.
+	MayWrite func(k record.SlotKey, runs bool) bool
+
+	Trusted      func(api.NodeID) bool // whether to believe a node that says it runs a task
+	Unwanted     map[string]bool       // the global jobs that want no task on this node
+	DrainExpired bool                  // the deadline of this node's drain has passed, so its remaining tasks are stopped
+	Overfull     bool                  // this node's tasks have reserved more resources than it has
+	ClockInDoubt bool                  // this node's clock may be wrong, so no logs are deleted for their age
+	HeadStart    time.Duration         // how long other nodes get to hear that a task takes no connections, before it is stopped
+}
+
+// Reconcile returns what a node should do about its own tasks: start what it has accepted, report what it sees, and stop
+// what is not wanted or has been replaced. It leaves busy slots alone. The actions are sorted, so the same state gives the
+// same list.
+func Reconcile(s *State) []action.Action {
+	var out []action.Action
+	bySlot := action.BySlot(s.Containers)
+	for k, containers := range bySlot {
+		if !s.Busy[k] {
+			out = append(out, s.strays(k, containers)...)
+		}
+	}
+	for k, a := range s.Slots {
+		if s.Busy[k] || !s.isCurrent(k) {
+			continue
+		}
+		var own []action.Action
+		if a.Owner() == s.Self {
+			own = s.ownAttempt(k, a, bySlot[k])
+		}
+		if len(own) == 0 || a.State.Final() { // one start at a time
+			own = append(own, s.oldInstance(k, a, bySlot[k])...)
+		}
+		out = append(out, own...)
+	}
+	out = slices.DeleteFunc(out, s.tooSoonToStop)
+	slices.SortStableFunc(out, func(a, b action.Action) int { return strings.Compare(a.String(), b.String()) })
+	return out
+}
+
+// Wanted reports whether slot k belongs to the current incarnation of its job, and that job wants it to run.
+func (s *State) Wanted(k record.SlotKey) bool {
+	return s.isCurrent(k) && s.Jobs[k.Job].Wants(k.Slot) && !s.Unwanted[k.Job]
+}
+
+// isCurrent reports whether slot k belongs to the incarnation of its job that the table has.
+func (s *State) isCurrent(k record.SlotKey) bool {
+	j := s.Jobs[k.Job]
+	return j != nil && j.Incarnation() == k.Incarnation
+}
+
+// isUnreadable reports whether slot k belongs to a job whose record this release cannot read. The containers of such a slot
+// are left alone.
+func (s *State) isUnreadable(k record.SlotKey) bool {
+	if s.Unreadable == nil || s.isCurrent(k) {
+		return false
+	}
+	incarnation, ok := s.Unreadable(k.Job)
+	return ok && k.Incarnation >= incarnation
+}
+
+// grace returns how long a container may take to exit before it is killed: its stop timeout, or no time if its job was
+// removed by force.
+func (s *State) grace(c *action.Container) time.Duration {
+	if j := s.Jobs[c.Labels.Job]; j != nil && j.Removed && j.Forced && j.Incarnation() == c.Labels.Life {
+		return 0
+	}
+	return time.Duration(c.Labels.StopTimeout)
+}
+
+// sawStart reports whether this run of the agent has started or restarted the container c. Then it knows whether anybody
+// has told the container to stop. The labels name only the run that started it first.
+func (s *State) sawStart(c *action.Container) bool {
+	return c.Labels.Boot == s.Boot || !s.Started.IsZero() && c.StartedAt.After(s.Started)
+}
+
+// tooSoonToStop reports whether act stops a task to which other nodes may still send connections that another task could
+// serve. Such a stop is put off until the slot's record has had HeadStart to spread. The wait does not count towards the
+// task's grace period, and is never longer than that.
+func (s *State) tooSoonToStop(act action.Action) bool {
+	stop, ok := act.(action.Stop)
+	if !ok || stop.Container.State != runtime.Running ||
+		stop.Container.Reason == runtime.Paused || stop.Container.Health == runtime.Unhealthy {
+		return false
+	}
+	c, k := stop.Container, stop.Container.Key()
+	j, a := s.Jobs[k.Job], s.Slots[k]
+	if a == nil || !s.isCurrent(k) || j.Removed || j.Stopped || j.Lifecycle().Batch ||
+		a.ListensOn(&c.Container) == "" && len(j.Spec.UDPPorts()) == 0 {
+		return false
+	}
+	others := j.Spec.Replicas
+	if j.Lifecycle().Global {
+		others = 2 // the tasks of other nodes
+	}
+	if j.Wants(k.Slot) && (!a.Good() || a.ContainerID == c.ID) {
+		others-- // nobody serves this slot in its place
+	}
+	wait := min(s.HeadStart, stop.Grace)
+	if others == 0 || wait <= 0 {
+		return false
+	}
+	if a.Owner() == s.Self && a.ContainerID == c.ID && a.State.Live() {
+		return true // the record does not say yet that the task stops
+	}
+	since := s.Now.Sub(s.Changed(k))
+	return since >= 0 && since < wait // a clock that was set back must not keep the task
+}

@@ -1,0 +1,65 @@
+package reconcile
+
+import (
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// mustWait reports whether the attempt a cannot start yet because of other containers: an old instance has to exit first,
+// or a container of the slot is about to be adopted.
+func (s *State) mustWait(k record.SlotKey, a *record.Assignment, containers []action.Container) bool {
+	stopFirst := a.StopFirst || s.Jobs[k.Job].Spec.StopFirst()
+	return s.dataInUse(k) || slices.ContainsFunc(containers, func(c action.Container) bool {
+		return (stopFirst || len(c.Kept) > 0) && c.State != runtime.Exited || s.outranks(&c, a)
+	})
+}
+
+// dataInUse reports whether a task of another incarnation of the job, which is being stopped, may still write to the data
+// of slot k.
+func (s *State) dataInUse(k record.SlotKey) bool {
+	return s.Jobs[k.Job].Spec.Writes() && slices.ContainsFunc(s.Containers, func(c action.Container) bool {
+		return c.Key().Pin() == k.Pin() && c.Labels.Life != k.Incarnation && c.State != runtime.Exited
+	})
+}
+
+// mayWrite reports whether this node holds the leases for the volumes of slot k, for a task that runs already or for one
+// that is to start.
+func (s *State) mayWrite(k record.SlotKey, runs bool) bool {
+	return s.MayWrite == nil || s.MayWrite(k, runs)
+}
+
+// awaitQuorum returns the actions that make the attempt a wait until a quorum grants this node the leases for its volumes.
+// Its container c, which may be nil, is stopped if it still runs.
+func (s *State) awaitQuorum(k record.SlotKey, a *record.Assignment, c *action.Container) (out []action.Action) {
+	why := reason.New(reason.NoQuorum, s.Name).String()
+	if !a.AwaitsQuorum() {
+		state := a.State
+		if state == api.Running {
+			state = api.Starting
+		}
+		out = append(out, action.Report{Key: k, Epoch: a.Epoch(), State: state, Reason: why})
+	}
+	if c != nil && c.State != runtime.Exited {
+		out = append(out, action.Stop{Container: *c, Grace: s.grace(c), Why: reason.FromText(why)})
+	}
+	return out
+}
+
+// awaitDisk returns the report that the attempt a waits until a file system is mounted at point, or nothing if its record
+// says so already. A task that started on the bare mount point would begin with no data.
+func (s *State) awaitDisk(k record.SlotKey, a *record.Assignment, point string) []action.Action {
+	why := reason.New(reason.DiskMissing, point, k, s.Name).String()
+	state := a.State
+	if state == api.Running {
+		state = api.Starting
+	}
+	if a.State == state && a.Reason == why {
+		return nil
+	}
+	return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: state, Reason: why}}
+}

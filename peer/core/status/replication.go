@@ -1,0 +1,153 @@
+package status
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// WhyFailedOver says that slot k of j runs where it does because a quorum promoted the replica there, and from which node.
+// It returns nil if there was no such failover.
+func WhyFailedOver(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+	primary := w.PromotedVolume(j, k)
+	if primary == nil || primary.Failover.Agreed == 0 {
+		return nil
+	}
+	f := primary.Failover
+	return reason.New(reason.FailedOver, w.NameOf(w.NodesWith(primary)[0]), f.Agreed, f.Of, w.NameOf(f.Node))
+}
+
+// whyDataOlder says that slot k of j works with a promoted replica, and where the later writes to the old primary are. It
+// returns nil if no such writes are known.
+func whyDataOlder(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+	primary := w.PromotedVolume(j, k)
+	if primary == nil {
+		return nil
+	}
+	failover, from := primary.Failover, w.NameOf(primary.Failover.Node)
+	if kept := divergedVolume(w, primary.Key.Name, failover); kept != "" {
+		return reason.New(reason.LaterKept, failover.SnapshotTime.UTC().Format(time.RFC3339), from, kept)
+	}
+	for _, v := range w.Volumes(primary.Key.Name) {
+		if v.AwaitsDemotion && v.Key.Engine == failover.Engine && failover.Seen.After(failover.SnapshotTime) {
+			missing := failover.Seen.Sub(failover.SnapshotTime).Round(time.Second)
+			return reason.New(reason.LaterThere, failover.SnapshotTime.UTC().Format(time.RFC3339), from, missing)
+		}
+	}
+	return nil
+}
+
+// divergedVolume returns the name of the volume in which the old primary of a volume has kept its diverged data since the
+// failover, or "".
+func divergedVolume(w *world.World, volume string, failover *record.Failover) string {
+	if name := world.AsideName(volume, w.NameOf(failover.Node), failover.At); len(w.Volumes(name)) > 0 { // as the third release names it
+		return name
+	}
+	for _, name := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
+		for _, v := range w.Index.Volumes[name] {
+			if v.Aside != nil && v.Aside.Filled && v.Aside.Volume == volume &&
+				v.Key.Engine == failover.Engine && int64(v.Stamp.Major) >= failover.At.UnixMilli() {
+				return name
+			}
+		}
+	}
+	return ""
+}
+
+// whyPrimaryLost says that the node with the primary of a volume of slot k of j has recorded its loss, and what a user can
+// do. It returns nil if that node has all its volumes, or is away.
+func whyPrimaryLost(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+	for _, name := range j.Spec.BindingVolumes(k.Slot) {
+		if primary := w.PrimaryOf(name); primary != nil && primary.Lost && w.IsReachable(primary) {
+			return w.WhyVolumeLost(k, w.NameOf(w.NodeOfVolume(primary)), name)
+		}
+	}
+	return nil
+}
+
+// whyGroupSplit says that the volumes in the volume group of slot k have their primaries on different engines, so that no
+// node replicates them. It returns nil if they are on one.
+func whyGroupSplit(w *world.World, k record.SlotKey) *reason.Reason {
+	var first *record.Volume
+	for _, name := range w.GroupOf(k).Volumes {
+		primary := w.PrimaryOf(name)
+		if first = cmp.Or(first, primary); primary != nil && primary.Key.Engine != first.Key.Engine {
+			return reason.New(reason.GroupSplit, w.DescribeVolume(first), w.DescribeVolume(primary))
+		}
+	}
+	return nil
+}
+
+// whySpare says that the replica v, on the node named on, can be removed: the jobs ask for fewer replicas than there are,
+// and v is among the youngest. It returns nil otherwise, and while anything is wrong with the primary or the replication,
+// since v may then have data that no other machine has.
+func whySpare(w *world.World, v *record.Volume, on string) *reason.Reason {
+	slots := w.Index.SlotsMounting(v.Key.Name)
+	if !v.Replica || len(slots) == 0 || w.LacksPrimary(v.Key.Name) {
+		return nil
+	}
+	if primary := w.PrimaryOf(v.Key.Name); primary == nil || primary.Lost || !w.IsReachable(primary) {
+		return nil
+	}
+	wanted, older := 0, 0
+	for _, k := range w.GroupOf(slots[0]).Slots {
+		if a := w.Slots(k); a != nil && a.ReplicationError != "" {
+			return nil
+		}
+		wanted = max(wanted, w.Index.Jobs[k.Job].Spec.Copies)
+	}
+	for _, o := range w.Index.Volumes[v.Key.Name] {
+		if o.Replica && record.PrimaryFirst(o, v) < 0 && w.IsReachable(o) {
+			older++
+		}
+	}
+	switch {
+	case wanted == 0:
+		return reason.New(reason.ReplicaUnwanted, v.Key.Name, on)
+	case older >= wanted:
+		return reason.New(reason.ReplicaSurplus, wanted, v.Key.Name, on)
+	}
+	return nil
+}
+
+// whyUpgrade advises to upgrade a node of the third release that has the primary or a replica of the data of slot k, since
+// that release overwrites diverged data. It returns nil if there is no such node.
+func whyUpgrade(w *world.World, k record.SlotKey) *reason.Reason {
+	for _, name := range w.GroupOf(k).Volumes {
+		for _, v := range w.Index.Volumes[name] {
+			if n := w.Node(w.NodeOfVolume(v)); (v.Replica || v == w.PrimaryOf(name)) && n.Up() && !n.SetsAside {
+				return reason.New(reason.UpgradeNode, w.NameOf(n.ID))
+			}
+		}
+	}
+	return nil
+}
+
+// faultOf returns the error with which the node of the replicated volume v keeps failing to work on it, as long as that
+// node is up and still tries, or "".
+func faultOf(w *world.World, v *record.Volume) string {
+	if v.Fault == "" || !w.Node(w.NodeOfVolume(v)).Up() || !v.AwaitsDemotion && v != w.PrimaryOf(v.Key.Name) {
+		return ""
+	}
+	if !slices.ContainsFunc(w.Index.JobsMounting(v.Key.Name), func(job string) bool { return w.Index.Jobs[job].Spec.Copies > 0 }) {
+		return ""
+	}
+	return v.Fault
+}
+
+// whyFaulty names the first volume of slot k of j on which some node keeps failing to work, with the error, or returns nil.
+func whyFaulty(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+	for _, name := range j.Spec.BindingVolumes(k.Slot) {
+		for _, v := range w.Index.Volumes[name] {
+			if fault := faultOf(w, v); fault != "" {
+				return reason.New(reason.VolumeFault, name, cmp.Or(v.NodeName, v.Node.Short()), fault)
+			}
+		}
+	}
+	return nil
+}

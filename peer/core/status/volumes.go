@@ -1,0 +1,140 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// Volumes lists the records of all named volumes or, with a name, of that one, as users see them. They are sorted by name,
+// each primary first. A name that no volume has is an error.
+func Volumes(w *world.World, name string) ([]api.VolumeCopy, error) {
+	out := []api.VolumeCopy{}
+	for _, named := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
+		if name != "" && named != name {
+			continue
+		}
+		jobs := append([]string{}, w.Index.JobsMounting(named)...)
+		for _, v := range w.Index.Volumes[named] {
+			out = append(out, showVolume(w, v, jobs))
+		}
+	}
+	if name != "" && len(out) == 0 {
+		return nil, world.VolumeNotFound(name)
+	}
+	return out, nil
+}
+
+// showVolume returns the volume record v as users see it, given the jobs that mount the volume.
+func showVolume(w *world.World, v *record.Volume, jobs []string) api.VolumeCopy {
+	nodes, primary := w.NodesWith(v), w.PrimaryOf(v.Key.Name)
+	n := w.Node(nodes[0])
+	if i := slices.IndexFunc(nodes, func(id api.NodeID) bool { return w.Node(id).Up() }); i >= 0 {
+		n = w.Node(nodes[i])
+	}
+	out := api.VolumeCopy{
+		Name: v.Key.Name, Node: n.ID, NodeName: w.NameOf(n.ID), Engine: v.Key.Engine, CreatedAt: time.UnixMilli(int64(v.Stamp.Major)).UTC(),
+		Used: v == primary || v.Shared || w.Index.OnEachNode(v.Key.Name), Shared: v.Shared,
+		Adopted: v.Incarnation == 0, Jobs: jobs, Copy: v.Replica,
+	}
+	if !n.Member && n.Name == "" {
+		out.NodeName = cmp.Or(v.NodeName, out.NodeName)
+	}
+	switch {
+	case v.Replica && n.Up():
+	case v.Aside != nil && len(jobs) == 0 && n.Up():
+		out.Reason = v.WhyAside(v.Aside.Filled).String()
+	case n.Up() && !v.Shared && w.Index.IsScratch(v.Key.Name, jobs):
+		out.Reason = reason.New(reason.OnlyScratch).String()
+	case v.Priority == record.GivenUp && !v.Replica:
+		out.Reason = "given up: tasks start without it"
+	case primary != nil && !out.Used && !v.Replica:
+		out.Reason = fmt.Sprintf("tasks use the copy on %s", cmp.Or(primary.NodeName, primary.Node.Short()))
+		if primary.NodeName == out.NodeName {
+			out.Reason += fmt.Sprintf("; this one is of %s, another node of that name", out.Node.Short())
+		}
+	case v.Shared || n.Up():
+	case n.Left || !n.Member:
+		out.Reason = "its node has left the cluster"
+	default:
+		out.Reason = "its node has been away since " + n.AbsentSince.UTC().Format(time.RFC3339)
+	}
+	if slots := w.Index.SlotsMounting(v.Key.Name); v == primary && v.Lost && out.Reason == "" && len(slots) > 0 {
+		out.Reason = w.WhyVolumeLost(slots[0], out.NodeName, v.Key.Name).String()
+	}
+	if v == primary && out.Reason == "" {
+		out.Reason = w.ReplicationError(v.Key.Name)
+	}
+	out.Reason = reason.Join(out.Reason, faultOf(w, v))
+	return out
+}
+
+// TaskVolume returns an anonymous volume of a task of this node as users see it. It counts as used as long as the task's
+// next attempt would find it.
+func TaskVolume(w *world.World, v runtime.TaskVolume) api.VolumeCopy {
+	k := record.SlotKey{Job: v.Job, Incarnation: v.Life, Slot: v.Slot}
+	out := api.VolumeCopy{
+		Name: v.Name, Node: w.Self, NodeName: w.NodeName, Engine: w.Engine,
+		CreatedAt: v.Made.UTC(), Jobs: []string{}, Path: v.Path,
+	}
+	out.Reason = fmt.Sprintf("%s of %s", v.Path, k)
+	j, a := w.Index.Jobs[v.Job], w.Index.Slot(k)
+	switch {
+	case j == nil || j.Removed || j.Incarnation() != v.Life:
+		out.Reason += ", whose job was removed"
+		return out
+	case v.Running || a != nil && a.Owner() == w.Self && a.Since == v.Since:
+		out.Used = true
+	default:
+		out.Reason += ", which has started elsewhere without it"
+	}
+	out.Jobs = append(out.Jobs, v.Job)
+	return out
+}
+
+// Remark adds advice to the reasons of those entries of a list whose volumes have replicas: that a replica can be removed,
+// or that a node should be upgraded.
+func Remark(w *world.World, all []api.VolumeCopy) {
+	for i := range all {
+		shown := &all[i]
+		v := w.Index.Volume(record.VolumeKey{Name: shown.Name, Engine: shown.Engine})
+		if v == nil || v.Removed || !slices.ContainsFunc(w.Index.Volumes[shown.Name], func(v *record.Volume) bool { return v.Replica }) {
+			continue
+		}
+		shown.Reason = reason.Join(shown.Reason, whySpare(w, v, shown.NodeName).String())
+		if n := w.Node(shown.Node); n.Up() && !n.SetsAside && (shown.Used || shown.Copy) {
+			shown.Reason = reason.Join(shown.Reason, reason.New(reason.UpgradeNode, shown.NodeName).String())
+		}
+	}
+}
+
+// IsAside reports whether an entry of a list of volumes is one that orch created to keep diverged data.
+func IsAside(w *world.World, shown api.VolumeCopy) bool {
+	v := w.Index.Volume(record.VolumeKey{Name: shown.Name, Engine: shown.Engine})
+	return v != nil && v.Aside != nil
+}
+
+// PastAt returns the latest snapshot time among the entries of one volume that is not after at, or the latest of all if at
+// is nil, and the node that can restore that snapshot. If there is none, the node is "". The earliest snapshot time of any
+// entry is oldest, or zero.
+func PastAt(volumes []api.VolumeCopy, at *time.Time) (node api.NodeID, snapshot, oldest time.Time) {
+	for _, v := range volumes {
+		for _, t := range v.Past {
+			if oldest.IsZero() || t.Before(oldest) {
+				oldest = t
+			}
+			if t.After(snapshot) && (at == nil || !t.After(*at)) {
+				node, snapshot = v.Node, t
+			}
+		}
+	}
+	return node, snapshot, oldest
+}

@@ -1,0 +1,85 @@
+package world
+
+import (
+	"cmp"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// A job can say which nodes may run its tasks: see [api.Job.Constraints], SpreadOver and MaxPerNode. Other nodes are not
+// asked to bid, or refuse. A task that runs where it may not is moved, as from a node that drains. None of this holds for
+// slots with data: the nodes that have the data take them whatever the job says, since no others can.
+
+// Misfit says which constraint of j the node n does not meet, or returns nil. Without the member record of n it returns nil
+// too, which leaves the check to n.
+func (w *World) Misfit(j *record.Job, n *Node) *reason.Reason {
+	if t, known := n.traits(); known && !j.Spec.Anywhere() {
+		return reason.FromText(j.Spec.Misfit(t))
+	}
+	return nil
+}
+
+// traits returns the properties of the node that constraints test. They are known only if this node has its member record.
+func (n *Node) traits() (t api.Traits, known bool) {
+	m := n.Record
+	if m == nil || m.Removed {
+		return t, false
+	}
+	return api.Traits{ID: n.ID, Name: m.Name, OS: m.OS, Arch: m.Arch, Labels: m.Labels, GPUs: m.GPUs}, true
+}
+
+// ZoneOf returns the node's value of the label over which the tasks of j are spread, or its zone if j names no label.
+func (n *Node) ZoneOf(j *record.Job) string {
+	if j.Spec.SpreadOver == "" {
+		return n.Zone
+	}
+	t, _ := n.traits()
+	return t.Labels[j.Spec.SpreadOver]
+}
+
+// AnnotateCandidates sets two fields of each candidate for an auction of these slots of j: its zone, and why it may run
+// none of the slots, if that is so.
+func (w *World) AnnotateCandidates(j *record.Job, slots []int, nodes []bidding.Candidate) {
+	for i := range nodes {
+		n := w.Node(nodes[i].ID)
+		nodes[i].Misfit, nodes[i].Zone = cmp.Or(w.Misfit(j, n), w.lacksReplicasForAll(j, slots, n.ID)).String(), n.ZoneOf(j)
+	}
+}
+
+// WhyMisplaced says why the owner of attempt a may not run it: the node does not meet a constraint of j, or has more tasks
+// of j than MaxPerNode. It returns nil if the attempt may stay.
+func (w *World) WhyMisplaced(j *record.Job, a *record.Assignment) *reason.Reason {
+	n := w.Node(a.Owner())
+	if why := w.Misfit(j, n); why != nil {
+		return reason.New(reason.Misplaced, n.NameOr("its node"), why)
+	}
+	if w.surplus(j)[a.Key.Slot] {
+		return reason.New(reason.TooMany, n.NameOr("its node"), j.Spec.MaxPerNode, j.Spec.Name)
+	}
+	return nil
+}
+
+// surplus returns which slots of j exceed MaxPerNode on their nodes: on each node, those with the highest numbers.
+func (w *World) surplus(j *record.Job) map[int]bool {
+	if j.Spec.MaxPerNode <= 0 {
+		return nil
+	}
+	if slots, known := w.Surpluses[j]; known {
+		return slots
+	}
+	slots, on := map[int]bool{}, map[api.NodeID]int{}
+	for i := range w.Wanted(j) {
+		if a := w.Slots(j.Slot(i)); a != nil && a.State.Live() {
+			on[a.Owner()]++
+			slots[i] = on[a.Owner()] > j.Spec.MaxPerNode
+		}
+	}
+	if w.Surpluses == nil {
+		w.Surpluses = map[*record.Job]map[int]bool{}
+	}
+	w.Surpluses[j] = slots
+	return slots
+}

@@ -1,0 +1,65 @@
+package world
+
+import (
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// A slot that no node took is auctioned again after a pause, which grows. The pause ends early if a node changes so that it
+// may take the slot now. In a large cluster some task starts or ends all the time, so other changes must not end any pause.
+
+// An Offer is what a node could do for tasks at one tick.
+type Offer struct {
+	Open    bool // the node took new tasks
+	Free    api.Resources
+	Drivers []string
+	Record  *record.Member
+}
+
+// An OfferChange says how the offer of a node has changed from one tick to the next.
+type OfferChange int
+
+// The changes of an offer.
+const (
+	NoBetter  OfferChange = iota // the node can take nothing that it could not take before
+	MoreRoom                     // the node has more free CPU or memory
+	Different                    // the node is new, takes tasks again, or has other labels or drivers
+)
+
+// Change compares the offer o, which is nil if the node was away, with the next offer of the same node.
+func (o *Offer) Change(next *Offer) OfferChange {
+	switch {
+	case o == nil, next.Open && !o.Open, next.Record != o.Record, !slices.Equal(next.Drivers, o.Drivers):
+		return Different
+	case next.Free.CPUs > o.Free.CPUs, next.Free.Memory > o.Free.Memory:
+		return MoreRoom
+	}
+	return NoBetter
+}
+
+// SomeFits reports whether gossip shows some node that could take slot k of j and has room for it.
+func (w *World) SomeFits(j *record.Job, k record.SlotKey) bool {
+	for _, n := range w.Nodes {
+		if j.Spec.Resources.Fits(n.Free) && w.MayTake(n, j, k) {
+			return true
+		}
+	}
+	return false
+}
+
+// MayTake reports whether n could take slot k of j, as far as gossip says. A node that has an instance of the slot needs no
+// free resources, since that instance can be stopped first.
+func (w *World) MayTake(n *Node, j *record.Job, k record.SlotKey) bool {
+	if !n.Alive || !slices.Contains(n.Drivers, j.Spec.Driver) {
+		return false
+	}
+	if a := w.Slots(k); !j.Spec.Resources.Fits(n.Free) && (a == nil || a.Owner() != n.ID && (a.Earlier == nil || a.Earlier.Node != n.ID)) {
+		return false
+	}
+	if h := w.PreferredNodes(j, k); h != nil {
+		return slices.Contains(w.Candidates(h), n.ID)
+	}
+	return n.State == StateReady && !n.Cordoned() && w.Misfit(j, n) == nil && w.LacksReplicas(j, k, n.ID) == nil
+}

@@ -1,0 +1,236 @@
+package world
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// If the primary of a volume is away and there is no failover, or if it has lost its data, a user decides with `orch move`.
+// The task then goes on with a complete replica, wherever that is, unless the user says explicitly that it is to start
+// without data. This file finds what is left of the data of a slot, and advises the user.
+
+// DataLost returns this node's refusal to run slot k of j if the slot needs one of the volumes in lost, which this node's
+// engine should have and does not. Otherwise it returns nil.
+func (w *World) DataLost(j *record.Job, k record.SlotKey, lost []string) *api.Refusal {
+	if j == nil || len(lost) == 0 {
+		return nil
+	}
+	for _, name := range j.Spec.BindingVolumes(k.Slot) {
+		if slices.Contains(lost, name) {
+			why := reason.New(reason.VolumeLost, name, k, w.NameOf(w.Self))
+			if advice := w.AdviseReplica(k); advice != nil {
+				why = reason.New(reason.VolumeLostWithAdvice, name, advice, reason.New(reason.StartsEmpty, k, w.NameOf(w.Self)))
+			} else if old := w.AdviseOldData(j, k, w.Self); old != nil {
+				why = reason.New(reason.VolumeLostWithAdvice, name, old, reason.New(reason.StartsEmpty, k, w.NameOf(w.Self)))
+			}
+			return &api.Refusal{Code: bidding.CodeDataLost, Retry: bidding.RetryNever, Reason: why.String()}
+		}
+	}
+	return nil
+}
+
+// WhyVolumeLost says that the named node has lost a volume of slot k, and what a user can do about it. Advice that keeps
+// data comes first.
+func (w *World) WhyVolumeLost(k record.SlotKey, node, volume string) *reason.Reason {
+	advice := cmp.Or(w.AdviseReplica(k), w.AdviseOldData(w.Index.Jobs[k.Job], k, ""))
+	if advice == nil {
+		return reason.New(reason.OfTask, node, reason.New(reason.VolumeLost, volume, k, node))
+	}
+	lost := reason.New(reason.PrimaryLost, node, volume)
+	others := slices.DeleteFunc(w.GroupOf(k).Volumes, func(name string) bool { return name == volume })
+	if len(others) > 0 && w.ReplicasOf(k) != nil {
+		lost = reason.New(reason.OneAndOther, lost, reason.New(reason.OthersInDoubt, strings.Join(others, ", ")))
+	}
+	return reason.New(reason.OneAndOther, lost, reason.New(reason.OneAndOther, advice, reason.New(reason.StartsEmpty, k, node)))
+}
+
+// AdviseReplica says how a user can start slot k with the best replica of its data that the table shows. It returns nil if
+// there are no replicas.
+func (w *World) AdviseReplica(k record.SlotKey) *reason.Reason {
+	best := w.bestReplica(k)
+	if best == nil {
+		return nil
+	}
+	on, name := w.NameOf(w.NodeOfVolume(best)), best.Key.Name
+	switch {
+	case !w.IsReachable(best):
+		return reason.New(reason.ReplicaAway, on, name)
+	case best.Damaged:
+		return reason.New(reason.ReplicaDamaged, on, name, k)
+	case best.SnapshotTime.IsZero() || w.ReplicasOf(k).Primary != "": // nobody records its age while the primary is up
+		return reason.New(reason.UseReplica, on, name, k)
+	}
+	return reason.New(reason.UseReplicaOfTime, on, name, best.SnapshotTime.UTC().Format(time.RFC3339), k)
+}
+
+// bestReplica returns the replica of the data of slot k that a user should try first, or nil if there is none. An undamaged
+// replica on a live node is best, and among equals the newest.
+func (w *World) bestReplica(k record.SlotKey) (best *record.Volume) {
+	replicas := w.ReplicasOf(k)
+	if replicas == nil {
+		return nil
+	}
+	rank := func(v *record.Volume) int {
+		switch n := w.Node(w.NodeOfVolume(v)); {
+		case n.Left:
+			return 0
+		case v.Damaged:
+			return 1
+		case !n.Up():
+			return 2
+		}
+		return 3
+	}
+	for _, name := range replicas.Volumes {
+		for _, v := range w.Volumes(name) {
+			if v.Replica && (best == nil || cmp.Or(rank(v)-rank(best), v.SnapshotTime.Compare(best.SnapshotTime)) > 0) {
+				best = v
+			}
+		}
+	}
+	return best
+}
+
+// AdviseEmpty says how a user can start slot k of j with empty volumes, on a node that has none of its data. It returns nil
+// if there is no such node, since nobody is advised to delete a replica.
+func (w *World) AdviseEmpty(j *record.Job, k record.SlotKey) *reason.Reason {
+	if free := w.NodeWithout(j, k, w.OldDataOf(j, k)); free != "" {
+		return reason.New(reason.StartsEmpty, k, w.NameOf(free))
+	}
+	return nil
+}
+
+// NodeWithout returns a node that could run slot k of j and has neither a replica of its data nor any of old, or "". Of
+// several it returns the first by name.
+func (w *World) NodeWithout(j *record.Job, k record.SlotKey, old []OldData) (first api.NodeID) {
+	replicas := w.ReplicasOf(k)
+	for id, n := range w.Nodes {
+		if n.Up() && !n.Moving() && !n.Cordoned() && slices.Contains(n.Drivers, j.Spec.Driver) && w.Misfit(j, n) == nil &&
+			!slices.ContainsFunc(old, func(o OldData) bool { return o.node == id }) &&
+			(replicas == nil || !slices.Contains(replicas.Nodes, id)) &&
+			(first == "" || w.NameOf(id) < w.NameOf(first)) {
+			first = id
+		}
+	}
+	return first
+}
+
+// OldData is data of a slot on one node that the slot's tasks do not use: what stayed behind when a user moved the task, or
+// a replica. A task must not find such data again by chance, so a node refuses a slot of which it has only old data, unless
+// the user has named that node.
+type OldData struct {
+	node     api.NodeID
+	nodeName string        // the name of the node
+	volume   string        // the name of the volume; "" if the data is in directories
+	paths    string        // the directories, if the data is in no volume
+	until    time.Time     // when tasks last used the data, or the snapshot time of a replica
+	replica  bool          // the data is a replica
+	age      time.Duration // how long ago until was
+}
+
+// String describes the data for users: "n1 has an old copy of its volume data, last used 112 days ago (2026-09-01)".
+func (o OldData) String() string {
+	if o.replica {
+		return fmt.Sprintf("%s has a copy of its volume %s, of %s", o.nodeName, o.volume, o.until.UTC().Format(time.RFC3339))
+	}
+	what := "volume " + o.volume
+	if o.volume == "" {
+		what = "data (" + o.paths + ")"
+	}
+	ago := strings.TrimSuffix(o.age.Round(time.Minute).String(), "0s")
+	if days := int(o.age.Hours() / 24); days > 1 {
+		ago = fmt.Sprint(days, " days")
+	}
+	if o.age < time.Minute {
+		ago = "a moment"
+	}
+	return fmt.Sprintf("%s has an old copy of its %s, last used %s ago (%s)", o.nodeName, what, ago, o.until.UTC().Format(time.DateOnly))
+}
+
+// OldDataOf lists the data of slot k of j that its tasks do not use, on all nodes, the newest first.
+func (w *World) OldDataOf(j *record.Job, k record.SlotKey) (out []OldData) {
+	if w.Pins == nil || w.Volumes == nil || j == nil || j.Lifecycle().Global {
+		return nil
+	}
+	add := func(node api.NodeID, volume, paths string, until time.Time, replica bool) {
+		out = append(out, OldData{node, w.NameOf(node), volume, paths, until, replica, w.Now.Sub(until)})
+	}
+	if pin := w.Pins(k.Pin()); pin != nil {
+		for _, left := range pin.Left {
+			paths := slices.DeleteFunc(j.Spec.Data(), func(path string) bool { return !slices.Contains(left.Sources, path) })
+			if len(paths) > 0 {
+				add(left.Node, "", strings.Join(paths, ", "), left.Until, false)
+			}
+		}
+	}
+	for _, name := range j.Spec.BindingVolumes(k.Slot) {
+		primary := w.PrimaryFor(j, k, name)
+		for _, v := range w.Volumes(name) {
+			if v == primary || v.Shared || v.Unused && !v.Replica || v.Replica && v.SnapshotTime.IsZero() {
+				continue
+			}
+			until := v.LeftAt
+			if v.Replica {
+				until = v.SnapshotTime
+			}
+			if until.IsZero() { // the second release does not record it: assume that the tasks left when the primary was created
+				until = time.UnixMilli(int64(v.Stamp.Major))
+				if primary != nil && primary.Stamp.Major > v.Stamp.Major {
+					until = time.UnixMilli(int64(primary.Stamp.Major))
+				}
+			}
+			for _, id := range w.NodesWith(v) {
+				add(id, name, "", until, v.Replica)
+			}
+		}
+	}
+	slices.SortStableFunc(out, func(a, b OldData) int { return b.until.Compare(a.until) })
+	return out
+}
+
+// refuseOldData returns this node's refusal to run slot k of j if it has old data of the slot, or nil.
+func (w *World) refuseOldData(j *record.Job, k record.SlotKey) *api.Refusal {
+	old := w.OldDataOf(j, k)
+	i := slices.IndexFunc(old, func(o OldData) bool { return o.node == w.Self })
+	if i < 0 {
+		return nil
+	}
+	why := reason.New(reason.OnlyOldData, old[i], k, old[i].nodeName)
+	return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryNever, Reason: why.String()}
+}
+
+// LiveOldData returns the first of old that is on a live node, and a hint how a user can start slot k of j with or without
+// it. The hint is nil if no live node has any.
+func (w *World) LiveOldData(j *record.Job, k record.SlotKey, old []OldData) (o OldData, hint *reason.Reason) {
+	i := slices.IndexFunc(old, func(o OldData) bool { return w.Node(o.node).Up() })
+	if i < 0 {
+		return o, nil
+	}
+	o = old[i]
+	instead := reason.New(reason.DeletePaths, o.paths, o.nodeName)
+	if free := w.NodeWithout(j, k, old); free != "" {
+		instead = reason.New(reason.StartsFree, k, w.NameOf(free))
+	} else if o.volume != "" {
+		instead = reason.New(reason.DeleteVolume, o.volume, o.nodeName)
+	}
+	return o, reason.New(reason.StartsOld, k, o.nodeName, instead)
+}
+
+// AdviseOldData says how a user can start slot k of j with the newest old data on a live node other than except. It returns
+// nil if there is none.
+func (w *World) AdviseOldData(j *record.Job, k record.SlotKey, except api.NodeID) *reason.Reason {
+	for _, o := range w.OldDataOf(j, k) {
+		if o.node != except && w.Node(o.node).Up() {
+			return reason.New(reason.OnlyOldData, o, k, o.nodeName)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,187 @@
+package world
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// Replicas says which nodes have replicas of the volumes in one volume group.
+type Replicas struct {
+	Volumes []string     // the names of the group's volumes that have data
+	Nodes   []api.NodeID // the nodes with a replica of at least one of the volumes, sorted
+	Primary api.NodeID   // the node with the primary; "" if there is none, or it is away
+}
+
+// ReplicasOf returns which nodes have replicas of the volume group of slot k, or nil if none has.
+func (w *World) ReplicasOf(k record.SlotKey) *Replicas {
+	if w.Index == nil || w.Volumes == nil {
+		return nil
+	}
+	out := &Replicas{Volumes: w.GroupOf(k).Volumes}
+	for _, name := range out.Volumes {
+		for _, v := range w.Volumes(name) {
+			if v.Replica {
+				out.Nodes = append(out.Nodes, w.NodeOfVolume(v))
+			}
+		}
+		if primary := w.PrimaryOf(name); primary != nil && !w.LacksPrimary(name) && w.IsReachable(primary) {
+			out.Primary = w.NodeOfVolume(primary)
+		}
+	}
+	if len(out.Nodes) == 0 {
+		return nil
+	}
+	slices.Sort(out.Nodes)
+	out.Nodes = slices.Compact(out.Nodes)
+	return out
+}
+
+// ReplicationError returns what is wrong with the replication of the named volume, or "". The node of the primary notes
+// that in the records of the slots that mount the volume.
+func (w *World) ReplicationError(name string) string {
+	x, primary := w.Index, w.PrimaryOf(name)
+	for _, job := range x.JobsMounting(name) {
+		if x.Jobs[job].Spec.Copies == 0 {
+			continue
+		}
+		for k, a := range x.Slots[job] {
+			if a.ReplicationError != "" && primary != nil && slices.Contains(w.NodesWith(primary), a.Owner()) &&
+				slices.Contains(x.Jobs[job].Spec.BindingVolumes(k.Slot), name) {
+				return a.ReplicationError
+			}
+		}
+	}
+	return ""
+}
+
+// replicaNodes lists the nodes that have a replica of the named volume.
+func (w *World) replicaNodes(name string) (out []*Node) {
+	for _, v := range w.Volumes(name) {
+		if n := w.NodeOfEngine(v.Key.Engine); v.Replica && n != nil {
+			out = append(out, n)
+		}
+	}
+	return out
+}
+
+// LacksReplicas names a volume of which slot k of j reads a replica and the node id has none, or returns nil. Such a task,
+// a backup for example, runs only on nodes with the replica and needs nothing of the primary. See [api.Volume.OfCopy].
+func (w *World) LacksReplicas(j *record.Job, k record.SlotKey, id api.NodeID) *reason.Reason {
+	if j == nil || w.Volumes == nil || w.Bug.ReadsAnywhere() {
+		return nil
+	}
+	for _, name := range j.Spec.CopiesRead(k.Slot) {
+		if !slices.ContainsFunc(w.replicaNodes(name), func(n *Node) bool { return n.ID == id }) {
+			return reason.New(reason.NoReplicaHere, name)
+		}
+	}
+	return nil
+}
+
+// lacksReplicasForAll returns the reason of [World.LacksReplicas] if the node id lacks a replica for each of these slots of
+// j, and nil if it could run one of them.
+func (w *World) lacksReplicasForAll(j *record.Job, slots []int, id api.NodeID) (why *reason.Reason) {
+	for _, i := range slots {
+		if why = w.LacksReplicas(j, j.Slot(i), id); why == nil {
+			return nil
+		}
+	}
+	return why
+}
+
+// CanRead returns nil if this node has the replicas that slot k reads, and an [action.ElsewhereError] otherwise.
+func (w *World) CanRead(k record.SlotKey) error {
+	if why := w.LacksReplicas(w.Index.Jobs[k.Job], k, w.Self); why != nil {
+		return action.ElsewhereError{Why: why}
+	}
+	return nil
+}
+
+// WhyNoReplica says that slot k of j reads a replica of a volume, why no live node has one, and what helps. It returns nil
+// if the slot does not have to wait for a replica.
+func (w *World) WhyNoReplica(j *record.Job, k record.SlotKey) *reason.Reason {
+	if w.Volumes == nil || w.Index == nil {
+		return nil
+	}
+	for _, name := range j.Spec.CopiesRead(k.Slot) {
+		on, by := w.replicaNodes(name), w.Index.JobsMounting(name)
+		replicating := slices.IndexFunc(by, func(job string) bool { return w.Index.Jobs[job].Spec.Copies > 0 })
+		switch up := slices.ContainsFunc(on, (*Node).Up); {
+		case up:
+		case len(on) > 0:
+			return reason.New(reason.ReplicasAway, name, w.NameOf(on[0].ID), on[0].AbsentSince.UTC().Format(time.RFC3339))
+		case replicating >= 0:
+			return reason.New(reason.ReplicaSoon, name, by[replicating], w.ReplicationError(name))
+		case len(by) > 0:
+			return reason.New(reason.NoReplicas, name, by[0])
+		case len(w.Volumes(name)) > 0:
+			return reason.New(reason.ReplicasUnwanted, name)
+		default:
+			return reason.New(reason.NoSuchVolume, name)
+		}
+	}
+	return nil
+}
+
+// QuorumSize returns how many of a volume's voters have to grant a lease: half of them for the primary, and more than half
+// for a failover. It is never more than left, the number of voters that are still members.
+func QuorumSize(voters, left int, failover bool) int {
+	if failover {
+		return min(voters/2+1, left)
+	}
+	return min((voters+1)/2, left)
+}
+
+// PromotedVolume returns the first primary among the volumes of slot k of j that was promoted from a replica, or nil. Its
+// Failover field says how that happened.
+func (w *World) PromotedVolume(j *record.Job, k record.SlotKey) (primary *record.Volume) {
+	for _, name := range j.Spec.BindingVolumes(k.Slot) {
+		if primary := w.PrimaryOf(name); primary != nil && primary.Failover != nil {
+			return primary
+		}
+	}
+	return nil
+}
+
+// WhyOldPrimaryWrites says that slot k cannot start yet where a user has moved it, since tasks on the old primary of the
+// volume may still hold a lease. It returns nil if the slot need not wait. That a slot waits for its absent owner is not
+// enough: its job may have been changed or created anew, or the owner removed from the cluster.
+func (w *World) WhyOldPrimaryWrites(volume string, k record.SlotKey) *reason.Reason {
+	primary, a := w.PrimaryOf(volume), w.Slots(k)
+	if w.Volumes == nil || w.Bug.SkipsOldLease() {
+		return nil
+	}
+	if primary != nil && (primary.Failover != nil && primary.Failover.Agreed > 0 ||
+		a != nil && w.Node(a.Owner()).Engine() == primary.Key.Engine) {
+		return nil
+	}
+	for _, v := range w.Volumes(volume) {
+		if v == primary || !v.AwaitsDemotion && v.LeftAt.IsZero() || v.Quorum == nil || len(v.Quorum.Voters) <= 2 {
+			continue
+		}
+		n, lease := w.Node(w.NodeOfVolume(v)), time.Duration(v.Quorum.LeaseTime)
+		on, recent := "another node", w.Now.Before(v.LeftAt.Add(lease))
+		if primary != nil {
+			on = w.NameOf(w.NodeOfVolume(primary))
+		}
+		switch {
+		case !n.Up() && w.Now.Before(n.AbsentSince.Add(lease)) && (v.AwaitsDemotion || recent):
+			return reason.New(reason.OldPrimaryMayWrite, on, cmp.Or(v.NodeName, w.NameOf(n.ID)), lease)
+		case n.Up() && n.SetsAside && recent && (a == nil || a.Owner() != n.ID): // it clears v.Quorum once its tasks have stopped
+			return reason.New(reason.OldPrimaryStops, on, w.NameOf(n.ID))
+		}
+	}
+	return nil
+}
+
+// AsideName returns the name of the volume in which a node keeps the diverged data that it had in a volume at that time.
+func AsideName(volume, node string, at time.Time) string {
+	const most = 50 // bytes of each of the two names, so that there is room for both
+	return volume[:min(len(volume), most)] + "." + node[:min(len(node), most)] + "-" + at.UTC().Format("20060102-150405")
+}

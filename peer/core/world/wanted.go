@@ -1,0 +1,81 @@
+package world
+
+import (
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// Wants reports whether slot i of j should be running or complete now. For a global job that depends on the node to which
+// the slot belongs.
+func (w *World) Wants(j *record.Job, i int) bool {
+	if !j.Wants(i) || !j.Lifecycle().Global {
+		return j.Wants(i)
+	}
+	n := w.nodeOfGlobalSlot(i)
+	return n != nil && w.WantsOn(j, n, false)
+}
+
+// Wanted yields the numbers of the slots that j wants now, in ascending order.
+func (w *World) Wanted(j *record.Job) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		if !j.Lifecycle().Global {
+			for i := 0; j.Wants(i) && yield(i); i++ {
+			}
+			return
+		}
+		for _, i := range w.globalSlots() {
+			if w.Wants(j, i) && !yield(i) {
+				return
+			}
+		}
+	}
+}
+
+// WantsOn reports whether the global job j wants a task on n. The caller sets runs if it knows that one runs there,
+// whatever the slot's record says. A node that takes no new tasks, or cannot run them, keeps the task that it has. If a
+// task has failed, its node tries again, and users are told if it cannot.
+func (w *World) WantsOn(j *record.Job, n *Node, runs bool) bool {
+	if n.At(w.Now, j.FailoverAfter()) == Gone || n.Moving() || w.Misfit(j, n) != nil {
+		return false
+	}
+	a := w.Slots(j.Slot(api.NodeIndex(n.ID)))
+	switch {
+	case runs, a != nil && (a.State.Live() || a.State == api.Stopping):
+		return true
+	case !n.Coordinates():
+		return false // it is starting, or away
+	case a != nil && a.State == api.Failed:
+		return true
+	case a != nil && a.Declined && a.Hash == j.Hash && w.Now.Sub(a.FinishedAt).Abs() < AbsentFor:
+		return false // the image does not exist for the node's platform
+	}
+	return !n.Cordoned() && n.CanRead(j.Format) && slices.Contains(n.Drivers, j.Spec.Driver)
+}
+
+// AbsentFor is how long a node takes no tasks whose image does not exist for its platform. Then it tries again, since the
+// image may have been published for more platforms.
+const AbsentFor = time.Hour
+
+// globalSlots returns the slot numbers that global jobs have on the known nodes, in ascending order.
+func (w *World) globalSlots() []int {
+	if w.globalNodes == nil {
+		w.globalNodes = make(map[int]api.NodeID, len(w.Nodes))
+		for id := range w.Nodes {
+			if i := api.NodeIndex(id); i >= 0 {
+				w.globalNodes[i], w.globalOrder = id, append(w.globalOrder, i)
+			}
+		}
+		slices.Sort(w.globalOrder)
+	}
+	return w.globalOrder
+}
+
+// nodeOfGlobalSlot returns the node to which slot i of every global job belongs, or nil if that node is not known.
+func (w *World) nodeOfGlobalSlot(i int) *Node {
+	w.globalSlots()
+	return w.Nodes[w.globalNodes[i]]
+}
