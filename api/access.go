@@ -65,17 +65,18 @@ type Access struct {
 	Volumes        []Volume
 	Devices        []Device
 	CapAdd         []string `json:",omitempty"` // capabilities; privileged tasks have all of them anyway
-	// ByName says that Job.GPUs names a CDI device that is no GPU. The template hash has that among the options.
+	// ByName says that Job.GPUs names a CDI device that is no GPU, which needs [AllowDevices]. It is left out of JSON, since
+	// [Job.TemplateHash] covers Job.GPUs itself.
 	ByName bool `json:"-"`
 }
 
 // Access returns what the tasks of j can use of their node.
 func (j Job) Access() Access {
 	s := j.Spec()
-	return Access{Privileged: s.Privileged, HostNamespaces: s.HostNamespaces, Volumes: s.Volumes, Devices: s.Devices, CapAdd: s.CapAdd, ByName: s.GPUs.namesOthers()}
+	return Access{Privileged: s.Privileged, HostNamespaces: s.HostNamespaces, Volumes: s.Volumes, Devices: s.Devices, CapAdd: s.CapAdd, ByName: s.GPUs.namesOtherDevices()}
 }
 
-// For returns the access of the task with that index, which can have volumes of its own.
+// For returns the access of the task with that index: in the names of its volumes, the index replaces {{.Task.Slot}}.
 func (a Access) For(index int) Access {
 	a.Volumes = slices.Clone(a.Volumes)
 	for i, v := range a.Volumes {
@@ -84,9 +85,9 @@ func (a Access) For(index int) Access {
 	return a
 }
 
-// Needs returns the values that --allow must have on a node for a task to get this access, sorted. It must not have
-// [NoNetworkVolumes] if the result does.
-// sockets are the sockets of container engines on the node, besides the usual ones.
+// Needs returns, sorted, the values that --allow must have on a node for a task to get this access. The exception is
+// [NoNetworkVolumes]: if the result has it, the node must not. Sockets are the paths of sockets of container engines on the
+// node, besides the usual ones.
 func (a Access) Needs(sockets ...string) []string {
 	var needs []string
 	if !a.Privileged {
@@ -96,10 +97,10 @@ func (a Access) Needs(sockets ...string) []string {
 		needs = append(needs, AllowDevices)
 	}
 	sockets = append(sockets, "/run/docker.sock", "/run/containerd/containerd.sock", "/run/podman/podman.sock")
-	if slices.ContainsFunc(a.Volumes, func(v Volume) bool { return slices.ContainsFunc(sockets, v.holds) }) {
+	if slices.ContainsFunc(a.Volumes, func(v Volume) bool { return slices.ContainsFunc(sockets, v.mountsFile) }) {
 		needs = append(needs, AllowEngineSocket)
 	}
-	if slices.ContainsFunc(a.Volumes, Volume.showsNode) {
+	if slices.ContainsFunc(a.Volumes, Volume.exposesNode) {
 		needs = append(needs, AllowHostMounts)
 	}
 	if len(a.HostNamespaces) > 0 {
@@ -115,8 +116,8 @@ func (a Access) Needs(sockets ...string) []string {
 	return needs
 }
 
-// holds reports whether v mounts file or a directory above it.
-func (v Volume) holds(file string) bool {
+// mountsFile reports whether v mounts that file of the node, or a directory above it.
+func (v Volume) mountsFile(file string) bool {
 	source, file := runDir(v.Source), runDir(path.Clean(file))
 	return v.OfNode() && (source == file || strings.HasPrefix(file, strings.TrimSuffix(source, "/")+"/"))
 }
@@ -143,7 +144,7 @@ func Lacks(needs, allowed []string) string {
 }
 
 // validateProcessAccess refuses the fields that give a container access to its node in a job of the driver process.
-func (j Job) validateProcessAccess(bad *faults) {
+func (j Job) validateProcessAccess(bad *fieldErrors) {
 	for _, f := range []struct {
 		name  string
 		given bool
@@ -157,7 +158,7 @@ func (j Job) validateProcessAccess(bad *faults) {
 	}
 }
 
-func (j Job) validateHostNamespaces(bad *faults) {
+func (j Job) validateHostNamespaces(bad *fieldErrors) {
 	for i, name := range j.HostNamespaces {
 		at := fmt.Sprintf("host_namespaces/%d", i)
 		if !slices.Contains([]string{"ipc", "network", "pid"}, name) {
@@ -168,7 +169,7 @@ func (j Job) validateHostNamespaces(bad *faults) {
 	}
 }
 
-func (j Job) validateDevices(bad *faults) {
+func (j Job) validateDevices(bad *fieldErrors) {
 	bad.atMost("devices", len(j.Devices), maxMounts)
 	for i, d := range j.Spec().Devices {
 		at := fmt.Sprintf("devices/%d", i)
@@ -183,7 +184,7 @@ func (j Job) validateDevices(bad *faults) {
 // maxMounts is how many volumes a job can have, and how many devices.
 const maxMounts = 64
 
-func (j Job) validateVolumes(bad *faults) {
+func (j Job) validateVolumes(bad *fieldErrors) {
 	bad.atMost("volumes", len(j.Volumes), maxMounts)
 	seen := map[string]bool{}
 	for i, v := range j.Spec().Volumes {
@@ -195,7 +196,7 @@ func (j Job) validateVolumes(bad *faults) {
 		case "volume":
 			v.validateNamed(bad, at)
 		case "copy":
-			v.validateCopy(bad, at)
+			v.validateReplica(bad, at)
 		case "image":
 			v.validateImage(bad, at)
 		default:
@@ -209,9 +210,59 @@ func (j Job) validateVolumes(bad *faults) {
 	}
 }
 
-// checkPath accepts only absolute paths in their shortest form.
-func checkPath(bad *faults, at, file string) {
+// checkPath adds an error for the field at the JSON pointer at, unless file is an absolute path in its shortest form.
+func checkPath(bad *fieldErrors, at, file string) {
 	if !path.IsAbs(file) || path.Clean(file) != file || len(file) > 4096 || strings.ContainsRune(file, 0) {
 		bad.add(at, "%.80q is not an absolute path (write it like /srv/data, without .. and without a / at the end)", file)
+	}
+}
+
+const (
+	allCapabilities = "ALL" // stands for all capabilities in a list
+	netRaw          = "NET_RAW"
+)
+
+// defaultCapabilities are the Linux capabilities that Docker gives each container, without NET_RAW, which orch gives only on
+// nodes that allow it.
+var defaultCapabilities = strings.Fields(`
+	AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL MKNOD NET_BIND_SERVICE SETFCAP SETGID SETPCAP
+	SETUID SYS_CHROOT`)
+
+// specialCapabilities are the Linux capabilities that Docker does not give a container by default.
+var specialCapabilities = strings.Fields(`
+	AUDIT_CONTROL AUDIT_READ BLOCK_SUSPEND BPF CHECKPOINT_RESTORE DAC_READ_SEARCH IPC_LOCK
+	IPC_OWNER LEASE LINUX_IMMUTABLE MAC_ADMIN MAC_OVERRIDE NET_ADMIN NET_BROADCAST PERFMON SYSLOG
+	SYS_ADMIN SYS_BOOT SYS_MODULE SYS_NICE SYS_PACCT SYS_PTRACE SYS_RAWIO SYS_RESOURCE SYS_TIME
+	SYS_TTY_CONFIG WAKE_ALARM`)
+
+// capabilities returns names of capabilities as the kernel's documentation has them, but without
+// CAP_, sorted and each once. As with Docker, they can be given in any case and with CAP_.
+func capabilities(names []string) []string {
+	var out []string
+	for _, name := range names {
+		out = append(out, strings.TrimPrefix(strings.ToUpper(name), "CAP_"))
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+// capabilityNeeds returns the values that --allow must have on a node for a task to get these
+// capabilities.
+func capabilityNeeds(names []string) (needs []string) {
+	names = capabilities(names)
+	if slices.ContainsFunc(names, func(name string) bool { return name != netRaw && !slices.Contains(defaultCapabilities, name) }) {
+		needs = append(needs, AllowCapabilities)
+	}
+	if slices.Contains(names, netRaw) || slices.Contains(names, allCapabilities) {
+		needs = append(needs, AllowNetRaw)
+	}
+	return needs
+}
+
+func validateCapabilities(bad *fieldErrors, at string, names []string) {
+	for _, name := range names {
+		if name != allCapabilities && name != netRaw && !slices.Contains(defaultCapabilities, name) && !slices.Contains(specialCapabilities, name) {
+			bad.add(at, "%.40q is not a capability, such as NET_ADMIN, or ALL", name)
+		}
 	}
 }

@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// Membership is the part of Service that is about the cluster as a whole, its members, and
-// what single nodes have and see.
+// Membership is the part of [Service] that is about the cluster as a whole, its members, and what single nodes have and see.
 type Membership interface {
 	// Cluster describes the cluster as this node sees it.
 	Cluster(ctx context.Context) (Cluster, error)
@@ -101,10 +100,10 @@ const (
 	MaxJoinTimeout = 5 * time.Minute
 )
 
-// Validate returns an Invalid error with all faults of j, or nil. It does not check whether the
+// Validate returns an Invalid error with all that is wrong with j, or nil. It does not check whether the
 // token can be read.
 func (j Joining) Validate() error {
-	var bad faults
+	var bad fieldErrors
 	if len(j.Peers) == 0 || len(j.Peers) > MaxJoinPeers {
 		bad.add("peers", "1 to %d addresses are needed", MaxJoinPeers)
 	}
@@ -114,7 +113,7 @@ func (j Joining) Validate() error {
 	return bad.invalid("the request to join is not valid")
 }
 
-// Within returns how long to try.
+// Within returns how long the node tries to join: Timeout, or [JoinTimeout] if that is 0.
 func (j Joining) Within() time.Duration { return cmp.Or(time.Duration(j.Timeout), JoinTimeout) }
 
 // Joined is the answer to a request to join a cluster.
@@ -154,3 +153,36 @@ type Digest struct {
 	Digest  string `json:"digest"`
 	Records int    `json:"records"` // how many records the table has, including those of removed jobs
 }
+
+// Rotation asks for another secret of the cluster, which some members do not get.
+type Rotation struct {
+	// Without names the nodes to put out, by id, short id or name. They cannot reach the others any more, and can
+	// no longer use the API.
+	Without []string `json:"without,omitempty"`
+	// Stay lists the members that a person knows. If there is another one that is not in Without, nothing
+	// changes: whoever took a machine may have added it. Without a list, all others stay.
+	Stay []NodeID `json:"stay,omitempty"`
+	// Revoke names the tokens for the API that stop working.
+	Revoke []string `json:"revoke,omitempty"`
+	// Keep lists the tokens that a person knows, and that go on working. If there is another one that is not in
+	// Revoke, nothing changes. If it is null, all others go on.
+	Keep []string `json:"keep,omitzero"`
+}
+
+// Rotated says who uses the new secret.
+type Rotated struct {
+	Stay []NodeID `json:"stay"`
+	Away []NodeID `json:"away"` // members that were not alive: each needs the new join token
+	Out  []NodeID `json:"out"`
+}
+
+// Validate returns an Invalid error if r names too many nodes.
+func (r Rotation) Validate() error {
+	var bad fieldErrors
+	for field, count := range map[string]int{"without": len(r.Without), "stay": len(r.Stay), "revoke": len(r.Revoke), "keep": len(r.Keep)} {
+		bad.atMost(field, count, maxRotated)
+	}
+	return bad.invalid("the request for another secret is not valid")
+}
+
+const maxRotated = 10_000

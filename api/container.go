@@ -96,8 +96,8 @@ func tmpfsSpec(word string) string {
 	}
 }
 
-// ParseSecurityOpt reads an option of docker run --security-opt, as far as orch knows it. Gain is
-// [ContainerOptions.NewPrivileges].
+// ParseSecurityOpt reads a value of docker run --security-opt. Known is false for all but no-new-privileges. Gain is the value
+// for [ContainerOptions.NewPrivileges].
 func ParseSecurityOpt(option string) (gain, known bool) {
 	switch strings.Replace(option, "=", ":", 1) {
 	case "no-new-privileges", "no-new-privileges:true":
@@ -131,14 +131,14 @@ func parseExtraHost(s string) (string, error) {
 	return name + ":" + ip.String(), nil
 }
 
-func (j Job) validateWorkingDir(bad *faults) {
+func (j Job) validateWorkingDir(bad *fieldErrors) {
 	if j.WorkingDir != "" {
 		checkPath(bad, "working_dir", j.WorkingDir)
 	}
 }
 
 // validateProcessOptions refuses all ContainerOptions but WorkingDir in a job of the driver process.
-func (j Job) validateProcessOptions(bad *faults) {
+func (j Job) validateProcessOptions(bad *fieldErrors) {
 	if j.Driver == "process" {
 		j.WorkingDir = ""
 		for _, name := range slices.Sorted(maps.Keys(jsonFields(j.ContainerOptions))) { // those that are not empty
@@ -147,19 +147,19 @@ func (j Job) validateProcessOptions(bad *faults) {
 	}
 }
 
-func (j Job) validateUser(bad *faults) {
+func (j Job) validateUser(bad *fieldErrors) {
 	if !userName.MatchString(j.User) {
 		bad.add("user", "%.80q is not a user (write it like www-data, 1000 or 1000:1000)", j.User)
 	}
 }
 
-func (j Job) validateHostname(bad *faults) {
+func (j Job) validateHostname(bad *fieldErrors) {
 	if j.Hostname != "" && !ValidNodeName(j.Hostname) {
 		bad.add("hostname", "%.80q is not a host name (1 to 63 of A-Z a-z 0-9 . _ -, beginning and ending with a letter or digit)", j.Hostname)
 	}
 }
 
-func (j Job) validateExtraHosts(bad *faults) {
+func (j Job) validateExtraHosts(bad *fieldErrors) {
 	for i, word := range j.ExtraHosts {
 		if _, err := parseExtraHost(word); err != nil {
 			bad.add(fmt.Sprintf("extra_hosts/%d", i), "%s", err)
@@ -167,19 +167,19 @@ func (j Job) validateExtraHosts(bad *faults) {
 	}
 }
 
-func (j Job) validateAttended(bad *faults) {
+func (j Job) validateAttended(bad *fieldErrors) {
 	if j.Attended && !j.Once() {
 		bad.add("attended", "only the program of a batch job with the restart policy \"no\" can wait for a client, since nobody would run it again")
 	}
 }
 
-func (j Job) validateStopSignal(bad *faults) {
+func (j Job) validateStopSignal(bad *fieldErrors) {
 	if j.StopSignal != "" && !signalName.MatchString(j.StopSignal) {
 		bad.add("stop_signal", "%.40q is not a signal (write it like SIGINT)", j.StopSignal)
 	}
 }
 
-func (j Job) validateShmSize(bad *faults) {
+func (j Job) validateShmSize(bad *fieldErrors) {
 	if j.ShmSize < 0 || j.ShmSize > 1<<50 || j.ShmSize > 0 && j.ShmSize < 4<<10 {
 		bad.add("shm_size", "must be from 4KiB to 1PiB, or 0 for the usual size")
 	}
@@ -188,20 +188,20 @@ func (j Job) validateShmSize(bad *faults) {
 // maxPids is how many processes and threads a machine can have.
 const maxPids = 1 << 22
 
-func (j Job) validatePidsLimit(bad *faults) {
+func (j Job) validatePidsLimit(bad *fieldErrors) {
 	if j.PidsLimit < -1 || j.PidsLimit > maxPids {
 		bad.add("pids_limit", "must be from 1 to %d, 0 for the usual number, or -1 for no limit", maxPids)
 	}
 }
 
 // validateShmOfNode refuses a size of /dev/shm for a task that uses the shared memory of its node.
-func (j Job) validateShmOfNode(bad *faults) {
+func (j Job) validateShmOfNode(bad *fieldErrors) {
 	if j.ShmSize > 0 && slices.Contains(j.HostNamespaces, "ipc") {
 		bad.add("shm_size", "the task uses the shared memory of its node, which has its own size")
 	}
 }
 
-func (j Job) validateSysctls(bad *faults) {
+func (j Job) validateSysctls(bad *fieldErrors) {
 	for _, name := range slices.Sorted(maps.Keys(j.Sysctls)) {
 		at := "sysctls/" + PointerToken(name)
 		switch value := j.Sysctls[name]; {
@@ -215,7 +215,7 @@ func (j Job) validateSysctls(bad *faults) {
 	}
 }
 
-func (j Job) validateContainerLabels(bad *faults) {
+func (j Job) validateContainerLabels(bad *fieldErrors) {
 	for _, key := range slices.Sorted(maps.Keys(j.ContainerLabels)) {
 		at, value := "container_labels/"+PointerToken(key), j.ContainerLabels[key]
 		if key == "" || len(key) > 1024 || len(value) > maxWord || strings.ContainsRune(key+value, 0) {
@@ -226,7 +226,7 @@ func (j Job) validateContainerLabels(bad *faults) {
 	}
 }
 
-func (j Job) validateAliases(bad *faults) {
+func (j Job) validateAliases(bad *fieldErrors) {
 	bad.atMost("aliases", len(j.Aliases), 64)
 	for i, name := range j.Aliases {
 		if !extraName.MatchString(name) {
@@ -235,7 +235,7 @@ func (j Job) validateAliases(bad *faults) {
 	}
 }
 
-func (j Job) validateGroups(bad *faults) {
+func (j Job) validateGroups(bad *fieldErrors) {
 	for i, group := range j.GroupAdd {
 		if !groupName.MatchString(group) {
 			bad.add(fmt.Sprintf("group_add/%d", i), "%.80q is not the name or number of a group", group)
@@ -243,7 +243,8 @@ func (j Job) validateGroups(bad *faults) {
 	}
 }
 
-// NetworkOf returns the name of the job whose tasks lend theirs their network, or "".
+// NetworkOf returns the name of the job whose tasks own the network namespace that these containers join as sidecars, or "" if
+// they join none.
 func (o ContainerOptions) NetworkOf() string {
 	if name, ok := strings.CutPrefix(o.NetworkMode, "job:"); ok {
 		return name
@@ -251,9 +252,9 @@ func (o ContainerOptions) NetworkOf() string {
 	return ""
 }
 
-// validateNetworkMode checks the network mode. What belongs to a network cannot be set for a task that uses that of
-// another one, as with Docker.
-func (j Job) validateNetworkMode(bad *faults) {
+// validateNetworkMode checks NetworkMode. As with Docker, a sidecar, which joins the network of another job, cannot have ports,
+// a host name or extra hosts of its own.
+func (j Job) validateNetworkMode(bad *fieldErrors) {
 	owner, onNode := j.NetworkOf(), slices.Contains(j.HostNamespaces, "network")
 	switch {
 	case j.NetworkMode == "":
@@ -285,7 +286,7 @@ func (j Job) validateNetworkMode(bad *faults) {
 // logOptions are the options of the log drivers that keep logs on the node.
 var logOptions = []string{"compress", "env", "env-regex", "labels", "labels-regex", "max-buffer-size", "max-file", "max-size", "mode", "tag"}
 
-func (l Logging) validate(bad *faults) {
+func (l Logging) validate(bad *fieldErrors) {
 	if !slices.Contains([]string{"", "json-file", "local", "none"}, l.Driver) {
 		bad.add("logging/driver", "%.40q is none of json-file, local, none. The owner of a node can set others for all containers, in the engine's daemon.json", l.Driver)
 	}
@@ -300,7 +301,7 @@ func (l Logging) validate(bad *faults) {
 	}
 }
 
-func (j Job) validateEntrypoint(bad *faults) {
+func (j Job) validateEntrypoint(bad *fieldErrors) {
 	checkWords(bad, "entrypoint", j.Entrypoint)
 	switch {
 	case len(j.Entrypoint) == 0 || j.Entrypoint[0] != "":
@@ -311,7 +312,7 @@ func (j Job) validateEntrypoint(bad *faults) {
 	}
 }
 
-func (j Job) validateTmpfs(bad *faults) {
+func (j Job) validateTmpfs(bad *fieldErrors) {
 	bad.atMost("tmpfs", len(j.Tmpfs), maxMounts)
 	seen := map[string]bool{"/": true}
 	for _, v := range j.Volumes {
@@ -333,7 +334,7 @@ func (j Job) validateTmpfs(bad *faults) {
 	}
 }
 
-func (j Job) validateUlimits(bad *faults) {
+func (j Job) validateUlimits(bad *fieldErrors) {
 	for _, name := range slices.Sorted(maps.Keys(j.Ulimits)) {
 		at, l := "ulimits/"+PointerToken(name), j.Ulimits[name]
 		if _, err := (&units.Ulimit{Name: name}).GetRlimit(); err != nil {

@@ -11,6 +11,12 @@
 // one auction. An [Error] says why a request was refused, with a code for programs and a
 // text for people.
 //
+// Each field of a Job has one row in the table of options.go, which says how it is checked, in which format it is stored, and what
+// a change of it does to the tasks.
+//
+// Exported names keep the words that users see. A "life" is an incarnation of a name, a "generation" a version of a job, a "copy"
+// of a volume a replica, a "sheet" an auction record, and a job that is set "aside" is quarantined.
+//
 // This package does no I/O, reads no clock and imports no other package of orch. Its structs
 // are also the JSON of the HTTP API. There, names are snake_case, lists and maps are never
 // null, memory is a whole number of bytes, and durations are strings such as "10s". Within

@@ -29,9 +29,9 @@ type Exec struct {
 	Cols       int               `json:"cols,omitempty"`       // its width
 }
 
-// Validate returns an Invalid error with all faults of e if no node could run it, or nil.
+// Validate returns an Invalid error with all that is wrong with e if no node could run it, or nil.
 func (e Exec) Validate() error {
-	var bad faults
+	var bad fieldErrors
 	if e.Main && len(e.Command) > 0 {
 		bad.add("command", "the task itself says what its program is")
 	}

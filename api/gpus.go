@@ -24,8 +24,8 @@ type GPUs struct {
 	Options      map[string]string `json:"options,omitempty"`      // for the driver
 }
 
-// ParseGPUs reads a value of docker run --gpus: "all", "2", "device=0" or, with quotes inside, `"device=0,2"`. None are
-// "" and "0".
+// ParseGPUs reads a value of docker run --gpus: "all", "2", "device=0" or, with quotes inside, `"device=0,2"`. The values ""
+// and "0" ask for no GPU.
 func ParseGPUs(s string) (GPUs, error) {
 	fields, err := csv.NewReader(strings.NewReader(s)).Read()
 	if s == "" {
@@ -70,9 +70,9 @@ func ParseGPUs(s string) (GPUs, error) {
 // IsZero reports whether a task uses no GPU.
 func (g GPUs) IsZero() bool { return g.Count == 0 && len(g.IDs) == 0 }
 
-// namesOthers reports whether g names a device of the Container Device Interface, VENDOR/CLASS=NAME, whose class is not gpu.
+// namesOtherDevices reports whether g names a device of the Container Device Interface, VENDOR/CLASS=NAME, whose class is not gpu.
 // Such a device can be anything of the node. Drivers join ids with commas, so one id can hide several.
-func (g GPUs) namesOthers() bool {
+func (g GPUs) namesOtherDevices() bool {
 	return slices.ContainsFunc(strings.Split(strings.Join(g.IDs, ","), ","), func(id string) bool {
 		kind, _, named := strings.Cut(id, "=")
 		_, class, _ := strings.Cut(kind, "/")
@@ -80,7 +80,7 @@ func (g GPUs) namesOthers() bool {
 	})
 }
 
-// spec returns g in its usual form.
+// spec returns g in its canonical form: its capabilities are sorted and without "gpu", and it is zero if it asks for no GPU.
 func (g GPUs) spec() GPUs {
 	if g.IsZero() {
 		return GPUs{}
@@ -94,8 +94,8 @@ func (g GPUs) spec() GPUs {
 	return g
 }
 
-// least returns how many GPUs a node must have.
-func (g GPUs) least() int {
+// minCount returns how many GPUs a node must have to give a task those that g asks for.
+func (g GPUs) minCount() int {
 	if len(g.IDs) == 0 {
 		return cmp.Or(max(g.Count, 0), 1)
 	}
@@ -108,9 +108,9 @@ func (g GPUs) least() int {
 	return least
 }
 
-// lack says why a node with so many GPUs cannot run the task, or "".
-func (g GPUs) lack(has int) string {
-	switch need := g.least(); {
+// shortage says why a node with has GPUs cannot run a task that asks for g. It returns "" if the node has enough.
+func (g GPUs) shortage(has int) string {
+	switch need := g.minCount(); {
 	case g.IsZero() || has >= need:
 		return ""
 	case has == 0:
@@ -125,7 +125,7 @@ func (g GPUs) lack(has int) string {
 // maxGPUs is how many GPUs a node can have.
 const maxGPUs = 1024
 
-func (g GPUs) validate(bad *faults) {
+func (g GPUs) validate(bad *fieldErrors) {
 	if g.Count < AllGPUs || g.Count > maxGPUs || len(g.IDs) > maxGPUs {
 		bad.add("gpus", "must be from 1 to %d GPUs, or -1 for all", maxGPUs)
 	}

@@ -23,7 +23,7 @@ type Healthcheck struct {
 	Disable     bool     `json:"disable,omitempty"`      // make no checks, not even those of the image
 }
 
-// IsZero reports whether h says nothing.
+// IsZero reports whether no field of h is set, so that the image decides about health checks.
 func (h Healthcheck) IsZero() bool {
 	return len(h.Test) == 0 && !h.ByNode() && h.Interval == 0 && h.Timeout == 0 && h.Retries == 0 && h.StartPeriod == 0 && !h.Disable
 }
@@ -43,7 +43,7 @@ func (h Healthcheck) Port() int {
 	return int(n)
 }
 
-// spec returns h in its usual form. Compose has two ways to disable the checks.
+// spec returns h in its canonical form, in which Disable stands for the test ["NONE"] of Compose.
 func (h Healthcheck) spec() Healthcheck {
 	h.Test = append([]string(nil), h.Test...)
 	if slices.Equal(h.Test, []string{"NONE"}) {
@@ -53,7 +53,7 @@ func (h Healthcheck) spec() Healthcheck {
 }
 
 // validateHealthcheck checks how the health of the tasks is found out.
-func (j Job) validateHealthcheck(bad *faults) {
+func (j Job) validateHealthcheck(bad *fieldErrors) {
 	h := j.Healthcheck.spec()
 	if h.Disable {
 		if h.Disable = false; !h.IsZero() {

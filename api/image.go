@@ -4,13 +4,17 @@ import (
 	"context"
 	"io"
 	"regexp"
+	"strings"
+
+	"github.com/distribution/reference"
 )
 
-// LabelFiles is the label of images that no task runs. They have only files to mount, and so suit every
-// processor.
+// LabelFiles is the label of images that hold only files for tasks to mount. No task runs them, so they suit every
+// architecture.
 const LabelFiles = "orch.files"
 
-// FilesImage begins the names of images that orch deploy makes of files. No registry has them.
+// FilesImage is the prefix of the names of images that orch deploy makes of local files, so that tasks on other nodes can mount
+// them. No registry has them.
 const FilesImage = "orch-files:"
 
 var (
@@ -73,4 +77,78 @@ type ImageCopy struct {
 	Progress string `json:"progress,omitempty"` // "40% of 104MiB from n1"
 	Done     bool   `json:"done,omitempty"`     // tasks can use the image there
 	Error    string `json:"error,omitempty"`    // why the node did not get it
+}
+
+var wellFormedDigest = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
+
+// PinnedImage returns the name of the image that the tasks of j run: Image and, if the job has one,
+// the digest.
+func (j Job) PinnedImage() string {
+	if j.Digest == "" {
+		return j.Image
+	}
+	return j.Image + "@" + j.Digest
+}
+
+// CanPin reports whether Image is a name that a digest could be added to. That is not so for a job without an image, for the ID
+// of an image, and for a name that has a digest.
+func (j Job) CanPin() bool {
+	ref, err := reference.ParseAnyReference(j.Image)
+	if err != nil {
+		return false
+	}
+	_, named := ref.(reference.Named)
+	_, digested := ref.(reference.Digested)
+	return named && !digested
+}
+
+func (j Job) validateDigest(bad *fieldErrors) {
+	if j.Digest != "" && !wellFormedDigest.MatchString(j.Digest) {
+		bad.add("digest", "%.80q is no digest: write sha256: and 64 hexadecimal digits in lower case, or leave it out to get what the registry has now", j.Digest)
+	}
+}
+
+// keepDigest gives j the digest of old, if j has none and names the same image.
+func keepDigest(j *Job, old Job) {
+	if j.Digest == "" && j.Image == old.Image {
+		j.Digest = old.Digest
+	}
+}
+
+// Login is a user and password for a registry. It is the value of a secret, as JSON.
+type Login struct {
+	Username string `json:"username"`
+	Password string `json:"password"`
+}
+
+// LoginPrefix begins the names of the secrets that are logins. The name of the registry follows, as in
+// "login@ghcr.io". No job can mount them.
+const LoginPrefix = "login@"
+
+// RegistryName returns the host name of a registry that may be written as a URL. For all names of Docker Hub, and for "", it
+// returns "docker.io".
+func RegistryName(s string) string {
+	s = strings.TrimPrefix(strings.TrimPrefix(s, "https://"), "http://")
+	s, _, _ = strings.Cut(s, "/")
+	switch s {
+	case "", "index.docker.io", "registry-1.docker.io":
+		return "docker.io"
+	}
+	return s
+}
+
+// An ImageChecker finds out whether the images of jobs can still be had. The [Service] of a node and that of package rest are
+// ImageCheckers.
+type ImageChecker interface {
+	// MissingImages lists the images that jobs need, that no live node has, and that no registry gives, sorted by job. Jobs
+	// that are stopped and batch jobs without a schedule do not count. It leaves out an image if a node does not say
+	// whether it has it. It fails with NotSupported on a node that runs no containers.
+	MissingImages(ctx context.Context) ([]MissingImage, error)
+}
+
+// MissingImage is an image that a job needs, that no live node has, and that no registry gives.
+type MissingImage struct {
+	Job   string `json:"job"`
+	Image string `json:"image"` // with the digest, if the job has one
+	Hint  string `json:"hint"`  // how to get it back
 }

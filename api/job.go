@@ -1,6 +1,10 @@
 package api
 
-import "time"
+import (
+	"cmp"
+	"iter"
+	"time"
+)
 
 // LabelProject is the label that says which project a job belongs to.
 const LabelProject = "orch.project"
@@ -184,9 +188,8 @@ func NewJob() Job {
 	}
 }
 
-// StopFirst reports whether the old copy of a task must have stopped before a new one starts.
-// That is so for batch jobs, for tasks that write to directories of their node or to named volumes,
-// and if Update.Order says so.
+// StopFirst reports whether the old instance of a task must have stopped before a new one starts. That is so for batch jobs,
+// for tasks that write to directories of their node or to named volumes, and if Update.Order says so.
 func (j Job) StopFirst() bool { return j.Type == BatchJob || j.Update.Order == StopFirst || j.Writes() }
 
 // Once reports whether each task of the job runs at most once, even if it fails or its node
@@ -206,3 +209,148 @@ func (j Job) Over() bool {
 // Frozen reports whether tasks on an unreachable node are replaced only after that node has
 // left or was removed.
 func (j Job) Frozen() bool { return j.OnPartition == "freeze" }
+
+// Runs reports whether an instance of the task runs: that of the latest attempt, or an earlier one that keeps running until the
+// latest does.
+func (t Task) Runs() bool { return t.State == Running || t.Serving != nil }
+
+// Tried reports whether t runs, and has not passed a health check yet.
+func (t Task) Tried() bool { return t.State == Running && t.Serving == nil && t.Health == "starting" }
+
+// MayRun reports whether the task may have a container or process that can be stopped. Those of
+// a dead node cannot.
+func (t Task) MayRun() bool { return !t.State.Final() && t.State != Pending && t.State != Lost }
+
+// Fails reports whether t, a task of j, has failed. If the tasks of j run at most once, a task
+// that is lost or was stopped has failed too, since it will not be replaced.
+func (j Job) Fails(t Task) bool {
+	return t.State == Failed || j.Once() && (t.State == Lost || t.State == Stopped)
+}
+
+// endedForGood reports whether t has ended, and does not start again by itself.
+func (t Task) endedForGood() bool { return !t.Runs() && (t.Over || t.State == Complete) }
+
+// StatusOf returns the status of j, without a reason, if these are its tasks. Each task counts
+// once: as complete, running or failed, and otherwise as pending. A task with health checks runs once
+// one has passed. A task of which nobody knows whether it still runs counts as pending.
+func (j Job) StatusOf(tasks iter.Seq[Task]) Status {
+	var s Status
+	done, old, unknown := 0, 0, 0
+	s.Over = j.Type != BatchJob
+	for t := range tasks {
+		s.Wanted++
+		s.Over = s.Over && t.endedForGood()
+		switch {
+		case t.State == Complete:
+			done++
+		case t.State == Running && t.Unknown != "" && t.Serving == nil:
+			s.Pending++
+			unknown++
+		case t.Runs() && !t.Tried():
+			s.Running++
+			if t.Unproven || t.TemplateHash != j.Template || t.Serving != nil && t.Serving.TemplateHash != j.Template {
+				old++
+			}
+		case j.Fails(t):
+			s.Failed++
+		default:
+			s.Pending++
+		}
+	}
+	s.Over = s.Over && s.Wanted > 0
+	switch {
+	case (j.Type == BatchJob || s.Over) && done == s.Wanted:
+		s.State = JobComplete
+	case (j.Once() || s.Over) && s.Failed > 0 && s.Failed+done == s.Wanted:
+		s.State = JobFailed
+	case s.Running+done == s.Wanted && old > 0:
+		s.State = JobUpdating
+	case s.Running+done == s.Wanted:
+		s.State = JobRunning
+	case s.Running+done+unknown > 0:
+		s.State = JobDegraded
+	case s.Failed > 0:
+		s.State = JobFailed
+	default:
+		s.State = JobPending
+	}
+	return s
+}
+
+// UpdateConfig says how tasks are replaced when their job changes. Names and values are those of
+// Compose. What is empty has the usual value.
+type UpdateConfig struct {
+	Monitor         *Duration `json:"monitor,omitempty"`           // how long a task in a new form has to run, and to be healthy, before it counts as good; 10s by default
+	Order           string    `json:"order,omitempty"`             // "start-first" (the default) stops an old copy when the new one is good, "stop-first" before the new one starts
+	FailureAction   string    `json:"failure_action,omitempty"`    // when a task fails before it is good: "rollback" (the default) gives the job its earlier form again, "pause" replaces no more tasks, "continue" goes on
+	MaxFailureRatio float64   `json:"max_failure_ratio,omitempty"` // the share of the tasks that may fail before that; 0 by default
+	Paused          bool      `json:"paused,omitempty"`            // replace no tasks until further notice
+}
+
+// DefaultMonitor is the usual UpdateConfig.Monitor.
+const DefaultMonitor = 10 * time.Second
+
+// The values of UpdateConfig.FailureAction and Order.
+const (
+	FailureRollback = "rollback"
+	FailurePause    = "pause"
+	FailureContinue = "continue"
+
+	StartFirst = "start-first"
+	StopFirst  = "stop-first"
+)
+
+// Monitor returns how long a task of a new version of the job has to run before it counts as good.
+func (j Job) Monitor() time.Duration {
+	if j.Update.Monitor == nil {
+		return DefaultMonitor
+	}
+	return time.Duration(*j.Update.Monitor)
+}
+
+// MayFail returns how many tasks, of that many in all, may fail with a new version of the job before Update.FailureAction
+// applies.
+func (j Job) MayFail(tasks int) int {
+	if j.Update.FailureAction == FailureContinue {
+		return tasks
+	}
+	return int(j.Update.MaxFailureRatio * float64(tasks))
+}
+
+// or returns u with the values of o where u is empty.
+func (u UpdateConfig) or(o UpdateConfig) UpdateConfig {
+	return UpdateConfig{
+		cmp.Or(u.Monitor, o.Monitor), cmp.Or(u.Order, o.Order), cmp.Or(u.FailureAction, o.FailureAction),
+		cmp.Or(u.MaxFailureRatio, o.MaxFailureRatio), u.Paused || o.Paused,
+	}
+}
+
+func (j Job) validateUpdate(bad *fieldErrors) {
+	u := j.Update
+	checkRange(bad, "update/monitor", j.Monitor(), 0, day)
+	checkChoice(bad, "update/order", cmp.Or(u.Order, StartFirst), StartFirst, StopFirst)
+	checkChoice(bad, "update/failure_action", cmp.Or(u.FailureAction, FailureRollback), FailureRollback, FailurePause, FailureContinue)
+	if !(u.MaxFailureRatio >= 0 && u.MaxFailureRatio <= 1) {
+		bad.add("update/max_failure_ratio", "must be from 0 to 1")
+	}
+}
+
+// validateSchedule checks whether the job can have a schedule. The node that takes the job reads the schedule itself.
+func (j Job) validateSchedule(bad *fieldErrors) {
+	switch {
+	case j.Schedule == "" && j.TimeZone != "":
+		bad.add("time_zone", "only a job with a schedule has a time zone")
+	case j.Schedule == "":
+	case j.Type != BatchJob:
+		bad.add("type", "only a batch job has a schedule: its tasks run to their end")
+	case j.Attended:
+		bad.add("schedule", "a program in your terminal has no schedule")
+	}
+}
+
+// keepSchedule gives j the schedule and the time zone of old, if j has no schedule and is of the same type.
+func keepSchedule(j *Job, old Job) {
+	if old.Schedule != "" && j.Schedule == "" && j.Type == old.Type {
+		j.Schedule, j.TimeZone = old.Schedule, old.TimeZone
+	}
+}

@@ -83,7 +83,7 @@ func (d Draining) Validate() error {
 	if t := d.Timeout; t == nil || *t >= 0 && *t <= Duration(MaxDrainTimeout) {
 		return nil
 	}
-	var bad faults
+	var bad fieldErrors
 	bad.add("timeout", "must be from 0s to %s", MaxDrainTimeout)
 	return bad.invalid("the request to drain is not valid")
 }
@@ -94,9 +94,9 @@ const MaxGivenLabels = 64
 // LabelChange sets labels of a node, by key. A null removes the label that was set before.
 type LabelChange map[string]*string
 
-// Validate returns an Invalid error with all faults of c, or nil.
+// Validate returns an Invalid error with all that is wrong with c, or nil.
 func (c LabelChange) Validate() error {
-	var bad faults
+	var bad fieldErrors
 	for _, key := range slices.Sorted(maps.Keys(c)) {
 		value := ""
 		if c[key] != nil {
@@ -120,4 +120,57 @@ type View struct {
 	Known    int    `json:"known"`    // how many members have not left
 	Synced   bool   `json:"synced"`   // has compared its table with another node's since it started
 	Isolated bool   `json:"isolated"` // knows other nodes and sees none of them
+}
+
+// Usage is what all programs of a node's machine use, those of other owners included.
+type Usage struct {
+	Node NodeID    `json:"node"`
+	Name string    `json:"name"`
+	Used Resources `json:"used"` // of the CPUs, the mean since somebody last asked
+	Has  Resources `json:"has"`  // of the machine, which may be more than the node offers to jobs
+}
+
+// ComposeContainer is a container of docker compose on a node. It runs, or the engine starts it again
+// when the engine or the machine restarts.
+type ComposeContainer struct {
+	Name    string   `json:"name"`    // such as "shop-db-1"
+	Project string   `json:"project"` // as docker compose calls it
+	Service string   `json:"service"`
+	Dir     string   `json:"dir"` // the directory of the project on that machine, or ""
+	Image   string   `json:"image"`
+	Running bool     `json:"running"`
+	Volumes []Volume `json:"volumes"` // what it mounts; links in the paths of directories are followed
+}
+
+// Aside is a job that a node has set aside. A node does that when it comes back after a long
+// absence with jobs that the others do not know, since these may have been removed meanwhile.
+// The job is kept in a file, and can be restored if it is still needed.
+type Aside struct {
+	Job      string    `json:"job"` // empty if the file cannot be read
+	Life     int64     `json:"life"`
+	Node     NodeID    `json:"node"` // the node that set it aside
+	NodeName string    `json:"node_name"`
+	Time     time.Time `json:"time"`     // when it was set aside
+	Reason   string    `json:"reason"`   // why it was set aside, or why the file cannot be read
+	Spec     *Job      `json:"spec"`     // the job as it was
+	Stopped  bool      `json:"stopped"`  // the job was stopped
+	Complete int       `json:"complete"` // how many tasks were complete; they run again if the job is restored
+	Taken    bool      `json:"taken"`    // there is a job of that name now, so this one cannot be restored
+	File     string    `json:"file"`     // the name of the file with the job; it may have other jobs too
+	Path     string    `json:"path"`     // the path of the file on the node
+}
+
+// Restoring says which job to restore that a node has set aside.
+type Restoring struct {
+	Job  string `json:"job"`
+	File string `json:"file"` // which file to take the job from, if several have it; empty for the one with its latest version
+}
+
+// Validate returns an Invalid error unless r names a job.
+func (r Restoring) Validate() error {
+	var bad fieldErrors
+	if !ValidJobName(r.Job) {
+		bad.add("job", "is needed: the name of a job")
+	}
+	return bad.invalid("the request to restore a job is not valid")
 }

@@ -28,7 +28,7 @@ func optionTable() []option {
 		{field: "image", effect: replacesTasks},
 		{
 			field: "command", effect: replacesTasks,
-			check:     func(j Job, bad *faults) { checkWords(bad, "command", j.Command) },
+			check:     func(j Job, bad *fieldErrors) { checkWords(bad, "command", j.Command) },
 			normalize: func(j *Job) { j.Command = listOrEmpty(j.Command) },
 		},
 		{field: "env", effect: replacesTasks, check: Job.validateEnv, normalize: func(j *Job) { j.Env = mapOrEmpty(j.Env) }},
@@ -76,7 +76,7 @@ func optionTable() []option {
 		},
 		{
 			field: "cap_add", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks,
-			check:     func(j Job, bad *faults) { validateCapabilities(bad, "cap_add", capabilities(j.CapAdd)) },
+			check:     func(j Job, bad *fieldErrors) { validateCapabilities(bad, "cap_add", capabilities(j.CapAdd)) },
 			normalize: func(j *Job) { j.CapAdd = capabilities(j.CapAdd) },
 		},
 		{
@@ -111,7 +111,7 @@ func optionTable() []option {
 		},
 		{
 			field: "cap_drop", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks,
-			check:     func(j Job, bad *faults) { validateCapabilities(bad, "cap_drop", j.CapDrop) },
+			check:     func(j Job, bad *fieldErrors) { validateCapabilities(bad, "cap_drop", j.CapDrop) },
 			normalize: func(j *Job) { j.CapDrop = capabilities(j.CapDrop) },
 		},
 		{
@@ -140,12 +140,12 @@ func optionTable() []option {
 		},
 		{
 			field: "logging", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks,
-			check:     func(j Job, bad *faults) { j.Logging.validate(bad) },
+			check:     func(j Job, bad *fieldErrors) { j.Logging.validate(bad) },
 			normalize: func(j *Job) { j.Logging.Options = mapOrNil(j.Logging.Options) },
 		},
 		{
 			field: "gpus", format: FormatThree, drivers: dockerOnly, effect: replacesTasks,
-			check:     func(j Job, bad *faults) { j.GPUs.validate(bad) },
+			check:     func(j Job, bad *fieldErrors) { j.GPUs.validate(bad) },
 			normalize: func(j *Job) { j.GPUs = j.GPUs.spec() },
 		},
 		{field: "init", format: FormatTwo, drivers: dockerOnly, effect: replacesTasks},
@@ -186,17 +186,21 @@ func optionTable() []option {
 		},
 		{
 			field: "stop_timeout", effect: replacesTasks, essential: true,
-			check: func(j Job, bad *faults) { checkRange(bad, "stop_timeout", time.Duration(j.StopTimeout), 0, time.Hour) },
+			check: func(j Job, bad *fieldErrors) {
+				checkRange(bad, "stop_timeout", time.Duration(j.StopTimeout), 0, time.Hour)
+			},
 		},
 		{
 			field: "start_timeout", essential: true,
-			check: func(j Job, bad *faults) {
+			check: func(j Job, bad *fieldErrors) {
 				checkRange(bad, "start_timeout", time.Duration(j.StartTimeout), time.Second, day)
 			},
 		},
 		{
 			field: "failover_after", essential: true,
-			check: func(j Job, bad *faults) { checkRange(bad, "failover_after", time.Duration(j.FailoverAfter), 0, 7*day) },
+			check: func(j Job, bad *fieldErrors) {
+				checkRange(bad, "failover_after", time.Duration(j.FailoverAfter), 0, 7*day)
+			},
 		},
 		{
 			field: "update", format: FormatTwo, essential: true, check: Job.validateUpdate,
@@ -204,18 +208,18 @@ func optionTable() []option {
 		},
 		{
 			field: "max_parallel", essential: true,
-			check: func(j Job, bad *faults) { checkRange(bad, "max_parallel", j.MaxParallel, 1, MaxReplicas) },
+			check: func(j Job, bad *fieldErrors) { checkRange(bad, "max_parallel", j.MaxParallel, 1, MaxReplicas) },
 		},
 		{
 			field: "on_partition", essential: true,
-			check: func(j Job, bad *faults) { checkChoice(bad, "on_partition", j.OnPartition, "replace", "freeze") },
+			check: func(j Job, bad *fieldErrors) { checkChoice(bad, "on_partition", j.OnPartition, "replace", "freeze") },
 			values: []laterValue{{ // the second release does not pin a task whose data is on the network
 				format: FormatThree, in: func(j Job) bool { return j.Frozen() && slices.ContainsFunc(j.WrittenVolumes(), Volume.Anywhere) },
 			}},
 		},
 		{
 			field: "pull", effect: replacesTasks, essential: true,
-			check: func(j Job, bad *faults) { checkChoice(bad, "pull", j.Pull, "missing", "always", "never") },
+			check: func(j Job, bad *fieldErrors) { checkChoice(bad, "pull", j.Pull, "missing", "always", "never") },
 		},
 
 		// The replicas of the named volumes.
@@ -248,7 +252,7 @@ type option struct {
 
 	// check adds to bad what is wrong with the field. It gets the fields of [ContainerOptions] normalized, and the others as
 	// they were sent.
-	check func(j Job, bad *faults)
+	check func(j Job, bad *fieldErrors)
 	// essential makes check a part of [Job.Workable], which stored jobs have to pass. Such a check must never get stricter.
 	essential bool
 	// normalize gives the field its canonical value for [Job.Spec]. It must not write to the lists and maps that j has.

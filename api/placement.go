@@ -10,7 +10,7 @@ import (
 // maxConstraints is how many constraints a job can have.
 const maxConstraints = 32
 
-// Traits are what the constraints of a job compare of a node.
+// Traits are the properties of a node that decide whether it meets the constraints of a job, and has the GPUs for it.
 type Traits struct {
 	ID       NodeID
 	Name     string
@@ -19,7 +19,7 @@ type Traits struct {
 	GPUs     int // that containers can use
 }
 
-// Traits returns what the constraints of jobs look at.
+// Traits returns the properties of n that the constraints of jobs are compared with.
 func (n Node) Traits() Traits {
 	return Traits{ID: n.ID, Name: n.Name, OS: n.OS, Arch: n.Arch, Labels: n.Labels, GPUs: n.GPUs}
 }
@@ -30,7 +30,7 @@ func (j Job) Anywhere() bool { return len(j.Constraints) == 0 && j.GPUs.IsZero()
 // Misfit says which constraint of j a node does not meet, and what the node has instead, or which GPUs
 // it lacks. It returns "" if the node meets them all.
 func (j Job) Misfit(n Traits) string {
-	if why := j.GPUs.lack(n.GPUs); why != "" {
+	if why := j.GPUs.shortage(n.GPUs); why != "" {
 		return why
 	}
 	for _, text := range j.Constraints {
@@ -38,7 +38,7 @@ func (j Job) Misfit(n Traits) string {
 		if err != nil { // a later release may know more than this one
 			return fmt.Sprintf("does not know the constraint %.300s", text)
 		}
-		own, has := c.compared(n)
+		own, has := c.valuesOf(n)
 		if slices.ContainsFunc(own, func(value string) bool { return strings.EqualFold(value, c.value) }) != c.not {
 			continue
 		}
@@ -89,7 +89,7 @@ func parseConstraint(s string) (constraint, error) {
 		return c, nil
 	}
 	c.key = strings.ToLower(c.key)
-	if own, _ := c.compared(Traits{}); own == nil {
+	if own, _ := c.valuesOf(Traits{}); own == nil {
 		return c, fmt.Errorf("%.80q cannot be compared: there are node.labels.KEY, node.hostname, node.id, node.platform.os and node.platform.arch", c.key)
 	}
 	if len(c.value) > maxLabel {
@@ -98,12 +98,12 @@ func parseConstraint(s string) (constraint, error) {
 	return c, nil
 }
 
-// archNames has the names of architectures that Docker uses, by those of Go.
+// archNames maps the name that Go has for an architecture to the other names that Docker uses for it.
 var archNames = map[string][]string{"amd64": {"x86_64"}, "arm64": {"aarch64"}, "386": {"i386", "i686"}, "arm": {"armv6l", "armv7l"}}
 
-// compared returns the values of n that c is compared with, and what n has as text for people. It
-// returns nil if there is nothing of that name. A missing label has the value "".
-func (c constraint) compared(n Traits) (own []string, has string) {
+// valuesOf returns the values that the node n has for the key of c, and a phrase for people that says so, such as "is linux".
+// It returns nil for an unknown key. A missing label has the value "".
+func (c constraint) valuesOf(n Traits) (own []string, has string) {
 	switch c.key {
 	case "node.hostname", "node.name":
 		return []string{n.Name}, "" // the text is about a node whose name is shown
@@ -133,7 +133,7 @@ func constraintSpec(text string) string {
 	return text
 }
 
-func (j Job) validateConstraints(bad *faults) {
+func (j Job) validateConstraints(bad *fieldErrors) {
 	bad.atMost("constraints", len(j.Constraints), maxConstraints)
 	for i, text := range j.Constraints {
 		if _, err := parseConstraint(text); err != nil {
@@ -142,13 +142,13 @@ func (j Job) validateConstraints(bad *faults) {
 	}
 }
 
-func (j Job) validateSpreadOver(bad *faults) {
+func (j Job) validateSpreadOver(bad *fieldErrors) {
 	if j.SpreadOver != "" && !labelKey.MatchString(j.SpreadOver) {
 		bad.add("spread_over", "%.80q is not the key of a node label (write it like zone)", j.SpreadOver)
 	}
 }
 
-func (j Job) validateMaxPerNode(bad *faults) {
+func (j Job) validateMaxPerNode(bad *fieldErrors) {
 	if j.MaxPerNode < 0 || j.MaxPerNode > MaxReplicas {
 		bad.add("max_per_node", "must be from 0 (no limit) to %d", MaxReplicas)
 	}

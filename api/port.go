@@ -32,7 +32,7 @@ func (p Port) String() string {
 	return "{" + strings.TrimSuffix(fmt.Sprintln(fields...), "\n") + "}"
 }
 
-// MaxPorts is how many ports a job can have. Programs for calls take a hundred or two.
+// MaxPorts is how many ports a job can have. Servers for voice and video calls need a hundred or two.
 const MaxPorts = 256
 
 // PortIngress is the Port.Mode of a port that every node has.
@@ -88,7 +88,7 @@ func ParseHostIP(s string) (netip.Addr, error) {
 }
 
 // validatePorts checks the ports that tasks publish on their nodes.
-func (j Job) validatePorts(bad *faults) {
+func (j Job) validatePorts(bad *fieldErrors) {
 	bad.atMost("ports", len(j.Ports), MaxPorts)
 	ports := j.Spec().Ports
 	for i, p := range ports {
@@ -123,7 +123,7 @@ func (j Job) validatePorts(bad *faults) {
 
 // validateIngress checks a port that every node has. It leads to the tasks as their names do, and so
 // only to TCP ports of containers that have a network of their own.
-func (j Job) validateIngress(bad *faults, at string, p Port) {
+func (j Job) validateIngress(bad *fieldErrors, at string, p Port) {
 	switch {
 	case j.Type == BatchJob:
 		bad.add(at+"/mode", "only services have ports with mode ingress")
@@ -137,8 +137,8 @@ func (j Job) validateIngress(bad *faults, at string, p Port) {
 	}
 }
 
-// CheckIngressIP fails unless every node has the address, so that it can have a port with mode ingress. That may
-// also have none.
+// CheckIngressIP returns an error unless s can be the address of a port with mode ingress: it is empty, or a loopback address,
+// which every node has.
 func CheckIngressIP(s string) error {
 	if ip, err := netip.ParseAddr(s); s == "" || err == nil && ip.Unmap().IsLoopback() {
 		return nil
@@ -146,12 +146,12 @@ func CheckIngressIP(s string) error {
 	return errors.New("every node has this port, so leave out the address, or write one that every node has, such as 127.0.0.1")
 }
 
-// HasIngress reports whether j asks for that port on every node.
+// HasIngress reports whether j publishes that port on every node, with mode ingress.
 func (j Job) HasIngress(port int) bool {
 	return slices.ContainsFunc(j.Ports, func(p Port) bool { return p.Ingress() && p.Published == port })
 }
 
-// PortHeld returns the error that a job cannot have a port of every node, since the job holder has it.
+// PortHeld returns the PortTaken error that says that job cannot have an ingress port, since holder has it.
 func PortHeld(job string, port int, holder string) *Error {
 	return Errorf(PortTaken, "job %s cannot have port %d of all nodes: it belongs to %s", job, port, holder).
 		WithHint("choose another port, or free this one first: orch update %s --port-rm %d", holder, port)
@@ -164,7 +164,7 @@ func (j Job) HostPorts() []Port {
 
 // validateHostIP checks the address of a port. It refuses one for tasks that open their ports
 // themselves, since orch cannot make them use it.
-func (j Job) validateHostIP(bad *faults, at, ip string) {
+func (j Job) validateHostIP(bad *fieldErrors, at, ip string) {
 	if _, err := ParseHostIP(ip); err != nil {
 		bad.add(at, "%s", err)
 	} else if j.Driver == "process" || slices.Contains(j.HostNamespaces, "network") {
@@ -194,4 +194,74 @@ func keepProxyProtocol(j *Job, old Job) {
 			j.Ports[i] = with
 		}
 	}
+}
+
+// LabelExpose is the label that names UDP ports of the tasks which other services reach, besides those of
+// Job.Ports: "53/udp,5000-5010/udp". TCP ports need no name.
+const LabelExpose = "orch.expose"
+
+// UDPPorts returns the UDP ports on which other services reach the tasks of j, sorted. They are at most [MaxPorts].
+func (j Job) UDPPorts() []int {
+	onNode := j.Driver == "process" || slices.Contains(j.HostNamespaces, "network") // so that only Port says where
+	var ports []int
+	for _, p := range j.Ports {
+		if p.Protocol == "udp" {
+			ports = append(ports, cmp.Or(p.Target, p.Published))
+		}
+	}
+	for _, word := range strings.FieldsFunc(j.Labels[LabelExpose], func(r rune) bool { return r == ',' }) {
+		first, last, protocol, err := parseExposed(word)
+		if err != nil || protocol != "udp" || onNode {
+			continue
+		}
+		for port := first; port <= min(last, first+MaxPorts-1); port++ {
+			ports = append(ports, port)
+		}
+	}
+	slices.Sort(ports)
+	ports = slices.Compact(ports)
+	return ports[:min(len(ports), MaxPorts)]
+}
+
+// Expose sets the label [LabelExpose] of j to the UDP ports among ports, which are written as for docker run --expose: "53/udp"
+// or "5000-5010/udp". It checks TCP ports too, and leaves them out. Without a UDP port it removes the label.
+func (j *Job) Expose(ports []string) error {
+	var words []string
+	count := 0
+	for _, port := range ports {
+		first, last, protocol, err := parseExposed(port)
+		if err != nil {
+			return err
+		}
+		if word := strings.ToLower(port); protocol == "udp" && !slices.Contains(words, word) {
+			words = append(words, word)
+			count += last - first + 1
+		}
+	}
+	text := strings.Join(words, ",")
+	switch {
+	case count > MaxPorts:
+		return fmt.Errorf("services reach at most %d UDP ports of a job", MaxPorts)
+	case len(text) > maxLabel:
+		return fmt.Errorf("too many UDP ports: write those that follow each other as a range, such as 5000-5010/udp")
+	case text == "":
+		delete(j.Labels, LabelExpose)
+	default:
+		j.Labels[LabelExpose] = text
+	}
+	return nil
+}
+
+// parseExposed reads PORT[-LAST][/PROTOCOL].
+func parseExposed(text string) (first, last int, protocol string, err error) {
+	numbers, protocol, _ := strings.Cut(strings.ToLower(text), "/")
+	from, to, isRange := strings.Cut(numbers, "-")
+	first, err = strconv.Atoi(from)
+	if last = first; isRange && err == nil {
+		last, err = strconv.Atoi(to)
+	}
+	if protocol = cmp.Or(protocol, "tcp"); err != nil || first < 1 || last < first || last > 65535 || protocol != "tcp" && protocol != "udp" {
+		return 0, 0, "", fmt.Errorf("%.80q is not a port: write 8125/udp, or 5000-5010/udp for a range", text)
+	}
+	return first, last, protocol, nil
 }

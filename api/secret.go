@@ -103,7 +103,7 @@ func (j Job) UsesSecret(name string) bool {
 	return slices.ContainsFunc(j.Secrets, func(f SecretFile) bool { return f.Secret == name })
 }
 
-func (j Job) validateSecrets(bad *faults) {
+func (j Job) validateSecrets(bad *fieldErrors) {
 	if len(j.Secrets) == 0 {
 		return
 	}

@@ -77,14 +77,14 @@ func (j Job) Spec() Job {
 }
 
 // Validate returns nil if the job can be stored. Otherwise it returns one *Error with all
-// faults of the specification. Its code is Invalid or TooLarge.
+// that is wrong with the specification. Its code is Invalid or TooLarge.
 func (j Job) Validate() error {
 	spec := j.Spec()
 	if b, err := json.Marshal(spec); err == nil && len(b) > MaxJobSize {
 		return Errorf(TooLarge, "the job is %d bytes; the limit is %d", len(b), MaxJobSize)
 	}
 	j.ContainerOptions = spec.ContainerOptions
-	var bad faults
+	var bad fieldErrors
 	for _, o := range options {
 		if o.check != nil && (o.drivers != dockerOnly || j.Driver != "process") {
 			o.check(j, &bad)
@@ -98,7 +98,7 @@ func (j Job) Validate() error {
 // disk have to pass this check and not Validate, so that a stored job stays valid when a later
 // release has stricter rules.
 func (j Job) Workable() error {
-	var bad faults
+	var bad fieldErrors
 	for i := range options {
 		if o := &options[i]; o.essential {
 			o.check(j, &bad)

@@ -1,6 +1,10 @@
 package api
 
-import "time"
+import (
+	"strconv"
+	"strings"
+	"time"
+)
 
 // TaskState says how far an attempt at a task has got.
 type TaskState string
@@ -40,15 +44,15 @@ type Moving struct {
 // start again, such as its image, could not be fetched.
 const NotRestarted = "not restarted: "
 
-// NotYetReplaced begins the Reason of a task that still runs because its node first fetches
-// what the next copy needs, such as its image.
+// NotYetReplaced begins the Reason of a task that still runs because its node first fetches what the next instance needs, such
+// as its image.
 const NotYetReplaced = "not replaced yet: "
 
-// CopiesData begins the Reason of a running task whose volumes are copied to another node, where it goes on then. What
-// follows is the name of the node and how far that is.
+// CopiesData begins the Reason of a running task whose volumes are being migrated to another node, where the task goes on
+// afterwards. The name of that node and the progress follow.
 const CopiesData = "copies its data "
 
-// AwaitsNetwork begins the Reason of a task that starts once the task runs whose network it uses.
+// AwaitsNetwork begins the Reason of a sidecar task that waits for the task whose network it joins to run.
 const AwaitsNetwork = "waits for the network of "
 
 // Task is one of the tasks of a job, as far as the node that answers knows.
@@ -99,4 +103,64 @@ type Copy struct {
 	TemplateHash string     `json:"template_hash"`
 	ContainerID  string     `json:"container_id"`
 	StartedAt    *time.Time `json:"started_at"`
+}
+
+// The tasks of a service or a batch job are numbered. A global job has one task on each node, and
+// nodes may join on both sides of a partition, so numbers would collide. The index of such a task is
+// made from the short id of its node: that id, read as a number to the base 58, plus MaxReplicas.
+// People see the id itself, as in agent.8Qm3vT4k. Every JSON reader keeps these numbers exactly.
+
+const (
+	base58   = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz" // the digits of node ids
+	shortLen = 8                                                            // of a short id, in characters
+	maxIndex = MaxReplicas + 58*58*58*58*58*58*58*58                        // no index is as high
+)
+
+// NodeIndex returns the index of the task that a global job has on a node, or -1 if id is not the id
+// of a node.
+func NodeIndex(id NodeID) int {
+	if i, ok := parseShort(id.Short()); ok {
+		return i
+	}
+	return -1
+}
+
+// parseShort returns the index of the task that a global job has on the node with the short id s.
+func parseShort(s string) (index int, ok bool) {
+	if len(s) != shortLen {
+		return 0, false
+	}
+	for i := range len(s) {
+		digit := strings.IndexByte(base58, s[i])
+		if digit < 0 {
+			return 0, false
+		}
+		index = index*len(base58) + digit
+	}
+	return index + MaxReplicas, true
+}
+
+// ValidIndex reports whether a task can have that index.
+func ValidIndex(index int) bool { return index >= 0 && index < maxIndex }
+
+// IndexName returns an index as it is written in the id of a task: "3", or the short id of a node.
+func IndexName(index int) string {
+	if index < MaxReplicas || !ValidIndex(index) {
+		return strconv.Itoa(index)
+	}
+	var short [shortLen]byte
+	for i, rest := shortLen-1, index-MaxReplicas; i >= 0; i, rest = i-1, rest/len(base58) {
+		short[i] = base58[rest%len(base58)]
+	}
+	return string(short[:])
+}
+
+// parseIndex reads the index of a task as [IndexName] writes it. It also accepts decimal numbers that are too high for any
+// task.
+func parseIndex(s string) (index int, ok bool) {
+	if index, ok := parseShort(s); ok {
+		return index, true
+	}
+	index, err := strconv.Atoi(s)
+	return index, err == nil && index >= 0 && strconv.Itoa(index) == s
 }

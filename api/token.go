@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -72,7 +73,7 @@ func ValidTokenName(s string) bool { return ValidJobName(s) }
 
 // Validate returns an Invalid error with all that is wrong with r.
 func (r TokenRequest) Validate() error {
-	var bad faults
+	var bad fieldErrors
 	if !ValidTokenName(r.Name) {
 		bad.add("name", "%.80q is not the name of a token: %s", r.Name, nameRules)
 	}
@@ -100,8 +101,8 @@ func (r TokenRequest) Validate() error {
 	return bad.invalid("the request for a token is not valid")
 }
 
-// Has reports whether the holder of t may change the job j, as far as that depends on its project. It also sees the
-// values of the variables of j then.
+// Has reports whether j belongs to the holder of t: t has the role admin, or the role deploy and the project of j. The holder
+// may then change the job and see the values of its variables.
 func (t Token) Has(j Job) bool {
 	return t.Role == AdminRole || t.Role == DeployRole && slices.Contains(t.Projects, cmp.Or(j.Project(), DefaultProject))
 }
@@ -128,8 +129,95 @@ func (t Token) Names(name string) bool {
 	return t.Role == AdminRole || slices.ContainsFunc(t.Projects, func(p string) bool { return strings.HasPrefix(name, p+"_") })
 }
 
-// NotNamed returns the error that a volume or secret that no job uses has a name which belongs to no project of t.
+// NotNamed returns the Forbidden error for a volume or secret that no job uses, and whose name belongs to no project of t. What
+// describes it for the message.
 func (t Token) NotNamed(what string) error {
 	return Errorf(Forbidden, "%s does not belong to a project of token %s", what, t.Name).
 		WithHint("choose a name that begins with %s_, or have an admin do it", cmp.Or(strings.Join(t.Projects, "_ or "), "PROJECT"))
+}
+
+// Hidden stands for a value that the reader may not see.
+const Hidden = "(hidden)"
+
+// Show returns j as the holder of t may see it. Unless [Token.Has] holds for the job, the values of its variables and the
+// options of its volumes, which can have a password, are [Hidden]. The maps and lists of j are not changed.
+func (t Token) Show(j Job) Job {
+	if t.Has(j) {
+		return j
+	}
+	j.Env = hideValues(j.Env)
+	j.Volumes = ShowVolumes(j.Volumes)
+	return j
+}
+
+// ShowVolumes returns a copy of volumes in which the values of the options are [Hidden].
+func ShowVolumes(volumes []Volume) []Volume {
+	if volumes == nil {
+		return nil
+	}
+	out := make([]Volume, len(volumes))
+	for i, v := range volumes {
+		v.Options = hideValues(v.Options)
+		out[i] = v
+	}
+	return out
+}
+
+func hideValues(m map[string]string) map[string]string {
+	out := maps.Clone(m)
+	for key := range out {
+		out[key] = Hidden
+	}
+	return out
+}
+
+// MayHave returns a Forbidden error unless the holder of t may change j or look inside it.
+func (t Token) MayHave(j Job) error {
+	if t.Has(j) {
+		return nil
+	}
+	if t.Role != DeployRole {
+		return t.Refuse("changes to job " + j.Name)
+	}
+	where := "has no project"
+	if p := j.Project(); p != "" {
+		where = "belongs to project " + p
+	}
+	return Errorf(Forbidden, "job %s %s, and token %s is for %s", j.Name, where, t.Name, strings.Join(t.Projects, ", ")).
+		WithHint("the label %s says to which project a job belongs; orch deploy sets it, and so does orch run --project", LabelProject)
+}
+
+// Refuse returns the Forbidden error that says that the role of t does not allow what.
+func (t Token) Refuse(what string) error {
+	return Errorf(Forbidden, "token %s has the role %s, which does not allow %s", t.Name, t.Role, what).
+		WithHint("ask an admin of the cluster to do it, or for a token with another role (orch api-token create)")
+}
+
+// MayUse returns a Forbidden error if the tasks of j would have more of their nodes than t allows.
+func (t Token) MayUse(j Job) error {
+	needs := j.Access().Needs()
+	if j.Driver == AllowProcess {
+		needs = []string{AllowProcess}
+	}
+	needs = slices.DeleteFunc(needs, func(what string) bool { return what == NoNetworkVolumes || slices.Contains(t.Allow, what) })
+	if t.Role == AdminRole || len(needs) == 0 {
+		return nil
+	}
+	list := strings.Join(needs, ",")
+	return Errorf(Forbidden, "job %s needs %s, with which it could become root on a node, and token %s does not allow that", j.Name, list, t.Name).
+		WithHint("an admin can run the job, or create a token with --allow %s", list)
+}
+
+// MayExec returns a Forbidden error if e is a privileged command and t does not allow these. It does not look at the job.
+func (t Token) MayExec(e Exec) error {
+	if t.Role == AdminRole || !e.Privileged || slices.Contains(t.Allow, AllowPrivileged) {
+		return nil
+	}
+	return Errorf(Forbidden, "token %s does not allow privileged commands", t.Name).WithHint("leave out --privileged")
+}
+
+// Session lets a browser use the API for some time. Every node of the cluster takes its token.
+type Session struct {
+	Token     string    `json:"token"` // for the header Authorization: Bearer TOKEN
+	ExpiresAt time.Time `json:"expires_at"`
 }

@@ -54,14 +54,14 @@ type VolumeCreation struct {
 	At   *time.Time `json:"at,omitempty"`
 }
 
-// Volume returns the volume as a job mounts it, but for the path.
+// Volume returns the volume that c creates as a mount of a job, with "/" for its target.
 func (c VolumeCreation) Volume() Volume {
 	return Volume{Type: "volume", Source: c.Name, Target: "/", Driver: c.Driver, Options: c.Options}.spec()
 }
 
 // Validate returns an Invalid error unless c can be made.
 func (c VolumeCreation) Validate() error {
-	var bad faults
+	var bad fieldErrors
 	if strings.Contains(c.Name, "{{") || !ValidVolumeName(c.Name) {
 		bad.add("name", "%.80q is not the name of a volume: it has 2 to 128 letters, digits, and after the first also - _ .", c.Name)
 	} else {
@@ -83,13 +83,13 @@ func (c VolumeCreation) Validate() error {
 	return bad.invalid("the volume is not valid")
 }
 
-// CopyMark follows the name of a volume where people mean a copy of it, as in pgdata@copy:/data:ro.
+// CopyMark follows the name of a volume where users mount a replica of it, as in pgdata@copy:/data:ro.
 const CopyMark = "@copy"
 
 // slotMark stands for the index of a task in the name of a volume, as in Swarm.
 var slotMark = regexp.MustCompile(`\{\{ *\.Task\.Slot *\}\}`)
 
-// volumeName is what Docker accepts, but for the length.
+// volumeName matches the names of volumes that Docker accepts, up to 128 characters.
 var volumeName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{1,127}$`)
 
 // ValidVolumeName reports whether s can be the name of a volume.
@@ -102,11 +102,11 @@ func (v Volume) Named() bool { return v.Type == "volume" }
 // cannot change a directory; what it changes in a file is lost with the task.
 func (v Volume) OfImage() bool { return v.Type == "image" }
 
-// OfCopy reports whether v is a copy of a named volume, which another node keeps up to date, see Job.Copies. A task reads what the
-// copy had when the task started.
+// OfCopy reports whether v mounts a replica of a named volume, see Job.Copies. A task reads what the replica had when the task
+// started.
 func (v Volume) OfCopy() bool { return v.Type == "copy" }
 
-// OfNode reports whether v is a path of the node.
+// OfNode reports whether v is a bind mount of a file or directory of the node.
 func (v Volume) OfNode() bool { return !v.Named() && !v.OfImage() && !v.OfCopy() }
 
 // Images returns the images that the tasks of j need: first the one that they run, then those of which
@@ -121,7 +121,7 @@ func (j Job) Images() []string {
 	return images
 }
 
-// For returns v as the task with that index has it.
+// For returns v as the task with that index mounts it: the index replaces {{.Task.Slot}} in the name of the volume.
 func (v Volume) For(index int) Volume {
 	if v.Named() || v.OfCopy() {
 		v.Source = slotMark.ReplaceAllString(v.Source, fmt.Sprint(index))
@@ -149,14 +149,14 @@ func (j Job) BindingVolumes(index int) []string {
 	}
 	var out []string
 	for _, v := range j.Volumes {
-		if v = v.For(index); v.Named() && !v.Anywhere() && !j.scratch(v) && !slices.Contains(out, v.Source) {
+		if v = v.For(index); v.Named() && !v.Anywhere() && !j.isScratch(v) && !slices.Contains(out, v.Source) {
 			out = append(out, v.Source)
 		}
 	}
 	return out
 }
 
-// CopiesRead returns the names of the volumes of which the task with that index reads a copy, sorted.
+// CopiesRead returns the names of the volumes of which the task with that index mounts a replica, sorted.
 func (j Job) CopiesRead(index int) (names []string) {
 	for _, v := range j.Volumes {
 		if v.OfCopy() {
@@ -169,16 +169,16 @@ func (j Job) CopiesRead(index int) (names []string) {
 
 // Mounts reports whether some task of j mounts the volume of that name.
 func (j Job) Mounts(name string) bool {
-	return slices.ContainsFunc(j.Volumes, func(v Volume) bool { return v.Named() && v.mayBe(name) })
+	return slices.ContainsFunc(j.Volumes, func(v Volume) bool { return v.Named() && v.matchesName(name) })
 }
 
-// ReadsCopy reports whether some task of j reads a copy of the volume of that name.
+// ReadsCopy reports whether some task of j mounts a replica of the volume of that name.
 func (j Job) ReadsCopy(name string) bool {
-	return slices.ContainsFunc(j.Volumes, func(v Volume) bool { return v.OfCopy() && v.mayBe(name) })
+	return slices.ContainsFunc(j.Volumes, func(v Volume) bool { return v.OfCopy() && v.matchesName(name) })
 }
 
-// mayBe reports whether some task has the volume of that name where the job says v.
-func (v Volume) mayBe(name string) bool {
+// matchesName reports whether name is the Source of v, with any number in place of {{.Task.Slot}}.
+func (v Volume) matchesName(name string) bool {
 	parts := slotMark.Split(v.Source, -1)
 	if len(parts) == 1 {
 		return v.Source == name
@@ -190,9 +190,9 @@ func (v Volume) mayBe(name string) bool {
 	return ok
 }
 
-// showsNode reports whether v can show files of the node to a task. A volume that Docker's own
+// exposesNode reports whether v can show files of the node to a task. A volume that Docker's own
 // driver makes does so only with options that mount something of the node.
-func (v Volume) showsNode() bool {
+func (v Volume) exposesNode() bool {
 	if v.OfImage() || v.OfCopy() {
 		return false
 	}
@@ -222,7 +222,7 @@ func (v Volume) spec() Volume {
 // maxOptions is how many options a named volume can have.
 const maxOptions = 32
 
-func (v Volume) validateName(bad *faults, at string) {
+func (v Volume) validateName(bad *fieldErrors, at string) {
 	if rest := v.For(MaxReplicas - 1).Source; strings.Contains(rest, "{{") {
 		bad.add(at+"/source", "%.80q: of the templates, there is only {{.Task.Slot}}, the index of the task", v.Source)
 	} else if !ValidVolumeName(rest) {
@@ -230,8 +230,8 @@ func (v Volume) validateName(bad *faults, at string) {
 	}
 }
 
-// validateNamed checks a named volume, which is at that place in the request.
-func (v Volume) validateNamed(bad *faults, at string) {
+// validateNamed checks v, a named volume, which is at the JSON pointer at.
+func (v Volume) validateNamed(bad *fieldErrors, at string) {
 	v.validateName(bad, at)
 	checkChoice(bad, at+"/data", cmp.Or(v.Data, DataOnNode), DataOnNode, DataOnNetwork)
 	if len(v.Options) > maxOptions || len(v.Driver) > 128 || strings.ContainsRune(v.Driver, 0) {
@@ -245,15 +245,15 @@ func (v Volume) validateNamed(bad *faults, at string) {
 }
 
 // validateImage checks a mount of another image.
-func (v Volume) validateImage(bad *faults, at string) {
+func (v Volume) validateImage(bad *fieldErrors, at string) {
 	if msg := checkImage(v.Source); v.Source == "" || msg != "" {
 		bad.add(at+"/source", "%s", cmp.Or(msg, "the image is missing"))
 	}
 	v.validatePlain(bad, at)
 }
 
-// validateCopy checks a mount of the copy of a volume.
-func (v Volume) validateCopy(bad *faults, at string) {
+// validateReplica checks v, a mount of a replica of a volume, which is at the JSON pointer at.
+func (v Volume) validateReplica(bad *fieldErrors, at string) {
 	v.validateName(bad, at)
 	v.validatePlain(bad, at)
 	if !v.ReadOnly {
@@ -261,8 +261,8 @@ func (v Volume) validateCopy(bad *faults, at string) {
 	}
 }
 
-// validatePlain checks that v, which is no named volume, has nothing that only these have.
-func (v Volume) validatePlain(bad *faults, at string) {
+// validatePlain checks that v, which is not a named volume, has no Driver, Options or Data.
+func (v Volume) validatePlain(bad *fieldErrors, at string) {
 	if v.Driver != "" || len(v.Options) > 0 || v.Data != "" {
 		bad.add(at, "only named volumes have a driver and options")
 	}
@@ -291,4 +291,67 @@ func keepVolumeData(j *Job, old Job) {
 			v.Data = old.Volumes[at].Data
 		}
 	}
+}
+
+// creationOptions returns the options with which the volume v has to be created, and its driver under the key "driver".
+func (v Volume) creationOptions() map[string]string {
+	out := maps.Clone(v.Options)
+	if out == nil {
+		out = map[string]string{}
+	}
+	out["driver"] = strings.TrimSuffix(cmp.Or(v.Driver, "local"), ":latest")
+	return out
+}
+
+// Unlike compares the driver and options of v with those of has, a volume that exists. It returns "" if they are
+// the same, and otherwise what differs: "it has o=addr=10.0.0.1, and the job asks for o=addr=10.0.0.2". It leaves
+// out passwords and the like.
+func (v Volume) Unlike(has Volume) string {
+	want, got := v.creationOptions(), has.creationOptions()
+	all := maps.Clone(want)
+	maps.Copy(all, got)
+	var is, asks []string
+	for _, key := range slices.Sorted(maps.Keys(all)) {
+		if want[key] == got[key] {
+			continue
+		}
+		old, next := withoutSecrets(key, got[key]), withoutSecrets(key, want[key])
+		if old == next {
+			next += " (another value)"
+		}
+		if got[key] != "" {
+			is = append(is, key+"="+old)
+		}
+		if want[key] != "" {
+			asks = append(asks, key+"="+next)
+		}
+	}
+	if len(is)+len(asks) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("it has %s, and the job asks for %s", cmp.Or(strings.Join(is, " "), "no such options"), cmp.Or(strings.Join(asks, " "), "no such options"))
+}
+
+var (
+	secretKey   = regexp.MustCompile(`(?i)pass|pwd|secret|token|key|cred|auth`)
+	secretInURL = regexp.MustCompile(`(://[^/:@]*:)[^/@]*@`)
+)
+
+// withoutSecrets returns the value of an option, which can be a list as in "username=me,password=x", with *** in place
+// of what only the owner should know.
+func withoutSecrets(key, value string) string {
+	if value == "" {
+		return ""
+	}
+	if secretKey.MatchString(key) {
+		return "***"
+	}
+	parts := strings.Split(value, ",")
+	for i, part := range parts {
+		name, _, ok := strings.Cut(part, "=")
+		if ok && secretKey.MatchString(name) {
+			parts[i] = name + "=***"
+		}
+	}
+	return secretInURL.ReplaceAllString(strings.Join(parts, ","), "$1***@")
 }

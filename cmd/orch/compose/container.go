@@ -35,7 +35,7 @@ func (p part) ulimits() {
 		if p.job.Ulimits == nil {
 			p.job.Ulimits = map[string]api.Ulimit{}
 		}
-		soft, hard := limits(l)
+		soft, hard := softAndHard(l)
 		p.job.Ulimits[name] = api.Ulimit{Soft: soft, Hard: hard}
 	}
 }
@@ -50,14 +50,15 @@ func (p part) logging() {
 	}
 }
 
-func limits(l *types.UlimitsConfig) (soft, hard int64) {
+// softAndHard returns the soft and the hard limit of a ulimit, which Compose can also write as a single number.
+func softAndHard(l *types.UlimitsConfig) (soft, hard int64) {
 	if l.Single != 0 {
 		return int64(l.Single), int64(l.Single)
 	}
 	return int64(l.Soft), int64(l.Hard)
 }
 
-// confinement says what the containers can use of their machine.
+// confinement applies security_opt, network_mode, pid and ipc, and refuses volumes_from for a container.
 func (p part) confinement() {
 	for i, option := range p.SecurityOpt {
 		if gain, known := api.ParseSecurityOpt(option); known {
@@ -75,7 +76,7 @@ func (p part) confinement() {
 		key, value, name string
 		usual            []string // what changes nothing
 	}{
-		{"network_mode", p.lender(), "network", []string{"", "bridge", "default"}},
+		{"network_mode", p.joinNetworkOwner(), "network", []string{"", "bridge", "default"}},
 		{"pid", p.Pid, "pid", []string{""}},
 		{"ipc", p.Ipc, "ipc", []string{"", "private", "shareable"}},
 	} {
@@ -90,9 +91,9 @@ func (p part) confinement() {
 	}
 }
 
-// lender has the tasks use the network of those of another service, if the file says so. Otherwise it returns the
-// network mode. Of a container that is not in this project, the job has the name, as far as is known.
-func (p part) lender() string {
+// joinNetworkOwner makes the job a sidecar of another one if network_mode is service:NAME or container:NAME, and returns "".
+// Otherwise it returns network_mode as it is. A container outside the project is taken for the job of the same name.
+func (p part) joinNetworkOwner() string {
 	if name, ok := strings.CutPrefix(p.NetworkMode, types.ServicePrefix); ok {
 		p.job.NetworkMode = "job:" + JobName(p.Project.Name, name)
 		return ""
@@ -104,31 +105,31 @@ func (p part) lender() string {
 	return p.NetworkMode
 }
 
-// nameLenders has services that use the network of a container of this project name its service instead, and start
-// after that.
-func (m *maker) nameLenders() {
+// resolveNetworkOwners rewrites network_mode: container:NAME to service:SERVICE where NAME is the container_name of a service
+// in the project, and makes the sidecar depend on that service. It leaves out cases that would make a cycle.
+func (m *maker) resolveNetworkOwners() {
 	for _, name := range m.ServiceNames() {
 		s := m.Services[name]
 		container, ok := strings.CutPrefix(s.NetworkMode, types.ContainerPrefix)
-		for _, lender := range m.ServiceNames() {
-			if !ok || m.Services[lender].ContainerName != container || m.needs(lender, name) {
+		for _, owner := range m.ServiceNames() {
+			if !ok || m.Services[owner].ContainerName != container || m.dependsOn(owner, name) {
 				continue
 			}
-			s.NetworkMode, s.DependsOn = types.ServicePrefix+lender, maps.Clone(s.DependsOn)
+			s.NetworkMode, s.DependsOn = types.ServicePrefix+owner, maps.Clone(s.DependsOn)
 			if s.DependsOn == nil {
 				s.DependsOn = types.DependsOnConfig{}
 			}
-			if _, has := s.DependsOn[lender]; !has {
-				s.DependsOn[lender] = types.ServiceDependency{Condition: types.ServiceConditionStarted, Required: true}
+			if _, has := s.DependsOn[owner]; !has {
+				s.DependsOn[owner] = types.ServiceDependency{Condition: types.ServiceConditionStarted, Required: true}
 			}
 			m.Services[name] = s
 		}
 	}
 }
 
-// needs reports whether a service is another one, or starts after it.
-func (m *maker) needs(service, other string) bool {
-	return service == other || slices.ContainsFunc(sorted(m.Services[service].DependsOn), func(name string) bool { return m.needs(name, other) })
+// dependsOn reports whether service is other, or depends on it directly or indirectly.
+func (m *maker) dependsOn(service, other string) bool {
+	return service == other || slices.ContainsFunc(sorted(m.Services[service].DependsOn), func(name string) bool { return m.dependsOn(name, other) })
 }
 
 // networkMode returns the network mode of a service. Files for Swarm write host and none as networks that
@@ -142,7 +143,8 @@ func (m *maker) networkMode(c types.ServiceConfig) string {
 	return c.NetworkMode
 }
 
-// networks names the networks of the service, unless it has only the usual one.
+// networks stores the names of the networks of the service in the labels of its job, unless it has only the default network of
+// its project.
 func (p part) networks() {
 	var names []string
 	for key := range p.Networks {
@@ -154,7 +156,8 @@ func (p part) networks() {
 	}
 }
 
-// aliases returns the other names by which the file has services reach this one.
+// aliases returns the other names by which services reach this one, sorted: its container_name, its aliases on networks, those
+// in the links of other services, and its own name if the name of the job spells that differently.
 func (p part) aliases() []string {
 	known := func(name string) bool { return p.Project.Name+"-"+strings.ToLower(name) == p.job.Name }
 	names := []string{p.ContainerName}

@@ -13,9 +13,9 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// small is what a task reserves if the file does not say it. Most services of a project do little, and
-// Docker would start any number of them.
-var small = api.Resources{CPUs: api.Core / 100, Memory: 16 << 20}
+// defaultReservation is what a task reserves if the Compose file does not say. It is small, since most services of a project do
+// little, and Docker would start any number of them.
+var defaultReservation = api.Resources{CPUs: api.Core / 100, Memory: 16 << 20}
 
 // resources sets what a task reserves, and what it can use at most. A limit reserves nothing, as with
 // Docker.
@@ -43,11 +43,11 @@ func (p part) resources() {
 		}
 		return api.Resources{CPUs: cmp.Or(reserved.CPUs, usual.CPUs), Memory: cmp.Or(reserved.Memory, usual.Memory)}
 	}
-	p.made.earlier, p.job.Resources = or(api.NewJob().Resources), or(small)
+	p.made.earlier, p.job.Resources = or(api.NewJob().Resources), or(defaultReservation)
 }
 
-// KeepReservation has the tasks of s reserve what earlier releases reserved for them, if old is the job
-// that there is and nothing else would replace its tasks.
+// KeepReservation avoids a restart after an upgrade of orch. If old, the job of s in the cluster, has the larger default
+// reservation of earlier releases, and nothing else would replace its tasks, s keeps that reservation.
 func (s *Service) KeepReservation(old api.Job) {
 	if old.Resources != s.earlier {
 		return
@@ -70,7 +70,7 @@ func cores(n float32) api.CPUs { return api.CPUs(math.Round(float64(n) * float64
 
 var roleConstraint = regexp.MustCompile(`^\s*node\.role\s*[=!]=`)
 
-// placement says which machines may run the tasks.
+// placement applies deploy.placement: the constraints, the label to spread over, and the most tasks on one machine.
 func (p part) placement() {
 	if p.Deploy == nil {
 		return
@@ -94,7 +94,7 @@ func (p part) placement() {
 	}
 }
 
-// updates says how tasks are replaced.
+// updates applies deploy.update_config, which says how tasks are replaced.
 func (p part) updates() {
 	if p.Deploy == nil || p.Deploy.UpdateConfig == nil {
 		return
@@ -113,7 +113,7 @@ func (p part) updates() {
 	}
 }
 
-// secrets has the values of secrets and configs as files in the containers.
+// secrets mounts the secrets and configs of the service as files in its containers.
 func (p part) secrets() {
 	add := func(kind, dir string, i int, ref types.FileReferenceConfig, object types.FileObjectConfig) {
 		path := cmp.Or(ref.Target, ref.Source)
@@ -142,7 +142,8 @@ func (p part) secrets() {
 	}
 }
 
-// values lists the secrets and configs that services use and that the files have a value for.
+// values adds to the plan the secrets and configs that some service uses and that are not external, so that they are stored in
+// the cluster.
 func (m *maker) values() {
 	used := map[string]bool{}
 	for _, s := range m.plan.Services {
@@ -155,7 +156,7 @@ func (m *maker) values() {
 			return
 		}
 		v := Value{Name: o.Name, File: o.File, Content: []byte(o.Content)}
-		if m.lacks[o.File] {
+		if m.missing[o.File] {
 			m.refuse([]string{kind, key, "file"}, "there is no file %s", o.File)
 		}
 		if o.Environment != "" && o.Content == "" {

@@ -7,8 +7,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 )
 
-// drive is a volume with a name of one letter and its path in the container, which compose-go takes for a
-// path of Windows.
+// drive matches a mount such as d:/data, of a volume with a name of one letter, which compose-go takes for a path of Windows.
 var drive = regexp.MustCompile(`^([a-zA-Z]):(/.*)$`)
 
 // readDrives has d:/data mount the volume d at /data. It leaves paths of Windows alone that are mounted

@@ -27,10 +27,10 @@ func readRaw(r io.Reader, _ string, to map[string]string, lookup func(string) (s
 	return lines.Err()
 }
 
-// missingEnv returns what to do if variables are not set and the file that sets them does not exist, but an
-// example of it does. Fault is the error of compose-go, or nil.
-func (p *Project) missingEnv(name string, fault error) error {
-	said := fmt.Sprint(fault)
+// missingEnv returns advice, as an error, if variables are not set and the env file of that name does not exist, but an example
+// of it does. Otherwise it returns nil. Cause is the error of compose-go, or nil.
+func (p *Project) missingEnv(name string, cause error) error {
+	said := fmt.Sprint(cause)
 	if !strings.Contains(said, "required variable ") && !slices.ContainsFunc(p.Warnings, notSet.MatchString) || strings.Contains(said, "env file "+name) {
 		return nil
 	}
@@ -40,7 +40,8 @@ func (p *Project) missingEnv(name string, fault error) error {
 	return nil
 }
 
-// fromExample returns how to make a file that does not exist from the example that lies beside it, or "".
+// fromExample returns advice on how to make the missing file of that name from an example beside it, such as .env.example. It
+// returns "" if the file exists or has no example.
 func fromExample(name string) string {
 	if _, err := os.Stat(name); err == nil {
 		return ""

@@ -15,7 +15,8 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// located are the errors of compose-go that say where a fault is. The groups are its path and the text.
+// located matches the errors of compose-go that name a key. The first group is the path of the key, and the second one the
+// message.
 var located = []*regexp.Regexp{
 	regexp.MustCompile(`^validating .+?: ([^ ]*) (.+)$`),
 	regexp.MustCompile(`^error while interpolating ([^ ]+): failed to cast to expected type: (.+)$`),
@@ -26,10 +27,10 @@ var located = []*regexp.Regexp{
 	regexp.MustCompile(`^(service "?[^ "]+"?) (.+)$`),
 }
 
-// misplaced is an error in which compose-go has the name of the service where the key should be.
+// misplaced matches an error in which compose-go has swapped the name of the service and the key.
 var misplaced = regexp.MustCompile(`^services\.([a-z.]+): (can't set container_name and) ([^ ]+) `)
 
-// plainer has other words for some of their texts.
+// plainer lists messages of compose-go, each with the plainer text that users get in its place.
 var plainer = []struct {
 	text *regexp.Regexp
 	with string
@@ -55,8 +56,8 @@ var (
 // explain adds to an error of compose-go what its text does not say: the file, the line, and what to do.
 func (p *Project) explain(err error, names []string, env types.Mapping) error {
 	for _, name := range names {
-		f, fault := readFile(name)
-		if fault == nil {
+		f, readErr := readFile(name)
+		if readErr == nil {
 			p.files = append(p.files, f)
 		} else if strings.HasPrefix(err.Error(), "yaml: ") {
 			err = fmt.Errorf("%s: %w", name, err)
@@ -68,11 +69,11 @@ func (p *Project) explain(err error, names []string, env types.Mapping) error {
 	}
 	text := strings.TrimPrefix(err.Error(), "decoding failed due to the following error(s):\n\n")
 	text = strings.ReplaceAll(text, ".\nYou may", ". You may")
-	faults := strings.Split(strings.ReplaceAll(text, "another $.\n", "another $. "), "\n")
-	for i, fault := range faults {
-		faults[i] = p.locate(fault, env)
+	lines := strings.Split(strings.ReplaceAll(text, "another $.\n", "another $. "), "\n")
+	for i, line := range lines {
+		lines[i] = p.locate(line, env)
 	}
-	return errors.New(strings.Join(slices.Compact(faults), "\n"))
+	return errors.New(strings.Join(slices.Compact(lines), "\n"))
 }
 
 // locate returns an error of compose-go with its place in the files, if that can be found.
@@ -118,7 +119,7 @@ func (p *Project) locate(text string, env types.Mapping) string {
 	return Finding{Where: p.where(path), Key: strings.Join(path, "."), Text: text + p.unset(path)}.String()
 }
 
-// unset names the variables in the value with that path that are not set, or returns "".
+// unset returns " (NAME is not set)" for each unset variable that the value at that path uses, to append to a message.
 func (p *Project) unset(path []string) string {
 	text := ""
 	for _, w := range p.Warnings {
@@ -129,7 +130,8 @@ func (p *Project) unset(path []string) string {
 	return text
 }
 
-// item returns the path of the value to which that error belongs, for those in which compose-go does not say it.
+// item returns the path of the value that an error of compose-go with that text is about, for errors that do not name it. It
+// returns nil if it finds none.
 func (p *Project) item(text string, env types.Mapping) []string {
 	for _, f := range p.files {
 		_, services, depth := p.find(f, []string{"services"})
@@ -142,7 +144,8 @@ func (p *Project) item(text string, env types.Mapping) []string {
 	return nil
 }
 
-// itemOf looks for the value in one service.
+// itemOf returns the path of the value that an error of compose-go with that text is about, if the service at that path in f
+// has the value. Otherwise it returns nil.
 func (p *Project) itemOf(service []string, f file, text string, env types.Mapping) []string {
 	test := append(slices.Clip(service), "healthcheck", "test")
 	if first := p.text(append(test, "0")); first != "" && strings.HasPrefix(text, "healthcheck.test ") && !strings.Contains(text, `"`+first+`"`) {
@@ -169,7 +172,7 @@ func (p *Project) itemOf(service []string, f file, text string, env types.Mappin
 	return nil
 }
 
-// envFile returns the path of the value that names an env file, if it is in the list at that path.
+// envFile returns the path of the entry of env_file that names the file name, or nil. At is the path of that env_file key in f.
 func (p *Project) envFile(at []string, f file, name string, env types.Mapping) []string {
 	names := func(n *yaml.Node) bool {
 		value, _ := template.Substitute(n.Value, env.Resolve)

@@ -30,7 +30,7 @@ func Unsupported(path string) (text string, refuse bool) {
 	return "", false
 }
 
-// Logging returns how a task's logs are kept with that driver and its options. Ok is false for a driver that orch ignores.
+// Logging returns the logging of a job for a log driver of Docker and its options. Ok is false for a driver that orch ignores.
 func Logging(driver string, options map[string]string) (l api.Logging, ok bool) {
 	switch {
 	case driver == "" && len(options) > 0:
@@ -43,10 +43,10 @@ func Logging(driver string, options map[string]string) (l api.Logging, ok bool) 
 	return api.Logging{}, false
 }
 
-// architectures has what Docker also calls an architecture, with its usual name.
+// architectures maps other names that Docker accepts for an architecture to the name that nodes report.
 var architectures = map[string]string{"x86_64": "amd64", "x86-64": "amd64", "aarch64": "arm64", "armhf": "arm", "armel": "arm", "i386": "386"}
 
-// Platform returns the constraints for machines of a kind, such as linux/arm/v7, linux or arm64.
+// Platform returns the constraints that select the machines of a platform, such as linux/arm/v7, linux or arm64.
 func Platform(platform string) (constraints []string) {
 	for i, name := range strings.Split(strings.ToLower(platform), "/") {
 		switch {

@@ -10,7 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// gpus says which GPUs and other devices the tasks use. Files ask for GPUs in four ways, and some in two of them at once.
+// gpus sets the GPUs and the other devices of the job. Files ask for GPUs in four ways, and some in two of them at once:
+// devices, deploy.resources.reservations.devices, gpus, and runtime: nvidia.
 func (p part) gpus() {
 	var devices []api.Device
 	for _, d := range p.Devices {
@@ -36,7 +37,8 @@ func (p part) gpus() {
 	}
 }
 
-// useGPUs has the tasks use what a list asks for.
+// useGPUs gives the job the GPUs that the first request in list asks for, and refuses further requests and those for other
+// devices. At is the path of the list below the service.
 func (p part) useGPUs(list []types.DeviceRequest, at ...string) {
 	for i, d := range list {
 		at := p.at(append(slices.Clip(at), fmt.Sprint(i))...)
@@ -54,7 +56,7 @@ func (p part) useGPUs(list []types.DeviceRequest, at ...string) {
 	}
 }
 
-// gpusOfRuntime returns the GPUs that the runtime nvidia would give the containers. A variable names them.
+// gpusOfRuntime returns the GPUs that the runtime nvidia would give the containers: those in NVIDIA_VISIBLE_DEVICES, or all.
 func (p part) gpusOfRuntime() api.GPUs {
 	named := "all"
 	if value := p.Environment["NVIDIA_VISIBLE_DEVICES"]; value != nil {

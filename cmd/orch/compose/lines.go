@@ -33,7 +33,7 @@ func readFile(name string) (file, error) {
 	return file{shorten(name), doc.Content[0]}, nil
 }
 
-// shorten returns the path of a file from this directory, if the file is in it.
+// shorten returns the path of a file relative to the working directory, if the file is below that. Otherwise it returns name.
 func shorten(name string) string {
 	dir, err := os.Getwd()
 	if err != nil {
@@ -45,8 +45,8 @@ func shorten(name string) string {
 	return name
 }
 
-// where returns FILE:LINE of the value with that path. If several files have it, it is that of the
-// last one. If none has, it is that of the part above it which a file has, and if there is none, "".
+// where returns FILE:LINE of the value at that path of keys, from the last Compose file that has it. If none has it, it returns
+// the place of the nearest key above it, or "".
 func (p *Project) where(path []string) string {
 	best, found := 0, ""
 	for _, f := range p.files {
@@ -65,7 +65,7 @@ func (p *Project) has(path []string) bool {
 	})
 }
 
-// text returns the text with that path as it is written, or "".
+// text returns the scalar at that path of keys as a Compose file has it, before variables are replaced, or "".
 func (p *Project) text(path []string) string {
 	for _, f := range p.files {
 		if _, value, depth := p.find(f, path); depth == len(path) && value.Kind == yaml.ScalarNode {
@@ -75,9 +75,9 @@ func (p *Project) text(path []string) string {
 	return ""
 }
 
-// find returns the value with that path and its line, and how much of the path the file has. It has no item
-// of a list that differs in length from the list of the project: that one comes from several places, or one
-// line stands for several ports.
+// find follows a path of keys in f. It returns the last node that it reaches, its line, and how many keys of the path it has
+// followed. It stops at a list whose length differs from that in the loaded project, since the indexes then differ: the list is
+// merged from several places, or one line stands for several ports.
 func (p *Project) find(f file, path []string) (line int, at *yaml.Node, depth int) {
 	at = f.root
 	for i, key := range path {
@@ -90,7 +90,8 @@ func (p *Project) find(f file, path []string) (line int, at *yaml.Node, depth in
 	return line, at, len(path)
 }
 
-// merged reports whether the list with that path has another length in the project than the given one.
+// merged reports whether the list at that path has another length in the loaded project than length, which is what one file
+// has.
 func (p *Project) merged(path []string, length int) bool {
 	if p.Project == nil {
 		return false

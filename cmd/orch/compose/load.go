@@ -24,23 +24,24 @@ type Source struct {
 	Dir      string   // where to look for them
 	Project  string   // the name of the project; "" is as Compose finds it
 	Profiles []string
-	Services []string // whose profiles are asked for, too
+	Services []string // services whose profiles are enabled too
 	EnvFiles []string // "" is .env beside the first file
 	Environ  []string // KEY=VALUE
 	NoBuild  bool     // use images as they are
 }
 
-// Project is what the files say.
+// Project is the content of the Compose files, merged and with variables replaced, and what [Load] has found out about the
+// local files that they name.
 type Project struct {
 	*types.Project
 	Warnings []string // about the files as a whole, such as a variable that is not set
 	Named    bool     // somebody has chosen its name, which is otherwise that of its directory
 
-	noBuild bool
-	files   []file
-	handed  map[mounted]handed // see findFiles
-	private map[mounted]string // a private file because of which something is not handed out
-	lacks   map[string]bool    // files of secrets and configs that do not exist
+	noBuild     bool
+	files       []file
+	distributed map[bindMount]distribution // the bind mounts whose content all machines get
+	private     map[bindMount]string       // for a bind mount that is not distributed, the private file that prevents it
+	missing     map[string]bool            // files of secrets and configs that do not exist
 }
 
 // Load reads the files as docker compose does. Its errors are for the user.
@@ -88,10 +89,10 @@ func Load(ctx context.Context, s Source) (*Project, error) {
 		p.Project, err = p.WithServicesEnabled(s.Services...)
 	}
 	if err == nil {
-		err = p.readCopies(ctx)
+		err = p.resolveReplicaMounts(ctx)
 	}
 	var hint error
-	if dir, fault := o.GetWorkingDir(); fault == nil && len(s.EnvFiles) == 0 {
+	if dir, dirErr := o.GetWorkingDir(); dirErr == nil && len(s.EnvFiles) == 0 {
 		hint = p.missingEnv(filepath.Join(dir, ".env"), err)
 	}
 	if err != nil {
@@ -110,7 +111,7 @@ func Load(ctx context.Context, s Source) (*Project, error) {
 	}
 	p.readDrives()
 	p.shareVolumes()
-	p.findFiles()
+	p.findDistributed()
 	p.findValues()
 	p.noBuild = s.NoBuild
 	p.dropBuilds()
@@ -122,11 +123,12 @@ func (s Source) options() (*cli.ProjectOptions, error) {
 	return cli.NewProjectOptions(s.Files,
 		cli.WithEnv(s.Environ), cli.WithEnvFiles(s.EnvFiles...), withSizes, cli.WithDotEnv, cli.WithConfigFileEnv, cli.WithDefaultConfigPath,
 		cli.WithEnvFiles(s.EnvFiles...), withSizes, cli.WithDotEnv, // again, since the files may lie in another directory
-		cli.WithDefaultProfiles(s.Profiles...), cli.WithName(s.Project), cli.WithLoadOptions(allowCopies),
+		cli.WithDefaultProfiles(s.Profiles...), cli.WithName(s.Project), cli.WithLoadOptions(allowReplicaMounts),
 		withSizesOfOthers, cli.WithoutEnvironmentResolution, cli.WithoutLabelsResolution) // see readEnvFiles
 }
 
-// Name returns the name of the project that the files are, or "" if there are none. Faults in them do not count.
+// Name returns the name of the project that the Compose files of s describe, or "" if there are no files. If they have errors,
+// it returns the name that their directory gives.
 func Name(ctx context.Context, s Source) string {
 	restore := (&Project{}).collectWarnings()
 	defer restore()
@@ -143,10 +145,10 @@ func Name(ctx context.Context, s Source) string {
 
 // findValues notes which files of secrets and configs do not exist.
 func (p *Project) findValues() {
-	p.lacks = map[string]bool{}
+	p.missing = map[string]bool{}
 	look := func(name string) {
 		_, err := os.Stat(name)
-		p.lacks[name] = name != "" && errors.Is(err, os.ErrNotExist)
+		p.missing[name] = name != "" && errors.Is(err, os.ErrNotExist)
 	}
 	for _, s := range p.Secrets {
 		look(s.File)
@@ -156,8 +158,9 @@ func (p *Project) findValues() {
 	}
 }
 
-// dropBuilds has services use their image as it is, all of them or those for which what it is built from is not here.
-// Files are often copied without the rest of their repository, and docker compose pulls the image then.
+// dropBuilds removes the key build from services that also name an image: from all with NoBuild, and otherwise from those whose
+// Dockerfile is missing. Compose files are often copied without the rest of their repository, and docker compose pulls the
+// image then.
 func (p *Project) dropBuilds() {
 	for _, name := range p.ServiceNames() {
 		s := p.Services[name]
@@ -177,7 +180,7 @@ func (p *Project) dropBuilds() {
 	}
 }
 
-// dropDefaults drops values that change nothing, of keys that orch refuses otherwise.
+// dropDefaults clears runtime, isolation and cgroup where they have Docker's default, so that orch does not refuse these keys.
 func (p *Project) dropDefaults() {
 	for name, s := range p.Services {
 		for _, v := range []struct {
@@ -205,6 +208,7 @@ func (p *Project) collectWarnings() (restore func()) {
 	}
 }
 
+// warnings is a hook of logrus that adds the warnings of compose-go to a project.
 type warnings struct{ *Project }
 
 func (warnings) Levels() []logrus.Level { return []logrus.Level{logrus.WarnLevel} }

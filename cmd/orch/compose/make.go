@@ -39,24 +39,24 @@ func (p Plan) Has(job string) bool {
 type Service struct {
 	Name     string
 	Job      api.Job
-	After    []Condition        // what has to be so before the job starts
+	After    []Condition        // the services to wait for before the job starts
 	Build    *types.BuildConfig // makes the image, unless it is nil
 	Dirs     []string           // directories of this machine that the job mounts, and that may be missing
-	Mounts   []string           // what it mounts that only this machine has
+	Mounts   []string           // the paths that it mounts and that only this machine has
 	Adopts   []api.Volume       // named volumes that this machine has, while the cluster does not know them yet
-	Trees    []Tree             // what has to be handed to the other machines
-	Copies   []Copy             // what its tasks get copies of: these trees, and files that are configs
+	Trees    []Tree             // files and directories that the other machines get as images
+	Copies   []Copy             // the mounts that are replaced by Trees or by configs
 	Finds    []string           // the services whose containers it looks for on its own machine, as a proxy does
 	Platform string             // of the machines that can run it, as the file has it; "" means all
 
 	Constraints []string // those of its job that the file has below deploy.placement
-	Watches     []string // what it mounts that every machine has, and that shows this machine or its engine, such as /proc
+	Watches     []string // the mounts that make it a monitoring service, such as /proc or the socket of the engine
 
-	inputs  []string      // arguments of docker build, see [part.inputs]
+	inputs  []string      // arguments of docker build, see [part.buildInputs]
 	earlier api.Resources // what earlier releases reserved for a task
 }
 
-// Here returns why the job can run only on this machine, or "" if it can run on others.
+// Here returns why the job of s can run only on the machine where orch deploy runs, or "" if it can run on others.
 func (s Service) Here() string {
 	if len(s.Mounts) == 0 {
 		return ""
@@ -64,7 +64,8 @@ func (s Service) Here() string {
 	return "it mounts " + strings.Join(s.Mounts, ", ")
 }
 
-// Condition says what a service waits for. Its values are those of Compose.
+// Condition is an entry of depends_on: a service to wait for, and the state that it has to reach: [Started], [Healthy] or
+// [Ended].
 type Condition struct{ Service, Condition string }
 
 // The conditions that a service runs, that its health checks pass, and that it has ended well.
@@ -81,20 +82,20 @@ type Value struct {
 	File    string // has the content, unless it is ""
 }
 
-// maker collects what it finds out about a project.
+// maker turns a loaded project into a [Plan], and collects the findings on the way.
 type maker struct {
 	*Project
-	plan   Plan
-	moving map[string]api.Volume // by the directory of this machine for which it stands
+	plan       Plan
+	migratable map[string]api.Volume // the named volumes that replace bind mounts, by their directory; see findMigratable
 }
 
-// Make returns the plan for p. It is of use only if no finding is refused.
+// Make returns the jobs, secrets and findings for the project p. The plan can be deployed only if [Plan.Refused] is empty.
 func Make(p *Project) Plan {
 	m := &maker{Project: p, plan: Plan{Project: p.Name}}
 	m.checkKeys()
 	m.checkNetworks()
-	m.nameLenders()
-	m.findMoving()
+	m.resolveNetworkOwners()
+	m.findMigratable()
 	taken := map[string]string{}
 	for _, name := range m.order() {
 		s := m.service(p.Services[name])
@@ -120,7 +121,8 @@ func (m *maker) warn(path []string, text string, args ...any) { m.add(path, fals
 
 func (m *maker) refuse(path []string, text string, args ...any) { m.add(path, true, text, args...) }
 
-// add adds a finding. One that says the same about the same key as an earlier one becomes part of that.
+// add adds a finding about the value at that path in the Compose files. A warning with the text and the key of an earlier one
+// only adds its line to that.
 func (m *maker) add(path []string, refused bool, text string, args ...any) {
 	f := Finding{Where: m.where(path), Key: strings.Join(path, "."), Text: fmt.Sprintf(text, args...), Refused: refused}
 	if refused {
@@ -137,13 +139,13 @@ func (m *maker) add(path []string, refused bool, text string, args ...any) {
 	}
 }
 
-// subject returns the last name in a key, without the number of an item.
+// subject returns the last name in a dotted key, without the number of an item: "ports" for "services.web.ports.0".
 func subject(key string) string {
 	key = strings.TrimRight(key, ".0123456789")
 	return key[strings.LastIndexByte(key, '.')+1:]
 }
 
-// checkKeys finds what the table of keys does not honour.
+// checkKeys warns of each key in the project that the table of keys ignores, and refuses those that it refuses or lacks.
 func (m *maker) checkKeys() {
 	visit(reflect.ValueOf(*m.Project.Project), "", nil, func(kind string, path []string) bool {
 		k, known := lookUp(kind)
@@ -187,7 +189,7 @@ func (m *maker) order() []string {
 	return names
 }
 
-// awaited reports whether a service waits until that one has ended.
+// awaited reports whether some service depends on the one of that name with the condition service_completed_successfully.
 func (m *maker) awaited(name string) bool {
 	for _, s := range m.Services {
 		if s.DependsOn[name].Condition == Ended {
@@ -197,7 +199,7 @@ func (m *maker) awaited(name string) bool {
 	return false
 }
 
-// checkNetworks refuses networks that are not between services, if one uses them.
+// checkNetworks refuses each network that a service uses and whose driver is neither bridge nor overlay.
 func (m *maker) checkNetworks() {
 	for _, name := range m.NetworkNames() {
 		used := false

@@ -12,13 +12,13 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// everywhere are files and directories that mean the same on every machine.
-var everywhere = []string{
+// systemPaths are files and directories that every machine has, so that mounting them does not tie a service to this one.
+var systemPaths = []string{
 	"/dev", "/etc/group", "/etc/hostname", "/etc/localtime", "/etc/machine-id", "/etc/os-release", "/etc/passwd", "/etc/timezone", "/lib/modules", "/proc", "/run", "/sys",
 	"/usr/share/zoneinfo", "/var/lib/docker", "/var/log", "/var/run",
 }
 
-// mounts mounts volumes, files and directories.
+// mounts applies the key volumes of the service, and the keys x-orch-copies and x-orch-scratch that go with it.
 func (p part) mounts() {
 	for i, c := range p.Volumes {
 		at := p.at("volumes", fmt.Sprint(i))
@@ -29,22 +29,22 @@ func (p part) mounts() {
 		}
 		switch c.Type {
 		case types.VolumeTypeVolume:
-			p.named(&v)
+			p.completeNamedVolume(&v)
 		case types.VolumeTypeBind:
 			c.Source = path.Clean(c.Source)
 			v.Source = c.Source
-			if p.handOut(at, mounted{c.Source, v.Target}, c.ReadOnly) {
+			if p.mountDistributed(at, bindMount{c.Source, v.Target}, c.ReadOnly) {
 				continue
 			}
-			if ofZone(c.Source) {
+			if isTimeZoneFile(c.Source) {
 				p.warn(at, "ignored: this machine has no %s", c.Source)
 				continue
 			}
-			if !p.moves(&v) {
+			if !p.mountMigratable(&v) {
 				p.bind(at, c)
 			}
-		case typeCopy:
-			p.readsCopy(at, c)
+		case typeReplica:
+			p.mountReplica(at, c)
 			continue
 		case types.VolumeTypeTmpfs:
 			p.job.Tmpfs = append(p.job.Tmpfs, tmpfs(c))
@@ -55,7 +55,7 @@ func (p part) mounts() {
 		}
 		p.job.Volumes = append(p.job.Volumes, v)
 	}
-	p.job.Copies = max(p.job.Copies, p.copies(p.at(), p.Extensions[copiesKey]))
+	p.job.Copies = max(p.job.Copies, p.replicaCount(p.at(), p.Extensions[copiesKey]))
 	p.refuseMountPoints()
 	p.job.Scratch = append(p.job.Scratch, p.extension("x-orch-scratch")...)
 	p.warnOfOwnFiles()
@@ -68,7 +68,7 @@ func (p part) onPartition() {
 	}
 }
 
-// extension returns the values of a key that only orch knows. It may have one or a list.
+// extension returns the values of a key x-orch-… of the service, which can be one value or a list, as strings.
 func (p part) extension(key string) (values []string) {
 	list, ok := p.Extensions[key].([]any)
 	if given := p.Extensions[key]; given != nil && !ok {
@@ -91,9 +91,9 @@ func noPath(c types.ServiceVolumeConfig) string {
 	return fmt.Sprintf("%q is not an absolute path in the container: write %s", c.Target, path.Clean("/"+c.Target))
 }
 
-// named completes a named volume. One without a name holds what the image has there, or what the
-// program can make again.
-func (p part) named(v *api.Volume) {
+// completeNamedVolume fills in v, a mount of a volume, from the declaration of the volume at the top of the file. An anonymous
+// volume gets a name and counts as scratch, since it holds what the image has there, or what the program can make again.
+func (p part) completeNamedVolume(v *api.Volume) {
 	if v.Source == "" {
 		v.Source = p.job.Name + strings.ReplaceAll(v.Target, "/", "_")
 		p.job.Scratch = append(p.job.Scratch, v.Target)
@@ -103,19 +103,20 @@ func (p part) named(v *api.Volume) {
 	c := p.Project.Volumes[key]
 	v.Source, v.Driver, v.Options, v.External = cmp.Or(c.Name, v.Source), c.Driver, c.DriverOpts, bool(c.External)
 	v.Data, _ = c.Extensions["x-orch-data"].(string)
-	p.job.Copies = max(p.job.Copies, p.copies([]string{"volumes", key}, c.Extensions[copiesKey]))
+	p.job.Copies = max(p.job.Copies, p.replicaCount([]string{"volumes", key}, c.Extensions[copiesKey]))
 	switch device := c.DriverOpts["device"]; {
 	case !strings.Contains(c.DriverOpts["o"], "bind"):
 	case v.Directory() == "" || p.job.Type == api.GlobalJob:
-		p.here(device)
-	case !elsewhere(device):
+		p.bindToMachine(device)
+	case !isSystemPath(device):
 		p.made.Adopts = append(p.made.Adopts, *v)
 	}
 }
 
-// bind notes that a file or directory of this machine has to be there.
+// bind notes what the bind mount c needs: the service stays on this machine, and a missing directory is created. For a global
+// job it only warns, and for a path that every machine has it does neither.
 func (p part) bind(at []string, c types.ServiceVolumeConfig) {
-	if !p.here(c.Source) {
+	if !p.bindToMachine(c.Source) {
 		return
 	}
 	if p.job.Type == api.GlobalJob {
@@ -127,10 +128,10 @@ func (p part) bind(at []string, c types.ServiceVolumeConfig) {
 	}
 }
 
-// here binds the service to this machine because of what it mounts, and reports whether that is
-// something of this machine alone.
-func (p part) here(source string) bool {
-	if elsewhere(source) {
+// bindToMachine notes that the service mounts the local path source, and so has to run on this machine, unless it is a global
+// job. For a path that every machine has, it returns false and only notes whether that makes it a monitoring service.
+func (p part) bindToMachine(source string) bool {
+	if isSystemPath(source) {
 		if ShowsMachine(source) {
 			p.made.Watches = append(p.made.Watches, source)
 		}
@@ -142,12 +143,13 @@ func (p part) here(source string) bool {
 	return true
 }
 
-// elsewhere reports whether other machines have the file or directory too.
-func elsewhere(source string) bool {
-	return source == "/" || inOneOf(source, everywhere...)
+// isSystemPath reports whether source is / or lies in systemPaths, so that other machines have it too.
+func isSystemPath(source string) bool {
+	return source == "/" || inOneOf(source, systemPaths...)
 }
 
-// ShowsMachine reports whether programs mount a path to watch or control the machine or its container engine.
+// ShowsMachine reports whether source is a path that monitoring services mount to watch or control the machine or its container
+// engine, such as /proc or docker.sock.
 func ShowsMachine(source string) bool {
 	mount := api.Job{Volumes: []api.Volume{{Type: "bind", Source: source}}}
 	return inOneOf(source, "/proc", "/sys", "/var/lib/docker") || slices.Contains(mount.Access().Needs(), api.AllowEngineSocket) || // which / needs too
@@ -159,6 +161,7 @@ func inOneOf(source string, dirs ...string) bool {
 	return slices.ContainsFunc(dirs, func(dir string) bool { return source == dir || strings.HasPrefix(source, dir+"/") })
 }
 
+// tmpfs returns a mount of the type tmpfs as an item of Job.Tmpfs: TARGET[:OPTIONS].
 func tmpfs(c types.ServiceVolumeConfig) string {
 	var options []string
 	if c.Tmpfs != nil && c.Tmpfs.Size > 0 {

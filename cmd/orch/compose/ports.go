@@ -26,12 +26,12 @@ func (p part) ports() {
 		if c.Mode == "host" || api.CheckIngressIP(port.HostIP) != nil || port.Protocol != "tcp" || p.job.Type != api.ServiceJob || p.NetworkMode == "host" {
 			port.Mode = "host"
 		}
-		published, err := p.choose(c.Published, port.Protocol)
+		published, err := p.choosePort(c.Published, port.Protocol)
 		switch {
 		case p.NetworkMode == "host":
 			p.warn(at, "ignored: with network_mode host, the program opens its ports on the machine itself")
 			continue
-		case c.Published == "" && p.taken(port.Target, port.Protocol):
+		case c.Published == "" && p.portTaken(port.Target, port.Protocol):
 			p.warn(at, "not published: another port has the number %d already. To choose one, write it as in 8080:%d", c.Target, c.Target)
 			continue
 		case c.Published == "":
@@ -60,11 +60,12 @@ func (p part) ports() {
 	if len(local) > 0 {
 		p.warn(first, "open only on the machine where the task runs: %s", strings.Join(local, ", "))
 	}
-	p.proxied()
+	p.proxyProtocol()
 }
 
-// proxied has the service learn its clients by the PROXY protocol on the ports where it says so.
-func (p part) proxied() {
+// proxyProtocol turns on the PROXY protocol for the ingress ports whose targets x-orch-proxy-protocol lists, and refuses a
+// target without such a port.
+func (p part) proxyProtocol() {
 	const key = "x-orch-proxy-protocol"
 	for _, target := range p.extension(key) {
 		found := false
@@ -79,9 +80,9 @@ func (p part) proxied() {
 	}
 }
 
-// reached says on which UDP ports other services reach this one: those of expose, and those of ports, also where they
-// are not published.
-func (p part) reached() {
+// exposeUDP stores in the job on which UDP ports other services reach it: those of expose, and those of ports that were not
+// published. It also warns of endpoint_mode: dnsrr.
+func (p part) exposeUDP() {
 	exposed := slices.Clone([]string(p.Expose))
 	for _, c := range p.Ports {
 		if c.Protocol == "udp" && !slices.ContainsFunc(p.job.Ports, func(o api.Port) bool { return o.Protocol == "udp" && o.Target == int(c.Target) }) {
@@ -96,20 +97,20 @@ func (p part) reached() {
 	}
 }
 
-// choose returns the port for what the file publishes. Of a range, such as 8000-8010, it is the first one
-// that is free in the project.
-func (p part) choose(published, protocol string) (int, error) {
+// choosePort returns the number of the node's port for the value of published. Of a range, such as 8000-8010, it is the first
+// one that is free in the project, or else the last.
+func (p part) choosePort(published, protocol string) (int, error) {
 	from, to, _ := strings.Cut(published, "-")
 	number, err := strconv.Atoi(from)
-	for last, _ := strconv.Atoi(to); number < last && p.taken(number, protocol); {
+	for last, _ := strconv.Atoi(to); number < last && p.portTaken(number, protocol); {
 		number++
 	}
 	return number, err
 }
 
-// taken reports whether some service of the project says that it has this port outside, or whether an
-// earlier one gets it.
-func (p part) taken(number int, protocol string) bool {
+// portTaken reports whether some service of the project publishes that port of the node: by its number in the file, or because
+// it was chosen for a job so far.
+func (p part) portTaken(number int, protocol string) bool {
 	for _, s := range p.Services {
 		for _, c := range s.Ports {
 			if c.Published == strconv.Itoa(number) && cmp.Or(c.Protocol, "tcp") == protocol {

@@ -14,11 +14,12 @@ import (
 // An image is in clear on every machine that has it. So a directory with a private file, such as a key, becomes no
 // [Tree]: its files are configs, which are encrypted. If that cannot be, the directory stays on this machine.
 
-// mostSealed is how many files such a directory can have. A job can have 64 secrets and configs.
-const mostSealed = 16
+// maxPrivateFiles is how many files a directory with a private file can have and still be distributed, as one config for each.
+// A job can have 64 secrets and configs.
+const maxPrivateFiles = 16
 
-// privateIn returns the path of a private file in a directory, or of one that is not a directory itself. It returns ""
-// if there is none.
+// privateIn returns the path of the first private file or directory at or below source, or "" if there is none. If something
+// cannot be read, it returns source.
 func privateIn(source string) (found string) {
 	root, err := filepath.EvalSymlinks(source)
 	if err != nil {
@@ -68,8 +69,9 @@ func isPrivate(name string, info fs.FileInfo) bool {
 	return err != nil || bytes.Contains(content, []byte("PRIVATE KEY-----"))
 }
 
-// seal returns the files of a directory as configs, if that is possible.
-func seal(m mounted) (files []config, ok bool) {
+// asConfigs returns a config for each file of the bind mount m. Ok is false if there are too many, or one is too large, is no
+// regular file, has a colon in its path or links outside of m.
+func asConfigs(m bindMount) (files []config, ok bool) {
 	root, err := filepath.EvalSymlinks(m.source)
 	if err != nil {
 		return nil, false
@@ -89,7 +91,7 @@ func seal(m mounted) (files []config, ok bool) {
 		}
 		rel, err := filepath.Rel(root, name)
 		files = append(files, config{name, path.Join(m.target, filepath.ToSlash(rel)), fileOf(info, true)})
-		if within := target == root || strings.HasPrefix(target, root+"/"); !within || !info.Mode().IsRegular() || info.Size() > api.MaxSecretSize || len(files) > mostSealed || strings.Contains(rel, ":") {
+		if within := target == root || strings.HasPrefix(target, root+"/"); !within || !info.Mode().IsRegular() || info.Size() > api.MaxSecretSize || len(files) > maxPrivateFiles || strings.Contains(rel, ":") {
 			ok = false
 			return filepath.SkipAll
 		}

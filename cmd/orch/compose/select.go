@@ -60,7 +60,7 @@ func (s Service) builtFrom(service string) bool {
 	return s.Build != nil && slices.Contains(slices.Collect(maps.Values(s.Build.AdditionalContexts)), types.ServicePrefix+service)
 }
 
-// dropValues drops the values that no service of the plan uses.
+// dropValues removes from the plan the secrets and configs that none of its services uses.
 func (p *Plan) dropValues() {
 	p.Values = slices.DeleteFunc(p.Values, func(v Value) bool {
 		return !slices.ContainsFunc(p.Services, func(s Service) bool { return s.Job.UsesSecret(v.Name) })

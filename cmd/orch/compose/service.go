@@ -16,17 +16,20 @@ import (
 // sorted returns the keys of a map in order.
 func sorted[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
-// part is a service that is being made.
+// part makes the job for one service of a project. Its methods read the keys of the embedded ServiceConfig, write the job, and
+// report warnings and refusals to the embedded maker.
 type part struct {
 	*maker
 	types.ServiceConfig
-	made *Service
-	job  *api.Job
+	made *Service // the result
+	job  *api.Job // the job of made
 }
 
-// at returns the path of something in the service.
+// at returns the path in the Compose file of the value that keys name below the service: services, NAME, keys.
 func (p part) at(keys ...string) []string { return append([]string{"services", p.Name}, keys...) }
 
+// service makes the job for the service c, and adds to the plan what is to warn of or to refuse. The order of its steps is the
+// order of these findings, and later steps read what earlier ones have set.
 func (m *maker) service(c types.ServiceConfig) Service {
 	if c.NetworkMode = m.networkMode(c); c.NetworkMode == "none" && len(c.Ports) > 0 {
 		m.warn([]string{"services", c.Name, "ports"}, "ignored: with network_mode none, nobody can reach them")
@@ -46,12 +49,12 @@ func (m *maker) service(c types.ServiceConfig) Service {
 		}
 	}
 	if c.Build != nil {
-		p.inputs()
+		p.buildInputs()
 		if m.noBuild {
 			p.refuse(p.at("build"), "without a build, the service has no image: the file names none for it")
 		}
 	}
-	p.kind()
+	p.typeAndRestart()
 	p.environment()
 	p.pullPolicy()
 	for _, k := range keys {
@@ -64,15 +67,16 @@ func (m *maker) service(c types.ServiceConfig) Service {
 	p.resources()
 	p.placement()
 	p.ports()
-	p.reached()
+	p.exposeUDP()
 	p.mounts()
 	p.secrets()
-	p.neighbours()
+	p.checkEngineClient()
 	p.validate()
 	return s
 }
 
-// labels sets the labels of the job, which have stricter rules than those of containers.
+// labels sets the labels of the job: its project, and those below deploy.labels. It warns of and leaves out those that break
+// the rules for labels of jobs, which are stricter than for containers.
 func (p part) labels() {
 	p.job.Labels = map[string]string{api.LabelProject: p.Project.Name}
 	if p.Deploy == nil {
@@ -95,8 +99,8 @@ func (p part) labels() {
 	}
 }
 
-// kind says whether the service is kept running, and how many tasks it has.
-func (p part) kind() {
+// typeAndRestart sets the type of the job, its number of tasks, its schedule and its restart policy.
+func (p part) typeAndRestart() {
 	p.job.Replicas = p.GetScale()
 	policy, attempts, _ := strings.Cut(p.Restart, ":")
 	if d := p.Deploy; d != nil {
@@ -146,7 +150,7 @@ func (p part) kind() {
 	}
 }
 
-// swarmTemplate is what Swarm replaces in variables.
+// swarmTemplate matches the templates that Docker Swarm fills in and orch does not, such as {{.Node.Hostname}}.
 var swarmTemplate = regexp.MustCompile(`\{\{ *\.(Node|Service|Task)\.`)
 
 // entrypoint sets the entry point of the job. An empty one in the file removes that of the image.
@@ -194,12 +198,13 @@ func (p part) pullPolicy() {
 	}
 }
 
-// platform has the service run only on machines of a kind.
+// platform constrains the job to machines with the operating system and architecture of the key platform.
 func (p part) platform() {
 	p.made.Platform = p.Platform
 	p.job.Constraints = append(p.job.Constraints, Platform(p.Platform)...)
 }
 
+// healthcheck sets the health check of the job, if the service has one.
 func (p part) healthcheck() {
 	h := p.HealthCheck
 	if h == nil {

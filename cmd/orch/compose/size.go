@@ -21,7 +21,7 @@ func tooLarge(name string) error {
 	return fmt.Errorf("%s is larger than the limit of %d MiB", name, maxFile>>20)
 }
 
-// checkSizes fails if one of the files is too large. What else is wrong with them, compose-go says.
+// checkSizes fails if one of the files is larger than maxFile. It leaves other errors, such as a missing file, to compose-go.
 func checkSizes(names ...string) error {
 	for _, name := range names {
 		if info, err := os.Stat(name); err == nil && info.Size() > maxFile {
@@ -31,32 +31,33 @@ func checkSizes(names ...string) error {
 	return nil
 }
 
-// withSizes is an option of compose-go that checks the files which the options before it have found.
+// withSizes is an option of compose-go that checks the sizes of the Compose files and env files which the options before it
+// have found.
 func withSizes(o *cli.ProjectOptions) error {
 	return checkSizes(slices.Concat(o.ConfigPaths, o.EnvFiles)...)
 }
 
-// withSizesOfOthers is an option of compose-go that checks the files which include and extends name.
+// withSizesOfOthers is an option of compose-go that checks the sizes of the files which the keys include and extends name.
 func withSizesOfOthers(o *cli.ProjectOptions) error {
 	dir, _ := o.GetWorkingDir() // if that fails, so does the loading
-	guard := &sizeGuard{dirs: []string{dir}}
-	return cli.WithLoadOptions(func(l *loader.Options) { l.ResourceLoaders = append(l.ResourceLoaders, guard) })(o)
+	checker := &sizeChecker{dirs: []string{dir}}
+	return cli.WithLoadOptions(func(l *loader.Options) { l.ResourceLoaders = append(l.ResourceLoaders, checker) })(o)
 }
 
-// sizeGuard is a [loader.ResourceLoader] that accepts only files which are too large, and fails to load them. compose-go
+// sizeChecker is a [loader.ResourceLoader] that accepts only files which are too large, and fails to load them. compose-go
 // does not tell it to which directory a path is relative, so it tries those of all files so far.
-type sizeGuard struct {
+type sizeChecker struct {
 	dirs []string
 }
 
 // Accept reports whether path names a file that is too large.
-func (g *sizeGuard) Accept(path string) bool {
+func (g *sizeChecker) Accept(path string) bool {
 	_, err := g.Load(context.Background(), path)
 	return err != nil
 }
 
 // Load fails if path names a file that is too large, and else returns path.
-func (g *sizeGuard) Load(_ context.Context, path string) (string, error) {
+func (g *sizeChecker) Load(_ context.Context, path string) (string, error) {
 	for _, dir := range g.dirs {
 		name := path
 		if !filepath.IsAbs(name) {
@@ -73,7 +74,7 @@ func (g *sizeGuard) Load(_ context.Context, path string) (string, error) {
 }
 
 // Dir returns the directory of path.
-func (g *sizeGuard) Dir(path string) string { return filepath.Dir(path) }
+func (g *sizeChecker) Dir(path string) string { return filepath.Dir(path) }
 
 // limitStdin reads the standard input, and fails if that is too long. Until restore is called, os.Stdin yields the same
 // bytes again, since compose-go takes the file "-" from nowhere else.

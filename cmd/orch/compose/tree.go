@@ -15,18 +15,19 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// maxTree is how many bytes a [Tree] can have. More stays on this machine.
+// maxTree is how many bytes a [Tree] can have. A larger directory is not distributed, and keeps its service on this machine.
 const maxTree = 1 << 30
 
-// Tree is a directory or file of this machine that is handed to others as an image.
+// Tree is a directory or file of this machine that a service mounts, and that the other machines get as an image.
 type Tree struct {
 	Image  string // a name that no other content has
 	Source string // its path on this machine
 	Target string // its path in the image and in the container
 }
 
-// newTree names the image for something that is mounted. It fails if that cannot be read, or is too large.
-func newTree(m mounted) (Tree, error) {
+// newTree returns the Tree for a bind mount, with a hash of its content in the name of the image. It fails if the content
+// cannot be read, or is too large.
+func newTree(m bindMount) (Tree, error) {
 	t := Tree{Source: m.source, Target: m.target}
 	sum := sha256.New()
 	err := t.write(sum, false)
@@ -37,9 +38,9 @@ func newTree(m mounted) (Tree, error) {
 // Archive writes t as a tar archive, for docker import.
 func (t Tree) Archive(w io.Writer) error { return t.write(w, true) }
 
-// write writes the archive. Only if it is exact, it has the times of the files, and the owners of those
-// that everybody can read. They do not make another image of the same content. A node that
-// is sent the archive computes the name in the same way.
+// write writes t as a tar archive. Unless exact is set, it leaves out the times of the files and the owners of those that
+// everybody can read, so that these do not change the hash in the name of the image. A node that is sent the archive computes
+// that hash in the same way.
 func (t Tree) write(w io.Writer, exact bool) error {
 	return archive(w, t.Source, exact, func(rel string, _ fs.FileInfo) (string, bool, error) {
 		return path.Join(t.Target, rel)[1:], true, nil
@@ -74,7 +75,7 @@ func archive(w io.Writer, source string, exact bool, choose func(rel string, inf
 		if size += info.Size(); size > maxTree {
 			return fmt.Errorf("%s has more than %d bytes", source, maxTree)
 		}
-		return add(out, name, as, info, exact)
+		return addFile(out, name, as, info, exact)
 	})
 	if err != nil {
 		return err
@@ -82,8 +83,8 @@ func archive(w io.Writer, source string, exact bool, choose func(rel string, inf
 	return out.Close()
 }
 
-// add writes a file or directory to an archive, under the name as.
-func add(out *tar.Writer, name, as string, info fs.FileInfo, exact bool) error {
+// addFile writes a file or directory to an archive, under the name as.
+func addFile(out *tar.Writer, name, as string, info fs.FileInfo, exact bool) error {
 	link := ""
 	if info.Mode()&fs.ModeSymlink != 0 {
 		var err error

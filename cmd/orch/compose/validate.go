@@ -8,7 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// validate has the API check the job, and says where in the files its faults are.
+// validate runs [api.Job.Validate] on the job, and refuses each error at the key of the Compose file that has caused it.
 func (p part) validate() {
 	var e *api.Error
 	switch err := p.job.Validate(); {
@@ -25,7 +25,8 @@ func (p part) validate() {
 	}
 }
 
-// source returns the path of the key that became a field of the job.
+// source returns the path of the key in the Compose file that a field of the job came from. Field is a JSON pointer without
+// "#/".
 func (p part) source(field string) []string {
 	if field == "name" || field == "type" {
 		return p.at()
@@ -50,7 +51,7 @@ func (p part) source(field string) []string {
 	return p.at(strings.Split(field, "/")...)
 }
 
-// sameItems reports whether the items of a list of the job have the numbers that they have in the file.
+// sameItems reports whether the items of the job's list with that JSON name have the same indexes as in the Compose file.
 func (p part) sameItems(field string) bool {
 	switch field {
 	case "constraints":

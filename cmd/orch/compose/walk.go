@@ -11,30 +11,9 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 )
 
-// Finding is something that is not as the files say.
-type Finding struct {
-	Where   string // FILE:LINE, or ""
-	Key     string // such as "services.web.gpus"
-	Text    string
-	Refused bool     // the project cannot run like this
-	Also    []string // where else the same is to say about this key of other services
-}
-
-// String returns the finding as one line.
-func (f Finding) String() string {
-	s := f.Key + ": " + f.Text
-	if f.Where != "" {
-		s = f.Where + ": " + s
-	}
-	if len(f.Also) > 0 {
-		s += " (also " + strings.Join(f.Also, ", ") + ")"
-	}
-	return s
-}
-
-// visit calls each for every value that v has, as far as it is not empty. Kind is its path in the table
-// of keys, and path is its own: "services.ports.mode" is the kind of services, web, ports, 0, mode. It
-// goes on below a value if each returns true.
+// visit walks v, a loaded project or a part of one, and calls each for every value that is not empty. Each gets the path of the
+// value and its kind, which is that path without names and indexes, as in the table of keys: "services.ports.mode" for
+// services, web, ports, 0, mode. The walk goes on below a value if each returns true.
 func visit(v reflect.Value, kind string, path []string, each func(kind string, path []string) bool) {
 	if v.IsZero() || (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.Len() == 0 {
 		return

@@ -67,7 +67,7 @@ func (f *Flags) parseVolume(s string) (api.Volume, error) {
 		case !known:
 			return v, fmt.Errorf("%q is none of ro, rw", option)
 		case key != "":
-			if err := f.likeKey("-v with "+option, key); err != nil {
+			if err := f.unsupportedLike("-v with "+option, key); err != nil {
 				return v, err
 			}
 		}
@@ -133,7 +133,7 @@ func (f *Flags) parseMount(s string) (mount, error) {
 			kinds = append(kinds, kind)
 		}
 		if like, ok := mountKeys[key]; ok {
-			err = f.likeKey("--mount with "+key, like)
+			err = f.unsupportedLike("--mount with "+key, like)
 		} else {
 			err = m.set(key, value)
 		}

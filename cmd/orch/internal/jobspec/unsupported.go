@@ -28,16 +28,16 @@ func (f *Flags) checkUnsupported(*api.Job) error {
 		if f.set.Lookup(name).Value.String() == unsupportedDefaults[name] || !f.set.Changed(name) {
 			continue
 		}
-		if err := f.likeKey("--"+name, unsupported[name]); err != nil {
+		if err := f.unsupportedLike("--"+name, unsupported[name]); err != nil {
 			return exit.Usagef("%s", err)
 		}
 	}
 	return nil
 }
 
-// likeKey treats an unsupported flag or option, which the user wrote as given, as orch deploy treats that key of a service: it
+// unsupportedLike treats an unsupported flag or option, which the user wrote as given, as orch deploy treats that key of a service: it
 // notes a warning if the key is ignored, and fails if it is refused.
-func (f *Flags) likeKey(given, key string) error {
+func (f *Flags) unsupportedLike(given, key string) error {
 	text, refused := compose.Unsupported(key)
 	if refused {
 		return fmt.Errorf("%s: %s", given, text)

@@ -14,30 +14,31 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// A service can read a copy of a volume, as in pgdata@copy:/data:ro. For compose-go, that is a volume that nobody has declared. So it
-// checks the files only when the names are those of volumes.
+// A service can mount a replica of a volume, as in pgdata@copy:/data:ro. For compose-go, that is a volume that nobody has declared. So
+// its consistency check is put off until @copy has been cut from the names.
 
-// copyMount is a mount of a copy in its short or long form.
-var copyMount = regexp.MustCompile(`^[a-zA-Z0-9._-]+` + api.CopyMark + `(:|$)`)
+// replicaMount matches a mount of a replica of a volume, NAME@copy, in the short syntax or as the source of the long one.
+var replicaMount = regexp.MustCompile(`^[a-zA-Z0-9._-]+` + api.CopyMark + `(:|$)`)
 
-// typeCopy is the type of such a mount. Compose has none for it.
-const typeCopy = "copy"
+// typeReplica is the type that a mount NAME@copy gets in the loaded project. Compose has no type for a replica.
+const typeReplica = "copy"
 
-// allowCopies has compose-go leave out its check of files with such mounts.
-func allowCopies(o *loader.Options) {
+// allowReplicaMounts is an option of compose-go that skips its consistency check if a file has a mount NAME@copy.
+func allowReplicaMounts(o *loader.Options) {
 	if o.Interpolate == nil { // the files are not read yet
 		return
 	}
 	substitute := o.Interpolate.Substitute
 	o.Interpolate.Substitute = func(text string, values template.Mapping) (string, error) {
 		text, err := substitute(text, values)
-		o.SkipConsistencyCheck = o.SkipConsistencyCheck || copyMount.MatchString(text)
+		o.SkipConsistencyCheck = o.SkipConsistencyCheck || replicaMount.MatchString(text)
 		return text, err
 	}
 }
 
-// readCopies finds these mounts, and then has the files checked.
-func (p *Project) readCopies(ctx context.Context) error {
+// resolveReplicaMounts turns each mount NAME@copy into one of NAME with the type typeReplica. If there are any, it runs the
+// consistency check of compose-go that the first loading has skipped.
+func (p *Project) resolveReplicaMounts(ctx context.Context) error {
 	var found []*types.ServiceVolumeConfig
 	for _, s := range p.Services {
 		for i := range s.Volumes {
@@ -59,13 +60,13 @@ func (p *Project) readCopies(ctx context.Context) error {
 		o.SetProjectName(p.Name, true)
 	})
 	for _, v := range found {
-		v.Type = typeCopy
+		v.Type = typeReplica
 	}
 	return err
 }
 
-// readsCopy mounts a copy of a volume.
-func (p part) readsCopy(at []string, c types.ServiceVolumeConfig) {
+// mountReplica gives the job c, a mount of a replica of a volume, and refuses it unless it is read-only.
+func (p part) mountReplica(at []string, c types.ServiceVolumeConfig) {
 	v := api.Volume{Type: "copy", Source: cmp.Or(p.Project.Volumes[c.Source].Name, c.Source), Target: path.Clean(c.Target), ReadOnly: true}
 	if !c.ReadOnly {
 		p.refuse(at, "tasks can only read a copy: write %s%s:%s:ro, or read_only: true", c.Source, api.CopyMark, v.Target)

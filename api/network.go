@@ -129,7 +129,7 @@ func FindService(all []NamedService, name string) (NamedService, error) {
 // FullName returns the name by which tasks of all projects reach the service, such as "db.shop".
 func (s NamedService) FullName() string { return s.Name + "." + cmp.Or(s.Project, DefaultProject) }
 
-// suggestService says what somebody may have meant who asked for a name that no service has.
+// suggestService returns the hint for somebody who asked for a name that no service has: a similar name, if there is one.
 func suggestService(all []NamedService, name string) string {
 	short, _, _ := strings.Cut(name, ".")
 	for _, s := range all {
@@ -142,7 +142,7 @@ func suggestService(all []NamedService, name string) string {
 
 // validateNeeds checks the names of services that the tasks connect to. Containers need not name them,
 // since they can ask for any name.
-func (j Job) validateNeeds(bad *faults) {
+func (j Job) validateNeeds(bad *fieldErrors) {
 	if len(j.Needs) > 0 && j.Driver != "process" {
 		bad.add("needs", "containers reach all services by name: only tasks of the driver process have to say which ones they need")
 		return
@@ -164,8 +164,52 @@ func (j Job) validateNeeds(bad *faults) {
 	}
 }
 
-// NeedVariable returns how the names of the variables begin that tell a task where a service is:
-// MY_DB for my-db, so that they are MY_DB_HOST and MY_DB_PORT.
+// NeedVariable returns the prefix of the variables that tell a process where a service of Job.Needs is: MY_DB for my-db, so
+// that they are MY_DB_HOST and MY_DB_PORT.
 func NeedVariable(service string) string {
 	return strings.ToUpper(strings.ReplaceAll(service, "-", "_"))
+}
+
+// LabelNetworks is the label that has the full names of the networks of a job, with a comma after
+// each but the last. What finds no room in it is in the labels orch.networks.2, orch.networks.3 and so on.
+const LabelNetworks = "orch.networks"
+
+// networkLabel returns the key of the n-th label that lists networks of a job, counted from 1; see [LabelNetworks].
+func networkLabel(n int) string {
+	if n == 1 {
+		return LabelNetworks
+	}
+	return fmt.Sprintf("%s.%d", LabelNetworks, n)
+}
+
+// Networks returns the full names of the networks of j. Tasks that share one find each other by short
+// names, also across projects. Without a label that is PROJECT_default, as in Compose.
+func (j Job) Networks() []string {
+	var names []string
+	for n := 1; j.Labels[networkLabel(n)] != ""; n++ {
+		names = append(names, strings.Split(j.Labels[networkLabel(n)], ",")...)
+	}
+	if names == nil {
+		return []string{cmp.Or(j.Project(), DefaultProject) + "_default"}
+	}
+	return names
+}
+
+// SetNetworks stores the names of networks in the labels of j, where [Job.Networks] reads them. Without names it removes these
+// labels.
+func (j *Job) SetNetworks(names []string) {
+	for n := 1; j.Labels[networkLabel(n)] != ""; n++ {
+		delete(j.Labels, networkLabel(n))
+	}
+	n, text := 1, ""
+	for _, name := range names {
+		if text != "" && len(text)+1+len(name) > maxLabel {
+			j.Labels[networkLabel(n)] = text
+			n, text = n+1, ""
+		}
+		text = strings.TrimPrefix(text+","+name, ",")
+	}
+	if text != "" {
+		j.Labels[networkLabel(n)] = text
+	}
 }

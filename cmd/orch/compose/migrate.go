@@ -17,13 +17,14 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/mounts"
 )
 
-// copiesKey has the number of copies of what a service or a volume keeps.
+// copiesKey is the key with which a service or a volume asks for a number of replicas of its data.
 const copiesKey = "x-orch-copies"
 
-// findMoving finds the directories of this machine that move with services: those that services with copiesKey mount. They
-// become named volumes, in all services that mount them.
-func (m *maker) findMoving() {
-	m.moving = map[string]api.Volume{}
+// findMigratable fills m.migratable with the local directories that services with the key x-orch-copies mount. Each becomes a
+// named volume in all services that mount it, so that it can be replicated and migrated. It refuses files, mount points and
+// directories that lie in each other.
+func (m *maker) findMigratable() {
+	m.migratable = map[string]api.Volume{}
 	for _, name := range m.ServiceNames() {
 		s := m.Services[name]
 		if s.Extensions[copiesKey] == nil || s.Deploy != nil && s.Deploy.Mode == "global" {
@@ -31,20 +32,20 @@ func (m *maker) findMoving() {
 		}
 		for i, v := range s.Volumes {
 			dir, at := path.Clean(v.Source), []string{"services", name, "volumes", fmt.Sprint(i)}
-			if _, handed := m.handed[mounted{dir, path.Clean(v.Target)}]; v.Type != types.VolumeTypeBind || handed || elsewhere(dir) {
+			if _, handed := m.distributed[bindMount{dir, path.Clean(v.Target)}]; v.Type != types.VolumeTypeBind || handed || isSystemPath(dir) {
 				continue
 			}
 			info, err := os.Stat(dir)
 			switch other := m.nested(dir); {
 			case err == nil && !info.IsDir():
 				m.refuse(at, "%s is a file, and keeps the service on this machine. With %s, it has to be in a directory that the service mounts", dir, copiesKey)
-			case other != "" && m.moving[other].Source != "": // that one was refused for it
+			case other != "" && m.migratable[other].Source != "": // the overlap was refused at the other directory
 			case other != "":
 				m.refuse(at, "%s and %s, which is mounted too, lie in each other. With %s, mount only the outer one", dir, other, copiesKey)
 			case isMountPoint(dir):
 				m.refuse(at, "%s", mountPointText(dir))
 			}
-			m.moving[dir] = api.NamedVolume(volumeOf(dir), dir) // also if it is refused, or the service would be once more for a directory that does not move
+			m.migratable[dir] = api.NamedVolume(volumeOf(dir), dir) // also if it is refused, which avoids a second refusal
 		}
 	}
 }
@@ -56,13 +57,15 @@ func isMountPoint(dir string) bool {
 	return slices.Contains(points, ".")
 }
 
-// mountPointText says why a mount point cannot move. A copy lies beside its directory, and takes its place by a rename.
+// mountPointText returns the message that dir cannot be migrated since it is a mount point: a replica lies beside its
+// directory, and takes its place by a rename.
 func mountPointText(dir string) string {
 	return fmt.Sprintf("%s is a mount point, which orch cannot replace with a copy. With %s, move the data into a directory below it, and write that: %s",
 		dir, copiesKey, path.Join(dir, "data"))
 }
 
-// refuseMountPoints refuses the named volumes of a service with copiesKey that stand for a mount point.
+// refuseMountPoints refuses each named volume of the service that binds a mount point, if the service or the volume asks for
+// replicas.
 func (p part) refuseMountPoints() {
 	for _, c := range p.Volumes {
 		named := p.Project.Volumes[c.Source]
@@ -75,7 +78,8 @@ func (p part) refuseMountPoints() {
 	}
 }
 
-// warnOfOwnFiles warns if a service with copies has a Compose file among its data. The directory of an earlier home is emptied.
+// warnOfOwnFiles warns if a replicated directory of the service contains one of the Compose files, since a migration empties
+// the directory on the old primary.
 func (p part) warnOfOwnFiles() {
 	for _, v := range p.job.Volumes {
 		if p.job.Copies == 0 || v.Directory() == "" || !slices.Contains(p.job.BindingVolumes(0), v.Source) {
@@ -91,17 +95,18 @@ func (p part) warnOfOwnFiles() {
 // liesIn reports whether the name of a file is in dir or below it, wherever symbolic links to the directories lead.
 func liesIn(name, dir string) bool {
 	above, err := filepath.EvalSymlinks(filepath.Dir(name))
-	dir, fault := filepath.EvalSymlinks(dir)
-	return err == nil && fault == nil && strings.HasPrefix(above+"/", dir+"/")
+	dir, dirErr := filepath.EvalSymlinks(dir)
+	return err == nil && dirErr == nil && strings.HasPrefix(above+"/", dir+"/")
 }
 
-// nested returns something else of this machine that is mounted, and that lies in dir or has it, or "". Copies do no harm.
+// nested returns the source of another bind mount in the project that lies above or below dir, or "". Mounts that are
+// distributed, and paths that every machine has, do not count.
 func (m *maker) nested(dir string) string {
 	for _, s := range m.Services {
 		for _, v := range s.Volumes {
 			other := path.Clean(v.Source)
-			_, handed := m.handed[mounted{other, path.Clean(v.Target)}]
-			if v.Type == types.VolumeTypeBind && !handed && other != dir && !elsewhere(other) && (strings.HasPrefix(other, dir+"/") || strings.HasPrefix(dir, other+"/")) {
+			_, handed := m.distributed[bindMount{other, path.Clean(v.Target)}]
+			if v.Type == types.VolumeTypeBind && !handed && other != dir && !isSystemPath(other) && (strings.HasPrefix(other, dir+"/") || strings.HasPrefix(dir, other+"/")) {
 				return other
 			}
 		}
@@ -121,9 +126,10 @@ func volumeOf(dir string) string {
 	return strings.TrimLeft(name+"-"+hex.EncodeToString(sum[:4]), "-")
 }
 
-// moves mounts the volume that stands for a directory, if there is one.
-func (p part) moves(v *api.Volume) bool {
-	volume, ok := p.moving[v.Source]
+// mountMigratable replaces the bind mount v with the named volume that stands for its directory, and reports whether there is
+// one.
+func (p part) mountMigratable(v *api.Volume) bool {
+	volume, ok := p.migratable[v.Source]
 	if !ok {
 		return false
 	}
@@ -134,8 +140,9 @@ func (p part) moves(v *api.Volume) bool {
 	return true
 }
 
-// copies returns the number of copies that a value of copiesKey asks for.
-func (p part) copies(at []string, value any) int {
+// replicaCount parses value, that of the key x-orch-copies below the path at. It returns 0 for nil, and refuses what is not a
+// number.
+func (p part) replicaCount(at []string, value any) int {
 	n, err := strconv.Atoi(fmt.Sprint(value))
 	if value != nil && err != nil {
 		p.refuse(slices.Concat(at, []string{copiesKey}), "%.40q is not a number of copies", fmt.Sprint(value))

@@ -7,18 +7,21 @@ import (
 	"strings"
 )
 
-// These programs ask the Docker engine for containers. The names are the ends of those of their images.
+// The suffixes of the image names of well-known programs that ask the Docker engine for containers.
 var (
 	replacers = []string{"/watchtower", "/ouroboros"}
 	restarter = "/autoheal"
 	proxies   = []string{"traefik", "/nginx-proxy", "/caddy-docker-proxy"}
 )
 
-// forProxy finds the labels and variables by which these proxies know the services that they pass requests to.
+// forProxy matches the labels and variables by which Traefik, caddy-docker-proxy and nginx-proxy find the services that they
+// pass requests to.
 var forProxy = regexp.MustCompile(`^(traefik\.|caddy(_\d+)?(\.|$)|VIRTUAL_HOST$)`)
 
-// neighbours warns of a service that works against orch, or that sees less of a cluster than its user expects.
-func (p part) neighbours() {
+// checkEngineClient looks at a service that mounts the socket of the Docker engine. It warns if that replaces or restarts
+// containers behind the back of orch. For a reverse proxy it notes the services that it must run beside, or warns that it sees
+// only its own machine.
+func (p part) checkEngineClient() {
 	if !slices.Contains(p.job.Access().Needs(), "engine-socket") {
 		return
 	}
@@ -29,7 +32,7 @@ func (p part) neighbours() {
 	case is(restarter):
 		p.warn(p.at("image"), "orch restarts unhealthy tasks itself: leave this service out")
 	case slices.ContainsFunc(proxies, is):
-		if p.made.Finds = p.found(); len(p.made.Finds) > 0 {
+		if p.made.Finds = p.proxiedServices(); len(p.made.Finds) > 0 {
 			return
 		}
 		p.warn(p.at("image"), "it finds only the containers of its own machine. For those on others, write their names into its configuration, as in http://web:80")
@@ -45,8 +48,9 @@ func Repository(image string) string {
 	return name
 }
 
-// found returns the services that a proxy finds. If one of them or the proxy runs on all machines, it returns none.
-func (p part) found() (names []string) {
+// proxiedServices returns the other services that have labels or variables for a reverse proxy, given that the service of p is
+// one. It returns none if one of them, or the proxy, runs on all machines.
+func (p part) proxiedServices() (names []string) {
 	for _, name := range p.ServiceNames() {
 		s := p.Services[name]
 		if name != p.Name && !slices.ContainsFunc(slices.Concat(slices.Collect(maps.Keys(s.Labels)), slices.Collect(maps.Keys(s.Environment))), forProxy.MatchString) {

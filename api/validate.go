@@ -20,43 +20,44 @@ const (
 
 const day = 24 * time.Hour
 
-// faults collects what is wrong with the fields of a request.
-type faults []FieldError
+// fieldErrors collects what is wrong with the fields of a request. Checks name a field by its JSON pointer without "#/", such
+// as "ports/0/target".
+type fieldErrors []FieldError
 
-func (f *faults) add(pointer, format string, args ...any) {
+func (f *fieldErrors) add(pointer, format string, args ...any) {
 	*f = append(*f, FieldError{Pointer: "#/" + pointer, Detail: fmt.Sprintf(format, args...)})
 }
 
-// atMost checks how many items a list has.
-func (f *faults) atMost(pointer string, n, most int) {
+// atMost adds an error for the list at pointer if n, the number of its items, is above most.
+func (f *fieldErrors) atMost(pointer string, n, most int) {
 	if n > most {
 		f.add(pointer, "at most %d", most)
 	}
 }
 
-// checkRange checks that a number or a length of time is from least to most.
-func checkRange[T cmp.Ordered](bad *faults, at string, value, least, most T) {
+// checkRange adds an error for the field at the JSON pointer at, unless value is from least to most.
+func checkRange[T cmp.Ordered](bad *fieldErrors, at string, value, least, most T) {
 	if value < least || value > most {
 		bad.add(at, "must be from %v to %v", least, most)
 	}
 }
 
-// checkChoice checks that a value is one of the choices.
-func checkChoice(bad *faults, at, value string, choices ...string) {
+// checkChoice adds an error for the field at the JSON pointer at, unless value is one of the choices.
+func checkChoice(bad *fieldErrors, at, value string, choices ...string) {
 	if !slices.Contains(choices, value) {
 		bad.add(at, "%.40q is none of %s", value, strings.Join(choices, ", "))
 	}
 }
 
-// invalid returns an Invalid error with these faults, or nil if there are none.
-func (f faults) invalid(detail string) error {
+// invalid returns an Invalid error with that detail and the collected errors as its Fields, or nil if there are none.
+func (f fieldErrors) invalid(detail string) error {
 	if len(f) == 0 {
 		return nil
 	}
 	return &Error{Code: Invalid, Detail: detail, Fields: f}
 }
 
-func (j Job) validateName(bad *faults) {
+func (j Job) validateName(bad *fieldErrors) {
 	if !ValidJobName(j.Name) {
 		bad.add("name", "%.80q is not a job name: %s", j.Name, nameRules)
 	}
@@ -64,7 +65,7 @@ func (j Job) validateName(bad *faults) {
 
 // validateType checks the type, and that a global job has no fields that are about several tasks on
 // a node.
-func (j Job) validateType(bad *faults) {
+func (j Job) validateType(bad *fieldErrors) {
 	checkChoice(bad, "type", string(j.Type), string(ServiceJob), string(BatchJob), string(GlobalJob))
 	if j.Type != GlobalJob {
 		return
@@ -78,7 +79,7 @@ func (j Job) validateType(bad *faults) {
 }
 
 // validateDriver checks the driver, and that the job has the image or the command which that driver needs.
-func (j Job) validateDriver(bad *faults) {
+func (j Job) validateDriver(bad *fieldErrors) {
 	switch j.Driver {
 	case "docker":
 		if j.Image == "" {
@@ -98,7 +99,7 @@ func (j Job) validateDriver(bad *faults) {
 	}
 }
 
-func (j Job) validateEnv(bad *faults) {
+func (j Job) validateEnv(bad *fieldErrors) {
 	for _, k := range slices.Sorted(maps.Keys(j.Env)) {
 		if msg := checkVariable(j.Driver, k, j.Env[k]); msg != "" {
 			bad.add("env/"+PointerToken(k), "%s", msg)
@@ -106,7 +107,7 @@ func (j Job) validateEnv(bad *faults) {
 	}
 }
 
-func (j Job) validateLabels(bad *faults) {
+func (j Job) validateLabels(bad *fieldErrors) {
 	for _, k := range slices.Sorted(maps.Keys(j.Labels)) {
 		if msg := checkLabel(k, j.Labels[k]); msg != "" {
 			bad.add("labels/"+PointerToken(k), "%s", msg)
@@ -114,8 +115,8 @@ func (j Job) validateLabels(bad *faults) {
 	}
 }
 
-// checkWords checks the words of a command line.
-func checkWords(bad *faults, at string, words []string) {
+// checkWords adds an error for each word of the command line at the JSON pointer at that is too long or has a NUL byte.
+func checkWords(bad *fieldErrors, at string, words []string) {
 	for i, word := range words {
 		if len(word) > maxWord || strings.ContainsRune(word, 0) {
 			bad.add(fmt.Sprintf("%s/%d", at, i), "an argument can have at most %d bytes and no NUL byte", maxWord)
@@ -123,7 +124,7 @@ func checkWords(bad *faults, at string, words []string) {
 	}
 }
 
-func (j Job) validateReplicas(bad *faults) {
+func (j Job) validateReplicas(bad *fieldErrors) {
 	if j.Replicas < 0 || j.Replicas > MaxReplicas {
 		bad.add("replicas", "must be from 0 to %d", MaxReplicas)
 	} else if j.Type == GlobalJob && j.Replicas != 1 {
@@ -131,14 +132,14 @@ func (j Job) validateReplicas(bad *faults) {
 	}
 }
 
-func (j Job) validateResources(bad *faults) {
+func (j Job) validateResources(bad *fieldErrors) {
 	checkRange(bad, "resources/cpus", j.Resources.CPUs, 0, 1_000_000*Core)
 	if j.Resources.Memory < 0 || j.Resources.Memory > 1<<50 {
 		bad.add("resources/memory", "must be from 0 to 1PiB")
 	}
 }
 
-func (j Job) validateLimits(bad *faults) {
+func (j Job) validateLimits(bad *fieldErrors) {
 	if j.Limits.CPUs < 0 || j.Limits.CPUs > 1e9 || (j.Limits.CPUs > 0 && j.Limits.CPUs < j.Resources.CPUs) {
 		bad.add("limits/cpus", "must be 0 (none) or from resources.cpus to 1000000")
 	}
@@ -149,7 +150,7 @@ func (j Job) validateLimits(bad *faults) {
 
 // validateMemory refuses amounts of memory that are too small. It leaves out a limit below the
 // reservation, which [Job.validateLimits] refuses.
-func (j Job) validateMemory(bad *faults) {
+func (j Job) validateMemory(bad *fieldErrors) {
 	tooLittle := func(b Bytes) bool { return b > 0 && b < minMemory }
 	if b := j.Resources.Memory; tooLittle(b) {
 		bad.add("resources/memory", "%s is too little%s", b, suggestUnit(b))
@@ -177,7 +178,7 @@ func suggestUnit(b Bytes) string {
 	return fmt.Sprintf(" (did you mean %s?)", b<<10) // in KiB
 }
 
-func (j Job) validateRestart(bad *faults) {
+func (j Job) validateRestart(bad *fieldErrors) {
 	checkChoice(bad, "restart/policy", j.Restart.Policy, "always", "on-failure", "no")
 	checkRange(bad, "restart/attempts", j.Restart.Attempts, 0, 1000)
 }

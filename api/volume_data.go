@@ -1,0 +1,194 @@
+package api
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Data returns the paths on the node where the tasks of j keep data, sorted. These are the sources of all writable bind mounts,
+// except those in Scratch and those that hold no data: sockets, the time zone, and what is below /dev, /proc and /sys. A task
+// that has data stays on the node that has them, and two instances of it never run at once.
+func (j Job) Data() []string {
+	var out []string
+	for _, v := range j.written() {
+		if v.OfNode() {
+			out = append(out, v.Source)
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+// Writes reports whether the tasks of j write data that must not be lost: to directories of their
+// node, or to named volumes.
+func (j Job) Writes() bool { return len(j.written()) > 0 }
+
+// WrittenVolumes returns the named volumes to which the tasks of j write data that must not be lost.
+func (j Job) WrittenVolumes() []Volume {
+	return slices.DeleteFunc(j.written(), func(v Volume) bool { return !v.Named() })
+}
+
+// BothWrite returns the name of a volume, or a directory, to which the tasks of both j and o write if they run
+// on the same node. It returns "" if there is none.
+func (j Job) BothWrite(o Job) string {
+	for _, v := range j.written() {
+		if slices.ContainsFunc(o.written(), v.shares) {
+			return v.Source
+		}
+	}
+	return ""
+}
+
+// written returns the mounts of j to which its tasks write data that must not be lost.
+func (j Job) written() []Volume {
+	return slices.DeleteFunc(slices.Clone(j.Volumes), func(v Volume) bool {
+		return v.ReadOnly || v.OfImage() || v.OfNode() && noData.MatchString(v.Source) || j.isScratch(v)
+	})
+}
+
+// shares reports whether v and o are the same volume, or one is a directory in the other.
+func (v Volume) shares(o Volume) bool {
+	if v.Named() && o.Named() && (Job{Volumes: []Volume{v}}.Mounts(o.Source) || Job{Volumes: []Volume{o}}.Mounts(v.Source)) {
+		return true
+	}
+	a, b := v.hostPath(), o.hostPath()
+	return a != "" && b != "" && (a == b || strings.HasPrefix(a, b+"/") || strings.HasPrefix(b, a+"/"))
+}
+
+// hostPath returns the directory or file of the node that v mounts: for a named volume the one that its options bind, or "" if
+// they bind none, and otherwise Source.
+func (v Volume) hostPath() string {
+	if v.Named() {
+		if strings.Contains(v.Options["o"], "bind") {
+			return v.Options["device"]
+		}
+		return ""
+	}
+	return v.Source
+}
+
+// noData matches the sources of bind mounts that hold no data: sockets, /dev, /proc, /sys and the time zone.
+var noData = regexp.MustCompile(`\.sock$|^/(dev|proc|sys)(/|$)|^/etc/(localtime|timezone)$`)
+
+// isScratch reports whether v is mounted at or below a path of j.Scratch, so that its data may be lost.
+func (j Job) isScratch(v Volume) bool { return slices.ContainsFunc(j.Scratch, v.isIn) }
+
+// isIn reports whether v is mounted at dir or below it in the task.
+func (v Volume) isIn(dir string) bool {
+	return v.Target == dir || strings.HasPrefix(v.Target, dir+"/")
+}
+
+func (j Job) validateScratch(bad *fieldErrors) {
+	bad.atMost("scratch", len(j.Scratch), maxMounts)
+	for i, dir := range j.Scratch {
+		at := fmt.Sprintf("scratch/%d", i)
+		if !path.IsAbs(dir) || dir == "/" {
+			bad.add(at, "%.80q is not the path of a mount in the task (write it like /cache)", dir)
+			continue
+		}
+		checkPath(bad, at, dir)
+		if !slices.ContainsFunc(j.Volumes, func(v Volume) bool { return v.isIn(dir) }) {
+			bad.add(at, "nothing is mounted at %.80s in the task: name the TARGET of a volume", dir)
+		}
+	}
+}
+
+// keepScratch gives j, if it has no scratch paths, those of old at which it still mounts something.
+func keepScratch(j *Job, old Job) {
+	if len(j.Scratch) == 0 {
+		j.Scratch = slices.DeleteFunc(slices.Clone(old.Scratch), func(dir string) bool {
+			return !slices.ContainsFunc(j.Volumes, func(v Volume) bool { return v.isIn(dir) })
+		})
+	}
+}
+
+// Where the data of a named volume can be, see [Volume.Data].
+const (
+	DataOnNode    = "node"
+	DataOnNetwork = "network"
+)
+
+// networkTypes are the types of file systems that every node can mount.
+var networkTypes = []string{"nfs", "nfs4", "cifs", "smb3"}
+
+// networkDriver matches the names of volume drivers, and what they call their types, whose data another
+// node finds too: on a file server, in a distributed file system, or on a disk that moves to the machine
+// which mounts it. What drivers say of their scope does not tell: sshfs calls itself local.
+var networkDriver = regexp.MustCompile(`(?i)(^|[^a-z0-9])(` + strings.Join([]string{
+	"nfs[34]?", "cifs", "smb[23]?", "smbfs", "samba", "netshare", "sshfs", "ssh", "sftp", "s?ftpfs", "curlftpfs", "(web)?davf?s?", "rclone",
+	"gluster(fs)?", "ceph(fs)?", "rbd", "moosefs", "lizardfs", "seaweedfs", "juicefs", "beegfs", "quobyte", "lustre", "gpfs", "ocfs2", "ipfs", "weka(fs)?",
+	"s3(fs|ql)?", "gcsfuse", "goofys", "minio", "efs", "azurefile", "cloudstor",
+	"rexray", "ebs", "gce", "gcepd", "cinder", "fuxi", "dostorage", "dobs", "hetzner", "hcloud", "linode", "vultr", "scaleway",
+	"drbd", "linstor", "pxd", "portworx", "storageos", "storidge", "longhorn", "flocker", "openstorage", "blockbridge",
+	"netapp(dvp)?", "ndvp", "trident", "vsphere", "vmdk", "nimble", "hpe", "hpedockervolumeplugin", "pure(storage)?", "isilon", "scaleio",
+}, "|") + `)([^a-z0-9]|$)`)
+
+// onServer matches options that name a directory of another machine: host:/path, user@host:path and //host/path.
+var onServer = regexp.MustCompile(`^(//[^/]+/|[^/:]+:/($|[^/])|[^/:@]+@[^/:]+:)`)
+
+// Anywhere reports whether the data of a named volume is on the network, so that it does not bind tasks to
+// a node. That is so if the volume has a network file system, or a driver that is known for it or is given a
+// directory of another machine. The data of other drivers, such as local-persist, is taken to be on the
+// node, since a task that waits for its node loses nothing. Data says so if that is wrong.
+func (v Volume) Anywhere() bool {
+	switch {
+	case v.Data != "":
+		return v.Data == DataOnNetwork
+	case !v.hasPlugin():
+		return slices.Contains(networkTypes, v.Options["type"])
+	case networkDriver.MatchString(strings.SplitN(v.Driver, ":", 2)[0]), networkDriver.MatchString(v.Options["type"]):
+		return true
+	}
+	for _, value := range v.Options {
+		if onServer.MatchString(value) {
+			return true
+		}
+	}
+	return false
+}
+
+// NamedVolume returns a mount of the named volume with "/" for its target. If dir is not "", the volume has the options with
+// which Docker keeps its data in that directory of the node.
+func NamedVolume(name, dir string) Volume {
+	v := Volume{Type: "volume", Source: name, Target: "/"}
+	if dir != "" {
+		v.Options = map[string]string{"type": "none", "o": "bind", "device": dir}
+	}
+	return v
+}
+
+// Directory returns the directory of the node that a named volume stands for, as the options of Docker's own driver say, or ""
+// if the engine chooses where its data are.
+func (v Volume) Directory() string {
+	dir := v.Options["device"]
+	if !v.Named() || v.hasPlugin() || v.Options["o"] != "bind" || !path.IsAbs(dir) || path.Clean(dir) != dir || dir == "/" {
+		return ""
+	}
+	for key, value := range v.Options {
+		if !slices.Contains([]string{"o", "device", "type"}, key) || key == "type" && value != "" && value != "none" {
+			return ""
+		}
+	}
+	return dir
+}
+
+// CanCopy reports whether nodes can migrate and replicate the named volume v: it has Docker's own driver, and either no options
+// or only those that bind a directory of the node.
+func (v Volume) CanCopy() bool { return !v.hasPlugin() && (len(v.Options) == 0 || v.Directory() != "") }
+
+// hasPlugin reports whether v has another driver than Docker's own.
+func (v Volume) hasPlugin() bool { return v.Driver != "" && v.Driver != "local" }
+
+// StaysOnNode reports whether j mounts the volume of that name with a plugin or with Volume.Data, and these say that its data
+// is on one node and not on the network.
+func (j Job) StaysOnNode(name string) bool {
+	return slices.ContainsFunc(j.Volumes, func(v Volume) bool {
+		return v.Named() && (v.hasPlugin() || v.Data != "") && !v.Anywhere() && Job{Volumes: []Volume{v}}.Mounts(name)
+	})
+}
+
+// hasLocalPlugin reports whether v is a named volume of a volume plugin that keeps its data on the node.
+func (v Volume) hasLocalPlugin() bool { return v.Named() && v.hasPlugin() && !v.Anywhere() }
