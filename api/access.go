@@ -32,8 +32,10 @@ func Allowances() []string {
 // Volume is something that is mounted into a task: a file or directory of the node, a named volume or a copy of one, or a
 // file or directory of another image.
 type Volume struct {
-	Type     string            `json:"type"`   // "bind", "volume" for a named volume, "copy" for a copy of one, or "image"
-	Source   string            `json:"source"` // the path on the node, the name of the volume, in which {{.Task.Slot}} stands for the index of the task, or the image
+	Type string `json:"type"` // "bind", "volume" for a named volume, "copy" for a copy of one, or "image"
+	// Source is the path on the node, the name of the volume, or the image. In the name of a volume, {{.Task.Slot}} stands for the
+	// index of the task.
+	Source   string            `json:"source"`
 	Target   string            `json:"target"` // the path in the task and, for the type image, also in that image
 	ReadOnly bool              `json:"read_only"`
 	Driver   string            `json:"driver,omitempty"`  // the volume driver that makes a named volume; "" is Docker's own
@@ -73,7 +75,10 @@ type Access struct {
 // Access returns what the tasks of j can use of their node.
 func (j Job) Access() Access {
 	s := j.Spec()
-	return Access{Privileged: s.Privileged, HostNamespaces: s.HostNamespaces, Volumes: s.Volumes, Devices: s.Devices, CapAdd: s.CapAdd, ByName: s.GPUs.namesOtherDevices()}
+	return Access{
+		Privileged: s.Privileged, HostNamespaces: s.HostNamespaces, Volumes: s.Volumes, Devices: s.Devices, CapAdd: s.CapAdd,
+		ByName: s.GPUs.namesOtherDevices(),
+	}
 }
 
 // For returns the access of the task with that index: in the names of its volumes, the index replaces {{.Task.Slot}}.
@@ -136,7 +141,8 @@ func Lacks(needs, allowed []string) string {
 	if slices.Contains(needs, NoNetworkVolumes) && slices.Contains(allowed, NoNetworkVolumes) {
 		return "allows no volumes on NFS and CIFS (its --allow has " + NoNetworkVolumes + ")"
 	}
-	missing := slices.DeleteFunc(slices.Clone(needs), func(what string) bool { return slices.Contains(allowed, what) || what == NoNetworkVolumes })
+	missing := slices.DeleteFunc(slices.Clone(needs),
+		func(what string) bool { return slices.Contains(allowed, what) || what == NoNetworkVolumes })
 	if len(missing) == 0 {
 		return ""
 	}
@@ -261,7 +267,8 @@ func capabilityNeeds(names []string) (needs []string) {
 
 func validateCapabilities(bad *fieldErrors, at string, names []string) {
 	for _, name := range names {
-		if name != allCapabilities && name != netRaw && !slices.Contains(defaultCapabilities, name) && !slices.Contains(specialCapabilities, name) {
+		if name != allCapabilities && name != netRaw && !slices.Contains(defaultCapabilities, name) &&
+			!slices.Contains(specialCapabilities, name) {
 			bad.add(at, "%.40q is not a capability, such as NET_ADMIN, or ALL", name)
 		}
 	}

@@ -29,11 +29,13 @@ type Sheet struct {
 
 // SheetBid is what one node answered when it was asked to bid.
 type SheetBid struct {
-	Node      NodeID    `json:"node"`
-	NodeName  string    `json:"node_name"`
-	Scores    []float64 `json:"scores"` // how well the node suits its first task, its second, and so on: from 0 to 1, and lower with each. Empty if it refused
-	Terms     []Term    `json:"terms"`  // the first score is the weighted mean of these
-	Free      Resources `json:"free"`   // what the node had free before the auction
+	Node     NodeID `json:"node"`
+	NodeName string `json:"node_name"`
+	// Scores say how well the node suits the first task that it would get, the second, and so on: from 0 to 1, and lower with each.
+	// They are empty if it refused.
+	Scores    []float64 `json:"scores"`
+	Terms     []Term    `json:"terms"` // the first score is the weighted mean of these
+	Free      Resources `json:"free"`  // what the node had free before the auction
 	HasImage  bool      `json:"has_image"`
 	StopFirst bool      `json:"stop_first"` // the node runs the old copy, and would stop it first
 	Refusal   *Refusal  `json:"refusal"`    // why the node takes no task, or no more of them
@@ -119,9 +121,11 @@ type Explanation struct {
 
 // TaskStory says how a task came to be where it is.
 type TaskStory struct {
-	Task    Task      `json:"task"`
-	Because string    `json:"because"` // why there was an auction for it
-	Award   *SheetRow `json:"award"`   // how its node won the auction; null if no node has the task, or if the record of the auction is gone
+	Task    Task   `json:"task"`
+	Because string `json:"because"` // why there was an auction for it
+	// Award says how the node of the task won the auction. It is null if no node has the task, or if the record of the auction is
+	// gone.
+	Award   *SheetRow `json:"award"`
 	History []Attempt `json:"history"` // the attempts that the node that answers remembers, oldest first
 }
 

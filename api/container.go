@@ -16,31 +16,44 @@ import (
 // and values are those of Compose. What is empty is as the image says, or as Docker has it by
 // default. Of these options, the driver process has only WorkingDir.
 type ContainerOptions struct {
-	User        string            `json:"user,omitempty"`        // who runs the program: a name or number, and after a colon the group
-	WorkingDir  string            `json:"working_dir,omitempty"` // an absolute path in the task; Docker creates the directory, and the driver process does not
-	Entrypoint  []string          `json:"entrypoint,omitempty"`  // replaces the entry point and the command of the image; [""] removes both, and an empty list or null keeps them
-	Hostname    string            `json:"hostname,omitempty"`
-	ExtraHosts  []string          `json:"extra_hosts,omitempty"` // names that the task can look up, each with its address: "db:10.0.0.5"; the address "host-gateway" is that of the node
-	Init        bool              `json:"init,omitempty"`        // run an init process as process 1, which passes on signals and reaps processes
-	ReadOnly    bool              `json:"read_only,omitempty"`   // let the task write only to its mounts
-	Tmpfs       []string          `json:"tmpfs,omitempty"`       // paths in the task for files in memory, each with its mount options: "/run:size=64m"
-	Ulimits     map[string]Ulimit `json:"ulimits,omitempty"`     // by name, such as "nofile"
-	CapDrop     []string          `json:"cap_drop,omitempty"`    // capabilities that the task does not have, such as "CHOWN", or "ALL"
-	StopSignal  string            `json:"stop_signal,omitempty"` // what asks the task to end, such as "SIGINT"
-	ShmSize     Bytes             `json:"shm_size,omitempty"`    // the size of /dev/shm
-	Sysctls     map[string]string `json:"sysctls,omitempty"`     // settings of the kernel for this task, such as "net.core.somaxconn": "1024"
-	GroupAdd    []string          `json:"group_add,omitempty"`   // more groups that the user is in
-	StdinOpen   bool              `json:"stdin_open,omitempty"`  // the standard input stays open and is empty, so that a shell does not end at once
-	TTY         bool              `json:"tty,omitempty"`         // the program has a terminal that nobody watches: most programs then print each line at once, and in colour
-	Logging     Logging           `json:"logging,omitzero"`
-	NetworkMode string            `json:"network_mode,omitempty"` // "none" for a task without a network, or "job:NAME" for that of the tasks of another job; Job.HostNamespaces has that of the node
-	PidsLimit   int64             `json:"pids_limit,omitempty"`   // how many processes and threads the task can have; 0 is 16384, and -1 is no limit
+	User string `json:"user,omitempty"` // who runs the program: a name or number, and after a colon the group
+	// WorkingDir is the absolute path in the task where the program starts. Docker creates the directory, and the driver process
+	// does not.
+	WorkingDir string `json:"working_dir,omitempty"`
+	// Entrypoint replaces the entry point and the command of the image. [""] removes both, and an empty list or null keeps them.
+	Entrypoint []string `json:"entrypoint,omitempty"`
+	Hostname   string   `json:"hostname,omitempty"`
+	// ExtraHosts are names that the task can look up, each with its address: "db:10.0.0.5". The address "host-gateway" is that of
+	// the node.
+	ExtraHosts []string `json:"extra_hosts,omitempty"`
+	// Init runs an init process as process 1, which passes on signals and reaps processes.
+	Init     bool `json:"init,omitempty"`
+	ReadOnly bool `json:"read_only,omitempty"` // let the task write only to its mounts
+	// Tmpfs lists paths in the task for files in memory, each with its mount options: "/run:size=64m".
+	Tmpfs      []string          `json:"tmpfs,omitempty"`
+	Ulimits    map[string]Ulimit `json:"ulimits,omitempty"`     // by name, such as "nofile"
+	CapDrop    []string          `json:"cap_drop,omitempty"`    // capabilities that the task does not have, such as "CHOWN", or "ALL"
+	StopSignal string            `json:"stop_signal,omitempty"` // what asks the task to end, such as "SIGINT"
+	ShmSize    Bytes             `json:"shm_size,omitempty"`    // the size of /dev/shm
+	// Sysctls are settings of the kernel for this task, such as "net.core.somaxconn": "1024".
+	Sysctls  map[string]string `json:"sysctls,omitempty"`
+	GroupAdd []string          `json:"group_add,omitempty"` // more groups that the user is in
+	// StdinOpen keeps the standard input open and empty, so that a shell does not end at once.
+	StdinOpen bool `json:"stdin_open,omitempty"`
+	// TTY gives the program a terminal that nobody watches. Most programs then print each line at once, and in colour.
+	TTY     bool    `json:"tty,omitempty"`
+	Logging Logging `json:"logging,omitzero"`
+	// NetworkMode is "none" for a task without a network, or "job:NAME" for the network of the tasks of another job. For that of
+	// the node, see Job.HostNamespaces.
+	NetworkMode string `json:"network_mode,omitempty"`
+	// PidsLimit is how many processes and threads the task can have. 0 is 16384, and -1 is no limit.
+	PidsLimit int64 `json:"pids_limit,omitempty"`
 	// NewPrivileges lets programs such as sudo gain the rights that root has in the task.
 	NewPrivileges bool `json:"new_privileges,omitempty"`
 	// Attended has the container wait until a client runs the program, with an [Exec] that has Main. It ends with the
 	// program, or after five minutes if nobody comes.
 	Attended bool     `json:"attended,omitempty"`
-	GPUs     GPUs     `json:"gpus,omitzero"`     // those of the node that the task uses
+	GPUs     GPUs     `json:"gpus,omitzero"`     // the GPUs of the node that the task uses
 	Aliases  []string `json:"aliases,omitempty"` // other names by which tasks of the project reach the service, such as "db.local"
 	// ContainerLabels are for programs that ask the node's engine, such as a proxy. Job.Labels are for
 	// orch and its users.
@@ -155,7 +168,8 @@ func (j Job) validateUser(bad *fieldErrors) {
 
 func (j Job) validateHostname(bad *fieldErrors) {
 	if j.Hostname != "" && !ValidNodeName(j.Hostname) {
-		bad.add("hostname", "%.80q is not a host name (1 to 63 of A-Z a-z 0-9 . _ -, beginning and ending with a letter or digit)", j.Hostname)
+		bad.add("hostname", "%.80q is not a host name (1 to 63 of A-Z a-z 0-9 . _ -, beginning and ending with a letter or digit)",
+			j.Hostname)
 	}
 }
 
@@ -206,7 +220,8 @@ func (j Job) validateSysctls(bad *fieldErrors) {
 		at := "sysctls/" + PointerToken(name)
 		switch value := j.Sysctls[name]; {
 		case !sysctlName.MatchString(name):
-			bad.add(at, "%.80q is not a setting that a container can have of its own: there are net.*, fs.mqueue.*, and kernel.sem, shm* and msg*", name)
+			bad.add(at, "%.80q is not a setting that a container can have of its own: there are net.*, fs.mqueue.*, and kernel.sem, shm* and msg*",
+				name)
 		case strings.HasPrefix(name, "net.") && slices.Contains(j.HostNamespaces, "network"):
 			bad.add(at, "the task uses the network of its node, which has its own settings")
 		case len(value) > 1024 || strings.ContainsRune(value, 0):
@@ -265,7 +280,9 @@ func (j Job) validateNetworkMode(bad *fieldErrors) {
 	case j.NetworkMode == "none":
 		return
 	case !ValidJobName(owner):
-		bad.add("network_mode", "%.80q is neither none nor the network of a job, such as job:vpn. For the network of the node, write \"host_namespaces\": [\"network\"]", j.NetworkMode)
+		bad.add("network_mode",
+			"%.80q is neither none nor the network of a job, such as job:vpn. For the network of the node, write \"host_namespaces\": [\"network\"]",
+			j.NetworkMode)
 		return
 	case owner == j.Name:
 		bad.add("network_mode", "a job cannot use its own network as that of another one: leave this out")
@@ -284,11 +301,15 @@ func (j Job) validateNetworkMode(bad *fieldErrors) {
 }
 
 // logOptions are the options of the log drivers that keep logs on the node.
-var logOptions = []string{"compress", "env", "env-regex", "labels", "labels-regex", "max-buffer-size", "max-file", "max-size", "mode", "tag"}
+var logOptions = []string{
+	"compress", "env", "env-regex", "labels", "labels-regex", "max-buffer-size", "max-file", "max-size", "mode", "tag",
+}
 
 func (l Logging) validate(bad *fieldErrors) {
 	if !slices.Contains([]string{"", "json-file", "local", "none"}, l.Driver) {
-		bad.add("logging/driver", "%.40q is none of json-file, local, none. The owner of a node can set others for all containers, in the engine's daemon.json", l.Driver)
+		bad.add("logging/driver",
+			"%.40q is none of json-file, local, none. The owner of a node can set others for all containers, in the engine's daemon.json",
+			l.Driver)
 	}
 	if l.Driver == "" && len(l.Options) > 0 || l.Driver == "none" && len(l.Options) > 0 {
 		bad.add("logging/options", "only the drivers json-file and local have options")
@@ -328,7 +349,8 @@ func (j Job) validateTmpfs(bad *fieldErrors) {
 		seen[target] = true
 		for option := range strings.SplitSeq(flags, ",") {
 			if some && !tmpfsOption.MatchString(option) {
-				bad.add(at, "%.80q is not an option of a tmpfs (there are size=64m, mode=1777, uid=1000, gid=1000, exec, ro and others)", option)
+				bad.add(at, "%.80q is not an option of a tmpfs (there are size=64m, mode=1777, uid=1000, gid=1000, exec, ro and others)",
+					option)
 			}
 		}
 	}

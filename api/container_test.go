@@ -16,10 +16,14 @@ func options() api.ContainerOptions {
 	return api.ContainerOptions{
 		User: "www-data:1000", WorkingDir: "/app/", Entrypoint: []string{"sh", ""}, Hostname: "db-1.lan",
 		ExtraHosts: []string{"db=10.0.0.5", "v6:[0::1]", "node=host-gateway"}, Init: true, ReadOnly: true,
-		Tmpfs: []string{"/run/:size=64m,mode=1777,exec", "/tmp:"}, Ulimits: map[string]api.Ulimit{"nofile": {Soft: 1024, Hard: -1}, "core": {}},
-		CapDrop: []string{"cap_kill", "all", "KILL"}, StopSignal: "sigint", ShmSize: 1 << 20, Sysctls: map[string]string{"net.core.somaxconn": "1024"},
-		GroupAdd: []string{"audio", "44"}, Aliases: []string{"db.local"}, StdinOpen: true, Logging: api.Logging{Driver: "local", Options: map[string]string{"max-size": "1m"}},
-		ContainerLabels: map[string]string{"traefik.enable": "true"}, PidsLimit: 100, NetworkMode: "none", NewPrivileges: true, Attended: true, TTY: true,
+		Tmpfs:   []string{"/run/:size=64m,mode=1777,exec", "/tmp:"},
+		Ulimits: map[string]api.Ulimit{"nofile": {Soft: 1024, Hard: -1}, "core": {}},
+		CapDrop: []string{"cap_kill", "all", "KILL"}, StopSignal: "sigint", ShmSize: 1 << 20,
+		Sysctls:  map[string]string{"net.core.somaxconn": "1024"},
+		GroupAdd: []string{"audio", "44"}, Aliases: []string{"db.local"}, StdinOpen: true,
+		Logging:         api.Logging{Driver: "local", Options: map[string]string{"max-size": "1m"}},
+		ContainerLabels: map[string]string{"traefik.enable": "true"}, PidsLimit: 100, NetworkMode: "none", NewPrivileges: true,
+		Attended: true, TTY: true,
 		GPUs: api.GPUs{Count: 1},
 	}
 }
@@ -128,17 +132,20 @@ func TestContainerOptionsAreChecked(t *testing.T) {
 		{"a host name with a space", func(j *api.Job) { j.Hostname = "a b" }, "#/hostname"},
 		{"hosts", func(j *api.Job) { j.ExtraHosts = []string{"db", "db:", "db:x", "a b:::1", "v6:fe80::1%eth0", "ok:::1"} },
 			"#/extra_hosts/0 #/extra_hosts/1 #/extra_hosts/2 #/extra_hosts/3 #/extra_hosts/4"},
-		{"mounts", func(j *api.Job) { j.Tmpfs = []string{"run", "/", "/a:nope", "/a:size=1m", ""} }, "#/tmpfs/0 #/tmpfs/1 #/tmpfs/2 #/tmpfs/3 #/tmpfs/4"},
+		{"mounts", func(j *api.Job) { j.Tmpfs = []string{"run", "/", "/a:nope", "/a:size=1m", ""} },
+			"#/tmpfs/0 #/tmpfs/1 #/tmpfs/2 #/tmpfs/3 #/tmpfs/4"},
 		{"a mount on a volume", func(j *api.Job) { j.Tmpfs, j.Volumes = []string{"/data/"}, bind("/srv").Volumes }, "#/tmpfs/0"},
 		{"limits", func(j *api.Job) {
-			j.Ulimits = map[string]api.Ulimit{"as": {}, "core": {Soft: 2, Hard: 1}, "cpu": {Soft: -1}, "data": {Soft: -2, Hard: -1}, "nice": {Hard: -1}}
+			j.Ulimits = map[string]api.Ulimit{"as": {}, "core": {Soft: 2, Hard: 1}, "cpu": {Soft: -1}, "data": {Soft: -2, Hard: -1},
+				"nice": {Hard: -1}}
 		}, "#/ulimits/as #/ulimits/core #/ulimits/cpu #/ulimits/data"},
 		{"capabilities", func(j *api.Job) { j.CapAdd, j.CapDrop = []string{"ROOT"}, []string{"CAP_CAP_KILL"} }, "#/cap_add #/cap_drop"},
 		{"a process", func(j *api.Job) { *j = procJob(); j.ContainerOptions = options(); j.CapAdd = []string{"KILL"} },
 			"#/cap_add #/aliases #/attended #/cap_drop #/container_labels #/entrypoint #/extra_hosts #/gpus #/group_add #/hostname #/init #/logging #/network_mode #/new_privileges #/pids_limit #/read_only #/shm_size #/stdin_open #/stop_signal #/sysctls #/tmpfs #/tty #/ulimits #/user"},
 		{"settings", func(j *api.Job) {
 			j.StopSignal, j.ShmSize, j.GroupAdd, j.Aliases = "INT ERRUPT", 5, []string{""}, []string{"db", "a b"}
-			j.Sysctls = map[string]string{"kernel.core_pattern": "x", "kernel.shmmax": "1", "net.ipv4.ip_forward": "1", "vm.swappiness": "1"}
+			j.Sysctls = map[string]string{"kernel.core_pattern": "x", "kernel.shmmax": "1", "net.ipv4.ip_forward": "1",
+				"vm.swappiness": "1"}
 			j.ContainerLabels = map[string]string{"": "x", "a": "b", "orch.job": "x"}
 		}, "#/stop_signal #/shm_size #/sysctls/kernel.core_pattern #/sysctls/vm.swappiness #/container_labels/ #/container_labels/orch.job #/aliases/1 #/group_add/0"},
 		{"settings of the node", func(j *api.Job) {
@@ -146,16 +153,20 @@ func TestContainerOptionsAreChecked(t *testing.T) {
 		}, "#/shm_size #/sysctls/net.core.somaxconn"},
 		{"the network of a container", func(j *api.Job) { j.NetworkMode = "container:x" }, "#/network_mode"},
 		{"its own network", func(j *api.Job) { j.NetworkMode = "job:" + j.Name }, "#/network_mode"},
-		{"the networks of a job and of the node", func(j *api.Job) { j.NetworkMode, j.HostNamespaces = "job:vpn", []string{"network"} }, "#/network_mode"},
+		{"the networks of a job and of the node", func(j *api.Job) { j.NetworkMode, j.HostNamespaces = "job:vpn", []string{"network"} },
+			"#/network_mode"},
 		{"what belongs to the network of another job", func(j *api.Job) {
-			j.NetworkMode, j.Ports, j.Hostname, j.ExtraHosts = "job:vpn", []api.Port{{Target: 80, Published: 80}}, "web", []string{"db:10.0.0.5"}
+			j.NetworkMode, j.Ports, j.Hostname, j.ExtraHosts = "job:vpn", []api.Port{{Target: 80, Published: 80}}, "web",
+				[]string{"db:10.0.0.5"}
 		}, "#/ports #/hostname #/extra_hosts"},
 		{"the network of another job", func(j *api.Job) { j.NetworkMode = "job:vpn" }, ""},
-		{"a port without a network", func(j *api.Job) { j.NetworkMode, j.Ports = "none", []api.Port{{Target: 80, Published: 80}} }, "#/network_mode"},
+		{"a port without a network", func(j *api.Job) { j.NetworkMode, j.Ports = "none", []api.Port{{Target: 80, Published: 80}} },
+			"#/network_mode"},
 		{"processes", func(j *api.Job) { j.PidsLimit = -2 }, "#/pids_limit"},
 		{"a log that is sent away", func(j *api.Job) { j.Logging = api.Logging{Driver: "syslog"} }, "#/logging/driver"},
 		{"an option of a log", func(j *api.Job) {
-			j.Logging = api.Logging{Driver: "json-file", Options: map[string]string{"max-size": "1m", "mode": "non-blocking", "syslog-address": "x"}}
+			j.Logging = api.Logging{Driver: "json-file",
+				Options: map[string]string{"max-size": "1m", "mode": "non-blocking", "syslog-address": "x"}}
 		}, "#/logging/options/syslog-address"},
 
 		{"a directory of a process", func(j *api.Job) { *j = procJob(); j.WorkingDir = "/srv" }, ""},

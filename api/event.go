@@ -82,21 +82,26 @@ const (
 func EventTypes() []EventType {
 	return []EventType{
 		EventJobCreated, EventJobUpdated, EventJobStopped, EventJobRemoved, EventJobConflict,
-		EventTaskPending, EventTaskPlaced, EventTaskPulling, EventTaskCopying, EventTaskRunning, EventTaskHealthy, EventTaskUnhealthy, EventTaskExited, EventTaskFailed, EventTaskStopped, EventTaskSuperseded, EventTaskLost, EventTaskComplete,
-		EventNodeJoined, EventNodeReady, EventNodeDraining, EventNodeDrained, EventNodeRestarting, EventNodeFailed, EventNodeLeft, EventNodeIsolated, EventNodeChanged,
-		EventVolumeMoved, EventVolumeRemoved, EventVolumeSetAside, EventVolumeHistory, EventVolumeDamaged, EventSecretSet, EventSecretRemoved, EventTokenCreated, EventTokenRemoved,
-		EventAlarmDriver, EventAlarmClock, EventAlarmSetAside, EventAlarmTable, EventAlarmService, EventAlarmClone, EventAlarmTableLost, EventAlarmDiskFull, EventAlarmCleared,
+		EventTaskPending, EventTaskPlaced, EventTaskPulling, EventTaskCopying, EventTaskRunning, EventTaskHealthy, EventTaskUnhealthy,
+		EventTaskExited, EventTaskFailed, EventTaskStopped, EventTaskSuperseded, EventTaskLost, EventTaskComplete,
+		EventNodeJoined, EventNodeReady, EventNodeDraining, EventNodeDrained, EventNodeRestarting, EventNodeFailed, EventNodeLeft,
+		EventNodeIsolated, EventNodeChanged,
+		EventVolumeMoved, EventVolumeRemoved, EventVolumeSetAside, EventVolumeHistory, EventVolumeDamaged, EventSecretSet,
+		EventSecretRemoved, EventTokenCreated, EventTokenRemoved,
+		EventAlarmDriver, EventAlarmClock, EventAlarmSetAside, EventAlarmTable, EventAlarmService, EventAlarmClone, EventAlarmTableLost,
+		EventAlarmDiskFull, EventAlarmCleared,
 	}
 }
 
 // Event is something that happened in the cluster, as one node learnt of it. Every node learns
 // of every event, but each has its own IDs for them.
 type Event struct {
-	ID         string    `json:"id"` // "BOOT.NUMBER": BOOT identifies the run of the agent that reports the event, and NUMBER rises by one with each event
+	// ID is "BOOT.NUMBER": BOOT identifies the run of the agent that reports the event, and NUMBER rises by one with each event.
+	ID         string    `json:"id"`
 	Type       EventType `json:"type"`
 	Time       time.Time `json:"time"`    // when it happened, by the clock of the node where it happened
 	Seen       time.Time `json:"seen"`    // when the node that reports it learnt of it
-	MonoNS     int64     `json:"mono_ns"` // the same as nanoseconds since that node started; a change of its clock does not affect it
+	MonoNS     int64     `json:"mono_ns"` // Seen in nanoseconds since that node started; a change of its clock does not affect it
 	UID        string    `json:"uid"`     // the same on all nodes for the same event
 	Message    string    `json:"message"` // one line for people
 	Job        string    `json:"job,omitempty"`

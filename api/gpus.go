@@ -17,11 +17,12 @@ const AllGPUs = -1
 // GPUs are those of its node that a task uses, as with docker run --gpus. As there, several tasks can use the same GPU
 // at the same time.
 type GPUs struct {
-	Count        int               `json:"count,omitempty"`        // how many, the first ones; -1 is all
-	IDs          []string          `json:"ids,omitempty"`          // which ones, in place of Count: numbers from 0, or ids of the driver
-	Driver       string            `json:"driver,omitempty"`       // such as "nvidia"; "" is the one that the node's engine finds
-	Capabilities []string          `json:"capabilities,omitempty"` // what the driver gives the task, such as "compute"; none are its usual ones
-	Options      map[string]string `json:"options,omitempty"`      // for the driver
+	Count  int      `json:"count,omitempty"`  // how many, the first ones; -1 is all
+	IDs    []string `json:"ids,omitempty"`    // which ones, in place of Count: numbers from 0, or ids of the driver
+	Driver string   `json:"driver,omitempty"` // such as "nvidia"; "" is the one that the node's engine finds
+	// Capabilities say what the GPU driver gives the task, such as "compute". Without any, it gives its usual ones.
+	Capabilities []string          `json:"capabilities,omitempty"`
+	Options      map[string]string `json:"options,omitempty"` // for the driver
 }
 
 // ParseGPUs reads a value of docker run --gpus: "all", "2", "device=0" or, with quotes inside, `"device=0,2"`. The values ""

@@ -13,8 +13,12 @@ import (
 // Names and values are those of Compose. What is empty is as the image says, or as Docker has it by
 // default.
 type Healthcheck struct {
-	Test        []string `json:"test,omitempty"`         // a command in the task that exits with 0 if the task works: ["CMD", PROGRAM, ARGUMENT...], or ["CMD-SHELL", LINE] for a line of the shell; more words are its $0, $1 and so on
-	HTTP        string   `json:"http,omitempty"`         // a port and path of the task that the node asks for with a GET: ":8080/ready"; a name before the port is sent as the header Host; a status from 200 to 399 passes
+	// Test is a command in the task that exits with 0 if the task works: ["CMD", PROGRAM, ARGUMENT...], or ["CMD-SHELL", LINE] for
+	// a line of the shell, where more words are its $0, $1 and so on.
+	Test []string `json:"test,omitempty"`
+	// HTTP is a port and path of the task that the node asks for with a GET: ":8080/ready". A name before the port is sent as the
+	// header Host. A status from 200 to 399 passes.
+	HTTP        string   `json:"http,omitempty"`
 	TCP         string   `json:"tcp,omitempty"`          // a port of the task to which the node connects: ":5432"
 	Interval    Duration `json:"interval,omitempty"`     // between two checks; 30s by default
 	Timeout     Duration `json:"timeout,omitempty"`      // how long a check may take before it has failed; 30s by default
@@ -74,8 +78,11 @@ func (j Job) validateHealthcheck(bad *fieldErrors) {
 	case kinds == 0 && j.Driver == "process" && !h.IsZero():
 		bad.add("healthcheck", "test, http or tcp is missing: a process has no image that says what to check")
 	}
-	if u, err := url.ParseRequestURI("http://" + h.HTTP); h.HTTP != "" && (err != nil || h.Port() == 0 || u.User != nil || strings.Contains(h.HTTP, "#")) {
-		bad.add("healthcheck/http", "%.80q is not a port and a path (write it like :8080/ready, or example.org:8080/ready to send that name as the header Host)", h.HTTP)
+	u, err := url.ParseRequestURI("http://" + h.HTTP)
+	if h.HTTP != "" && (err != nil || h.Port() == 0 || u.User != nil || strings.Contains(h.HTTP, "#")) {
+		bad.add("healthcheck/http",
+			"%.80q is not a port and a path (write it like :8080/ready, or example.org:8080/ready to send that name as the header Host)",
+			h.HTTP)
 	}
 	if h.TCP != "" && (h.Port() == 0 || h.TCP[0] != ':') {
 		bad.add("healthcheck/tcp", "%.80q is not a port (write it like :5432)", h.TCP)

@@ -21,7 +21,8 @@ func TestEachFieldOfAHealthcheckIsStored(t *testing.T) {
 	hashes := []string{plain.TemplateHash(0)}
 	second := api.Duration(time.Second)
 	for i, h := range []api.Healthcheck{
-		{Test: []string{"CMD", "true"}}, {HTTP: ":80/"}, {TCP: ":80"}, {Interval: second}, {Timeout: second}, {Retries: 1}, {StartPeriod: second}, {Disable: true},
+		{Test: []string{"CMD", "true"}}, {HTTP: ":80/"}, {TCP: ":80"}, {Interval: second}, {Timeout: second}, {Retries: 1},
+		{StartPeriod: second}, {Disable: true},
 	} {
 		job := plain
 		job.Healthcheck = h
@@ -59,7 +60,8 @@ func TestHealthchecksAreChecked(t *testing.T) {
 		{"no command", api.Healthcheck{Test: []string{"CMD"}}, "#/healthcheck/test"},
 		{"a line with arguments", api.Healthcheck{Test: []string{"CMD-SHELL", "a", "b"}}, ""},
 		{"a NUL", api.Healthcheck{Test: []string{"CMD", "\x00"}}, "#/healthcheck/test/1"},
-		{"times", api.Healthcheck{Interval: 1, Timeout: -1, StartPeriod: api.Duration(48 * time.Hour)}, "#/healthcheck/interval #/healthcheck/start_period #/healthcheck/timeout"},
+		{"times", api.Healthcheck{Interval: 1, Timeout: -1, StartPeriod: api.Duration(48 * time.Hour)},
+			"#/healthcheck/interval #/healthcheck/start_period #/healthcheck/timeout"},
 		{"retries", api.Healthcheck{Retries: -1}, "#/healthcheck/retries"},
 		{"a path with a query", api.Healthcheck{HTTP: ":8080/ready?full=1"}, ""},
 		{"no path", api.Healthcheck{HTTP: ":8080"}, ""},

@@ -46,7 +46,8 @@ func (l ImageLoad) Validate() error {
 		return err
 	}
 	if files := IsFilesImage(l.Image); files && l.ID != "" || !files && !imageID.MatchString(l.ID) {
-		return Errorf(Invalid, "%.80q is not an ID that %.80s can have", l.ID, l.Image).WithHint("docker image inspect shows the ID; an image of files has none")
+		return Errorf(Invalid, "%.80q is not an ID that %.80s can have", l.ID, l.Image).
+			WithHint("docker image inspect shows the ID; an image of files has none")
 	}
 	return nil
 }
@@ -65,7 +66,8 @@ func (p ImagePush) Validate() error {
 	if (Job{Image: p.Image}).CanPin() {
 		return nil
 	}
-	e := Errorf(Invalid, "%.80q is no name that an image can have on another node", p.Image).WithHint("docker tag gives an image a name, such as app:1")
+	e := Errorf(Invalid, "%.80q is no name that an image can have on another node", p.Image).
+		WithHint("docker tag gives an image a name, such as app:1")
 	e.Fields = []FieldError{{Pointer: "#/image", Detail: "must be a name, such as app:1"}}
 	return e
 }
@@ -104,7 +106,8 @@ func (j Job) CanPin() bool {
 
 func (j Job) validateDigest(bad *fieldErrors) {
 	if j.Digest != "" && !wellFormedDigest.MatchString(j.Digest) {
-		bad.add("digest", "%.80q is no digest: write sha256: and 64 hexadecimal digits in lower case, or leave it out to get what the registry has now", j.Digest)
+		bad.add("digest", "%.80q is no digest: write sha256: and 64 hexadecimal digits in lower case, or leave it out to get what the registry has now",
+			j.Digest)
 	}
 }
 

@@ -22,7 +22,8 @@ func TestDigests(t *testing.T) {
 		t.Error("a digest leaves the template hash as it is")
 	}
 	for digest, valid := range map[string]bool{
-		digest: true, "sha256:": false, strings.TrimPrefix(digest, "sha256:"): false, strings.ToUpper(digest): false, digest + "0": false, "\n" + digest: false, digest + "\n": false,
+		digest: true, "sha256:": false, strings.TrimPrefix(digest, "sha256:"): false, strings.ToUpper(digest): false,
+		digest + "0": false, "\n" + digest: false, digest + "\n": false,
 		"latest": false,
 	} {
 		job.Digest = digest
@@ -31,7 +32,8 @@ func TestDigests(t *testing.T) {
 		}
 	}
 	for image, want := range map[string]bool{
-		"nginx": true, "ghcr.io:443/a/b:v1": true, "": false, "nginx@" + digest: false, "nginx:1@" + digest: false, digest: false, strings.Repeat("0", 64): false,
+		"nginx": true, "ghcr.io:443/a/b:v1": true, "": false, "nginx@" + digest: false, "nginx:1@" + digest: false, digest: false,
+		strings.Repeat("0", 64): false,
 	} {
 		if got := (api.Job{Image: image}).CanPin(); got != want {
 			t.Errorf("CanPin with the image %q is %t, want %t", image, got, want)

@@ -31,26 +31,29 @@ const (
 // Requests can have the latter too, but they are ignored, so that a job can be read, edited and
 // sent back.
 type Job struct {
-	Name          string            `json:"name"`
-	Type          JobType           `json:"type"`
-	Driver        string            `json:"driver"`  // "docker" or "process"
-	Image         string            `json:"image"`   // for the driver docker only
-	Command       []string          `json:"command"` // for the driver process: the program and its arguments
-	Env           map[string]string `json:"env"`
-	Replicas      int               `json:"replicas"`
-	Resources     Resources         `json:"resources"` // reserved for each task on its node
-	Limits        Resources         `json:"limits"`    // what each task can use at most; 0 is no limit
-	Labels        map[string]string `json:"labels"`
-	Ports         []Port            `json:"ports"`
-	Restart       Restart           `json:"restart"`
-	StopTimeout   Duration          `json:"stop_timeout"`   // how long a task has to end after it is asked to, before it is killed
-	StartTimeout  Duration          `json:"start_timeout"`  // how long a task may take to start; longer is a failure
-	FailoverAfter Duration          `json:"failover_after"` // how long to wait for a node that does not answer before its tasks start elsewhere
-	OnPartition   string            `json:"on_partition"`   // "replace", or "freeze": tasks on an unreachable node are not replaced until it leaves or is removed
-	MaxParallel   int               `json:"max_parallel"`   // how many tasks may be replaced or moved at the same time
-	Update        UpdateConfig      `json:"update,omitzero"`
-	Pull          string            `json:"pull"` // when to pull the image: "missing", "always" or "never"; for the driver docker only
-	Pack          bool              `json:"pack"` // fill up one node after the other, instead of spreading the tasks
+	Name         string            `json:"name"`
+	Type         JobType           `json:"type"`
+	Driver       string            `json:"driver"`  // "docker" or "process"
+	Image        string            `json:"image"`   // for the driver docker only
+	Command      []string          `json:"command"` // for the driver process: the program and its arguments
+	Env          map[string]string `json:"env"`
+	Replicas     int               `json:"replicas"`
+	Resources    Resources         `json:"resources"` // reserved for each task on its node
+	Limits       Resources         `json:"limits"`    // what each task can use at most; 0 is no limit
+	Labels       map[string]string `json:"labels"`
+	Ports        []Port            `json:"ports"`
+	Restart      Restart           `json:"restart"`
+	StopTimeout  Duration          `json:"stop_timeout"`  // how long a task has to end after it is asked to, before it is killed
+	StartTimeout Duration          `json:"start_timeout"` // how long a task may take to start; longer is a failure
+	// FailoverAfter is how long to wait for a node that does not answer before its tasks start elsewhere.
+	FailoverAfter Duration `json:"failover_after"`
+	// OnPartition is "replace" or "freeze". With "freeze", tasks on an unreachable node are not replaced until it leaves or is
+	// removed.
+	OnPartition string       `json:"on_partition"`
+	MaxParallel int          `json:"max_parallel"` // how many tasks may be replaced or moved at the same time
+	Update      UpdateConfig `json:"update,omitzero"`
+	Pull        string       `json:"pull"` // when to pull the image: "missing", "always" or "never"; for the driver docker only
+	Pack        bool         `json:"pack"` // fill up one node after the other, instead of spreading the tasks
 
 	// The following give the tasks access to their node, for the driver docker only. Each node
 	// refuses them unless it was started with --allow.
@@ -70,10 +73,12 @@ type Job struct {
 	Scratch []string `json:"scratch,omitempty"`
 
 	ContainerOptions
+
 	// The following say which nodes may run the tasks. Changing them replaces no task that may stay
 	// where it is.
 
-	Constraints []string `json:"constraints,omitempty"`  // conditions that a node must meet, such as "node.labels.zone==eu" or "node.hostname!=n1"
+	// Constraints are conditions that a node must meet, such as "node.labels.zone==eu" or "node.hostname!=n1".
+	Constraints []string `json:"constraints,omitempty"`
 	SpreadOver  string   `json:"spread_over,omitempty"`  // a node label: its values get equal numbers of tasks
 	MaxPerNode  int      `json:"max_per_node,omitempty"` // how many tasks one node may have; 0 is no limit
 
@@ -96,7 +101,7 @@ type Job struct {
 	// tasks do not write to them.
 	Copies    int      `json:"copies,omitempty"`
 	CopyEvery Duration `json:"copy_every,omitempty"` // how often the copies are brought up to date; 0 is 1m
-	MaxPause  Duration `json:"max_pause,omitempty"`  // how long the tasks may stand still for that; 0 is 1s
+	MaxPause  Duration `json:"max_pause,omitempty"`  // how long the tasks may be paused for each copy; 0 is 1s
 
 	ID          string      `json:"id,omitempty"`         // unique for ever, also if another job gets the same name later
 	Generation  uint64      `json:"generation,omitempty"` // the number of this version, for display; compare the ETag instead
@@ -128,7 +133,9 @@ type Durability struct {
 // Restart says how often the node of a task starts it again when it ends. After that the
 // attempt has failed, and the task is placed again.
 type Restart struct {
-	Policy   string `json:"policy"`   // "always", "on-failure" or "no", as for Docker: a program that ends by itself may stay ended. For a batch job, "always" means "on-failure", and "no" means that each task runs at most once
+	// Policy is "always", "on-failure" or "no", as for Docker: a program that ends by itself may stay ended. For a batch job,
+	// "always" means "on-failure", and "no" means that each task runs at most once.
+	Policy   string `json:"policy"`
 	Attempts int    `json:"attempts"` // how often to restart the task on its node before the attempt has failed
 }
 
@@ -280,11 +287,17 @@ func (j Job) StatusOf(tasks iter.Seq[Task]) Status {
 // UpdateConfig says how tasks are replaced when their job changes. Names and values are those of
 // Compose. What is empty has the usual value.
 type UpdateConfig struct {
-	Monitor         *Duration `json:"monitor,omitempty"`           // how long a task in a new form has to run, and to be healthy, before it counts as good; 10s by default
-	Order           string    `json:"order,omitempty"`             // "start-first" (the default) stops an old copy when the new one is good, "stop-first" before the new one starts
-	FailureAction   string    `json:"failure_action,omitempty"`    // when a task fails before it is good: "rollback" (the default) gives the job its earlier form again, "pause" replaces no more tasks, "continue" goes on
-	MaxFailureRatio float64   `json:"max_failure_ratio,omitempty"` // the share of the tasks that may fail before that; 0 by default
-	Paused          bool      `json:"paused,omitempty"`            // replace no tasks until further notice
+	// Monitor is how long a task in a new form has to run, and to be healthy, before it counts as good; 10s by default.
+	Monitor *Duration `json:"monitor,omitempty"`
+	// Order is "start-first" (the default), which stops the old copy of a task when the new one is good, or "stop-first", which
+	// stops it before the new one starts.
+	Order string `json:"order,omitempty"`
+	// FailureAction says what happens when a new task fails before it is good: "rollback" (the default) gives the job its earlier
+	// form again, "pause" replaces no more tasks, and "continue" goes on.
+	FailureAction string `json:"failure_action,omitempty"`
+	// MaxFailureRatio is the share of the tasks that may fail before the failure action applies; 0 by default.
+	MaxFailureRatio float64 `json:"max_failure_ratio,omitempty"`
+	Paused          bool    `json:"paused,omitempty"` // replace no tasks until further notice
 }
 
 // DefaultMonitor is the usual UpdateConfig.Monitor.

@@ -97,7 +97,8 @@ func TestInvalidJobs(t *testing.T) {
 		code   api.Code
 		fields string // the pointers, in order
 	}{
-		{"zero value", func(j *api.Job) { *j = api.Job{} }, api.Invalid, "#/name #/type #/driver #/restart/policy #/start_timeout #/max_parallel #/on_partition #/pull"},
+		{"zero value", func(j *api.Job) { *j = api.Job{} }, api.Invalid,
+			"#/name #/type #/driver #/restart/policy #/start_timeout #/max_parallel #/on_partition #/pull"},
 		{"no name", func(j *api.Job) { j.Name = "" }, api.Invalid, "#/name"},
 		{"a path", func(j *api.Job) { j.Name = "../../etc" }, api.Invalid, "#/name"},
 		{"a dot", func(j *api.Job) { j.Name = "web.0" }, api.Invalid, "#/name"},
@@ -105,7 +106,8 @@ func TestInvalidJobs(t *testing.T) {
 		{"odd type", func(j *api.Job) { j.Type = "daemon" }, api.Invalid, "#/type"},
 		{"a number of global tasks", func(j *api.Job) { j.Type, j.Replicas = api.GlobalJob, 3 }, api.Invalid, "#/replicas"},
 		{"no global task", func(j *api.Job) { j.Type, j.Replicas = api.GlobalJob, 0 }, api.Invalid, "#/replicas"},
-		{"global tasks spread", func(j *api.Job) { j.Type, j.SpreadOver, j.MaxPerNode = api.GlobalJob, "zone", 1 }, api.Invalid, "#/spread_over #/max_per_node"},
+		{"global tasks spread", func(j *api.Job) { j.Type, j.SpreadOver, j.MaxPerNode = api.GlobalJob, "zone", 1 }, api.Invalid,
+			"#/spread_over #/max_per_node"},
 		{"odd driver", func(j *api.Job) { j.Driver = "podman" }, api.Invalid, "#/driver"},
 		{"no image", func(j *api.Job) { j.Image = "" }, api.Invalid, "#/image"},
 		{"an option as image", func(j *api.Job) { j.Image = "--privileged" }, api.Invalid, "#/image"},
@@ -124,28 +126,38 @@ func TestInvalidJobs(t *testing.T) {
 		{"env empty", func(j *api.Job) { j.Env[""] = "" }, api.Invalid, "#/env/"},
 		{"env with a NUL", func(j *api.Job) { j.Env["A\x00"] = "" }, api.Invalid, "#/env/A%00"},
 		{"env of a process", func(j *api.Job) { *j = procJob(); j.Env["a.b"], j.Env["1"] = "", "" }, api.Invalid, "#/env/1 #/env/a.b"},
-		{"env long", func(j *api.Job) { j.Env[strings.Repeat("-", 32<<10+1)] = "" }, api.Invalid, "#/env/" + strings.Repeat("-", 80) + "%E2%80%A6"},
+		{"env long", func(j *api.Job) { j.Env[strings.Repeat("-", 32<<10+1)] = "" }, api.Invalid,
+			"#/env/" + strings.Repeat("-", 80) + "%E2%80%A6"},
 		{"env value long", func(j *api.Job) { j.Env["A"] = strings.Repeat("x", 128<<10-2) }, api.Invalid, "#/env/A"},
 		{"env of ours", func(j *api.Job) { j.Env["ORCH_TASK"] = "x" }, api.Invalid, "#/env/ORCH_TASK"},
 		{"env NUL", func(j *api.Job) { j.Env["A"] = "\x00" }, api.Invalid, "#/env/A"},
-		{"env of three faults", func(j *api.Job) { j.Env = map[string]string{"C": "\x00", "A": "\x00", "B": "\x00"} }, api.Invalid, "#/env/A #/env/B #/env/C"},
+		{"env of three faults", func(j *api.Job) { j.Env = map[string]string{"C": "\x00", "A": "\x00", "B": "\x00"} }, api.Invalid,
+			"#/env/A #/env/B #/env/C"},
 		{"label key", func(j *api.Job) { j.Labels["a b/~"] = "" }, api.Invalid, "#/labels/a%20b~1~0"},
 		{"label value", func(j *api.Job) { j.Labels["a"] = "\x1b[2J" }, api.Invalid, "#/labels/a"},
 		{"replicas -1", func(j *api.Job) { j.Replicas = -1 }, api.Invalid, "#/replicas"},
 		{"replicas over", func(j *api.Job) { j.Replicas = api.MaxReplicas + 1 }, api.Invalid, "#/replicas"},
 		{"replicas absurd", func(j *api.Job) { j.Replicas = math.MaxInt }, api.Invalid, "#/replicas"},
-		{"resources negative", func(j *api.Job) { j.Resources = api.Resources{CPUs: -1, Memory: -1} }, api.Invalid, "#/resources/cpus #/resources/memory"},
-		{"resources absurd", func(j *api.Job) { j.Resources = api.Resources{CPUs: math.MaxInt64, Memory: big} }, api.Invalid, "#/resources/cpus #/resources/memory"},
-		{"limits negative", func(j *api.Job) { j.Limits = api.Resources{CPUs: -1, Memory: -1} }, api.Invalid, "#/limits/cpus #/limits/memory"},
-		{"limits absurd", func(j *api.Job) { j.Limits = api.Resources{CPUs: math.MaxInt64, Memory: big} }, api.Invalid, "#/limits/cpus #/limits/memory"},
+		{"resources negative", func(j *api.Job) { j.Resources = api.Resources{CPUs: -1, Memory: -1} }, api.Invalid,
+			"#/resources/cpus #/resources/memory"},
+		{"resources absurd", func(j *api.Job) { j.Resources = api.Resources{CPUs: math.MaxInt64, Memory: big} }, api.Invalid,
+			"#/resources/cpus #/resources/memory"},
+		{"limits negative", func(j *api.Job) { j.Limits = api.Resources{CPUs: -1, Memory: -1} }, api.Invalid,
+			"#/limits/cpus #/limits/memory"},
+		{"limits absurd", func(j *api.Job) { j.Limits = api.Resources{CPUs: math.MaxInt64, Memory: big} }, api.Invalid,
+			"#/limits/cpus #/limits/memory"},
 		{"limits below", func(j *api.Job) { j.Limits = api.Resources{CPUs: 99, Memory: 1} }, api.Invalid, "#/limits/cpus #/limits/memory"},
-		{"memory without a unit", func(j *api.Job) { j.Resources.Memory, j.Limits.Memory = 512, 512 }, api.Invalid, "#/resources/memory #/limits/memory"},
+		{"memory without a unit", func(j *api.Job) { j.Resources.Memory, j.Limits.Memory = 512, 512 }, api.Invalid,
+			"#/resources/memory #/limits/memory"},
 		{"limit without a unit", func(j *api.Job) { j.Limits.Memory = 512 }, api.Invalid, "#/limits/memory"},
 		{"limit too low for Docker", func(j *api.Job) { j.Resources.Memory, j.Limits.Memory = 0, 6<<20-1 }, api.Invalid, "#/limits/memory"},
 		{"port 0", func(j *api.Job) { j.Ports = []api.Port{{}} }, api.Invalid, "#/ports/0/published #/ports/0/target"},
-		{"port over", func(j *api.Job) { j.Ports = []api.Port{{Target: 70000, Published: 65536}} }, api.Invalid, "#/ports/0/published #/ports/0/target"},
-		{"port negative", func(j *api.Job) { j.Ports = []api.Port{{Target: -1, Published: -1}} }, api.Invalid, "#/ports/0/published #/ports/0/target"},
-		{"port kinds", func(j *api.Job) { j.Ports = []api.Port{{Target: 80, Published: 80, Protocol: "sctp", Mode: "mesh"}} }, api.Invalid, "#/ports/0/protocol #/ports/0/mode"},
+		{"port over", func(j *api.Job) { j.Ports = []api.Port{{Target: 70000, Published: 65536}} }, api.Invalid,
+			"#/ports/0/published #/ports/0/target"},
+		{"port negative", func(j *api.Job) { j.Ports = []api.Port{{Target: -1, Published: -1}} }, api.Invalid,
+			"#/ports/0/published #/ports/0/target"},
+		{"port kinds", func(j *api.Job) { j.Ports = []api.Port{{Target: 80, Published: 80, Protocol: "sctp", Mode: "mesh"}} },
+			api.Invalid, "#/ports/0/protocol #/ports/0/mode"},
 		{"port twice", func(j *api.Job) {
 			j.Ports = []api.Port{{Target: 80, Published: 80}, {Target: 81, Published: 80, Protocol: "tcp", Mode: "host"}}
 		}, api.Invalid, "#/ports/1/published"},
@@ -154,9 +166,11 @@ func TestInvalidJobs(t *testing.T) {
 				j.Ports = append(j.Ports, api.Port{Target: 80, Published: 1000 + i})
 			}
 		}, api.Invalid, "#/ports"},
-		{"restart", func(j *api.Job) { j.Restart = api.Restart{Policy: "sometimes", Attempts: -1} }, api.Invalid, "#/restart/policy #/restart/attempts"},
+		{"restart", func(j *api.Job) { j.Restart = api.Restart{Policy: "sometimes", Attempts: -1} }, api.Invalid,
+			"#/restart/policy #/restart/attempts"},
 		{"restarts absurd", func(j *api.Job) { j.Restart.Attempts = math.MaxInt }, api.Invalid, "#/restart/attempts"},
-		{"times negative", func(j *api.Job) { j.StopTimeout, j.StartTimeout, j.FailoverAfter = -1, -1, -1 }, api.Invalid, "#/stop_timeout #/start_timeout #/failover_after"},
+		{"times negative", func(j *api.Job) { j.StopTimeout, j.StartTimeout, j.FailoverAfter = -1, -1, -1 }, api.Invalid,
+			"#/stop_timeout #/start_timeout #/failover_after"},
 		{"times absurd", func(j *api.Job) {
 			j.StopTimeout, j.StartTimeout, j.FailoverAfter = math.MaxInt64, math.MaxInt64, math.MaxInt64
 		}, api.Invalid, "#/stop_timeout #/start_timeout #/failover_after"},
@@ -182,7 +196,8 @@ func TestInvalidJobs(t *testing.T) {
 
 // TestMemoryWithoutItsUnit checks which amount the error suggests.
 func TestMemoryWithoutItsUnit(t *testing.T) {
-	for memory, want := range map[api.Bytes]string{1: "1GiB", 512: "512MiB", 1500: "1500MiB", 8192: "8192MiB", 512 << 10: "512MiB", 1<<20 - 1: "1024MiB"} {
+	for memory, want := range map[api.Bytes]string{1: "1GiB", 512: "512MiB", 1500: "1500MiB", 8192: "8192MiB", 512 << 10: "512MiB",
+		1<<20 - 1: "1024MiB"} {
 		reserved, limited, both := webJob(), webJob(), webJob()
 		reserved.Resources.Memory, limited.Limits.Memory = memory, memory
 		both.Resources.Memory, both.Limits.Memory = memory, memory
@@ -357,25 +372,33 @@ func TestStatusOf(t *testing.T) {
 		tasks []api.Task
 		want  api.Status
 	}{
-		"nothing wanted":           {service, nil, api.Status{State: api.JobRunning}},
-		"all run":                  {service, is(api.Running, api.Running), api.Status{State: api.JobRunning, Wanted: 2, Running: 2}},
-		"one is lost":              {service, is(api.Running, api.Lost), api.Status{State: api.JobDegraded, Wanted: 2, Running: 1, Pending: 1}},
-		"one is pulled":            {service, is(api.Running, api.Pulling), api.Status{State: api.JobDegraded, Wanted: 2, Running: 1, Pending: 1}},
-		"one failed":               {service, is(api.Running, api.Failed), api.Status{State: api.JobDegraded, Wanted: 2, Running: 1, Failed: 1}},
-		"none runs, one failed":    {service, is(api.Pending, api.Failed), api.Status{State: api.JobFailed, Wanted: 2, Pending: 1, Failed: 1}},
-		"none runs":                {service, is(api.Pending, api.Lost), api.Status{State: api.JobPending, Wanted: 2, Pending: 2}},
-		"one is to be replaced":    {service, append(is(api.Running), old), api.Status{State: api.JobUpdating, Wanted: 2, Running: 2}},
-		"an update failed":         {service, []api.Task{{State: api.Failed, TemplateHash: "new", Serving: &api.Copy{TemplateHash: "old"}}}, api.Status{State: api.JobUpdating, Wanted: 1, Running: 1}},
-		"one moves":                {service, []api.Task{{State: api.Pulling, TemplateHash: "new", Serving: &api.Copy{TemplateHash: "new"}}}, api.Status{State: api.JobRunning, Wanted: 1, Running: 1}},
-		"a service has ended":      {service, is(api.Complete, api.Complete), api.Status{State: api.JobComplete, Wanted: 2, Over: true}},
-		"one ended, one runs":      {service, is(api.Complete, api.Running), api.Status{State: api.JobRunning, Wanted: 2, Running: 1}},
-		"one ended, one failed":    {service, []api.Task{{State: api.Complete}, {State: api.Failed, Over: true}}, api.Status{State: api.JobFailed, Wanted: 2, Failed: 1, Over: true}},
+		"nothing wanted": {service, nil, api.Status{State: api.JobRunning}},
+		"all run":        {service, is(api.Running, api.Running), api.Status{State: api.JobRunning, Wanted: 2, Running: 2}},
+		"one is lost": {service, is(api.Running, api.Lost),
+			api.Status{State: api.JobDegraded, Wanted: 2, Running: 1, Pending: 1}},
+		"one is pulled": {service, is(api.Running, api.Pulling),
+			api.Status{State: api.JobDegraded, Wanted: 2, Running: 1, Pending: 1}},
+		"one failed": {service, is(api.Running, api.Failed),
+			api.Status{State: api.JobDegraded, Wanted: 2, Running: 1, Failed: 1}},
+		"none runs, one failed": {service, is(api.Pending, api.Failed),
+			api.Status{State: api.JobFailed, Wanted: 2, Pending: 1, Failed: 1}},
+		"none runs":             {service, is(api.Pending, api.Lost), api.Status{State: api.JobPending, Wanted: 2, Pending: 2}},
+		"one is to be replaced": {service, append(is(api.Running), old), api.Status{State: api.JobUpdating, Wanted: 2, Running: 2}},
+		"an update failed": {service, []api.Task{{State: api.Failed, TemplateHash: "new",
+			Serving: &api.Copy{TemplateHash: "old"}}}, api.Status{State: api.JobUpdating, Wanted: 1, Running: 1}},
+		"one moves": {service, []api.Task{{State: api.Pulling, TemplateHash: "new",
+			Serving: &api.Copy{TemplateHash: "new"}}}, api.Status{State: api.JobRunning, Wanted: 1, Running: 1}},
+		"a service has ended": {service, is(api.Complete, api.Complete), api.Status{State: api.JobComplete, Wanted: 2, Over: true}},
+		"one ended, one runs": {service, is(api.Complete, api.Running), api.Status{State: api.JobRunning, Wanted: 2, Running: 1}},
+		"one ended, one failed": {service, []api.Task{{State: api.Complete}, {State: api.Failed, Over: true}},
+			api.Status{State: api.JobFailed, Wanted: 2, Failed: 1, Over: true}},
 		"half complete":            {batch, is(api.Complete, api.Running), api.Status{State: api.JobRunning, Wanted: 2, Running: 1}},
 		"complete":                 {batch, is(api.Complete, api.Complete), api.Status{State: api.JobComplete, Wanted: 2}},
 		"complete but one":         {batch, is(api.Complete, api.Failed), api.Status{State: api.JobDegraded, Wanted: 2, Failed: 1}},
 		"at most once, one failed": {once, is(api.Complete, api.Failed), api.Status{State: api.JobFailed, Wanted: 2, Failed: 1}},
 		"at most once, one lost":   {once, is(api.Complete, api.Lost), api.Status{State: api.JobFailed, Wanted: 2, Failed: 1}},
-		"at most once, one runs":   {once, is(api.Running, api.Stopped), api.Status{State: api.JobDegraded, Wanted: 2, Running: 1, Failed: 1}},
+		"at most once, one runs": {once, is(api.Running, api.Stopped),
+			api.Status{State: api.JobDegraded, Wanted: 2, Running: 1, Failed: 1}},
 	} {
 		if got := tt.job.StatusOf(slices.Values(tt.tasks)); got != tt.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, tt.want)

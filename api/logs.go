@@ -31,7 +31,8 @@ const MaxGrep = 512
 func ValidateGrep(text string) error {
 	switch {
 	case len(text) > MaxGrep:
-		return Errorf(BadQuery, "the text to search for has %d bytes, and at most %d are allowed: search for a part of it", len(text), MaxGrep)
+		return Errorf(BadQuery, "the text to search for has %d bytes, and at most %d are allowed: search for a part of it", len(text),
+			MaxGrep)
 	case strings.Contains(text, "\n"):
 		return Errorf(BadQuery, "the text to search for has a line break, and lines are searched one by one: search for a part of one line")
 	case !utf8.ValidString(text):
@@ -64,9 +65,10 @@ type LogEntry struct {
 	Line    *string    `json:"line,omitempty"`     // without the newline
 	LineB64 string     `json:"line_b64,omitempty"` // the line in Base64, if it is not valid UTF-8
 	Partial bool       `json:"partial,omitempty"`  // the next entry of this task and stream continues the line
-	Error   string     `json:"error,omitempty"`    // why lines of the task are missing; without task and node, why the whole stream ends here
-	Code    Code       `json:"code,omitempty"`     // the code of the error
-	Hint    string     `json:"hint,omitempty"`     // what to do about it
+	// Error says why lines of the task are missing or, without task and node, why the whole stream ends here.
+	Error string `json:"error,omitempty"`
+	Code  Code   `json:"code,omitempty"` // the code of the error
+	Hint  string `json:"hint,omitempty"` // what to do about it
 }
 
 // MarshalJSON writes l as a LogEntry.

@@ -13,7 +13,8 @@ func TestNames(t *testing.T) {
 	long := strings.Repeat("a", 63)
 	for name, want := range map[string][2]bool{ // job, node
 		"web": {true, true}, "w": {true, true}, "0": {true, true}, "a-b_c": {true, true}, long: {true, true},
-		long + "a": {}, "": {}, "-a": {}, "a-": {}, "_a": {}, "a_": {}, "a b": {}, "a/b": {}, "..": {}, ".": {}, "ü": {}, "a\n": {}, "\x00": {}, "a@2": {}, "a;b": {}, "$a": {},
+		long + "a": {}, "": {}, "-a": {}, "a-": {}, "_a": {}, "a_": {}, "a b": {}, "a/b": {}, "..": {}, ".": {}, "ü": {}, "a\n": {},
+		"\x00": {}, "a@2": {}, "a;b": {}, "$a": {},
 		"web.0": {false, true}, "Web": {false, true}, "vps1.example.com": {false, true}, "a.": {}, ".a": {},
 	} {
 		if got := api.ValidJobName(name); got != want[0] {
@@ -44,8 +45,10 @@ func TestParseTaskID(t *testing.T) {
 			t.Errorf("ParseTaskID(%q).Slot() = %q, want %q", text, got.Slot(), slot)
 		}
 	}
-	for _, text := range []string{"", "web", "web.", ".0", "web.-1", "web.+1", "web.01", "web.1.2", "web.1@", "web.1@0", "web.1@-1", "web.1@+1",
-		"web.1@02", "web.1@1@1", "Web.1", "web .1", "web.1 ", "../x.1", "web.99999999999999999999", "web.1@18446744073709551616", "web.1e1", "@1", "web@1.0"} {
+	for _, text := range []string{"", "web", "web.", ".0", "web.-1", "web.+1", "web.01", "web.1.2", "web.1@", "web.1@0", "web.1@-1",
+		"web.1@+1",
+		"web.1@02", "web.1@1@1", "Web.1", "web .1", "web.1 ", "../x.1", "web.99999999999999999999", "web.1@18446744073709551616",
+		"web.1e1", "@1", "web@1.0"} {
 		if got, err := api.ParseTaskID(text); api.CodeOf(err) != api.Invalid {
 			t.Errorf("ParseTaskID(%q) = %+v, %v; want %s", text, got, err, api.Invalid)
 		}
@@ -84,13 +87,15 @@ func FuzzParseTaskID(f *testing.F) {
 }
 
 func TestParseLabel(t *testing.T) {
-	for text, want := range map[string][2]string{"a=b": {"a", "b"}, "a": {"a", ""}, "a=": {"a", ""}, "a=b=c": {"a", "b=c"}, "example.com/x-y_z=ü w": {"example.com/x-y_z", "ü w"}} {
+	for text, want := range map[string][2]string{"a=b": {"a", "b"}, "a": {"a", ""}, "a=": {"a", ""}, "a=b=c": {"a", "b=c"},
+		"example.com/x-y_z=ü w": {"example.com/x-y_z", "ü w"}} {
 		key, value, err := api.ParseLabel(text)
 		if err != nil || key != want[0] || value != want[1] {
 			t.Errorf("ParseLabel(%q) = %q, %q, %v; want %q", text, key, value, err, want)
 		}
 	}
-	for _, text := range []string{"", "=b", " a=b", "a b=c", "-a=b", "a\n=b", "a=b\nc", "a=\x1b[31m", strings.Repeat("a", 64) + "=b", "a=" + strings.Repeat("b", 257)} {
+	for _, text := range []string{"", "=b", " a=b", "a b=c", "-a=b", "a\n=b", "a=b\nc", "a=\x1b[31m", strings.Repeat("a", 64) + "=b",
+		"a=" + strings.Repeat("b", 257)} {
 		if key, value, err := api.ParseLabel(text); err == nil {
 			t.Errorf("ParseLabel(%q) = %q, %q; want an error", text, key, value)
 		}
@@ -98,7 +103,8 @@ func TestParseLabel(t *testing.T) {
 }
 
 func TestShortNodeID(t *testing.T) {
-	for id, want := range map[api.NodeID]string{"12D3KooW8Qm3vT4kabc": "8Qm3vT4k", "12D3KooW8Qm3vT4k": "8Qm3vT4k", "8Qm3vT4k": "8Qm3vT4k", "n1": "n1", "": ""} {
+	for id, want := range map[api.NodeID]string{"12D3KooW8Qm3vT4kabc": "8Qm3vT4k", "12D3KooW8Qm3vT4k": "8Qm3vT4k",
+		"8Qm3vT4k": "8Qm3vT4k", "n1": "n1", "": ""} {
 		if got := id.Short(); got != want {
 			t.Errorf("%q.Short() = %q, want %q", id, got, want)
 		}

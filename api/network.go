@@ -67,7 +67,8 @@ func (s NamedService) ClosedPortsText() (sentences []string) {
 		if len(nodes) > 6 {
 			nodes = append(nodes[:5], fmt.Sprintf("%d more", len(nodes)-5))
 		}
-		sentences = append(sentences, fmt.Sprintf("port %d of %s does not lead to %s: %s", c.Port, strings.Join(nodes, ", "), s.Job, c.Reason))
+		sentences = append(sentences,
+			fmt.Sprintf("port %d of %s does not lead to %s: %s", c.Port, strings.Join(nodes, ", "), s.Job, c.Reason))
 	}
 	return sentences
 }
@@ -123,7 +124,8 @@ func FindService(all []NamedService, name string) (NamedService, error) {
 	for _, s := range found {
 		names = append(names, s.FullName())
 	}
-	return NamedService{}, Errorf(AmbiguousName, "several projects have a service %s", name).WithHint("write one of %s", strings.Join(names, ", "))
+	return NamedService{}, Errorf(AmbiguousName, "several projects have a service %s", name).
+		WithHint("write one of %s", strings.Join(names, ", "))
 }
 
 // FullName returns the name by which tasks of all projects reach the service, such as "db.shop".
@@ -156,7 +158,9 @@ func (j Job) validateNeeds(bad *fieldErrors) {
 		case !ValidJobName(name):
 			bad.add(at, "%.80q is not the name of a service: write db or, in another project, shop-db", name)
 		case notShellName(variable):
-			bad.add(at, "%s would set the variable %s_HOST, which begins with a digit: name the service by its job or project, as shop-%s", name, variable, name)
+			bad.add(at,
+				"%s would set the variable %s_HOST, which begins with a digit: name the service by its job or project, as shop-%s",
+				name, variable, name)
 		case taken:
 			bad.add(at, "%s and %s would both set the variable %s_HOST", other, name, variable)
 		}

@@ -29,8 +29,10 @@ func TestNameInProject(t *testing.T) {
 }
 
 func TestFindService(t *testing.T) {
-	all := []api.NamedService{{Name: "api", Job: "api"}, {Name: "db", Project: "blog", Job: "blog-db"}, {Name: "web", Project: "blog", Job: "web"}, {Name: "db", Project: "shop", Job: "shop-db"}, {Name: "web", Project: "shop", Job: "shop-web"}}
-	for name, want := range map[string]string{"api": "api", "api.default": "api", "db.shop": "shop-db", "blog-db": "blog-db", "web": "web", "web.shop": "shop-web"} {
+	all := []api.NamedService{{Name: "api", Job: "api"}, {Name: "db", Project: "blog", Job: "blog-db"}, {Name: "web", Project: "blog",
+		Job: "web"}, {Name: "db", Project: "shop", Job: "shop-db"}, {Name: "web", Project: "shop", Job: "shop-web"}}
+	for name, want := range map[string]string{"api": "api", "api.default": "api", "db.shop": "shop-db", "blog-db": "blog-db",
+		"web": "web", "web.shop": "shop-web"} {
 		if got, err := api.FindService(all, name); got.Job != want || err != nil {
 			t.Errorf("%s is the job %q, %v, want %s", name, got.Job, err, want)
 		}

@@ -54,10 +54,11 @@ type Node struct {
 	Arch       string            `json:"arch"`
 	OS         string            `json:"os"`
 	SeenAt     time.Time         `json:"seen_at"`
-	Reachable  bool              `json:"reachable"`        // the node that answers has a connection to it
-	Restarting Duration          `json:"restarting_left"`  // how much longer the others wait for it to restart
-	Reason     string            `json:"reason"`           // why it has failed, is not ready or cannot use a driver
-	Alarms     []Alarm           `json:"alarms,omitempty"` // what a person has to decide about this node: "clone", "table_lost", "disk_full" or "docker_snap", with the steps
+	Reachable  bool              `json:"reachable"`       // the node that answers has a connection to it
+	Restarting Duration          `json:"restarting_left"` // how much longer the others wait for it to restart
+	Reason     string            `json:"reason"`          // why it has failed, is not ready or cannot use a driver
+	// Alarms say what a person has to decide about this node, with the steps: "clone", "table_lost", "disk_full" or "docker_snap".
+	Alarms []Alarm `json:"alarms,omitempty"`
 }
 
 // Disk is the file system with the data directory of a node, as the node last told the others.

@@ -79,7 +79,8 @@ func TestPlacementIsChecked(t *testing.T) {
 // A job that says nothing about its nodes is stored as before. One that does runs the same tasks.
 func TestStoredPlacement(t *testing.T) {
 	plain := webJob()
-	if b, err := json.Marshal(plain.Spec()); err != nil || strings.Contains(string(b), "constraints") || strings.Contains(string(b), "spread_over") || strings.Contains(string(b), "max_per_node") {
+	if b, err := json.Marshal(plain.Spec()); err != nil || strings.Contains(string(b), "constraints") ||
+		strings.Contains(string(b), "spread_over") || strings.Contains(string(b), "max_per_node") {
 		t.Errorf("a job without placement is stored as %s, %v", b, err)
 	}
 	for name, change := range map[string]func(*api.Job){

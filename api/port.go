@@ -13,12 +13,15 @@ import (
 
 // Port is a port of the node that belongs to a task.
 type Port struct {
-	Target    int    `json:"target"`            // the port in the container; the driver process ignores it
-	Published int    `json:"published"`         // the port on the node
-	Protocol  string `json:"protocol"`          // "tcp" or "udp"
-	Mode      string `json:"mode"`              // "host": a port of the task's node; "ingress": a port of every node, which leads to a healthy task
-	HostIP    string `json:"host_ip,omitempty"` // the address of the node to publish on; if empty, the one that the node has from --publish-on, or else all. With mode ingress, one that every node has, such as 127.0.0.1
-	// The task is told the address of each client by the PROXY protocol, version 1. Only with mode ingress.
+	Target    int    `json:"target"`    // the port in the container; the driver process ignores it
+	Published int    `json:"published"` // the port on the node
+	Protocol  string `json:"protocol"`  // "tcp" or "udp"
+	// Mode is "host" for a port of the task's node, or "ingress" for a port of every node, which leads to a healthy task.
+	Mode string `json:"mode"`
+	// HostIP is the address of the node to publish on. If it is empty, that is the one that the node has from --publish-on, or else
+	// all. With mode ingress, it is one that every node has, such as 127.0.0.1.
+	HostIP string `json:"host_ip,omitempty"`
+	// ProxyProtocol tells the task the address of each client by the PROXY protocol, version 1. Only with mode ingress.
 	ProxyProtocol bool `json:"proxy_protocol,omitempty"`
 }
 
@@ -260,7 +263,8 @@ func parseExposed(text string) (first, last int, protocol string, err error) {
 	if last = first; isRange && err == nil {
 		last, err = strconv.Atoi(to)
 	}
-	if protocol = cmp.Or(protocol, "tcp"); err != nil || first < 1 || last < first || last > 65535 || protocol != "tcp" && protocol != "udp" {
+	protocol = cmp.Or(protocol, "tcp")
+	if err != nil || first < 1 || last < first || last > 65535 || protocol != "tcp" && protocol != "udp" {
 		return 0, 0, "", fmt.Errorf("%.80q is not a port: write 8125/udp, or 5000-5010/udp for a range", text)
 	}
 	return first, last, protocol, nil

@@ -65,30 +65,43 @@ func TestPortsOnAddresses(t *testing.T) {
 	job := webJob()
 	job.Ports = []api.Port{{Target: 80, Published: 80, Mode: "ingress", HostIP: "127.0.0.1"}}
 	if err := job.Validate(); err != nil || job.Format() != api.FormatThree {
-		t.Errorf("ingress on loopback: %v, stored in format %d, want %d: earlier nodes would publish it everywhere", err, job.Format(), api.FormatThree)
+		t.Errorf("ingress on loopback: %v, stored in format %d, want %d: earlier nodes would publish it everywhere", err, job.Format(),
+			api.FormatThree)
 	}
 	for what, tt := range map[string]struct {
 		change func(*api.Job)
 		field  string
 		says   string
 	}{
-		"a name":             {func(j *api.Job) { j.Ports = []api.Port{on("localhost")} }, "#/ports/0/host_ip", "not an IP address"},
-		"a link's address":   {func(j *api.Job) { j.Ports = []api.Port{on("fe80::1")} }, "#/ports/0/host_ip", "one link only"},
-		"a zone":             {func(j *api.Job) { j.Ports = []api.Port{on("fd00::1%eth0")} }, "#/ports/0/host_ip", "one link only"},
-		"one address twice":  {func(j *api.Job) { j.Ports = []api.Port{on("::1"), on("0:0::1")} }, "#/ports/1/published", "[::1]:80/tcp is published twice"},
-		"all addresses, one": {func(j *api.Job) { j.Ports = []api.Port{on(""), on("127.0.0.1")} }, "#/ports/1/published", "127.0.0.1:80/tcp is published twice"},
-		"a process":          {func(j *api.Job) { *j = procJob(); j.Ports = []api.Port{on("127.0.0.1")} }, "#/ports/0/host_ip", "opens its ports on the node itself"},
-		"the node's network": {func(j *api.Job) { j.HostNamespaces, j.Ports = []string{"network"}, []api.Port{on("127.0.0.1")} }, "#/ports/0/host_ip", "opens its ports on the node itself"},
+		"a name":           {func(j *api.Job) { j.Ports = []api.Port{on("localhost")} }, "#/ports/0/host_ip", "not an IP address"},
+		"a link's address": {func(j *api.Job) { j.Ports = []api.Port{on("fe80::1")} }, "#/ports/0/host_ip", "one link only"},
+		"a zone":           {func(j *api.Job) { j.Ports = []api.Port{on("fd00::1%eth0")} }, "#/ports/0/host_ip", "one link only"},
+		"one address twice": {func(j *api.Job) { j.Ports = []api.Port{on("::1"), on("0:0::1")} }, "#/ports/1/published",
+			"[::1]:80/tcp is published twice"},
+		"all addresses, one": {func(j *api.Job) { j.Ports = []api.Port{on(""), on("127.0.0.1")} }, "#/ports/1/published",
+			"127.0.0.1:80/tcp is published twice"},
+		"a process": {func(j *api.Job) { *j = procJob(); j.Ports = []api.Port{on("127.0.0.1")} }, "#/ports/0/host_ip",
+			"opens its ports on the node itself"},
+		"the node's network": {func(j *api.Job) { j.HostNamespaces, j.Ports = []string{"network"}, []api.Port{on("127.0.0.1")} },
+			"#/ports/0/host_ip", "opens its ports on the node itself"},
 		"ingress on one address": {func(j *api.Job) {
 			j.Ports = []api.Port{{Target: 80, Published: 80, Mode: "ingress", HostIP: "10.0.0.1"}}
 		}, "#/ports/0/host_ip", "leave out the address, or write"},
-		"ingress by udp":       {func(j *api.Job) { j.Ports = []api.Port{{Target: 80, Published: 80, Mode: "ingress", Protocol: "udp"}} }, "#/ports/0/protocol", "a udp port has mode host"},
-		"ingress of a process": {func(j *api.Job) { *j = procJob(); j.Ports = []api.Port{{Published: 80, Mode: "ingress"}} }, "#/ports/0/mode", "opens its ports on the node itself"},
+		"ingress by udp": {func(j *api.Job) {
+			j.Ports = []api.Port{{Target: 80, Published: 80, Mode: "ingress",
+				Protocol: "udp"}}
+		}, "#/ports/0/protocol", "a udp port has mode host"},
+		"ingress of a process": {func(j *api.Job) { *j = procJob(); j.Ports = []api.Port{{Published: 80, Mode: "ingress"}} },
+			"#/ports/0/mode", "opens its ports on the node itself"},
 		"ingress of a batch job": {func(j *api.Job) {
 			j.Type, j.Ports = api.BatchJob, []api.Port{{Target: 80, Published: 80, Mode: "ingress"}}
 		}, "#/ports/0/mode", "only services"},
-		"one port on its node and on all": {func(j *api.Job) { j.Ports = []api.Port{{Target: 80, Published: 80, Mode: "ingress"}, on("127.0.0.1")} }, "#/ports/1/published", "published twice"},
-		"what breaks a table":             {func(j *api.Job) { j.Ports = []api.Port{on(strings.Repeat("\x1b[2J", 99))} }, "#/ports/0/host_ip", "not an IP address"},
+		"one port on its node and on all": {func(j *api.Job) {
+			j.Ports = []api.Port{{Target: 80, Published: 80, Mode: "ingress"},
+				on("127.0.0.1")}
+		}, "#/ports/1/published", "published twice"},
+		"what breaks a table": {func(j *api.Job) { j.Ports = []api.Port{on(strings.Repeat("\x1b[2J", 99))} },
+			"#/ports/0/host_ip", "not an IP address"},
 	} {
 		job := webJob()
 		tt.change(&job)
@@ -124,7 +137,8 @@ func TestOneAddressHashesAlike(t *testing.T) {
 }
 
 func TestPortsInTemplatesLookAsBefore(t *testing.T) {
-	ports := []api.Port{{Target: 80, Published: 8080, Protocol: "tcp", Mode: "host"}, {Target: 80, Published: 81, Protocol: "tcp", Mode: "host", HostIP: "::1"}}
+	ports := []api.Port{{Target: 80, Published: 8080, Protocol: "tcp", Mode: "host"},
+		{Target: 80, Published: 81, Protocol: "tcp", Mode: "host", HostIP: "::1"}}
 	if got, want := fmt.Sprint(ports), "[{80 8080 tcp host} {80 81 tcp host ::1}]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
@@ -173,7 +187,8 @@ func TestUDPPorts(t *testing.T) {
 			t.Errorf("%q: %v", c.expose, err)
 		}
 		if got := j.UDPPorts(); !slices.Equal(got, c.want) || j.Labels[api.LabelExpose] != c.label {
-			t.Errorf("%q and the ports %v: got %v, label %q; want %v, %q", c.expose, c.ports, got, j.Labels[api.LabelExpose], c.want, c.label)
+			t.Errorf("%q and the ports %v: got %v, label %q; want %v, %q", c.expose, c.ports, got, j.Labels[api.LabelExpose], c.want,
+				c.label)
 		}
 		if err := j.Expose(nil); err != nil || j.Labels[api.LabelExpose] != "" {
 			t.Errorf("without ports, the label is %q, %v, want none", j.Labels[api.LabelExpose], err)

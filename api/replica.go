@@ -69,7 +69,8 @@ func (j Job) validateCopies(bad *fieldErrors) {
 	checkRange(bad, "copy_every", time.Duration(j.CopyEvery), 10*time.Second, day)
 	checkRange(bad, "max_pause", time.Duration(j.MaxPause), time.Millisecond, time.Minute)
 	if time.Duration(j.FailoverAfter) < time.Minute {
-		bad.add("failover_after", "must be at least 1m for a job with copies, since its old task has to end before a new one starts on a copy")
+		bad.add("failover_after",
+			"must be at least 1m for a job with copies, since its old task has to end before a new one starts on a copy")
 	}
 }
 

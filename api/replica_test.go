@@ -24,7 +24,8 @@ func TestJobWithCopies(t *testing.T) {
 	if got.Format() != api.FormatThree {
 		t.Errorf("format %d, want %d: nodes of the second release would leave the copies behind", got.Format(), api.FormatThree)
 	}
-	if got.CopyEvery != api.Duration(time.Minute) || got.MaxPause != api.Duration(time.Second) || got.FailoverAfter != api.Duration(2*time.Minute) {
+	if got.CopyEvery != api.Duration(time.Minute) || got.MaxPause != api.Duration(time.Second) ||
+		got.FailoverAfter != api.Duration(2*time.Minute) {
 		t.Errorf("copies each %s, pause %s, failover after %s; want 1m0s, 1s, 2m0s", got.CopyEvery, got.MaxPause, got.FailoverAfter)
 	}
 	got.Copies = 0
@@ -39,13 +40,15 @@ func TestJobsThatCannotHaveCopies(t *testing.T) {
 		field  string
 		says   string
 	}{
-		"too many":          {func(j *api.Job) { j.Copies = 6 }, "copies", "from 0 to 5"},
-		"global":            {func(j *api.Job) { j.Type = api.GlobalJob }, "copies", "each node has volumes of its own"},
-		"once":              {func(j *api.Job) { j.Type, j.Restart.Policy = api.BatchJob, "no" }, "copies", "at most once"},
-		"without a volume":  {func(j *api.Job) { j.Volumes = nil }, "copies", "no named volume"},
-		"only scratch":      {func(j *api.Job) { j.Scratch = []string{"/data"} }, "copies", "no named volume"},
-		"with options":      {func(j *api.Job) { j.Volumes[0].Options = map[string]string{"type": "tmpfs"} }, "copies", "driver or options"},
-		"with a directory":  {func(j *api.Job) { j.Volumes = append(j.Volumes, api.Volume{Source: "/srv", Target: "/srv"}) }, "copies", "no directories"},
+		"too many":         {func(j *api.Job) { j.Copies = 6 }, "copies", "from 0 to 5"},
+		"global":           {func(j *api.Job) { j.Type = api.GlobalJob }, "copies", "each node has volumes of its own"},
+		"once":             {func(j *api.Job) { j.Type, j.Restart.Policy = api.BatchJob, "no" }, "copies", "at most once"},
+		"without a volume": {func(j *api.Job) { j.Volumes = nil }, "copies", "no named volume"},
+		"only scratch":     {func(j *api.Job) { j.Scratch = []string{"/data"} }, "copies", "no named volume"},
+		"with options": {func(j *api.Job) { j.Volumes[0].Options = map[string]string{"type": "tmpfs"} }, "copies",
+			"driver or options"},
+		"with a directory": {func(j *api.Job) { j.Volumes = append(j.Volumes, api.Volume{Source: "/srv", Target: "/srv"}) }, "copies",
+			"no directories"},
 		"too often":         {func(j *api.Job) { j.CopyEvery = api.Duration(time.Second) }, "copy_every", "from 10s"},
 		"too long a pause":  {func(j *api.Job) { j.MaxPause = api.Duration(time.Hour) }, "max_pause", "to 1m"},
 		"too soon at fault": {func(j *api.Job) { j.FailoverAfter = api.Duration(30 * time.Second) }, "failover_after", "at least 1m"},

@@ -30,17 +30,21 @@ func checkParse[T any](t *testing.T, parse func(string) (T, error), good map[str
 }
 
 func TestParseCPUs(t *testing.T) {
-	good := map[string]api.CPUs{"0": 0, "2": 2000, ".5": 500, "0.001": 1, "0.25": 250, "1e3": 1_000_000, "1000000": 1e9, "999999.999": 999_999_999, "-0": 0,
+	good := map[string]api.CPUs{"0": 0, "2": 2000, ".5": 500, "0.001": 1, "0.25": 250, "1e3": 1_000_000, "1000000": 1e9,
+		"999999.999": 999_999_999, "-0": 0,
 		"500m": 500, "1500m": 1500, "0m": 0, "1000000000m": 1e9}
-	bad := []string{"", " 1", "1 ", "x", "-1", "-0.001", "1000000.001", "1e300", "1e999", "NaN", "Inf", "-Inf", "0.0001", "0.0000000001", "1.0005", "999999.9991", "1,5", "1/2",
+	bad := []string{"", " 1", "1 ", "x", "-1", "-0.001", "1000000.001", "1e300", "1e999", "NaN", "Inf", "-Inf", "0.0001", "0.0000000001",
+		"1.0005", "999999.9991", "1,5", "1/2",
 		"m", "0.5m", "-1m", "1000000001m", "500M", "500 m", "500mm", "Infm", strings.Repeat("9", 1000)}
 	checkParse(t, api.ParseCPUs, good, bad)
 }
 
 func TestParseBytes(t *testing.T) {
-	good := map[string]api.Bytes{"0": 0, "1": 1, "64m": 64 << 20, "64MiB": 64 << 20, "512MB": 512 << 20, "1.5g": 3 << 29, "1 KiB": 1024, "1t": 1 << 40, "1024p": 1 << 60,
+	good := map[string]api.Bytes{"0": 0, "1": 1, "64m": 64 << 20, "64MiB": 64 << 20, "512MB": 512 << 20, "1.5g": 3 << 29, "1 KiB": 1024,
+		"1t": 1 << 40, "1024p": 1 << 60,
 		"512Mi": 512 << 20, "1Gi": 1 << 30, "1.5Gi": 3 << 29, "64Ki": 64 << 10, "512mi": 512 << 20}
-	bad := []string{"", " ", "x", "-1", "-1m", "64 bananas", "m", "1e30", "1e300", "NaN", "inf", "99999999p", "1m1", "i", "1i", "1Bi", "1Mii", strings.Repeat("9", 400)}
+	bad := []string{"", " ", "x", "-1", "-1m", "64 bananas", "m", "1e30", "1e300", "NaN", "inf", "99999999p", "1m1", "i", "1i", "1Bi",
+		"1Mii", strings.Repeat("9", 400)}
 	checkParse(t, api.ParseBytes, good, bad)
 }
 
@@ -49,9 +53,12 @@ func TestParseDuration(t *testing.T) {
 		d, err := api.ParseDuration(s)
 		return time.Duration(d), err
 	}
-	good := map[string]time.Duration{"0": 0, "30": 30 * time.Second, "30s": 30 * time.Second, "1.5": 1500 * time.Millisecond, "-5": -5 * time.Second,
-		"50ms": 50 * time.Millisecond, "1h30m": 90 * time.Minute, "1d": 24 * time.Hour, "1.5d": 36 * time.Hour, "1d12h30m": 36*time.Hour + 30*time.Minute, "-1d1h": -25 * time.Hour}
-	bad := []string{"", " ", "d", "s", "soon", "1 d", "1day", "1h30", "1d30", "1d-2h", "12h1d", "1d1d", "Inf", "NaN", "infd", "1e3", "200000d", strings.Repeat("9", 400), strings.Repeat("9", 400) + "d"}
+	good := map[string]time.Duration{"0": 0, "30": 30 * time.Second, "30s": 30 * time.Second, "1.5": 1500 * time.Millisecond,
+		"-5":   -5 * time.Second,
+		"50ms": 50 * time.Millisecond, "1h30m": 90 * time.Minute, "1d": 24 * time.Hour, "1.5d": 36 * time.Hour,
+		"1d12h30m": 36*time.Hour + 30*time.Minute, "-1d1h": -25 * time.Hour}
+	bad := []string{"", " ", "d", "s", "soon", "1 d", "1day", "1h30", "1d30", "1d-2h", "12h1d", "1d1d", "Inf", "NaN", "infd", "1e3",
+		"200000d", strings.Repeat("9", 400), strings.Repeat("9", 400) + "d"}
 	checkParse(t, parse, good, bad)
 }
 
@@ -73,8 +80,10 @@ func TestAmountsInJSON(t *testing.T) {
 			t.Errorf("%s is %+v, %v; want %+v", text, got, err, want)
 		}
 	}
-	for _, text := range []string{`{"CPUs":-1}`, `{"CPUs":[]}`, `{"CPUs":true}`, `{"CPUs":"x"}`, `{"Memory":1.5}`, `{"Memory":1e3}`, `{"Memory":"x"}`, `{"Memory":{}}`,
-		`{"Memory":99999999999999999999}`, `{"Duration":true}`, `{"Duration":[10]}`, `{"Duration":""}`, `{"Duration":"null"}`, `{"Duration":"soon"}`, `{"Duration":"99999999h"}`, `{"Duration":1e30}`} {
+	for _, text := range []string{`{"CPUs":-1}`, `{"CPUs":[]}`, `{"CPUs":true}`, `{"CPUs":"x"}`, `{"Memory":1.5}`, `{"Memory":1e3}`,
+		`{"Memory":"x"}`, `{"Memory":{}}`,
+		`{"Memory":99999999999999999999}`, `{"Duration":true}`, `{"Duration":[10]}`, `{"Duration":""}`, `{"Duration":"null"}`,
+		`{"Duration":"soon"}`, `{"Duration":"99999999h"}`, `{"Duration":1e30}`} {
 		var got all
 		if err := json.Unmarshal([]byte(text), &got); err == nil {
 			t.Errorf("%s is %+v, want an error", text, got)
@@ -90,7 +99,8 @@ func TestAmountsInJSON(t *testing.T) {
 
 func TestAmountsRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		want := api.Resources{CPUs: api.CPUs(rapid.Int64Range(0, 1e9).Draw(t, "cpus")), Memory: api.Bytes(rapid.Int64Range(0, math.MaxInt64).Draw(t, "memory"))}
+		want := api.Resources{CPUs: api.CPUs(rapid.Int64Range(0, 1e9).Draw(t, "cpus")),
+			Memory: api.Bytes(rapid.Int64Range(0, math.MaxInt64).Draw(t, "memory"))}
 		var got api.Resources
 		b, err := json.Marshal(want)
 		if err == nil {

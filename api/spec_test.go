@@ -17,7 +17,8 @@ func TestAnOlderClientKeepsWhatItCannotKnow(t *testing.T) {
 		ports []api.Port
 		want  []string
 	}{
-		{"lost by an older client", true, []api.Port{{Target: 6379, Published: 6379}, {Target: 80, Published: 80}}, []string{"127.0.0.1", ""}},
+		{"lost by an older client", true, []api.Port{{Target: 6379, Published: 6379}, {Target: 80, Published: 80}},
+			[]string{"127.0.0.1", ""}},
 		{"in another order", true, []api.Port{{Target: 80, Published: 80}, {Target: 6379, Published: 6379}}, []string{"", "127.0.0.1"}},
 		{"another port", true, []api.Port{{Target: 6379, Published: 6380}}, []string{""}},
 		{"another address", true, []api.Port{{Target: 6379, Published: 6379, HostIP: "0.0.0.0"}}, []string{"0.0.0.0"}},

@@ -85,14 +85,19 @@ type Task struct {
 	CreatedAt    time.Time  `json:"created_at"`
 	StartedAt    *time.Time `json:"started_at"`
 	FinishedAt   *time.Time `json:"finished_at"`
-	Unproven     bool       `json:"unproven,omitempty"`      // it runs in a new form, and not yet for as long as its job's update_monitor says
-	Serving      *Copy      `json:"serving,omitempty"`       // an earlier attempt that keeps running until this one runs
-	Health       string     `json:"health,omitempty"`        // of a running task with health checks: "starting", "healthy" or "unhealthy"
-	HealthReport string     `json:"health_report,omitempty"` // why it is unhealthy, or why its node cannot check that
-	Unknown      string     `json:"unknown,omitempty"`       // why it is not known whether it still is in this state, as when its node is away, or Docker there does not answer
-	Moves        string     `json:"moves,omitempty"`         // in the answer to a request to move it: what becomes of its data
-	NotCopied    string     `json:"not_copied,omitempty"`    // why its volumes have fewer copies on other nodes than its job wants, or older ones
-	Over         bool       `json:"over,omitempty"`          // of a service: it has ended, and starts again only when its job is changed or restarted
+	// Unproven says that the task runs in a new form, and not yet for as long as its job's update.monitor says.
+	Unproven     bool   `json:"unproven,omitempty"`
+	Serving      *Copy  `json:"serving,omitempty"`       // an earlier attempt that keeps running until this one runs
+	Health       string `json:"health,omitempty"`        // of a running task with health checks: "starting", "healthy" or "unhealthy"
+	HealthReport string `json:"health_report,omitempty"` // why it is unhealthy, or why its node cannot check that
+	// Unknown says why it is not known whether the task still is in this state, as when its node is away, or Docker there does not
+	// answer.
+	Unknown string `json:"unknown,omitempty"`
+	Moves   string `json:"moves,omitempty"` // in the answer to a request to move it: what becomes of its data
+	// NotCopied says why the volumes of the task have fewer copies on other nodes than its job wants, or older ones.
+	NotCopied string `json:"not_copied,omitempty"`
+	// Over says that the task of a service has ended, and starts again only when its job is changed or restarted.
+	Over bool `json:"over,omitempty"`
 }
 
 // Copy is an earlier attempt at a task that still runs.

@@ -81,7 +81,8 @@ func (r TokenRequest) Validate() error {
 	if len(r.Projects) > 0 && r.Role != DeployRole {
 		bad.add("projects", "only the role deploy has projects: read sees all, and admin changes all")
 	} else if len(r.Projects) == 0 && r.Role == DeployRole {
-		bad.add("projects", "is needed for the role deploy: the projects whose jobs it changes (%s has the jobs without a project)", DefaultProject)
+		bad.add("projects", "is needed for the role deploy: the projects whose jobs it changes (%s has the jobs without a project)",
+			DefaultProject)
 	}
 	bad.atMost("projects", len(r.Projects), 64)
 	for _, p := range r.Projects {
@@ -204,7 +205,8 @@ func (t Token) MayUse(j Job) error {
 		return nil
 	}
 	list := strings.Join(needs, ",")
-	return Errorf(Forbidden, "job %s needs %s, with which it could become root on a node, and token %s does not allow that", j.Name, list, t.Name).
+	return Errorf(Forbidden, "job %s needs %s, with which it could become root on a node, and token %s does not allow that",
+		j.Name, list, t.Name).
 		WithHint("an admin can run the job, or create a token with --allow %s", list)
 }
 

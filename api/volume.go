@@ -226,7 +226,8 @@ func (v Volume) validateName(bad *fieldErrors, at string) {
 	if rest := v.For(MaxReplicas - 1).Source; strings.Contains(rest, "{{") {
 		bad.add(at+"/source", "%.80q: of the templates, there is only {{.Task.Slot}}, the index of the task", v.Source)
 	} else if !ValidVolumeName(rest) {
-		bad.add(at+"/source", "%.80q is not the name of a volume: it has 2 to 128 letters, digits, and after the first also - _ .", v.Source)
+		bad.add(at+"/source", "%.80q is not the name of a volume: it has 2 to 128 letters, digits, and after the first also - _ .",
+			v.Source)
 	}
 }
 
@@ -329,7 +330,8 @@ func (v Volume) Unlike(has Volume) string {
 	if len(is)+len(asks) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("it has %s, and the job asks for %s", cmp.Or(strings.Join(is, " "), "no such options"), cmp.Or(strings.Join(asks, " "), "no such options"))
+	return fmt.Sprintf("it has %s, and the job asks for %s", cmp.Or(strings.Join(is, " "), "no such options"),
+		cmp.Or(strings.Join(asks, " "), "no such options"))
 }
 
 var (

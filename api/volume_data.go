@@ -119,8 +119,8 @@ var networkTypes = []string{"nfs", "nfs4", "cifs", "smb3"}
 // which mounts it. What drivers say of their scope does not tell: sshfs calls itself local.
 var networkDriver = regexp.MustCompile(`(?i)(^|[^a-z0-9])(` + strings.Join([]string{
 	"nfs[34]?", "cifs", "smb[23]?", "smbfs", "samba", "netshare", "sshfs", "ssh", "sftp", "s?ftpfs", "curlftpfs", "(web)?davf?s?", "rclone",
-	"gluster(fs)?", "ceph(fs)?", "rbd", "moosefs", "lizardfs", "seaweedfs", "juicefs", "beegfs", "quobyte", "lustre", "gpfs", "ocfs2", "ipfs", "weka(fs)?",
-	"s3(fs|ql)?", "gcsfuse", "goofys", "minio", "efs", "azurefile", "cloudstor",
+	"gluster(fs)?", "ceph(fs)?", "rbd", "moosefs", "lizardfs", "seaweedfs", "juicefs", "beegfs", "quobyte", "lustre", "gpfs", "ocfs2",
+	"ipfs", "weka(fs)?", "s3(fs|ql)?", "gcsfuse", "goofys", "minio", "efs", "azurefile", "cloudstor",
 	"rexray", "ebs", "gce", "gcepd", "cinder", "fuxi", "dostorage", "dobs", "hetzner", "hcloud", "linode", "vultr", "scaleway",
 	"drbd", "linstor", "pxd", "portworx", "storageos", "storidge", "longhorn", "flocker", "openstorage", "blockbridge",
 	"netapp(dvp)?", "ndvp", "trident", "vsphere", "vmdk", "nimble", "hpe", "hpedockervolumeplugin", "pure(storage)?", "isilon", "scaleio",

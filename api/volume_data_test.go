@@ -16,14 +16,18 @@ func TestData(t *testing.T) {
 	}{
 		{"none", nil, nil, nil},
 		{"a directory", []api.Volume{{Source: "/d/pg", Target: "/data"}}, nil, []string{"/d/pg"}},
-		{"two, and one twice", []api.Volume{{Source: "/d/b", Target: "/b"}, {Source: "/d/a", Target: "/a"}, {Source: "/d/a", Target: "/c"}}, nil, []string{"/d/a", "/d/b"}},
+		{"two, and one twice", []api.Volume{{Source: "/d/b", Target: "/b"}, {Source: "/d/a", Target: "/a"},
+			{Source: "/d/a", Target: "/c"}}, nil, []string{"/d/a", "/d/b"}},
 		{"read only", []api.Volume{{Source: "/d/pg", Target: "/data", ReadOnly: true}}, nil, nil},
 		{"a socket", []api.Volume{{Source: "/var/run/docker.sock", Target: "/s"}}, nil, nil},
-		{"what the kernel shows", []api.Volume{{Source: "/dev/shm", Target: "/a"}, {Source: "/proc", Target: "/b"}, {Source: "/sys/fs", Target: "/c"}}, nil, nil},
-		{"the time zone", []api.Volume{{Source: "/etc/localtime", Target: "/etc/localtime"}, {Source: "/etc/timezone", Target: "/etc/timezone"}}, nil, nil},
+		{"what the kernel shows",
+			[]api.Volume{{Source: "/dev/shm", Target: "/a"}, {Source: "/proc", Target: "/b"}, {Source: "/sys/fs", Target: "/c"}}, nil, nil},
+		{"the time zone", []api.Volume{{Source: "/etc/localtime", Target: "/etc/localtime"},
+			{Source: "/etc/timezone", Target: "/etc/timezone"}}, nil, nil},
 		{"only named so", []api.Volume{{Source: "/devices", Target: "/a"}}, nil, []string{"/devices"}},
 		{"scratch", []api.Volume{{Source: "/d/c", Target: "/cache"}}, []string{"/cache"}, nil},
-		{"below scratch", []api.Volume{{Source: "/d/c", Target: "/cache/x"}, {Source: "/d/e", Target: "/caches"}}, []string{"/cache"}, []string{"/d/e"}},
+		{"below scratch", []api.Volume{{Source: "/d/c", Target: "/cache/x"}, {Source: "/d/e", Target: "/caches"}}, []string{"/cache"},
+			[]string{"/d/e"}},
 	} {
 		j := api.NewJob()
 		j.Volumes, j.Scratch = tt.volumes, tt.scratch
@@ -39,7 +43,8 @@ func TestData(t *testing.T) {
 func TestBothWrite(t *testing.T) {
 	dir := func(source string) api.Volume { return api.Volume{Source: source, Target: "/d"} }
 	named := func(source string) api.Volume { return api.Volume{Type: "volume", Source: source, Target: "/d"} }
-	bound := api.Volume{Type: "volume", Source: "pg", Target: "/d", Options: map[string]string{"type": "none", "o": "bind", "device": "/srv/pg"}}
+	bound := api.Volume{Type: "volume", Source: "pg", Target: "/d",
+		Options: map[string]string{"type": "none", "o": "bind", "device": "/srv/pg"}}
 	reads := api.Volume{Type: "volume", Source: "pg", Target: "/d", ReadOnly: true}
 	for _, tt := range []struct {
 		name string
@@ -75,7 +80,8 @@ func TestScratchNamesAMount(t *testing.T) {
 	j := api.NewJob()
 	j.Name, j.Image, j.Volumes = "web", "x", []api.Volume{{Source: "/d", Target: "/cache"}}
 	for dir, want := range map[string]string{
-		"/cache": "", "/other": "nothing is mounted at /other", "cache": "is not the path of a mount", "/": "is not the path of a mount", "/cache/": "is not an absolute path",
+		"/cache": "", "/other": "nothing is mounted at /other", "cache": "is not the path of a mount", "/": "is not the path of a mount",
+		"/cache/": "is not an absolute path",
 	} {
 		j.Scratch = []string{dir}
 		if err := j.Validate(); (err == nil) != (want == "") || err != nil && !faultSays(err, want) {

@@ -24,7 +24,8 @@ func TestWhichVolumesBindATask(t *testing.T) {
 	plugin.Driver = "vieux/sshfs:latest"
 	job := webJob()
 	job.Volumes = []api.Volume{
-		named("all"), named("own-{{.Task.Slot}}"), named("x{{ .Task.Slot }}"), named("nfs", "type", "nfs", "device", ":/data"), plugin, named("cache"),
+		named("all"), named("own-{{.Task.Slot}}"), named("x{{ .Task.Slot }}"), named("nfs", "type", "nfs", "device", ":/data"), plugin,
+		named("cache"),
 		{Type: "volume", Source: "all", Target: "/again", ReadOnly: true}, {Source: "/srv", Target: "/srv"},
 	}
 	job.Scratch = []string{"/cache"}
@@ -38,7 +39,8 @@ func TestWhichVolumesBindATask(t *testing.T) {
 	if want := []string{"all", "own-3", "x3", "nfs", "far", "cache"}; !slices.Equal(names, want) {
 		t.Errorf("task 3 mounts %q, want %q", names, want)
 	}
-	for name, want := range map[string]bool{"all": true, "own-12": true, "own-": false, "own-1a": false, "x0": true, "srv": false, "/srv": false} {
+	for name, want := range map[string]bool{"all": true, "own-12": true, "own-": false, "own-1a": false, "x0": true, "srv": false,
+		"/srv": false} {
 		if got := job.Mounts(name); got != want {
 			t.Errorf("some task mounts %q: %v, want %v", name, got, want)
 		}
@@ -87,7 +89,8 @@ func TestFilesOfAnImage(t *testing.T) {
 	job.Volumes = []api.Volume{{Type: "image", Source: "site:1", Target: "/pages"}}
 	job = job.Spec()
 	if !job.Volumes[0].ReadOnly || len(job.Access().Needs("/run/docker.sock")) > 0 || job.Writes() || len(job.BindingVolumes(0)) > 0 {
-		t.Errorf("got read-only %v, the needs %q, data %v and the volumes %q", job.Volumes[0].ReadOnly, job.Access().Needs("/run/docker.sock"), job.Writes(), job.BindingVolumes(0))
+		t.Errorf("got read-only %v, the needs %q, data %v and the volumes %q", job.Volumes[0].ReadOnly,
+			job.Access().Needs("/run/docker.sock"), job.Writes(), job.BindingVolumes(0))
 	}
 	if got, want := job.Images(), []string{job.Image, "site:1"}; !slices.Equal(got, want) {
 		t.Errorf("it needs the images %q, want %q", got, want)
@@ -138,7 +141,8 @@ func TestWhichVolumesAreOnTheNetwork(t *testing.T) {
 		job := webJob()
 		job.Volumes = []api.Volume{v}
 		if err := job.Validate(); err != nil || v.Anywhere() != tt.want || (len(job.BindingVolumes(0)) == 0) != tt.want {
-			t.Errorf("driver %q with %q, which is said to be on %q: on the network %v, want %v; binding %q, %v", tt.driver, tt.options, tt.data, v.Anywhere(), tt.want, job.BindingVolumes(0), err)
+			t.Errorf("driver %q with %q, which is said to be on %q: on the network %v, want %v; binding %q, %v", tt.driver, tt.options,
+				tt.data, v.Anywhere(), tt.want, job.BindingVolumes(0), err)
 		}
 		// The second release takes all drivers but Docker's own for ones of the network.
 		if wrong := tt.data != "" || tt.driver != "" && tt.driver != "local" && !tt.want; (job.Format() == api.FormatThree) != wrong {

@@ -93,10 +93,12 @@ type PlanSlot struct {
 
 // Generation is one version of a job that the node that answers knows.
 type Generation struct {
-	Generation uint64    `json:"generation"`
-	ETag       string    `json:"etag"`
-	ID         string    `json:"id"`     // the id of the job; if the job was removed and created again, it has changed
-	State      string    `json:"state"`  // "current", "replaced", "failed" if the job went back from it by itself, or "void" if another write was made at the same time and this one has no effect
+	Generation uint64 `json:"generation"`
+	ETag       string `json:"etag"`
+	ID         string `json:"id"` // the id of the job; if the job was removed and created again, it has changed
+	// State is "current", "replaced", "failed" if the job went back from this version by itself, or "void" if another write was
+	// made at the same time and this one has no effect.
+	State      string    `json:"state"`
 	Writer     NodeID    `json:"writer"` // the node that took the request; empty if that is no longer known
 	WriterName string    `json:"writer_name"`
 	Token      string    `json:"token,omitempty"` // the name of the token with which the request came, if it has one

@@ -129,7 +129,8 @@ func (m *maker) resolveNetworkOwners() {
 
 // dependsOn reports whether service is other, or depends on it directly or indirectly.
 func (m *maker) dependsOn(service, other string) bool {
-	return service == other || slices.ContainsFunc(sorted(m.Services[service].DependsOn), func(name string) bool { return m.dependsOn(name, other) })
+	return service == other ||
+		slices.ContainsFunc(sorted(m.Services[service].DependsOn), func(name string) bool { return m.dependsOn(name, other) })
 }
 
 // networkMode returns the network mode of a service. Files for Swarm write host and none as networks that

@@ -78,7 +78,8 @@ func (p part) placement() {
 	place := p.Deploy.Placement
 	for i, text := range place.Constraints {
 		if roleConstraint.MatchString(text) {
-			p.warn(p.at("deploy", "placement", "constraints", fmt.Sprint(i)), "ignored: orch has no managers, so that each machine can run it")
+			p.warn(p.at("deploy", "placement", "constraints", fmt.Sprint(i)),
+				"ignored: orch has no managers, so that each machine can run it")
 			continue
 		}
 		p.job.Constraints, p.made.Constraints = append(p.job.Constraints, text), append(p.made.Constraints, text)
@@ -87,7 +88,8 @@ func (p part) placement() {
 	for i, one := range place.Preferences {
 		label, ok := strings.CutPrefix(one.Spread, "node.labels.")
 		if i > 0 || !ok {
-			p.warn(p.at("deploy", "placement", "preferences", fmt.Sprint(i)), "ignored: tasks are spread over one label of the machines, as in node.labels.zone")
+			p.warn(p.at("deploy", "placement", "preferences", fmt.Sprint(i)),
+				"ignored: tasks are spread over one label of the machines, as in node.labels.zone")
 			continue
 		}
 		p.job.SpreadOver = label

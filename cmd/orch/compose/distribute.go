@@ -74,7 +74,8 @@ func (p *Project) distributionOf(m bindMount, readOnly, relative bool) (h distri
 	tree := false
 	switch file := info.Mode().IsRegular(); {
 	case file && info.Size() <= api.MaxSecretSize:
-		return distribution{files: []config{{m.source, m.target, fileOf(info, readOnly)}}}, readOnly || isTimeZoneFile(m.source) || !isData(m.source, info)
+		ok = readOnly || isTimeZoneFile(m.source) || !isData(m.source, info)
+		return distribution{files: []config{{m.source, m.target, fileOf(info, readOnly)}}}, ok
 	case file:
 		tree = readOnly
 	case info.IsDir():
@@ -108,7 +109,8 @@ func (p *Project) written(dir string) bool {
 	for _, s := range p.Services {
 		if slices.ContainsFunc(s.Volumes, func(v types.ServiceVolumeConfig) bool {
 			other := path.Clean(v.Source)
-			return v.Type == types.VolumeTypeBind && !v.ReadOnly && (other == dir || strings.HasPrefix(other, dir+"/") || strings.HasPrefix(dir, other+"/"))
+			return v.Type == types.VolumeTypeBind && !v.ReadOnly &&
+				(other == dir || strings.HasPrefix(other, dir+"/") || strings.HasPrefix(dir, other+"/"))
 		}) {
 			return true
 		}
@@ -157,7 +159,8 @@ func (p part) mountDistributed(at []string, m bindMount, readOnly bool) bool {
 		}
 	}
 	if !isTimeZoneFile(m.source) {
-		p.made.Copies = append(p.made.Copies, Copy{Name: shorten(m.source), Where: p.where(at), ReadOnly: readOnly, bindMount: m, files: files})
+		p.made.Copies = append(p.made.Copies,
+			Copy{Name: shorten(m.source), Where: p.where(at), ReadOnly: readOnly, bindMount: m, files: files})
 	}
 	return true
 }

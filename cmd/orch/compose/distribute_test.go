@@ -26,10 +26,12 @@ func shop(t *testing.T, dir, more string, mounts ...string) compose.Plan {
 		name, content string
 		mode          os.FileMode
 	}{
-		{"compose.yaml", fmt.Sprintf("services:\n  web:\n    image: nginx:1\n    volumes: [%s]\n%s", strings.Join(mounts, ", "), more), 0o644},
+		{"compose.yaml", fmt.Sprintf("services:\n  web:\n    image: nginx:1\n    volumes: [%s]\n%s", strings.Join(mounts, ", "), more),
+			0o644},
 		{"site.conf", "x", 0o644}, {"key.pem", "x", 0o600}, {"empty.log", "", 0o644}, {"shop.sqlite", "SQLite format 3\x00", 0o644},
 		{"dump.sql", large, 0o644}, {"pages/index.html", "hello", 0o644}, {"pages/de/index.html", "hallo", 0o644},
-		{"certs/site.crt", "x", 0o644}, {"certs/site.key", "x", 0o600}, {"pem/all.pem", "-----BEGIN CERTIFICATE-----\n-----BEGIN PRIVATE KEY-----\n", 0o644},
+		{"certs/site.crt", "x", 0o644}, {"certs/site.key", "x", 0o600},
+		{"pem/all.pem", "-----BEGIN CERTIFICATE-----\n-----BEGIN PRIVATE KEY-----\n", 0o644},
 		{"large/key", large, 0o600},
 	} {
 		put(t, filepath.Join(dir, f.name), f.content, f.mode)
@@ -83,7 +85,8 @@ func TestWhatIsHandedOut(t *testing.T) {
 			all = append(all, one)
 		}
 		got := strings.Join(all, " ")
-		if len(web.Trees) == 1 && slices.ContainsFunc(web.Job.Volumes, func(v api.Volume) bool { return v.OfImage() && v.Source == web.Trees[0].Image }) {
+		if len(web.Trees) == 1 &&
+			slices.ContainsFunc(web.Job.Volumes, func(v api.Volume) bool { return v.OfImage() && v.Source == web.Trees[0].Image }) {
 			got += "image"
 		}
 		if len(web.Mounts) == 1 {

@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -53,7 +52,7 @@ func Repository(image string) string {
 func (p part) proxiedServices() (names []string) {
 	for _, name := range p.ServiceNames() {
 		s := p.Services[name]
-		if name != p.Name && !slices.ContainsFunc(slices.Concat(slices.Collect(maps.Keys(s.Labels)), slices.Collect(maps.Keys(s.Environment))), forProxy.MatchString) {
+		if name != p.Name && !slices.ContainsFunc(slices.Concat(sorted(s.Labels), sorted(s.Environment)), forProxy.MatchString) {
 			continue
 		}
 		if s.Deploy != nil && s.Deploy.Mode == "global" {

@@ -31,7 +31,8 @@ func readRaw(r io.Reader, _ string, to map[string]string, lookup func(string) (s
 // of it does. Otherwise it returns nil. Cause is the error of compose-go, or nil.
 func (p *Project) missingEnv(name string, cause error) error {
 	said := fmt.Sprint(cause)
-	if !strings.Contains(said, "required variable ") && !slices.ContainsFunc(p.Warnings, notSet.MatchString) || strings.Contains(said, "env file "+name) {
+	if !strings.Contains(said, "required variable ") && !slices.ContainsFunc(p.Warnings, notSet.MatchString) ||
+		strings.Contains(said, "env file "+name) {
 		return nil
 	}
 	if how := fromExample(name); how != "" {

@@ -148,7 +148,8 @@ func (p *Project) item(text string, env types.Mapping) []string {
 // has the value. Otherwise it returns nil.
 func (p *Project) itemOf(service []string, f file, text string, env types.Mapping) []string {
 	test := append(slices.Clip(service), "healthcheck", "test")
-	if first := p.text(append(test, "0")); first != "" && strings.HasPrefix(text, "healthcheck.test ") && !strings.Contains(text, `"`+first+`"`) {
+	if first := p.text(append(test, "0")); first != "" && strings.HasPrefix(text, "healthcheck.test ") &&
+		!strings.Contains(text, `"`+first+`"`) {
 		return test
 	}
 	if m := noEnv.FindStringSubmatch(text); m != nil {

@@ -44,7 +44,9 @@ func Logging(driver string, options map[string]string) (l api.Logging, ok bool) 
 }
 
 // architectures maps other names that Docker accepts for an architecture to the name that nodes report.
-var architectures = map[string]string{"x86_64": "amd64", "x86-64": "amd64", "aarch64": "arm64", "armhf": "arm", "armel": "arm", "i386": "386"}
+var architectures = map[string]string{
+	"x86_64": "amd64", "x86-64": "amd64", "aarch64": "arm64", "armhf": "arm", "armel": "arm", "i386": "386",
+}
 
 // Platform returns the constraints that select the machines of a platform, such as linux/arm/v7, linux or arm64.
 func Platform(platform string) (constraints []string) {
@@ -73,7 +75,8 @@ func SplitDevices(all []api.Device) (paths []api.Device, gpus api.GPUs, err erro
 		case m[1] == "gpu":
 			gpus.Driver, gpus.IDs = "cdi", append(gpus.IDs, d.Source)
 		default:
-			return nil, api.GPUs{}, fmt.Errorf("%s is not supported: name a GPU, as nvidia.com/gpu=all, or the path of a device, as /dev/fuse", d.Source)
+			return nil, api.GPUs{},
+				fmt.Errorf("%s is not supported: name a GPU, as nvidia.com/gpu=all, or the path of a device, as /dev/fuse", d.Source)
 		}
 	}
 	return paths, gpus, nil

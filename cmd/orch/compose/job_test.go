@@ -23,10 +23,12 @@ func TestLabelsOfJobs(t *testing.T) {
         - a key=x
 `
 	plan := planOf(t, content)
-	if got, want := plan.Services[0].Job.Labels, map[string]string{"orch.project": "shop", "team": "shop", "traefik.enable": "true"}; !maps.Equal(got, want) {
+	if got, want := plan.Services[0].Job.Labels,
+		map[string]string{"orch.project": "shop", "team": "shop", "traefik.enable": "true"}; !maps.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	if f := plan.Findings; len(f) != 2 || len(plan.Refused()) > 0 || f[0].Where != "compose.yaml:9" || f[1].Where != "compose.yaml:5" || !strings.Contains(f[1].Text, "Traefik") {
+	if f := plan.Findings; len(f) != 2 || len(plan.Refused()) > 0 || f[0].Where != "compose.yaml:9" || f[1].Where != "compose.yaml:5" ||
+		!strings.Contains(f[1].Text, "Traefik") {
 		t.Errorf("got %v, want that a key is no label, and that Traefik reads others", f)
 	}
 }
@@ -35,14 +37,16 @@ func TestLabelsOfJobs(t *testing.T) {
 func TestLongNames(t *testing.T) {
 	name := "snuba-subscription-consumer-generic-metrics-counters"
 	plan := planOf(t, "name: sentry-self-hosted\nservices:\n  "+name+": {image: x}\n  "+name+"2: {image: x}\n")
-	if len(plan.Refused()) > 0 || plan.Services[0].Job.Name == plan.Services[1].Job.Name || !slices.Equal(plan.Services[0].Job.Aliases, []string{name}) {
+	if len(plan.Refused()) > 0 || plan.Services[0].Job.Name == plan.Services[1].Job.Name ||
+		!slices.Equal(plan.Services[0].Job.Aliases, []string{name}) {
 		t.Errorf("got %+v %v", plan.Services, plan.Refused())
 	}
 }
 
 // TestReservationsOfEarlierReleases wants a new release to replace no container only to reserve less.
 func TestReservationsOfEarlierReleases(t *testing.T) {
-	p := read(t, write(t, "compose.yaml", "services:\n  web: {image: x, configs: [site], cpus: 0.05}\nconfigs: {site: {content: y}}\n"), compose.Source{})
+	p := read(t, write(t, "compose.yaml", "services:\n  web: {image: x, configs: [site], cpus: 0.05}\nconfigs: {site: {content: y}}\n"),
+		compose.Source{})
 	earlier := api.Resources{CPUs: 50, Memory: 64 << 20}
 	for what, tt := range map[string]struct {
 		change func(*api.Job)
@@ -87,7 +91,8 @@ volumes: {data: {x-orch-copies: 2}, log: {x-orch-copies: 1}, cache: {x-orch-copi
 			t.Errorf("%s has %d copies, want %d", s.Name, s.Job.Copies, want)
 		}
 	}
-	if len(plan.Findings) != 1 || !strings.Contains(plan.Findings[0].String(), `volumes.cache.x-orch-copies: "some" is not a number of copies`) {
+	if len(plan.Findings) != 1 ||
+		!strings.Contains(plan.Findings[0].String(), `volumes.cache.x-orch-copies: "some" is not a number of copies`) {
 		t.Errorf("got %v, want one fault", plan.Findings)
 	}
 }
@@ -122,7 +127,8 @@ networks: {lan: {driver: macvlan}}
 		got = append(got, f.Key)
 	}
 	slices.Sort(got)
-	if want := []string{"services.heal.image", "services.proxy.image", "services.updates.image"}; !slices.Equal(got, want) || len(plan.Refused()) > 0 {
+	if want := []string{"services.heal.image", "services.proxy.image", "services.updates.image"}; !slices.Equal(got, want) ||
+		len(plan.Refused()) > 0 {
 		t.Errorf("got findings about %q and the errors %v, want %q", got, plan.Refused(), want)
 	}
 }

@@ -121,7 +121,8 @@ func Load(ctx context.Context, s Source) (*Project, error) {
 
 func (s Source) options() (*cli.ProjectOptions, error) {
 	return cli.NewProjectOptions(s.Files,
-		cli.WithEnv(s.Environ), cli.WithEnvFiles(s.EnvFiles...), withSizes, cli.WithDotEnv, cli.WithConfigFileEnv, cli.WithDefaultConfigPath,
+		cli.WithEnv(s.Environ), cli.WithEnvFiles(s.EnvFiles...), withSizes, cli.WithDotEnv,
+		cli.WithConfigFileEnv, cli.WithDefaultConfigPath,
 		cli.WithEnvFiles(s.EnvFiles...), withSizes, cli.WithDotEnv, // again, since the files may lie in another directory
 		cli.WithDefaultProfiles(s.Profiles...), cli.WithName(s.Project), cli.WithLoadOptions(allowReplicaMounts),
 		withSizesOfOthers, cli.WithoutEnvironmentResolution, cli.WithoutLabelsResolution) // see readEnvFiles

@@ -104,25 +104,41 @@ func TestRawVariables(t *testing.T) {
 // TestErrorsSayWhere checks the errors for files that cannot be read.
 func TestErrorsSayWhere(t *testing.T) {
 	for what, tt := range map[string]struct{ content, want string }{
-		"a tab":             {"services:\n  web:\n\timage: x\n", "line 3: found character that cannot start any token (YAML takes no tab at the beginning of a line: write spaces)"},
-		"a misspelt key":    {"services:\n  web:\n    image: x\n    comand: y\n", "compose.yaml:4: services.web.comand: Compose files have no such key"},
-		"one further down":  {"services:\n  web:\n    image: x\n    deploy:\n      replica: 2\n", "compose.yaml:5: services.web.deploy.replica: Compose files have no such key"},
-		"no services":       {"web:\n  image: x\n", "compose.yaml:1: web: Compose files have no such key at the top. Services are below services:"},
+		"a tab": {"services:\n  web:\n\timage: x\n",
+			"line 3: found character that cannot start any token (YAML takes no tab at the beginning of a line: write spaces)"},
+		"a misspelt key": {"services:\n  web:\n    image: x\n    comand: y\n",
+			"compose.yaml:4: services.web.comand: Compose files have no such key"},
+		"one further down": {"services:\n  web:\n    image: x\n    deploy:\n      replica: 2\n",
+			"compose.yaml:5: services.web.deploy.replica: Compose files have no such key"},
+		"no services": {"web:\n  image: x\n",
+			"compose.yaml:1: web: Compose files have no such key at the top. Services are below services:"},
 		"a value of a kind": {"services:\n  web:\n    image: x\n    ports: 80\n", "compose.yaml:4: services.web.ports: must be a list"},
-		"a circle":          {"services:\n  a: {image: x, depends_on: [b]}\n  b: {image: x, depends_on: [a]}\n", "dependency cycle detected: a -> b -> a"},
-		"a missing value":   {"services:\n  web:\n    image: ${IMAGE:?name one}\n", "name one"},
-		"a word as a limit": {"services:\n  web:\n    image: x\n    cpus: many\n", `compose.yaml:4: services.web.cpus: "many" is not a number`},
-		"true as text":      {"services:\n  web:\n    image: x\n    command: true\n", "compose.yaml:4: services.web.command: must be a list or text. Text such as true or 5 is written in quotes"},
-		"a lone $":          {"services:\n  web:\n    image: x\n    command: echo ${A\n", "compose.yaml:4: services.web.command: a $ that begins no variable is written $$"},
-		"a port":            {"services:\n  web:\n    image: x\n    ports:\n      - 80:80\n      - http:80\n", "compose.yaml:6: services.web.ports.1: invalid hostPort: http"},
-		"an unset variable": {"services:\n  web:\n    image: x\n    volumes:\n      - ${DATA}:/data\n", "compose.yaml:5: services.web.volumes.0: invalid spec: :/data: empty section between colons (DATA is not set)"},
-		"no such volume":    {"services:\n  web:\n    image: x\n    volumes: [data:/data]\n", "compose.yaml:2: services.web: refers to undefined volume data"},
-		"a copy of none":    {"services:\n  web:\n    image: x\n    volumes: ['data@copy:/data:ro']\n", "compose.yaml:2: services.web: refers to undefined volume data"},
+		"a circle": {"services:\n  a: {image: x, depends_on: [b]}\n  b: {image: x, depends_on: [a]}\n",
+			"dependency cycle detected: a -> b -> a"},
+		"a missing value": {"services:\n  web:\n    image: ${IMAGE:?name one}\n", "name one"},
+		"a word as a limit": {"services:\n  web:\n    image: x\n    cpus: many\n",
+			`compose.yaml:4: services.web.cpus: "many" is not a number`},
+		"true as text": {"services:\n  web:\n    image: x\n    command: true\n",
+			"compose.yaml:4: services.web.command: must be a list or text. Text such as true or 5 is written in quotes"},
+		"a lone $": {"services:\n  web:\n    image: x\n    command: echo ${A\n",
+			"compose.yaml:4: services.web.command: a $ that begins no variable is written $$"},
+		"a port": {"services:\n  web:\n    image: x\n    ports:\n      - 80:80\n      - http:80\n",
+			"compose.yaml:6: services.web.ports.1: invalid hostPort: http"},
+		"an unset variable": {"services:\n  web:\n    image: x\n    volumes:\n      - ${DATA}:/data\n",
+			"compose.yaml:5: services.web.volumes.0: invalid spec: :/data: empty section between colons (DATA is not set)"},
+		"no such volume": {"services:\n  web:\n    image: x\n    volumes: [data:/data]\n",
+			"compose.yaml:2: services.web: refers to undefined volume data"},
+		"a copy of none": {"services:\n  web:\n    image: x\n    volumes: ['data@copy:/data:ro']\n",
+			"compose.yaml:2: services.web: refers to undefined volume data"},
 		"a fault beside it": {"services:\n  a: {image: x, volumes: ['data@copy:/data:ro']}\n  b: {image: x, networks: [back]}\nvolumes: {data: {}}\n", "compose.yaml:3: services.b: refers to undefined network back"},
-		"another profile":   {"services:\n  a: {image: x, depends_on: [b]}\n  b: {image: x, profiles: [debug]}\n", "compose.yaml:2: services.a: it depends on b, which runs only with --profile debug"},
-		"a name for three":  {"services:\n  web:\n    image: x\n    scale: 3\n    container_name: shop\n", "compose.yaml:2: services.web: can't set container_name and scale"},
-		"no project name":   {"name: ${SHOP}\nservices:\n  web:\n    image: x\n", "write name: shop at the top of the file, or use -p shop"},
-		"a health check":    {"services:\n  a: {image: x}\n  b: {image: x, healthcheck: {test: [curl, localhost]}}\n", "compose.yaml:3: services.b.healthcheck.test: a list begins with CMD, CMD-SHELL or NONE"},
+		"another profile": {"services:\n  a: {image: x, depends_on: [b]}\n  b: {image: x, profiles: [debug]}\n",
+			"compose.yaml:2: services.a: it depends on b, which runs only with --profile debug"},
+		"a name for three": {"services:\n  web:\n    image: x\n    scale: 3\n    container_name: shop\n",
+			"compose.yaml:2: services.web: can't set container_name and scale"},
+		"no project name": {"name: ${SHOP}\nservices:\n  web:\n    image: x\n",
+			"write name: shop at the top of the file, or use -p shop"},
+		"a health check": {"services:\n  a: {image: x}\n  b: {image: x, healthcheck: {test: [curl, localhost]}}\n",
+			"compose.yaml:3: services.b.healthcheck.test: a list begins with CMD, CMD-SHELL or NONE"},
 	} {
 		t.Run(what, func(t *testing.T) {
 			_, err := load(t, write(t, "compose.yaml", tt.content), compose.Source{})
@@ -141,10 +157,13 @@ func TestMissingEnv(t *testing.T) {
 		content, example string
 		want             []string // in the error, or the warnings if there is none
 	}{
-		"a variable":            {port, ".env.example", []string{`"PORT" variable is not set`, sets}},
-		"a variable in need":    {"    command: ${DO:?say what}\n", ".env.example", []string{"compose.yaml:4: services.web.command: required variable DO is missing a value: say what\n" + sets}},
-		"the file":              {file, "example.env", []string{"compose.yaml:4: services.web.env_file.0: there is no file .env: cp example.env .env, and set the values in it"}},
-		"a file of its own":     {"    env_file: prod.env\n", "prod.env.sample", []string{"compose.yaml:4: services.web.env_file: there is no file prod.env: cp prod.env.sample prod.env, and set the values in it"}},
+		"a variable": {port, ".env.example", []string{`"PORT" variable is not set`, sets}},
+		"a variable in need": {"    command: ${DO:?say what}\n", ".env.example",
+			[]string{"compose.yaml:4: services.web.command: required variable DO is missing a value: say what\n" + sets}},
+		"the file": {file, "example.env",
+			[]string{"compose.yaml:4: services.web.env_file.0: there is no file .env: cp example.env .env, and set the values in it"}},
+		"a file of its own": {"    env_file: prod.env\n", "prod.env.sample",
+			[]string{"compose.yaml:4: services.web.env_file: there is no file prod.env: cp prod.env.sample prod.env, and set the values in it"}},
 		"no example":            {port, "README", []string{`"PORT" variable is not set`}},
 		"nothing that is unset": {"", ".env.example", nil},
 	} {
@@ -169,10 +188,12 @@ func TestMissingEnv(t *testing.T) {
 }
 
 func TestNoFile(t *testing.T) {
-	if _, err := load(t, t.TempDir(), compose.Source{}); err == nil || !strings.Contains(err.Error(), "compose.yaml, compose.yml, docker-compose.yml") {
+	if _, err := load(t, t.TempDir(), compose.Source{}); err == nil ||
+		!strings.Contains(err.Error(), "compose.yaml, compose.yml, docker-compose.yml") {
 		t.Errorf("got %v, want the names that were looked for", err)
 	}
-	if _, err := load(t, t.TempDir(), compose.Source{Files: []string{"shop.yaml"}}); err == nil || !strings.Contains(err.Error(), "there is no file") {
+	if _, err := load(t, t.TempDir(), compose.Source{Files: []string{"shop.yaml"}}); err == nil ||
+		!strings.Contains(err.Error(), "there is no file") {
 		t.Errorf("got %v, want that there is no such file", err)
 	}
 }
@@ -209,7 +230,8 @@ secrets:
 		got = append(got, f.Where+" "+f.Key)
 	}
 	want := []string{
-		"compose.yaml:4 services.web.device_cgroup_rules", "compose.yaml:17 services.vpn.image", "compose.yaml:18 services.vpn.ports.1.published",
+		"compose.yaml:4 services.web.device_cgroup_rules", "compose.yaml:17 services.vpn.image",
+		"compose.yaml:18 services.vpn.ports.1.published",
 		"compose.yaml:5 services.web.ipc", "compose.yaml:9 services.web.volumes.1", "compose.yaml:12 services.web.volumes.2",
 		"compose.yaml:15 services.web.environment.ORCH_JOB", "compose.yaml:13 services.web.stop_grace_period",
 		"compose.yaml:24 secrets.key.file",
@@ -222,7 +244,8 @@ secrets:
 func TestFileFromStdin(t *testing.T) {
 	stdin := os.Stdin
 	defer func() { os.Stdin = stdin }()
-	for content, want := range map[string]string{"services:\n  web: {image: x}\n": "", strings.Repeat("#", 17<<20): "the standard input is larger than the limit of 16 MiB"} {
+	for content, want := range map[string]string{"services:\n  web: {image: x}\n": "",
+		strings.Repeat("#", 17<<20): "the standard input is larger than the limit of 16 MiB"} {
 		dir := write(t, "in", content)
 		var err error
 		if os.Stdin, err = os.Open(filepath.Join(dir, "in")); err != nil {

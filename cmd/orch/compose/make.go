@@ -211,7 +211,8 @@ func (m *maker) checkNetworks() {
 			continue
 		}
 		if driver := m.Networks[name].Driver; !slices.Contains([]string{"", "default", "bridge", "overlay"}, driver) {
-			m.refuse([]string{"networks", name, "driver"}, "not supported: there are bridge and overlay, which mean the same, and not %s", driver)
+			m.refuse([]string{"networks", name, "driver"},
+				"not supported: there are bridge and overlay, which mean the same, and not %s", driver)
 		}
 	}
 }

@@ -32,13 +32,16 @@ func (m *maker) findMigratable() {
 		}
 		for i, v := range s.Volumes {
 			dir, at := path.Clean(v.Source), []string{"services", name, "volumes", fmt.Sprint(i)}
-			if _, handed := m.distributed[bindMount{dir, path.Clean(v.Target)}]; v.Type != types.VolumeTypeBind || handed || isSystemPath(dir) {
+			_, distributed := m.distributed[bindMount{dir, path.Clean(v.Target)}]
+			if v.Type != types.VolumeTypeBind || distributed || isSystemPath(dir) {
 				continue
 			}
 			info, err := os.Stat(dir)
 			switch other := m.nested(dir); {
 			case err == nil && !info.IsDir():
-				m.refuse(at, "%s is a file, and keeps the service on this machine. With %s, it has to be in a directory that the service mounts", dir, copiesKey)
+				m.refuse(at,
+					"%s is a file, and keeps the service on this machine. With %s, it has to be in a directory that the service mounts",
+					dir, copiesKey)
 			case other != "" && m.migratable[other].Source != "": // the overlap was refused at the other directory
 			case other != "":
 				m.refuse(at, "%s and %s, which is mounted too, lie in each other. With %s, mount only the outer one", dir, other, copiesKey)
@@ -72,7 +75,8 @@ func (p part) refuseMountPoints() {
 		if c.Type != types.VolumeTypeVolume || p.job.Copies == 0 && p.Extensions[copiesKey] == nil && named.Extensions[copiesKey] == nil {
 			continue
 		}
-		if dir := (api.Volume{Type: "volume", Driver: named.Driver, Options: named.DriverOpts}).Directory(); dir != "" && isMountPoint(dir) {
+		dir := api.Volume{Type: "volume", Driver: named.Driver, Options: named.DriverOpts}.Directory()
+		if dir != "" && isMountPoint(dir) {
 			p.refuse([]string{"volumes", c.Source, "driver_opts", "device"}, "%s", mountPointText(dir))
 		}
 	}
@@ -105,8 +109,9 @@ func (m *maker) nested(dir string) string {
 	for _, s := range m.Services {
 		for _, v := range s.Volumes {
 			other := path.Clean(v.Source)
-			_, handed := m.distributed[bindMount{other, path.Clean(v.Target)}]
-			if v.Type == types.VolumeTypeBind && !handed && other != dir && !isSystemPath(other) && (strings.HasPrefix(other, dir+"/") || strings.HasPrefix(dir, other+"/")) {
+			_, distributed := m.distributed[bindMount{other, path.Clean(v.Target)}]
+			if v.Type == types.VolumeTypeBind && !distributed && other != dir && !isSystemPath(other) &&
+				(strings.HasPrefix(other, dir+"/") || strings.HasPrefix(dir, other+"/")) {
 				return other
 			}
 		}

@@ -31,7 +31,8 @@ func TestMountPointDoesNotMove(t *testing.T) {
 			dir := t.TempDir()
 			testkit.Must(t, os.Symlink("/dev/pts", filepath.Join(dir, "disk")))
 			testkit.Must(t, os.Symlink(t.TempDir(), filepath.Join(dir, "link")))
-			put(t, filepath.Join(dir, "compose.yaml"), "services:\n  db: {image: db, "+strings.ReplaceAll(tt.service, "DIR", dir)+"\n", 0o644)
+			put(t, filepath.Join(dir, "compose.yaml"), "services:\n  db: {image: db, "+strings.ReplaceAll(tt.service, "DIR", dir)+"\n",
+				0o644)
 			got := compose.Make(read(t, dir, compose.Source{})).Refused()
 			if want := "write that: " + dir + "/disk/data"; tt.refused && (len(got) != 1 || !strings.Contains(fmt.Sprint(got), want)) {
 				t.Errorf("refused: %v, want only %q", got, want)

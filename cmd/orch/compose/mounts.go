@@ -14,8 +14,8 @@ import (
 
 // systemPaths are files and directories that every machine has, so that mounting them does not tie a service to this one.
 var systemPaths = []string{
-	"/dev", "/etc/group", "/etc/hostname", "/etc/localtime", "/etc/machine-id", "/etc/os-release", "/etc/passwd", "/etc/timezone", "/lib/modules", "/proc", "/run", "/sys",
-	"/usr/share/zoneinfo", "/var/lib/docker", "/var/log", "/var/run",
+	"/dev", "/etc/group", "/etc/hostname", "/etc/localtime", "/etc/machine-id", "/etc/os-release", "/etc/passwd", "/etc/timezone",
+	"/lib/modules", "/proc", "/run", "/sys", "/usr/share/zoneinfo", "/var/lib/docker", "/var/log", "/var/run",
 }
 
 // mounts applies the key volumes of the service, and the keys x-orch-copies and x-orch-scratch that go with it.
@@ -86,7 +86,8 @@ func noPath(c types.ServiceVolumeConfig) string {
 		return fmt.Sprintf("there is no volume %s: add it to volumes at the top of the file", m[1])
 	}
 	if c.Source == "" {
-		return fmt.Sprintf("%q is no path in the container: to mount a volume or directory of that name, write %s:/path", c.Target, c.Target)
+		return fmt.Sprintf("%q is no path in the container: to mount a volume or directory of that name, write %s:/path", c.Target,
+			c.Target)
 	}
 	return fmt.Sprintf("%q is not an absolute path in the container: write %s", c.Target, path.Clean("/"+c.Target))
 }
@@ -152,7 +153,8 @@ func isSystemPath(source string) bool {
 // engine, such as /proc or docker.sock.
 func ShowsMachine(source string) bool {
 	mount := api.Job{Volumes: []api.Volume{{Type: "bind", Source: source}}}
-	return inOneOf(source, "/proc", "/sys", "/var/lib/docker") || slices.Contains(mount.Access().Needs(), api.AllowEngineSocket) || // which / needs too
+	return inOneOf(source, "/proc", "/sys", "/var/lib/docker") ||
+		slices.Contains(mount.Access().Needs(), api.AllowEngineSocket) || // also a directory above the socket, such as /
 		slices.Contains([]string{"docker.sock", "podman.sock"}, path.Base(source)) // of an engine that runs without root
 }
 

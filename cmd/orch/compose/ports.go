@@ -23,7 +23,8 @@ func (p part) ports() {
 		if !slices.Contains(anyAddress, c.HostIP) {
 			port.HostIP = c.HostIP
 		}
-		if c.Mode == "host" || api.CheckIngressIP(port.HostIP) != nil || port.Protocol != "tcp" || p.job.Type != api.ServiceJob || p.NetworkMode == "host" {
+		if c.Mode == "host" || api.CheckIngressIP(port.HostIP) != nil || port.Protocol != "tcp" || p.job.Type != api.ServiceJob ||
+			p.NetworkMode == "host" {
 			port.Mode = "host"
 		}
 		published, err := p.choosePort(c.Published, port.Protocol)
@@ -85,7 +86,8 @@ func (p part) proxyProtocol() {
 func (p part) exposeUDP() {
 	exposed := slices.Clone([]string(p.Expose))
 	for _, c := range p.Ports {
-		if c.Protocol == "udp" && !slices.ContainsFunc(p.job.Ports, func(o api.Port) bool { return o.Protocol == "udp" && o.Target == int(c.Target) }) {
+		if c.Protocol == "udp" &&
+			!slices.ContainsFunc(p.job.Ports, func(o api.Port) bool { return o.Protocol == "udp" && o.Target == int(c.Target) }) {
 			exposed = append(exposed, fmt.Sprint(c.Target, "/udp"))
 		}
 	}

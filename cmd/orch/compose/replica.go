@@ -55,7 +55,8 @@ func (p *Project) resolveReplicaMounts(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, err = loader.LoadWithContext(ctx, types.ConfigDetails{WorkingDir: p.WorkingDir, ConfigFiles: []types.ConfigFile{{Content: content}}}, func(o *loader.Options) {
+	details := types.ConfigDetails{WorkingDir: p.WorkingDir, ConfigFiles: []types.ConfigFile{{Content: content}}}
+	_, err = loader.LoadWithContext(ctx, details, func(o *loader.Options) {
 		o.SkipInterpolation, o.SkipResolveEnvironment, o.SkipResolveLabels = true, true, true
 		o.SetProjectName(p.Name, true)
 	})

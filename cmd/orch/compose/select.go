@@ -32,7 +32,8 @@ func (p *Plan) Select(names []string) error {
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(p.Services, func(s Service) bool { return s.Name == name }) {
-			return fmt.Errorf("there is no file %q, and %s has no service of that name: it has %s", name, p.Project, strings.Join(p.serviceNames(), ", "))
+			return fmt.Errorf("there is no file %q, and %s has no service of that name: it has %s", name, p.Project,
+				strings.Join(p.serviceNames(), ", "))
 		}
 		add(name)
 	}

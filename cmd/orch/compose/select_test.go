@@ -33,14 +33,17 @@ secrets: {key: {environment: HOME}, cert: {environment: HOME}}
 		var kept []string
 		for _, s := range got.Services {
 			kept = append(kept, s.Name)
-			if at := slices.IndexFunc(all.Services, func(o compose.Service) bool { return o.Name == s.Name }); !reflect.DeepEqual(all.Services[at].Job, s.Job) {
+			if at := slices.IndexFunc(all.Services,
+				func(o compose.Service) bool { return o.Name == s.Name }); !reflect.DeepEqual(all.Services[at].Job, s.Job) {
 				t.Errorf("%s: the job of %s is another one than in the whole plan", c.names, s.Name)
 			}
 		}
 		slices.Sort(kept)
 		slices.Sort(got.Disabled)
-		if strings.Join(kept, " ") != c.want || strings.Join(got.Disabled, " ") != c.disabled || len(all.Refused()) == 0 || len(got.Refused()) > 0 {
-			t.Errorf("%s: got %q without %q and the errors %v, want %q without %q", c.names, kept, got.Disabled, got.Refused(), c.want, c.disabled)
+		if strings.Join(kept, " ") != c.want || strings.Join(got.Disabled, " ") != c.disabled || len(all.Refused()) == 0 ||
+			len(got.Refused()) > 0 {
+			t.Errorf("%s: got %q without %q and the errors %v, want %q without %q", c.names, kept, got.Disabled, got.Refused(), c.want,
+				c.disabled)
 		}
 		if secrets := len(got.Values); (secrets == 1) != slices.Contains(kept, "web") {
 			t.Errorf("%s: got %d secrets", c.names, secrets)

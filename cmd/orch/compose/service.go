@@ -171,7 +171,8 @@ func (p part) environment() {
 			continue
 		}
 		if swarmTemplate.MatchString(*value) {
-			p.warn(p.at("environment", name), "%s is used as it is: orch fills in no templates. Tasks have ORCH_NODE, ORCH_JOB and ORCH_INDEX", *value)
+			p.warn(p.at("environment", name),
+				"%s is used as it is: orch fills in no templates. Tasks have ORCH_NODE, ORCH_JOB and ORCH_INDEX", *value)
 		}
 		p.job.Env[name] = *value
 	}

@@ -122,7 +122,8 @@ var options = []option{
 	parsedFlag("security-opt", none, "the `OPTION` no-new-privileges=false lets programs such as sudo gain the rights of root in the task",
 		(*Flags).setSecurityOpts),
 	parsedFlag("gpus", "", "give the tasks `GPUS` of their node: all, a number, or device=ID", (*Flags).setGPUs),
-	parsedFlag("shm-size", "", "`SIZE` of /dev/shm, as 256m", amount("shm-size", parseBytesOrZero, func(j *api.Job, v api.Bytes) { j.ShmSize = v })),
+	parsedFlag("shm-size", "", "`SIZE` of /dev/shm, as 256m",
+		amount("shm-size", parseBytesOrZero, func(j *api.Job, v api.Bytes) { j.ShmSize = v })),
 	parsedFlag("sysctl", none, "set `NAME=VALUE` of the kernel for the tasks, as net.core.somaxconn=1024",
 		func(_ *Flags, j *api.Job, v []string) error { return parsePairs("sysctl", v, &j.Sysctls) }),
 	parsedFlag("container-label", none, "label the containers with `K=V`, for programs such as Traefik that ask the engine",
@@ -245,4 +246,6 @@ var unsupported = map[string]string{
 
 // unsupportedDefaults has, for some unsupported flags, the value that changes nothing and so is accepted without a word. A flag
 // with the value "false" is a boolean.
-var unsupportedDefaults = map[string]string{"cgroupns": "private", "isolation": "default", "oom-kill-disable": "false", "use-api-socket": "false"}
+var unsupportedDefaults = map[string]string{
+	"cgroupns": "private", "isolation": "default", "oom-kill-disable": "false", "use-api-socket": "false",
+}
