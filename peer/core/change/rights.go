@@ -1,15 +1,16 @@
 package change
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rights"
 )
 
-// Package rights decides what a token may do. This file describes the table to it.
-
-// permitted returns a Forbidden error if the holder of the token of ch may not give the job old the specification next. Old is
-// nil if there is no such job. Stop, restart, scale and remove bring no specification, and need only the project.
+// permitted returns a Forbidden error if the token of ch may not give the job old the specification next. Old is nil if there is
+// no such job. Stop, restart, scale and remove bring no specification, and need only the right to the job's project.
 func (e *Editor) permitted(ch Change, old *record.Job, next *api.Job) error {
 	switch who := ch.By; {
 	case who == nil || who.Role == api.AdminRole:
@@ -28,7 +29,8 @@ func (e *Editor) permitted(ch Change, old *record.Job, next *api.Job) error {
 	return nil
 }
 
-// asked returns the specification that ch wants for the job old, as far as that is known before a registry was asked.
+// asked returns the specification that ch would give the job old, as far as that is known before a registry was asked. It returns
+// nil if ch brings no specification.
 func (ch Change) asked(old *record.Job) *api.Job {
 	if ch.wants == nil || old == nil || old.Removed {
 		return ch.wants
@@ -36,4 +38,44 @@ func (ch Change) asked(old *record.Job) *api.Job {
 	spec := ch.Options.Replacing(old.Spec, *ch.wants)
 	spec.Digest, spec.Schedule = old.Spec.Digest, record.SundayAsZero(spec.Schedule)
 	return &spec
+}
+
+// sign records in j.Keys the name of the token that writes this version of the job, in place of an earlier one. The entry goes to
+// the front, since [record.Conflicting] compares the last one.
+func sign(j *record.Job, who *api.Token) {
+	j.Keys = slices.DeleteFunc(slices.Clone(j.Keys), func(k record.UsedKey) bool {
+		return strings.HasPrefix(k.Key, record.SignaturePrefix)
+	})
+	if who == nil || who.Name == "" {
+		return
+	}
+	j.Keys = append([]record.UsedKey{record.SignatureOf(j.Stamp, who.Name)}, j.Keys[max(0, len(j.Keys)-record.KeysKept+1):]...)
+}
+
+// confine records in j, which ch has made of old, the token to whose rights the job is limited: the last one that gave the job a
+// specification, other than by scaling it. Nothing is recorded for an admin. See [record.ConfinementPrefix].
+func confine(j *record.Job, ch Change, old *record.Job) {
+	var who *api.Token
+	exists := old != nil && !old.Removed
+	if exists {
+		who = old.Creator()
+	}
+	if ch.wants != nil && (who != nil || ch.By != nil && ch.By.Role != api.AdminRole) && (!exists || !rights.OnlyScales(old.Spec, j.Spec)) {
+		who = ch.By
+	}
+	j.Keys = slices.DeleteFunc(slices.Clone(j.Keys), func(k record.UsedKey) bool {
+		return strings.HasPrefix(k.Key, record.ConfinementPrefix)
+	})
+	if who == nil || who.Role == api.AdminRole {
+		return
+	}
+	if len(j.Keys) >= record.KeysKept {
+		j.Keys = slices.Delete(j.Keys, 1, 2) // the first one may be the signature
+	}
+	// The key differs in each version: record.Conflicting takes an entry that two versions share as a sign of one retried request.
+	note := record.UsedKey{
+		Key:     record.ConfinementPrefix + record.SignatureOf(j.Stamp, "").Key,
+		Request: strings.Join(append([]string{who.Name}, who.Allow...), " "),
+	}
+	j.Keys = append([]record.UsedKey{note}, j.Keys...)
 }

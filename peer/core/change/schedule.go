@@ -1,6 +1,9 @@
 package change
 
 import (
+	"path"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -9,8 +12,21 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// settleTimer completes the timer of a version that is about to be written. If a user writes it, a last run in the future stops
-// counting at once, unless only another node may begin runs: that one may not know Timer.Last.
+// settleSchedule normalizes the schedule of spec for storing. Old is the specification that spec replaces, or nil. The time zone
+// "localtime", which differs between nodes, is refused unless the job has it already.
+func settleSchedule(spec, old *api.Job) error {
+	spec.Schedule = record.SundayAsZero(spec.Schedule)
+	if strings.EqualFold(path.Base(spec.TimeZone), "localtime") && (old == nil || old.TimeZone != spec.TimeZone) {
+		return &api.Error{Code: api.Invalid, Detail: "the job is not valid", Fields: []api.FieldError{
+			{Pointer: "#/time_zone", Detail: "localtime can be another zone on each node: write one such as Europe/Berlin"},
+		}}
+	}
+	return nil
+}
+
+// settleTimer computes the next run of a job version that is about to be written, and clears Timer.Last if that makes no
+// difference. If a user writes the version, a last run that lies in the future stops counting at once, unless only another node
+// may begin runs: that node may be of a release without Timer.Last.
 func (e *Editor) settleTimer(j *record.Job, now time.Time) error {
 	if err := j.SetDue(e.Zones); err != nil || j.Due.IsZero() {
 		return err
@@ -39,7 +55,7 @@ func beginRun(a action.BeginRun) Change {
 	})
 }
 
-// resetTimer returns the change that sets the time that the next scheduled run follows.
+// resetTimer returns the change that sets the time from which a job's next scheduled run is computed.
 func resetTimer(a action.ResetTimer) Change {
 	return onSchedule(a.Job, a.ETag, a.From, func(e *Editor, _ Change, old *record.Job, now time.Time) (*record.Job, error) {
 		next := e.nextOf(old, now)
@@ -50,7 +66,8 @@ func resetTimer(a action.ResetTimer) Change {
 	})
 }
 
-// onSchedule returns a change that a node makes to the version of a job with that ETag. The next run follows the time last.
+// onSchedule returns a change that a node makes for a job's schedule, by calling edit. It does nothing unless the job still has
+// that ETag. The next run is the first after the time last.
 func onSchedule(job, etag string, last time.Time, edit func(*Editor, Change, *record.Job, time.Time) (*record.Job, error)) Change {
 	ch := newChange("run", job, api.WriteOptions{}, nil)
 	ch.next = func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
@@ -68,14 +85,44 @@ func onSchedule(job, etag string, last time.Time, edit func(*Editor, Change, *re
 	return ch
 }
 
-// runAgain returns a new life of old that runs its tasks once more. At is the number of the run, unless old has a higher one.
+// runAgain returns a new incarnation of the batch job old, which runs its tasks once more. If the job has a schedule, the number
+// of the incarnation is the time at, raised above that of old.
 func (e *Editor) runAgain(ch Change, old *record.Job, at, now time.Time) (*record.Job, error) {
-	next := e.lifeAfter(old.Spec, old, now)
+	next := e.incarnationAfter(old.Spec, old, now)
 	if old.Lifecycle().Scheduled {
 		next.Stamp.Major, next.Stamp.Minor = max(uint64(at.UnixMilli()), old.Stamp.Major+1), old.Version()+1
 		next.Spec.Secrets = record.CurrentSecrets(old.Spec.Secrets, e.Index.Secret)
 		next.Previous, next.Timer = old.Previous, record.Timer{}
 	}
 	next.EarlierRuns = e.runsBefore(next, old, now)
-	return next, e.pinAgain(ch, next, old)
+	return next, e.resolveAgain(ch, next, old)
+}
+
+// runsKept is how many earlier runs of a job are remembered.
+const runsKept = record.ExitedKept
+
+// runsBefore returns the record of the earlier runs for next, a new run of the job old: those before old, and how the tasks of
+// old have ended. It has to be written together with next.
+func (e *Editor) runsBefore(next, old *record.Job, now time.Time) *record.Runs {
+	r := &record.Runs{Job: old.Spec.Name, Stamp: e.Writer.First(next.Stamp.Major)}
+	if was := e.Index.Runs[r.Job]; was != nil && !was.Removed && was.Stamp.Major == old.Stamp.Major {
+		r.Runs = slices.Clone(was.Runs)
+	}
+	run := record.EarlierRun{Incarnation: old.Incarnation()}
+	for k, a := range e.Index.Slots[r.Job] {
+		if k.Incarnation != run.Incarnation || !a.Accepted() || a.Unreadable {
+			continue
+		}
+		ended := *a
+		if !a.State.Final() {
+			ended.State, ended.Reason, ended.FinishedAt = api.Stopped, "its job was started again", now
+		}
+		run.Tasks = append(run.Tasks, record.RunTask{Slot: k.Slot, Stamp: a.Stamp, Ended: ended})
+	}
+	slices.SortFunc(run.Tasks, func(a, b record.RunTask) int { return a.Slot - b.Slot })
+	if !old.Timer.Waits { // else that incarnation only waited for its first run
+		r.Runs = append(r.Runs, run)
+	}
+	r.Runs = r.Runs[max(0, len(r.Runs)-runsKept):]
+	return r
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// SetSecret returns the record that gives a secret a value, or nil if it has that already.
+// SetSecret returns the record that creates a secret with the value v or gives it that value, or nil if it has that already.
 func (e *Editor) SetSecret(name string, v record.SealedValue, now time.Time) (*gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err
@@ -42,8 +42,8 @@ func (e *Editor) SetSecret(name string, v record.SealedValue, now time.Time) (*g
 	return &r, err
 }
 
-// SealAgain returns the record in which the values of a secret are sealed with another key, or nil if no value needs
-// that. Seal returns such a value, or false if the given one can stay.
+// Reseal returns the record in which the values of a secret are sealed with another key, or nil if no value needs that. The
+// function seal returns a value sealed anew, or false if the given one can stay.
 func (e *Editor) SealAgain(name string, seal func(record.SealedValue) (record.SealedValue, bool), now time.Time) (*gossip.Record, error) {
 	old := e.Index.Secret(name)
 	if old == nil {
@@ -65,7 +65,8 @@ func (e *Editor) SealAgain(name string, seal func(record.SealedValue) (record.Se
 	return &r, err
 }
 
-// RemoveSecret returns the record that removes a secret. It has no value any more.
+// RemoveSecret returns the tombstone of a secret, which has no value. It fails if a job uses the secret, or might since its
+// record cannot be read.
 func (e *Editor) RemoveSecret(name string, now time.Time) (*gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err

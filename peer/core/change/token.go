@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// CreateToken returns the record of a new token with that hash.
+// CreateToken returns the record of a new API token whose SHA-256 is hash. It may take the name of a removed or expired token.
 func (e *Editor) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (*gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err
@@ -24,7 +24,8 @@ func (e *Editor) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (
 		return nil, api.Errorf(api.TokenExists, "there is a token %s", r.Name).WithHint(reason.TryOtherToken, r.Name)
 	}
 	if count := len(status.Tokens(e.World(now))); count >= api.MaxTokens {
-		return nil, api.Errorf(api.TableFull, "there are %d tokens already (at most %d)", count, api.MaxTokens).WithHint(reason.TryFewTokens)
+		return nil, api.Errorf(api.TableFull, "there are %d tokens already (at most %d)", count, api.MaxTokens).
+			WithHint(reason.TryFewTokens)
 	}
 	t := &record.Token{Name: r.Name, Hash: hex.EncodeToString(hash[:]), Role: r.Role, Projects: r.Projects, Allow: r.Allow}
 	if r.Expires > 0 {
@@ -38,7 +39,7 @@ func (e *Editor) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (
 	return &rec, err
 }
 
-// RemoveToken returns the record that removes a token.
+// RemoveToken returns the tombstone of the named API token.
 func (e *Editor) RemoveToken(name string, now time.Time) (*gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err

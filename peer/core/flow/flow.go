@@ -10,34 +10,34 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-const progressPause = 10 * time.Second // between two records about how far an effect is
+// progressPause is the least time between two calls of Flow.OnProgress, each of which may write a record.
+const progressPause = 10 * time.Second
 
-// A Flow is work that takes several steps, such as to start a task. It is written once, as straight
-// code that has one effect after the other carried out; see [effect.Effect]. It runs as a coroutine: a node
-// resumes it under its lock, and the simulator does so in virtual time. Only the effects run beside
-// that, so what a flow reads of the core is never older than its last effect.
+// A Flow is work that takes several steps, such as to start a task. It is written once, as straight code that asks for one
+// [effect.Effect] after the other. It runs as a coroutine: a node resumes it under its lock, and the simulator does so in virtual
+// time. Only the effects run outside the lock, so what a flow reads of the core is never older than its last effect.
 type Flow struct {
-	// Cancel has the effect under way, and those that follow, end soon. Whoever carries out the
-	// flow sets it before the first Resume.
+	// Cancel makes the current effect, and those that follow, end soon. Whoever executes the flow sets it before the first
+	// Resume.
 	Cancel func()
 
-	Now   time.Time // when the flow was resumed last
-	err   error     // how its last effect ended
+	Now   time.Time // when the flow was last resumed, or told of progress
+	err   error     // the error of the last effect
 	yield func(effect.Effect) bool
 	next  func() (effect.Effect, bool)
 	stop  func()
 
-	OnProgress func(api.TaskState, string) // is told how far the effect under way is; may be nil
-	ProgressAt time.Time                   // not before this time
-	Timeout    time.Duration               // for effects without progress
-	Deadline   time.Time                   // when the effect under way has made no progress for that long; zero is never
-	TimedOut   bool                        // so it was called off
+	OnProgress func(api.TaskState, string) // is told how far the current effect is; may be nil
+	ProgressAt time.Time                   // the earliest time for the next call of OnProgress
+	Timeout    time.Duration               // how long an effect may go without progress
+	Deadline   time.Time                   // when the current effect times out unless it makes progress; zero is never
+	TimedOut   bool                        // the core has cancelled the flow because Deadline passed
 }
 
-// stopped unwinds a flow whose node has ended.
+// stopped is the panic value that unwinds the body of a flow after [Flow.Stop].
 type stopped struct{}
 
-// New returns a flow that does what body says. Nothing of body runs before the first Resume.
+// New returns a flow that runs body. Nothing of body runs before the first Resume.
 func New(body func(*Flow)) *Flow {
 	f := &Flow{}
 	f.next, f.stop = iter.Pull(func(yield func(effect.Effect) bool) {
@@ -52,10 +52,10 @@ func New(body func(*Flow)) *Flow {
 	return f
 }
 
-// Stop ends the flow where it is. It must not be resumed afterwards.
+// Stop ends the flow where it is, as when its node shuts down. It must not be resumed afterwards.
 func (f *Flow) Stop() { f.stop() }
 
-// Do has an effect carried out, and returns its error.
+// Do suspends the flow until the effect e has been executed, and returns the effect's error. Only the flow's body may call it.
 func (f *Flow) Do(e effect.Effect) error {
 	if !f.yield(e) {
 		panic(stopped{})
@@ -63,15 +63,16 @@ func (f *Flow) Do(e effect.Effect) error {
 	return f.err
 }
 
-// Resume goes on with a flow whose last effect has ended with err. It returns the next effect, or nil
-// if the flow is over.
+// Resume continues a flow whose last effect has ended with err. It returns the next effect to execute, or nil if the flow is
+// over.
 func (f *Flow) Resume(err error, now time.Time) effect.Effect {
 	f.err, f.Now = err, now
 	e, _ := f.next()
 	return e
 }
 
-// Progress notes that the effect under way has got further.
+// Progress tells the flow that its current effect has got further. That postpones the deadline, if there is one, and calls
+// OnProgress unless that was called a short time ago.
 func (f *Flow) Progress(state api.TaskState, detail string, now time.Time) {
 	if !f.Deadline.IsZero() {
 		f.Deadline = now.Add(f.Timeout)
@@ -82,15 +83,15 @@ func (f *Flow) Progress(state api.TaskState, detail string, now time.Time) {
 	}
 }
 
-// Store writes records that say where data are. Greater means that other nodes have written, too, so that
-// the caller has to look again.
+// Store writes records durably, with an [effect.Store]. Greater reports that another node has written one of the keys with a
+// greater stamp, so that the caller has to read the table again.
 func (f *Flow) Store(recs ...gossip.Record) (greater bool, err error) {
 	s := &effect.Store{Records: recs}
 	err = f.Do(s)
 	return len(s.Greater) > 0, err
 }
 
-// StoreVolumes is store for copies of volumes, of which there may be none.
+// StoreVolumes is [Flow.Store] for volume records. It does nothing if there are none.
 func (f *Flow) StoreVolumes(all ...*record.Volume) (greater bool, err error) {
 	recs, err := record.EncodeVolumes(all, f.Now)
 	if err != nil || len(recs) == 0 {

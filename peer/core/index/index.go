@@ -1,8 +1,6 @@
 package index
 
 import (
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -13,43 +11,67 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// Index is the decoded table. It follows the replicated table record by record; applying a record
-// twice, or an old one late, changes nothing.
+// Index is one node's replicated table in decoded form. It follows the table record by record; applying a record twice, or an old
+// one late, changes nothing. Only its methods may write to the maps of records.
 type Index struct {
-	Jobs        map[string]*record.Job
-	Sidecars    map[string][]string                              // the jobs that use the network of another one, by its name; sorted
-	Unreadable  map[string]UnreadableJob                         // jobs whose latest record cannot be read
-	Slots       map[string]map[record.SlotKey]*record.Assignment // by job name, of all lives that the table keeps
-	Mine        map[record.SlotKey]*record.Assignment            // the slots that involve this node; a World must not read it
-	Displaced   map[record.SlotKey]*record.Assignment            // see Local.Displaced; nor this
-	Pins        map[record.PinKey]*record.Pin
-	Records     map[record.VolumeKey]*record.Volume // of named volumes, also removed ones
-	Volumes     map[string][]*record.Volume         // those that are not removed, by name; the one that tasks use comes first. The lists never change
-	Secrets     map[string]*record.Secret           // by name, also removed ones
-	Tokens      map[string]*record.Token            // for the API, by name, also removed ones
-	Runs        map[string]*record.Runs             // by job, also removed ones
-	Members     map[api.NodeID]*record.Member
-	Forgotten   map[api.NodeID]bool // former members whose removal has left the table too
-	Versions    versions
-	Overruled   map[string]*record.Job // by job: writes of users that are to be repeated, see repeatWrites
-	self        api.NodeID             // the node that looks at this table
-	started     time.Time              // when it did
-	zones       record.Zones
-	Commitments uint64 // rises whenever a record changes that may say what this node has promised
+	// Jobs has the jobs by name, also removed ones.
+	Jobs map[string]*record.Job
+	// Sidecars has, by the name of a job, the sorted names of the jobs that join its network namespace.
+	Sidecars map[string][]string
+	// Unreadable has the jobs whose latest record cannot be decoded, by name.
+	Unreadable map[string]UnreadableJob
+	// Slots has the records of slots by job name, for all incarnations that the table keeps.
+	Slots map[string]map[record.SlotKey]*record.Assignment
+	// Mine has the slots that this node owns, or of which it has the old instance. It is changed in place, so a read-only view (a
+	// World) must not use it.
+	Mine map[record.SlotKey]*record.Assignment
+	// Displaced has the records of good tasks on this node that have just lost to another node's record, as when a partition
+	// heals. The core decides once whether to reclaim each slot, and deletes the entry. It is changed in place, so a read-only
+	// view (a World) must not use it.
+	Displaced map[record.SlotKey]*record.Assignment
+	// Pins has the records that tie slots to the nodes with their data, also removed ones.
+	Pins map[record.PinKey]*record.Pin
+	// VolumeRecords has the record of each named volume on each engine, also removed ones.
+	Records map[record.VolumeKey]*record.Volume
+	// Volumes has the volume records that are not removed, by name and with the primary first. The lists are never changed in
+	// place.
+	Volumes map[string][]*record.Volume
+	// Secrets has the secrets by name, also removed ones.
+	Secrets map[string]*record.Secret
+	// Tokens has the API tokens by name, also removed ones.
+	Tokens map[string]*record.Token
+	// Runs has the earlier runs of batch jobs by job name, also removed records.
+	Runs map[string]*record.Runs
+	// Members has the nodes of the cluster, also removed ones.
+	Members map[api.NodeID]*record.Member
+	// Forgotten has the former members whose tombstones have left the table too.
+	Forgotten map[api.NodeID]bool
+	// Versions has the earlier versions of jobs that this node saw replaced.
+	Versions versions
+	// Overruled has, by job name, a user's write that lost to a scheduled run made without knowing of it. The core repeats the
+	// write on top of the run, and deletes the entry.
+	Overruled map[string]*record.Job
+	self      api.NodeID // the node whose table this is
+	started   time.Time  // when that node's agent started
+	zones     record.Zones
+	// Commitments rises whenever a record changes that may affect which resources this node has committed to tasks. A cached sum
+	// of these resources is valid while it stays the same.
+	Commitments uint64
 	log         logrus.FieldLogger
-	Owned       Owned // see own: all writes to the maps above go through that
+	// Owned says which of the maps no read-only view (a World) shares, so that they may be changed in place. See [Own].
+	Owned Owned
 }
 
-// UnreadableJob is a job whose latest record cannot be read, because it is malformed or a later release
-// wrote it. This node decides nothing about the job and leaves its containers alone. If it could
-// read the version before, and that has the same life, it still looks after its own tasks by that
-// version.
+// UnreadableJob is a job whose latest record cannot be read, because it is malformed or a later release wrote it. This node
+// decides nothing about the job and leaves its containers alone. If it could read the version before, and that is of the same
+// incarnation, it still looks after its own tasks by that version.
 type UnreadableJob struct {
 	Stamp gossip.Stamp
 	Value []byte
 	Why   error
 }
 
+// New returns an empty index for the node self, whose agent started at that time.
 func New(self api.NodeID, started time.Time, zones record.Zones, log logrus.FieldLogger) *Index {
 	o := Owned{}
 	return &Index{
@@ -76,19 +98,14 @@ func New(self api.NodeID, started time.Time, zones record.Zones, log logrus.Fiel
 	}
 }
 
-// CanRead reports whether the latest record of a job can be read.
-func (x *Index) CanRead(job string) bool {
-	_, unread := x.Unreadable[job]
-	return !unread
-}
-
-// Apply takes in one record, which has changed at that time, and reports whether it is news. A record that cannot be read does no
-// harm: the table keeps it and passes it on, and the index keeps what its key and stamp say.
-func (x *Index) Apply(r gossip.Record, at time.Time) (news bool) {
+// Apply takes in one record of the table, and reports whether it has changed the index. At is when this node received the record,
+// or zero if it had it when it started. A record that cannot be read does no harm: the table keeps it and passes it on, and the
+// index keeps what the key and stamp of a job, slot, member or token say.
+func (x *Index) Apply(r gossip.Record, at time.Time) (changed bool) {
 	var err error
 	switch {
 	case strings.HasPrefix(r.Key, record.JobPrefix):
-		if news, err = x.applyJob(r); (news || err != nil) && len(x.Slots[strings.TrimPrefix(r.Key, record.JobPrefix)]) > 0 {
+		if changed, err = x.applyJob(r); (changed || err != nil) && len(x.Slots[strings.TrimPrefix(r.Key, record.JobPrefix)]) > 0 {
 			x.Commitments++
 		}
 	case strings.HasPrefix(r.Key, "a/"):
@@ -107,16 +124,16 @@ func (x *Index) Apply(r gossip.Record, at time.Time) (news bool) {
 		if a.SeenAt = at; !x.applySlot(a) {
 			return false
 		}
-		news = true
+		changed = true
 	case strings.HasPrefix(r.Key, "h/"):
-		var h *record.Pin
-		if h, err = record.DecodePin(r); err != nil {
+		var pin *record.Pin
+		if pin, err = record.DecodePin(r); err != nil {
 			break
 		}
-		if old := x.Pins[h.Key]; old != nil && old.Stamp.Compare(h.Stamp) >= 0 {
+		if old := x.Pins[pin.Key]; old != nil && old.Stamp.Compare(pin.Stamp) >= 0 {
 			return false
 		}
-		Own(x.Owned, &x.Pins)[h.Key], news = h, true
+		Own(x.Owned, &x.Pins)[pin.Key], changed = pin, true
 	case strings.HasPrefix(r.Key, record.VolumePrefix):
 		var v *record.Volume
 		if v, err = record.DecodeVolume(r); err != nil {
@@ -126,13 +143,13 @@ func (x *Index) Apply(r gossip.Record, at time.Time) (news bool) {
 			return false
 		}
 		x.setVolume(v.Key, v)
-		news = true
+		changed = true
 	case strings.HasPrefix(r.Key, record.SecretPrefix):
-		news, err = x.applySecret(r)
+		changed, err = x.applySecret(r)
 	case strings.HasPrefix(r.Key, record.TokenPrefix):
-		news, err = x.applyToken(r)
+		changed, err = x.applyToken(r)
 	case strings.HasPrefix(r.Key, record.RunsPrefix):
-		news, err = x.applyRuns(r)
+		changed, err = x.applyRuns(r)
 	case strings.HasPrefix(r.Key, "m/"):
 		var m *record.Member
 		if m, err = record.DecodeMember(r); err != nil {
@@ -144,116 +161,16 @@ func (x *Index) Apply(r gossip.Record, at time.Time) (news bool) {
 		if old := x.Members[m.ID]; old != nil && old.Stamp.Compare(m.Stamp) >= 0 {
 			return false
 		}
-		Own(x.Owned, &x.Members)[m.ID], news = m, true
+		Own(x.Owned, &x.Members)[m.ID], changed = m, true
 		delete(Own(x.Owned, &x.Forgotten), m.ID)
 	}
 	if err != nil {
 		x.log.WithError(err).Warn("cannot read a record: keeping it and passing it on, but not acting on it")
 	}
-	return news
+	return changed
 }
 
-func (x *Index) applyJob(r gossip.Record) (news bool, err error) {
-	name := strings.TrimPrefix(r.Key, record.JobPrefix)
-	old := x.Jobs[name]
-	if old != nil && old.Stamp.Compare(r.Stamp) >= 0 {
-		return false, nil
-	}
-	if u, ok := x.Unreadable[name]; ok && u.Stamp.Compare(r.Stamp) >= 0 {
-		return false, nil
-	}
-	j, err := record.DecodeJob(r, x.zones)
-	if err != nil {
-		Own(x.Owned, &x.Unreadable)[name] = UnreadableJob{r.Stamp, slices.Clone(r.Value), err}
-		if old != nil && old.Stamp.Major != r.Stamp.Major {
-			x.setJob(name, nil) // that life is over, whatever has followed it
-		}
-		return false, err
-	}
-	if record.Conflicting(old, j) {
-		x.log.WithField("job", name).WithField("lost", x.WriterOf(old.Stamp)).WithField("won", x.WriterOf(j.Stamp)).
-			Warn("job.conflict: two nodes changed the job at the same time; one of the changes is void")
-	}
-	if j.Overrules(old) {
-		Own(x.Owned, &x.Overruled)[name] = old
-	}
-	x.Versions.add(old, j)
-	delete(Own(x.Owned, &x.Unreadable), name)
-	x.setJob(name, j)
-	return true, nil
-}
-
-// setJob replaces a job, or forgets it if j is nil.
-func (x *Index) setJob(name string, j *record.Job) {
-	jobs := Own(x.Owned, &x.Jobs)
-	if old := jobs[name]; old != nil && old.Spec.NetworkOf() != "" {
-		of, guests := old.Spec.NetworkOf(), Own(x.Owned, &x.Sidecars)
-		guests[of] = slices.DeleteFunc(slices.Clone(guests[of]), func(o string) bool { return o == name })
-		if len(guests[of]) == 0 {
-			delete(guests, of)
-		}
-	}
-	delete(jobs, name)
-	if j == nil {
-		return
-	}
-	jobs[name] = j
-	if of := j.Spec.NetworkOf(); of != "" && !j.Removed {
-		guests := Own(x.Owned, &x.Sidecars)
-		guests[of] = append(slices.Clone(guests[of]), name)
-		slices.Sort(guests[of])
-	}
-}
-
-func (x *Index) Job(name string) *record.Job { return x.Jobs[name] }
-
-// SidecarsOf lists the jobs that use the network of another one, by name.
-func (x *Index) SidecarsOf(name string) (jobs []*record.Job) {
-	for _, guest := range x.Sidecars[name] {
-		jobs = append(jobs, x.Jobs[guest])
-	}
-	return jobs
-}
-
-// WriterOf returns the name of the node that wrote a record, or its short id.
-func (x *Index) WriterOf(s gossip.Stamp) string {
-	id := record.WriterID(s)
-	if m := x.Members[id]; m != nil && m.Name != "" {
-		return m.Name
-	}
-	return id.Short()
-}
-
-func (x *Index) applySlot(a *record.Assignment) (news bool) {
-	old := x.Slots[a.Key.Job][a.Key]
-	if old != nil && old.Stamp.Compare(a.Stamp) >= 0 {
-		return false
-	}
-	x.noteDisplaced(old, a)
-	if x.slotsOf(a.Key.Job)[a.Key] = a; a.Involves(x.self) || old != nil && old.Involves(x.self) {
-		x.Commitments++
-		delete(x.Mine, a.Key)
-	}
-	if a.Involves(x.self) {
-		x.Mine[a.Key] = a
-	}
-	return true
-}
-
-// slotsOf returns the slots of a job, to be changed.
-func (x *Index) slotsOf(job string) map[record.SlotKey]*record.Assignment {
-	all := Own(x.Owned, &x.Slots)
-	switch {
-	case all[job] == nil:
-		all[job] = map[record.SlotKey]*record.Assignment{}
-	case !x.Owned[job]:
-		all[job] = maps.Clone(all[job])
-	}
-	x.Owned[job] = true
-	return all[job]
-}
-
-// Drop forgets a key that has left the table.
+// Drop forgets the record with that key, which has left the table.
 func (x *Index) Drop(key string) {
 	x.Commitments++
 	switch {
@@ -288,56 +205,4 @@ func (x *Index) Drop(key string) {
 			delete(x.Slots, k.Job)
 		}
 	}
-}
-
-// Slot returns the record of a slot, also of an earlier run of its job, or nil.
-func (x *Index) Slot(k record.SlotKey) *record.Assignment {
-	if a := x.Slots[k.Job][k]; a != nil || len(x.Runs) == 0 {
-		return a
-	}
-	return x.ofRun(k)
-}
-
-// ChangedAt returns when this node last saw the record of a slot change, or else when it started.
-func (x *Index) ChangedAt(k record.SlotKey) time.Time {
-	if a := x.Slot(k); a != nil && !a.SeenAt.IsZero() {
-		return a.SeenAt
-	}
-	return x.started
-}
-
-func (x *Index) Pin(k record.PinKey) *record.Pin { return x.Pins[k] }
-
-func (x *Index) Volume(k record.VolumeKey) *record.Volume { return x.Records[k] }
-
-// VolumesNamed lists the copies of a volume that are not removed, first that which tasks use.
-func (x *Index) VolumesNamed(name string) []*record.Volume { return x.Volumes[name] }
-
-// setVolume replaces a copy of a volume, or forgets it if v is nil.
-func (x *Index) setVolume(k record.VolumeKey, v *record.Volume) {
-	copies, volumes := Own(x.Owned, &x.Records), Own(x.Owned, &x.Volumes)
-	delete(copies, k)
-	left := slices.DeleteFunc(slices.Clone(volumes[k.Name]), func(o *record.Volume) bool { return o.Key == k })
-	if v != nil {
-		copies[k] = v
-		if !v.Removed {
-			left = append(left, v)
-			slices.SortFunc(left, record.PrimaryFirst)
-		}
-	}
-	if volumes[k.Name] = left; len(left) == 0 {
-		delete(volumes, k.Name)
-	}
-}
-
-// SortedJobs lists the jobs that are not removed, by name.
-func (x *Index) SortedJobs() []*record.Job {
-	out := make([]*record.Job, 0, len(x.Jobs))
-	for _, j := range x.Jobs {
-		if !j.Removed {
-			out = append(out, j)
-		}
-	}
-	slices.SortFunc(out, record.ByName)
-	return out
 }

@@ -10,24 +10,15 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/rights"
 )
 
-// KnowsVolume reports whether the table has a record of a volume that orch has made or tasks use, even if that is removed.
-func (x *Index) KnowsVolume(name string) bool {
-	for k, v := range x.Records {
-		if k.Name == name && (!v.Removed || v.Incarnation != 0) {
-			return true
-		}
-	}
-	return false
-}
-
+// Rights describes the jobs, volumes, secrets and projects of the table to package rights, which decides what a token may do.
 func (x *Index) Rights() *rights.Cluster {
 	all := &rights.Cluster{Volumes: map[string]rights.Volume{}, Secrets: map[string]string{}}
 	for _, name := range slices.Sorted(maps.Keys(x.Jobs)) {
 		all.Jobs = append(all.Jobs, x.IncarnationsOf(x.Jobs[name])...)
 	}
-	for name, copies := range x.Volumes {
+	for name, records := range x.Volumes {
 		v := rights.Volume{Project: x.ProjectOfVolume(name)}
-		for _, c := range copies {
+		for _, c := range records {
 			v.Foreign = v.Foreign || c.Incarnation == 0 && !c.MayBeEmpty
 			v.As = append(v.As, api.Volume{Type: "volume", Driver: c.Driver, Options: c.Options})
 		}
@@ -48,7 +39,8 @@ func (x *Index) Rights() *rights.Cluster {
 	return all
 }
 
-// IncarnationsOf describes a job unless it is removed, and then each of its ended lives that may still have a task.
+// IncarnationsOf describes a job to package rights: its current incarnation unless it is removed, and then each ended incarnation
+// that may still have a task.
 func (x *Index) IncarnationsOf(j *record.Job) (out []rights.Job) {
 	hashes := map[int64][]string{}
 	for k, a := range x.Slots[j.Spec.Name] {
@@ -58,21 +50,21 @@ func (x *Index) IncarnationsOf(j *record.Job) (out []rights.Job) {
 		if k.Incarnation != j.Incarnation() || j.Removed && a.State.Final() {
 			continue
 		}
-		if a.Earlier != nil { // it can start again, also after a stop
+		if a.Earlier != nil { // the old instance can start again, also after a stop
 			hashes[k.Incarnation] = append(hashes[k.Incarnation], a.Earlier.Hash)
 		}
-		if a.Replaces != "" { // the job goes back to that if the task fails
+		if a.Replaces != "" { // the job is rolled back to that template if the task fails
 			hashes[k.Incarnation] = append(hashes[k.Incarnation], a.Replaces)
 		}
 	}
 	if !j.Removed {
-		now := x.VersionsWith(j, j.Incarnation(), hashes[j.Incarnation()])
-		now.Forms, now.Runs = slices.Compact(append([]*api.Job{&j.Spec}, now.Forms...)), j.ShouldRun()
-		out = append(out, now)
+		current := x.VersionsWith(j, j.Incarnation(), hashes[j.Incarnation()])
+		current.Forms, current.Runs = slices.Compact(append([]*api.Job{&j.Spec}, current.Forms...)), j.ShouldRun()
+		out = append(out, current)
 		delete(hashes, j.Incarnation())
 	}
-	for _, life := range slices.Sorted(maps.Keys(hashes)) {
-		if ended := x.VersionsWith(j, life, hashes[life]); len(ended.Forms) > 0 {
+	for _, incarnation := range slices.Sorted(maps.Keys(hashes)) {
+		if ended := x.VersionsWith(j, incarnation, hashes[incarnation]); len(ended.Forms) > 0 {
 			ended.Gone = true
 			out = append(out, ended)
 		}
@@ -80,15 +72,17 @@ func (x *Index) IncarnationsOf(j *record.Job) (out []rights.Job) {
 	return out
 }
 
-// restartsKnown is for how many restarts back the template hash of a specification is looked for.
+// restartsKnown is how many restarts of a job back [Index.VersionsWith] searches for a template hash. Each restart changes the
+// hash of a specification.
 const restartsKnown = 16
 
-// VersionsWith returns the specifications that tasks of one life of j may have if they have one of these template hashes.
-// A job with a schedule keeps its hash when it changes, so there can be several for one hash.
-func (x *Index) VersionsWith(j *record.Job, life int64, hashes []string) (out rights.Job) {
+// VersionsWith returns the specifications that tasks of one incarnation of j may have, given that they have one of these template
+// hashes, and whether some hash matches none. A job with a schedule keeps its hash when it changes, so there can be several for
+// one hash. It reorders hashes.
+func (x *Index) VersionsWith(j *record.Job, incarnation int64, hashes []string) (out rights.Job) {
 	slices.Sort(hashes)
 	for _, hash := range slices.Compact(hashes) {
-		if hash == j.Hash && life == j.Incarnation() && !j.Lifecycle().Batch {
+		if hash == j.Hash && incarnation == j.Incarnation() && !j.Lifecycle().Batch {
 			out.Forms = append(out.Forms, &j.Spec)
 			continue
 		}
@@ -107,7 +101,7 @@ func (x *Index) VersionsWith(j *record.Job, life int64, hashes []string) (out ri
 			add(j.Previous, j.Previous.Template)
 		}
 		for _, v := range x.Versions.Of[j.Spec.Name] {
-			if v.Incarnation() == life {
+			if v.Incarnation() == incarnation {
 				add(&v.Spec, v.Hash)
 			}
 		}
@@ -116,7 +110,18 @@ func (x *Index) VersionsWith(j *record.Job, life int64, hashes []string) (out ri
 	return out
 }
 
-// ProjectOfVolume returns the project that a copy of a volume has noted, or "".
+// KnowsVolume reports whether the table has a record of the named volume that is not removed, or that is removed but whose data
+// orch made and has not deleted yet.
+func (x *Index) KnowsVolume(name string) bool {
+	for k, v := range x.Records {
+		if k.Name == name && (!v.Removed || v.Incarnation != 0) {
+			return true
+		}
+	}
+	return false
+}
+
+// ProjectOfVolume returns the project that the records of the named volume have, or "" if none has one.
 func (x *Index) ProjectOfVolume(name string) (project string) {
 	for _, v := range x.Volumes[name] {
 		project = cmp.Or(project, v.Project)

@@ -11,11 +11,12 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// runsLate is how long after the write of a job a node waits for the record of its earlier runs. It allows for clocks that differ.
+// runsLate is how long after the write of a job a node waits for the record of its earlier runs. It allows for clocks that
+// differ.
 const runsLate = 2 * record.ClockLimit
 
-// applyRuns takes in the record of the earlier runs of a job.
-func (x *Index) applyRuns(rec gossip.Record) (news bool, err error) {
+// applyRuns takes in the record of the earlier runs of a job, and reports whether it is newer than the one before.
+func (x *Index) applyRuns(rec gossip.Record) (changed bool, err error) {
 	r := &record.Runs{Job: strings.TrimPrefix(rec.Key, record.RunsPrefix), Stamp: rec.Stamp, Removed: rec.Removed}
 	if old := x.Runs[r.Job]; old != nil && old.Stamp.Compare(r.Stamp) >= 0 {
 		return false, nil
@@ -43,16 +44,18 @@ func (x *Index) AwaitsRuns(job string, now time.Time) bool {
 	return (r == nil || int64(r.Stamp.Major) < j.Incarnation()) && now.Sub(j.UpdatedAt).Abs() < runsLate
 }
 
-// IsRun reports whether that life of a job was an earlier run of it, or may still turn out to be one.
-func (x *Index) IsRun(job string, life int64, now time.Time) bool {
+// IsRun reports whether that incarnation of a batch job is one of the runs that its record of earlier runs covers, or may turn
+// out to be one since that record is still on its way.
+func (x *Index) IsRun(job string, incarnation int64, now time.Time) bool {
 	if x.AwaitsRuns(job, now) {
 		return true
 	}
 	r := x.Runs[job]
-	return r != nil && !r.Removed && (life == int64(r.Stamp.Major) || slices.ContainsFunc(r.Runs, func(run record.EarlierRun) bool { return run.Incarnation == life }))
+	matches := func(run record.EarlierRun) bool { return run.Incarnation == incarnation }
+	return r != nil && !r.Removed && (incarnation == int64(r.Stamp.Major) || slices.ContainsFunc(r.Runs, matches))
 }
 
-// ofRun returns how slot k ended in an earlier run, or nil.
+// ofRun returns the last record that slot k had in an earlier run of its job, or nil.
 func (x *Index) ofRun(k record.SlotKey) *record.Assignment {
 	r := x.Runs[k.Job]
 	if r == nil || r.Removed {
@@ -60,7 +63,8 @@ func (x *Index) ofRun(k record.SlotKey) *record.Assignment {
 	}
 	for i := range r.Runs {
 		tasks := r.Runs[i].Tasks
-		if at := slices.IndexFunc(tasks, func(t record.RunTask) bool { return t.Slot == k.Slot }); at >= 0 && r.Runs[i].Incarnation == k.Incarnation {
+		at := slices.IndexFunc(tasks, func(t record.RunTask) bool { return t.Slot == k.Slot })
+		if at >= 0 && r.Runs[i].Incarnation == k.Incarnation {
 			return &tasks[at].Ended
 		}
 	}

@@ -8,19 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-func (x *Index) applySecret(r gossip.Record) (news bool, err error) {
-	s, err := record.DecodeSecret(r)
-	if err != nil {
-		return false, err
-	}
-	if old := x.Secrets[s.Name]; old != nil && old.Stamp.Compare(s.Stamp) >= 0 {
-		return false, nil
-	}
-	Own(x.Owned, &x.Secrets)[s.Name] = s
-	return true, nil
-}
-
-// Secret returns a secret that is not removed, or nil.
+// Secret returns the named secret, or nil if it does not exist or is removed.
 func (x *Index) Secret(name string) *record.Secret {
 	if s := x.Secrets[name]; s != nil && !s.Removed {
 		return s
@@ -28,7 +16,12 @@ func (x *Index) Secret(name string) *record.Secret {
 	return nil
 }
 
-// InUse returns the values of a secret that some job uses.
+// SecretNames lists the names of the secrets that are not removed, sorted.
+func (x *Index) SecretNames() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(x.Secrets)), func(name string) bool { return x.Secrets[name].Removed })
+}
+
+// ValuesInUse returns those values of the secret s whose versions the current specification of some job names.
 func (x *Index) InUse(s *record.Secret) []record.SealedValue {
 	used := map[string]bool{}
 	for _, j := range x.SortedJobs() {
@@ -39,12 +32,7 @@ func (x *Index) InUse(s *record.Secret) []record.SealedValue {
 	return slices.DeleteFunc(slices.Clone(s.Values), func(v record.SealedValue) bool { return !used[v.Version] })
 }
 
-// SecretNames lists the secrets that are not removed.
-func (x *Index) SecretNames() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(x.Secrets)), func(name string) bool { return x.Secrets[name].Removed })
-}
-
-// JobsWithSecret lists the jobs that use a secret, by name.
+// JobsWithSecret lists the names of the jobs that use the named secret, sorted.
 func (x *Index) JobsWithSecret(name string) (out []string) {
 	for _, j := range x.SortedJobs() {
 		if j.Spec.UsesSecret(name) {
@@ -52,4 +40,17 @@ func (x *Index) JobsWithSecret(name string) (out []string) {
 		}
 	}
 	return out
+}
+
+// applySecret takes in the record of a secret, and reports whether it is newer than the one before.
+func (x *Index) applySecret(r gossip.Record) (changed bool, err error) {
+	s, err := record.DecodeSecret(r)
+	if err != nil {
+		return false, err
+	}
+	if old := x.Secrets[s.Name]; old != nil && old.Stamp.Compare(s.Stamp) >= 0 {
+		return false, nil
+	}
+	Own(x.Owned, &x.Secrets)[s.Name] = s
+	return true, nil
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// applyToken takes in the record of a token. One that cannot be read replaces the version before, which may allow what
-// the present one does not. The token does not work then.
-func (x *Index) applyToken(r gossip.Record) (news bool, err error) {
+// applyToken takes in the record of an API token, and reports whether it is newer than the one before. A record that cannot be
+// read replaces the version before all the same, since that may allow what the new one forbids. The token does not work then.
+func (x *Index) applyToken(r gossip.Record) (changed bool, err error) {
 	t := &record.Token{Name: strings.TrimPrefix(r.Key, record.TokenPrefix), Stamp: r.Stamp, Removed: r.Removed, By: record.SignerOf(r)}
 	if !api.ValidTokenName(t.Name) {
 		return false, fmt.Errorf("%.80q is not the key of a token", r.Key)

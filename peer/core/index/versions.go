@@ -2,37 +2,39 @@ package index
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 
+	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // Limits of what a node remembers of earlier versions of jobs.
 const (
-	versionsKept   = 16       // of one job
-	versionsAll    = 16384    // of all
-	versionsMemory = 16 << 20 // bytes of their specifications
+	versionsKept   = 16       // versions of one job
+	versionsAll    = 16384    // versions of all jobs together
+	versionsMemory = 16 << 20 // bytes of their specifications, as JSON
 )
 
-// versions are the versions of jobs that this node saw replaced. The disk has them too, except those
-// of jobs that were removed, see [core.Core.Replaced]. When there are too many, the oldest are forgotten
-// first.
+// versions has the versions of jobs that this node saw replaced. The disk has them too, except those of jobs that were removed,
+// see [core.Core.Replaced]. When there are too many, the oldest are forgotten first.
 type versions struct {
-	Of      map[string][]Version // by job, oldest first; the lists never change
-	order   []string             // the job of each version, oldest first
-	bytes   int
-	Changed map[string]bool // jobs whose lists are not on disk yet
+	Of      map[string][]Version // the versions by job name, oldest first; elements are never changed in place
+	order   []string             // the job name of each version, oldest first
+	bytes   int                  // the size of all specifications
+	Changed map[string]bool      // the jobs whose lists have changed since they were last saved
 	owned   Owned
 }
 
+// A Version is an earlier version of a job, which a later one has replaced.
 type Version struct {
 	*record.Job
-	Void bool // it lost to a write made at the same time
-	Gone bool // its job was removed after it
-	size int
+	Void bool // the version lost to a concurrent write
+	Gone bool // the job was removed, or created anew, after this version
+	size int  // bytes of the specification, as JSON
 }
 
-// add remembers that won took the place of old.
+// add remembers the version old of a job, which won has replaced, unless no user wrote won.
 func (v *versions) add(old, won *record.Job) {
 	if old == nil || old.Removed || won.UserStamp() == old.UserStamp() { // no user wrote anything
 		return
@@ -50,7 +52,7 @@ func (v *versions) add(old, won *record.Job) {
 	}
 }
 
-// Append adds the latest version of a job.
+// Append adds last as the newest of the earlier versions of its job, and forgets the oldest ones that exceed the limits.
 func (v *versions) Append(last Version) {
 	b, _ := json.Marshal(last.Spec) // plain values: cannot fail
 	last.size = len(b)
@@ -76,4 +78,34 @@ func (v *versions) drop(i int) {
 	if len(of[name]) == 0 {
 		delete(of, name)
 	}
+}
+
+// Replaced has the earlier versions of one job, oldest first, to be saved in a file. It never changes.
+type Replaced []Version
+
+// ReplacedFile is the content of the file in which a node saves the earlier versions of one job.
+type ReplacedFile struct {
+	Cluster  string         `json:"cluster"`
+	Versions []savedVersion `json:"versions"`
+}
+
+// savedVersion is one earlier version of a job in a [ReplacedFile].
+type savedVersion struct {
+	Stamp  gossip.Stamp    `json:"stamp"`
+	ETag   string          `json:"etag"`
+	Void   bool            `json:"void,omitempty"` // the version lost to a concurrent write
+	Record json.RawMessage `json:"record"`         // a [record.Job]
+}
+
+// Encode returns the versions as the JSON of a [ReplacedFile] that belongs to the given cluster.
+func (r Replaced) Encode(cluster string) ([]byte, error) {
+	f := ReplacedFile{Cluster: cluster}
+	for _, v := range r {
+		b, err := json.Marshal(v.Job)
+		if err != nil {
+			return nil, fmt.Errorf("encode generation %d of job %s: %w", v.Version(), v.Spec.Name, err)
+		}
+		f.Versions = append(f.Versions, savedVersion{v.Stamp, v.ETag, v.Void, b})
+	}
+	return json.Marshal(f)
 }

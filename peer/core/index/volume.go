@@ -1,30 +1,139 @@
 package index
 
 import (
+	"maps"
+	"math"
 	"slices"
 	"time"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// NextIncarnation returns the life of a new copy.
-func (x *Index) NextIncarnation(k record.VolumeKey, now time.Time) int64 {
-	life := now.UnixMilli()
-	if old := x.Volume(k); old != nil {
-		life = max(life, int64(old.Stamp.Major)+1)
+// Volume returns the record of a named volume on one engine, even if it is removed, or nil.
+func (x *Index) Volume(k record.VolumeKey) *record.Volume { return x.Records[k] }
+
+// VolumesNamed lists the records of the named volume that are not removed, with the primary first. The caller must not change the
+// list.
+func (x *Index) VolumesNamed(name string) []*record.Volume { return x.Volumes[name] }
+
+// VolumeCreatedAt returns when an engine made a volume, in Unix ms, or the greatest uint64 if there is no such record.
+func (x *Index) CreatedAt(volume, engine string) uint64 {
+	if v := x.Volume(record.VolumeKey{Name: volume, Engine: engine}); v != nil {
+		return v.Stamp.Major
 	}
-	return life
+	return math.MaxUint64
 }
 
-// OthersMount reports whether a node on the engine of a volume has another slot than k that mounts it.
+// NextVolumeIncarnation returns the incarnation for a new volume with key k: now in Unix ms, raised above that of any record that
+// the key still has.
+func (x *Index) NextIncarnation(k record.VolumeKey, now time.Time) int64 {
+	incarnation := now.UnixMilli()
+	if old := x.Volume(k); old != nil {
+		incarnation = max(incarnation, int64(old.Stamp.Major)+1)
+	}
+	return incarnation
+}
+
+// HasReplica reports whether an engine has a replica of the named volume.
+func (x *Index) HasReplica(volume, engine string) bool {
+	v := x.Volume(record.VolumeKey{Name: volume, Engine: engine})
+	return v != nil && !v.Removed && v.Replica
+}
+
+// ReplicatedVolumes lists the names of the volumes that have replicas, or for which some job wants replicas, sorted.
+func (x *Index) Replicated() []string {
+	names := map[string]bool{}
+	for _, j := range x.Jobs {
+		if j.Removed || j.Spec.Copies == 0 {
+			continue
+		}
+		for i := range j.Spec.Replicas {
+			for _, name := range j.Spec.BindingVolumes(i) {
+				names[name] = true
+			}
+		}
+	}
+	for name, records := range x.Volumes {
+		if slices.ContainsFunc(records, func(v *record.Volume) bool { return v.Replica }) {
+			names[name] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(names))
+}
+
+// JobsMounting lists the names of the jobs that mount the named volume, sorted.
+func (x *Index) JobsMounting(name string) (out []string) {
+	for _, j := range x.SortedJobs() {
+		if j.Spec.Mounts(name) {
+			out = append(out, j.Spec.Name)
+		}
+	}
+	return out
+}
+
+// OthersMount reports whether a slot other than k mounts the volume v, in an attempt that has not ended and is on a node with the
+// engine of v.
 func (x *Index) OthersMount(k record.SlotKey, v record.VolumeKey) bool {
 	for _, j := range x.Jobs {
 		for i, a := range x.Slots[j.Spec.Name] {
 			owner := x.Members[a.Owner()]
-			if i != k && slices.Contains(j.SpecFor(a).BindingVolumes(i.Slot), v.Name) && owner != nil && owner.Engine == v.Engine && !a.State.Final() {
+			if i != k && slices.Contains(j.SpecFor(a).BindingVolumes(i.Slot), v.Name) &&
+				owner != nil && owner.Engine == v.Engine && !a.State.Final() {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// OnEachNode reports whether a global job mounts the named volume, so that each node uses its own volume of that name.
+func (x *Index) OnEachNode(name string) bool {
+	return slices.ContainsFunc(x.JobsMounting(name), func(job string) bool { return x.Jobs[job].Lifecycle().Global })
+}
+
+// IsScratch reports whether the named volume ties none of the given jobs, which mount it, to a node: a task that starts elsewhere
+// goes on without its data. It is false if there are no jobs.
+func (x *Index) IsScratch(name string, jobs []string) bool {
+	return len(jobs) > 0 && !slices.ContainsFunc(jobs, func(job string) bool {
+		spec := x.Jobs[job].Spec
+		binding := spec.BindingVolumes(0)
+		spec.Volumes = slices.DeleteFunc(slices.Clone(spec.Volumes), func(v api.Volume) bool {
+			return !v.Anywhere() && !slices.Contains(binding, v.For(0).Source)
+		})
+		return x.Jobs[job].Lifecycle().Global || spec.Mounts(name)
+	})
+}
+
+// MissedBy returns a job that still needs the removed volume v, and of which the node that removed v had not heard. The removal
+// is then undone. Of several such jobs it returns the first by name, and nil if there is none.
+func (x *Index) MissedBy(v *record.Volume) *record.Job {
+	if !v.Removed || v.Incarnation == 0 || v.Unused || v.Replica {
+		return nil
+	}
+	var first *record.Job
+	for _, j := range x.Jobs {
+		if !j.Removed && (first == nil || j.Spec.Name < first.Spec.Name) &&
+			j.Spec.Mounts(v.Key.Name) && !slices.Contains(j.RemovedVolumes, v.Incarnation) {
+			first = j
+		}
+	}
+	return first
+}
+
+// setVolume replaces the volume record with key k, or forgets it if v is nil, and keeps x.Volumes in step.
+func (x *Index) setVolume(k record.VolumeKey, v *record.Volume) {
+	records, volumes := Own(x.Owned, &x.Records), Own(x.Owned, &x.Volumes)
+	delete(records, k)
+	left := slices.DeleteFunc(slices.Clone(volumes[k.Name]), func(o *record.Volume) bool { return o.Key == k })
+	if v != nil {
+		records[k] = v
+		if !v.Removed {
+			left = append(left, v)
+			slices.SortFunc(left, record.PrimaryFirst)
+		}
+	}
+	if volumes[k.Name] = left; len(left) == 0 {
+		delete(volumes, k.Name)
+	}
 }

@@ -5,7 +5,7 @@ package planted
 // A Bug is one planted bug, or [None].
 type Bug int
 
-// The bugs. The predicate of the same name describes each.
+// The bugs that can be planted. The method of [Bug] with the same name describes each.
 const (
 	None Bug = iota
 	ForgetsStarts

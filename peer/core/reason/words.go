@@ -1,58 +1,24 @@
 package reason
 
-import (
-	"errors"
-	"fmt"
-	"slices"
-	"strings"
-	"time"
+import "github.com/exitae337/orchestergo/api"
 
-	"github.com/exitae337/orchestergo/api"
-)
-
-// This file has the words in which users read what the node has found out. The other files of the package
-// decide by the codes, and only this one names commands.
-
-// A Reason says why something is as it is, by a code and the facts of the case. No reason is nil.
-type Reason struct {
-	code  Code
-	facts []any
-}
-
-// A Code says what is the case. It has the words for that, with a verb for each fact.
-type Code string
-
-func New(code Code, facts ...any) *Reason { return &Reason{code, facts} }
-
-// FromText returns a reason that a record or another node has as text, or nil if that is "".
-func FromText(text string) *Reason {
-	if text == "" {
-		return nil
-	}
-	return New("%s", text)
-}
-
-// Is reports whether a reason has that code.
-func (r *Reason) Is(code Code) bool { return r != nil && r.code == code }
-
-// String returns the words, or "" if there is no reason. The last fact may be "".
-func (r *Reason) String() string {
-	if r == nil {
-		return ""
-	}
-	return strings.TrimSuffix(fmt.Sprintf(string(r.code), r.facts...), ": ")
-}
-
-// Err returns a reason why something was not done as an error.
-func (r *Reason) Err() error { return errors.New(r.String()) }
-
-// Join joins what is said of one thing.
-func Join(texts ...string) string {
-	return strings.Join(slices.DeleteFunc(texts, func(s string) bool { return s == "" }), "; ")
-}
+// This file has the sentences that users read. No other file of the core names commands.
 
 // FirstPlacement is why a slot is placed that no node has ever had. Records have it as text.
 const FirstPlacement = "first placement"
+
+// Beginnings of sentences, by which nodes recognize a reason that they have only as text.
+const (
+	// NoDisk begins the reason of an attempt that is not started before the disk with its data is mounted.
+	NoDisk = "waits for the disk of its data: "
+	// NoMembers begins the reason of an attempt that waits until a quorum grants its node the lease of its volumes.
+	NoMembers = "waits until it reaches enough other machines: "
+	// NoWholeCopy begins the reason why a primary that has lost its data does not hand its tasks over to a damaged replica.
+	NoWholeCopy = "no copy is whole of "
+)
+
+// RanAllAlong is why a node reclaims a slot after a partition. Its fact is the node with the replacement.
+const RanAllAlong Code = "it ran all along, so its replacement on %s stops"
 
 // Why a node stops a container.
 const (
@@ -71,14 +37,14 @@ const (
 	LatePort     Code = "did not listen on port %d, which its job publishes, within its start timeout"
 	NewNetwork   Code = "%s, whose network it uses, has started again"
 
-	// These are about what a dead node has left.
+	// Why a node removes a container that a dead node has left on the engine that they share.
 	NodeGone     Code = "its node is gone for good"
 	LogsTooOld   Code = "its logs were kept long enough"
 	SlotUnwanted Code = "the slot is not wanted"
 	SlotTaken    Code = "the slot is another node's"
 )
 
-// Why a node does not act yet.
+// Why a node that has just started does not schedule or accept writes yet.
 const (
 	Starting      Code = "starting"
 	HasTwin       Code = "another agent runs with this node's key at %s: stop it, or remove the copied data directory and join anew"
@@ -88,30 +54,43 @@ const (
 	Settling      Code = "waiting for other nodes to be seen"
 )
 
-// What a person has to decide about a node whose table is damaged or lost. Some have the data directory as a fact.
+// What a user has to decide about a node whose replica of the table is damaged or lost. Some have the data directory as a fact.
 const (
-	TableLost Code = "the table of node %s %s, and no other member has given it back: jobs and secrets may be missing. Its containers and volumes stay as they are. " +
-		"If you have a backup of %s/table.db, stop the agent, put it back, and start the agent. If not, create the secrets and jobs that are missing again under their names: " +
-		"they replace their containers, and find their named volumes. Then delete %[3]s/table.lost, and the containers of jobs that are still unknown are removed"
+	TableLost Code = "the table of node %s %s, and no other member has given it back: jobs and secrets may be missing. " +
+		"Its containers and volumes stay as they are. " +
+		"If you have a backup of %s/table.db, stop the agent, put it back, and start the agent. If not, " +
+		"create the secrets and jobs that are missing again under their names: " +
+		"they replace their containers, and find their named volumes. Then delete %[3]s/table.lost, " +
+		"and the containers of jobs that are still unknown are removed"
 	TableDamaged   Code = "was damaged (the file is kept as %s)"
 	TableMissing   Code = "was missing"
-	OtherTableLost Code = "the table of node %s was damaged or lost, and no other member has given it back. Its containers and volumes stay as they are; orch nodes on that machine says how to go on"
-	TableAwaited   Code = "its table was damaged or lost, and it waits for another member to give it back. If all of them are gone for good, stop the agent, delete %s/peers.json, and start it without --join"
-	VolumeUnknown  Code = "has lost its table, and does not have volume %s, which another machine may have; if the volume is a new one, orch volume create %s --node %s makes it"
+	OtherTableLost Code = "the table of node %s was damaged or lost, and no other member has given it back. " +
+		"Its containers and volumes stay as they are; orch nodes on that machine says how to go on"
+	TableAwaited Code = "its table was damaged or lost, and it waits for another member to give it back. " +
+		"If all of them are gone for good, stop the agent, delete %s/peers.json, and start it without --join"
+	VolumeUnknown Code = "has lost its table, and does not have volume %s, which another machine may have; " +
+		"if the volume is a new one, orch volume create %s --node %s makes it"
 )
 
-// What is said of two agents with one key.
+// What users are told when two agents run with one node's key, as after a machine was cloned.
 const (
 	ChecksKey      Code = "it checks whether another agent runs with this node's key"
-	AwaitsOriginal Code = "it has a new address, may be on another machine, and waits up to %s to see whether the node still lives at %s"
+	AwaitsOriginal Code = "it has a new address, may be on another machine, and waits up to %s to see whether the node still lives " +
+		"at %s"
 	ComparesEngine Code = "it checks whether its container engine is that of %s, which has the same id"
-	IsClone        Code = "this machine is a clone of node %s: another agent runs with this node's key at %s. Nothing runs here until you decide, and the volumes stay as they are. %s"
-	CloneSteps     Code = "To make it a node of its own, stop its agent, move %s away, start the agent under another name (ORCH_NAME), and run orch join PEER. " +
+	IsClone        Code = "this machine is a clone of node %s: another agent runs with this node's key at %s. " +
+		"Nothing runs here until you decide, and the volumes stay as they are. %s"
+	CloneSteps Code = "To make it a node of its own, stop its agent, move %s away, " +
+		"start the agent under another name (ORCH_NAME), and run orch join PEER. " +
 		"To have it replace the original, with the data that it has, stop the original for good and delete %[1]s/clone here"
-	HasClone  Code = "the machine at %s is a clone of node %s, and runs nothing until you decide. %s. To have it replace the original, with the data that it has, stop the original for good and delete the file clone in that directory"
-	HasRival  Code = "the machine at %s is a clone of node %s. It runs an earlier release, which does not stand back: stop its agent and its containers now. %s"
-	CloneAway Code = "To make it a node of its own, stop its agent, move its data directory away, start the agent under another name (ORCH_NAME), and run orch join PEER there"
-	SameKey   Code = "this machine is a clone: the agent at %s has the same key, so the two cannot be two nodes"
+	HasClone Code = "the machine at %s is a clone of node %s, and runs nothing until you decide. %s. " +
+		"To have it replace the original, with the data that it has, stop the original for good and delete the file clone in that " +
+		"directory"
+	HasRival Code = "the machine at %s is a clone of node %s. It runs an earlier release, which does not stand back: " +
+		"stop its agent and its containers now. %s"
+	CloneAway Code = "To make it a node of its own, stop its agent, move its data directory away, " +
+		"start the agent under another name (ORCH_NAME), and run orch join PEER there"
+	SameKey Code = "this machine is a clone: the agent at %s has the same key, so the two cannot be two nodes"
 
 	TryOwnKey = "stop the agent here, move %s away, start the agent, and run orch join again; volumes stay where they are"
 )
@@ -131,7 +110,7 @@ const (
 	TooMany       Code = "%s may have only %d of %s"
 )
 
-// Why only some nodes can run a slot, see holders.
+// Why only some nodes can run a slot: what ties the slot to them.
 const (
 	OwnTask     Code = "it is the task of %s"
 	StillRuns   Code = "it still runs on %s"
@@ -144,7 +123,7 @@ const (
 	OneAndOther Code = "%s; %s"
 )
 
-// Why a slot waits.
+// Why a slot is not placed on any node, and what a user can do about that.
 const (
 	SecretMissing  Code = "secret %s does not exist; orch secret create %[1]s creates it"
 	SecretsMissing Code = "secrets %s do not exist; orch secret create creates them"
@@ -164,8 +143,10 @@ const (
 	StartsRestored    Code = "if you put the data back on another node, orch move %s NODE starts it with them"
 	StartsOnSuccessor Code = "another node is called %s now: once the data are back there, orch move %s %[1]s starts it with them"
 	DeployThere       Code = "%s, and then run orch deploy there"
-	HeldToEarlier     Code = "it runs only on the %s on which it was deployed, and another node is called %[1]s now: once its files are back there, run orch deploy there"
-	HeldToLeft        Code = "it runs only on the node on which it was deployed, which has left the cluster: run orch deploy on a node that has its files"
+	HeldToEarlier     Code = "it runs only on the %s on which it was deployed, and another node is called %[1]s now: " +
+		"once its files are back there, run orch deploy there"
+	HeldToLeft Code = "it runs only on the node on which it was deployed, which has left the cluster: " +
+		"run orch deploy on a node that has its files"
 
 	OnlyOldData  Code = "%s; orch move %s %s starts it with that"
 	StartsOld    Code = "orch move %s %s starts it with that copy; %s"
@@ -173,17 +154,20 @@ const (
 	DeleteVolume Code = "to start it without, first delete the copy: orch volume rm %s --node %s"
 	DeletePaths  Code = "to start it without, first move %s on %s to another place"
 
-	AwarderLeft Code = "it runs at most once, and the node that awarded it has left: another node awards it once that node is in touch with all members; orch node rm forgets a node that is gone for good"
-	AwarderAway Code = "it runs at most once, and only node %s may award it, which is away; orch node rm forgets a node that is gone for good"
-	NotDecided  Code = "awarded to %s, which has not answered yet"
-	RanOnce     Code = "it ran on %s, which is lost; orch restart %s runs the whole job anew"
-	MayHaveRun  Code = "it may have run on %s, which is lost; orch restart %s runs the whole job anew"
+	AwarderLeft Code = "it runs at most once, and the node that awarded it has left: " +
+		"another node awards it once that node is in touch with all members; orch node rm forgets a node that is gone for good"
+	AwarderAway Code = "it runs at most once, and only node %s may award it, which is away; " +
+		"orch node rm forgets a node that is gone for good"
+	NotDecided Code = "awarded to %s, which has not answered yet"
+	RanOnce    Code = "it ran on %s, which is lost; orch restart %s runs the whole job anew"
+	MayHaveRun Code = "it may have run on %s, which is lost; orch restart %s runs the whole job anew"
 )
 
-// Why a task stays where it is, although it should run elsewhere or in another form.
+// Why a task stays where it is, although it should run elsewhere or in another version of its job.
 const (
-	StaysOnce        Code = "runs at most once, and is not moved: its node waits until it ends"
-	DataStays        Code = "stays, since %s, and %s. To move it: orch stop %s, copy the data to another node, orch move %s NODE, orch restart %[3]s"
+	StaysOnce Code = "runs at most once, and is not moved: its node waits until it ends"
+	DataStays Code = "stays, since %s, and %s. To move it: orch stop %s, copy the data to another node, orch move %s NODE, " +
+		"orch restart %[3]s"
 	SidecarStays     Code = "stays with %s, whose network it uses"
 	MisplacedSidecar Code = "stays, since %s, although %s"
 	MisplacedHolder  Code = "stays, since %s, although %s; orch move --help says how to move both"
@@ -194,40 +178,47 @@ const (
 	ReplacedSoon     Code = api.NotYetReplaced + "%s"
 )
 
-// Why the named volumes of a task are not copied to another node.
+// Why the named volumes of a task are not migrated to another node.
 const (
 	MigratesNoAtMostOnce  Code = "its job runs at most once"
-	MigratesNoDirectories Code = "orch copies volumes, but no directories: in a Compose file, x-orch-copies: 0 below the service makes volumes of them"
-	MigratesOnlyLocal     Code = "orch copies no volumes with a driver or options of their own, except those that stand for a directory"
-	ReleaseCannotMigrate  Code = "%s runs an earlier release, which does not copy volumes"
-	MigratesWith          Code = "%s has to move with it: %s"
-	EngineShared          Code = "%s uses the same engine, and has %s"
-	TargetHasVolume       Code = "%s has a volume %s of its own"
-	TargetAway            Code = "%s is away, or cannot have volumes"
-	NoTarget              Code = "there is no other node that could have it"
-	DiskAway              Code = "nothing is mounted at %s: mount that disk; or orch volume rm %s --node %s gives up what it has"
-	NoBidder              Code = "no other node takes it: %s"
-	NotMigratedYet        Code = "does not move to %s yet: %s. orch move %s %s keeps it where it is"
+	MigratesNoDirectories Code = "orch copies volumes, but no directories: in a Compose file, x-orch-copies: " +
+		"0 below the service makes volumes of them"
+	MigratesOnlyLocal Code = "orch copies no volumes with a driver or options of their own, " +
+		"except those that stand for a directory"
+	ReleaseCannotMigrate Code = "%s runs an earlier release, which does not copy volumes"
+	MigratesWith         Code = "%s has to move with it: %s"
+	EngineShared         Code = "%s uses the same engine, and has %s"
+	TargetHasVolume      Code = "%s has a volume %s of its own"
+	TargetAway           Code = "%s is away, or cannot have volumes"
+	NoTarget             Code = "there is no other node that could have it"
+	DiskAway             Code = "nothing is mounted at %s: mount that disk; or orch volume rm %s --node %s gives up what it has"
+	NoBidder             Code = "no other node takes it: %s"
+	NotMigratedYet       Code = "does not move to %s yet: %s. orch move %s %s keeps it where it is"
 )
 
-// Why the volumes of a task do not have the copies that its job wants.
+// Why the volumes of a task do not have the replicas that its job wants.
 const (
-	FewReplicas     Code = "has %d of %d copies of its data: %s"
-	NoReplicaYet    Code = "has no whole copy of its data on %s yet: %s"
-	StaleReplica    Code = "has only an old copy of its data on %s, of %s: %s"
-	NotDemoted      Code = "the volume of %s becomes a copy once its disk is there, and no container uses it (docker ps --filter volume=%s)"
-	OwnInTheWay     Code = "%s has a volume %s of its own, which no task uses: once you do not need that, orch volume rm %[2]s --node %[1]s makes way for a copy"
+	FewReplicas  Code = "has %d of %d copies of its data: %s"
+	NoReplicaYet Code = "has no whole copy of its data on %s yet: %s"
+	StaleReplica Code = "has only an old copy of its data on %s, of %s: %s"
+	NotDemoted   Code = "the volume of %s becomes a copy once its disk is there, " +
+		"and no container uses it (docker ps --filter volume=%s)"
+	OwnInTheWay Code = "%s has a volume %s of its own, which no task uses: once you do not need that, " +
+		"orch volume rm %[2]s --node %[1]s makes way for a copy"
 	GroupSplit      Code = "its copies are not kept up to date, since jobs that share a volume are copied together: %s, and %s"
 	ReplicaNodeAway Code = "that node has been away since %s"
 )
 
-// Why a home sends nothing to its copies, and what a person can do if it has lost its data or is lost itself.
+// Why a primary sends nothing to its replicas, and what a user can do if it has lost its data or its node is lost.
 const (
-	PrimaryLost        Code = "%s has lost its volume %s, so its copies stay as they are"
-	OthersInDoubt      Code = "its other volumes (%s) are not copied meanwhile, and are old if that machine was set back"
-	PrimaryNoDisk      Code = "nothing is mounted at %s on %s, so the copies of its data stay as they are"
-	PrimaryBehind      Code = "the copy on %s has data that %s lacks, as if its disk was replaced or set back, so that copy stays as it is: orch move %s %[1]s goes on with the copy; orch move %[3]s %[2]s goes on as it is. Either way, the other data are set aside"
-	NewerOnOld         Code = "the copy on %s has data that its home lacks, and stays as it is until that node is upgraded and can set them aside"
+	PrimaryLost   Code = "%s has lost its volume %s, so its copies stay as they are"
+	OthersInDoubt Code = "its other volumes (%s) are not copied meanwhile, and are old if that machine was set back"
+	PrimaryNoDisk Code = "nothing is mounted at %s on %s, so the copies of its data stay as they are"
+	PrimaryBehind Code = "the copy on %s has data that %s lacks, as if its disk was replaced or set back, " +
+		"so that copy stays as it is: orch move %s %[1]s goes on with the copy; orch move %[3]s %[2]s goes on as it is. " +
+		"Either way, the other data are set aside"
+	NewerOnOld Code = "the copy on %s has data that its home lacks, and stays as it is until that node is upgraded and can " +
+		"set them aside"
 	OldPrimaryMayWrite Code = "starts on %s once %s has been away for %s, since that may only be cut off and still write"
 	OldPrimaryStops    Code = "starts on %s once %s has stopped what writes there"
 	OnlyReplicas       Code = "only copies of its volume %s are left"
@@ -251,18 +242,20 @@ const (
 	AdviceToMove = "orch move "
 )
 
-// What the list of volumes says of one that no task is bound to, or that its node has trouble with.
+// What the list of volumes says of a volume that ties no task to its node, or that its node has trouble with.
 const (
 	SetAside    Code = "set aside: %s"
 	ToSetAside  Code = "is to keep, and may still be empty: %s"
 	AsideNoDisk Code = "its directory is missing, as if its disk is not mounted; it kept %s"
-	AsideInDir  Code = "Docker does not have it any more, but its files may still be in %s; orch volume rm %s --node %s removes this entry"
-	AsideGone   Code = "gone: Docker does not have it any more, as after docker volume prune; orch volume rm %s --node %s removes this entry"
+	AsideInDir  Code = "Docker does not have it any more, but its files may still be in %s; " +
+		"orch volume rm %s --node %s removes this entry"
+	AsideGone Code = "gone: Docker does not have it any more, as after docker volume prune; " +
+		"orch volume rm %s --node %s removes this entry"
 	OnlyScratch Code = "scratch: a task that starts on another node does not find these data"
 	VolumeFault Code = "volume %s on %s: %s"
 )
 
-// Why a task that reads copies of volumes waits, is refused, or has ended.
+// Why a task that reads replicas of volumes waits, is refused, or has ended.
 const (
 	NoReplicaHere    Code = "has no copy of volume %s"
 	ReplicaNotWhole  Code = "has no whole copy of volume %s yet"
@@ -270,11 +263,12 @@ const (
 	NoReplicas       Code = "no machine has a copy of volume %s: orch update %s --copies 1 keeps one"
 	ReplicaSoon      Code = "no machine has a copy of volume %s yet, which %s wants: %s"
 	ReplicasAway     Code = "the copy of volume %s is on %s, which has been away since %s"
-	ReplicasUnwanted Code = "no machine has a copy of volume %s: orch keeps copies for the jobs that use a volume, and no job uses this one"
-	NoSuchVolume     Code = "there is no volume %s, so there is no copy of it; orch volume ls lists all"
+	ReplicasUnwanted Code = "no machine has a copy of volume %s: orch keeps copies for the jobs that use a volume, " +
+		"and no job uses this one"
+	NoSuchVolume Code = "there is no volume %s, so there is no copy of it; orch volume ls lists all"
 )
 
-// What becomes of a task whose node is lost, if other nodes have copies of its data.
+// What becomes of a task whose node is lost, if other nodes have replicas of its volumes.
 const (
 	FailsOver     Code = "after %s, the node with the newest copy starts it, if most machines agree"
 	LostTooSoon   Code = "it was lost while its data changed hands, so no node takes over by itself"
@@ -285,14 +279,14 @@ const (
 	LaterKept     Code = "started from a copy of %s; what %s has written later is in the volume %s"
 )
 
-// Why a node does not take over yet.
+// Why a node does not promote its replicas yet, although the primary is away.
 const (
 	ReplicaSilent Code = "%s has copies too, and does not say how old they are"
 	ReplicaNewer  Code = "%s has newer copies, or as new ones and more room"
 	TooFewAgree   Code = "%d members agree that its node is gone, and %d have to, for volume %s"
 )
 
-// How a task stands.
+// What the status of a task or job says beside its state.
 const (
 	OfTask        Code = "%s: %s"
 	TaskIs        Code = "%s %s"
@@ -309,17 +303,20 @@ const (
 	DataSilent    Code = "%s on %s %s, and no other node starts the task, since its data is there"
 	RunSkipped    Code = "it still ran when the run of %s was due, so that was skipped"
 	NobodyMay     Code = "no node may run it: see its constraints and its driver"
-	NotRolledBack Code = "the job does not go back by itself, since only %d of %d members are alive: orch rollback %s, or orch node rm for each that is gone for good"
+	NotRolledBack Code = "the job does not go back by itself, since only %d of %d members are alive: orch rollback %s, " +
+		"or orch node rm for each that is gone for good"
 )
 
 // Why a node with a full disk takes no tasks.
 const (
 	DiskFull Code = "the disk of node %s is full (%s). Its tasks go on, but it takes no new ones and counts for no write. " +
-		"Make room on the disk with its data directory, as with orch rm of a job that fills it and orch volume rm of what that has left; the node then recovers by itself"
-	DiskHasBytes   Code = "%s of %s free"
-	DiskNoInodes   Code = "no inodes left"
-	DiskUnwritten  Code = "changes of its table are only in memory"
-	DiskHoldsTask  Code = "the disk of %s is full, so its tasks could not start again if the move failed: make a little room there first"
+		"Make room on the disk with its data directory, as with orch rm of a job that fills it and orch volume rm of what that has " +
+		"left; the node then recovers by itself"
+	DiskHasBytes  Code = "%s of %s free"
+	DiskNoInodes  Code = "no inodes left"
+	DiskUnwritten Code = "changes of its table are only in memory"
+	DiskHoldsTask Code = "the disk of %s is full, so its tasks could not start again if the move failed: " +
+		"make a little room there first"
 	DiskFullRefuse Code = "has a full disk"
 )
 
@@ -346,32 +343,40 @@ const (
 
 // Why a node does not take a task, or does not start it.
 const (
-	LacksData            Code = "does not have its data (see orch move --help)"
-	DirectoryLeft        Code = "does not have the data of %s, which are in the volume %s on another machine: with x-orch-copies: 0 below the service, it finds them there"
+	LacksData     Code = "does not have its data (see orch move --help)"
+	DirectoryLeft Code = "does not have the data of %s, which are in the volume %s on another machine: with x-orch-copies: " +
+		"0 below the service, it finds them there"
 	NotPrimary           Code = "is not the home of its data"
 	VolumeLostWithAdvice Code = "has lost its volume %s; %s; %s"
 	LacksInstance        Code = "does not run it already"
 	LacksNetworkOwner    Code = "does not run the task whose network it uses"
-	VolumeLost           Code = "has lost its volume %s: its container engine does not have it any more; orch move %s %s starts the task there with an empty one"
-	DiskMissing          Code = NoDisk + "nothing is mounted at %s. If the data are in that directory now, orch move %s %s starts it with them"
-	FailedTwice          Code = "generation %d failed too, so it waits for another update or orch restart %s"
-	RunsAwarderAway      Code = "its tasks run at most once, and only node %s may begin the next run, which is away; orch node rm forgets a node that is gone for good"
+	VolumeLost           Code = "has lost its volume %s: its container engine does not have it any more; " +
+		"orch move %s %s starts the task there with an empty one"
+	DiskMissing Code = NoDisk + "nothing is mounted at %s. If the data are in that directory now, " +
+		"orch move %s %s starts it with them"
+	FailedTwice    Code = "generation %d failed too, so it waits for another update or orch restart %s"
+	RunsClockWrong Code = "its tasks run at most once, and only node %s may begin the next run, whose clock is wrong: " +
+		"set that clock right"
+	RunsAwarderAway Code = "its tasks run at most once, and only node %s may begin the next run, which is away; " +
+		"orch node rm forgets a node that is gone for good"
 )
 
-// What a node leaves behind.
+// What a node could not clean up when it left the cluster.
 const (
 	StillMember Code = "the others may count this node as failed: orch node rm makes them forget it"
-	VolumeLeft  Code = "the removed volume %s could not be deleted, and is left behind: remove the containers that use it (docker ps -a --filter volume=%[1]s), and then run docker volume rm %[1]s"
+	VolumeLeft  Code = "the removed volume %s could not be deleted, and is left behind: " +
+		"remove the containers that use it (docker ps -a --filter volume=%[1]s), and then run docker volume rm %[1]s"
 )
 
-// What a user can do about an error.
+// Hints that tell a user what to do about an error of the API. They are plain format strings, not codes.
 const (
-	TryRecover      = "orch recover lists what is set aside, and where"
-	TryConstraint   = "orch update %s --constraint says which nodes may run it"
-	TryJobs         = "orch jobs lists them"
-	TryUpdate       = "orch update %[1]s changes that job; orch rm %[1]s removes it; --name gives this one another name"
-	TryRemoveJob    = "orch rm --volumes JOB removes a job with its volumes"
-	TryNewVolume    = "keep what it has, or give the new volume another name. To make it anew, remove the jobs that use it (orch rm) and then the volume with its data (orch volume rm %s)"
+	TryRecover    = "orch recover lists what is set aside, and where"
+	TryConstraint = "orch update %s --constraint says which nodes may run it"
+	TryJobs       = "orch jobs lists them"
+	TryUpdate     = "orch update %[1]s changes that job; orch rm %[1]s removes it; --name gives this one another name"
+	TryRemoveJob  = "orch rm --volumes JOB removes a job with its volumes"
+	TryNewVolume  = "keep what it has, or give the new volume another name. To make it anew, " +
+		"remove the jobs that use it (orch rm) and then the volume with its data (orch volume rm %s)"
 	TryVolumes      = "orch volume ls lists them"
 	TryCordon       = "orch node cordon keeps new tasks from a node, and orch node drain has its tasks move"
 	TryCopyData     = "copy the data to another node first, while the job is stopped; then orch move %s NODE"
@@ -381,34 +386,7 @@ const (
 	TryTokens       = "orch api-token ls lists them"
 	TryFewTokens    = "orch api-token ls lists them, and orch api-token rm removes those that are not needed"
 	TryOtherToken   = "choose another name, or remove that one first: orch api-token rm %s"
-	TrySomeReplicas = "orch volume ls says what is wrong with each copy. Mend that, or bring back the machine that has the data; or orch move %s %s --without-data starts it with those copies that are whole there, and empty volumes for the rest"
-	TryRestart      = "orch restart %s runs all tasks of the job anew"
+	TrySomeReplicas = "orch volume ls says what is wrong with each copy. Mend that, or bring back the machine that has the data; " +
+		"or orch move %s %s --without-data starts it with those copies that are whole there, and empty volumes for the rest"
+	TryRestart = "orch restart %s runs all tasks of the job anew"
 )
-
-// List are paths or names in a sentence.
-type List []string
-
-// String names the first three.
-func (l List) String() string {
-	if len(l) > 3 {
-		return fmt.Sprintf("%s and %d more", strings.Join(l[:3], ", "), len(l)-3)
-	}
-	return strings.Join(l, ", ")
-}
-
-// A Silence is how long there has been no answer.
-type Silence time.Duration
-
-// String is not precise, so that the text does not change all the time.
-func (s Silence) String() string {
-	switch d := time.Duration(s); {
-	case d < 10*time.Second:
-		return "does not answer"
-	case d < time.Minute:
-		return fmt.Sprintf("has not answered for %d s", d/(10*time.Second)*10)
-	case d < 2*time.Hour:
-		return fmt.Sprintf("has not answered for %d min", d/time.Minute)
-	default:
-		return fmt.Sprintf("has not answered for %d h", d/time.Hour)
-	}
-}

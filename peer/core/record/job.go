@@ -14,64 +14,122 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
+// JobPrefix begins the key of every job in the table.
+const JobPrefix = "j/"
+
+// JobKey returns the key of a job in the table.
+func JobKey(name string) string { return JobPrefix + name }
+
 // maxHash bounds the length of a template hash in a record, in bytes.
 const maxHash = 128
 
-// Job is a job as the table has it. A Job is never changed in place: a new
-// version is a copy.
+// Format is the newest format of a job's record that this release reads. Every node gossips its own. A node that cannot read a
+// record must not act on it at all, so it is asked neither to coordinate that job nor to bid for it.
+const Format = api.FormatThree
+
+// Job is the record of a job. A Job is never changed in place: a new version is a modified copy.
 type Job struct {
-	Spec           api.Job   `json:"spec"`
-	Stopped        bool      `json:"stopped,omitempty"`
-	RestartSeq     uint64    `json:"restart_seq,omitempty"`
-	UpdatedAt      time.Time `json:"updated_at"`
-	Previous       *api.Job  `json:"previous,omitempty"` // the specification before this one, or the last that worked, with its generation and ETag
-	Keys           []UsedKey `json:"keys,omitempty"`     // of the last requests that changed the job, oldest first
-	Restored       int64     `json:"restored,omitempty"` // the life that `orch recover` made this one from
-	Awarder        *Awarder  `json:"taker,omitempty"`    // who alone awards the tasks, if each runs at most once
-	Rollback       *Rollback `json:"back,omitempty"`     // why the coordinator wrote this version; nil if a person did
-	RemovedVolumes []int64   `json:"without,omitempty"`  // removed volumes that the tasks must not find again, by Volume.Made
-	Timer          Timer     `json:"timer,omitzero"`     // what a job with a schedule has besides
-	Forced         bool      `json:"forced,omitempty"`   // of a removed job: its tasks are killed, not asked to end
+	Spec       api.Job   `json:"spec"`
+	Stopped    bool      `json:"stopped,omitempty"`     // a user has stopped the job, so that it wants no tasks
+	RestartSeq uint64    `json:"restart_seq,omitempty"` // counts the restarts by users, and is part of the template hash
+	UpdatedAt  time.Time `json:"updated_at"`
+	// Previous is the specification before this one, or the last one that worked, with its generation and ETag. A rollback
+	// returns to it.
+	Previous *api.Job `json:"previous,omitempty"`
+	// Keys has the idempotency keys of the last requests that changed the job, oldest first. Entries that name a token come
+	// before them, see [SignatureOf] and [ConfinementPrefix].
+	Keys []UsedKey `json:"keys,omitempty"`
+	// Restored is the quarantined incarnation from which `orch recover` made this one, or 0.
+	Restored int64 `json:"restored,omitempty"`
+	// Awarder is the only node that may award the job's slots. It is nil unless each task runs at most once.
+	Awarder *Awarder `json:"taker,omitempty"`
+	// Rollback says why a coordinator wrote this version in place of one that failed. It is nil for any other version.
+	Rollback *Rollback `json:"back,omitempty"`
+	// RemovedVolumes has the incarnations of removed volumes whose data the job's tasks must not find again.
+	RemovedVolumes []int64 `json:"without,omitempty"`
+	Timer          Timer   `json:"timer,omitzero"`   // the state of the cron schedule, if the job has one
+	Forced         bool    `json:"forced,omitempty"` // the job was removed by force: its tasks are killed, not asked to end
 	// Hash is the template hash that the tasks should have, as the node that wrote the record
 	// computed it. If each release computed it from the fields it knows, nodes of two releases
 	// would replace each other's tasks for ever.
 	Hash   string `json:"template_hash,omitempty"`
-	Format int    `json:"format,omitempty"` // of the record, see Format; 0 is the first
+	Format int    `json:"format,omitempty"` // the format of this record, see [Format]; 0 is the first
 
-	Stamp       gossip.Stamp `json:"-"`
-	Removed     bool         `json:"-"`
-	ETag        string       `json:"-"` // the version, and a hash of the whole record
-	EarlierRuns *Runs        `json:"-"` // the earlier runs, if this version begins another one
-	Unknown     string       `json:"-"` // a field of the record that this release does not know, or ""
+	Stamp   gossip.Stamp `json:"-"`
+	Removed bool         `json:"-"`
+	ETag    string       `json:"-"` // the version, and a hash of the whole record
+	// EarlierRuns is the record that has to be written together with this version, if this version begins another run of a batch
+	// job. It is nil in a decoded job.
+	EarlierRuns *Runs  `json:"-"`
+	Unknown     string `json:"-"` // the name of a field of the record that this release does not know, or ""
 
-	Schedule Schedule  `json:"-"` // of a job that has one
-	Due      time.Time `json:"-"` // when its next run should begin
+	Schedule Schedule  `json:"-"` // the parsed Spec.Schedule, if there is one
+	Due      time.Time `json:"-"` // when the next scheduled run should begin; zero without a schedule
 }
 
-// Incarnation returns when the job was created, in Unix milliseconds. It tells apart jobs of the same
-// name.
+// Awarder is the only node that awards the slots of a batch job that forbids restarts, and so runs each task at most once. Nodes
+// that do not see each other could not agree on who starts a task. The awarder is the node that created the job, for as long as
+// that is a member, and then the node that has been a member for the longest.
+//
+// Before the awarder sends an award, it stores a note of it on as many disks as make a write safe: the record of the slot, in the
+// name of the node that is to get it, in the state [Awarded]. That node responds with the next version of the record, accepted or
+// declined. Only a slot whose last award was declined is awarded again. If the node is lost before its response is known, the
+// task may have run, and a user decides what to do.
+type Awarder struct {
+	Node   api.NodeID `json:"node"`
+	Joined int64      `json:"joined"`          // the incarnation of the node's membership, which changes if it joins again
+	After  uint64     `json:"after,omitempty"` // how many nodes were the job's awarder before this one
+}
+
+// Rollback says that a coordinator wrote a version of a job in place of one that failed. It does so if a task fails soon after
+// the job was changed, and the version before was good. A user may change the job at the same time, even on the other side of a
+// partition. Then the user's change wins, see [AutoWriter].
+type Rollback struct {
+	From uint64 `json:"from"` // the version that failed
+	Why  string `json:"why"`  // the failure, as a sentence for users
+}
+
+// Incarnation returns when the job was created, in Unix milliseconds. It tells apart jobs of the same name.
 func (j *Job) Incarnation() int64 { return int64(j.Stamp.Major) }
 
-// Version returns the number of writes to this life.
+// Version returns the number of this version of the job, which rises with each write. Users see it as the generation.
 func (j *Job) Version() uint64 { return j.Stamp.Minor }
 
-// Wants reports whether the specification wants slot i to be running or complete. Of a global job, it
-// wants one on each node; which nodes that are now, [world.World.Wants] says.
-func (j *Job) Wants(i int) bool {
-	return j != nil && !j.Removed && !j.Stopped && !j.Timer.Waits && (i < j.Spec.Replicas && !j.Lifecycle().Global || i >= api.MaxReplicas && j.Lifecycle().Global)
-}
-
-// FailoverAfter returns how long the job waits for a node that is away.
-func (j *Job) FailoverAfter() time.Duration { return time.Duration(j.Spec.FailoverAfter) }
-
-// Slot returns the key of slot i.
+// Slot returns the key of the job's slot with index i.
 func (j *Job) Slot(i int) SlotKey {
 	return SlotKey{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slot: i}
 }
 
-// SpecOf returns the specification of the tasks with that template hash: the present one or the one
-// before it, even if `orch restart` has changed the hash since. It returns nil if the hash is
-// older.
+// Wants reports whether the job wants its slot i to be running or complete. A global job wants the slot of any node here;
+// [world.World.Wants] narrows that to the nodes that may run it now. A nil job wants nothing.
+func (j *Job) Wants(i int) bool {
+	return j != nil && !j.Removed && !j.Stopped && !j.Timer.Waits &&
+		(i < j.Spec.Replicas && !j.Lifecycle().Global || i >= api.MaxReplicas && j.Lifecycle().Global)
+}
+
+// ShouldRun reports whether the job should have tasks: it is neither removed, nor stopped, nor scaled to zero.
+func (j *Job) ShouldRun() bool { return !j.Removed && !j.Stopped && j.Spec.Replicas > 0 }
+
+// FailoverAfter returns how long a node may be away before the job's tasks on it are replaced.
+func (j *Job) FailoverAfter() time.Duration { return time.Duration(j.Spec.FailoverAfter) }
+
+// NetworkSlot returns the slot of j whose network namespace slot i of a sidecar job joins: the one with the same index or, if j
+// has no such slot, the first.
+func (j *Job) NetworkSlot(i int) SlotKey {
+	if i >= j.Spec.Replicas && !j.Lifecycle().Global || i < api.MaxReplicas && j.Lifecycle().Global {
+		i = 0
+	}
+	return j.Slot(i)
+}
+
+// MayRollBack reports whether j returns to its previous version by itself if tasks of the current one fail. A rollback is never
+// rolled back.
+func (j *Job) MayRollBack() bool {
+	return j.Rollback == nil && j.Previous != nil && !j.Lifecycle().Scheduled && j.Spec.Update.FailureAction != api.FailurePause
+}
+
+// SpecOf returns the specification of the tasks with that template hash: the current one or the one before it, even if `orch
+// restart` has changed the hash since. It returns nil if the hash is older.
 func (j *Job) SpecOf(hash string) *api.Job {
 	if hash == j.Hash {
 		return &j.Spec
@@ -86,11 +144,11 @@ func (j *Job) SpecOf(hash string) *api.Job {
 	return nil
 }
 
-// SpecFor returns the specification by which an attempt runs: the one it was awarded for, even if
-// the job has changed since, or the present one if that is not known any more.
+// SpecFor returns the specification by which attempt a runs: the one it was awarded for, even if the job has changed since, or
+// the current one if that is not known any more.
 func (j *Job) SpecFor(a *Assignment) *api.Job { return cmp.Or(j.SpecOf(a.Hash), &j.Spec) }
 
-// AsRead returns the specification with its id, generation and ETag, as users read it.
+// AsRead returns a copy of the job's specification as users read it, with id, generation, ETag and times filled in.
 func (j *Job) AsRead() *api.Job {
 	spec := j.Spec.Spec()
 	spec.ID, spec.Generation, spec.ETag = fmt.Sprintf("%s-%d", j.Spec.Name, j.Incarnation()), j.Version(), j.ETag
@@ -102,7 +160,77 @@ func (j *Job) AsRead() *api.Job {
 	return &spec
 }
 
-// Records returns the records that a write of this version consists of. That of the job is the first.
+// Rehash sets the template hash of j, a new version that follows old (nil for a new job). The hash changes only if the tasks have
+// to be replaced.
+func (j *Job) Rehash(old *Job) {
+	if j.Rollback != nil && old.Previous.Template != "" {
+		j.Hash = old.Previous.Template // also if the job was restarted since
+		return
+	}
+	if old != nil && old.Incarnation() == j.Incarnation() && (old.Lifecycle().Scheduled || j.Lifecycle().Scheduled) {
+		j.Hash = old.Hash // the next run uses the new specification, and the current one goes on
+		return
+	}
+	if old != nil && old.Incarnation() == j.Incarnation() && old.Spec.TemplateHash(old.RestartSeq) == j.Spec.TemplateHash(j.RestartSeq) {
+		j.Hash = old.Hash
+		return
+	}
+	j.Hash = j.Spec.TemplateHash(j.RestartSeq)
+}
+
+// SetFormat sets j.Format to the oldest format that can express the record. The previous specification counts too: tasks may
+// still run by it, or be started by it again.
+func (j *Job) SetFormat() {
+	j.Format = j.Spec.Format()
+	if j.Previous != nil {
+		j.Format = max(j.Format, j.Previous.Format())
+	}
+}
+
+// Follows reports whether j was made from the version old of the same job, or from a later one, so that its writer knew old.
+func (j *Job) Follows(old *Job) bool {
+	if j.Timer.Follows != (gossip.Stamp{}) {
+		return !j.Overrules(old)
+	}
+	if j.Lifecycle().Scheduled && old.Lifecycle().Scheduled && j.Version() > old.Version() {
+		return true // each run of a job with a schedule is a new incarnation, but its version numbers continue
+	}
+	prev := j.Previous
+	if prev == nil {
+		return false
+	}
+	if incarnation := prev.CreatedAt.UnixMilli(); incarnation != old.Incarnation() {
+		return incarnation > old.Incarnation()
+	}
+	return prev.Generation > old.Version() || prev.ETag == old.ETag
+}
+
+// Conflicting reports whether the job version won was written without knowing of the version lost that it replaces: on the other
+// side of a partition, or at the same instant. Then the change in lost is void. If one request was executed twice, as by a retry
+// on another node, that is no conflict.
+func Conflicting(lost, won *Job) bool {
+	switch {
+	case lost == nil || lost.Removed:
+		return false
+	case won.Timer.Follows != (gossip.Stamp{}):
+		return won.Overrules(lost)
+	case len(lost.Keys) > 0 && won.HasKey(lost.Keys[len(lost.Keys)-1]):
+		return false
+	case lost.Incarnation() == won.Incarnation():
+		return lost.Version() == won.Version() && !won.Removed
+	}
+	return lost.Incarnation() < won.Incarnation() && !won.Follows(lost)
+}
+
+// CompareJobs orders two jobs by name, for sorting.
+func ByName(a, b *Job) int { return strings.Compare(a.Spec.Name, b.Spec.Name) }
+
+// IsExclusive reports whether two instances of a task of the job must never run at once. Then two nodes that auction the job
+// concurrently must not both award a slot, so its auctions wait for the bids of all nodes that they ask.
+func IsExclusive(j api.Job) bool { return j.StopFirst() || j.Frozen() }
+
+// Records returns the table records that a write of this version consists of: that of the job, and then that of its earlier runs
+// if this version begins another run.
 func (j *Job) Records(now time.Time) ([]gossip.Record, error) {
 	r, err := j.Record(now)
 	if err != nil || j.EarlierRuns == nil {
@@ -112,7 +240,8 @@ func (j *Job) Records(now time.Time) ([]gossip.Record, error) {
 	return []gossip.Record{r, ran}, err
 }
 
-// Record encodes the job for the table.
+// Record encodes the job for the table. It leaves out the previous specification if both do not fit, and the environment of a
+// removed job.
 func (j *Job) Record(now time.Time) (gossip.Record, error) {
 	if j.Removed { // its variables may be secret, and nobody needs them any more
 		gone := *j
@@ -128,8 +257,8 @@ func (j *Job) Record(now time.Time) (gossip.Record, error) {
 	return r, err
 }
 
-// DecodeJob reads a job and checks everything that the rest of the package relies on. The
-// record of a removed job need not be readable.
+// DecodeJob decodes the record of a job, and checks everything that the scheduler relies on. The value of a removed job's record
+// need not be readable.
 func DecodeJob(r gossip.Record, zones Zones) (*Job, error) {
 	j, err := ReadJob(r.Value)
 	if err != nil && r.Removed {
@@ -157,8 +286,8 @@ func DecodeJob(r gossip.Record, zones Zones) (*Job, error) {
 	return j, nil
 }
 
-// ReadJob decodes the value of a job's record. If the record has a field that this release
-// does not know, Unknown names it; [Core.Next] then refuses to write over the record.
+// ReadJob decodes only the value of a job's record. If that has a field that this release does not know, Job.Unknown names it,
+// and [change.Editor.Next] refuses to overwrite the record.
 func ReadJob(b []byte) (*Job, error) {
 	j := &Job{Spec: api.NewJob()}
 	strict := json.NewDecoder(bytes.NewReader(b))
@@ -181,8 +310,8 @@ func ReadJob(b []byte) (*Job, error) {
 	return j, j.Spec.Workable()
 }
 
-// Etag returns the version of a job and a hash of its record. The two sides of a partition can
-// write the same version, but not the same ETag.
+// ETagOf returns the ETag of a job's record: its version number and a hash of its stamp and value. The two sides of a partition
+// can write the same version number, but not the same ETag.
 func Etag(r gossip.Record) string {
 	stamp, _ := json.Marshal(r.Stamp) // plain values: cannot fail
 	sum := sha256.Sum256(append(stamp, r.Value...))

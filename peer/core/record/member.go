@@ -1,18 +1,36 @@
 package record
 
 import (
+	"fmt"
 	"maps"
+	"regexp"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// Member is what a node says about itself in the table. It stays for as long as the node is a
-// member, alive or not.
+// MemberKey returns the key of a member in the table.
+func MemberKey(id api.NodeID) string { return "m/" + string(id) }
+
+// memberKey matches the keys of members. Every node has an Ed25519 key, and this is how libp2p writes
+// the ID of one. It reads other spellings too, but then one node could be two members.
+var memberKey = regexp.MustCompile(`^m/12D3KooW[1-9A-HJ-NP-Za-km-z]{44}$`)
+
+// parseMemberKey parses what MemberKey returns.
+func parseMemberKey(key string) (api.NodeID, error) {
+	if !memberKey.MatchString(key) {
+		return "", fmt.Errorf("%.80q is not the key of a node", key)
+	}
+	return api.NodeID(strings.TrimPrefix(key, "m/")), nil
+}
+
+// Member is the record in which a node describes itself. It stays for as long as the node is a member of the cluster, alive or
+// not.
 type Member struct {
 	Name    string            `json:"name"`
-	Address string            `json:"address"` // host:port of its gossip
+	Address string            `json:"address"` // host:port on which the node gossips
 	Labels  map[string]string `json:"labels"`
 	OS      string            `json:"os"`
 	Arch    string            `json:"arch"`
@@ -22,17 +40,23 @@ type Member struct {
 	DrainBy time.Time `json:"drain_by,omitzero"`
 	// Cordoned means that the node takes no new tasks and keeps those it has.
 	Cordoned bool `json:"cordoned,omitempty"`
-	// Given are the labels set by `orch node label`. They win over those the node starts with.
+	// Given are the labels set by `orch node label`. They win over those that the agent was started with.
 	Given map[string]string `json:"given,omitempty"`
-	// Engine is the id of its container engine, which other nodes can share. The named volumes of
-	// an engine are those of all its nodes.
+	// Engine is the id of the node's container engine. Several nodes can share an engine, and then its named volumes too.
 	Engine string `json:"engine,omitempty"`
-	GPUs   int    `json:"gpus,omitempty"` // that its containers can use
+	GPUs   int    `json:"gpus,omitempty"` // how many GPUs the node's containers can use
 
 	ID      api.NodeID   `json:"-"`
 	Stamp   gossip.Stamp `json:"-"`
 	Removed bool         `json:"-"`
-	By      string       `json:"-"` // the name of the token with which a user wrote this version, see Sign
+	By      string       `json:"-"` // the name of the token with which a user wrote this version, see [Sign]
+}
+
+// Same reports whether two records of a member have the same content, whatever their stamps.
+func (m *Member) Same(o *Member) bool {
+	return m.Name == o.Name && m.Address == o.Address && m.OS == o.OS && m.Arch == o.Arch && m.Removed == o.Removed &&
+		m.Draining == o.Draining && m.DrainBy.Equal(o.DrainBy) && m.Cordoned == o.Cordoned && m.Engine == o.Engine && m.GPUs == o.GPUs &&
+		maps.Equal(m.Labels, o.Labels) && maps.Equal(m.Given, o.Given)
 }
 
 // Record encodes the member for the table.
@@ -53,8 +77,8 @@ func DecodeMember(r gossip.Record) (*Member, error) {
 	return m, nil
 }
 
-// UnreadableMember returns what is known of a node whose record cannot be read: that it is, or was, a
-// member. Disks and Members count it all the same.
+// UnreadableMember returns what the key and the stamp say of a node whose record cannot be read: that it is, or was, a member, so
+// that it is still counted as one. It returns nil if the key is malformed too.
 func UnreadableMember(r gossip.Record) *Member {
 	id, err := parseMemberKey(r.Key)
 	if err != nil {
@@ -63,9 +87,15 @@ func UnreadableMember(r gossip.Record) *Member {
 	return &Member{ID: id, Name: id.Short(), Labels: map[string]string{}, Stamp: r.Stamp, Removed: r.Removed}
 }
 
-// Same reports whether two records say the same, whatever their stamps.
-func (m *Member) Same(o *Member) bool {
-	return m.Name == o.Name && m.Address == o.Address && m.OS == o.OS && m.Arch == o.Arch && m.Removed == o.Removed &&
-		m.Draining == o.Draining && m.DrainBy.Equal(o.DrainBy) && m.Cordoned == o.Cordoned && m.Engine == o.Engine && m.GPUs == o.GPUs &&
-		maps.Equal(m.Labels, o.Labels) && maps.Equal(m.Given, o.Given)
+// MemberAddress returns the gossip address in a member's record r. It returns "" if the record was not found, is removed, or
+// cannot be read.
+func AddressIn(r gossip.Record, found bool) string {
+	if !found || r.Removed {
+		return ""
+	}
+	m, err := DecodeMember(r)
+	if err != nil {
+		return ""
+	}
+	return m.Address
 }

@@ -8,16 +8,16 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// A batch job whose tasks run at most once runs again as a new life of its name, and the table forgets the slots of
-// the life before. So a record of its own says which lives are runs of one job, and how they ended. Nodes keep the
-// containers of these runs for their logs, like those of earlier attempts. Nodes of the second release pass the record
-// on, and remove the containers at once.
-
-// RunsPrefix begins the key of the record of the earlier runs of a job. It sorts before the job itself, and so comes
-// first when two nodes compare their tables.
+// RunsPrefix begins the key of the record of a job's earlier runs. It sorts before the key of the job, and so arrives first when
+// two nodes compare their tables.
 const RunsPrefix = "e/"
 
-// Runs are the earlier runs of a job. Major of its stamp is the life that followed them.
+// Runs is the record of how the earlier runs of a batch job have ended. The Major of its stamp is the incarnation that followed
+// them.
+//
+// A batch job runs again as a new incarnation, and the table forgets the slots of the one before. So this record says which
+// incarnations were runs of one job. Nodes keep the containers of these runs for their logs. Nodes of the second release pass the
+// record on, and remove the containers at once.
 type Runs struct {
 	Runs []EarlierRun `json:"runs"` // oldest first
 
@@ -26,19 +26,20 @@ type Runs struct {
 	Removed bool         `json:"-"`
 }
 
-// EarlierRun is one of them.
+// EarlierRun is one past run of a batch job.
 type EarlierRun struct {
 	Incarnation int64     `json:"life"`
-	Tasks       []RunTask `json:"tasks"` // by slot; if there are very many, only the first
+	Tasks       []RunTask `json:"tasks"` // sorted by slot; if they do not all fit into the record, only the first ones
 }
 
-// RunTask says how a task has ended.
+// RunTask says how one task of a past run has ended.
 type RunTask struct {
 	Slot  int          `json:"slot"`
-	Stamp gossip.Stamp `json:"stamp"` // of the record
-	Ended Assignment   `json:"ended"` // the record that the slot had last
+	Stamp gossip.Stamp `json:"stamp"` // the stamp of Ended, which its JSON lacks
+	Ended Assignment   `json:"ended"` // the last record of the slot
 }
 
+// Record encodes the runs for the table. If they do not fit, it drops the oldest runs from r, and then tasks of the last one.
 func (r *Runs) Record(now time.Time) (gossip.Record, error) {
 	b, err := json.Marshal(r)
 	for err == nil && len(b) > gossip.MaxValue {

@@ -19,33 +19,66 @@ const SecretPrefix = "s/"
 // SecretKey returns the key of a secret in the table.
 func SecretKey(name string) string { return SecretPrefix + name }
 
-// Secret is a secret as the table has it. The core cannot read the values: they are sealed with a key
-// that it does not have. A Secret is never changed in place.
+// Secret is the record of a secret. The core cannot read the values: they are sealed with a key that it does not have. A Secret
+// is never changed in place.
 //
-// The record is this as JSON, then a newline, and then the sealed bytes of all values.
+// The value in the table is this struct as JSON, then a newline, and then the sealed bytes of all values.
 type Secret struct {
 	UpdatedAt time.Time `json:"updated_at"`
-	// Values has the present value and then, if they fit into a record, earlier ones that jobs used when
-	// it was set. Tasks may still run with these, and a job goes back to its earlier value if the new one
-	// makes its tasks fail.
+	// Values has the current value and then, as far as they fit into a record, earlier ones that jobs used when it was set. Tasks
+	// may still run with these, and a job is rolled back to its earlier value if the new one makes its tasks fail.
 	Values []SealedValue `json:"values"`
-	// Project is that of the jobs that used it last, see [core.Core.NoteSecrets].
+	// Project is the project of the jobs that used the secret last, see [core.Core.NoteSecrets].
 	Project string `json:"project,omitempty"`
 
 	Name    string       `json:"-"`
-	Stamp   gossip.Stamp `json:"-"` // as with jobs
+	Stamp   gossip.Stamp `json:"-"` // Major is when the secret was created, in Unix ms
 	Removed bool         `json:"-"`
-	By      string       `json:"-"` // as with members
+	By      string       `json:"-"` // the name of the token with which a user wrote this version, see [Sign]
 }
 
-// SealedValue is a value of a secret that only the agents of the cluster can open.
+// SealedValue is an encrypted value of a secret, which only the agents of the cluster can open.
 type SealedValue struct {
-	Version string `json:"version"` // see api.Secret
-	Size    int    `json:"size"`    // of the value, in bytes
+	Version string `json:"version"` // identifies the value, see [api.Secret]
+	Size    int    `json:"size"`    // of the plain value, in bytes
 	Length  int    `json:"length"`  // of Sealed, in bytes
 	Sealed  []byte `json:"-"`
 }
 
+// Value returns the secret's value of that version, or nil if it has none. The secret may be nil.
+func (s *Secret) Value(version string) *SealedValue {
+	if s == nil || s.Removed {
+		return nil
+	}
+	for i := range s.Values {
+		if s.Values[i].Version == version {
+			return &s.Values[i]
+		}
+	}
+	return nil
+}
+
+// Version returns the version of the secret's current value, or "" if s is nil or removed.
+func (s *Secret) Version() string {
+	if s == nil || s.Removed {
+		return ""
+	}
+	return s.Values[0].Version
+}
+
+// CurrentSecrets returns a copy of files in which each has the current version of its secret, as the function secrets looks it
+// up. A file whose secret does not exist keeps its version.
+func CurrentSecrets(files []api.SecretFile, secrets func(string) *Secret) []api.SecretFile {
+	files = slices.Clone(files)
+	for i := range files {
+		if s := secrets(files[i].Secret); s != nil {
+			files[i].Version = s.Version()
+		}
+	}
+	return files
+}
+
+// Record encodes the secret for the table.
 func (s *Secret) Record(now time.Time) (gossip.Record, error) {
 	r, err := Encode(SecretKey(s.Name), s, s.Stamp, s.Removed, now)
 	r.Value = append(r.Value, '\n')
@@ -55,6 +88,23 @@ func (s *Secret) Record(now time.Time) (gossip.Record, error) {
 	return r, err
 }
 
+// RecordWith encodes s for the table, together with as many of the earlier values as fit into a record.
+func (s *Secret) With(earlier []SealedValue, now time.Time) (*gossip.Record, error) {
+	r, err := s.Record(now)
+	for _, v := range earlier {
+		if s.Value(v.Version) != nil {
+			continue // it has just been set again
+		}
+		more := *s
+		more.Values = append(slices.Clone(s.Values), v)
+		if bigger, err := more.Record(now); err == nil && len(bigger.Value) <= gossip.MaxValue {
+			s, r = &more, bigger
+		}
+	}
+	return &r, err
+}
+
+// DecodeSecret decodes the record of a secret. The value of a removed secret's record need not be readable.
 func DecodeSecret(r gossip.Record) (*Secret, error) {
 	name := strings.TrimPrefix(r.Key, SecretPrefix)
 	if err := api.CheckSecretName(name); err != nil {
@@ -79,41 +129,4 @@ func DecodeSecret(r gossip.Record) (*Secret, error) {
 	}
 	s.Name, s.Stamp, s.Removed, s.By = name, r.Stamp, r.Removed, SignerOf(r)
 	return s, nil
-}
-
-// Value returns the value of that version, or nil.
-func (s *Secret) Value(version string) *SealedValue {
-	if s == nil || s.Removed {
-		return nil
-	}
-	for i := range s.Values {
-		if s.Values[i].Version == version {
-			return &s.Values[i]
-		}
-	}
-	return nil
-}
-
-// Version returns the version of the present value, or "" if there is no such secret.
-func (s *Secret) Version() string {
-	if s == nil || s.Removed {
-		return ""
-	}
-	return s.Values[0].Version
-}
-
-// With returns the record of s with as many of the earlier values as fit.
-func (s *Secret) With(earlier []SealedValue, now time.Time) (*gossip.Record, error) {
-	r, err := s.Record(now)
-	for _, v := range earlier {
-		if s.Value(v.Version) != nil {
-			continue // it has just been set again
-		}
-		more := *s
-		more.Values = append(slices.Clone(s.Values), v)
-		if bigger, err := more.Record(now); err == nil && len(bigger.Value) <= gossip.MaxValue {
-			s, r = &more, bigger
-		}
-	}
-	return &r, err
 }

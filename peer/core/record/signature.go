@@ -2,25 +2,18 @@ package record
 
 import (
 	"bytes"
-	"encoding/json"
 	"slices"
-	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// The record of a job names the token with which the version was written: in an entry among its idempotency keys, and
-// not in a field. Nodes of the second release refuse to change a job whose record has a field that they do not know, and
-// pass on these entries.
-
-// Other records that users write have the name of the token at the beginning of their value. No type of records has such
-// a field, and so the next version does not have the name unless it is signed too.
-
-// signedBy begins the value of such a record.
+// signedBy begins the value of a record that [Sign] has signed. No type of record decodes that field, so the next version has no
+// name in it unless it is signed too.
 const signedBy = `{"by":"`
 
-// Sign returns r with the name of the token with which a user writes it, or r itself if that has no name. It is not for jobs.
+// Sign returns r with the name of the API token with which a user writes it at the beginning of its value. This is for the audit
+// trail, not cryptography. It returns r unchanged if the name is "" or does not fit. Jobs use [SignatureOf] instead.
 func Sign(r gossip.Record, token string) gossip.Record {
 	rest, ok := bytes.CutPrefix(r.Value, []byte("{"))
 	if token == "" || !ok || len(r.Value)+len(signedBy)+len(token)+len(`",`) > gossip.MaxValue {
@@ -30,7 +23,7 @@ func Sign(r gossip.Record, token string) gossip.Record {
 	return r
 }
 
-// SignerOf returns the name that Sign has put into r, or "".
+// SignerOf returns the name of the token that [Sign] has put into r, or "".
 func SignerOf(r gossip.Record) string {
 	rest, ok := bytes.CutPrefix(r.Value, []byte(signedBy))
 	name, _, _ := bytes.Cut(rest, []byte(`"`))
@@ -38,33 +31,4 @@ func SignerOf(r gossip.Record) string {
 		return ""
 	}
 	return string(name)
-}
-
-// SignaturePrefix begins the Key of such an entry. Those of idempotency keys are hexadecimal.
-const SignaturePrefix = "by "
-
-// SignatureOf returns the entry for a version with that stamp. So the entry of an earlier version says nothing about a later one.
-func SignatureOf(s gossip.Stamp, token string) UsedKey {
-	b, _ := json.Marshal(s) // plain values: cannot fail
-	return UsedKey{Key: SignaturePrefix + digest(b), Request: token}
-}
-
-// Token returns the name of the token with which j was written, or "" if it has none.
-func (j *Job) Token() string {
-	for _, k := range j.Keys {
-		if k == SignatureOf(j.Stamp, k.Request) {
-			return k.Request
-		}
-	}
-	return ""
-}
-
-// Signatures returns only the entries that name a token.
-func Signatures(keys []UsedKey) (out []UsedKey) {
-	for _, k := range keys {
-		if strings.HasPrefix(k.Key, SignaturePrefix) {
-			out = append(out, k)
-		}
-	}
-	return out
 }

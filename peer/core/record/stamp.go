@@ -1,10 +1,19 @@
 package record
 
-import "github.com/exitae337/orchestergo/gossip"
+import (
+	"strings"
 
-// RemovedMid is the middle of the stamp of a removal. It sorts after the empty middle of every other write to that incarnation,
-// so no write beside or after a removal undoes it.
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+)
+
+// RemovedMid is the Mid part of the stamp of a removal. It sorts after the empty Mid of every other write to that incarnation, so
+// no concurrent or later write undoes a removal.
 const RemovedMid = "removed"
+
+// AutoWriter is put before the writer in the stamp of a job version that a node writes by itself, such as a rollback. It sorts
+// before the id of every node, so that a version that a user writes at the same time has the greater stamp and wins.
+const AutoWriter = "-"
 
 // A Writer names one boot of an agent in the stamps of its records. Two boots of a node never write the same stamp, even if one
 // starts on an old image of the disk.
@@ -21,29 +30,14 @@ func (w Writer) Next(old gossip.Stamp) gossip.Stamp {
 	return old
 }
 
-// Last returns the stamp of the removal that follows old.
+// Removal returns the stamp of the removal that follows the version old.
 func (w Writer) Last(old gossip.Stamp) gossip.Stamp {
 	old.Mid = RemovedMid
 	return w.Next(old)
 }
 
-// Remove returns the version of v that removes it.
-func (w Writer) Remove(v *Volume) *Volume {
-	next := *v
-	next.Removed, next.Stamp = true, w.Last(v.Stamp)
-	return &next
-}
-
-// Withdraw is Remove for a volume that orch has made in vain, and that no person has named.
-func (w Writer) Withdraw(v *Volume) *Volume {
-	next := w.Remove(v)
-	next.Unfinished = true
-	return next
-}
-
-// Deleted returns the version of a copy that says that its engine has deleted it.
-func (w Writer) Deleted(v *Volume) *Volume {
-	next := w.Remove(v)
-	next.Incarnation = 0
-	return next
+// WriterID returns the id of the node that wrote the record with stamp s.
+func WriterID(s gossip.Stamp) api.NodeID {
+	id, _, _ := strings.Cut(strings.TrimPrefix(s.Writer, AutoWriter), ".") // a writer is ID.BOOT
+	return api.NodeID(id)
 }

@@ -7,11 +7,11 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// TokenPrefix begins the key of every token for the API in the table. Nodes of the second release pass these records on,
-// and know none of the tokens.
+// TokenPrefix begins the key of every API token in the table. Nodes of the second release pass these records on, but accept none
+// of the tokens.
 const TokenPrefix = "t/"
 
-// Token is a token as the table has it. It is never changed in place.
+// Token is the record of an API token. It has only the hash of the token, and is never changed in place.
 type Token struct {
 	Hash      string    `json:"hash"` // SHA-256 of the token, in hexadecimal
 	Role      api.Role  `json:"role"`
@@ -20,12 +20,12 @@ type Token struct {
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
 
 	Name    string       `json:"-"`
-	Stamp   gossip.Stamp `json:"-"` // as with jobs
+	Stamp   gossip.Stamp `json:"-"` // Major is when the token was created, in Unix ms
 	Removed bool         `json:"-"`
-	By      string       `json:"-"` // as with members
+	By      string       `json:"-"` // the name of the token with which a user wrote this version, see [Sign]
 }
 
-// Expired reports whether the token does not work any more, although nobody has removed it.
+// Expired reports whether the token's expiry time has come, so that it does not work even if nobody has removed it.
 func (t *Token) Expired(now time.Time) bool {
 	return !t.ExpiresAt.IsZero() && !now.Before(t.ExpiresAt)
 }

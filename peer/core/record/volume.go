@@ -9,15 +9,16 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
-// VolumePrefix begins the key of every volume in the table.
+// VolumePrefix begins the key of every volume record in the table.
 const VolumePrefix = "v/"
 
-// VolumeKey names the copy of a named volume on one container engine.
+// VolumeKey names a named volume on one container engine.
 type VolumeKey struct{ Name, Engine string }
 
-// Record returns the key of the copy's record in the table.
+// Record returns the key of the volume record in the table.
 func (k VolumeKey) Record() string { return VolumePrefix + k.Name + "/" + k.Engine }
 
 // ParseVolumeKey parses what VolumeKey.Record returns.
@@ -36,69 +37,198 @@ func ValidEngine(s string) bool {
 	})
 }
 
-// Volume says that an engine has a named volume. A node writes it before it starts the first
-// task that mounts the volume there. Tasks use one copy of each name: the one that a user chose
-// last or, as after a partition in which both sides made the volume, the oldest.
-type Volume struct {
-	Node        api.NodeID `json:"node"` // which wrote the record; other nodes can share its engine
-	NodeName    string     `json:"name"` // of that node, which may be forgotten before its data is
-	Priority    int        `json:"chosen,omitempty"`
-	MayBeEmpty  bool       `json:"empty,omitempty"`  // a user chose this engine: if it has no such volume, the next task starts with an empty one
-	Shared      bool       `json:"shared,omitempty"` // the data is on the network
-	Unused      bool       `json:"unused,omitempty"` // no task has started with it yet; or no task used it when it was removed
-	LeftAt      time.Time  `json:"until,omitzero"`   // when a user had the tasks leave this copy; zero if they use it, or never did
-	Incarnation int64      `json:"made,omitempty"`   // what the engine has noted with the volume; 0 if it was not orch that made it
+// GivenUp is the Volume.Priority of a volume on which no task may start: a replica, or a volume that a user does not want to wait
+// for.
+const GivenUp = -1
 
-	// Replica says that the engine has a copy that the node with the used volume keeps up to date. Chosen is GivenUp then, so
-	// that nodes of the second release start no task on it either.
+// Volume is a volume record: it says that one engine has a named volume, as the primary or as a replica. A node writes it before
+// it starts the first task that mounts the volume there. Of the records of one name, tasks use one, the primary: that which a
+// user or a failover chose last or, as after a partition in which both sides made the volume, the oldest.
+type Volume struct {
+	Node     api.NodeID `json:"node"` // the node that wrote the record; other nodes can share its engine
+	NodeName string     `json:"name"` // the name of Node, whose member record may go before this one
+	// Priority decides which record of a name is the primary: the highest wins. See also [GivenUp].
+	Priority int `json:"chosen,omitempty"`
+	// MayBeEmpty says that a user chose this engine: if it has no such volume, the next task starts with an empty one.
+	MayBeEmpty bool `json:"empty,omitempty"`
+	Shared     bool `json:"shared,omitempty"` // the data are on network storage, and tie no task to this engine
+	// Unused says that no task has started with the volume yet or, of a removed volume, that no task used it by then.
+	Unused bool `json:"unused,omitempty"`
+	// LeftAt is when the tasks were moved away from this volume. It is zero if they use it, or never did.
+	LeftAt time.Time `json:"until,omitzero"`
+	// Incarnation is the number that the engine has stored with the volume, which tells it from others of that name. It is 0 if
+	// orch did not make the volume, or if the volume is removed and deleted.
+	Incarnation int64 `json:"made,omitempty"`
+
+	// Replica says that this volume is a replica, which the primary's node keeps up to date. Priority is [GivenUp] then, so that
+	// nodes of the second release, which know no replicas, start no task on it either.
 	Replica bool `json:"copy,omitempty"`
-	// SnapshotTime is the moment that a Copy shows, as its node has noted when the home was away; zero if that is not known, or the
-	// copy is not whole.
+	// SnapshotTime is the instant whose data a replica has, as its node recorded when the primary was away. It is zero if that is
+	// not known, or the replica is incomplete.
 	SnapshotTime time.Time `json:"shows,omitzero"`
-	// Damaged says that files of a Copy were missing or differed from their checksums at that time.
+	// Damaged says that files of a replica were missing or differed from their checksums when SnapshotTime was recorded.
 	Damaged bool `json:"damaged,omitempty"`
 
-	// MigrateTo is the node to which a user moves the tasks. This copy is used until its data are there, too.
+	// MigrateTo is the node to which a user moves the volume's tasks. This volume stays the primary until its data are there too.
 	MigrateTo api.NodeID `json:"to,omitempty"`
-	// AcceptDamaged says that the user was told that the copy on that node is damaged, and wants it if there is no other source.
+	// AcceptDamaged says that the user was told that the replica on MigrateTo is damaged, and wants it if there is no other
+	// source.
 	AcceptDamaged bool `json:"to_damaged,omitempty"`
 
-	Quorum         *Quorum   `json:"guard,omitempty"` // who decides when another node may take over; nil if none may
-	AwaitsDemotion bool      `json:"ahead,omitempty"` // the tasks have gone on with a copy, and this volume has yet to become one, see Demote
-	Diverged       bool      `json:"later,omitempty"` // this Copy was the home until a failover, and may have writes that the new home lacks
-	Failover       *Failover `json:"came,omitempty"`  // how this copy took over, if it did
+	// Quorum says who votes on a failover of this primary. It is nil if there is no automatic failover.
+	Quorum *Quorum `json:"guard,omitempty"`
+	// AwaitsDemotion says that the tasks have gone on with a replica, and this former primary has yet to become a replica itself,
+	// see [action.Demote].
+	AwaitsDemotion bool `json:"ahead,omitempty"`
+	// Diverged says that this replica was the primary until a failover, and may have writes that the new primary lacks.
+	Diverged bool `json:"later,omitempty"`
+	// Failover says how this volume was promoted from a replica. It is nil if it was not.
+	Failover *Failover `json:"came,omitempty"`
 
-	// The home of a volume with copies notes these.
+	// Demand says which job asks for the most replicas. Only a primary with replicas records it, and the next two fields.
 	Demand *ReplicaDemand `json:"asked,omitempty"`
-	Mounts []string       `json:"mounts,omitempty"` // mount points below the volume, whose data no copy has
-	Lost   bool           `json:"lost,omitempty"`   // its engine does not have the volume any more
+	Mounts []string       `json:"mounts,omitempty"` // mount points below the volume, whose data no replica has
+	Lost   bool           `json:"lost,omitempty"`   // the primary's engine does not have the volume any more
 
-	Fault string `json:"fault,omitempty"` // what its node keeps failing to do with it, see NoteFault
+	// Fault tells users what the volume's node keeps failing to do with it, see [volumes.Manager.NoteFault].
+	Fault string `json:"fault,omitempty"`
 
-	Aside *Aside `json:"aside,omitempty"` // why orch has made the volume, if it keeps data that would have been replaced
-	// Unfinished says of a removed volume that no person has named it: orch made it, and never put whole data into it.
+	// Aside is set if orch made this volume to preserve data of another one that would have been overwritten.
+	Aside *Aside `json:"aside,omitempty"`
+	// Unfinished says of a removed volume that no user asked for the removal: orch made the volume, and never put complete data
+	// into it.
 	Unfinished bool `json:"unfinished,omitempty"`
 
-	Project string `json:"project,omitempty"` // of the job that used it first, see package rights
+	Project string `json:"project,omitempty"` // the project of the job that used the volume first, see package rights
 
-	// What the volume was made with. Earlier releases do not write that, and then Driver is "".
+	// Driver and Options are what the volume was created with. Earlier releases do not record them, and then Driver is "".
 	Driver  string            `json:"driver,omitempty"`
 	Options map[string]string `json:"options,omitempty"`
 
 	Key     VolumeKey    `json:"-"`
-	Stamp   gossip.Stamp `json:"-"` // Major is when the copy was made, as with jobs
+	Stamp   gossip.Stamp `json:"-"` // Major is when the volume was made on this engine, in Unix ms
 	Removed bool         `json:"-"`
-	By      string       `json:"-"` // as with members
+	By      string       `json:"-"` // the name of the token with which a user wrote this version, see [Sign]
 }
 
-// GivenUp is Volume.Chosen of a copy that a user does not want to wait for.
-const GivenUp = -1
+// ReplicaDemand says which job asked for the most replicas of a volume, and for how many, when the primary last checked.
+//
+// A replica has a history of snapshots that no other machine has. So it is deleted only if a user removes it, or lowers the
+// number in this very job. Replicas stay if the job is removed and another one asks for fewer, or if there are too many because a
+// node is back whose replica was replaced. Users are told of both.
+type ReplicaDemand struct {
+	Job         string `json:"job"`
+	Incarnation int64  `json:"life"`
+	Count       int    `json:"count"`
+}
 
+// Failover says of a primary volume that it was promoted from a replica, and whose place it took. Users are told that, since
+// writes may have been lost.
+type Failover struct {
+	Engine       string     `json:"engine"`       // the engine of the old primary
+	Node         api.NodeID `json:"node"`         // the node of the old primary
+	SnapshotTime time.Time  `json:"moment"`       // the instant of the promoted data: later writes are only on Engine
+	Seen         time.Time  `json:"seen"`         // when Node was last seen
+	At           time.Time  `json:"at"`           // when the tasks left Node
+	Agreed       int        `json:"agreed"`       // how many voters agreed that Node was gone; 0 if a user decided
+	Of           int        `json:"of,omitempty"` // how many voters there were
+}
+
+// Aside says of a volume that it preserves data of another one. Data that would be overwritten, such as diverged ones, are set
+// aside unless they are known to exist elsewhere: they get a volume of their own on the node that has them, which only a user
+// removes.
+type Aside struct {
+	Volume string `json:"volume"`           // the name of the volume that the data come from
+	Why    string `json:"why"`              // which data these are, as a sentence for users
+	Filled bool   `json:"filled,omitempty"` // the data have arrived; until then they are still where they were
+}
+
+// VolumeGroup is a set of slots and the named volumes that they mount, which are migrated, replicated and failed over together.
+// It is computed from the records, and not stored.
+type VolumeGroup struct {
+	Slots   []SlotKey
+	Volumes []string // the names of the volumes that exist
+	Unmade  []string // the names of volumes with which no task has started yet, so that they have no data
+}
+
+// PrimaryFirst orders the records of one volume name: by falling priority, then by age, then by engine. So the primary comes
+// first.
+func PrimaryFirst(a, b *Volume) int {
+	return cmp.Or(
+		cmp.Compare(b.Priority, a.Priority),
+		cmp.Compare(a.Stamp.Major, b.Stamp.Major),
+		strings.Compare(a.Key.Engine, b.Key.Engine),
+	)
+}
+
+// PrimaryOf returns the primary among the records of one volume name, which must be sorted by [PrimaryFirst]. It returns nil if
+// all are given up, replicas, or on network storage.
+func PrimaryOf(records []*Volume) *Volume {
+	if len(records) == 0 || records[0].Priority == GivenUp {
+		return nil
+	}
+	at := slices.IndexFunc(records, func(v *Volume) bool { return !v.Shared && !v.Replica })
+	if at < 0 {
+		return nil
+	}
+	return records[at]
+}
+
+// LacksPrimary reports whether a volume has replicas, but no primary that its tasks still use. The records are those of one name,
+// sorted by [PrimaryFirst].
+func LacksPrimary(records []*Volume) bool {
+	primary := PrimaryOf(records)
+	return (primary == nil || !primary.LeftAt.IsZero()) && slices.ContainsFunc(records, func(v *Volume) bool { return v.Replica })
+}
+
+// WhyAside tells users which data v preserves; v.Aside must be set. Filled says that the data are known to have arrived in v.
+func (v *Volume) WhyAside(filled bool) *reason.Reason {
+	if filled {
+		return reason.New(reason.SetAside, v.Aside.Why)
+	}
+	return reason.New(reason.ToSetAside, v.Aside.Why)
+}
+
+// WhyGone tells users that set-aside data are missing on the named node; v.Aside must be set. Known says that the engine still
+// knows the volume, and only its directory is missing.
+func (v *Volume) WhyGone(node string, known bool) *reason.Reason {
+	switch dir := (api.Volume{Type: "volume", Options: v.Options}).Directory(); {
+	case known:
+		return reason.New(reason.AsideNoDisk, v.Aside.Why)
+	case dir != "":
+		return reason.New(reason.AsideInDir, dir, v.Key.Name, node)
+	}
+	return reason.New(reason.AsideGone, v.Key.Name, node)
+}
+
+// Remove returns the next version of the volume record v, which marks it as removed.
+func (w Writer) Remove(v *Volume) *Volume {
+	next := *v
+	next.Removed, next.Stamp = true, w.Last(v.Stamp)
+	return &next
+}
+
+// Withdraw is like [Writer.Remove], for a volume that orch has made in vain and whose removal no user has asked for.
+func (w Writer) Withdraw(v *Volume) *Volume {
+	next := w.Remove(v)
+	next.Unfinished = true
+	return next
+}
+
+// Deleted returns the next version of the volume record v, which says that it is removed and that its engine has deleted the
+// data.
+func (w Writer) Deleted(v *Volume) *Volume {
+	next := w.Remove(v)
+	next.Incarnation = 0
+	return next
+}
+
+// Record encodes the volume record for the table.
 func (v *Volume) Record(now time.Time) (gossip.Record, error) {
 	return Encode(v.Key.Record(), v, v.Stamp, v.Removed, now)
 }
 
-// EncodeVolumes encodes copies of volumes.
+// EncodeVolumes encodes several volume records for the table.
 func EncodeVolumes(all []*Volume, now time.Time) (out []gossip.Record, err error) {
 	for _, v := range all {
 		r, err := v.Record(now)
@@ -110,26 +240,11 @@ func EncodeVolumes(all []*Volume, now time.Time) (out []gossip.Record, err error
 	return out, nil
 }
 
+// DecodeVolume decodes a volume record.
 func DecodeVolume(r gossip.Record) (*Volume, error) {
 	v, key, err := decode[Volume](r, ParseVolumeKey)
 	if err == nil {
 		v.Key, v.Stamp, v.Removed, v.By = key, r.Stamp, r.Removed, SignerOf(r)
 	}
 	return v, err
-}
-
-// PrimaryFirst compares two copies of a volume: that which tasks use comes first.
-func PrimaryFirst(a, b *Volume) int {
-	return cmp.Or(cmp.Compare(b.Priority, a.Priority), cmp.Compare(a.Stamp.Major, b.Stamp.Major), strings.Compare(a.Key.Engine, b.Key.Engine))
-}
-
-func PrimaryOf(copies []*Volume) *Volume {
-	if len(copies) == 0 || copies[0].Priority == GivenUp {
-		return nil
-	}
-	at := slices.IndexFunc(copies, func(c *Volume) bool { return !c.Shared && !c.Replica })
-	if at < 0 {
-		return nil
-	}
-	return copies[at]
 }

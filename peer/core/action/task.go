@@ -1,0 +1,101 @@
+package action
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// Start starts the container of an attempt that this node owns.
+type Start struct {
+	Key      record.SlotKey
+	Epoch    uint64
+	Restarts int    // how often the task has restarted in this epoch, this start included
+	Why      string // why the task ended, if this is a restart
+	Earlier  bool   // Epoch is that of the old instance, which serves the slot since later attempts have failed
+}
+
+func (a Start) String() string { return fmt.Sprintf("start %s@%d", a.Key, a.Epoch) }
+
+// ElsewhereError says that an attempt was not started, since another node has the data of its slot.
+type ElsewhereError struct{ Why *reason.Reason }
+
+func (e ElsewhereError) Error() string { return e.Why.String() }
+
+// Stop ends a container of this node.
+type Stop struct {
+	Container Container
+	Grace     time.Duration // how long the task has to end by itself before it is killed
+	Why       *reason.Reason
+}
+
+func (a Stop) String() string { return fmt.Sprintf("stop %s: %s", a.Container.Labels.Task(), a.Why) }
+
+// Remove removes an exited container.
+type Remove struct{ Container Container }
+
+func (a Remove) String() string { return "remove " + a.Container.Labels.Task().String() }
+
+// RecordPin writes the pin that ties a slot to this node, which runs the slot and has its data. See [record.Pin].
+type RecordData struct {
+	Key   record.SlotKey
+	Epoch uint64
+}
+
+func (a RecordData) String() string { return "keep the data of " + a.Key.String() }
+
+// Report writes what this node observes of one of its attempts into the record of the slot. The fields after Reason change
+// nothing if they are zero.
+type Report struct {
+	Key       record.SlotKey
+	Epoch     uint64
+	State     api.TaskState
+	Reason    string
+	Container *runtime.Container
+	Ended     time.Time // when the task ended, if it is to be started again later
+	Failed    bool      // the attempt counts as one more failure of the slot
+	Declined  bool      // the award was not accepted
+	Proven    bool      // the task has run for long enough after an update to count as good
+	Over      bool      // the task does not start again by itself
+	// NoPlatform says that the image does not exist for this machine's platform. Then this node takes no tasks with the image,
+	// and Failed does not count, so that other nodes can take the task at once.
+	NoPlatform bool
+}
+
+func (a Report) String() string {
+	return strings.TrimSuffix(fmt.Sprintf("report %s@%d %s: %s", a.Key, a.Epoch, a.State, a.Reason), ": ")
+}
+
+// Serve records which old instance on this node serves a slot whose last attempt has ended, or that none does any more.
+type Serve struct {
+	Key       record.SlotKey
+	Epoch     uint64     // of the attempt that has ended
+	Container *Container // the old instance that serves the slot; nil if none does
+	Restart   bool       // the old instance has ended, and is to be started again
+}
+
+func (a Serve) String() string {
+	switch {
+	case a.Restart:
+		return fmt.Sprintf("nothing serves %s@%d for a moment", a.Key, a.Epoch)
+	case a.Container == nil:
+		return fmt.Sprintf("nothing serves %s@%d", a.Key, a.Epoch)
+	}
+	return fmt.Sprintf("serve %s@%d by %s", a.Key, a.Epoch, a.Container.Labels.Task())
+}
+
+// Relist asks the drivers for the containers again, since the last list is too old to decide about a task.
+type Relist struct{ Key record.SlotKey }
+
+func (a Relist) String() string { return "list again for " + a.Key.String() }
+
+// Adopt writes the record of a slot from the labels of its container. It is needed if the table has an older record or none,
+// because this node's disk or its last writes were lost.
+type Adopt struct{ Container Container }
+
+func (a Adopt) String() string { return "adopt " + a.Container.Labels.Task().String() }

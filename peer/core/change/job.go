@@ -1,0 +1,182 @@
+package change
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// Create returns the change that creates a job, which must not exist yet.
+func Create(spec api.Job, o api.WriteOptions) Change {
+	ch := newChange("submit", spec.Name, o, spec)
+	ch.wants = &spec
+	ch.next = func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
+		if old != nil && !old.Removed {
+			return nil, e.nameTaken(old, now)
+		}
+		return e.firstVersion(ch, spec, old, now)
+	}
+	return ch
+}
+
+// Replace returns the change that gives a job another specification, or creates the job.
+func Replace(spec api.Job, o api.WriteOptions) Change {
+	ch := newChange("put", spec.Name, o, spec)
+	ch.wants = &spec
+	ch.next = func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
+		if old == nil || old.Removed {
+			return e.firstVersion(ch, spec, old, now)
+		}
+		spec := o.Replacing(old.Spec, spec)
+		if err := cmp.Or(settleSchedule(&spec, &old.Spec), e.changesVolume(&spec, &old.Spec)); err != nil {
+			return nil, err
+		}
+		if err := e.resolveVersions(ch, &spec, &old.Spec); err != nil {
+			return nil, err
+		}
+		if !o.Knows(api.FormatThree) { // fields that an older client does not know were kept, and may not fit the rest
+			if err := spec.Validate(); err != nil {
+				return nil, err
+			}
+		}
+		if len(spec.Differs(old.Spec)) == 0 {
+			return nil, nil
+		}
+		next := e.nextOf(old, now)
+		// A batch job never changes. Its tasks may have run to their end, so another
+		// specification begins a new incarnation.
+		if keeps := old.KeepsRun(&spec); keeps && (spec.Schedule != old.Spec.Schedule || spec.TimeZone != old.Spec.TimeZone) {
+			if next.Timer.Set, next.Timer.Last = now.UTC(), (time.Time{}); !record.LifecycleOf(&spec).Scheduled {
+				next.Timer = record.Timer{}
+			}
+		} else if !keeps && (record.LifecycleOf(&spec).Batch || old.Lifecycle().Batch) {
+			var err error
+			if next, err = e.newIncarnation(spec, old, now); err != nil {
+				return nil, err
+			}
+			if record.LifecycleOf(&spec).Scheduled && old.Lifecycle().Scheduled {
+				next.EarlierRuns = e.runsBefore(next, old, now)
+			}
+		}
+		next.Spec, next.Previous = spec, old.AsRead()
+		return next, nil
+	}
+	return ch
+}
+
+// firstVersion returns the first version of a job that a user creates. Old is the removed job of that name, or nil.
+func (e *Editor) firstVersion(ch Change, spec api.Job, old *record.Job, now time.Time) (*record.Job, error) {
+	if err := cmp.Or(settleSchedule(&spec, nil), e.changesVolume(&spec, nil)); err != nil {
+		return nil, err
+	}
+	if err := e.resolveVersions(ch, &spec, nil); err != nil {
+		return nil, err
+	}
+	return e.newIncarnation(spec, old, now)
+}
+
+// Restore returns the change that creates a job again from quarantined, a job that this node took out of its table after a long
+// absence. If that is nil, the change succeeds only as the retry of a request that was executed before.
+func Restore(r api.Restoring, quarantined *record.Job, o api.WriteOptions) Change {
+	ch := newChange("restore", r.Job, o, r)
+	ch.next = func(e *Editor, _ Change, old *record.Job, now time.Time) (*record.Job, error) {
+		switch {
+		case quarantined == nil:
+			return nil, api.Errorf(api.JobNotFound, "node %s has set aside no job %.80q", e.Name, r.Job).WithHint(reason.TryRecover)
+		case old != nil && !old.Removed:
+			return nil, e.nameTaken(old, now)
+		case quarantined.Unknown != "":
+			return nil, e.newerRelease(quarantined, now)
+		}
+		next, err := e.newIncarnation(quarantined.Spec, old, now)
+		if err != nil {
+			return nil, err
+		}
+		next.Stamp.Major = max(next.Stamp.Major, quarantined.Stamp.Major+1) // in case the old one still comes back
+		next.Stopped, next.RestartSeq = quarantined.Stopped, quarantined.RestartSeq
+		next.Previous, next.Restored = quarantined.AsRead(), quarantined.Incarnation()
+		return next, nil
+	}
+	return ch
+}
+
+// Remove returns the change that removes a job for good.
+func Remove(name string, o api.WriteOptions) Change {
+	return edited(newChange("remove", name, o, o.Force), func(_ *Editor, j *record.Job) (bool, error) {
+		j.Removed, j.Forced, j.Stamp.Mid = true, o.Force, record.RemovedMid
+		return true, nil
+	})
+}
+
+// Scale returns the change that sets the number of tasks of a service.
+func Scale(name string, replicas int, o api.WriteOptions) Change {
+	return edited(newChange("scale", name, o, replicas), func(_ *Editor, j *record.Job) (bool, error) {
+		if j.Lifecycle().Batch {
+			return false, api.Errorf(api.NotScalable, "job %s is a batch job: its number of tasks never changes", name).
+				WithHint("submit another job with the number wanted")
+		}
+		if j.Lifecycle().Global {
+			return false, api.Errorf(api.NotScalable, "job %s is a global job: it has one task on each node", name).
+				WithHint(reason.TryConstraint, name)
+		}
+		changed := j.Spec.Replicas != replicas
+		j.Spec.Replicas = replicas
+		return changed, j.Spec.Workable() // the rest of a stored job is not checked again
+	})
+}
+
+// Stop returns the change that stops the tasks of a job, but keeps the job.
+func Stop(name string, o api.WriteOptions) Change {
+	return edited(newChange("stop", name, o, nil), func(_ *Editor, j *record.Job) (bool, error) {
+		changed := !j.Stopped
+		j.Stopped = true
+		return changed, nil
+	})
+}
+
+// Restart returns the change that starts a stopped job again, or replaces all tasks of one that is not stopped. A job that has a
+// schedule, or runs its tasks at most once, begins a new run.
+func Restart(name string, o api.WriteOptions) Change {
+	ch := edited(newChange("restart", name, o, nil), func(e *Editor, j *record.Job) (bool, error) {
+		if j.Stopped {
+			if j.Stopped = false; e.anyOver(j) {
+				j.RestartSeq++
+			}
+			return true, nil
+		}
+		if j.Lifecycle().Batch {
+			return false, api.Errorf(api.Invalid, "job %s is a batch job: what is complete is not run again", name).
+				WithHint("submit it under another name")
+		}
+		j.RestartSeq++
+		return true, nil
+	})
+	again := ch.next
+	ch.next = func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
+		if old != nil && !old.Removed && (old.Lifecycle().AtMostOnce || old.Lifecycle().Scheduled) {
+			if err := e.mayCreate(); err != nil {
+				return nil, err
+			}
+			return e.runAgain(ch, old, now, now) // a task that may have run does not run again in this incarnation
+		}
+		next, err := again(e, ch, old, now)
+		if err != nil || next == nil {
+			return nil, err
+		}
+		return next, e.resolveAgain(ch, next, old)
+	}
+	return ch
+}
+
+// anyOver reports whether a task of the service j has ended, and does not start again while j keeps its template.
+func (e *Editor) anyOver(j *record.Job) bool {
+	for k, a := range e.Index.Slots[j.Spec.Name] {
+		if k.Incarnation == j.Incarnation() && a.IsOver(j) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,47 @@
+package effect
+
+import (
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/action"
+)
+
+// Store writes records to the table, and to the disks of as many nodes as make a write safe, or as can be reached.
+type Store struct {
+	Records []gossip.Record
+
+	Greater []gossip.Record // records of the same keys with greater stamps, which other nodes have written meanwhile
+}
+
+// Sync waits until the table's record with that key is on the disk of this node.
+type Sync struct{ Key string }
+
+// AskCoordinates asks another node whether it coordinates a job, see [core.Core.Coordinates].
+type AskCoordinates struct {
+	Node        api.NodeID
+	Job         string
+	Incarnation int64
+	Within      time.Duration // how long to wait for the response
+
+	Coordinates bool
+}
+
+// AskRelease sends a request to release a slot to Node, which relays it if it is not the owner itself.
+type AskRelease struct {
+	Node api.NodeID
+	action.Release
+}
+
+// DryAuction holds an auction that awards nothing, to find out which nodes would take a task.
+type DryAuction struct {
+	Lot bidding.Lot
+
+	Result bidding.Result
+}
+
+// Withdraw leaves the gossip of the cluster, and removes what the engine has for the node itself, such as its network. It is a
+// step of leaving the cluster.
+type Withdraw struct{}

@@ -1,0 +1,59 @@
+package effect
+
+import (
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// Queue waits until the flow may start a task. Only a few flows do that at once: the next one may when this one has run its
+// container, or is over.
+type Queue struct{}
+
+// Fetch pulls the images that a task needs, so that [Run] needs no registry.
+type Fetch struct {
+	Driver, Job string
+	Spec        runtime.Spec
+}
+
+// Join adds to Spec what a task needs to join the network in which it reaches the services of its project.
+type Join struct {
+	Job  api.Job
+	Spec *runtime.Spec
+}
+
+// Unseal decrypts the values of secrets for a task.
+type Unseal struct {
+	Files  []api.SecretFile
+	Sealed []record.SealedValue // the value for each of Files, in the same order
+
+	Opened []runtime.SecretFile
+}
+
+// Run starts a container, with the lease that [volumes.Manager.FirstLease] returns at that instant. Missing images are pulled
+// first.
+type Run struct {
+	Driver, Job string
+	Spec        runtime.Spec
+
+	Container runtime.Container
+}
+
+// End stops a container, and kills it after Grace.
+type End struct {
+	Container action.Container
+	Grace     time.Duration
+}
+
+// Delete removes an exited container.
+type Delete struct{ Container action.Container }
+
+// EndAll stops containers all at once, each within its own stop timeout, and removes them. A node does that when it leaves the
+// cluster.
+type EndAll struct{ Containers []action.Container }
+
+// List asks the drivers for this node's containers, and passes them to [core.Core.SetContainers].
+type List struct{}

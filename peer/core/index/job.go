@@ -1,0 +1,139 @@
+package index
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// Job returns the job of that name, even if it is removed, or nil.
+func (x *Index) Job(name string) *record.Job { return x.Jobs[name] }
+
+// SortedJobs lists the jobs that are not removed, by name.
+func (x *Index) SortedJobs() []*record.Job {
+	out := make([]*record.Job, 0, len(x.Jobs))
+	for _, j := range x.Jobs {
+		if !j.Removed {
+			out = append(out, j)
+		}
+	}
+	slices.SortFunc(out, record.ByName)
+	return out
+}
+
+// CanRead reports whether this release can decode the latest record of a job. It is true of a job that does not exist.
+func (x *Index) CanRead(job string) bool {
+	_, unreadable := x.Unreadable[job]
+	return !unreadable
+}
+
+// SidecarsOf lists the jobs that join the network namespace of the named job, sorted by name.
+func (x *Index) SidecarsOf(name string) (jobs []*record.Job) {
+	for _, sidecar := range x.Sidecars[name] {
+		jobs = append(jobs, x.Jobs[sidecar])
+	}
+	return jobs
+}
+
+// WasDone reports whether the request that k stands for has already changed the named job. It returns an error if the idempotency
+// key was used for another request, to whichever job.
+func (x *Index) WasDone(name string, k record.UsedKey) (bool, error) {
+	if x.Jobs[name].HasKey(k) {
+		return true, nil
+	}
+	for _, j := range x.Jobs {
+		if slices.ContainsFunc(j.Keys, func(u record.UsedKey) bool { return u.Key == k.Key }) {
+			return false, api.Errorf(api.KeyReused, "the idempotency key was used for another request, which changed job %s", j.Spec.Name).
+				WithHint("use a new key for every request; the same only to repeat one")
+		}
+	}
+	return false, nil
+}
+
+// PortOwner returns the job that has the ingress port p, if next, a job's version after old, would take it from that job. It
+// returns nil if the port is free or no ingress port, if next should not run, or if old runs with the port already.
+func (x *Index) PortOwner(p api.Port, old, next *record.Job) *record.Job {
+	if !p.Ingress() || !next.ShouldRun() || old != nil && old.ShouldRun() && old.Spec.HasIngress(p.Published) {
+		return nil
+	}
+	var others []*record.Job
+	for _, j := range x.Jobs {
+		if j.Spec.HasIngress(p.Published) {
+			others = append(others, j)
+		}
+	}
+	slices.SortFunc(others, record.ByName)
+	return record.IngressOwners(others)[p.Published]
+}
+
+// DropTakenPorts removes from next, an automatic rollback of old, the ingress ports that other jobs have taken meanwhile. Nobody
+// could be told of a refusal, and the earlier version is of use without them. It returns a clause for users that names the last
+// such port, or "".
+func (x *Index) DropTakenPorts(old, next *record.Job) (clause string) {
+	next.Spec.Ports = slices.DeleteFunc(slices.Clone(next.Spec.Ports), func(p api.Port) bool {
+		owner := x.PortOwner(p, old, next)
+		if owner != nil {
+			clause = fmt.Sprintf("; port %d stays with %s", p.Published, owner.Spec.Name)
+		}
+		return owner != nil
+	})
+	return clause
+}
+
+// applyJob takes in the record of a job, and reports whether it is newer than the one before. It remembers the replaced version,
+// and logs a conflict between the two.
+func (x *Index) applyJob(r gossip.Record) (changed bool, err error) {
+	name := strings.TrimPrefix(r.Key, record.JobPrefix)
+	old := x.Jobs[name]
+	if old != nil && old.Stamp.Compare(r.Stamp) >= 0 {
+		return false, nil
+	}
+	if u, ok := x.Unreadable[name]; ok && u.Stamp.Compare(r.Stamp) >= 0 {
+		return false, nil
+	}
+	j, err := record.DecodeJob(r, x.zones)
+	if err != nil {
+		Own(x.Owned, &x.Unreadable)[name] = UnreadableJob{r.Stamp, slices.Clone(r.Value), err}
+		if old != nil && old.Stamp.Major != r.Stamp.Major {
+			x.setJob(name, nil) // that incarnation is over, whatever has followed it
+		}
+		return false, err
+	}
+	if record.Conflicting(old, j) {
+		x.log.WithField("job", name).WithField("lost", x.WriterOf(old.Stamp)).WithField("won", x.WriterOf(j.Stamp)).
+			Warn("job.conflict: two nodes changed the job at the same time; one of the changes is void")
+	}
+	if j.Overrules(old) {
+		Own(x.Owned, &x.Overruled)[name] = old
+	}
+	x.Versions.add(old, j)
+	delete(Own(x.Owned, &x.Unreadable), name)
+	x.setJob(name, j)
+	return true, nil
+}
+
+// setJob replaces the named job, or forgets it if j is nil, and keeps x.Sidecars in step.
+func (x *Index) setJob(name string, j *record.Job) {
+	jobs := Own(x.Owned, &x.Jobs)
+	if old := jobs[name]; old != nil && old.Spec.NetworkOf() != "" {
+		of, sidecars := old.Spec.NetworkOf(), Own(x.Owned, &x.Sidecars)
+		sidecars[of] = slices.DeleteFunc(slices.Clone(sidecars[of]), func(o string) bool { return o == name })
+		if len(sidecars[of]) == 0 {
+			delete(sidecars, of)
+		}
+	}
+	delete(jobs, name)
+	if j == nil {
+		return
+	}
+	jobs[name] = j
+	if of := j.Spec.NetworkOf(); of != "" && !j.Removed {
+		sidecars := Own(x.Owned, &x.Sidecars)
+		sidecars[of] = append(slices.Clone(sidecars[of]), name)
+		slices.Sort(sidecars[of])
+	}
+}

@@ -1,0 +1,22 @@
+package index
+
+import (
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// IsRemovedNode reports whether a node was removed from the cluster, even if its tombstone has left the table since.
+func (x *Index) IsRemoved(id api.NodeID) bool {
+	m := x.Members[id]
+	return x.Forgotten[id] || m != nil && m.Removed
+}
+
+// WriterName returns the name of the node that wrote the record with stamp s, or its short id if the name is not known.
+func (x *Index) WriterOf(s gossip.Stamp) string {
+	id := record.WriterID(s)
+	if m := x.Members[id]; m != nil && m.Name != "" {
+		return m.Name
+	}
+	return id.Short()
+}

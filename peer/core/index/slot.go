@@ -1,0 +1,103 @@
+package index
+
+import (
+	"iter"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// Slot returns the record of a slot, or its last record if the slot is of an earlier run of its job, or nil.
+func (x *Index) Slot(k record.SlotKey) *record.Assignment {
+	if a := x.Slots[k.Job][k]; a != nil || len(x.Runs) == 0 {
+		return a
+	}
+	return x.ofRun(k)
+}
+
+// ChangedAt returns when this node last saw the record of a slot change, or else when it started.
+func (x *Index) ChangedAt(k record.SlotKey) time.Time {
+	if a := x.Slot(k); a != nil && !a.SeenAt.IsZero() {
+		return a.SeenAt
+	}
+	return x.started
+}
+
+// OwnSlots lists the slots of existing jobs that this node owns, sorted by key.
+func (x *Index) OwnSlots() (out []record.SlotKey) {
+	for k, a := range x.Mine {
+		if j := x.Jobs[k.Job]; a.Owner() == x.self && j != nil && !j.Removed && j.Incarnation() == k.Incarnation {
+			out = append(out, k)
+		}
+	}
+	slices.SortFunc(out, record.SlotKey.Compare)
+	return out
+}
+
+// PossibleSlots yields the index of every slot that j may have: its numbered slots or, for a global job, one for each known
+// member, in no fixed order.
+func (x *Index) PossibleSlots(j *record.Job) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		if !j.Lifecycle().Global {
+			for i := range j.Spec.Replicas {
+				if !yield(i) {
+					return
+				}
+			}
+			return
+		}
+		for id := range x.Members {
+			if !yield(api.NodeIndex(id)) {
+				return
+			}
+		}
+	}
+}
+
+// Pin returns the pin with that key, even if it is removed, or nil.
+func (x *Index) Pin(k record.PinKey) *record.Pin { return x.Pins[k] }
+
+// applySlot takes in the record of a slot, and reports whether it is newer than the one before.
+func (x *Index) applySlot(a *record.Assignment) (changed bool) {
+	old := x.Slots[a.Key.Job][a.Key]
+	if old != nil && old.Stamp.Compare(a.Stamp) >= 0 {
+		return false
+	}
+	x.noteDisplaced(old, a)
+	if x.slotsOf(a.Key.Job)[a.Key] = a; a.Involves(x.self) || old != nil && old.Involves(x.self) {
+		x.Commitments++
+		delete(x.Mine, a.Key)
+	}
+	if a.Involves(x.self) {
+		x.Mine[a.Key] = a
+	}
+	return true
+}
+
+// noteDisplaced adds old to x.Displaced if it is the record of a good task on this node, and next gives the slot to another node.
+// It does not if next names that task as the old instance: then the slot is moved on purpose.
+func (x *Index) noteDisplaced(old, next *record.Assignment) {
+	switch {
+	case next.Involves(x.self):
+		delete(x.Displaced, next.Key)
+	case old != nil && old.Owner() == x.self && old.Good():
+		x.Displaced[next.Key] = old
+	}
+}
+
+// slotsOf returns the map of a job's slots, ready to be changed in place: it is cloned first if a read-only view (a World) may
+// share it.
+func (x *Index) slotsOf(job string) map[record.SlotKey]*record.Assignment {
+	all := Own(x.Owned, &x.Slots)
+	switch {
+	case all[job] == nil:
+		all[job] = map[record.SlotKey]*record.Assignment{}
+	case !x.Owned[job]:
+		all[job] = maps.Clone(all[job])
+	}
+	x.Owned[job] = true
+	return all[job]
+}

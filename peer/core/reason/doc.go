@@ -1,0 +1,10 @@
+// Package reason has the sentences in which users read why something is as it is: why a slot waits, a container stops, or a node
+// declines a task.
+//
+// A [Reason] is a [Code] with the facts of the case. Code in the core decides by [Reason.Is], so that the wording can change
+// without a change of behaviour. The exceptions are texts that records store and other nodes read back: [FirstPlacement], and
+// those that begin with [NoDisk], [NoMembers] or [NoWholeCopy].
+//
+// All codes are in words.go, the only file of the core that names commands. The sentences use the words that users know, such as
+// "copy" for a replica and "home" for a primary.
+package reason

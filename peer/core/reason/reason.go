@@ -1,0 +1,76 @@
+package reason
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A Reason says why something is as it is, by a code and the facts of the case. A nil *Reason means that there is none.
+type Reason struct {
+	code  Code
+	facts []any
+}
+
+// A Code identifies one kind of reason. Its value is the sentence for users, as a format with a fmt verb for each fact.
+type Code string
+
+// New returns a reason with that code. It needs one fact for each verb in the code.
+func New(code Code, facts ...any) *Reason { return &Reason{code, facts} }
+
+// FromText wraps a finished sentence, as a record or another node has it, in a reason. It returns nil if text is "".
+func FromText(text string) *Reason {
+	if text == "" {
+		return nil
+	}
+	return New("%s", text)
+}
+
+// Is reports whether r has that code. It is false if r is nil.
+func (r *Reason) Is(code Code) bool { return r != nil && r.code == code }
+
+// String returns the sentence for users, or "" if r is nil. If the last fact is "", the colon before it is left out.
+func (r *Reason) String() string {
+	if r == nil {
+		return ""
+	}
+	return strings.TrimSuffix(fmt.Sprintf(string(r.code), r.facts...), ": ")
+}
+
+// Err returns an error whose text is the sentence of r.
+func (r *Reason) Err() error { return errors.New(r.String()) }
+
+// Join joins the texts that are not "" with semicolons. It may overwrite the elements of texts.
+func Join(texts ...string) string {
+	return strings.Join(slices.DeleteFunc(texts, func(s string) bool { return s == "" }), "; ")
+}
+
+// A List is a fact that consists of several paths or names.
+type List []string
+
+// String names the first three elements, and counts the rest.
+func (l List) String() string {
+	if len(l) > 3 {
+		return fmt.Sprintf("%s and %d more", strings.Join(l[:3], ", "), len(l)-3)
+	}
+	return strings.Join(l, ", ")
+}
+
+// A Silence is a fact that says for how long something has not responded.
+type Silence time.Duration
+
+// String returns a phrase such as "has not answered for 20 s". It rounds down, so that the text does not change all the time.
+func (s Silence) String() string {
+	switch d := time.Duration(s); {
+	case d < 10*time.Second:
+		return "does not answer"
+	case d < time.Minute:
+		return fmt.Sprintf("has not answered for %d s", d/(10*time.Second)*10)
+	case d < 2*time.Hour:
+		return fmt.Sprintf("has not answered for %d min", d/time.Minute)
+	default:
+		return fmt.Sprintf("has not answered for %d h", d/time.Hour)
+	}
+}

@@ -1,0 +1,172 @@
+package record
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/robfig/cron/v3"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// crontab parses cron expressions of five fields, and names such as @daily.
+var crontab = cron.NewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor)
+
+// everyHour is the bit by which package cron marks a field that is a star, here that of the hours.
+const everyHour = 1 << 63
+
+// A Schedule is a parsed cron schedule with its time zone. It says when a batch job runs.
+//
+// With daylight saving time an hour is left out, or comes twice. So the times of a schedule are found on a wall clock that never
+// changes, and each is then looked up in the time zone. A time that was left out is taken to be the end of the gap, and one that
+// comes twice is the first of the two, so that each gives one run. A schedule for every hour goes by elapsed time instead, and
+// also runs in the repeated hour.
+type Schedule struct {
+	fields *cron.SpecSchedule // the cron fields, evaluated in UTC as a wall clock that never changes
+	zone   *time.Location
+}
+
+// Zones returns the time zone of a name, as [time.LoadLocation] does. It is passed in, since it may read a file.
+type Zones func(name string) (*time.Location, error)
+
+// ParseSchedule parses the schedule and the time zone of a job. The error is an [api.Error] that names the invalid field.
+func ParseSchedule(job api.Job, zones Zones) (Schedule, error) {
+	invalid := func(field, format string, args ...any) (Schedule, error) {
+		fields := []api.FieldError{{Pointer: "#/" + field, Detail: fmt.Sprintf(format, args...)}}
+		return Schedule{}, &api.Error{Code: api.Invalid, Detail: "the job is not valid", Fields: fields}
+	}
+	text := SundayAsZero(job.Schedule)
+	loc, err := zones(job.TimeZone) // "" is UTC
+	if err != nil || job.TimeZone == "Local" {
+		return invalid("time_zone", "%.80q is no time zone: write one such as Europe/Berlin", job.TimeZone)
+	}
+	if strings.HasPrefix(text, "TZ=") || strings.HasPrefix(text, "CRON_TZ=") {
+		return invalid("schedule", "the time zone is a field of its own (--time-zone)")
+	}
+	if strings.HasPrefix(text, "@every") {
+		return invalid("schedule", `@every is not known: write "*/5 * * * *" for every five minutes`)
+	}
+	read, err := crontab.Parse(text)
+	fields, ok := read.(*cron.SpecSchedule)
+	if err != nil || !ok {
+		return invalid("schedule", `%.80q is no schedule: write five fields (minute, hour, day of the month, month, day of the week), `+
+			`such as "0 3 * * *", or @daily`, text)
+	}
+	fields.Location = time.UTC
+	s := Schedule{fields, loc}
+	if s.Next(time.Unix(0, 0)).IsZero() {
+		return invalid("schedule", "%.80q never comes: there is no such day", text)
+	}
+	return s, nil
+}
+
+// SundayAsZero returns the cron expression with each 7 among the days of the week written as 0. Both mean Sunday in crontab(5),
+// but package cron accepts only 0, and so do nodes of earlier releases.
+func SundayAsZero(schedule string) string {
+	fields := strings.Fields(schedule)
+	if len(fields) != 5 {
+		return schedule
+	}
+	items := strings.Split(fields[4], ",")
+	for i, item := range items {
+		span, by, stepped := strings.Cut(item, "/")
+		from, isRange := strings.CutSuffix(span, "-7")
+		first, err := strconv.Atoi(from)
+		if err != nil {
+			first = slices.Index([]string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"}, strings.ToLower(from))
+		}
+		step := 1
+		if stepped {
+			step, _ = strconv.Atoi(by) // 0 if it is no number, and then package cron refuses it
+		}
+		if first < 0 || first > 7 || step < 1 || !isRange && first != 7 {
+			continue
+		}
+		var days []string
+		for day := first; day <= 7; day += min(step, 8) {
+			days = append(days, strconv.Itoa(day%7))
+		}
+		items[i] = strings.Join(days, ",")
+	}
+	if days := strings.Join(items, ","); days != fields[4] {
+		return strings.Join(append(fields[:4], days), " ")
+	}
+	return schedule
+}
+
+// Next returns the first time of the schedule after t, in UTC, or the zero time if there is none.
+func (s Schedule) Next(t time.Time) time.Time {
+	if s.fields.Hour&everyHour != 0 {
+		return s.nextElapsed(t)
+	}
+	for wall := onWall(t.In(s.zone)); ; {
+		if wall = s.fields.Next(wall); wall.IsZero() {
+			return wall
+		}
+		if at := s.at(wall); at.After(t) {
+			return at
+		}
+	}
+}
+
+// nextElapsed is Next for a schedule that runs in every hour, and goes by elapsed time. It passes over an hour that daylight
+// saving time leaves out, and runs both times in one that is repeated.
+func (s Schedule) nextElapsed(t time.Time) time.Time {
+	for {
+		local := t.In(s.zone)
+		wall := s.fields.Next(onWall(local))
+		if wall.IsZero() {
+			return wall
+		}
+		at := t.Add(wall.Sub(onWall(local)))
+		_, change := local.ZoneBounds()
+		if change.IsZero() || at.Before(change) {
+			return at.UTC()
+		}
+		if first := onWall(change.In(s.zone)); s.fields.Next(first.Add(-time.Second)).Equal(first) {
+			return change.UTC()
+		}
+		t = change
+	}
+}
+
+// Last returns the latest time of the schedule that is not after now. First must be a time of the schedule, and is the earliest
+// result.
+func (s Schedule) Last(first, now time.Time) time.Time {
+	for back := time.Hour; ; back *= 2 {
+		from, last := now.Add(-back), time.Time{}
+		if !from.After(first) {
+			from, last = first, first
+		}
+		for next := s.Next(from); !next.IsZero() && !next.After(now); next = s.Next(next) {
+			last = next
+		}
+		if !last.IsZero() {
+			return last
+		}
+	}
+}
+
+// onWall returns what a wall clock in the zone of t shows at t, as if it were a time in UTC.
+func onWall(t time.Time) time.Time {
+	_, offset := t.Zone()
+	return t.UTC().Add(time.Duration(offset) * time.Second)
+}
+
+// at returns the instant at which a wall clock in the schedule's zone shows wall: the first if it does so twice, and the end of
+// the gap if it skips that time.
+func (s Schedule) at(wall time.Time) time.Time {
+	const day = 24 * time.Hour // no zone is further from UTC
+	var t time.Time
+	for _, near := range []time.Duration{day, -day} { // so that the first of two comes first
+		_, offset := wall.Add(-near).In(s.zone).Zone()
+		if t = wall.Add(-time.Duration(offset) * time.Second); onWall(t.In(s.zone)).Equal(wall) {
+			return t.UTC()
+		}
+	}
+	_, gap := t.In(s.zone).ZoneBounds() // by the later offset, it is before the gap
+	return gap.UTC()
+}
