@@ -221,11 +221,7 @@ func TestNoMoveEndsOnAMachineWithoutItsDisk(t *testing.T) {
 func TestNoMoveStopsATaskOnAFullDisk(t *testing.T) {
 	inCluster(t, setup{machines: 3}, func(c *cluster) {
 		home, next := c.home(), c.spare()
-		setFree := func(free int64) {
-			home.agent.Lock()
-			defer home.agent.Unlock()
-			home.agent.Core.SetDisk(world.Disk{Free: free, Size: 10 << 30})
-		}
+		setFree := func(free int64) { home.agent.SetDisk(world.Disk{Free: free, Size: 10 << 30}) }
 		setFree(0)
 		c.must(c.orch("move db.0 %s", next))
 		c.wantMessage("make a little room there first")
